@@ -18,6 +18,7 @@ build=(
 )
 testing=(
     libgtest-dev libgmock-dev libbenchmark-dev python3-grpcio python3-protobuf
+    python3-pip python3-setuptools python3-wheel
     clang libclang-rt-14-dev llvm clang-format clang-tidy shellcheck flake8 mypy python3-typeshed curl
     etcd-server etcd-client xfsprogs prometheus lintian python3-yaml iproute2 socat
 )

@@ -10,6 +10,7 @@ import ast
 import json
 import os
 import re
+import runpy
 import shlex
 import shutil
 import subprocess
@@ -67,6 +68,14 @@ def tidy_commands(files: list[str], build: Path, scratch: Path) -> Iterator[list
                f"--header-filter=({'|'.join(map(re.escape, members))})$", str(unit), "--", *flags]
 
 
+def mypy_settings(scratch: Path) -> Path:
+    """Lets mypy find the Python client, and the types of its messages."""
+    runpy.run_path(str(ROOT / "client/python/kvorum/_schema.py"))["generate"](scratch)
+    settings = scratch / "mypy.ini"
+    settings.write_text(f"[mypy]\nmypy_path = {ROOT}/client/python:{scratch}\n", encoding="utf-8")
+    return settings
+
+
 def commands(files: list[str], build: Path, scratch: Path) -> Iterator[list[str]]:
     if cpp := [file for file in files if file.endswith(CPP)]:
         yield from tidy_commands(cpp, build, scratch)
@@ -75,8 +84,9 @@ def commands(files: list[str], build: Path, scratch: Path) -> Iterator[list[str]
         yield ["shellcheck", *shell]
     if python := [file for file in files if file.endswith(".py")]:
         yield ["flake8", "--max-line-length=120", *python]
-    for typed in by_folder([file for file in python if not file.endswith("_test.py")]):
-        yield ["mypy", "--strict", "--disable-error-code=import", f"--cache-dir={build}/mypy", *typed]
+        settings = f"--config-file={mypy_settings(scratch)}"
+        for typed in by_folder([file for file in python if not file.endswith("_test.py")]):
+            yield ["mypy", settings, "--strict", "--disable-error-code=import", f"--cache-dir={build}/mypy", *typed]
 
 
 def functions(file: str, text: str) -> Iterator[tuple[str, int, int]]:

@@ -1,0 +1,18 @@
+"""Client of Kvorum, for threads and asyncio. The messages of the API are in `kvorum.v1`."""
+from . import _schema  # noqa: F401 (first: in a clone it makes v1)
+from . import v1
+from .broker import Broker
+from .broker_session import BrokerSession
+from .client import AsyncClient, Client
+from .errors import ApplyError, CallError, ClosedError, Error
+from .snapshot import BrokerInfo, Changes, Entry, Partition, Snapshot, Topic
+from .stream_assembler import Commit, SnapshotBegin, SnapshotEnd, SnapshotRecords, Update
+from .subscription import Subscription
+from .tls import Tls
+from .watch import Cache, Watch
+
+__all__ = [
+    "ApplyError", "AsyncClient", "Broker", "BrokerInfo", "BrokerSession", "Cache", "CallError", "Changes", "Client",
+    "ClosedError", "Commit", "Entry", "Error", "Partition", "Snapshot", "SnapshotBegin", "SnapshotEnd",
+    "SnapshotRecords", "Subscription", "Tls", "Topic", "Update", "Watch", "v1",
+]

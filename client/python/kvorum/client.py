@@ -1,0 +1,133 @@
+"""Calls to the active controller."""
+import asyncio
+import math
+import time
+import uuid
+from typing import Any, Iterable, Mapping
+
+from . import v1
+from .endpoints import Endpoints, parse_endpoints
+from .errors import CallError
+from .loop import seconds
+from .methods import Method, Methods, Request, Response
+from .retry import ATTEMPT_S, Kind, Plan, run_call
+from .snapshot import copy_of, has_reached
+from .tls import Tls
+
+MAX_REQUEST_BYTES = (4 << 20) + (256 << 10)  # what every controller takes
+
+
+class BaseClient(Methods):
+    """Finds the leader, follows it, and sends again what is safe to send again. Thread-safe.
+
+    endpoints: "host:port,host:port", or a list of them.
+    cluster_id: sent with requests that have none; another cluster then refuses them.
+    timeout: seconds for a call with all its attempts.
+    reads_own_writes: reads with CONSISTENCY_LOCAL reflect all that this client has written or read before.
+    channel_options: gRPC's channel arguments, which go before the client's own.
+    """
+
+    def __init__(self, endpoints: str | Iterable[str] = "localhost:7400", *, tls: Tls | None = None,
+                 cluster_id: str = "", timeout: float = 10.0, reads_own_writes: bool = False,
+                 channel_options: Mapping[str, int | str] | None = None) -> None:
+        self.cluster_id = cluster_id
+        self.timeout = seconds("timeout", timeout)
+        self.last_position: v1.Position | None = None  # the latest that an answer reflected
+        self._reads_own_writes = reads_own_writes
+        self._endpoints = Endpoints(endpoints, tls, channel_options or {})
+        self._loop = self._endpoints.loop
+
+    async def _call(self, method: Method[Request, Response], request: Request, *, timeout: float | None = None,
+                    endpoint: str = "", attempt_s: float = ATTEMPT_S) -> Response:
+        start = time.monotonic()
+        deadline = start + seconds("timeout", self.timeout if timeout is None else timeout)
+        sent: Any = self._complete(method, request)
+        wait: Any = getattr(sent, "options", sent)
+        if getattr(wait, "wait", 0) > v1.WAIT_COMMITTED:
+            attempt_s = math.inf  # brokers take their time
+        pinned = endpoint and parse_endpoints([endpoint])[0]
+        response = await self._send(method, Plan(method.path, sent.SerializeToString(), method.kind, deadline,
+                                                 attempt_s, pinned))
+        propagation = _header(response).propagation
+        while propagation.outcome == v1.Propagation.OUTCOME_LEADER_CHANGED and not pinned:
+            ask = v1.AwaitAppliedRequest(cluster_id=sent.cluster_id, position=propagation.position, wait=wait.wait,
+                                         wait_count=wait.wait_count, wait_broker_ids=wait.wait_broker_ids)
+            if wait.HasField("wait_timeout"):  # all leaders together get what was given to the first
+                spent_ms = int((time.monotonic() - start) * 1000)
+                ask.wait_timeout.FromMilliseconds(max(wait.wait_timeout.ToMilliseconds() - spent_ms, 0))
+            plan = Plan(Methods.await_applied.path, ask.SerializeToString(), Kind.READ, deadline, math.inf, "")
+            try:
+                propagation.CopyFrom((await self._send(Methods.await_applied, plan)).header.propagation)
+            except CallError:
+                break  # the answer says what is known: committed, and the wait was cut short
+        return response
+
+    def _complete(self, method: Method[Request, Response], request: Request) -> Any:
+        """Works on a copy: a request that the caller sends again is a new write, with a new id."""
+        if not isinstance(request, method.request):
+            raise TypeError(f"{method.path} takes a {method.request.__name__}, not a {type(request).__name__}")
+        sent: Any = copy_of(request)
+        sent.cluster_id = sent.cluster_id or self.cluster_id
+        options = getattr(sent, "options", None)
+        if method.kind is Kind.ONCE:
+            sent.options.request_id = sent.options.request_id or str(uuid.uuid4())
+        elif isinstance(options, v1.ReadOptions) and self._reads_own_writes and self.last_position is not None:
+            if options.consistency == v1.CONSISTENCY_LOCAL and not options.HasField("min_position"):
+                options.min_position.CopyFrom(self.last_position)
+        if (size := sent.ByteSize()) > MAX_REQUEST_BYTES:
+            raise CallError("INVALID_ARGUMENT", f"the request has {size} bytes, and a controller takes "
+                            f"{MAX_REQUEST_BYTES} at most", "REQUEST_TOO_LARGE")
+        return sent
+
+    async def _send(self, method: Method[Request, Response], plan: Plan) -> Response:
+        try:
+            endpoint, answer = await run_call(self._endpoints, plan)
+        except CallError as error:
+            if error.reason == "GENERATION_MISMATCH":
+                self.last_position = None  # or every later read would ask for it again
+            raise
+        response: Response = method.response.FromString(answer)
+        header = _header(response)
+        self._endpoints.on_answer(endpoint, header.node_id)
+        if header.leader_id == header.node_id:
+            self._endpoints.leader = endpoint
+        if header.applied.generation and not has_reached(self.last_position, header.applied):
+            self.last_position = copy_of(header.applied)
+        return response
+
+
+def _header(response: Any) -> v1.ResponseHeader:
+    header: v1.ResponseHeader = response.header
+    return header
+
+
+class Client(BaseClient):
+    """A client whose calls block. BaseClient explains the arguments."""
+
+    def _invoke(self, method: Method[Request, Response], request: Request, **options: Any) -> Response:
+        return self._loop.run(self._call(method, request, **options))
+
+    def close(self) -> None:
+        self._loop.close(self._endpoints.close)
+
+    def __enter__(self) -> "Client":
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
+
+
+class AsyncClient(BaseClient):
+    """A client whose calls are awaited, on any event loop. BaseClient explains the arguments."""
+
+    async def _invoke(self, method: Method[Request, Response], request: Request, **options: Any) -> Response:
+        return await self._loop.run_async(self._call(method, request, **options))
+
+    async def close(self) -> None:
+        await asyncio.to_thread(self._loop.close, self._endpoints.close)
+
+    async def __aenter__(self) -> "AsyncClient":
+        return self
+
+    async def __aexit__(self, *_: object) -> None:
+        await self.close()

@@ -1,0 +1,152 @@
+"""Which controller to try next, which node is where, and a connection to each."""
+import asyncio
+import dataclasses
+import re
+import time
+from typing import Iterable, Mapping
+
+import grpc
+
+from .connection import Connection
+from .errors import CallError
+from .loop import Loop
+from .tls import Credentials, Tls
+
+DEFAULT_PORT = 7400
+MAX_ENDPOINTS = 64
+# A controller gets the first to connect, and twice as much each time that was too little.
+CONNECT_S, MAX_CONNECT_S = 0.3, 2.4
+CHANNEL_OPTIONS: dict[str, int | str] = {
+    "grpc.keepalive_time_ms": 20_000,
+    "grpc.keepalive_timeout_ms": 5_000,
+    "grpc.http2.max_pings_without_data": 0,  # a subscriber only listens
+    "grpc.enable_http_proxy": 0,
+    "grpc.use_local_subchannel_pool": 1,  # else a new channel shares the connection of the one before
+    "grpc.max_receive_message_length": 16 << 20,
+}
+
+
+def parse_endpoints(given: str | Iterable[str]) -> list[str]:
+    endpoints: dict[str, None] = {}
+    for item in given.split(",") if isinstance(given, str) else given:
+        if not (item := item.strip(" \t\r\n\"'")):  # as an env file leaves them
+            continue
+        match = re.fullmatch(r"(\[[\w:.%]+\]|[\w.-]+)(?::([0-9]{1,5}))?", item)
+        if not match or not 1 <= (port := int(match[2] or DEFAULT_PORT)) <= 65535:
+            raise ValueError(f"endpoint {item!r} is not host:port with a port of 1 to 65535")
+        endpoints[f"{match[1]}:{port}"] = None
+    if not 1 <= len(endpoints) <= MAX_ENDPOINTS:
+        raise ValueError(f"{len(endpoints)} endpoints given; name 1 to {MAX_ENDPOINTS} as host:port,host:port")
+    return list(endpoints)
+
+
+@dataclasses.dataclass
+class _Place:
+    connection: Connection | None = None
+    dial: asyncio.Task[Connection | CallError] | None = None
+    connect_s: float = CONNECT_S
+    is_failing: bool = False
+    node_id: int | None = None  # who has answered there
+
+
+class Endpoints:
+    """Owned by a client, whose loop it starts; loop only."""
+
+    def __init__(self, given: str | Iterable[str], tls: Tls | None, options: Mapping[str, int | str]) -> None:
+        self.configured = parse_endpoints(given)
+        self._credentials = None if tls is None else Credentials(tls)
+        self._options = {**CHANNEL_OPTIONS, **options}
+        if tls is not None and tls.server_name:
+            self._options["grpc.ssl_target_name_override"] = tls.server_name
+        self._places = {endpoint: _Place() for endpoint in self.configured}
+        self._turn = 0
+        self.leader = ""
+        self.loop = Loop()
+
+    def preferred(self) -> str:
+        return self.leader or self.configured[self._turn]
+
+    def avoid(self, endpoint: str) -> None:
+        if self.leader == endpoint:
+            self.leader = ""
+        if self.configured[self._turn] == endpoint:
+            self._turn = (self._turn + 1) % len(self.configured)
+
+    def on_answer(self, endpoint: str, node_id: int) -> None:
+        place = self._place(endpoint)
+        if node_id >= 0 or place.node_id is None:
+            place.node_id = node_id
+
+    def leader_named_by(self, endpoint: str, error: CallError) -> str:
+        """Where to look for the leader that `endpoint` named; empty: nowhere in particular.
+
+        The configured endpoints go first: behind a NAT the advertised address may hold elsewhere only.
+        """
+        leader_id, advertised = error.number("leader_id"), error.metadata.get("leader_endpoint", "")
+        if leader_id < 0:
+            return ""
+        self.on_answer(endpoint, error.number("node_id"))
+        known = [name for name, place in self._places.items() if place.node_id == leader_id]
+        unmet = [name for name in self.configured
+                 if self._places[name].node_id is None and not self._places[name].is_failing]
+        found = next(iter(known + sorted(unmet, key=lambda name: name != advertised)), advertised)
+        if len(self.configured) == 1 and (found in ("", endpoint) or self._place(found).is_failing):
+            self._disconnect(self._place(endpoint))  # behind a load balancer a new connection meets another node
+        return "" if found == endpoint else found
+
+    async def connect(self, endpoint: str, deadline: float, is_only_choice: bool = False) -> Connection:
+        """Makes sure that somebody is there, so that a node that is down costs a write nothing."""
+        place = self._place(endpoint)
+        credentials = self._credentials.current() if self._credentials else None
+        if place.connection and not place.connection.is_retired and place.connection.credentials is credentials:
+            return place.connection
+        if place.dial is None or place.dial.done():
+            if is_only_choice:
+                place.connect_s = MAX_CONNECT_S
+            place.dial = asyncio.create_task(self._dial(endpoint, place, credentials))
+        dial = place.dial
+        await asyncio.wait([dial], timeout=deadline - time.monotonic())
+        result = dial.result() if dial.done() else CallError("DEADLINE_EXCEEDED", "no answer in time")
+        if isinstance(result, Connection):
+            return result
+        how = "by TLS" if credentials else "in plaintext"
+        raise CallError("UNAVAILABLE", f"no connection to {endpoint} {how}: {result.message}", retry="other_node")
+
+    async def _dial(self, endpoint: str, place: _Place, credentials: object) -> Connection | CallError:
+        self._disconnect(place)
+        target, options = f"dns:///{endpoint}", list(self._options.items())
+        channel = (grpc.insecure_channel(target, options) if credentials is None
+                   else grpc.secure_channel(target, credentials, options))
+        connection = Connection(self.loop, channel, credentials)
+        try:
+            await connection.probe(time.monotonic() + place.connect_s)
+        except CallError as error:
+            place.is_failing, place.node_id = True, None
+            # While another controller answers, one that hangs must not cost ever more time.
+            is_alone = all(self._places[name].is_failing for name in self.configured)
+            if error.code == "DEADLINE_EXCEEDED" and (is_alone or endpoint == self.leader):
+                place.connect_s = min(2 * place.connect_s, MAX_CONNECT_S)
+            return error
+        except asyncio.CancelledError:
+            connection.retire()
+            raise
+        place.connection, place.is_failing, place.connect_s = connection, False, CONNECT_S
+        return connection
+
+    def _place(self, endpoint: str) -> _Place:
+        if endpoint not in self._places:
+            if len(self._places) >= 2 * MAX_ENDPOINTS:
+                oldest_hint = list(self._places)[len(self.configured)]
+                self._disconnect(self._places.pop(oldest_hint))
+            self._places[endpoint] = _Place()
+        return self._places[endpoint]
+
+    @staticmethod
+    def _disconnect(place: _Place) -> None:
+        if place.connection is not None:
+            place.connection.retire()
+            place.connection = None
+
+    def close(self) -> None:
+        for place in self._places.values():
+            self._disconnect(place)

@@ -1,0 +1,111 @@
+"""The calls of the API. Each line gives Client a blocking method and AsyncClient a coroutine, both typed."""
+import functools
+from typing import TYPE_CHECKING, Any, Coroutine, Generic, Protocol, TypeVar, overload
+
+from google.protobuf.message import Message
+
+from . import v1
+from .retry import Kind
+
+if TYPE_CHECKING:
+    from .client import AsyncClient, Client
+
+Request = TypeVar("Request", bound=Message)
+Response = TypeVar("Response", bound=Message)
+In = TypeVar("In", contravariant=True)
+Out = TypeVar("Out", covariant=True)
+
+
+class Bound(Protocol[In, Out]):
+    def __call__(self, request: In, *, timeout: float | None = None, endpoint: str = "") -> Out:
+        """`timeout`: seconds for all attempts. `endpoint`: ask this node only, once, wherever the leader is."""
+
+
+class Method(Generic[Request, Response]):
+    def __init__(self, request: type[Request], response: type[Response], kind: Kind) -> None:
+        self.request, self.response, self.kind = request, response, kind
+        self.path: str = next(f"/{service.full_name}/{method.name}"
+                              for service in request.DESCRIPTOR.file.services_by_name.values()
+                              for method in service.methods
+                              if (method.input_type, method.output_type) == (request.DESCRIPTOR, response.DESCRIPTOR))
+
+    @overload
+    def __get__(self, client: None, owner: object) -> "Method[Request, Response]":
+        ...
+
+    @overload
+    def __get__(self, client: "Client", owner: object) -> Bound[Request, Response]:
+        ...
+
+    @overload
+    def __get__(self, client: "AsyncClient", owner: object) -> Bound[Request, Coroutine[Any, Any, Response]]:
+        ...
+
+    def __get__(self, client: Any, owner: object) -> object:
+        return self if client is None else functools.partial(client._invoke, self)
+
+
+class Methods:
+    """The .proto files say what each does."""
+
+    commit = Method(v1.CommitRequest, v1.CommitResponse, Kind.ONCE)
+    await_applied = Method(v1.AwaitAppliedRequest, v1.AwaitAppliedResponse, Kind.READ)
+
+    put_entry = Method(v1.PutEntryRequest, v1.PutEntryResponse, Kind.ONCE)
+    get_entry = Method(v1.GetEntryRequest, v1.GetEntryResponse, Kind.READ)
+    delete_entry = Method(v1.DeleteEntryRequest, v1.DeleteEntryResponse, Kind.ONCE)
+    list_entries = Method(v1.ListEntriesRequest, v1.ListEntriesResponse, Kind.READ)
+    list_entry_namespaces = Method(v1.ListEntryNamespacesRequest, v1.ListEntryNamespacesResponse, Kind.READ)
+
+    create_topics = Method(v1.CreateTopicsRequest, v1.CreateTopicsResponse, Kind.ONCE)
+    delete_topics = Method(v1.DeleteTopicsRequest, v1.DeleteTopicsResponse, Kind.ONCE)
+    create_partitions = Method(v1.CreatePartitionsRequest, v1.CreatePartitionsResponse, Kind.ONCE)
+    alter_partition = Method(v1.AlterPartitionRequest, v1.AlterPartitionResponse, Kind.ONCE)
+    list_topics = Method(v1.ListTopicsRequest, v1.ListTopicsResponse, Kind.READ)
+    get_topic = Method(v1.GetTopicRequest, v1.GetTopicResponse, Kind.READ)
+    elect_leaders = Method(v1.ElectLeadersRequest, v1.ElectLeadersResponse, Kind.ONCE)
+    alter_partition_reassignments = Method(
+        v1.AlterPartitionReassignmentsRequest, v1.AlterPartitionReassignmentsResponse, Kind.ONCE)
+    list_partition_reassignments = Method(
+        v1.ListPartitionReassignmentsRequest, v1.ListPartitionReassignmentsResponse, Kind.READ)
+    describe_partitions = Method(v1.DescribePartitionsRequest, v1.DescribePartitionsResponse, Kind.READ)
+
+    alter_configs = Method(v1.AlterConfigsRequest, v1.AlterConfigsResponse, Kind.ONCE)
+    describe_configs = Method(v1.DescribeConfigsRequest, v1.DescribeConfigsResponse, Kind.READ)
+
+    alter_client_quotas = Method(v1.AlterClientQuotasRequest, v1.AlterClientQuotasResponse, Kind.ONCE)
+    describe_client_quotas = Method(v1.DescribeClientQuotasRequest, v1.DescribeClientQuotasResponse, Kind.READ)
+
+    create_acls = Method(v1.CreateAclsRequest, v1.CreateAclsResponse, Kind.IDEMPOTENT)
+    delete_acls = Method(v1.DeleteAclsRequest, v1.DeleteAclsResponse, Kind.ONCE)
+    describe_acls = Method(v1.DescribeAclsRequest, v1.DescribeAclsResponse, Kind.READ)
+
+    alter_user_scram_credentials = Method(
+        v1.AlterUserScramCredentialsRequest, v1.AlterUserScramCredentialsResponse, Kind.ONCE)
+    describe_user_scram_credentials = Method(
+        v1.DescribeUserScramCredentialsRequest, v1.DescribeUserScramCredentialsResponse, Kind.READ)
+
+    update_features = Method(v1.UpdateFeaturesRequest, v1.UpdateFeaturesResponse, Kind.ONCE)
+    describe_features = Method(v1.DescribeFeaturesRequest, v1.DescribeFeaturesResponse, Kind.READ)
+
+    allocate_producer_ids = Method(v1.AllocateProducerIdsRequest, v1.AllocateProducerIdsResponse, Kind.IDEMPOTENT)
+
+    drain_broker = Method(v1.DrainBrokerRequest, v1.DrainBrokerResponse, Kind.IDEMPOTENT)
+    undrain_broker = Method(v1.UndrainBrokerRequest, v1.UndrainBrokerResponse, Kind.IDEMPOTENT)
+    get_broker = Method(v1.GetBrokerRequest, v1.GetBrokerResponse, Kind.READ)
+    register_broker = Method(v1.RegisterBrokerRequest, v1.RegisterBrokerResponse, Kind.IDEMPOTENT)
+    heartbeat = Method(v1.HeartbeatRequest, v1.HeartbeatResponse, Kind.IDEMPOTENT)
+    acknowledge_metadata = Method(v1.AcknowledgeMetadataRequest, v1.AcknowledgeMetadataResponse, Kind.IDEMPOTENT)
+    unregister_broker = Method(v1.UnregisterBrokerRequest, v1.UnregisterBrokerResponse, Kind.ONCE)
+    list_brokers = Method(v1.ListBrokersRequest, v1.ListBrokersResponse, Kind.READ)
+
+    describe_quorum = Method(v1.DescribeQuorumRequest, v1.DescribeQuorumResponse, Kind.READ)
+    describe_cluster = Method(v1.DescribeClusterRequest, v1.DescribeClusterResponse, Kind.READ)
+    add_voter = Method(v1.AddVoterRequest, v1.AddVoterResponse, Kind.WRITE)
+    remove_voter = Method(v1.RemoveVoterRequest, v1.RemoveVoterResponse, Kind.WRITE)
+    update_voter = Method(v1.UpdateVoterRequest, v1.UpdateVoterResponse, Kind.WRITE)
+    transfer_leadership = Method(v1.TransferLeadershipRequest, v1.TransferLeadershipResponse, Kind.WRITE)
+
+    trigger_snapshot = Method(v1.TriggerSnapshotRequest, v1.TriggerSnapshotResponse, Kind.IDEMPOTENT)
+    digest_metadata = Method(v1.DigestMetadataRequest, v1.DigestMetadataResponse, Kind.READ)
+    list_commits = Method(v1.ListCommitsRequest, v1.ListCommitsResponse, Kind.READ)

@@ -1,0 +1,89 @@
+"""The one retry loop."""
+import asyncio
+import dataclasses
+import enum
+import random
+import time
+from typing import Iterator
+
+from .endpoints import MAX_CONNECT_S, Endpoints
+from .errors import CallError
+
+ATTEMPT_S = 3.0  # a node that hangs must not take the whole time of a call
+TRANSPORT_CODES = ("UNAVAILABLE", "DEADLINE_EXCEEDED", "CANCELLED")
+
+
+class Kind(enum.Enum):
+    """Whether a request may be sent twice."""
+
+    READ = enum.auto()  # changes nothing
+    IDEMPOTENT = enum.auto()  # the second time changes nothing
+    ONCE = enum.auto()  # carries a request_id
+    WRITE = enum.auto()  # is sent again only when it is known not to have been executed
+
+
+@dataclasses.dataclass
+class Plan:
+    path: str
+    request: bytes
+    kind: Kind
+    deadline: float
+    attempt_s: float
+    pinned: str  # set: this endpoint only, one attempt
+
+
+def backoff(first: float, longest: float) -> Iterator[float]:
+    """Growing pauses with jitter, so that the clients of a failed leader do not come back in step."""
+    while True:
+        yield random.uniform(first / 2, first)
+        first = min(2 * first, longest)
+
+
+def may_retry(error: CallError, kind: Kind) -> bool:
+    if error.outcome == "not_executed":
+        return error.retry in ("other_node", "same_node")
+    if error.outcome == "committed" or kind is Kind.WRITE:
+        return False
+    return error.retry != "no" if error.reason else error.code in TRANSPORT_CODES
+
+
+async def run_call(endpoints: Endpoints, plan: Plan) -> tuple[str, bytes]:
+    """Returns who answered, and what."""
+    pauses = backoff(0.02, 0.25)
+    moves = 0
+    got_lost = False  # an attempt of a write may have been carried out
+    while True:
+        endpoint = plan.pinned or endpoints.preferred()
+        try:
+            return endpoint, await _attempt(endpoints, endpoint, plan)
+        except CallError as failure:
+            error = failure
+        got_lost |= error.outcome == "unknown" and plan.kind in (Kind.ONCE, Kind.WRITE)
+        goes_on = may_retry(error, plan.kind) and not plan.pinned
+        if goes_on or not error.reason:
+            endpoints.avoid(endpoint)
+        if not goes_on:
+            break
+        endpoints.leader = endpoints.leader_named_by(endpoint, error) or endpoints.leader
+        # A few moves are free. Then the whole round has been asked, and only time can help.
+        moves, pause = moves + 1, 0.0
+        if error.retry == "same_node" or moves > max(len(endpoints.configured), 2):
+            moves, pause = 0, max(next(pauses), error.retry_delay)
+        if time.monotonic() + pause >= plan.deadline:
+            break
+        await asyncio.sleep(pause)
+    if got_lost and (not error.reason or error.retry in ("other_node", "same_node")):
+        # Nobody who could know the request was reached since. Never UNAVAILABLE (API promise E2).
+        code = "DEADLINE_EXCEEDED" if error.code == "DEADLINE_EXCEEDED" else "UNKNOWN"
+        raise CallError(code, error.message, "OUTCOME_UNKNOWN", "unknown", "read_again_first")
+    if got_lost and error.reason == "REQUEST_TIMED_OUT":
+        error.outcome = "unknown"  # its "not_executed" speaks of the last attempt alone
+    raise error
+
+
+async def _attempt(endpoints: Endpoints, endpoint: str, plan: Plan) -> bytes:
+    connection = await endpoints.connect(endpoint, plan.deadline, is_only_choice=bool(plan.pinned))
+    if plan.kind is Kind.WRITE:  # it has one attempt, which a connection that has died must not use up
+        await connection.probe(min(plan.deadline, time.monotonic() + MAX_CONNECT_S))
+        return await connection.call(plan.path, plan.request, plan.deadline)
+    return await connection.call(plan.path, plan.request, min(plan.deadline, time.monotonic() + plan.attempt_s))

@@ -1,0 +1,124 @@
+"""Keeps a stream of the metadata open."""
+import asyncio
+import itertools
+import logging
+import math
+import random
+from collections import deque
+from typing import Callable
+
+from . import v1
+from .client import BaseClient
+from .connection import Stream
+from .errors import CallError
+from .loop import Feed
+from .retry import backoff
+from .snapshot import copy_of
+from .stream_assembler import BrokenPromise, StreamAssembler, Update
+
+HELLO_S = 4.0  # longer than a controller that is behind waits before it says GoAway
+MIN_SILENCE_S = 0.5
+SILENT_BOOKMARK_INTERVALS = 3
+POSITION_IS_OF_NO_USE = ("GENERATION_MISMATCH", "POSITION_DISCARDED", "POSITION_OUT_OF_RANGE")
+
+log = logging.getLogger("kvorum")
+
+
+class Subscription(Feed[Update]):
+    """Snapshots and whole commits, each once and in order, for a reader that keeps the state itself.
+
+    `request` has the filter, the position to resume from, and so on. After any break the stream is resumed,
+    on another controller. Iteration raises CallError if the cluster refuses the request for good.
+    """
+
+    def __init__(self, client: BaseClient, request: v1.SubscribeRequest | None = None) -> None:
+        super().__init__(client._loop)
+        self._endpoints = client._endpoints
+        self._request = v1.SubscribeRequest(cluster_id=client.cluster_id)
+        self._request.MergeFrom(request or v1.SubscribeRequest())
+        resume_from = self._request.resume_from if self._request.HasField("resume_from") else None
+        self._assembler = StreamAssembler(resume_from, self._request.resume_filter_id)
+        self._updates: deque[Update] = deque()  # of one message: a slow reader holds the stream up
+        self._broker_epoch: Callable[[], int] = lambda: -1
+        self.endpoint = ""  # that serves, or was tried last
+        self.last_error = ""  # why the last stream ended
+        self.broken_promise_count = 0  # gaps, duplicates and malformed updates, none of which was delivered
+
+    @property
+    def is_live(self) -> bool:
+        """Whether a stream is open and past its snapshot."""
+        return self._assembler.is_live
+
+    def _has_more(self) -> bool:
+        return bool(self._updates)
+
+    def _take(self) -> Update | None:
+        if not self._updates:
+            return None
+        update = self._updates.popleft()
+        if not self._updates:
+            self._changed.notify()
+        return update
+
+    async def _run(self) -> None:
+        configured = self._endpoints.configured
+        turns = itertools.cycle(random.sample(configured, len(configured)))  # so that subscribers spread
+        hint, pauses = "", backoff(0.02, 0.5)
+        while True:
+            self.endpoint = hint or next(turns)
+            try:
+                hint = await self._follow()
+                if self.is_live:
+                    pauses = backoff(0.02, 0.5)
+            finally:
+                self._assembler.on_stream_start()
+                self._changed.notify()
+            log.info("the stream of %s ended: %s", self.endpoint, self.last_error)
+            await asyncio.sleep(next(pauses))
+
+    def _next_request(self) -> v1.SubscribeRequest:
+        request = copy_of(self._request)
+        request.ClearField("resume_from")
+        request.resume_filter_id = 0
+        if self._assembler.position is not None:
+            request.resume_from.CopyFrom(self._assembler.position)
+            request.resume_filter_id = self._assembler.filter_id
+        if (epoch := self._broker_epoch()) >= 0:
+            request.broker_epoch = epoch
+        return request
+
+    async def _follow(self) -> str:
+        """Reads one stream to its end. Returns where to go on; empty: anywhere."""
+        try:
+            connection = await self._endpoints.connect(self.endpoint, math.inf)
+            request = self._next_request().SerializeToString()
+            with connection.stream("/kvorum.v1.MetadataStreamService/Subscribe", request) as stream:
+                return await self._read(stream)
+        except BrokenPromise as problem:
+            self.broken_promise_count += 1
+            self.last_error = str(problem)
+            return ""
+        except CallError as error:
+            self.last_error = str(error)
+            if error.is_permanent:
+                raise
+            if error.reason in POSITION_IS_OF_NO_USE:
+                self._assembler.position = None
+            return self._endpoints.leader_named_by(self.endpoint, error)
+
+    async def _read(self, stream: Stream) -> str:
+        silence = HELLO_S
+        while True:
+            await self._changed.until(lambda: not self._updates)
+            if (message := await stream.read(silence)) is None:
+                self.last_error = "the controller closed the stream"
+                return self.endpoint if self.is_live else ""  # it was old, no more
+            for update in v1.SubscribeResponse.FromString(message).updates:
+                if update.HasField("go_away"):
+                    self.last_error = f"GoAway: {update.go_away.message!r}"
+                    return str(update.go_away.hint)
+                self._updates.extend(self._assembler.on_update(update))
+            if (hello := self._assembler.hello) is not None:
+                silence = max(MIN_SILENCE_S, SILENT_BOOKMARK_INTERVALS * hello.bookmark_interval_ms / 1000)
+            self._changed.notify()
+            await asyncio.sleep(0)  # heartbeats get their turn, however fast messages come
