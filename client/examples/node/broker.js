@@ -1,0 +1,182 @@
+#!/usr/bin/env node
+// A small broker from the .proto files and gRPC alone, as client/BROKERS.md describes it.
+// Run it with: npm ci && node broker.js --id 7
+'use strict';
+const crypto = require('node:crypto');
+const fs = require('node:fs');
+const path = require('node:path');
+const {setTimeout: sleep} = require('node:timers/promises');
+const {parseArgs} = require('node:util');
+const grpc = require('@grpc/grpc-js');
+const loader = require('@grpc/proto-loader');
+
+const CALL_MS = 2000, HEARTBEAT_MS = 500, RETRY_MS = 50, HELLO_MS = 4000, SHUTDOWN_MS = 10000;
+
+const {values: args} = parseArgs({strict: false, options: {
+  'id': {type: 'string'},
+  'endpoints': {type: 'string', default: 'localhost:7400'},
+  'tls-directory': {type: 'string', default: process.env.KVORUM_TLS_DIRECTORY ?? ''},
+  'until': {type: 'string', default: ''},
+}});
+if (!/^-?\d{1,9}$/.test(args.id) || Object.keys(args).length > 4) {
+  fail(new Error('usage: broker.js --id 7 [--endpoints a:7400,b:7400] [--tls-directory DIR] [--until KEY]'));
+}
+const brokerId = Number(args.id);
+
+// 64-bit numbers stay strings: a generation does not fit a Number.
+const schema = loader.loadSync(
+    ['kvorum/v1/broker.proto', 'kvorum/v1/stream.proto', 'google/rpc/status.proto', 'google/rpc/error_details.proto'],
+    {includeDirs: [path.join(__dirname, '../../../protos')], longs: String, defaults: true, oneofs: true});
+const {v1} = grpc.loadPackageDefinition(schema).kvorum;
+const pem = (name) => fs.readFileSync(path.join(args['tls-directory'], name));
+const credentials = args['tls-directory'] ?
+    grpc.credentials.createSsl(pem('ca.crt'), pem('tls.key'), pem('tls.crt')) : grpc.credentials.createInsecure();
+const connect = (Service) => args.endpoints.split(',').map((endpoint) => new Service(endpoint.trim(), credentials, {
+  'grpc.initial_reconnect_backoff_ms': 100, 'grpc.max_reconnect_backoff_ms': 500,
+  'grpc.max_receive_message_length': 16 << 20, 'grpc.enable_http_proxy': 0,
+}));
+const controllers = connect(v1.BrokerService);
+
+let turn = 0;         // of the controller that is taken to lead
+let brokerEpoch;      // undefined: not registered
+let generation;       // of the leader's last answer
+let position;         // all below it is applied; undefined: nothing is
+let entries = new Map();
+let isLeaving = false;
+let isAcknowledging = false;
+
+function fail(error) {
+  console.error(errorInfo(error)?.reason ?? 'error', error.message);
+  process.exit(1);
+}
+
+// Undefined if the error is the transport's.
+function errorInfo(error) {
+  const [status] = error.metadata?.get('grpc-status-details-bin') ?? [];
+  const detail = status && schema['google.rpc.Status'].deserialize(status).details
+      .find((any) => any.type_url.endsWith('/google.rpc.ErrorInfo'));
+  return detail && schema['google.rpc.ErrorInfo'].deserialize(detail.value);
+}
+
+// Asks one controller after the other until the leader answers. All calls of a session are safe to repeat.
+async function call(method, makeRequest) {
+  for (;; await sleep(RETRY_MS)) {
+    const asked = turn;
+    const [error, answer] = await new Promise((resolve) =>
+      controllers[asked][method](makeRequest(), {deadline: Date.now() + CALL_MS}, (...result) => resolve(result)));
+    if (!error) {
+      generation = answer.header.committed.generation;
+      return answer;
+    }
+    if (errorInfo(error)?.metadata.retry === 'no') throw error;
+    if (turn === asked) turn = (asked + 1) % controllers.length;
+  }
+}
+
+// An offset from before a restore says nothing of this log.
+const report = () => ({brokerId, brokerEpoch, appliedOffset: position?.generation === generation ? position.offset : 0});
+
+async function register() {
+  const request = {brokerId, incarnationId: crypto.randomBytes(16),
+                   endpoints: [{name: 'PLAINTEXT', host: 'localhost', port: 9092}]};
+  ({brokerEpoch} = await call('registerBroker', () => request));
+  console.log(`registered broker ${brokerId} with epoch ${brokerEpoch}`);
+}
+
+// Until the broker may exit.
+async function heartbeats() {
+  let hold;  // the open call by which the leader notices that this process is gone
+  for (;;) {
+    if (hold?.turn !== turn || hold.isOver) {
+      hold?.call.cancel();
+      const next = hold = {turn};
+      next.call = controllers[turn].holdSession({brokerId, brokerEpoch}, () => next.isOver = true);
+    }
+    try {
+      const answer = await call('heartbeat', () => ({...report(), wantShutdown: isLeaving}));
+      if (answer.shouldShutdown) return;
+      await sleep(answer.isFenced || isLeaving ? 2 * RETRY_MS : HEARTBEAT_MS);
+    } catch (error) {
+      const reason = errorInfo(error)?.reason;
+      if (reason === 'STALE_BROKER_EPOCH' || reason === 'BROKER_ID_NOT_REGISTERED') await register();
+      else if (reason === 'INVALID_REQUEST') await sleep(HEARTBEAT_MS);  // beyond a recovered log; a snapshot comes
+      else throw error;
+    }
+  }
+}
+
+// One call at a time; what is applied meanwhile goes into the next.
+async function acknowledge() {
+  if (isAcknowledging) return;
+  isAcknowledging = true;
+  for (let told; told !== position;) {
+    told = position;
+    await call('acknowledgeMetadata', report).catch(() => {});  // the next heartbeat is refused too, and acts on it
+  }
+  isAcknowledging = false;
+}
+
+function leave() {
+  isLeaving = true;
+  if (brokerEpoch === undefined) process.exit(0);
+  setTimeout(() => fail(new Error('no controller let the broker go')), SHUTDOWN_MS);
+}
+
+function apply(records, state) {
+  for (const {record: kind, entry, removeEntry} of records) {
+    if (kind === undefined) throw new Error('a record of a kind that this broker does not know');
+    if (entry?.namespace === '') state.set(entry.key, entry.value);
+    if (removeEntry?.namespace === '') state.delete(removeEntry.key);
+  }
+}
+
+function appliedTo(end) {
+  position = end;
+  console.log(`applied ${end.offset} epoch ${end.epoch}: ${entries.size} entries`);
+  acknowledge();
+  if (entries.has(args.until)) leave();
+}
+
+// Half a snapshot or half a commit goes with the stream that brought it.
+async function read(stream) {
+  let incoming = new Map(), parts = [], silenceMs = HELLO_MS;
+  let timer = setTimeout(() => stream.cancel(), silenceMs);
+  for await (const {updates} of stream) {
+    for (const {hello, reset, snapshotChunk, snapshotEnd, commit, goAway} of updates) {
+      if (goAway) return;
+      if (hello) silenceMs = Math.max(500, 3 * hello.bookmarkIntervalMs);
+      if (reset) [incoming, parts] = [new Map(), []];
+      if (snapshotChunk) apply(snapshotChunk.records, incoming);
+      if (snapshotEnd) {
+        entries = incoming;
+        appliedTo(snapshotEnd.position);
+      }
+      if (commit && parts.push(commit.records) >= commit.partCount) {
+        apply(parts.splice(0).flat(), entries);
+        appliedTo(commit.to);
+      }
+    }
+    clearTimeout(timer);
+    timer = setTimeout(() => stream.cancel(), silenceMs);
+  }
+}
+
+async function follow() {
+  const sources = connect(v1.MetadataStreamService);
+  for (let next = crypto.randomInt(sources.length); ; next++, await sleep(RETRY_MS)) {
+    const stream = sources[next % sources.length].subscribe({brokerId, brokerEpoch, resumeFrom: position});
+    try {
+      await read(stream);
+    } catch (error) {
+      const info = errorInfo(error);
+      if (!error.metadata || info?.metadata.retry === 'no') throw error;
+      if (['GENERATION_MISMATCH', 'POSITION_DISCARDED', 'POSITION_OUT_OF_RANGE'].includes(info?.reason)) {
+        position = undefined;
+      }
+    }
+    stream.on('error', () => {}).cancel();
+  }
+}
+
+process.on('SIGINT', leave).on('SIGTERM', leave);
+register().then(() => Promise.race([heartbeats(), follow()])).then(() => process.exit(0), fail);
