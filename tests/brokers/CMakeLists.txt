@@ -1,0 +1,29 @@
+# The C++ examples of client/README.md are built as they stand there: each block that begins with
+# "// NAME.cc" becomes the program readme_NAME, which pages_test runs.
+set(readme ${PROJECT_SOURCE_DIR}/client/README.md)
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${readme})
+file(READ ${readme} rest)
+while(rest MATCHES "```cpp\n// ([a-z_]+)\\.cc([^`]*)```(.*)")
+  set(program readme_${CMAKE_MATCH_1})
+  set(source "//${CMAKE_MATCH_2}")
+  set(rest "${CMAKE_MATCH_3}")
+  file(CONFIGURE OUTPUT ${program}.cc CONTENT "@source@" @ONLY)
+  kvorum_binary(${program} SOURCES ${CMAKE_CURRENT_BINARY_DIR}/${program}.cc DEPS kvorum_client)
+  target_compile_options(${program} PRIVATE ${KVORUM_TEST_OPTIONS})
+  add_dependencies(tested ${program})
+endwhile()
+add_dependencies(tested small_broker)
+
+function(brokers_test name script)
+  add_test(NAME ${name} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/${script}
+                                ${CMAKE_RUNTIME_OUTPUT_DIRECTORY} ${ARGN})
+  set_tests_properties(${name} PROPERTIES LABELS integration TIMEOUT 300 SKIP_RETURN_CODE 77)
+endfunction()
+
+brokers_test(broker_cpp_test broker_test.py $<TARGET_FILE:small_broker>)
+brokers_test(broker_python_test broker_test.py ${PROJECT_SOURCE_DIR}/client/examples/broker.py)
+brokers_test(broker_node_test node_broker_test.sh ${CMAKE_CURRENT_BINARY_DIR}/node)
+brokers_test(pages_test pages_test.py)
+foreach(subject client metadata scripted package)
+  brokers_test(python_${subject}_test python_${subject}_test.py)
+endforeach()

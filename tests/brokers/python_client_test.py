@@ -1,0 +1,131 @@
+#!/usr/bin/python3
+"""Calls of the Python client to real controllers."""
+import asyncio
+import os
+import re
+import shutil
+import signal
+import threading
+import time
+import unittest
+from concurrent.futures import ThreadPoolExecutor
+
+from from_clone import BIN, kvorum, put, v1
+from quorum import PATIENCE_S, TOP, Quorum, eventually
+
+
+def create(key):
+    """Is refused if it is carried out twice."""
+    return v1.PutEntryRequest(key=key, expected_version=0)
+
+
+class FailoverTest(unittest.TestCase):
+    def setUp(self):
+        self.quorum = self.enterContext(Quorum(BIN))
+        self.leader = self.quorum.nodes[self.quorum.leader()]
+
+    def test_threads_and_tasks_write_exactly_once_while_the_leader_is_killed(self):
+        client = self.enterContext(kvorum.Client(self.quorum.endpoints, timeout=PATIENCE_S))
+        cache = self.enterContext(kvorum.Cache(client, v1.SubscribeRequest(source=v1.SOURCE_LEADER)))
+
+        async def writer(tasks, name):
+            for number in range(10):
+                await tasks.put_entry(create(f"task-{name}-{number}"))
+                if (name, number) == (0, 2):
+                    self.leader.popen.kill()
+
+        async def writers():
+            async with kvorum.AsyncClient(self.quorum.endpoints, timeout=PATIENCE_S) as tasks:
+                await asyncio.gather(*(writer(tasks, name) for name in range(30)))
+
+        with ThreadPoolExecutor(8) as pool:
+            answers = pool.map(client.put_entry, (create(f"thread-{number}") for number in range(300)))
+            asyncio.run(writers())
+            self.assertEqual(len(list(answers)), 300)
+        self.assertEqual(len(cache.wait_for(put(client, "last")).entries), 601)
+        self.assertEqual(cache.subscription.broken_promise_count, 0)
+
+    def test_follows_a_hint_and_gets_past_a_frozen_leader(self):
+        leader = self.quorum.leader()
+        follower = self.quorum.addresses[leader % 3 + 1]
+        client = self.enterContext(kvorum.Client(follower, timeout=PATIENCE_S))
+        put(client, "before")
+        with self.assertRaisesRegex(kvorum.CallError, "NOT_CONTROLLER") as refused:
+            client.put_entry(create("pinned"), endpoint=follower)
+        self.assertEqual(refused.exception.number("leader_id"), leader)
+        self.leader.popen.send_signal(signal.SIGSTOP)
+        self.assertNotEqual(client.put_entry(create("after")).header.node_id, leader)
+
+
+class OneControllerTest(unittest.TestCase):
+    def test_refusals_say_that_nothing_was_done(self):
+        quorum = self.enterContext(Quorum(BIN, size=1))
+        client = self.enterContext(kvorum.Client(quorum.endpoints, cluster_id="another"))
+        self.assertRaisesRegex(kvorum.CallError, "INCONSISTENT_CLUSTER_ID", put, client, "key")
+        self.assertRaisesRegex(kvorum.CallError, "INCONSISTENT_CLUSTER_ID", kvorum.Cache(client).__enter__)
+        self.assertRaisesRegex(kvorum.CallError, "REQUEST_TOO_LARGE", put, client, "k" * 5_000_000)
+        self.assertRaisesRegex(TypeError, "takes a GetEntryRequest", client.get_entry, create("key"))
+        quorum.nodes[1].kill()
+        client = self.enterContext(kvorum.Client(quorum.endpoints, timeout=0.2))
+        with self.assertRaisesRegex(kvorum.CallError, f"no connection to {quorum.endpoints}") as refused:
+            put(client, "key")
+        self.assertEqual((refused.exception.code, refused.exception.outcome), ("UNAVAILABLE", "not_executed"))
+        self.assertRaisesRegex(kvorum.CallError, "no snapshot came", kvorum.Cache(client).__enter__)
+
+    def test_closing_wakes_readers_and_leaves_nothing_behind(self):
+        quorum = self.enterContext(Quorum(BIN, size=1))
+
+        def use():
+            with ThreadPoolExecutor() as pool, kvorum.Client(quorum.endpoints) as client, kvorum.Watch(client) as watch:
+                reader = pool.submit(list, watch)
+                watch.wait_for(put(client, "key"))
+                client.close()
+                self.assertRaises(kvorum.ClosedError, reader.result, PATIENCE_S)
+                self.assertRaises(kvorum.ClosedError, put, client, "key")
+
+        use()
+        threads, files = threading.active_count(), len(os.listdir("/proc/self/fd"))
+        for _ in range(10):
+            use()
+        eventually(lambda: threading.active_count() <= threads and len(os.listdir("/proc/self/fd")) < files + 5)
+
+    def test_tls_takes_up_renewed_files_and_checks_the_server(self):
+        quorum = self.enterContext(Quorum(BIN, size=1, secure=True))
+        own = shutil.copytree(quorum.certificates / "broker-1", quorum.folder / "own")
+        client = self.enterContext(kvorum.Client(quorum.endpoints, tls=kvorum.Tls(own)))
+        shutil.copy(quorum.certificates / "admin/tls.key", own)
+        self.assertRaisesRegex(ValueError, "are not a certificate and its", kvorum.Client, tls=kvorum.Tls(own))
+        time.sleep(kvorum.tls.LOOK_INTERVAL_S)
+        self.assertRaisesRegex(kvorum.CallError, "ENTRY_AUTHORIZATION_FAILED", put, client, "key")
+        shutil.copy(quorum.certificates / "admin/tls.crt", own)
+        time.sleep(kvorum.tls.LOOK_INTERVAL_S)
+        put(client, "key")
+        for tls in (None, kvorum.Tls(own, server_name="somebody-else")):
+            with kvorum.Client(quorum.endpoints, tls=tls, timeout=0.3) as other:
+                self.assertRaisesRegex(kvorum.CallError, "no connection", put, other, "key")
+
+
+class ArgumentsTest(unittest.TestCase):
+    def test_endpoints_are_read_as_people_write_them(self):
+        self.assertEqual(kvorum.endpoints.parse_endpoints('"a, b:1,,[::1],a:7400"\r\n'),
+                         ["a:7400", "b:1", "[::1]:7400"])
+        for bad in ("", "a:0", "a:65536", "a:b", "http://a:1", "::1", "a b", [f"h{n}" for n in range(65)]):
+            self.assertRaises(ValueError, kvorum.endpoints.parse_endpoints, bad)
+
+    def test_what_cannot_work_is_refused_at_once(self):
+        for timeout in (0, -1, float("nan"), float("inf")):
+            self.assertRaisesRegex(ValueError, "timeout is", kvorum.Client, timeout=timeout)
+        self.assertRaisesRegex(ValueError, "needs a directory", kvorum.Client, tls=kvorum.Tls())
+        self.assertRaisesRegex(OSError, "ca.crt", kvorum.Client, tls=kvorum.Tls(BIN / "missing"))
+        with kvorum.Client() as client:
+            self.assertRaisesRegex(RuntimeError, "inside `with`", next, kvorum.Watch(client))
+
+    def test_it_has_every_call_of_the_cpp_client(self):
+        theirs = set(re.findall(r"\(\s*v1::(\w+Request) request", (TOP / "client/controller_client.h").read_text()))
+        ours = {each.request.__name__ for each in vars(kvorum.methods.Methods).values() if hasattr(each, "request")}
+        self.assertGreater(len(theirs), 40)
+        self.assertEqual(theirs - ours, set())
+
+
+if __name__ == "__main__":
+    unittest.main()

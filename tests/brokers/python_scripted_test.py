@@ -1,0 +1,163 @@
+#!/usr/bin/python3
+"""The Python client with a gRPC server that follows a script: what no real controller does on demand."""
+import threading
+import unittest
+from concurrent.futures import ThreadPoolExecutor
+
+import grpc
+from from_clone import kvorum, put, registration, v1
+from quorum import PATIENCE_S, eventually
+
+LOST = object()  # the call ends as if its connection had broken
+
+
+class Script(grpc.GenericRpcHandler):
+    """Each call of a method gets the next of its answers, and the last one again. A list is a stream that then
+    falls silent."""
+
+    def __init__(self, answers):
+        self.answers, self.requests = answers, {name: [] for name in answers}
+
+    def service(self, details):
+        name = details.method.split("/")[-1]
+        if name in self.answers:
+            return grpc.unary_stream_rpc_method_handler(lambda *call: self.answer(name, *call))
+
+    def answer(self, name, request, context):
+        self.requests[name].append(request)
+        answer = self.answers[name][:len(self.requests[name])][-1]
+        if answer is LOST:
+            context.abort(grpc.StatusCode.UNAVAILABLE, "lost\n\x1b[2J")
+        if isinstance(answer, tuple):
+            code, reason = answer
+            info = kvorum.errors.ErrorInfo(domain="kvorum", reason=reason, metadata={"outcome": "not_executed"})
+            detail = {"type_url": "type.googleapis.com/google.rpc.ErrorInfo", "value": info.SerializeToString()}
+            status = kvorum.errors.Status(details=[detail]).SerializeToString()
+            context.set_trailing_metadata([("grpc-status-details-bin", status)])
+            context.abort(code, reason)
+        yield (v1.SubscribeResponse(updates=answer) if isinstance(answer, list) else answer).SerializeToString()
+        ended = threading.Event()
+        if isinstance(answer, list) and context.add_callback(ended.set):
+            ended.wait(PATIENCE_S)
+
+
+def at(offset, generation=1):
+    return v1.Position(generation=generation, offset=offset)
+
+
+def entries(keys, version):
+    return [{"entry": {"key": key, "version": version}} for key in keys]
+
+
+def snapshot(offset, keys):
+    return [{"snapshot_chunk": {"records": entries(keys, 1)}}, {"snapshot_end": {"position": at(offset)}}]
+
+
+def commit(start, keys, **more):
+    return {"commit": {"from": start, "to": at(start + 2), "records": entries(keys, start), **more}}
+
+
+FRESH = {"hello": {"snapshot_follows": True, "filter_id": 77}}
+BEGIN = [FRESH, *snapshot(10, "a")]
+GO_AWAY = {"go_away": {}}
+
+
+class ScriptedTest(unittest.TestCase):
+    def connect(self, **answers):
+        self.script = Script(answers)
+        server = grpc.server(ThreadPoolExecutor(8), [self.script])
+        port = server.add_insecure_port("127.0.0.1:0")
+        server.start()
+        self.addCleanup(server.stop, None)
+        return self.enterContext(kvorum.Client(f"127.0.0.1:{port}", reads_own_writes=True))
+
+    def sent(self, name, kind):
+        return [kind.FromString(request) for request in self.script.requests[name]]
+
+    def follow(self, *streams):
+        """The offset and the keys after each of the first two steps."""
+        with kvorum.Watch(self.connect(Subscribe=streams)) as watch:
+            return [(next(watch).position.offset, "".join(watch.snapshot().entries)) for _ in range(2)]
+
+    def test_a_stream_that_breaks_is_resumed_and_leaves_no_trace(self):
+        half = commit(10, "x", part_count=2)
+        for name, updates in {
+            "silence": [], "half a commit": [half, GO_AWAY], "a part twice": [half, half],
+            "a duplicate": [commit(8, "x")],
+            "half a snapshot": [{"reset": {}}, snapshot(20, "x")[0], GO_AWAY], "a second Hello": [FRESH],
+            "an older snapshot": [{"reset": {}}, *snapshot(5, "x")], "a snapshot without Reset": snapshot(20, "x"),
+            "an unknown update": [{}, commit(10, "x")], "another generation": [commit(10, "x", to=at(12, 2))],
+        }.items():
+            with self.subTest(name):
+                resumed = [{"hello": {"start": at(10)}}, commit(10, "b", part_count=2),
+                           commit(10, "c", part=1, part_count=2)]
+                self.assertEqual(self.follow(BEGIN + updates, resumed), [(10, "a"), (12, "abc")])
+                again = self.sent("Subscribe", v1.SubscribeRequest)[1]
+                self.assertEqual((again.resume_from, again.resume_filter_id), (at(10), 77))
+
+    def test_a_gap_is_mended_by_a_snapshot(self):
+        for gap in (commit(11, "x"), {"bookmark": {"position": at(11)}}):
+            self.assertEqual(self.follow([*BEGIN, gap], [FRESH, *snapshot(20, "b")]), [(10, "a"), (20, "b")])
+            self.assertFalse(self.sent("Subscribe", v1.SubscribeRequest)[1].HasField("resume_from"))
+
+    def test_a_diverged_copy_goes_back(self):
+        reset = {"reset": {"reason": "REASON_DIVERGED"}}
+        self.assertEqual(self.follow([*BEGIN, reset, *snapshot(5, "b")]), [(10, "a"), (5, "b")])
+
+    def broker(self, stream, generation=1, refusals=()):
+        header = {"committed": at(30, generation)}
+        client = self.connect(Subscribe=[stream], RegisterBroker=[LOST, v1.RegisterBrokerResponse(header=header)],
+                              Heartbeat=[*refusals, v1.HeartbeatResponse(header=header, should_shutdown=True)],
+                              AcknowledgeMetadata=[v1.AcknowledgeMetadataResponse(header=header)])
+        return kvorum.Broker(kvorum.BrokerSession(client, registration(1)))
+
+    def test_a_record_that_is_unknown_or_does_not_fit_ends_the_copy_and_is_rejected(self):
+        for record in ({}, {"remove_entry": {"key": "z"}}, {"entry": {"key": "a"}}, {"partition": {}}):
+            with self.broker([*BEGIN, commit(10, "", records=[*entries("b", 10), record])]) as broker:
+                self.assertRaises(kvorum.ApplyError, list, broker)
+                self.assertRaises(kvorum.ApplyError, broker.snapshot)
+            told = self.sent("AcknowledgeMetadata", v1.AcknowledgeMetadataRequest)[-1]
+            self.assertEqual((told.applied_offset, told.rejected.offset), (10, 11))
+
+    def test_a_broker_outlasts_a_recovery_and_reports_no_offset_of_another_generation(self):
+        with self.broker(BEGIN, 2, [(grpc.StatusCode.INVALID_ARGUMENT, "INVALID_REQUEST")]) as broker:
+            next(broker)
+            eventually(lambda: not broker.session.is_fenced)
+        self.assertEqual({each.applied_offset for each in self.sent("Heartbeat", v1.HeartbeatRequest)}, {0})
+        self.assertEqual(*self.script.requests["RegisterBroker"], "one incarnation for both attempts")
+
+    def test_a_lost_write_is_repeated_under_its_id_and_a_new_one_gets_another(self):
+        client, request = self.connect(Put=[LOST, v1.PutEntryResponse()]), v1.PutEntryRequest(key="key")
+        client.put_entry(request)
+        client.put_entry(request)
+        lost, repeated, new = (each.options.request_id for each in self.sent("Put", v1.PutEntryRequest))
+        self.assertTrue(lost == repeated != new)
+
+    def test_a_lost_write_without_an_id_is_not_repeated(self):
+        with self.assertRaises(kvorum.CallError) as lost:
+            self.connect(AddVoter=[LOST]).add_voter(v1.AddVoterRequest())
+        self.assertEqual(str(lost.exception), r"OUTCOME_UNKNOWN (UNKNOWN): lost\n\x1b[2J")
+        self.assertEqual((lost.exception.outcome, len(self.script.requests["AddVoter"])), ("unknown", 1))
+
+    def test_a_wait_for_brokers_goes_on_under_the_next_leader(self):
+        cut, done = ({"propagation": {"position": at(9), "outcome": outcome}}
+                     for outcome in ("OUTCOME_LEADER_CHANGED", "OUTCOME_APPLIED"))
+        client = self.connect(Put=[v1.PutEntryResponse(header=cut)],
+                              AwaitApplied=[v1.AwaitAppliedResponse(header=header) for header in (cut, done)])
+        answer = client.put_entry(v1.PutEntryRequest(options={"wait": "WAIT_APPLIED_BY", "wait_broker_ids": [4]}))
+        self.assertEqual(answer.header.propagation.outcome, v1.Propagation.OUTCOME_APPLIED)
+        self.assertEqual(self.sent("AwaitApplied", v1.AwaitAppliedRequest)[1],
+                         v1.AwaitAppliedRequest(position=at(9), wait="WAIT_APPLIED_BY", wait_broker_ids=[4]))
+
+    def test_a_local_read_waits_for_what_was_written_in_this_generation(self):
+        client = self.connect(Put=[v1.PutEntryResponse(header={"applied": at(9)})],
+                              Get=[(grpc.StatusCode.FAILED_PRECONDITION, "GENERATION_MISMATCH"), v1.GetEntryResponse()])
+        put(client, "key")
+        read = v1.GetEntryRequest(options={"consistency": "CONSISTENCY_LOCAL"})
+        self.assertRaises(kvorum.CallError, client.get_entry, read)
+        client.get_entry(read)
+        self.assertEqual([each.options.min_position.offset for each in self.sent("Get", v1.GetEntryRequest)], [9, 0])
+
+
+if __name__ == "__main__":
+    unittest.main()
