@@ -2,8 +2,11 @@
 
 #include <fmt/core.h>
 #include <fmt/ranges.h>
+#include <google/protobuf/text_format.h>
 
+#include <algorithm>
 #include <string_view>
+#include <vector>
 
 #include "client/shown_text.h"
 #include "client/text/utf8.h"
@@ -11,7 +14,37 @@
 namespace kvorum::client {
 namespace {
 
+using google::protobuf::FieldDescriptor;
+
 constexpr size_t kMaxValueBytes = 64;
+
+// nullptr: the record is empty, or of a later release.
+const FieldDescriptor* FieldOfKind(const v1::MetadataRecord& record) {
+  return v1::MetadataRecord::descriptor()->FindFieldByNumber(record.record_case());
+}
+
+// `index` is -1 unless `field` is repeated.
+std::string FieldValueText(const google::protobuf::Message& message, const FieldDescriptor& field,
+                           int index) {
+  const google::protobuf::Reflection& reflection = *message.GetReflection();
+  if (field.cpp_type() == FieldDescriptor::CPPTYPE_MESSAGE) {
+    return fmt::format(
+        "{{{}}}", FieldsText(index < 0 ? reflection.GetMessage(message, &field)
+                                       : reflection.GetRepeatedMessage(message, &field, index)));
+  }
+  std::string value;
+  if (field.cpp_type() != FieldDescriptor::CPPTYPE_STRING) {
+    google::protobuf::TextFormat::PrintFieldValueToString(message, &field, index, &value);
+    return value;
+  }
+  value = index < 0 ? reflection.GetString(message, &field)
+                    : reflection.GetRepeatedString(message, &field, index);
+  if (field.type() == FieldDescriptor::TYPE_STRING) {
+    return ValueText(value);
+  }
+  const bool is_id = field.name() == "id" || field.name().ends_with("_id");
+  return is_id ? IdText(value) : fmt::format("({} bytes)", value.size());
+}
 
 std::string Ids(const google::protobuf::RepeatedField<int32_t>& ids) {
   return fmt::format("{}", fmt::join(ids, ","));
@@ -230,58 +263,26 @@ std::string IdText(const std::string& bytes) {
   return text;
 }
 
-std::string RecordKind(const v1::MetadataRecord& record) {
-  switch (record.record_case()) {
-    case v1::MetadataRecord::kNoOp:
-      return "no-op";
-    case v1::MetadataRecord::kRegisterBroker:
-      return "register-broker";
-    case v1::MetadataRecord::kUnregisterBroker:
-      return "unregister-broker";
-    case v1::MetadataRecord::kBrokerRegistrationChange:
-      return "broker-registration-change";
-    case v1::MetadataRecord::kTopic:
-      return "topic";
-    case v1::MetadataRecord::kRemoveTopic:
-      return "remove-topic";
-    case v1::MetadataRecord::kPartition:
-      return "partition";
-    case v1::MetadataRecord::kPartitionChange:
-      return "partition-change";
-    case v1::MetadataRecord::kEntry:
-      return "entry";
-    case v1::MetadataRecord::kRemoveEntry:
-      return "remove-entry";
-    case v1::MetadataRecord::kConfig:
-      return "config";
-    case v1::MetadataRecord::kRemoveConfig:
-      return "remove-config";
-    case v1::MetadataRecord::kClientQuota:
-      return "client-quota";
-    case v1::MetadataRecord::kRemoveClientQuota:
-      return "remove-client-quota";
-    case v1::MetadataRecord::kAccessControlEntry:
-      return "access-control-entry";
-    case v1::MetadataRecord::kRemoveAccessControlEntry:
-      return "remove-access-control-entry";
-    case v1::MetadataRecord::kUserScramCredential:
-      return "user-scram-credential";
-    case v1::MetadataRecord::kRemoveUserScramCredential:
-      return "remove-user-scram-credential";
-    case v1::MetadataRecord::kFeatureLevel:
-      return "feature-level";
-    case v1::MetadataRecord::kProducerIds:
-      return "producer-ids";
-    case v1::MetadataRecord::kCompletedRequest:
-      return "completed-request";
-    case v1::MetadataRecord::kExpireRequests:
-      return "expire-requests";
-    case v1::MetadataRecord::kWriteReason:
-      return "write-reason";
-    case v1::MetadataRecord::RECORD_NOT_SET:
-      break;
+std::string FieldsText(const google::protobuf::Message& message) {
+  const google::protobuf::Reflection& reflection = *message.GetReflection();
+  std::vector<const FieldDescriptor*> fields;
+  reflection.ListFields(message, &fields);
+  std::string text;
+  for (const FieldDescriptor* field : fields) {
+    text += fmt::format("{}{}=", text.empty() ? "" : " ", field->name());
+    const int count = field->is_repeated() ? reflection.FieldSize(message, field) : 1;
+    for (int i = 0; i < count; ++i) {
+      text += (i == 0 ? "" : ",") + FieldValueText(message, *field, field->is_repeated() ? i : -1);
+    }
   }
-  return "unknown";
+  return text;
+}
+
+std::string RecordKind(const v1::MetadataRecord& record) {
+  const FieldDescriptor* field = FieldOfKind(record);
+  std::string kind = field == nullptr ? "unknown" : field->name();
+  std::replace(kind.begin(), kind.end(), '_', '-');
+  return kind;
 }
 
 std::string RecordText(const v1::MetadataRecord& record) {
@@ -360,9 +361,10 @@ std::string RecordText(const v1::MetadataRecord& record) {
     case v1::MetadataRecord::kWriteReason:
       fields = Fields(record.write_reason());
       break;
-    case v1::MetadataRecord::kNoOp:
     case v1::MetadataRecord::RECORD_NOT_SET:
       break;
+    default:
+      fields = FieldsText(record.GetReflection()->GetMessage(record, FieldOfKind(record)));
   }
   return fields.empty() ? RecordKind(record) : Format("{} {}", RecordKind(record), fields);
 }

@@ -14,6 +14,10 @@ std::string RecordKind(const v1::MetadataRecord& record);
 // credentials are left out.
 std::string RecordText(const v1::MetadataRecord& record);
 
+// "field=value …" for the fields that are set: the text of a record that has no wording of its own.
+// Bytes other than ids may be keys, so only their number is shown.
+std::string FieldsText(const google::protobuf::Message& message);
+
 // An enum's value without the enum's name: "SHA_256" for "SCRAM_MECHANISM_SHA_256".
 std::string EnumText(const std::string& name);
 

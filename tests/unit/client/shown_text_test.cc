@@ -49,5 +49,25 @@ TEST(TextTest, FormatsTextsOfOthersOnOneLine) {
   EXPECT_EQ(Format("{} has {:>3}\n", name, 7), "a\\x0ab has   7\n");
 }
 
+TEST(TextTest, ShowsARecordWithoutAWordingByItsFieldsAndNoKeys) {
+  v1::ClientQuotaRecord quota;
+  quota.add_entity()->set_name("a\nb");
+  quota.add_entity()->set_type(v1::QUOTA_ENTITY_TYPE_IP);
+  quota.set_value(1.5);
+  EXPECT_EQ(FieldsText(quota), R"(entity={name="a\x0ab"},{type=QUOTA_ENTITY_TYPE_IP} value=1.5)");
+  v1::UserScramCredentialRecord credential;
+  credential.set_stored_key("secret");
+  EXPECT_EQ(FieldsText(credential), "stored_key=(6 bytes)");
+}
+
+TEST(TextTest, NamesARecordAsTheSchemaDoes) {
+  v1::MetadataRecord record;
+  EXPECT_EQ(RecordText(record), "unknown");
+  record.mutable_no_op();
+  EXPECT_EQ(RecordText(record), "no-op");
+  record.mutable_remove_access_control_entry();
+  EXPECT_EQ(RecordKind(record), "remove-access-control-entry");
+}
+
 }  // namespace
 }  // namespace kvorum::client
