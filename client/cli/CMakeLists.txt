@@ -1,4 +1,4 @@
-file(GLOB KVORUM_CLI_SOURCES CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.cc)
+file(GLOB_RECURSE KVORUM_CLI_SOURCES CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.cc)
 list(FILTER KVORUM_CLI_SOURCES EXCLUDE REGEX "/(main|command_line)\\.cc$")
 # What kvorumd's command line has in common with kvorumctl's.
 kvorum_library(kvorum_command_line SOURCES command_line.cc DEPS kvorum_client kvorum_text CLI11::CLI11)

@@ -13,6 +13,7 @@
 #include <utility>
 
 #include "client/cli/handshake.h"
+#include "client/cli/nouns.h"
 #include "client/text/number_options.h"
 #include "client/text/spelling.h"
 
@@ -256,28 +257,7 @@ ExitCode RunCli(const std::vector<std::string>& args, std::ostream& out, std::os
   CLI::App app("Talks to a Kvorum metadata quorum.", "kvorumctl");
   AddGlobalOptions(app, context);
   AddTlsOptions(app, context.tls);
-  AddStatusCommand(app, context);
-  AddQuorumCommands(app, context);
-  AddClusterCommands(app, context);
-  AddRestoreCommands(app, context);
-  AddSnapshotCommands(app, context);
-  AddBackupCommands(app, context);
-  AddBrokerCommands(app, context);
-  AddTopicCommands(app, context);
-  AddPartitionCommands(app, context);
-  AddEntryCommands(app, context);
-  AddConfigCommands(app, context);
-  AddQuotaCommands(app, context);
-  AddAclCommands(app, context);
-  AddCredentialCommands(app, context);
-  AddFeatureCommands(app, context);
-  AddProducerIdCommands(app, context);
-  AddCommitCommand(app, context);
-  AddWatchCommand(app, context);
-  AddHistoryCommand(app, context);
-  AddTlsCommands(app, context);
-  AddWhoAmICommand(app, context);
-  AddBundleCommand(app, context);
+  AddNouns(app, context);
   AddVersion(app, context);
   ReadVariablesAsMeant(app);
   ReadNumbersAsWritten(app);

@@ -53,36 +53,12 @@ struct CommandContext {
   bool Confirm(const std::string& what, bool is_sure) const;
 };
 
-// Each noun adds its verbs; see the file of its name.
-void AddStatusCommand(CLI::App& app, CommandContext& context);
-void AddQuorumCommands(CLI::App& app, CommandContext& context);
-void AddClusterCommands(CLI::App& app, CommandContext& context);
-// What `cluster` has to do with backups. REQUIRES: AddClusterCommands.
-void AddRestoreCommands(CLI::App& app, CommandContext& context);
 // Verbs of `quorum` that change it.
 void AddQuorumChangeCommands(CLI::App& quorum, CommandContext& context);
 // The leader's answer where it can be had: only it knows the replicas' progress.
 Result<v1::DescribeQuorumResponse> DescribeLeader(const CommandContext& context);
-void AddSnapshotCommands(CLI::App& app, CommandContext& context);
-void AddBackupCommands(CLI::App& app, CommandContext& context);
-void AddBrokerCommands(CLI::App& app, CommandContext& context);
 // The first `limit` of them.
 Result<v1::ListBrokersResponse> ListBrokers(const CommandContext& context, int limit);
-void AddTopicCommands(CLI::App& app, CommandContext& context);
-void AddPartitionCommands(CLI::App& app, CommandContext& context);
-void AddEntryCommands(CLI::App& app, CommandContext& context);
-void AddConfigCommands(CLI::App& app, CommandContext& context);
-void AddQuotaCommands(CLI::App& app, CommandContext& context);
-void AddAclCommands(CLI::App& app, CommandContext& context);
-void AddCredentialCommands(CLI::App& app, CommandContext& context);
-void AddFeatureCommands(CLI::App& app, CommandContext& context);
-void AddProducerIdCommands(CLI::App& app, CommandContext& context);
-void AddCommitCommand(CLI::App& app, CommandContext& context);
-void AddWatchCommand(CLI::App& app, CommandContext& context);
-void AddHistoryCommand(CLI::App& app, CommandContext& context);
-void AddTlsCommands(CLI::App& app, CommandContext& context);
-void AddWhoAmICommand(CLI::App& app, CommandContext& context);
-void AddBundleCommand(CLI::App& app, CommandContext& context);
 
 // The whole of kvorumctl, without the process around it. `args` without the program's name.
 ExitCode RunCli(const std::vector<std::string>& args, std::ostream& out, std::ostream& err);
