@@ -1,9 +1,9 @@
 # The C++ examples of client/README.md are built as they stand there: each block that begins with
-# "// NAME.cc" becomes the program readme_NAME, which pages_test runs.
+# "// Usage: NAME" becomes the program readme_NAME, which pages_test runs.
 set(readme ${PROJECT_SOURCE_DIR}/client/README.md)
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${readme})
 file(READ ${readme} rest)
-while(rest MATCHES "```cpp\n// ([a-z_]+)\\.cc([^`]*)```(.*)")
+while(rest MATCHES "```cpp\n// Usage: ([a-z_]+)([^`]*)```(.*)")
   set(program readme_${CMAKE_MATCH_1})
   set(source "//${CMAKE_MATCH_2}")
   set(rest "${CMAKE_MATCH_3}")

@@ -66,7 +66,7 @@ class ExamplesTest(unittest.TestCase):
                 self.assertEqual(list(dict.fromkeys(printed.splitlines())), re.findall("# prints (.*)", example))
 
     def test_those_in_cpp_are_all_run_here(self):
-        self.assertEqual(re.findall(r"```cpp\n(?:// )?(\w*)", read("client/README.md")), ["broker", "tool"])
+        self.assertEqual(re.findall(r"```cpp\n(?:// Usage: )?(\w*)", read("client/README.md")), ["broker", "tool"])
 
     def test_the_broker_in_cpp_applies_and_leaves_at_enter(self):
         quorum = self.enterContext(Quorum(BIN, size=1))
