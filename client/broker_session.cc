@@ -242,8 +242,9 @@ bool BrokerSession::Register() {
 
 // When there is something to acknowledge; absent: nothing. REQUIRES: mutex_ held.
 std::optional<BrokerSession::Clock::time_point> BrokerSession::AcknowledgeTime() const {
-  // While fenced, heartbeats come fast and carry the offset themselves.
-  const bool news = !status_.fenced && applied_offset_ > status_.acknowledged_offset;
+  // While fenced, heartbeats come fast and carry the offset themselves. A lower offset is news,
+  // too: a recovered cluster may have lost its last commits.
+  const bool news = !status_.fenced && applied_offset_ != status_.acknowledged_offset;
   const bool rejects = rejected_.has_value() && !rejection_told_in_.has_value();
   return news || rejects ? std::optional(next_acknowledge_) : std::nullopt;
 }
@@ -321,7 +322,7 @@ void BrokerSession::Heartbeat() {
   status_.fenced = response->is_fenced();
   status_.caught_up = response->is_caught_up();
   status_.should_shutdown = response->should_shutdown();
-  status_.acknowledged_offset = std::max(status_.acknowledged_offset, request.applied_offset());
+  status_.acknowledged_offset = request.applied_offset();
   status_.last_error.clear();
   ++status_.heartbeat_count;
   NoteController(response->header());
@@ -372,7 +373,7 @@ void BrokerSession::Acknowledge() {
     return;
   }
   const std::lock_guard<std::mutex> lock(mutex_);
-  status_.acknowledged_offset = std::max(status_.acknowledged_offset, request.applied_offset());
+  status_.acknowledged_offset = request.applied_offset();
   status_.last_error.clear();
   ++status_.acknowledge_count;
   NoteController(response->header());

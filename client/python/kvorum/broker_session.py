@@ -144,7 +144,7 @@ class BrokerSession(Scope):
         return applied.offset if applied.generation == self._header.committed.generation else 0
 
     def _has_news(self) -> bool:
-        return self._applied_offset() > self._told_offset or self._rejected not in (None, self._told_rejection)
+        return self._applied_offset() != self._told_offset or self._rejected not in (None, self._told_rejection)
 
     async def _report(self) -> None:
         """Heartbeats, and acknowledgements between them, until the broker may exit."""

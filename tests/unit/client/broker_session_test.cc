@@ -154,6 +154,17 @@ TEST_F(BrokerSessionTest, AcknowledgesWhatWasAppliedBetweenHeartbeats) {
   EXPECT_GE(session.status().acknowledge_count, 1);
 }
 
+// A cluster that is recovered from a controller that was behind keeps the broker's epoch.
+TEST_F(BrokerSessionTest, AcknowledgesAgainAfterItsCopyWentBack) {
+  options_.heartbeat_interval = std::chrono::hours(1);
+  BrokerSession session(client_, options_);
+  session.SetApplied(kEpoch + 500);
+  session.Start();
+  ASSERT_TRUE(Eventually([&] { return !session.is_fenced(); }));
+  session.SetApplied(kEpoch + 10);
+  EXPECT_TRUE(Eventually([&] { return session.status().acknowledged_offset == kEpoch + 10; }));
+}
+
 TEST_F(BrokerSessionTest, RegistersANewIncarnationWhenItsEpochIsStale) {
   std::atomic<int64_t> told_epoch{0};
   BrokerSession session(client_, options_, [&](int64_t epoch) { told_epoch.store(epoch); });
