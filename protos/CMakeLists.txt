@@ -1,12 +1,16 @@
 # Messages and services, in two targets: deterministic code links the first only.
 set(KVORUM_PROTO_ROOT ${CMAKE_CURRENT_SOURCE_DIR})
 file(GLOB_RECURSE KVORUM_MESSAGE_PROTOS RELATIVE ${KVORUM_PROTO_ROOT} CONFIGURE_DEPENDS *.proto)
+if(NOT PROJECT_IS_TOP_LEVEL)
+  list(FILTER KVORUM_MESSAGE_PROTOS EXCLUDE REGEX "^grpc/")  # the server's
+endif()
 foreach(proto ${KVORUM_MESSAGE_PROTOS})
   file(STRINGS ${proto} services REGEX "^service ")
   if(services)
     list(APPEND KVORUM_SERVICE_PROTOS ${proto})
   endif()
 endforeach()
+list(FILTER KVORUM_SERVICE_PROTOS EXCLUDE REGEX "^grpc/health/")  # gRPC serves it
 # A file may get its first service later.
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${KVORUM_MESSAGE_PROTOS})
 
@@ -28,6 +32,9 @@ target_compile_options(kvorum_grpc PRIVATE -g0 ${KVORUM_COLD_CODE})
 # Generated messages use the same file-local names in every file; services don't.
 set_target_properties(kvorum_protos PROPERTIES UNITY_BUILD OFF)
 
+if(NOT KVORUM_INSTALL)
+  return()
+endif()
 # Users of the client library need the messages; users in other languages need the .proto files.
 set_target_properties(kvorum_protos PROPERTIES EXPORT_NAME protos)
 set_target_properties(kvorum_grpc PROPERTIES EXPORT_NAME grpc)

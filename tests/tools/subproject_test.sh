@@ -1,0 +1,61 @@
+#!/usr/bin/env bash
+# A stranger's project takes the client by FetchContent and by add_subdirectory. The repository that
+# it is given has no server, and CMake is forbidden to find the server's dependencies.
+# Usage: subproject_test.sh [--whole]
+# Compiles the stranger's file and one of the client's; --whole builds and runs the program (minutes).
+set -euo pipefail
+root=$(cd "$(dirname "$0")/../.." && pwd)
+work=$(mktemp -d)
+trap 'rm -rf "$work"' EXIT
+cd "$work"
+
+mkdir kvorum app
+cp -r "$root"/{CMakeLists.txt,client,protos} kvorum
+export GIT_CONFIG_GLOBAL=/dev/null
+git -C kvorum init -q -b main
+git -C kvorum add .
+git -C kvorum -c user.name=test -c user.email=test@localhost commit -q -m client
+
+cp "$root"/tests/unit/client/consumer/*.cc app/main.cc
+cat >app/CMakeLists.txt <<EOF
+cmake_minimum_required(VERSION 3.25)
+project(app CXX)
+foreach(package RocksDB spdlog CLI11 prometheus-cpp tomlplusplus GTest benchmark Java)
+  set(CMAKE_DISABLE_FIND_PACKAGE_\${package} ON)
+endforeach()
+if(WAY STREQUAL "fetched")
+  include(FetchContent)
+  FetchContent_Declare(Kvorum GIT_REPOSITORY "file://$work/kvorum" GIT_TAG main)
+  FetchContent_MakeAvailable(Kvorum)
+else()
+  add_subdirectory("$work/kvorum" kvorum)
+endif()
+add_executable(app main.cc)
+target_link_libraries(app PRIVATE Kvorum::client)
+EOF
+
+for way in added fetched; do
+    cmake -G Ninja -S app -B $way -DWAY=$way >/dev/null
+    ninja -C $way -t commands >commands
+    if grep -m1 -E -e '-Werror|-fuse-ld|jemalloc|xxhash|httplib|client/(cli|examples|java)/' commands; then
+        echo "$way: the stranger's build has more of ours than the client" >&2
+        exit 1
+    fi
+    cmake --install $way --prefix installed >/dev/null
+    if [[ -e installed ]]; then
+        echo "$way: the stranger's project installs our files" >&2
+        exit 1
+    fi
+done
+
+if [[ ${1-} == --whole ]]; then
+    cmake --build fetched
+    fetched/app
+else
+    # By their commands: asked for these files, Ninja would first compile all generated messages.
+    cd fetched
+    client=_deps/kvorum-build/client/CMakeFiles/kvorum_client.dir
+    mkdir -p CMakeFiles/app.dir $client
+    grep -E '/protoc |/(main|status)\.cc$' ../commands | xargs -d '\n' -n 1 sh -c
+    ls CMakeFiles/app.dir/main.cc.o $client/status.cc.o
+fi
