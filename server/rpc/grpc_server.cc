@@ -13,8 +13,6 @@
 namespace kvorum::rpc {
 namespace {
 
-constexpr char kHealthService[] = "grpc.health.v1.Health";
-
 absl::StatusOr<std::unique_ptr<ListeningServer>> Listen(
     const ListeningServer::Options& options, const std::vector<grpc::Service*>& services) {
   grpc::ServerBuilder builder;
@@ -25,12 +23,11 @@ absl::StatusOr<std::unique_ptr<ListeningServer>> Listen(
   return ListeningServer::Start(builder, options);
 }
 
-// What the client listener serves.
+// Our own services on the client listener.
 std::vector<std::string> NamesWith(const ClientServices& unary) {
   std::vector<std::string> names = {v1::ClusterService::service_full_name(),
                                     v1::DiagnosisService::service_full_name(),
-                                    v1::MetadataStreamService::service_full_name(), kHealthService,
-                                    reflection::ServerReflection::service_full_name()};
+                                    v1::MetadataStreamService::service_full_name()};
   for (const auto& [name, service] : unary) {
     names.push_back(name);
   }

@@ -2,8 +2,14 @@
 
 #include <google/protobuf/descriptor.h>
 #include <google/protobuf/descriptor.pb.h>
+#include <google/protobuf/text_format.h>
 
 #include <set>
+#include <utility>
+
+#include "absl/strings/str_replace.h"
+#include "grpc/health/v1/health.pb.h"
+#include "server/base/check.h"
 
 namespace kvorum::rpc {
 namespace {
@@ -12,6 +18,19 @@ using google::protobuf::DescriptorPool;
 using google::protobuf::FileDescriptor;
 using reflection::ServerReflectionRequest;
 using reflection::ServerReflectionResponse;
+
+constexpr char kReflectionV1Method[] = "/grpc.reflection.v1.ServerReflection/ServerReflectionInfo";
+
+// v1 is v1alpha under another name, so one declaration and one handler serve both.
+google::protobuf::FileDescriptorProto ReflectionV1File() {
+  using google::protobuf::TextFormat;
+  google::protobuf::FileDescriptorProto file;
+  ServerReflectionRequest::descriptor()->file()->CopyTo(&file);
+  std::string text;
+  TextFormat::PrintToString(file, &text);
+  TextFormat::ParseFromString(absl::StrReplaceAll(text, {{"v1alpha", "v1"}}), &file);
+  return file;
+}
 
 // `file` and everything it imports, imports last; each once.
 void AddWithImports(const FileDescriptor& file, std::set<std::string>& seen,
@@ -37,10 +56,49 @@ void AnswerFile(const FileDescriptor* file, ServerReflectionResponse& response) 
   AddWithImports(*file, seen, *response.mutable_file_descriptor_response());
 }
 
+const FileDescriptor* FileOfExtension(const DescriptorPool& pool,
+                                      const reflection::ExtensionRequest& request) {
+  const auto* type = pool.FindMessageTypeByName(request.containing_type());
+  const auto* extension =
+      type == nullptr ? nullptr : pool.FindExtensionByNumber(type, request.extension_number());
+  return extension == nullptr ? nullptr : extension->file();
+}
+
+void AnswerExtensionNumbers(const DescriptorPool& pool, const std::string& type_name,
+                            ServerReflectionResponse& response) {
+  const auto* type = pool.FindMessageTypeByName(type_name);
+  if (type == nullptr) {
+    AnswerFile(nullptr, response);
+    return;
+  }
+  std::vector<const google::protobuf::FieldDescriptor*> extensions;
+  pool.FindAllExtensions(type, &extensions);
+  auto& numbers = *response.mutable_all_extension_numbers_response();
+  numbers.set_base_type_name(type_name);
+  for (const auto* extension : extensions) {
+    numbers.add_extension_number(extension->number());
+  }
+}
+
 }  // namespace
 
+ReflectionService::ReflectionService(std::vector<std::string> services)
+    : services_(std::move(services)), pool_(DescriptorPool::generated_pool()) {
+  const FileDescriptor* v1_file = pool_.BuildFile(ReflectionV1File());
+  KVORUM_CHECK(v1_file != nullptr, "no descriptor for {}", kReflectionV1Method);
+  for (const FileDescriptor* file : {grpc::health::v1::HealthCheckRequest::descriptor()->file(),
+                                     v1_file, ServerReflectionRequest::descriptor()->file()}) {
+    services_.push_back(file->service(0)->full_name());
+  }
+  // The same two steps by which the generated base class has added method 0.
+  using Handler =
+      grpc::internal::CallbackBidiHandler<ServerReflectionRequest, ServerReflectionResponse>;
+  AddMethod(new grpc::internal::RpcServiceMethod(
+      kReflectionV1Method, grpc::internal::RpcMethod::BIDI_STREAMING, nullptr));
+  MarkMethodCallback(1, new Handler([this](auto* call) { return ServerReflectionInfo(call); }));
+}
+
 ServerReflectionResponse ReflectionService::Answer(const ServerReflectionRequest& request) const {
-  const DescriptorPool& pool = *DescriptorPool::generated_pool();
   ServerReflectionResponse response;
   response.set_valid_host(request.host());
   *response.mutable_original_request() = request;
@@ -51,16 +109,16 @@ ServerReflectionResponse ReflectionService::Answer(const ServerReflectionRequest
       }
       break;
     case ServerReflectionRequest::kFileByFilename:
-      AnswerFile(pool.FindFileByName(request.file_by_filename()), response);
+      AnswerFile(pool_.FindFileByName(request.file_by_filename()), response);
       break;
     case ServerReflectionRequest::kFileContainingSymbol:
-      AnswerFile(pool.FindFileContainingSymbol(request.file_containing_symbol()), response);
+      AnswerFile(pool_.FindFileContainingSymbol(request.file_containing_symbol()), response);
       break;
     case ServerReflectionRequest::kFileContainingExtension:
+      AnswerFile(FileOfExtension(pool_, request.file_containing_extension()), response);
+      break;
     case ServerReflectionRequest::kAllExtensionNumbersOfType:
-      // proto3 has no extensions but options, and we have none.
-      response.mutable_error_response()->set_error_code(grpc::StatusCode::NOT_FOUND);
-      response.mutable_error_response()->set_error_message("there are no extensions");
+      AnswerExtensionNumbers(pool_, request.all_extension_numbers_of_type(), response);
       break;
     case ServerReflectionRequest::MESSAGE_REQUEST_NOT_SET:
       response.mutable_error_response()->set_error_code(grpc::StatusCode::INVALID_ARGUMENT);

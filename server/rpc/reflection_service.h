@@ -1,5 +1,7 @@
 #pragma once
 
+#include <google/protobuf/descriptor.h>
+
 #include <string>
 #include <vector>
 
@@ -14,8 +16,9 @@ namespace reflection = grpc::reflection::v1alpha;
 // costs a hand-over between them. Owned by GrpcServer; called by gRPC's threads.
 class ReflectionService final : public reflection::ServerReflection::CallbackService {
  public:
-  // Full names of what is registered beside it.
-  explicit ReflectionService(std::vector<std::string> services) : services_(std::move(services)) {}
+  // `services`: the full names of ours that are registered beside it. It adds health, and itself as
+  // grpc.reflection.v1 and v1alpha.
+  explicit ReflectionService(std::vector<std::string> services);
 
   grpc::ServerBidiReactor<reflection::ServerReflectionRequest,
                           reflection::ServerReflectionResponse>*
@@ -28,7 +31,8 @@ class ReflectionService final : public reflection::ServerReflection::CallbackSer
  private:
   class Reactor;
 
-  const std::vector<std::string> services_;
+  std::vector<std::string> services_;
+  google::protobuf::DescriptorPool pool_;  // all that is compiled in, and grpc.reflection.v1
 };
 
 }  // namespace kvorum::rpc

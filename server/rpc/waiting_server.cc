@@ -34,9 +34,8 @@ WaitingServer::WaitingServer(WaitingHost& host, Health& health, std::shared_ptr<
       cluster_(host, ListenerKind::kClients, security_, check_super_user),
       peer_cluster_(host, ListenerKind::kControllers, security_, check_super_user),
       diagnosis_(std::move(diagnosis), security_, check_super_user),
-      reflection_({v1::ClusterService::service_full_name(),
-                   v1::DiagnosisService::service_full_name(), "grpc.health.v1.Health",
-                   reflection::ServerReflection::service_full_name()}),
+      reflection_(
+          {v1::ClusterService::service_full_name(), v1::DiagnosisService::service_full_name()}),
       client_refusals_(host),
       controller_refusals_(host),
       health_(health) {}

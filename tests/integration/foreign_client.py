@@ -37,7 +37,7 @@ def make_file(name, package, messages):
     return file
 
 
-# The two protocols that must be known to learn the rest, from their public definitions.
+# The protocol that must be known to learn the rest, from its public definition.
 REFLECTION = make_file("reflection.proto", "grpc.reflection.v1alpha", {
     "ServerReflectionRequest": [("file_containing_symbol", 4, Field.TYPE_STRING, False),
                                 ("list_services", 7, Field.TYPE_STRING, False)],
@@ -49,9 +49,6 @@ REFLECTION = make_file("reflection.proto", "grpc.reflection.v1alpha", {
     "ServerReflectionResponse": [("file_descriptor_response", 4, "FileDescriptorResponse", False),
                                  ("list_services_response", 6, "ListServiceResponse", False),
                                  ("error_response", 7, "ErrorResponse", False)]})
-HEALTH = make_file("health.proto", "grpc.health.v1", {
-    "HealthCheckRequest": [("service", 1, Field.TYPE_STRING, False)],
-    "HealthCheckResponse": [("status", 1, Field.TYPE_INT32, False)]})
 SERVING = 1
 
 
@@ -84,20 +81,20 @@ class Client:
     def __init__(self, endpoint):
         self.channel = grpc.insecure_channel(endpoint)
         self.schema = Schema()
-        self.health_schema = Schema([HEALTH])
         self.services = self.learn()
 
     def learn(self):
         schema = Schema([REFLECTION])
         request_type = schema.type("grpc.reflection.v1alpha.ServerReflectionRequest")
         response_type = schema.type("grpc.reflection.v1alpha.ServerReflectionResponse")
-        call = self.channel.stream_stream(
-            "/grpc.reflection.v1alpha.ServerReflection/ServerReflectionInfo",
+        calls = [self.channel.stream_stream(
+            f"/grpc.reflection.{version}.ServerReflection/ServerReflectionInfo",
             request_serializer=request_type.SerializeToString,
-            response_deserializer=response_type.FromString)
+            response_deserializer=response_type.FromString) for version in ("v1", "v1alpha")]
 
         def ask(requests):
-            answers = list(call(iter(requests), timeout=TIMEOUT_S))
+            answers, of_v1alpha = (list(call(iter(requests), timeout=TIMEOUT_S)) for call in calls)
+            assert answers == of_v1alpha
             for answer in answers:
                 assert not answer.error_response.error_code, answer.error_response
             return answers
@@ -105,13 +102,12 @@ class Client:
         listed, = ask([request_type(list_services="*")])
         services = [service.name for service in listed.list_services_response.service]
         files = {}
-        ours = [name for name in services if name.startswith("kvorum.")]
-        for answer in ask([request_type(file_containing_symbol=name) for name in ours]):
+        for answer in ask([request_type(file_containing_symbol=name) for name in services]):
             for data in answer.file_descriptor_response.file_descriptor_proto:
                 file = descriptor_pb2.FileDescriptorProto.FromString(data)
                 files[file.name] = file
         self.schema.add_all(files.values())
-        return services
+        return [self.schema.pool.FindServiceByName(name).full_name for name in services]
 
     def method(self, name):
         service, method = name.split("/")
@@ -134,8 +130,8 @@ class Client:
                 request_type(**fields), timeout=LIMIT_S)
 
     def health(self, service):
-        request_type = self.health_schema.type("grpc.health.v1.HealthCheckRequest")
-        response_type = self.health_schema.type("grpc.health.v1.HealthCheckResponse")
+        request_type = self.schema.type("grpc.health.v1.HealthCheckRequest")
+        response_type = self.schema.type("grpc.health.v1.HealthCheckResponse")
         return self.channel.unary_unary(
             "/grpc.health.v1.Health/Check", request_serializer=request_type.SerializeToString,
             response_deserializer=response_type.FromString)(

@@ -29,7 +29,7 @@ class ReflectionServiceTest : public ::testing::Test {
     EXPECT_EQ(v1::CreateTopicsRequest::descriptor()->name(), "CreateTopicsRequest");
   }
 
-  ReflectionService service_{{"kvorum.v1.TopicService", "grpc.health.v1.Health"}};
+  ReflectionService service_{{"kvorum.v1.TopicService"}};
   reflection::ServerReflectionRequest request_;
 };
 
@@ -40,7 +40,21 @@ TEST_F(ReflectionServiceTest, ListsTheServices) {
   for (const auto& service : response.list_services_response().service()) {
     names.push_back(service.name());
   }
-  EXPECT_THAT(names, ElementsAre("kvorum.v1.TopicService", "grpc.health.v1.Health"));
+  EXPECT_THAT(names, ElementsAre("kvorum.v1.TopicService", "grpc.health.v1.Health",
+                                 "grpc.reflection.v1.ServerReflection",
+                                 "grpc.reflection.v1alpha.ServerReflection"));
+}
+
+TEST_F(ReflectionServiceTest, FindsTheOptionThatSaysWhatAMethodNeeds) {
+  request_.set_all_extension_numbers_of_type("google.protobuf.MethodOptions");
+  const auto numbers = service_.Answer(request_).all_extension_numbers_response();
+  ASSERT_EQ(numbers.extension_number_size(), 1);
+  auto& extension = *request_.mutable_file_containing_extension();
+  extension.set_containing_type(numbers.base_type_name());
+  extension.set_extension_number(numbers.extension_number(0));
+  EXPECT_THAT(FileNames(service_.Answer(request_)), Contains("kvorum/v1/access.proto"));
+  extension.set_containing_type("kvorum.v1.Nothing");
+  EXPECT_TRUE(service_.Answer(request_).has_error_response());
 }
 
 TEST_F(ReflectionServiceTest, SendsTheFileOfASymbolWithEverythingItImports) {
