@@ -33,6 +33,9 @@ function(kvorum_test name)
 endfunction()
 
 set(TEST_FOLDERS support unit protocol scenario sim storage integration brokers page released deploy bench fuzz tools)
+if(NOT KVORUM_SANITIZE AND NOT KVORUM_MUTANTS)
+  list(APPEND TEST_FOLDERS schema java)  # they test no C++
+endif()
 if(KVORUM_FUZZ)
   set(TEST_FOLDERS fuzz)
 endif()
