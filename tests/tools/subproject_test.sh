@@ -36,8 +36,8 @@ EOF
 
 for way in added fetched; do
     cmake -G Ninja -S app -B $way -DWAY=$way >/dev/null
-    ninja -C $way -t commands >commands
-    if grep -m1 -E -e '-Werror|-fuse-ld|jemalloc|xxhash|httplib|client/(cli|examples|java)/' commands; then
+    ninja -C $way -t commands >steps
+    if grep -m1 -E -e '-Werror|-fuse-ld|jemalloc|xxhash|httplib|client/(cli|examples|java)/' steps; then
         echo "$way: the stranger's build has more of ours than the client" >&2
         exit 1
     fi
@@ -56,6 +56,6 @@ else
     cd fetched
     client=_deps/kvorum-build/client/CMakeFiles/kvorum_client.dir
     mkdir -p CMakeFiles/app.dir $client
-    grep -E '/protoc |/(main|status)\.cc$' ../commands | xargs -d '\n' -n 1 sh -c
+    grep -E '/protoc |/(main|status)\.cc$' ../steps | xargs -d '\n' -n 1 sh -c
     ls CMakeFiles/app.dir/main.cc.o $client/status.cc.o
 fi
