@@ -2,6 +2,7 @@
 # Installs every Debian 12 package Kvorum needs, by apt; nothing else is ever needed by hand.
 #   deploy/install-deps.sh            to build and run
 #   deploy/install-deps.sh --test     also what the tests and benchmarks use
+#   deploy/install-deps.sh --java     only what builds and runs the Java client
 #   deploy/install-deps.sh --runtime  only what the built binaries link (for images)
 # Does nothing when everything is there already.
 set -euo pipefail
@@ -16,7 +17,15 @@ build=(
     libabsl-dev librocksdb-dev libspdlog-dev libfmt-dev libcli11-dev prometheus-cpp-dev libxxhash-dev
     libjemalloc-dev libtomlplusplus-dev libssl-dev libcpp-httplib-dev
 )
+# libgrpc-java does not depend on the libraries that it needs.
+java=(
+    default-jdk-headless maven libmaven-{antrun,compiler,install,jar,resources}-plugin-java
+    libsurefire-java protobuf-compiler libprotobuf-dev protobuf-compiler-grpc-java-plugin
+    libgrpc-java libprotobuf-java libnetty-java libperfmark-java libgoogle-gson-java
+    libgoogle-common-protos-java libanimal-sniffer-java libvavr0-java
+)
 testing=(
+    "${java[@]}" junit4 checkstyle openssl
     libgtest-dev libgmock-dev libbenchmark-dev python3-grpcio python3-protobuf
     python3-pip python3-setuptools python3-wheel
     clang libclang-rt-14-dev llvm clang-format clang-tidy shellcheck flake8 mypy python3-typeshed curl
@@ -26,9 +35,10 @@ testing=(
 case "${1:-}" in
     "") wanted=("${build[@]}" libgtest-dev libgmock-dev libbenchmark-dev) ;;
     --test) wanted=("${build[@]}" "${testing[@]}") ;;
+    --java) wanted=("${java[@]}") ;;
     --runtime) wanted=("${runtime[@]}") ;;
     *)
-        echo "usage: $0 [--test | --runtime]" >&2
+        echo "usage: $0 [--test | --java | --runtime]" >&2
         exit 2
         ;;
 esac

@@ -1,0 +1,76 @@
+import java.nio.file.Path;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import kvorum.client.BrokerOptions;
+import kvorum.client.BrokerRuntime;
+import kvorum.client.ControllerClient;
+import kvorum.client.Endpoints;
+import kvorum.client.EntryName;
+import kvorum.client.MetadataChanges;
+import kvorum.client.MetadataSnapshot;
+import kvorum.client.TlsOptions;
+
+/**
+ * The smallest broker in Java: it registers, follows the metadata, and leaves in order.
+ *
+ * <p>Usage: Broker --id N [--endpoints HOST:PORT,...] [--tls-directory DIR] [--until KEY]
+ */
+public final class Broker implements BrokerRuntime.Listener {
+  private final CompletableFuture<Void> done = new CompletableFuture<>();
+  private final int id;
+  private final EntryName until;
+
+  private Broker(int id, EntryName until) {
+    this.id = id;
+    this.until = until;
+  }
+
+  @Override
+  public void onRegistered(long epoch) {
+    System.out.println("registered broker " + id + " with epoch " + epoch);
+  }
+
+  // Writers that wait for this broker are answered after this has returned.
+  @Override
+  public void onChange(MetadataChanges changes) {
+    MetadataSnapshot now = changes.snapshot();
+    System.out.println("applied " + now.position().getOffset() + " epoch "
+        + now.position().getEpoch() + ": " + now.entries().size() + " entries");
+    if (now.entries().containsKey(until)) {
+      done.complete(null);
+    }
+  }
+
+  private void run(ControllerClient client) {
+    var options = new BrokerOptions(id).endpoint("PLAINTEXT", "localhost", 9092);
+    try (var runtime = new BrokerRuntime(client, options, this)) {
+      Runtime.getRuntime().addShutdownHook(new Thread(runtime::close));
+      CompletableFuture.anyOf(done, runtime.start().ended()).join();
+    }
+  }
+
+  public static void main(String[] args) {
+    var flags = new HashMap<>(Map.of("--id", "", "--endpoints", "localhost:7400", "--until", "",
+        "--tls-directory", System.getenv().getOrDefault("KVORUM_TLS_DIRECTORY", "")));
+    boolean understood = args.length % 2 == 0;
+    for (int i = 0; understood && i < args.length; i += 2) {
+      understood = flags.replace(args[i], args[i + 1]) != null;
+    }
+    if (!understood || !flags.get("--id").matches("-?[0-9]+")) {
+      System.err.println("usage: --id N [--endpoints LIST] [--tls-directory DIR] [--until KEY]");
+      System.exit(2);
+    }
+    String tls = flags.get("--tls-directory");
+    try (var endpoints = tls.isEmpty()
+        ? Endpoints.plaintext(flags.get("--endpoints"))
+        : Endpoints.tls(flags.get("--endpoints"), TlsOptions.in(Path.of(tls)))) {
+      new Broker(Integer.parseInt(flags.get("--id")), EntryName.of(flags.get("--until")))
+          .run(new ControllerClient(endpoints));
+    } catch (IllegalArgumentException | CompletionException e) {
+      System.err.println(e.getMessage());
+      System.exit(1);
+    }
+  }
+}

@@ -1,0 +1,21 @@
+#!/usr/bin/env bash
+# Builds the Java client with Maven from Debian's packages alone (deploy/install-deps.sh --java).
+# Usage: client/java/build.sh [OUTPUT_DIR [MAVEN_ARGUMENT...]]     default: build/java
+# OUTPUT_DIR gets the jar, a Maven repository that has it, and `classpath` for java -cp.
+set -euo pipefail
+here=$(cd "$(dirname "$0")" && pwd)
+output=$(realpath -m -- "${1:-$here/../../build/java}")
+if [[ ${1-} == -* ]]; then
+    echo "usage: $0 [OUTPUT_DIR [MAVEN_ARGUMENT...]]" >&2
+    exit 2
+fi
+if ! command -v mvn >/dev/null || ! command -v grpc_java_plugin >/dev/null; then
+    echo "Maven or gRPC for Java is missing: deploy/install-deps.sh --java installs them" >&2
+    exit 1
+fi
+
+# For a process this short, the optimising compiler costs more than it saves.
+export MAVEN_OPTS="-XX:TieredStopAtLevel=1 ${MAVEN_OPTS-}"
+cd "$here"
+exec mvn --batch-mode --quiet --settings "$here/debian-settings.xml" -Doutput="$output" \
+    -Dmaven.repo.local="$output/repository" "${@:2}" install

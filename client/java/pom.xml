@@ -1,0 +1,120 @@
+<?xml version="1.0" encoding="UTF-8"?>
+<project xmlns="http://maven.apache.org/POM/4.0.0">
+  <modelVersion>4.0.0</modelVersion>
+  <groupId>kvorum</groupId>
+  <artifactId>kvorum-client</artifactId>
+  <version>0.1.0</version>
+  <description>The Java client of Kvorum, a metadata quorum, with its generated messages</description>
+  <licenses>
+    <license><name>Apache-2.0</name></license>
+  </licenses>
+
+  <!-- All versions are those of Debian 12, so that build.sh needs no network. -->
+  <properties>
+    <grpc.version>1.41.3</grpc.version>
+    <protobuf.version>3.21.12</protobuf.version>
+    <protoc>protoc</protoc>
+    <protoc.grpc>/usr/bin/grpc_java_plugin</protoc.grpc>
+    <protos>${project.basedir}/../../protos</protos>
+    <output>${project.basedir}/../../build/java</output>
+    <maven.compiler.release>17</maven.compiler.release>
+    <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
+  </properties>
+
+  <dependencies>
+    <dependency>
+      <groupId>com.google.protobuf</groupId>
+      <artifactId>protobuf-java</artifactId>
+      <version>${protobuf.version}</version>
+    </dependency>
+    <dependency>
+      <groupId>io.grpc</groupId>
+      <artifactId>grpc-stub</artifactId>
+      <version>${grpc.version}</version>
+    </dependency>
+    <dependency>
+      <groupId>io.grpc</groupId>
+      <artifactId>grpc-protobuf</artifactId>
+      <version>${grpc.version}</version>
+    </dependency>
+    <dependency>
+      <groupId>io.grpc</groupId>
+      <artifactId>grpc-netty</artifactId>
+      <version>${grpc.version}</version>
+    </dependency>
+    <dependency>
+      <groupId>io.vavr</groupId>
+      <artifactId>vavr</artifactId>
+      <version>0.10.3</version>
+    </dependency>
+  </dependencies>
+
+  <build>
+    <directory>${output}</directory>
+    <plugins>
+      <plugin>
+        <artifactId>maven-antrun-plugin</artifactId>
+        <version>3.1.0</version>
+        <executions>
+          <execution>
+            <id>protoc</id>
+            <phase>generate-sources</phase>
+            <goals><goal>run</goal></goals>
+            <configuration>
+              <target>
+                <delete dir="${output}/generated"/>
+                <mkdir dir="${output}/generated"/>
+                <apply executable="${protoc}" dir="${protos}" relative="true" parallel="true"
+                       failonerror="true">
+                  <arg value="--plugin=protoc-gen-grpc=${protoc.grpc}"/>
+                  <arg value="--java_out=${output}/generated"/>
+                  <arg value="--grpc_out=${output}/generated"/>
+                  <!-- Without what only controllers and their offline tools use. -->
+                  <fileset dir="${protos}" includes="kvorum/v1/*.proto google/rpc/*.proto"
+                           excludes="**/raft.* **/control_record.* **/offline.* **/overview.*"/>
+                </apply>
+                <!-- The annotation left the JDK with Java 11, and is not worth a dependency. -->
+                <replaceregexp match="@javax.annotation.Generated\(.*?proto&quot;\)" replace=""
+                               flags="s" encoding="UTF-8">
+                  <fileset dir="${output}/generated" includes="**/*Grpc.java"/>
+                </replaceregexp>
+              </target>
+            </configuration>
+          </execution>
+          <execution>
+            <id>classpath</id>
+            <phase>package</phase>
+            <goals><goal>run</goal></goals>
+            <configuration>
+              <target>
+                <echo file="${output}/classpath" message="${toString:maven.runtime.classpath}"/>
+              </target>
+            </configuration>
+          </execution>
+        </executions>
+      </plugin>
+      <plugin>
+        <artifactId>maven-compiler-plugin</artifactId>
+        <version>3.10.1</version>
+        <executions>
+          <execution>
+            <id>default-compile</id>
+            <configuration>
+              <compileSourceRoots>
+                <root>${project.build.sourceDirectory}</root>
+                <root>${output}/generated</root>
+              </compileSourceRoots>
+              <showWarnings>true</showWarnings>
+              <proc>none</proc>
+              <!-- The two exceptions are about the libraries' jars. -->
+              <compilerArgs><arg>-Xlint:all,-path,-classfile</arg></compilerArgs>
+            </configuration>
+          </execution>
+        </executions>
+      </plugin>
+      <plugin><artifactId>maven-resources-plugin</artifactId><version>3.3.0</version></plugin>
+      <plugin><artifactId>maven-jar-plugin</artifactId><version>3.3.0</version></plugin>
+      <plugin><artifactId>maven-install-plugin</artifactId><version>3.1.0</version></plugin>
+    </plugins>
+  </build>
+</project>

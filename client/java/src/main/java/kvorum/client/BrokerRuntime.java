@@ -1,0 +1,89 @@
+package kvorum.client;
+
+import java.util.concurrent.CompletableFuture;
+import kvorum.v1.Common.Position;
+import kvorum.v1.Stream.SubscribeFilter;
+import kvorum.v1.Stream.SubscribeRequest;
+
+/**
+ * A broker's session, watcher and cache, wired together: a commit is acknowledged when the listener
+ * has returned, and rejected when it throws. Owned by the broker. Thread-safe.
+ */
+public final class BrokerRuntime implements AutoCloseable {
+  /** The broker's own part. */
+  public interface Listener {
+    /** After each registration, on the session's thread. */
+    default void onRegistered(long brokerEpoch) {}
+
+    /** After each snapshot and each commit, on the watcher's thread. */
+    void onChange(MetadataChanges changes);
+  }
+
+  private final MetadataCache cache = new MetadataCache();
+  private final MetadataWatcher watcher;
+  private final BrokerSession session;
+  private final CompletableFuture<Void> watcherEnded;
+
+  public BrokerRuntime(ControllerClient client, BrokerOptions options, Listener listener) {
+    this(client, options, SubscribeFilter.getDefaultInstance(), listener);
+  }
+
+  /** The cache gets only what {@code filter} lets through. */
+  public BrokerRuntime(
+      ControllerClient client, BrokerOptions options, SubscribeFilter filter, Listener listener) {
+    int id = options.registration.getBrokerId();
+    var request = SubscribeRequest.newBuilder().setSubscriberId("broker-" + id).setFilter(filter);
+    watcher = new MetadataWatcher(client, request.build(), cache);
+    session = new BrokerSession(client, options, epoch -> {
+      listener.onRegistered(epoch);
+      watcher.setBroker(id, epoch);
+      watcher.start();
+    });
+    cache.addListener(changes -> {
+      listener.onChange(changes);
+      session.setApplied(changes.snapshot().position());
+    });
+    watcherEnded = watcher.ended().whenComplete((unused, failure) -> {
+      if (failure != null) {
+        reject(failure.getCause());
+      }
+    });
+  }
+
+  public BrokerRuntime start() {
+    session.start();
+    return this;
+  }
+
+  public MetadataCache cache() {
+    return cache;
+  }
+
+  public BrokerSession session() {
+    return session;
+  }
+
+  public MetadataWatcher watcher() {
+    return watcher;
+  }
+
+  /** Completes with {@link #close}. Fails when session or watcher stop for good: close it then. */
+  public CompletableFuture<Void> ended() {
+    return session.ended().runAfterEither(watcherEnded, () -> { });
+  }
+
+  /** Leaves in order, and follows the metadata until the broker's leaderships have moved. */
+  @Override
+  public void close() {
+    session.close();
+    watcher.close();
+  }
+
+  private void reject(Throwable cause) {
+    long offset = watcher.progress().position().map(Position::getOffset).orElse(0L);
+    if (cause instanceof RefusedRecordException refused) {
+      offset = Math.max(offset, refused.offset());
+    }
+    session.setRejected(offset, cause.toString());
+  }
+}

@@ -1,0 +1,317 @@
+package kvorum.client;
+
+import com.google.protobuf.ByteString;
+import com.google.protobuf.Message;
+import io.grpc.Deadline;
+import io.grpc.Status.Code;
+import java.lang.System.Logger.Level;
+import java.security.SecureRandom;
+import java.time.Duration;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.LongConsumer;
+import java.util.function.Supplier;
+import kvorum.v1.Broker.AcknowledgeMetadataRequest;
+import kvorum.v1.Broker.HeartbeatRequest;
+import kvorum.v1.Broker.HeartbeatResponse;
+import kvorum.v1.Broker.RegisterBrokerRequest;
+import kvorum.v1.Broker.RegisterBrokerResponse;
+import kvorum.v1.Common.Position;
+import kvorum.v1.Common.ResponseHeader;
+import kvorum.v1.Error.ErrorReason;
+
+/**
+ * Keeps a broker registered and alive: heartbeats with what it has applied, acknowledges between
+ * heartbeats, and registers anew when the controller no longer knows its epoch (KIP-631). Owned by
+ * the broker; has a thread. Thread-safe.
+ */
+public final class BrokerSession implements AutoCloseable {
+  private static final Duration SHORT_PAUSE = Duration.ofMillis(100);
+  private static final int MAX_REJECTION_CHARS = 1024 / 3; // each takes up to three bytes of UTF-8
+  private static final int UNTOLD = -1;
+  private static final Set<ErrorReason> REFUSED_FOR_GOOD = Set.of(
+      ErrorReason.INVALID_REGISTRATION, ErrorReason.INVALID_REQUEST,
+      ErrorReason.INCONSISTENT_CLUSTER_ID, ErrorReason.UNSUPPORTED_VERSION);
+
+  private final ControllerClient client;
+  private final BrokerOptions options;
+  private final int brokerId;
+  private final LongConsumer onRegistered;
+  private final Worker worker = new Worker("kvorum-broker-session", this::run);
+
+  // The session's thread only.
+  private final RegisterBrokerRequest.Builder registration;
+  private final SessionHold hold = new SessionHold();
+  private LogEndReport logEnds;
+  private Duration fencedInterval = SHORT_PAUSE;
+  private Deadline nextHeartbeat;
+  private Deadline nextAcknowledge = Times.after(Duration.ZERO);
+  private long reportedOffset;
+  private long generation; // of the cluster; 0: not known
+
+  // Shared with other threads. This object's monitor is never held during a call.
+  private volatile long epoch = -1;
+  private volatile boolean fenced = true;
+  private volatile boolean closing;
+  private volatile KvorumException lastError;
+  private Position applied = Position.getDefaultInstance();
+  private AcknowledgeMetadataRequest.Rejected rejected;
+  private int rejectionToldIn = UNTOLD; // a leader epoch
+
+  /** {@code onRegistered} gets the epoch of each registration, on the session's thread. */
+  public BrokerSession(ControllerClient client, BrokerOptions options, LongConsumer onRegistered) {
+    this.client = client.withTimeout(options.callTimeout);
+    this.options = options;
+    this.onRegistered = onRegistered;
+    registration = options.registration.clone();
+    brokerId = registration.getBrokerId();
+  }
+
+  public BrokerSession start() {
+    worker.start();
+    return this;
+  }
+
+  /** The broker has applied everything below {@code position}. Does not block. */
+  public synchronized void setApplied(Position position) {
+    if (rejected != null
+        && position.getOffset() > Math.max(applied.getOffset(), rejected.getOffset())) {
+      rejected = null;
+    }
+    applied = position;
+    notifyAll();
+  }
+
+  /** The broker cannot apply the record at {@code offset}. Stands until more is applied. */
+  public synchronized void setRejected(long offset, String message) {
+    String begin = message.substring(0, Math.min(message.length(), MAX_REJECTION_CHARS));
+    rejected = AcknowledgeMetadataRequest.Rejected.newBuilder()
+        .setOffset(offset)
+        .setMessage(KvorumException.oneLine(begin))
+        .build();
+    rejectionToldIn = UNTOLD;
+    notifyAll();
+  }
+
+  /** -1: not registered. */
+  public long epoch() {
+    return epoch;
+  }
+
+  /** As the controller said last. */
+  public boolean isFenced() {
+    return fenced;
+  }
+
+  /** False after {@code timeout}, or once the session has ended. */
+  public boolean awaitUnfenced(Duration timeout) {
+    return Times.await(this, Times.after(timeout), () -> !fenced || closing) && !closing;
+  }
+
+  /** Of the last call, if that failed. */
+  public Optional<KvorumException> lastError() {
+    return Optional.ofNullable(lastError);
+  }
+
+  /** Completes after {@link #close}; fails when a registration is refused for good. */
+  public CompletableFuture<Void> ended() {
+    return worker.ended();
+  }
+
+  /** Leaves in order: waits until the broker's leaderships have moved, or the shutdown timeout. */
+  @Override
+  public void close() {
+    synchronized (this) {
+      closing = true;
+      notifyAll();
+    }
+    worker.join();
+  }
+
+  private void run() {
+    try {
+      while (!closing) {
+        if (epoch < 0) {
+          register();
+        } else if (isHeartbeatDue()) {
+          heartbeat();
+        } else if (hasNews() && nextAcknowledge.isExpired()) {
+          acknowledge();
+        } else {
+          awaitWork();
+        }
+      }
+      leave();
+    } finally {
+      hold.release();
+      closing = true;
+      setState(epoch, true);
+    }
+  }
+
+  private synchronized void awaitWork() {
+    boolean hadNews = hasNews();
+    Times.await(this, hadNews ? nextHeartbeat.minimum(nextAcknowledge) : nextHeartbeat,
+        () -> closing || isHeartbeatDue() || hasNews() != hadNews);
+  }
+
+  private boolean isHeartbeatDue() {
+    // The epoch is the offset of the registration. Having applied that unfences the broker.
+    boolean hasCaughtUp = reportedOffset <= epoch && appliedOffset() > epoch;
+    return nextHeartbeat.isExpired() || hasCaughtUp && lastError == null;
+  }
+
+  // While the broker is fenced, heartbeats come fast and carry the offset themselves.
+  private synchronized boolean hasNews() {
+    return !fenced && appliedOffset() > reportedOffset
+        || rejected != null && rejectionToldIn == UNTOLD;
+  }
+
+  // An offset from before a recovery says nothing of the present log.
+  private synchronized long appliedOffset() {
+    return generation == applied.getGeneration() ? applied.getOffset() : 0;
+  }
+
+  private void register() {
+    // One incarnation for all attempts: a registration whose answer was lost is found again.
+    byte[] incarnation = new byte[16];
+    new SecureRandom().nextBytes(incarnation);
+    var request = registration.setIncarnationId(ByteString.copyFrom(incarnation)).build();
+    registration.clearPreviousBrokerEpoch(); // true of the first registration only
+    var backoff = new Backoff(100, 1000);
+    while (!closing) {
+      Optional<RegisterBrokerResponse> answer = attempt(() -> client.registerBroker(request));
+      if (answer.isPresent()) {
+        beginIncarnation(answer.get().getBrokerEpoch());
+        return;
+      }
+      if (lastError.isDenial() || REFUSED_FOR_GOOD.contains(lastError.reason())) {
+        throw lastError;
+      }
+      Times.await(this, Times.after(backoff.next()), () -> closing);
+    }
+  }
+
+  private void beginIncarnation(long newEpoch) {
+    hold.release();
+    logEnds = new LogEndReport(options.logEnds);
+    fencedInterval = SHORT_PAUSE;
+    nextHeartbeat = Times.after(Duration.ZERO);
+    reportedOffset = -1;
+    synchronized (this) {
+      rejectionToldIn = UNTOLD;
+    }
+    setState(newEpoch, true);
+    onRegistered.accept(newEpoch);
+  }
+
+  private HeartbeatRequest.Builder heartbeatRequest() {
+    return HeartbeatRequest.newBuilder()
+        .setBrokerId(brokerId)
+        .setBrokerEpoch(epoch)
+        .setAppliedOffset(appliedOffset());
+  }
+
+  private void heartbeat() {
+    HeartbeatRequest.Builder request = heartbeatRequest();
+    logEnds.addTo(request);
+    long sent = System.nanoTime(); // a slow answer must not stretch the distance between beats
+    HeartbeatResponse answer = attempt(() -> client.heartbeat(request.build())).orElse(null);
+    if (answer == null) {
+      nextHeartbeat = Times.after(SHORT_PAUSE);
+      return;
+    }
+    keepHold();
+    reportedOffset = request.getAppliedOffset();
+    setState(epoch, answer.getIsFenced());
+    Duration interval = options.heartbeatInterval;
+    interval = fenced ? Times.min(fencedInterval, interval) : interval;
+    fencedInterval = fenced ? interval.multipliedBy(3).dividedBy(2) : SHORT_PAUSE;
+    nextHeartbeat = Times.after(
+        logEnds.onAnswer(answer) ? Duration.ZERO : interval.minusNanos(System.nanoTime() - sent));
+  }
+
+  private void keepHold() {
+    Endpoints endpoints = client.endpoints;
+    try {
+      var channel = endpoints.channels.connect(endpoints.preferred(), Times.after(SHORT_PAUSE));
+      hold.keep(channel, brokerId, epoch);
+    } catch (KvorumException e) {
+      lastError = e; // the next heartbeat finds the leader
+    }
+  }
+
+  private void acknowledge() {
+    var request =
+        AcknowledgeMetadataRequest.newBuilder().setBrokerId(brokerId).setBrokerEpoch(epoch);
+    synchronized (this) {
+      request.setAppliedOffset(appliedOffset());
+      Optional.ofNullable(rejected).ifPresent(request::setRejected);
+    }
+    attempt(() -> client.acknowledgeMetadata(request.build())).ifPresent(answer -> {
+      reportedOffset = request.getAppliedOffset();
+      synchronized (this) {
+        if (request.hasRejected() && request.getRejected().equals(rejected)) {
+          rejectionToldIn = answer.getHeader().getLeaderEpoch();
+        }
+      }
+    });
+    nextAcknowledge = Times.after(options.acknowledgeInterval);
+  }
+
+  private void leave() {
+    Deadline deadline = Times.after(options.shutdownTimeout);
+    if (epoch >= 0 && hasNews()) {
+      acknowledge();
+    }
+    while (epoch >= 0 && !deadline.isExpired()) {
+      HeartbeatRequest request = heartbeatRequest().setWantShutdown(true).build();
+      var answer = attempt(() -> client.withTimeout(Times.left(deadline)).heartbeat(request));
+      if (answer.isEmpty() || answer.get().getShouldShutdown()) {
+        return;
+      }
+      Times.sleepUntil(Times.after(SHORT_PAUSE));
+    }
+  }
+
+  /** Empty if the call failed; {@code lastError} says why. */
+  private <R extends Message> Optional<R> attempt(Supplier<R> call) {
+    try {
+      R answer = call.get();
+      noteController(Messages.header(answer));
+      return Optional.of(answer);
+    } catch (KvorumException error) {
+      if (error.code() == Code.CANCELLED && !error.isTransient()) {
+        throw error; // the endpoints are closed
+      }
+      if (lastError == null || lastError.reason() != error.reason()) {
+        Worker.LOG.log(Level.WARNING, "broker " + brokerId + ": " + error.getMessage());
+      }
+      lastError = error;
+      if (error.reason() == ErrorReason.STALE_BROKER_EPOCH
+          || error.reason() == ErrorReason.BROKER_ID_NOT_REGISTERED) {
+        setState(-1, true);
+      } else if (error.reason() == ErrorReason.INVALID_REQUEST) {
+        generation = 0; // the offset may be beyond the log of a recovered cluster
+      }
+      return Optional.empty();
+    }
+  }
+
+  private synchronized void noteController(ResponseHeader header) {
+    lastError = null;
+    if (header.getApplied().getGeneration() != 0) {
+      generation = header.getApplied().getGeneration();
+    }
+    if (rejectionToldIn != header.getLeaderEpoch()) {
+      rejectionToldIn = UNTOLD; // a controller keeps rejections in memory only
+    }
+  }
+
+  private synchronized void setState(long newEpoch, boolean isFenced) {
+    epoch = newEpoch;
+    fenced = isFenced;
+    notifyAll();
+  }
+}

@@ -1,0 +1,126 @@
+package kvorum.client;
+
+import com.google.protobuf.Message;
+import io.grpc.CallOptions;
+import io.grpc.Context;
+import io.grpc.Deadline;
+import io.grpc.ManagedChannel;
+import io.grpc.MethodDescriptor;
+import io.grpc.Status.Code;
+import io.grpc.StatusRuntimeException;
+import io.grpc.stub.ClientCalls;
+import java.time.Duration;
+import kvorum.client.KvorumException.Outcome;
+import kvorum.client.KvorumException.Retry;
+import kvorum.v1.Common.ResponseHeader;
+
+/** The attempts of one call. Made and run by the calling thread. */
+final class CallLoop {
+  /**
+   * How a call is made.
+   *
+   * @param attemptTimeout of one attempt, so that a node that hangs does not take all the time
+   * @param pinned not empty: one attempt, at this endpoint
+   */
+  record Plan(CallKind kind, Deadline deadline, Duration attemptTimeout, String pinned) {}
+
+  private final Endpoints endpoints;
+  private final Plan plan;
+  private final Backoff backoff = new Backoff(20, 250);
+  private int movesSincePause;
+  private boolean mayBeExecuted;
+
+  CallLoop(Endpoints endpoints, Plan plan) {
+    this.endpoints = endpoints;
+    this.plan = plan;
+  }
+
+  <Q, R extends Message> R run(MethodDescriptor<Q, R> method, Q request) {
+    try {
+      return repeat(method, request);
+    } catch (KvorumException error) {
+      // Only a controller's final word tells what became of an attempt that got lost.
+      boolean isSettled = error.isFromController() && !error.isTransient();
+      throw mayBeExecuted && !isSettled ? error.asUnknownOutcome() : error;
+    }
+  }
+
+  private <Q, R extends Message> R repeat(MethodDescriptor<Q, R> method, Q request) {
+    boolean isPinned = !plan.pinned().isEmpty();
+    while (!isCancelled()) {
+      String endpoint = isPinned ? plan.pinned() : endpoints.preferred();
+      ManagedChannel channel = null;
+      try {
+        // Connecting first means that a controller which is down costs a write nothing.
+        channel = isPinned
+            ? endpoints.channels.connect(endpoint, plan.deadline())
+            : endpoints.connectInTurn(endpoint, plan.deadline());
+        return noteAnswer(endpoint, send(channel, method, request));
+      } catch (KvorumException error) {
+        mayBeExecuted |= plan.kind() != CallKind.REPEATABLE && error.outcome() == Outcome.UNKNOWN;
+        if (!error.isTransient() || isCancelled()) {
+          throw error;
+        }
+        steer(endpoint, channel, error);
+        if (isPinned || mayBeExecuted && plan.kind() == CallKind.WRITE || !pause(error)) {
+          throw error;
+        }
+      }
+    }
+    throw KvorumException.local(Code.CANCELLED, "the caller was interrupted or cancelled");
+  }
+
+  private static boolean isCancelled() {
+    return Thread.currentThread().isInterrupted() || Context.current().isCancelled();
+  }
+
+  private <Q, R> R send(ManagedChannel channel, MethodDescriptor<Q, R> method, Q request) {
+    Deadline end = plan.deadline().minimum(Times.after(plan.attemptTimeout()));
+    try {
+      return ClientCalls.blockingUnaryCall(
+          channel, method, CallOptions.DEFAULT.withDeadline(end), request);
+    } catch (StatusRuntimeException e) {
+      throw KvorumException.of(e.getStatus(), e.getTrailers());
+    }
+  }
+
+  private <R extends Message> R noteAnswer(String endpoint, R response) {
+    ResponseHeader header = Messages.header(response);
+    endpoints.noteNode(endpoint, header.getNodeId());
+    if (header.getLeaderId() == header.getNodeId()) {
+      endpoints.followLeader(endpoint);
+    }
+    return response;
+  }
+
+  private void steer(String endpoint, ManagedChannel channel, KvorumException error) {
+    endpoints.avoid(endpoint);
+    String leader = endpoints.leaderNamedBy(endpoint, error);
+    if (!leader.isEmpty() && !leader.equals(endpoint)) {
+      endpoints.followLeader(leader);
+    }
+    // A NAT may have forgotten a silent connection. Behind one name for all controllers, a new
+    // connection may reach another of them.
+    boolean wantsNewConnection = error.isFromController()
+        ? error.nodeId("leader_id") >= 0 && endpoints.configured().size() == 1
+        : error.code() == Code.DEADLINE_EXCEEDED;
+    if (wantsNewConnection) {
+      endpoints.channels.retire(channel);
+    }
+  }
+
+  /** False if the deadline comes first. A round of the nodes is free; then only time can help. */
+  private boolean pause(KvorumException error) {
+    int freeMoves = Math.max(endpoints.configured().size(), 2);
+    if (error.retry() != Retry.SAME_NODE && ++movesSincePause <= freeMoves) {
+      return !plan.deadline().isExpired();
+    }
+    movesSincePause = 0;
+    Deadline end = Times.after(Times.max(backoff.next(), error.retryDelay()));
+    if (!end.isBefore(plan.deadline())) {
+      return false;
+    }
+    Times.sleepUntil(end);
+    return true;
+  }
+}

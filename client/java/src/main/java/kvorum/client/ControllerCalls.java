@@ -1,0 +1,310 @@
+package kvorum.client;
+
+import com.google.protobuf.Message;
+import io.grpc.MethodDescriptor;
+import kvorum.v1.AclOuterClass.CreateAclsRequest;
+import kvorum.v1.AclOuterClass.CreateAclsResponse;
+import kvorum.v1.AclOuterClass.DeleteAclsRequest;
+import kvorum.v1.AclOuterClass.DeleteAclsResponse;
+import kvorum.v1.AclOuterClass.DescribeAclsRequest;
+import kvorum.v1.AclOuterClass.DescribeAclsResponse;
+import kvorum.v1.AclServiceGrpc;
+import kvorum.v1.Broker.AcknowledgeMetadataRequest;
+import kvorum.v1.Broker.AcknowledgeMetadataResponse;
+import kvorum.v1.Broker.DrainBrokerRequest;
+import kvorum.v1.Broker.DrainBrokerResponse;
+import kvorum.v1.Broker.GetBrokerRequest;
+import kvorum.v1.Broker.GetBrokerResponse;
+import kvorum.v1.Broker.HeartbeatRequest;
+import kvorum.v1.Broker.HeartbeatResponse;
+import kvorum.v1.Broker.ListBrokersRequest;
+import kvorum.v1.Broker.ListBrokersResponse;
+import kvorum.v1.Broker.RegisterBrokerRequest;
+import kvorum.v1.Broker.RegisterBrokerResponse;
+import kvorum.v1.Broker.UndrainBrokerRequest;
+import kvorum.v1.Broker.UndrainBrokerResponse;
+import kvorum.v1.Broker.UnregisterBrokerRequest;
+import kvorum.v1.Broker.UnregisterBrokerResponse;
+import kvorum.v1.BrokerServiceGrpc;
+import kvorum.v1.Config.AlterConfigsRequest;
+import kvorum.v1.Config.AlterConfigsResponse;
+import kvorum.v1.Config.DescribeConfigsRequest;
+import kvorum.v1.Config.DescribeConfigsResponse;
+import kvorum.v1.ConfigServiceGrpc;
+import kvorum.v1.CredentialOuterClass.AlterUserScramCredentialsRequest;
+import kvorum.v1.CredentialOuterClass.AlterUserScramCredentialsResponse;
+import kvorum.v1.CredentialOuterClass.DescribeUserScramCredentialsRequest;
+import kvorum.v1.CredentialOuterClass.DescribeUserScramCredentialsResponse;
+import kvorum.v1.CredentialServiceGrpc;
+import kvorum.v1.EntryOuterClass.DeleteEntryRequest;
+import kvorum.v1.EntryOuterClass.DeleteEntryResponse;
+import kvorum.v1.EntryOuterClass.GetEntryRequest;
+import kvorum.v1.EntryOuterClass.GetEntryResponse;
+import kvorum.v1.EntryOuterClass.ListEntriesRequest;
+import kvorum.v1.EntryOuterClass.ListEntriesResponse;
+import kvorum.v1.EntryOuterClass.ListEntryNamespacesRequest;
+import kvorum.v1.EntryOuterClass.ListEntryNamespacesResponse;
+import kvorum.v1.EntryOuterClass.PutEntryRequest;
+import kvorum.v1.EntryOuterClass.PutEntryResponse;
+import kvorum.v1.EntryServiceGrpc;
+import kvorum.v1.Feature.DescribeFeaturesRequest;
+import kvorum.v1.Feature.DescribeFeaturesResponse;
+import kvorum.v1.Feature.UpdateFeaturesRequest;
+import kvorum.v1.Feature.UpdateFeaturesResponse;
+import kvorum.v1.FeatureServiceGrpc;
+import kvorum.v1.Maintenance.DigestMetadataRequest;
+import kvorum.v1.Maintenance.DigestMetadataResponse;
+import kvorum.v1.Maintenance.ListCommitsRequest;
+import kvorum.v1.Maintenance.ListCommitsResponse;
+import kvorum.v1.Maintenance.TriggerSnapshotRequest;
+import kvorum.v1.Maintenance.TriggerSnapshotResponse;
+import kvorum.v1.MaintenanceServiceGrpc;
+import kvorum.v1.Metadata.AwaitAppliedRequest;
+import kvorum.v1.Metadata.AwaitAppliedResponse;
+import kvorum.v1.Metadata.CommitRequest;
+import kvorum.v1.Metadata.CommitResponse;
+import kvorum.v1.MetadataServiceGrpc;
+import kvorum.v1.ProducerId.AllocateProducerIdsRequest;
+import kvorum.v1.ProducerId.AllocateProducerIdsResponse;
+import kvorum.v1.ProducerIdServiceGrpc;
+import kvorum.v1.Quorum.AddVoterRequest;
+import kvorum.v1.Quorum.AddVoterResponse;
+import kvorum.v1.Quorum.DescribeClusterRequest;
+import kvorum.v1.Quorum.DescribeClusterResponse;
+import kvorum.v1.Quorum.DescribeQuorumRequest;
+import kvorum.v1.Quorum.DescribeQuorumResponse;
+import kvorum.v1.Quorum.RemoveVoterRequest;
+import kvorum.v1.Quorum.RemoveVoterResponse;
+import kvorum.v1.Quorum.TransferLeadershipRequest;
+import kvorum.v1.Quorum.TransferLeadershipResponse;
+import kvorum.v1.Quorum.UpdateVoterRequest;
+import kvorum.v1.Quorum.UpdateVoterResponse;
+import kvorum.v1.QuorumServiceGrpc;
+import kvorum.v1.QuotaOuterClass.AlterClientQuotasRequest;
+import kvorum.v1.QuotaOuterClass.AlterClientQuotasResponse;
+import kvorum.v1.QuotaOuterClass.DescribeClientQuotasRequest;
+import kvorum.v1.QuotaOuterClass.DescribeClientQuotasResponse;
+import kvorum.v1.QuotaServiceGrpc;
+import kvorum.v1.Topic.AlterPartitionReassignmentsRequest;
+import kvorum.v1.Topic.AlterPartitionReassignmentsResponse;
+import kvorum.v1.Topic.AlterPartitionRequest;
+import kvorum.v1.Topic.AlterPartitionResponse;
+import kvorum.v1.Topic.CreatePartitionsRequest;
+import kvorum.v1.Topic.CreatePartitionsResponse;
+import kvorum.v1.Topic.CreateTopicsRequest;
+import kvorum.v1.Topic.CreateTopicsResponse;
+import kvorum.v1.Topic.DeleteTopicsRequest;
+import kvorum.v1.Topic.DeleteTopicsResponse;
+import kvorum.v1.Topic.DescribePartitionsRequest;
+import kvorum.v1.Topic.DescribePartitionsResponse;
+import kvorum.v1.Topic.ElectLeadersRequest;
+import kvorum.v1.Topic.ElectLeadersResponse;
+import kvorum.v1.Topic.GetTopicRequest;
+import kvorum.v1.Topic.GetTopicResponse;
+import kvorum.v1.Topic.ListPartitionReassignmentsRequest;
+import kvorum.v1.Topic.ListPartitionReassignmentsResponse;
+import kvorum.v1.Topic.ListTopicsRequest;
+import kvorum.v1.Topic.ListTopicsResponse;
+import kvorum.v1.TopicServiceGrpc;
+
+/**
+ * The methods of {@link ControllerClient}, one for each RPC; the .proto files describe them. In a
+ * batch, the faults of an item are in the results of an answer that is OK.
+ */
+public abstract class ControllerCalls {
+  ControllerCalls() {}
+
+  abstract <Q extends Message, R extends Message> R call(
+      MethodDescriptor<Q, R> method, CallKind kind, Q request);
+
+  public CreateAclsResponse createAcls(CreateAclsRequest request) {
+    return call(AclServiceGrpc.getCreateAclsMethod(), CallKind.REPEATABLE, request);
+  }
+
+  public DeleteAclsResponse deleteAcls(DeleteAclsRequest request) {
+    return call(AclServiceGrpc.getDeleteAclsMethod(), CallKind.WRITE, request);
+  }
+
+  public DescribeAclsResponse describeAcls(DescribeAclsRequest request) {
+    return call(AclServiceGrpc.getDescribeAclsMethod(), CallKind.REPEATABLE, request);
+  }
+
+  public DrainBrokerResponse drainBroker(DrainBrokerRequest request) {
+    return call(BrokerServiceGrpc.getDrainBrokerMethod(), CallKind.REPEATABLE, request);
+  }
+
+  public UndrainBrokerResponse undrainBroker(UndrainBrokerRequest request) {
+    return call(BrokerServiceGrpc.getUndrainBrokerMethod(), CallKind.REPEATABLE, request);
+  }
+
+  public GetBrokerResponse getBroker(GetBrokerRequest request) {
+    return call(BrokerServiceGrpc.getGetBrokerMethod(), CallKind.REPEATABLE, request);
+  }
+
+  public RegisterBrokerResponse registerBroker(RegisterBrokerRequest request) {
+    return call(BrokerServiceGrpc.getRegisterBrokerMethod(), CallKind.REPEATABLE, request);
+  }
+
+  public HeartbeatResponse heartbeat(HeartbeatRequest request) {
+    return call(BrokerServiceGrpc.getHeartbeatMethod(), CallKind.REPEATABLE, request);
+  }
+
+  public AcknowledgeMetadataResponse acknowledgeMetadata(AcknowledgeMetadataRequest request) {
+    return call(BrokerServiceGrpc.getAcknowledgeMetadataMethod(), CallKind.REPEATABLE, request);
+  }
+
+  public UnregisterBrokerResponse unregisterBroker(UnregisterBrokerRequest request) {
+    return call(BrokerServiceGrpc.getUnregisterBrokerMethod(), CallKind.WRITE, request);
+  }
+
+  public ListBrokersResponse listBrokers(ListBrokersRequest request) {
+    return call(BrokerServiceGrpc.getListBrokersMethod(), CallKind.REPEATABLE, request);
+  }
+
+  public AlterConfigsResponse alterConfigs(AlterConfigsRequest request) {
+    return call(ConfigServiceGrpc.getAlterConfigsMethod(), CallKind.WRITE, request);
+  }
+
+  public DescribeConfigsResponse describeConfigs(DescribeConfigsRequest request) {
+    return call(ConfigServiceGrpc.getDescribeConfigsMethod(), CallKind.REPEATABLE, request);
+  }
+
+  public AlterUserScramCredentialsResponse alterUserScramCredentials(
+      AlterUserScramCredentialsRequest request) {
+    return call(CredentialServiceGrpc.getAlterUserScramCredentialsMethod(),
+        CallKind.WRITE, request);
+  }
+
+  public DescribeUserScramCredentialsResponse describeUserScramCredentials(
+      DescribeUserScramCredentialsRequest request) {
+    return call(CredentialServiceGrpc.getDescribeUserScramCredentialsMethod(),
+        CallKind.REPEATABLE, request);
+  }
+
+  public PutEntryResponse putEntry(PutEntryRequest request) {
+    return call(EntryServiceGrpc.getPutMethod(), CallKind.WRITE, request);
+  }
+
+  public GetEntryResponse getEntry(GetEntryRequest request) {
+    return call(EntryServiceGrpc.getGetMethod(), CallKind.REPEATABLE, request);
+  }
+
+  public DeleteEntryResponse deleteEntry(DeleteEntryRequest request) {
+    return call(EntryServiceGrpc.getDeleteMethod(), CallKind.WRITE, request);
+  }
+
+  public ListEntriesResponse listEntries(ListEntriesRequest request) {
+    return call(EntryServiceGrpc.getListMethod(), CallKind.REPEATABLE, request);
+  }
+
+  public ListEntryNamespacesResponse listEntryNamespaces(ListEntryNamespacesRequest request) {
+    return call(EntryServiceGrpc.getListNamespacesMethod(), CallKind.REPEATABLE, request);
+  }
+
+  public UpdateFeaturesResponse updateFeatures(UpdateFeaturesRequest request) {
+    return call(FeatureServiceGrpc.getUpdateFeaturesMethod(), CallKind.WRITE, request);
+  }
+
+  public DescribeFeaturesResponse describeFeatures(DescribeFeaturesRequest request) {
+    return call(FeatureServiceGrpc.getDescribeFeaturesMethod(), CallKind.REPEATABLE, request);
+  }
+
+  public TriggerSnapshotResponse triggerSnapshot(TriggerSnapshotRequest request) {
+    return call(MaintenanceServiceGrpc.getTriggerSnapshotMethod(), CallKind.REPEATABLE, request);
+  }
+
+  public DigestMetadataResponse digestMetadata(DigestMetadataRequest request) {
+    return call(MaintenanceServiceGrpc.getDigestMetadataMethod(), CallKind.REPEATABLE, request);
+  }
+
+  public ListCommitsResponse listCommits(ListCommitsRequest request) {
+    return call(MaintenanceServiceGrpc.getListCommitsMethod(), CallKind.REPEATABLE, request);
+  }
+
+  public CommitResponse commit(CommitRequest request) {
+    return call(MetadataServiceGrpc.getCommitMethod(), CallKind.WRITE, request);
+  }
+
+  public AwaitAppliedResponse awaitApplied(AwaitAppliedRequest request) {
+    return call(MetadataServiceGrpc.getAwaitAppliedMethod(), CallKind.REPEATABLE, request);
+  }
+
+  public AllocateProducerIdsResponse allocateProducerIds(AllocateProducerIdsRequest request) {
+    return call(ProducerIdServiceGrpc.getAllocateProducerIdsMethod(), CallKind.REPEATABLE, request);
+  }
+
+  public DescribeQuorumResponse describeQuorum(DescribeQuorumRequest request) {
+    return call(QuorumServiceGrpc.getDescribeQuorumMethod(), CallKind.REPEATABLE, request);
+  }
+
+  public DescribeClusterResponse describeCluster(DescribeClusterRequest request) {
+    return call(QuorumServiceGrpc.getDescribeClusterMethod(), CallKind.REPEATABLE, request);
+  }
+
+  public AddVoterResponse addVoter(AddVoterRequest request) {
+    return call(QuorumServiceGrpc.getAddVoterMethod(), CallKind.WRITE, request);
+  }
+
+  public RemoveVoterResponse removeVoter(RemoveVoterRequest request) {
+    return call(QuorumServiceGrpc.getRemoveVoterMethod(), CallKind.WRITE, request);
+  }
+
+  public UpdateVoterResponse updateVoter(UpdateVoterRequest request) {
+    return call(QuorumServiceGrpc.getUpdateVoterMethod(), CallKind.WRITE, request);
+  }
+
+  public TransferLeadershipResponse transferLeadership(TransferLeadershipRequest request) {
+    return call(QuorumServiceGrpc.getTransferLeadershipMethod(), CallKind.WRITE, request);
+  }
+
+  public AlterClientQuotasResponse alterClientQuotas(AlterClientQuotasRequest request) {
+    return call(QuotaServiceGrpc.getAlterClientQuotasMethod(), CallKind.WRITE, request);
+  }
+
+  public DescribeClientQuotasResponse describeClientQuotas(DescribeClientQuotasRequest request) {
+    return call(QuotaServiceGrpc.getDescribeClientQuotasMethod(), CallKind.REPEATABLE, request);
+  }
+
+  public CreateTopicsResponse createTopics(CreateTopicsRequest request) {
+    return call(TopicServiceGrpc.getCreateTopicsMethod(), CallKind.WRITE, request);
+  }
+
+  public DeleteTopicsResponse deleteTopics(DeleteTopicsRequest request) {
+    return call(TopicServiceGrpc.getDeleteTopicsMethod(), CallKind.WRITE, request);
+  }
+
+  public CreatePartitionsResponse createPartitions(CreatePartitionsRequest request) {
+    return call(TopicServiceGrpc.getCreatePartitionsMethod(), CallKind.WRITE, request);
+  }
+
+  public AlterPartitionResponse alterPartition(AlterPartitionRequest request) {
+    return call(TopicServiceGrpc.getAlterPartitionMethod(), CallKind.WRITE, request);
+  }
+
+  public ListTopicsResponse listTopics(ListTopicsRequest request) {
+    return call(TopicServiceGrpc.getListTopicsMethod(), CallKind.REPEATABLE, request);
+  }
+
+  public GetTopicResponse getTopic(GetTopicRequest request) {
+    return call(TopicServiceGrpc.getGetTopicMethod(), CallKind.REPEATABLE, request);
+  }
+
+  public ElectLeadersResponse electLeaders(ElectLeadersRequest request) {
+    return call(TopicServiceGrpc.getElectLeadersMethod(), CallKind.WRITE, request);
+  }
+
+  public AlterPartitionReassignmentsResponse alterPartitionReassignments(
+      AlterPartitionReassignmentsRequest request) {
+    return call(TopicServiceGrpc.getAlterPartitionReassignmentsMethod(), CallKind.WRITE, request);
+  }
+
+  public ListPartitionReassignmentsResponse listPartitionReassignments(
+      ListPartitionReassignmentsRequest request) {
+    return call(TopicServiceGrpc.getListPartitionReassignmentsMethod(),
+        CallKind.REPEATABLE, request);
+  }
+
+  public DescribePartitionsResponse describePartitions(DescribePartitionsRequest request) {
+    return call(TopicServiceGrpc.getDescribePartitionsMethod(), CallKind.REPEATABLE, request);
+  }
+}

@@ -1,0 +1,204 @@
+package kvorum.client;
+
+import com.google.protobuf.Message;
+import io.grpc.Deadline;
+import io.grpc.MethodDescriptor;
+import java.time.Duration;
+import java.util.HashSet;
+import java.util.Optional;
+import java.util.Set;
+import java.util.UUID;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicReference;
+import kvorum.v1.Common.Consistency;
+import kvorum.v1.Common.Position;
+import kvorum.v1.Common.Propagation;
+import kvorum.v1.Common.ReadOptions;
+import kvorum.v1.Common.ResponseHeader;
+import kvorum.v1.Common.Wait;
+import kvorum.v1.Common.WriteOptions;
+import kvorum.v1.Metadata.AwaitAppliedRequest;
+import kvorum.v1.MetadataServiceGrpc;
+import kvorum.v1.Quorum.DescribeQuorumRequest;
+import kvorum.v1.Quorum.DescribeQuorumResponse;
+import kvorum.v1.Quorum.ReplicaStatus;
+
+/**
+ * Blocking calls to the active controller: finds it, follows it, and sends again what is safe to
+ * send again. A mutation gets a request_id unless it has one, so it is carried out once. A write
+ * that waits for brokers goes on waiting under the next leader. Failures are {@link
+ * KvorumException}s. Thread-safe; the {@code with} methods return cheap views.
+ */
+public final class ControllerClient extends ControllerCalls {
+  private static final Duration DEFAULT_TIMEOUT = Duration.ofSeconds(10);
+  private static final Duration ATTEMPT_TIMEOUT = Duration.ofSeconds(3);
+
+  private record Settings(
+      String clusterId, Duration timeout, String pinned, boolean readsOwnWrites) {}
+
+  final Endpoints endpoints;
+  private final AtomicReference<Position> lastPosition; // shared by all views
+  private final Settings settings;
+
+  public ControllerClient(Endpoints endpoints) {
+    this.endpoints = endpoints;
+    lastPosition = new AtomicReference<>();
+    settings = new Settings("", DEFAULT_TIMEOUT, "", false);
+  }
+
+  private ControllerClient(ControllerClient base, Settings settings) {
+    endpoints = base.endpoints;
+    lastPosition = base.lastPosition;
+    this.settings = settings;
+  }
+
+  /** Sends this id with requests that have none: another cluster's controller refuses them. */
+  public ControllerClient withClusterId(String clusterId) {
+    return new ControllerClient(
+        this, new Settings(clusterId, settings.timeout, settings.pinned, settings.readsOwnWrites));
+  }
+
+  /** Of a call with all its attempts; 10 s by default. */
+  public ControllerClient withTimeout(Duration timeout) {
+    return new ControllerClient(this,
+        new Settings(settings.clusterId, timeout, settings.pinned, settings.readsOwnWrites));
+  }
+
+  /** Asks this controller only, once, wherever the leader is. */
+  public ControllerClient withEndpoint(String endpoint) {
+    String pinned = Endpoints.parse(endpoint).getAuthority();
+    return new ControllerClient(
+        this, new Settings(settings.clusterId, settings.timeout, pinned, settings.readsOwnWrites));
+  }
+
+  /** Reads of CONSISTENCY_LOCAL wait until their node has reached {@link #lastPosition}. */
+  public ControllerClient withReadsOfOwnWrites() {
+    return new ControllerClient(
+        this, new Settings(settings.clusterId, settings.timeout, settings.pinned, true));
+  }
+
+  public Duration timeout() {
+    return settings.timeout;
+  }
+
+  /** Covers everything that this client and its views have written or read. */
+  public Optional<Position> lastPosition() {
+    return Optional.ofNullable(lastPosition.get());
+  }
+
+  /** The leader's description, which alone has every replica's progress; else another node's. */
+  public DescribeQuorumResponse describeQuorumOfLeader() {
+    Deadline deadline = Times.after(settings.timeout);
+    var request = DescribeQuorumRequest.getDefaultInstance();
+    DescribeQuorumResponse answer = describeQuorum(request);
+    Set<String> asked = new HashSet<>();
+    while (answer.getHeader().getLeaderId() != answer.getHeader().getNodeId()) {
+      int leader = answer.getHeader().getLeaderId();
+      String endpoint = endpoints.locate(leader, answer.getVotersList().stream()
+          .filter(voter -> voter.getNodeId() == leader)
+          .map(ReplicaStatus::getClientEndpoint)
+          .findFirst()
+          .orElse(""));
+      if (endpoint.isEmpty() || deadline.isExpired() || !asked.add(endpoint)) {
+        break;
+      }
+      try {
+        Duration timeout = Times.min(Times.left(deadline), ATTEMPT_TIMEOUT);
+        answer = withEndpoint(endpoint).withTimeout(timeout).describeQuorum(request);
+      } catch (KvorumException | IllegalArgumentException unreachable) {
+        endpoints.noteNode(endpoint, -1);
+      }
+    }
+    return answer;
+  }
+
+  /** The request with this client's cluster id, unless it has one; refused if it can't be sent. */
+  <Q extends Message> Q addressed(Q request) {
+    Messages.validate(request);
+    boolean lacksId =
+        !settings.clusterId.isEmpty() && "".equals(Messages.get(request, "cluster_id"));
+    return lacksId ? Messages.with(request, "cluster_id", settings.clusterId) : request;
+  }
+
+  @Override
+  <Q extends Message, R extends Message> R call(
+      MethodDescriptor<Q, R> method, CallKind kind, Q request) {
+    Deadline deadline = Times.after(settings.timeout);
+    request = addressed(request);
+    AwaitAppliedRequest wait = request instanceof AwaitAppliedRequest itself ? itself : null;
+    Object options = Messages.get(request, "options");
+    if (options instanceof WriteOptions write) {
+      if (kind == CallKind.WRITE) {
+        kind = write.getValidateOnly() ? CallKind.REPEATABLE : CallKind.ONCE;
+      }
+      if (kind == CallKind.ONCE && write.getRequestId().isEmpty()) {
+        String id = UUID.randomUUID().toString();
+        request = Messages.with(request, "options", write.toBuilder().setRequestId(id).build());
+      }
+      if (write.getWaitValue() > Wait.WAIT_COMMITTED_VALUE) {
+        wait = waitOf((String) Messages.get(request, "cluster_id"), write);
+      }
+    } else if (options instanceof ReadOptions read && settings.readsOwnWrites) {
+      request = Messages.with(request, "options", withLastPosition(read));
+    }
+    boolean takesItsTime =
+        wait != null || kind == CallKind.WRITE || Messages.get(request, "wait_timeout") != null;
+    Duration attemptTimeout = takesItsTime ? settings.timeout : ATTEMPT_TIMEOUT;
+    Deadline start = Times.after(Duration.ZERO);
+    R response =
+        run(method, request, new CallLoop.Plan(kind, deadline, attemptTimeout, settings.pinned));
+    boolean mayGoOn = wait != null && settings.pinned.isEmpty();
+    return mayGoOn ? goOnWaiting(response, wait, start, deadline) : response;
+  }
+
+  private <Q, R extends Message> R run(
+      MethodDescriptor<Q, R> method, Q request, CallLoop.Plan plan) {
+    R response = new CallLoop(endpoints, plan).run(method, request);
+    Position applied = Messages.header(response).getApplied();
+    if (applied.getGeneration() != 0) {
+      lastPosition.updateAndGet(
+          last -> last != null && Positions.covers(last, applied) ? last : applied);
+    }
+    return response;
+  }
+
+  private ReadOptions withLastPosition(ReadOptions read) {
+    Position last = lastPosition.get();
+    boolean mayLag = read.getConsistency() == Consistency.CONSISTENCY_LOCAL;
+    return mayLag && last != null && !read.hasMinPosition()
+        ? read.toBuilder().setMinPosition(last).build()
+        : read;
+  }
+
+  private static AwaitAppliedRequest waitOf(String clusterId, WriteOptions write) {
+    var wait = AwaitAppliedRequest.newBuilder()
+        .setClusterId(clusterId)
+        .setWaitValue(write.getWaitValue())
+        .setWaitCount(write.getWaitCount())
+        .addAllWaitBrokerIds(write.getWaitBrokerIdsList());
+    return (write.hasWaitTimeout() ? wait.setWaitTimeout(write.getWaitTimeout()) : wait).build();
+  }
+
+  /** Asks each next leader about the write's position, within the time given to the first. */
+  private <R extends Message> R goOnWaiting(
+      R response, AwaitAppliedRequest wait, Deadline start, Deadline deadline) {
+    ResponseHeader.Builder header = Messages.header(response).toBuilder();
+    var ask = wait.toBuilder().setPosition(header.getPropagation().getPosition());
+    Deadline waitEnd = start
+        .offset(wait.getWaitTimeout().getSeconds(), TimeUnit.SECONDS)
+        .offset(wait.getWaitTimeout().getNanos(), TimeUnit.NANOSECONDS);
+    var plan = new CallLoop.Plan(CallKind.REPEATABLE, deadline, settings.timeout, "");
+    while (header.getPropagation().getOutcome() == Propagation.Outcome.OUTCOME_LEADER_CHANGED) {
+      if (wait.hasWaitTimeout()) {
+        ask.setWaitTimeout(Times.toProto(Times.left(waitEnd)));
+      }
+      try {
+        var answer = run(MetadataServiceGrpc.getAwaitAppliedMethod(), ask.build(), plan);
+        header.setPropagation(answer.getHeader().getPropagation());
+      } catch (KvorumException e) {
+        break; // what is known stands: committed, and the wait was cut short
+      }
+    }
+    return Messages.with(response, "header", header.build());
+  }
+}

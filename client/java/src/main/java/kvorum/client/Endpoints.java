@@ -1,0 +1,156 @@
+package kvorum.client;
+
+import io.grpc.Deadline;
+import io.grpc.ManagedChannel;
+import java.net.URI;
+import java.net.URISyntaxException;
+import java.time.Duration;
+import java.util.Arrays;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+
+/**
+ * The connections to a cluster's controllers: which to try next, and which node is where. Owned by
+ * the application, which closes it after everything that uses it. Thread-safe.
+ */
+public final class Endpoints implements AutoCloseable {
+  static final int MAX_COUNT = 64;
+  private static final int DEFAULT_PORT = 7400;
+  /** How long one controller may take to connect before the next is tried. */
+  private static final Duration CONNECT_SLICE = Duration.ofMillis(300);
+  private static final int NOBODY = -1;
+
+  final Channels channels;
+  private final List<String> configured;
+  /** Who answered there last. Absent: not tried yet. */
+  private final Map<String, Integer> nodes = new HashMap<>();
+  private String leader = "";
+  private int turn;
+
+  private Endpoints(String text, TlsOptions tls) {
+    // An env file leaves quotes and line ends in a variable.
+    configured = Arrays.stream(text.split(","))
+        .map(item -> item.replaceAll("^[\\s\"']+|[\\s\"']+$", ""))
+        .filter(item -> !item.isEmpty())
+        .map(item -> parse(item).getAuthority())
+        .distinct()
+        .toList();
+    if (configured.isEmpty() || configured.size() > MAX_COUNT) {
+      throw new IllegalArgumentException(configured.size() + " endpoints given; name 1 to "
+          + MAX_COUNT + " as host:port,host:port");
+    }
+    channels = new Channels(tls);
+  }
+
+  /**
+   * For "host:port,host:port"; a missing port is 7400.
+   *
+   * @throws IllegalArgumentException if the list is malformed
+   */
+  public static Endpoints plaintext(String endpoints) {
+    return new Endpoints(endpoints, null);
+  }
+
+  /**
+   * Every connection is one of mutual TLS, also to a leader that another controller names.
+   *
+   * @throws IllegalArgumentException if the list is malformed or the files do not fit together
+   */
+  public static Endpoints tls(String endpoints, TlsOptions options) {
+    return new Endpoints(endpoints, Objects.requireNonNull(options));
+  }
+
+  public List<String> configured() {
+    return configured;
+  }
+
+  @Override
+  public void close() {
+    channels.close();
+  }
+
+  static URI parse(String endpoint) {
+    String whole = endpoint.matches(".*:[0-9]+") ? endpoint : endpoint + ":" + DEFAULT_PORT;
+    String fault = "endpoint \"" + KvorumException.oneLine(endpoint)
+        + "\" is not host:port with a port of 1 to 65535"
+        + (endpoint.contains("_") ? "; gRPC for Java takes no '_' in a host's name" : "");
+    try {
+      URI address = new URI("//" + whole);
+      int port = address.getPort();
+      if (port < 1 || port > 65535 || !whole.equals(address.getHost() + ":" + port)) {
+        throw new IllegalArgumentException(fault);
+      }
+      return address;
+    } catch (URISyntaxException e) {
+      throw new IllegalArgumentException(fault, e);
+    }
+  }
+
+  /** Connects to one of several: it gets no more than its slice of the time. */
+  ManagedChannel connectInTurn(String endpoint, Deadline deadline) {
+    try {
+      return channels.connect(endpoint, deadline.minimum(Times.after(CONNECT_SLICE)));
+    } catch (KvorumException e) {
+      noteNode(endpoint, NOBODY);
+      throw e;
+    }
+  }
+
+  /** The leader as far as known, else the endpoint whose turn it is. */
+  synchronized String preferred() {
+    return leader.isEmpty() ? configured.get(turn) : leader;
+  }
+
+  synchronized void followLeader(String endpoint) {
+    leader = endpoint;
+  }
+
+  synchronized void avoid(String endpoint) {
+    if (configured.get(turn).equals(endpoint)) {
+      turn = (turn + 1) % configured.size();
+    }
+    if (leader.equals(endpoint)) {
+      leader = "";
+    }
+  }
+
+  synchronized void noteNode(String endpoint, int nodeId) {
+    if (nodes.size() >= 2 * MAX_COUNT) {
+      nodes.keySet().retainAll(configured);
+    }
+    nodes.put(endpoint, nodeId);
+  }
+
+  /** Where to look for the leader that {@code error}, from {@code endpoint}, names. */
+  String leaderNamedBy(String endpoint, KvorumException error) {
+    if (error.isFromController()) {
+      noteNode(endpoint, error.nodeId("node_id"));
+    }
+    return locate(error.nodeId("leader_id"), error.details().getOrDefault("leader_endpoint", ""));
+  }
+
+  /**
+   * Where to look for a node; empty: nowhere. What others advertise need not hold here (containers,
+   * NAT), so configured endpoints go first: where it answered, then those not tried yet.
+   */
+  synchronized String locate(int nodeId, String advertised) {
+    if (nodeId < 0) {
+      return advertised;
+    }
+    for (String endpoint : configured) {
+      if (nodes.getOrDefault(endpoint, NOBODY) == nodeId) {
+        return endpoint;
+      }
+    }
+    int there = nodes.getOrDefault(advertised, NOBODY);
+    if (there == nodeId || there == NOBODY && configured.contains(advertised)) {
+      return advertised;
+    }
+    return configured.stream()
+        .filter(endpoint -> !nodes.containsKey(endpoint))
+        .findFirst()
+        .orElse(there == NOBODY ? advertised : "");
+  }
+}

@@ -1,0 +1,183 @@
+package kvorum.client;
+
+import com.google.protobuf.Any;
+import com.google.protobuf.InvalidProtocolBufferException;
+import google.rpc.ErrorDetails.ErrorInfo;
+import google.rpc.ErrorDetails.RetryInfo;
+import google.rpc.StatusOuterClass;
+import io.grpc.Metadata;
+import io.grpc.Status;
+import io.grpc.Status.Code;
+import java.time.Duration;
+import java.util.Arrays;
+import java.util.Map;
+import java.util.Objects;
+import kvorum.v1.Error.ErrorReason;
+
+/** Why a call failed. Programs decide by its fields; the message is for people. */
+public final class KvorumException extends RuntimeException {
+  /** What a refused or lost request did to the metadata. */
+  public enum Outcome { NOT_EXECUTED, UNKNOWN, COMMITTED }
+
+  /** What a caller may do with the same request. */
+  public enum Retry { NO, SAME_NODE, OTHER_NODE, READ_AGAIN_FIRST }
+
+  private static final long serialVersionUID = 1;
+  private static final long MAX_RETRY_DELAY_SECONDS = 24 * 3600;
+  static final Metadata.Key<byte[]> DETAILS =
+      Metadata.Key.of("grpc-status-details-bin", Metadata.BINARY_BYTE_MARSHALLER);
+
+  private final Code code;
+  private final ErrorInfo info;
+  private final Duration retryDelay;
+
+  private KvorumException(Code code, ErrorInfo info, Duration retryDelay, String message) {
+    super(oneLine((info.getReason().isEmpty() ? code : info.getReason()) + ": " + message));
+    this.code = code;
+    this.info = info;
+    this.retryDelay = retryDelay;
+  }
+
+  /** The canonical code; never UNAVAILABLE for a write that may have been carried out. */
+  public Code code() {
+    return code;
+  }
+
+  /** UNKNOWN for errors of the transport, and for reasons that are newer than this client. */
+  public ErrorReason reason() {
+    return parse(info.getReason(), ErrorReason.UNKNOWN);
+  }
+
+  public Outcome outcome() {
+    return parse(details().get("outcome"), switch (code) {
+      case INVALID_ARGUMENT, UNIMPLEMENTED, UNAUTHENTICATED, PERMISSION_DENIED ->
+          Outcome.NOT_EXECUTED;
+      default -> Outcome.UNKNOWN;
+    });
+  }
+
+  public Retry retry() {
+    return parse(details().get("retry"), Retry.NO);
+  }
+
+  /** How long the controller asks to wait before the next attempt. */
+  public Duration retryDelay() {
+    return retryDelay;
+  }
+
+  /** The metadata of google.rpc.ErrorInfo, such as {@code operation_index}. */
+  public Map<String, String> details() {
+    return info.getMetadataMap();
+  }
+
+  /** False for errors of the transport, of a proxy, and of this client. */
+  public boolean isFromController() {
+    return !info.getDomain().isEmpty();
+  }
+
+  /** Whether the trouble was a node's or the network's, so that time may cure it. */
+  boolean isTransient() {
+    if (outcome() == Outcome.UNKNOWN) {
+      return retry() != Retry.NO || !isFromController() && isOfTransport(code);
+    }
+    return outcome() == Outcome.NOT_EXECUTED
+        && (retry() == Retry.SAME_NODE || retry() == Retry.OTHER_NODE);
+  }
+
+  boolean isDenial() {
+    return code == Code.PERMISSION_DENIED || code == Code.UNAUTHENTICATED;
+  }
+
+  /** The node id under {@code key} of the details, or -1. */
+  int nodeId(String key) {
+    String text = details().getOrDefault(key, "");
+    return text.matches("[0-9]{1,10}") ? Math.max((int) Long.parseLong(text), -1) : -1;
+  }
+
+  /** This error as the end of a write that an attempt may have carried out (API promise E2). */
+  KvorumException asUnknownOutcome() {
+    if (isFromController() && outcome() == Outcome.UNKNOWN) {
+      return this;
+    }
+    ErrorInfo unknown = ownInfo(ErrorReason.OUTCOME_UNKNOWN, "unknown", "read_again_first");
+    Code kept = code == Code.DEADLINE_EXCEEDED ? code : Code.UNKNOWN;
+    return new KvorumException(kept, unknown, Duration.ZERO, getMessage());
+  }
+
+  static KvorumException of(Status status, Metadata trailers) {
+    ErrorInfo info = ErrorInfo.getDefaultInstance();
+    Duration delay = Duration.ZERO;
+    byte[] bytes = trailers == null ? null : trailers.get(DETAILS);
+    try {
+      var details = StatusOuterClass.Status.parseFrom(bytes == null ? new byte[0] : bytes);
+      for (Any detail : details.getDetailsList()) {
+        if (detail.is(ErrorInfo.class)) {
+          ErrorInfo sent = detail.unpack(ErrorInfo.class);
+          info = sent.getDomain().equals("kvorum") ? sent : info;
+        } else if (detail.is(RetryInfo.class)) {
+          var sent = detail.unpack(RetryInfo.class).getRetryDelay();
+          long seconds = Math.max(0, Math.min(sent.getSeconds(), MAX_RETRY_DELAY_SECONDS));
+          delay = Duration.ofSeconds(seconds, Math.max(0, sent.getNanos()));
+        }
+      }
+    } catch (InvalidProtocolBufferException notOurs) {
+      info = ErrorInfo.getDefaultInstance();
+    }
+    return new KvorumException(status.getCode(), info, delay, describe(status));
+  }
+
+  /** An error that this client found before anything was sent. */
+  static KvorumException local(Code code, ErrorReason reason, String message) {
+    String retry = code == Code.UNAVAILABLE ? "other_node" : "no";
+    ErrorInfo info = ownInfo(reason, "not_executed", retry);
+    return new KvorumException(code, info, Duration.ZERO, message);
+  }
+
+  static KvorumException local(Code code, String message) {
+    return local(code, ErrorReason.UNKNOWN, message);
+  }
+
+  /** For a caught InterruptedException: sets the thread's flag again. */
+  static KvorumException interrupted() {
+    Thread.currentThread().interrupt();
+    return local(Code.CANCELLED, "the thread was interrupted");
+  }
+
+  static String describe(Status status) {
+    String text = Objects.toString(status.getDescription(), "no description");
+    Throwable cause = status.getCause();
+    while (cause != null && cause.getCause() != null) {
+      cause = cause.getCause();
+    }
+    // Netty appends its whole pipeline as a second line.
+    return cause == null ? text : text.lines().findFirst().orElse("") + ": " + cause;
+  }
+
+  /** Others' text may hold line ends and terminal escapes, which must not reach a log. */
+  static String oneLine(String text) {
+    return text.replaceAll("[\\p{Cc}\\p{Cf}\\p{Cs}\\p{Zl}\\p{Zp}]", "?");
+  }
+
+  // gRPC for Java also says UNKNOWN or INTERNAL when a connection closes under a call.
+  private static boolean isOfTransport(Code code) {
+    return switch (code) {
+      case UNAVAILABLE, DEADLINE_EXCEEDED, CANCELLED, UNKNOWN, INTERNAL -> true;
+      default -> false;
+    };
+  }
+
+  private static ErrorInfo ownInfo(ErrorReason reason, String outcome, String retry) {
+    return ErrorInfo.newBuilder()
+        .setReason(reason == ErrorReason.UNKNOWN ? "" : reason.name())
+        .putMetadata("outcome", outcome)
+        .putMetadata("retry", retry)
+        .build();
+  }
+
+  private static <E extends Enum<E>> E parse(String name, E otherwise) {
+    return Arrays.stream(otherwise.getDeclaringClass().getEnumConstants())
+        .filter(value -> value.name().equalsIgnoreCase(name))
+        .findFirst()
+        .orElse(otherwise);
+  }
+}

@@ -1,0 +1,192 @@
+package kvorum.client;
+
+import io.grpc.ManagedChannel;
+import io.grpc.Status.Code;
+import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ThreadLocalRandom;
+import kvorum.v1.Common.Position;
+import kvorum.v1.Stream.MetadataUpdate;
+import kvorum.v1.Stream.SubscribeRequest;
+import kvorum.v1.Stream.SubscribeResponse;
+
+/**
+ * Follows the committed metadata: keeps one stream open, resumes from what the listener has applied
+ * after any break, and moves on when a controller falls silent or says GoAway. Owned by the
+ * application; has a thread, on which the listener is called. Thread-safe.
+ */
+public final class MetadataWatcher implements AutoCloseable {
+  /** Longer than a controller that is behind waits before it says GoAway (3 s). */
+  private static final Duration HELLO_TIMEOUT = Duration.ofSeconds(4);
+  private static final long MIN_SILENCE_MS = 500;
+  private static final long SILENT_BOOKMARK_INTERVALS = 3;
+
+  /**
+   * How far the watcher is.
+   *
+   * @param isLive a stream is open and past its snapshot
+   * @param endpoint that serves, or was tried last
+   * @param position the listener has everything below; with {@code filterId}, where to resume
+   * @param brokenPromiseCount of streams that had a gap, a duplicate or an update out of place
+   * @param lastError why the last stream ended
+   */
+  public record Progress(boolean isLive, String endpoint, Optional<Position> position,
+      long filterId, long streamCount, long brokenPromiseCount, String lastError) {}
+
+  private final Endpoints endpoints;
+  private final Worker worker = new Worker("kvorum-watcher", this::run);
+  private volatile SubscribeRequest request;
+  private volatile Progress progress;
+  private volatile Subscription open;
+  private volatile boolean closed;
+
+  // The watcher's thread only.
+  private final StreamAssembler assembler;
+  private final Backoff backoff = new Backoff(20, 500);
+  private String endpoint = "";
+  private String lastError = "";
+  private long streamCount;
+  private long brokenPromiseCount;
+  private int denialCount;
+  private boolean wasLive;
+
+  /** {@code request} has the filter, the source, and where to begin if not with a snapshot. */
+  public MetadataWatcher(
+      ControllerClient client, SubscribeRequest request, MetadataListener listener) {
+    endpoints = client.endpoints;
+    this.request = client.addressed(request);
+    assembler = new StreamAssembler(listener, request);
+    publishProgress();
+  }
+
+  public MetadataWatcher start() {
+    worker.start();
+    return this;
+  }
+
+  /** Subscribes as this broker from the next stream on. */
+  public void setBroker(int brokerId, long brokerEpoch) {
+    request = request.toBuilder().setBrokerId(brokerId).setBrokerEpoch(brokerEpoch).build();
+  }
+
+  public Progress progress() {
+    return progress;
+  }
+
+  /**
+   * Completes after {@link #close}. Fails when the watcher stops for good: the listener threw, the
+   * request is invalid or for another cluster, or the controllers denied it from the start.
+   */
+  public CompletableFuture<Void> ended() {
+    return worker.ended();
+  }
+
+  /** When it returns, the listener is called no more. */
+  @Override
+  public void close() {
+    synchronized (this) {
+      closed = true;
+      notifyAll();
+    }
+    Optional.ofNullable(open).ifPresent(Subscription::close);
+    worker.join();
+  }
+
+  private void run() {
+    List<String> all = endpoints.configured();
+    int turn = ThreadLocalRandom.current().nextInt(all.size()); // so that subscribers spread
+    String hint = "";
+    while (!closed) {
+      if (hint.isEmpty()) {
+        turn = (turn + 1) % all.size();
+      }
+      endpoint = hint.isEmpty() ? all.get(turn) : hint;
+      try (var subscription = new Subscription()) {
+        open = subscription;
+        hint = follow(subscription);
+      } catch (StreamAssembler.BrokenPromise e) {
+        brokenPromiseCount++;
+        lastError = e.getMessage();
+        hint = "";
+      } finally {
+        assembler.onStreamEnd();
+        publishProgress();
+      }
+      Times.await(this, Times.after(backoff.next()), () -> closed);
+    }
+  }
+
+  /** Reads one stream to its end. Returns where to go next; empty: anywhere. */
+  private String follow(Subscription subscription) throws StreamAssembler.BrokenPromise {
+    ManagedChannel channel = null;
+    Duration silence = HELLO_TIMEOUT;
+    while (!closed) {
+      SubscribeResponse message;
+      try { // not around the listener, whose own failed calls are no end of the stream
+        if (channel == null) {
+          channel = endpoints.connectInTurn(endpoint, Times.after(HELLO_TIMEOUT));
+          subscription.open(channel, resumingRequest());
+          streamCount++;
+        }
+        message = subscription.read(silence);
+      } catch (KvorumException end) {
+        return closed ? "" : onEnd(end, channel);
+      }
+      for (MetadataUpdate update : message.getUpdatesList()) {
+        if (closed) {
+          return "";
+        }
+        if (update.hasGoAway()) {
+          lastError = "GoAway: " + KvorumException.oneLine(update.getGoAway().getMessage());
+          return update.getGoAway().getHint();
+        }
+        assembler.onUpdate(update);
+      }
+      if (assembler.isLive()) {
+        wasLive = true;
+        backoff.reset();
+      }
+      long silenceMs = assembler.hello().getBookmarkIntervalMs() * SILENT_BOOKMARK_INTERVALS;
+      silence = Duration.ofMillis(Math.max(silenceMs, MIN_SILENCE_MS));
+      publishProgress();
+    }
+    return "";
+  }
+
+  private SubscribeRequest resumingRequest() {
+    var next = request.toBuilder().clearResumeFrom().setResumeFilterId(assembler.filterId());
+    assembler.position().ifPresent(next::setResumeFrom);
+    return next.build();
+  }
+
+  private String onEnd(KvorumException end, ManagedChannel channel) {
+    if (end.code() == Code.OK) {
+      lastError = "the controller closed the stream";
+      return assembler.isLive() ? endpoint : ""; // it was old, no more
+    }
+    lastError = end.getMessage();
+    // One denial proves little: a node that is behind judges by old rights.
+    boolean isDenied = end.isDenial() && !wasLive && ++denialCount > endpoints.configured().size();
+    if (isDenied || channel == null && !end.isTransient()) {
+      throw end;
+    }
+    switch (end.reason()) {
+      case GENERATION_MISMATCH, POSITION_DISCARDED, POSITION_OUT_OF_RANGE ->
+          assembler.forgetPosition();
+      case INCONSISTENT_CLUSTER_ID, INVALID_REQUEST, UNIMPLEMENTED_FIELD -> throw end;
+      default -> {
+        if (end.code() == Code.DEADLINE_EXCEEDED) {
+          endpoints.channels.retire(channel); // a NAT may have forgotten the connection
+        }
+      }
+    }
+    return endpoints.leaderNamedBy(endpoint, end);
+  }
+
+  private void publishProgress() {
+    progress = new Progress(assembler.isLive(), endpoint, assembler.position(),
+        assembler.filterId(), streamCount, brokenPromiseCount, lastError);
+  }
+}

@@ -1,0 +1,53 @@
+package kvorum.client;
+
+import java.lang.System.Logger.Level;
+import java.util.concurrent.CompletableFuture;
+
+/**
+ * A daemon thread and how it ended. It is never interrupted, because it runs the application's
+ * callbacks, whose file channels an interrupt would close. Thread-safe.
+ */
+final class Worker {
+  static final System.Logger LOG = System.getLogger("kvorum.client");
+
+  private final CompletableFuture<Void> ended = new CompletableFuture<>();
+  private final Thread thread;
+  private boolean started;
+
+  Worker(String name, Runnable work) {
+    thread = new Thread(() -> {
+      work.run();
+      ended.complete(null);
+    }, name);
+    thread.setDaemon(true);
+    thread.setUncaughtExceptionHandler((unused, cause) -> {
+      LOG.log(Level.ERROR, name + " has stopped: " + cause);
+      ended.completeExceptionally(cause);
+    });
+  }
+
+  /** Does nothing the second time, or after {@link #join}. */
+  synchronized void start() {
+    if (!started) {
+      started = true;
+      thread.start();
+    }
+  }
+
+  CompletableFuture<Void> ended() {
+    return ended.copy();
+  }
+
+  /** Waits for the end of the work, unless the work itself calls this. */
+  void join() {
+    synchronized (this) {
+      if (!started) {
+        started = true;
+        ended.complete(null);
+      }
+    }
+    if (Thread.currentThread() != thread) {
+      ended.exceptionally(toldByEnded -> null).join();
+    }
+  }
+}
