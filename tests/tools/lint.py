@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Holds new code to clang-format, clang-tidy, shellcheck, flake8, mypy and limits of length.
+"""Holds new code to clang-format, clang-tidy, shellcheck, flake8, mypy, checkstyle and limits of length.
 
 Usage: lint.py [--build DIR] [--skip TOOL] [FILE ...]
 Without files: all that older_than_lint.txt does not list. Who writes a listed file anew deletes its line.
@@ -22,10 +22,10 @@ from pathlib import Path
 from typing import Iterable, Iterator
 
 ROOT = Path(__file__).resolve().parents[2]
-TOOLS = ("clang-format", "clang-tidy", "shellcheck", "flake8", "mypy")
+TOOLS = ("clang-format", "clang-tidy", "shellcheck", "flake8", "mypy", "checkstyle")
 CPP = (".h", ".cc")
 MAX_FILE_LINES = 500
-MAX_FUNCTION_LINES = 60  # .clang-tidy says the same of C++
+MAX_FUNCTION_LINES = 60  # .clang-tidy and checkstyle.xml say the same of C++ and Java
 
 
 def new_files() -> list[str]:
@@ -34,7 +34,7 @@ def new_files() -> list[str]:
     tops = [top for top in ROOT.iterdir() if top.name not in (".git", "build")]
     files = {path.relative_to(ROOT).as_posix() for top in tops for path in (top, *top.rglob("*"))}
     # tests/released/COMMIT/ is what somebody wrote against that commit.
-    return sorted(file for file in files - older if file.endswith((*CPP, ".sh", ".py"))
+    return sorted(file for file in files - older if file.endswith((*CPP, ".sh", ".py", ".java"))
                   and not re.match("tests/released/.*/", file))
 
 
@@ -80,6 +80,8 @@ def commands(files: list[str], build: Path, scratch: Path) -> Iterator[list[str]
     if cpp := [file for file in files if file.endswith(CPP)]:
         yield from tidy_commands(cpp, build, scratch)
         yield ["clang-format", "--dry-run", "--Werror", *cpp]
+    if java := [file for file in files if file.endswith(".java")]:
+        yield ["checkstyle", "-c", "tests/tools/checkstyle.xml", *java]
     if shell := [file for file in files if file.endswith(".sh")]:
         yield ["shellcheck", *shell]
     if python := [file for file in files if file.endswith(".py")]:

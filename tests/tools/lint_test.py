@@ -16,6 +16,8 @@ FILES = {  # name: text, and what is said of it
     "sound.sh": ("#!/bin/sh\nhalf() {\n    echo $(($1 / 2))\n}\nhalf 4\n", ""),
     "unquoted.sh": ("#!/bin/sh\necho $1\n", "line 2"),
     "size.sh": ("#!/bin/sh\nlong() {\n" + "    :\n" * 61 + "}\nlong\n", "long has 62 lines"),
+    "Sound.java": ("record Sound(int number) {}\n", ""),
+    "Unused.java": ("import java.util.List;\n\nclass Unused {}\n", "UnusedImports"),
     "sound.py": ("def half(number: int) -> int:\n    return number // 2\n", ""),
     "unused.py": ("import os\n", "F401"),
     "untyped.py": ("def half(number):\n    return number // 2\n", "no-untyped-def"),
