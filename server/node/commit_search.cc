@@ -182,6 +182,7 @@ absl::Status CommitSearch::LookAt(const RecordBatch& batch) {
     return absl::OkStatus();
   }
   v1::CommitSummary commit;
+  commit.set_epoch(batch.epoch.value());
   commit.set_offset(batch.base_offset.value());
   commit.set_append_time_ms(batch.append_time_ms);
   if (batch.is_control) {
