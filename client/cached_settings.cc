@@ -51,6 +51,9 @@ SettingsState::Problem SettingsState::Apply(const v1::MetadataRecord& record) {
     case v1::MetadataRecord::kCompletedRequest:
     case v1::MetadataRecord::kExpireRequests:
     case v1::MetadataRecord::kWriteReason:
+    case v1::MetadataRecord::kSession:
+    case v1::MetadataRecord::kRemoveSession:
+    case v1::MetadataRecord::kLockNumber:
       return "record that is private to controllers";
     // MetadataCache's own.
     case v1::MetadataRecord::kNoOp:

@@ -46,7 +46,11 @@ struct CachedTopic {
 struct CachedEntry {
   std::string value;
   int64_t version = 0;
-  std::optional<v1::EntryOwner> owner;  // whose session it lives with
+  std::optional<v1::EntryOwner> owner;  // the broker whose session it lives with
+  // Neither is in the digest of a copy, which subscribers that do not know them must arrive at,
+  // too.
+  std::string session_id;   // of the client's session that it lives with; empty: none
+  int64_t lock_number = 0;  // not 0: it is a lock, which that session holds
 };
 
 }  // namespace kvorum::client

@@ -69,6 +69,8 @@ inline CachedEntry ToCached(const v1::EntryRecord& record) {
   CachedEntry entry;
   entry.value = record.value();
   entry.version = record.version();
+  entry.session_id = record.session_id();
+  entry.lock_number = record.lock_number();
   if (record.has_owner()) {
     entry.owner = record.owner();
   }

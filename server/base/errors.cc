@@ -145,6 +145,11 @@ constexpr auto kErrors = std::to_array<ErrorInfo>({
      Retry::kReadAgainFirst, Outcome::kNotExecuted},
     {ErrorReason::NO_REASSIGNMENT_IN_PROGRESS, StatusCode::kFailedPrecondition, Retry::kNo,
      Outcome::kNotExecuted},
+    {ErrorReason::SESSION_EXPIRED, StatusCode::kNotFound, Retry::kNo, Outcome::kNotExecuted},
+    {ErrorReason::ENTRY_LOCKED, StatusCode::kFailedPrecondition, Retry::kNo, Outcome::kNotExecuted},
+    {ErrorReason::NOT_A_LOCK, StatusCode::kFailedPrecondition, Retry::kNo, Outcome::kNotExecuted},
+    {ErrorReason::LOCK_NOT_HELD, StatusCode::kFailedPrecondition, Retry::kNo,
+     Outcome::kNotExecuted},
 });
 
 absl::string_view ToAbsl(std::string_view text) { return {text.data(), text.size()}; }

@@ -89,12 +89,14 @@ void AddReason(const Request& request, const Caller* caller, int32_t level,
 ActiveController::ActiveController(const ControllerConfig& config, uint64_t generation,
                                    LogAppender& log, Random random)
     : config_(config),
+      generation_(generation),
       log_(log),
       random_(random),
       plan_(log, config.max_recent_changes, config.max_idle_interval),
       brokers_(config.broker_session_timeout, plan_,
                [this](BrokerId broker) { replies_.OnReport(broker); }),
       replies_(config_, generation, plan_, brokers_.sessions()),
+      sessions_({config_, plan_, replies_, [this](Now now) { return MakeContext(now); }}),
       requests_(config.requests, plan_),
       balancing_(config.leader_balance_interval, config.leader_balance_max_changes,
                  &BalanceLeaders),
@@ -107,6 +109,7 @@ void ActiveController::Activate(Now now, Epoch epoch, ImagePtr committed) {
   replies_.Start();
   requests_.Start(now.now);
   brokers_.Start(now.now);
+  sessions_.Start(now.now);
   balancing_.Start(now.now);
   unclean_elections_.Start(now.now);
   MaybeBootstrap(now);
@@ -136,6 +139,7 @@ void ActiveController::Deactivate() {
   past_unclean_elections_ = unclean_elections();
   replies_.InterruptWaits();
   brokers_.Stop();
+  sessions_.Stop();
   plan_.Stop();
   balancing_.Stop();
   unclean_elections_.Stop();
@@ -151,35 +155,49 @@ int64_t ActiveController::unclean_elections() const {
 void ActiveController::StopFencing() {
   brokers_.StopFencing();
   replies_.StopWaitingForBrokers();
+  sessions_.EndWaits(kNever);
 }
 
 // --- writes ---
 
-CommandContext ActiveController::MakeContext(Now now) {
-  return CommandContext{*plan_.latest(),     log_.log_end_offset(),
-                        now.wall_ms,         random_,
-                        brokers_.sessions(), [this] { return log_.voter_levels(); }};
+CommandContext ActiveController::MakeContext(Now now, const Caller* caller) {
+  return {
+      .image = *plan_.latest(),
+      .next_offset = log_.log_end_offset(),
+      .wall_ms = now.wall_ms,
+      .random = random_,
+      .liveness = brokers_.sessions(),
+      .voters = [this] { return log_.voter_levels(); },
+      .generation = generation_,
+      .principal = caller == nullptr ? std::string_view() : std::string_view(caller->principal)};
+}
+
+absl::Status ActiveController::CheckAdmits(Now now, TimePoint deadline) const {
+  if (replies_.size() >= config_.max_pending_replies) {
+    return MakeError(ErrorReason::CLASS_SHED,
+                     fmt::format("{} writes are in flight, the most this controller takes",
+                                 config_.max_pending_replies));
+  }
+  if (deadline <= now.now) {
+    // Nobody waits for it any more; carrying it out would only add to the overload that held it up.
+    absl::Status status = MakeError(ErrorReason::REQUEST_TIMED_OUT,
+                                    "the deadline passed before the request was looked at");
+    SetErrorFact(status, "outcome", OutcomeName(Outcome::kNotExecuted));
+    return status;
+  }
+  return absl::OkStatus();
 }
 
 void ActiveController::HandleCommand(Now now, const Command& command, RequestContext context,
                                      Done<CommandReply> done) {
   brokers_.Advance(now.now);
-  if (replies_.size() >= config_.max_pending_replies) {
-    done(MakeError(ErrorReason::CLASS_SHED,
-                   fmt::format("{} writes are in flight, the most this controller takes",
-                               config_.max_pending_replies)));
-    return;
-  }
   context.deadline = DeadlineOr(now, context.deadline);
-  if (context.deadline <= now.now) {
-    // Nobody waits for it any more; carrying it out would only add to the overload that held it up.
-    absl::Status status = MakeError(ErrorReason::REQUEST_TIMED_OUT,
-                                    "the deadline passed before the request was looked at");
-    SetErrorFact(status, "outcome", OutcomeName(Outcome::kNotExecuted));
+  if (absl::Status status = CheckAdmits(now, context.deadline); !status.ok()) {
     done(std::move(status));
     return;
   }
   std::visit([&](const auto& request) { Write(now, request, context, std::move(done)); }, command);
+  sessions_.WakeWaiters(now);
 }
 
 template <typename Request>
@@ -285,6 +303,7 @@ absl::StatusOr<ActiveController::Decided<Response>> ActiveController::Append(
     }
     audit_.Note(admission.context.caller.get(), result.records, *plan_.latest(),
                 log_.log_end_offset());
+    sessions_.BeforeAppend(now.now, result.records);
     plan_.AppendRecords(now, std::move(result.records), result.is_atomic);
     VisitRegistrations(request,
                        [&](BrokerId broker) { brokers_.OnRegistrationChanged(now, broker); });
@@ -303,8 +322,10 @@ absl::StatusOr<CommandResult<Response>> ActiveController::Decide(Now now, const 
   if (options.has_if_unchanged_since()) {
     KVORUM_RETURN_IF_ERROR(log_.CheckIsOnLog(options.if_unchanged_since()));
   }
-  KVORUM_ASSIGN_OR_RETURN(CommandResult<Response> result,
-                          ExecuteAllowed(admission.judgement.items, MakeContext(now), request));
+  KVORUM_ASSIGN_OR_RETURN(
+      CommandResult<Response> result,
+      ExecuteAllowed(admission.judgement.items, MakeContext(now, admission.context.caller.get()),
+                     request));
   if (options.has_if_unchanged_since()) {
     KVORUM_RETURN_IF_ERROR(plan_.changes().CheckUnchanged(
         result.records, image, Offset(options.if_unchanged_since().offset())));
@@ -313,6 +334,31 @@ absl::StatusOr<CommandResult<Response>> ActiveController::Decide(Now now, const 
             result.records);
   KVORUM_RETURN_IF_ERROR(CheckLevelAllows(result.records, image.features().metadata_level()));
   return result;
+}
+
+// --- sessions of clients ---
+
+void ActiveController::HandleRenewSession(Now now, const v1::RenewSessionRequest& request,
+                                          const RequestContext& context,
+                                          Done<v1::RenewSessionResponse> done) {
+  if (absl::Status status = sessions_.Renew(now, request, context.caller); !status.ok()) {
+    ReplyToReport<v1::RenewSessionResponse>(now, std::move(status), std::move(done));
+  } else {
+    done(v1::RenewSessionResponse());  // true whatever becomes of the plan
+  }
+}
+
+void ActiveController::HandleAcquireLock(Now now, const v1::AcquireLockRequest& request,
+                                         RequestContext context,
+                                         Done<v1::AcquireLockResponse> done) {
+  if (context.deadline == kNever) {
+    context.deadline = DeadlineOr(now, kNever) + kMaxWaitTimeout;
+  }
+  if (absl::Status status = CheckAdmits(now, context.deadline); !status.ok()) {
+    done(std::move(status));
+    return;
+  }
+  sessions_.Acquire(now, request, context, std::move(done));
 }
 
 // --- brokers ---
@@ -331,15 +377,15 @@ void ActiveController::HandleBrokerReport(Now now, const BrokerReport& report,
                                           Done<BrokerReportReply> done) {
   brokers_.Advance(now.now);
   if (absl::Status status = CheckReport(report, context); !status.ok()) {
-    ReplyToBroker<BrokerReportReply>(now, std::move(status), std::move(done));
+    ReplyToReport<BrokerReportReply>(now, std::move(status), std::move(done));
     return;
   }
   // Counts as a sign of life even if there is no room for the reply.
-  ReplyToBroker(now, brokers_.HandleReport(now, report), std::move(done));
+  ReplyToReport(now, brokers_.HandleReport(now, report), std::move(done));
 }
 
 template <typename T>
-void ActiveController::ReplyToBroker(Now now, absl::StatusOr<T> reply, Done<T> done) {
+void ActiveController::ReplyToReport(Now now, absl::StatusOr<T> reply, Done<T> done) {
   if (replies_.size() >= kReportRoomFactor * config_.max_pending_replies) {
     done(MakeError(
         ErrorReason::CLASS_SHED,
@@ -368,7 +414,7 @@ void ActiveController::HandleHoldSession(Now now, const v1::HoldSessionRequest& 
   if (status.ok()) {
     brokers_.Hold(request, hold, context.caller, std::move(done));
   } else {
-    ReplyToBroker<v1::HoldSessionResponse>(now, std::move(status), std::move(done));
+    ReplyToReport<v1::HoldSessionResponse>(now, std::move(status), std::move(done));
   }
 }
 
@@ -409,6 +455,7 @@ void ActiveController::OnCommitted(Now now, ImagePtr committed) {
 void ActiveController::ExpireWaits(Now now) {
   if (is_active()) {
     brokers_.Advance(now.now);
+    sessions_.EndWaits(now.now);
     replies_.Expire(now.now);
   }
 }
@@ -422,6 +469,7 @@ void ActiveController::HandleTimer(Now now) {
     replies_.OnBrokersChanged();  // who was on its way back may have fallen silent
     brokers_.CheckSessions(now);
   }
+  sessions_.ExpireSessions(now);
   for (PartitionSweep* sweep : {&balancing_, &unclean_elections_}) {
     if (now.now >= sweep->NextDeadline()) {
       plan_.AppendIfAny(now, sweep->Step(now.now, *plan_.latest()));
@@ -432,11 +480,15 @@ void ActiveController::HandleTimer(Now now) {
   }
 }
 
+TimePoint ActiveController::NextExpiry() const {
+  return is_active() ? std::min(replies_.NextDeadline(), sessions_.NextWaitEnd()) : kNever;
+}
+
 TimePoint ActiveController::NextDeadline() const {
-  return is_active()
-             ? std::min({replies_.NextDeadline(), brokers_.NextDeadline(), plan_.next_idle_record(),
-                         balancing_.NextDeadline(), unclean_elections_.NextDeadline()})
-             : kNever;
+  return is_active() ? std::min({NextExpiry(), sessions_.NextSessionExpiry(),
+                                 brokers_.NextDeadline(), plan_.next_idle_record(),
+                                 balancing_.NextDeadline(), unclean_elections_.NextDeadline()})
+                     : kNever;
 }
 
 }  // namespace kvorum::controller

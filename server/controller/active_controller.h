@@ -13,6 +13,7 @@
 #include "server/controller/applied_wait.h"
 #include "server/controller/audit_trail.h"
 #include "server/controller/broker_supervisor.h"
+#include "server/controller/client_sessions.h"
 #include "server/controller/commands.h"
 #include "server/controller/controller_config.h"
 #include "server/controller/deferred_replies.h"
@@ -69,6 +70,11 @@ class ActiveController {
                      Done<CommandReply> done);
   void HandleBrokerReport(Now now, const BrokerReport& report, const RequestContext& context,
                           Done<BrokerReportReply> done);
+  // REQUIRES also: the leadership was confirmed after the request arrived. Appends nothing.
+  void HandleRenewSession(Now now, const v1::RenewSessionRequest& request,
+                          const RequestContext& context, Done<v1::RenewSessionResponse> done);
+  void HandleAcquireLock(Now now, const v1::AcquireLockRequest& request, RequestContext context,
+                         Done<v1::AcquireLockResponse> done);
   // The propagation of everything below `position`, which is a place in the log.
   void AwaitApplied(Now now, const v1::Position& position, const AppliedWait& wait,
                     TimePoint deadline, Done<v1::Propagation> done);
@@ -81,7 +87,7 @@ class ActiveController {
   TimePoint NextDeadline() const;
   // The part of HandleTimer that appends nothing: whoever waited long enough is told.
   void ExpireWaits(Now now);
-  TimePoint NextExpiry() const { return is_active() ? replies_.NextDeadline() : kNever; }
+  TimePoint NextExpiry() const;
 
   // Soft state for queries; null on standbys, which do not have it.
   const BrokerLiveness* liveness() const { return is_active() ? &brokers_.sessions() : nullptr; }
@@ -125,23 +131,28 @@ class ActiveController {
 
   // When everything that it was decided on is committed.
   template <typename T>
-  void ReplyToBroker(Now now, absl::StatusOr<T> reply, Done<T> done);
+  void ReplyToReport(Now now, absl::StatusOr<T> reply, Done<T> done);
 
   // Whether the caller may say what `report` says.
   absl::Status CheckReport(const BrokerReport& report, const RequestContext& context) const;
 
-  CommandContext MakeContext(Now now);
+  // Whether there is room and time for one more write.
+  absl::Status CheckAdmits(Now now, TimePoint deadline) const;
+
+  CommandContext MakeContext(Now now, const Caller* caller = nullptr);
   void MaybeBootstrap(Now now);
   TimePoint DeadlineOr(Now now, TimePoint deadline) const {
     return deadline == kNever ? now.now + config_.default_command_timeout : deadline;
   }
 
   const ControllerConfig config_;
+  const uint64_t generation_;
   LogAppender& log_;
   Random random_;
   Plan plan_;
   BrokerSupervisor brokers_;
   DeferredReplies replies_;
+  ClientSessions sessions_;
   RequestHistory requests_;
   AuditTrail audit_;
   PartitionSweep balancing_;

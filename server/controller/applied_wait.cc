@@ -8,23 +8,10 @@
 
 #include "server/base/errors.h"
 #include "server/base/status_macros.h"
+#include "server/metadata/request_checks.h"
 
 namespace kvorum::controller {
 namespace {
-
-absl::StatusOr<Duration> ParseTimeout(const google::protobuf::Duration& proto) {
-  constexpr int64_t kMaxSeconds =
-      std::chrono::duration_cast<std::chrono::seconds>(kMaxWaitTimeout).count();
-  const bool is_whole = proto.nanos() >= 0 && proto.nanos() < 1'000'000'000;
-  const bool is_within =
-      proto.seconds() >= 0 &&
-      (proto.seconds() < kMaxSeconds || (proto.seconds() == kMaxSeconds && proto.nanos() == 0));
-  if (!is_whole || !is_within) {
-    return InvalidRequest(fmt::format("wait_timeout of {} s and {} ns; use 0 to {} s",
-                                      proto.seconds(), proto.nanos(), kMaxSeconds));
-  }
-  return std::chrono::seconds(proto.seconds()) + std::chrono::nanoseconds(proto.nanos());
-}
 
 absl::Status CheckGoesWith(bool is_set, std::string_view field, v1::Wait wanted, v1::Wait wait) {
   if (is_set == (wait == wanted)) {
@@ -72,7 +59,8 @@ absl::StatusOr<AppliedWait> Parse(const Message& message) {
       return InvalidRequest(
           "wait_timeout goes with a wait for brokers only, and wait is WAIT_COMMITTED");
     }
-    KVORUM_ASSIGN_OR_RETURN(wait.timeout, ParseTimeout(message.wait_timeout()));
+    KVORUM_ASSIGN_OR_RETURN(wait.timeout, ParseDurationField("wait_timeout", message.wait_timeout(),
+                                                             {}, kMaxWaitTimeout));
   }
   KVORUM_RETURN_IF_ERROR(
       CheckGoesWith(message.wait_count() != 0, "wait_count", v1::WAIT_APPLIED_BY_COUNT, wait.kind));

@@ -12,7 +12,7 @@
 namespace kvorum::controller {
 
 inline constexpr Duration kDefaultWaitTimeout = std::chrono::seconds(10);
-inline constexpr Duration kMaxWaitTimeout = std::chrono::minutes(5);
+inline constexpr std::chrono::seconds kMaxWaitTimeout = std::chrono::minutes(5);
 inline constexpr int kMaxWaitCount = 10'000;
 inline constexpr int kMaxWaitBrokers = 1'000;
 

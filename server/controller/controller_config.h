@@ -28,6 +28,7 @@ struct ControllerConfig {
   RequestRetention requests;
   size_t max_recent_changes = 100'000;  // known to if_unchanged_since; some 100 bytes each
   size_t max_applied_waits = 5'000;     // writes that wait for brokers; more of these are shed
+  size_t max_lock_waits = 5'000;        // calls that wait for locks; likewise
 };
 
 }  // namespace kvorum::controller

@@ -48,6 +48,8 @@ struct CommandContext {
   // All of them, for what the whole quorum must understand. Few commands ask, so it is a question.
   std::function<std::vector<VoterLevels>()> voters;
   MetadataLimits limits = {};
+  uint64_t generation = 0;          // of the cluster
+  std::string_view principal = {};  // who asks; empty: not known
 };
 
 // Decided facts and the reply, whose header is the node's to fill. Without records the reply waits

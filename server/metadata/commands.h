@@ -12,6 +12,7 @@
 #include "server/metadata/features/features_commands.h"
 #include "server/metadata/producer_ids/producer_ids_commands.h"
 #include "server/metadata/quotas/quotas_commands.h"
+#include "server/metadata/sessions/sessions_commands.h"
 #include "server/metadata/topics/topics_commands.h"
 #include "server/metadata/transactions/transactions_commands.h"
 
@@ -25,17 +26,16 @@ using CommandRequest =
                  v1::AlterClientQuotasRequest, v1::CreateAclsRequest, v1::DeleteAclsRequest,
                  v1::AlterUserScramCredentialsRequest, v1::UpdateFeaturesRequest,
                  v1::AllocateProducerIdsRequest, v1::DrainBrokerRequest, v1::UndrainBrokerRequest,
-                 v1::ElectLeadersRequest, v1::AlterPartitionReassignmentsRequest,
-                 v1::CommitRequest>;
+                 v1::ElectLeadersRequest, v1::AlterPartitionReassignmentsRequest, v1::CommitRequest,
+                 v1::OpenSessionRequest, v1::CloseSessionRequest>;
 
 // Every request that reads it: those with a Query.
-using QueryRequest =
-    std::variant<v1::GetEntryRequest, v1::ListEntriesRequest, v1::ListBrokersRequest,
-                 v1::ListTopicsRequest, v1::GetTopicRequest, v1::DescribeConfigsRequest,
-                 v1::DescribeClientQuotasRequest, v1::DescribeAclsRequest,
-                 v1::DescribeUserScramCredentialsRequest, v1::DescribeFeaturesRequest,
-                 v1::ListEntryNamespacesRequest, v1::GetBrokerRequest,
-                 v1::DescribePartitionsRequest, v1::ListPartitionReassignmentsRequest>;
+using QueryRequest = std::variant<
+    v1::GetEntryRequest, v1::ListEntriesRequest, v1::ListBrokersRequest, v1::ListTopicsRequest,
+    v1::GetTopicRequest, v1::DescribeConfigsRequest, v1::DescribeClientQuotasRequest,
+    v1::DescribeAclsRequest, v1::DescribeUserScramCredentialsRequest, v1::DescribeFeaturesRequest,
+    v1::ListEntryNamespacesRequest, v1::GetBrokerRequest, v1::DescribePartitionsRequest,
+    v1::ListPartitionReassignmentsRequest, v1::ListSessionsRequest>;
 
 // Their answers, in the same order. These are declared for their types only.
 template <typename... Requests>

@@ -20,6 +20,9 @@ struct MetadataLimits {
   int64_t max_entries = 1'000'000;
   int64_t max_entry_bytes = int64_t{256} << 20;
   size_t max_owned_entries_per_broker = 1'000;  // they go in one commit with its session
+  size_t max_entries_per_session = 1'000;       // likewise
+  size_t max_sessions = 100'000;
+  size_t max_sessions_per_principal = 10'000;  // where it is known who asks
 };
 
 }  // namespace kvorum

@@ -84,6 +84,12 @@ void MetadataDelta::Replay(const v1::MetadataRecord& record, Offset offset) {
                       Get<EntriesImage>().CheckOwnsNothing(BrokerId{inner.broker_id()}, offset);
                     }
                   },
+                  [&](const v1::RemoveSessionRecord& inner) {
+                    ReplayInItsDomain(inner, offset);
+                    KVORUM_CHECK(Get<EntriesImage>().OfSession(inner.session_id()).empty(),
+                                 "offset {}: session {} ends before its entries", offset,
+                                 inner.session_id());
+                  },
                   [&](const v1::RemoveTopicRecord& inner) {
                     ReplayInItsDomain(inner, offset);
                     Change<ConfigsImage>().ForgetTopic(inner, offset, Get<TopicsImage>());

@@ -14,6 +14,7 @@
 #include "server/metadata/provenance.h"
 #include "server/metadata/quotas/quotas_image.h"
 #include "server/metadata/requests/requests_image.h"
+#include "server/metadata/sessions/sessions_image.h"
 #include "server/metadata/topics/topics_image.h"
 
 namespace kvorum {
@@ -21,9 +22,9 @@ namespace kvorum {
 // All domains, in the order of a snapshot: a record needs only what stands before it, and what is
 // private to controllers stands last. The only list of them: image, delta, snapshots, state hash
 // and text follow from it.
-using Domains =
-    DomainList<FeaturesImage, BrokersImage, TopicsImage, ConfigsImage, QuotasImage,
-               ProducerIdsImage, AclsImage, CredentialsImage, EntriesImage, RequestsImage>;
+using Domains = DomainList<FeaturesImage, BrokersImage, TopicsImage, ConfigsImage, QuotasImage,
+                           ProducerIdsImage, AclsImage, CredentialsImage, EntriesImage,
+                           SessionsImage, RequestsImage>;
 
 template <typename Image>
 using SharedImage = std::shared_ptr<const Image>;
@@ -57,6 +58,7 @@ class MetadataImage {
   const AclsImage& acls() const { return Get<AclsImage>(); }
   const CredentialsImage& credentials() const { return Get<CredentialsImage>(); }
   const EntriesImage& entries() const { return Get<EntriesImage>(); }
+  const SessionsImage& sessions() const { return Get<SessionsImage>(); }
   const RequestsImage& requests() const { return Get<RequestsImage>(); }
 
   // Sum over all entities of a hash of each, kept by the domains: O(1). Equal on all nodes that

@@ -10,8 +10,11 @@
 namespace kvorum {
 namespace {
 
-bool IsPlain(const v1::EntryRecord& entry) {
-  return entry.namespace_().empty() && !entry.has_owner();
+int32_t LevelOfEntry(const v1::EntryRecord& entry) {
+  if (!entry.session_id().empty()) {
+    return kSessionsLevel;
+  }
+  return entry.namespace_().empty() && !entry.has_owner() ? kFirstLevel : kSettingsLevel;
 }
 
 // Of a partition, or a change of one.
@@ -95,7 +98,7 @@ int32_t MinMetadataLevel(const v1::MetadataRecord& record) {
     case v1::MetadataRecord::kAccessControlEntry:
       return LevelOfBinding(record.access_control_entry().binding());
     case v1::MetadataRecord::kEntry:
-      return IsPlain(record.entry()) ? kFirstLevel : kSettingsLevel;
+      return LevelOfEntry(record.entry());
     case v1::MetadataRecord::kRemoveEntry:
       return record.remove_entry().namespace_().empty() ? kFirstLevel : kSettingsLevel;
     case v1::MetadataRecord::kFeatureLevel:

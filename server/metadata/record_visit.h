@@ -62,6 +62,12 @@ decltype(auto) VisitRecord(const v1::MetadataRecord& record, Visitor&& visitor) 
       return visitor(record.expire_requests());
     case v1::MetadataRecord::kWriteReason:
       return visitor(record.write_reason());
+    case v1::MetadataRecord::kSession:
+      return visitor(record.session());
+    case v1::MetadataRecord::kRemoveSession:
+      return visitor(record.remove_session());
+    case v1::MetadataRecord::kLockNumber:
+      return visitor(record.lock_number());
     case v1::MetadataRecord::RECORD_NOT_SET:
       break;
   }
@@ -82,9 +88,10 @@ enum MetadataLevel : int32_t {
   kSecretsLevel = 4,    // configs that may be secrets
   kEntryAclsLevel = 4,  // access control of entries
   kCallersLevel = 4,    // who asked for a mutation
+  kSessionsLevel = 5,   // sessions of clients, their entries, locks
 };
 inline constexpr int32_t kMinMetadataLevel = kFirstLevel;
-inline constexpr int32_t kMaxMetadataLevel = 4;
+inline constexpr int32_t kMaxMetadataLevel = 5;
 
 // What is so of a kind of record.
 struct RecordTraits {
@@ -124,6 +131,10 @@ constexpr RecordTraits TraitsOf(v1::MetadataRecord::RecordCase kind) {
       return {.since = kFirstLevel, .is_private = true};
     case v1::MetadataRecord::kWriteReason:
       return {.since = kReasonsLevel, .is_private = true};
+    case v1::MetadataRecord::kSession:
+    case v1::MetadataRecord::kRemoveSession:
+    case v1::MetadataRecord::kLockNumber:
+      return {.since = kSessionsLevel, .is_private = true};
   }
   return {};
 }

@@ -38,6 +38,20 @@ absl::Status CheckReadOptions(const v1::ReadOptions& options) {
   return absl::OkStatus();
 }
 
+absl::StatusOr<Duration> ParseDurationField(std::string_view field,
+                                            const google::protobuf::Duration& value,
+                                            std::chrono::seconds min, std::chrono::seconds max) {
+  const std::chrono::seconds seconds(value.seconds());
+  const bool is_whole = value.nanos() >= 0 && value.nanos() < 1'000'000'000;
+  const bool is_within =
+      seconds >= min && (seconds < max || (seconds == max && value.nanos() == 0));
+  if (!is_whole || !is_within) {
+    return InvalidRequest(fmt::format("{} of {} s and {} ns; use {} to {} s", field,
+                                      value.seconds(), value.nanos(), min.count(), max.count()));
+  }
+  return seconds + std::chrono::nanoseconds(value.nanos());
+}
+
 absl::Status CheckBrokerId(int32_t broker_id) {
   if (broker_id < 0) {
     return MakeError(ErrorReason::INVALID_REQUEST,

@@ -8,6 +8,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "kvorum/v1/common.pb.h"
+#include "server/base/time.h"
 
 namespace kvorum {
 
@@ -17,6 +18,11 @@ inline constexpr size_t kMaxWriteReasonBytes = 1'024;
 // controller, which also knows whether `if_unchanged_since` is a place in the log.
 absl::Status CheckWriteOptions(const v1::WriteOptions& options);
 absl::Status CheckReadOptions(const v1::ReadOptions& options);
+
+// INVALID_REQUEST, naming `field`, unless `value` is well-formed and within `min` to `max`.
+absl::StatusOr<Duration> ParseDurationField(std::string_view field,
+                                            const google::protobuf::Duration& value,
+                                            std::chrono::seconds min, std::chrono::seconds max);
 
 // INVALID_REQUEST unless `broker_id` >= 0.
 absl::Status CheckBrokerId(int32_t broker_id);

@@ -92,7 +92,9 @@ absl::StatusOr<bool> RestoreRecord(v1::MetadataRecord& record) {
       return true;
     }
     case v1::MetadataRecord::kEntry:
-      return !record.entry().has_owner();
+      return !record.entry().has_owner() && record.entry().session_id().empty();
+    case v1::MetadataRecord::kSession:
+      return false;
     case v1::MetadataRecord::kConfig:
       return record.config().name() != kUnfenceEnable || IsOfOneHeldBack(record.config());
     default:

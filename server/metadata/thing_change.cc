@@ -113,6 +113,9 @@ ThingChange DescribeChange(const v1::MetadataRecord& record, TopicNameOf topic_n
       [](const v1::CompletedRequestRecord&) {},
       [](const v1::ExpireRequestsRecord&) {},
       [](const v1::WriteReasonRecord&) {},
+      [](const v1::SessionRecord&) {},
+      [](const v1::RemoveSessionRecord&) {},
+      [](const v1::LockNumberRecord&) {},
       [&](const v1::RegisterBrokerRecord& r) { SayBroker(out, ThingChange::EFFECT_MADE, r); },
       [&](const v1::UnregisterBrokerRecord& r) { SayBroker(out, ThingChange::EFFECT_REMOVED, r); },
       [&](const v1::BrokerRegistrationChangeRecord& r) {

@@ -142,6 +142,39 @@ void ClientRequests::HandleBrokerReport(Now now, controller::BrokerReport report
   done(std::move(status));
 }
 
+void ClientRequests::HandleRenewSession(Now now, const v1::RenewSessionRequest& request,
+                                        const RequestContext& context,
+                                        Done<v1::RenewSessionResponse> done) {
+  if (absl::Status status = ports_.standing.CheckCluster(request.cluster_id()); !status.ok()) {
+    done(std::move(status));
+    return;
+  }
+  // A renewal appends nothing, so a controller that rests answers it, too.
+  const auto renew = [this, request, context, done = WithHeader(std::move(done))](
+                         Now confirmed, const absl::StatusOr<Offset>& leads) {
+    if (!leads.ok()) {
+      done(leads.status());
+    } else if (!ports_.controller.is_active() || ports_.controller.epoch() != ports_.core.epoch()) {
+      done(ports_.standing.NotLeader());
+    } else {
+      ports_.controller.HandleRenewSession(confirmed, request, context, done);
+    }
+  };
+  KVORUM_MUTANT(RenewalUnconfirmed, return renew(now, Offset(0)));
+  // A leader that was frozen must not renew what its successor has ended (metadata rule K2).
+  ports_.read_offsets.ConfirmLeadership(now, renew);
+}
+
+void ClientRequests::HandleAcquireLock(Now now, const v1::AcquireLockRequest& request,
+                                       const RequestContext& context,
+                                       Done<v1::AcquireLockResponse> done) {
+  if (absl::Status status = ports_.standing.CheckLeads(request.cluster_id()); !status.ok()) {
+    done(std::move(status));
+    return;
+  }
+  ports_.controller.HandleAcquireLock(now, request, context, WithHeader(std::move(done)));
+}
+
 void ClientRequests::HandleHoldSession(Now now, const v1::HoldSessionRequest& request,
                                        controller::HoldId hold, const RequestContext& context,
                                        Done<v1::HoldSessionResponse> done) {

@@ -49,6 +49,7 @@ class ClientRequests {
     const KnownPeers& peers;
     const Standing& standing;
     controller::ActiveController& controller;
+    ReadOffsets& read_offsets;
     Reads& reads;
     QuorumChanges& quorum_changes;
     Snapshots& snapshots;
@@ -72,6 +73,10 @@ class ClientRequests {
                    Done<controller::QueryReply> done);
   void HandleBrokerReport(Now now, controller::BrokerReport report, const RequestContext& context,
                           Done<controller::BrokerReportReply> done);
+  void HandleRenewSession(Now now, const v1::RenewSessionRequest& request,
+                          const RequestContext& context, Done<v1::RenewSessionResponse> done);
+  void HandleAcquireLock(Now now, const v1::AcquireLockRequest& request,
+                         const RequestContext& context, Done<v1::AcquireLockResponse> done);
   void HandleDescribeQuorum(Now now, const v1::DescribeQuorumRequest& request,
                             const RequestContext& context, Done<v1::DescribeQuorumResponse> done);
   void HandleDescribeCluster(Now now, const v1::DescribeClusterRequest& request,

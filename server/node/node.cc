@@ -143,10 +143,10 @@ Node::Node(NodeConfig config, Ports ports, const RecoveredState& recovered, Rand
       committed_reads_({ports.storage, ports.host, core_, recent_, applier_, executor_}),
       digests_(ports.host, [this] { return applier_.image(); }),
       history_({ports.storage, ports.host, core_, recent_, applier_, standing_, executor_}),
-      requests_(
-          {config_.raft, core_, applier_, peers_, standing_, controller_, reads_, quorum_changes_,
-           snapshots_, digests_, history_, ports.observer, step_raft_, config_.controller.access},
-          config_.controller.default_command_timeout),
+      requests_({config_.raft, core_, applier_, peers_, standing_, controller_, read_offsets_,
+                 reads_, quorum_changes_, snapshots_, digests_, history_, ports.observer,
+                 step_raft_, config_.controller.access},
+                config_.controller.default_command_timeout),
       held_answers_(config_.raft.fetch_max_wait, config_.snapshots.retry_interval) {
   const absl::Status rules = CheckAccessRules();
   KVORUM_CHECK(rules.ok(), "{}", rules.ToString());

@@ -80,7 +80,7 @@ FilteredTail::Touched FilteredTail::FindTouched(const CommitInContext& commit) c
 
 void FilteredTail::AddIfWanted(const v1::MetadataRecord& record, Offset offset,
                                v1::Commit& out) const {
-  if (filter_->WantsKind(record)) {
+  if (filter_->WantsRecord(record)) {
     *out.add_records() = record;
     out.add_offsets(offset.value());
   }
@@ -141,7 +141,7 @@ void FilteredTail::TellMoves(const CommitInContext& commit, const Touched& touch
 bool FilteredTail::Passes(const CommitInContext& commit, size_t index,
                           const Touched& touched) const {
   const v1::MetadataRecord& record = commit.records[index];
-  if (!filter_->WantsKind(record)) {
+  if (!filter_->WantsRecord(record)) {
     return false;
   }
   KVORUM_MUTANT(ConfigsUnscoped, if (record.has_config()) return true);

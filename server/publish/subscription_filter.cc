@@ -9,8 +9,10 @@
 #include "client/text/utf8.h"
 #include "server/base/crc32c.h"
 #include "server/base/errors.h"
+#include "server/base/mutants.h"
 #include "server/base/overloaded.h"
 #include "server/base/status_macros.h"
+#include "server/metadata/entries/entries_commands.h"
 #include "server/metadata/record_visit.h"
 
 namespace kvorum::publish {
@@ -20,6 +22,7 @@ constexpr int kMaxKinds = 64;
 constexpr int kMaxTopicNames = 1'000;
 constexpr int kMaxTopicPrefixes = 100;
 constexpr int kMaxTopicIds = 1'000;
+constexpr int kMaxEntryRanges = 100;
 
 // "remove_entry" and "entry_change" are of the kind "entry".
 std::string KindOfField(std::string name) {
@@ -168,6 +171,7 @@ absl::StatusOr<std::shared_ptr<const SubscriptionFilter>> SubscriptionFilter::Pa
     }
     filter->host_ = BrokerId(request.broker_id());
   }
+  KVORUM_RETURN_IF_ERROR(filter->ParseEntryRanges(wire));
   // Length before text, so that no two filters are written alike.
   std::string canonical = fmt::format("host {}", filter->host_.value_or(BrokerId(-1)));
   for (const auto* texts : {&filter->kinds_, &filter->names_, &filter->prefixes_}) {
@@ -179,11 +183,49 @@ absl::StatusOr<std::shared_ptr<const SubscriptionFilter>> SubscriptionFilter::Pa
   for (const Uuid& id : filter->ids_) {
     canonical += id.ToBytes();
   }
+  for (const auto& [name_space, prefix, is_exact] : filter->entry_ranges_) {
+    canonical += fmt::format("/entries {}/{}:{}:{}", name_space, is_exact, prefix.size(), prefix);
+  }
   filter->id_ = std::max<uint64_t>(1, Hash64(canonical, 0));
   return filter;
 }
 
-bool SubscriptionFilter::WantsKind(const v1::MetadataRecord& record) const {
+absl::Status SubscriptionFilter::ParseEntryRanges(const v1::SubscribeFilter& wire) {
+  if (wire.entries_size() > kMaxEntryRanges) {
+    return InvalidRequest(fmt::format("filter.entries has {} items, at most {} are allowed",
+                                      wire.entries_size(), kMaxEntryRanges));
+  }
+  for (const v1::EntryRange& range : wire.entries()) {
+    if (const absl::Status status = ValidateEntryPrefix(range.namespace_(), range.prefix());
+        !status.ok()) {
+      return InvalidRequest(fmt::format("filter.entries: {}", MessageOf(status)));
+    }
+    if (range.exact() && range.prefix().empty()) {
+      return InvalidRequest("filter.entries: exact needs the key as prefix");
+    }
+    entry_ranges_.emplace(range.namespace_(), range.prefix(), range.exact());
+  }
+  return absl::OkStatus();
+}
+
+bool SubscriptionFilter::WantsEntry(std::string_view name_space, std::string_view key) const {
+  for (const auto& [wanted, prefix, is_exact] : entry_ranges_) {
+    if (name_space == wanted && (is_exact ? key == prefix : key.starts_with(prefix))) {
+      return true;
+    }
+  }
+  return entry_ranges_.empty();
+}
+
+bool SubscriptionFilter::WantsRecord(const v1::MetadataRecord& record) const {
+  const auto wants = [this](const auto& entry) {
+    return WantsEntry(entry.namespace_(), entry.key());
+  };
+  KVORUM_MUTANT(EntryRemovalUnfiltered, if (record.has_remove_entry()) return WantsKind("entry"));
+  if ((record.has_entry() && !wants(record.entry())) ||
+      (record.has_remove_entry() && !wants(record.remove_entry()))) {
+    return false;
+  }
   if (record.has_remove_topic()) {
     return WantsKindsOfTopics();
   }
@@ -217,7 +259,7 @@ bool SubscriptionFilter::HostsAnyOf(const MetadataImage& image, const Topic& top
 
 bool SubscriptionFilter::WantsOfImage(const MetadataImage& image,
                                       const v1::MetadataRecord& record) const {
-  if (!WantsKind(record)) {
+  if (!WantsRecord(record)) {
     return false;
   }
   const Topic* topic = nullptr;

@@ -6,6 +6,7 @@
 #include <set>
 #include <string>
 #include <string_view>
+#include <tuple>
 #include <vector>
 
 #include "absl/status/statusor.h"
@@ -47,8 +48,9 @@ class SubscriptionFilter {
   bool is_by_host() const { return host_.has_value(); }
 
   bool WantsKind(std::string_view kind) const { return kinds_.empty() || kinds_.contains(kind); }
-  // A removed topic takes its partitions and configs along.
-  bool WantsKind(const v1::MetadataRecord& record) const;
+  // By all that the record itself tells: its kind, and the name of an entry. A removed topic takes
+  // its partitions and configs along.
+  bool WantsRecord(const v1::MetadataRecord& record) const;
   // Topics, or something that goes with them.
   bool WantsKindsOfTopics() const;
   // By name, prefix or id; not by host.
@@ -64,6 +66,8 @@ class SubscriptionFilter {
   SubscriptionFilter() = default;
 
   bool is_by_topic() const { return !names_.empty() || !prefixes_.empty() || !ids_.empty(); }
+  bool WantsEntry(std::string_view name_space, std::string_view key) const;
+  absl::Status ParseEntryRanges(const v1::SubscribeFilter& wire);
 
   uint64_t id_ = 0;
   std::set<std::string, std::less<>> kinds_;  // empty: all
@@ -71,6 +75,8 @@ class SubscriptionFilter {
   std::set<std::string, std::less<>> prefixes_;
   std::set<Uuid> ids_;
   std::optional<BrokerId> host_;
+  // Namespace, prefix, and whether that is the whole key. Empty: all.
+  std::set<std::tuple<std::string, std::string, bool>> entry_ranges_;
 };
 
 }  // namespace kvorum::publish

@@ -58,6 +58,27 @@ void AddOnTopics(v1::AclOperation operation, const v1::SubscribeFilter& filter,
   }
 }
 
+// On every entry that `filter` can match.
+void AddOnEntries(const v1::SubscribeFilter& filter, Needs& needs) {
+  if (filter.entries().empty()) {
+    AddOnAll(v1::ACL_OPERATION_READ, v1::ACL_RESOURCE_TYPE_ENTRY, "", needs);
+  }
+  for (const v1::EntryRange& range : filter.entries()) {
+    needs.Add({.level = v1::AccessRule::ON_RESOURCE,
+               .operation = v1::ACL_OPERATION_READ,
+               .type = v1::ACL_RESOURCE_TYPE_ENTRY,
+               .name = EntryResourceName(range.namespace_(), range.prefix()),
+               .is_prefix = !range.exact()});
+  }
+}
+
+// Whether `filter` names some things of that kind.
+bool NamesSomeOf(std::string_view kind, const v1::SubscribeFilter& filter) {
+  const int topics =
+      filter.topic_names_size() + filter.topic_prefixes_size() + filter.topic_ids_size();
+  return (kind == "topic" && topics > 0) || (kind == "entry" && !filter.entries().empty());
+}
+
 // What it takes to see all of one kind that `filter` lets through. False: nothing is enough.
 bool AddNeedsOfKind(std::string_view kind, const v1::SubscribeFilter& filter,
                     const TopicsImage& topics, Needs& needs) {
@@ -67,7 +88,7 @@ bool AddNeedsOfKind(std::string_view kind, const v1::SubscribeFilter& filter,
     AddOnTopics(v1::ACL_OPERATION_DESCRIBE_CONFIGS, filter, topics, needs);
     AddOnCluster(v1::ACL_OPERATION_DESCRIBE_CONFIGS, needs);  // a filter by topic lets others pass
   } else if (kind == "entry") {
-    AddOnAll(v1::ACL_OPERATION_READ, v1::ACL_RESOURCE_TYPE_ENTRY, "", needs);
+    AddOnEntries(filter, needs);
   } else if (kind == "broker" || kind == "access_control_entry" || kind == "producer_ids") {
     AddOnCluster(v1::ACL_OPERATION_DESCRIBE, needs);
   } else if (kind == "client_quota") {
@@ -106,9 +127,7 @@ absl::StatusOr<Filter> NarrowedFilter(const AccessPolicy& policy, const Grounds&
     const absl::Status status = CheckKind(quiet, grounds, caller, {kind, filter});
     if (status.ok()) {
       narrowed.mutable_filter()->add_kinds(kind);
-    } else if (kind == "topic" &&
-               (filter.topic_names_size() + filter.topic_prefixes_size() + filter.topic_ids_size() >
-                0)) {
+    } else if (NamesSomeOf(kind, filter)) {
       return CheckKind(policy, grounds, caller, {kind, filter});  // it was asked for by name
     }
   }

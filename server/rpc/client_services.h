@@ -15,6 +15,7 @@
 #include "kvorum/v1/producer_id.grpc.pb.h"
 #include "kvorum/v1/quorum.grpc.pb.h"
 #include "kvorum/v1/quota.grpc.pb.h"
+#include "kvorum/v1/session.grpc.pb.h"
 #include "kvorum/v1/topic.grpc.pb.h"
 #include "server/rpc/unary_call.h"
 
@@ -29,6 +30,10 @@ inline constexpr CallKind kAwaitApplied{Lane::kClient, &ClientRequests::HandleAw
                                         RequestClass::kPatient};
 inline constexpr CallKind kBrokerReport{Lane::kUrgent, &ClientRequests::HandleBrokerReport,
                                         RequestClass::kSession};
+inline constexpr CallKind kRenewSession{Lane::kUrgent, &ClientRequests::HandleRenewSession,
+                                        RequestClass::kSession};
+inline constexpr CallKind kAcquireLock{Lane::kClient, &ClientRequests::HandleAcquireLock,
+                                       RequestClass::kPatient};
 inline constexpr CallKind kDescribeQuorum{Lane::kUrgent, &ClientRequests::HandleDescribeQuorum,
                                           RequestClass::kRead};
 inline constexpr CallKind kDescribeCluster{Lane::kUrgent, &ClientRequests::HandleDescribeCluster,
@@ -412,6 +417,41 @@ class ProducerIdServiceImpl final
   UnaryCalls& calls_;
 };
 
+class SessionServiceImpl final
+    : public RawMethods<v1::SessionService::Service,
+                        v1::SessionService::WithRawCallbackMethod_OpenSession,
+                        v1::SessionService::WithRawCallbackMethod_RenewSession,
+                        v1::SessionService::WithRawCallbackMethod_CloseSession,
+                        v1::SessionService::WithRawCallbackMethod_ListSessions,
+                        v1::SessionService::WithRawCallbackMethod_AcquireLock> {
+ public:
+  explicit SessionServiceImpl(UnaryCalls& calls) : calls_(calls) {}
+
+  Reactor* OpenSession(Context* context, const Bytes* request, Bytes* response) override {
+    return calls_.Call<v1::OpenSessionRequest, v1::OpenSessionResponse>(
+        kCommand, "SessionService/OpenSession", context, request, response);
+  }
+  Reactor* RenewSession(Context* context, const Bytes* request, Bytes* response) override {
+    return calls_.Call<v1::RenewSessionRequest, v1::RenewSessionResponse>(
+        kRenewSession, "SessionService/RenewSession", context, request, response);
+  }
+  Reactor* CloseSession(Context* context, const Bytes* request, Bytes* response) override {
+    return calls_.Call<v1::CloseSessionRequest, v1::CloseSessionResponse>(
+        kCommand, "SessionService/CloseSession", context, request, response);
+  }
+  Reactor* ListSessions(Context* context, const Bytes* request, Bytes* response) override {
+    return calls_.Call<v1::ListSessionsRequest, v1::ListSessionsResponse>(
+        kQuery, "SessionService/ListSessions", context, request, response);
+  }
+  Reactor* AcquireLock(Context* context, const Bytes* request, Bytes* response) override {
+    return calls_.Call<v1::AcquireLockRequest, v1::AcquireLockResponse>(
+        kAcquireLock, "SessionService/AcquireLock", context, request, response);
+  }
+
+ private:
+  UnaryCalls& calls_;
+};
+
 // All of them, by the name that reflection tells: the only list.
 using ClientServices = std::map<std::string, std::unique_ptr<grpc::Service>>;
 
@@ -424,6 +464,7 @@ inline ClientServices MakeClientServices(UnaryCalls& calls) {
   services[v1::BrokerService::service_full_name()] = std::make_unique<BrokerServiceImpl>(calls);
   services[v1::TopicService::service_full_name()] = std::make_unique<TopicServiceImpl>(calls);
   services[v1::EntryService::service_full_name()] = std::make_unique<EntryServiceImpl>(calls);
+  services[v1::SessionService::service_full_name()] = std::make_unique<SessionServiceImpl>(calls);
   services[v1::ConfigService::service_full_name()] = std::make_unique<ConfigServiceImpl>(calls);
   services[v1::QuotaService::service_full_name()] = std::make_unique<QuotaServiceImpl>(calls);
   services[v1::AclService::service_full_name()] = std::make_unique<AclServiceImpl>(calls);

@@ -19,7 +19,7 @@ namespace kvorum {
 namespace {
 
 // Those that have services.
-std::array<const google::protobuf::FileDescriptor*, 17> Files() {
+std::array<const google::protobuf::FileDescriptor*, 18> Files() {
   return {v1::CreateAclsRequest::descriptor()->file(),
           v1::HeartbeatRequest::descriptor()->file(),
           v1::InitializeRequest::descriptor()->file(),
@@ -35,6 +35,7 @@ std::array<const google::protobuf::FileDescriptor*, 17> Files() {
           v1::AddVoterRequest::descriptor()->file(),
           v1::AlterClientQuotasRequest::descriptor()->file(),
           v1::VoteRequest::descriptor()->file(),
+          v1::OpenSessionRequest::descriptor()->file(),
           v1::SubscribeRequest::descriptor()->file(),
           v1::CreateTopicsRequest::descriptor()->file()};
 }
@@ -46,10 +47,12 @@ std::string NameOf(const google::protobuf::MethodDescriptor& method) {
 bool IsSound(const v1::AccessRule& rule) {
   switch (rule.level()) {
     case v1::AccessRule::ON_CLUSTER:
+    case v1::AccessRule::ON_ANY_RESOURCE:
       return rule.operation() != v1::ACL_OPERATION_UNSPECIFIED;
     case v1::AccessRule::ANYBODY:
     case v1::AccessRule::ON_RESOURCE:
     case v1::AccessRule::AS_BROKER:
+    case v1::AccessRule::SESSION_OWNER:
     case v1::AccessRule::CONTROLLER:
     case v1::AccessRule::SUPER_USER:
       return true;

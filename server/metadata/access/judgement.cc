@@ -54,6 +54,9 @@ std::string ShownResource(const Need& need) {
   if (need.type == v1::ACL_RESOURCE_TYPE_CLUSTER) {
     return "the cluster";
   }
+  if (need.level == Level::ON_ANY_RESOURCE) {
+    return fmt::format("at least one {}", kind.name);
+  }
   if (need.is_prefix) {
     return need.name.empty()
                ? fmt::format("all {}", kind.plural)
@@ -103,6 +106,10 @@ class Bench {
                                          : Refuse(need);
       case Level::AS_BROKER:
         return authorizer_.AllowsToBe(need.broker) ? absl::OkStatus() : Refuse(need);
+      case Level::ON_ANY_RESOURCE:
+        return authorizer_.AllowsAny(need.operation, need.type) ? absl::OkStatus() : Refuse(need);
+      case Level::SESSION_OWNER:
+        return MayUseSession(need) ? absl::OkStatus() : Refuse(need);
       default:
         return Refuse(need);
     }
@@ -113,6 +120,14 @@ class Bench {
     return (need.or_on_cluster && authorizer_.AllowsOnCluster(need.operation)) ||
            (need.is_prefix ? authorizer_.AllowsPrefix(need.operation, need.type, need.name)
                            : authorizer_.Allows(need.operation, need.type, need.name));
+  }
+
+  // A session that has ended is refused for that. One that was opened before callers were known is
+  // anybody's, so that it outlives the change to TLS.
+  bool MayUseSession(const Need& need) const {
+    const v1::SessionRecord* session = grounds_.sessions.Find(need.name);
+    return session == nullptr || session->principal().empty() ||
+           session->principal() == caller_.principal || authorizer_.AllowsOnCluster(need.operation);
   }
 
   // Who may not know the topic hears what is said of an id that never was.
@@ -175,8 +190,14 @@ absl::Status RefusalOf(const Caller* caller, const Need& need) {
   }
   const std::string& who = caller->principal;
   switch (need.level) {
+    case Level::SESSION_OWNER:
+      return MakeError(
+          ErrorReason::CLUSTER_AUTHORIZATION_FAILED,
+          fmt::format("{} has not opened session {}, and needs {} on the cluster to act for it",
+                      who, need.name, NameOf(need.operation)));
     case Level::ON_CLUSTER:
     case Level::ON_RESOURCE:
+    case Level::ON_ANY_RESOURCE:
       return MakeError(KindOf(need.type).reason,
                        fmt::format("{} needs {} on {}; who administers the cluster can allow it "
                                    "with `kvorumctl acl create`",

@@ -48,10 +48,11 @@ struct AccessPolicy {
 struct Grounds {
   explicit Grounds(const MetadataImage& image) : Grounds(image, image.topics()) {}
   Grounds(const MetadataImage& now, const TopicsImage& of_answer)
-      : acls(now.acls()), configs(now.configs()), topics(of_answer) {}
+      : acls(now.acls()), configs(now.configs()), sessions(now.sessions()), topics(of_answer) {}
 
   const AclsImage& acls;
   const ConfigsImage& configs;
+  const SessionsImage& sessions;
   const TopicsImage& topics;
 };
 

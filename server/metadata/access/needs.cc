@@ -17,10 +17,18 @@ constexpr size_t kMaxNeeds = 25'000;
 void Needs::Begin(const MethodAccess& access, const std::optional<NeedOf>& part) {
   rule_ = &access.rule;
   part_ = part;
-  // On what, or as which broker, is for AppendNeeds to say.
-  if (rule_->level() != v1::AccessRule::ON_RESOURCE &&
-      rule_->level() != v1::AccessRule::AS_BROKER) {
-    Add({.level = rule_->level(), .operation = rule_->operation()});
+  switch (rule_->level()) {
+    case v1::AccessRule::ON_RESOURCE:
+    case v1::AccessRule::AS_BROKER:
+    case v1::AccessRule::SESSION_OWNER:
+      return;  // which one is for AppendNeeds to say
+    case v1::AccessRule::ON_ANY_RESOURCE:
+      return Add({.level = rule_->level(),
+                  .operation = rule_->operation(),
+                  .type = rule_->resource(),
+                  .name = ""});
+    default:
+      return Add({.level = rule_->level(), .operation = rule_->operation()});
   }
 }
 
@@ -81,6 +89,12 @@ void Needs::AddBroker(int32_t broker_id) {
   Add({.level = v1::AccessRule::AS_BROKER, .broker = BrokerId(broker_id)});
 }
 
+void Needs::AddSession(std::string session_id) {
+  Add({.level = v1::AccessRule::SESSION_OWNER,
+       .operation = v1::ACL_OPERATION_ALTER,
+       .name = std::move(session_id)});
+}
+
 void Needs::AddClusterInfo() {
   Add({.level = v1::AccessRule::ON_CLUSTER, .operation = v1::ACL_OPERATION_DESCRIBE});
 }
@@ -106,6 +120,9 @@ void AppendNeeds(const v1::PutEntryRequest& request, Needs& needs) {
   if (request.has_owner()) {
     needs.AddBroker(request.owner().broker_id());
   }
+  if (!request.session_id().empty()) {
+    needs.AddSession(request.session_id());
+  }
 }
 
 void AppendNeeds(const v1::DeleteEntryRequest& request, Needs& needs) {
@@ -127,6 +144,21 @@ void AppendNeeds(const v1::ListEntriesRequest& request, Needs& needs) {
 }
 
 void AppendNeeds(const v1::ListEntryNamespacesRequest&, Needs& needs) { needs.AddList(""); }
+
+// --- sessions ---
+
+void AppendNeeds(const v1::RenewSessionRequest& request, Needs& needs) {
+  needs.AddSession(request.session_id());
+}
+
+void AppendNeeds(const v1::CloseSessionRequest& request, Needs& needs) {
+  needs.AddSession(request.session_id());
+}
+
+void AppendNeeds(const v1::AcquireLockRequest& request, Needs& needs) {
+  needs.AddName(EntryResourceName(request.namespace_(), request.key()));
+  needs.AddSession(request.session_id());
+}
 
 // --- topics ---
 
@@ -222,6 +254,10 @@ void AppendNeedsOf(const v1::Precondition& precondition, int index, Needs& needs
       needs.AddName(EntryResourceName(entry.namespace_(), entry.key()));
       return;
     }
+    case v1::Precondition::kLock:
+      needs.BeginPart(AccessOf<v1::ListEntryNamespacesRequest>(), part);
+      needs.AddName(EntryResourceName(precondition.lock().namespace_(), precondition.lock().key()));
+      return;
     case v1::Precondition::kTopic:
       needs.BeginPart(AccessOf<v1::GetTopicRequest>(), part);
       needs.AddName(precondition.topic().name());

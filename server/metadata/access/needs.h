@@ -33,7 +33,7 @@ struct NeedOf {
 struct Need {
   v1::AccessRule::Level level = v1::AccessRule::ANYBODY;
   NeedOf of{};
-  // ON_RESOURCE, ON_CLUSTER
+  // ON_RESOURCE, ON_CLUSTER, ON_ANY_RESOURCE; of SESSION_OWNER `name` is the session's id
   v1::AclOperation operation = v1::ACL_OPERATION_UNSPECIFIED;
   v1::AclResourceType type = v1::ACL_RESOURCE_TYPE_CLUSTER;
   std::string name = kAclClusterName;
@@ -63,6 +63,8 @@ class Needs {
   void AddConfigs(const v1::ConfigResource& resource, std::optional<int> item = {});
   // To be that broker.
   void AddBroker(int32_t broker_id);
+  // To have opened that session.
+  void AddSession(std::string session_id);
 
   // DESCRIBE on the cluster, for something that the request names beside its subject.
   void AddClusterInfo();
@@ -100,6 +102,9 @@ void AppendNeeds(const v1::DescribePartitionsRequest& request, Needs& needs);
 void AppendNeeds(const v1::AlterConfigsRequest& request, Needs& needs);
 void AppendNeeds(const v1::DescribeConfigsRequest& request, Needs& needs);
 void AppendNeeds(const v1::CommitRequest& request, Needs& needs);
+void AppendNeeds(const v1::RenewSessionRequest& request, Needs& needs);
+void AppendNeeds(const v1::CloseSessionRequest& request, Needs& needs);
+void AppendNeeds(const v1::AcquireLockRequest& request, Needs& needs);
 // As the broker that is named.
 void AppendNeeds(const v1::RegisterBrokerRequest& request, Needs& needs);
 void AppendNeeds(const v1::AlterPartitionRequest& request, Needs& needs);
@@ -136,6 +141,8 @@ inline void AppendNeeds(const v1::TriggerSnapshotRequest&, Needs&) {}
 inline void AppendNeeds(const v1::ListCommitsRequest&, Needs&) {}
 inline void AppendNeeds(const v1::DownloadBackupRequest&, Needs&) {}
 inline void AppendNeeds(const v1::AwaitAppliedRequest&, Needs&) {}
+inline void AppendNeeds(const v1::OpenSessionRequest&, Needs&) {}
+inline void AppendNeeds(const v1::ListSessionsRequest&, Needs&) {}
 
 // All that `request` needs.
 template <typename Request>

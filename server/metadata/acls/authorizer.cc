@@ -151,6 +151,25 @@ bool Authorizer::AllowsPrefix(v1::AclOperation operation, v1::AclResourceType ty
   return Permits(question, answer);
 }
 
+bool Authorizer::AllowsAny(v1::AclOperation operation, v1::AclResourceType type) const {
+  bool is_allowed = caller_.is_super_user;
+  VisitPrincipals([&](std::string_view principal) {
+    const AclKey first{.principal = principal,
+                       .type = type,
+                       .pattern = v1::ACL_PATTERN_TYPE_UNSPECIFIED,
+                       .name = {}};
+    for (auto it = acls_.by_binding.lower_bound(first);
+         !is_allowed && it != acls_.by_binding.end() && it->key.principal == principal &&
+         it->key.type == type;
+         ++it) {
+      const AclKey& key = it->key;
+      is_allowed = (key.operation == operation || key.operation == v1::ACL_OPERATION_ALL) &&
+                   Allows({operation, type}, key.name);
+    }
+  });
+  return is_allowed;
+}
+
 std::optional<std::string_view> Authorizer::NextCandidate(v1::AclOperation operation,
                                                           v1::AclResourceType type,
                                                           std::string_view name) const {

@@ -21,6 +21,8 @@ class Authorizer {
   // The same for every name that begins with `prefix`; empty: all there are.
   bool AllowsPrefix(v1::AclOperation operation, v1::AclResourceType type,
                     std::string_view prefix) const;
+  // The same for at least one name that an ALLOW of the caller names.
+  bool AllowsAny(v1::AclOperation operation, v1::AclResourceType type) const;
 
   // The first name from `name` on that may be allowed; nullopt: none is. So that a list need not
   // look at all that it leaves out.

@@ -12,6 +12,7 @@
 #include "server/metadata/brokers/broker_fencing.h"
 #include "server/metadata/paging.h"
 #include "server/metadata/request_checks.h"
+#include "server/metadata/sessions/sessions_commands.h"
 
 namespace kvorum {
 namespace {
@@ -120,6 +121,50 @@ absl::Status ValidateOwner(const CommandContext& context, const v1::EntryOwner& 
   return absl::OkStatus();
 }
 
+// The id of the request's session, as records spell it. `current`: as in ValidateOwner.
+absl::StatusOr<std::string> SessionWithRoom(const CommandContext& context,
+                                            const v1::PutEntryRequest& request,
+                                            const v1::EntryRecord* current) {
+  if (request.has_owner()) {
+    return InvalidRequest("owner and session_id are both set; an entry lives with one session");
+  }
+  KVORUM_ASSIGN_OR_RETURN(const v1::SessionRecord* session,
+                          FindLiveSession(context, request.session_id()));
+  const std::string& id = session->session_id();
+  if (current != nullptr && current->session_id() == id) {
+    return id;
+  }
+  const size_t count = context.image.entries().OfSession(id).size() + 1;
+  if (count > context.limits.max_entries_per_session) {
+    return LimitExceeded(fmt::format("the entries of session {}", id), static_cast<int64_t>(count),
+                         static_cast<int64_t>(context.limits.max_entries_per_session));
+  }
+  return id;
+}
+
+absl::Status EntryLocked(std::string_view key) {
+  return MakeError(ErrorReason::ENTRY_LOCKED,
+                   fmt::format("key '{}' is a lock: only its holder changes it, and it goes when "
+                               "the holder's session is closed",
+                               key));
+}
+
+// Gives `record` the number of the lock that it writes over, if its session holds that.
+absl::Status KeepLock(const MetadataImage& image, v1::EntryRecord& record) {
+  if (image.sessions().sessions.empty()) {
+    return absl::OkStatus();  // spares most writes the look-up
+  }
+  const v1::EntryRecord* current = image.entries().Find(record.key(), record.namespace_());
+  if (current != nullptr && current->lock_number() != 0) {
+    record.set_lock_number(current->lock_number());
+    return current->session_id() == record.session_id() ? absl::OkStatus()
+                                                        : EntryLocked(record.key());
+  }
+  const bool is_awaited =
+      image.sessions().FirstInQueue({record.namespace_(), record.key()}) != nullptr;
+  return is_awaited ? EntryLocked(record.key()) : absl::OkStatus();
+}
+
 absl::Status UnknownKey(std::string_view key) {
   return MakeError(ErrorReason::UNKNOWN_KEY,
                    fmt::format("no key '{}'; put it first, or list what exists", key));
@@ -149,6 +194,8 @@ void FillEntry(const v1::EntryRecord& record, bool with_value, v1::Entry& entry)
   if (record.has_owner()) {
     *entry.mutable_owner() = record.owner();
   }
+  entry.set_session_id(record.session_id());
+  entry.set_lock_number(record.lock_number());
   if (with_value) {
     entry.set_value(record.value());
   }
@@ -176,8 +223,13 @@ void SkipHiddenEntries(const QueryContext& context, const std::string& name_spac
 
 }  // namespace
 
-absl::StatusOr<CommandResult<v1::PutEntryResponse>> Execute(const CommandContext& context,
-                                                            const v1::PutEntryRequest& request) {
+absl::Status ValidateEntryPrefix(std::string_view name_space, std::string_view prefix) {
+  KVORUM_RETURN_IF_ERROR(ValidateNamespace(name_space));
+  return ValidateKeyText("prefix", prefix);
+}
+
+absl::StatusOr<v1::EntryRecord> PlanEntry(const CommandContext& context,
+                                          const v1::PutEntryRequest& request) {
   // A version of 0 means "absent"; offset 0 is the first leader's control record.
   KVORUM_CHECK(context.next_offset > Offset{0}, "next offset {}", context.next_offset);
   KVORUM_RETURN_IF_ERROR(ValidateName(request));
@@ -208,8 +260,11 @@ absl::StatusOr<CommandResult<v1::PutEntryResponse>> Execute(const CommandContext
   if (request.has_owner()) {
     KVORUM_RETURN_IF_ERROR(ValidateOwner(context, request.owner(), current));
   }
-  CommandResult<v1::PutEntryResponse> result;
-  v1::EntryRecord& record = *result.records.emplace_back().mutable_entry();
+  v1::EntryRecord record;
+  if (!request.session_id().empty()) {
+    KVORUM_ASSIGN_OR_RETURN(*record.mutable_session_id(),
+                            SessionWithRoom(context, request, current));
+  }
   record.set_key(request.key());
   record.set_value(request.value());
   record.set_version(context.next_offset.value());
@@ -217,7 +272,16 @@ absl::StatusOr<CommandResult<v1::PutEntryResponse>> Execute(const CommandContext
   if (request.has_owner()) {
     *record.mutable_owner() = request.owner();
   }
-  result.response.set_version(context.next_offset.value());
+  return record;
+}
+
+absl::StatusOr<CommandResult<v1::PutEntryResponse>> Execute(const CommandContext& context,
+                                                            const v1::PutEntryRequest& request) {
+  KVORUM_ASSIGN_OR_RETURN(v1::EntryRecord record, PlanEntry(context, request));
+  KVORUM_RETURN_IF_ERROR(KeepLock(context.image, record));
+  CommandResult<v1::PutEntryResponse> result;
+  result.response.set_version(record.version());
+  *result.records.emplace_back().mutable_entry() = std::move(record);
   return result;
 }
 
@@ -238,6 +302,9 @@ absl::StatusOr<CommandResult<v1::DeleteEntryResponse>> Execute(
   if (request.has_expected_version()) {
     KVORUM_RETURN_IF_ERROR(
         ValidateVersion(request.key(), request.expected_version(), current->version()));
+  }
+  if (current->lock_number() != 0) {
+    return EntryLocked(request.key());
   }
   CommandResult<v1::DeleteEntryResponse> result;
   v1::RemoveEntryRecord& record = *result.records.emplace_back().mutable_remove_entry();
@@ -264,8 +331,7 @@ absl::StatusOr<v1::GetEntryResponse> Query(const QueryContext& context,
 
 absl::StatusOr<v1::ListEntriesResponse> Query(const QueryContext& context,
                                               const v1::ListEntriesRequest& request) {
-  KVORUM_RETURN_IF_ERROR(ValidateNamespace(request.namespace_()));
-  KVORUM_RETURN_IF_ERROR(ValidateKeyText("prefix", request.prefix()));
+  KVORUM_RETURN_IF_ERROR(ValidateEntryPrefix(request.namespace_(), request.prefix()));
   // No namespace holds a '/'.
   KVORUM_ASSIGN_OR_RETURN(
       Page page, Page::Open(request.page(),

@@ -17,12 +17,21 @@ inline constexpr size_t kMaxEntryNamespaceBytes = 64;
 // "orders/key": what access control knows an entry by.
 std::string EntryResourceName(std::string_view name_space, std::string_view key);
 
+// INVALID_KEY unless keys of `name_space` could begin with `prefix`.
+absl::Status ValidateEntryPrefix(std::string_view name_space, std::string_view prefix);
+
+// The record that `request` would write if locks did not count.
 // INVALID_KEY, VALUE_TOO_LARGE; INVALID_UPDATE_VERSION if the key is not at `expected_version`;
 // LIMIT_EXCEEDED. For an owner: BROKER_ID_NOT_REGISTERED, STALE_BROKER_EPOCH, BROKER_NOT_AVAILABLE.
+// For a session: SESSION_EXPIRED.
+absl::StatusOr<v1::EntryRecord> PlanEntry(const CommandContext& context,
+                                          const v1::PutEntryRequest& request);
+
+// As PlanEntry; ENTRY_LOCKED for a lock that the request's session does not hold.
 absl::StatusOr<CommandResult<v1::PutEntryResponse>> Execute(const CommandContext& context,
                                                             const v1::PutEntryRequest& request);
 
-// INVALID_KEY, UNKNOWN_KEY, INVALID_UPDATE_VERSION.
+// INVALID_KEY, UNKNOWN_KEY, INVALID_UPDATE_VERSION, ENTRY_LOCKED.
 absl::StatusOr<CommandResult<v1::DeleteEntryResponse>> Execute(
     const CommandContext& context, const v1::DeleteEntryRequest& request);
 

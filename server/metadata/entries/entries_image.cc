@@ -34,6 +34,9 @@ void Add(const EntriesImage::Record& record, EntriesImage& image) {
         OwnedEntryKey{BrokerId{record->owner().broker_id()}, {record->namespace_(), record->key()}},
         record);
   }
+  if (!record->session_id().empty()) {
+    image.by_session.Insert({record->session_id(), {record->namespace_(), record->key()}}, record);
+  }
 }
 
 void Forget(const v1::EntryRecord& record, EntriesImage& image) {
@@ -50,6 +53,20 @@ void Forget(const v1::EntryRecord& record, EntriesImage& image) {
     image.owned.Erase(
         OwnedEntryKey{BrokerId{record.owner().broker_id()}, {record.namespace_(), record.key()}});
   }
+  if (!record.session_id().empty()) {
+    image.by_session.Erase(
+        SessionEntryKey{record.session_id(), {record.namespace_(), record.key()}});
+  }
+}
+
+std::string OwnerText(const v1::EntryRecord& record) {
+  if (record.has_owner()) {
+    return fmt::format(" owner={} owner_epoch={}", record.owner().broker_id(),
+                       record.owner().broker_epoch());
+  }
+  return record.session_id().empty()
+             ? ""
+             : fmt::format(" session={} lock_number={}", record.session_id(), record.lock_number());
 }
 
 }  // namespace
@@ -92,6 +109,15 @@ void EntriesImage::CheckOwnsNothing(BrokerId broker, Offset offset) const {
                offset, broker, CountOwnedEntries(*this, broker));
 }
 
+std::vector<const v1::EntryRecord*> EntriesImage::OfSession(std::string_view session_id) const {
+  std::vector<const v1::EntryRecord*> found;
+  for (auto at = by_session.lower_bound(SessionEntryKey{session_id, {}});
+       at != by_session.end() && at->key.session_id == session_id; ++at) {
+    found.push_back(at->value.get());
+  }
+  return found;
+}
+
 size_t CountOwnedEntries(const EntriesImage& image, BrokerId owner) {
   size_t count = 0;
   for (auto at = image.owned.lower_bound(OwnedEntryKey{owner, {}});
@@ -110,12 +136,9 @@ EntriesImage::Cursor EntriesImage::Records() const {
 std::string EntriesImage::ToText() const {
   std::string text;
   for (const auto& [key, record] : entries) {
-    text += fmt::format(
-        "  entry {}{}{} version={} bytes={}{}\n", key.name_space, key.name_space.empty() ? "" : ":",
-        key.key, record->version(), record->value().size(),
-        record->has_owner() ? fmt::format(" owner={} owner_epoch={}", record->owner().broker_id(),
-                                          record->owner().broker_epoch())
-                            : "");
+    text += fmt::format("  entry {}{}{} version={} bytes={}{}\n", key.name_space,
+                        key.name_space.empty() ? "" : ":", key.key, record->version(),
+                        record->value().size(), OwnerText(*record));
   }
   return text;
 }

@@ -6,6 +6,7 @@
 #include <memory>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "kvorum/v1/record.pb.h"
 #include "server/base/ids.h"
@@ -31,6 +32,14 @@ struct OwnedEntryKey {
   friend constexpr auto operator<=>(const OwnedEntryKey&, const OwnedEntryKey&) = default;
 };
 
+// The same of a client's session.
+struct SessionEntryKey {
+  std::string_view session_id;
+  EntryKey entry;
+
+  friend constexpr auto operator<=>(const SessionEntryKey&, const SessionEntryKey&) = default;
+};
+
 // What a namespace holds.
 struct EntryUsage {
   int64_t count = 0;
@@ -44,6 +53,7 @@ struct EntriesImage {
   // Keys view the record's own texts, which live as long as the node.
   PersistentMap<EntryKey, Record> entries;
   PersistentMap<OwnedEntryKey, Record> owned;
+  PersistentMap<SessionEntryKey, Record> by_session;
   PersistentMap<std::string, EntryUsage> usage;  // of namespaces that have entries
   EntryUsage total;
   uint64_t state_hash = 0;
@@ -53,6 +63,9 @@ struct EntriesImage {
     const auto* found = entries.Find(EntryKey{name_space, key});
     return found == nullptr ? nullptr : found->get();
   }
+
+  // Those that live with a client's session, by namespace and key. O(result + log).
+  std::vector<const v1::EntryRecord*> OfSession(std::string_view session_id) const;
 
   // True if an entry has a namespace or an owner.
   bool HasMoreThanPlain() const {

@@ -118,7 +118,7 @@ absl::Status CheckMetadataLevel(const CommandContext& context, const FeatureItem
           "'{}' {} would lose metadata that only level {} has (configs, quotas, access control, "
           "credentials, producer ids, features, entries with a namespace or an owner, moves of "
           "replicas whose target was changed, configs that only brokers know, access control of "
-          "entries); delete it, or cancel them, first",
+          "entries, sessions, the numbers of locks); delete it, or cancel them, first",
           item.name(), item.level(), in_use));
     }
   }

@@ -10,6 +10,7 @@
 #include "server/base/uuid.h"
 #include "server/metadata/configs/config_keys.h"
 #include "server/metadata/request_checks.h"
+#include "server/metadata/sessions/locks.h"
 
 namespace kvorum {
 namespace {
@@ -97,7 +98,9 @@ absl::Status Check(const MetadataImage& image, const v1::Precondition::BrokerIs&
 
 }  // namespace
 
-absl::Status CheckPrecondition(const MetadataImage& image, const v1::Precondition& precondition) {
+absl::Status CheckPrecondition(const CommandContext& context,
+                               const v1::Precondition& precondition) {
+  const MetadataImage& image = context.image;
   switch (precondition.condition_case()) {
     case v1::Precondition::kEntry:
       return Check(image, precondition.entry());
@@ -107,12 +110,14 @@ absl::Status CheckPrecondition(const MetadataImage& image, const v1::Preconditio
       return Check(image, precondition.config());
     case v1::Precondition::kBroker:
       return Check(image, precondition.broker());
+    case v1::Precondition::kLock:
+      return CheckLockHeld(context, precondition.lock());
     case v1::Precondition::CONDITION_NOT_SET:
       break;
   }
   return InvalidRequest(
-      "it is empty, or of a kind that this version does not know; set entry, topic, config or "
-      "broker");
+      "it is empty, or of a kind that this version does not know; set entry, topic, config, "
+      "broker or lock");
 }
 
 }  // namespace kvorum

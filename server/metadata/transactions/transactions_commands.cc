@@ -134,7 +134,9 @@ class TransactionPlan {
                           context_.random,
                           context_.liveness,
                           context_.voters,
-                          context_.limits};
+                          context_.limits,
+                          context_.generation,
+                          context_.principal};
   }
 
   Offset next_offset() const {
@@ -191,7 +193,7 @@ absl::StatusOr<CommandResult<v1::CommitResponse>> Execute(const CommandContext& 
                                                           const v1::CommitRequest& request) {
   KVORUM_RETURN_IF_ERROR(ValidateRequest(request));
   for (int i = 0; i < request.preconditions_size(); ++i) {
-    const absl::Status status = CheckPrecondition(context.image, request.preconditions(i));
+    const absl::Status status = CheckPrecondition(context, request.preconditions(i));
     if (!status.ok()) {
       return RefuseTransaction(request, kPrecondition, i, status);
     }

@@ -65,6 +65,10 @@ std::string ToText(const v1::AccessRule& rule) {
       }
       return fmt::format("{} on each {}{}", operation, absl::AsciiStrToLower(resource),
                          rule.or_on_cluster() ? ", or on the cluster" : "");
+    case v1::AccessRule::ON_ANY_RESOURCE:
+      return fmt::format("{} on at least one {}", operation, absl::AsciiStrToLower(resource));
+    case v1::AccessRule::SESSION_OWNER:
+      return "to have opened that session, or ALTER on the cluster";
     case v1::AccessRule::AS_BROKER:
       return "to be that broker, or CLUSTER_ACTION on the cluster";
     case v1::AccessRule::CONTROLLER:

@@ -4,6 +4,7 @@
 
 #include "server/metadata/commands.h"
 #include "server/metadata/requests/completed_requests.h"
+#include "server/metadata/sessions/locks.h"
 #include "tests/support/requests.h"
 #include "tests/unit/metadata/metadata_world.h"
 
@@ -21,7 +22,11 @@ class RandomCommands {
   int transactions() const { return transactions_; }  // that were carried out
 
   void Step() {
-    switch (random_.Below(25)) {
+    switch (random_.Below(27)) {
+      case 25:
+      case 26:
+        ChangeSessions();
+        break;
       case 24:
         Transact();
         break;
@@ -287,6 +292,27 @@ class RandomCommands {
       request.set_previous_broker_epoch(broker->epoch.value());
     }
     Do(request);
+  }
+
+  void ChangeSessions() {
+    const auto& sessions = world_.image().sessions().sessions;
+    const auto any = sessions.lower_bound(Uuid::FromRandom(random_));
+    if (any == sessions.end()) {
+      v1::OpenSessionRequest request;
+      request.mutable_ttl()->set_seconds(10);
+      Do(request);
+    } else if (random_.OneIn(1, 4)) {
+      v1::CloseSessionRequest request;
+      request.set_session_id(any->value->session_id());
+      Do(request);
+    } else if (transaction_ == nullptr) {
+      v1::AcquireLockRequest request;
+      request.set_session_id(any->value->session_id());
+      request.set_key("key/" + std::to_string(random_.Below(3)));
+      if (const auto result = AcquireLock(world_.context(), request, true); result.ok()) {
+        world_.Apply(result->records);
+      }
+    }
   }
 
   void ChangeEntry() {

@@ -183,6 +183,23 @@ std::map<std::string, v1::MetadataRecord> SampleRecords() {
   v1::WriteReasonRecord& reason = *samples["write_reason_of_caller"].mutable_write_reason();
   reason.set_principal("User:alice");
   reason.set_address("10.0.0.7");
+  v1::SessionRecord& session = *samples["session"].mutable_session();
+  session.set_session_id("6f6f3a1c-2f0d-4a53-9a55-0f0a4d1f2b01");
+  session.set_ttl_ms(10'000);
+  session.set_description("worker");
+  session.set_principal("User:alice");
+  session.set_generation(99);
+  session.set_awaited_namespace("jobs");
+  session.set_awaited_key("nightly");
+  session.set_queued_offset(310);
+  samples["remove_session"].mutable_remove_session()->set_session_id(session.session_id());
+  samples["lock_number"].mutable_lock_number()->set_lock_number(1'700'000'000'000'000);
+  samples["lock_number"].mutable_lock_number()->set_generation(99);
+  v1::EntryRecord& lock = *samples["entry_of_lock"].mutable_entry();
+  lock.set_key("nightly");
+  lock.set_version(320);
+  lock.set_session_id(session.session_id());
+  lock.set_lock_number(1'700'000'000'000'000);
   return samples;
 }
 

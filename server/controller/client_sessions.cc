@@ -1,0 +1,179 @@
+#include "server/controller/client_sessions.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <chrono>
+#include <optional>
+
+#include "server/base/errors.h"
+#include "server/base/mutants.h"
+#include "server/base/status_macros.h"
+#include "server/metadata/request_checks.h"
+#include "server/metadata/sessions/locks.h"
+#include "server/metadata/sessions/sessions_commands.h"
+
+namespace kvorum::controller {
+namespace {
+
+// A wait ends so long before the call's deadline, for the answer to get there in time.
+constexpr Duration kLockReplyMargin = std::chrono::milliseconds(100);
+// So that a turn stays short when very many sessions expire together.
+constexpr size_t kExpiryRecordsPerTurn = 500;
+
+}  // namespace
+
+void ClientSessions::Start(TimePoint now) {
+  for (const auto& [id, session] : image().sessions().sessions) {
+    GiveWholeTime(now, *session);
+    KVORUM_MUTANT(SessionTimeNotRegranted, expiries_.Set(session->session_id(), now));
+  }
+}
+
+void ClientSessions::Stop() {
+  EndWaits(kNever);
+  expiries_ = {};
+}
+
+void ClientSessions::GiveWholeTime(TimePoint now, const v1::SessionRecord& session) {
+  expiries_.Set(session.session_id(), now + std::chrono::milliseconds(session.ttl_ms()));
+}
+
+absl::Status ClientSessions::Renew(Now now, const v1::RenewSessionRequest& request,
+                                   const CallerPtr& caller) {
+  KVORUM_RETURN_IF_ERROR(Judge(ports_.config.access, Grounds(image()), caller, request).status);
+  KVORUM_ASSIGN_OR_RETURN(const v1::SessionRecord* session,
+                          FindLiveSession(ports_.make_context(now), request.session_id()));
+  KVORUM_MUTANT(RenewalForgotten, return absl::OkStatus());
+  GiveWholeTime(now.now, *session);
+  return absl::OkStatus();
+}
+
+void ClientSessions::BeforeAppend(TimePoint now, const std::vector<v1::MetadataRecord>& records) {
+  for (const v1::MetadataRecord& record : records) {
+    if (record.has_session()) {
+      GiveWholeTime(now, record.session());
+    } else if (record.has_remove_session()) {
+      OnEnding(*image().sessions().Find(record.remove_session().session_id()));
+    }
+  }
+}
+
+void ClientSessions::OnEnding(const v1::SessionRecord& session) {
+  expiries_.Remove(session.session_id());
+  if (IsWaiting(session)) {
+    ended_.push_back(session.session_id());
+    left_locks_.emplace_back(session.awaited_namespace(), session.awaited_key());
+  }
+  for (const v1::EntryRecord* entry : image().entries().OfSession(session.session_id())) {
+    if (entry->lock_number() != 0) {
+      left_locks_.emplace_back(entry->namespace_(), entry->key());
+    }
+  }
+}
+
+void ClientSessions::ExpireSessions(Now now) {
+  for (size_t count = 0; count < kExpiryRecordsPerTurn;) {
+    const std::optional<std::string> id = expiries_.FirstDue(now.now);
+    if (!id.has_value()) {
+      break;
+    }
+    KVORUM_MUTANT(SessionImmortal, return expiries_.Remove(*id));
+    std::vector<v1::MetadataRecord> records = EndSession(image(), *image().sessions().Find(*id));
+    count += records.size();
+    BeforeAppend(now.now, records);
+    ports_.plan.AppendBatch(now, std::move(records));
+  }
+  WakeWaiters(now);
+}
+
+// --- locks ---
+
+void ClientSessions::Acquire(Now now, const v1::AcquireLockRequest& request,
+                             const RequestContext& context, Done<v1::AcquireLockResponse> done) {
+  const absl::StatusOr<Duration> wait =
+      ParseDurationField("wait_timeout", request.wait_timeout(), {}, kMaxWaitTimeout);
+  if (!wait.ok()) {
+    done(wait.status());
+    return;
+  }
+  AnswerOrPark(now, {.request = request,
+                     .context = context,
+                     .is_willing_to_wait = *wait > Duration::zero(),
+                     .wait_end = std::min(now.now + *wait, context.deadline - kLockReplyMargin),
+                     .done = std::move(done)});
+}
+
+void ClientSessions::AnswerOrPark(Now now, LockCall call) {
+  absl::StatusOr<v1::AcquireLockResponse> reply = DecideAndAppend(now, call);
+  if (!reply.ok() || reply->lock_number() != 0 || call.wait_end <= now.now) {
+    ports_.replies.Send(std::move(reply), call.context.deadline, std::move(call.done));
+    return;
+  }
+  const std::string id = image().sessions().Find(call.request.session_id())->session_id();
+  EndWait(id);  // an earlier call, which its sender has given up
+  wait_ends_.Set(id, call.wait_end);
+  parked_.emplace(id, std::move(call));
+}
+
+absl::StatusOr<v1::AcquireLockResponse> ClientSessions::DecideAndAppend(Now now,
+                                                                        const LockCall& call) {
+  const CallerPtr& caller = call.context.caller;
+  KVORUM_RETURN_IF_ERROR(
+      Judge(ports_.config.access, Grounds(image()), caller, call.request).status);
+  KVORUM_ASSIGN_OR_RETURN(
+      auto result, AcquireLock(ports_.make_context(now), call.request, call.is_willing_to_wait));
+  const bool is_holder = result.response.lock_number() != 0;
+  if (!is_holder && call.is_willing_to_wait && parked_.size() >= ports_.config.max_lock_waits) {
+    return MakeError(
+        ErrorReason::CLASS_SHED,
+        fmt::format("{} calls wait for locks, the most this controller keeps", parked_.size()));
+  }
+  if (result.records.empty()) {
+    return result.response;
+  }
+  KVORUM_RETURN_IF_ERROR(ports_.plan.log().CheckGrowth());
+  if (is_holder && caller != nullptr) {
+    v1::WriteReasonRecord& who = *result.records.emplace_back().mutable_write_reason();
+    who.set_principal(caller->principal);
+    who.set_address(caller->address);
+  }
+  ports_.plan.AppendBatch(now, std::move(result.records));
+  return result.response;
+}
+
+void ClientSessions::WakeWaiters(Now now) {
+  for (const std::string& id : std::exchange(ended_, {})) {
+    Wake(now, id);
+  }
+  KVORUM_MUTANT(WaiterNotWoken, left_locks_.clear());
+  for (const auto& [name_space, key] : std::exchange(left_locks_, {})) {
+    if (const v1::SessionRecord* first = image().sessions().FirstInQueue({name_space, key})) {
+      Wake(now, first->session_id());
+    }
+  }
+}
+
+void ClientSessions::Wake(Now now, const std::string& session_id) {
+  if (auto parked = parked_.extract(session_id)) {
+    wait_ends_.Remove(parked.key());
+    AnswerOrPark(now, std::move(parked.mapped()));
+  }
+}
+
+void ClientSessions::EndWait(const std::string& session_id) {
+  if (auto parked = parked_.extract(session_id)) {
+    wait_ends_.Remove(parked.key());
+    LockCall& call = parked.mapped();
+    ports_.replies.Send<v1::AcquireLockResponse>(v1::AcquireLockResponse(), call.context.deadline,
+                                                 std::move(call.done));
+  }
+}
+
+void ClientSessions::EndWaits(TimePoint now) {
+  while (const std::optional<std::string> id = wait_ends_.FirstDue(now)) {
+    EndWait(*id);
+  }
+}
+
+}  // namespace kvorum::controller

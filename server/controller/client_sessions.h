@@ -1,0 +1,87 @@
+#pragma once
+
+#include <functional>
+#include <map>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "kvorum/v1/session.pb.h"
+#include "server/base/time.h"
+#include "server/controller/controller_config.h"
+#include "server/controller/deadlines.h"
+#include "server/controller/deferred_replies.h"
+#include "server/controller/plan.h"
+#include "server/controller/request_context.h"
+#include "server/metadata/command.h"
+
+namespace kvorum::controller {
+
+// When the sessions of clients expire, and the calls that wait for locks. Both are soft state; the
+// sessions and the order of waiters are in the metadata. Owned by ActiveController; loop thread
+// only. Every `done` fires exactly once.
+class ClientSessions {
+ public:
+  template <typename T>
+  using Done = DeferredReplies::Done<T>;
+
+  struct Ports {
+    const ControllerConfig& config;
+    Plan& plan;
+    DeferredReplies& replies;
+    std::function<CommandContext(Now)> make_context;
+  };
+  explicit ClientSessions(Ports ports) : ports_(std::move(ports)) {}
+
+  // Gives every session its whole time: the last leader may just have renewed it (metadata rule
+  // K2).
+  void Start(TimePoint now);
+  // REQUIRES: the plan is not yet stopped.
+  void Stop();
+
+  // REQUIRES: the leadership was confirmed after the request arrived.
+  absl::Status Renew(Now now, const v1::RenewSessionRequest& request, const CallerPtr& caller);
+  // REQUIRES: `context` has a deadline.
+  void Acquire(Now now, const v1::AcquireLockRequest& request, const RequestContext& context,
+               Done<v1::AcquireLockResponse> done);
+
+  // Notes the sessions that `records`, which are about to be appended, open and end.
+  void BeforeAppend(TimePoint now, const std::vector<v1::MetadataRecord>& records);
+  // Decides anew on the waiting calls that the ends of sessions concern: one for each lock.
+  void WakeWaiters(Now now);
+
+  void ExpireSessions(Now now);
+  TimePoint NextSessionExpiry() const { return expiries_.Next(); }
+  // Answers the calls that have waited long enough by `now`; kNever: all. Appends nothing.
+  void EndWaits(TimePoint now);
+  TimePoint NextWaitEnd() const { return wait_ends_.Next(); }
+
+ private:
+  struct LockCall {
+    v1::AcquireLockRequest request;
+    RequestContext context;
+    bool is_willing_to_wait = false;
+    TimePoint wait_end;
+    Done<v1::AcquireLockResponse> done;
+  };
+
+  void GiveWholeTime(TimePoint now, const v1::SessionRecord& session);
+  void OnEnding(const v1::SessionRecord& session);
+  void AnswerOrPark(Now now, LockCall call);
+  absl::StatusOr<v1::AcquireLockResponse> DecideAndAppend(Now now, const LockCall& call);
+  // Both pass over a session that has no call parked.
+  void Wake(Now now, const std::string& session_id);
+  void EndWait(const std::string& session_id);
+  const MetadataImage& image() const { return *ports_.plan.latest(); }
+
+  const Ports ports_;
+  Deadlines expiries_;                      // of every session in the plan
+  std::map<std::string, LockCall> parked_;  // by session
+  Deadlines wait_ends_;                     // of `parked_`
+  // Since the last WakeWaiters: sessions, and namespace and key of what they held or waited for.
+  std::vector<std::string> ended_;
+  std::vector<std::pair<std::string, std::string>> left_locks_;
+};
+
+}  // namespace kvorum::controller

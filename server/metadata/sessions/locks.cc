@@ -1,0 +1,114 @@
+#include "server/metadata/sessions/locks.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "server/base/errors.h"
+#include "server/base/mutants.h"
+#include "server/base/status_macros.h"
+#include "server/metadata/entries/entries_commands.h"
+#include "server/metadata/request_checks.h"
+#include "server/metadata/sessions/sessions_commands.h"
+
+namespace kvorum {
+namespace {
+
+// Metadata rule K5. A recovery or a restore forgets the last grants, and only the time of day knows
+// that they are past: so numbers keep up with Unix microseconds, which stay below 2^53.
+int64_t NextLockNumber(const CommandContext& context) {
+  constexpr int64_t kMoreThanWereLost = int64_t{1} << 40;
+  const int64_t by_clock = std::max<int64_t>(context.wall_ms * 1'000, 1);
+  const auto& last = context.image.sessions().last_grant;
+  if (last == nullptr || by_clock > last->lock_number()) {
+    return by_clock;
+  }
+  return last->lock_number() + (last->generation() == context.generation ? 1 : kMoreThanWereLost);
+}
+
+v1::PutEntryRequest PutOfLock(const v1::AcquireLockRequest& request) {
+  v1::PutEntryRequest put;
+  put.set_namespace_(request.namespace_());
+  put.set_key(request.key());
+  put.set_value(request.value());
+  put.set_session_id(request.session_id());
+  return put;
+}
+
+CommandResult<v1::AcquireLockResponse> GrantLock(const CommandContext& context,
+                                                 const v1::SessionRecord& session,
+                                                 v1::EntryRecord entry) {
+  const int64_t number = NextLockNumber(context);
+  const bool has_waited = AwaitedLock(session) == EntryKey{entry.namespace_(), entry.key()};
+  CommandResult<v1::AcquireLockResponse> result;
+  result.response.set_lock_number(number);
+  entry.set_lock_number(number);
+  *result.records.emplace_back().mutable_entry() = std::move(entry);
+  v1::LockNumberRecord& grant = *result.records.emplace_back().mutable_lock_number();
+  grant.set_lock_number(number);
+  grant.set_generation(context.generation);
+  if (has_waited) {
+    v1::SessionRecord& served = *result.records.emplace_back().mutable_session() = session;
+    served.clear_awaited_namespace();
+    served.clear_awaited_key();
+    served.clear_queued_offset();
+  }
+  return result;
+}
+
+}  // namespace
+
+absl::StatusOr<CommandResult<v1::AcquireLockResponse>> AcquireLock(
+    const CommandContext& context, const v1::AcquireLockRequest& request, bool is_willing_to_wait) {
+  KVORUM_ASSIGN_OR_RETURN(const v1::SessionRecord* session,
+                          FindLiveSession(context, request.session_id()));
+  // Also for who must wait: what would be refused at its turn is refused now.
+  KVORUM_ASSIGN_OR_RETURN(v1::EntryRecord entry, PlanEntry(context, PutOfLock(request)));
+  const EntryKey lock{request.namespace_(), request.key()};
+  const v1::EntryRecord* held = context.image.entries().Find(lock.key, lock.name_space);
+  if (held != nullptr && held->lock_number() == 0) {
+    return MakeError(
+        ErrorReason::NOT_A_LOCK,
+        fmt::format("key {} is an ordinary entry; delete it, or name the lock otherwise",
+                    ShownText(lock.key)));
+  }
+  const v1::SessionRecord* first = context.image.sessions().FirstInQueue(lock);
+  KVORUM_MUTANT(QueueJumped, first = nullptr);
+  if (held == nullptr && (first == nullptr || first == session)) {
+    return GrantLock(context, *session, std::move(entry));
+  }
+  CommandResult<v1::AcquireLockResponse> result;
+  if (held != nullptr && held->session_id() == session->session_id()) {
+    result.response.set_lock_number(held->lock_number());
+  } else if (is_willing_to_wait && AwaitedLock(*session) != lock) {
+    if (IsWaiting(*session)) {
+      return InvalidRequest(fmt::format(
+          "session {} waits for another lock; open a session for each", session->session_id()));
+    }
+    v1::SessionRecord& queued = *result.records.emplace_back().mutable_session() = *session;
+    queued.set_awaited_namespace(request.namespace_());
+    queued.set_awaited_key(request.key());
+    queued.set_queued_offset(context.next_offset.value());
+  }
+  return result;
+}
+
+absl::Status CheckLockHeld(const CommandContext& context, const v1::Precondition::LockHeld& lock) {
+  if (lock.key().empty() || lock.lock_number() <= 0) {
+    return InvalidRequest(
+        fmt::format("lock {} with number {}; give its key and the number it was granted with",
+                    ShownText(lock.key()), lock.lock_number()));
+  }
+  const v1::EntryRecord* held = context.image.entries().Find(lock.key(), lock.namespace_());
+  bool is_held = held != nullptr && held->lock_number() == lock.lock_number();
+  KVORUM_MUTANT(LockNumberIgnored, is_held = held != nullptr);
+  if (is_held && FindLiveSession(context, held->session_id()).ok()) {
+    return absl::OkStatus();
+  }
+  return MakeError(ErrorReason::LOCK_NOT_HELD,
+                   fmt::format("lock {} is not held with number {}; acquire it anew",
+                               ShownText(lock.key()), lock.lock_number()));
+}
+
+}  // namespace kvorum

@@ -1,0 +1,69 @@
+#pragma once
+
+#include <compare>
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <string_view>
+
+#include "kvorum/v1/record.pb.h"
+#include "server/base/ids.h"
+#include "server/base/persistent_map.h"
+#include "server/base/uuid.h"
+#include "server/metadata/domain.h"
+#include "server/metadata/entries/entries_image.h"
+
+namespace kvorum {
+
+// Ordered so that the queue of one lock is a range, first come first.
+struct QueuePlace {
+  EntryKey lock;
+  int64_t queued_offset = 0;
+
+  friend constexpr auto operator<=>(const QueuePlace&, const QueuePlace&) = default;
+};
+
+// The sessions of clients, and the queues of locks. Private to controllers: subscribers see only
+// the entries that live with sessions, which locks are, too.
+struct SessionsImage {
+  using Record = std::shared_ptr<const v1::SessionRecord>;
+
+  PersistentMap<Uuid, Record> sessions;
+  PersistentMap<QueuePlace, Record> queues;  // keys view the record's own texts
+  PersistentMap<std::string, size_t> count_by_principal;
+  std::shared_ptr<const v1::LockNumberRecord> last_grant;  // null: no lock was ever granted
+  uint64_t state_hash = 0;
+
+  // Null if there is none, or if `session_id` is no UUID.
+  const v1::SessionRecord* Find(std::string_view session_id) const;
+  // Null if nobody waits for the lock.
+  const v1::SessionRecord* FirstInQueue(const EntryKey& lock) const;
+  size_t CountOf(std::string_view principal) const;
+
+  void Replay(const v1::SessionRecord& record, Offset offset);
+  void Replay(const v1::RemoveSessionRecord& record, Offset offset);
+  void Replay(const v1::LockNumberRecord& record, Offset offset);
+
+  // The last grant, then the sessions by id. Borrows the image.
+  struct Cursor {
+    const v1::LockNumberRecord* grant;
+    MapCursor<decltype(sessions)> rest;
+
+    bool Next(v1::MetadataRecord& record);
+  };
+  Cursor Records() const;
+  std::string ToText() const;
+};
+
+inline bool IsWaiting(const v1::SessionRecord& session) { return !session.awaited_key().empty(); }
+inline EntryKey AwaitedLock(const v1::SessionRecord& session) {
+  return {session.awaited_namespace(), session.awaited_key()};
+}
+
+// A session; the numbers of all locks.
+EntityId EntityOf(const v1::SessionRecord& record);
+EntityId EntityOf(const v1::RemoveSessionRecord& record);
+EntityId EntityOf(const v1::LockNumberRecord& record);
+
+}  // namespace kvorum
