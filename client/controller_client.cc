@@ -19,6 +19,7 @@
 #include "kvorum/v1/producer_id.grpc.pb.h"
 #include "kvorum/v1/quorum.grpc.pb.h"
 #include "kvorum/v1/quota.grpc.pb.h"
+#include "kvorum/v1/session.grpc.pb.h"
 #include "kvorum/v1/topic.grpc.pb.h"
 
 namespace kvorum::client {
@@ -264,6 +265,33 @@ Result<v1::DeleteEntryResponse> ControllerClient::DeleteEntry(v1::DeleteEntryReq
 Result<v1::ListEntriesResponse> ControllerClient::ListEntries(v1::ListEntriesRequest request,
                                                               const CallOptions& call) {
   return Call(&v1::EntryService::Stub::List, CallKind::kRead, std::move(request), call);
+}
+
+Result<v1::OpenSessionResponse> ControllerClient::OpenSession(v1::OpenSessionRequest request,
+                                                              const CallOptions& call) {
+  return Call(&v1::SessionService::Stub::OpenSession, CallKind::kWrite, std::move(request), call);
+}
+
+Result<v1::RenewSessionResponse> ControllerClient::RenewSession(v1::RenewSessionRequest request,
+                                                                const CallOptions& call) {
+  return Call(&v1::SessionService::Stub::RenewSession, CallKind::kIdempotent, std::move(request),
+              call);
+}
+
+Result<v1::CloseSessionResponse> ControllerClient::CloseSession(v1::CloseSessionRequest request,
+                                                                const CallOptions& call) {
+  return Call(&v1::SessionService::Stub::CloseSession, CallKind::kWrite, std::move(request), call);
+}
+
+Result<v1::ListSessionsResponse> ControllerClient::ListSessions(v1::ListSessionsRequest request,
+                                                                const CallOptions& call) {
+  return Call(&v1::SessionService::Stub::ListSessions, CallKind::kRead, std::move(request), call);
+}
+
+Result<v1::AcquireLockResponse> ControllerClient::AcquireLock(v1::AcquireLockRequest request,
+                                                              const CallOptions& call) {
+  return Call(&v1::SessionService::Stub::AcquireLock, CallKind::kIdempotent, std::move(request),
+              call);
 }
 
 Result<v1::CreateTopicsResponse> ControllerClient::CreateTopics(v1::CreateTopicsRequest request,

@@ -20,6 +20,7 @@
 #include "kvorum/v1/producer_id.pb.h"
 #include "kvorum/v1/quorum.pb.h"
 #include "kvorum/v1/quota.pb.h"
+#include "kvorum/v1/session.pb.h"
 #include "kvorum/v1/topic.pb.h"
 
 namespace kvorum::client {
@@ -60,6 +61,18 @@ class ControllerClient {
                                               const CallOptions& call = {});
   Result<v1::ListEntryNamespacesResponse> ListEntryNamespaces(
       v1::ListEntryNamespacesRequest request, const CallOptions& call = {});
+
+  // What Session (session.h) and Lock (lock.h) are made of. One AcquireLock waits 3 s at most.
+  Result<v1::OpenSessionResponse> OpenSession(v1::OpenSessionRequest request,
+                                              const CallOptions& call = {});
+  Result<v1::RenewSessionResponse> RenewSession(v1::RenewSessionRequest request,
+                                                const CallOptions& call = {});
+  Result<v1::CloseSessionResponse> CloseSession(v1::CloseSessionRequest request,
+                                                const CallOptions& call = {});
+  Result<v1::ListSessionsResponse> ListSessions(v1::ListSessionsRequest request,
+                                                const CallOptions& call = {});
+  Result<v1::AcquireLockResponse> AcquireLock(v1::AcquireLockRequest request,
+                                              const CallOptions& call = {});
 
   // Faults of an item are in the results of an OK response.
   Result<v1::CreateTopicsResponse> CreateTopics(v1::CreateTopicsRequest request,

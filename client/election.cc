@@ -1,0 +1,73 @@
+#include "client/election.h"
+
+#include <utility>
+
+namespace kvorum::client {
+namespace {
+
+// Of an Entry or an EntryRecord.
+template <typename Entry>
+ElectedLeader HolderOf(const Entry& entry) {
+  return entry.lock_number() == 0 ? ElectedLeader()
+                                  : ElectedLeader{entry.value(), entry.lock_number()};
+}
+
+MetadataWatcherOptions WatchOneEntry(const std::string& name_space, const std::string& key) {
+  MetadataWatcherOptions options;
+  options.subscriber_id = "election observer";
+  options.filter.add_kinds("entry");
+  v1::EntryRange& range = *options.filter.add_entries();
+  range.set_namespace_(name_space);
+  range.set_prefix(key);
+  range.set_exact(true);
+  return options;
+}
+
+}  // namespace
+
+Result<ElectedLeader> FindElectedLeader(ControllerClient& client, const std::string& name_space,
+                                        const std::string& key) {
+  v1::GetEntryRequest request;
+  request.set_namespace_(name_space);
+  request.set_key(key);
+  const Result<v1::GetEntryResponse> answer = client.GetEntry(std::move(request));
+  if (answer.ok()) {
+    return HolderOf(answer->entry());
+  }
+  if (answer.error().reason == v1::UNKNOWN_KEY) {
+    return ElectedLeader();
+  }
+  return answer.error();
+}
+
+ElectionObserver::ElectionObserver(std::shared_ptr<Endpoints> endpoints,
+                                   const std::string& name_space, const std::string& key,
+                                   std::function<void(const ElectedLeader&)> on_change)
+    : on_change_(std::move(on_change)),
+      watcher_(std::move(endpoints), WatchOneEntry(name_space, key), *this) {
+  watcher_.Start();
+}
+
+std::optional<ApplyError> ElectionObserver::OnSnapshotRecords(const Records& records) {
+  for (const v1::MetadataRecord& record : records) {
+    leader_ = HolderOf(record.entry());
+  }
+  return std::nullopt;
+}
+
+std::optional<ApplyError> ElectionObserver::OnCommit(const CommittedRecords& commit) {
+  // Each record by itself: a filtered commit may stand for several.
+  for (const v1::MetadataRecord& record : commit.records) {
+    leader_ = HolderOf(record.entry());  // of a removal: nobody
+    TellIfChanged();
+  }
+  return std::nullopt;
+}
+
+void ElectionObserver::TellIfChanged() {
+  if (std::exchange(told_, leader_) != leader_) {
+    on_change_(leader_);
+  }
+}
+
+}  // namespace kvorum::client

@@ -1,0 +1,52 @@
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "client/controller_client.h"
+#include "client/metadata_watcher.h"
+
+// An election is a lock whose value says who leads: candidates use Lock (lock.h). This is for those
+// who want to know the leader.
+namespace kvorum::client {
+
+struct ElectedLeader {
+  std::string value;
+  int64_t lock_number = 0;  // 0: nobody leads
+
+  friend bool operator==(const ElectedLeader&, const ElectedLeader&) = default;
+};
+
+// Who leads now, by a linearizable read.
+Result<ElectedLeader> FindElectedLeader(ControllerClient& client, const std::string& name_space,
+                                        const std::string& key);
+
+// Tells who leads, and then every change, in order. Owned by the application; `on_change` is called
+// on a thread of its own until it is destroyed.
+class ElectionObserver : private MetadataListener {
+ public:
+  ElectionObserver(std::shared_ptr<Endpoints> endpoints, const std::string& name_space,
+                   const std::string& key, std::function<void(const ElectedLeader&)> on_change);
+
+  WatcherStatus status() const { return watcher_.status(); }
+
+ private:
+  void OnReset(const v1::Reset& /*reset*/) override {}
+  void OnSnapshotBegin() override { leader_ = {}; }
+  std::optional<ApplyError> OnSnapshotRecords(const Records& records) override;
+  void OnSnapshotEnd(const v1::Position& /*position*/) override { TellIfChanged(); }
+  std::optional<ApplyError> OnCommit(const CommittedRecords& commit) override;
+  void OnBookmark(const v1::Bookmark& /*bookmark*/) override {}
+
+  void TellIfChanged();
+
+  const std::function<void(const ElectedLeader&)> on_change_;
+  ElectedLeader leader_;
+  std::optional<ElectedLeader> told_;
+  MetadataWatcher watcher_;  // last: its thread uses the others
+};
+
+}  // namespace kvorum::client
