@@ -1,0 +1,58 @@
+#include "client/cli/caught_signals.h"
+
+#include <poll.h>
+#include <sys/eventfd.h>
+
+#include <atomic>
+#include <cerrno>
+
+namespace kvorum::client::cli {
+namespace {
+
+// A handler reaches nothing but globals. The descriptor is never closed: one may still be running.
+std::atomic<int> last_caught_signal = 0;
+std::atomic<int> signal_bell = -1;
+
+void NoteSignal(int signal) {
+  const int saved = errno;
+  if (signal != SIGCHLD) {
+    last_caught_signal = signal;
+  }
+  ::eventfd_write(signal_bell, 1);
+  errno = saved;
+}
+
+}  // namespace
+
+CaughtSignals::CaughtSignals() {
+  if (signal_bell < 0) {
+    signal_bell = ::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+  }
+  struct sigaction note = {};
+  note.sa_handler = NoteSignal;
+  note.sa_flags = SA_RESTART;
+  for (const int signal : {SIGINT, SIGTERM, SIGHUP, SIGQUIT, SIGCHLD}) {
+    ::sigaction(signal, nullptr, &before_[signal]);
+    if (signal == SIGCHLD || before_[signal].sa_handler != SIG_IGN) {
+      ::sigaction(signal, &note, nullptr);
+    }
+  }
+}
+
+CaughtSignals::~CaughtSignals() {
+  for (const auto& [signal, action] : before_) {
+    ::sigaction(signal, &action, nullptr);
+  }
+}
+
+int CaughtSignals::Wait(std::chrono::milliseconds timeout) {
+  pollfd bell{.fd = signal_bell, .events = POLLIN};
+  ::poll(&bell, 1, static_cast<int>(timeout.count()));
+  eventfd_t rings = 0;
+  ::eventfd_read(bell.fd, &rings);
+  return last_caught_signal.exchange(0);
+}
+
+void CaughtSignals::Interrupt() { ::eventfd_write(signal_bell, 1); }
+
+}  // namespace kvorum::client::cli

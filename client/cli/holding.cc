@@ -1,0 +1,93 @@
+#include "client/cli/holding.h"
+
+#include <unistd.h>
+
+#include <array>
+#include <climits>
+#include <optional>
+
+#include "client/cli/guarded_command.h"
+
+namespace kvorum::client::cli {
+namespace {
+
+constexpr std::chrono::milliseconds kHoldTurn{50};  // between two looks at the session
+// As shells have them.
+constexpr ExitCode kCommandNotRunnable{126};
+constexpr ExitCode kCommandNotFound{127};
+
+ExitCode ReportLoss(const CommandContext& context, const Holding& holding, const char* sequel) {
+  context.err << Format(
+      "error: {} is lost{}: no controller renewed it in time, or somebody closed the session\n",
+      holding.what, sequel);
+  return ExitCode::kTimedOut;
+}
+
+ExitCode RunWhileValid(const CommandContext& context, const HoldArgs& args, const Holding& holding,
+                       CaughtSignals& signals) {
+  GuardedCommand command(ParseDuration(args.ttl) / 10);
+  if (const std::error_code error =
+          command.Start(args.command, holding.variables, holding.session.valid_until())) {
+    context.err << Format("error: {} cannot be run: {}\n", args.command.front(), error.message());
+    return error == std::errc::no_such_file_or_directory ? kCommandNotFound : kCommandNotRunnable;
+  }
+  std::optional<int> code;
+  while (!(code = command.Poll()).has_value()) {
+    if (const int signal = signals.Wait(kHoldTurn); signal != 0) {
+      command.Signal(signal);
+    }
+    command.SetDeadline(holding.session.valid_until());
+  }
+  return command.WasCutShort() ? ReportLoss(context, holding, ", and the command was ended")
+                               : ExitCode{*code};
+}
+
+}  // namespace
+
+void AddTtlOption(CLI::App& verb, HoldArgs& args) {
+  verb.add_option("--ttl", args.ttl, "How long the session outlives this process, 1s to 1h")
+      ->check([](const std::string& text) {
+        const std::chrono::milliseconds ttl = ParseDuration(text);
+        return ttl >= std::chrono::seconds(1) && ttl <= std::chrono::hours(1)
+                   ? std::string()
+                   : Format("{} is not a number with its unit, 1s to 1h", text);
+      })
+      ->capture_default_str();
+}
+
+CLI::Option* AddCommandWords(CLI::App& verb, HoldArgs& args) {
+  // CLI11 takes a word like "[a,b]" apart if its option allows extra ones. So this one expects more
+  // words than there can be, and takes those that come.
+  constexpr int kMoreThanAny = 1 << 24;
+  return verb.add_option("COMMAND", args.command, "A program and its arguments, behind --")
+      ->multi_option_policy(CLI::MultiOptionPolicy::TakeAll)
+      ->expected(kMoreThanAny, -1)
+      ->allow_extra_args(false);
+}
+
+std::string ThisProcessName() {
+  std::array<char, HOST_NAME_MAX + 1> host{};
+  ::gethostname(host.data(), HOST_NAME_MAX);
+  return Format("{}:{}", std::string(host.data()), ::getpid());
+}
+
+SessionOptions SessionOptionsOf(const HoldArgs& args, const std::string& verb) {
+  return {.ttl = ParseDuration(args.ttl),
+          .description = Format("kvorumctl {} at {}", verb, ThisProcessName())};
+}
+
+ExitCode Hold(const CommandContext& context, const HoldArgs& args, Holding holding,
+              CaughtSignals& signals) {
+  if (!args.command.empty() && holding.session.IsValid()) {
+    holding.variables["KVORUM_SESSION_ID"] = holding.session.id();
+    return RunWhileValid(context, args, holding, signals);
+  }
+  while (holding.session.IsValid()) {
+    if (signals.Wait(kHoldTurn) != 0) {
+      return ExitCode::kOk;
+    }
+  }
+  return ReportLoss(context, holding, "");
+}
+
+}  // namespace kvorum::client::cli

@@ -1,0 +1,104 @@
+#include <google/protobuf/util/time_util.h>
+
+#include <memory>
+#include <string>
+#include <utility>
+
+#include "client/cli/holding.h"
+
+namespace kvorum::client::cli {
+namespace {
+
+struct SessionArgs {
+  std::string id;
+  int limit = kDefaultListLimit;
+  HoldArgs hold;
+};
+
+ExitCode KeepSession(const CommandContext& context, const SessionArgs& args) {
+  const auto opened = Session::Open(*context.client, SessionOptionsOf(args.hold, "session keep"));
+  if (!opened.ok()) {
+    return context.Fail(opened.error());
+  }
+  const Session& session = **opened;
+  CaughtSignals signals;
+  if (args.hold.command.empty()) {
+    context.out << (context.json() ? Format("{{\"session_id\": {}}}", JsonString(session.id()))
+                                   : PlainText(session.id()))
+                << std::endl;
+  }
+  return Hold(context, args.hold, {session, "the session"}, signals);
+}
+
+ExitCode ShowSessions(const CommandContext& context, const SessionArgs& args) {
+  using Response = v1::ListSessionsResponse;
+  const Result<Response> answer = CollectPages<Response>(
+      args.limit,
+      [&](const v1::PageRequest& page) {
+        v1::ListSessionsRequest request;
+        *request.mutable_page() = page;
+        return context.client->ListSessions(std::move(request));
+      },
+      [](Response& all, const Response& page) {
+        all.mutable_sessions()->MergeFrom(page.sessions());
+        return all.sessions_size();
+      });
+  const Table empty({"ID", ">TTL", ">ENTRIES", "WAITING", "PRINCIPAL", "DESCRIPTION"});
+  return PrintList(context, answer, empty, [&](Table& table) {
+    for (const v1::SessionInfo& session : answer->sessions()) {
+      table.Add({session.session_id(),
+                 AgeText(google::protobuf::util::TimeUtil::DurationToMilliseconds(session.ttl())),
+                 CountText(session.entry_count()), session.is_waiting() ? "yes" : "no",
+                 session.principal().empty() ? "-" : session.principal(), session.description()});
+    }
+  });
+}
+
+ExitCode CloseOneSession(const CommandContext& context, const SessionArgs& args) {
+  v1::CloseSessionRequest request;
+  request.set_session_id(args.id);
+  *request.mutable_options() = context.MakeWriteOptions();
+  const Result<v1::CloseSessionResponse> answer = context.client->CloseSession(std::move(request));
+  if (!answer.ok()) {
+    return context.Fail(answer.error());
+  }
+  if (!answer->was_open()) {
+    context.err << Format("error: no session {} is open; see `kvorumctl session list`\n", args.id);
+    return ExitCode::kNotFound;
+  }
+  if (context.json()) {
+    context.PrintJson(*answer);
+  } else {
+    context.out << Format("closed {}\n", args.id);
+  }
+  return context.ReportPropagation(answer->header());
+}
+
+}  // namespace
+
+void AddSessionCommands(CLI::App& app, CommandContext& context) {
+  CLI::App* session =
+      app.add_subcommand("session", "Sessions of clients, which entries and locks live with");
+  session->require_subcommand(1);
+  const auto args = std::make_shared<SessionArgs>();
+
+  CLI::App* keep = AddVerb(*session, context, "keep",
+                           "Open one, and keep it while COMMAND runs, which gets "
+                           "KVORUM_SESSION_ID; or print its id and keep it until Ctrl-C",
+                           KeepSession, args);
+  AddTtlOption(*keep, args->hold);
+  AddCommandWords(*keep, args->hold);
+
+  AddVerb(*session, context, "list", "List those that are open", ShowSessions, args)
+      ->add_option("--limit", args->limit, "Items at most")
+      ->check(CLI::Range(1, kMaxListLimit))
+      ->capture_default_str();
+
+  AddVerb(*session, context, "close",
+          "End one, with its entries and locks. Its keeper learns of it only at its next renewal",
+          CloseOneSession, args)
+      ->add_option("ID", args->id)
+      ->required();
+}
+
+}  // namespace kvorum::client::cli
