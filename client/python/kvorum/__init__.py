@@ -5,6 +5,8 @@ from .broker import Broker
 from .broker_session import BrokerSession
 from .client import AsyncClient, Client
 from .errors import ApplyError, CallError, ClosedError, Error
+from .lock import Election, Leader, Lock
+from .session import Session
 from .snapshot import BrokerInfo, Changes, Entry, Partition, Snapshot, Topic
 from .stream_assembler import Commit, SnapshotBegin, SnapshotEnd, SnapshotRecords, Update
 from .subscription import Subscription
@@ -13,6 +15,6 @@ from .watch import Cache, Watch
 
 __all__ = [
     "ApplyError", "AsyncClient", "Broker", "BrokerInfo", "BrokerSession", "Cache", "CallError", "Changes", "Client",
-    "ClosedError", "Commit", "Entry", "Error", "Partition", "Snapshot", "SnapshotBegin", "SnapshotEnd",
-    "SnapshotRecords", "Subscription", "Tls", "Topic", "Update", "Watch", "v1",
+    "ClosedError", "Commit", "Election", "Entry", "Error", "Leader", "Lock", "Partition", "Session", "Snapshot",
+    "SnapshotBegin", "SnapshotEnd", "SnapshotRecords", "Subscription", "Tls", "Topic", "Update", "Watch", "v1",
 ]

@@ -45,6 +45,8 @@ class BaseClient(Methods):
         wait: Any = getattr(sent, "options", sent)
         if getattr(wait, "wait", 0) > v1.WAIT_COMMITTED:
             attempt_s = math.inf  # brokers take their time
+        elif isinstance(request, v1.AcquireLockRequest):
+            attempt_s += max(request.wait_timeout.ToMilliseconds() / 1000, 0)
         pinned = endpoint and parse_endpoints([endpoint])[0]
         response = await self._send(method, Plan(method.path, sent.SerializeToString(), method.kind, deadline,
                                                  attempt_s, pinned))

@@ -192,7 +192,8 @@ class Draft:
         namespace, key = name = record.namespace, record.key
         if known := self._namespace_entries.rows.get(name) if namespace else self._entries.rows.get(key):
             _check_grows(f"the version of entry {key!r}", known.version, record.version)
-        entry = Entry(record.value, record.version, copy_of(record.owner) if record.HasField("owner") else None)
+        owner = copy_of(record.owner) if record.HasField("owner") else None
+        entry = Entry(record.value, record.version, owner, record.session_id, record.lock_number)
         self._changes.entries.add(name)
         if namespace:
             self._namespace_entries.edit()[name] = entry

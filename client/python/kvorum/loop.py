@@ -167,15 +167,11 @@ class Scope:
         if self.error is not None:
             raise self.error
 
-    def _abandon(self) -> None:
-        """The caller was interrupted while it entered, which may have succeeded on the loop at that moment."""
-        self._loop.post(lambda: asyncio.create_task(self._exit(True)))
-
     def __enter__(self: S) -> S:
         try:
             self._loop.run(self._enter())
-        except KeyboardInterrupt:
-            self._abandon()
+        except KeyboardInterrupt as interruption:
+            self.__exit__(interruption)  # on the loop it may have succeeded at that moment
             raise
         return self
 
@@ -186,8 +182,8 @@ class Scope:
     async def __aenter__(self: S) -> S:
         try:
             await self._loop.run_async(self._enter())
-        except asyncio.CancelledError:
-            self._abandon()
+        except asyncio.CancelledError as cancellation:
+            await self.__aexit__(cancellation)
             raise
         return self
 

@@ -109,3 +109,9 @@ class Methods:
     trigger_snapshot = Method(v1.TriggerSnapshotRequest, v1.TriggerSnapshotResponse, Kind.IDEMPOTENT)
     digest_metadata = Method(v1.DigestMetadataRequest, v1.DigestMetadataResponse, Kind.READ)
     list_commits = Method(v1.ListCommitsRequest, v1.ListCommitsResponse, Kind.READ)
+
+    open_session = Method(v1.OpenSessionRequest, v1.OpenSessionResponse, Kind.ONCE)
+    renew_session = Method(v1.RenewSessionRequest, v1.RenewSessionResponse, Kind.IDEMPOTENT)
+    close_session = Method(v1.CloseSessionRequest, v1.CloseSessionResponse, Kind.ONCE)
+    list_sessions = Method(v1.ListSessionsRequest, v1.ListSessionsResponse, Kind.READ)
+    acquire_lock = Method(v1.AcquireLockRequest, v1.AcquireLockResponse, Kind.IDEMPOTENT)

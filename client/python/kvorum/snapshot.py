@@ -59,7 +59,9 @@ class Topic(NamedTuple):
 class Entry(NamedTuple):
     value: bytes
     version: int
-    owner: v1.EntryOwner | None  # whose session it lives with
+    owner: v1.EntryOwner | None  # the broker whose session it lives with
+    session_id: str  # or the client's session; empty: none
+    lock_number: int  # not 0: it is a lock, which that session holds
 
 
 class Snapshot(NamedTuple):
