@@ -164,7 +164,7 @@ public final class BrokerSession implements AutoCloseable {
 
   // While the broker is fenced, heartbeats come fast and carry the offset themselves.
   private synchronized boolean hasNews() {
-    return !fenced && appliedOffset() > reportedOffset
+    return !fenced && appliedOffset() != reportedOffset
         || rejected != null && rejectionToldIn == UNTOLD;
   }
 
