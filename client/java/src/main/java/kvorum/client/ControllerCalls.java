@@ -85,6 +85,17 @@ import kvorum.v1.QuotaOuterClass.AlterClientQuotasResponse;
 import kvorum.v1.QuotaOuterClass.DescribeClientQuotasRequest;
 import kvorum.v1.QuotaOuterClass.DescribeClientQuotasResponse;
 import kvorum.v1.QuotaServiceGrpc;
+import kvorum.v1.Session.AcquireLockRequest;
+import kvorum.v1.Session.AcquireLockResponse;
+import kvorum.v1.Session.CloseSessionRequest;
+import kvorum.v1.Session.CloseSessionResponse;
+import kvorum.v1.Session.ListSessionsRequest;
+import kvorum.v1.Session.ListSessionsResponse;
+import kvorum.v1.Session.OpenSessionRequest;
+import kvorum.v1.Session.OpenSessionResponse;
+import kvorum.v1.Session.RenewSessionRequest;
+import kvorum.v1.Session.RenewSessionResponse;
+import kvorum.v1.SessionServiceGrpc;
 import kvorum.v1.Topic.AlterPartitionReassignmentsRequest;
 import kvorum.v1.Topic.AlterPartitionReassignmentsResponse;
 import kvorum.v1.Topic.AlterPartitionRequest;
@@ -263,6 +274,26 @@ public abstract class ControllerCalls {
 
   public DescribeClientQuotasResponse describeClientQuotas(DescribeClientQuotasRequest request) {
     return call(QuotaServiceGrpc.getDescribeClientQuotasMethod(), CallKind.REPEATABLE, request);
+  }
+
+  public OpenSessionResponse openSession(OpenSessionRequest request) {
+    return call(SessionServiceGrpc.getOpenSessionMethod(), CallKind.WRITE, request);
+  }
+
+  public RenewSessionResponse renewSession(RenewSessionRequest request) {
+    return call(SessionServiceGrpc.getRenewSessionMethod(), CallKind.REPEATABLE, request);
+  }
+
+  public CloseSessionResponse closeSession(CloseSessionRequest request) {
+    return call(SessionServiceGrpc.getCloseSessionMethod(), CallKind.WRITE, request);
+  }
+
+  public ListSessionsResponse listSessions(ListSessionsRequest request) {
+    return call(SessionServiceGrpc.getListSessionsMethod(), CallKind.REPEATABLE, request);
+  }
+
+  public AcquireLockResponse acquireLock(AcquireLockRequest request) {
+    return call(SessionServiceGrpc.getAcquireLockMethod(), CallKind.REPEATABLE, request);
   }
 
   public CreateTopicsResponse createTopics(CreateTopicsRequest request) {

@@ -1,0 +1,73 @@
+package kvorum.client;
+
+import com.google.protobuf.ByteString;
+import java.time.Duration;
+import java.time.temporal.ChronoUnit;
+import java.util.Optional;
+import java.util.function.Consumer;
+import kvorum.v1.EntryOuterClass.GetEntryRequest;
+import kvorum.v1.Error.ErrorReason;
+import kvorum.v1.Record.EntryRecord;
+import kvorum.v1.Stream.EntryRange;
+import kvorum.v1.Stream.SubscribeRequest;
+
+/** A lock whose value says who leads. Thread-safe. */
+public final class Election {
+  /** What the leader says of itself, and the number of its lock. */
+  public record Leader(ByteString value, long number) {}
+
+  private final ControllerClient client;
+  private final EntryName name;
+  private final ClusterLock lock;
+
+  /** {@code ttl}, 1 s to 1 h, is how long a leader that falls silent stays in office. */
+  public Election(ControllerClient client, EntryName name, Duration ttl) {
+    this.client = client;
+    this.name = name;
+    lock = new ClusterLock(client, name, ttl);
+  }
+
+  /** Waits until this candidate leads, or the thread is interrupted. Closing the result resigns. */
+  public HeldLock campaign(ByteString value) {
+    return tryCampaign(value, ChronoUnit.FOREVER.getDuration()).orElseThrow();
+  }
+
+  /** Empty: somebody else still leads after {@code timeout}. */
+  public Optional<HeldLock> tryCampaign(ByteString value, Duration timeout) {
+    return lock.tryAcquire(value, timeout);
+  }
+
+  /** By a linearizable read. Empty: nobody leads. */
+  public Optional<Leader> leader() {
+    var request = GetEntryRequest.newBuilder().setNamespace(name.namespace()).setKey(name.key());
+    try {
+      var entry = client.getEntry(request.build()).getEntry();
+      return leaderOf(entry.getValue(), entry.getLockNumber());
+    } catch (KvorumException e) {
+      if (e.reason() != ErrorReason.UNKNOWN_KEY) {
+        throw e;
+      }
+      return Optional.empty();
+    }
+  }
+
+  /** Tells who leads now and after each change, on the watcher's thread, until that is closed. */
+  public MetadataWatcher observe(Consumer<Optional<Leader>> observer) {
+    var cache = new MetadataCache();
+    cache.addListener(changes -> {
+      if (!changes.isEmpty()) {
+        EntryRecord entry =
+            changes.snapshot().entries().getOrDefault(name, EntryRecord.getDefaultInstance());
+        observer.accept(leaderOf(entry.getValue(), entry.getLockNumber()));
+      }
+    });
+    var request = SubscribeRequest.newBuilder();
+    var range = EntryRange.newBuilder().setNamespace(name.namespace()).setPrefix(name.key());
+    request.getFilterBuilder().addKinds("entry").addEntries(range.setExact(true));
+    return new MetadataWatcher(client, request.build(), cache).start();
+  }
+
+  private static Optional<Leader> leaderOf(ByteString value, long number) {
+    return number == 0 ? Optional.empty() : Optional.of(new Leader(value, number));
+  }
+}

@@ -1,0 +1,56 @@
+package kvorum.client;
+
+import com.google.protobuf.ByteString;
+import kvorum.v1.EntryOuterClass.PutEntryRequest;
+import kvorum.v1.Metadata.Precondition;
+
+/** One acquisition of a lock, or one leadership of an election. Thread-safe. */
+public final class HeldLock implements AutoCloseable {
+  private final ControllerClient client;
+  private final EntryName name;
+  private final ClientSession session;
+  private final long number;
+
+  HeldLock(ControllerClient client, EntryName name, ClientSession session, long number) {
+    this.client = client;
+    this.name = name;
+    this.session = session;
+    this.number = number;
+  }
+
+  /** Greater than that of every holder before: what the lock guards must refuse lower ones. */
+  public long number() {
+    return number;
+  }
+
+  public boolean isHeld() {
+    return session.isValid();
+  }
+
+  /** The lock lives with it; {@link ClientSession#lost} tells when to stop working. */
+  public ClientSession session() {
+    return session;
+  }
+
+  /** For a CommitRequest, which is refused with LOCK_NOT_HELD once this holder has lost. */
+  public Precondition guard() {
+    var held = Precondition.LockHeld.newBuilder().setNamespace(name.namespace()).setKey(name.key());
+    return Precondition.newBuilder().setLock(held.setLockNumber(number)).build();
+  }
+
+  /** Changes the value that others see, and keeps the number. */
+  public void proclaim(ByteString value) {
+    client.putEntry(PutEntryRequest.newBuilder()
+        .setNamespace(name.namespace())
+        .setKey(name.key())
+        .setValue(value)
+        .setSessionId(session.id())
+        .build());
+  }
+
+  /** Releases the lock. */
+  @Override
+  public void close() {
+    session.close();
+  }
+}
