@@ -18,7 +18,7 @@ RULE_PAGES = {
     "API promise": "protos/PROMISES.md",
 }
 SUFFIXES = {".h", ".cc", ".proto", ".py", ".sh", ".txt", ".cmake", ".yml", ".yaml", ".md"}
-LEFT_OUT = {"build", ".git", "released", "check_citations_test.py"}  # what was released stays
+LEFT_OUT = {"build", "node_modules", ".git", "released", "check_citations_test.py"}  # what was released stays
 
 SECTION = "\u00a7"
 SEPARATOR = re.compile(r", | and | to ")

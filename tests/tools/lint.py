@@ -33,9 +33,9 @@ def new_files() -> list[str]:
     older = set((ROOT / "tests/tools/older_than_lint.txt").read_text(encoding="utf-8").splitlines())
     tops = [top for top in ROOT.iterdir() if top.name not in (".git", "build")]
     files = {path.relative_to(ROOT).as_posix() for top in tops for path in (top, *top.rglob("*"))}
-    # tests/released/COMMIT/ is what somebody wrote against that commit.
+    # tests/released/COMMIT/ is what somebody wrote against that commit; pip and npm fill the other two.
     return sorted(file for file in files - older if file.endswith((*CPP, ".sh", ".py", ".java"))
-                  and not re.match("tests/released/.*/", file))
+                  and not re.match("tests/released/.*/|.*/(build|node_modules)/", file))
 
 
 def by_folder(files: list[str]) -> Iterable[list[str]]:
