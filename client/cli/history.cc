@@ -2,7 +2,6 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
-#include <array>
 #include <chrono>
 #include <memory>
 #include <optional>
@@ -11,6 +10,8 @@
 #include <utility>
 #include <vector>
 
+#include "absl/strings/ascii.h"
+#include "absl/strings/str_replace.h"
 #include "client/cli/cli.h"
 #include "client/cli/input.h"
 #include "client/record_text.h"
@@ -23,23 +24,21 @@ constexpr int kDefaultCommits = 100;
 constexpr int kMaxShownChanges = 5;  // of a commit, in a table
 
 struct KindName {
-  std::string_view name;
+  std::string name;
   v1::ThingKind kind;
 };
-constexpr auto kKindNames = std::to_array<KindName>({
-    {"topic", v1::THING_KIND_TOPIC},
-    {"partition", v1::THING_KIND_PARTITION},
-    {"broker", v1::THING_KIND_BROKER},
-    {"entry", v1::THING_KIND_ENTRY},
-    {"config", v1::THING_KIND_CONFIG},
-    {"quota", v1::THING_KIND_QUOTA},
-    {"acl", v1::THING_KIND_ACL},
-    {"credential", v1::THING_KIND_CREDENTIAL},
-    {"feature", v1::THING_KIND_FEATURE},
-    {"producer-ids", v1::THING_KIND_PRODUCER_IDS},
-    {"voters", v1::THING_KIND_VOTERS},
-    {"leader", v1::THING_KIND_LEADER},
-});
+
+// "producer-ids" for THING_KIND_PRODUCER_IDS, and so on.
+std::vector<KindName> KindNames() {
+  std::vector<KindName> names;
+  for (int i = 1; i < v1::ThingKind_descriptor()->value_count(); ++i) {
+    const auto& value = *v1::ThingKind_descriptor()->value(i);
+    names.push_back({absl::AsciiStrToLower(
+                         absl::StrReplaceAll(value.name(), {{"THING_KIND_", ""}, {"_", "-"}})),
+                     static_cast<v1::ThingKind>(value.number())});
+  }
+  return names;
+}
 
 struct HistoryArgs {
   std::string since;  // with a unit; empty: all there is
@@ -54,11 +53,12 @@ struct HistoryArgs {
 
 // nullopt: one of them is none.
 std::optional<std::vector<v1::ThingKind>> ParseKinds(const std::string& text) {
+  const std::vector<KindName> names = KindNames();
   std::vector<v1::ThingKind> kinds;
   for (const std::string& item : SplitList(text)) {
-    const auto* found = std::find_if(kKindNames.begin(), kKindNames.end(),
-                                     [&](const KindName& k) { return IsSameWord(k.name, item); });
-    if (found == kKindNames.end()) {
+    const auto found = std::find_if(names.begin(), names.end(),
+                                    [&](const KindName& k) { return IsSameWord(k.name, item); });
+    if (found == names.end()) {
       return std::nullopt;
     }
     kinds.push_back(found->kind);
@@ -71,8 +71,8 @@ std::string ValidateKinds(const std::string& text) {
   if (ParseKinds(text).has_value()) {
     return "";
   }
-  std::vector<std::string_view> names;
-  for (const KindName& known : kKindNames) {
+  std::vector<std::string> names;
+  for (const KindName& known : KindNames()) {
     names.push_back(known.name);
   }
   return fmt::format("{} is not of {}", text, fmt::join(names, ", "));
@@ -155,9 +155,10 @@ std::string ThingText(const v1::ThingChange& change, int count) {
     default:
       break;
   }
-  const auto* known = std::find_if(kKindNames.begin(), kKindNames.end(),
-                                   [&](const KindName& k) { return k.kind == change.kind(); });
-  return fmt::format("{} {}", known == kKindNames.end() ? "something" : known->name, name);
+  const std::vector<KindName> names = KindNames();
+  const auto known = std::find_if(names.begin(), names.end(),
+                                  [&](const KindName& k) { return k.kind == change.kind(); });
+  return fmt::format("{} {}", known == names.end() ? "something" : known->name, name);
 }
 
 std::string ChangesText(const v1::CommitSummary& commit) {
@@ -246,14 +247,10 @@ void AddHistoryCommand(CLI::App& app, CommandContext& context) {
       "Show who wrote what, when and why, the newest first: all of it, or that of one thing, as "
       "`history topic orders`, `history broker 3` or `history entry KEY --namespace N`");
   const auto args = std::make_shared<HistoryArgs>();
-  CLI::Option* thing =
-      history
-          ->add_option("THING", args->thing,
-                       "topic, broker, entry, user, group, client-metrics, feature or acl")
-          ->transform(CLI::IsMember({"topic", "broker", "entry", "user", "group", "client-metrics",
-                                     "feature", "acl"},
-                                    CLI::ignore_case)
-                          .description(""));
+  CLI::Option* thing = history->add_option("THING", args->thing, "What kind of thing")
+                           ->transform(CLI::IsMember({"topic", "broker", "entry", "user", "group",
+                                                      "client-metrics", "feature", "acl"},
+                                                     CLI::ignore_case));
   CLI::Option* name = history->add_option("NAME", args->name, "Its name, key or id");
   history->add_option("--namespace", args->name_space, "Of an entry; default: the default one");
   history->add_option("--since", args->since, "Not older than this, as 30min, 1h or 7d")
