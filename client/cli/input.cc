@@ -2,22 +2,29 @@
 
 #include <fmt/core.h>
 
+#include <array>
 #include <fstream>
 #include <iostream>
-#include <iterator>
 
 #include "client/text/saved_text.h"
 
 namespace kvorum::client::cli {
 
 Reading<std::string> ReadBytes(const std::string& path) {
-  if (path == "-") {
-    return {std::string(std::istreambuf_iterator<char>(std::cin), {}), ""};
+  std::ifstream file;
+  if (path != "-") {
+    file.open(path, std::ios::binary);
   }
-  std::ifstream file(path, std::ios::binary);
-  std::string bytes(std::istreambuf_iterator<char>(file), {});
-  return file ? Reading<std::string>{std::move(bytes), ""}
-              : Reading<std::string>{std::nullopt, fmt::format("cannot read {}", path)};
+  std::istream& in = path == "-" ? std::cin : file;
+  std::string bytes;
+  for (std::array<char, 65536> piece; in.read(piece.data(), piece.size()).gcount() > 0;) {
+    if (bytes.size() + in.gcount() > kMaxInputBytes) {
+      return {std::nullopt, fmt::format("{} has more than {} MiB", path, kMaxInputBytes >> 20)};
+    }
+    bytes.append(piece.data(), in.gcount());
+  }
+  return in.eof() ? Reading<std::string>{std::move(bytes), ""}
+                  : Reading<std::string>{std::nullopt, fmt::format("cannot read {}", path)};
 }
 
 Reading<std::string> ReadText(const std::string& path) {

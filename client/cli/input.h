@@ -10,7 +10,9 @@
 
 namespace kvorum::client::cli {
 
-// The bytes of a file; "-": of standard input.
+inline constexpr size_t kMaxInputBytes = size_t{256} << 20;
+
+// The bytes of a file, at most kMaxInputBytes; "-": of standard input.
 Reading<std::string> ReadBytes(const std::string& path);
 
 // A file that people edit, as UTF-8 without a byte-order mark. `why` names the file.
