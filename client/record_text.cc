@@ -126,11 +126,13 @@ std::string NamespaceText(const std::string& name) {
 }
 
 std::string Fields(const v1::EntryRecord& r) {
-  return fmt::format("{}key={} version={} value={}{}", NamespaceText(r.namespace_()),
+  return fmt::format("{}key={} version={} value={}{}{}{}", NamespaceText(r.namespace_()),
                      ValueText(r.key()), r.version(), ValueText(r.value()),
                      r.has_owner() ? fmt::format(" owner={} owner_epoch={}", r.owner().broker_id(),
                                                  r.owner().broker_epoch())
-                                   : "");
+                                   : "",
+                     r.session_id().empty() ? "" : " session=" + r.session_id(),
+                     r.lock_number() == 0 ? "" : fmt::format(" lock_number={}", r.lock_number()));
 }
 
 // "TOPIC orders": what both config records name.
