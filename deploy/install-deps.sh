@@ -15,7 +15,7 @@ build=(
     g++ cmake ninja-build ccache lld pkg-config git python3 dpkg-dev
     libgrpc++-dev protobuf-compiler-grpc libprotobuf-dev protobuf-compiler
     libabsl-dev librocksdb-dev libspdlog-dev libfmt-dev libcli11-dev prometheus-cpp-dev libxxhash-dev
-    libjemalloc-dev libtomlplusplus-dev libssl-dev libcpp-httplib-dev
+    libjemalloc-dev libtomlplusplus-dev libssl-dev libcpp-httplib-dev nlohmann-json3-dev
 )
 # libgrpc-java does not depend on the libraries that it needs.
 java=(
@@ -26,6 +26,7 @@ java=(
 )
 testing=(
     "${java[@]}" junit4 checkstyle openssl
+    zsh fish zookeeper
     libgtest-dev libgmock-dev libbenchmark-dev python3-grpcio python3-protobuf
     python3-pip python3-setuptools python3-wheel
     clang libclang-rt-14-dev llvm clang-format clang-tidy shellcheck flake8 mypy python3-typeshed curl

@@ -1,12 +1,22 @@
+find_package(nlohmann_json 3.11 CONFIG REQUIRED)
 file(GLOB_RECURSE KVORUM_CLI_SOURCES CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.cc)
 list(FILTER KVORUM_CLI_SOURCES EXCLUDE REGEX "/(main|command_line)\\.cc$")
 # What kvorumd's command line has in common with kvorumctl's.
 kvorum_library(kvorum_command_line SOURCES command_line.cc DEPS kvorum_client kvorum_text CLI11::CLI11)
 target_compile_options(kvorum_command_line PRIVATE ${KVORUM_COLD_CODE})
 kvorum_library(kvorum_cli SOURCES ${KVORUM_CLI_SOURCES} DEPS kvorum_command_line kvorum_certificates
-               kvorum_backup OpenSSL::SSL)
+               kvorum_backup OpenSSL::SSL nlohmann_json::nlohmann_json)
 target_compile_definitions(kvorum_cli PRIVATE KVORUM_VERSION="${PROJECT_VERSION}")
 target_compile_options(kvorum_cli PRIVATE ${KVORUM_COLD_CODE})
 kvorum_binary(kvorumctl SOURCES main.cc DEPS kvorum_cli)
 target_compile_options(kvorumctl PRIVATE ${KVORUM_COLD_CODE})
 install(TARGETS kvorumctl RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR} COMPONENT client)
+
+# `kvorumctl completion SHELL` prints these files.
+foreach(shell bash zsh fish)
+  file(READ shell/kvorumctl.${shell} script)
+  string(APPEND completion_scripts "{\"${shell}\", R\"script(${script})script\"},\n")
+  set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS shell/kvorumctl.${shell})
+endforeach()
+file(CONFIGURE OUTPUT generated/client/cli/shell/scripts.inc CONTENT "@completion_scripts@" @ONLY)
+target_include_directories(kvorum_cli PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/generated)

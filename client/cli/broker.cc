@@ -20,16 +20,6 @@ std::string EndpointsText(const v1::BrokerInfo& broker) {
   return text;
 }
 
-std::string_view StateText(const v1::BrokerInfo& broker) {
-  if (broker.fenced()) {
-    return broker.drained() ? "fenced,drained" : "fenced";
-  }
-  if (broker.in_controlled_shutdown()) {
-    return "shutting-down";
-  }
-  return broker.drained() ? "drained" : "active";
-}
-
 // Committed offsets that the broker has not acknowledged; -1: not known.
 int64_t LagOf(const v1::BrokerInfo& broker, const v1::ResponseHeader& header) {
   return broker.applied_offset() < 0
@@ -87,7 +77,7 @@ ExitCode List(const CommandContext& context, int limit) {
              "RACK", "ENDPOINTS", "INCARNATION", "REJECTED"}),
       [&](Table& table) {
         for (const v1::BrokerInfo& broker : answer->brokers()) {
-          table.Add({CountText(broker.broker_id()), std::string(StateText(broker)),
+          table.Add({CountText(broker.broker_id()), std::string(BrokerStateText(broker)),
                      CountText(broker.broker_epoch()), CountText(broker.applied_offset()),
                      CountText(LagOf(broker, answer->header())),
                      AgeText(broker.last_heartbeat_age_ms()), CountText(broker.replica_count()),
@@ -112,7 +102,7 @@ ExitCode Get(const CommandContext& context, int32_t broker_id) {
   context.out << Format(
       "broker {} {} epoch={} incarnation={} rack={}\nendpoints    {}\nreplicas     {} ({} in sync, "
       "{} led)\napplied      {} of {}, last heartbeat {}\n",
-      broker.broker_id(), StateText(broker), broker.broker_epoch(), broker.incarnation_id(),
+      broker.broker_id(), BrokerStateText(broker), broker.broker_epoch(), broker.incarnation_id(),
       broker.rack().empty() ? "-" : broker.rack(), EndpointsText(broker), broker.replica_count(),
       broker.in_sync_count(), broker.leader_count(), CountText(broker.applied_offset()),
       answer->header().committed().offset(), AgeText(broker.last_heartbeat_age_ms()));
@@ -212,6 +202,16 @@ ExitCode Unregister(const CommandContext& context, int32_t broker_id, bool is_su
 
 }  // namespace
 
+std::string_view BrokerStateText(const v1::BrokerInfo& broker) {
+  if (broker.fenced()) {
+    return broker.drained() ? "fenced,drained" : "fenced";
+  }
+  if (broker.in_controlled_shutdown()) {
+    return "shutting-down";
+  }
+  return broker.drained() ? "drained" : "active";
+}
+
 Result<v1::ListBrokersResponse> ListBrokers(const CommandContext& context, int limit) {
   return CollectPages<v1::ListBrokersResponse>(
       limit,
@@ -258,7 +258,7 @@ void AddBrokerCommands(CLI::App& app, CommandContext& context) {
         Verb{"undrain", "Let a broker lead and get replicas again", Undrain}}) {
     CLI::App* command = broker->add_subcommand(verb.name, verb.help);
     const auto id = std::make_shared<int32_t>(0);
-    command->add_option("ID", *id, "Broker id")->required()->check(AtLeast(0));
+    command->add_option("ID,--id,--broker-id", *id, "Broker id")->required()->check(AtLeast(0));
     command->callback([&context, id, action = verb.action] {
       context.action = [&context, id, action] { return action(context, *id); };
     });
@@ -267,7 +267,7 @@ void AddBrokerCommands(CLI::App& app, CommandContext& context) {
   CLI::App* unregister = broker->add_subcommand("unregister", "Remove a broker for good");
   const auto id = std::make_shared<int32_t>(0);
   const auto is_sure = std::make_shared<bool>(false);
-  unregister->add_option("ID", *id, "Broker id")->required()->check(AtLeast(0));
+  unregister->add_option("ID,--id,--broker-id", *id, "Broker id")->required()->check(AtLeast(0));
   unregister->add_flag("--yes", *is_sure, "Without asking, also if it serves or has replicas");
   unregister->callback([&context, id, is_sure] {
     context.action = [&context, id, is_sure] { return Unregister(context, *id, *is_sure); };

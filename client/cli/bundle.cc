@@ -38,17 +38,12 @@ const std::vector<std::vector<std::string>>& Questions() {
 
 // The flags that reach the same controllers in the same way.
 std::vector<std::string> ConnectionFlags(const CommandContext& context) {
-  const TlsOptions& tls = context.tls;
-  const std::map<std::string, std::string> flags = {
-      {"--endpoints", context.endpoints_text}, {"--timeout", context.timeout_text},
-      {"--tls-directory", tls.directory},      {"--tls-ca", tls.authorities_file},
-      {"--tls-cert", tls.certificate_file},    {"--tls-key", tls.key_file},
-      {"--tls-server-name", tls.server_name},
-  };
-  std::vector<std::string> words = {"--output=table"};
+  std::vector<std::string> words = {"--output=table", "--timeout=" + context.timeout_text};
+  auto flags = ConnectionValues(context);
+  flags["context"] = &context.context_name;
   for (const auto& [flag, value] : flags) {
-    if (!value.empty()) {
-      words.push_back(fmt::format("{}={}", flag, value));
+    if (!value->empty()) {
+      words.push_back(fmt::format("--{}={}", flag, *value));
     }
   }
   return words;

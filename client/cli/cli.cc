@@ -14,6 +14,9 @@
 
 #include "client/cli/handshake.h"
 #include "client/cli/nouns.h"
+#include "client/cli/shell/completion.h"
+#include "client/cli/shell/contexts.h"
+#include "client/cli/shell/yaml_output.h"
 #include "client/text/number_options.h"
 #include "client/text/spelling.h"
 
@@ -38,14 +41,20 @@ void AddGlobalOptions(CLI::App& app, CommandContext& context) {
   app.add_option("--endpoints", context.endpoints_text, "Controllers, host:port,host:port")
       ->envname("KVORUM_ENDPOINTS")
       ->capture_default_str();
+  app.add_option("--context", context.context_name,
+                 "Endpoints and TLS that 'kvorumctl context set' has saved")
+      ->envname("KVORUM_CONTEXT");
   const std::map<std::string, OutputFormat> formats{{"table", OutputFormat::kTable},
-                                                    {"json", OutputFormat::kJson}};
-  app.add_option("--output,-o", context.format, "table or json")
+                                                    {"json", OutputFormat::kJson},
+                                                    {"yaml", OutputFormat::kYaml}};
+  app.add_option("--output,-o", context.format, "How the answer is printed")
+      ->type_name("{table,json,yaml}")
       ->transform(CLI::CheckedTransformer(formats, CLI::ignore_case).description(""))
       ->envname("KVORUM_OUTPUT");
   const std::map<std::string, bool> waits{{"committed", false}, {"applied", true}};
   app.add_option("--wait", context.waits_for_brokers,
                  "Of a write: until it is committed, or applied by every broker that serves")
+      ->type_name("{committed,applied}")
       ->transform(CLI::CheckedTransformer(waits, CLI::ignore_case).description(""))
       ->envname("KVORUM_WAIT")
       ->default_str("committed");
@@ -59,9 +68,12 @@ void AddGlobalOptions(CLI::App& app, CommandContext& context) {
 
 // The variables are those of kvorumd's settings: in its container both speak TLS.
 void AddTlsOptions(CLI::App& app, TlsOptions& tls) {
-  const auto add = [&app](const char* flag, const char* variable, std::string& value,
-                          const char* help) {
-    app.add_option(flag, value, help)->envname(variable)->group("TLS, spoken if any is given");
+  const auto add = [&](const char* flag, const char* variable, std::string& value,
+                       const char* help) {
+    app.add_option(flag, value, help)
+        ->type_name(&value == &tls.server_name ? "TEXT" : "PATH")
+        ->envname(variable)
+        ->group("TLS, spoken if any is given");
   };
   add("--tls-directory", "KVORUM_TLS_DIRECTORY", tls.directory,
       "Folder with tls.crt, tls.key and ca.crt");
@@ -100,29 +112,45 @@ void AddVersion(CLI::App& app, CommandContext& context) {
   });
 }
 
-ExitCode UsageError(std::ostream& err, const std::string& message) {
-  err << "error: " << PlainText(message) << "\n";
-  return ExitCode::kUsage;
-}
+// CLI11 shows a flag only in the help of the command that has it, though these stand anywhere.
+class HelpWithCommonFlags : public CLI::Formatter {
+ public:
+  explicit HelpWithCommonFlags(const CLI::App& app) : app_(app) {}
+
+  std::string make_subcommands(const CLI::App* command, CLI::AppFormatMode mode) const override {
+    std::string text = CLI::Formatter::make_subcommands(command, mode);  // groups of flags, too
+    if (command == &app_ || mode != CLI::AppFormatMode::Normal) {
+      return text;
+    }
+    const auto common = app_.get_options([this](const CLI::Option* option) {
+      return option != app_.get_help_ptr() && option != app_.get_version_ptr();
+    });
+    return text.insert(std::min(text.find("\nSubcommands:"), text.size()),
+                       make_group("Common options", /*is_positional=*/false, common));
+  }
+
+ private:
+  const CLI::App& app_;
+};
 
 ExitCode RunAction(CommandContext& context) {
   context.timeout = ParseDuration(context.timeout_text);
   if (context.timeout == milliseconds(0)) {
     const std::string why = ParseMillis(context.timeout_text, /*may_lack_unit=*/false).why;
-    return UsageError(context.err,
-                      fmt::format("--timeout {}: say a number with its unit, 1ms to 24h, for "
-                                  "example 500ms or 10s{}{}",
-                                  context.timeout_text, why.empty() ? "" : "; ", why));
+    return context.Refuse(
+        fmt::format("--timeout {}: say a number with its unit, 1ms to 24h, for "
+                    "example 500ms or 10s{}{}",
+                    context.timeout_text, why.empty() ? "" : "; ", why));
   }
   const Result<std::vector<std::string>> endpoints =
       ParseEndpoints(fmt::format("{}", fmt::join(SplitList(context.endpoints_text), ",")));
   if (!endpoints.ok()) {
-    return UsageError(context.err, "--endpoints: " + endpoints.error().message);
+    return context.Refuse("--endpoints: " + endpoints.error().message);
   }
   std::optional<TlsOptions> tls;
   if (context.tls != TlsOptions() && !context.is_offline) {
     if (const std::string fault = FindFileFault(context.tls); !fault.empty()) {
-      return UsageError(context.err, "TLS: " + fault);
+      return context.Refuse("TLS: " + fault);
     }
     tls = context.tls;
   }
@@ -130,6 +158,10 @@ ExitCode RunAction(CommandContext& context) {
   ControllerClientOptions options;
   options.timeout = context.timeout;
   context.client = std::make_unique<ControllerClient>(context.endpoints, std::move(options));
+  std::optional<YamlOutput> yaml;
+  if (context.format == OutputFormat::kYaml) {
+    yaml.emplace(context.out);
+  }
   return context.action();
 }
 
@@ -158,6 +190,16 @@ ExitCode CommandContext::Fail(const CallError& error) const {
   }
   PrintError(err, error, hint);
   return ExitCodeFor(error);
+}
+
+ExitCode CommandContext::Refuse(const std::string& why, ExitCode code) const {
+  err << Format("error: {}\n", why);
+  return code;
+}
+
+ExitCode CommandContext::LeaveUnchanged(const std::string& why) const {
+  out << (json() ? fmt::format("{{\"unchanged\": {}}}", JsonString(why)) : PlainText(why)) << "\n";
+  return ExitCode::kOk;
 }
 
 v1::WriteOptions CommandContext::MakeWriteOptions() const {
@@ -255,10 +297,15 @@ std::string ValidatePair(const std::string& text) {
 ExitCode RunCli(const std::vector<std::string>& args, std::ostream& out, std::ostream& err) {
   CommandContext context{out, err};
   CLI::App app("Talks to a Kvorum metadata quorum.", "kvorumctl");
+  app.formatter(std::make_shared<HelpWithCommonFlags>(app));
   AddGlobalOptions(app, context);
   AddTlsOptions(app, context.tls);
   AddNouns(app, context);
   AddVersion(app, context);
+  if (args.size() >= 2 && args[0] == kCompleteCommand) {
+    PrintCompletions(app, args[1], args.size() > 2 ? std::optional(args[2]) : std::nullopt, out);
+    return ExitCode::kOk;
+  }
   ReadVariablesAsMeant(app);
   ReadNumbersAsWritten(app);
   try {
@@ -266,6 +313,9 @@ ExitCode RunCli(const std::vector<std::string>& args, std::ostream& out, std::os
   } catch (const CLI::ParseError& error) {
     return app.exit(error, out, err) == 0 ? CheckWritten(out, err, ExitCode::kOk)
                                           : ExitCode::kUsage;
+  }
+  if (const std::string fault = ApplyNamedContext(app, context); !fault.empty()) {
+    return context.Refuse(fault);
   }
   return CheckWritten(out, err, RunAction(context));
 }

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <chrono>
 #include <functional>
+#include <map>
 #include <memory>
 #include <ostream>
 #include <string>
@@ -22,6 +23,7 @@ struct CommandContext {
   std::ostream& err;
   std::string endpoints_text = "localhost:7400";
   std::string timeout_text = "10s";
+  std::string context_name;  // of the named context in use; empty: none
   OutputFormat format = OutputFormat::kTable;
   TlsOptions tls;           // without any, plaintext is spoken
   bool is_offline = false;  // the command calls nobody: how to do that may be wrong
@@ -41,9 +43,14 @@ struct CommandContext {
   // How far the brokers are, for people; the exit code of a mutation that was carried out.
   ExitCode ReportPropagation(const v1::ResponseHeader& header) const;
 
-  bool json() const { return format == OutputFormat::kJson; }
+  // YAML is made of the JSON that commands print.
+  bool json() const { return format != OutputFormat::kTable; }
   // Prints the error and returns the exit code for it.
   ExitCode Fail(const CallError& error) const;
+  // Prints an error that no controller gave, and returns `code`.
+  ExitCode Refuse(const std::string& why, ExitCode code = ExitCode::kUsage) const;
+  // For --if-exists and --if-not-exists: prints why there was nothing to do, and returns kOk.
+  ExitCode LeaveUnchanged(const std::string& why) const;
   // Prints `message` as JSON and returns kOk.
   ExitCode PrintJson(const google::protobuf::Message& message) const;
   // Says so if a list goes on behind what was asked for.
@@ -53,12 +60,31 @@ struct CommandContext {
   bool Confirm(const std::string& what, bool is_sure) const;
 };
 
+// What says how a cluster is reached, by the name of its flag: pointers into a CommandContext.
+template <typename Context>
+auto ConnectionValues(Context& context) {
+  auto& tls = context.tls;
+  return std::map<std::string, decltype(&tls.directory)>{{"endpoints", &context.endpoints_text},
+                                                         {"tls-directory", &tls.directory},
+                                                         {"tls-ca", &tls.authorities_file},
+                                                         {"tls-cert", &tls.certificate_file},
+                                                         {"tls-key", &tls.key_file},
+                                                         {"tls-server-name", &tls.server_name}};
+}
+
 // Verbs of `quorum` that change it.
 void AddQuorumChangeCommands(CLI::App& quorum, CommandContext& context);
 // The leader's answer where it can be had: only it knows the replicas' progress.
 Result<v1::DescribeQuorumResponse> DescribeLeader(const CommandContext& context);
 // The first `limit` of them.
 Result<v1::ListBrokersResponse> ListBrokers(const CommandContext& context, int limit);
+Result<v1::ListEntriesResponse> ListEntries(const CommandContext& context,
+                                            v1::ListEntriesRequest request, int limit);
+Result<v1::DescribePartitionsResponse> ListPartitions(const CommandContext& context,
+                                                      v1::DescribePartitionsRequest request,
+                                                      int limit);
+// "active", "fenced", "drained" and so on.
+std::string_view BrokerStateText(const v1::BrokerInfo& broker);
 
 // The whole of kvorumctl, without the process around it. `args` without the program's name.
 ExitCode RunCli(const std::vector<std::string>& args, std::ostream& out, std::ostream& err);
@@ -121,10 +147,11 @@ ExitCode PrintList(const CommandContext& context, const Result<Response>& answer
   return ExitCode::kOk;
 }
 
-// Prints a batch's answer and finds the first failed item, whose code becomes the command's.
+// Prints a batch's answer and finds the first failed item, whose code becomes the command's. An
+// item with the code `tolerated` has not failed.
 template <typename Response, typename Describe>
 ExitCode Finish(const CommandContext& context, const Result<Response>& answer,
-                const Describe& describe) {
+                const Describe& describe, grpc::StatusCode tolerated = grpc::StatusCode::OK) {
   if (!answer.ok()) {
     return context.Fail(answer.error());
   }
@@ -133,7 +160,7 @@ ExitCode Finish(const CommandContext& context, const Result<Response>& answer,
   }
   ExitCode exit_code = ExitCode::kOk;
   for (const auto& result : answer->results()) {
-    if (result.status().code() != 0) {
+    if (result.status().code() != 0 && result.status().code() != tolerated) {
       const ExitCode code = context.Fail(ItemError(result.status()));
       exit_code = exit_code == ExitCode::kOk ? code : exit_code;
     } else if (!context.json()) {
@@ -164,5 +191,7 @@ CLI::App* AddVerb(CLI::App& noun, CommandContext& context, const std::string& na
 // Items a list command shows unless told otherwise.
 inline constexpr int kDefaultListLimit = 10'000;
 inline constexpr int kMaxListLimit = 1'000'000;
+
+inline constexpr int kMaxEntryValueSize = 65'536;
 
 }  // namespace kvorum::client::cli

@@ -300,7 +300,7 @@ void AddClusterCommands(CLI::App& app, CommandContext& context) {
   const auto args = std::make_shared<InitArgs>();
   init->add_option("--cluster-id", args->cluster_id,
                    "Its name: [A-Za-z0-9_-]{1,64}; absent: drawn");
-  init->add_flag("--if-needed", args->is_if_needed,
+  init->add_flag("--if-needed,--if-not-exists", args->is_if_needed,
                  "For scripts: wait for controllers that do not listen yet, for half of --timeout, "
                  "and succeed if they are that cluster already");
   init->callback(

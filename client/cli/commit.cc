@@ -66,7 +66,7 @@ void AddCommitCommand(CLI::App& app, CommandContext& context) {
       "Carry out a list of operations in one commit, or none of them: CommitRequest as JSON",
       Commit, args);
   commit->add_option("--file", args->file, "What to carry out; - is stdin")->required();
-  commit->add_flag("--validate-only", args->validate_only,
+  commit->add_flag("--validate-only,--dry-run", args->validate_only,
                    "Say what would happen and change nothing");
 }
 

@@ -133,7 +133,7 @@ using SharedConfigArgs = std::shared_ptr<ConfigArgs>;
 void AddResource(CLI::App& command, const SharedConfigArgs& args) {
   CLI::Option_group* resource = command.add_option_group("resource");
   resource->add_option("--topic", args->topic, "A topic's name");
-  resource->add_option("--broker", args->broker, "A broker's id");
+  resource->add_option("--broker,--broker-id", args->broker, "A broker's id");
   resource->add_flag("--broker-default", args->broker_default, "The default of all brokers");
   resource->add_option("--client-metrics", args->client_metrics, "A subscription's name");
   resource->add_option("--group", args->group, "A group's name");
@@ -141,7 +141,7 @@ void AddResource(CLI::App& command, const SharedConfigArgs& args) {
 }
 
 void AddValidateOnly(CLI::App& command, const SharedConfigArgs& args) {
-  command.add_flag("--validate-only", args->validate_only, "Check, and change nothing");
+  command.add_flag("--validate-only,--dry-run", args->validate_only, "Check, and change nothing");
 }
 
 }  // namespace

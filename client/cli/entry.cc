@@ -18,10 +18,12 @@ struct EntryArgs {
   std::string value;
   std::string value_file;
   std::optional<int64_t> expected_version;
+  bool may_be_done = false;  // --if-not-exists, --if-exists
   bool raw = false;
   std::string name_space;
   std::optional<int32_t> owner_broker;
   std::optional<int64_t> owner_epoch;
+  std::string session;
   std::string prefix;
   bool keys_only = false;
   int limit = kDefaultListLimit;
@@ -58,20 +60,24 @@ ExitCode Put(const CommandContext& context, const EntryArgs& args) {
   request.set_key(args.key);
   request.set_value(*std::move(value.value));
   request.set_namespace_(args.name_space);
+  request.set_session_id(args.session);
   if (args.owner_broker.has_value()) {
     request.mutable_owner()->set_broker_id(*args.owner_broker);
     request.mutable_owner()->set_broker_epoch(*args.owner_epoch);
   }
-  if (args.expected_version.has_value()) {
-    request.set_expected_version(*args.expected_version);
+  if (args.expected_version.has_value() || args.may_be_done) {
+    request.set_expected_version(args.expected_version.value_or(0));
   }
   *request.mutable_options() = context.MakeWriteOptions();
   const size_t size = request.value().size();
   const Result<v1::PutEntryResponse> answer = context.client->PutEntry(std::move(request));
   if (!answer.ok()) {
     CallError error = answer.error();
+    if (args.may_be_done && error.reason == v1::INVALID_UPDATE_VERSION) {
+      return context.LeaveUnchanged(args.key + " exists already, and stays as it is");
+    }
     if (size > kMaxRequestBytes) {  // so large that no controller was asked
-      error.message += "; a value has 65536 at most";
+      error.message += fmt::format("; a value has {} at most", kMaxEntryValueSize);
     }
     return context.Fail(error);
   }
@@ -115,7 +121,9 @@ ExitCode Delete(const CommandContext& context, const EntryArgs& args) {
   *request.mutable_options() = context.MakeWriteOptions();
   const Result<v1::DeleteEntryResponse> answer = context.client->DeleteEntry(std::move(request));
   if (!answer.ok()) {
-    return context.Fail(answer.error());
+    return args.may_be_done && answer.error().reason == v1::UNKNOWN_KEY
+               ? context.LeaveUnchanged("there is no key " + args.key)
+               : context.Fail(answer.error());
   }
   if (context.json()) {
     context.PrintJson(*answer);
@@ -126,20 +134,11 @@ ExitCode Delete(const CommandContext& context, const EntryArgs& args) {
 }
 
 ExitCode List(const CommandContext& context, const EntryArgs& args) {
-  const Result<v1::ListEntriesResponse> answer = CollectPages<v1::ListEntriesResponse>(
-      args.limit,
-      [&](const v1::PageRequest& page) {
-        v1::ListEntriesRequest request;
-        request.set_prefix(args.prefix);
-        request.set_namespace_(args.name_space);
-        request.set_keys_only(args.keys_only);
-        *request.mutable_page() = page;
-        return context.client->ListEntries(std::move(request));
-      },
-      [](v1::ListEntriesResponse& all, const v1::ListEntriesResponse& page) {
-        all.mutable_entries()->MergeFrom(page.entries());
-        return all.entries_size();
-      });
+  v1::ListEntriesRequest request;
+  request.set_prefix(args.prefix);
+  request.set_namespace_(args.name_space);
+  request.set_keys_only(args.keys_only);
+  const Result<v1::ListEntriesResponse> answer = ListEntries(context, request, args.limit);
   return PrintList(context, answer, Table({"KEY", ">VERSION", "VALUE"}), [&](Table& table) {
     for (const v1::Entry& entry : answer->entries()) {
       table.Add({entry.key(), CountText(entry.version()),
@@ -183,6 +182,20 @@ void AddLimit(CLI::App& command, const SharedEntryArgs& args) {
 
 }  // namespace
 
+Result<v1::ListEntriesResponse> ListEntries(const CommandContext& context,
+                                            v1::ListEntriesRequest request, int limit) {
+  return CollectPages<v1::ListEntriesResponse>(
+      limit,
+      [&](const v1::PageRequest& page) {
+        *request.mutable_page() = page;
+        return context.client->ListEntries(request);
+      },
+      [](v1::ListEntriesResponse& all, const v1::ListEntriesResponse& page) {
+        all.mutable_entries()->MergeFrom(page.entries());
+        return all.entries_size();
+      });
+}
+
 void AddEntryCommands(CLI::App& app, CommandContext& context) {
   CLI::App* entry = app.add_subcommand("entry", "Small keys and values of your own");
   entry->require_subcommand(1);
@@ -201,10 +214,16 @@ void AddEntryCommands(CLI::App& app, CommandContext& context) {
   put->add_flag("--raw", args->raw, "The file's bytes, even if it is text with a byte-order mark");
   put->add_option("--expected-version", args->expected_version,
                   "Write only over this version; 0: only if there is none");
+  put->add_flag("--if-not-exists", args->may_be_done,
+                "A key that exists is no error, and keeps its value")
+      ->excludes("--expected-version");
   CLI::Option* owner = put->add_option("--owner-broker", args->owner_broker,
                                        "The entry goes when this broker's session ends");
   CLI::Option* epoch =
       put->add_option("--owner-epoch", args->owner_epoch, "The broker's epoch, see broker list");
+  put->add_option("--session", args->session, "The entry goes when this client's session ends")
+      ->excludes(owner)
+      ->check([](const std::string& id) { return id.empty() ? "the id is empty" : ""; });
   owner->needs(epoch);
   epoch->needs(owner);
 
@@ -215,6 +234,7 @@ void AddEntryCommands(CLI::App& app, CommandContext& context) {
   CLI::App* remove = AddVerb(*entry, context, "delete", "Delete a key", Delete, args);
   remove->add_option("KEY", args->key)->required();
   remove->add_option("--expected-version", args->expected_version, "Delete only this version");
+  remove->add_flag("--if-exists", args->may_be_done, "A key that is not there is no error");
 
   CLI::App* list = AddVerb(*entry, context, "list", "List keys in order", List, args);
   list->add_option("--prefix", args->prefix, "Only keys that start with this");

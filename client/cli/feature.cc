@@ -107,7 +107,8 @@ void AddFeatureCommands(CLI::App& app, CommandContext& context) {
     command->add_option("LEVELS", args->levels, "NAME=LEVEL, all or nothing")
         ->required()
         ->check(CLI::Validator(ValidateLevel, ""));
-    command->add_flag("--validate-only", args->validate_only, "Check, and change nothing");
+    command->add_flag("--validate-only,--dry-run", args->validate_only,
+                      "Check, and change nothing");
   }
 }
 

@@ -36,6 +36,8 @@ inline void AddNouns(CLI::App& app, CommandContext& context) {
   KVORUM_NOUN(AddTlsCommands);
   KVORUM_NOUN(AddWhoAmICommand);
   KVORUM_NOUN(AddBundleCommand);
+  KVORUM_NOUN(AddContextCommands);
+  KVORUM_NOUN(AddCompletionCommand);
 }
 
 #undef KVORUM_NOUN

@@ -24,14 +24,14 @@ enum class ExitCode : int {
   kConflict = 4,     // exists already, or a precondition or version does not hold
   kUnavailable = 5,  // no controller reachable, no leader, or overloaded; nothing was carried out
   kTimedOut = 6,     // no answer in time; a write may or may not have been carried out
-  kUnhealthy = 7,    // `status` found no active controller
+  kUnhealthy = 7,    // `status` found no active controller, or `bench` a disk too slow
   kNotAllowed = 8,   // who asks may not do that, or is refused as a whole; nothing was carried out
 };
 
 // Whether `out` is this process's stdout and a pipe that was closed at the other end.
 bool IsReaderGone(const std::ostream& out);
 
-enum class OutputFormat { kTable, kJson };
+enum class OutputFormat { kTable, kJson, kYaml };
 
 ExitCode ExitCodeFor(const CallError& error);
 

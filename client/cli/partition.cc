@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "client/cli/balance/proposal.h"
 #include "client/cli/cli.h"
 #include "client/cli/input.h"
 
@@ -23,6 +24,9 @@ struct PartitionArgs {
   bool unclean = false;
   bool yes = false;
   std::vector<std::string> moves;
+  std::string file;
+  bool proposes = false;
+  ProposalArgs proposal;
   bool cancel = false;
   bool keep_factor = false;
   bool validate_only = false;
@@ -83,26 +87,17 @@ std::string StateText(const v1::PartitionInfo& partition) {
 }
 
 ExitCode List(const CommandContext& context, const PartitionArgs& args) {
-  const auto answer = CollectPages<v1::DescribePartitionsResponse>(
-      args.limit,
-      [&](const v1::PageRequest& page) {
-        v1::DescribePartitionsRequest request;
-        if (!args.topic.empty()) {
-          request.mutable_topic()->set_name(args.topic);
-        }
-        if (args.broker >= 0) {
-          request.set_broker_id(args.broker);
-        }
-        request.set_under_replicated(args.under_replicated);
-        request.set_offline(args.offline);
-        request.set_at_min_isr(args.at_min_isr);
-        *request.mutable_page() = page;
-        return context.client->DescribePartitions(std::move(request));
-      },
-      [](v1::DescribePartitionsResponse& all, const v1::DescribePartitionsResponse& page) {
-        all.mutable_partitions()->MergeFrom(page.partitions());
-        return all.partitions_size();
-      });
+  v1::DescribePartitionsRequest request;
+  if (!args.topic.empty()) {
+    request.mutable_topic()->set_name(args.topic);
+  }
+  if (args.broker >= 0) {
+    request.set_broker_id(args.broker);
+  }
+  request.set_under_replicated(args.under_replicated);
+  request.set_offline(args.offline);
+  request.set_at_min_isr(args.at_min_isr);
+  const auto answer = ListPartitions(context, request, args.limit);
   return PrintList(
       context, answer, Table({"TOPIC", ">PARTITION", ">LEADER", "REPLICAS", "ISR", "ELR", "STATE"}),
       [&](Table& table) {
@@ -140,11 +135,28 @@ ExitCode Elect(const CommandContext& context, const PartitionArgs& args) {
 }
 
 ExitCode Reassign(const CommandContext& context, const PartitionArgs& args) {
+  if (args.proposes) {
+    return ProposeMoves(context, args.proposal);
+  }
+  const auto moves = args.file.empty() ? Reading<std::vector<std::string>>{args.moves, ""}
+                                       : ReadProposedMoves(args.file);
+  if (!moves.value.has_value()) {
+    return context.Refuse(moves.why);
+  }
+  if (moves.value->empty()) {
+    return args.file.empty() ? context.Refuse("MOVES is required, or --file, or --propose")
+                             : context.LeaveUnchanged("nothing to move");
+  }
   v1::AlterPartitionReassignmentsRequest request;
   *request.mutable_options() = context.MakeWriteOptions();
-  for (const std::string& text : args.moves) {
+  for (const std::string& text : *moves.value) {
     Move move;
-    ParseMove(text, move);
+    if (!ParseMove(text, move)) {
+      return context.Refuse(ValidateMove(text));
+    }
+    if (args.cancel && !args.file.empty()) {
+      move.replicas.clear();
+    }
     if (args.cancel != move.replicas.empty()) {
       context.err << Format("error: {}: {}\n", text,
                             args.cancel ? "with --cancel name the partition only"
@@ -210,7 +222,43 @@ void AddLimit(CLI::App& command, const SharedPartitionArgs& args) {
       ->capture_default_str();
 }
 
+void AddProposalFlags(CLI::App& reassign, PartitionArgs& args) {
+  reassign
+      .add_option("--file", args.file,
+                  "The moves as JSON, of --propose or for kafka-reassign-partitions; - is stdin")
+      ->excludes("MOVES");
+  CLI::Option* propose = reassign.add_flag(
+      "--propose", args.proposes,
+      "Show the moves that balance replicas, racks and leaders, and why; change nothing");
+  propose->excludes("MOVES", "--file", "--cancel");
+  ProposalArgs& proposal = args.proposal;
+  reassign.add_option("--topic", proposal.topic, "Balance this topic by itself")->needs(propose);
+  reassign.add_option("--without", proposal.without, "Empty these brokers: 4,5")
+      ->delimiter(',')
+      ->check(AtLeast(0))
+      ->needs(propose);
+  reassign.add_option("--max-partitions", proposal.max_partitions, "Change so many at most")
+      ->check(AtLeast(1, kMaxProposedPartitions))
+      ->capture_default_str()
+      ->needs(propose);
+}
+
 }  // namespace
+
+Result<v1::DescribePartitionsResponse> ListPartitions(const CommandContext& context,
+                                                      v1::DescribePartitionsRequest request,
+                                                      int limit) {
+  return CollectPages<v1::DescribePartitionsResponse>(
+      limit,
+      [&](const v1::PageRequest& page) {
+        *request.mutable_page() = page;
+        return context.client->DescribePartitions(request);
+      },
+      [](v1::DescribePartitionsResponse& all, const v1::DescribePartitionsResponse& page) {
+        all.mutable_partitions()->MergeFrom(page.partitions());
+        return all.partitions_size();
+      });
+}
 
 void AddPartitionCommands(CLI::App& app, CommandContext& context) {
   CLI::App* partition = app.add_subcommand("partition", "Partitions of all topics");
@@ -219,8 +267,9 @@ void AddPartitionCommands(CLI::App& app, CommandContext& context) {
 
   CLI::App* list =
       AddVerb(*partition, context, "list", "List partitions that pass all the filters", List, args);
-  list->add_option("--topic", args->topic, "Of this topic only");
-  list->add_option("--broker", args->broker, "With a replica on this broker")->check(AtLeast(0));
+  list->add_option("TOPIC,--topic", args->topic, "Of this topic only");
+  list->add_option("--broker,--broker-id", args->broker, "With a replica on this broker")
+      ->check(AtLeast(0));
   list->add_flag("--under-replicated", args->under_replicated,
                  "With fewer in-sync replicas than replicas");
   list->add_flag("--offline", args->offline, "Without a leader");
@@ -231,7 +280,7 @@ void AddPartitionCommands(CLI::App& app, CommandContext& context) {
   CLI::App* elect =
       AddVerb(*partition, context, "elect",
               "Give partitions their preferred leader back, or any at all", Elect, args);
-  elect->add_option("--topic", args->topic, "Name of the topic")->required();
+  elect->add_option("TOPIC,--topic", args->topic, "Name of the topic")->required();
   elect
       ->add_option("--partition", args->indexes,
                    "Partitions, 0,1,2; default: all of the topic that need it")
@@ -247,17 +296,17 @@ void AddPartitionCommands(CLI::App& app, CommandContext& context) {
       ->add_option("MOVES", args->moves,
                    "TOPIC:PARTITION=BROKER,BROKER: the replicas it shall have, preferred leader "
                    "first; with --cancel TOPIC:PARTITION")
-      ->required()
       ->check(CLI::Validator(ValidateMove, ""));
   reassign->add_flag("--cancel", args->cancel, "Go back to the replicas before the move");
   reassign->add_flag("--keep-replication-factor", args->keep_factor,
                      "Refuse moves to more or fewer replicas");
-  reassign->add_flag("--validate-only", args->validate_only,
+  reassign->add_flag("--validate-only,--dry-run", args->validate_only,
                      "Say what would happen, change nothing");
+  AddProposalFlags(*reassign, *args);
 
   CLI::App* moves = AddVerb(*partition, context, "reassignments",
                             "List moves under way, and how far they are", ListReassignments, args);
-  moves->add_option("--topic", args->topic, "Of this topic only");
+  moves->add_option("TOPIC,--topic", args->topic, "Of this topic only");
   AddLimit(*moves, args);
 }
 

@@ -40,7 +40,7 @@ void AddProducerIdCommands(CLI::App& app, CommandContext& context) {
   const auto args = std::make_shared<ProducerIdArgs>();
   CLI::App* allocate =
       AddVerb(*noun, context, "allocate", "Give a broker the next block", Allocate, args);
-  allocate->add_option("--broker", args->broker, "The broker's id")->required();
+  allocate->add_option("--broker,--broker-id", args->broker, "The broker's id")->required();
   allocate->add_option("--broker-epoch", args->broker_epoch, "Its epoch, see broker list")
       ->required();
 }

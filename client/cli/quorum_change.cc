@@ -243,8 +243,8 @@ ExitCode TransferLeadership(const CommandContext& context, const VoterArgs& args
 CLI::App* AddVerb(CLI::App& quorum, const std::string& name, const std::string& help,
                   VoterArgs* args) {
   CLI::App* verb = quorum.add_subcommand(name, help);
-  verb->add_option("--node-id", args->node_id, "Of the controller")->required();
-  verb->add_flag("--dry-run", args->dry_run,
+  verb->add_option("ID,--node-id,--id", args->node_id, "Of the controller")->required();
+  verb->add_flag("--dry-run,--validate-only", args->dry_run,
                  "Make every check, show the quorum that would be, change nothing");
   return verb;
 }

@@ -380,10 +380,11 @@ void AddQuorumJoinCommands(CLI::App& quorum, CommandContext& context) {
       "replace-disk",
       "Make a voter that lost its disk, and waits on an empty one, a voter again; after an "
       "interruption the same command goes on");
-  replace->add_option("--node-id", args->voter.node_id, "Of the controller")->required();
+  replace->add_option("ID,--node-id,--id", args->voter.node_id, "Of the controller")->required();
   replace->add_option("--at", args->at,
                       "host:port of its client-listener; absent: where it was, or of --endpoints");
-  replace->add_flag("--dry-run", args->voter.dry_run, "Make every check, show the steps");
+  replace->add_flag("--dry-run,--validate-only", args->voter.dry_run,
+                    "Make every check, show the steps");
   replace->add_flag("--yes", args->voter.yes,
                     "Also if the old disk was heard within the last 10 seconds");
   replace->callback([&context, args] {

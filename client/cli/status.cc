@@ -6,11 +6,13 @@
 #include <string>
 
 #include "client/cli/quorum_report.h"
+#include "client/text/spelling.h"
 
 namespace kvorum::client::cli {
 namespace {
 
 constexpr int kMaxFailures = 100;
+constexpr std::chrono::milliseconds kStatusInterval{250};
 
 // Anybody who reaches the node may do everything. Who says nothing of it is of a release that knew
 // no TLS.
@@ -118,7 +120,6 @@ bool Tolerates(const QuorumReport& report, int failures) {
 }
 
 ExitCode PrintOnceItTolerates(const CommandContext& context, int failures) {
-  constexpr std::chrono::milliseconds kInterval{250};
   const auto deadline = std::chrono::steady_clock::now() + context.timeout;
   for (;;) {
     const QuorumReport report = AskControllers(context);
@@ -134,14 +135,47 @@ ExitCode PrintOnceItTolerates(const CommandContext& context, int failures) {
                                  newest->voters_size() == 1 ? "s" : "", most);
       return ExitCode::kConflict;
     }
-    if (std::chrono::steady_clock::now() + kInterval >= deadline) {
+    if (std::chrono::steady_clock::now() + kStatusInterval >= deadline) {
       Print(context, report);
       context.err << fmt::format("error: {} more may not fail yet, after {}\n", failures,
                                  context.timeout_text);
       return ExitCode::kTimedOut;
     }
-    context.endpoints->Pause(std::chrono::steady_clock::now() + kInterval);  // nothing tells it
+    context.endpoints->Pause(std::chrono::steady_clock::now() +
+                             kStatusInterval);  // nothing tells it
   }
+}
+
+// `until`: "leader", "healthy", or a time in the place of --timeout.
+ExitCode PrintOnceItWorks(const CommandContext& context, const std::string& until) {
+  const bool is_time = ParseDuration(until).count() > 0;
+  const bool wants_all = IsSameWord(until, "healthy");
+  const std::string& limit = is_time ? until : context.timeout_text;
+  const auto deadline = std::chrono::steady_clock::now() + ParseDuration(limit);
+  for (;;) {
+    const QuorumReport report = AskControllers(context);
+    if (wants_all ? report.Health() == "healthy" : report.leader() != nullptr) {
+      return Print(context, report);
+    }
+    if (std::chrono::steady_clock::now() + kStatusInterval >= deadline) {
+      Print(context, report);
+      return context.Refuse(fmt::format("still {} after {}", report.Health(), limit),
+                            ExitCode::kTimedOut);
+    }
+    context.endpoints->Pause(std::chrono::steady_clock::now() + kStatusInterval);
+  }
+}
+
+// Scripts give the common --wait to every command, which means nothing for this one.
+bool IsWaitOfWrites(const std::string& text) {
+  return IsSameWord(text, "committed") || IsSameWord(text, "applied") || text == "0" || text == "1";
+}
+
+std::string ValidateStatusWait(const std::string& text) {
+  return IsSameWord(text, "leader") || IsSameWord(text, "healthy") || IsWaitOfWrites(text) ||
+                 ParseDuration(text).count() > 0
+             ? ""
+             : text + " is not leader, healthy or a time with its unit";
 }
 
 }  // namespace
@@ -157,8 +191,20 @@ void AddStatusCommand(CLI::App& app, CommandContext& context) {
                    "Wait, for --timeout at most, until so many controllers may fail: between two "
                    "steps of a rolling restart")
       ->check(AtLeast(0, kMaxFailures));
-  status->callback([&context, failures] {
-    context.action = [&context, failures] {
+  const auto until = std::make_shared<std::string>();
+  status
+      ->add_option("--wait", *until,
+                   "Wait, for --timeout or this time, until writes work; healthy: until every "
+                   "controller takes part. 6 if the time runs out")
+      ->expected(0, 1)
+      ->default_str("leader")
+      ->type_name("[{leader,healthy}|TIME]")
+      ->check(ValidateStatusWait);
+  status->callback([&context, failures, until] {
+    context.action = [&context, failures, until] {
+      if (*failures < 0 && !until->empty() && !IsWaitOfWrites(*until)) {
+        return PrintOnceItWorks(context, *until);
+      }
       return *failures < 0 ? Print(context, AskControllers(context))
                            : PrintOnceItTolerates(context, *failures);
     };

@@ -14,7 +14,9 @@ namespace {
 
 struct TopicArgs {
   std::vector<std::string> names;
-  int32_t partitions = 0;  // 0: the server's default
+  std::vector<std::string> ids;
+  bool may_be_done = false;  // --if-not-exists, --if-exists
+  int32_t partitions = 0;    // 0: the server's default
   int32_t replication_factor = 0;
   std::vector<std::string> assignments;
   std::vector<std::string> configs;  // KEY=VALUE
@@ -102,15 +104,23 @@ ExitCode Create(const CommandContext& context, const TopicArgs& args) {
   const auto start = std::chrono::steady_clock::now();
   const Result<v1::CreateTopicsResponse> answer = context.client->CreateTopics(std::move(request));
   const std::string elapsed = ElapsedText(std::chrono::steady_clock::now() - start);
-  const ExitCode exit_code =
-      Finish(context, answer, [&](const v1::CreateTopicsResponse::Result& result) {
+  const ExitCode exit_code = Finish(
+      context, answer,
+      [&](const v1::CreateTopicsResponse::Result& result) {
+        if (result.status().code() != 0) {
+          return fmt::format("topic {} exists already, and stays as it is", result.name());
+        }
         return fmt::format("{} topic {} id={} partitions={} replication-factor={} in {}",
                            args.validate_only ? "would create" : "created", result.name(),
                            result.topic_id(), result.partition_count(), result.replication_factor(),
                            elapsed);
-      });
+      },
+      args.may_be_done ? grpc::StatusCode::ALREADY_EXISTS : grpc::StatusCode::OK);
   if (exit_code == ExitCode::kOk && args.explain && !context.json()) {
     for (const v1::CreateTopicsResponse::Result& result : answer->results()) {
+      if (result.status().code() != 0) {
+        continue;
+      }
       context.out << "\n" << AssignmentsText(result) << "\n";
       PrintExplanation(context, result.explanation());
     }
@@ -124,10 +134,19 @@ ExitCode Delete(const CommandContext& context, const TopicArgs& args) {
   for (const std::string& name : args.names) {
     request.add_topics()->set_name(name);
   }
-  return Finish(context, context.client->DeleteTopics(std::move(request)),
-                [](const v1::DeleteTopicsResponse::Result& result) {
-                  return fmt::format("deleted topic {} id={}", result.name(), result.topic_id());
-                });
+  for (const std::string& id : args.ids) {
+    request.add_topics()->set_topic_id(id);
+  }
+  return Finish(
+      context, context.client->DeleteTopics(std::move(request)),
+      [](const v1::DeleteTopicsResponse::Result& result) {
+        if (result.status().code() != 0) {
+          return fmt::format("there is no topic {}",
+                             result.name().empty() ? result.topic_id() : result.name());
+        }
+        return fmt::format("deleted topic {} id={}", result.name(), result.topic_id());
+      },
+      args.may_be_done ? grpc::StatusCode::NOT_FOUND : grpc::StatusCode::OK);
 }
 
 ExitCode Grow(const CommandContext& context, const TopicArgs& args) {
@@ -177,7 +196,11 @@ ExitCode Get(const CommandContext& context, const TopicArgs& args) {
       args.limit,
       [&](const v1::PageRequest& page) {
         v1::GetTopicRequest request;
-        request.mutable_topic()->set_name(args.names.front());
+        if (args.ids.empty()) {
+          request.mutable_topic()->set_name(args.names.front());
+        } else {
+          request.mutable_topic()->set_topic_id(args.ids.front());
+        }
         *request.mutable_page() = page;
         return context.client->GetTopic(std::move(request));
       },
@@ -223,6 +246,17 @@ void AddName(CLI::App& command, const SharedTopicArgs& args) {
   command.add_option("NAME", args->names, "Name of the topic")->required()->expected(1);
 }
 
+// An id is a valid name as well, so only a flag can tell them apart.
+CLI::Option* AddIdsInsteadOf(CLI::Option* names, CLI::App& command, const SharedTopicArgs& args) {
+  CLI::Option* ids = command.add_option("--id", args->ids, "Id of the topic, instead of its name");
+  command.parse_complete_callback([names, ids] {
+    if (names->empty() && ids->empty()) {
+      throw CLI::RequiredError(names->get_name());
+    }
+  });
+  return ids->excludes(names);
+}
+
 void AddAssignment(CLI::App& command, const SharedTopicArgs& args) {
   command
       .add_option("--assignment", args->assignments,
@@ -260,20 +294,26 @@ void AddTopicCommands(CLI::App& app, CommandContext& context) {
       ->add_option("--min-insync-replicas", args->min_insync_replicas,
                    "In-sync replicas below which others become eligible to lead; default 1")
       ->check(AtLeast(1));
+  create->add_flag("--if-not-exists", args->may_be_done,
+                   "A topic of this name is no error, and stays as it is");
   create->add_flag("--explain", args->explain,
                    "Say why each broker gets replicas or not; with --validate-only: would get");
-  create->add_flag("--validate-only", args->validate_only, "Say what would happen, change nothing");
+  create->add_flag("--validate-only,--dry-run", args->validate_only,
+                   "Say what would happen, change nothing");
 
   CLI::App* list = AddVerb(*topic, context, "list", "List topics by name", {args, List});
   list->add_option("--prefix", args->prefix, "Only names that start with this");
   AddLimit(*list, args);
 
   CLI::App* get = AddVerb(*topic, context, "get", "Show a topic's partitions", {args, Get});
-  AddName(*get, args);
+  AddIdsInsteadOf(get->add_option("NAME", args->names, "Name of the topic")->expected(1), *get,
+                  args)
+      ->expected(1);
   AddLimit(*get, args);
 
   CLI::App* remove = AddVerb(*topic, context, "delete", "Delete topics", {args, Delete});
-  remove->add_option("NAMES", args->names, "Names of the topics")->required();
+  AddIdsInsteadOf(remove->add_option("NAMES", args->names, "Names of the topics"), *remove, args);
+  remove->add_flag("--if-exists", args->may_be_done, "A topic that is not there is no error");
 
   CLI::App* grow = AddVerb(*topic, context, "grow", "Add partitions to a topic", {args, Grow});
   AddName(*grow, args);

@@ -5,6 +5,12 @@ set(here ${CMAKE_CURRENT_LIST_DIR})
 
 install(TARGETS kvorumctl RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR} COMPONENT tool
         EXCLUDE_FROM_ALL)
+foreach(completion "bash;bash-completion/completions;kvorumctl" "zsh;zsh/vendor-completions;_kvorumctl"
+                   "fish;fish/vendor_completions.d;kvorumctl.fish")
+  list(POP_FRONT completion shell folder name)
+  install(FILES ${PROJECT_SOURCE_DIR}/client/cli/shell/kvorumctl.${shell} DESTINATION share/${folder}
+          RENAME ${name} COMPONENT tool EXCLUDE_FROM_ALL)
+endforeach()
 install(FILES ${here}/kvorumd.toml DESTINATION /etc/kvorum COMPONENT daemon EXCLUDE_FROM_ALL)
 install(FILES ${here}/../kvorumd.toml ${here}/../manual.md DESTINATION share/doc/kvorum
         COMPONENT daemon EXCLUDE_FROM_ALL)

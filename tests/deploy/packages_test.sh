@@ -21,7 +21,8 @@ has() {
 has kvorum /usr/bin/kvorumd /lib/systemd/system/kvorum.service /usr/lib/sysusers.d/kvorum.conf \
     /etc/kvorum/kvorumd.toml /usr/share/doc/kvorum/kvorumd.toml /lib/systemd/system/kvorum-backup.timer \
     /usr/lib/kvorum/backup.sh /usr/share/kvorum/prometheus/kvorum.rules.yaml /usr/share/kvorum/grafana/kvorum.json
-has kvorum-client /usr/bin/kvorumctl
+has kvorum-client /usr/bin/kvorumctl /usr/share/bash-completion/completions/kvorumctl \
+    /usr/share/zsh/vendor-completions/_kvorumctl /usr/share/fish/vendor_completions.d/kvorumctl.fish
 has kvorum-dev /usr/include/kvorum-client/client/controller_client.h /usr/lib/cmake/Kvorum/KvorumConfig.cmake \
     /usr/share/kvorum/protos/kvorum/v1/stream.proto
 twice=$(for package in kvorum kvorum-client kvorum-dev; do files "$package"; done | sort | uniq -d)

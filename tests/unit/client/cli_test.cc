@@ -69,7 +69,7 @@ TEST(CliTest, TakesAWrongCommandLineForAUsageError) {
       {"topic", "create", "x", "--assignment", "0:"},
       {"topic", "create", "x", "--assignment", "1,2"},
       {"topic", "list", "--timeout", "5"},
-      {"topic", "list", "--output", "yaml"},
+      {"topic", "list", "--output", "xml"},
       {"watch", "--from", "yesterday"},
       {"topic", "list", "--endpoints", "a:b"},
   };

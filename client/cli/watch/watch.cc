@@ -7,9 +7,13 @@
 #include <string>
 #include <utility>
 
+#include "absl/strings/ascii.h"
 #include "client/cli/cli.h"
+#include "client/cli/watch/selection.h"
+#include "client/cli/watch/start.h"
 #include "client/metadata_watcher.h"
 #include "client/record_text.h"
+#include "client/text/spelling.h"
 
 namespace kvorum::client::cli {
 namespace {
@@ -30,30 +34,51 @@ struct WatchArgs {
   int64_t count = 0;  // 0: no end
   bool all = false;
   std::string duration;  // as --timeout; empty: no end
+  SelectionArgs selection;
+
+  // -1: `from` is none.
+  int64_t offset() const { return ParseWhole(from).value.value_or(-1); }
 };
 
 // Prints what arrives. Owned by Watch; called on the watcher's thread, which alone writes to `out`
 // until the watcher is stopped.
 class Printer : public MetadataListener {
  public:
-  Printer(const CommandContext& context, const WatchArgs& args) : context_(context), args_(args) {}
+  Printer(const CommandContext& context, const WatchArgs& args, WatchSelection selection)
+      : context_(context), args_(args), selection_(std::move(selection)) {}
 
   bool done() const { return done_.load(); }
+  // A snapshot came instead of the commits from --from on. REQUIRES: the watcher is stopped.
+  bool has_missed_start() const { return has_missed_start_; }
 
   void OnReset(const v1::Reset& reset) override {
+    if (is_starting_) {
+      return;
+    }
     Line(context_.json()
              ? fmt::format("{{\"reset\":{}}}", ToJson(reset, /*on_one_line=*/true))
              : Format("- - reset {} {}", v1::Reset::Reason_Name(reset.reason()), reset.message()));
   }
-  void OnSnapshotBegin() override {}
+  void OnSnapshotBegin() override {
+    if (is_starting_ && first_offset_ >= 0) {
+      has_missed_start_ = true;
+      done_.store(true);
+    }
+  }
   std::optional<ApplyError> OnSnapshotRecords(const Records& records) override {
     for (const v1::MetadataRecord& record : records) {
+      if (!selection_.Takes(record) || is_starting_) {
+        continue;
+      }
       Line(context_.json() ? fmt::format("{{\"snapshot\":true,\"record\":{}}}", RecordJson(record))
                            : "- - " + RecordText(record));
     }
     return std::nullopt;
   }
   void OnSnapshotEnd(const v1::Position& position) override {
+    if (std::exchange(is_starting_, false)) {
+      return;
+    }
     Line(context_.json()
              ? fmt::format("{{\"snapshot_end\":{}}}", ToJson(position, /*on_one_line=*/true))
              : fmt::format("{} {} snapshot-end", position.offset(), position.epoch()));
@@ -62,24 +87,28 @@ class Printer : public MetadataListener {
     if (done_.load()) {
       return std::nullopt;
     }
-    int64_t offset = commit.from;
+    is_starting_ = false;
+    int index = 0;
     bool shown = false;
     for (const v1::MetadataRecord& record : commit.records) {
-      if (args_.all || !record.has_no_op()) {
+      const int64_t offset = commit.OffsetOf(index++);
+      if (selection_.Takes(record) && offset >= first_offset_ &&
+          (args_.all || !record.has_no_op())) {
         shown = true;
         Line(context_.json()
                  ? fmt::format("{{\"offset\":{},\"epoch\":{},\"record\":{}}}", offset,
                                commit.to.epoch(), RecordJson(record))
                  : fmt::format("{} {} {}", offset, commit.to.epoch(), RecordText(record)));
       }
-      ++offset;
     }
     if (shown && ++shown_count_ == args_.count) {
       done_.store(true);
     }
     return std::nullopt;
   }
-  void OnBookmark(const v1::Bookmark& /*bookmark*/) override {}
+  void OnBookmark(const v1::Bookmark& /*bookmark*/) override {
+    is_starting_ = is_starting_ && first_offset_ >= 0;
+  }
 
  private:
   // Flushed at once: the reader may be a script that waits for this very line.
@@ -91,6 +120,11 @@ class Printer : public MetadataListener {
 
   const CommandContext& context_;
   const WatchArgs& args_;
+  WatchSelection selection_;
+  const int64_t first_offset_ = args_.offset();
+  // A filtered stream begins with a snapshot even if none was asked for. That one is not shown.
+  bool is_starting_ = args_.from != "snapshot";
+  bool has_missed_start_ = false;
   int64_t shown_count_ = 0;
   std::atomic<bool> done_{false};
 };
@@ -170,15 +204,39 @@ std::optional<CallError> Follow(const CommandContext& context, const WatchArgs& 
   return std::nullopt;
 }
 
-ExitCode Watch(const CommandContext& context, const WatchArgs& args) {
+Result<MetadataWatcherOptions> PrepareStream(const CommandContext& context, const WatchArgs& args,
+                                             WatchSelection& selection) {
   MetadataWatcherOptions options;
   options.subscriber_id = "kvorumctl watch";
-  if (args.from == "now") {
+  if (args.offset() >= 0) {
+    const Result<v1::Position> start = FindWatchStart(context, args.offset());
+    if (!start.ok()) {
+      return start.error();
+    }
+    options.resume_from = *start;
+    if (const std::optional<CallError> error = selection.LookUpTopics(context)) {
+      return *error;
+    }
+  } else if (!selection.is_all()) {
+    options.filter = selection.ToFilter();
+    if (const std::optional<CallError> fault = FindTextFault(options.filter)) {
+      return *fault;
+    }
+  } else if (args.from == "now") {
     const Result<v1::DescribeQuorumResponse> answer = context.client->DescribeQuorum({});
     if (!answer.ok()) {
-      return context.Fail(answer.error());
+      return answer.error();
     }
     options.resume_from = answer->header().applied();
+  }
+  return options;
+}
+
+ExitCode Watch(const CommandContext& context, const WatchArgs& args) {
+  WatchSelection selection(args.selection);
+  const Result<MetadataWatcherOptions> options = PrepareStream(context, args, selection);
+  if (!options.ok()) {
+    return context.Fail(options.error());
   }
   sigset_t signals;
   sigset_t before;
@@ -186,8 +244,8 @@ ExitCode Watch(const CommandContext& context, const WatchArgs& args) {
   sigaddset(&signals, SIGINT);
   sigaddset(&signals, SIGTERM);
   pthread_sigmask(SIG_BLOCK, &signals, &before);
-  Printer printer(context, args);
-  MetadataWatcher watcher(context.endpoints, std::move(options), printer);
+  Printer printer(context, args, std::move(selection));
+  MetadataWatcher watcher(context.endpoints, *options, printer);
   watcher.Start();
   const std::optional<CallError> problem = Follow(context, args, signals, printer, watcher);
   watcher.Stop();
@@ -195,6 +253,13 @@ ExitCode Watch(const CommandContext& context, const WatchArgs& args) {
     context.out.setstate(std::ios::badbit);  // as if there had been something to write
   }
   pthread_sigmask(SIG_SETMASK, &before, nullptr);
+  if (printer.has_missed_start()) {
+    return context.Refuse(
+        "the controller does not stream from that offset: it is too far back, the controller is "
+        "older than this program, or authorization is "
+        "on; 'kvorumctl history' shows what changed",
+        ExitCode::kNotFound);
+  }
   return problem.has_value() ? context.Fail(*problem) : ExitCode::kOk;
 }
 
@@ -206,9 +271,20 @@ void AddWatchCommand(CLI::App& app, CommandContext& context) {
       "Show committed changes as they come: offset, epoch, record. Ends with Ctrl-C, and when no "
       "controller has streamed them for --timeout");
   const auto args = std::make_shared<WatchArgs>();
-  watch->add_option("--from", args->from, "snapshot (all there is, then changes) or now")
-      ->transform(CLI::IsMember({"snapshot", "now"}, CLI::ignore_case))
+  watch
+      ->add_option(
+          "--from", args->from,
+          "snapshot (all there is, then changes), now, or the offset of the first change to show")
+      ->type_name("{snapshot,now}|OFFSET")
+      ->transform([](const std::string& text) {
+        if (!IsSameWord(text, "snapshot") && !IsSameWord(text, "now") &&
+            ParseWhole(text).value.value_or(-1) < 0) {
+          throw CLI::ValidationError(text + " is not snapshot, now or an offset");
+        }
+        return absl::AsciiStrToLower(text);
+      })
       ->capture_default_str();
+  AddSelectionFlags(*watch, args->selection);
   watch->add_option("--count", args->count, "Stop after this many commits; 0: never")
       ->check(AtLeast(0, std::numeric_limits<int64_t>::max()));
   watch->add_flag("--all", args->all, "Show no-op records, too");

@@ -1,0 +1,27 @@
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "client/cli/cli.h"
+#include "client/text/spelling.h"
+
+namespace kvorum::client::cli {
+
+inline constexpr int kMaxProposedPartitions = 10'000;  // what one request moves
+
+struct ProposalArgs {
+  std::string topic;             // empty: all
+  std::vector<int32_t> without;  // brokers to empty
+  int max_partitions = 1'000;
+};
+
+// Prints the moves that would balance the cluster, and why. Changes nothing.
+ExitCode ProposeMoves(const CommandContext& context, const ProposalArgs& args);
+
+// The moves of a proposal's JSON, or of a file for Kafka's kafka-reassign-partitions, as people
+// type them: "orders:0=4,5,6".
+Reading<std::vector<std::string>> ReadProposedMoves(const std::string& path);
+
+}  // namespace kvorum::client::cli

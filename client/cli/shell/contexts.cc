@@ -1,0 +1,242 @@
+#include "client/cli/shell/contexts.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <cstdlib>
+#include <filesystem>
+#include <map>
+#include <nlohmann/json.hpp>
+
+#include "absl/strings/ascii.h"
+#include "client/cli/input.h"
+#include "client/cli/whole_file.h"
+#include "client/text/utf8.h"
+
+namespace kvorum::client::cli {
+namespace {
+
+// Values by the name of their flag, without the dashes.
+using NamedContext = std::map<std::string, std::string>;
+
+struct ContextsFile {
+  std::string current;  // empty: none
+  std::map<std::string, NamedContext> contexts;
+};
+
+struct ContextArgs {
+  const CLI::App* app = nullptr;
+  std::string name;
+};
+
+// Empty: the user has no home.
+std::filesystem::path ContextsPath() {
+  for (const auto& [variable, below] : {std::pair("XDG_CONFIG_HOME", ""), {"HOME", ".config"}}) {
+    if (const char* folder = std::getenv(variable); folder != nullptr && *folder != '\0') {
+      return std::filesystem::path(folder) / below / "kvorum/contexts.json";
+    }
+  }
+  return {};
+}
+
+// A misspelt name must not turn TLS off, or lead to the default endpoint.
+std::string FindContextFault(const std::string& name, const NamedContext& values,
+                             const CommandContext& context) {
+  for (const auto& [flag, value] : values) {
+    if (!ConnectionValues(context).contains(flag)) {
+      return fmt::format("context {} has {}, which is neither endpoints nor a flag of TLS", name,
+                         flag);
+    }
+    if (!IsUtf8(value)) {
+      return fmt::format("--{} of context {} is not UTF-8", flag, name);
+    }
+  }
+  return values.contains("endpoints") ? "" : fmt::format("context {} needs --endpoints", name);
+}
+
+Reading<ContextsFile> ReadContexts(const CommandContext& context) {
+  const std::string path = ContextsPath();
+  ContextsFile file;
+  if (std::error_code ignored; !std::filesystem::exists(path, ignored)) {
+    return {file, ""};
+  }
+  const Reading<std::string> text = ReadText(path);
+  if (!text.value.has_value()) {
+    return {std::nullopt, text.why};
+  }
+  try {
+    const auto json = nlohmann::json::parse(*text.value);
+    file.current = json.value("current", "");
+    json.at("contexts").get_to(file.contexts);
+  } catch (const nlohmann::json::exception& error) {
+    return {std::nullopt, fmt::format("{}: {}", path, error.what())};
+  }
+  for (const auto& [name, values] : file.contexts) {
+    if (const std::string fault = FindContextFault(name, values, context); !fault.empty()) {
+      return {std::nullopt, fmt::format("{}: {}", path, fault)};
+    }
+  }
+  return {file, ""};
+}
+
+std::string ContextsJson(const ContextsFile& file) {
+  const nlohmann::json json = {{"current", file.current}, {"contexts", file.contexts}};
+  return json.dump(2, ' ', /*ensure_ascii=*/true) + "\n";
+}
+
+std::string NoSuchContext(const std::string& name) {
+  return Format("there is no context {}; see 'kvorumctl context list'", name);
+}
+
+// On the command line, and not by its variable.
+bool IsTyped(const CLI::App& app, const std::string& flag) {
+  const std::vector<CLI::Option*>& typed = app.parse_order();
+  return std::find(typed.begin(), typed.end(), app.get_option("--" + flag)) != typed.end();
+}
+
+// Reads the file under the lock of its next version, so that no other process's change is lost.
+ExitCode ChangeContexts(const CommandContext& context, const std::string& done,
+                        const std::function<ExitCode(ContextsFile&)>& change) {
+  const std::filesystem::path path = ContextsPath();
+  if (path.empty()) {
+    return context.Refuse("contexts are kept below XDG_CONFIG_HOME or HOME; set one of them");
+  }
+  std::error_code ignored;  // Begin says why there is no folder
+  std::filesystem::create_directories(path.parent_path(), ignored);
+  const Reading<std::unique_ptr<WholeFile>> next = WholeFile::Begin(path);
+  if (!next.value.has_value()) {
+    return context.Refuse(next.why, ExitCode::kFailed);
+  }
+  Reading<ContextsFile> file = ReadContexts(context);
+  const ExitCode code = file.value.has_value() ? change(*file.value) : context.Refuse(file.why);
+  if (code != ExitCode::kOk) {
+    return code;
+  }
+  const std::string json = ContextsJson(*file.value);
+  std::string fault = (*next.value)->Write(json);
+  fault = fault.empty() ? (*next.value)->Finish() : fault;
+  if (!fault.empty()) {
+    return context.Refuse(fault, ExitCode::kFailed);
+  }
+  context.out << (context.json() ? json : PlainText(done) + "\n");
+  return ExitCode::kOk;
+}
+
+ExitCode SetContext(const CommandContext& context, const ContextArgs& args) {
+  constexpr size_t kMaxNameBytes = 64;
+  const auto fits = [](char c) {
+    return absl::ascii_isalnum(c) || c == '.' || c == '_' || c == '-';
+  };
+  if (args.name.empty() || args.name.size() > kMaxNameBytes ||
+      !std::all_of(args.name.begin(), args.name.end(), fits)) {
+    return context.Refuse("the name of a context is 1 to 64 of a-z, A-Z, 0-9, '.', '_' and '-'");
+  }
+  return ChangeContexts(context, "saved context " + args.name, [&](ContextsFile& file) {
+    NamedContext& values = file.contexts[args.name];
+    for (const auto& [flag, value] : ConnectionValues(context)) {
+      if (!IsTyped(*args.app, flag)) {
+        continue;
+      }
+      const bool is_path = flag != "endpoints" && flag != "tls-server-name";
+      if (value->empty()) {
+        values.erase(flag);
+      } else {
+        values[flag] = is_path ? std::filesystem::absolute(*value).string() : *value;
+      }
+    }
+    const std::string fault = FindContextFault(args.name, values, context);
+    return fault.empty() ? ExitCode::kOk : context.Refuse(fault);
+  });
+}
+
+ExitCode UseContext(const CommandContext& context, const ContextArgs& args) {
+  if (args.app->count("--endpoints") + args.app->count("--context") > 0) {
+    context.err << "note: KVORUM_ENDPOINTS and KVORUM_CONTEXT go before the current context\n";
+  }
+  const std::string done = args.name.empty() ? "using no context" : "using context " + args.name;
+  return ChangeContexts(context, done, [&](ContextsFile& file) {
+    file.current = args.name;
+    return args.name.empty() || file.contexts.contains(args.name)
+               ? ExitCode::kOk
+               : context.Refuse(NoSuchContext(args.name), ExitCode::kNotFound);
+  });
+}
+
+ExitCode DeleteContext(const CommandContext& context, const ContextArgs& args) {
+  return ChangeContexts(context, "deleted context " + args.name, [&](ContextsFile& file) {
+    if (file.current == args.name) {
+      file.current.clear();
+    }
+    return file.contexts.erase(args.name) > 0
+               ? ExitCode::kOk
+               : context.Refuse(NoSuchContext(args.name), ExitCode::kNotFound);
+  });
+}
+
+ExitCode ListContexts(const CommandContext& context, const ContextArgs& /*args*/) {
+  const Reading<ContextsFile> file = ReadContexts(context);
+  if (!file.value.has_value()) {
+    return context.Refuse(file.why);
+  }
+  if (context.json()) {
+    context.out << ContextsJson(*file.value);
+    return ExitCode::kOk;
+  }
+  Table table({"NAME", "ENDPOINTS", "TLS"});
+  for (const auto& [name, values] : file.value->contexts) {
+    std::string tls;
+    for (const auto& [flag, value] : values) {
+      tls += flag == "endpoints" ? "" : fmt::format("--{}={} ", flag, value);
+    }
+    table.Add({name + (name == file.value->current ? "*" : ""), values.at("endpoints"),
+               tls.empty() ? "-" : tls});
+  }
+  table.Print(context.out);
+  return ExitCode::kOk;
+}
+
+}  // namespace
+
+std::string ApplyNamedContext(const CLI::App& app, CommandContext& context) {
+  std::string& name = context.context_name;
+  if (context.is_offline || (name.empty() && app.count("--endpoints") > 0)) {
+    return "";
+  }
+  Reading<ContextsFile> file = ReadContexts(context);
+  if (!file.value.has_value()) {
+    return file.why;
+  }
+  if (name.empty() && app.count("--context") > 0) {
+    return "--context is empty";  // a script's unset variable must not mean another cluster
+  }
+  name = name.empty() ? file.value->current : name;
+  const auto named = file.value->contexts.find(name);
+  if (named == file.value->contexts.end()) {
+    return name.empty() ? "" : NoSuchContext(name);
+  }
+  for (const auto& [flag, value] : ConnectionValues(context)) {
+    if (!IsTyped(app, flag)) {
+      *value = named->second[flag];
+    }
+  }
+  return "";
+}
+
+void AddContextCommands(CLI::App& app, CommandContext& context) {
+  CLI::App* noun = app.add_subcommand("context", "Names for clusters: their endpoints and TLS");
+  noun->require_subcommand(1);
+  noun->callback([&context] { context.is_offline = true; });
+  const auto args = std::make_shared<ContextArgs>();
+  args->app = &app;
+  for (CLI::App* verb :
+       {AddVerb(*noun, context, "set", "Save the --endpoints and --tls-* flags given, under a name",
+                SetContext, args),
+        AddVerb(*noun, context, "use", "Make one the current context; \"\": none", UseContext,
+                args),
+        AddVerb(*noun, context, "delete", "Forget a context", DeleteContext, args)}) {
+    verb->add_option("NAME", args->name, "Name of the context")->required();
+  }
+  AddVerb(*noun, context, "list", "List them; * marks the current one", ListContexts, args);
+}
+
+}  // namespace kvorum::client::cli
