@@ -36,6 +36,7 @@ inline void AddNouns(CLI::App& app, CommandContext& context) {
   KVORUM_NOUN(AddTlsCommands);
   KVORUM_NOUN(AddWhoAmICommand);
   KVORUM_NOUN(AddBundleCommand);
+  KVORUM_NOUN(AddBenchCommand);
   KVORUM_NOUN(AddContextCommands);
   KVORUM_NOUN(AddCompletionCommand);
 }
