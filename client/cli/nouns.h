@@ -22,6 +22,7 @@ inline void AddNouns(CLI::App& app, CommandContext& context) {
   KVORUM_NOUN(AddTopicCommands);
   KVORUM_NOUN(AddPartitionCommands);
   KVORUM_NOUN(AddEntryCommands);
+  KVORUM_NOUN(AddImportCommand);
   KVORUM_NOUN(AddSessionCommands);
   KVORUM_NOUN(AddLockCommands);
   KVORUM_NOUN(AddConfigCommands);

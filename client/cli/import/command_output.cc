@@ -1,0 +1,66 @@
+#include "client/cli/import/command_output.h"
+
+#include <fcntl.h>
+#include <poll.h>
+#include <sys/prctl.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include <array>
+
+#include "client/cli/input.h"
+
+namespace kvorum::client::cli {
+
+CommandOutput::CommandOutput(const std::string& command) {
+  // No shell stays in between, so that the signal reaches the command; env takes NAME=VALUE.
+  const std::string script = "exec env " + command;
+  std::array<int, 2> ends{};
+  if (::pipe2(ends.data(), O_CLOEXEC) != 0) {
+    return;
+  }
+  pid_ = ::fork();
+  if (pid_ == 0) {
+    ::prctl(PR_SET_PDEATHSIG, SIGKILL);
+    ::signal(SIGPIPE, SIG_DFL);
+    ::dup2(ends[1], STDOUT_FILENO);
+    ::execl("/bin/sh", "sh", "-c", script.c_str(), nullptr);
+    ::_exit(1);
+  }
+  ::close(ends[1]);
+  fd_ = ends[0];
+}
+
+CommandOutput::~CommandOutput() {
+  if (pid_ > 0) {
+    ::kill(pid_, SIGKILL);
+    ::waitpid(pid_, nullptr, 0);
+  }
+  if (fd_ >= 0) {
+    ::close(fd_);
+  }
+}
+
+std::optional<std::string> CommandOutput::NextLine(const StopSignals& stop) {
+  constexpr int kLookEveryMs = 50;  // the signal may have gone to another thread
+  size_t searched = 0;
+  while (fd_ >= 0 && !stop.raised() && searched <= kMaxInputBytes) {
+    if (const size_t end = unread_.find('\n', searched); end != std::string::npos) {
+      std::string line = unread_.substr(0, end);
+      unread_.erase(0, end + 1);
+      return line;
+    }
+    searched = unread_.size();
+    if (pollfd readable{.fd = fd_, .events = POLLIN}; ::poll(&readable, 1, kLookEveryMs) > 0) {
+      std::array<char, 65536> piece;
+      const ssize_t size = ::read(fd_, piece.data(), piece.size());
+      if (size <= 0) {
+        break;
+      }
+      unread_.append(piece.data(), size);
+    }
+  }
+  return std::nullopt;
+}
+
+}  // namespace kvorum::client::cli

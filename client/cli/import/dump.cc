@@ -1,0 +1,136 @@
+#include "client/cli/import/dump.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <cstdlib>
+#include <nlohmann/json.hpp>
+#include <sstream>
+#include <stdexcept>
+
+#include "absl/strings/escaping.h"
+#include "client/text/utf8.h"
+
+namespace kvorum::client::cli {
+namespace {
+
+// The readers throw, as the JSON library does; TryReading turns both into a Reading.
+void RefuseDumpIf(bool is_wrong, const char* why) {
+  if (is_wrong) {
+    throw std::invalid_argument(why);
+  }
+}
+
+Reading<ForeignDump> TryReading(ForeignDump (*read)(std::string_view), std::string_view text) {
+  constexpr size_t kMaxCauseBytes =
+      200;  // the library quotes the token, which may be a whole value
+  try {
+    return {read(text), ""};
+  } catch (const nlohmann::json::exception& error) {
+    return {std::nullopt, fmt::format("it is not etcdctl's JSON, or cut off: {}",
+                                      CutText(error.what(), kMaxCauseBytes))};
+  } catch (const std::invalid_argument& error) {
+    return {std::nullopt, error.what()};
+  }
+}
+
+std::string FromBase64(const std::string& text) {
+  std::string bytes;
+  RefuseDumpIf(!absl::Base64Unescape(text, &bytes), "a key or value is not base64");
+  return bytes;
+}
+
+ForeignKey ReadEtcdKey(const nlohmann::json& pair) {
+  return {.key = FromBase64(pair.at("key").get<std::string>()),
+          .value = FromBase64(pair.value("value", "")),
+          .is_ephemeral = pair.value("lease", int64_t{0}) != 0,
+          .revision = pair.value("mod_revision", int64_t{0})};
+}
+
+ForeignDump ReadEtcdHeader(const nlohmann::json& header) {
+  const auto revision = header.at("revision").get<int64_t>();
+  RefuseDumpIf(revision < 1 || revision == INT64_MAX, "its revision is none of etcd's");
+  return {.source = fmt::format("etcd at revision {}", revision),
+          .etcd_cluster = header.value("cluster_id", uint64_t{0}),
+          .etcd_revision = revision};
+}
+
+ForeignDump ReadEtcdRange(std::string_view text) {
+  auto json = nlohmann::json::parse(text);
+  ForeignDump dump = ReadEtcdHeader(json.at("header"));
+  for (const nlohmann::json& pair : json["kvs"]) {
+    dump.keys.push_back(ReadEtcdKey(pair));
+  }
+  RefuseDumpIf(json.value("more", false) || json.value("count", size_t{0}) > dump.keys.size(),
+               "etcd has more keys than it printed; run etcdctl get without --limit");
+  return dump;
+}
+
+ForeignDump ReadEtcdEvents(std::string_view line) {
+  auto json = nlohmann::json::parse(line);
+  RefuseDumpIf(json.value("CompactRevision", int64_t{0}) != 0,
+               "etcd has compacted the changes since the dump");
+  RefuseDumpIf(json.value("Canceled", false), "etcd has cancelled the watch");
+  ForeignDump dump = ReadEtcdHeader(json.at("Header"));
+  for (const nlohmann::json& event : json["Events"]) {
+    dump.keys.push_back(ReadEtcdKey(event.at("kv")));
+    dump.keys.back().is_deleted = event.value("type", 0) == 1;
+  }
+  return dump;
+}
+
+// Each node is its path on a line, then indented lines "name = value". Lines of a logger may stand
+// anywhere.
+ForeignDump ReadZooKeeperNodes(std::string_view text) {
+  constexpr uint64_t kContainerOwner = uint64_t{1} << 63;  // no session's
+  ForeignDump dump{.source = "ZooKeeper"};
+  std::istringstream lines{std::string(text)};
+  size_t value_count = 0;
+  std::string line;
+  while (std::getline(lines, line) && !line.starts_with("Session Details")) {
+    line.erase(line.find_last_not_of('\r') + 1);
+    const std::string value(Trim(std::string_view(line).substr(line.find('=') + 1)));
+    if (line.starts_with('/')) {
+      dump.keys.push_back({.key = line});
+    } else if (!dump.keys.empty() && line.starts_with("  ephemeralOwner =")) {
+      const uint64_t owner = std::strtoull(value.c_str(), nullptr, 16);
+      dump.keys.back().is_ephemeral = owner != 0 && owner != kContainerOwner;
+    } else if (!dump.keys.empty() && line.starts_with("  data =")) {
+      dump.keys.back().value = FromBase64(value);
+      ++value_count;
+    }
+  }
+  RefuseDumpIf(!lines, "it is cut off: no \"Session Details\" follow the nodes");
+  RefuseDumpIf(value_count != dump.keys.size(), "it lacks the nodes' data; make it with -d");
+  while (std::getline(lines, line)) {
+    if (line.starts_with("Last zxid:")) {
+      dump.source += fmt::format(" at zxid {}", Trim(line.substr(line.find(':') + 1)));
+    }
+  }
+  std::erase_if(dump.keys, [](const ForeignKey& node) {
+    return (node.key == "/" && node.value.empty()) || (node.key + "/").starts_with("/zookeeper/");
+  });
+  return dump;
+}
+
+}  // namespace
+
+Reading<ForeignDump> ParseDump(std::string_view text) {
+  if (Trim(text).starts_with('{')) {
+    return TryReading(ReadEtcdRange, text);
+  }
+  if (const size_t nodes = text.find("ZNode Details"); nodes != std::string_view::npos) {
+    return TryReading(ReadZooKeeperNodes, text.substr(nodes));
+  }
+  return {std::nullopt, fmt::format("{}; give what 'etcdctl get --prefix PREFIX -w json' or "
+                                    "'zkSnapShotToolkit.sh -d SNAPSHOT' prints",
+                                    text.starts_with("SessionTracker dump")
+                                        ? "ZooKeeper's command 'dump' lists sessions, and no data"
+                                        : "it is no dump")};
+}
+
+Reading<ForeignDump> ParseEtcdEvents(std::string_view line) {
+  return TryReading(ReadEtcdEvents, line);
+}
+
+}  // namespace kvorum::client::cli

@@ -1,0 +1,183 @@
+#include <fmt/core.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <array>
+#include <climits>
+
+#include "client/cli/import/etcd_follower.h"
+#include "client/cli/import/import_plan.h"
+#include "client/cli/input.h"
+
+namespace kvorum::client::cli {
+namespace {
+
+// In the order of ImportAction.
+constexpr std::array kImportActionNames = {"create", "update",   "delete", "same",
+                                           "skip",   "conflict", "unfit"};
+
+// Counts all steps. Lists every key that is left out, and in a dry run those that would change.
+void PrintImportPlan(const CommandContext& context, const ImportArgs& args, const ForeignDump& dump,
+                     const ImportPlan& plan) {
+  Table table({"ACTION", "KEY", "WHY"});
+  std::vector<std::string> listed;
+  for (const auto& [key, step] : plan.steps) {
+    if (step.action != ImportAction::kSame && (args.is_dry_run || !plan.changes.contains(key))) {
+      const char* action = kImportActionNames.at(static_cast<size_t>(step.action));
+      table.Add({action, key, step.why});
+      listed.push_back(fmt::format(R"({{"action": "{}", "key": {}, "why": {}}})", action,
+                                   JsonString(key), JsonString(step.why)));
+    }
+  }
+  std::vector<std::string> counts;
+  for (size_t i = 0; i < kImportActionNames.size(); ++i) {
+    const int64_t count = plan.Count(static_cast<ImportAction>(i));
+    counts.push_back(context.json() ? fmt::format("\"{}\": {}", kImportActionNames[i], count)
+                                    : fmt::format("{}={}", kImportActionNames[i], count));
+  }
+  if (context.json()) {
+    context.out << fmt::format(R"({{"source": {}, {}, "keys": [{}]}})", JsonString(dump.source),
+                               fmt::join(counts, ", "), fmt::join(listed, ", "));
+  } else {
+    if (!listed.empty()) {
+      table.Print(context.out);
+    }
+    context.out << fmt::format("{}: {}", PlainText(dump.source), fmt::join(counts, " "));
+  }
+  context.out << std::endl;
+}
+
+// Says what may be a slip in making the dump, which the dump itself cannot show.
+void NoteDoubts(const CommandContext& context, const ForeignDump& dump) {
+  const auto any = [&](auto holds) {
+    return std::any_of(dump.keys.begin(), dump.keys.end(), holds);
+  };
+  if (dump.etcd_revision == 0) {
+    context.err << "note: a snapshot lacks what ZooKeeper has logged since; compare its zxid with "
+                   "that of 'srvr'\n";
+    if (any([](const ForeignKey& k) { return k.key.find('?') != std::string::npos; })) {
+      context.err << "note: some paths have a '?', which Java prints for other letters unless "
+                     "LC_ALL=C.UTF-8\n";
+    }
+  } else if (!dump.keys.empty() && !any([](const ForeignKey& k) { return !k.value.empty(); })) {
+    context.err << "note: all values are empty, as with etcdctl's --keys-only\n";
+  }
+}
+
+ExitCode CheckImportPlan(const CommandContext& context, const ImportPlan& plan) {
+  if (plan.Count(ImportAction::kUnfit) > 0) {
+    return context.Refuse(
+        "some keys fit no entry, so nothing was written; --skip-unfit leaves them out",
+        ExitCode::kFailed);
+  }
+  if (plan.Count(ImportAction::kConflict) > 0) {
+    return context.Refuse(
+        "some entries are in the way, so nothing was written; --overwrite replaces other values",
+        ExitCode::kConflict);
+  }
+  return plan.excess.empty()
+             ? ExitCode::kOk
+             : context.Refuse(
+                   plan.excess +
+                       "; nothing was written: divide the keys by --prefix and --namespace",
+                   ExitCode::kFailed);
+}
+
+Reading<ForeignDump> ReadDumpFile(const ImportArgs& args) {
+  const Reading<std::string> text = ReadText(args.file);
+  if (!text.value.has_value()) {
+    return {std::nullopt, text.why};
+  }
+  Reading<ForeignDump> dump = ParseDump(*text.value);
+  if (!dump.value.has_value()) {
+    return {std::nullopt, fmt::format("{}: {}", args.file == "-" ? "stdin" : args.file, dump.why)};
+  }
+  if (!args.follow.empty() && dump.value->etcd_revision == 0) {
+    return {std::nullopt,
+            "--follow is for etcd; of ZooKeeper import a newer snapshot with --overwrite --prune"};
+  }
+  return dump;
+}
+
+ExitCode ImportEntries(const CommandContext& context, const ImportArgs& args) {
+  const Reading<ForeignDump> dump = ReadDumpFile(args);
+  if (!dump.value.has_value()) {
+    return context.Refuse(dump.why);
+  }
+  v1::ListEntriesRequest request;
+  request.set_namespace_(args.name_space);
+  const Result<v1::ListEntriesResponse> present = ListEntries(context, request, INT_MAX);
+  if (!present.ok()) {
+    return context.Fail(present.error());
+  }
+  const ImportPlan plan = PlanImport(args, *dump.value, *present);
+  PrintImportPlan(context, args, *dump.value, plan);
+  NoteDoubts(context, *dump.value);
+  if (const ExitCode code = CheckImportPlan(context, plan);
+      code != ExitCode::kOk || args.is_dry_run) {
+    return code;
+  }
+  if (const int64_t count = plan.Count(ImportAction::kDelete);
+      count > 0 && !context.Confirm(fmt::format("--prune deletes {} entries", count), args.yes)) {
+    return ExitCode::kFailed;
+  }
+  EntryWriter writer(context, args.name_space);
+  for (const v1::Entry& entry : present->entries()) {
+    const auto step = plan.steps.find(entry.key());
+    const bool is_imported = step != plan.steps.end() && step->second.action != ImportAction::kSkip;
+    if (is_imported || (args.overwrites && !LivesWithSession(entry))) {
+      writer.Adopt(entry);
+    }
+  }
+  const ExitCode code = writer.Write(plan.changes);
+  context.err << fmt::format("{} of {} changes written{}\n", writer.written(), plan.changes.size(),
+                             code == ExitCode::kOk ? "" : "; the same command goes on from there");
+  if (code != ExitCode::kOk || args.follow.empty()) {
+    return code;
+  }
+  const std::vector<ForeignKey>& keys = dump.value->keys;
+  if (std::any_of(keys.begin(), keys.end(), [&](const auto& k) { return k.key == args.until; })) {
+    context.err
+        << "note: the dump has the key of --until already; only its next put ends the import\n";
+  }
+  return FollowEtcd(context, args, *dump.value, writer);
+}
+
+}  // namespace
+
+void AddImportCommand(CLI::App& app, CommandContext& context) {
+  const auto args = std::make_shared<ImportArgs>();
+  CLI::App* verb =
+      AddVerb(*app.get_subcommand("entry"), context, "import",
+              "Copy the keys of an etcd or a ZooKeeper; after a stop the same command goes on",
+              ImportEntries, args);
+  verb->add_option("FILE", args->file,
+                   "What 'etcdctl get --prefix PREFIX -w json' or 'zkSnapShotToolkit.sh -d "
+                   "SNAPSHOT' printed; - is stdin")
+      ->required();
+  verb->add_option("--namespace", args->name_space, "Where to; default: the default one");
+  CLI::Option* prefix =
+      verb->add_option("--prefix", args->prefix, "Only keys that start with this");
+  verb->add_flag("--strip-prefix", args->strips_prefix, "Name the entries without it")
+      ->needs(prefix);
+  verb->add_flag("--dry-run,--validate-only", args->is_dry_run,
+                 "List what would happen, change nothing");
+  verb->add_flag("--overwrite", args->overwrites, "Replace entries that have another value");
+  verb->add_flag("--prune", args->prunes,
+                 "Delete the namespace's entries that the dump lacks; with --prefix only those "
+                 "that could have come by it");
+  verb->add_flag("--skip-unfit", args->skips_unfit,
+                 "Leave out keys and values that no entry can have");
+  verb->add_flag("--yes", args->yes, "Prune without asking");
+  CLI::Option* follow =
+      verb->add_option("--follow", args->follow,
+                       "Then copy the changes that this prints, until Ctrl-C: 'etcdctl watch "
+                       "--prefix PREFIX'; revision and format are added")
+          ->type_name("COMMAND");
+  verb->add_option("--until", args->until,
+                   "End when this key is put in etcd, with all before it copied")
+      ->type_name("KEY")
+      ->needs(follow);
+}
+
+}  // namespace kvorum::client::cli

@@ -1,0 +1,130 @@
+#include "client/cli/import/import_plan.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+
+#include "client/text/utf8.h"
+
+namespace kvorum::client::cli {
+namespace {
+
+// As entry.proto states them. The controllers would refuse only in the middle of an import.
+constexpr size_t kMaxEntryKeySize = 512;
+constexpr size_t kMaxNamespaceEntries = 100'000;
+constexpr size_t kMaxNamespaceSize = size_t{64} << 20;
+
+// C0, DEL, or C1, which UTF-8 writes as 0xc2 and a byte below 0xa0.
+bool HasControlCharacter(const std::string& key) {
+  return std::any_of(key.begin(), key.end(), [](uint8_t c) { return c < 0x20 || c == 0x7f; }) ||
+         std::adjacent_find(key.begin(), key.end(), [](uint8_t a, uint8_t b) {
+           return a == 0xc2 && b < 0xa0;
+         }) != key.end();
+}
+
+void PlanForeignKey(const ImportArgs& args, const std::string& key, const ForeignKey& foreign,
+                    ImportPlan& plan) {
+  const auto [at, is_first] = plan.steps.try_emplace(key);
+  const std::string unfit = is_first ? WhyUnfit(key, foreign.value) : "the dump has it twice";
+  if (foreign.is_ephemeral && is_first) {
+    at->second = {ImportAction::kSkip, "it is ephemeral: its owner writes it anew"};
+  } else if (!unfit.empty()) {
+    at->second = {args.skips_unfit ? ImportAction::kSkip : ImportAction::kUnfit, unfit};
+    plan.changes.erase(key);
+  } else {
+    plan.changes[key] = foreign.value;
+  }
+}
+
+void PlanPresentEntry(const ImportArgs& args, const v1::Entry& entry, ImportPlan& plan) {
+  const std::string& key = entry.key();
+  const auto change = plan.changes.find(key);
+  if (change == plan.changes.end()) {
+    if (args.prunes && (args.strips_prefix || key.starts_with(args.prefix)) &&
+        !plan.steps.contains(key) && !LivesWithSession(entry)) {
+      plan.steps[key] = {ImportAction::kDelete, "the dump does not have it"};
+      plan.changes[key] = std::nullopt;
+    }
+    return;
+  }
+  ImportStep& step = plan.steps[key];
+  if (LivesWithSession(entry)) {
+    step = {ImportAction::kConflict, "the entry lives with a session"};
+  } else if (change->second == entry.value()) {
+    step = {ImportAction::kSame, ""};
+  } else {
+    step = {args.overwrites ? ImportAction::kUpdate : ImportAction::kConflict,
+            "the entry has another value"};
+  }
+  if (step.action != ImportAction::kUpdate) {
+    plan.changes.erase(change);
+  }
+}
+
+std::string FindExcess(const EntryChanges& changes, const v1::ListEntriesResponse& present) {
+  size_t count = 0;
+  size_t bytes = 0;
+  for (const v1::Entry& entry : present.entries()) {
+    if (!changes.contains(entry.key())) {
+      ++count;
+      bytes += entry.key().size() + entry.value().size();
+    }
+  }
+  for (const auto& [key, value] : changes) {
+    if (value.has_value()) {
+      ++count;
+      bytes += key.size() + value->size();
+    }
+  }
+  return count <= kMaxNamespaceEntries && bytes <= kMaxNamespaceSize
+             ? ""
+             : fmt::format("the namespace would have {} entries of {} bytes, and holds {} of {}",
+                           count, bytes, kMaxNamespaceEntries, kMaxNamespaceSize);
+}
+
+}  // namespace
+
+std::optional<std::string> ImportArgs::EntryKeyOf(const std::string& foreign) const {
+  if (!foreign.starts_with(prefix)) {
+    return std::nullopt;
+  }
+  return foreign.substr(strips_prefix ? prefix.size() : 0);
+}
+
+std::string WhyUnfit(const std::string& key, const std::string& value) {
+  if (key.empty() || key.size() > kMaxEntryKeySize) {
+    return fmt::format("its key has {} bytes, not 1 to {}", key.size(), kMaxEntryKeySize);
+  }
+  if (!IsUtf8(key) || HasControlCharacter(key)) {
+    return "its key is not UTF-8, or has a control character";
+  }
+  return std::ssize(value) > kMaxEntryValueSize
+             ? fmt::format("its value has {} bytes, more than {}", value.size(), kMaxEntryValueSize)
+             : "";
+}
+
+bool LivesWithSession(const v1::Entry& entry) {
+  return entry.has_owner() || !entry.session_id().empty();
+}
+
+int64_t ImportPlan::Count(ImportAction action) const {
+  return std::count_if(steps.begin(), steps.end(),
+                       [action](const auto& step) { return step.second.action == action; });
+}
+
+ImportPlan PlanImport(const ImportArgs& args, const ForeignDump& dump,
+                      const v1::ListEntriesResponse& present) {
+  ImportPlan plan;
+  for (const ForeignKey& foreign : dump.keys) {
+    if (const std::optional<std::string> key = args.EntryKeyOf(foreign.key)) {
+      PlanForeignKey(args, *key, foreign, plan);
+    }
+  }
+  for (const v1::Entry& entry : present.entries()) {
+    PlanPresentEntry(args, entry, plan);
+  }
+  plan.excess = FindExcess(plan.changes, present);
+  return plan;
+}
+
+}  // namespace kvorum::client::cli
