@@ -1,0 +1,148 @@
+#!/usr/bin/python3
+"""`kvorumctl entry import`, from what a real etcd and a real ZooKeeper print."""
+import json
+import os
+import shutil
+import socket
+import unittest
+from base64 import b64decode, b64encode
+from pathlib import Path
+
+from quorum import eventually
+from shell_case import ShellCase
+
+ZOOKEEPER_JAR = Path("/usr/share/java/zookeeper.jar")
+ZOOKEEPER = f"java -XX:TieredStopAtLevel=1 -cp {ZOOKEEPER_JAR} org.apache.zookeeper"
+
+
+def made_up_dump(pairs):
+    kvs = [{"key": b64encode(key).decode(), "value": b64encode(value).decode()} for key, value in pairs]
+    return json.dumps({"header": {"revision": 9}, "kvs": kvs})
+
+
+class ImportTest(ShellCase):
+    def entries(self, namespace):
+        listed = self.ask(f"entry list --namespace {namespace} --limit 100000")["entries"]
+        return {entry["key"]: b64decode(entry["value"]) for entry in listed}
+
+    def start_etcd(self):
+        if not shutil.which("etcd"):
+            self.skipTest("no etcd")
+        client, peer = (f"http://{self.quorum._free_address()}" for _ in range(2))
+        etcd = self.quorum.spawn("etcd", "--data-dir", self.id(), "--listen-client-urls", client,
+                                 "--advertise-client-urls", client, "--listen-peer-urls", peer,
+                                 "--initial-advertise-peer-urls", peer, "--initial-cluster", f"default={peer}")
+        self.addCleanup(etcd.kill)
+        etcd.expect("serving insecure client requests")
+        os.environ["ETCDCTL_ENDPOINTS"] = client
+
+    def test_etcd_is_copied_and_nothing_is_lost_unasked(self):
+        self.start_etcd()
+        self.sh(r"""printf '\0\377' | etcdctl put /a/bytes; etcdctl put /a/ü ''; etcdctl put $'/a/bad\e' 1
+                    etcdctl put /a/leased 1 --lease $(etcdctl lease grant 600 | cut -d' ' -f2); etcdctl put /b 1
+                    etcdctl get --prefix / -w json > dump""")
+        run = "entry import dump --namespace e --prefix /a/"
+        self.assertRegex(self.ctl(run, 1), r"unfit +/a/bad\\x1b")
+        run += " --skip-unfit"
+        self.assertRegex(self.ctl(f"{run} --dry-run"), "create +/a/bytes")
+        self.assertEqual(self.entries("e"), {})
+        for key in ("/a/bytes", "/a/stale", "mine"):
+            self.ctl(f"entry put --namespace e {key} x")
+        self.ctl(f"{run} --prune", 4)
+        self.assertEqual(set(self.entries("e").values()), {b"x"})
+        self.assertIn("create=1 update=1 delete=1 same=0 skip=2", self.ctl(f"{run} --overwrite --prune"))
+        self.assertEqual(self.entries("e"), {"/a/bytes": b"\0\xff", "/a/ü": b"", "mine": b"x"})
+        self.assertEqual(self.ask(run)["same"], 2)
+        self.assertIn("--limit", self.sh("etcdctl get --prefix / --limit 1 -w json | kvorumctl entry import -", 2))
+
+    def test_etcd_is_followed_until_the_switch(self):
+        self.start_etcd()
+        dump = "etcdctl get --prefix /a/ -w json > dump"
+        run = ["kvorumctl", "entry", "import", "dump", "--namespace=f", "--prefix=/a/", "--strip-prefix",
+               "--follow", "etcdctl watch --prefix /a/"]
+        self.sh(f"etcdctl put /a/1 1; {dump}; etcdctl put /a/between 1")
+        follower = self.quorum.spawn(*run)
+        eventually(lambda: "between" in self.entries("f"), follower)
+        self.quorum.nodes[1].kill()
+        self.sh("etcdctl txn", stdin="\nput /a/2 2\ndel /a/1\n\n\n")
+        self.quorum.start(1)
+        eventually(lambda: self.entries("f") == {"between": b"1", "2": b"2"}, follower)
+        self.assertEqual(self.ask("history --kind entry --limit 1")["commits"][0]["change_count"], 2)
+        follower.popen.terminate()
+        self.assertEqual(follower.wait(), 0)
+
+        run += ["--overwrite", "--prune", "--until=/a/done"]
+        self.sh(f"etcdctl del /a/between; {dump}")
+        follower = self.quorum.spawn(*run)
+        follower.expect("following")
+        self.sh("kvorumctl entry put --namespace f 2 early; etcdctl put /a/2 3")
+        self.assertEqual((follower.wait(), self.entries("f")), (4, {"2": b"early"}))
+
+        self.sh("etcdctl put /a/done 1; etcdctl put /a/late 1")
+        self.assertEqual((self.quorum.spawn(*run).wait(), self.entries("f")), (0, {"2": b"3", "done": b"1"}))
+        self.sh("etcdctl compact 8")
+        follower = self.quorum.spawn(*run)
+        follower.expect("etcd has compacted")
+        self.assertEqual(follower.wait(), 1)
+
+    def test_it_goes_on_after_a_kill(self):
+        pairs = {b"%05d" % i: b"v" * (65536 if i < 70 else 1) for i in range(3000)}
+        Path("many").write_text(made_up_dump(pairs.items()))
+        # A broker that applies nothing holds the import up behind its first commit.
+        broker = self.quorum.spawn("demo_broker", "--id", "1", "--print-updates", "0")
+        eventually(lambda: any(not b["fenced"] for b in self.ask("broker list")["brokers"]))
+        self.sh(f"kill -STOP {broker.popen.pid}")
+        first = self.quorum.spawn("kvorumctl", "entry", "import", "many", "--namespace=m", "--wait=applied")
+        eventually(lambda: self.ask("entry list --namespace m --limit 1 --keys-only")["entries"], first)
+        first.kill()
+        broker.kill()
+        second = self.ask("entry import many --namespace m")
+        self.assertTrue(second["same"] and second["create"], second)
+        self.assertEqual(self.entries("m"), {key.decode(): value for key, value in pairs.items()})
+
+    def test_what_is_no_whole_dump_changes_nothing(self):
+        run = "entry import - --namespace bad"
+        good = made_up_dump([(b"k", b"v")])
+        for text in ("", "k\nv\n", "{}", good[:-1], good * 2, good.replace("dg==", "?"), '{"a":' * 100_000):
+            self.ctl(run, 2, text)
+        for pair in ((b"k", b"2"), (b"x" * 513, b""), (b"\xff", b""), (b"\xc2\x85", b""), (b"x", bytes(65537))):
+            self.assertIn("unfit=1", self.ctl(run, 1, made_up_dump([(b"k", b"v"), pair])))
+        self.assertIn("cannot read", self.ctl("entry import .", 2))
+        self.assertEqual(self.entries("bad"), {})
+
+    def start_zookeeper(self, port):
+        def serves():
+            try:
+                with socket.create_connection(("127.0.0.1", port), timeout=2) as connection:
+                    connection.sendall(b"srvr")
+                    return "Zxid" in connection.makefile().read()
+            except OSError:
+                return False
+
+        config = Path("zoo.cfg").resolve()
+        config.write_text(f"dataDir={config.parent}/zoo\nclientPort={port}\nclientPortAddress=127.0.0.1\n"
+                          "admin.enableServer=false\n")
+        server = self.quorum.spawn(*f"{ZOOKEEPER}.server.ZooKeeperServerMain".split(), config)
+        eventually(serves, server)
+        return server
+
+    @unittest.skipUnless(ZOOKEEPER_JAR.exists(), "no ZooKeeper")
+    def test_a_snapshot_of_zookeeper_is_copied(self):
+        port = int(self.quorum._free_address().split(":")[1])
+        server = self.start_zookeeper(port)
+        self.sh(f"{ZOOKEEPER}.ZooKeeperMain -server 127.0.0.1:{port}", stdin='create /app\ncreate /app/ü "a = b"\n'
+                "create -e /app/ephemeral 1\ncreate -c /box 2\ncreate /zookeepers 3\n")
+        server.kill()
+        self.start_zookeeper(port).kill()  # it makes a snapshot when it starts
+        formatter = f"{ZOOKEEPER}.server.SnapshotFormatter -d $(ls -t zoo/version-2/snapshot.* | head -1)"
+        dump = self.sh(f"{formatter} 2>&1")
+        run = "entry import - --namespace z"
+        self.assertIn("with -d", self.ctl(run, 2, self.sh(formatter.replace(" -d", ""))))
+        self.assertIn("cut off", self.ctl(run, 2, dump[:dump.index("/box")]))
+        self.assertRegex(self.ctl(run, stdin=dump), "skip +/app/ephemeral")
+        self.assertEqual(self.entries("z"), {"/app": b"", "/app/ü": b"a = b", "/box": b"2", "/zookeepers": b"3"})
+        self.assertIn("same=4", self.ctl(run, stdin=dump.replace("\n", "\r\n")))
+
+
+if __name__ == "__main__":
+    unittest.main()
