@@ -174,7 +174,8 @@ std::string QuotaEntityOf(const Record& record) {
   return entity.SerializeAsString();
 }
 
-// The share of what `record` tells of, which must be one of those that a snapshot consists of.
+// The share of what `record` tells of, which must be one of those that a stream's snapshot consists
+// of.
 inline uint64_t DigestOf(const v1::MetadataRecord& record) {
   switch (record.record_case()) {
     case v1::MetadataRecord::kRegisterBroker:
@@ -201,7 +202,8 @@ inline uint64_t DigestOf(const v1::MetadataRecord& record) {
     case v1::MetadataRecord::kProducerIds:
       return HashProducerIds(record.producer_ids().next_producer_id());
     default:
-      return 0;  // tells of no thing
+      // A thing that one record sets as a whole needs no hash of its own.
+      return EntityHash('r').Add(record.SerializeAsString()).Finish();
   }
 }
 

@@ -19,6 +19,8 @@
 
 namespace kvorum {
 
+class Needs;
+
 // Soft state of the active controller about brokers, never in records (KIP-631). Implemented by the
 // controller; loop thread only.
 class BrokerLiveness {

@@ -8,11 +8,15 @@
 #include "kvorum/v1/record.pb.h"
 
 namespace kvorum {
+namespace v1 {
+class ThingChange;
+}
 
 // What a domain is to the others: an image, which is all of its state. Immutable once shared (held
 // as shared_ptr<const Image>); any thread. It has a `Replay(record, offset)` for each kind of
 // record of its own; a record that can't apply means a corrupt log or a bug, and ends the process.
-// Only an ImageDelta has an image that is not const.
+// Only an ImageDelta has an image that is not const. Beside it stands a `ChangeOf(record)` for each
+// kind, which says for histories what the record did (thing_change.h).
 template <typename Image>
 concept Domain = std::default_initializable<Image> && std::copyable<Image> &&
     requires(const Image image, typename Image::Cursor cursor, v1::MetadataRecord record) {

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <utility>
 
@@ -93,12 +94,27 @@ enum MetadataLevel : int32_t {
 inline constexpr int32_t kMinMetadataLevel = kFirstLevel;
 inline constexpr int32_t kMaxMetadataLevel = 5;
 
+// What a cluster may hold from each level on, from the first: a downgrade below it would lose that.
+inline constexpr std::array kHeldFromLevel = {
+    "brokers, topics, partitions, entries",
+    "configs, quotas, access control, credentials, producer ids, features, entries with a "
+    "namespace or an owner",
+    "",
+    "moves of replicas whose target was changed, configs that only brokers know, access control of "
+    "entries",
+    "sessions, the numbers of locks",
+};
+static_assert(kHeldFromLevel.size() == kMaxMetadataLevel);
+
 // What is so of a kind of record.
 struct RecordTraits {
   // The level that has it. Fields that came later have theirs in metadata_level.h.
   int32_t since = kFirstLevel;
   // For controllers only: replicated and in their snapshots, never on a stream.
   bool is_private = false;
+  // The right on the cluster with which others than brokers may subscribe to it. Without one only
+  // brokers may, unless publish/subscription_rights.cc has a rule for its kind.
+  v1::AclOperation seen_with = v1::ACL_OPERATION_UNSPECIFIED;
 };
 
 constexpr RecordTraits TraitsOf(v1::MetadataRecord::RecordCase kind) {
@@ -117,15 +133,17 @@ constexpr RecordTraits TraitsOf(v1::MetadataRecord::RecordCase kind) {
       return {.since = kFirstLevel};
     case v1::MetadataRecord::kConfig:
     case v1::MetadataRecord::kRemoveConfig:
-    case v1::MetadataRecord::kClientQuota:
-    case v1::MetadataRecord::kRemoveClientQuota:
-    case v1::MetadataRecord::kAccessControlEntry:
-    case v1::MetadataRecord::kRemoveAccessControlEntry:
     case v1::MetadataRecord::kUserScramCredential:
     case v1::MetadataRecord::kRemoveUserScramCredential:
     case v1::MetadataRecord::kFeatureLevel:
-    case v1::MetadataRecord::kProducerIds:
       return {.since = kSettingsLevel};
+    case v1::MetadataRecord::kClientQuota:
+    case v1::MetadataRecord::kRemoveClientQuota:
+      return {.since = kSettingsLevel, .seen_with = v1::ACL_OPERATION_DESCRIBE_CONFIGS};
+    case v1::MetadataRecord::kAccessControlEntry:
+    case v1::MetadataRecord::kRemoveAccessControlEntry:
+    case v1::MetadataRecord::kProducerIds:
+      return {.since = kSettingsLevel, .seen_with = v1::ACL_OPERATION_DESCRIBE};
     case v1::MetadataRecord::kCompletedRequest:
     case v1::MetadataRecord::kExpireRequests:
       return {.since = kFirstLevel, .is_private = true};

@@ -24,4 +24,7 @@ std::string ToLogText(const v1::ThingChange& change);
 //   principal="User:alice" address="10.0.0.7"; empty ones where nobody is known (nullptr).
 std::string ToLogText(const Caller* caller);
 
+// For the ChangeOf of a domain.
+v1::ThingChange MakeChange(v1::ThingKind kind, v1::ThingChange::Effect effect, std::string name);
+
 }  // namespace kvorum

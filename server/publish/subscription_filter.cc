@@ -6,6 +6,7 @@
 #include <map>
 #include <utility>
 
+#include "client/text/record_kind.h"
 #include "client/text/utf8.h"
 #include "server/base/crc32c.h"
 #include "server/base/errors.h"
@@ -23,25 +24,6 @@ constexpr int kMaxTopicNames = 1'000;
 constexpr int kMaxTopicPrefixes = 100;
 constexpr int kMaxTopicIds = 1'000;
 constexpr int kMaxEntryRanges = 100;
-
-// "remove_entry" and "entry_change" are of the kind "entry".
-std::string KindOfField(std::string name) {
-  if (name == "no_op") {
-    return "";
-  }
-  if (name.find("broker") != std::string::npos) {
-    return "broker";
-  }
-  constexpr std::string_view kRemove = "remove_";
-  constexpr std::string_view kChange = "_change";
-  if (name.starts_with(kRemove)) {
-    name.erase(0, kRemove.size());
-  }
-  if (name.ends_with(kChange)) {
-    name.erase(name.size() - kChange.size());
-  }
-  return name;
-}
 
 // By the number of the record's field.
 const std::map<int, std::string>& KindsByField() {

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "server/base/errors.h"
+#include "server/metadata/record_visit.h"
 
 namespace kvorum::publish {
 namespace {
@@ -79,6 +80,13 @@ bool NamesSomeOf(std::string_view kind, const v1::SubscribeFilter& filter) {
   return (kind == "topic" && topics > 0) || (kind == "entry" && !filter.entries().empty());
 }
 
+// Those of the record that has the kind's name.
+RecordTraits TraitsOfKind(std::string_view kind) {
+  const auto* field = v1::MetadataRecord::descriptor()->FindFieldByName(std::string(kind));
+  return field == nullptr ? RecordTraits()
+                          : TraitsOf(static_cast<v1::MetadataRecord::RecordCase>(field->number()));
+}
+
 // What it takes to see all of one kind that `filter` lets through. False: nothing is enough.
 bool AddNeedsOfKind(std::string_view kind, const v1::SubscribeFilter& filter,
                     const TopicsImage& topics, Needs& needs) {
@@ -89,10 +97,11 @@ bool AddNeedsOfKind(std::string_view kind, const v1::SubscribeFilter& filter,
     AddOnCluster(v1::ACL_OPERATION_DESCRIBE_CONFIGS, needs);  // a filter by topic lets others pass
   } else if (kind == "entry") {
     AddOnEntries(filter, needs);
-  } else if (kind == "broker" || kind == "access_control_entry" || kind == "producer_ids") {
+  } else if (kind == "broker") {
     AddOnCluster(v1::ACL_OPERATION_DESCRIBE, needs);
-  } else if (kind == "client_quota") {
-    AddOnCluster(v1::ACL_OPERATION_DESCRIBE_CONFIGS, needs);
+  } else if (const v1::AclOperation right = TraitsOfKind(kind).seen_with;
+             right != v1::ACL_OPERATION_UNSPECIFIED) {
+    AddOnCluster(right, needs);
   } else {
     return kind == "feature_level";
   }

@@ -2,7 +2,8 @@
 
 #include <fmt/format.h>
 
-#include <array>
+#include <map>
+#include <type_traits>
 
 #include "kvorum/v1/cluster.pb.h"
 #include "kvorum/v1/diagnosis.pb.h"
@@ -18,26 +19,24 @@
 namespace kvorum {
 namespace {
 
+using SchemaFiles = std::map<std::string, const google::protobuf::FileDescriptor*>;  // by name
+
+template <typename... Requests>
+void AddFilesOf(std::type_identity<std::variant<Requests...>> /*requests*/, SchemaFiles& files) {
+  (files.emplace(Requests::descriptor()->file()->name(), Requests::descriptor()->file()), ...);
+}
+
 // Those that have services.
-std::array<const google::protobuf::FileDescriptor*, 18> Files() {
-  return {v1::CreateAclsRequest::descriptor()->file(),
-          v1::HeartbeatRequest::descriptor()->file(),
-          v1::InitializeRequest::descriptor()->file(),
-          v1::AlterConfigsRequest::descriptor()->file(),
-          v1::AlterUserScramCredentialsRequest::descriptor()->file(),
-          v1::DiagnoseRequest::descriptor()->file(),
-          v1::PutEntryRequest::descriptor()->file(),
-          v1::UpdateFeaturesRequest::descriptor()->file(),
-          v1::TriggerSnapshotRequest::descriptor()->file(),
-          v1::CommitRequest::descriptor()->file(),
-          v1::GetOverviewRequest::descriptor()->file(),
-          v1::AllocateProducerIdsRequest::descriptor()->file(),
-          v1::AddVoterRequest::descriptor()->file(),
-          v1::AlterClientQuotasRequest::descriptor()->file(),
-          v1::VoteRequest::descriptor()->file(),
-          v1::OpenSessionRequest::descriptor()->file(),
-          v1::SubscribeRequest::descriptor()->file(),
-          v1::CreateTopicsRequest::descriptor()->file()};
+SchemaFiles Files() {
+  using OneOfEachOtherFile =
+      std::variant<v1::InitializeRequest, v1::DiagnoseRequest, v1::TriggerSnapshotRequest,
+                   v1::GetOverviewRequest, v1::AddVoterRequest, v1::VoteRequest,
+                   v1::SubscribeRequest>;
+  SchemaFiles files;
+  AddFilesOf(std::type_identity<CommandRequest>(), files);
+  AddFilesOf(std::type_identity<QueryRequest>(), files);
+  AddFilesOf(std::type_identity<OneOfEachOtherFile>(), files);
+  return files;
 }
 
 std::string NameOf(const google::protobuf::MethodDescriptor& method) {
@@ -75,7 +74,7 @@ void VisitMethods(const google::protobuf::FileDescriptor& file, const Visitor& v
 
 absl::Status CheckAccessRules() {
   std::string missing;
-  for (const google::protobuf::FileDescriptor* file : Files()) {
+  for (const auto& [name, file] : Files()) {
     VisitMethods(*file, [&missing](const google::protobuf::MethodDescriptor& method) {
       if (!IsSound(method.options().GetExtension(v1::access))) {
         missing += " " + NameOf(method);

@@ -87,7 +87,8 @@ class Needs {
 };
 
 // Each kind of request has its own, which adds what it names: what the method itself needs is said
-// by its rule. Who adds a request adds one here, or it does not compile.
+// by its rule. Who adds a request adds one, here or beside its Execute or Query, or it does not
+// compile.
 void AppendNeeds(const v1::PutEntryRequest& request, Needs& needs);
 void AppendNeeds(const v1::DeleteEntryRequest& request, Needs& needs);
 void AppendNeeds(const v1::GetEntryRequest& request, Needs& needs);
@@ -122,15 +123,6 @@ inline void AppendNeeds(const v1::ListBrokersRequest&, Needs&) {}
 inline void AppendNeeds(const v1::ElectLeadersRequest&, Needs&) {}
 inline void AppendNeeds(const v1::AlterPartitionReassignmentsRequest&, Needs&) {}
 inline void AppendNeeds(const v1::ListPartitionReassignmentsRequest&, Needs&) {}
-inline void AppendNeeds(const v1::AlterClientQuotasRequest&, Needs&) {}
-inline void AppendNeeds(const v1::DescribeClientQuotasRequest&, Needs&) {}
-inline void AppendNeeds(const v1::CreateAclsRequest&, Needs&) {}
-inline void AppendNeeds(const v1::DeleteAclsRequest&, Needs&) {}
-inline void AppendNeeds(const v1::DescribeAclsRequest&, Needs&) {}
-inline void AppendNeeds(const v1::AlterUserScramCredentialsRequest&, Needs&) {}
-inline void AppendNeeds(const v1::DescribeUserScramCredentialsRequest&, Needs&) {}
-inline void AppendNeeds(const v1::UpdateFeaturesRequest&, Needs&) {}
-inline void AppendNeeds(const v1::DescribeFeaturesRequest&, Needs&) {}
 inline void AppendNeeds(const v1::AddVoterRequest&, Needs&) {}
 inline void AppendNeeds(const v1::RemoveVoterRequest&, Needs&) {}
 inline void AppendNeeds(const v1::UpdateVoterRequest&, Needs&) {}

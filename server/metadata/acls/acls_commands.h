@@ -30,4 +30,9 @@ absl::StatusOr<v1::DescribeAclsResponse> Query(const QueryContext& context,
 inline bool MayGrow(const v1::CreateAclsRequest&, const MetadataImage&) { return true; }
 inline bool MayGrow(const v1::DeleteAclsRequest&, const MetadataImage&) { return false; }
 
+// They name nothing that takes a right of its own (access/needs.h).
+inline void AppendNeeds(const v1::CreateAclsRequest&, Needs&) {}
+inline void AppendNeeds(const v1::DeleteAclsRequest&, Needs&) {}
+inline void AppendNeeds(const v1::DescribeAclsRequest&, Needs&) {}
+
 }  // namespace kvorum

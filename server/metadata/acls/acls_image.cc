@@ -10,6 +10,7 @@
 #include "server/base/check.h"
 #include "server/base/crc32c.h"
 #include "server/metadata/entity_hash.h"
+#include "server/metadata/thing_change.h"
 
 namespace kvorum {
 namespace {
@@ -28,6 +29,20 @@ Uuid CheckedId(const Record& record, Offset offset) {
   KVORUM_CHECK(id.has_value(), "offset {}: {}", offset, record.ShortDebugString());
   KVORUM_CHECK(!id->is_zero(), "offset {}: {}", offset, record.ShortDebugString());
   return *id;
+}
+
+std::string UuidText(const std::string& bytes) {
+  const std::optional<Uuid> id = Uuid::FromBytes(bytes);
+  return id.has_value() ? id->ToString() : std::string();
+}
+
+template <typename Record>
+v1::ThingChange ChangeOfAcl(const Record& record, v1::ThingChange::Effect effect) {
+  v1::ThingChange change = MakeChange(v1::THING_KIND_ACL, effect, UuidText(record.id()));
+  if constexpr (requires { record.binding(); }) {
+    *change.mutable_acl() = record.binding();
+  }
+  return change;
 }
 
 }  // namespace
@@ -124,6 +139,13 @@ EntityId EntityOf(const v1::AccessControlEntryRecord& record) {
                 Hash64(fmt::format("{}/{}", static_cast<int>(binding.resource_type()),
                                    static_cast<int>(binding.pattern_type())),
                        v1::MetadataRecord::kAccessControlEntry));
+}
+
+v1::ThingChange ChangeOf(const v1::AccessControlEntryRecord& record) {
+  return ChangeOfAcl(record, v1::ThingChange::EFFECT_MADE);
+}
+v1::ThingChange ChangeOf(const v1::RemoveAccessControlEntryRecord& record) {
+  return ChangeOfAcl(record, v1::ThingChange::EFFECT_REMOVED);
 }
 
 }  // namespace kvorum

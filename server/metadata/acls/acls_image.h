@@ -82,4 +82,7 @@ struct AclsImage {
 // The access control of a resource pattern.
 EntityId EntityOf(const v1::AccessControlEntryRecord& record);
 
+v1::ThingChange ChangeOf(const v1::AccessControlEntryRecord& record);
+v1::ThingChange ChangeOf(const v1::RemoveAccessControlEntryRecord& record);
+
 }  // namespace kvorum

@@ -11,6 +11,7 @@
 #include "server/base/check.h"
 #include "server/base/crc32c.h"
 #include "server/metadata/entity_hash.h"
+#include "server/metadata/thing_change.h"
 
 namespace kvorum {
 namespace {
@@ -91,6 +92,28 @@ std::string TextOf(const Broker& broker) {
     text += fmt::format(" {}={}-{}", feature.name(), feature.min_level(), feature.max_level());
   }
   return text + "\n";
+}
+
+// Of a registration, or a change of one.
+template <typename Record>
+std::string_view StateOf(const Record& broker) {
+  if (broker.fenced()) {
+    return "fenced";
+  }
+  if (broker.in_controlled_shutdown()) {
+    return "in controlled shutdown";
+  }
+  return broker.drained() ? "drained" : "active";
+}
+
+template <typename Record>
+v1::ThingChange ChangeOfBroker(const Record& record, v1::ThingChange::Effect effect) {
+  v1::ThingChange change =
+      MakeChange(v1::THING_KIND_BROKER, effect, std::to_string(record.broker_id()));
+  if constexpr (requires { record.fenced(); }) {
+    change.set_state(std::string(StateOf(record)));
+  }
+  return change;
 }
 
 }  // namespace
@@ -185,6 +208,16 @@ EntityId EntityOf(const v1::UnregisterBrokerRecord& record) {
 }
 EntityId EntityOf(const v1::BrokerRegistrationChangeRecord& record) {
   return BrokerEntity(record.broker_id());
+}
+
+v1::ThingChange ChangeOf(const v1::RegisterBrokerRecord& record) {
+  return ChangeOfBroker(record, v1::ThingChange::EFFECT_MADE);
+}
+v1::ThingChange ChangeOf(const v1::UnregisterBrokerRecord& record) {
+  return ChangeOfBroker(record, v1::ThingChange::EFFECT_REMOVED);
+}
+v1::ThingChange ChangeOf(const v1::BrokerRegistrationChangeRecord& record) {
+  return ChangeOfBroker(record, v1::ThingChange::EFFECT_CHANGED);
 }
 
 }  // namespace kvorum

@@ -67,4 +67,8 @@ EntityId EntityOf(const v1::RegisterBrokerRecord& record);
 EntityId EntityOf(const v1::UnregisterBrokerRecord& record);
 EntityId EntityOf(const v1::BrokerRegistrationChangeRecord& record);
 
+v1::ThingChange ChangeOf(const v1::RegisterBrokerRecord& record);
+v1::ThingChange ChangeOf(const v1::UnregisterBrokerRecord& record);
+v1::ThingChange ChangeOf(const v1::BrokerRegistrationChangeRecord& record);
+
 }  // namespace kvorum

@@ -7,6 +7,7 @@
 #include "server/base/check.h"
 #include "server/base/crc32c.h"
 #include "server/metadata/entity_hash.h"
+#include "server/metadata/thing_change.h"
 
 namespace kvorum {
 namespace {
@@ -24,6 +25,14 @@ ConfigKey KeyOf(const Record& record) {
 std::string TextOf(v1::ConfigRecord record) {
   record.clear_secret();
   return record.ShortDebugString();
+}
+
+template <typename Record>
+v1::ThingChange ChangeOfConfig(const Record& record, v1::ThingChange::Effect effect) {
+  v1::ThingChange change = MakeChange(v1::THING_KIND_CONFIG, effect, record.resource_name());
+  change.set_resource_type(record.resource_type());
+  change.set_setting(record.name());
+  return change;
 }
 
 }  // namespace
@@ -97,6 +106,13 @@ EntityId EntityOf(const v1::ConfigRecord& record) {
 }
 EntityId EntityOf(const v1::RemoveConfigRecord& record) {
   return ConfigsEntity(record.resource_type(), record.resource_name());
+}
+
+v1::ThingChange ChangeOf(const v1::ConfigRecord& record) {
+  return ChangeOfConfig(record, v1::ThingChange::EFFECT_SET);
+}
+v1::ThingChange ChangeOf(const v1::RemoveConfigRecord& record) {
+  return ChangeOfConfig(record, v1::ThingChange::EFFECT_REMOVED);
 }
 
 }  // namespace kvorum

@@ -57,4 +57,7 @@ EntityId ConfigsEntity(v1::ConfigResourceType type, std::string_view resource);
 EntityId EntityOf(const v1::ConfigRecord& record);
 EntityId EntityOf(const v1::RemoveConfigRecord& record);
 
+v1::ThingChange ChangeOf(const v1::ConfigRecord& record);
+v1::ThingChange ChangeOf(const v1::RemoveConfigRecord& record);
+
 }  // namespace kvorum

@@ -7,6 +7,7 @@
 #include "server/base/check.h"
 #include "server/base/crc32c.h"
 #include "server/metadata/entity_hash.h"
+#include "server/metadata/thing_change.h"
 
 namespace kvorum {
 namespace {
@@ -23,6 +24,13 @@ CredentialKey CheckedKey(const Record& record, Offset offset) {
   KVORUM_CHECK(record.mechanism() != v1::SCRAM_MECHANISM_UNSPECIFIED,
                "offset {}: no mechanism, user {}", offset, record.user());
   return {record.user(), record.mechanism()};
+}
+
+template <typename Record>
+v1::ThingChange ChangeOfCredential(const Record& record, v1::ThingChange::Effect effect) {
+  v1::ThingChange change = MakeChange(v1::THING_KIND_CREDENTIAL, effect, record.user());
+  change.set_mechanism(record.mechanism());
+  return change;
 }
 
 }  // namespace
@@ -77,6 +85,13 @@ EntityId EntityOf(const v1::UserScramCredentialRecord& record) {
 }
 EntityId EntityOf(const v1::RemoveUserScramCredentialRecord& record) {
   return Hash64(record.user(), v1::MetadataRecord::kUserScramCredential);
+}
+
+v1::ThingChange ChangeOf(const v1::UserScramCredentialRecord& record) {
+  return ChangeOfCredential(record, v1::ThingChange::EFFECT_SET);
+}
+v1::ThingChange ChangeOf(const v1::RemoveUserScramCredentialRecord& record) {
+  return ChangeOfCredential(record, v1::ThingChange::EFFECT_REMOVED);
 }
 
 }  // namespace kvorum

@@ -7,6 +7,7 @@
 #include "server/base/check.h"
 #include "server/base/crc32c.h"
 #include "server/metadata/entity_hash.h"
+#include "server/metadata/thing_change.h"
 
 namespace kvorum {
 namespace {
@@ -67,6 +68,13 @@ std::string OwnerText(const v1::EntryRecord& record) {
   return record.session_id().empty()
              ? ""
              : fmt::format(" session={} lock_number={}", record.session_id(), record.lock_number());
+}
+
+template <typename Record>
+v1::ThingChange ChangeOfEntry(const Record& record, v1::ThingChange::Effect effect) {
+  v1::ThingChange change = MakeChange(v1::THING_KIND_ENTRY, effect, record.key());
+  change.set_namespace_(record.namespace_());
+  return change;
 }
 
 }  // namespace
@@ -148,6 +156,13 @@ EntityId EntityOf(const v1::EntryRecord& record) {
 }
 EntityId EntityOf(const v1::RemoveEntryRecord& record) {
   return Hash64(record.key(), Hash64(record.namespace_(), v1::MetadataRecord::kEntry));
+}
+
+v1::ThingChange ChangeOf(const v1::EntryRecord& record) {
+  return ChangeOfEntry(record, v1::ThingChange::EFFECT_SET);
+}
+v1::ThingChange ChangeOf(const v1::RemoveEntryRecord& record) {
+  return ChangeOfEntry(record, v1::ThingChange::EFFECT_REMOVED);
 }
 
 }  // namespace kvorum

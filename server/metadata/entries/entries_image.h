@@ -87,6 +87,9 @@ struct EntriesImage {
 EntityId EntityOf(const v1::EntryRecord& record);
 EntityId EntityOf(const v1::RemoveEntryRecord& record);
 
+v1::ThingChange ChangeOf(const v1::EntryRecord& record);
+v1::ThingChange ChangeOf(const v1::RemoveEntryRecord& record);
+
 // How many entries live with the broker's session. O(result + log).
 size_t CountOwnedEntries(const EntriesImage& image, BrokerId owner);
 

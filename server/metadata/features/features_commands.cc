@@ -114,12 +114,10 @@ absl::Status CheckMetadataLevel(const CommandContext& context, const FeatureItem
     int32_t in_use = MetadataLevelInUse(context.image);
     KVORUM_MUTANT(DowngradeLoses, in_use = item.level());
     if (item.level() < in_use) {
-      return InvalidUpdate(fmt::format(
-          "'{}' {} would lose metadata that only level {} has (configs, quotas, access control, "
-          "credentials, producer ids, features, entries with a namespace or an owner, moves of "
-          "replicas whose target was changed, configs that only brokers know, access control of "
-          "entries, sessions, the numbers of locks); delete it, or cancel them, first",
-          item.name(), item.level(), in_use));
+      return InvalidUpdate(
+          fmt::format("'{}' {} would lose metadata that only level {} has ({}); delete it, or "
+                      "cancel them, first",
+                      item.name(), item.level(), in_use, kHeldFromLevel.at(in_use - 1)));
     }
   }
   return CheckVotersSupport(context.voters(), item);

@@ -9,6 +9,7 @@
 #include "server/base/crc32c.h"
 #include "server/metadata/entity_hash.h"
 #include "server/metadata/metadata_level.h"
+#include "server/metadata/thing_change.h"
 
 namespace kvorum {
 namespace {
@@ -58,6 +59,13 @@ std::string FeaturesImage::ToText() const {
 
 EntityId EntityOf(const v1::FeatureLevelRecord& record) {
   return Hash64(record.name(), v1::MetadataRecord::kFeatureLevel);
+}
+
+v1::ThingChange ChangeOf(const v1::FeatureLevelRecord& record) {
+  return MakeChange(
+      v1::THING_KIND_FEATURE,
+      record.level() == 0 ? v1::ThingChange::EFFECT_REMOVED : v1::ThingChange::EFFECT_SET,
+      record.name());
 }
 
 }  // namespace kvorum

@@ -34,4 +34,6 @@ struct FeaturesImage {
 // A feature.
 EntityId EntityOf(const v1::FeatureLevelRecord& record);
 
+v1::ThingChange ChangeOf(const v1::FeatureLevelRecord& record);
+
 }  // namespace kvorum

@@ -7,6 +7,7 @@
 #include "server/base/check.h"
 #include "server/base/crc32c.h"
 #include "server/metadata/entity_hash.h"
+#include "server/metadata/thing_change.h"
 
 namespace kvorum {
 
@@ -37,6 +38,11 @@ std::string ProducerIdsImage::ToText() const {
 
 EntityId EntityOf(const v1::ProducerIdsRecord&) {
   return Hash64("", v1::MetadataRecord::kProducerIds);
+}
+
+v1::ThingChange ChangeOf(const v1::ProducerIdsRecord& record) {
+  return MakeChange(v1::THING_KIND_PRODUCER_IDS, v1::ThingChange::EFFECT_CHANGED,
+                    std::to_string(record.broker_id()));
 }
 
 }  // namespace kvorum

@@ -32,6 +32,8 @@ struct ProducerIdsImage {
 // All producer ids.
 EntityId EntityOf(const v1::ProducerIdsRecord& record);
 
+v1::ThingChange ChangeOf(const v1::ProducerIdsRecord& record);
+
 // Turns an image back into its record, if there is one. Borrows the image.
 class ProducerIdsCursor {
  public:

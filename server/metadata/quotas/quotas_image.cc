@@ -8,6 +8,7 @@
 #include "server/base/check.h"
 #include "server/base/crc32c.h"
 #include "server/metadata/entity_hash.h"
+#include "server/metadata/thing_change.h"
 
 namespace kvorum {
 namespace {
@@ -33,6 +34,14 @@ std::string CheckedKey(const Record& record, Offset offset) {
 void Replace(std::shared_ptr<const ClientQuota> quota, QuotasImage& image) {
   const std::string_view key = quota->entity_key;
   image.quotas.Insert(key, std::move(quota));
+}
+
+template <typename Record>
+v1::ThingChange ChangeOfQuota(const Record& record, v1::ThingChange::Effect effect) {
+  v1::ThingChange change = MakeChange(v1::THING_KIND_QUOTA, effect, "");
+  *change.mutable_quota_entity() = record.entity();
+  change.set_setting(record.key());
+  return change;
 }
 
 }  // namespace
@@ -138,6 +147,13 @@ EntityId EntityOf(const v1::ClientQuotaRecord& record) {
 }
 EntityId EntityOf(const v1::RemoveClientQuotaRecord& record) {
   return Hash64(QuotaEntityKey(record.entity()), v1::MetadataRecord::kClientQuota);
+}
+
+v1::ThingChange ChangeOf(const v1::ClientQuotaRecord& record) {
+  return ChangeOfQuota(record, v1::ThingChange::EFFECT_SET);
+}
+v1::ThingChange ChangeOf(const v1::RemoveClientQuotaRecord& record) {
+  return ChangeOfQuota(record, v1::ThingChange::EFFECT_REMOVED);
 }
 
 }  // namespace kvorum

@@ -56,6 +56,9 @@ struct QuotasImage {
 EntityId EntityOf(const v1::ClientQuotaRecord& record);
 EntityId EntityOf(const v1::RemoveClientQuotaRecord& record);
 
+v1::ThingChange ChangeOf(const v1::ClientQuotaRecord& record);
+v1::ThingChange ChangeOf(const v1::RemoveClientQuotaRecord& record);
+
 // Turns an image back into records, by entity and key. Borrows the image.
 class QuotasCursor {
  public:
