@@ -12,6 +12,7 @@
 #include <utility>
 #include <vector>
 
+#include "server/observability/shown_broker_state.h"
 #include "server/runtime/await.h"
 
 namespace kvorum {
@@ -22,11 +23,14 @@ constexpr size_t kMaxObserversShown = 32;
 constexpr size_t kMaxBrokersShown = 200;
 constexpr std::array<std::string_view, 7> kRaftStates = {
     "leader", "follower", "candidate", "prospective", "unattached", "resigned", "observer"};
+constexpr std::array kBrokerStateLabels = {std::pair{ShownBroker::STATE_ACTIVE, "active"},
+                                           std::pair{ShownBroker::STATE_DRAINED, "drained"},
+                                           std::pair{ShownBroker::STATE_FENCED, "fenced"},
+                                           std::pair{ShownBroker::STATE_STOPPING, "stopping"}};
 
 // What only the active controller knows.
 struct ControllerNumbers {
-  std::map<std::string_view, int> brokers{
-      {"active", 0}, {"fenced", 0}, {"drained", 0}, {"stopping", 0}};  // by state
+  std::map<ShownBroker::State, int> brokers;
   std::vector<std::pair<BrokerId, int64_t>> broker_lags;  // of those that have said something
 };
 
@@ -52,16 +56,6 @@ struct PublisherNumbers {
   size_t tail_bytes = 0;
 };
 
-std::string_view StateOf(const Broker& broker) {
-  if (broker.is_drained) {
-    return "drained";  // on purpose, also if it has stopped since
-  }
-  if (broker.is_fenced) {
-    return "fenced";
-  }
-  return broker.in_controlled_shutdown ? "stopping" : "active";
-}
-
 std::optional<ControllerNumbers> AskController(const Node& node) {
   const BrokerLiveness* liveness = node.active_controller().liveness();
   if (liveness == nullptr) {
@@ -70,7 +64,7 @@ std::optional<ControllerNumbers> AskController(const Node& node) {
   ControllerNumbers numbers;
   const MetadataImage& image = *node.committed_image();
   for (const auto& [id, broker] : image.brokers().brokers) {
-    ++numbers.brokers[StateOf(*broker)];
+    ++numbers.brokers[ShownStateOf(*broker)];
     if (const std::optional<Offset> applied = liveness->AppliedOffset(id)) {
       numbers.broker_lags.emplace_back(
           id, std::max<int64_t>(0, image.provenance().end_offset - *applied));
@@ -193,8 +187,8 @@ void AddMetadata(const NodeNumbers& node, MetricPage& page) {
 }
 
 void AddBrokers(ControllerNumbers numbers, MetricPage& page) {
-  for (const auto& [state, count] : numbers.brokers) {
-    page.Add("kvorum_brokers", count, {{"state", std::string(state)}});
+  for (const auto& [state, label] : kBrokerStateLabels) {
+    page.Add("kvorum_brokers", numbers.brokers[state], {{"state", label}});
   }
   const auto id_of = [](BrokerId broker) {
     return MetricPage::Labels{{"broker", std::to_string(broker.value())}};

@@ -16,6 +16,7 @@
 #include <vector>
 
 #include "client/text/utf8.h"
+#include "server/observability/shown_broker_state.h"
 #include "server/runtime/await.h"
 
 namespace kvorum {
@@ -98,17 +99,6 @@ CommitsAnswer AskCommits(NodeRunner& runner, std::span<const v1::ThingKind> kind
                                       &ClientRequests::HandleListCommits);
 }
 
-Overview::Broker::State StateOf(const Broker& broker) {
-  if (broker.is_drained) {
-    return Overview::Broker::STATE_DRAINED;
-  }
-  if (broker.is_fenced) {
-    return Overview::Broker::STATE_FENCED;
-  }
-  return broker.in_controlled_shutdown ? Overview::Broker::STATE_STOPPING
-                                       : Overview::Broker::STATE_ACTIVE;
-}
-
 bool IsAvailable(Overview::Broker::State state) {
   return state == Overview::Broker::STATE_ACTIVE || state == Overview::Broker::STATE_DRAINED;
 }
@@ -124,7 +114,7 @@ struct RankedBroker {
     const bool rejects = news != nullptr && !news->rejection.empty();
     const int64_t applied =
         news != nullptr && news->applied.has_value() ? news->applied->value() : -1;
-    return std::tuple(!rejects, IsAvailable(StateOf(*broker)), load.in_sync - load.replicas,
+    return std::tuple(!rejects, IsAvailable(ShownStateOf(*broker)), load.in_sync - load.replicas,
                       applied, broker->id);
   }
 };
@@ -137,7 +127,7 @@ void AddBrokers(const NodeNews& node, Overview& out) {
     brokers.push_back({broker.get(), has_news ? &*news : nullptr, node.image->topics().LoadOf(id)});
     news += has_news ? 1 : 0;
     out.set_unavailable_broker_count(out.unavailable_broker_count() +
-                                     (IsAvailable(StateOf(*broker)) ? 0 : 1));
+                                     (IsAvailable(ShownStateOf(*broker)) ? 0 : 1));
   }
   out.set_broker_count(static_cast<int32_t>(brokers.size()));
   const size_t shown = std::min(brokers.size(), kMaxBrokers);
@@ -147,7 +137,7 @@ void AddBrokers(const NodeNews& node, Overview& out) {
   for (const RankedBroker& ranked : brokers) {
     Overview::Broker& line = *out.add_brokers();
     line.set_broker_id(ranked.broker->id.value());
-    line.set_state(StateOf(*ranked.broker));
+    line.set_state(ShownStateOf(*ranked.broker));
     if (!ranked.broker->endpoints.empty()) {
       line.set_host(Cut(ranked.broker->endpoints.front().host()));
     }
