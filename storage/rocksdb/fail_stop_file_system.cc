@@ -24,11 +24,20 @@ bool IsDependedOn(std::string_view path) {
 class FailStopFile : public rocksdb::FSWritableFileOwnerWrapper {
  public:
   FailStopFile(std::unique_ptr<rocksdb::FSWritableFile> file, std::string path,
-               const FailStopFileSystem::OnFailure& on_failure)
+               const FailStopFileSystem::OnFailure& on_failure,
+               const FailStopFileSystem::MakeRoom& make_room)
       : FSWritableFileOwnerWrapper(std::move(file)),
         path_(std::move(path)),
-        on_failure_(on_failure) {}
+        on_failure_(on_failure),
+        make_room_(make_room) {}
 
+  void PrepareWrite(size_t offset, size_t size, const IOOptions& options,
+                    IODebugContext* debug) override {
+    if (offset == 0) {
+      make_room_();
+    }
+    FSWritableFileOwnerWrapper::PrepareWrite(offset, size, options, debug);
+  }
   IOStatus Append(const Slice& data, const IOOptions& options, IODebugContext* debug) override {
     return Checked(FSWritableFileOwnerWrapper::Append(data, options, debug));
   }
@@ -54,6 +63,7 @@ class FailStopFile : public rocksdb::FSWritableFileOwnerWrapper {
 
   const std::string path_;
   const FailStopFileSystem::OnFailure on_failure_;
+  const FailStopFileSystem::MakeRoom make_room_;
 };
 
 }  // namespace
@@ -62,9 +72,10 @@ IOStatus FailStopFileSystem::NewWritableFile(const std::string& path,
                                              const rocksdb::FileOptions& options,
                                              std::unique_ptr<rocksdb::FSWritableFile>* result,
                                              IODebugContext* debug) {
+  make_room_();
   IOStatus status = FileSystemWrapper::NewWritableFile(path, options, result, debug);
   if (status.ok() && IsDependedOn(path)) {
-    *result = std::make_unique<FailStopFile>(std::move(*result), path, on_failure_);
+    *result = std::make_unique<FailStopFile>(std::move(*result), path, on_failure_, make_room_);
   }
   return status;
 }

@@ -75,7 +75,12 @@ RocksDbStorage::RocksDbStorage(RocksDbStorageOptions options)
              /*default_cf_ts_sz=*/0) {
   env_ = rocksdb::NewCompositeEnv(std::make_shared<FailStopFileSystem>(
       options_.file_system != nullptr ? options_.file_system : rocksdb::FileSystem::Default(),
-      [this](const absl::Status& status) { ReportFatal(status); }));
+      [this](const absl::Status& status) { ReportFatal(status); },
+      [this] {
+        if (!options_.read_only && !room_.Check().ok()) {
+          room_.ReleaseBallast();
+        }
+      }));
 }
 
 RocksDbStorage::~RocksDbStorage() {
@@ -102,9 +107,6 @@ absl::Status RocksDbStorage::OpenDatabases(bool create) {
   parts.read_only = options_.read_only;
   parts.memtable_bytes = room_.memtable_bytes();
   parts.snapshot_bytes_per_second = options_.snapshot_bytes_per_second;
-  if (!options_.read_only && !room_.Check().ok()) {
-    room_.ReleaseBallast();
-  }
   KVORUM_RETURN_IF_ERROR(CheckWals(parts.env, LogDirectory(options_.data_dir)));
   const std::vector<Database::Family> log_families = {{kMetaFamily, MetaFamilyOptions()},
                                                       {kLogFamily, LogFamilyOptions(parts)}};

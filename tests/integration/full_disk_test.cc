@@ -30,6 +30,8 @@ class FullDiskTest : public ::testing::Test {
     cluster_ = std::make_unique<Cluster>(options);
     cluster_->StartAll();
     ASSERT_GE(cluster_->WaitForLeader(), 0);
+    // Two controllers elect a leader while the third may still be starting, which needs room.
+    ASSERT_TRUE(AwaitConvergence(*cluster_).has_value());
     client_ = cluster_->MakeClient();
   }
 

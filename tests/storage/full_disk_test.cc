@@ -71,6 +71,14 @@ class FullDiskTest : public ::testing::Test {
     return *storage_;
   }
 
+  // Also takes the ballast, or gives it back.
+  DiskSpace Measure() {
+    std::promise<absl::StatusOr<DiskSpace>> space;
+    storage_->MeasureSpace(
+        [&space](absl::StatusOr<DiskSpace> measured) { space.set_value(std::move(measured)); });
+    return space.get_future().get().value();
+  }
+
   TempDir dir_;
   std::unique_ptr<SmallDisk> disk_;
   RocksDbStorageOptions options_;
@@ -144,23 +152,34 @@ TEST_F(FullDiskTest, AStartEndsWithASentenceIfThereIsNoRoom) {
 }
 
 TEST_F(FullDiskTest, TheBallastIsGivenBackAndTakenAgain) {
-  Storage& storage = Open();
-  const auto measure = [&storage] {
-    std::promise<absl::StatusOr<DiskSpace>> space;
-    storage.MeasureSpace(
-        [&space](absl::StatusOr<DiskSpace> measured) { space.set_value(std::move(measured)); });
-    return space.get_future().get().value();
-  };
+  Open();
   const std::string ballast = options_.data_dir + "/ballast";
-  measure();
+  Measure();
   ASSERT_TRUE(std::filesystem::exists(ballast));
   disk_->Fill();
-  const DiskSpace space = measure();
+  const DiskSpace space = Measure();
   EXPECT_FALSE(std::filesystem::exists(ballast));
   EXPECT_GE(space.free_bytes, space.needed_bytes) << "the log can go on";
   disk_->Clear();
-  measure();
+  Measure();
   EXPECT_TRUE(std::filesystem::exists(ballast));
+}
+
+TEST_F(FullDiskTest, TheFirstWriteAfterAStartGetsTheBallast) {
+  Storage& storage = Open();
+  Measure();
+  disk_->Fill();
+  EXPECT_EQ(Write(storage, Entering(Epoch(1), {log_.Append(Epoch(1))})), absl::OkStatus());
+}
+
+TEST_F(FullDiskTest, TheNextWriteAheadLogGetsTheBallast) {
+  Storage& storage = Open();
+  ASSERT_TRUE(Write(storage, Entering(Epoch(1), {log_.Append(Epoch(1))})).ok());
+  Measure();
+  disk_->Fill();
+  for (int i = 0; i < 30; ++i) {  // one and a half memtables
+    ASSERT_EQ(Write(storage, Appending({log_.Append(Epoch(1), 1, 50'000)})), absl::OkStatus()) << i;
+  }
 }
 
 // What retention has removed takes no room, though nothing more is written.
