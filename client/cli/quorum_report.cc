@@ -17,6 +17,8 @@ namespace {
 // A controller that hangs holds the command up for so long at most.
 constexpr std::chrono::milliseconds kNodeTimeout{2000};
 constexpr int kMaxRounds = 4;
+// A leader counts a voter for 1.5 fetch timeouts; this is that time with the default timeout.
+constexpr std::chrono::milliseconds kFetchCountsFor{2250};
 
 ControllerWord AskController(const CommandContext& context, const std::string& endpoint) {
   ControllerWord word;
@@ -129,6 +131,21 @@ auto Knowledge(const v1::DescribeQuorumResponse& answer) {
                     -answer.header().node_id());
 }
 
+// A leader of an early release tells when each voter last fetched, but not how many may fail. A
+// rolling upgrade needs that number while such a controller leads.
+void CountToleranceIfUntold(v1::DescribeQuorumResponse& answer) {
+  if (!answer.active_controller() || answer.has_failures_tolerated_now()) {
+    return;
+  }
+  int heard = 0;
+  for (v1::ReplicaStatus& voter : *answer.mutable_voters()) {
+    const int64_t age_ms = voter.last_fetch_age_ms();
+    voter.set_last_heard_age_ms(age_ms);
+    heard += age_ms >= 0 && age_ms <= kFetchCountsFor.count() ? 1 : 0;
+  }
+  answer.set_failures_tolerated_now(heard - (answer.voters_size() / 2 + 1));
+}
+
 }  // namespace
 
 QuorumReport::QuorumReport(std::vector<ControllerWord> controllers) { Add(std::move(controllers)); }
@@ -137,10 +154,11 @@ void QuorumReport::Add(std::vector<ControllerWord> controllers) {
   std::move(controllers.begin(), controllers.end(), std::back_inserter(controllers_));
   leader_ = nullptr;
   newest_ = nullptr;
-  for (const ControllerWord& word : controllers_) {
+  for (ControllerWord& word : controllers_) {
     if (!word.answer.has_value()) {
       continue;
     }
+    CountToleranceIfUntold(*word.answer);
     const v1::DescribeQuorumResponse& answer = *word.answer;
     if (answer.active_controller() &&
         (leader_ == nullptr || Knowledge(answer) > Knowledge(*leader_))) {
@@ -178,8 +196,7 @@ std::string QuorumReport::Health() const {
   }
   const bool all_answer = answer_count() >= leader_->voters_size() &&
                           answer_count() == static_cast<int>(controllers_.size());
-  const bool all_are_heard = !leader_->has_failures_tolerated_now() ||
-                             leader_->failures_tolerated_now() >= leader_->fault_tolerance();
+  const bool all_are_heard = leader_->failures_tolerated_now() >= leader_->fault_tolerance();
   return all_answer && all_are_heard && MayGrow(*leader_) ? "healthy" : "degraded";
 }
 

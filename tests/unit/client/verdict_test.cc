@@ -163,11 +163,19 @@ TEST(VerdictTest, TheLatestEpochIsBelievedWhoeverAnswersFirst) {
   EXPECT_EQ(ReportOf({present, former}).leader()->header().node_id(), 2);
 }
 
-// A release that does not say how many may fail: none is made up.
-TEST(VerdictTest, ToleranceIsNeverGuessed) {
-  ControllerWord leader = SeenBy(2, 2);
-  leader.answer->clear_failures_tolerated_now();
-  EXPECT_EQ(Verdict(ReportOf({leader, SeenBy(1, 2), SeenBy(3, 2)})), "cluster prod: writes work");
+// Without the count, a rolling upgrade from such a release would wait for ever after its first
+// step.
+TEST(VerdictTest, ALeaderThatTellsNoToleranceIsJudgedByItsFetches) {
+  const auto verdict = [](int64_t fetch_age_ms, const ControllerWord& third) {
+    ControllerWord leader = SeenBy(2, 2);
+    leader.answer->clear_failures_tolerated_now();
+    leader.answer->mutable_voters(2)->set_last_fetch_age_ms(fetch_age_ms);
+    return Verdict(ReportOf({leader, SeenBy(1, 2), third}));
+  };
+  EXPECT_EQ(verdict(400, SeenBy(3, 2)), "cluster prod: writes work; 1 more controller may fail");
+  EXPECT_THAT(verdict(240'000, Silent(3)),
+              HasSubstr("0 more controllers may fail. Node 3 has been silent for 4.0 min"));
+  EXPECT_THAT(verdict(-1, SeenBy(3, 2)), HasSubstr("0 more controllers may fail. Node 3 runs"));
 }
 
 TEST(VerdictTest, NobodyAnswers) {
