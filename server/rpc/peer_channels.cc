@@ -12,7 +12,18 @@ PeerConnectionPointer PeerChannels::Find(const raft::PeerAddress& address, TimeP
     MakeRoom();
   }
   Place& place = places_[key];
+  // Never twice in a row: a caller that asks seldom and does not wait would never get through.
+  if (place.connection != nullptr && place.held_back_until == TimePoint() && !place.is_looked_up &&
+      now >= place.next_look_up &&
+      (place.failing_since.has_value() || now - place.asked_at >= kIdleAfter) &&
+      place.connection->channel->GetState(/*try_to_connect=*/false) != GRPC_CHANNEL_READY) {
+    place.held_back_until = now + kLookUpPatience;
+  }
   place.asked_at = now;
+  if (now < place.held_back_until) {
+    return nullptr;
+  }
+  place.held_back_until = TimePoint();
   return place.connection;
 }
 
@@ -46,6 +57,7 @@ void PeerChannels::OnLookedUp(const raft::PeerAddress& address, SocketAddresses 
   }
   Place& place = it->second;
   place.is_looked_up = false;
+  place.held_back_until = std::min(place.held_back_until, now);
   place.next_look_up = now + kLookUpPause;
   const bool is_stale =
       place.failing_since.has_value() && now - *place.failing_since >= kStaleAfter;

@@ -36,10 +36,17 @@ class PeerChannels {
   // A channel that fails for so long is replaced even if the host has not moved. Longer than one
   // attempt to connect may take.
   static constexpr Duration kStaleAfter = std::chrono::seconds(5);
+  // A host that nobody asked for during so long may have moved unnoticed.
+  static constexpr Duration kIdleAfter = std::chrono::seconds(1);
+  // How long a channel is held back for a look-up. Short: a silent name server must not cut a peer
+  // off.
+  static constexpr Duration kLookUpPatience = std::chrono::milliseconds(100);
   // Addresses are what others say; the one not asked for longest gives way.
   static constexpr size_t kMaxPlaces = 256;
 
-  // Null: its host is yet to be found.
+  // Null: its host must be looked up first. That is also so for a failing or idle place that is not
+  // connected: a container comes back at another address, and a call to the old one takes seconds
+  // to fail.
   PeerConnectionPointer Find(const raft::PeerAddress& address, TimePoint now);
 
   // Looks its host up, unless that was done just now. A host that is an address is found at once;
@@ -58,6 +65,7 @@ class PeerChannels {
     PeerConnectionPointer connection;
     TimePoint asked_at;
     TimePoint next_look_up;
+    TimePoint held_back_until;               // zero again once `connection` was handed out
     bool is_looked_up = false;               // at this moment
     std::optional<TimePoint> failing_since;  // with this connection
   };
