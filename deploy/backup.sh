@@ -18,7 +18,8 @@ case "${1:-}" in
 esac
 directory=$1
 shift
-PATH=$PATH:$(dirname "$(readlink -f "$0")")/../build/release/bin
+here=$(dirname "$(readlink -f "$0")")
+PATH=$PATH:$here:$here/../build/release/bin # in the archive of a release, and in a checkout
 
 # Names sort by time, and say it whatever became of the files' own times.
 time_format=%Y-%m-%dT%H-%M-%SZ

@@ -2,11 +2,12 @@
 # Makes the image of programs that are built already: deploy/Dockerfile without the stage that compiles.
 #   deploy/image.sh BIN_DIR TAG [OPTION OF build …]     with podman or docker; for example
 #   deploy/image.sh build/release/bin kvorum-demo --target demo
+# KVORUM_BUILD_FLAGS: options that this machine's engine always needs, for example --network=host.
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
 
 if (($# < 2)) || [[ $1 == -* ]]; then
-    sed -n '2,4s/^# \{0,1\}//p' "$0" >&2
+    sed -n '2,5s/^# \{0,1\}//p' "$0" >&2
     exit 2
 fi
 context=$(mktemp -d)
@@ -17,4 +18,6 @@ sed -e '/^FROM .* AS build$/,/^$/d' -e 's/--from=build //' "$here/Dockerfile" >"
 
 engine=podman
 command -v podman >/dev/null || engine=docker
-"$engine" build --tag "$2" "${@:3}" "$context"
+read -ra flags <<<"${KVORUM_BUILD_FLAGS-}"
+export BUILDAH_FORMAT=docker # podman's own format drops the HEALTHCHECK
+"$engine" build "${flags[@]}" --tag "$2" "${@:3}" "$context"

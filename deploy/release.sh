@@ -2,7 +2,7 @@
 # Makes what people download of a release: the programs, the Debian packages, the image, checksums, and the
 # page that says what changes for users, how to upgrade and how to go back.
 #   1. Set the version in CMakeLists.txt: project(kvorum VERSION 0.2.0 …). Everything else takes it from there.
-#   2. git tag -a v0.2.0              its text says what changes for users, in Markdown
+#   2. git tag -a v0.2.0 --cleanup=whitespace -F FILE    FILE says what changes for users, in Markdown
 #   3. deploy/release.sh [--without-image] [DIR]      in a checkout of that tag; default: build/release-0.2.0
 set -euo pipefail
 caller_dir=$PWD
@@ -46,15 +46,16 @@ work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 install -D -s -t "$work/$name/bin" build/release/bin/{kvorumd,kvorumctl,demo_broker}
 install -t "$work/$name/bin" deploy/{backup,restore-drill}.sh
-install -m 644 -t "$work/$name" LICENSE deploy/kvorumd.toml
+install -m 644 -t "$work/$name" LICENSE deploy/{kvorumd.toml,manual.md}
 install -t "$work/$name" deploy/install-deps.sh
 cp -r deploy/{kubernetes,prometheus,grafana} "$work/$name"
 sed -i "s/newTag: .*/newTag: \"$version\"/" "$work/$name/kubernetes/image/kustomization.yaml"
 tar -C "$work" --owner=0 --group=0 --sort=name -czf "$out/$name.tar.gz" "$name"
 
 if ((with_image)); then
-    deploy/image.sh build/release/bin "kvorum:$version"
-    "$engine" save "kvorum:$version" | gzip >"$out/$image"
+    # In full: podman would save a short name as localhost/kvorum, which Docker does not find as kvorum.
+    deploy/image.sh build/release/bin "docker.io/library/kvorum:$version"
+    "$engine" save "docker.io/library/kvorum:$version" | gzip >"$out/$image"
 fi
 
 page() {
@@ -67,7 +68,7 @@ page() {
     echo "|---|---|"
     echo "| \`kvorum_${version}_*.deb\`, \`kvorum-client_…\`, \`kvorum-dev_…\` | for Debian 12: the controller, \`kvorumctl\`, the C++ client library |"
     echo "| \`$name.tar.gz\` | the same programs without packages, manifests for Kubernetes, alerts for Prometheus and a dashboard for Grafana. \`install-deps.sh --runtime\` installs the libraries that they need |"
-    ((!with_image)) || echo "| \`$image\` | the image: \`docker load -i $image\` |"
+    ((!with_image)) || echo "| \`$image\` | the image \`kvorum:$version\`: \`docker load -i $image\` |"
     echo "| \`SHA256SUMS\` | \`sha256sum --check --ignore-missing SHA256SUMS\` |"
     echo
     sed 's/^#/##/' deploy/upgrading.md

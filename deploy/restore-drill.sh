@@ -21,7 +21,8 @@ if (($# != 1)) || [[ $1 == -* ]]; then
     exit 2
 fi
 backup=$(readlink -f -- "$1")
-PATH=$PATH:$(dirname "$(readlink -f "$0")")/../build/release/bin
+here=$(dirname "$(readlink -f "$0")")
+PATH=$PATH:$here:$here/../build/release/bin # in the archive of a release, and in a checkout
 # What the caller has set for another cluster would count for these controllers, too.
 for name in "${!KVORUM_@}"; do
     unset "$name"

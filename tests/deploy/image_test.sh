@@ -18,16 +18,16 @@ if ! "$engine" info >/dev/null 2>&1; then
     echo "skipped: neither podman nor docker works here"
     exit 77
 fi
-# KVORUM_BUILD_FLAGS: what this machine's engine needs, for example --network=host.
-read -ra flags <<<"${KVORUM_BUILD_FLAGS-}"
-deploy/image.sh "$bin" kvorum "${flags[@]}"
-deploy/image.sh "$bin" kvorum-demo --target demo "${flags[@]}"
+deploy/image.sh "$bin" kvorum
+deploy/image.sh "$bin" kvorum-demo --target demo
 
 # Debian's part is larger where somebody has made it with debootstrap.
 "$engine" image inspect "$debian" >/dev/null 2>&1 || "$engine" pull -q "$debian"
 mb() { echo $(($("$engine" image inspect --format '{{.Size}}' "$1") / 1000000)); }
 echo "the image has $(mb kvorum) MB, $(mb "$debian") of them Debian's"
 (($(mb kvorum) - $(mb "$debian") + debian_mb < max_mb)) || fail "with Debian's usual $debian_mb that is not less than $max_mb"
+
+[[ $("$engine" image inspect kvorum) == *'"Healthcheck"'* ]] || fail "the image has no health check"
 
 container=$("$engine" run --rm --detach -p 127.0.0.1::7400 kvorum dev)
 trap '"$engine" stop "$container" >/dev/null' EXIT
