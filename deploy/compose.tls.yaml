@@ -59,6 +59,7 @@ services:
     command: [whoami]
     volumes: ["certificates:/certificates:ro"]
     environment:
+      GRPC_DNS_RESOLVER: native
       KVORUM_TLS_DIRECTORY: /certificates/dev/reader
 
   broker-1:

@@ -27,7 +27,13 @@ x-controller: &controller
     retries: 6
     start_period: 10m
 
+# gRPC's own resolver waits for this machine's name servers even where the engine has answered, so on a
+# machine that cannot reach them no container would find another.
+x-resolver: &resolver
+  GRPC_DNS_RESOLVER: native
+
 x-environment: &environment
+  <<: *resolver
   KVORUM_CLUSTER_ID: compose
 
 x-after-controllers: &after-controllers
@@ -44,6 +50,7 @@ x-broker: &broker
     target: demo
   restart: unless-stopped
   depends_on: *after-controllers
+  environment: *resolver
 
 services:
   controller-1:
@@ -79,6 +86,7 @@ services:
     image: kvorum:latest
     profiles: [admin]
     depends_on: *after-controllers
+    environment: *resolver
     entrypoint: [kvorumctl, --endpoints, "controller-1:7400,controller-2:7400,controller-3:7400"]
     command: [status]
 
