@@ -1,0 +1,56 @@
+#!/usr/bin/env bash
+# Installs the Debian packages in a container that boots systemd. The controller must start by its unit, and
+# the timer must save a backup that has what was written.
+# Usage: backup_timer_test.sh PACKAGES_DIR     as deploy/packages.sh fills it
+set -euo pipefail
+packages=${1:?usage: backup_timer_test.sh PACKAGES_DIR}
+if ((EUID != 0)) || ! command -v podman >/dev/null; then
+    echo "skipped: it needs root and podman"
+    exit 77
+fi
+name=kvorum-systemd-$$
+work=$(mktemp -d)
+trap 'rm -rf "$work"; podman rm --force --ignore --time 0 "$name" >/dev/null' EXIT
+inside() { podman exec "$name" "$@"; }
+fail() {
+    inside journalctl --no-pager -n 20 -u "kvorum*"
+    echo "$*" >&2
+    exit 1
+}
+await() { inside timeout 120 sh -c "until $1; do sleep 0.5; done" >/dev/null 2>&1 || fail "waited in vain for: $1"; }
+
+cp "$packages"/kvorum{,-client}_*.deb "$work"
+cat >"$work/Dockerfile" <<'END'
+FROM docker.io/library/debian:bookworm-slim
+COPY *.deb /packages/
+RUN apt-get update -qq && apt-get install -y -qq --no-install-recommends systemd /packages/*.deb >/dev/null
+CMD ["/lib/systemd/systemd"]
+END
+read -ra flags <<<"${KVORUM_BUILD_FLAGS-}"
+podman build --quiet "${flags[@]}" --tag kvorum-systemd-test "$work"
+# systemd needs SYS_ADMIN for the mounts that confine the units, and SYS_PTRACE to set PrivateUsers up
+# under ProtectProc.
+podman run --detach --name "$name" --systemd always --network none --cap-add SYS_ADMIN,SYS_PTRACE kvorum-systemd-test
+await "systemctl is-active multi-user.target"
+
+inside systemctl start kvorum || fail "the controller does not start"
+inside kvorumctl --timeout 1m cluster init
+inside kvorumctl --timeout 1m entry put greeting hello
+
+# The timer is made to think that it last ran a day ago, so it catches up at once; only its random delay
+# is taken away.
+inside sh -ec 'mkdir -p /var/lib/systemd/timers /etc/systemd/system/kvorum-backup.timer.d
+    touch -d yesterday /var/lib/systemd/timers/stamp-kvorum-backup.timer
+    printf "[Timer]\nRandomizedDelaySec=0\n" >/etc/systemd/system/kvorum-backup.timer.d/now.conf'
+inside systemctl enable --now kvorum-backup.timer
+await "journalctl -u kvorum-backup | grep -E 'Finished|Failed to start'"
+! inside systemctl is-failed --quiet kvorum-backup || fail "the backup failed"
+
+backup=$(inside find /var/lib/kvorum-backup -name '*.backup' -print -quit)
+inside grep -q greeting "$backup" || fail "the backup lacks the entry"
+[[ $(inside stat -c '%U %a' "$backup") == "kvorum 600" ]] || fail "others may read the backup"
+inside /usr/lib/kvorum/restore-drill.sh "$backup"
+next=$(inside systemctl show --value --property NextElapseUSecRealtime kvorum-backup.timer)
+echo "the next backup: $next"
+[[ $next == *:00:00* ]] || fail "the timer is not set for a full hour"
+(($(date -d "$next" +%s) <= EPOCHSECONDS + 3600)) || fail "that is more than an hour from now"
