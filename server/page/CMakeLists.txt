@@ -9,4 +9,5 @@ configure_file(page_files.cc.in page_files.cc @ONLY)
 file(GLOB sources CONFIGURE_DEPENDS *.cc)
 kvorum_library(kvorum_page SOURCES ${sources} ${CMAKE_CURRENT_BINARY_DIR}/page_files.cc
                DEPS kvorum_rpc kvorum_observability)
+target_compile_definitions(kvorum_page PRIVATE KVORUM_VERSION="${PROJECT_VERSION}")
 target_compile_options(kvorum_page PRIVATE ${KVORUM_COLD_CODE})

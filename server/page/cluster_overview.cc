@@ -27,21 +27,28 @@ bool IsLeaders(const Overview& overview) {
   return overview.has_quorum() && header.leader_id() == header.node_id();
 }
 
-// What the leader that `own` tells of knows, if it answers and leads.
-absl::StatusOr<Overview> FetchLeaders(const Overview& own, NodeId self, rpc::Security& security) {
-  const int32_t leader_id = own.quorum().header().leader_id();
+// Asks the other voters that `own` names, all at once. Those that do not answer are left out.
+std::vector<Overview> FetchOthers(const Overview& own, NodeId self, rpc::Security& security) {
+  std::vector<std::future<absl::StatusOr<Overview>>> calls;
   for (const v1::ReplicaStatus& voter : own.quorum().voters()) {
-    if (voter.node_id() == leader_id) {
+    if (voter.node_id() == self.value()) {
+      continue;
+    }
+    const bool leads = voter.node_id() == own.quorum().header().leader_id();
+    calls.push_back(std::async(std::launch::async, [&voter, &security, self, leads] {
       const v1::Endpoint& at = voter.controller_endpoint();
-      absl::StatusOr<Overview> fetched =
-          rpc::FetchOverview(NodeId(leader_id), {at.host(), static_cast<uint16_t>(at.port())}, self,
-                             kFetchLimit, security);
-      if (!fetched.ok() || IsLeaders(*fetched)) {
-        return fetched;
-      }
+      return rpc::FetchOverview(NodeId(voter.node_id()),
+                                {at.host(), static_cast<uint16_t>(at.port())}, self,
+                                leads ? kFetchLimit : kCheckLimit, security);
+    }));
+  }
+  std::vector<Overview> others;
+  for (auto& call : calls) {
+    if (absl::StatusOr<Overview> fetched = call.get(); fetched.ok()) {
+      others.push_back(*std::move(fetched));
     }
   }
-  return absl::UnavailableError("no leader is known");
+  return others;
 }
 
 // Looks for the other voters, all at once.
@@ -74,19 +81,24 @@ ClusterOverview::ClusterOverview(NodeRunner& runner, NodeId self,
                                  std::shared_ptr<rpc::Security> security)
     : self_(self),
       security_(std::move(security)),
-      own_([&runner] { return MakeOwnOverview(runner); }),
+      own_([&runner, self] { return MakeOwnOverview(runner, self); }),
       shown_([this] { return Make(); }) {}
 
 v1::GetOverviewResponse ClusterOverview::Make() {
   absl::StatusOr<Overview> own = own_.Get();
   Overview out = own.ok() ? *std::move(own) : Overview();
-  if (!IsLeaders(out)) {
-    if (absl::StatusOr<Overview> fetched = FetchLeaders(out, self_, *security_); fetched.ok()) {
-      out = *std::move(fetched);
-    } else {
-      AddVoters(self_, security_, out);
+  const int32_t leader_id = out.quorum().header().leader_id();
+  auto controllers = out.controllers();
+  for (Overview& other : FetchOthers(out, self_, *security_)) {
+    controllers.MergeFrom(other.controllers());
+    if (IsLeaders(other) && other.quorum().header().node_id() == leader_id) {
+      out = std::move(other);
     }
   }
+  if (!IsLeaders(out)) {
+    AddVoters(self_, security_, out);
+  }
+  *out.mutable_controllers() = std::move(controllers);
   out.set_asked_node_id(self_.value());
   return out;
 }

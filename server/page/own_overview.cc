@@ -50,6 +50,7 @@ struct BrokerNews {
 
 struct NodeNews {
   int64_t wall_ms = 0;
+  DiskSpace disk;
   std::shared_ptr<const MetadataImage> image;
   std::vector<BrokerNews> brokers;  // by id; none on standbys
 };
@@ -59,7 +60,8 @@ std::string Cut(const std::string& text) { return std::string(CutText(text, kMax
 std::future<NodeNews> AskNode(NodeRunner& runner) {
   const auto answer = std::make_shared<std::promise<NodeNews>>();
   runner.Inspect([answer](Now now, const Node& node) {
-    NodeNews news{.wall_ms = now.wall_ms, .image = node.committed_image()};
+    NodeNews news{
+        .wall_ms = now.wall_ms, .disk = node.disk_room().space(), .image = node.committed_image()};
     if (const BrokerLiveness* liveness = node.active_controller().liveness()) {
       for (const auto& [id, broker] : news.image->brokers().brokers) {
         news.brokers.push_back({id, liveness->AppliedOffset(id), liveness->HeartbeatAgeMs(id),
@@ -233,7 +235,7 @@ void AddQuorum(v1::DescribeQuorumResponse quorum, Overview& out) {
 
 }  // namespace
 
-v1::GetOverviewResponse MakeOwnOverview(NodeRunner& runner) {
+v1::GetOverviewResponse MakeOwnOverview(NodeRunner& runner, NodeId self) {
   const auto until = std::chrono::steady_clock::now() + kPatience + kPatience / 4;
   auto quorum_answer = Ask<v1::DescribeQuorumResponse>(
       runner, Lane::kUrgent, v1::DescribeQuorumRequest(), &ClientRequests::HandleDescribeQuorum);
@@ -241,10 +243,15 @@ v1::GetOverviewResponse MakeOwnOverview(NodeRunner& runner) {
   std::array<CommitsAnswer, 2> commits_answers = {AskCommits(runner, kSeldom),
                                                   AskCommits(runner, kOften)};
   Overview out;
+  Overview::Controller& controller = *out.add_controllers();
+  controller.set_node_id(self.value());
+  controller.set_release(KVORUM_VERSION);
   if (auto quorum = Await(std::move(quorum_answer), until); quorum.has_value() && quorum->ok()) {
     AddQuorum(**std::move(quorum), out);
   }
   if (const std::optional<NodeNews> node = Await(std::move(node_answer), until)) {
+    controller.set_disk_size_bytes(node->disk.size_bytes);
+    controller.set_disk_free_bytes(node->disk.free_bytes);
     out.set_time_ms(node->wall_ms);
     out.set_end_offset(node->image->provenance().end_offset.value());
     AddBrokers(*node, out);

@@ -1,7 +1,7 @@
 #!/usr/bin/env node
 // The page of a controller in a real browser, over three controllers and two brokers.
 //
-// Usage: page_test.mjs BIN_DIR WORK_DIR     WORK_DIR keeps playwright-core, and gets the screenshots
+// Usage: page_test.mjs BIN_DIR WORK_DIR     WORK_DIR keeps npm's packages, and gets the screenshots
 // Needs Debian's chromium, or CHROMIUM, and npm's registry the first time; else it is skipped (77).
 import assert from 'node:assert/strict';
 import {spawnSync} from 'node:child_process';
@@ -36,17 +36,18 @@ function findChromium() {
 }
 
 // Does nothing the second time.
-function loadPlaywright() {
+function loadPackages() {
   fs.mkdirSync(work, {recursive: true});
   for (const file of ['package.json', 'package-lock.json']) {
     fs.copyFileSync(path.join(here, file), path.join(work, file));
   }
-  const load = () => createRequire(path.join(path.resolve(work), 'package.json'))('playwright-core');
+  const require = createRequire(path.join(path.resolve(work), 'package.json'));
+  const load = () => ({axe: require('axe-core'), chromium: require('playwright-core').chromium});
   try {
     return load();
   } catch {
     const done = spawnSync('npm', ['ci', '--no-audit', '--no-fund'], {cwd: work, encoding: 'utf8'});
-    return done.status === 0 ? load() : skip(`npm cannot install playwright-core: ${done.error || done.stderr.slice(-300)}`);
+    return done.status === 0 ? load() : skip(`npm cannot install its packages: ${done.error || done.stderr.slice(-300)}`);
   }
 }
 
@@ -54,7 +55,7 @@ if (Number(process.versions.node.split('.')[0]) < FIRST_NODE) {
   skip(`node ${process.versions.node} is older than ${FIRST_NODE}`);
 }
 const executablePath = findChromium();
-const {chromium} = loadPlaywright();
+const {axe, chromium} = loadPackages();
 let browser;
 let cluster;
 let page;
@@ -100,8 +101,15 @@ async function sees(selector, pattern, timeout = 15_000) {
   }
 }
 
-async function keepPicture(name) {
-  await page.screenshot({path: path.join(work, `page-${name}.png`), fullPage: true});
+const rowOf = (nodeId) => `#controllers tbody tr:nth-child(${nodeId})`;
+
+// Keeps a picture of the page, which must fit its window and break none of axe-core's accessibility rules.
+async function inspect(name, shown = page) {
+  await shown.screenshot({path: path.join(work, `page-${name}.png`), fullPage: true});
+  assert.ok(await shown.evaluate(() => document.documentElement.scrollWidth <= window.innerWidth), `${name} is too wide`);
+  await shown.evaluate(axe.source);  // the page's content security policy would refuse a script element
+  const {violations} = await shown.evaluate(() => window.axe.run({resultTypes: ['violations']}));
+  assert.deepEqual(violations.map(({id, nodes: [first]}) => `${name}: ${id} at ${first.target}: ${first.failureSummary}`), []);
 }
 
 function request(node, options) {
@@ -133,7 +141,25 @@ test('a follower shows what the leader knows', async () => {
   cluster.ctl('topic', 'create', 'orders', '--partitions', '3', '--replication-factor', '2');
   await sees('#partitions .answer', /^All 3 have a leader and all replicas.$/);
   await sees('#changes', /made topic orders/);
-  await keepPicture('healthy');
+  const release = cluster.run('kvorumd', '--version').trim().split(' ')[1];
+  for (const {id} of cluster.nodes) {
+    await sees(rowOf(id), new RegExp(`sound\\s+[\\d.]+\\s[KMGT]iB free \\(\\d+%\\)\\s+${release}\\s`));
+  }
+  await inspect('healthy');
+});
+
+test('each row has the free disk and the release of its own controller', async () => {
+  const whole = JSON.parse((await request(cluster.nodes[0], {path: '/api/overview'})).body);
+  const {blocks, bsize} = fs.statfsSync(cluster.directory);
+  assert.equal(Number(whole.controllers[0].diskSizeBytes), blocks * bsize);
+  // Node 2 runs a release that tells neither.
+  whole.controllers = [{nodeId: 3, release: '7.0.0', diskSizeBytes: '1000'},
+                       {nodeId: 1, release: '8.0.0', diskSizeBytes: String(6 * 2 ** 30), diskFreeBytes: String(1.5 * 2 ** 30)}];
+  await page.route('**/api/overview', (route) => route.fulfill({json: whole}));
+  await sees(rowOf(1), /1\.5\sGiB free \(25%\)\s+8\.0\.0/);
+  await sees(rowOf(2), /sound\s+–/);
+  await sees(rowOf(3), /0\sB free \(0%\)\s+7\.0\.0/);
+  await page.unroute('**/api/overview');
 });
 
 test('only this server is asked, and only for reading', async () => {
@@ -202,13 +228,14 @@ test('the sentence changes when the leader dies', async () => {
   await sees('#verdict h1', /^(?!Writes work; 1 more)/, 5_000);
   console.log(`the page told it after ${Date.now() - died} ms`);
   await sees('#verdict', new RegExp(`^Writes work; 0 more controllers may fail\\s+Node ${leader.id} has been silent`));
+  assert.doesNotMatch(await page.innerText(rowOf(leader.id)), /free/);
   await cluster.kill('broker-2');
   await sees('#brokers .answer', /^1 of 2 brokers does not serve.$/, 25_000);
   await sees('#partitions .answer', /3 of 3 partitions lack replicas/);
-  await keepPicture('degraded');
+  await inspect('degraded');
   await page.setViewportSize({width: 390, height: 800});
   await page.emulateMedia({colorScheme: 'dark'});
-  await keepPicture('degraded-phone');
+  await inspect('degraded-phone');
   await page.emulateMedia({colorScheme: 'light'});
   await page.setViewportSize({width: 1100, height: 800});
 });
@@ -219,7 +246,7 @@ test('without a leader a controller shows what it knows', async () => {
   await cluster.kill(`controller-${other.id}`);
   await sees('#verdict', /^Writes stopped: 1 of 3 controllers is there, 2 are needed\s+Node \d at .*start it/);
   await sees('#view', /^No leader answers. What follows is what node \d knows by itself/);
-  await keepPicture('leaderless');
+  await inspect('leaderless');
 });
 
 test('where rights count there is a page only if the settings say so', async () => {
@@ -238,7 +265,7 @@ test('where rights count there is a page only if the settings say so', async () 
     }
     const shown = await open(open_[0]);
     await shown.getByText('User:admin').waitFor();
-    await shown.screenshot({path: path.join(work, 'page-secured.png'), fullPage: true});
+    await inspect('secured', shown);
     await shown.close();
   } finally {
     await secured.stop();
@@ -251,6 +278,6 @@ test('the page turns grey when nobody answers', async () => {
   }
   await sees('#verdict', /^No answer from this controller for/, 20_000);
   assert.ok(await page.locator('body.stale').count());
-  await keepPicture('stale');
+  await inspect('stale');
   assert.deepEqual(strangers.filter((what) => !what.includes('Failed to fetch')), []);
 });

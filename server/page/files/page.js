@@ -24,6 +24,13 @@ function duration(ms) {
   return seconds < 6000 ? `${Math.round(seconds / 60)} min` : `${Math.round(seconds / 3600)} h`;
 }
 
+function bytes(size) {
+  const units = ['B', 'KiB', 'MiB', 'GiB', 'TiB'];
+  const power = Math.min(units.length - 1, Math.floor(Math.log2(Math.max(1, size)) / 10));
+  const amount = size / 1024 ** power;
+  return `${amount.toFixed(power > 0 && amount < 10 ? 1 : 0)}\u00a0${units[power]}`;
+}
+
 const ago = (ms) => (ms < 1500 ? 'just now' : `${duration(ms)} ago`);
 
 // --- The page's elements. What did not change stays, so that text can be selected. ---
@@ -183,6 +190,12 @@ const DISKS = {
   DISK_STATE_NO_ROOM: 'no room',
 };
 
+function freeText(controller) {
+  const size = number(controller.diskSizeBytes);
+  const free = number(controller.diskFreeBytes);
+  return size === 0 ? '' : `${bytes(free)} free (${Math.floor(100 * free / size)}%)`;
+}
+
 function showControllers(overview) {
   const {quorum} = overview;
   const voters = quorum.voters || [];
@@ -201,6 +214,7 @@ function showControllers(overview) {
     const behind = number(replica.logEndOffset) < 0 ? '–' : Math.max(0, end - number(replica.logEndOffset)).toLocaleString('en');
     const heard = number(replica.lastHeardAgeMs);
     const disk = DISKS[replica.disk] || '–';
+    const own = (overview.controllers || []).find(({nodeId}) => nodeId === replica.nodeId) || {};
     const there = replica.nodeId === overview.askedNodeId ? 'answers' : problems.get(replica.nodeId) === '' ? 'is there' : 'not reached';
     return [
       String(number(replica.nodeId)),
@@ -208,7 +222,8 @@ function showControllers(overview) {
       known ? {text: isLeader ? '–' : behind, style: lags ? 'warn' : ''} : '–',
       known ? {text: isLeader ? '–' : heard < 0 ? 'never' : ago(heard), style: lags ? 'warn' : ''}
             : {text: there, style: there === 'not reached' ? 'bad' : ''},
-      {text: disk, style: disk === 'sound' || disk === '–' ? '' : 'bad'},
+      {text: disk, note: freeText(own), style: disk === 'sound' || disk === '–' ? '' : 'bad'},
+      own.release || '–',
       replica.clientEndpoint || '–',
     ];
   };
