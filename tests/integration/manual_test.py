@@ -9,19 +9,17 @@ import json
 import re
 import subprocess
 import sys
-import threading
-import time
-from collections.abc import Callable
 
 import machines
+import steady_writer
 import typed_manual
+from typed_manual import wait_until
 
 CONTROLLERS = ("host-a", "host-b", "host-c")
 SPARES = ("host-d", "host-e", "host-f")
 BROKERS = ("broker-1", "broker-2", "broker-3")
 ENDPOINTS = ",".join(f"{host}:7400" for host in CONTROLLERS + SPARES)
 ENVIRONMENT = {"PATH": machines.PATH, "KVORUM_ENDPOINTS": ENDPOINTS}
-PATIENCE_S = 60
 LOST_AFTER_MS = 10_000  # a disk that was heard since is not taken for lost
 
 CONTROLLER_UNIT = typed_manual.read_file("deploy/systemd/kvorum.service")
@@ -30,7 +28,9 @@ ExecStart=/usr/bin/demo_broker --id {number} --endpoints {endpoints} --print-upd
 User=kvorum
 StateDirectory=broker
 """
-SETTINGS = """data-dir = "/var/lib/kvorum"
+# The manual must fit the data-dir that the package comes with.
+[DATA_DIR] = re.findall(r"^data-dir.*", typed_manual.read_file("deploy/debian/kvorumd.toml"), re.MULTILINE)
+SETTINGS = DATA_DIR + """
 node-id = "{number}"
 client-listener = "{host}:7400"
 controller-listener = "{host}:7401"
@@ -42,46 +42,6 @@ http-listener = "{host}:7402"
 def ctl(*words: str) -> str:
     return subprocess.run(["kvorumctl", "--timeout", "30s", *words], check=True, text=True, stdout=subprocess.PIPE,
                           env=ENVIRONMENT).stdout
-
-
-def wait_until(condition: Callable[[], bool], what: str) -> None:
-    end = time.monotonic() + PATIENCE_S
-    while not condition():
-        if time.monotonic() > end:
-            sys.exit(f"for {PATIENCE_S} s it was waited in vain until {what}")
-        time.sleep(0.1)  # other processes do not announce it
-
-
-class Writer(threading.Thread):
-    """Puts one entry after the other, each until it is acknowledged."""
-
-    def __init__(self) -> None:
-        super().__init__(daemon=True)
-        self.acknowledged: list[str] = []
-        self.may_write = threading.Event()
-        self.is_idle = threading.Event()
-        self.may_write.set()
-
-    def run(self) -> None:
-        number = 0
-        while True:
-            if not self.may_write.is_set():
-                self.is_idle.set()
-                self.may_write.wait()
-                self.is_idle.clear()
-            put = subprocess.run(["kvorumctl", "--timeout", "5s", "entry", "put", f"written/{number:06}", "x"],
-                                 check=False, env=ENVIRONMENT, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
-            if put.returncode == 0:
-                self.acknowledged.append(f"written/{number:06}")
-                number += 1
-            time.sleep(0.05)  # leaves the processor to those who are tested
-
-    def pause(self) -> None:
-        self.may_write.clear()
-        self.is_idle.wait()
-
-    def resume(self) -> None:
-        self.may_write.set()
 
 
 class Night:
@@ -103,7 +63,7 @@ class Night:
             self.machines.on(host, "systemctl start broker")
         wait_until(lambda: ctl("broker", "list").count(" active ") == len(BROKERS), "all brokers are active")
         self.make_topic()
-        self.writer = Writer()
+        self.writer = steady_writer.Writer(ENVIRONMENT)
         self.writer.start()
 
     def make_topic(self) -> None:
@@ -177,6 +137,8 @@ def main() -> None:
     shell = typed_manual.Shell(str(machines.HOME), machines.PATH)
     for section in manual.split("\n## ")[1:]:
         title = section.splitlines()[0]
+        if title == "With Compose":  # tests/deploy/compose_manual_test.py types it
+            continue
         print(f"\n== {title}", flush=True)
         procedure = re.match(r"P\d+", title)
         if procedure is not None:
@@ -184,11 +146,7 @@ def main() -> None:
         for block in typed_manual.read_blocks(section):
             shell.type_block(block)
     night.writer.pause()
-    stored = set(ctl("entry", "list", "--prefix", "written/", "--keys-only", "--limit", "100000").split())
-    missing = [key for key in night.writer.acknowledged if key not in stored]
-    print(f"{len(night.writer.acknowledged)} writes were acknowledged")
-    if missing:
-        sys.exit(f"{len(missing)} of them are missing, from {missing[0]} to {missing[-1]}")
+    night.writer.check()
     if "writes work; 1 more controller may fail" not in (verdict := ctl("status")):
         sys.exit(f"at the end it does not stand as it stood: {verdict}")
 

@@ -16,6 +16,7 @@ import subprocess
 import sys
 import threading
 import time
+from collections.abc import Callable
 
 TOP = pathlib.Path(__file__).resolve().parents[2]
 MARK = "this command ended with"
@@ -40,6 +41,14 @@ def enter_namespaces() -> None:
     with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as any_socket:
         up, set_flags = 1, 0x8914  # IFF_UP, SIOCSIFFLAGS: loopback is down in a new network
         fcntl.ioctl(any_socket, set_flags, struct.pack("16sh14x", b"lo", up))
+
+
+def wait_until(condition: Callable[[], bool], what: str) -> None:
+    end = time.monotonic() + PATIENCE_S
+    while not condition():
+        if time.monotonic() > end:
+            sys.exit(f"for {PATIENCE_S} s it was waited in vain until {what}")
+        time.sleep(0.1)  # other processes do not announce it
 
 
 def split_commands(text: str) -> list[str]:

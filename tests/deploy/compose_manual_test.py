@@ -1,0 +1,189 @@
+#!/usr/bin/env python3
+"""Types deploy/manual.md at the containers of deploy/compose.yaml, while this machine writes through their ports.
+
+Usage: compose_manual_test.py BIN_DIR OLDER_COMMIT OLDER_BIN_DIR
+The cluster begins on an older release, whose kvorumd and kvorumctl are in OLDER_BIN_DIR. It is upgraded, loses its
+leader and a volume, goes back, is upgraded again, and loses two and then all volumes. After each step no acknowledged
+write may be missing. It replaces the images kvorum:latest and kvorum-demo:latest.
+Needs root, podman, and docker with its compose plugin (no Docker engine); else it exits with 77.
+"""
+import ctypes
+import os
+import re
+import shutil
+import subprocess
+import sys
+import tempfile
+from pathlib import Path
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "integration"))
+import steady_writer  # noqa: E402
+import typed_manual  # noqa: E402
+
+LIBRARY = "docker.io/library/"  # where Docker looks for a short name
+OLDER, NEWER = "kvorum:test-older", "kvorum:test-newer"
+PROJECT = f"kvorum-manual-{os.getpid()}"
+NODES = (1, 2, 3)
+CLONE_NEWNET = 0x40000000
+
+
+def run(*command: object) -> str:
+    return subprocess.check_output([str(word) for word in command], text=True, cwd=typed_manual.TOP)
+
+
+def build_images(programs: Path, commit: str, older_programs: Path, context: Path) -> None:
+    flags = os.environ.get("KVORUM_BUILD_FLAGS", "").split()
+    run("deploy/image.sh", programs, LIBRARY + NEWER)
+    run("deploy/image.sh", programs, LIBRARY + "kvorum-demo", "--target", "demo")
+    # The older image by its own Dockerfile, with the programs in place of the stage that compiles them.
+    context.mkdir()
+    run("sh", "-c", 'git archive "$0" deploy | tar -xC "$1"', commit, context)
+    run("install", "-s", "-t", context, older_programs / "kvorumd", older_programs / "kvorumctl")
+    stages = (context / "deploy/Dockerfile").read_text(encoding="utf-8").replace("\\\n", "").split("\nFROM ")
+    stage = re.sub(r"COPY --from=build .*", "COPY kvorumd kvorumctl /usr/local/bin/", stages[2])
+    (context / "Dockerfile").write_text(f"FROM {stage}", encoding="utf-8")
+    run("podman", "build", *flags, "--tag", LIBRARY + OLDER, context)
+
+
+def enter_network() -> None:
+    """The ports of compose.yaml are fixed, so the engine and its clients get a loopback of their own."""
+    if ctypes.CDLL(None, use_errno=True).unshare(CLONE_NEWNET) != 0:
+        sys.exit(f"no network namespace: {os.strerror(ctypes.get_errno())}")
+    run("ip", "link", "set", "lo", "up")
+
+
+class Operator:
+    """A terminal in which the manual is typed, and the mishaps that it is typed for."""
+
+    def __init__(self, programs: Path, home: Path, engine: str) -> None:
+        manual = typed_manual.read_file("deploy/manual.md").replace("cluster prod", "cluster compose")
+        self.blocks = {re.split(r"[:\n]", section)[0]: typed_manual.read_blocks(section)
+                       for section in manual.split("\n## ")}
+        (home / "deploy").symlink_to(typed_manual.TOP / "deploy")
+        path = f"{programs}:{os.environ['PATH']}"
+        self.shell = typed_manual.Shell(str(home), path)
+        self.type = self.shell.type_command
+        plugins = os.environ.get("DOCKER_CONFIG", Path.home() / ".docker")
+        self.type(f"export DOCKER_HOST={engine} DOCKER_CONFIG='{plugins}' COMPOSE_PROJECT_NAME={PROJECT}")
+        self.type("export COMPOSE_PROGRESS=quiet")
+        self.follow("With Compose")
+        self.writer = steady_writer.Writer({"PATH": path, "KVORUM_ENDPOINTS": self.ask("echo $KVORUM_ENDPOINTS")})
+
+    def ask(self, command: str) -> str:
+        output, code = self.shell.run(command)
+        assert code == 0, f"{command}: {output}"
+        return output.strip()
+
+    def follow(self, procedure: str, *numbers: int) -> None:
+        """Types the blocks of these numbers, or all."""
+        print(f"\n== {procedure}", flush=True)
+        for number, block in enumerate(self.blocks[procedure]):
+            if number in numbers or not numbers:
+                self.shell.type_block(block)
+
+    def await_writes(self) -> None:
+        wanted = len(self.writer.acknowledged) + 5
+        typed_manual.wait_until(lambda: len(self.writer.acknowledged) >= wanted, "writes go on")
+        self.writer.check()
+
+    def check_brokers(self) -> None:
+        typed_manual.wait_until(lambda: self.ask("kvorumctl broker list").count(" active ") == 3, "brokers serve")
+
+    def begin(self, commit: str) -> None:
+        """As the older release's compose.yaml has it."""
+        self.type(f"install_release 1 {OLDER}")
+        voters = re.search(r"1@controller-1\S+", run("git", "show", f"{commit}:deploy/compose.yaml"))
+        for node in NODES:
+            if voters:
+                self.type(f"compose run --rm -T -e KVORUM_INITIAL_VOTERS={voters[0]} controller-{node} format")
+            self.type(f"start {node}")
+        if not voters:
+            self.type("kvorumctl --timeout 1m cluster init --if-needed --cluster-id compose")
+        self.type("compose up -d --no-deps broker-1 broker-2 broker-3")
+        self.writer.start()
+        self.await_writes()
+        self.check_brokers()
+        self.type("kvorumctl topic create orders --partitions 3 --replication-factor 3")
+
+    def roll_to(self, image: str) -> None:
+        self.type(f"RELEASE={image}")
+        self.follow("P8", 1)
+        wanted = run("podman", "image", "inspect", "--format", "{{.Id}}", LIBRARY + image)
+        for node in NODES:
+            assert run("podman", "inspect", "--format", "{{.Image}}", f"{PROJECT}-controller-{node}-1") == wanted, node
+        self.await_writes()
+        self.check_brokers()
+
+    def kill_leader(self) -> None:
+        self.type("kvorumctl quorum transfer-leadership --node-id 2")  # the manual's ill node
+        self.type("compose kill controller-2")
+        self.await_writes()
+        typed_manual.wait_until(lambda: "Node 2 has been silent" in self.ask("kvorumctl status"), "status names it")
+
+    def lose_volume(self, node: int) -> None:
+        self.type(f"docker rm --force {PROJECT}-controller-{node}-1 && docker volume rm {PROJECT}_controller-{node}")
+
+
+def try_out(operator: Operator, commit: str) -> None:
+    operator.begin(commit)
+    operator.roll_to(NEWER)
+    operator.follow("P1")
+
+    operator.kill_leader()
+    operator.follow("P2", 0, 2)  # the block between them mounts a disk
+    operator.await_writes()
+
+    operator.lose_volume(2)
+    operator.follow("P3")
+    operator.await_writes()
+
+    operator.roll_to(OLDER)
+    operator.kill_leader()
+    operator.follow("P2", 0, 2)
+    operator.roll_to(NEWER)
+    operator.follow("P8", 2)
+
+    operator.type("kvorumctl quorum transfer-leadership --node-id 1")  # so the survivor has every write
+    operator.lose_volume(2)
+    operator.lose_volume(3)
+    operator.follow("P5")
+    operator.await_writes()
+
+    operator.writer.pause()
+    operator.follow("P6")
+    for node in NODES:
+        operator.lose_volume(node)
+    operator.follow("P7")
+    operator.writer.resume()
+    operator.await_writes()
+    operator.check_brokers()
+
+
+def main() -> None:
+    if len(sys.argv) != 4:
+        sys.exit(__doc__)
+    if os.geteuid() != 0 or not shutil.which("podman") or subprocess.call("docker compose version", shell=True):
+        print("skipped: it needs root, podman and docker compose")
+        sys.exit(typed_manual.SKIPPED)
+    programs, commit, older_programs = Path(sys.argv[1]).resolve(), sys.argv[2], Path(sys.argv[3]).resolve()
+    with tempfile.TemporaryDirectory(prefix="kvorum-manual-") as work:
+        build_images(programs, commit, older_programs, Path(work, "older"))
+        enter_network()
+        socket = Path(work, "engine.sock")
+        address = f"unix://{socket}"
+        engine = subprocess.Popen(["podman", "--log-level=fatal", "system", "service", "--time=0", address])
+        compose = ["docker", "--host", address, "compose", "-p", PROJECT]
+        try:
+            typed_manual.wait_until(socket.exists, "podman listens")
+            try_out(Operator(programs, Path(work), address), commit)
+        except BaseException:
+            subprocess.call([*compose, "logs", "--tail", "15", *(f"controller-{node}" for node in NODES)])
+            raise
+        finally:
+            subprocess.call([*compose, "--progress", "quiet", "down", "--volumes", "--timeout", "0"])
+            engine.terminate()
+            engine.wait()
+
+
+if __name__ == "__main__":
+    main()
