@@ -68,7 +68,7 @@ page() {
     echo "|---|---|"
     echo "| \`kvorum_${version}_*.deb\`, \`kvorum-client_…\`, \`kvorum-dev_…\` | for Debian 12: the controller, \`kvorumctl\`, the C++ client library |"
     echo "| \`$name.tar.gz\` | the same programs without packages, manifests for Kubernetes, alerts for Prometheus and a dashboard for Grafana. \`install-deps.sh --runtime\` installs the libraries that they need |"
-    ((!with_image)) || echo "| \`$image\` | the image \`kvorum:$version\`: \`docker load -i $image\` |"
+    ((!with_image)) || echo "| \`$image\` | the image \`kvorum:$version\`: \`gunzip -k $image && docker load -i ${image%.gz}\` |"
     echo "| \`SHA256SUMS\` | \`sha256sum --check --ignore-missing SHA256SUMS\` |"
     echo
     sed 's/^#/##/' deploy/upgrading.md
