@@ -6,6 +6,7 @@
 #include <pthread.h>
 
 #include <algorithm>
+#include <atomic>
 #include <functional>
 #include <future>
 
@@ -48,7 +49,12 @@ PollerWarmer::~PollerWarmer() {
 
 void PollerWarmer::Run() {
   pthread_setname_np(pthread_self(), "kv-warmer");
-  ParkSurplusThreads();
+  // The threads belong to the process, which has several servers in `kvorumd dev --controllers`: a
+  // second warmer would park the last of them.
+  static std::atomic<bool> are_parked = false;
+  if (!are_parked.exchange(true)) {
+    ParkSurplusThreads();
+  }
   for (;;) {
     const auto next = std::chrono::steady_clock::now() + kInterval;
     {
