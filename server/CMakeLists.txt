@@ -11,6 +11,7 @@ add_subdirectory(rpc)
 add_subdirectory(config)
 add_subdirectory(observability)
 add_subdirectory(page)
+add_subdirectory(trouble)
 add_subdirectory(cmd)
 # No daemon with known bugs, not even by accident.
 if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/main.cc AND NOT KVORUM_MUTANTS)

@@ -67,6 +67,8 @@ ARROWS = {
                              NO_GRPC + NO_ROCKSDB),
     "server/page": (["server/base", "server/runtime", "server/node", "server/rpc", "server/metadata",
                      "server/observability", "kvorum/v1", "client/text/utf8.h"], NO_ROCKSDB + NO_SPDLOG),
+    # It stands outside the controllers, as their client; only server/cmd may include it.
+    "server/trouble": (["server/base", "server/rpc", "client", "kvorum/v1", "kvorum/dev/v1"], NO_ROCKSDB + NO_SPDLOG),
     # Both command lines understand and say the same.
     "server/cmd": (["server", "storage", "kvorum/v1", "client/text", "client/shown_text.h", "client/cli/command_line.h",
                     "client/certificates"], []),
@@ -74,7 +76,8 @@ ARROWS = {
     "client": (["client", "client/certificates", "kvorum/v1", "google/rpc", "client/text/message_text.h",
                 "client/text/utf8.h"], NO_ROCKSDB + NO_SPDLOG + [r"<CLI/"]),
     # A backup is looked through by the code that will restore it.
-    "client/cli": (["client", "client/certificates", "kvorum/v1", "google/rpc", "client/text", "server/backup"],
+    "client/cli": (["client", "client/certificates", "kvorum/v1", "google/rpc", "client/text", "server/backup",
+                    "kvorum/dev/v1"],
                    NO_ROCKSDB + NO_SPDLOG),
     "client/examples": (["client", "kvorum/v1", "google/rpc"], NO_ROCKSDB + NO_SPDLOG),
 }

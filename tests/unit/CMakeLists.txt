@@ -1,5 +1,5 @@
 foreach(folder text certificates base birth raft storage metadata backup controller publish node runtime rpc config observability page cmd
-               client cli)
+               trouble client cli)
   if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${folder}/CMakeLists.txt)
     add_subdirectory(${folder})
   endif()
