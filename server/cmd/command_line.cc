@@ -83,6 +83,39 @@ void AddCheck(CLI::App& app, ConfigFlags& flags, std::string& question, int& exi
       ->check(CLI::IsMember({"live", "ready"}));
 }
 
+struct DevFlags {
+  ConfigFlags config;
+  std::optional<int32_t> controller_count;
+  std::optional<int64_t> trouble_seed;
+  std::string trouble_without;
+};
+
+void AddDev(CLI::App& app, DevFlags& flags, int& exit_code) {
+  const auto run = [&flags](const LoadedConfig& loaded) {
+    const auto kinds = trouble::KindsWithout(SplitList(flags.trouble_without));
+    if (!kinds.ok()) {
+      return UsageError("--trouble-without: " + std::string(kinds.status().message()));
+    }
+    const int32_t count = flags.controller_count.value_or(flags.trouble_seed.has_value() ? 3 : 1);
+    return RunDev(loaded, {count, flags.trouble_seed, *kinds});
+  };
+  CLI::App* dev =
+      AddConfigured(app, "dev", "One controller or several on loopback, without any preparation",
+                    flags.config, exit_code, run);
+  dev->option_defaults()->group("A cluster in one process, to test brokers");
+  dev->add_option("--controllers", flags.controller_count,
+                  "How many, 10 ports apart [1; with --trouble 3]")
+      ->check(client::cli::AtLeast(1, kMaxDevControllers));
+  CLI::Option* seed = dev->add_option("--trouble", flags.trouble_seed,
+                                      "Misbehave on purpose, in the order of this seed, and watch "
+                                      "brokers for `kvorumctl broker check`")
+                          ->check(client::cli::AtLeast(0, INT64_MAX));
+  dev->add_option("--trouble-without", flags.trouble_without,
+                  fmt::format("Kinds to leave out: {}", fmt::join(trouble::kKindNames, ", ")))
+      ->needs(seed)
+      ->join(',');
+}
+
 int PrintConfig(const LoadedConfig& loaded) {
   for (const std::string& warning : loaded.warnings) {
     Complain(warning);
@@ -234,7 +267,7 @@ int RunCommandLine(int argc, char** argv) {
   app.require_subcommand(1);
   int exit_code = kExitOk;
   ConfigFlags run_flags;
-  ConfigFlags dev_flags;
+  DevFlags dev_flags;
   ConfigFlags config_flags;
   ConfigFlags check_flags;
   std::string question;
@@ -248,8 +281,7 @@ int RunCommandLine(int argc, char** argv) {
   app.add_subcommand("random-id", "Print a random UUID")->callback([] {
     Print("{}\n", RandomId());
   });
-  AddConfigured(app, "dev", "One controller on loopback, without any preparation", dev_flags,
-                exit_code, RunDev);
+  AddDev(app, dev_flags, exit_code);
   AddDumps(app, dump_options, exit_code);
   AddVerify(app, verify_options, exit_code);
   AddRecover(app, recover_flags, exit_code);

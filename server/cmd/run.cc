@@ -1,6 +1,7 @@
 #include "server/cmd/run.h"
 
 #include <fmt/format.h>
+#include <poll.h>
 #include <pthread.h>
 #include <signal.h>
 #include <stdlib.h>
@@ -33,7 +34,6 @@
 namespace kvorum {
 namespace {
 
-constexpr char kDevClusterId[] = "dev";
 constexpr int32_t kDevNodeId = 1;
 
 // Between two rounds of asking the controllers.
@@ -213,7 +213,9 @@ absl::StatusOr<MetaProperties> Identify(ServerConfig& config) {
   return ReadIdentity(config);
 }
 
-int ServeUntilStopped(Daemon& daemon, const ServerConfig& config, const SignalWaiter& signals) {
+// `daemon`: a Daemon or a DevCluster.
+template <typename Served>
+int ServeUntilStopped(Served& daemon, const ServerConfig& config, const SignalWaiter& signals) {
   while (true) {
     const int signal = signals.WaitFor(kBetweenWarnings);
     if (signal == SIGTERM || signal == SIGINT) {
@@ -236,12 +238,16 @@ int ServeUntilStopped(Daemon& daemon, const ServerConfig& config, const SignalWa
   return kExitOk;
 }
 
+void PrepareProcess(const ServerConfig& config) {
+  RaiseDescriptorLimit();
+  rpc::SetUpLibraries();
+  SetLogLevel(config.log_level);
+}
+
 // `greeting` is printed once the daemon listens.
 int Serve(LoadedConfig loaded, const std::string& greeting) {
   const SignalWaiter signals;
-  RaiseDescriptorLimit();
-  rpc::SetUpLibraries();
-  SetLogLevel(loaded.config.log_level);
+  PrepareProcess(loaded.config);
   ServerConfig config = WithFreePorts(loaded.config);
   loaded.config = config;
   config.as_told = DescribeConfig(loaded);
@@ -340,21 +346,50 @@ absl::Status FormatForDev(const ServerConfig& config) {
       .status();
 }
 
+std::string DevDataText(const ServerConfig& config, bool is_temporary) {
+  return fmt::format("Data: {}{}. Stop with Ctrl-C.\n", config.data_dir,
+                     is_temporary ? " (removed at the end; --data-dir keeps it)" : "");
+}
+
 std::string DevGreeting(const ServerConfig& config, bool is_temporary) {
-  HostPort endpoint = config.client_listener;
-  if (endpoint.host == "0.0.0.0" || endpoint.host == "::") {
-    endpoint.host = endpoint.host == "::" ? "::1" : "127.0.0.1";  // everywhere is no place to go to
-  }
   return fmt::format(
       "\nOne controller, for development. Try in another terminal:\n"
       "  kvorumctl --endpoints {0} status\n"
       "  kvorumctl --endpoints {0} entry put greeting hello\n"
       "  kvorumctl --endpoints {0} watch\n"
       "With a broker, demo_broker --id 1 --endpoints {0}, also: topic create orders --partitions "
-      "3\n"
-      "Data: {1}{2}. Stop with Ctrl-C.\n",
-      endpoint.ToString(), config.data_dir,
-      is_temporary ? " (removed at the end; --data-dir keeps it)" : "");
+      "3\n{1}",
+      FromThisMachine(config.client_listener).ToString(), DevDataText(config, is_temporary));
+}
+
+int ServeDevCluster(const LoadedConfig& loaded, const DevOptions& options, bool is_temporary) {
+  const SignalWaiter signals;
+  PrepareProcess(loaded.config);
+  WarnIfOpen(loaded.config);
+  DevCluster cluster(loaded, options);
+  if (const int exit_code = cluster.Start(); exit_code != kExitOk) {
+    if (!cluster.Shutdown()) {
+      std::_Exit(exit_code);  // its threads still run: nothing may be destroyed under them
+    }
+    return exit_code;
+  }
+  Announce(fmt::format("kvorumd ready nodes={} clients={}", options.controller_count,
+                       cluster.Endpoints()));
+  const std::optional<int64_t>& seed = options.trouble_seed;
+  PrintLine(fmt::format(
+      "\n{} controllers{}:\n{}Try in another terminal:\n  export KVORUM_ENDPOINTS={}\n  {}\n{}",
+      options.controller_count,
+      seed ? fmt::format(" that misbehave on purpose, by seed {}", *seed) : ", for development",
+      cluster.Describe(), cluster.Endpoints(),
+      seed ? "kvorumctl broker check --id 7 -- demo_broker --id 7" : "kvorumctl status",
+      DevDataText(loaded.config, is_temporary)));
+  cluster.BeginTrouble([](const std::string& line) {
+    // A script may read the first line alone: its full pipe must not end the trouble.
+    if (pollfd out{.fd = STDOUT_FILENO, .events = POLLOUT}; ::poll(&out, 1, 0) > 0) {
+      PrintLine("trouble: " + line);
+    }
+  });
+  return ServeUntilStopped(cluster, loaded.config, signals);
 }
 
 }  // namespace
@@ -368,12 +403,16 @@ int Run(const LoadedConfig& loaded) {
   return Serve(loaded, "");
 }
 
-int RunDev(const LoadedConfig& asked) {
+int RunDev(const LoadedConfig& asked, const DevOptions& options) {
   PrintWarnings(asked);
   LoadedConfig loaded = asked;
   ServerConfig& config = loaded.config;
   if (config.observer) {
     Complain("`dev` is a quorum of its own and observes none");
+    return kExitUsage;
+  }
+  if (const absl::Status status = ValidateDevOptions(options, config); !status.ok()) {
+    Complain(MessageOf(status));
     return kExitUsage;
   }
   // Nothing of a development controller is reachable from outside unless asked for.
@@ -394,6 +433,9 @@ int RunDev(const LoadedConfig& asked) {
   if (config.data_dir.empty()) {
     Complain("no temporary directory can be made; name one with --data-dir");
     return kExitBadDirectory;
+  }
+  if (options.controller_count > 1) {
+    return ServeDevCluster(loaded, options, temporary != nullptr);
   }
   config = WithFreePorts(config);  // those that are told and written down
   if (const absl::Status status = FormatForDev(config); !status.ok()) {

@@ -3,6 +3,7 @@
 #include <string>
 
 #include "server/cmd/daemon.h"
+#include "server/cmd/dev_cluster.h"
 #include "server/config/config_loader.h"
 
 namespace kvorum {
@@ -11,8 +12,8 @@ namespace kvorum {
 // exit code.
 int Run(const LoadedConfig& loaded);
 
-// `kvorumd dev`: one controller on loopback that needs no preparation. Without `data-dir` in
-// `loaded` it lives in a temporary directory that is removed at the end. Returns the exit code.
-int RunDev(const LoadedConfig& loaded);
+// `kvorumd dev`: controllers on loopback that need no preparation. Without `data-dir` in
+// `loaded` they live in a temporary directory that is removed at the end. Returns the exit code.
+int RunDev(const LoadedConfig& loaded, const DevOptions& options = {});
 
 }  // namespace kvorum

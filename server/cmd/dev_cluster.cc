@@ -1,0 +1,265 @@
+#include "server/cmd/dev_cluster.h"
+
+#include <fmt/format.h>
+#include <netinet/in.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include <future>
+#include <utility>
+
+#include "server/base/errors.h"
+#include "server/base/status_macros.h"
+#include "server/cmd/exit_codes.h"
+#include "server/cmd/format.h"
+#include "server/cmd/print.h"
+#include "server/trouble/troublemaker.h"
+
+namespace kvorum {
+namespace {
+
+constexpr int kPortsPerNode = 10;
+constexpr char kLoopback[] = "127.0.0.1";
+
+std::string NodeDirectory(const std::string& data_dir, int32_t node_id) {
+  return fmt::format("{}/node-{}", data_dir, node_id);
+}
+
+std::vector<HostPort*> AddressesOf(ServerConfig& config) {
+  std::vector<HostPort*> addresses = {&config.client_listener, &config.controller_listener};
+  for (std::optional<HostPort>* address :
+       {&config.http_listener, &config.client_advertised, &config.controller_advertised}) {
+    if (address->has_value()) {
+      addresses.push_back(&**address);
+    }
+  }
+  return addresses;
+}
+
+absl::Status ValidateDevDirectory(const std::string& data_dir, size_t controller_count) {
+  size_t found = controller_count;
+  if (ReadMetaProperties(data_dir).ok()) {
+    found = 1;
+  } else if (const auto first = ReadMetaProperties(NodeDirectory(data_dir, 1)); first.ok()) {
+    if (first->cluster_id != kDevClusterId && controller_count > 1) {
+      return InvalidRequest(fmt::format("{} holds the cluster {}, which `dev` did not make",
+                                        data_dir, first->cluster_id));
+    }
+    found = first->cluster_id == kDevClusterId ? first->initial_voters.size() : found;
+  }
+  return found == controller_count
+             ? absl::OkStatus()
+             : InvalidRequest(fmt::format("{} was made for --controllers {}, not {}; name another "
+                                          "--data-dir",
+                                          data_dir, found, controller_count));
+}
+
+int RefuseStart(const absl::Status& status, int exit_code) {
+  Complain(MessageOf(status));
+  return exit_code;
+}
+
+}  // namespace
+
+absl::Status ValidateDevOptions(const DevOptions& options, const ServerConfig& config) {
+  const int32_t count = options.controller_count;
+  if (options.trouble_seed.has_value() && count < 3) {
+    return InvalidRequest("--trouble needs --controllers 3 or more: a majority must outlive one");
+  }
+  if (!config.data_dir.empty()) {
+    KVORUM_RETURN_IF_ERROR(ValidateDevDirectory(config.data_dir, count));
+  }
+  if (count == 1) {
+    return absl::OkStatus();
+  }
+  if (config.security.has_tls()) {
+    return InvalidRequest(
+        "several controllers in one process speak no TLS; unset tls-directory, or use "
+        "deploy/quickstart.sh --secure");
+  }
+  if (config.node_id.has_value() ||
+      (!config.cluster_id.empty() && config.cluster_id != kDevClusterId)) {
+    return InvalidRequest(
+        fmt::format("these are nodes 1 to {} of the cluster {}; unset node-id and cluster-id",
+                    count, kDevClusterId));
+  }
+  ServerConfig first = config;
+  for (const HostPort* address : AddressesOf(first)) {
+    if (address->port + kPortsPerNode * (count - 1) > UINT16_MAX) {
+      return InvalidRequest(fmt::format("{} leaves no room for {} controllers, {} ports apart",
+                                        address->ToString(), count, kPortsPerNode));
+    }
+  }
+  return absl::OkStatus();
+}
+
+HostPort FromThisMachine(HostPort listener) {
+  if (listener.is_wildcard()) {
+    listener.host = listener.host == "0.0.0.0" ? kLoopback : "::1";
+  }
+  return listener;
+}
+
+DevCluster::DevCluster(LoadedConfig loaded, DevOptions options)
+    : loaded_(std::move(loaded)), options_(std::move(options)) {}
+
+DevCluster::~DevCluster() {
+  for (const int fd : reserving_sockets_) {
+    ::close(fd);
+  }
+}
+
+// Linux gives a bound port to nobody who asks for any, but lets a listener that names it share it
+// with a socket that does not listen.
+uint16_t DevCluster::ReservePort() {
+  const int fd = ::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+  if (fd < 0) {
+    return 0;
+  }
+  reserving_sockets_.push_back(fd);
+  const int on = 1;
+  sockaddr_in address{.sin_family = AF_INET};
+  socklen_t size = sizeof(address);
+  const bool is_bound = ::setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on)) == 0 &&
+                        ::bind(fd, reinterpret_cast<sockaddr*>(&address), size) == 0 &&
+                        ::getsockname(fd, reinterpret_cast<sockaddr*>(&address), &size) == 0;
+  return is_bound ? ntohs(address.sin_port) : 0;
+}
+
+ServerConfig DevCluster::ConfigOf(int32_t node_id) {
+  ServerConfig config = loaded_.config;
+  config.node_id = node_id;
+  if (!loaded_.sources.contains("shutdown-timeout-ms")) {
+    config.shutdown_timeout = std::chrono::milliseconds(200);  // all stop: no successor will come
+  }
+  config.data_dir = NodeDirectory(config.data_dir, node_id);
+  for (HostPort* address : AddressesOf(config)) {
+    address->port = address->port == 0
+                        ? ReservePort()
+                        : static_cast<uint16_t>(address->port + kPortsPerNode * (node_id - 1));
+  }
+  config.client_advertised =
+      config.client_advertised.value_or(FromThisMachine(config.client_listener));
+  config.controller_advertised =
+      config.controller_advertised.value_or(FromThisMachine(config.controller_listener));
+  return config;
+}
+
+absl::Status DevCluster::FormatNodes() {
+  const absl::StatusOr<MetaProperties> first = ReadMetaProperties(nodes_.front().data_dir);
+  if (first.ok()) {
+    // The controllers look for each other where they were.
+    for (size_t i = 0; i < nodes_.size(); ++i) {
+      const InitialVoter& voter = first->initial_voters[i];
+      nodes_[i].controller_listener.port = voter.port;
+      nodes_[i].controller_advertised = HostPort{voter.host, voter.port};
+    }
+    return absl::OkStatus();
+  }
+  std::vector<InitialVoter> voters;
+  for (const ServerConfig& node : nodes_) {
+    if (!absl::IsNotFound(ReadMetaProperties(node.data_dir).status())) {
+      return first.status();  // a part of a cluster: nothing is made beside it
+    }
+    voters.push_back({{NodeId(*node.node_id), *Uuid::Parse(RandomId())},
+                      node.controller_advertised->host,
+                      node.controller_advertised->port});
+  }
+  for (const ServerConfig& node : nodes_) {
+    const FormatRequest request{.data_dir = node.data_dir,
+                                .cluster_id = kDevClusterId,
+                                .node_id = *node.node_id,
+                                .initial_voters = voters,
+                                .has_drawn_ids = true};
+    KVORUM_RETURN_IF_ERROR(Format(request).status());
+  }
+  return absl::OkStatus();
+}
+
+absl::Status DevCluster::HideBehindTrouble(std::vector<ServerConfig>& nodes) {
+  std::vector<trouble::NodePorts> ports;
+  for (ServerConfig& node : nodes) {
+    const rpc::Listeners advertised = ListenersOf(node);
+    node.client_listener = {kLoopback, ReservePort()};
+    node.controller_listener = {kLoopback, ReservePort()};
+    ports.push_back({advertised, ListenersOf(node)});
+  }
+  const trouble::Settings settings{*options_.trouble_seed, options_.trouble_kinds,
+                                   loaded_.config.broker_session_timeout};
+  KVORUM_ASSIGN_OR_RETURN(troublemaker_, trouble::Troublemaker::Listen(settings, std::move(ports)));
+  return absl::OkStatus();
+}
+
+int DevCluster::Start() {
+  for (int32_t id = 1; id <= options_.controller_count; ++id) {
+    nodes_.push_back(ConfigOf(id));
+  }
+  if (const absl::Status status = FormatNodes(); !status.ok()) {
+    return RefuseStart(status, DirectoryExitCode(status));
+  }
+  std::vector<ServerConfig> nodes = nodes_;
+  if (options_.trouble_seed.has_value()) {
+    if (const absl::Status status = HideBehindTrouble(nodes); !status.ok()) {
+      return RefuseStart(status, kExitPortTaken);
+    }
+  }
+  for (ServerConfig& node : nodes) {
+    node.as_told = DescribeConfig({node, loaded_.sources});
+    const absl::StatusOr<MetaProperties> properties = ReadIdentity(node);
+    if (!properties.ok()) {
+      return RefuseStart(properties.status(), kExitBadDirectory);
+    }
+    Daemon::StartResult started = Daemon::Start(node, *properties, rpc::Security::None());
+    if (started.daemon == nullptr) {
+      return RefuseStart(started.status, started.exit_code);
+    }
+    daemons_.push_back(std::move(started.daemon));
+  }
+  return kExitOk;
+}
+
+void DevCluster::BeginTrouble(std::function<void(const std::string&)> print) {
+  if (troublemaker_ != nullptr) {
+    troublemaker_->Begin(std::move(print));
+  }
+}
+
+std::string DevCluster::Endpoints() const {
+  std::vector<std::string> endpoints;
+  for (const ServerConfig& node : nodes_) {
+    endpoints.push_back(node.client_advertised->ToString());
+  }
+  return fmt::format("{}", fmt::join(endpoints, ","));
+}
+
+std::string DevCluster::Describe() const {
+  std::string lines;
+  for (const ServerConfig& node : nodes_) {
+    lines += fmt::format("  {}\n", ListenersText(node, NodeId(*node.node_id)));
+  }
+  return lines;
+}
+
+void DevCluster::LogState() {
+  for (const std::unique_ptr<Daemon>& daemon : daemons_) {
+    daemon->LogState();
+  }
+}
+
+bool DevCluster::Shutdown() {
+  if (troublemaker_ != nullptr) {
+    troublemaker_->Stop();
+  }
+  // All at once: one after the other, each might be elected and wait for a successor.
+  std::vector<std::future<bool>> stops;
+  for (const std::unique_ptr<Daemon>& daemon : daemons_) {
+    stops.push_back(std::async(std::launch::async, &Daemon::Shutdown, daemon.get()));
+  }
+  bool is_in_time = true;
+  for (std::future<bool>& stop : stops) {
+    is_in_time &= stop.get();
+  }
+  return is_in_time;
+}
+
+}  // namespace kvorum
