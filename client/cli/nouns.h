@@ -19,6 +19,7 @@ inline void AddNouns(CLI::App& app, CommandContext& context) {
   KVORUM_NOUN(AddSnapshotCommands);
   KVORUM_NOUN(AddBackupCommands);
   KVORUM_NOUN(AddBrokerCommands);
+  KVORUM_NOUN(AddBrokerCheckCommand);
   KVORUM_NOUN(AddTopicCommands);
   KVORUM_NOUN(AddPartitionCommands);
   KVORUM_NOUN(AddEntryCommands);

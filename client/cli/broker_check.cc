@@ -1,0 +1,246 @@
+// `kvorumctl broker check`: what `kvorumd dev --trouble` has seen of a broker (client/TROUBLE.md).
+
+#include <fcntl.h>
+#include <fmt/format.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <csignal>
+#include <functional>
+#include <optional>
+
+#include "client/cli/caught_signals.h"
+#include "client/cli/cli.h"
+#include "client/cli/guarded_command.h"
+#include "client/retry.h"
+#include "kvorum/dev/v1/trouble.grpc.pb.h"
+
+namespace kvorum::client::cli {
+namespace {
+
+using dev::v1::CheckBrokerRequest;
+using dev::v1::CheckBrokerResponse;
+using dev::v1::CheckedPoint;
+
+struct BrokerCheckArgs {
+  int32_t id = 0;
+  std::string limit;  // --for
+  std::vector<std::string> command;
+};
+
+size_t CountVerdicts(const CheckBrokerResponse& report, CheckedPoint::Verdict verdict) {
+  return std::count_if(report.points().begin(), report.points().end(),
+                       [verdict](const CheckedPoint& point) { return point.verdict() == verdict; });
+}
+
+// Those that every broker must pass, and this one has had no occasion to.
+std::vector<std::string> OpenPoints(const CheckBrokerResponse& report) {
+  std::vector<std::string> names;
+  for (const CheckedPoint& point : report.points()) {
+    if (point.verdict() == CheckedPoint::VERDICT_NOT_EXERCISED && !point.is_optional()) {
+      names.push_back(point.name());
+    }
+  }
+  return names;
+}
+
+bool IsDecided(const CheckBrokerResponse& report) {
+  return report.has_ended() || CountVerdicts(report, CheckedPoint::VERDICT_FAILED) > 0;
+}
+
+bool HasOnlyToLeave(const CheckBrokerResponse& report) {
+  return report.round_count() > 0 && OpenPoints(report) == std::vector<std::string>{"leaves"};
+}
+
+std::string VerdictWords(const CheckedPoint& point) {
+  if (point.verdict() == CheckedPoint::VERDICT_NOT_EXERCISED) {
+    return point.is_optional() ? "not exercised (optional)" : "not exercised";
+  }
+  return point.verdict() == CheckedPoint::VERDICT_PASSED ? "passed" : "FAILED";
+}
+
+ExitCode PrintPoints(const CommandContext& context, const CheckBrokerResponse& report) {
+  const size_t failed = CountVerdicts(report, CheckedPoint::VERDICT_FAILED);
+  if (context.json()) {
+    context.PrintJson(report);
+  } else {
+    Table table({"POINT", "VERDICT", ">PASSES", "DETAIL"});
+    for (const CheckedPoint& point : report.points()) {
+      table.Add({point.name(), VerdictWords(point), CountText(point.pass_count()), point.detail()});
+    }
+    table.Print(context.out);
+    context.out << Format("broker {}, seed {}: {} passed, {} failed, {} not exercised\n",
+                          report.broker_id(), report.seed(),
+                          CountVerdicts(report, CheckedPoint::VERDICT_PASSED), failed,
+                          CountVerdicts(report, CheckedPoint::VERDICT_NOT_EXERCISED));
+  }
+  const std::vector<std::string> open = OpenPoints(report);
+  if (failed > 0 || open.empty()) {
+    return failed > 0 ? ExitCode::kFailed : ExitCode::kOk;
+  }
+  context.err << Format("note: no verdict on {}; {}\n", fmt::format("{}", fmt::join(open, ", ")),
+                        HasOnlyToLeave(report) && !report.has_ended()
+                            ? "stop the broker in good order, and ask again"
+                            : "a broker must name itself in its subscription, run through a whole "
+                              "round of trouble (see --for), and leave");
+  return ExitCode::kTimedOut;
+}
+
+// One run of the command. Lives on its stack; one thread.
+class BrokerCheckRun {
+ public:
+  using Report = Result<CheckBrokerResponse>;
+
+  BrokerCheckRun(const CommandContext& context, const BrokerCheckArgs& args)
+      : context_(context), args_(args) {}
+
+  // Of a broker that somebody else runs.
+  Report Observe() {
+    bool has_told = false;
+    return AskUntil(CheckBrokerRequest::NOTICE_UNSPECIFIED, ParseDuration(args_.limit),
+                    [&](const CheckBrokerResponse& report) {
+                      if (IsDecided(report)) {
+                        return true;
+                      }
+                      if (HasOnlyToLeave(report) && !std::exchange(has_told, true)) {
+                        context_.err << "all else has passed; now stop the broker in good order\n";
+                      }
+                      return false;
+                    });
+  }
+
+  // Starts the broker, lets it meet the trouble, and stops it at a calm moment.
+  Report Conduct() {
+    if (Report report = Ask(CheckBrokerRequest::NOTICE_STARTING); !report.ok()) {
+      return report;
+    }
+    if (const std::error_code error = StartBroker()) {
+      Ask(CheckBrokerRequest::NOTICE_ENDED);
+      return LocalError(grpc::StatusCode::INVALID_ARGUMENT,
+                        Format("cannot run {}: {}", args_.command.front(), error.message()));
+    }
+    context_.err << Format("broker {} is started; a round of trouble takes about half a minute\n",
+                           args_.id);
+    Report report = AskUntil(CheckBrokerRequest::NOTICE_UNSPECIFIED,
+                             args_.limit.empty() ? kDefaultLimit : ParseDuration(args_.limit),
+                             [this](const auto& seen) {
+                               return HasExited() || IsDecided(seen) || HasOnlyToLeave(seen);
+                             });
+    if (report.ok()) {
+      report = AskUntil(CheckBrokerRequest::NOTICE_STOPPING, kStopLimit,
+                        [this](const auto& seen) { return HasExited() || seen.is_calm(); });
+    }
+    StopBroker();
+    return report.ok() ? Ask(CheckBrokerRequest::NOTICE_ENDED) : report;
+  }
+
+ private:
+  using Steady = std::chrono::steady_clock;
+
+  static constexpr std::chrono::milliseconds kBetweenQuestions{250};
+  static constexpr std::chrono::minutes kDefaultLimit{3};
+  static constexpr std::chrono::seconds kStopLimit{30};
+
+  Report Ask(CheckBrokerRequest::Notice notice) const {
+    CheckBrokerRequest request;
+    request.set_broker_id(args_.id);
+    request.set_notice(notice);
+    CheckBrokerResponse response;
+    const Result<std::string> answered = RunCall(
+        *context_.endpoints,
+        {.kind = CallKind::kIdempotent, .deadline = Steady::now() + context_.timeout},
+        [&](const std::shared_ptr<grpc::Channel>& channel, grpc::ClientContext& call) {
+          return dev::v1::TroubleService::Stub(channel).CheckBroker(&call, request, &response);
+        });
+    if (answered.ok()) {
+      return response;
+    }
+    return answered.error().code != grpc::StatusCode::UNIMPLEMENTED
+               ? answered.error()
+               : LocalError(grpc::StatusCode::FAILED_PRECONDITION,
+                            "this cluster does not watch brokers; start one that does with "
+                            "`kvorumd dev --controllers 3 --trouble 1`");
+  }
+
+  // Asks once at least. A signal ends this wait and all later ones.
+  Report AskUntil(CheckBrokerRequest::Notice notice, std::chrono::milliseconds limit,
+                  const std::function<bool(const CheckBrokerResponse&)>& is_enough) {
+    const Steady::time_point end = Steady::now() + limit;
+    while (true) {
+      Report report = Ask(notice);
+      if (is_interrupted_ || Steady::now() >= end ||
+          (report.ok() ? is_enough(*report)
+                       : report.error().reason != v1::BROKER_ID_NOT_REGISTERED)) {
+        return report;
+      }
+      is_interrupted_ = signals_.Wait(kBetweenQuestions) != 0;
+    }
+  }
+
+  // What the broker prints goes to stderr: stdout is for the report.
+  std::error_code StartBroker() {
+    const std::string endpoints =
+        fmt::format("{}", fmt::join(context_.endpoints->configured(), ","));
+    const int out = ::fcntl(STDOUT_FILENO, F_DUPFD_CLOEXEC, 0);
+    ::dup2(STDERR_FILENO, STDOUT_FILENO);
+    const std::error_code error = broker_.Start(args_.command, {{"KVORUM_ENDPOINTS", endpoints}},
+                                                std::chrono::nanoseconds::max());
+    ::dup2(out, STDOUT_FILENO);
+    ::close(out);
+    return error;
+  }
+
+  bool HasExited() {
+    exit_code_ = exit_code_.has_value() ? exit_code_ : broker_.Poll();
+    return exit_code_.has_value();
+  }
+
+  void StopBroker() {
+    if (HasExited()) {
+      context_.err << Format("the broker has ended by itself, with exit code {}\n", *exit_code_);
+      return;
+    }
+    broker_.Signal(SIGTERM);
+    for (const Steady::time_point end = Steady::now() + kStopLimit; !HasExited();) {
+      if (Steady::now() >= end || signals_.Wait(kBetweenQuestions) != 0) {
+        context_.err << "the broker has not ended at SIGTERM, and is killed\n";
+        return broker_.Signal(SIGKILL);
+      }
+    }
+  }
+
+  const CommandContext& context_;
+  const BrokerCheckArgs& args_;
+  CaughtSignals signals_;
+  GuardedCommand broker_{/*grace=*/std::chrono::seconds(3)};
+  std::optional<int> exit_code_;
+  bool is_interrupted_ = false;
+};
+
+ExitCode CheckBroker(const CommandContext& context, const BrokerCheckArgs& args) {
+  BrokerCheckRun run(context, args);
+  const BrokerCheckRun::Report report = args.command.empty() ? run.Observe() : run.Conduct();
+  return report.ok() ? PrintPoints(context, *report) : context.Fail(report.error());
+}
+
+}  // namespace
+
+void AddBrokerCheckCommand(CLI::App& app, CommandContext& context) {
+  const auto args = std::make_shared<BrokerCheckArgs>();
+  CLI::App* check =
+      AddVerb(*app.get_subcommand("broker"), context, "check",
+              "Judge a broker, point by point, that runs against `kvorumd dev --trouble`",
+              CheckBroker, args);
+  check->add_option("--id", args->id, "Broker id")->required()->check(AtLeast(0));
+  check
+      ->add_option("--for", args->limit,
+                   "Wait so long at most for all verdicts [not at all; with COMMAND 3m]")
+      ->check([](const std::string& text) {
+        return ParseDuration(text).count() > 0 ? "" : "say a number with its unit, 1ms to 24h";
+      });
+  check->add_option(
+      "COMMAND", args->command,
+      "Behind --: the broker, to be started with KVORUM_ENDPOINTS and stopped by SIGTERM");
+}
+
+}  // namespace kvorum::client::cli
