@@ -1,0 +1,106 @@
+#!/usr/bin/python3
+"""`kvorumctl broker check` names each planted mistake, and passes correct brokers.
+
+All brokers run at once against one cluster. SEED=5 tries another order of trouble.
+"""
+
+import json
+import os
+import subprocess
+import sys
+import tempfile
+import unittest
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+from dev_cluster import dev_cluster
+
+HERE = Path(__file__).resolve().parent
+PROTOS = HERE.parents[1] / "protos"
+
+# Each mistake of faulty_broker.py: the point that must fail, then those that may fail in its wake.
+MISTAKES = {
+    "has-no-endpoint": ["registers"],
+    "new-incarnation-each-try": ["same-incarnation"],
+    "registers-at-each-leader": ["registers-once", "leaves"],
+    "keeps-stale-epoch": ["registers-again"],
+    "dies-of-stale-epoch": ["registers-again"],
+    "reports-zero": ["serves", "acknowledges"],
+    "stops-heartbeating": ["heartbeats", "acknowledges", "finds-leader", "reset", "registers-again"],
+    "sticks-to-one-node": ["finds-leader", "serves"],
+    "holds-with-deadline": ["holds-session"],
+    "stops-at-broken-stream": ["resubscribes", "acknowledges"],
+    "never-resumes": ["resumes"],
+    "takes-part-for-commit": ["whole-commits", "true-offsets", "resumes", "copy"],
+    "acknowledges-part": ["whole-commits"],
+    "applies-part-early": ["copy"],
+    "merges-snapshot": ["copy"],
+    "trusts-hello": ["whole-snapshots", "true-offsets", "copy"],
+    "keeps-old-generation": ["new-generation"],
+    "stops-at-go-away": ["go-away"],
+    "waits-in-silence": ["silence"],
+    "stops-acknowledging": ["acknowledges", "reset"],
+    "inclusive-offsets": ["true-offsets", "acknowledges", "reset"],
+    "leaves-without-a-word": ["leaves"],
+    "leaves-too-early": ["leaves"],
+}
+# Correct brokers, and the optional point that each gives no occasion for.
+CORRECT = {"demo_broker": "copy", "broker.py": "copy", "none": "holds-session", "filtered": "holds-session"}
+
+
+def command_of(name, broker_id, endpoints, stubs):
+    if name == "demo_broker":
+        return [name, "--id", broker_id, "--heartbeat-interval-ms=300", "--print-updates=false"]
+    if name == "broker.py":
+        return [str(HERE.parents[1] / "client/examples" / name), "--id", broker_id, "--endpoints", endpoints]
+    # Two dozen interpreters that start at once would starve the controllers of a small machine.
+    return ["env", f"PYTHONPATH={stubs}", "nice", sys.executable, str(HERE / "faulty_broker.py"), broker_id, name]
+
+
+def points_with(verdict, done):
+    return {point["name"]: point["detail"] for point in json.loads(done.stdout)["points"]
+            if point["verdict"] == f"VERDICT_{verdict}"}
+
+
+class BrokerCheckTest(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        names = [*CORRECT, *MISTAKES]
+        flags = ["--controllers=3", "--trouble", os.environ.get("SEED", "1"), "--broker-session-timeout-ms=5000",
+                 "--stream-bookmark-interval-ms=300"]
+        with tempfile.TemporaryDirectory() as stubs, dev_cluster(*flags) as cluster:
+            subprocess.run(["protoc", f"-I{PROTOS}", f"--python_out={stubs}", *PROTOS.glob("kvorum/v1/*.proto")],
+                           check=True)
+
+            def check(name):
+                broker_id = str(names.index(name))
+                return cluster.ctl("-o", "json", "--timeout=1m", "broker", "check", "--id", broker_id, "--",
+                                   *command_of(name, broker_id, cluster.endpoints, stubs))
+
+            with ThreadPoolExecutor(len(names)) as pool:
+                cls.checks = dict(zip(names, pool.map(check, names)))
+
+    def test_names_each_mistake_and_nothing_unrelated(self):
+        for mistake, points in MISTAKES.items():
+            with self.subTest(mistake):
+                done = self.checks[mistake]
+                self.assertEqual(done.returncode, 1, done.stderr)
+                failed = points_with("FAILED", done)
+                print(f"{mistake}: {failed}")
+                self.assertIn(points[0], failed)
+                self.assertLessEqual(set(failed), set(points))
+
+    def test_passes_correct_brokers_in_all_that_they_do(self):
+        for name, unused in CORRECT.items():
+            with self.subTest(name):
+                done = self.checks[name]
+                self.assertEqual(points_with("FAILED", done), {})
+                self.assertEqual(list(points_with("NOT_EXERCISED", done)), [unused])
+                self.assertEqual(done.returncode, 0, done.stderr)
+
+    def test_passes_a_broker_that_never_registered_in_nothing(self):
+        self.assertEqual(points_with("PASSED", self.checks["has-no-endpoint"]), {})
+
+
+if __name__ == "__main__":
+    unittest.main()
