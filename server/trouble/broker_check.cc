@@ -217,6 +217,7 @@ void BrokerCheck::Advance(Duration elapsed, bool is_hindered) {
   // is blamed for that alone.
   if ((is_announced_ && card_.awaits(Point::kRegisters)) || stream_.is_open() ||
       open_hold_count_ > 0) {
+    since_call_ = Duration::zero();  // one that is open counts
     FailOverdue();
   } else if (since_call_ > card_.patience()) {
     OnProcessEnded("vanished");

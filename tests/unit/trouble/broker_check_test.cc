@@ -110,6 +110,15 @@ TEST_F(BrokerCheckTest, TimeUnderTroubleIsNotHeldAgainstTheBroker) {
   EXPECT_EQ(Failed(), "acknowledges");
 }
 
+TEST_F(BrokerCheckTest, ABrokerBetweenTwoStreamsHasNotVanished) {
+  check_.Advance(std::chrono::seconds(10), /*is_hindered=*/false);
+  check_.stream().OnClosed();
+  check_.Advance(std::chrono::seconds(1), /*is_hindered=*/false);
+  EXPECT_FALSE(check_.has_ended());
+  check_.Advance(std::chrono::seconds(9), /*is_hindered=*/false);
+  EXPECT_TRUE(check_.has_ended());
+}
+
 TEST_F(BrokerCheckTest, WhoKeptAskingToLeaveAndGaveUpGetsNoVerdict) {
   const std::string before = Passed();
   Beat("want_shutdown: true", "in_controlled_shutdown: true");
