@@ -21,6 +21,12 @@ constexpr Duration kLockReplyMargin = std::chrono::milliseconds(100);
 // So that a turn stays short when very many sessions expire together.
 constexpr size_t kExpiryRecordsPerTurn = 500;
 
+// Where there is none, a parked call is answered at once with the number 0, and its client asks
+// again.
+bool HasRoomForReply(const ClientSessions::Ports& ports) {
+  return ports.replies.size() < ports.config.max_pending_replies;
+}
+
 }  // namespace
 
 void ClientSessions::Start(TimePoint now) {
@@ -155,7 +161,9 @@ void ClientSessions::WakeWaiters(Now now) {
 }
 
 void ClientSessions::Wake(Now now, const std::string& session_id) {
-  if (auto parked = parked_.extract(session_id)) {
+  if (!HasRoomForReply(ports_)) {
+    EndWait(session_id);
+  } else if (auto parked = parked_.extract(session_id)) {
     wait_ends_.Remove(parked.key());
     AnswerOrPark(now, std::move(parked.mapped()));
   }
@@ -165,6 +173,10 @@ void ClientSessions::EndWait(const std::string& session_id) {
   if (auto parked = parked_.extract(session_id)) {
     wait_ends_.Remove(parked.key());
     LockCall& call = parked.mapped();
+    if (!HasRoomForReply(ports_)) {
+      call.done(v1::AcquireLockResponse());
+      return;
+    }
     ports_.replies.Send<v1::AcquireLockResponse>(v1::AcquireLockResponse(), call.context.deadline,
                                                  std::move(call.done));
   }
