@@ -123,6 +123,17 @@ v1::SubscribeRequest FilteredSubscriber::DrawRequest() {
   if (random_.OneIn(1, 3)) {
     DrawTopics(filter);
   }
+  if (world_.options.lock_clients > 0) {
+    // In one order, so that equal filters read alike.
+    for (const auto& [name_space, prefix] : {std::pair("", "key-1"), std::pair("locks", "lock")}) {
+      if (random_.OneIn(1, 2)) {
+        v1::EntryRange& range = *filter.add_entries();
+        range.set_namespace_(name_space);
+        range.set_prefix(prefix);
+        range.set_exact(random_.OneIn(1, 2));
+      }
+    }
+  }
   if (random_.OneIn(1, 2)) {
     filter.set_hosted_by_broker(true);
     request.set_broker_id(

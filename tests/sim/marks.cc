@@ -196,6 +196,11 @@ constexpr std::array<std::string_view, kMarkCount> kNames = {
     "guest_read_refused",
     "guest_stream_refused",
     "guest_stream_revoked",
+    "lock_handed_on",
+    "lock_released",
+    "lock_expired",
+    "guarded_write",
+    "stale_holder_refused",
 };
 static_assert(!kNames.back().empty(), "a mark without a name");
 

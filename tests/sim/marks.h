@@ -202,6 +202,11 @@ enum class Mark : size_t {
   kGuestReadRefused,
   kGuestStreamRefused,
   kGuestStreamRevoked,
+  kLockHandedOn,
+  kLockReleased,
+  kLockExpired,
+  kGuardedWrite,
+  kStaleHolderRefused,
   kCount,
 };
 

@@ -199,6 +199,7 @@ SimOptions DrawOptions(uint64_t seed, Duration fault_phase) {
   options.bootstrap_metadata_level =
       random.OneIn(3, 4) ? kMaxMetadataLevel
                          : static_cast<int32_t>(random.Between(0, kMaxMetadataLevel - 1));
+  options.lock_clients = seed % 4 == 2 ? 3 : 0;
   DrawSubscribers(options);
   DrawWaitsAndLists(options);
   DrawHandOvers(options);
@@ -227,7 +228,7 @@ std::string ToText(const SimOptions& options) {
       "think_ms={} nemesis_ms={} "
       "large={} liveness={} reencode={} snapshot_bytes={} snapshot_ms={} retention_bytes={} "
       "retention_ms={} kept={} chunk_bytes={} quorum_change_ms={} hesitant={} features={} waits={} "
-      "pages={} judges={} "
+      "pages={} judges={} locks={} "
       "level={}",
       options.voters, options.observers, options.brokers, options.workload.clients,
       options.filtered_subscribers, options.session_clients, options.filtered_tail_max_bytes,
@@ -246,7 +247,8 @@ std::string ToText(const SimOptions& options) {
       ms(options.snapshots.retention_age), options.snapshots.max_kept,
       options.snapshots.chunk_bytes, ms(options.quorum_change_interval),
       options.hesitant_successors, options.workload.broker_features, options.workload.waits,
-      options.workload.lists_by_pages, options.judges_callers, options.bootstrap_metadata_level);
+      options.workload.lists_by_pages, options.judges_callers, options.lock_clients,
+      options.bootstrap_metadata_level);
 }
 
 }  // namespace kvorum::sim

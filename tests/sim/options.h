@@ -78,6 +78,7 @@ struct SimOptions {
   int brokers = 3;
   int filtered_subscribers = 0;
   int session_clients = 0;
+  int lock_clients = 0;  // where there are any, filters select entries, too
 
   Duration election_timeout{};
   Duration fetch_timeout{};

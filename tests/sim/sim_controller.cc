@@ -90,6 +90,7 @@ int64_t SimController::WallMs() const {
 }
 
 void SimController::SetClockDrift(int64_t drift_ppm) {
+  world_.fastest_clock_ppm = std::max(world_.fastest_clock_ppm, drift_ppm);
   clock_.SetDrift(world_.queue.now(), drift_ppm);
   if (process_ != nullptr) {
     process_->ScheduleTurn();  // whatever it waits for is due at another instant now

@@ -22,7 +22,8 @@ Simulation::Simulation(SimOptions options)
       network_(world_, random_.Fork()),
       checks_(world_),
       client_checker_(world_),
-      model_checker_(world_) {
+      model_checker_(world_),
+      lock_checker_(world_) {
   world_.network = &network_;
   world_.checks = &checks_;
   MakeControllers();
@@ -75,6 +76,9 @@ void Simulation::MakeActors() {
   for (int i = 0; i < world_.options.session_clients; ++i) {
     sessions_.push_back(std::make_unique<SessionClient>(world_, client_checker_, i, random.Fork()));
   }
+  for (int i = 0; i < world_.options.lock_clients; ++i) {
+    lock_clients_.push_back(std::make_unique<LockClient>(world_, lock_checker_, i, random.Fork()));
+  }
 }
 
 RunResult Simulation::Run() {
@@ -92,6 +96,9 @@ RunResult Simulation::Run() {
   }
   for (const auto& session : sessions_) {
     session->Start();
+  }
+  for (const auto& client : lock_clients_) {
+    client->Start();
   }
   operator_of_quorum_->Start();
   domain_client_->Start();
@@ -111,10 +118,14 @@ RunResult Simulation::Run() {
   for (const auto& session : sessions_) {
     session->Stop();
   }
+  for (const auto& client : lock_clients_) {
+    client->Stop();
+  }
   checks_.Sweep();
   Liveness(world_, {brokers_, clients_, subscribers_, *operator_of_quorum_}, random_.Fork()).Run();
   checks_.Sweep();
   model_checker_.CheckEnd();
+  lock_checker_.CheckEnd();
   return {.hash = world_.log.hash(),
           .events = world_.queue.executed(),
           .committed = world_.ghost.end_offset().value(),

@@ -12,6 +12,7 @@
 #include "tests/sim/domain_client.h"
 #include "tests/sim/filtered_subscriber.h"
 #include "tests/sim/guest.h"
+#include "tests/sim/lock_client.h"
 #include "tests/sim/nemesis.h"
 #include "tests/sim/options.h"
 #include "tests/sim/quorum_operator.h"
@@ -50,10 +51,12 @@ class Simulation {
   std::unique_ptr<DiskBirths> births_;
   ClientChecker client_checker_;
   ModelChecker model_checker_;
+  LockChecker lock_checker_;
   std::vector<std::unique_ptr<SimBroker>> brokers_;
   std::vector<std::unique_ptr<SimClient>> clients_;
   std::vector<std::unique_ptr<FilteredSubscriber>> subscribers_;
   std::vector<std::unique_ptr<SessionClient>> sessions_;
+  std::vector<std::unique_ptr<LockClient>> lock_clients_;
   std::unique_ptr<QuorumOperator> operator_of_quorum_;
   std::unique_ptr<Nemesis> nemesis_;
   std::unique_ptr<DomainClient> domain_client_;

@@ -61,6 +61,8 @@ struct World {
   std::map<int32_t, Offset> applied_by_broker;
   // And what each has said that it could not apply.
   std::map<int32_t, std::set<Offset>> rejected_by_broker;
+  // By how much the fastest clock that a controller ever had was ahead.
+  int64_t fastest_clock_ppm = options.max_clock_drift_ppm;
   SimNetwork* network = nullptr;
   Checks* checks = nullptr;
   DiskBirths* births = nullptr;

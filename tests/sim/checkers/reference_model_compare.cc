@@ -37,6 +37,10 @@ std::string EntryText(const std::string& value, int64_t version, int32_t owner,
 
 // The level of metadata.version that knows `record`.
 int32_t LevelOf(const v1::MetadataRecord& record) {
+  if (record.has_session() || record.has_remove_session() || record.has_lock_number() ||
+      !record.entry().session_id().empty()) {
+    return 5;
+  }
   if (record.has_write_reason()) {
     return record.write_reason().principal().empty() ? 3 : 4;
   }

@@ -81,6 +81,14 @@ bool Scope::IsIn(const MetadataImage& image, const v1::MetadataRecord& record) c
   if (!WantsKindOf(record)) {
     return false;
   }
+  if (record.has_entry() && !filter_.entries().empty()) {
+    const v1::EntryRecord& entry = record.entry();
+    return std::any_of(filter_.entries().begin(), filter_.entries().end(), [&](const auto& range) {
+      const size_t length = range.exact() ? std::string::npos : range.prefix().size();
+      return entry.namespace_() == range.namespace_() &&
+             entry.key().substr(0, length) == range.prefix();
+    });
+  }
   if (record.has_topic()) {
     return HasTopic(image, *Uuid::FromBytes(record.topic().topic_id()));
   }
