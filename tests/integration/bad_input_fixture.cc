@@ -122,6 +122,8 @@ const std::vector<std::string>& CommandMethods() {
                                     "kvorum.v1.CredentialService/AlterUserScramCredentials",
                                     "kvorum.v1.FeatureService/UpdateFeatures",
                                     "kvorum.v1.ProducerIdService/AllocateProducerIds",
+                                    "kvorum.v1.SessionService/OpenSession",
+                                    "kvorum.v1.SessionService/CloseSession",
                                     "kvorum.v1.MetadataService/Commit"};
   return methods;
 }
@@ -139,6 +141,7 @@ const std::vector<std::string>& QueryMethods() {
                                     "kvorum.v1.AclService/DescribeAcls",
                                     "kvorum.v1.CredentialService/DescribeUserScramCredentials",
                                     "kvorum.v1.FeatureService/DescribeFeatures",
+                                    "kvorum.v1.SessionService/ListSessions",
                                     "kvorum.v1.MaintenanceService/ListCommits"};
   return methods;
 }

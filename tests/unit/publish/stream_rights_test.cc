@@ -104,6 +104,24 @@ class StreamRightsTest : public PublisherFixture {
   Random random_{3};
 };
 
+TEST_F(StreamRightsTest, ARightToSomeEntriesIsEnoughToFollowThese) {
+  PublishThings();
+  PublishAcls({AllowUser("alice", v1::ACL_OPERATION_READ, kEntry, "/jobs/*")});
+  Viewer narrow;
+  narrow.request.mutable_filter()->add_entries()->set_prefix("jobs/");
+  const SubscriptionId id = View(narrow, UserCaller("alice"));
+  EXPECT_EQ(narrow.last_key, "");
+  PublishPut("jobs/1");
+  PublishPut("jobsite");
+  TakeAllOf(narrow, id);
+  EXPECT_EQ(narrow.last_key, "jobs/1");
+
+  Viewer wide;
+  wide.request.mutable_filter()->add_entries()->set_prefix("jobs");
+  View(wide, UserCaller("alice"));
+  EXPECT_TRUE(absl::IsPermissionDenied(wide.closed.value_or(absl::OkStatus())));
+}
+
 TEST_F(StreamRightsTest, BrokersSeeAllAndKeysAreForThemAlone) {
   PublishThings();
   Viewer broker;

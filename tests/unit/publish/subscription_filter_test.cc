@@ -37,6 +37,14 @@ TEST(SubscriptionFilterTest, RefusesWhatItCannotHonour) {
   EXPECT_TRUE(refused([](auto& r) { r.mutable_filter()->add_kinds("no_op"); }));
   EXPECT_TRUE(refused([](auto& r) { r.mutable_filter()->add_kinds("remove_topic"); }));
   EXPECT_TRUE(refused([](auto& r) { r.mutable_filter()->add_kinds(""); }));
+  EXPECT_TRUE(refused([](auto& r) { r.mutable_filter()->add_entries()->set_namespace_("a/b"); }));
+  EXPECT_TRUE(refused([](auto& r) { r.mutable_filter()->add_entries()->set_prefix("\n"); }));
+  EXPECT_TRUE(refused([](auto& r) { r.mutable_filter()->add_entries()->set_exact(true); }));
+  EXPECT_TRUE(refused([](auto& r) {
+    for (int i = 0; i < 101; ++i) {
+      r.mutable_filter()->add_entries();
+    }
+  }));
   EXPECT_TRUE(refused([](auto& r) { r.mutable_filter()->add_topic_ids("x"); }));
   EXPECT_TRUE(refused([](auto& r) { r.mutable_filter()->add_topic_names(""); }));
   EXPECT_TRUE(refused([](auto& r) { r.mutable_filter()->set_hosted_by_broker(true); }));

@@ -1,0 +1,54 @@
+#pragma once
+
+#include <gmock/gmock.h>
+
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "tests/integration/restore_fixture.h"
+
+namespace kvorum::testing {
+
+// A cluster, not yet started, in which the lock "job" is contended for.
+class LockFixture : public RestoreFixture {
+ protected:
+  explicit LockFixture(int controllers) : cluster_({.controllers = controllers}) {}
+
+  std::string PathOf(const std::string& name) const { return directory_.path() + "/" + name; }
+
+  // kvorumctl in the background, with its output in the file `name`.
+  Process StartCtl(const std::string& name, std::vector<std::string> args,
+                   const std::string& endpoints = "") const {
+    args.insert(args.begin(), {Cluster::BinaryPath("kvorumctl"), "--endpoints",
+                               endpoints.empty() ? cluster_.endpoints() : endpoints});
+    return {args, PathOf(name)};
+  }
+  bool AwaitText(const std::string& name, const std::string& part) const {
+    return Eventually([&] { return Contains(ReadFile(PathOf(name)), part); });
+  }
+
+  bool AwaitWaiters(int count) {
+    return Eventually([&] {
+      const auto all = client_->ListSessions({});
+      return all.ok() && count == std::count_if(all->sessions().begin(), all->sessions().end(),
+                                                [](const auto& one) { return one.is_waiting(); });
+    });
+  }
+
+  // "OK", or why a write under that number is refused.
+  std::string WriteUnder(int64_t number) {
+    v1::CommitRequest request;
+    v1::Precondition::LockHeld& lock = *request.add_preconditions()->mutable_lock();
+    lock.set_key("job");
+    lock.set_lock_number(number);
+    *request.add_operations()->mutable_put_entry() = MakePut("guarded", std::to_string(number));
+    const auto answer = client_->Commit(std::move(request));
+    return answer.ok() ? "OK" : answer.error().reason_name;
+  }
+
+  Cluster cluster_;
+  const std::unique_ptr<client::ControllerClient> client_ = cluster_.MakeClient(kPatience);
+};
+
+}  // namespace kvorum::testing
