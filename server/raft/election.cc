@@ -96,6 +96,14 @@ void LetGoFirst(RaftState& state) {
   }
 }
 
+// The follower whose turn came first lacks something of our log, so it may not win: ours has come.
+void GoFirst(RaftState& state) {
+  auto* follower = std::get_if<Follower>(&state.role);
+  if (follower != nullptr && follower->campaign_at.has_value()) {
+    follower->campaign_at = state.now.now;
+  }
+}
+
 ElectionTally* TallyOf(RaftState& state) {
   if (auto* prospective = std::get_if<Prospective>(&state.role)) {
     return &prospective->tally;
@@ -179,6 +187,7 @@ void OnVoteRequest(RaftState& state, RequestToken token, const VoteRequest& requ
   }
   if (!granted && request.pre_vote) {
     ForgetRefusal(state, candidate);
+    GoFirst(state);
   }
   if (granted && request.pre_vote) {
     LetGoFirst(state);

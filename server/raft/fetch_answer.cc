@@ -79,6 +79,9 @@ void AnswerOrPark(RaftState& state, RequestToken token, const FetchRequest& requ
   const ReplicaKey& replica = request.header.sender;
   const Duration max_wait = std::min<Duration>(std::chrono::milliseconds(request.max_wait_ms),
                                                state.config.fetch_max_wait);
+  const TimePoint news_due = IsBehindHighWatermark(state, request.high_watermark)
+                                 ? CommitNewsDue(std::get<Leader>(state.role))
+                                 : kNever;
   const WaitingFetch fetch{
       .token = token,
       .replica = replica,
@@ -86,11 +89,9 @@ void AnswerOrPark(RaftState& state, RequestToken token, const FetchRequest& requ
       .high_watermark = request.high_watermark,
       .max_bytes = std::clamp<uint32_t>(request.max_bytes, 1, state.config.fetch_max_bytes),
       .round = request.round,
-      .deadline = state.now.now + max_wait};
-  const bool is_news = fetch.fetch_offset < state.log.end() ||
-                       IsBehindHighWatermark(state, fetch.high_watermark) ||
-                       NeedsRound(state, fetch);
-  if (is_news || max_wait <= Duration::zero() ||
+      .deadline = std::min(state.now.now + max_wait, news_due)};
+  const bool is_news = fetch.fetch_offset < state.log.end() || NeedsRound(state, fetch);
+  if (is_news || fetch.deadline <= state.now.now ||
       state.waiting_fetches.size() >= state.config.max_parked_fetches) {
     AnswerFetch(state, fetch);
   } else {

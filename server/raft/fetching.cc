@@ -161,12 +161,14 @@ void OnLeaderRefused(RaftState& state, Follower& follower) {
   Trace(state, RaftTraceKind::kLeaderConnectionRefused, {.peer = follower.leader_id()});
   const TimePoint now = state.now.now;
   const bool is_too_soon = state.last_lost_connection.has_value() &&
+                           state.lost_leader == follower.leader_id() &&
                            now - *state.last_lost_connection < state.config.election_timeout;
   // A port that opens and closes must not cause an election each time.
   if (!MayElect(state) || is_too_soon || follower.campaign_at.has_value()) {
     return;
   }
   state.last_lost_connection = now;
+  state.lost_leader = follower.leader_id();
   follower.has_fetched = false;
   const auto jitter = state.random.Below(static_cast<uint64_t>(kCampaignJitter.count()));
   follower.campaign_at = now + CampaignDelay(state, follower.leader_id()) + Duration(jitter);

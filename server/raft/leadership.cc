@@ -99,7 +99,31 @@ void ForgetSilentObservers(RaftState& state, Leader& leader) {
   });
 }
 
+// Adds the newest batch to the answers that reach up to it and have not left yet. Else the first
+// append of a turn would travel alone, and the others a round later.
+void ExtendAnswers(RaftState& state, Offset old_end) {
+  for (SendReply& reply : Emit(state).replies) {
+    if (reply.read.has_value() && reply.read->to == old_end) {
+      reply.read->to = state.log.end();
+      std::get<FetchResponse>(reply.response).log_end_offset = state.log.end();
+    }
+  }
+}
+
+// Before an append. Raft rule F10.
+void NotePace(const RaftState& state, Leader& leader) {
+  if (leader.high_watermark == state.log.end()) {
+    const bool is_prompt = state.now.now < leader.committed_at + kCommitNewsDelay;
+    leader.prompt_appends = is_prompt ? std::min(leader.prompt_appends + 1, kBusyAppends) : 0;
+  }
+}
+
 }  // namespace
+
+TimePoint CommitNewsDue(const Leader& leader) {
+  return leader.committed_at +
+         (leader.prompt_appends == kBusyAppends ? kCommitNewsDelay : Duration::zero());
+}
 
 void OnAppendRecords(RaftState& state, const AppendRecords& event) {
   KVORUM_CHECK(std::holds_alternative<Leader>(state.role), "append in epoch {} as {}", event.epoch,
@@ -107,11 +131,14 @@ void OnAppendRecords(RaftState& state, const AppendRecords& event) {
   KVORUM_CHECK(event.epoch == state.epoch, "append for epoch {} in epoch {}", event.epoch,
                state.epoch);
   KVORUM_CHECK(event.record_count >= 1, "append of {} records", event.record_count);
+  NotePace(state, std::get<Leader>(state.role));
+  const Offset old_end = state.log.end();
   std::vector<RecordBatch> batches;
   batches.push_back(MakeBatch(state.log.end(), event.record_count, state.epoch,
                               /*is_control=*/false, state.now.wall_ms, event.payload,
                               state.log.chain()));
   AppendToLog(state, std::move(batches));
+  ExtendAnswers(state, old_end);
   // Before our own sync: followers write in parallel with this disk (Raft thesis §10.2.1).
   WakeFetches(state,
               [&](const WaitingFetch& fetch) { return fetch.fetch_offset < state.log.end(); });
@@ -129,15 +156,19 @@ void MaybeAdvanceHighWatermark(RaftState& state) {
   KVORUM_CHECK(reached <= state.log.end(), "high watermark {} above log end {}", reached,
                state.log.end());
   leader.high_watermark = reached;
+  leader.committed_at = state.now.now;
   state.high_watermark = reached;
   Emit(state).high_watermark = reached;
   state.log.Prune(reached);
   Trace(state, RaftTraceKind::kHighWatermark, {.offset = reached});
   // Else a commit is learned with the next append or long poll only (KAFKA-13959, KIP-1166).
-  WakeFetches(state, [&](const WaitingFetch& fetch) {
-    KVORUM_MUTANT(R22, return false);
-    return fetch.high_watermark < reached;
-  });
+  TimePoint due = CommitNewsDue(leader);
+  KVORUM_MUTANT(R22, due = kNever);
+  if (due > state.now.now) {
+    state.waiting_fetches.AnswerBy(due);
+  } else {
+    WakeFetches(state, [&](const WaitingFetch& fetch) { return fetch.high_watermark < reached; });
+  }
   MaybeConfirmReads(state);
 }
 

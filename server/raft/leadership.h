@@ -14,6 +14,9 @@ void OnAppendRecords(RaftState& state, const AppendRecords& event);
 // §5.4.2) and wakes the fetches that want to know. REQUIRES: Leader.
 void MaybeAdvanceHighWatermark(RaftState& state);
 
+// When a fetch is answered whose only news is the high watermark (raft rule F10).
+TimePoint CommitNewsDue(const Leader& leader);
+
 // Voters of `voters` that were heard lately, as check-quorum counts them; this replica is one of
 // them if it is in the set. REQUIRES: Leader.
 size_t CountHeard(const RaftState& state, const VoterSet& voters);

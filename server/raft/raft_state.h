@@ -36,6 +36,10 @@ inline constexpr uint32_t kMaxBackoffDoublings = 4;
 // has won before the next begins.
 inline constexpr Duration kCampaignStagger = std::chrono::milliseconds(15);
 inline constexpr Duration kCampaignJitter = std::chrono::milliseconds(5);
+// A leader is busy once so many appends in a row came within the delay after everything before them
+// was committed. It then lets a commit wait for the next append, for the delay at most.
+inline constexpr int kBusyAppends = 8;
+inline constexpr Duration kCommitNewsDelay = std::chrono::milliseconds(1);
 
 // Longest list of voters, by the limit on successors.
 inline constexpr size_t kMaxVoters = kMaxPreferredCandidates;
@@ -127,6 +131,8 @@ struct Leader {
   std::deque<WaitingRead> reads;                   // rounds never decrease
   std::optional<VoterChange> change;
   std::optional<TimePoint> stalled_at;  // when this node last noticed that it had not run for long
+  TimePoint committed_at;               // when the high watermark last advanced
+  int prompt_appends = 0;               // in a row; see kBusyAppends
 };
 
 // Led this epoch and does no more: it must not issue its offsets twice (raft rule E4).
@@ -263,6 +269,7 @@ struct RaftState {
   WaitingFetches waiting_fetches;
   uint64_t round = 0;  // newest read round; only grows, also across leaderships
   std::optional<TimePoint> last_lost_connection;
+  NodeId lost_leader;                          // whose port that was
   std::optional<TimePoint> shutdown_deadline;  // set: shutting down
 
   std::optional<PendingTransfer> transfer;

@@ -31,6 +31,12 @@ std::vector<WaitingFetch> WaitingFetches::TakeAll() {
   return std::exchange(fetches_, {});
 }
 
+void WaitingFetches::AnswerBy(TimePoint time) {
+  for (WaitingFetch& fetch : fetches_) {
+    fetch.deadline = std::min(fetch.deadline, time);
+  }
+}
+
 TimePoint WaitingFetches::next_deadline() const {
   TimePoint earliest = kNever;
   for (const WaitingFetch& fetch : fetches_) {

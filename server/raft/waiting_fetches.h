@@ -50,6 +50,8 @@ class WaitingFetches {
   }
   std::vector<WaitingFetch> TakeAll();
 
+  // Brings every deadline forward to `time`, if it is later.
+  void AnswerBy(TimePoint time);
   TimePoint next_deadline() const;  // kNever: none waits
 
  private:

@@ -379,6 +379,41 @@ TEST(Kip595Test, FetchThatIsBehindTheHighWatermarkIsAnsweredAtOnce) {
   EXPECT_EQ(node.AskFor<FetchResponse>(fetch).high_watermark, Offset(2));
 }
 
+// Raft rule F10.
+TEST(Kip595Test, BusyLeaderTellsACommitWithItsNextAppendOrAfterAMillisecond) {
+  TestNode node(1, VotersUpTo(3));
+  node.WinElection();
+  const auto commit = [&] {
+    node.Append("x");
+    return node.Receive(node.FetchFrom(2));
+  };
+  for (int i = 0; i < 8; ++i) {
+    ASSERT_TRUE(node.TakeReply(commit()).has_value()) << i;
+  }
+  const RequestToken waits = commit();
+  ASSERT_FALSE(node.TakeReply(waits).has_value());
+  const Offset committed = node.core().log_end_offset();
+  EXPECT_EQ(node.core().high_watermark(), committed) << "its own writers do not wait";
+  const RequestToken last = commit();
+  EXPECT_EQ(std::get<FetchResponse>(node.TakeReply(waits).value()).high_watermark, committed);
+  ASSERT_FALSE(node.TakeReply(last).has_value());
+  node.RunFor(milliseconds(1));
+  EXPECT_EQ(std::get<FetchResponse>(node.TakeReply(last).value()).high_watermark, committed + 1);
+  EXPECT_TRUE(node.TakeReply(commit()).has_value()) << "one wait in vain ends it";
+}
+
+// Raft rule C4.
+TEST(Kip595Test, AppendsOfOneTurnLeaveInOneAnswer) {
+  TestNode node(1, VotersUpTo(3));
+  node.WinElection();
+  node.Receive(node.FetchFrom(2));
+  const RequestToken waits = node.Receive(node.FetchFrom(2));
+  node.core().Step({node.now()},
+                   AppendRecords{node.epoch(), 1, std::make_shared<const std::string>("x")});
+  node.Append("y");
+  EXPECT_EQ(std::get<FetchResponse>(node.TakeReply(waits).value()).batches.size(), 2U);
+}
+
 // Raft rule F7: what was new at the fetch's arrival may be old by then.
 TEST(Kip595Test, FetchIsAnsweredAfterItsMaxWaitWithFreshContent) {
   TestNode node(1, VotersUpTo(3));

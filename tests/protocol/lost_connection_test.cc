@@ -87,6 +87,33 @@ TEST(LostConnectionTest, WhoGrantsAPreVoteLetsTheOtherGoFirst) {
   EXPECT_EQ(node.role(), Role::kProspective);  // the other did not make it
 }
 
+TEST(LostConnectionTest, WhoRefusesAShorterLogCampaignsAtOnceIfItsLeaderIsGoneToo) {
+  for (const bool is_gone : {false, true}) {
+    TestNode node(2, VotersUpTo(3));
+    node.Follow(3, 1);
+    node.AnswerFetch(BatchesAfter({}, {1}), std::nullopt);
+    if (is_gone) {
+      FailFetch(node, SendFailure::kRefused);
+    }
+    const auto answer = node.AskFor<VoteResponse>(VoteRequest{
+        .header = node.HeaderFrom(1), .epoch = Epoch(1), .log_end = {}, .pre_vote = true});
+    EXPECT_FALSE(answer.vote_granted);
+    EXPECT_EQ(node.role(), is_gone ? Role::kProspective : Role::kFollower);
+  }
+}
+
+TEST(LostConnectionTest, LeadersThatDieInARowAreEachReplacedWithinMilliseconds) {
+  TestCluster cluster(5);
+  int leader = cluster.RunUntilLeader().value();
+  for (int death = 0; death < 2; ++death) {
+    cluster.RunFor(milliseconds(100));
+    cluster.Crash(leader);
+    const TimePoint killed = cluster.now();
+    leader = cluster.RunUntilLeader().value();
+    EXPECT_LT(cluster.now() - killed, milliseconds(50));
+  }
+}
+
 TEST(LostConnectionTest, ObserverDoesNotCampaign) {
   TestNode node(7, VotersUpTo(3));
   node.Follow(3, 1);
