@@ -84,6 +84,13 @@ void AddReason(const Request& request, const Caller* caller, int32_t level,
   }
 }
 
+// Sets `domain` to that of `image`; true if it was another.
+template <typename Image>
+bool Follow(const MetadataImage& image, SharedImage<Image>& domain) {
+  const auto& newest = std::get<SharedImage<Image>>(image.images());
+  return std::exchange(domain, newest) != newest;
+}
+
 }  // namespace
 
 ActiveController::ActiveController(const ControllerConfig& config, uint64_t generation,
@@ -105,6 +112,8 @@ ActiveController::ActiveController(const ControllerConfig& config, uint64_t gene
 
 void ActiveController::Activate(Now now, Epoch epoch, ImagePtr committed) {
   other_unclean_elections_ = committed->topics().unclean_elections;
+  Follow(*committed, committed_brokers_);
+  Follow(*committed, committed_acls_);
   plan_.Start(now, epoch, std::move(committed));
   replies_.Start();
   requests_.Start(now.now);
@@ -316,8 +325,9 @@ absl::StatusOr<CommandResult<Response>> ActiveController::Decide(Now now, const 
                                                                  const Admission& admission) {
   const v1::WriteOptions& options = request.options();
   const MetadataImage& image = *plan_.latest();
-  if (!options.validate_only() && MayGrow(request, image)) {
-    KVORUM_RETURN_IF_ERROR(log_.CheckGrowth());
+  if (absl::Status room = log_.CheckGrowth();
+      !room.ok() && !options.validate_only() && MayGrow(request, image)) {
+    return room;
   }
   if (options.has_if_unchanged_since()) {
     KVORUM_RETURN_IF_ERROR(log_.CheckIsOnLog(options.if_unchanged_since()));
@@ -435,16 +445,15 @@ void ActiveController::OnCommitted(Now now, ImagePtr committed) {
   if (!is_active()) {
     return;
   }
-  brokers_.Advance(now.now);
-  const ImagePtr before = plan_.committed();
   plan_.OnCommitted(std::move(committed));
+  brokers_.Advance(now.now);
   brokers_.OnCommitted();
   audit_.OnCommitted(plan_.committed_end());
-  if (&before->brokers() != &plan_.committed()->brokers()) {
+  if (Follow(*plan_.committed(), committed_brokers_)) {
     replies_.OnBrokersChanged();
   }
   if (config_.access.authorization == Authorization::kOn &&
-      &before->acls() != &plan_.committed()->acls()) {
+      Follow(*plan_.committed(), committed_acls_)) {
     brokers_.EndHoldsIf([this](BrokerId broker, const CallerPtr& caller) {
       return !Authorizer(plan_.committed()->acls(), *caller).AllowsToBe(broker);
     });

@@ -83,6 +83,9 @@ class ActiveController {
   // The call of HandleHoldSession is over, from outside. Unknown ones are passed over.
   void OnHoldEnded(Now now, HoldId hold, HoldEnd how);
   void OnCommitted(Now now, ImagePtr committed);
+  // Lets go of the committed image, so that it is changed in place instead of copied. The next call
+  // must be OnCommitted.
+  void BeforeCommit() { plan_.ReleaseCommitted(); }
   void HandleTimer(Now now);
   TimePoint NextDeadline() const;
   // The part of HandleTimer that appends nothing: whoever waited long enough is told.
@@ -150,6 +153,9 @@ class ActiveController {
   LogAppender& log_;
   Random random_;
   Plan plan_;
+  // As last committed, to tell whether a commit changed them.
+  SharedImage<BrokersImage> committed_brokers_;
+  SharedImage<AclsImage> committed_acls_;
   BrokerSupervisor brokers_;
   DeferredReplies replies_;
   ClientSessions sessions_;

@@ -57,6 +57,8 @@ class Plan {
   // Appends what may be very many records, in full batches, without ever holding all of them.
   void AppendSteps(Now now, const DecideStep& decide);
 
+  // Lets go of committed() until OnCommitted.
+  void ReleaseCommitted() { committed_.reset(); }
   // REQUIRES: is_started().
   void OnCommitted(ImagePtr committed);
 

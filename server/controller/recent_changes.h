@@ -3,9 +3,9 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
-#include <map>
 #include <vector>
 
+#include "absl/container/btree_map.h"
 #include "absl/status/status.h"
 #include "kvorum/v1/record.pb.h"
 #include "server/base/ids.h"
@@ -42,7 +42,7 @@ class RecentChanges {
 
   const size_t max_changes_;
   Offset floor_;                     // changes at or above it are known
-  std::map<EntityId, Offset> last_;  // of each entity's last change
+  absl::btree_map<EntityId, Offset> last_;  // of each entity's last change
   std::deque<Change> order_;         // those, and the ones before them, by offset
   std::vector<EntityId> entities_;   // scratch
 };

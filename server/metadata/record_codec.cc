@@ -92,12 +92,14 @@ bool HasUnknownEnumValuesWithin(const google::protobuf::Message& message) {
   return false;
 }
 
-// Partitions and topics come by the million and have one enum and no messages: checked without
+// These come by the million, and have no messages and one enum at most: checked without
 // reflection on every field, as entries are.
 template <typename Inner>
 inline constexpr bool kIsFlat =
     std::is_same_v<Inner, v1::TopicRecord> || std::is_same_v<Inner, v1::PartitionRecord> ||
-    std::is_same_v<Inner, v1::PartitionChangeRecord>;
+    std::is_same_v<Inner, v1::PartitionChangeRecord> ||
+    std::is_same_v<Inner, v1::CompletedRequestRecord> ||
+    std::is_same_v<Inner, v1::ExpireRequestsRecord> || std::is_same_v<Inner, v1::WriteReasonRecord>;
 
 template <typename Inner>
 bool HasUnknownContent(const Inner& inner) {

@@ -325,6 +325,7 @@ void Node::OnCommittedRead(Now now, const absl::StatusOr<std::vector<RecordBatch
 }
 
 void Node::Apply(Now now, const std::vector<RecordBatch>& batches) {
+  controller_.BeforeCommit();
   applier_.Apply(batches);
   int64_t bytes = 0;
   for (const RecordBatch& batch : batches) {

@@ -71,19 +71,18 @@ void Snapshots::OnChunk(Now now, const std::shared_ptr<Loading>& loading,
     ports_.owner.OnStorageError(chunk.status());
     return;
   }
-  auto records = DecodeRecords(*chunk);
-  if (GetErrorReason(records.status()) == ErrorReason::UNSUPPORTED_VERSION) {
+  const absl::Status status = VisitRecords(*chunk, [&loading](v1::MetadataRecord& record) {
+    loading->delta.Replay(std::move(record), loading->manifest.id.offset - 1);
+  });
+  if (GetErrorReason(status) == ErrorReason::UNSUPPORTED_VERSION) {
     StopAtUnsupportedRecord(fmt::format("snapshot {} chunk {}: {}", loading->manifest.id,
-                                        loading->next_chunk, records.status().ToString()));
+                                        loading->next_chunk, status.ToString()));
   }
-  if (!records.ok()) {
+  if (!status.ok()) {
     ports_.owner.OnStorageError(MakeError(
         ErrorReason::CORRUPT_LOG, fmt::format("snapshot {} chunk {}: {}", loading->manifest.id,
-                                              loading->next_chunk, records.status().ToString())));
+                                              loading->next_chunk, status.ToString())));
     return;
-  }
-  for (v1::MetadataRecord& record : *records) {
-    loading->delta.Replay(std::move(record), loading->manifest.id.offset - 1);
   }
   ++loading->next_chunk;
   if (loading->next_chunk < loading->manifest.chunk_count) {

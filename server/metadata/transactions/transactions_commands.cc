@@ -100,6 +100,7 @@ class TransactionPlan {
 
   // Plans `operation` on what those before it left.
   absl::Status Add(const v1::Operation& operation) {
+    CatchUp();
     v1::OperationResult& result = *plan_.response.add_results();
     return VisitOperation(
         operation, result, [this](const auto& request, auto& answer) -> absl::Status {
@@ -137,20 +138,22 @@ class TransactionPlan {
   }
 
   absl::Status Take(std::vector<v1::MetadataRecord> records) {
-    if (records.empty()) {
-      return absl::OkStatus();
-    }
-    Offset offset = next_offset();
-    const size_t count = plan_.records.size();
     std::move(records.begin(), records.end(), std::back_inserter(plan_.records));
-    // Before anything is replayed: there may be more than a commit could hold.
-    KVORUM_RETURN_IF_ERROR(CheckRecordCount(plan_.records.size()));
-    for (size_t i = count; i < plan_.records.size(); ++i) {
-      delta_.Replay(plan_.records[i], offset);
-      ++offset;
+    return CheckRecordCount(plan_.records.size());
+  }
+
+  // Brings `image_` up to all records so far. Only a further operation needs that.
+  void CatchUp() {
+    if (replayed_ == plan_.records.size()) {
+      return;
     }
-    image_ = delta_.Apply({offset, context_.image.provenance().last_epoch, context_.wall_ms});
-    return absl::OkStatus();
+    image_.reset();  // what was copied for the operations before is changed in place
+    for (; replayed_ < plan_.records.size(); ++replayed_) {
+      delta_.Replay(plan_.records[replayed_],
+                    context_.next_offset + static_cast<int64_t>(replayed_));
+    }
+    image_ =
+        delta_.Apply({next_offset(), context_.image.provenance().last_epoch, context_.wall_ms});
   }
 
   static absl::Status CheckRecordCount(size_t count) {
@@ -166,6 +169,7 @@ class TransactionPlan {
   const CommandContext& context_;
   MetadataDelta delta_;
   std::shared_ptr<const MetadataImage> image_;  // null: as the context's
+  size_t replayed_ = 0;                         // of the plan's records
   CommandResult<v1::CommitResponse> plan_;
 };
 
