@@ -1,6 +1,7 @@
 #include "storage/rocksdb/commit_thread.h"
 
 #include <fmt/format.h>
+#include <pthread.h>
 
 #include <utility>
 
@@ -30,7 +31,10 @@ bool LooksBack(const CommitRequest& request) {
 
 CommitThread::CommitThread(const CommitLimits& limits, Callbacks callbacks)
     : limits_(limits), callbacks_(std::move(callbacks)) {
-  thread_ = std::thread([this] { Run(); });
+  thread_ = std::thread([this] {
+    pthread_setname_np(pthread_self(), "kv-commit");
+    Run();
+  });
 }
 
 CommitThread::~CommitThread() { Stop(); }
@@ -38,6 +42,12 @@ CommitThread::~CommitThread() { Stop(); }
 void CommitThread::Submit(CommitRequest request) {
   Entry entry{.request = std::move(request)};
   entry.bytes = BytesOf(entry.request.write);
+  if (Enqueue(std::move(entry))) {
+    wake_.NotifyOne();  // without the lock, for which the thread would sleep again
+  }
+}
+
+bool CommitThread::Enqueue(Entry entry) {
   MutexLock lock(mutex_);
   KVORUM_CHECK(!stopping_, "write submitted to a stopped storage");
   if (queue_.size() >= limits_.max_queued_writes ||
@@ -48,9 +58,7 @@ void CommitThread::Submit(CommitRequest request) {
   }
   queued_bytes_ += entry.bytes;
   queue_.push_back(std::move(entry));
-  if (queue_.size() == 1) {
-    wake_.NotifyOne();  // with more in the queue the thread is awake or has been told
-  }
+  return queue_.size() == 1;
 }
 
 void CommitThread::Stop() {

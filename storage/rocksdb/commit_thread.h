@@ -74,6 +74,8 @@ class CommitThread {
         false;  // the queue was full; its write is dropped, its place in the order is not
   };
 
+  // True if it is the only one: with more in the queue the thread is awake or has been told.
+  bool Enqueue(Entry entry) EXCLUDES_LOCK(mutex_);
   void Run() EXCLUDES_LOCK(mutex_);
   // Fills group_ from the front of the queue. False if the thread must end.
   bool TakeGroup() EXCLUDES_LOCK(mutex_);

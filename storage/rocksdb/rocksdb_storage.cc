@@ -1,6 +1,8 @@
 #include "storage/rocksdb/rocksdb_storage.h"
 
 #include <fmt/format.h>
+#include <pthread.h>
+#include <sys/resource.h>
 
 #include <algorithm>
 #include <chrono>
@@ -64,6 +66,14 @@ absl::Status CheckIsEmpty(rocksdb::DB* db, rocksdb::ColumnFamilyHandle* family,
         "{} holds data of an earlier replica: format another, empty directory", directory));
   }
   return FromRocksDb(it->status(), fmt::format("read {}", directory));
+}
+
+// Lowers the priority of the calling thread, which makes snapshots. Not to the least: on a machine
+// that is never idle the log would grow for ever.
+void GiveWayToWrites() {
+  constexpr int kNiceness = 10;  // a tenth of what another busy thread gets
+  pthread_setname_np(pthread_self(), "kv-snapshot");
+  setpriority(PRIO_PROCESS, 0, getpriority(PRIO_PROCESS, 0) + kNiceness);  // on Linux, of a thread
 }
 
 }  // namespace
@@ -197,6 +207,11 @@ absl::StatusOr<RecoveredState> RocksDbStorage::Recover() {
 absl::Status RocksDbStorage::StartWriting(RecoveredState& state) {
   KVORUM_RETURN_IF_ERROR(ReconcileWithGuard(state));
   maker_ = std::make_unique<WorkerPool>(1);
+  maker_->Submit([](const absl::Status& go) {
+    if (go.ok()) {
+      GiveWayToWrites();
+    }
+  });
   receiver_ = std::make_unique<WorkerPool>(1);
   commit_thread_ = std::make_unique<CommitThread>(
       options_.limits,
