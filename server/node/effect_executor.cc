@@ -1,5 +1,7 @@
 #include "server/node/effect_executor.h"
 
+#include <algorithm>
+#include <iterator>
 #include <utility>
 #include <variant>
 
@@ -8,6 +10,33 @@
 #include "storage/snapshot_rules.h"
 
 namespace kvorum {
+namespace {
+
+bool OnlyAppends(const StorageWrite& write) {
+  // By all its members, so that a new one does not compile until it is named here.
+  const auto& [id, quorum_state, install, truncate_to, log_start, append, leave, retire] = write;
+  return !quorum_state && !install && !truncate_to && !log_start && !leave && !retire;
+}
+
+// Makes one write of appends that follow each other, under the id of the last: its completion
+// stands for all. Handed over one by one, the first would get a sync for itself.
+std::vector<StorageWrite> JoinAppends(std::vector<StorageWrite> writes) {
+  if (writes.size() < 2) {
+    return writes;
+  }
+  std::vector<StorageWrite> joined;
+  for (StorageWrite& write : writes) {
+    if (joined.empty() || !OnlyAppends(joined.back()) || !OnlyAppends(write)) {
+      joined.push_back(std::move(write));
+      continue;
+    }
+    joined.back().id = write.id;
+    std::move(write.append.begin(), write.append.end(), std::back_inserter(joined.back().append));
+  }
+  return joined;
+}
+
+}  // namespace
 
 raft::RequestToken EffectExecutor::AddRequest(ReplyDone done) {
   ++last_token_;
@@ -17,7 +46,7 @@ raft::RequestToken EffectExecutor::AddRequest(ReplyDone done) {
 
 void EffectExecutor::Run(Now now, raft::Effects effects) {
   // 1. Writes, in id order. What depends on one is still held in the core.
-  for (StorageWrite& write : effects.writes) {
+  for (StorageWrite& write : JoinAppends(std::move(effects.writes))) {
     SubmitWrite(std::move(write));
   }
   // 2. Requests and answers. 3. An answer may need the log first.
@@ -80,10 +109,12 @@ void EffectExecutor::SubmitWrite(StorageWrite write) {
     ports_.recent.Append(batch);
     bytes += batch.encoded_size();
   }
+  // Completions of writes that shared a sync are posted, so that they share a turn.
+  const auto post = inflight_bytes_ == 0 ? &NodeHost::RunOrPost : &NodeHost::Post;
   inflight_bytes_ += bytes;
   const WriteId id = write.id;
-  ports_.storage.Submit(std::move(write), [this, id, bytes](absl::Status status) {
-    ports_.host.Post([this, id, bytes, status = std::move(status)](Now now) {
+  ports_.storage.Submit(std::move(write), [this, id, bytes, post](absl::Status status) {
+    (ports_.host.*post)([this, id, bytes, status = std::move(status)](Now now) {
       if (failed_) {
         return;
       }

@@ -3,6 +3,7 @@
 #include <functional>
 #include <memory>
 #include <string>
+#include <utility>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
@@ -47,6 +48,9 @@ class NodeHost {
 
   // Runs `task` later on the node's loop, before client work. Any thread.
   virtual void Post(std::function<void(Now)> task) = 0;
+  // The same, but the calling thread may run the turn instead of waking the loop's. For one that
+  // holds no lock and has nothing else to do.
+  virtual void RunOrPost(std::function<void(Now)> task) { Post(std::move(task)); }
 
   // A write or a read of the log failed: the node does nothing any more. Production exits with
   // kExitStorageFailed.

@@ -34,22 +34,36 @@ void EventLoop::Stop() {
   }
 }
 
-PostResult EventLoop::RunOrTryPost(Lane lane, Task task) {
-  return TryRun(task) ? PostResult::kAccepted : mailbox_.TryPost(lane, std::move(task));
+EventLoop::Turn::Turn(EventLoop& loop)
+    : loop_(loop),
+      is_borrowed_(loop.mailbox_.TryBorrow()),
+      now_(is_borrowed_ ? ReadClock() : Now()),
+      may_run_(is_borrowed_) {}
+
+EventLoop::Turn::~Turn() {
+  if (is_borrowed_) {
+    loop_.EndTurn(now_);
+    loop_.mailbox_.Return(loop_.driver_->NextDeadline(), loop_.driver_->TakesClientTasks());
+  }
 }
 
-bool EventLoop::RunOrPost(Task task) { return TryRun(task) || mailbox_.Post(std::move(task)); }
+PostResult EventLoop::Turn::RunOrTryPost(Lane lane, Task task) {
+  return TryRun(task) ? PostResult::kAccepted : loop_.TryPost(lane, std::move(task));
+}
 
-bool EventLoop::TryRun(Task& task) {
-  if (!mailbox_.TryBorrow()) {
-    return false;
+bool EventLoop::Turn::RunOrPost(Task task) { return TryRun(task) || loop_.Post(std::move(task)); }
+
+bool EventLoop::Turn::TryRun(Task& task) {
+  if (may_run_ && task_count_ > 0) {
+    may_run_ = task_count_ < kMaxClientTasksPerTurn && loop_.driver_->TakesClientTasks() &&
+               ReadSteadyTime() < now_.now + kMaxClientTime;
   }
-  const Now now = ReadClock();
-  task(now);
-  task = nullptr;  // what it holds is freed within the turn
-  EndTurn(now);
-  mailbox_.Return(driver_->NextDeadline(), driver_->TakesClientTasks());
-  return true;
+  if (may_run_) {
+    ++task_count_;
+    task(now_);
+    task = nullptr;  // what it holds is freed within the turn
+  }
+  return may_run_;
 }
 
 void EventLoop::EndTurn(Now now) {

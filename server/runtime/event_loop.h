@@ -39,6 +39,29 @@ class EventLoop {
   // and one task.
   static constexpr Duration kMaxClientTime = std::chrono::milliseconds(10);
 
+  // One turn for several tasks of one caller. If the loop is asleep they run on the calling thread,
+  // and the turn ends with this object; otherwise they are posted. Their order is kept either way.
+  // REQUIRES: the caller holds no lock that the driver or a task takes.
+  class Turn {
+   public:
+    explicit Turn(EventLoop& loop);
+    ~Turn();
+    Turn(const Turn&) = delete;
+    Turn& operator=(const Turn&) = delete;
+
+    PostResult RunOrTryPost(Lane lane, Task task);
+    bool RunOrPost(Task task);
+
+   private:
+    bool TryRun(Task& task);
+
+    EventLoop& loop_;
+    const bool is_borrowed_;
+    const Now now_;
+    bool may_run_;
+    size_t task_count_ = 0;
+  };
+
   EventLoop(std::string name, Mailbox::Limits limits);
   ~EventLoop();
   EventLoop(const EventLoop&) = delete;
@@ -49,11 +72,11 @@ class EventLoop {
 
   PostResult TryPost(Lane lane, Task task) { return mailbox_.TryPost(lane, std::move(task)); }
 
-  // As TryPost, but if the loop is asleep the task and the rest of its turn run on the calling
-  // thread, before this returns. REQUIRES: the caller holds no lock that the driver or a task
-  // takes.
-  PostResult RunOrTryPost(Lane lane, Task task);
-  bool RunOrPost(Task task);
+  // A Turn of one task.
+  PostResult RunOrTryPost(Lane lane, Task task) {
+    return Turn(*this).RunOrTryPost(lane, std::move(task));
+  }
+  bool RunOrPost(Task task) { return Turn(*this).RunOrPost(std::move(task)); }
   bool Post(Task task) { return mailbox_.Post(std::move(task)); }
 
   // How long it has been in turns since its start, whichever thread ran them. Any thread.
@@ -66,7 +89,6 @@ class EventLoop {
 
  private:
   void Run();
-  bool TryRun(Task& task);
   // `now`: when the turn began.
   void EndTurn(Now now);
   void RunUrgent(Now now);

@@ -79,6 +79,8 @@ void NodeRunner::Stop() {
 
 void NodeRunner::Post(std::function<void(Now)> task) { loop_.Post(std::move(task)); }
 
+void NodeRunner::RunOrPost(std::function<void(Now)> task) { loop_.RunOrPost(std::move(task)); }
+
 void NodeRunner::OnStorageFailure(const absl::Status& status) {
   LogError("node",
            "the storage failed and nothing may be built on it any more; see the disk, then "
@@ -119,6 +121,10 @@ void NodeRunner::OnTimer(Now now) { node_->HandleTimer(now); }
 
 void NodeRunner::OnTurnEnd(Now now) {
   node_->EndTurn(now);
+  for (const std::function<void()>& then : at_turn_end_) {
+    then();
+  }
+  at_turn_end_.clear();
   publisher_->Flush();
   if (!shutting_down_ || !node_->is_shut_down()) {
     return;

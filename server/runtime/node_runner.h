@@ -4,6 +4,7 @@
 #include <functional>
 #include <memory>
 #include <utility>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "server/base/mutex.h"
@@ -56,15 +57,26 @@ class NodeRunner : public PeerResponses,
   // lane is full or the loop has ended.
   template <typename Done, typename Handler>
   void Call(Lane lane, Done done, Handler handle) {
+    EventLoop::Turn turn(loop_);
+    Call(turn, lane, std::move(done), std::move(handle));
+  }
+
+  // The same for requests that arrived together: they share a turn, and so a sync and a fetch.
+  EventLoop::Turn ShareTurn() { return EventLoop::Turn(loop_); }
+  template <typename Done, typename Handler>
+  void Call(EventLoop::Turn& turn, Lane lane, Done done, Handler handle) {
     // The task holds a copy, so that a refused request can still be answered.
     const PostResult result =
-        loop_.RunOrTryPost(lane, [this, done, handle = std::move(handle)](Now now) mutable {
+        turn.RunOrTryPost(lane, [this, done, handle = std::move(handle)](Now now) mutable {
           handle(*node_, now, std::move(done));
         });
     if (result != PostResult::kAccepted) {
       done(RefusedError(result));
     }
   }
+
+  // Calls `then` when the present turn has given all its replies. On the loop.
+  void AtTurnEnd(std::function<void()> then) { at_turn_end_.push_back(std::move(then)); }
 
   // News that asks for no answer, and is never refused: `handle(node, now)` hears it on the loop.
   template <typename Handler>
@@ -96,6 +108,7 @@ class NodeRunner : public PeerResponses,
  private:
   // NodeHost
   void Post(std::function<void(Now)> task) override;
+  void RunOrPost(std::function<void(Now)> task) override;
   void OnStorageFailure(const absl::Status& status) override;
   void OnRetired(Retirement why) override;
 
@@ -114,6 +127,7 @@ class NodeRunner : public PeerResponses,
   std::unique_ptr<PublishRunner> publisher_;
   std::unique_ptr<Node> node_;  // node's loop only, once started
   bool shutting_down_ = false;  // node's loop only
+  std::vector<std::function<void()>> at_turn_end_;  // node's loop only
 
   Mutex mutex_;
   CondVar shut_down_changed_;

@@ -148,7 +148,7 @@ TEST_F(EffectExecutorTest, CarriesOutEffectsInOneOrder) {
   effects.replies.push_back(FetchReply(AddRequest("fetch"), 0, 1));
   effects.sends.push_back({raft::CorrelationId(5), {}, raft::VoteRequest(), Duration()});
   effects.writes.push_back({.id = WriteId(1), .append = {Batch(0)}});
-  effects.writes.push_back({.id = WriteId(2)});
+  effects.writes.push_back({.id = WriteId(2), .leave_quarantine = true});
   executor.Run(Now(), std::move(effects));
   EXPECT_EQ(TakeSeen(),
             (Texts{"write 1", "write 2", "send 5 self:1", "reply fetch 1 batches self:1 ok",
@@ -158,7 +158,7 @@ TEST_F(EffectExecutorTest, CarriesOutEffectsInOneOrder) {
 TEST_F(EffectExecutorTest, TellsOfWritesOnTheLoopAndCountsTheirBytes) {
   raft::Effects effects;
   effects.writes.push_back({.id = WriteId(1), .append = {Batch(0), Batch(1)}});
-  effects.writes.push_back({.id = WriteId(2), .append = {Batch(2)}});
+  effects.writes.push_back({.id = WriteId(2), .log_start = Offset(1), .append = {Batch(2)}});
   executor.Run(Now(), std::move(effects));
   EXPECT_EQ(executor.inflight_bytes(), 300u);
   TakeSeen();
@@ -166,6 +166,20 @@ TEST_F(EffectExecutorTest, TellsOfWritesOnTheLoopAndCountsTheirBytes) {
   EXPECT_EQ(TakeSeen(), Texts{}) << "the completion may come on any thread";
   RunTasks();
   EXPECT_EQ(TakeSeen(), Texts{"write done 1"});
+  EXPECT_EQ(executor.inflight_bytes(), 100u);
+}
+
+TEST_F(EffectExecutorTest, JoinsAppendsThatFollowEachOtherAndNothingElse) {
+  raft::Effects effects;
+  effects.writes.push_back({.id = WriteId(1), .append = {Batch(0)}});
+  effects.writes.push_back({.id = WriteId(2), .append = {Batch(1), Batch(2)}});
+  effects.writes.push_back({.id = WriteId(3), .truncate_to = Offset(2)});
+  effects.writes.push_back({.id = WriteId(4), .append = {Batch(2)}});
+  executor.Run(Now(), std::move(effects));
+  EXPECT_EQ(TakeSeen(), (Texts{"write 2", "write 3", "write 4"}));
+  write_done[0](absl::OkStatus());
+  RunTasks();
+  EXPECT_EQ(TakeSeen(), Texts{"write done 2"});
   EXPECT_EQ(executor.inflight_bytes(), 100u);
 }
 
@@ -196,7 +210,7 @@ TEST_F(EffectExecutorTest, FillsAnAnswerFromTheDiskWhatIsNotRecent) {
 TEST_F(EffectExecutorTest, FailsOnceAndAnswersNothingAfterwards) {
   raft::Effects effects;
   effects.writes.push_back({.id = WriteId(1), .append = {Batch(0)}});
-  effects.writes.push_back({.id = WriteId(2), .append = {Batch(1)}});
+  effects.writes.push_back({.id = WriteId(2), .log_start = Offset(1), .append = {Batch(1)}});
   effects.replies.push_back(FetchReply(AddRequest("old"), 5, 6));
   effects.replies.push_back(FetchReply(AddRequest("broken"), 6, 7));
   executor.Run(Now(), std::move(effects));
