@@ -27,6 +27,7 @@ absl::StatusOr<std::unique_ptr<ListeningServer>> Listen(
 std::vector<std::string> NamesWith(const ClientServices& unary) {
   std::vector<std::string> names = {v1::ClusterService::service_full_name(),
                                     v1::DiagnosisService::service_full_name(),
+                                    v1::PipelineService::service_full_name(),
                                     v1::MetadataStreamService::service_full_name()};
   for (const auto& [name, service] : unary) {
     names.push_back(name);
@@ -45,6 +46,7 @@ GrpcServer::GrpcServer(NodeRunner& runner, RequestObserver& observer, Health& he
       cluster_(cluster, ListenerKind::kClients, security_, check_super_user),
       diagnosis_(std::move(diagnosis), security_, check_super_user),
       unary_(MakeClientServices(calls_)),
+      pipeline_(runner, observer, security_),
       streams_(runner.publisher(), observer, security_),
       raft_(runner, security_),
       peer_cluster_(cluster, ListenerKind::kControllers, security_, check_super_user),
@@ -59,7 +61,8 @@ absl::Status GrpcServer::Start(const Listeners& listeners) {
   // Controllers first: whoever can reach the client listener finds a node that takes part.
   KVORUM_ASSIGN_OR_RETURN(controller_server_, Listen(ControllerListener(listeners, security_),
                                                      {&raft_, &peer_cluster_, &overview_}));
-  std::vector<grpc::Service*> services = {&cluster_, &diagnosis_, &streams_, &client_reflection_};
+  std::vector<grpc::Service*> services = {&cluster_, &diagnosis_, &pipeline_, &streams_,
+                                          &client_reflection_};
   for (const auto& [name, service] : unary_) {
     services.push_back(service.get());
   }

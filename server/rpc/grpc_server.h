@@ -10,6 +10,7 @@
 #include "server/rpc/health.h"
 #include "server/rpc/listening_server.h"
 #include "server/rpc/overview_service.h"
+#include "server/rpc/pipeline_service.h"
 #include "server/rpc/poller_warmer.h"
 #include "server/rpc/raft_service.h"
 #include "server/rpc/reflection_service.h"
@@ -45,6 +46,7 @@ class GrpcServer {
   ClusterServiceImpl cluster_;
   DiagnosisServiceImpl diagnosis_;
   ClientServices unary_;
+  PipelineServiceImpl pipeline_;
   StreamServiceImpl streams_;
   RaftServiceImpl raft_;
   ClusterServiceImpl peer_cluster_;  // for nodes that are to join: they know this listener only

@@ -4,6 +4,8 @@
 #include <grpcpp/client_context.h>
 
 #include <functional>
+#include <optional>
+#include <type_traits>
 #include <utility>
 
 #include "server/base/errors.h"
@@ -29,6 +31,10 @@ struct PeerClient::Call {
   raft::CorrelationId id;
   PeerConnectionPointer connection;  // null: waits for it
   grpc::ClientContext context;       // refers to the connection's channel: dies first
+  std::optional<Duration> poll_timeout;  // of a fetch that waits for news, which may take a stream
+  std::shared_ptr<FetchStream> stream;   // null: it is a call of its own
+
+  grpc::ClientContext& used_context() { return stream != nullptr ? stream->context() : context; }
 };
 
 namespace {
@@ -51,18 +57,24 @@ struct PeerClient::TypedCall : PeerClient::Call {
       : Call(threads), method(stub_method) {}
 
   void Invoke(PeerClient& client, const CallPointer& self) override {
-    (connection->stub->async()->*method)(&context, &request, &response,
-                                         [this, &client, self](const grpc::Status& status) {
-                                           absl::StatusOr<raft::RaftResponse> decoded;
-                                           if (status.ok()) {
-                                             if (auto message = Decode(response); message.ok()) {
-                                               decoded = *std::move(message);
-                                             } else {
-                                               decoded = message.status();
-                                             }
-                                           }
-                                           client.OnFinished(self, status, std::move(decoded));
-                                         });
+    auto done = [this, &client, self](const grpc::Status& status) {
+      absl::StatusOr<raft::RaftResponse> decoded;
+      if (status.ok()) {
+        if (auto message = Decode(response); message.ok()) {
+          decoded = *std::move(message);
+        } else {
+          decoded = message.status();
+        }
+      }
+      client.OnFinished(self, status, std::move(decoded));
+    };
+    if constexpr (std::is_same_v<Request, v1::FetchRequest>) {
+      if (stream != nullptr) {
+        stream->Fetch(request, response, std::move(done));
+        return;
+      }
+    }
+    (connection->stub->async()->*method)(&context, &request, &response, std::move(done));
   }
 
   const StubMethod<Request, Response> method;
@@ -89,6 +101,11 @@ void PeerClient::Send(raft::SendRequest send) {
     // A span, not a point in time: it does not move when somebody sets the wall clock.
     made->context.set_deadline(gpr_time_from_nanos(send.timeout.count(), GPR_TIMESPAN));
     Encode(message, made->request);
+    if constexpr (std::is_same_v<Request, v1::FetchRequest>) {
+      if (message.max_wait_ms > 0) {
+        made->poll_timeout = send.timeout;
+      }
+    }
     Submit(made);
   };
   std::visit(
@@ -116,13 +133,20 @@ void PeerClient::Submit(const CallPointer& call) {
     }
     call->connection = FindOrLookUp(call->address);
     is_connected = call->connection != nullptr;
-    replaced = std::exchange(peers_[call->to].newest, call);
+    Peer& peer = peers_[call->to];
+    replaced = std::exchange(peer.newest, call);
+    if (replaced != nullptr) {
+      peer.fetches.Reset();
+    } else if (is_connected && call->poll_timeout.has_value()) {
+      call->stream =
+          peer.fetches.Choose(threads_, call->connection, *call->poll_timeout, ReadSteadyTime());
+    }
     if (is_connected) {
       calls_.insert(call);
     }
   }
   if (replaced != nullptr) {
-    replaced->context.TryCancel();  // nothing happens if it has finished
+    replaced->used_context().TryCancel();  // nothing happens if it has finished
   }
   if (is_connected) {
     call->Invoke(*this, call);
@@ -236,7 +260,7 @@ bool PeerClient::SendReadBarrier(const raft::Voter& leader, v1::ReadBarrierReque
 
 void PeerClient::OnFinished(const CallPointer& call, const grpc::Status& status,
                             absl::StatusOr<raft::RaftResponse> response) {
-  if (IsWanted(call)) {
+  if (IsWanted(call, status)) {
     Report(call, status, std::move(response));
   }
   Forget(call);
@@ -248,18 +272,28 @@ void PeerClient::Forget(const CallPointer& call) {
   calls_changed_.NotifyAll();
 }
 
-bool PeerClient::IsWanted(const CallPointer& call) {
+bool PeerClient::IsWanted(const CallPointer& call, const grpc::Status& status) {
   MutexLock lock(mutex_);
   const auto peer = peers_.find(call->to);
   if (stopping_ || peer == peers_.end() || peer->second.newest != call) {
     return false;
   }
   peer->second.newest = nullptr;
+  if (!status.ok()) {
+    peer->second.fetches.Reset();
+  }
   return true;
 }
 
 void PeerClient::Report(const CallPointer& call, const grpc::Status& status,
                         absl::StatusOr<raft::RaftResponse> response) {
+  if (status.error_code() == grpc::StatusCode::UNIMPLEMENTED && call->stream != nullptr) {
+    // An earlier release, and nothing for the log: raft repeats a fetch at once that failed once.
+    MutexLock lock(mutex_);
+    peers_[call->to].fetches.OnUnknownMethod(ReadSteadyTime());
+    responses_.OnSendFailure(call->to, call->id, raft::SendFailure::kOther);
+    return;
+  }
   if (status.error_code() == grpc::StatusCode::UNAVAILABLE) {
     probe_.Probe(call->connection->addresses,
                  [this, call, why = status.error_message()](ProbeResult result) {
@@ -276,7 +310,7 @@ void PeerClient::Report(const CallPointer& call, const grpc::Status& status,
          fmt::format("malformed response: {}", response.status().ToString()));
     return;
   }
-  if (const absl::Status stranger = security_->CheckAnswerer(call->context, call->to);
+  if (const absl::Status stranger = security_->CheckAnswerer(call->used_context(), call->to);
       !stranger.ok()) {
     Fail(*call, raft::SendFailure::kOther, MessageOf(stranger));
     return;
@@ -338,7 +372,7 @@ void PeerClient::CancelAll() {
     calls = calls_;
   }
   for (const CallPointer& call : calls) {
-    call->context.TryCancel();
+    call->used_context().TryCancel();
   }
 }
 

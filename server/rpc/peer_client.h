@@ -10,6 +10,7 @@
 #include "server/node/ports.h"
 #include "server/rpc/callback_threads.h"
 #include "server/rpc/connect_probe.h"
+#include "server/rpc/fetch_stream.h"
 #include "server/rpc/host_lookup.h"
 #include "server/rpc/peer_channels.h"
 #include "server/runtime/node_runner.h"
@@ -49,6 +50,7 @@ class PeerClient : public PeerTransport {
     CallPointer newest;       // null or finished: nothing to replace
     bool reachable = true;    // as last seen; for the log only
     bool is_hurried = false;  // its back-off was cut short since it last answered
+    FetchWay fetches;
   };
 
   void Submit(const CallPointer& call) EXCLUDES_LOCK(mutex_);
@@ -64,7 +66,7 @@ class PeerClient : public PeerTransport {
                   absl::StatusOr<raft::RaftResponse> response) EXCLUDES_LOCK(mutex_);
   void Forget(const CallPointer& call) EXCLUDES_LOCK(mutex_);
   // True if somebody still waits for what becomes of `call`.
-  bool IsWanted(const CallPointer& call) EXCLUDES_LOCK(mutex_);
+  bool IsWanted(const CallPointer& call, const grpc::Status& status) EXCLUDES_LOCK(mutex_);
   void Report(const CallPointer& call, const grpc::Status& status,
               absl::StatusOr<raft::RaftResponse> response) EXCLUDES_LOCK(mutex_);
   void Fail(const Call& call, raft::SendFailure failure, const std::string& why)

@@ -18,6 +18,7 @@ class RaftServiceImpl final
                         v1::RaftService::WithRawCallbackMethod_BeginQuorumEpoch,
                         v1::RaftService::WithRawCallbackMethod_EndQuorumEpoch,
                         v1::RaftService::WithRawCallbackMethod_Fetch,
+                        v1::RaftService::WithRawCallbackMethod_FetchStream,
                         v1::RaftService::WithRawCallbackMethod_FetchSnapshot,
                         v1::RaftService::WithRawCallbackMethod_ReadBarrier,
                         v1::RaftService::WithRawCallbackMethod_UpdateRaftVoter> {
@@ -33,12 +34,17 @@ class RaftServiceImpl final
   Reactor* BeginQuorumEpoch(Context* context, const Bytes* request, Bytes* response) override;
   Reactor* EndQuorumEpoch(Context* context, const Bytes* request, Bytes* response) override;
   Reactor* Fetch(Context* context, const Bytes* request, Bytes* response) override;
+  grpc::ServerBidiReactor<Bytes, Bytes>* FetchStream(Context* context) override;
   Reactor* FetchSnapshot(Context* context, const Bytes* request, Bytes* response) override;
   Reactor* ReadBarrier(Context* context, const Bytes* request, Bytes* response) override;
   Reactor* UpdateRaftVoter(Context* context, const Bytes* request, Bytes* response) override;
 
  private:
+  class Fetches;
+
   // `request` is carried out if its sender is who called.
+  template <typename Request, typename Replier>
+  void Answer(const Context& context, const Bytes* request, const Replier& reply);
   template <typename Request, typename Response, typename CoreResponse>
   Reactor* Handle(Context* context, const Bytes* request, Bytes* response);
 

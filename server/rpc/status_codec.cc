@@ -33,7 +33,7 @@ std::optional<int> RetryDelayMs(const ErrorInfo& info) {
   }
   switch (info.code) {
     case absl::StatusCode::kUnavailable:
-      return 20;  // an election takes a few of these
+      return 5;  // an election takes a few of these
     case absl::StatusCode::kAlreadyExists:
       return 1000;  // waits for another broker's session to expire
     default:

@@ -67,6 +67,7 @@ const std::map<std::string, Row>& Table() {
       {"MaintenanceService/TriggerSnapshot", {"", kAdmin}},
       {"MetadataService/AwaitApplied", {"", kEverybody}},
       {"MetadataService/Commit", {"operations { put_entry { key: 'k' } }", kAdmin}},
+      {"PipelineService/Write", {"writes { put_entry { key: 'k' } }", kAdmin}},
       {"ProducerIdService/AllocateProducerIds", {"broker_id: 1", kBrokerOne}},
       {"QuorumService/AddVoter", {"", kAdmin}},
       {"QuorumService/DescribeCluster", {"", kEverybody}},

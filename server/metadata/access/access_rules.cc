@@ -9,6 +9,7 @@
 #include "kvorum/v1/diagnosis.pb.h"
 #include "kvorum/v1/maintenance.pb.h"
 #include "kvorum/v1/overview.pb.h"
+#include "kvorum/v1/pipeline.pb.h"
 #include "kvorum/v1/quorum.pb.h"
 #include "kvorum/v1/raft.pb.h"
 #include "kvorum/v1/stream.pb.h"
@@ -31,7 +32,7 @@ SchemaFiles Files() {
   using OneOfEachOtherFile =
       std::variant<v1::InitializeRequest, v1::DiagnoseRequest, v1::TriggerSnapshotRequest,
                    v1::GetOverviewRequest, v1::AddVoterRequest, v1::VoteRequest,
-                   v1::SubscribeRequest>;
+                   v1::SubscribeRequest, v1::WriteRequest>;
   SchemaFiles files;
   AddFilesOf(std::type_identity<CommandRequest>(), files);
   AddFilesOf(std::type_identity<QueryRequest>(), files);

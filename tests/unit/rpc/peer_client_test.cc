@@ -9,6 +9,7 @@
 #include <future>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <string>
 #include <utility>
 #include <variant>
@@ -24,7 +25,7 @@ using std::chrono::seconds;
 
 constexpr Duration kRequestTimeout = seconds(4);
 
-// A controller that grants every vote.
+// A controller that grants every vote, and answers each fetch with its round.
 class Granter final : public v1::RaftService::Service {
  public:
   // Port 0: a free one.
@@ -49,6 +50,31 @@ class Granter final : public v1::RaftService::Service {
     return grpc::Status::OK;
   }
 
+  grpc::Status Fetch(grpc::ServerContext*, const v1::FetchRequest* request,
+                     v1::FetchResponse* response) override {
+    Encode(raft::FetchResponse{.round = request->round()}, *response);
+    return grpc::Status::OK;
+  }
+
+  grpc::Status FetchStream(
+      grpc::ServerContext* context,
+      grpc::ServerReaderWriter<v1::FetchResponse, v1::FetchRequest>* stream) override {
+    if (!knows_streams) {
+      return {grpc::StatusCode::UNIMPLEMENTED, ""};
+    }
+    for (v1::FetchRequest request; stream->Read(&request); ++streamed) {
+      v1::FetchResponse response;
+      if (Fetch(context, &request, &response).ok() && !is_silent_on_streams) {
+        stream->Write(response);
+      }
+    }
+    return grpc::Status::OK;
+  }
+
+  std::atomic<bool> knows_streams = true;
+  std::atomic<bool> is_silent_on_streams = false;
+  std::atomic<int> streamed = 0;
+
  private:
   int port_ = 0;
   std::unique_ptr<grpc::Server> server_;
@@ -69,7 +95,8 @@ class Asker final : private PeerResponses {
   explicit Asker(HostLookup::Resolver resolver) : client_(*this, std::move(resolver)) {}
   ~Asker() override { client_.Stop(); }
 
-  Outcome Ask(const raft::PeerAddress& address) {
+  Outcome Ask(const raft::PeerAddress& address, raft::RaftRequest request = raft::VoteRequest(),
+              Duration timeout = kRequestTimeout) {
     std::future<Outcome> outcome;
     {
       const std::lock_guard lock(mutex_);
@@ -79,8 +106,8 @@ class Asker final : private PeerResponses {
     raft::SendRequest send;
     send.id = raft::CorrelationId{++asked_};
     send.to = {{NodeId(2), Uuid()}, address};
-    send.request = raft::VoteRequest();
-    send.timeout = kRequestTimeout;
+    send.request = std::move(request);
+    send.timeout = timeout;
     client_.Send(std::move(send));
     return outcome.get();
   }
@@ -158,6 +185,46 @@ TEST(PeerClientTest, SilentNameServerDoesNotDelayTheNewsOfARefusal) {
     EXPECT_EQ(std::get<raft::SendFailure>(asker.Ask(address)), raft::SendFailure::kRefused);
   }
   late.set_value();
+}
+
+// Fetches without a pause for `time`, or until one fails.
+std::optional<raft::SendFailure> FetchFor(Asker& asker, const Granter& peer, Duration time) {
+  const auto end = std::chrono::steady_clock::now() + time;
+  for (uint64_t round = 1; std::chrono::steady_clock::now() < end; ++round) {
+    const Outcome outcome =
+        asker.Ask({"127.0.0.1", peer.port()},
+                  raft::FetchRequest{.max_wait_ms = 500, .round = round}, seconds(1));
+    if (!IsAnswer(outcome)) {
+      return std::get<raft::SendFailure>(outcome);
+    }
+    EXPECT_EQ(std::get<raft::FetchResponse>(std::get<raft::RaftResponse>(outcome)).round, round);
+  }
+  return std::nullopt;
+}
+
+TEST(PeerClientTest, FetchesInARowTakeStreamsWhichTellOfADeath) {
+  Granter peer("127.0.0.1");
+  Asker asker(&ResolveHost);
+  EXPECT_EQ(FetchFor(asker, peer, milliseconds(1500)), std::nullopt);  // longer than a timeout
+  EXPECT_GT(peer.streamed, FetchWay::kMinFetches);
+  peer.Kill();
+  EXPECT_NE(FetchFor(asker, peer, seconds(5)), std::nullopt);
+  EXPECT_EQ(FetchFor(asker, peer, seconds(5)), raft::SendFailure::kRefused);
+}
+
+TEST(PeerClientTest, FetchOnASilentStreamTimesOut) {
+  Granter peer("127.0.0.1");
+  peer.is_silent_on_streams = true;
+  Asker asker(&ResolveHost);
+  EXPECT_EQ(FetchFor(asker, peer, seconds(5)), raft::SendFailure::kOther);
+}
+
+TEST(PeerClientTest, PeerThatKnowsNoStreamsCostsOneFetch) {
+  Granter peer("127.0.0.1");
+  peer.knows_streams = false;
+  Asker asker(&ResolveHost);
+  EXPECT_EQ(FetchFor(asker, peer, seconds(5)), raft::SendFailure::kOther);
+  EXPECT_EQ(FetchFor(asker, peer, 4 * FetchStream::kLife), std::nullopt);
 }
 
 TEST(PeerClientTest, PeerAQuarterOfASecondAwayAnswers) {
