@@ -291,6 +291,26 @@ void Channels::Renew(const std::string& endpoint) {
   lines_.erase(endpoint);
 }
 
+void Channels::OnElected(const std::string& endpoint, int32_t epoch) {
+  const std::lock_guard<std::mutex> lock(mutex_);
+  const auto found = lines_.find(endpoint);
+  if (found != lines_.end() && found->second.is_failing && found->second.elected_epoch < epoch) {
+    Line& line = found->second;
+    line.elected_epoch = epoch;
+    line.direct.reset();
+    line.proxied.reset();
+  }
+}
+
+bool Channels::HasJustFailed(const std::string& endpoint) const {
+  constexpr milliseconds kMoment{100};
+  const std::lock_guard<std::mutex> lock(mutex_);
+  const auto line = lines_.find(endpoint);
+  return line != lines_.end() && line->second.is_failing && line->second.direct != nullptr &&
+         line->second.last_answer != TimePoint() &&
+         Steady::now() < line->second.failing_since + kMoment;
+}
+
 bool Channels::IsFailing(const std::string& endpoint) const {
   const std::lock_guard<std::mutex> lock(mutex_);
   const auto line = lines_.find(endpoint);

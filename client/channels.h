@@ -4,6 +4,7 @@
 
 #include <condition_variable>
 #include <cstddef>
+#include <cstdint>
 #include <map>
 #include <memory>
 #include <mutex>
@@ -42,8 +43,14 @@ class Channels {
   // The next call gets another connection: behind a load balancer, another node may take it.
   void Renew(const std::string& endpoint);
 
+  // The leader of `epoch` is said to be there. If it is failing it is dialed anew, once for each
+  // epoch: it may have come back while gRPC pauses between two attempts.
+  void OnElected(const std::string& endpoint, int32_t epoch);
+
   // The last attempt to connect failed.
   bool IsFailing(const std::string& endpoint) const;
+  // And it was connected before, and began to fail only a moment ago.
+  bool HasJustFailed(const std::string& endpoint) const;
   // Why there is no connection, for people.
   std::string DescribeFailure(const std::string& endpoint) const {
     return security_.DescribeFailure(endpoint);
@@ -60,6 +67,7 @@ class Channels {
     TimePoint failing_since;  // with these channels
     TimePoint last_used;
     TimePoint last_answer;  // zero: never connected
+    int32_t elected_epoch = -1;
   };
 
   // What there is already, if it is connected.

@@ -8,6 +8,7 @@
 
 #include "client/random_id.h"
 #include "client/record_text.h"
+#include "client/write_pipeline.h"
 #include "kvorum/v1/acl.grpc.pb.h"
 #include "kvorum/v1/broker.grpc.pb.h"
 #include "kvorum/v1/config.grpc.pb.h"
@@ -87,11 +88,47 @@ void SetDuration(std::chrono::nanoseconds duration, google::protobuf::Duration& 
   proto.set_nanos(static_cast<int32_t>(duration.count() % kNanosPerSecond));
 }
 
+// Where a request, and its response, stand in the messages of the pipeline.
+auto PlacesOf(const v1::CommitRequest&) {
+  return std::pair(&v1::PipelinedWrite::mutable_commit, &v1::PipelinedResult::mutable_commit);
+}
+auto PlacesOf(const v1::PutEntryRequest&) {
+  return std::pair(&v1::PipelinedWrite::mutable_put_entry, &v1::PipelinedResult::mutable_put_entry);
+}
+auto PlacesOf(const v1::DeleteEntryRequest&) {
+  return std::pair(&v1::PipelinedWrite::mutable_delete_entry,
+                   &v1::PipelinedResult::mutable_delete_entry);
+}
+
+// An attempt that takes the pipeline while others are under way, and else is `own_call`.
+template <typename Request, typename Response>
+Attempt Pipelined(WritePipeline& pipeline, const Request& request, Response& response,
+                  Attempt own_call) {
+  return [&, own_call = std::move(own_call)](const std::shared_ptr<grpc::Channel>& channel,
+                                             grpc::ClientContext& context) {
+    const WritePipeline::Writer writer(pipeline);
+    if (writer.has_company()) {
+      const auto [in_write, in_result] = PlacesOf(request);
+      v1::PipelinedWrite write;
+      v1::PipelinedResult result;
+      *(write.*in_write)() = request;
+      const TimePoint deadline = FromGrpcTime(context.raw_deadline());
+      if (const auto status = pipeline.Write(channel, std::move(write), deadline, result)) {
+        response = std::move(*(result.*in_result)());
+        return *status;
+      }
+    }
+    return own_call(channel, context);
+  };
+}
+
 }  // namespace
 
 ControllerClient::ControllerClient(std::shared_ptr<Endpoints> endpoints,
                                    ControllerClientOptions options)
-    : endpoints_(std::move(endpoints)), options_(std::move(options)) {}
+    : endpoints_(std::move(endpoints)),
+      options_(std::move(options)),
+      pipeline_(std::make_shared<WritePipeline>()) {}
 
 template <typename Stub, typename Request, typename Response>
 Result<Response> ControllerClient::Call(grpc::Status (Stub::*method)(grpc::ClientContext*,
@@ -146,18 +183,25 @@ template <typename Stub, typename Request, typename Response>
 Result<Response> ControllerClient::CallOnce(grpc::Status (Stub::*method)(grpc::ClientContext*,
                                                                          const Request&, Response*),
                                             const CallPlan& plan, const Request& request) {
-  if (const size_t size = request.ByteSizeLong(); size > kMaxRequestBytes) {
+  const size_t size = request.ByteSizeLong();
+  if (size > kMaxRequestBytes) {
     return LocalError(grpc::StatusCode::INVALID_ARGUMENT,
                       fmt::format("the request has {} bytes, and a controller takes {} at most",
                                   size, kMaxRequestBytes));
   }
   Response response;
-  const Attempt attempt = [&](const std::shared_ptr<grpc::Channel>& channel,
-                              grpc::ClientContext& context) {
+  Attempt attempt = [&](const std::shared_ptr<grpc::Channel>& channel,
+                        grpc::ClientContext& context) {
     Stub stub(channel);
     response.Clear();
     return (stub.*method)(&context, request, &response);
   };
+  if constexpr (requires { PlacesOf(request); }) {
+    if (options_.pipelines_writes && plan.kind == CallKind::kOnce && plan.pinned_endpoint.empty() &&
+        size <= WritePipeline::kMaxWriteBytes) {
+      attempt = Pipelined(*pipeline_, request, response, std::move(attempt));
+    }
+  }
   const Result<std::string> answered_by = RunCall(*endpoints_, plan, attempt);
   if (!answered_by.ok()) {
     return answered_by.error();

@@ -25,6 +25,8 @@
 
 namespace kvorum::client {
 
+class WritePipeline;
+
 // What every controller takes; a larger request is refused here, before anything is sent.
 inline constexpr size_t kMaxRequestBytes = (size_t{4} << 20) + (size_t{256} << 10);
 
@@ -36,6 +38,9 @@ struct ControllerClientOptions {
   // read before, wherever that was: they carry its position as `min_position`, for which the node
   // waits.
   bool reads_own_writes = false;
+  // Calls of Commit, PutEntry and DeleteEntry that overlap share one stream. Turn it off behind a
+  // proxy that does not pass streams in both directions.
+  bool pipelines_writes = true;
 };
 
 struct CallOptions {
@@ -203,6 +208,7 @@ class ControllerClient {
 
   const std::shared_ptr<Endpoints> endpoints_;
   const ControllerClientOptions options_;
+  const std::shared_ptr<WritePipeline> pipeline_;
 
   mutable std::mutex mutex_;  // guards all below
   std::optional<v1::Position> last_position_;

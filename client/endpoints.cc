@@ -187,6 +187,10 @@ std::shared_ptr<grpc::Channel> Endpoints::ConnectInTurn(const std::string& endpo
     const std::lock_guard<std::mutex> lock(mutex_);
     slice_end += connect_slice_;
   }
+  // Others still name a leader that has just died; its successor is there before it is back.
+  if (configured_.size() > 1 && channels_.HasJustFailed(endpoint)) {
+    deadline = TimePoint::Steady::now();
+  }
   std::shared_ptr<grpc::Channel> channel = Connect(endpoint, std::min(deadline, slice_end));
   const std::lock_guard<std::mutex> lock(mutex_);
   if (channel != nullptr) {

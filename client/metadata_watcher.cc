@@ -14,7 +14,7 @@ namespace {
 
 using std::chrono::milliseconds;
 
-constexpr milliseconds kInitialPause{20};
+constexpr milliseconds kInitialPause{10};
 constexpr milliseconds kMaxPause{500};
 constexpr milliseconds kOnlyEndpointConnectSlice{1000};
 constexpr int kSilentBookmarkIntervals = 3;

@@ -5,13 +5,15 @@
 #include <algorithm>
 #include <utility>
 
+#include "client/random_id.h"
+
 namespace kvorum::client {
 namespace {
 
 using std::chrono::milliseconds;
 using Clock = TimePoint::Steady;
 
-constexpr milliseconds kInitialBackoff{20};
+constexpr milliseconds kInitialBackoff{4};  // an election takes two or three of these
 constexpr milliseconds kMaxBackoff{250};
 // gRPC ends a call at its deadline. So much later the call is ended without it; see CallTimer.
 constexpr milliseconds kGrace{50};
@@ -137,6 +139,7 @@ class CallLoop {
     const std::string leader = endpoints_.Locate(error.leader_id, error.leader_endpoint);
     if (!leader.empty() && leader != endpoint) {
       endpoints_.FollowLeader(leader);
+      endpoints_.channels().OnElected(leader, error.leader_epoch);
     }
     const bool is_lost = leader.empty() || endpoints_.channels().IsFailing(leader);
     if (error.leader_id >= 0 && is_lost && endpoints_.configured().size() == 1) {
@@ -186,8 +189,9 @@ milliseconds Backoff::Next() {
 }
 
 uint64_t RandomSeed() {
-  std::random_device device;
-  return (uint64_t{device()} << 32) | device();
+  uint64_t seed = 0;
+  FillRandomly(&seed, sizeof(seed));
+  return seed;
 }
 
 NextStep DecideNextStep(const CallError& error, CallKind kind) {

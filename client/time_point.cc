@@ -11,4 +11,13 @@ gpr_timespec ToGrpcTime(TimePoint time) {
                       gpr_time_from_nanos(left.count(), GPR_TIMESPAN));
 }
 
+TimePoint FromGrpcTime(gpr_timespec time) {
+  if (gpr_time_cmp(time, gpr_inf_future(time.clock_type)) == 0) {
+    return TimePoint::max();
+  }
+  const gpr_timespec left = gpr_convert_clock_type(time, GPR_TIMESPAN);
+  return TimePoint::Steady::now() + std::chrono::seconds(left.tv_sec) +
+         std::chrono::nanoseconds(left.tv_nsec);
+}
+
 }  // namespace kvorum::client

@@ -26,5 +26,6 @@ class TimePoint : public std::chrono::steady_clock::time_point {
 // For deadlines of gRPC, which takes the clock with the time. Its std::chrono overloads know the
 // wall clock only.
 gpr_timespec ToGrpcTime(TimePoint time);
+TimePoint FromGrpcTime(gpr_timespec time);
 
 }  // namespace kvorum::client

@@ -3,6 +3,9 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <latch>
+#include <thread>
+
 #include "tests/unit/client/fake_controller.h"
 
 namespace kvorum::client {
@@ -41,6 +44,23 @@ TEST(ControllerClientTest, FollowsTheLeaderHintAtOnceAndStaysThere) {
   }
   EXPECT_EQ(follower.call_count(), 1);
   EXPECT_EQ(leader.call_count(), 3);
+}
+
+TEST(ControllerClientTest, WritesThatOverlapReachAControllerWithoutAPipeline) {
+  constexpr int kWriters = 12;
+  FakeController earlier;
+  std::latch all_here(kWriters);
+  earlier.on_put = [&](const auto& request, auto& response) {
+    all_here.arrive_and_wait();
+    return PutOk(request, response);
+  };
+  ControllerClient client = MakeClient({earlier.endpoint()}, milliseconds(10'000));
+  std::vector<std::jthread> writers(kWriters);
+  for (std::jthread& writer : writers) {
+    writer = std::jthread([&] { EXPECT_TRUE(client.PutEntry({}).ok()); });
+  }
+  writers.clear();
+  EXPECT_EQ(earlier.call_count(), kWriters);
 }
 
 v1::Position PositionAt(uint64_t generation, int64_t offset) {

@@ -1,0 +1,195 @@
+#include "client/write_pipeline.h"
+
+#include <grpcpp/client_context.h>
+
+#include <algorithm>
+#include <condition_variable>
+#include <cstdint>
+#include <limits>
+#include <map>
+#include <thread>
+#include <utility>
+#include <vector>
+
+#include "kvorum/v1/pipeline.grpc.pb.h"
+
+namespace kvorum::client {
+
+// One call. Threads of ours send and receive: those on which gRPC 1.51 runs callbacks doze off, and
+// must not be the last to hold a channel.
+class WritePipeline::Stream {
+ public:
+  explicit Stream(std::shared_ptr<grpc::Channel> channel)
+      : channel_(std::move(channel)), thread_([this] { Run(); }) {}
+
+  ~Stream() {
+    context_.TryCancel();
+    thread_.join();
+  }
+
+  // False if a write for `channel` is better off with a new call.
+  bool Serves(const std::shared_ptr<grpc::Channel>& channel) {
+    const std::lock_guard<std::mutex> lock(mutex_);
+    return channel == channel_ && (!is_closed_ || Steady::now() < unknown_until_);
+  }
+
+  std::optional<grpc::Status> Write(v1::PipelinedWrite write, TimePoint deadline,
+                                    v1::PipelinedResult& result) {
+    const auto waiter = std::make_shared<Waiter>();
+    waiter->write = std::move(write);
+    waiter->deadline = deadline;
+    std::unique_lock<std::mutex> lock(mutex_);
+    if (is_closed_) {
+      return std::nullopt;
+    }
+    const uint64_t tag = ++last_tag_;
+    waiters_.emplace_hint(waiters_.end(), tag, waiter);
+    has_work_.notify_one();
+    waiter->wake.wait_for(lock, deadline - Steady::now(),
+                          [&] { return waiter->result.has_value() || end_.has_value(); });
+    waiters_.erase(tag);
+    if (!waiter->result.has_value()) {
+      return WithoutResult(tag);
+    }
+    result = *std::move(waiter->result);
+    const v1::PipelinedResult::Failure& failure = result.failure();
+    return grpc::Status(static_cast<grpc::StatusCode>(failure.code()), failure.message(),
+                        failure.details());
+  }
+
+ private:
+  using Steady = TimePoint::Steady;
+  using Call = grpc::ClientReaderWriter<v1::WriteRequest, v1::WriteResponse>;
+
+  static constexpr int kMaxWritesPerMessage = 1'000;
+  static constexpr size_t kFullMessageBytes = 1 << 20;
+  static constexpr std::chrono::seconds kMaxIdleTime{1};
+  // A controller that does not know the method is asked again after so long: it may be upgraded.
+  static constexpr std::chrono::minutes kUnknownFor{1};
+
+  struct Waiter {
+    v1::PipelinedWrite write;  // until it is sent
+    TimePoint deadline;
+    std::optional<v1::PipelinedResult> result;
+    std::condition_variable wake;
+  };
+
+  // REQUIRES: mutex_ held.
+  std::optional<grpc::Status> WithoutResult(uint64_t tag) const {
+    if (!end_.has_value()) {
+      return grpc::Status(grpc::StatusCode::DEADLINE_EXCEEDED, "no answer in time");
+    }
+    const bool was_not_taken =
+        tag > sent_tag_ || end_->ok() || end_->error_code() == grpc::StatusCode::UNIMPLEMENTED;
+    return was_not_taken ? std::nullopt : end_;
+  }
+
+  void Run() {
+    v1::PipelineService::Stub stub(channel_);
+    const std::unique_ptr<Call> call = stub.Write(&context_);
+    std::thread sender([&] { Send(*call); });
+    for (v1::WriteResponse response; call->Read(&response);) {
+      HandOut(response);
+    }
+    std::unique_lock<std::mutex> lock(mutex_);
+    is_closed_ = true;
+    has_work_.notify_one();
+    lock.unlock();
+    sender.join();
+    const grpc::Status end = call->Finish();
+    lock.lock();
+    end_ = end;
+    if (end.error_code() == grpc::StatusCode::UNIMPLEMENTED) {
+      unknown_until_ = Steady::now() + kUnknownFor;
+    }
+    for (const auto& [tag, waiter] : waiters_) {
+      waiter->wake.notify_one();
+    }
+  }
+
+  void Send(Call& call) {
+    while (const std::optional<v1::WriteRequest> message = AwaitMessage()) {
+      if (!call.Write(*message)) {
+        return;
+      }
+    }
+    call.WritesDone();
+  }
+
+  // Absent: the call is over, or was idle for long enough to end.
+  std::optional<v1::WriteRequest> AwaitMessage() {
+    std::unique_lock<std::mutex> lock(mutex_);
+    const auto unsent = [this] { return waiters_.upper_bound(sent_tag_); };
+    if (!has_work_.wait_for(lock, kMaxIdleTime,
+                            [&] { return is_closed_ || unsent() != waiters_.end(); })) {
+      is_closed_ = true;
+    }
+    if (is_closed_) {
+      return std::nullopt;
+    }
+    v1::WriteRequest message;
+    const TimePoint now = Steady::now();
+    size_t bytes = 0;
+    for (auto next = unsent(); next != waiters_.end() && bytes < kFullMessageBytes &&
+                               message.writes_size() < kMaxWritesPerMessage;
+         ++next) {
+      const auto left = std::chrono::ceil<std::chrono::milliseconds>(next->second->deadline - now);
+      v1::PipelinedWrite& write = *message.add_writes();
+      write = std::move(next->second->write);
+      write.set_tag(next->first);
+      write.set_timeout_ms(static_cast<uint32_t>(
+          std::clamp<int64_t>(left.count(), 1, std::numeric_limits<uint32_t>::max())));
+      bytes += write.ByteSizeLong();
+      sent_tag_ = next->first;
+    }
+    return message;
+  }
+
+  void HandOut(v1::WriteResponse& response) {
+    std::vector<std::shared_ptr<Waiter>> answered;
+    {
+      const std::lock_guard<std::mutex> lock(mutex_);
+      for (v1::PipelinedResult& result : *response.mutable_results()) {
+        if (const auto found = waiters_.find(result.tag()); found != waiters_.end()) {
+          found->second->result = std::move(result);
+          answered.push_back(found->second);
+        }
+      }
+    }
+    for (const std::shared_ptr<Waiter>& waiter : answered) {
+      waiter->wake.notify_one();  // without the lock, for which each would sleep again
+    }
+  }
+
+  const std::shared_ptr<grpc::Channel> channel_;
+  grpc::ClientContext context_;
+
+  std::mutex mutex_;  // guards all below but the thread
+  std::condition_variable has_work_;
+  std::map<uint64_t, std::shared_ptr<Waiter>> waiters_;  // by tag, the order of sending
+  uint64_t last_tag_ = 0;
+  uint64_t sent_tag_ = 0;
+  bool is_closed_ = false;  // takes no more writes
+  std::optional<grpc::Status> end_;
+  TimePoint unknown_until_;
+
+  std::thread thread_;  // last: it uses the others
+};
+
+std::optional<grpc::Status> WritePipeline::Write(const std::shared_ptr<grpc::Channel>& channel,
+                                                 v1::PipelinedWrite write, TimePoint deadline,
+                                                 v1::PipelinedResult& result) {
+  return StreamOn(channel)->Write(std::move(write), deadline, result);
+}
+
+std::shared_ptr<WritePipeline::Stream> WritePipeline::StreamOn(
+    const std::shared_ptr<grpc::Channel>& channel) {
+  std::shared_ptr<Stream> replaced;  // ends after the lock is released
+  const std::lock_guard<std::mutex> lock(mutex_);
+  if (stream_ == nullptr || !stream_->Serves(channel)) {
+    replaced = std::exchange(stream_, std::make_shared<Stream>(channel));
+  }
+  return stream_;
+}
+
+}  // namespace kvorum::client
