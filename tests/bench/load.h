@@ -20,6 +20,7 @@ struct LoadResult {
   double p999_ms = 0;
   double max_ms = 0;
   uint64_t errors = 0;
+  uint64_t answers = 0;  // all, also those of the warm-up
 };
 
 struct LoadOptions {
@@ -29,8 +30,37 @@ struct LoadOptions {
   std::chrono::milliseconds duration{3000};
 };
 
-LoadResult Summarize(std::vector<uint32_t>& latencies_us, std::chrono::nanoseconds elapsed,
-                     uint64_t errors);
+// Counts the answers of one run that come after its warm-up and before its end. One thread at a
+// time.
+class Tally {
+ public:
+  using Clock = std::chrono::steady_clock;
+
+  explicit Tally(const LoadOptions& options)
+      : begin_(Clock::now() + options.warm_up), end_(begin_ + options.duration) {}
+
+  // Returns false once the run is over.
+  bool Add(Clock::time_point sent, bool is_ok);
+  LoadResult Summarize();
+
+ private:
+  const Clock::time_point begin_;
+  const Clock::time_point end_;
+  LoadResult result_;
+  std::vector<uint32_t> latencies_us_;
+};
+
+// What request number `n` writes or reads: 100,000 keys in a scattered order, 256 bytes each.
+inline constexpr uint64_t kKeys = 100'000;
+std::string KeyOf(uint64_t n);
+const std::string& Value();
+
+inline double MillisSince(std::chrono::steady_clock::time_point start) {
+  return std::chrono::duration<double, std::milli>(std::chrono::steady_clock::now() - start)
+      .count();
+}
+
+double Median(std::vector<double> values);
 
 // `in_flight` requests over `channels` connections, each replaced as its answer arrives. `start`
 // makes request number n on a stub and returns its reader. One completion queue, one thread: the
@@ -46,11 +76,7 @@ class ClosedLoop {
       : stubs_(std::move(stubs)), start_(std::move(start)) {}
 
   LoadResult Run(const LoadOptions& options) {
-    using Clock = std::chrono::steady_clock;
-    latencies_us_.clear();
-    errors_ = 0;
-    const auto begin = Clock::now() + options.warm_up;
-    const auto end = begin + options.duration;
+    Tally tally(options);
     grpc::CompletionQueue queue;
     for (int i = 0; i < options.in_flight; ++i) {
       Send(queue);
@@ -60,16 +86,7 @@ class ClosedLoop {
     bool ok = false;
     while (outstanding > 0 && queue.Next(&tag, &ok)) {
       std::unique_ptr<Call> call(static_cast<Call*>(tag));
-      const auto now = Clock::now();
-      if (now >= begin && now < end) {
-        if (call->status.ok()) {
-          latencies_us_.push_back(static_cast<uint32_t>(
-              std::chrono::duration_cast<std::chrono::microseconds>(now - call->sent).count()));
-        } else {
-          ++errors_;
-        }
-      }
-      if (now < end) {
+      if (tally.Add(call->sent, call->status.ok())) {
         Send(queue);
       } else {
         --outstanding;
@@ -78,7 +95,7 @@ class ClosedLoop {
     queue.Shutdown();
     while (queue.Next(&tag, &ok)) {
     }
-    return Summarize(latencies_us_, options.duration, errors_);
+    return tally.Summarize();
   }
 
  private:
@@ -101,8 +118,6 @@ class ClosedLoop {
   std::vector<std::unique_ptr<Stub>> stubs_;
   Starter start_;
   uint64_t next_ = 0;
-  uint64_t errors_ = 0;
-  std::vector<uint32_t> latencies_us_;
 };
 
 // Where requests go, and what is spoken there.
@@ -113,5 +128,20 @@ struct Address {
 
 // Separate connections to one address.
 std::vector<std::shared_ptr<grpc::Channel>> MakeChannels(const Address& address, int count);
+
+// A closed loop of the unary calls of `Service` that `start` makes.
+template <typename Service, typename Response>
+LoadResult RunCalls(const Address& address, const LoadOptions& options,
+                    typename ClosedLoop<typename Service::Stub, Response>::Starter start) {
+  std::vector<std::unique_ptr<typename Service::Stub>> stubs;
+  for (const auto& channel : MakeChannels(address, options.channels)) {
+    stubs.push_back(Service::NewStub(channel));
+  }
+  return ClosedLoop<typename Service::Stub, Response>(std::move(stubs), std::move(start))
+      .Run(options);
+}
+
+// The load of most figures: EntryService.Put.
+LoadResult RunPuts(const Address& leader, const LoadOptions& options);
 
 }  // namespace kvorum::bench

@@ -19,6 +19,7 @@
 #include "server/publish/encode_update.h"
 #include "server/runtime/clock.h"
 #include "storage/types/record_batch.h"
+#include "tests/bench/lone_leader.h"
 
 namespace kvorum {
 namespace {
@@ -96,6 +97,26 @@ void BM_ReplayInPlace(benchmark::State& state) {
   }
 }
 BENCHMARK(BM_ReplayInPlace)->Arg(1000)->Arg(100'000);
+
+// Not inlined: instructions.sh counts what runs below it.
+[[gnu::noinline]] void WriteOnce(bench::LoneLeader& leader, const controller::Command& put) {
+  leader.Run(put);
+}
+
+// A Put as the leader judges, plans, encodes, commits and answers it.
+void BM_WriteOnLeader(benchmark::State& state) {
+  constexpr int64_t kKeys = 10'000;
+  bench::LoneLeader leader;
+  leader.Elect();
+  controller::Command put = v1::PutEntryRequest();
+  std::get<v1::PutEntryRequest>(put).set_value(std::string(kValueBytes, 'v'));
+  int64_t n = 0;
+  for (auto _ : state) {
+    std::get<v1::PutEntryRequest>(put).set_key(fmt::format("bench/{:08}", ++n * 7919 % kKeys));
+    WriteOnce(leader, put);
+  }
+}
+BENCHMARK(BM_WriteOnLeader)->Iterations(30'000);
 
 void BM_EncodeCommit(benchmark::State& state) {
   const auto payload = std::make_shared<const std::string>(EncodeRecords({MakeEntry(1, 1)}));

@@ -17,128 +17,28 @@
 #include <vector>
 
 #include "server/base/check.h"
-#include "server/controller/active_controller.h"
-#include "server/node/commit_applier.h"
-#include "server/node/ports.h"
-#include "storage/types/record_batch.h"
+#include "tests/bench/load.h"
+#include "tests/bench/lone_leader.h"
 #include "tests/bench/partition_cluster.h"
 
 namespace kvorum::bench {
 namespace {
 
-using controller::ActiveController;
-using controller::Command;
-using controller::CommandReply;
-
 constexpr int32_t kFailures = 9;  // the brokers that are fenced, one after the other: 0, 1, …
-constexpr char kClusterId[] = "bench";
 
 size_t HeapBytes() {
   malloc_trim(0);
   return mallinfo2().uordblks + mallinfo2().hblkhd;
 }
 
-class NullFeed : public CommitFeed {
- public:
-  void OnCommit(publish::CommittedUpdate) override {}
-  void OnImage(std::shared_ptr<const MetadataImage>) override {}
-  void OnLeader(publish::LeaderView) override {}
-};
-
-// Raft's part: takes batches, and counts what they would take on a disk.
-class BenchLog : public controller::LogAppender {
- public:
-  Offset log_end_offset() const override { return end_; }
-  void Append(Now now, Epoch epoch, int32_t count,
-              std::shared_ptr<const std::string> payload) override {
-    RecordBatch batch =
-        MakeBatch(end_, count, epoch, false, now.wall_ms, std::move(payload), chain_);
-    chain_ = batch.chain_hash;
-    end_ = batch.end_offset();
-    bytes_ += batch.encoded_size();
-    records_ += count;
-    pending_.push_back(std::move(batch));
-  }
-
-  std::vector<RecordBatch> TakePending() { return std::exchange(pending_, {}); }
-  size_t bytes() const { return bytes_; }
-  int64_t records() const { return records_; }
-
- private:
-  Offset end_{0};
-  uint64_t chain_ = GenesisChainHash(kClusterId);
-  size_t bytes_ = 0;
-  int64_t records_ = 0;
-  std::vector<RecordBatch> pending_;
-};
-
-// A leader, and the committed image that every node keeps.
-class Bench {
- public:
-  Bench() : committed_(feed_, GenesisChainHash(kClusterId)) {}
-
-  // A controller that starts from what is committed, as after a failover.
-  void Elect() {
-    controller_.reset();
-    controller::ControllerConfig config;
-    config.max_idle_interval = Duration(0);
-    controller_ = std::make_unique<ActiveController>(config, 1, log_, Random(1));
-    controller_->Activate(now_, Epoch(1), committed_.image());
-  }
-  void Resign() { controller_.reset(); }
-
-  void Commit() {
-    const std::vector<RecordBatch> batches = log_.TakePending();
-    committed_.Apply(batches);
-    controller_->OnCommitted(now_, committed_.image());
-  }
-
-  void Run(const Command& command) {
-    bool is_ok = false;
-    controller_->HandleCommand(now_, command, {}, [&](absl::StatusOr<CommandReply> reply) {
-      KVORUM_CHECK(reply.ok(), "{}", reply.status().ToString());
-      is_ok = true;
-    });
-    Commit();
-    KVORUM_CHECK(is_ok, "no reply");
-  }
-
-  void Beat(int32_t id, bool want_fence) {
-    v1::HeartbeatRequest request;
-    request.set_broker_id(id);
-    request.set_broker_epoch(controller_->latest()->brokers().Find(BrokerId(id))->epoch.value());
-    request.set_applied_offset(log_.log_end_offset().value());
-    request.set_want_fence(want_fence);
-    controller_->HandleBrokerReport(now_, request, {},
-                                    [](const absl::StatusOr<controller::BrokerReportReply>& reply) {
-                                      KVORUM_CHECK(reply.ok(), "{}", reply.status().ToString());
-                                    });
-  }
-
-  const TopicsImage& topics() const { return committed_.image()->topics(); }
-  const BenchLog& log() const { return log_; }
-
- private:
-  NullFeed feed_;
-  BenchLog log_;
-  CommitApplier committed_;
-  Now now_{TimePoint(std::chrono::seconds(1000)), 1'700'000'000'000};
-  std::unique_ptr<ActiveController> controller_;
-};
-
 void Line(const std::string& what, const std::string& value) {
   std::cout << fmt::format("{:<58}{:>16}\n", what, value) << std::flush;
-}
-
-double Median(std::vector<double> values) {
-  std::sort(values.begin(), values.end());
-  return values[values.size() / 2];
 }
 
 // Fences some brokers and unfences each again: once is a few milliseconds, and so an accident. The
 // first is told apart: since the controller was just elected, its plan shares all that it changes
 // with the committed image, and so copies it.
-void FenceSome(Bench& bench, int32_t brokers) {
+void FenceSome(LoneLeader& bench, int32_t brokers) {
   const size_t bytes_before = bench.log().bytes();
   const int64_t records_before = bench.log().records();
   std::vector<double> leaders;
@@ -175,7 +75,7 @@ void FenceSome(Bench& bench, int32_t brokers) {
 }
 
 int RunInProcess(const PartitionBenchOptions& options) {
-  Bench bench;
+  LoneLeader bench;
   bench.Elect();
   for (int32_t id = 0; id < options.brokers; ++id) {
     bench.Run(MakeRegistration(id));

@@ -8,9 +8,12 @@
 #include <map>
 #include <memory>
 #include <string>
+#include <thread>
 #include <vector>
 
 #include "server/base/check.h"
+#include "tests/bench/load.h"
+#include "tests/bench/stream_probe.h"
 #include "tests/support/cluster.h"
 
 namespace kvorum::bench {
@@ -50,6 +53,50 @@ class Brokers {
   std::map<int32_t, int64_t> epochs_;
   int64_t applied_ = 0;
 };
+
+// A subscriber for each broker, spread over the controllers, of the partitions that it hosts.
+std::vector<std::unique_ptr<StreamProbe>> Subscribe(const testing::Cluster& cluster,
+                                                    client::ControllerClient& client) {
+  const v1::ListBrokersResponse all = Checked(client.ListBrokers({}));
+  std::vector<std::unique_ptr<StreamProbe>> subscribers;
+  for (const v1::BrokerInfo& broker : all.brokers()) {
+    client::MetadataWatcherOptions options;
+    options.filter.set_hosted_by_broker(true);
+    options.first_endpoint = cluster.endpoint(broker.broker_id() % cluster.size());
+    subscribers.push_back(
+        std::make_unique<StreamProbe>(cluster.MakeClient()->endpoints(), options, &broker));
+    subscribers.back()->Await(all.header().applied().offset());
+  }
+  return subscribers;
+}
+
+// Fences brokers one after the other, and prints the medians.
+void FenceInTurn(Brokers& brokers, int32_t first, int32_t end,
+                 const std::vector<std::unique_ptr<StreamProbe>>& subscribers) {
+  std::vector<double> answered;
+  std::vector<double> delivered;
+  for (int32_t id = first; id < end; ++id) {
+    // Followers apply later than the leader answers: what came before must be over.
+    std::this_thread::sleep_until(Tally::Clock::now() + std::chrono::milliseconds(300));
+    const auto sent = Tally::Clock::now();
+    const v1::HeartbeatResponse answer = brokers.Beat(id, /*want_fence=*/true);
+    answered.push_back(MillisSince(sent));
+    KVORUM_CHECK(answer.is_fenced(), "it is not fenced");
+    for (const std::unique_ptr<StreamProbe>& subscriber : subscribers) {
+      subscriber->Await(answer.header().applied().offset());
+    }
+    delivered.push_back(MillisSince(sent));
+  }
+  const auto line = [&](std::string_view what, const std::vector<double>& times) {
+    std::cout << fmt::format("{:<58}{:>13.1f} ms\n",
+                             fmt::format("fence, {} subscribers: {}", subscribers.size(), what),
+                             Median(times));
+  };
+  line("committed and answered after", answered);
+  if (!subscribers.empty()) {
+    line("the last has it after", delivered);
+  }
+}
 
 }  // namespace
 
@@ -105,18 +152,18 @@ int RunCluster(const PartitionBenchOptions& options) {
   v1::GetBrokerRequest get;
   get.set_broker_id(kFailing);
   const v1::BrokerInfo before = Checked(client->GetBroker(get)).broker();
-  const auto fenced = std::chrono::steady_clock::now();
-  KVORUM_CHECK(brokers.Beat(kFailing, /*want_fence=*/true).is_fenced(), "it is not fenced");
-  const double moved = MillisSince(fenced);
   std::cout << fmt::format(
       "three controllers on loopback with fsync: {} partitions of {} replicas, {} brokers\n\n"
-      "{:<58}{:>13.2f} us\n{:<58}{:>13.1f} ms\n{:<58}{:>16}\n{:<58}{:>16}\n{:<58}{:>13.1f} ms\n",
+      "{:<58}{:>13.2f} us\n{:<58}{:>13.1f} ms\n{:<58}{:>16}\n{:<58}{:>16}\n",
       options.partitions, options.replication_factor, options.brokers,
       "create: committed and answered, per partition",
       created * 1000 / static_cast<double>(options.partitions),
       "create: a request of some 9,000 partitions, median", latencies[latencies.size() / 2],
       "fence: leaderships moved", before.leader_count(), "fence: partitions changed",
-      before.in_sync_count(), "fence: all committed and answered after", moved);
+      before.in_sync_count());
+  const int32_t fences = std::min(5, options.brokers / 2);
+  FenceInTurn(brokers, 0, fences, {});
+  FenceInTurn(brokers, fences, 2 * fences, Subscribe(cluster, *client));
   return 0;
 }
 

@@ -1,6 +1,5 @@
 #pragma once
 
-#include <chrono>
 #include <cstdint>
 #include <optional>
 
@@ -11,11 +10,6 @@
 namespace kvorum::bench {
 
 inline constexpr int64_t kPartitionsPerRequest = 10'000;
-
-inline double MillisSince(std::chrono::steady_clock::time_point start) {
-  return std::chrono::duration<double, std::milli>(std::chrono::steady_clock::now() - start)
-      .count();
-}
 
 struct PartitionBenchOptions {
   int64_t partitions = 1'000'000;

@@ -13,7 +13,6 @@
 #include <thread>
 #include <vector>
 
-#include "kvorum/v1/entry.grpc.pb.h"
 #include "server/base/check.h"
 #include "tests/bench/load.h"
 #include "tests/integration/fake_broker.h"
@@ -26,8 +25,6 @@ using std::chrono::milliseconds;
 using testing::Cluster;
 using testing::ClusterOptions;
 
-constexpr size_t kValueBytes = 256;
-constexpr uint64_t kKeys = 100'000;
 constexpr int kPartitionsPerTopic = 5'000;
 
 struct Options {
@@ -109,19 +106,7 @@ LoadResult RunLoad(const Cluster& cluster, int leader, const Options& options) {
   load.in_flight = options.in_flight;
   load.channels = std::min(options.in_flight, 8);
   load.duration = milliseconds(static_cast<int64_t>(options.seconds * 1000));
-  std::vector<std::unique_ptr<v1::EntryService::Stub>> stubs;
-  for (const auto& channel : MakeChannels({cluster.endpoint(leader)}, load.channels)) {
-    stubs.push_back(v1::EntryService::NewStub(channel));
-  }
-  const std::string value(kValueBytes, 'v');
-  ClosedLoop<v1::EntryService::Stub, v1::PutEntryResponse> loop(
-      std::move(stubs), [&value](auto& stub, auto& context, auto& queue, uint64_t n) {
-        v1::PutEntryRequest request;
-        request.set_key(fmt::format("bench/{:08}", n * 7919 % kKeys));
-        request.set_value(value);
-        return stub.AsyncPut(&context, request, &queue);
-      });
-  return loop.Run(load);
+  return RunPuts({cluster.endpoint(leader)}, load);
 }
 
 void Print(const std::string& name, const LoadResult& result) {
@@ -153,8 +138,8 @@ int Main(const Options& options) {
   std::cout << fmt::format(
       "{} controllers, {} partitions, {} writes of {} bytes in flight, {} s each\n\n"
       "{:<22}{:>10}{:>9}{:>9}{:>9}{:>9}{:>8}\n",
-      options.controllers, options.partitions, options.in_flight, kValueBytes, options.seconds, "",
-      "writes/s", "p50 ms", "p99 ms", "p99.9 ms", "max ms", "errors");
+      options.controllers, options.partitions, options.in_flight, Value().size(), options.seconds,
+      "", "writes/s", "p50 ms", "p99 ms", "p99.9 ms", "max ms", "errors");
   int snapshots = 0;
   int64_t bytes = 0;
   for (int round = 0; round < options.rounds; ++round) {

@@ -18,9 +18,7 @@
 #include <cstring>
 #include <fstream>
 #include <iostream>
-#include <iterator>
 #include <memory>
-#include <sstream>
 #include <string>
 #include <string_view>
 #include <thread>
@@ -31,6 +29,7 @@
 #include "kvorum/v1/topic.pb.h"
 #include "server/base/check.h"
 #include "tests/bench/load.h"
+#include "tests/bench/thread_costs.h"
 #include "tests/support/cluster.h"
 
 namespace kvorum::bench {
@@ -86,22 +85,6 @@ int64_t ResidentKiB(pid_t pid) {
     }
   }
   return 0;
-}
-
-// Of a process, so far.
-int64_t CpuUsOf(pid_t pid) {
-  std::ifstream file(fmt::format("/proc/{}/stat", pid));
-  std::string text((std::istreambuf_iterator<char>(file)), std::istreambuf_iterator<char>());
-  // Behind the name, which may hold anything: proc(5), fields 3 and following.
-  std::istringstream fields(text.substr(text.rfind(')') + 1));
-  std::string skipped;
-  for (int field = 3; field < 14; ++field) {
-    fields >> skipped;
-  }
-  int64_t user = 0;
-  int64_t system = 0;
-  fields >> user >> system;
-  return (user + system) * 1'000'000 / sysconf(_SC_CLK_TCK);
 }
 
 // Of the calling thread, so far.
@@ -338,7 +321,7 @@ void MeasureColdCatchUp(kvorum::testing::Cluster& cluster, int node, int partiti
   const auto stub =
       v1::MetadataStreamService::NewStub(MakeChannels(AddressOf(cluster, node), 1).front());
   grpc::ClientContext context;
-  const int64_t server_before = CpuUsOf(cluster.process(node).pid());
+  const ThreadMeter server(cluster.process(node).pid());
   const int64_t client_before = OwnCpuUs();
   const auto begun = Clock::now();
   const auto reader = stub->Subscribe(&context, v1::SubscribeRequest());
@@ -353,8 +336,7 @@ void MeasureColdCatchUp(kvorum::testing::Cluster& cluster, int node, int partiti
             "a cold subscriber has them after {:.3f} s: {} records, {:.1f} MiB; CPU: {:.3f} s of "
             "the controller, {:.3f} s of the subscriber\n",
             std::chrono::duration<double>(Clock::now() - begun).count(), records,
-            static_cast<double>(bytes) / (1 << 20),
-            static_cast<double>(CpuUsOf(cluster.process(node).pid()) - server_before) / 1e6,
+            static_cast<double>(bytes) / (1 << 20), server.ReadTotal().cpu_us / 1e6,
             static_cast<double>(OwnCpuUs() - client_before) / 1e6);
         context.TryCancel();
         return;
@@ -419,14 +401,14 @@ int Main(const Options& options) {
     const int64_t after = ResidentKiB(cluster.process(node).pid());
 
     Arrivals single;
-    const int64_t server_before = CpuUsOf(cluster.process(node).pid());
+    const ThreadMeter server(cluster.process(node).pid());
     const int64_t client_before = OwnCpuUs();
     std::vector<int64_t> writes =
         MeasureSingleWrites(fan, AddressOf(cluster, leader), duration, single);
-    const auto per_message = [&](int64_t us) {
+    const auto per_message = [&](auto us) {
       return static_cast<double>(us) / static_cast<double>(std::max<int64_t>(1, single.messages));
     };
-    const double server_us = per_message(CpuUsOf(cluster.process(node).pid()) - server_before);
+    const double server_us = per_message(server.ReadTotal().cpu_us);
     const double client_us = per_message(OwnCpuUs() - client_before);
     Arrivals flood;
     MeasureFlood(fan, AddressOf(cluster, leader), duration, &flood);

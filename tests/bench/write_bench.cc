@@ -1,216 +1,172 @@
-// Writes with fsync on three real controllers, and on three etcd members under the same load in the
-// same run: a table, medians over the rounds.
-//   build/release/bin/write_bench [--rounds N] [--seconds S] [--in-flight 1,16,…] [--no-etcd]
-//   [--tls]
+// Writes and reads on three real controllers with fsync, and on other systems or builds under the
+// same load, in turn: a table of medians over the rounds.
 
 #include <fmt/format.h>
 
 #include <CLI/CLI.hpp>
 #include <algorithm>
-#include <cstdlib>
 #include <filesystem>
-#include <iostream>
+#include <functional>
 #include <map>
 #include <memory>
 #include <string>
+#include <tuple>
 #include <vector>
 
-#include "etcd_kv.grpc.pb.h"
-#include "kvorum/v1/entry.grpc.pb.h"
-#include "server/base/check.h"
-#include "tests/bench/load.h"
+#include "absl/synchronization/mutex.h"
+#include "tests/bench/systems/system.h"
+#include "tests/bench/thread_costs.h"
 #include "tests/support/cluster.h"
 
 namespace kvorum::bench {
 namespace {
 
-constexpr size_t kValueBytes = 256;
-constexpr uint64_t kKeys = 100'000;
+const std::map<std::string, Work> kWorks = {{"put", Work::kPut},
+                                            {"pipeline", Work::kPipeline},
+                                            {"client", Work::kClient},
+                                            {"client-unary", Work::kClientUnary},
+                                            {"batch", Work::kBatch},
+                                            {"read", Work::kRead},
+                                            {"local-read", Work::kLocalRead}};
 
 struct Options {
   int rounds = 3;
   double seconds = 3;
   std::vector<int> in_flight = {1, 16, 64, 256, 1000};
+  std::vector<std::string> works = {"put", "pipeline"};
+  std::vector<std::string> other_daemons;
   bool no_etcd = false;
+  bool zookeeper = false;
   bool tls = false;
+  bool threads = false;
 };
 
-std::string KeyOf(uint64_t n) { return fmt::format("bench/{:08}", n * 7919 % kKeys); }
-
-class Target {
- public:
-  virtual ~Target() = default;
-  virtual LoadResult Run(const LoadOptions& options) = 0;
+struct Contender {
+  std::string name;
+  std::function<std::unique_ptr<System>()> start;
 };
 
-class KvorumTarget : public Target {
- public:
-  explicit KvorumTarget(bool is_secure) : cluster_({.is_secure = is_secure}) {
-    cluster_.StartAll();
-    leader_ = cluster_.WaitForLeader();
-    KVORUM_CHECK(leader_ >= 0, "no leader; logs in {}", cluster_.path());
+// The first is the one that ratios refer to.
+std::vector<Contender> Contenders(const Options& options) {
+  std::vector<Contender> all;
+  if (!options.no_etcd) {
+    all.push_back({"etcd", &StartEtcd});
   }
-
-  LoadResult Run(const LoadOptions& options) override {
-    std::vector<std::unique_ptr<v1::EntryService::Stub>> stubs;
-    const Address leader{cluster_.endpoint(leader_), cluster_.credentials()};
-    for (const auto& channel : MakeChannels(leader, options.channels)) {
-      stubs.push_back(v1::EntryService::NewStub(channel));
-    }
-    const std::string value(kValueBytes, 'v');
-    ClosedLoop<v1::EntryService::Stub, v1::PutEntryResponse> loop(
-        std::move(stubs), [&value](auto& stub, auto& context, auto& queue, uint64_t n) {
-          v1::PutEntryRequest request;
-          request.set_key(KeyOf(n));
-          request.set_value(value);
-          return stub.AsyncPut(&context, request, &queue);
-        });
-    return loop.Run(options);
+#ifdef KVORUM_WITH_ZOOKEEPER
+  if (options.zookeeper) {
+    all.push_back({"zookeeper", &StartZooKeeper});
   }
-
- private:
-  kvorum::testing::Cluster cluster_;
-  int leader_ = -1;
-};
-
-class EtcdTarget : public Target {
- public:
-  EtcdTarget() : directory_("kvorum-bench-etcd"), ports_(kvorum::testing::FreePorts(6)) {
-    std::string members;
-    for (int i = 0; i < 3; ++i) {
-      members += fmt::format("{}m{}=http://127.0.0.1:{}", i == 0 ? "" : ",", i, PeerPort(i));
-    }
-    for (int i = 0; i < 3; ++i) {
-      const std::string client = fmt::format("http://127.0.0.1:{}", ClientPort(i));
-      const std::string peer = fmt::format("http://127.0.0.1:{}", PeerPort(i));
-      processes_.emplace_back(
-          std::vector<std::string>{
-              "etcd", "--name", fmt::format("m{}", i), "--data-dir",
-              fmt::format("{}/m{}", directory_.path(), i), "--listen-client-urls", client,
-              "--advertise-client-urls", client, "--listen-peer-urls", peer,
-              "--initial-advertise-peer-urls", peer, "--initial-cluster", members, "--log-level",
-              "error", "--quota-backend-bytes", "8000000000"},
-          fmt::format("{}/m{}.log", directory_.path(), i));
-    }
-    leader_ = FindLeader();
+#endif
+  const auto add = [&](const std::string& name, const std::string& daemon) {
+    all.push_back({name, [daemon, tls = options.tls] { return StartKvorum(daemon, tls); }});
+  };
+  for (const std::string& daemon : options.other_daemons) {
+    add(std::filesystem::path(daemon).filename(), daemon);
   }
-
-  LoadResult Run(const LoadOptions& options) override {
-    std::vector<std::unique_ptr<etcdserverpb::KV::Stub>> stubs;
-    for (const auto& channel :
-         MakeChannels({fmt::format("127.0.0.1:{}", ClientPort(leader_))}, options.channels)) {
-      stubs.push_back(etcdserverpb::KV::NewStub(channel));
-    }
-    const std::string value(kValueBytes, 'v');
-    ClosedLoop<etcdserverpb::KV::Stub, etcdserverpb::PutResponse> loop(
-        std::move(stubs), [&value](auto& stub, auto& context, auto& queue, uint64_t n) {
-          etcdserverpb::PutRequest request;
-          request.set_key(KeyOf(n));
-          request.set_value(value);
-          return stub.AsyncPut(&context, request, &queue);
-        });
-    return loop.Run(options);
-  }
-
- private:
-  int ClientPort(int i) const { return ports_[static_cast<size_t>(2 * i)]; }
-  int PeerPort(int i) const { return ports_[static_cast<size_t>(2 * i + 1)]; }
-
-  // The member whose status names itself; etcdctl waits for the connection.
-  int FindLeader() {
-    for (int attempt = 0; attempt < 60; ++attempt) {
-      for (int i = 0; i < 3; ++i) {
-        setenv("ETCDCTL_API", "3", 1);
-        const auto status = kvorum::testing::RunCommand(
-            {"etcdctl", "--endpoints", fmt::format("127.0.0.1:{}", ClientPort(i)), "endpoint",
-             "status", "--write-out=simple"});
-        // endpoint, id, version, size, is leader, …
-        std::vector<std::string> columns;
-        size_t start = 0;
-        while (start <= status.output.size()) {
-          const size_t end = std::min(status.output.find(", ", start), status.output.size());
-          columns.push_back(status.output.substr(start, end - start));
-          start = end + 2;
-        }
-        if (status.exit_code == 0 && columns.size() > 4 && columns[4] == "true") {
-          return i;
-        }
-      }
-    }
-    KVORUM_CHECK(false, "etcd has no leader; logs in {}", directory_.path());
-  }
-
-  kvorum::testing::TemporaryDirectory directory_;
-  std::vector<int> ports_;
-  std::vector<kvorum::testing::Process> processes_;
-  int leader_ = 0;
-};
-
-double Median(std::vector<double> values) {
-  std::sort(values.begin(), values.end());
-  return values[values.size() / 2];
+  add("kvorum", testing::Cluster::BinaryPath("kvorumd"));
+  return all;
 }
 
+// All rounds of one point.
 struct Cell {
   std::vector<double> per_second;
   std::vector<double> p50;
   std::vector<double> p99;
   uint64_t errors = 0;
-
-  void Add(const LoadResult& result) {
-    per_second.push_back(result.per_second);
-    p50.push_back(result.p50_ms);
-    p99.push_back(result.p99_ms);
-    errors += result.errors;
-  }
+  double answers = 0;
+  std::map<std::string, ThreadCost> threads;
 };
+using Point = std::tuple<int, std::string, size_t>;  // in flight, work, contender
+using Table = std::map<Point, Cell>;
 
-void Print(const std::string& name, int in_flight, const Cell& cell, const Cell* reference) {
-  std::cout << fmt::format("{:<8}{:>10}{:>12.0f}{:>10.2f}{:>10.2f}{:>8}", name, in_flight,
-                           Median(cell.per_second), Median(cell.p50), Median(cell.p99),
-                           cell.errors);
-  if (reference != nullptr) {
-    std::cout << fmt::format("{:>9.2f}x", Median(cell.per_second) / Median(reference->per_second));
+void Measure(System& system, const Point& point, double seconds, Table& table) {
+  const int in_flight = std::get<int>(point);
+  const Work work = kWorks.at(std::get<std::string>(point));
+  if (work == Work::kRead || work == Work::kLocalRead) {
+    system.Run(Work::kPut, {.in_flight = kReadKeys, .warm_up = {}, .duration = {}});
   }
-  std::cout << std::endl;
+  const std::vector<pid_t> pids = system.pids();
+  const std::vector<ThreadMeter> meters(pids.begin(), pids.end());
+  const std::optional<LoadResult> result = system.Run(
+      work, {.in_flight = in_flight,
+             .channels = std::min(in_flight, 8),
+             .duration = std::chrono::milliseconds(static_cast<int64_t>(seconds * 1000))});
+  if (!result.has_value()) {
+    return;
+  }
+  Cell& cell = table[point];
+  const double keys = work == Work::kBatch ? kPutsPerBatch : 1;
+  cell.per_second.push_back(result->per_second * keys);
+  cell.p50.push_back(result->p50_ms);
+  cell.p99.push_back(result->p99_ms);
+  cell.errors += result->errors;
+  cell.answers += static_cast<double>(result->answers) * keys;
+  for (size_t i = 0; i < meters.size(); ++i) {
+    for (const auto& [name, cost] : meters[i].Read()) {
+      cell.threads[(i == 0 ? "leader: " : "both followers: ") + name].Add(cost);
+    }
+  }
+}
+
+std::string CostColumns(const ThreadCost& cost, double answers) {
+  return fmt::format("{:>9.1f}{:>8.2f}{:>10.2f}", cost.cpu_us / answers, cost.sleeps / answers,
+                     cost.preemptions / answers);
+}
+
+// To the first contender at the same work; where it has none such, to its plain writes.
+std::string Ratio(const Table& table, const Point& point) {
+  const auto& [in_flight, work, contender] = point;
+  auto other = table.find({in_flight, work, 0});
+  if (other == table.end()) {
+    other = table.find({in_flight, "put", 0});
+  }
+  return other == table.end() || contender == 0
+             ? ""
+             : fmt::format("{:.2f}",
+                           Median(table.at(point).per_second) / Median(other->second.per_second));
+}
+
+void Print(const Options& options, const std::vector<Contender>& contenders, const Table& table) {
+  fmt::print(
+      "{}-byte values, fsync, 3 nodes on loopback{}; medians of {} rounds of {} s\n"
+      "ratio: to {}; CPU, sleeps, preempted: of the three servers together, for one key\n\n"
+      "{:>9} {:<13}{:<12}{:>8}{:>7}{:>8}{:>8}{:>7}{:>9}{:>8}{:>10}\n",
+      Value().size(), options.tls ? ", Kvorum with TLS and ACLs" : "", options.rounds,
+      options.seconds, contenders.front().name, "in flight", "work", "system", "keys/s", "ratio",
+      "p50 ms", "p99 ms", "errors", "CPU us", "sleeps", "preempted");
+  for (const auto& [point, cell] : table) {
+    const auto& [in_flight, work, contender] = point;
+    ThreadCost total;
+    for (const auto& [name, cost] : cell.threads) {
+      total.Add(cost);
+    }
+    fmt::print("{:>9} {:<13}{:<12}{:>8.0f}{:>7}{:>8.2f}{:>8.2f}{:>7}{}\n", in_flight, work,
+               contenders[contender].name, Median(cell.per_second), Ratio(table, point),
+               Median(cell.p50), Median(cell.p99), cell.errors, CostColumns(total, cell.answers));
+    for (const auto& [name, cost] : cell.threads) {
+      if (options.threads && cost.cpu_us > total.cpu_us / 200) {
+        fmt::print("{:25}{:<48}{}\n", "", name, CostColumns(cost, cell.answers));
+      }
+    }
+  }
 }
 
 int Main(const Options& options) {
-  std::map<std::string, std::map<int, Cell>> cells;
-  const bool with_etcd = !options.no_etcd;
-  // One system at a time: an idle one beside it still takes its share of two cores.
+  absl::SetMutexDeadlockDetectionMode(absl::OnDeadlockCycle::kIgnore);  // as MakeChannels
+  const std::vector<Contender> contenders = Contenders(options);
+  Table table;
   for (int round = 0; round < options.rounds; ++round) {
-    for (const std::string name : {"etcd", "kvorum"}) {
-      if (name == "etcd" && !with_etcd) {
-        continue;
-      }
-      std::unique_ptr<Target> target;
-      if (name == "etcd") {
-        target = std::make_unique<EtcdTarget>();
-      } else {
-        target = std::make_unique<KvorumTarget>(options.tls);
-      }
-      for (const int in_flight : options.in_flight) {
-        LoadOptions load;
-        load.in_flight = in_flight;
-        load.channels = std::min(in_flight, 8);
-        load.duration = std::chrono::milliseconds(static_cast<int64_t>(options.seconds * 1000));
-        cells[name][in_flight].Add(target->Run(load));
+    // One system at a time: an idle one beside it still takes its share of two cores.
+    for (size_t contender = 0; contender < contenders.size(); ++contender) {
+      const std::unique_ptr<System> system = contenders[contender].start();
+      for (const std::string& work : options.works) {
+        for (const int in_flight : options.in_flight) {
+          Measure(*system, {in_flight, work, contender}, options.seconds, table);
+        }
       }
     }
   }
-  std::cout << fmt::format(
-      "Put, {}-byte values, fsync, 3 nodes on loopback{}; medians of {} rounds of {} s\n\n"
-      "{:<8}{:>10}{:>12}{:>10}{:>10}{:>8}{:>10}\n",
-      kValueBytes, options.tls ? ", Kvorum with TLS and ACLs" : "", options.rounds, options.seconds,
-      "system", "in flight", "writes/s", "p50 ms", "p99 ms", "errors", "vs etcd");
-  for (const int in_flight : options.in_flight) {
-    if (with_etcd) {
-      Print("etcd", in_flight, cells["etcd"][in_flight], nullptr);
-    }
-    Print("kvorum", in_flight, cells["kvorum"][in_flight],
-          with_etcd ? &cells["etcd"][in_flight] : nullptr);
-  }
+  Print(options, contenders, table);
   return 0;
 }
 
@@ -219,13 +175,23 @@ int Main(const Options& options) {
 
 int main(int argc, char** argv) {
   kvorum::bench::Options options;
-  CLI::App app("Write throughput and latency of three controllers, beside etcd");
+  CLI::App app("Throughput and latency of three controllers, beside etcd");
   app.add_option("--rounds", options.rounds, "measurements of each point")
       ->check(CLI::Range(1, 99));
   app.add_option("--seconds", options.seconds, "length of one measurement");
   app.add_option("--in-flight", options.in_flight, "requests in flight")->delimiter(',');
-  app.add_flag("--no-etcd", options.no_etcd, "measure Kvorum alone");
+  app.add_option("--work", options.works, "what is measured (put,pipeline)")
+      ->delimiter(',')
+      ->check(CLI::IsMember(kvorum::bench::kWorks));
+  app.add_option("--beside", options.other_daemons, "kvorumd of other builds, measured in turn")
+      ->delimiter(',')
+      ->check(CLI::ExistingFile);
+  app.add_flag("--no-etcd", options.no_etcd, "leave etcd out");
+#ifdef KVORUM_WITH_ZOOKEEPER
+  app.add_flag("--zookeeper", options.zookeeper, "measure ZooKeeper's writes too");
+#endif
   app.add_flag("--tls", options.tls, "Kvorum's connections are encrypted and its callers checked");
+  app.add_flag("--threads", options.threads, "show what each thread costs");
   CLI11_PARSE(app, argc, argv);
   return kvorum::bench::Main(options);
 }

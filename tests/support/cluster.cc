@@ -18,6 +18,10 @@ std::string Loopback(int port) { return fmt::format("127.0.0.1:{}", port); }
 }  // namespace
 
 std::string Cluster::BinaryPath(const std::string& name) {
+  if (const char* other = std::getenv("KVORUM_TEST_DAEMON");
+      other != nullptr && name == "kvorumd") {
+    return other;  // another build, to compare with
+  }
   return (std::filesystem::canonical("/proc/self/exe").parent_path() / name).string();
 }
 

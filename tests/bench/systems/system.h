@@ -1,0 +1,49 @@
+#pragma once
+
+#include <sys/types.h>
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "tests/bench/load.h"
+#include "tests/support/process.h"
+
+namespace kvorum::bench {
+
+enum class Work {
+  kPut,          // a call for each write
+  kPipeline,     // the same writes on one stream
+  kClient,       // the same from as many threads of one ControllerClient, each with a request_id
+  kClientUnary,  // and with its pipeline turned off
+  kBatch,        // transactions of kPutsPerBatch writes
+  kRead,         // linearizable, of the first kReadKeys keys
+  kLocalRead,
+};
+inline constexpr uint64_t kPutsPerBatch = 100;
+inline constexpr uint64_t kReadKeys = 1'000;
+
+// Three processes on loopback with fsync, running while this lives. The load goes to the leader.
+class System {
+ public:
+  virtual ~System() = default;
+  // Absent: it is not measured at such work.
+  virtual std::optional<LoadResult> Run(Work work, const LoadOptions& options) = 0;
+  // The leader's first.
+  virtual std::vector<pid_t> pids() = 0;
+
+ protected:
+  static std::vector<pid_t> LeaderFirst(const std::vector<testing::Process>& all, int leader) {
+    return {all[leader].pid(), all[(leader + 1) % 3].pid(), all[(leader + 2) % 3].pid()};
+  }
+};
+
+// `daemon`: the path of a kvorumd.
+std::unique_ptr<System> StartKvorum(const std::string& daemon, bool is_secure);
+std::unique_ptr<System> StartEtcd();
+std::unique_ptr<System> StartZooKeeper();
+
+}  // namespace kvorum::bench
