@@ -299,9 +299,10 @@ class PersistentMap {
       return node;
     }
     Node*& side = order < 0 ? node->left : node->right;
+    const int height = Height(side);
     side = InsertAt(side, entry, is_new);
-    // A replaced entry changes no heights.
-    return is_new ? Rebalance(node) : node;
+    // Mostly the height stays, and then the other side, which is in no cache, is not looked at.
+    return Height(side) == height ? node : Rebalance(node);
   }
 
   // REQUIRES: `key` is present below `node`.
@@ -313,8 +314,9 @@ class PersistentMap {
       return RemoveRoot(node);
     }
     Node*& side = order < 0 ? node->left : node->right;
+    const int height = Height(side);
     side = EraseAt(side, key);
-    return Rebalance(node);
+    return Height(side) == height ? node : Rebalance(node);
   }
 
   // Removes the owned `node` and joins its two sides.
