@@ -31,6 +31,7 @@ testing=(
     python3-pip python3-setuptools python3-wheel
     clang libclang-rt-14-dev llvm clang-format clang-tidy shellcheck flake8 mypy python3-typeshed curl
     etcd-server etcd-client xfsprogs prometheus lintian python3-yaml iproute2 socat
+    libzookeeper-java libzookeeper-mt-dev valgrind
 )
 
 case "${1:-}" in

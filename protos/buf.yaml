@@ -16,12 +16,15 @@ lint:
       - kvorum/v1/stream.proto  # SOURCE_LOCAL
     RPC_REQUEST_RESPONSE_UNIQUE:
       - kvorum/v1/cluster.proto  # CheckInitialize and Restore share messages with Initialize
+      - kvorum/v1/raft.proto  # FetchStream carries the messages of Fetch
     RPC_REQUEST_STANDARD_NAME:
       - kvorum/v1/cluster.proto
       - kvorum/v1/entry.proto  # Put takes a PutEntryRequest, and so on
+      - kvorum/v1/raft.proto
     RPC_RESPONSE_STANDARD_NAME:
       - kvorum/v1/cluster.proto
       - kvorum/v1/entry.proto
+      - kvorum/v1/raft.proto
 breaking:
   use: [FILE]
   # Earlier releases left these options to protoc, and buf takes writing down the same name for a
