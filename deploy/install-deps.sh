@@ -31,8 +31,10 @@ testing=(
     python3-pip python3-setuptools python3-wheel
     clang libclang-rt-14-dev llvm clang-format clang-tidy shellcheck flake8 mypy python3-typeshed curl
     etcd-server etcd-client xfsprogs prometheus lintian python3-yaml iproute2 socat
-    libzookeeper-java libzookeeper-mt-dev valgrind
+    libzookeeper-mt-dev valgrind chromium
 )
+# For buf, the page's test and the broker in Node.js. Debian's would displace one from elsewhere.
+command -v npm >/dev/null || testing+=(npm)
 
 case "${1:-}" in
     "") wanted=("${build[@]}" libgtest-dev libgmock-dev libbenchmark-dev) ;;
