@@ -78,10 +78,6 @@ ClientRequests::Done<T> ClientRequests::WithHeader(Done<T> done) const {
 void ClientRequests::HandleCommand(Now now, controller::Command command,
                                    const RequestContext& context,
                                    Done<controller::CommandReply> done) {
-  if (std::holds_alternative<v1::CloseSessionRequest>(command)) {
-    // The grants to waiters follow in appends of their own: see Node::HandleTimer.
-    ports_.step_raft(now, raft::TimerFired{});
-  }
   if (absl::Status status = ports_.standing.CheckLeads(controller::ClusterIdOf(command));
       !status.ok()) {
     done(std::move(status));

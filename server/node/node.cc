@@ -385,11 +385,6 @@ void Node::HandleTimer(Now now) {
     return;
   }
   if (standing_.IsActiveController()) {
-    // Every step of raft acts on what is overdue, an append too. A leader that must resign does so
-    // here, and not between two appends of the controller.
-    Step(now, raft::TimerFired{});
-  }
-  if (standing_.IsActiveController()) {
     controller_.HandleTimer(now);
   } else if (!core_.is_transferring() && standing_.MustRest()) {
     controller_.ExpireWaits(now);

@@ -171,8 +171,13 @@ void RaftCore::Step(Now now, Event event) {
   const StateSummary before = Summarize(*state_);
   state_->now = now;
   NoteLoopGap(*state_);
+  const bool is_append = std::holds_alternative<AppendRecords>(event);
   Handle(*state_, std::move(event));
-  Poll(*state_);
+  // One command may append several batches: a leader that is due to resign does so at its timer,
+  // and not between them.
+  if (!is_append) {
+    Poll(*state_);
+  }
   PollTransfer(*state_);
   state_->due = NextDeadline();
   CheckState(*state_);

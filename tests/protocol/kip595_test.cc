@@ -379,6 +379,18 @@ TEST(Kip595Test, FetchThatIsBehindTheHighWatermarkIsAnsweredAtOnce) {
   EXPECT_EQ(node.AskFor<FetchResponse>(fetch).high_watermark, Offset(2));
 }
 
+TEST(Kip595Test, LeaderThatIsDueToResignDoesNotBetweenTwoAppends) {
+  TestNode node(1, VotersUpTo(3));
+  node.WinElection();
+  node.Advance(std::chrono::seconds(60));
+  node.Append("x");
+  ASSERT_EQ(node.role(), Role::kLeader);
+  node.Append("y");
+  EXPECT_LE(node.core().NextDeadline(), node.now());
+  node.FireTimer();
+  EXPECT_EQ(node.role(), Role::kResigned);
+}
+
 // Raft rule F10.
 TEST(Kip595Test, BusyLeaderTellsACommitWithItsNextAppendOrAfterAMillisecond) {
   TestNode node(1, VotersUpTo(3));
