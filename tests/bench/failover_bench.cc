@@ -99,4 +99,5 @@ int main(int argc, char** argv) {
       ->delimiter(',');
   CLI11_PARSE(app, argc, argv);
   kvorum::bench::Run(kills, rests_ms);
+  return 0;
 }

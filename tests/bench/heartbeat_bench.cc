@@ -64,4 +64,5 @@ int main(int argc, char** argv) {
   app.add_option("--seconds", seconds, "length of the measurement")->check(CLI::Range(1, 600));
   CLI11_PARSE(app, argc, argv);
   kvorum::bench::Run(brokers, seconds);
+  return 0;
 }

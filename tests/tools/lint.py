@@ -63,7 +63,9 @@ def tidy_commands(files: list[str], build: Path, scratch: Path) -> Iterator[list
     flags = compiler_flags(build)
     for number, members in enumerate(by_folder(files)):
         unit = scratch / f"{number}.cc"
-        unit.write_text("".join(f'#include "{file}"\n' for file in members), encoding="utf-8")
+        # Several programs of a folder each have a main.
+        parts = (f'#define main Main{i}\n#include "{file}"\n#undef main\n' for i, file in enumerate(members))
+        unit.write_text("".join(parts), encoding="utf-8")
         yield ["clang-tidy", "--quiet", f"--config-file={ROOT}/.clang-tidy",
                f"--header-filter=({'|'.join(map(re.escape, members))})$", str(unit), "--", *flags]
 
