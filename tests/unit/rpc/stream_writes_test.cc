@@ -30,7 +30,7 @@ class NotingWriter : public StreamWrites::Writer {
   std::thread::id thread;
 };
 
-class StreamWritesTest : public testing::Test {
+class StreamWritesTest : public ::testing::Test {
  protected:
   StreamWritesTest() { runner_.Start(); }
 
