@@ -84,6 +84,8 @@ template <typename Response, typename Call, typename Progress>
 Result<Response> AskUntilDone(const CommandContext& context, const Call& call,
                               const Progress& progress) {
   const Clock::time_point deadline = Clock::now() + context.timeout;
+  // The leader may still know a controller that has just started as down, or at its old address.
+  int dials_left = 4;
   std::string shown;
   while (true) {
     const Result<v1::DescribeQuorumResponse> quorum = DescribeLeader(context);
@@ -94,7 +96,11 @@ Result<Response> AskUntilDone(const CommandContext& context, const Call& call,
     // Where the leader has just answered, whatever address it names.
     Result<Response> answer =
         call(*quorum, CallOptions{std::max(left, milliseconds(1)), context.endpoints->Preferred()});
-    if (answer.ok() || !IsWorthWaiting(answer.error()) || Clock::now() + kLook >= deadline) {
+    if (answer.ok() || Clock::now() + kLook >= deadline) {
+      return answer;
+    }
+    const bool is_unreachable = answer.error().reason == v1::VOTER_UNREACHABLE;
+    if (is_unreachable ? --dials_left == 0 : !IsWorthWaiting(answer.error())) {
       return answer;
     }
     if (const std::string text = progress(*quorum, answer.error()); text != shown) {
