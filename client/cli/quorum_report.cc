@@ -134,7 +134,8 @@ auto Knowledge(const v1::DescribeQuorumResponse& answer) {
 // A leader of an early release tells when each voter last fetched, but not how many may fail. A
 // rolling upgrade needs that number while such a controller leads.
 void CountToleranceIfUntold(v1::DescribeQuorumResponse& answer) {
-  if (!answer.active_controller() || answer.has_failures_tolerated_now()) {
+  if (!answer.active_controller() || answer.has_failures_tolerated_now() ||
+      answer.voters().empty()) {
     return;
   }
   int heard = 0;
