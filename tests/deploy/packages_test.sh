@@ -14,7 +14,7 @@ files() { dpkg -c "$work/$1"_*.deb | awk '$1 !~ /^d/ { print substr($6, 2) }'; }
 has() {
     local file
     for file in "${@:2}"; do
-        files "$1" | grep -qx -- "$file" || fail "$1 lacks $file; it has"$'\n'"$(files "$1")"
+        grep -qx -- "$file" <<<"$(files "$1")" || fail "$1 lacks $file; it has"$'\n'"$(files "$1")"
     done
 }
 

@@ -382,6 +382,7 @@ TEST(Kip595Test, FetchThatIsBehindTheHighWatermarkIsAnsweredAtOnce) {
 TEST(Kip595Test, LeaderThatIsDueToResignDoesNotBetweenTwoAppends) {
   TestNode node(1, VotersUpTo(3));
   node.WinElection();
+  node.auto_sync = false;
   node.Advance(std::chrono::seconds(60));
   node.Append("x");
   ASSERT_EQ(node.role(), Role::kLeader);
