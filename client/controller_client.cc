@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <set>
+#include <type_traits>
 #include <utility>
 
 #include "client/random_id.h"
@@ -154,6 +155,9 @@ Result<Response> ControllerClient::Call(grpc::Status (Stub::*method)(grpc::Clien
     if (request.options().wait() > v1::WAIT_COMMITTED) {
       plan.attempt_timeout = call.timeout.value_or(options_.timeout);  // brokers take their time
     }
+  }
+  if constexpr (std::is_same_v<Request, v1::TriggerSnapshotRequest>) {
+    plan.attempt_timeout = call.timeout.value_or(options_.timeout);  // a large one takes its time
   }
   if constexpr (IsRead<Request>) {
     if (options_.reads_own_writes && !request.options().has_min_position() &&
