@@ -20,6 +20,7 @@
 #include "server/runtime/clock.h"
 #include "storage/types/record_batch.h"
 #include "tests/bench/lone_leader.h"
+#include "tests/bench/partition_cluster.h"
 
 namespace kvorum {
 namespace {
@@ -108,6 +109,7 @@ void BM_WriteOnLeader(benchmark::State& state) {
   constexpr int64_t kKeys = 10'000;
   bench::LoneLeader leader;
   leader.Elect();
+  leader.Run(bench::MakeRegistration(1));  // no entry stands at offset 0
   controller::Command put = v1::PutEntryRequest();
   std::get<v1::PutEntryRequest>(put).set_value(std::string(kValueBytes, 'v'));
   int64_t n = 0;

@@ -116,18 +116,6 @@ std::optional<v1::CreateTopicsRequest> TopicRequests::Next() {
   return request.topics().empty() ? std::nullopt : std::optional(std::move(request));
 }
 
-v1::RegisterBrokerRequest MakeRegistration(int32_t id) {
-  v1::RegisterBrokerRequest request;
-  request.set_broker_id(id);
-  request.set_incarnation_id(fmt::format("incarnation{:05}", id));
-  v1::Endpoint& endpoint = *request.add_endpoints();
-  endpoint.set_name("PLAINTEXT");
-  endpoint.set_host(fmt::format("broker-{}", id));
-  endpoint.set_port(9092);
-  request.set_rack(fmt::format("rack-{}", id % 3));
-  return request;
-}
-
 int RunCluster(const PartitionBenchOptions& options) {
   testing::ClusterOptions cluster_options;
   cluster_options.run_flags = {"--broker-session-timeout-ms", "600000"};

@@ -1,5 +1,7 @@
 #pragma once
 
+#include <fmt/format.h>
+
 #include <cstdint>
 #include <optional>
 
@@ -34,7 +36,17 @@ class TopicRequests {
   Random random_{7};
 };
 
-v1::RegisterBrokerRequest MakeRegistration(int32_t id);
+inline v1::RegisterBrokerRequest MakeRegistration(int32_t id) {
+  v1::RegisterBrokerRequest request;
+  request.set_broker_id(id);
+  request.set_incarnation_id(fmt::format("incarnation{:05}", id));
+  v1::Endpoint& endpoint = *request.add_endpoints();
+  endpoint.set_name("PLAINTEXT");
+  endpoint.set_host(fmt::format("broker-{}", id));
+  endpoint.set_port(9092);
+  request.set_rack(fmt::format("rack-{}", id % 3));
+  return request;
+}
 
 // The same against three controllers on loopback with fsync on; prints its own table.
 int RunCluster(const PartitionBenchOptions& options);
