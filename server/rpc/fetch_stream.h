@@ -12,7 +12,7 @@
 namespace kvorum::rpc {
 
 // One call of RaftService.FetchStream, for fetches that follow each other closely: a message costs
-// half of what a call does. It takes fetches for kLife only, so that the call's deadline serves as
+// less than a call does. It takes fetches for kLife only, so that the call's deadline serves as
 // that of each and no timer of ours is needed. Ends when it is destroyed; one fetch at a time.
 class FetchStream {
  public:

@@ -125,6 +125,8 @@ int main(int argc, char** argv) {
   app.add_option("--replication-factor", options.replication_factor, "of each partition")
       ->check(CLI::Range(1, 10));
   app.add_flag("--cluster", with_cluster, "three real controllers instead of this process");
+  app.add_flag("--subscribers", options.with_subscribers, "each broker follows what it hosts")
+      ->needs("--cluster");
   CLI11_PARSE(app, argc, argv);
   return with_cluster ? kvorum::bench::RunCluster(options) : kvorum::bench::RunInProcess(options);
 }

@@ -149,9 +149,11 @@ int RunCluster(const PartitionBenchOptions& options) {
       "create: a request of some 9,000 partitions, median", latencies[latencies.size() / 2],
       "fence: leaderships moved", before.leader_count(), "fence: partitions changed",
       before.in_sync_count());
-  const int32_t fences = std::min(5, options.brokers / 2);
+  const int32_t fences = std::clamp(options.brokers / 2, 1, 5);
   FenceInTurn(brokers, 0, fences, {});
-  FenceInTurn(brokers, fences, 2 * fences, Subscribe(cluster, *client));
+  if (options.with_subscribers) {
+    FenceInTurn(brokers, fences, 2 * fences, Subscribe(cluster, *client));
+  }
   return 0;
 }
 

@@ -17,6 +17,7 @@ struct PartitionBenchOptions {
   int64_t partitions = 1'000'000;
   int32_t brokers = 100;
   int32_t replication_factor = 3;
+  bool with_subscribers = false;  // of a cluster: one for each broker
 };
 
 // Topics of 10 to 1,000 partitions, as many as fit a request at a time. The same in every run.
