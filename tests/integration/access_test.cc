@@ -33,74 +33,71 @@ struct Row {
   std::set<std::string> permitted;  // without any ACL
 };
 
-const std::map<std::string, Row>& Table() {
-  static const auto& table = *new std::map<std::string, Row>{
-      {"AclService/CreateAcls", {"", kAdmin}},
-      {"AclService/DeleteAcls", {"", kAdmin}},
-      {"AclService/DescribeAcls", {"", kBrokers}},
-      {"BrokerService/AcknowledgeMetadata", {"broker_id: 1", kBrokerOne}},
-      {"BrokerService/DrainBroker", {"broker_id: 1", kAdmin}},
-      {"BrokerService/GetBroker", {"broker_id: 1", kBrokers}},
-      {"BrokerService/Heartbeat", {"broker_id: 1", kBrokerOne}},
-      {"BrokerService/HoldSession", {"broker_id: 1", kBrokerOne}},
-      {"BrokerService/ListBrokers", {"", kBrokers}},
-      {"BrokerService/RegisterBroker", {"broker_id: 1", kBrokerOne}},
-      {"BrokerService/UndrainBroker", {"broker_id: 1", kAdmin}},
-      {"BrokerService/UnregisterBroker", {"broker_id: 1", kAdmin}},
-      {"ConfigService/AlterConfigs",
-       {"resources { resource { type: CONFIG_RESOURCE_TYPE_TOPIC name: 't' } }", kAdmin}},
-      {"ConfigService/DescribeConfigs",
-       {"resources { resource { type: CONFIG_RESOURCE_TYPE_TOPIC name: 't' } }", kBrokers}},
-      {"CredentialService/AlterUserScramCredentials", {"", kAdmin}},
-      {"CredentialService/DescribeUserScramCredentials", {"", kBrokers}},
-      {"DiagnosisService/Diagnose", {"", kAdmin}},
-      {"EntryService/Delete", {"key: 'k'", kAdmin}},
-      {"EntryService/Get", {"key: 'k'", kBrokers}},
-      {"EntryService/List", {"", kEverybody}},  // of what they may see
-      {"EntryService/ListNamespaces", {"", kEverybody}},
-      {"EntryService/Put", {"key: 'k'", kAdmin}},
-      {"FeatureService/DescribeFeatures", {"", kEverybody}},
-      {"FeatureService/UpdateFeatures", {"", kAdmin}},
-      {"MaintenanceService/DigestMetadata", {"broker_id: 1", kBrokerOne}},
-      {"MaintenanceService/DownloadBackup", {"", kAdmin}},
-      {"MaintenanceService/ListCommits", {"", kAdmin}},
-      {"MaintenanceService/TriggerSnapshot", {"", kAdmin}},
-      {"MetadataService/AwaitApplied", {"", kEverybody}},
-      {"MetadataService/Commit", {"operations { put_entry { key: 'k' } }", kAdmin}},
-      {"PipelineService/Write", {"writes { put_entry { key: 'k' } }", kAdmin}},
-      {"ProducerIdService/AllocateProducerIds", {"broker_id: 1", kBrokerOne}},
-      {"QuorumService/AddVoter", {"", kAdmin}},
-      {"QuorumService/DescribeCluster", {"", kEverybody}},
-      {"QuorumService/DescribeQuorum", {"", kEverybody}},
-      {"QuorumService/RemoveVoter", {"node_id: 9", kAdmin}},
-      {"QuorumService/TransferLeadership", {"", kAdmin}},
-      {"QuorumService/UpdateVoter", {"", kAdmin}},
-      {"QuotaService/AlterClientQuotas", {"", kAdmin}},
-      {"QuotaService/DescribeClientQuotas", {"", kBrokers}},
-      {"SessionService/AcquireLock", {"key: 'k'", kAdmin}},
-      {"SessionService/CloseSession", {"", kEverybody}},
-      {"SessionService/ListSessions", {"", kBrokers}},
-      {"SessionService/OpenSession", {"", kAdmin}},
-      {"SessionService/RenewSession", {"", kEverybody}},
-      {"TopicService/AlterPartition", {"broker_id: 1", kBrokerOne}},
-      {"TopicService/AlterPartitionReassignments", {"", kAdmin}},
-      {"TopicService/CreatePartitions", {"topics { name: 't' new_partition_count: 2 }", kAdmin}},
-      {"TopicService/CreateTopics", {"topics { name: 't' }", kAdmin}},
-      {"TopicService/DeleteTopics", {"topics { name: 't' }", kAdmin}},
-      {"TopicService/DescribePartitions", {"", kEverybody}},
-      {"TopicService/ElectLeaders", {"", kAdmin}},
-      {"TopicService/GetTopic", {"topic { name: 't' }", kBrokers}},
-      {"TopicService/ListPartitionReassignments", {"", kBrokers}},
-      {"TopicService/ListTopics", {"", kEverybody}},
-  };
-  return table;
-}
+const std::map<std::string, Row> kAccessTable = {
+    {"AclService/CreateAcls", {"", kAdmin}},
+    {"AclService/DeleteAcls", {"", kAdmin}},
+    {"AclService/DescribeAcls", {"", kBrokers}},
+    {"BrokerService/AcknowledgeMetadata", {"broker_id: 1", kBrokerOne}},
+    {"BrokerService/DrainBroker", {"broker_id: 1", kAdmin}},
+    {"BrokerService/GetBroker", {"broker_id: 1", kBrokers}},
+    {"BrokerService/Heartbeat", {"broker_id: 1", kBrokerOne}},
+    {"BrokerService/HoldSession", {"broker_id: 1", kBrokerOne}},
+    {"BrokerService/ListBrokers", {"", kBrokers}},
+    {"BrokerService/RegisterBroker", {"broker_id: 1", kBrokerOne}},
+    {"BrokerService/UndrainBroker", {"broker_id: 1", kAdmin}},
+    {"BrokerService/UnregisterBroker", {"broker_id: 1", kAdmin}},
+    {"ConfigService/AlterConfigs",
+     {"resources { resource { type: CONFIG_RESOURCE_TYPE_TOPIC name: 't' } }", kAdmin}},
+    {"ConfigService/DescribeConfigs",
+     {"resources { resource { type: CONFIG_RESOURCE_TYPE_TOPIC name: 't' } }", kBrokers}},
+    {"CredentialService/AlterUserScramCredentials", {"", kAdmin}},
+    {"CredentialService/DescribeUserScramCredentials", {"", kBrokers}},
+    {"DiagnosisService/Diagnose", {"", kAdmin}},
+    {"EntryService/Delete", {"key: 'k'", kAdmin}},
+    {"EntryService/Get", {"key: 'k'", kBrokers}},
+    {"EntryService/List", {"", kEverybody}},  // of what they may see
+    {"EntryService/ListNamespaces", {"", kEverybody}},
+    {"EntryService/Put", {"key: 'k'", kAdmin}},
+    {"FeatureService/DescribeFeatures", {"", kEverybody}},
+    {"FeatureService/UpdateFeatures", {"", kAdmin}},
+    {"MaintenanceService/DigestMetadata", {"broker_id: 1", kBrokerOne}},
+    {"MaintenanceService/DownloadBackup", {"", kAdmin}},
+    {"MaintenanceService/ListCommits", {"", kAdmin}},
+    {"MaintenanceService/TriggerSnapshot", {"", kAdmin}},
+    {"MetadataService/AwaitApplied", {"", kEverybody}},
+    {"MetadataService/Commit", {"operations { put_entry { key: 'k' } }", kAdmin}},
+    {"PipelineService/Write", {"writes { put_entry { key: 'k' } }", kAdmin}},
+    {"ProducerIdService/AllocateProducerIds", {"broker_id: 1", kBrokerOne}},
+    {"QuorumService/AddVoter", {"", kAdmin}},
+    {"QuorumService/DescribeCluster", {"", kEverybody}},
+    {"QuorumService/DescribeQuorum", {"", kEverybody}},
+    {"QuorumService/RemoveVoter", {"node_id: 9", kAdmin}},
+    {"QuorumService/TransferLeadership", {"", kAdmin}},
+    {"QuorumService/UpdateVoter", {"", kAdmin}},
+    {"QuotaService/AlterClientQuotas", {"", kAdmin}},
+    {"QuotaService/DescribeClientQuotas", {"", kBrokers}},
+    {"SessionService/AcquireLock", {"key: 'k'", kAdmin}},
+    {"SessionService/CloseSession", {"", kEverybody}},
+    {"SessionService/ListSessions", {"", kBrokers}},
+    {"SessionService/OpenSession", {"", kAdmin}},
+    {"SessionService/RenewSession", {"", kEverybody}},
+    {"TopicService/AlterPartition", {"broker_id: 1", kBrokerOne}},
+    {"TopicService/AlterPartitionReassignments", {"", kAdmin}},
+    {"TopicService/CreatePartitions", {"topics { name: 't' new_partition_count: 2 }", kAdmin}},
+    {"TopicService/CreateTopics", {"topics { name: 't' }", kAdmin}},
+    {"TopicService/DeleteTopics", {"topics { name: 't' }", kAdmin}},
+    {"TopicService/DescribePartitions", {"", kEverybody}},
+    {"TopicService/ElectLeaders", {"", kAdmin}},
+    {"TopicService/GetTopic", {"topic { name: 't' }", kBrokers}},
+    {"TopicService/ListPartitionReassignments", {"", kBrokers}},
+    {"TopicService/ListTopics", {"", kEverybody}},
+};
 
 // The methods of all services but those between controllers, and the stream, which others test.
 std::set<std::string> MethodsForClients() {
   std::set<std::string> methods;
   const pb::DescriptorPool& pool = *pb::DescriptorPool::generated_pool();
-  for (const auto& [known, row] : Table()) {
+  for (const auto& [known, row] : kAccessTable) {
     const std::string service = known.substr(0, known.find('/'));
     const auto* file = pool.FindServiceByName("kvorum.v1." + service)->file();
     for (int i = 0; i < file->service_count(); ++i) {
@@ -139,13 +136,13 @@ class AccessTest : public ::testing::Test {
 
 TEST_F(AccessTest, EveryMethodIsForWhomTheTableSays) {
   std::set<std::string> known;
-  for (const auto& [method, row] : Table()) {
+  for (const auto& [method, row] : kAccessTable) {
     known.insert(method);
   }
   EXPECT_EQ(known, MethodsForClients());
   for (const std::string& caller : kCallers) {
     const auto channel = ConnectAs(caller, cluster_.endpoint(0));
-    for (const auto& [method, row] : Table()) {
+    for (const auto& [method, row] : kAccessTable) {
       const std::string name = "kvorum.v1." + method;
       const RawAnswer answer = Call(
           channel, {.method = name, .bytes = RequestFromText(name, row.request), .metadata = {}});
