@@ -29,8 +29,16 @@ add_dependencies(kvorum_grpc kvorum_protos)
 # Nobody steps through generated code, and its debug information costs as much as its optimisation.
 target_compile_options(kvorum_protos PRIVATE -g0)
 target_compile_options(kvorum_grpc PRIVATE -g0 ${KVORUM_COLD_CODE})
-# Generated messages use the same file-local names in every file; services don't.
-set_target_properties(kvorum_protos PROPERTIES UNITY_BUILD OFF)
+# Every file of messages has the same two local names. Where several are compiled as one, each
+# file's get its own ending.
+set_target_properties(kvorum_protos PROPERTIES UNITY_BUILD_UNIQUE_ID KVORUM_FILE
+                                               UNITY_BUILD_CODE_BEFORE_INCLUDE [[
+#include <google/protobuf/generated_message_reflection.h>
+#define KVORUM_JOIN(a, b) a##b
+#define KVORUM_LOCAL(name, file) KVORUM_JOIN(name, file)
+#define schemas KVORUM_LOCAL(schemas_, KVORUM_FILE)
+#define file_default_instances KVORUM_LOCAL(instances_, KVORUM_FILE)]])
+include(schema_lists.cmake)
 
 if(NOT KVORUM_INSTALL)
   return()
