@@ -24,12 +24,11 @@ absl::StatusOr<std::unique_ptr<ListeningServer>> Listen(
 }
 
 // Our own services on the client listener.
-std::vector<std::string> NamesWith(const ClientServices& unary) {
-  std::vector<std::string> names = {v1::ClusterService::service_full_name(),
-                                    v1::DiagnosisService::service_full_name(),
-                                    v1::PipelineService::service_full_name(),
-                                    v1::MetadataStreamService::service_full_name()};
-  for (const auto& [name, service] : unary) {
+std::vector<std::string> ServiceNames() {
+  std::vector<std::string> names = {
+      v1::ClusterService::service_full_name(), v1::DiagnosisService::service_full_name(),
+      v1::PipelineService::service_full_name(), v1::MetadataStreamService::service_full_name()};
+  for (const std::string& name : ClientServices::Names()) {
     names.push_back(name);
   }
   return names;
@@ -45,13 +44,13 @@ GrpcServer::GrpcServer(NodeRunner& runner, RequestObserver& observer, Health& he
       calls_(runner, observer, security_),
       cluster_(cluster, ListenerKind::kClients, security_, check_super_user),
       diagnosis_(std::move(diagnosis), security_, check_super_user),
-      unary_(MakeClientServices(calls_)),
+      unary_(calls_),
       pipeline_(runner, observer, security_),
       streams_(runner.publisher(), observer, security_),
       raft_(runner, security_),
       peer_cluster_(cluster, ListenerKind::kControllers, security_, check_super_user),
       overview_(std::move(overview), security_),
-      client_reflection_(NamesWith(unary_)),
+      client_reflection_(ServiceNames()),
       health_(health) {}
 
 GrpcServer::~GrpcServer() { Shutdown(Duration::zero()); }
@@ -61,12 +60,11 @@ absl::Status GrpcServer::Start(const Listeners& listeners) {
   // Controllers first: whoever can reach the client listener finds a node that takes part.
   KVORUM_ASSIGN_OR_RETURN(controller_server_, Listen(ControllerListener(listeners, security_),
                                                      {&raft_, &peer_cluster_, &overview_}));
-  std::vector<grpc::Service*> services = {&cluster_, &diagnosis_, &pipeline_, &streams_,
-                                          &client_reflection_};
-  for (const auto& [name, service] : unary_) {
-    services.push_back(service.get());
-  }
-  KVORUM_ASSIGN_OR_RETURN(client_server_, Listen(ClientListener(listeners, security_), services));
+  ListeningServer::Options for_clients = ClientListener(listeners, security_);
+  for_clients.on_accepted = [this](int fd) { streams_.sockets().Add(Socket(fd)); };
+  KVORUM_ASSIGN_OR_RETURN(
+      client_server_, Listen(for_clients, {&unary_, &cluster_, &diagnosis_, &pipeline_, &streams_,
+                                           &client_reflection_}));
   health_.Attach(controller_server_->grpc().GetHealthCheckService());
   health_.Attach(client_server_->grpc().GetHealthCheckService());
   warmer_ = std::make_unique<PollerWarmer>(controller_server_->grpc());

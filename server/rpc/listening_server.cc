@@ -26,12 +26,14 @@ void SetSocketOptions(int fd) {
 
 // Hands connections to a server that is about to be built.
 ConnectionAcceptor::Handler HandOver(grpc::ServerBuilder& builder,
+                                     const ListeningServer::Options& options,
                                      std::shared_ptr<grpc::ServerCredentials> credentials) {
   using Builder = grpc::ServerBuilder::experimental_type;
   std::shared_ptr<grpc::experimental::ExternalConnectionAcceptor> target =
       builder.experimental().AddExternalConnectionAcceptor(Builder::ExternalConnectionType::FROM_FD,
                                                            std::move(credentials));
-  return [target = std::move(target)](int fd) {
+  return [target = std::move(target), on_accepted = options.on_accepted](int fd) {
+    on_accepted(fd);
     SetSocketOptions(fd);
     grpc::experimental::ExternalConnectionAcceptor::NewConnectionParameters connection;
     connection.fd = fd;
@@ -55,9 +57,9 @@ ConnectionAcceptor::Sorted SortedHandlers(grpc::ServerBuilder& builder,
                                           const ListeningServer::Options& options) {
   ConnectionAcceptor::Handler plaintext = [](int fd) { ::close(fd); };
   if (options.security->settings().accepts_plaintext()) {
-    plaintext = HandOver(builder, PlaintextServerCredentials());
+    plaintext = HandOver(builder, options, PlaintextServerCredentials());
   }
-  return {.tls = HandOver(builder, options.security->ServerTls(options.kind)),
+  return {.tls = HandOver(builder, options, options.security->ServerTls(options.kind)),
           .plaintext = [security = options.security, kind = options.kind,
                         plaintext = std::move(plaintext)](int fd) {
             security->NotePlaintext(kind, PeerOf(fd));
@@ -75,7 +77,7 @@ absl::StatusOr<std::unique_ptr<ListeningServer>> ListeningServer::Start(
   if (options.security->has_tls()) {
     handlers = SortedHandlers(builder, options);
   } else {
-    handlers.plaintext = HandOver(builder, PlaintextServerCredentials());
+    handlers.plaintext = HandOver(builder, options, PlaintextServerCredentials());
   }
   std::unique_ptr<ListeningServer> server(new ListeningServer);
   server->port_ = sockets.port();

@@ -4,6 +4,7 @@
 #include <grpcpp/server_builder.h>
 
 #include <chrono>
+#include <functional>
 #include <memory>
 #include <string>
 
@@ -28,6 +29,7 @@ class ListeningServer {
     std::string address;  // host:port; 0: any
     ConnectionLimits limits;
     std::shared_ptr<Security> security;
+    std::function<void(int fd)> on_accepted = [](int) {};  // before gRPC has it
   };
   // Starts what `builder` holds. Unavailable, naming the listener, the address and the reason, if
   // that cannot be listened on.

@@ -4,6 +4,7 @@
 #include <grpcpp/support/byte_buffer.h>
 
 #include "absl/status/statusor.h"
+#include "server/base/status_macros.h"
 
 namespace kvorum::rpc {
 
@@ -19,28 +20,18 @@ struct RawMethodsOf<Service, First, Rest...> {
 template <typename Service, template <typename> class... Methods>
 using RawMethods = typename RawMethodsOf<Service, Methods...>::Type;
 
-// Why the bytes of `partial` are no request: INVALID_REQUEST with the field whose text is not
-// UTF-8, if that is it. `partial` has what was read until the fault.
-absl::Status NoRequest(const google::protobuf::Message& partial);
-
 // Reads a request of a raw method: gRPC itself would answer a malformed one with an empty status.
-// Empties `bytes`, which gRPC keeps until the call is over, but nobody reads again.
+// INVALID_REQUEST, with the field whose text is not UTF-8 if that is it. Empties `bytes`, which
+// gRPC keeps until the call is over, but nobody reads again.
+absl::Status ParseRequest(const grpc::ByteBuffer* bytes, google::protobuf::Message& request);
+
 template <typename Request>
 absl::StatusOr<Request> ParseRequest(const grpc::ByteBuffer* bytes) {
   Request request;
-  const grpc::Status status = grpc::SerializationTraits<Request>::Deserialize(
-      const_cast<grpc::ByteBuffer*>(bytes), &request);
-  if (!status.ok()) {
-    return NoRequest(request);
-  }
+  KVORUM_RETURN_IF_ERROR(ParseRequest(bytes, request));
   return request;
 }
 
-template <typename Response>
-void WriteResponse(const Response& response, grpc::ByteBuffer* bytes) {
-  bool is_owned = false;
-  // Cannot fail: only an allocation can.
-  (void)grpc::SerializationTraits<Response>::Serialize(response, bytes, &is_owned);
-}
+void WriteResponse(const google::protobuf::Message& response, grpc::ByteBuffer* bytes);
 
 }  // namespace kvorum::rpc

@@ -29,8 +29,8 @@ struct PeerClient::Call {
   NodeId to;
   raft::PeerAddress address;
   raft::CorrelationId id;
-  PeerConnectionPointer connection;  // null: waits for it
-  grpc::ClientContext context;       // refers to the connection's channel: dies first
+  PeerConnectionPointer connection;      // null: waits for it
+  grpc::ClientContext context;           // refers to the connection's channel: dies first
   std::optional<Duration> poll_timeout;  // of a fetch that waits for news, which may take a stream
   std::shared_ptr<FetchStream> stream;   // null: it is a call of its own
 
@@ -260,7 +260,7 @@ bool PeerClient::SendReadBarrier(const raft::Voter& leader, v1::ReadBarrierReque
 
 void PeerClient::OnFinished(const CallPointer& call, const grpc::Status& status,
                             absl::StatusOr<raft::RaftResponse> response) {
-  if (IsWanted(call, status)) {
+  if (Settle(call, status)) {
     Report(call, status, std::move(response));
   }
   Forget(call);
@@ -272,7 +272,7 @@ void PeerClient::Forget(const CallPointer& call) {
   calls_changed_.NotifyAll();
 }
 
-bool PeerClient::IsWanted(const CallPointer& call, const grpc::Status& status) {
+bool PeerClient::Settle(const CallPointer& call, const grpc::Status& status) {
   MutexLock lock(mutex_);
   const auto peer = peers_.find(call->to);
   if (stopping_ || peer == peers_.end() || peer->second.newest != call) {

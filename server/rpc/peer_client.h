@@ -65,8 +65,8 @@ class PeerClient : public PeerTransport {
   void OnFinished(const CallPointer& call, const grpc::Status& status,
                   absl::StatusOr<raft::RaftResponse> response) EXCLUDES_LOCK(mutex_);
   void Forget(const CallPointer& call) EXCLUDES_LOCK(mutex_);
-  // True if somebody still waits for what becomes of `call`.
-  bool IsWanted(const CallPointer& call, const grpc::Status& status) EXCLUDES_LOCK(mutex_);
+  // Ends the wait for `call`, and the stream of fetches if it failed. False if nobody waits for it.
+  bool Settle(const CallPointer& call, const grpc::Status& status) EXCLUDES_LOCK(mutex_);
   void Report(const CallPointer& call, const grpc::Status& status,
               absl::StatusOr<raft::RaftResponse> response) EXCLUDES_LOCK(mutex_);
   void Fail(const Call& call, raft::SendFailure failure, const std::string& why)

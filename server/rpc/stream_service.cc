@@ -34,7 +34,7 @@ class StreamServiceImpl::SubscriptionReactor final
       private StreamWrites::Writer {
  public:
   SubscriptionReactor(StreamServiceImpl& service, grpc::CallbackServerContext& context)
-      : service_(service), context_(context) {}
+      : service_(service), context_(context), socket_(service.sockets_.Find(context.peer())) {}
 
   void Start(v1::SubscribeRequest request, CallerPtr caller) {
     Post([this, request = std::move(request), caller = std::move(caller)](
@@ -57,7 +57,7 @@ class StreamServiceImpl::SubscriptionReactor final
   void Deliver(const publish::Delivery& delivery) override {
     message_ = service_.encoder_.Encode(delivery);
     writing_ = true;
-    service_.writes_.OnBegin();
+    service_.writes_.OnBegin(socket_);
     StartWrite(&message_);
   }
 
@@ -132,6 +132,7 @@ class StreamServiceImpl::SubscriptionReactor final
 
   StreamServiceImpl& service_;
   grpc::CallbackServerContext& context_;
+  const Socket socket_;
 
   // Publish loop only.
   std::optional<publish::SubscriptionId> id_;

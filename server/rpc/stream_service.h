@@ -28,6 +28,9 @@ class StreamServiceImpl final : public v1::MetadataStreamService::WithRawCallbac
   grpc::ServerWriteReactor<grpc::ByteBuffer>* Subscribe(grpc::CallbackServerContext* context,
                                                         const grpc::ByteBuffer* request) override;
 
+  // To be told of each connection that the listener accepts.
+  ClientSockets& sockets() { return sockets_; }
+
   // After the server's shutdown: returns when the last reactor is gone, so that the publish loop
   // may be stopped.
   void WaitUntilIdle() EXCLUDES_LOCK(mutex_);
@@ -40,6 +43,7 @@ class StreamServiceImpl final : public v1::MetadataStreamService::WithRawCallbac
   PublishRunner& publisher_;
   RequestObserver& observer_;
   const std::shared_ptr<Security> security_;
+  ClientSockets sockets_;
   StreamWrites writes_;
   DeliveryEncoder encoder_;  // publish loop only
 

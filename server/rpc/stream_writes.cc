@@ -6,7 +6,8 @@
 
 namespace kvorum::rpc {
 
-void StreamWrites::OnBegin() {
+void StreamWrites::OnBegin(Socket socket) {
+  corks_.BeforeWrite(socket);
   ++begun_;
   if (begun_ == 1) {
     // Runs in the turn after this one. If the loop is being stopped, nobody is left to be told.
@@ -18,6 +19,7 @@ void StreamWrites::OnBegin() {
 }
 
 void StreamWrites::OnTurnOver() {
+  corks_.Pull();
   if (std::exchange(begun_, 0) < 2) {
     return;
   }

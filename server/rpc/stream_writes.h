@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "server/base/mutex.h"
+#include "server/rpc/corks.h"
 #include "server/runtime/publish_runner.h"
 
 namespace kvorum::rpc {
@@ -34,7 +35,7 @@ class StreamWrites {
   StreamWrites& operator=(const StreamWrites&) = delete;
 
   // On the publish loop, before a write begins.
-  void OnBegin() EXCLUDES_LOCK(mutex_);
+  void OnBegin(Socket socket) EXCLUDES_LOCK(mutex_);
 
   // On gRPC's threads. What is posted to the publish loop after this comes after OnWriteEnded.
   void OnEnd(Writer& writer, bool ok) EXCLUDES_LOCK(mutex_);
@@ -51,6 +52,7 @@ class StreamWrites {
 
   PublishRunner& publisher_;
   size_t begun_ = 0;  // in this turn of the publish loop; there only
+  Corks corks_;       // likewise
 
   Mutex mutex_;
   CondVar rest_over_;

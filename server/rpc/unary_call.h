@@ -28,14 +28,20 @@ namespace kvorum::rpc {
 
 // A kind of call: the lane its requests wait in, and the method of ClientRequests that answers
 // them.
-template <typename Handler>
+template <typename Argument, typename Reply>
+using RequestHandler = void (ClientRequests::*)(Now, Argument, const RequestContext&,
+                                                ClientRequests::Done<Reply>);
+template <typename Argument, typename Answer>
 struct CallKind {
+  using Request = std::remove_cvref_t<Argument>;  // a message, or a variant of several
+  using Reply = Answer;
+
   Lane lane;
-  Handler handle;
+  RequestHandler<Argument, Reply> handle;
   RequestClass request_class;
 };
-template <typename Handler>
-CallKind(Lane, Handler, RequestClass) -> CallKind<Handler>;
+template <typename Argument, typename Reply>
+CallKind(Lane, RequestHandler<Argument, Reply>, RequestClass) -> CallKind<Argument, Reply>;
 
 // True if the caller wants the answer only when others have applied the write.
 template <typename Request>
@@ -45,10 +51,14 @@ bool WaitsForBrokers(const Request& request) {
   }
   return false;
 }
+template <typename... Requests>
+bool WaitsForBrokers(const std::variant<Requests...>& request) {
+  return std::visit([](const auto& inner) { return WaitsForBrokers(inner); }, request);
+}
 
 // The glue of every unary method of the client services: the request goes through the door into
-// node's loop, the reply back to the caller. Services are one line per method on top of it. Borrows
-// both references for its life; any thread. Replies are sent from node's loop.
+// node's loop, the reply back to the caller. Borrows its references for its life; any thread.
+// Replies are sent from node's loop.
 class UnaryCalls {
  public:
   UnaryCalls(NodeRunner& runner, RequestObserver& observer, std::shared_ptr<Security> security)
@@ -58,26 +68,36 @@ class UnaryCalls {
         ages_(security_->client_max_age(),
               [this](uint64_t hold) { EndHold(hold, controller::HoldEnd::kExpired); }) {}
 
-  template <typename Request, typename Response, typename Handler>
-  grpc::ServerUnaryReactor* Call(const CallKind<Handler>& kind, std::string_view method,
-                                 grpc::CallbackServerContext* context,
-                                 const grpc::ByteBuffer* request, grpc::ByteBuffer* response) {
+  template <typename Kind>
+  struct Method {
+    Kind kind;
+    std::string_view name;
+    // Makes a request of the kind an empty one of this method.
+    void (*choose)(typename Kind::Request&);
+  };
+
+  template <typename Kind>
+  grpc::ServerUnaryReactor* Call(const Method<Kind>& method, grpc::CallbackServerContext* context,
+                                 const grpc::ByteBuffer* bytes, grpc::ByteBuffer* response) {
+    const Kind& kind = method.kind;
     grpc::ServerUnaryReactor* reactor = context->DefaultReactor();
     const TimePoint begin = ReadSteadyTime();
-    Replier<Response> reply{observer_, method, reactor, response, kind.request_class, begin};
-    absl::StatusOr<Request> parsed = ParseRequest<Request>(request);
+    Replier reply{observer_, method.name, reactor, response, kind.request_class, begin};
+    typename Kind::Request request;
+    method.choose(request);
+    const absl::Status parsed = ParseRequest(bytes, MessageIn(request));
     absl::StatusOr<RequestContext> known = ContextOf(*context);
     if (!known.ok() || !parsed.ok()) {
-      reply(known.ok() ? parsed.status() : known.status());
+      reply(known.ok() ? parsed : known.status());
       return reactor;
     }
-    if (WaitsForBrokers(*parsed)) {
+    if (WaitsForBrokers(request)) {
       reply.request_class = RequestClass::kPatient;
     }
-    auto replier = WithSecurity(reply, known->caller);
+    auto replier = WithSecurity<typename Kind::Reply>(reply, known->caller);
     runner_.Call(
         kind.lane, std::move(replier),
-        [this, handle = kind.handle, message = *std::move(parsed), known = *std::move(known),
+        [this, handle = kind.handle, message = std::move(request), known = *std::move(known),
          measured_from = IsInSample() ? begin : kNever](Node& node, Now now, auto done) mutable {
           if (measured_from != kNever) {
             observer_.OnDequeued(ReadSteadyTime() - measured_from);
@@ -95,8 +115,7 @@ class UnaryCalls {
     absl::StatusOr<RequestContext> known = ContextOf(*context);
     if (!known.ok() || !parsed.ok()) {
       grpc::ServerUnaryReactor* refusal = context->DefaultReactor();
-      Replier<v1::HoldSessionResponse>{observer_, method, refusal,
-                                       response}(known.ok() ? parsed.status() : known.status());
+      Replier{observer_, method, refusal, response}(known.ok() ? parsed.status() : known.status());
       return refusal;
     }
     const controller::HoldId hold = next_hold_.fetch_add(1, std::memory_order_relaxed);
@@ -177,17 +196,19 @@ class UnaryCalls {
     std::atomic<bool> is_cancelled_ = false;
   };
 
-  template <typename Response>
-  static const Response& Unwrap(const Response& reply) {
-    return reply;
-  }
-  template <typename Response, typename... Replies>
-  static const Response& Unwrap(const std::variant<Replies...>& reply) {
-    return std::get<Response>(reply);
+  // `any` itself, or the message that this variant holds.
+  template <typename Any>
+  static auto& MessageIn(Any& any) {
+    using Message = std::conditional_t<std::is_const_v<Any>, const google::protobuf::Message,
+                                       google::protobuf::Message>;
+    if constexpr (std::is_base_of_v<Message, Any>) {
+      return static_cast<Message&>(any);
+    } else {
+      return std::visit([](Message& inner) -> Message& { return inner; }, any);
+    }
   }
 
   // Sends the caller what became of the request.
-  template <typename Response>
   struct Replier {
     RequestObserver& observer;
     std::string_view method;
@@ -199,7 +220,7 @@ class UnaryCalls {
     template <typename Reply>
     void operator()(const absl::StatusOr<Reply>& reply) const {
       if (reply.ok()) {
-        WriteResponse(Unwrap<Response>(*reply), response);
+        WriteResponse(MessageIn(*reply), response);
       }
       (*this)(reply.status());
     }
@@ -214,7 +235,7 @@ class UnaryCalls {
 
   // Adds to the node's answer how its connections are protected, which it does not know.
   struct SecurityTeller {
-    Replier<v1::DescribeQuorumResponse> reply;
+    Replier reply;
     const Security& security;
     CallerPtr caller;
 
@@ -226,7 +247,7 @@ class UnaryCalls {
     }
   };
   template <typename Response>
-  auto WithSecurity(const Replier<Response>& reply, const CallerPtr& caller) const {
+  auto WithSecurity(const Replier& reply, const CallerPtr& caller) const {
     if constexpr (std::is_same_v<Response, v1::DescribeQuorumResponse>) {
       return SecurityTeller{reply, *security_, caller};
     } else {
@@ -236,7 +257,7 @@ class UnaryCalls {
 
   // A call that we end for its age, and not its caller, ends well: the caller begins another.
   struct HoldReplier {
-    Replier<v1::HoldSessionResponse> reply;
+    Replier reply;
     const HoldReactor& reactor;
 
     void operator()(const absl::StatusOr<v1::HoldSessionResponse>& answer) const {

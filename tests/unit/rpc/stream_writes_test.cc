@@ -90,8 +90,8 @@ TEST_F(StreamWritesTest, AThreadThatRestsComesBackThoughTheLoopGoesOn) {
   // gRPC's threads must not depend on how long a turn of the loop takes.
   NotingWriter writer;
   RunOnLoop([&] {
-    writes_.OnBegin();
-    writes_.OnBegin();
+    writes_.OnBegin(kNoSocket);
+    writes_.OnBegin(kNoSocket);
     std::thread poller([&] {
       for (int i = 0; i < 100; ++i) {
         writes_.OnEnd(writer, true);
