@@ -21,6 +21,7 @@
 #include "kvorum/v1/producer_id.grpc.pb.h"
 #include "kvorum/v1/quorum.grpc.pb.h"
 #include "kvorum/v1/quota.grpc.pb.h"
+#include "kvorum/v1/schema_lists.h"
 #include "kvorum/v1/session.grpc.pb.h"
 #include "kvorum/v1/topic.grpc.pb.h"
 
@@ -122,6 +123,16 @@ Attempt Pipelined(WritePipeline& pipeline, const Request& request, Response& res
     return own_call(channel, context);
   };
 }
+
+// Every method of the schema is a call of this client, but for two that stay open.
+struct EveryCall : ControllerClient {
+  void HoldSession();     // BrokerSession's
+  void DownloadBackup();  // kvorumctl's
+};
+#define KVORUM_HAS_CALL(service, method, call) \
+  static_assert(std::is_member_function_pointer_v<decltype(&EveryCall::call)>);
+KVORUM_CLIENT_METHODS(KVORUM_HAS_CALL)
+#undef KVORUM_HAS_CALL
 
 }  // namespace
 

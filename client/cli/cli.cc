@@ -300,7 +300,9 @@ ExitCode RunCli(const std::vector<std::string>& args, std::ostream& out, std::os
   app.formatter(std::make_shared<HelpWithCommonFlags>(app));
   AddGlobalOptions(app, context);
   AddTlsOptions(app, context.tls);
-  AddNouns(app, context);
+  for (const Noun& noun : kNouns) {
+    noun.add_verbs(app, context);
+  }
   AddVersion(app, context);
   if (args.size() >= 2 && args[0] == kCompleteCommand) {
     PrintCompletions(app, args[1], args.size() > 2 ? std::optional(args[2]) : std::nullopt, out);

@@ -1,48 +1,65 @@
 #pragma once
 
+#include <algorithm>
+#include <iterator>
+
 #include "client/cli/cli.h"
+#include "kvorum/v1/maintenance.pb.h"
 
 namespace kvorum::client::cli {
 
+struct Noun {
+  void (*add_verbs)(CLI::App&, CommandContext&);
+  v1::ThingKind shows = v1::THING_KIND_UNSPECIFIED;
+};
+
 // Declares and calls the function by which the file of a noun adds its verbs.
-#define KVORUM_NOUN(add)                \
-  void add(CLI::App&, CommandContext&); \
-  add(app, context)
+#define KVORUM_VERBS(add)                      \
+  [](CLI::App& app, CommandContext& context) { \
+    void add(CLI::App&, CommandContext&);      \
+    add(app, context);                         \
+  }
 
 // The only list of kvorumctl's commands, in the order of its help. A file that adds verbs to the
 // noun of another file stands behind that one.
-inline void AddNouns(CLI::App& app, CommandContext& context) {
-  KVORUM_NOUN(AddStatusCommand);
-  KVORUM_NOUN(AddQuorumCommands);
-  KVORUM_NOUN(AddClusterCommands);
-  KVORUM_NOUN(AddRestoreCommands);
-  KVORUM_NOUN(AddSnapshotCommands);
-  KVORUM_NOUN(AddBackupCommands);
-  KVORUM_NOUN(AddBrokerCommands);
-  KVORUM_NOUN(AddBrokerCheckCommand);
-  KVORUM_NOUN(AddTopicCommands);
-  KVORUM_NOUN(AddPartitionCommands);
-  KVORUM_NOUN(AddEntryCommands);
-  KVORUM_NOUN(AddImportCommand);
-  KVORUM_NOUN(AddSessionCommands);
-  KVORUM_NOUN(AddLockCommands);
-  KVORUM_NOUN(AddConfigCommands);
-  KVORUM_NOUN(AddQuotaCommands);
-  KVORUM_NOUN(AddAclCommands);
-  KVORUM_NOUN(AddCredentialCommands);
-  KVORUM_NOUN(AddFeatureCommands);
-  KVORUM_NOUN(AddProducerIdCommands);
-  KVORUM_NOUN(AddCommitCommand);
-  KVORUM_NOUN(AddWatchCommand);
-  KVORUM_NOUN(AddHistoryCommand);
-  KVORUM_NOUN(AddTlsCommands);
-  KVORUM_NOUN(AddWhoAmICommand);
-  KVORUM_NOUN(AddBundleCommand);
-  KVORUM_NOUN(AddBenchCommand);
-  KVORUM_NOUN(AddContextCommands);
-  KVORUM_NOUN(AddCompletionCommand);
-}
+constexpr Noun kNouns[] = {
+    {KVORUM_VERBS(AddStatusCommand), v1::THING_KIND_LEADER},
+    {KVORUM_VERBS(AddQuorumCommands), v1::THING_KIND_VOTERS},
+    {KVORUM_VERBS(AddClusterCommands)},
+    {KVORUM_VERBS(AddRestoreCommands)},
+    {KVORUM_VERBS(AddSnapshotCommands)},
+    {KVORUM_VERBS(AddBackupCommands)},
+    {KVORUM_VERBS(AddBrokerCommands), v1::THING_KIND_BROKER},
+    {KVORUM_VERBS(AddBrokerCheckCommand)},
+    {KVORUM_VERBS(AddTopicCommands), v1::THING_KIND_TOPIC},
+    {KVORUM_VERBS(AddPartitionCommands), v1::THING_KIND_PARTITION},
+    {KVORUM_VERBS(AddEntryCommands), v1::THING_KIND_ENTRY},
+    {KVORUM_VERBS(AddImportCommand)},
+    {KVORUM_VERBS(AddSessionCommands)},
+    {KVORUM_VERBS(AddLockCommands)},
+    {KVORUM_VERBS(AddConfigCommands), v1::THING_KIND_CONFIG},
+    {KVORUM_VERBS(AddQuotaCommands), v1::THING_KIND_QUOTA},
+    {KVORUM_VERBS(AddAclCommands), v1::THING_KIND_ACL},
+    {KVORUM_VERBS(AddCredentialCommands), v1::THING_KIND_CREDENTIAL},
+    {KVORUM_VERBS(AddFeatureCommands), v1::THING_KIND_FEATURE},
+    {KVORUM_VERBS(AddProducerIdCommands), v1::THING_KIND_PRODUCER_IDS},
+    {KVORUM_VERBS(AddCommitCommand)},
+    {KVORUM_VERBS(AddWatchCommand)},
+    {KVORUM_VERBS(AddHistoryCommand)},
+    {KVORUM_VERBS(AddTlsCommands)},
+    {KVORUM_VERBS(AddWhoAmICommand)},
+    {KVORUM_VERBS(AddBundleCommand)},
+    {KVORUM_VERBS(AddBenchCommand)},
+    {KVORUM_VERBS(AddContextCommands)},
+    {KVORUM_VERBS(AddCompletionCommand)},
+};
 
-#undef KVORUM_NOUN
+#undef KVORUM_VERBS
+
+static_assert(std::count_if(std::begin(kNouns), std::end(kNouns),
+                            [](const Noun& noun) {
+                              return noun.shows != v1::THING_KIND_UNSPECIFIED;
+                            }) == v1::ThingKind_MAX,
+              "each ThingKind has a noun that shows it");
 
 }  // namespace kvorum::client::cli

@@ -7,8 +7,10 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <variant>
 #include <vector>
 
+#include "kvorum/v1/schema_lists.h"
 #include "server/base/check.h"
 #include "server/base/errors.h"
 #include "server/base/mutants.h"
@@ -22,6 +24,15 @@
 
 namespace kvorum {
 namespace {
+
+// What brokers and sessions say of themselves, and a transaction itself.
+using NoOperation = std::variant<v1::RegisterBrokerRequest, v1::AlterPartitionRequest,
+                                 v1::AllocateProducerIdsRequest, v1::OpenSessionRequest,
+                                 v1::CloseSessionRequest, v1::CommitRequest>;
+static_assert(std::variant_size_v<CommandRequest> ==
+                  std::variant_size_v<std::variant<KVORUM_OPERATIONS>> +
+                      std::variant_size_v<NoOperation>,
+              "a command is an Operation in protos/kvorum/v1/metadata.proto, or a NoOperation");
 
 bool WalksMuch(const v1::Operation& operation) {
   return operation.has_delete_acls() || operation.has_elect_leaders() ||
