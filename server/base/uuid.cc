@@ -84,8 +84,6 @@ std::string Uuid::ToString() const {
   return text;
 }
 
-std::string Uuid::ToBytes() const {
-  return std::string(reinterpret_cast<const char*>(bytes_.data()), bytes_.size());
-}
+std::string Uuid::ToBytes() const { return std::string(bytes()); }
 
 }  // namespace kvorum

@@ -3,6 +3,7 @@
 #include <fmt/core.h>
 
 #include <array>
+#include <bit>
 #include <compare>
 #include <cstdint>
 #include <optional>
@@ -34,14 +35,27 @@ class Uuid {
 
   std::string ToString() const;
   std::string ToBytes() const;
+  // The same without a copy.
+  std::string_view bytes() const { return {reinterpret_cast<const char*>(bytes_.data()), kBytes}; }
   bool is_zero() const { return *this == Uuid(); }
 
-  friend constexpr auto operator<=>(const Uuid&, const Uuid&) = default;
+  // In the order of the bytes, eight at a time: maps of topics compare by the million.
+  friend constexpr std::strong_ordering operator<=>(const Uuid& a, const Uuid& b) {
+    return a.Word(0) != b.Word(0) ? a.Word(0) <=> b.Word(0) : a.Word(1) <=> b.Word(1);
+  }
+  friend constexpr bool operator==(const Uuid& a, const Uuid& b) {
+    return a.Word(0) == b.Word(0) && a.Word(1) == b.Word(1);
+  }
   friend std::ostream& operator<<(std::ostream& out, const Uuid& id) {
     return out << id.ToString();
   }
 
  private:
+  constexpr uint64_t Word(size_t index) const {
+    const uint64_t word = std::bit_cast<std::array<uint64_t, 2>>(bytes_)[index];
+    return std::endian::native == std::endian::little ? __builtin_bswap64(word) : word;
+  }
+
   std::array<uint8_t, kBytes> bytes_{};
 };
 

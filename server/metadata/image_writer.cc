@@ -1,7 +1,6 @@
 #include "server/metadata/image_writer.h"
 
 #include <utility>
-#include <vector>
 
 #include "server/metadata/record_codec.h"
 #include "server/metadata/record_visit.h"
@@ -27,13 +26,20 @@ bool ImageCursor::Next(v1::MetadataRecord& record) {
 
 ImageChunker::ImageChunker(std::shared_ptr<const MetadataImage> image, Audience audience,
                            size_t max_bytes)
-    : cursor_(std::move(image), audience), max_bytes_(max_bytes) {
+    : ImageChunker([cursor = ImageCursor(std::move(image), audience)](
+                       v1::MetadataRecord& record) mutable { return cursor.Next(record); },
+                   max_bytes) {}
+
+ImageChunker::ImageChunker(std::function<bool(v1::MetadataRecord&)> next, size_t max_bytes)
+    : next_(std::move(next)), max_bytes_(max_bytes) {
   FillPending();
 }
 
 void ImageChunker::FillPending() {
-  std::vector<v1::MetadataRecord> next(1);
-  pending_ = cursor_.Next(next.front()) ? EncodeRecords(next) : std::string();
+  pending_.clear();
+  if (next_(record_)) {
+    AppendRecord(record_, pending_);
+  }
 }
 
 std::optional<std::string> ImageChunker::Next() {

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstddef>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -22,6 +23,8 @@ class ImageCursor {
   // Sets `record` to the next one; false at the end.
   bool Next(v1::MetadataRecord& record);
 
+  TopicsCursor& topics() { return std::get<TopicsCursor>(cursors_); }
+
  private:
   template <typename Image>
   using CursorOf = typename Image::Cursor;
@@ -36,6 +39,8 @@ class ImageCursor {
 class ImageChunker {
  public:
   ImageChunker(std::shared_ptr<const MetadataImage> image, Audience audience, size_t max_bytes);
+  // Of the records that `next` gives, as a cursor does.
+  ImageChunker(std::function<bool(v1::MetadataRecord&)> next, size_t max_bytes);
 
   // The next chunk: the bytes of a RecordBatchPayload (for subscribers those of its `records`), at
   // most `max_bytes` (a single record that is larger is its own chunk) and kMaxRecordsPerBatch
@@ -46,9 +51,10 @@ class ImageChunker {
   // Encodes the next record into `pending_`, which is empty at the end.
   void FillPending();
 
-  ImageCursor cursor_;
+  std::function<bool(v1::MetadataRecord&)> next_;
   size_t max_bytes_;
-  std::string pending_;  // one encoded record that is in no chunk yet
+  v1::MetadataRecord record_;  // kept for its memory
+  std::string pending_;        // one encoded record that is in no chunk yet
 };
 
 }  // namespace kvorum

@@ -2,7 +2,6 @@
 
 #include <fmt/format.h>
 #include <google/protobuf/io/coded_stream.h>
-#include <google/protobuf/io/zero_copy_stream_impl_lite.h>
 
 #include <algorithm>
 #include <iterator>
@@ -40,6 +39,13 @@ absl::Status UnknownContent(const v1::MetadataRecord& record, std::string_view w
 // Of the message itself, not of those inside it.
 bool HasUnknownFields(const google::protobuf::Message& message) {
   return !message.GetReflection()->GetUnknownFields(message).empty();
+}
+
+// The same of a generated type, whose reflection takes longer to find than to ask.
+template <typename Generated>
+bool HasUnknownFields(const Generated& message) {
+  static const google::protobuf::Reflection* const reflection = Generated::GetReflection();
+  return !reflection->GetUnknownFields(message).empty();
 }
 
 // Of the message and all those inside it.
@@ -222,26 +228,29 @@ absl::Status CheckFitsOneBatch(const std::vector<v1::MetadataRecord>& records, s
   return absl::OkStatus();
 }
 
+void AppendRecord(const v1::MetadataRecord& record, std::string& payload) {
+  using Out = google::protobuf::io::CodedOutputStream;
+  const uint32_t tag = IsPrivate(record) ? kPrivateRecordsTag : kRecordsTag;
+  const auto size = static_cast<uint32_t>(record.ByteSizeLong());  // caches it, too
+  const size_t begin = payload.size();
+  payload.resize(begin + Out::VarintSize32(tag) + Out::VarintSize32(size) + size);
+  uint8_t* to = Out::WriteTagToArray(tag, reinterpret_cast<uint8_t*>(&payload[begin]));
+  record.SerializeWithCachedSizesToArray(Out::WriteVarint32ToArray(size, to));
+}
+
 std::string EncodeRecords(const std::vector<v1::MetadataRecord>& records) {
   KVORUM_CHECK(!records.empty(), "a batch without records");
   if (const absl::Status fits = CheckFitsOneBatch(records, kMaxRecordsOfNewTopics); !fits.ok()) {
     KVORUM_CHECK(false, "{}", fits.ToString());
   }
-  // What a RecordBatchPayload of them serializes to, without a copy of each.
   std::string payload;
   size_t private_count = 0;
-  {
-    google::protobuf::io::StringOutputStream stream(&payload);
-    google::protobuf::io::CodedOutputStream out(&stream);
-    for (const v1::MetadataRecord& record : records) {
-      // Offsets count through both in the order of the bytes.
-      const bool is_private = IsPrivate(record);
-      KVORUM_CHECK(is_private || private_count == 0, "a private record before a public one");
-      private_count += is_private ? 1 : 0;
-      out.WriteTag(is_private ? kPrivateRecordsTag : kRecordsTag);
-      out.WriteVarint32(static_cast<uint32_t>(record.ByteSizeLong()));  // caches it, too
-      record.SerializeWithCachedSizes(&out);
-    }
+  for (const v1::MetadataRecord& record : records) {
+    // Offsets count through both in the order of the bytes.
+    const bool is_private = IsPrivate(record);
+    KVORUM_CHECK(is_private || private_count == 0, "a private record before a public one");
+    private_count += is_private ? 1 : 0;
+    AppendRecord(record, payload);
   }
   KVORUM_CHECK(private_count <= kMaxPrivateRecordsPerBatch, "{} private records in a batch",
                private_count);

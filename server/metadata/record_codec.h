@@ -28,6 +28,9 @@ inline constexpr size_t kMaxPrivateBytes = size_t{1} << 20;
 absl::Status CheckFitsOneBatch(const std::vector<v1::MetadataRecord>& records,
                                size_t max_records = kMaxRecordsPerBatch);
 
+// Appends what `record` is in the bytes of a RecordBatchPayload.
+void AppendRecord(const v1::MetadataRecord& record, std::string& payload);
+
 // The payload of a data batch. Equal records give equal bytes.
 // REQUIRES: not empty; CheckFitsOneBatch of kMaxRecordsOfNewTopics; private ones (IsPrivate) last.
 std::string EncodeRecords(const std::vector<v1::MetadataRecord>& records);

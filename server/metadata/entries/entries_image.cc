@@ -24,11 +24,11 @@ int64_t EntryBytes(const v1::EntryRecord& record) {
 void Add(const EntriesImage::Record& record, EntriesImage& image) {
   image.state_hash += HashOf(*record);
   const int64_t bytes = EntryBytes(*record);
-  EntryUsage before;
-  if (const EntryUsage* found = image.usage.Find(record->namespace_())) {
-    before = *found;
+  if (EntryUsage* usage = image.usage.FindMutable(record->namespace_())) {
+    *usage = {usage->count + 1, usage->bytes + bytes};
+  } else {
+    image.usage.Insert(record->namespace_(), {1, bytes});
   }
-  image.usage.Insert(record->namespace_(), {before.count + 1, before.bytes + bytes});
   image.total = {image.total.count + 1, image.total.bytes + bytes};
   if (record->has_owner()) {
     image.owned.Insert(
@@ -43,11 +43,10 @@ void Add(const EntriesImage::Record& record, EntriesImage& image) {
 void Forget(const v1::EntryRecord& record, EntriesImage& image) {
   image.state_hash -= HashOf(record);
   const int64_t bytes = EntryBytes(record);
-  const EntryUsage before = *image.usage.Find(record.namespace_());
-  if (before.count == 1) {
+  EntryUsage& usage = *image.usage.FindMutable(record.namespace_());
+  usage = {usage.count - 1, usage.bytes - bytes};
+  if (usage.count == 0) {
     image.usage.Erase(record.namespace_());
-  } else {
-    image.usage.Insert(record.namespace_(), {before.count - 1, before.bytes - bytes});
   }
   image.total = {image.total.count - 1, image.total.bytes - bytes};
   if (record.has_owner()) {

@@ -37,15 +37,13 @@ uint64_t MaskOf(const BrokerList& part, const BrokerList& replicas) {
   return mask;
 }
 
-BrokerList TakeMembers(const BrokerList& replicas, std::string_view& in) {
+void TakeMembers(const BrokerList& replicas, std::string_view& in, BrokerList& members) {
   const uint64_t mask = TakeVarint(in);
-  BrokerList members;
   for (size_t i = 0; i < replicas.size(); ++i) {
     if (((mask >> i) & 1) != 0) {
       members.push_back(replicas[i]);
     }
   }
-  return members;
 }
 
 // Its place among the replicas, from 1; 0: none.
@@ -60,21 +58,19 @@ BrokerId TakeReplica(const BrokerList& replicas, std::string_view& in) {
 }
 
 template <typename Ids>
-BrokerList ToBrokerList(const Ids& ids) {
-  BrokerList list;
+void AddBrokers(const Ids& ids, BrokerList& list) {
   for (const int32_t id : ids) {
     list.push_back(BrokerId{id});
   }
-  return list;
 }
 
-// Fills what both partition records carry.
+// Fills what both partition records carry. REQUIRES: those lists of `partition` are empty.
 template <typename Record>
 void SetState(const Record& record, Partition& partition) {
-  partition.isr = ToBrokerList(record.isr());
-  partition.elr = ToBrokerList(record.eligible_leader_replicas());
-  partition.adding = ToBrokerList(record.adding_replicas());
-  partition.removing = ToBrokerList(record.removing_replicas());
+  AddBrokers(record.isr(), partition.isr);
+  AddBrokers(record.eligible_leader_replicas(), partition.elr);
+  AddBrokers(record.adding_replicas(), partition.adding);
+  AddBrokers(record.removing_replicas(), partition.removing);
   partition.leader = BrokerId{record.leader()};
   partition.last_known_leader =
       record.last_known_elr().empty() ? kNoLeader : BrokerId{record.last_known_elr(0)};
@@ -87,22 +83,31 @@ void SetState(const Record& record, Partition& partition) {
 
 Partition ToPartition(const v1::PartitionRecord& record) {
   Partition partition;
-  partition.replicas = ToBrokerList(record.replicas());
+  AddBrokers(record.replicas(), partition.replicas);
   SetState(record, partition);
   return partition;
 }
 
 Partition Changed(const Partition& current, const v1::PartitionChangeRecord& change) {
   Partition partition;
-  partition.replicas =
-      change.replicas().empty() ? current.replicas : ToBrokerList(change.replicas());
+  if (change.replicas().empty()) {
+    partition.replicas = current.replicas;
+  } else {
+    AddBrokers(change.replicas(), partition.replicas);
+  }
   SetState(change, partition);
   return partition;
 }
 
 v1::PartitionRecord Partition::ToRecord(const Uuid& topic_id, int32_t index) const {
   v1::PartitionRecord record;
-  record.set_topic_id(topic_id.ToBytes());
+  ToRecord(topic_id, index, record);
+  return record;
+}
+
+void Partition::ToRecord(const Uuid& topic_id, int32_t index, v1::PartitionRecord& record) const {
+  record.Clear();
+  record.mutable_topic_id()->assign(topic_id.bytes());
   record.set_partition_index(index);
   const auto fill = [](const BrokerList& list, auto* ids) {
     for (const BrokerId id : list) {
@@ -121,7 +126,6 @@ v1::PartitionRecord Partition::ToRecord(const Uuid& topic_id, int32_t index) con
   if (last_known_leader != kNoLeader) {
     record.add_last_known_elr(last_known_leader.value());
   }
-  return record;
 }
 
 std::string EncodeRow(const Partition& partition) {
@@ -156,7 +160,7 @@ Partition DecodeRow(std::string_view row) {
   for (uint64_t left = TakeVarint(row); left > 0; --left) {
     replicas.push_back(BrokerId{static_cast<int32_t>(TakeVarint(row))});
   }
-  partition.isr = TakeMembers(replicas, row);
+  TakeMembers(replicas, row, partition.isr);
   partition.leader = TakeReplica(replicas, row);
   partition.leader_epoch = static_cast<int32_t>(TakeVarint(row));
   partition.partition_epoch = static_cast<int32_t>(TakeVarint(row));
@@ -165,9 +169,9 @@ Partition DecodeRow(std::string_view row) {
                                         ? v1::LEADER_RECOVERY_STATE_RECOVERING
                                         : v1::LEADER_RECOVERY_STATE_RECOVERED;
   if ((flags & kHasMore) != 0) {
-    partition.elr = TakeMembers(replicas, row);
-    partition.adding = TakeMembers(replicas, row);
-    partition.removing = TakeMembers(replicas, row);
+    TakeMembers(replicas, row, partition.elr);
+    TakeMembers(replicas, row, partition.adding);
+    TakeMembers(replicas, row, partition.removing);
     partition.last_known_leader = TakeReplica(replicas, row);
   }
   return partition;

@@ -65,6 +65,8 @@ struct Partition {
 
   // The record that creates this partition as it is.
   v1::PartitionRecord ToRecord(const Uuid& topic_id, int32_t index) const;
+  // The same in the memory that `record` has already.
+  void ToRecord(const Uuid& topic_id, int32_t index, v1::PartitionRecord& record) const;
 
   friend bool operator==(const Partition&, const Partition&) = default;
 };

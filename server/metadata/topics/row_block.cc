@@ -33,8 +33,11 @@ void RowBlock::Put(int32_t i, std::string_view row) {
   SharedBytes changed(RowsBegin(count) + rows_size);
   char* to = changed.mutable_data();
   *to++ = static_cast<char>(count);
-  size_t end = 0;
-  for (int32_t k = 0; k < count; ++k) {
+  if (i > 0) {
+    to = Copy(bytes_.view().substr(1, RowsBegin(i) - 1), to);  // the rows before end where they did
+  }
+  size_t end = before.size();
+  for (int32_t k = i; k < count; ++k) {
     end += k == i ? row.size() : Row(k).size();
     *to++ = static_cast<char>(end & 0xff);
     *to++ = static_cast<char>(end >> 8);

@@ -107,20 +107,29 @@ std::vector<PartitionKey> PartitionsInSyncOn(const TopicsImage& image, BrokerId 
 TopicsCursor::TopicsCursor(const TopicsImage& image) : next_topic_(image.by_id.begin()) {}
 
 bool TopicsCursor::Next(v1::MetadataRecord& record) {
-  if (topic_ != nullptr && *next_partition_ != topic_->partitions.end()) {
-    const PartitionList::Entry& entry = **next_partition_;
-    *record.mutable_partition() = entry.partition.ToRecord(topic_->id, entry.index);
-    ++*next_partition_;
+  if (topic_ != nullptr && next_partition_ < topic_->partition_count()) {
+    DecodeRow(topic_->partitions.RowAt(next_partition_))
+        .ToRecord(topic_->id, next_partition_, *record.mutable_partition());
+    ++next_partition_;
     return true;
   }
   if (next_topic_ == decltype(next_topic_)()) {
     return false;
   }
   topic_ = &next_topic_->value;
-  next_partition_ = topic_->partitions.begin();
+  next_partition_ = 0;
   *record.mutable_topic() = topic_->ToRecord();
   ++next_topic_;
   return true;
+}
+
+void TopicsCursor::SkipToHostedBy(BrokerId broker) {
+  const int32_t first = next_partition_;
+  SkipPartitions();
+  topic_->partitions.VisitHostedBy(broker, first, [this](int32_t index, const Partition&) {
+    next_partition_ = index;
+    return false;
+  });
 }
 
 TopicsCursor TopicsImage::Records() const { return TopicsCursor(*this); }

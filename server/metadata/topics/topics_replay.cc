@@ -1,4 +1,4 @@
-// The half of TopicsImage that records change.
+// How records change the topics, with their counts and indexes.
 #include <algorithm>
 #include <optional>
 #include <string>
@@ -25,9 +25,12 @@ Uuid CheckedTopicId(const Record& record, Offset offset) {
 }
 
 bool HasDuplicates(const BrokerList& list) {
-  BrokerList sorted = list;
-  std::sort(sorted.begin(), sorted.end());
-  return std::adjacent_find(sorted.begin(), sorted.end()) != sorted.end();
+  for (auto at = list.begin(); at != list.end(); ++at) {
+    if (std::find(list.begin(), at, *at) != at) {
+      return true;
+    }
+  }
+  return false;
 }
 
 // True if `part` is `whole` without some of its members.
@@ -159,12 +162,11 @@ void CountHosts(const Topic& topic, const PartitionStep& change, TopicsImage& im
   const auto add = [&](const BrokerList& replicas, int32_t sign) {
     for (const BrokerId id : replicas) {
       const HostedTopic key{id, topic.id};
-      const int32_t* count = image.hosted.Find(key);
-      const int32_t sum = (count == nullptr ? 0 : *count) + sign;
-      if (sum == 0) {
+      int32_t* count = image.hosted.FindMutable(key);
+      if (count == nullptr) {
+        image.hosted.Insert(key, sign);
+      } else if ((*count += sign) == 0) {
         image.hosted.Erase(key);
-      } else {
-        image.hosted.Insert(key, sum);
       }
     }
   };
@@ -293,25 +295,26 @@ void TopicsImage::Replay(const v1::PartitionRecord& record, Offset offset) {
 void TopicsImage::Replay(const v1::PartitionChangeRecord& record, Offset offset) {
   Topic& topic = CheckedFind(record, offset, *this);
   const int32_t index = record.partition_index();
-  const std::optional<Partition> current = topic.partitions.Find(index);
-  KVORUM_CHECK(current.has_value(), "offset {}: no such partition: {}", offset,
-               record.ShortDebugString());
-  KVORUM_CHECK(record.partition_epoch() == current->partition_epoch + 1,
-               "offset {}: partition epoch is {}: {}", offset, current->partition_epoch,
+  KVORUM_CHECK(index >= 0 && index < topic.partition_count(), "offset {}: no such partition: {}",
+               offset, record.ShortDebugString());
+  const std::string_view old_row = topic.partitions.RowAt(index);
+  const Partition current = DecodeRow(old_row);
+  KVORUM_CHECK(record.partition_epoch() == current.partition_epoch + 1,
+               "offset {}: partition epoch is {}: {}", offset, current.partition_epoch,
                record.ShortDebugString());
   // A leader is only ever set together with a new leader epoch.
-  const bool is_epoch_kept = record.leader_epoch() == current->leader_epoch;
-  KVORUM_CHECK(is_epoch_kept ? record.leader() == current->leader.value()
-                             : record.leader_epoch() == current->leader_epoch + 1,
-               "offset {}: leader is {} of epoch {}: {}", offset, current->leader,
-               current->leader_epoch, record.ShortDebugString());
-  const Partition partition = Changed(*current, record);
+  const bool is_epoch_kept = record.leader_epoch() == current.leader_epoch;
+  KVORUM_CHECK(is_epoch_kept ? record.leader() == current.leader.value()
+                             : record.leader_epoch() == current.leader_epoch + 1,
+               "offset {}: leader is {} of epoch {}: {}", offset, current.leader,
+               current.leader_epoch, record.ShortDebugString());
+  const Partition partition = Changed(current, record);
   CheckPartition(partition, record, offset);
   const std::string row = EncodeRow(partition);
-  state_hash += HashOf(topic, index, row) - HashOf(topic, index, topic.partitions.RowAt(index));
+  state_hash += HashOf(topic, index, row) - HashOf(topic, index, old_row);
   topic.partitions.Replace(index, row);
-  Count(topic, {.before = &*current, .after = &partition}, *this);
-  unclean_elections += IsUncleanElection(*current, partition) ? 1 : 0;
+  Count(topic, {.before = &current, .after = &partition}, *this);
+  unclean_elections += IsUncleanElection(current, partition) ? 1 : 0;
 }
 
 void TopicsImage::SetMinInsyncConfig(std::string_view topic_name, int32_t value) {

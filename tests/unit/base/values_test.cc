@@ -56,6 +56,19 @@ TEST(UuidTest, SurvivesTextAndBytes) {
   EXPECT_FALSE(id.is_zero());
 }
 
+// The order of topics in snapshots and pages.
+TEST(UuidTest, IsOrderedAsItsBytesAre) {
+  Random random(7);
+  for (size_t round = 0; round < 1000; ++round) {
+    const Uuid a = Uuid::FromRandom(random);
+    const size_t common = round % (Uuid::kBytes + 1);
+    const Uuid b = *Uuid::FromBytes(a.ToBytes().substr(0, common) +
+                                    Uuid::FromRandom(random).ToBytes().substr(common));
+    ASSERT_EQ(a < b, a.bytes() < b.bytes()) << a << " " << b;
+    ASSERT_EQ(a == b, a.bytes() == b.bytes()) << a << " " << b;
+  }
+}
+
 TEST(UuidTest, IsOfVersionFour) {
   Random random(2);
   const std::string text = Uuid::FromRandom(random).ToString();
