@@ -1,37 +1,11 @@
 #include "server/publish/filtered_tail.h"
 
-#include <string_view>
 #include <utility>
 
 #include "server/base/mutants.h"
 #include "server/publish/encode_update.h"
 
 namespace kvorum::publish {
-
-std::vector<std::optional<Uuid>> TopicsOf(const std::vector<v1::MetadataRecord>& records,
-                                          const MetadataImage& before) {
-  std::map<std::string_view, std::optional<Uuid>> names;  // that came or went in these records
-  std::vector<std::optional<Uuid>> topics;
-  topics.reserve(records.size());
-  for (const v1::MetadataRecord& record : records) {
-    std::optional<Uuid> id = TopicOf(record);
-    if (record.has_topic()) {
-      names[record.topic().name()] = id;
-    } else if (record.has_remove_topic()) {
-      names[record.remove_topic().name()] = std::nullopt;
-    } else if (const auto name = ConfiguredTopicOf(record)) {
-      const Topic* topic = before.topics().Find(*name);
-      const auto changed = names.find(*name);
-      if (changed != names.end()) {
-        id = changed->second;
-      } else if (topic != nullptr) {
-        id = topic->id;
-      }
-    }
-    topics.push_back(id);
-  }
-  return topics;
-}
 
 FilteredTail::FilteredTail(std::shared_ptr<const SubscriptionFilter> filter, OffsetAndEpoch start,
                            const Limits& limits)
@@ -44,38 +18,10 @@ void FilteredTail::ResetTo(OffsetAndEpoch position) {
   tail_.ResetTo(position);
 }
 
-bool FilteredTail::IsTopicInScope(const MetadataImage& image, const Uuid& id) const {
-  const Topic* topic = image.topics().Find(id);
-  return topic != nullptr && filter_->WantsTopic(*topic) && filter_->HostsAnyOf(image, *topic);
-}
-
-bool FilteredTail::IsPartitionInScope(const MetadataImage& image, const PartitionKey& key) const {
-  const Topic* topic = image.topics().Find(key.topic_id);
-  return topic != nullptr && topic->partitions.Find(key.index).has_value() &&
-         filter_->WantsTopic(*topic) && filter_->HostsPartition(*topic, key.index);
-}
-
-FilteredTail::Touched FilteredTail::FindTouched(const CommitInContext& commit) const {
-  Touched touched;
-  for (size_t i = 0; i < commit.records.size(); ++i) {
-    const std::optional<Uuid>& id = commit.topics[i];
-    if (!id.has_value()) {
-      continue;
-    }
-    if (const auto [topic, is_new] = touched.topics.try_emplace(*id); is_new) {
-      topic->second = {IsTopicInScope(commit.before, *id), IsTopicInScope(commit.after, *id)};
-    }
-    const std::optional<int32_t> index = PartitionOf(commit.records[i]);
-    if (!index.has_value()) {
-      continue;
-    }
-    const PartitionKey key{*id, *index};
-    if (const auto [partition, is_new] = touched.partitions.try_emplace(key); is_new) {
-      partition->second = {IsPartitionInScope(commit.before, key),
-                           IsPartitionInScope(commit.after, key)};
-    }
-  }
-  return touched;
+FilteredTail::Move FilteredTail::MoveOf(const CommitInContext& commit,
+                                        const TouchedTopics::Change& topic) const {
+  return {filter_->HasInScope(commit.before, topic.before),
+          filter_->HasInScope(commit.after, topic.after)};
 }
 
 void FilteredTail::AddIfWanted(const v1::MetadataRecord& record, Offset offset,
@@ -102,77 +48,80 @@ void FilteredTail::AddWholeTopic(const CommitInContext& commit, const Topic& top
   }
 }
 
-void FilteredTail::TellMoves(const CommitInContext& commit, const Touched& touched,
-                             v1::Commit& left, v1::Commit& entered) const {
-  for (const auto& [id, move] : touched.topics) {
-    const Topic* topic = commit.after.topics().Find(id);
-    if (topic == nullptr || move.before == move.after) {
-      continue;  // its removal says all
+void FilteredTail::TellTopicMoves(const CommitInContext& commit, v1::Commit& left,
+                                  v1::Commit& entered) const {
+  for (const auto& [id, topic] : commit.touched.topics()) {
+    // A topic moves only with a replica; its removal says all.
+    const Move move =
+        topic.moved.empty() || topic.after == nullptr ? Move() : MoveOf(commit, topic);
+    if (move.before == move.after) {
+      continue;
     }
     KVORUM_MUTANT(ScopeLeftUntold, if (!move.after) continue);
     if (move.after) {
-      AddWholeTopic(commit, *topic, entered);
+      AddWholeTopic(commit, *topic.after, entered);
     } else if (filter_->WantsKindsOfTopics()) {
       v1::LeftScope& scope = *left.add_left_scope();
       scope.set_topic_id(id.ToBytes());
-      scope.set_topic_name(*topic->name);
-    }
-  }
-  for (const auto& [key, move] : touched.partitions) {
-    const Topic* topic = commit.after.topics().Find(key.topic_id);
-    if (topic == nullptr || move.before == move.after) {
-      continue;
-    }
-    KVORUM_MUTANT(ScopeEnteredUntold, if (move.after) continue);
-    if (move.after) {
-      v1::MetadataRecord record;
-      *record.mutable_partition() =
-          topic->partitions.Find(key.index)->ToRecord(key.topic_id, key.index);
-      AddIfWanted(record, commit.update.to - 1, entered);
-    } else if (move.before && touched.topics.at(key.topic_id).after &&
-               filter_->WantsKind("partition")) {
-      v1::LeftScope& scope = *left.add_left_scope();
-      scope.set_topic_id(key.topic_id.ToBytes());
-      scope.set_partition_index(key.index);
+      scope.set_topic_name(*topic.after->name);
     }
   }
 }
 
-bool FilteredTail::Passes(const CommitInContext& commit, size_t index,
-                          const Touched& touched) const {
-  const v1::MetadataRecord& record = commit.records[index];
-  if (!filter_->WantsRecord(record)) {
-    return false;
+void FilteredTail::TellPartitionMoves(const CommitInContext& commit, v1::Commit& left,
+                                      v1::Commit& entered) const {
+  for (const auto& [id, topic] : commit.touched.topics()) {
+    if (topic.moved.empty() || !filter_->HasInScope(commit.after, topic.after)) {
+      continue;  // a topic that leaves takes its partitions along
+    }
+    for (const auto& [index, replicas] : topic.moved) {
+      const Move move{filter_->Hosts(replicas.before), filter_->Hosts(replicas.after)};
+      if (move.before == move.after) {
+        continue;
+      }
+      KVORUM_MUTANT(ScopeEnteredUntold, if (move.after) continue);
+      if (move.after) {
+        v1::MetadataRecord record;
+        topic.after->partitions.Find(index)->ToRecord(id, index, *record.mutable_partition());
+        AddIfWanted(record, commit.update.to - 1, entered);
+      } else if (filter_->WantsKind("partition")) {
+        v1::LeftScope& scope = *left.add_left_scope();
+        scope.set_topic_id(id.ToBytes());
+        scope.set_partition_index(index);
+      }
+    }
   }
-  KVORUM_MUTANT(ConfigsUnscoped, if (record.has_config()) return true);
-  const std::optional<Uuid>& id = commit.topics[index];
-  if (!id.has_value()) {
+}
+
+bool FilteredTail::IsInScope(const CommitInContext& commit, size_t index) const {
+  KVORUM_MUTANT(ConfigsUnscoped, if (commit.records[index].has_config()) return true);
+  const auto& [topic, is_partition, replicas] = commit.touched.OfRecord(index);
+  if (topic == nullptr) {
     return true;
   }
-  if (const std::optional<int32_t> partition = PartitionOf(record)) {
-    const Move& move = touched.partitions.at({*id, *partition});
+  if (is_partition) {
     // What came in by host is told whole already; what the commit itself made comes as it is.
-    return move.after && (move.before || !filter_->is_by_host());
+    return filter_->Hosts(replicas.after) && filter_->WantsTopic(*topic->after) &&
+           (!filter_->is_by_host() || filter_->Hosts(replicas.before));
   }
-  const Move& move = touched.topics.at(*id);
+  const Move move = MoveOf(commit, *topic);
   if (!filter_->is_by_host()) {
     return move.before || move.after;
   }
   // What came in is told whole, and what left by LeftScope, unless the topic is there no more.
-  return move.before && (move.after || commit.after.topics().Find(*id) == nullptr);
+  return move.before && (move.after || topic->after == nullptr);
 }
 
 void FilteredTail::OnCommit(const CommitInContext& commit) {
   v1::Commit out;
   v1::Commit entered;
-  const Touched touched = FindTouched(commit);
   if (filter_->is_by_host()) {
-    TellMoves(commit, touched, out, entered);
+    TellTopicMoves(commit, out, entered);
+    TellPartitionMoves(commit, out, entered);
   }
   for (size_t i = 0; i < commit.records.size(); ++i) {
-    if (Passes(commit, i, touched)) {
-      *out.add_records() = commit.records[i];
-      out.add_offsets((commit.update.from + static_cast<int64_t>(i)).value());
+    if (IsInScope(commit, i)) {
+      AddIfWanted(commit.records[i], commit.update.from + static_cast<int64_t>(i), out);
     }
   }
   // Last: a topic may have taken the name of one that the same commit removed.

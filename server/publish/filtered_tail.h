@@ -1,9 +1,7 @@
 #pragma once
 
 #include <cstdint>
-#include <map>
 #include <memory>
-#include <optional>
 #include <vector>
 
 #include "kvorum/v1/stream.pb.h"
@@ -12,6 +10,7 @@
 #include "server/publish/committed_tail.h"
 #include "server/publish/committed_update.h"
 #include "server/publish/subscription_filter.h"
+#include "server/publish/touched_topics.h"
 
 namespace kvorum::publish {
 
@@ -19,15 +18,10 @@ namespace kvorum::publish {
 struct CommitInContext {
   const CommittedUpdate& update;
   const std::vector<v1::MetadataRecord>& records;  // none for a control batch
-  const std::vector<std::optional<Uuid>>& topics;  // TopicsOf(records, before)
+  const TouchedTopics& touched;
   const MetadataImage& before;
   const MetadataImage& after;
 };
-
-// The topic that each of `records`, written on `before`, belongs to; nullopt: none. A config names
-// its topic, and a name may pass from one topic to another within a commit.
-std::vector<std::optional<Uuid>> TopicsOf(const std::vector<v1::MetadataRecord>& records,
-                                          const MetadataImage& before);
 
 // The newest commits as all subscribers with one filter see them: encoded once, as they arrive,
 // since only then are the images before and after at hand. What is left out is covered by the next
@@ -59,22 +53,17 @@ class FilteredTail {
     bool before = false;
     bool after = false;
   };
-  struct Touched {
-    std::map<Uuid, Move> topics;
-    std::map<PartitionKey, Move> partitions;
-  };
 
-  bool IsTopicInScope(const MetadataImage& image, const Uuid& id) const;
-  bool IsPartitionInScope(const MetadataImage& image, const PartitionKey& key) const;
-  Touched FindTouched(const CommitInContext& commit) const;
+  Move MoveOf(const CommitInContext& commit, const TouchedTopics::Change& topic) const;
   // What enters the scope appears whole in `entered`, what leaves it is told in `left`. By host
   // only: other scopes do not move.
-  void TellMoves(const CommitInContext& commit, const Touched& touched, v1::Commit& left,
-                 v1::Commit& entered) const;
+  void TellTopicMoves(const CommitInContext& commit, v1::Commit& left, v1::Commit& entered) const;
+  void TellPartitionMoves(const CommitInContext& commit, v1::Commit& left,
+                          v1::Commit& entered) const;
   void AddWholeTopic(const CommitInContext& commit, const Topic& topic, v1::Commit& entered) const;
   void AddIfWanted(const v1::MetadataRecord& record, Offset offset, v1::Commit& out) const;
-  // Whether the commit's record number `index` is told as it is.
-  bool Passes(const CommitInContext& commit, size_t index, const Touched& touched) const;
+  // Whether the commit's record number `index` is told as it is, if its kind is wanted.
+  bool IsInScope(const CommitInContext& commit, size_t index) const;
   void AppendEntry(v1::Commit commit);
 
   std::shared_ptr<const SubscriptionFilter> filter_;

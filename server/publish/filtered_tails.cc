@@ -67,9 +67,9 @@ void FilteredTails::OnImage(std::shared_ptr<const MetadataImage> image) {
 void FilteredTails::Feed(const CommittedUpdate& update,
                          const std::vector<v1::MetadataRecord>& records,
                          const MetadataImage& before, const MetadataImage& after) {
-  const std::vector<std::optional<Uuid>> topics = TopicsOf(records, before);
+  const TouchedTopics touched(records, before, after);
   for (auto& [id, ring] : rings_) {
-    ring.tail.OnCommit({update, records, topics, before, after});
+    ring.tail.OnCommit({update, records, touched, before, after});
   }
 }
 

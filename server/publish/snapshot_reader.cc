@@ -8,13 +8,17 @@ namespace {
 // Chunks of a snapshot are this much smaller than a message, so that they fill it well.
 constexpr size_t kChunksPerMessage = 4;
 
-std::variant<ImageChunker, FilteredChunker> MakeChunker(
-    std::shared_ptr<const MetadataImage> image, std::shared_ptr<const SubscriptionFilter> filter,
-    size_t max_bytes) {
+ImageChunker MakeChunker(std::shared_ptr<const MetadataImage> image,
+                         std::shared_ptr<const SubscriptionFilter> filter, size_t max_bytes) {
   if (filter == nullptr) {
     return ImageChunker(std::move(image), Audience::kSubscribers, max_bytes);
   }
-  return FilteredChunker(std::move(image), std::move(filter), max_bytes);
+  return ImageChunker(
+      [image, filter = std::move(filter),
+       cursor = ImageCursor(image, Audience::kSubscribers)](v1::MetadataRecord& record) mutable {
+        return filter->NextOfImage(*image, cursor, record);
+      },
+      max_bytes);
 }
 
 }  // namespace
@@ -27,14 +31,10 @@ SnapshotReader::SnapshotReader(std::shared_ptr<const MetadataImage> image,
       chunker_(MakeChunker(std::move(image), std::move(filter),
                            config.max_message_bytes / kChunksPerMessage)) {}
 
-std::optional<std::string> SnapshotReader::NextChunk() {
-  return std::visit([](auto& chunker) { return chunker.Next(); }, chunker_);
-}
-
 bool SnapshotReader::AddTo(MessageBuilder& message) {
   while (true) {
     if (!chunk_.has_value()) {
-      std::optional<std::string> chunk = NextChunk();
+      std::optional<std::string> chunk = chunker_.Next();
       if (!chunk.has_value()) {
         break;
       }

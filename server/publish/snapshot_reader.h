@@ -3,13 +3,11 @@
 #include <memory>
 #include <optional>
 #include <string>
-#include <variant>
 
 #include "server/base/ids.h"
 #include "server/metadata/image_writer.h"
 #include "server/metadata/metadata_image.h"
 #include "server/publish/encode_update.h"
-#include "server/publish/filtered_chunker.h"
 #include "server/publish/message_builder.h"
 #include "server/publish/publisher_config.h"
 #include "server/publish/subscription_filter.h"
@@ -30,11 +28,9 @@ class SnapshotReader {
   OffsetAndEpoch end() const { return end_; }
 
  private:
-  std::optional<std::string> NextChunk();
-
   uint64_t generation_;
   OffsetAndEpoch end_;
-  std::variant<ImageChunker, FilteredChunker> chunker_;
+  ImageChunker chunker_;
   std::optional<EncodedUpdate> chunk_;  // did not fit the message before
 };
 

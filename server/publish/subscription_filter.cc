@@ -55,11 +55,6 @@ absl::StatusOr<std::set<std::string, std::less<>>> ParseTexts(
   return parsed;
 }
 
-bool HasReplicaOn(const Partition& partition, BrokerId broker) {
-  return std::find(partition.replicas.begin(), partition.replicas.end(), broker) !=
-         partition.replicas.end();
-}
-
 template <typename Record>
 concept HasTopicId = requires(const Record& record) {
   record.topic_id();
@@ -227,35 +222,31 @@ bool SubscriptionFilter::WantsTopic(const Topic& topic) const {
                      [&](const std::string& prefix) { return topic.name->starts_with(prefix); });
 }
 
-bool SubscriptionFilter::HostsPartition(const Topic& topic, int32_t index) const {
-  if (!host_.has_value()) {
-    return true;
-  }
-  const std::optional<Partition> partition = topic.partitions.Find(index);
-  return partition.has_value() && HasReplicaOn(*partition, *host_);
+bool SubscriptionFilter::HasInScope(const MetadataImage& image, const Topic* topic) const {
+  return topic != nullptr && WantsTopic(*topic) &&
+         (!host_.has_value() || image.topics().hosted.Contains(HostedTopic{*host_, topic->id}));
 }
 
-bool SubscriptionFilter::HostsAnyOf(const MetadataImage& image, const Topic& topic) const {
-  return !host_.has_value() || image.topics().hosted.Contains(HostedTopic{*host_, topic.id});
-}
-
-bool SubscriptionFilter::WantsOfImage(const MetadataImage& image,
-                                      const v1::MetadataRecord& record) const {
-  if (!WantsRecord(record)) {
-    return false;
+bool SubscriptionFilter::NextOfImage(const MetadataImage& image, ImageCursor& cursor,
+                                     v1::MetadataRecord& record) const {
+  while (cursor.Next(record)) {
+    bool is_in_scope = true;
+    if (record.has_topic() || record.has_partition()) {
+      TopicsCursor& topics = cursor.topics();
+      is_in_scope = record.has_partition() || HasInScope(image, &topics.topic());
+      if (!is_in_scope || !WantsKind("partition")) {
+        topics.SkipPartitions();
+      } else if (host_.has_value()) {
+        topics.SkipToHostedBy(*host_);
+      }
+    } else if (const auto name = ConfiguredTopicOf(record)) {
+      is_in_scope = HasInScope(image, image.topics().Find(*name));
+    }
+    if (is_in_scope && WantsRecord(record)) {
+      return true;
+    }
   }
-  const Topic* topic = nullptr;
-  if (const std::optional<Uuid> id = TopicOf(record)) {
-    topic = image.topics().Find(*id);
-  } else if (const auto name = ConfiguredTopicOf(record)) {
-    topic = image.topics().Find(*name);
-  }
-  if (topic == nullptr) {
-    return true;
-  }
-  const std::optional<int32_t> index = PartitionOf(record);
-  return WantsTopic(*topic) &&
-         (index.has_value() ? HostsPartition(*topic, *index) : HostsAnyOf(image, *topic));
+  return false;
 }
 
 }  // namespace kvorum::publish

@@ -13,6 +13,7 @@
 #include "kvorum/v1/stream.pb.h"
 #include "server/base/ids.h"
 #include "server/base/uuid.h"
+#include "server/metadata/image_writer.h"
 #include "server/metadata/metadata_image.h"
 
 namespace kvorum::publish {
@@ -55,12 +56,17 @@ class SubscriptionFilter {
   bool WantsKindsOfTopics() const;
   // By name, prefix or id; not by host.
   bool WantsTopic(const Topic& topic) const;
-  // By host too, where the filter is by host.
-  bool HostsPartition(const Topic& topic, int32_t index) const;
-  bool HostsAnyOf(const MetadataImage& image, const Topic& topic) const;
+  // By host too, where the filter is by host. False for null.
+  bool HasInScope(const MetadataImage& image, const Topic* topic) const;
+  // True if a partition with `replicas` is there, and on the host if the filter has one.
+  bool Hosts(const BrokerList& replicas) const {
+    return host_.has_value() ? Contains(replicas, *host_) : !replicas.empty();
+  }
 
-  // Whether a record of a snapshot of `image` is in the scope there.
-  bool WantsOfImage(const MetadataImage& image, const v1::MetadataRecord& record) const;
+  // Sets `record` to the next one of `cursor`, which walks `image`, that is in the scope there;
+  // false at the end. Partitions out of scope are not made into records.
+  bool NextOfImage(const MetadataImage& image, ImageCursor& cursor,
+                   v1::MetadataRecord& record) const;
 
  private:
   SubscriptionFilter() = default;

@@ -256,6 +256,16 @@ class FilteredStreamTest : public PublisherFixture {
     }
   }
 
+  // Record by record, without the leaps of SubscriptionFilter::NextOfImage.
+  static bool Wants(const SubscriptionFilter& filter, const MetadataImage& image,
+                    const v1::MetadataRecord& record) {
+    const std::optional<Uuid> id = TopicOf(record);
+    const auto name = ConfiguredTopicOf(record);
+    return filter.WantsRecord(record) &&
+           (!id.has_value() || filter.HasInScope(image, image.topics().Find(*id))) &&
+           (!name.has_value() || filter.HasInScope(image, image.topics().Find(*name))) &&
+           (!record.has_partition() || filter.Hosts(ToPartition(record.partition()).replicas));
+  }
   // What the filter lets through of the whole, by the image alone.
   Things Expected(const FilteredSink& sink, Offset at) const {
     const auto filter = SubscriptionFilter::Parse(sink.request);
@@ -264,7 +274,7 @@ class FilteredStreamTest : public PublisherFixture {
     ImageCursor cursor(image, Audience::kSubscribers);
     Things things;
     for (v1::MetadataRecord record; cursor.Next(record); record.Clear()) {
-      if (*filter == nullptr || (*filter)->WantsOfImage(*image, record)) {
+      if (*filter == nullptr || Wants(**filter, *image, record)) {
         Apply(record, things);
       }
     }
@@ -301,6 +311,23 @@ TEST_F(FilteredStreamTest, ByKind) {
   TakeAll(sink, id);
   EXPECT_EQ(sink.position.offset(), history.end().offset.value());
   EXPECT_EQ(sink.empty_commits, 1);
+  ExpectTrueEverywhere(sink);
+}
+
+TEST_F(FilteredStreamTest, ASnapshotByHostLeapsOverBlocksOfOthersPartitions) {
+  CommitSome();
+  std::vector<v1::MetadataRecord> records{TopicRecord(ids[2], "wide")};
+  for (int32_t index = 0; index < 300; ++index) {
+    const bool is_hosted = index == 63 || index == 64 || index == 200 || index == 299;
+    records.push_back(PartitionRecord(ids[2], index, {2, is_hosted ? 9 : 3}));
+  }
+  Commit(records);
+  FilteredSink sink;
+  sink.request.set_broker_id(9);
+  sink.request.mutable_filter()->set_hosted_by_broker(true);
+  sink.request.mutable_filter()->add_kinds("partition");
+  TakeAll(sink, Subscribe(sink));
+  EXPECT_EQ(sink.things.size(), 4u);
   ExpectTrueEverywhere(sink);
 }
 
@@ -412,7 +439,7 @@ TEST_F(FilteredStreamTest, WhatEntersAppearsWholeAndWhatLeavesIsTold) {
                                                   PartitionChange(ids[0], 1, {3}, 1)};
     tail.OnCommit({{from, after.provenance().end_offset, Epoch(1), nullptr},
                    records,
-                   TopicsOf(records, before),
+                   TouchedTopics(records, before, after),
                    before,
                    after});
     Delivery delivery;
