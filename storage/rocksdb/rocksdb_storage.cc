@@ -1,8 +1,6 @@
 #include "storage/rocksdb/rocksdb_storage.h"
 
 #include <fmt/format.h>
-#include <pthread.h>
-#include <sys/resource.h>
 
 #include <algorithm>
 #include <chrono>
@@ -68,14 +66,6 @@ absl::Status CheckIsEmpty(rocksdb::DB* db, rocksdb::ColumnFamilyHandle* family,
   return FromRocksDb(it->status(), fmt::format("read {}", directory));
 }
 
-// Lowers the priority of the calling thread, which makes snapshots. Not to the least: on a machine
-// that is never idle the log would grow for ever.
-void GiveWayToWrites() {
-  constexpr int kNiceness = 10;  // a tenth of what another busy thread gets
-  pthread_setname_np(pthread_self(), "kv-snapshot");
-  setpriority(PRIO_PROCESS, 0, getpriority(PRIO_PROCESS, 0) + kNiceness);  // on Linux, of a thread
-}
-
 }  // namespace
 
 RocksDbStorage::RocksDbStorage(RocksDbStorageOptions options)
@@ -94,6 +84,7 @@ RocksDbStorage::RocksDbStorage(RocksDbStorageOptions options)
 }
 
 RocksDbStorage::~RocksDbStorage() {
+  pace_.Stop();
   // Workers first: they submit to the commit thread.
   for (WorkerPool* pool : {readers_.get(), maker_.get(), receiver_.get()}) {
     if (pool != nullptr) {
@@ -209,7 +200,7 @@ absl::Status RocksDbStorage::StartWriting(RecoveredState& state) {
   maker_ = std::make_unique<WorkerPool>(1);
   maker_->Submit([](const absl::Status& go) {
     if (go.ok()) {
-      GiveWayToWrites();
+      SnapshotPace::LowerPriority();
     }
   });
   receiver_ = std::make_unique<WorkerPool>(1);
@@ -365,6 +356,7 @@ absl::Status RocksDbStorage::WriteGroup(std::vector<CommitRequest>& group) {
     const rocksdb::Status status = log_database_->db()->Write(SyncedWrite(), &batch_);
     KVORUM_RETURN_IF_ERROR(FromRocksDb(status, "write to the log"));
     options_.on_synced(std::chrono::steady_clock::now() - begin);
+    pace_.OnLogWritten(batch_.GetDataSize());
   }
   if (log_->start().end_offset != start) {
     log_->Publish();
@@ -424,7 +416,7 @@ void RocksDbStorage::MakeSnapshot(SnapshotManifest manifest, const ChunkSource& 
     done(*frozen);
     return;
   }
-  const auto snapshot = snapshots_->WriteChunks(std::move(manifest), next_chunk);
+  const auto snapshot = snapshots_->WriteChunks(std::move(manifest), pace_.Slowed(next_chunk));
   if (!snapshot.ok()) {
     done(snapshot.status());
     return;

@@ -16,6 +16,7 @@
 #include "storage/rocksdb/log_table.h"
 #include "storage/rocksdb/options.h"
 #include "storage/rocksdb/quorum_state_table.h"
+#include "storage/rocksdb/snapshot_pace.h"
 #include "storage/rocksdb/snapshot_table.h"
 #include "storage/rocksdb/worker_pool.h"
 #include "storage/storage.h"
@@ -77,6 +78,7 @@ class RocksDbStorage : public Storage {
 
   const RocksDbStorageOptions options_;
   LogRoom room_;
+  SnapshotPace pace_;
   std::atomic<bool> fatal_reported_ = false;
   std::unique_ptr<rocksdb::Env> env_;
   std::unique_ptr<Database> log_database_;
