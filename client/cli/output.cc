@@ -54,6 +54,10 @@ std::string_view Advice(const CallError& error) {
     return "nothing was carried out; 'kvorumctl tls check' shows your certificate, of which "
            "principal-source in the controllers' settings names a field";
   }
+  if (error.code == grpc::StatusCode::UNIMPLEMENTED && !error.from_server()) {
+    return "what listens there has no such call: --endpoints names client listeners, not "
+           "controller listeners, and an earlier release lacks newer commands";
+  }
   if (error.code == grpc::StatusCode::DEADLINE_EXCEEDED) {
     return "raise --timeout, or see 'kvorumctl status'";
   }

@@ -176,6 +176,16 @@ TEST_F(ConnectionsTest, ThousandsOfSubscriptionsOnOneConnectionHoldUpNobody) {
   EXPECT_TRUE(put.ok()) << put.error_message();
 }
 
+TEST(WrongListenerTest, KvorumctlSaysWhichOneItNeeds) {
+  Cluster cluster({.controllers = 1});
+  cluster.StartAll();
+  ASSERT_GE(cluster.WaitForLeader(), 0);
+  const CommandResult result = RunCommand({Cluster::BinaryPath("kvorumctl"), "--endpoints",
+                                           cluster.controller_endpoint(0), "topic", "list"});
+  EXPECT_EQ(result.exit_code, 1);
+  EXPECT_TRUE(Contains(result.output, "not controller listeners")) << result.output;
+}
+
 TEST_F(ConnectionsTest, EveryListenerOnAllAddressesIsReachedOverIpv6) {
   const std::vector<int> ports = FreePorts(3);
   const TemporaryDirectory directory("kvorum-ipv6");
