@@ -28,8 +28,8 @@ class LoopDriver {
 };
 
 // One thread that runs tasks in turns: takes everything posted, runs it, fires the timer if it is
-// due, calls OnTurnEnd once, and sleeps until the next task or deadline. While it sleeps, a caller
-// of RunOrTryPost may run a turn in its place: turns never overlap, and "on the loop" means "in a
+// due, calls OnTurnEnd once, and sleeps until the next task or deadline. While it sleeps, another
+// thread may take a Turn in its place: turns never overlap, and "on the loop" means "in a
 // turn". Owned by a runner; Post functions may be called by any thread, also before Start.
 class EventLoop {
  public:
@@ -73,9 +73,6 @@ class EventLoop {
   PostResult TryPost(Lane lane, Task task) { return mailbox_.TryPost(lane, std::move(task)); }
 
   // A Turn of one task.
-  PostResult RunOrTryPost(Lane lane, Task task) {
-    return Turn(*this).RunOrTryPost(lane, std::move(task));
-  }
   bool RunOrPost(Task task) { return Turn(*this).RunOrPost(std::move(task)); }
   bool Post(Task task) { return mailbox_.Post(std::move(task)); }
 

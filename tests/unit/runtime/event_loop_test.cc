@@ -189,16 +189,16 @@ TEST(EventLoopTest, ACallerRunsTheTurnWhileTheLoopSleeps) {
   std::thread::id ran_on;
   while (ran_on != caller) {
     std::promise<void> ran;
-    ASSERT_EQ(loop.RunOrTryPost(Lane::kClient,
-                                [&](Now) {
-                                  ran_on = std::this_thread::get_id();
-                                  ran.set_value();
-                                }),
+    ASSERT_EQ(EventLoop::Turn(loop).RunOrTryPost(Lane::kClient,
+                                                 [&](Now) {
+                                                   ran_on = std::this_thread::get_id();
+                                                   ran.set_value();
+                                                 }),
               PostResult::kAccepted);
     ran.get_future().wait();
   }
   loop.Stop();
-  EXPECT_EQ(loop.RunOrTryPost(Lane::kClient, [](Now) {}), PostResult::kClosed);
+  EXPECT_EQ(EventLoop::Turn(loop).RunOrTryPost(Lane::kClient, [](Now) {}), PostResult::kClosed);
 }
 
 TEST(EventLoopTest, TurnsOfCallersAndOfTheLoopNeverOverlap) {
