@@ -96,7 +96,7 @@ void LetGoFirst(RaftState& state) {
   }
 }
 
-// The follower whose turn came first lacks something of our log, so it may not win: ours has come.
+// The follower whose turn came first was refused our pre-vote, so it may not win: ours has come.
 void GoFirst(RaftState& state) {
   auto* follower = std::get_if<Follower>(&state.role);
   if (follower != nullptr && follower->campaign_at.has_value()) {
