@@ -24,6 +24,7 @@ for preset in "${presets[@]}"; do
   # wall clock that is loaded before the sanitizer, which must come first.
   leave_out='install_consumer_test|failover_time_test|ClientClockTest'
   labels='slow|lint'
+  unset GTEST_FILTER
   if [[ $preset == tsan ]]; then
     labels+='|sim'  # a simulated cluster is one thread
     # Starts threads in a fork of a process that has some, which this sanitizer does not survive.

@@ -9,7 +9,8 @@ fail() {
     exit 1
 }
 
-cpack --config "$1/CPackConfig.cmake" -B "$work" >"$work/log" 2>&1 || fail "$(<"$work/log")"
+# xz would take most of the time.
+cpack -D CPACK_DEBIAN_COMPRESSION_TYPE=gzip --config "$1/CPackConfig.cmake" -B "$work" >"$work/log" 2>&1 || fail "$(<"$work/log")"
 files() { dpkg -c "$work/$1"_*.deb | awk '$1 !~ /^d/ { print substr($6, 2) }'; }
 has() {
     local file

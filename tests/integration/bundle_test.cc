@@ -15,9 +15,11 @@ namespace {
 using ::testing::HasSubstr;
 using ::testing::Not;
 
-CommandResult MakeBundle(const Cluster& cluster, const std::string& file) {
-  return RunCommand(
-      {Cluster::BinaryPath("kvorumctl"), "--endpoints", cluster.endpoints(), "bundle", file});
+// Without a leader each question takes all of `timeout`.
+CommandResult MakeBundle(const Cluster& cluster, const std::string& file,
+                         const std::string& timeout = "10s") {
+  return RunCommand({Cluster::BinaryPath("kvorumctl"), "--endpoints", cluster.endpoints(),
+                     "--timeout", timeout, "bundle", file});
 }
 
 TEST(BundleTest, TellsAllThatAnswerAndWhoDoesNot) {
@@ -58,7 +60,7 @@ TEST(BundleTest, TellsWhyAControllerWaits) {
   cluster.Start(0);
   CommandResult result;
   ASSERT_TRUE(Eventually([&] {
-    result = MakeBundle(cluster, "-");
+    result = MakeBundle(cluster, "-", "500ms");
     return result.exit_code == 0;
   })) << result.output;
   EXPECT_THAT(result.output, HasSubstr("belongs to no cluster"));
@@ -68,7 +70,7 @@ TEST(BundleTest, TellsWhyAControllerWaits) {
 TEST(BundleTest, SaysWhenNobodyAnswers) {
   Cluster cluster(QuietOptions());  // none is started
   const std::string file = cluster.path() + "/bundle.txt";
-  const CommandResult result = MakeBundle(cluster, file);
+  const CommandResult result = MakeBundle(cluster, file, "500ms");
   EXPECT_EQ(result.exit_code, kUnavailable) << result.output;
   EXPECT_THAT(ReadFile(file), HasSubstr("==== kvorumctl status\n"));
 }
