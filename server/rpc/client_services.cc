@@ -90,7 +90,7 @@ ClientServices::ClientServices(UnaryCalls& calls) {
   };
 #define KVORUM_SERVE(service, method, call) \
   add("/kvorum.v1." #service "/" #method, Serve<v1::call##Request>(calls, #service "/" #method));
-  KVORUM_CLIENT_METHODS(KVORUM_SERVE)
+  KVORUM_CLIENT_METHODS(KVORUM_SERVE)  // an unknown request is missing in metadata/commands.h
 #undef KVORUM_SERVE
 }
 
