@@ -15,6 +15,7 @@ if (($#)); then shift; fi  # the --
 if ((${#presets[@]} == 0)); then presets=(asan tsan); fi
 
 reports=$(mktemp -d)
+chmod 1733 "$reports"  # some controllers run as another user
 trap 'rm -rf "$reports"' EXIT
 failed=()
 for preset in "${presets[@]}"; do

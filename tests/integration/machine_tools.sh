@@ -17,10 +17,11 @@ run_ssh() {
         shift
         input=true
     fi
-    local host=$1 pid
+    local host=$1 pid kept
     shift
     pid=$(cat "$tools/../$host/pid" 2>/dev/null) || fail "Could not resolve hostname $host"
-    $input | nsenter --target "$pid" --mount --uts --wd=/run env -i PATH="$PATH" bash -c "$*"
+    mapfile -t kept < <(env | grep -E '^(PATH|LD_PRELOAD|[A-Z]+SAN_OPTIONS)=')
+    $input | nsenter --target "$pid" --mount --uts --wd=/run env -i "${kept[@]}" bash -c "$*"
 }
 
 run_sudo() {

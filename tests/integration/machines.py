@@ -8,6 +8,8 @@ import pathlib
 import shutil
 import subprocess
 
+from typed_manual import SANITIZERS
+
 HERE = pathlib.Path(__file__).resolve().parent
 ROOT = pathlib.Path("/mnt")  # in the mount namespace of the test only, so nothing is left behind
 HOME = ROOT / "home"
@@ -74,4 +76,4 @@ class Machines:
     def on(self, name: str, command: str) -> str:
         """What the machine's root types there."""
         return subprocess.run([ROOT / "tools/ssh", "-n", name, command], check=True, text=True,
-                              stdout=subprocess.PIPE, env={"PATH": PATH}).stdout
+                              stdout=subprocess.PIPE, env=SANITIZERS | {"PATH": PATH}).stdout

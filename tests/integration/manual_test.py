@@ -19,7 +19,7 @@ CONTROLLERS = ("host-a", "host-b", "host-c")
 SPARES = ("host-d", "host-e", "host-f")
 BROKERS = ("broker-1", "broker-2", "broker-3")
 ENDPOINTS = ",".join(f"{host}:7400" for host in CONTROLLERS + SPARES)
-ENVIRONMENT = {"PATH": machines.PATH, "KVORUM_ENDPOINTS": ENDPOINTS}
+ENVIRONMENT = typed_manual.SANITIZERS | {"PATH": machines.PATH, "KVORUM_ENDPOINTS": ENDPOINTS}
 LOST_AFTER_MS = 10_000  # a disk that was heard since is not taken for lost
 
 CONTROLLER_UNIT = typed_manual.read_file("deploy/systemd/kvorum.service")

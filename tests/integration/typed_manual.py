@@ -20,6 +20,8 @@ from collections.abc import Callable
 
 TOP = pathlib.Path(__file__).resolve().parents[2]
 MARK = "this command ended with"
+# All that programs under test get of the test's own environment.
+SANITIZERS = {name: value for name, value in os.environ.items() if name.endswith("SAN_OPTIONS") or name == "LD_PRELOAD"}
 PATIENCE_S = 60
 LONGEST_COMMAND_S = 150
 SKIPPED = 77
@@ -90,7 +92,7 @@ class Shell:
 
     def __init__(self, home: str, path: str) -> None:
         self.bash = subprocess.Popen(["bash"], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True,
-                                     stderr=subprocess.STDOUT, env={"HOME": home, "PATH": path}, cwd=home,
+                                     stderr=subprocess.STDOUT, env=SANITIZERS | {"HOME": home, "PATH": path}, cwd=home,
                                      start_new_session=True)
 
     def run(self, command: str) -> tuple[str, int]:

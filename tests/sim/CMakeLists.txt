@@ -10,17 +10,26 @@ function(kvorum_sim_test name)
   add_test(NAME ${name} COMMAND ${ARGN})
   set_tests_properties(${name} PROPERTIES LABELS sim TIMEOUT 1200)
 endfunction()
-kvorum_sim_test(sim_seeds $<TARGET_FILE:kvorum_sim> --seeds 1500 --base 1 --jobs 2)
-kvorum_sim_test(sim_short_runs $<TARGET_FILE:kvorum_sim> --seeds 1000 --base 1000000 --seconds 8
-                --jobs 2)
-kvorum_sim_test(sim_long_runs $<TARGET_FILE:kvorum_sim> --seeds 100 --base 2000000 --seconds 180
-                --jobs 2)
-# Deep enough to commit and to truncate: else they fail.
-kvorum_sim_test(sim_exhaustive $<TARGET_FILE:kvorum_sim> --exhaustive --nodes 3 --ops 1 --crashes 1
-                --timeouts 1 --depth 40 --max-states 180000 --must-commit)
-kvorum_sim_test(sim_exhaustive_diverged $<TARGET_FILE:kvorum_sim> --exhaustive --diverged --nodes 3
-                --ops 1 --crashes 1 --timeouts 1 --depth 40 --max-states 180000 --must-commit
-                --must-truncate)
+function(kvorum_sim_seeds name count)
+  if(KVORUM_SANITIZE)
+    math(EXPR count "${count} / 20")  # a run takes many times as long
+  endif()
+  kvorum_sim_test(${name} $<TARGET_FILE:kvorum_sim> --seeds ${count} --jobs 2 ${ARGN})
+endfunction()
+kvorum_sim_seeds(sim_seeds 1500 --base 1)
+kvorum_sim_seeds(sim_short_runs 1000 --base 1000000 --seconds 8)
+kvorum_sim_seeds(sim_long_runs 100 --base 2000000 --seconds 180)
+set(exhaustive $<TARGET_FILE:kvorum_sim> --exhaustive --nodes 3 --ops 1 --crashes 1 --timeouts 1
+               --depth 40)
+if(KVORUM_SANITIZE)
+  kvorum_sim_test(sim_exhaustive ${exhaustive} --max-states 9000)
+  kvorum_sim_test(sim_exhaustive_diverged ${exhaustive} --diverged --max-states 9000)
+else()
+  # Deep enough to commit and to truncate: else they fail.
+  kvorum_sim_test(sim_exhaustive ${exhaustive} --max-states 180000 --must-commit)
+  kvorum_sim_test(sim_exhaustive_diverged ${exhaustive} --diverged --max-states 180000 --must-commit
+                  --must-truncate)
+endif()
 if(KVORUM_MUTANTS)
   find_package(Python3 REQUIRED COMPONENTS Interpreter)
   add_test(NAME sim_mutants COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/mutants.py

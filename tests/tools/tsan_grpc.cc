@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <grpc/grpc.h>
 #include <grpc/support/sync.h>
+#include <grpcpp/support/server_callback.h>
 
 #include <cstddef>
 #include <string_view>
@@ -26,6 +27,7 @@ namespace {
 // does.
 const bool kHasBothEnds = std::string_view(program_invocation_short_name).ends_with("_test");
 char connection;
+char ended_calls;
 
 void Release(void* address) {
   if (__tsan_release != nullptr) {
@@ -95,6 +97,19 @@ grpc_event grpc_completion_queue_pluck(grpc_completion_queue* queue, void* tag,
   return End(next(queue, tag, deadline, reserved));
 }
 
+// A server goes only after all its calls have.
+void grpc_call_unref(grpc_call* call) {
+  static auto* const next = Next(&grpc_call_unref, "grpc_call_unref");
+  Release(&ended_calls);
+  next(call);
+}
+
+void grpc_server_destroy(grpc_server* server) {
+  static auto* const next = Next(&grpc_server_destroy, "grpc_server_destroy");
+  next(server);
+  Acquire(&ended_calls);
+}
+
 void gpr_mu_lock(gpr_mu* mutex) {
   static auto* const next = Next(&gpr_mu_lock, "gpr_mu_lock");
   next(mutex);
@@ -125,6 +140,14 @@ int gpr_cv_wait(gpr_cv* condition, gpr_mu* mutex, gpr_timespec deadline) {
 }
 
 }  // extern "C"
+
+// A call is done when all its callbacks have counted it down. The library's own counts unseen.
+void grpc::internal::ServerCallbackCall::ScheduleOnDone(bool inline_ondone) {
+  static auto* const next = Next<void(ServerCallbackCall*, bool)>(
+      nullptr, "_ZN4grpc8internal18ServerCallbackCall14ScheduleOnDoneEb");
+  Acquire(&callbacks_outstanding_);
+  next(this, inline_ondone);
+}
 
 // Of gRPC's headers, and so of both sides.
 namespace absl {
