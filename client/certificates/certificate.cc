@@ -2,6 +2,7 @@
 
 #include <arpa/inet.h>
 #include <fmt/chrono.h>
+#include <openssl/crypto.h>
 #include <openssl/err.h>
 #include <openssl/pem.h>
 
@@ -12,6 +13,12 @@
 
 namespace kvorum::tls {
 namespace {
+
+// OpenSSL frees its state at exit, when a thread of gRPC may still be setting up a connection
+// (grpc/grpc#38539). Only its first user can tell it not to, so this runs before main.
+[[gnu::constructor]] void KeepOpenSslAtExit() {
+  OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, nullptr);
+}
 
 std::string TextOf(const ASN1_STRING* string) {
   unsigned char* utf8 = nullptr;
