@@ -36,7 +36,7 @@ void AcknowledgingListener::OnApplied(const v1::Position& position) {
   if (on_change_) {
     on_change_();
   }
-  session_.SetApplied(position.offset());
+  session_.SetAppliedPosition(position);
 }
 
 }  // namespace kvorum::client

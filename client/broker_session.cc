@@ -120,16 +120,31 @@ void BrokerSession::EndThread() {
   }
 }
 
-void BrokerSession::SetApplied(int64_t offset) {
+void BrokerSession::SetAppliedPosition(const v1::Position& position) {
+  NoteApplied(position.offset(), position.generation());
+}
+
+void BrokerSession::SetApplied(int64_t offset) { NoteApplied(offset, std::nullopt); }
+
+// REQUIRES: mutex_ held.
+int64_t BrokerSession::OffsetToReport() const {
+  const bool is_of_this_log =
+      !applied_generation_.has_value() || *applied_generation_ == cluster_generation_;
+  return is_of_this_log ? applied_offset_ : 0;
+}
+
+void BrokerSession::NoteApplied(int64_t offset, std::optional<uint64_t> generation) {
   {
     const std::lock_guard<std::mutex> lock(mutex_);
-    const int64_t before = std::exchange(applied_offset_, offset);
-    if (rejected_.has_value() && offset > std::max(before, rejected_->offset())) {
+    if (rejected_.has_value() && offset > std::max(applied_offset_, rejected_->offset())) {
       rejected_.reset();
     }
+    const int64_t before = OffsetToReport();
+    applied_offset_ = offset;
+    applied_generation_ = generation;
     // The broker's epoch is the offset of its registration: having applied that is what unfences
     // it, so the news must not wait for the next beat.
-    if (status_.epoch >= 0 && before <= status_.epoch && offset > status_.epoch) {
+    if (status_.epoch >= 0 && before <= status_.epoch && OffsetToReport() > status_.epoch) {
       heartbeat_now_ = true;
     }
   }
@@ -163,9 +178,10 @@ bool BrokerSession::HasUntoldRejection() const {
   return rejected_.has_value() && !rejection_told_in_.has_value() && status_.epoch >= 0;
 }
 
-// A controller keeps rejections in memory only, so another one has to be told. REQUIRES: mutex_
-// held.
+// REQUIRES: mutex_ held.
 void BrokerSession::NoteController(const v1::ResponseHeader& header) {
+  cluster_generation_ = header.committed().generation();
+  // A controller keeps rejections in memory only, so another one has to be told.
   if (rejection_told_in_.has_value() && *rejection_told_in_ != header.leader_epoch()) {
     rejection_told_in_.reset();
   }
@@ -217,6 +233,7 @@ bool BrokerSession::Register() {
         status_.last_error.clear();
         ++status_.registration_count;
         rejection_told_in_.reset();  // by the incarnation before, which is forgotten
+        NoteController(response->header());
       }
       fenced_interval_ = options_.fenced_interval;
       next_heartbeat_ = Clock::now();
@@ -244,7 +261,7 @@ bool BrokerSession::Register() {
 std::optional<BrokerSession::Clock::time_point> BrokerSession::AcknowledgeTime() const {
   // While fenced, heartbeats come fast and carry the offset themselves. A lower offset is news,
   // too: a recovered cluster may have lost its last commits.
-  const bool news = !status_.fenced && applied_offset_ != status_.acknowledged_offset;
+  const bool news = !status_.fenced && OffsetToReport() != status_.acknowledged_offset;
   const bool rejects = rejected_.has_value() && !rejection_told_in_.has_value();
   return news || rejects ? std::optional(next_acknowledge_) : std::nullopt;
 }
@@ -304,7 +321,7 @@ void BrokerSession::Heartbeat() {
     const std::lock_guard<std::mutex> lock(mutex_);
     heartbeat_now_ = false;
     request.set_broker_epoch(status_.epoch);
-    request.set_applied_offset(applied_offset_);
+    request.set_applied_offset(OffsetToReport());
   }
   // From the start of the call: a slow answer must not stretch the distance between beats.
   const Clock::time_point sent = Clock::now();
@@ -360,7 +377,7 @@ void BrokerSession::Acknowledge() {
   {
     const std::lock_guard<std::mutex> lock(mutex_);
     request.set_broker_epoch(status_.epoch);
-    request.set_applied_offset(applied_offset_);
+    request.set_applied_offset(OffsetToReport());
     if (rejected_.has_value()) {
       *request.mutable_rejected() = *rejected_;
     }
@@ -395,7 +412,7 @@ void BrokerSession::SayGoodbye() {
       return;
     }
     request.set_broker_epoch(status_.epoch);
-    request.set_applied_offset(applied_offset_);
+    request.set_applied_offset(OffsetToReport());
   }
   const Clock::time_point deadline = Clock::now() + options_.shutdown_timeout;
   while (true) {

@@ -73,7 +73,10 @@ class BrokerSession {
   // and ends the thread.
   void Stop();
 
-  // The broker has applied everything below `offset`. Cheap: reported by the session's thread.
+  // The broker has applied everything below `position`. Cheap: reported by the session's thread.
+  // It is reported as 0 while the cluster has another generation, whose log it says nothing of.
+  void SetAppliedPosition(const v1::Position& position);
+  // The same with an offset alone, which is reported whatever the generation.
   void SetApplied(int64_t offset);
   // The broker could not apply the record at `offset`. Told with an acknowledgement at once, and
   // again to each controller that takes over, which knows nothing of it; until more is applied.
@@ -87,6 +90,8 @@ class BrokerSession {
   using Clock = std::chrono::steady_clock;
   enum class Work { kStop, kHeartbeat, kAcknowledge };
 
+  void NoteApplied(int64_t offset, std::optional<uint64_t> generation);
+  int64_t OffsetToReport() const;
   void Run();
   bool Register();
   v1::RegisterBrokerRequest MakeRegistration() const;
@@ -125,6 +130,8 @@ class BrokerSession {
   bool stopping_ = false;
   bool heartbeat_now_ = false;
   int64_t applied_offset_ = 0;
+  std::optional<uint64_t> applied_generation_;
+  uint64_t cluster_generation_ = 0;  // by the last answer
   std::optional<v1::AcknowledgeMetadataRequest::Rejected> rejected_;
   std::optional<int32_t> rejection_told_in_;  // the leader epoch; absent: it is yet to be told
   BrokerSessionStatus status_;

@@ -65,7 +65,7 @@ class DemoListener : public MetadataListener {
     cache_.OnSnapshotEnd(position);
     Print(fmt::format("{} {} snapshot records={}", position.offset(), position.epoch(),
                       std::exchange(snapshot_record_count_, 0)));
-    OnApplied(position.offset());
+    OnApplied(position);
   }
   std::optional<ApplyError> OnCommit(const CommittedRecords& commit) override {
     std::optional<ApplyError> error = Refused(cache_.OnCommit(commit));
@@ -76,12 +76,12 @@ class DemoListener : public MetadataListener {
     for (const v1::MetadataRecord& record : commit.records) {
       Print(fmt::format("{} {} {}", offset++, commit.to.epoch(), RecordText(record)));
     }
-    OnApplied(commit.to.offset());
+    OnApplied(commit.to);
     return std::nullopt;
   }
   void OnBookmark(const v1::Bookmark& bookmark) override {
     cache_.OnBookmark(bookmark);
-    OnApplied(bookmark.position().offset());
+    OnApplied(bookmark.position());
   }
 
  private:
@@ -91,8 +91,8 @@ class DemoListener : public MetadataListener {
     }
     return error;
   }
-  void OnApplied(int64_t offset) {
-    session_.SetApplied(offset);
+  void OnApplied(const v1::Position& position) {
+    session_.SetAppliedPosition(position);
     change_count_.fetch_add(1);
   }
   void Print(const std::string& line) const {

@@ -16,6 +16,7 @@ using testing::Eventually;
 using testing::FakeController;
 
 constexpr int64_t kEpoch = 100;
+constexpr uint64_t kClusterGeneration = 5;
 
 // Registers brokers, and unfences one that has applied its registration, as a controller does.
 class BrokerSessionTest : public ::testing::Test {
@@ -26,6 +27,7 @@ class BrokerSessionTest : public ::testing::Test {
       const std::lock_guard<std::mutex> lock(mutex_);
       incarnations_.insert(request.incarnation_id());
       response.set_broker_epoch(kEpoch + static_cast<int64_t>(incarnations_.size()));
+      FillHeader(*response.mutable_header());
       return grpc::Status::OK;
     };
     server_.on_heartbeat = [this](const v1::HeartbeatRequest& request,
@@ -39,13 +41,13 @@ class BrokerSessionTest : public ::testing::Test {
       response.set_is_fenced(!caught_up || request.want_shutdown());
       response.set_should_shutdown(request.want_shutdown());
       said_goodbye_ = request.want_shutdown();
-      response.mutable_header()->set_leader_epoch(leader_epoch_);
+      FillHeader(*response.mutable_header());
       return grpc::Status::OK;
     };
     server_.on_acknowledge = [this](const v1::AcknowledgeMetadataRequest& request,
                                     v1::AcknowledgeMetadataResponse& response) {
       const std::lock_guard<std::mutex> lock(mutex_);
-      response.mutable_header()->set_leader_epoch(leader_epoch_);
+      FillHeader(*response.mutable_header());
       if (request.has_rejected()) {
         rejection_ = request.rejected().message();
         rejected_in_.push_back(leader_epoch_);
@@ -56,6 +58,12 @@ class BrokerSessionTest : public ::testing::Test {
     options_.heartbeat_interval = std::chrono::hours(1);
     options_.fenced_interval = milliseconds(10);
     options_.acknowledge_interval = milliseconds(10);
+  }
+
+  // REQUIRES: mutex_ held.
+  void FillHeader(v1::ResponseHeader& header) const {
+    header.set_leader_epoch(leader_epoch_);
+    header.mutable_committed()->set_generation(kClusterGeneration);
   }
 
   // What the controller has seen. Under the lock also where nothing can be running any more: the
@@ -113,6 +121,25 @@ TEST_F(BrokerSessionTest, IsUnfencedAsSoonAsItHasAppliedItsRegistration) {
   EXPECT_TRUE(session.is_fenced());
   session.SetApplied(kEpoch + 2);
   EXPECT_TRUE(Eventually([&] { return !session.is_fenced(); }));
+  session.Stop();
+}
+
+TEST_F(BrokerSessionTest, APositionFromBeforeARestoreDoesNotUnfence) {
+  BrokerSession session(client_, options_);
+  v1::Position position;
+  position.set_generation(kClusterGeneration - 1);
+  position.set_offset(kEpoch + 500);
+  session.SetAppliedPosition(position);
+  session.Start();
+  ASSERT_TRUE(Eventually([&] { return session.status().heartbeat_count > 0; }));
+  EXPECT_EQ(session.status().acknowledged_offset, 0);
+  EXPECT_TRUE(session.is_fenced());
+
+  position.set_generation(kClusterGeneration);
+  position.set_offset(kEpoch + 2);
+  session.SetAppliedPosition(position);
+  EXPECT_TRUE(Eventually([&] { return !session.is_fenced(); }));
+  EXPECT_EQ(session.status().acknowledged_offset, kEpoch + 2);
   session.Stop();
 }
 
