@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "kvorum/v1/access.pb.h"
+#include "kvorum/v1/schema_lists.h"
 #include "tests/integration/raw_call.h"
 #include "tests/integration/test_util.h"
 #include "tests/support/test_authority.h"
@@ -95,7 +96,10 @@ const std::map<std::string, Row> kAccessTable = {
 
 // The methods of all services but those between controllers, and the stream, which others test.
 std::set<std::string> MethodsForClients() {
-  std::set<std::string> methods;
+  // The schema's list brings in a service that the table does not know yet.
+#define KVORUM_METHOD_NAME(service, method, message) #service "/" #method,
+  std::set<std::string> methods = {KVORUM_CLIENT_METHODS(KVORUM_METHOD_NAME)};
+#undef KVORUM_METHOD_NAME
   const pb::DescriptorPool& pool = *pb::DescriptorPool::generated_pool();
   for (const auto& [known, row] : kAccessTable) {
     const std::string service = known.substr(0, known.find('/'));
