@@ -21,19 +21,20 @@ failed=()
 for preset in "${presets[@]}"; do
   cmake --preset "$preset" >/dev/null
   cmake --build --preset "$preset" --parallel "${JOBS:-2}" --target tested
-  # Left out: a program of strangers, built without sanitizers; a second's limit for a failover; a
-  # wall clock that is loaded before the sanitizer, which must come first.
-  leave_out='install_consumer_test|failover_time_test|ClientClockTest'
+  # Left out: a program of strangers, built without sanitizers; a second's limit for a failover.
+  leave_out='install_consumer_test|failover_time_test'
   labels='slow|lint'
   unset GTEST_FILTER
   if [[ $preset == tsan ]]; then
     labels+='|sim'  # a simulated cluster is one thread
+    leave_out+='|ClientClockTest'  # its wall clock takes the place of tsan_grpc in LD_PRELOAD
     # Starts threads in a fork of a process that has some, which this sanitizer does not survive.
     export GTEST_FILTER=-FullDiskTest.AStartEndsWithASentenceIfThereIsNoRoom
   fi
   log="log_path=$reports/$preset"
   # All is slow, so a wait that ran out is tried again; a report fails the run all the same.
-  ASAN_OPTIONS=$log UBSAN_OPTIONS=$log:print_stacktrace=1 TSAN_OPTIONS=$log \
+  # Tests that set a wall clock load it before the sanitizer, which does no harm: it has no malloc.
+  ASAN_OPTIONS=$log:verify_asan_link_order=0 UBSAN_OPTIONS=$log:print_stacktrace=1 TSAN_OPTIONS=$log \
     ctest --preset "$preset" --label-exclude "$labels" --exclude-regex "$leave_out" --parallel 2 \
       --repeat until-pass:2 "$@" ||
     failed+=("tests under $preset")
