@@ -36,7 +36,7 @@ MISTAKES = {
     "applies-part-early": ["copy"],
     "merges-snapshot": ["copy"],
     "trusts-hello": ["whole-snapshots", "true-offsets", "copy"],
-    "keeps-old-generation": ["new-generation"],
+    "keeps-old-generation": ["new-generation", "resubscribes"],
     "stops-at-go-away": ["go-away"],
     "waits-in-silence": ["silence"],
     "stops-acknowledging": ["acknowledges", "reset"],
