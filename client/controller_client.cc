@@ -539,14 +539,26 @@ Result<v1::DescribeQuorumResponse> ControllerClient::DescribeQuorumOfLeader(
   while (answer.ok() && answer->header().leader_id() != answer->header().node_id() &&
          TimePoint::Steady::now() < deadline) {
     // Whoever answers says who it is, by which the next one to ask is another.
-    const std::string endpoint =
+    std::string endpoint =
         endpoints_->Locate(answer->header().leader_id(), AdvertisedLeader(*answer));
-    if (endpoint.empty() || !asked.insert(endpoint).second) {
-      break;
+    if (endpoint.empty() || asked.contains(endpoint)) {
+      // A node that is cut off, or has only just joined, knows no leader while the others do.
+      const std::vector<std::string>& others = endpoints_->configured();
+      const auto other = std::find_if(others.begin(), others.end(),
+                                      [&](const std::string& e) { return !asked.contains(e); });
+      if (other == others.end()) {
+        break;
+      }
+      endpoint = *other;
     }
+    asked.insert(endpoint);
+    const auto left =
+        std::chrono::ceil<std::chrono::milliseconds>(deadline - TimePoint::Steady::now());
     Result<v1::DescribeQuorumResponse> next =
-        DescribeQuorum({}, {std::min(timeout, kNodeTimeout), endpoint});
-    answer = next.ok() ? std::move(next) : std::move(answer);
+        DescribeQuorum({}, {std::min(left, kNodeTimeout), endpoint});
+    if (next.ok() && next->voters_size() > 0) {
+      answer = std::move(next);
+    }
   }
   return answer;
 }

@@ -74,8 +74,6 @@ auto ConnectionValues(Context& context) {
 
 // Verbs of `quorum` that change it.
 void AddQuorumChangeCommands(CLI::App& quorum, CommandContext& context);
-// The leader's answer where it can be had: only it knows the replicas' progress.
-Result<v1::DescribeQuorumResponse> DescribeLeader(const CommandContext& context);
 // The first `limit` of them.
 Result<v1::ListBrokersResponse> ListBrokers(const CommandContext& context, int limit);
 Result<v1::ListEntriesResponse> ListEntries(const CommandContext& context,

@@ -7,10 +7,6 @@
 
 namespace kvorum::client::cli {
 
-Result<v1::DescribeQuorumResponse> DescribeLeader(const CommandContext& context) {
-  return context.client->DescribeQuorumOfLeader();
-}
-
 namespace {
 
 std::string ControllerEndpoint(const v1::ReplicaStatus& replica) {

@@ -26,6 +26,21 @@ void PrintQuorum(const CommandContext& context, const std::string& what,
   table.Print(context.out);
 }
 
+Result<v1::DescribeQuorumResponse> AskLeader(const CommandContext& context) {
+  Result<v1::DescribeQuorumResponse> quorum = context.client->DescribeQuorumOfLeader();
+  if (quorum.ok() && quorum->header().node_id() != quorum->header().leader_id()) {
+    CallError error = LocalError(
+        grpc::StatusCode::UNAVAILABLE,
+        Format("no leader answers: of {} voters a majority must run before the quorum can be "
+               "changed. If the disks of a majority are gone for good, `kvorumd recover inspect` "
+               "shows what the others hold",
+               quorum->voters_size()));
+    error.reason = v1::LEADER_NOT_AVAILABLE;
+    return error;
+  }
+  return quorum;
+}
+
 namespace {
 
 using Clock = std::chrono::steady_clock;
@@ -88,14 +103,13 @@ Result<Response> AskUntilDone(const CommandContext& context, const Call& call,
   int dials_left = 4;
   std::string shown;
   while (true) {
-    const Result<v1::DescribeQuorumResponse> quorum = DescribeLeader(context);
-    if (!quorum.ok()) {
-      return quorum.error();
-    }
+    const Result<v1::DescribeQuorumResponse> quorum = AskLeader(context);
     const auto left = std::chrono::duration_cast<milliseconds>(deadline - Clock::now());
     // Where the leader has just answered, whatever address it names.
-    Result<Response> answer =
-        call(*quorum, CallOptions{std::max(left, milliseconds(1)), context.endpoints->Preferred()});
+    Result<Response> answer = quorum.ok()
+                                  ? call(*quorum, CallOptions{std::max(left, milliseconds(1)),
+                                                              context.endpoints->Preferred()})
+                                  : quorum.error();
     if (answer.ok() || Clock::now() + kLook >= deadline) {
       return answer;
     }
@@ -103,7 +117,9 @@ Result<Response> AskUntilDone(const CommandContext& context, const Call& call,
     if (is_unreachable ? --dials_left == 0 : !IsWorthWaiting(answer.error())) {
       return answer;
     }
-    if (const std::string text = progress(*quorum, answer.error()); text != shown) {
+    const std::string text =
+        quorum.ok() ? progress(*quorum, answer.error()) : "waiting: no leader answers";
+    if (text != shown) {
       context.err << text << "\n";
       shown = text;
     }

@@ -15,6 +15,10 @@ struct VoterArgs {
   bool yes = false;
 };
 
+// The leader's own answer, or LEADER_NOT_AVAILABLE: no other node knows who is heard, and its
+// voters may be out of date.
+Result<v1::DescribeQuorumResponse> AskLeader(const CommandContext& context);
+
 // Ask the leader for the change, again while it is only a matter of time, until it is committed.
 Result<v1::AddVoterResponse> AddVoter(const CommandContext& context, const VoterArgs& args);
 Result<v1::RemoveVoterResponse> RemoveVoter(const CommandContext& context, const VoterArgs& args);

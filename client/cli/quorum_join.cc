@@ -24,8 +24,13 @@ constexpr milliseconds kCaughtUpLately{2'000};
 constexpr milliseconds kLookPause{200};
 // For one controller to say who it is, where several may be the one.
 constexpr milliseconds kWhoTimeout{2'000};
+// For a controller to listen that has just been started, or told its cluster.
+constexpr milliseconds kStartPatience{5'000};
 
 constexpr char kGoesOn[] = ". Run the same command again: it goes on where it stopped";
+constexpr char kStartOthers[] =
+    ". Start the others first; if their disks are gone for good, `kvorumd recover inspect` shows "
+    "what is left";
 
 struct JoinArgs {
   VoterArgs voter;
@@ -47,22 +52,6 @@ CallError Objection(std::string message) {
 std::string EndpointText(const v1::Endpoint& endpoint) {
   const bool is_v6 = endpoint.host().find(':') != std::string::npos;
   return Format("{}{}{}:{}", is_v6 ? "[" : "", endpoint.host(), is_v6 ? "]" : "", endpoint.port());
-}
-
-// The leader's own answer: nobody else knows who is heard.
-Result<v1::DescribeQuorumResponse> AskLeader(const CommandContext& context) {
-  Result<v1::DescribeQuorumResponse> quorum = DescribeLeader(context);
-  if (quorum.ok() && quorum->header().node_id() != quorum->header().leader_id()) {
-    CallError error = LocalError(
-        grpc::StatusCode::UNAVAILABLE,
-        Format("no leader answers: of {} voters a majority must run before one can be "
-               "replaced or added. If the disks of a majority are gone for good, `kvorumd "
-               "recover inspect` shows what the others hold",
-               quorum->voters_size()));
-    error.reason = v1::LEADER_NOT_AVAILABLE;
-    return error;
-  }
-  return quorum;
 }
 
 template <typename Replicas>
@@ -99,13 +88,21 @@ std::vector<std::string> PlacesOf(const CommandContext& context,
   return places;
 }
 
-Result<Newcomer> FindNewcomer(const CommandContext& context,
-                              const v1::DescribeQuorumResponse& quorum, const JoinArgs& args) {
+// A listener that closes cancels the calls that it has.
+bool IsSilence(const CallError& error) {
+  return error.code == grpc::StatusCode::UNAVAILABLE || error.code == grpc::StatusCode::CANCELLED;
+}
+
+// Asks each place once. Sets `is_somebody_silent` when one of them does not answer.
+Result<Newcomer> LookForNewcomer(const CommandContext& context,
+                                 const v1::DescribeQuorumResponse& quorum, const JoinArgs& args,
+                                 bool& is_somebody_silent) {
   const int32_t node_id = args.voter.node_id;
   if (!args.at.empty()) {
     auto state = AskNode(context, args.at, &v1::ClusterService::Stub::DescribeNode,
                          v1::DescribeNodeRequest(), context.timeout);
     if (!state.ok()) {
+      is_somebody_silent = IsSilence(state.error());
       return state.error();
     }
     if (state->self().node_id() != node_id) {
@@ -120,11 +117,31 @@ Result<Newcomer> FindNewcomer(const CommandContext& context,
     if (state.ok() && state->self().node_id() == node_id) {
       return Newcomer{endpoint, *std::move(state)};
     }
+    is_somebody_silent = is_somebody_silent || (!state.ok() && IsSilence(state.error()));
   }
   return Objection(Format(
       "no controller is found that says it is node {0}: start it on its empty disk (`kvorumd run "
       "--node-id {0} …`; it waits there), and say where with --at host:port of its client-listener",
       node_id));
+}
+
+// Looks again while a place is silent: a controller does not listen between its start and its wait
+// for a cluster, nor between that wait and its service.
+Result<Newcomer> FindNewcomer(const CommandContext& context,
+                              const v1::DescribeQuorumResponse& quorum, const JoinArgs& args) {
+  const auto deadline = SteadyClock::now() + std::min(context.timeout / 2, kStartPatience);
+  for (bool is_first = true;; is_first = false) {
+    bool is_somebody_silent = false;
+    Result<Newcomer> newcomer = LookForNewcomer(context, quorum, args, is_somebody_silent);
+    const auto next = SteadyClock::now() + kLookPause;
+    if (newcomer.ok() || !is_somebody_silent || next >= deadline) {
+      return newcomer;
+    }
+    if (is_first) {
+      context.err << Format("waiting: node {} does not answer yet\n", args.voter.node_id);
+    }
+    context.endpoints->Pause(next);
+  }
 }
 
 // Tells a controller that waits on an empty directory what it belongs to.
@@ -188,6 +205,20 @@ std::optional<CallError> AwaitCaughtUp(const CommandContext& context, const Newc
   }
 }
 
+// Has the leader prove a majority now, by a linearizable read: its check of a removal counts a
+// voter that died a moment ago as heard.
+std::optional<CallError> ConfirmMajority(const CommandContext& context) {
+  const auto read = context.client->DescribeFeatures(
+      {}, CallOptions{context.timeout, context.endpoints->Preferred()});
+  if (read.ok()) {
+    return std::nullopt;
+  }
+  CallError error = read.error();
+  error.message += ". No majority confirms the leader, and nothing was changed";
+  error.message += kStartOthers;
+  return error;
+}
+
 // The disk that is given up: heard lately it is none that is lost, and without it the others must
 // be enough.
 std::optional<CallError> CheckLost(const CommandContext& context, const v1::ReplicaStatus& lost,
@@ -204,13 +235,11 @@ std::optional<CallError> CheckLost(const CommandContext& context, const v1::Repl
   check.dry_run = true;
   const Result<v1::RemoveVoterResponse> answer = RemoveVoter(context, check);
   if (answer.ok()) {
-    return std::nullopt;
+    return ConfirmMajority(context);
   }
   CallError error = answer.error();
   if (error.reason == v1::QUORUM_AT_RISK) {
-    error.message +=
-        ". Start the others first; if their disks are gone for good, `kvorumd recover inspect` "
-        "shows what is left";
+    error.message += kStartOthers;
   }
   return error;
 }

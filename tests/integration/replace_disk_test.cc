@@ -200,13 +200,53 @@ TEST(ForgottenDiskTest, OneCommandReplacesItToo) {
   ExpectHolds(ListAll(*cluster.MakeClient(kPatience)), load, "forgotten/");
 }
 
+TEST_F(ReplaceDiskTest, WaitsForAControllerThatDoesNotListenYet) {
+  ASSERT_NO_FATAL_FAILURE(Begin(3));
+  const int lost = (cluster_.WaitForLeader() + 1) % 3;
+  cluster_.Kill(lost);
+  std::filesystem::remove_all(cluster_.data_dir(lost));
+  const TemporaryDirectory scratch("replace");
+  const std::string log = scratch.path() + "/output";
+  Process replace({Cluster::BinaryPath("kvorumctl"), "--endpoints", cluster_.endpoints(),
+                   "--timeout", "20s", "quorum", "replace-disk", std::to_string(lost + 1), "--yes"},
+                  log);
+  ASSERT_TRUE(Eventually([&] { return Contains(ReadFile(log), "does not answer yet"); }))
+      << ReadFile(log);
+  cluster_.Start(lost);
+  EXPECT_EQ(replace.Wait(), 0) << ReadFile(log) << cluster_.ReadLog(lost);
+}
+
+TEST_F(ReplaceDiskTest, AFirstEndpointThatKnowsNoLeaderIsNotBelieved) {
+  ASSERT_NO_FATAL_FAILURE(Begin(3));
+  const int leader = cluster_.WaitForLeader();
+  const int lost = (leader + 1) % 3;
+  ASSERT_NO_FATAL_FAILURE(LoseDisk(lost));
+  v1::JoinRequest astray = JoinRequestOf(leader);
+  astray.mutable_controllers(0)->set_port(FreePorts(1).front());
+  ASSERT_TRUE(Join(lost, astray).status.ok());
+  ASSERT_TRUE(Eventually([&] { return cluster_.Describe(lost).has_value(); }));
+  const CommandResult removed =
+      Kvorumctl({"quorum", "remove-voter", std::to_string(lost + 1), "--yes"},
+                cluster_.endpoint(lost) + "," + cluster_.endpoint(leader));
+  EXPECT_EQ(removed.exit_code, 0) << removed.output;
+}
+
+// The survivor leads, and takes the one that has just died for alive.
 TEST_F(ReplaceDiskTest, WithoutAMajorityNothingIsChanged) {
   ASSERT_NO_FATAL_FAILURE(Begin(3));
-  ASSERT_NO_FATAL_FAILURE(LoseDisk(0));
-  cluster_.Kill(1);
-  const CommandResult refused = Quorum("replace-disk", 0, {"--yes"});
+  WriteLoad load(cluster_, 1, "majority/");
+  ASSERT_TRUE(load.AwaitMore(10));
+  load.Stop();
+  const int leader = cluster_.WaitForLeader();
+  const int lost = (leader + 1) % 3;
+  ASSERT_NO_FATAL_FAILURE(LoseDisk(lost));
+  cluster_.Kill((leader + 2) % 3);
+  const CommandResult refused =
+      RunCommand({Cluster::BinaryPath("kvorumctl"), "--endpoints", cluster_.endpoints(),
+                  "--timeout", "3s", "quorum", "replace-disk", std::to_string(lost + 1), "--yes"});
   EXPECT_NE(refused.exit_code, 0) << refused.output;
-  EXPECT_FALSE(DescribeNode(0)->initialized());
+  EXPECT_THAT(refused.output, HasSubstr("recover inspect"));
+  EXPECT_FALSE(DescribeNode(lost)->initialized());
 }
 
 TEST_F(ReplaceDiskTest, JoinRefusesWhatCanNotBe) {
