@@ -1,11 +1,11 @@
 #!/usr/bin/env python3
 """Brings back each known bug of mutants.txt and runs the simulator until it notices.
 
-    cmake --preset mutants && cmake --build --preset mutants --target kvorum_sim storage_test raft_protocol_test controller_test birth_test
+    cmake --preset mutants && cmake --build --preset mutants --target kvorum_sim storage_test raft_protocol_test controller_test birth_test publish_test
     tests/sim/mutants.py [--bin build/mutants/bin] [--seeds 2000] [NAME ...]
 
 Prints a table: bug, what is broken, who caught it, after how many runs. Exits 1 if one was missed.
-A bug that only a real disk can show names a directed test, which must fail with it and pass without.
+A bug that no simulated run shows names a directed test, which must fail with it and pass without.
 """
 
 import argparse
