@@ -134,11 +134,33 @@ struct Field {
   std::string_view bytes;
 };
 
+constexpr uint32_t kWireTypeBits = 7;
+constexpr uint32_t kLengthDelimited = 2;
+
+// Takes the field at the front of `rest` if it is whole and its tag and length are a byte each, as
+// those of partitions are: it takes less time than to make a stream.
+std::optional<Field> TakeShortField(std::string_view& rest) {
+  constexpr size_t kHeadBytes = 2;
+  if (rest.size() < kHeadBytes) {
+    return std::nullopt;
+  }
+  const uint32_t tag = static_cast<uint8_t>(rest[0]);
+  const uint32_t length = static_cast<uint8_t>(rest[1]);
+  if ((tag | length) >= 0x80 || tag >> 3 == 0 || (tag & kWireTypeBits) != kLengthDelimited ||
+      kHeadBytes + length > rest.size()) {
+    return std::nullopt;
+  }
+  const Field field{tag, rest.substr(kHeadBytes, length)};
+  rest.remove_prefix(kHeadBytes + length);
+  return field;
+}
+
 // Takes the field at the front of `rest`; nullopt if there is none that is whole. Of a field of
 // another wire type only the tag is told.
 std::optional<Field> TakeField(std::string_view& rest) {
-  constexpr uint32_t kWireTypeBits = 7;
-  constexpr uint32_t kLengthDelimited = 2;
+  if (const std::optional<Field> field = TakeShortField(rest)) {
+    return field;
+  }
   google::protobuf::io::CodedInputStream in(reinterpret_cast<const uint8_t*>(rest.data()),
                                             static_cast<int>(rest.size()));
   Field field;

@@ -1,5 +1,7 @@
 #include "server/metadata/topics/partition.h"
 
+#include <array>
+
 #include "server/base/check.h"
 
 namespace kvorum {
@@ -8,12 +10,24 @@ namespace {
 constexpr uint8_t kIsRecovering = 1;
 constexpr uint8_t kHasMore = 2;  // eligible leaders, a reassignment or a last known leader
 
-void PutVarint(uint64_t value, std::string& out) {
-  for (; value >= 0x80; value >>= 7) {
-    out.push_back(static_cast<char>(value | 0x80));
+// Writes the numbers of a row. Not into a string, which would look for room before each byte.
+class RowWriter {
+ public:
+  void Put(uint64_t value) {
+    for (; value >= 0x80; value >>= 7) {
+      bytes_[size_++] = static_cast<char>(value | 0x80);
+    }
+    bytes_[size_++] = static_cast<char>(value);
   }
-  out.push_back(static_cast<char>(value));
-}
+  std::string Finish() const { return {bytes_.data(), size_}; }
+
+ private:
+  static constexpr size_t kMaxNumbers = kMaxReplicas + 10;  // all that EncodeRow puts
+  static constexpr size_t kMaxBytesOfNumber = 10;
+
+  std::array<char, kMaxNumbers * kMaxBytesOfNumber> bytes_;  // not set: most stay unused
+  size_t size_ = 0;
+};
 
 uint64_t TakeVarint(std::string_view& in) {
   uint64_t value = 0;
@@ -31,8 +45,12 @@ uint64_t TakeVarint(std::string_view& in) {
 // `part` as bits over `replicas`.
 uint64_t MaskOf(const BrokerList& part, const BrokerList& replicas) {
   uint64_t mask = 0;
-  for (size_t i = 0; i < replicas.size(); ++i) {
-    mask |= uint64_t{Contains(part, replicas[i])} << i;
+  uint64_t bit = 1;
+  for (const BrokerId replica : replicas) {
+    for (const BrokerId id : part) {
+      mask |= id == replica ? bit : 0;
+    }
+    bit <<= 1;
   }
   return mask;
 }
@@ -131,27 +149,27 @@ void Partition::ToRecord(const Uuid& topic_id, int32_t index, v1::PartitionRecor
 std::string EncodeRow(const Partition& partition) {
   const BrokerList& replicas = partition.replicas;
   KVORUM_CHECK(replicas.size() <= kMaxReplicas, "{} replicas", replicas.size());
-  std::string row;
-  PutVarint(replicas.size(), row);
+  RowWriter row;
+  row.Put(replicas.size());
   for (const BrokerId id : replicas) {
-    PutVarint(static_cast<uint32_t>(id.value()), row);
+    row.Put(static_cast<uint32_t>(id.value()));
   }
-  PutVarint(MaskOf(partition.isr, replicas), row);
-  PutVarint(PlaceOf(partition.leader, replicas), row);
-  PutVarint(static_cast<uint32_t>(partition.leader_epoch), row);
-  PutVarint(static_cast<uint32_t>(partition.partition_epoch), row);
+  row.Put(MaskOf(partition.isr, replicas));
+  row.Put(PlaceOf(partition.leader, replicas));
+  row.Put(static_cast<uint32_t>(partition.leader_epoch));
+  row.Put(static_cast<uint32_t>(partition.partition_epoch));
   const bool is_recovering =
       partition.leader_recovery_state == v1::LEADER_RECOVERY_STATE_RECOVERING;
   const bool has_more = !partition.elr.empty() || partition.is_reassigning() ||
                         partition.last_known_leader != kNoLeader;
-  PutVarint((is_recovering ? kIsRecovering : 0u) | (has_more ? kHasMore : 0u), row);
+  row.Put((is_recovering ? kIsRecovering : 0u) | (has_more ? kHasMore : 0u));
   if (has_more) {
-    PutVarint(MaskOf(partition.elr, replicas), row);
-    PutVarint(MaskOf(partition.adding, replicas), row);
-    PutVarint(MaskOf(partition.removing, replicas), row);
-    PutVarint(PlaceOf(partition.last_known_leader, replicas), row);
+    row.Put(MaskOf(partition.elr, replicas));
+    row.Put(MaskOf(partition.adding, replicas));
+    row.Put(MaskOf(partition.removing, replicas));
+    row.Put(PlaceOf(partition.last_known_leader, replicas));
   }
-  return row;
+  return row.Finish();
 }
 
 Partition DecodeRow(std::string_view row) {

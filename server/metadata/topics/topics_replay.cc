@@ -57,11 +57,11 @@ std::string_view FaultOf(const Partition& partition) {
   }
   for (const BrokerList* part :
        {&partition.isr, &partition.elr, &partition.adding, &partition.removing}) {
-    if (!IsSubsequence(*part, replicas)) {
+    if (!part->empty() && !IsSubsequence(*part, replicas)) {
       return "a list that is no part of its replicas";
     }
   }
-  if (!AreDisjoint(partition.isr, partition.elr)) {
+  if (!AreDisjoint(partition.elr, partition.isr)) {
     return "an eligible leader that is in sync";
   }
   if (partition.replicas.size() == partition.adding.size()) {
@@ -98,16 +98,6 @@ uint64_t HashOf(const Topic& topic, int32_t index, std::string_view row) {
   return Hash64(row, topic.hash_seed + static_cast<uint64_t>(index));
 }
 
-// What one partition adds to the load of a broker.
-BrokerLoad ShareOf(const Partition& partition, BrokerId broker) {
-  if (!Contains(partition.replicas, broker)) {
-    return BrokerLoad();
-  }
-  return {.replicas = 1,
-          .in_sync = Contains(partition.isr, broker) ? 1 : 0,
-          .leaders = partition.leader == broker ? 1 : 0};
-}
-
 // The topic that `record` speaks of.
 template <typename Record>
 Topic& CheckedFind(const Record& record, Offset offset, TopicsImage& image) {
@@ -126,55 +116,53 @@ struct PartitionStep {
   const Partition* after = nullptr;
 };
 
-void AddLoad(BrokerId broker, const BrokerLoad& before, const BrokerLoad& after,
-             TopicsImage& image) {
-  if (before == after) {
-    return;
-  }
+void AddLoad(BrokerId broker, const BrokerLoad& more, TopicsImage& image) {
   BrokerLoad* load = image.loads.FindMutable(broker);
   if (load == nullptr) {
-    image.loads.Insert(broker, after);
+    image.loads.Insert(broker, more);
     return;
   }
-  load->replicas += after.replicas - before.replicas;
-  load->in_sync += after.in_sync - before.in_sync;
-  load->leaders += after.leaders - before.leaders;
+  load->replicas += more.replicas;
+  load->in_sync += more.in_sync;
+  load->leaders += more.leaders;
   if (*load == BrokerLoad()) {
     image.loads.Erase(broker);
   }
 }
 
-void CountLoads(const PartitionStep& change, TopicsImage& image) {
-  static const Partition none;
-  const Partition& before = change.before == nullptr ? none : *change.before;
-  const Partition& after = change.after == nullptr ? none : *change.after;
-  for (const BrokerId id : after.replicas) {
-    AddLoad(id, ShareOf(before, id), ShareOf(after, id), image);
+// Adds what `partition` is to each of its replicas; with a `sign` of -1 takes it away.
+void AddLoads(const Partition& partition, int32_t sign, TopicsImage& image) {
+  for (const BrokerId id : partition.replicas) {
+    AddLoad(id,
+            {.replicas = sign,
+             .in_sync = Contains(partition.isr, id) ? sign : 0,
+             .leaders = partition.leader == id ? sign : 0},
+            image);
   }
-  for (const BrokerId id : before.replicas) {
-    if (!Contains(after.replicas, id)) {
-      AddLoad(id, ShareOf(before, id), BrokerLoad(), image);
+}
+
+// The same of a change that leaves the replicas as they are, as nearly all do.
+void MoveLoads(const Partition& before, const Partition& after, TopicsImage& image) {
+  const auto step = [](bool was, bool is) { return (is ? 1 : 0) - (was ? 1 : 0); };
+  for (const BrokerId id : after.replicas) {
+    const BrokerLoad more{.in_sync = step(Contains(before.isr, id), Contains(after.isr, id)),
+                          .leaders = step(before.leader == id, after.leader == id)};
+    if (more != BrokerLoad()) {
+      AddLoad(id, more, image);
     }
   }
 }
 
-void CountHosts(const Topic& topic, const PartitionStep& change, TopicsImage& image) {
-  const auto add = [&](const BrokerList& replicas, int32_t sign) {
-    for (const BrokerId id : replicas) {
-      const HostedTopic key{id, topic.id};
-      int32_t* count = image.hosted.FindMutable(key);
-      if (count == nullptr) {
-        image.hosted.Insert(key, sign);
-      } else if ((*count += sign) == 0) {
-        image.hosted.Erase(key);
-      }
+// Counts `partition` for the brokers that host it; with a `sign` of -1 not any more.
+void AddHosts(const Topic& topic, const Partition& partition, int32_t sign, TopicsImage& image) {
+  for (const BrokerId id : partition.replicas) {
+    const HostedTopic key{id, topic.id};
+    int32_t* count = image.hosted.FindMutable(key);
+    if (count == nullptr) {
+      image.hosted.Insert(key, sign);
+    } else if ((*count += sign) == 0) {
+      image.hosted.Erase(key);
     }
-  };
-  if (change.after != nullptr) {
-    add(change.after->replicas, 1);
-  }
-  if (change.before != nullptr) {
-    add(change.before->replicas, -1);
   }
 }
 
@@ -211,13 +199,21 @@ bool IsUncleanElection(const Partition& before, const Partition& after) {
 // counts, loads and indexes.
 void Count(Topic& topic, const PartitionStep& change, TopicsImage& image) {
   CountTraits(topic, change, image);
-  if (change.before == nullptr || change.after == nullptr ||
-      change.before->replicas != change.after->replicas) {
-    CountHosts(topic, change, image);
+  if (change.before != nullptr && change.after != nullptr &&
+      change.before->replicas == change.after->replicas) {
+    MoveLoads(*change.before, *change.after, image);
+    return;
   }
-  CountLoads(change, image);
-  image.partition_count += change.before == nullptr ? 1 : 0;
-  image.partition_count -= change.after == nullptr ? 1 : 0;
+  if (change.after != nullptr) {
+    AddHosts(topic, *change.after, 1, image);
+    AddLoads(*change.after, 1, image);
+    ++image.partition_count;
+  }
+  if (change.before != nullptr) {
+    AddHosts(topic, *change.before, -1, image);
+    AddLoads(*change.before, -1, image);
+    --image.partition_count;
+  }
 }
 
 // After what it follows from has changed: counts again who is at or below the minimum.

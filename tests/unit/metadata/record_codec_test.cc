@@ -37,6 +37,20 @@ TEST(RecordCodecTest, DecodesWhatItEncoded) {
   EXPECT_EQ((*decoded)[1].SerializeAsString(), records[1].SerializeAsString());
 }
 
+TEST(RecordCodecTest, ReadsLengthsOfOneAndTwoBytesAndRefusesWhatIsCut) {
+  for (size_t size = 100; size < 140; ++size) {
+    SCOPED_TRACE(size);
+    // The second is parsed into the first.
+    const std::string payload =
+        EncodeRecords({Entry("a", std::string(size, 'a')), Entry("b", std::string(size, 'b'))});
+    const auto decoded = DecodeRecords(payload);
+    ASSERT_TRUE(decoded.ok()) << decoded.status();
+    EXPECT_EQ(EncodeRecords(*decoded), payload);
+    EXPECT_FALSE(DecodeRecords(payload.substr(0, payload.size() - 1)).ok());
+    EXPECT_FALSE(DecodeRecords(payload.substr(0, payload.size() / 2 + 1)).ok());
+  }
+}
+
 TEST(RecordCodecTest, ARecordHoldsNothingOfTheOneBefore) {
   // One record is used for all that are visited.
   v1::MetadataRecord full;
