@@ -317,7 +317,8 @@ TEST_F(BootstrapTest, InitializeRefusesWhatCanNotBeAndChangesNothing) {
 TEST_F(BootstrapTest, TwoClustersAreNeverMixed) {
   Cluster other(QuietOptions());
   other.StartAll();
-  ASSERT_GE(other.WaitForLeader(), 0);
+  // Not a leader alone: two elect one while the third does not listen yet.
+  ASSERT_TRUE(AwaitConvergence(other).has_value());
   ASSERT_NO_FATAL_FAILURE(StartAllWaiting());
   const CommandResult mixed =
       Kvorumctl(cluster_.endpoint(0) + "," + cluster_.endpoint(1) + "," + other.endpoint(2),
@@ -325,6 +326,7 @@ TEST_F(BootstrapTest, TwoClustersAreNeverMixed) {
   EXPECT_EQ(mixed.exit_code, kConflict) << mixed.output;
   EXPECT_FALSE(DescribeSelf(0)->initialized());
   ASSERT_EQ(Init().exit_code, 0);
+  ASSERT_TRUE(AwaitConvergence(cluster_).has_value());
   const CommandResult both =
       Kvorumctl(cluster_.endpoint(0) + "," + other.endpoint(2), {"cluster", "init"});
   EXPECT_EQ(both.exit_code, kConflict) << both.output;
