@@ -7,6 +7,7 @@
 
 #include "client/cli/cli.h"
 #include "client/cli/input.h"
+#include "client/cli/json_error.h"
 
 namespace kvorum::client::cli {
 namespace {
@@ -33,7 +34,7 @@ ExitCode Commit(const CommandContext& context, const CommitArgs& args) {
   const auto parsed = google::protobuf::util::JsonStringToMessage(*text.value, &request, options);
   if (!parsed.ok()) {
     context.err << Format("error: {} is no CommitRequest in protobuf JSON: {}\n", args.file,
-                          parsed.message().ToString());
+                          ExplainJsonError(parsed, *text.value));
     return ExitCode::kUsage;
   }
   request.mutable_options()->MergeFrom(context.MakeWriteOptions());

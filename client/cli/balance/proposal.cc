@@ -10,6 +10,7 @@
 
 #include "client/cli/balance/balancer.h"
 #include "client/cli/input.h"
+#include "client/cli/json_error.h"
 
 namespace kvorum::client::cli {
 namespace {
@@ -209,8 +210,8 @@ Reading<std::vector<std::string>> ReadProposedMoves(const std::string& path) {
     }
     return {std::move(moves), ""};
   } catch (const nlohmann::json::exception& error) {
-    return {std::nullopt,
-            fmt::format("{} is not what --propose -o json prints: {}", path, error.what())};
+    return {std::nullopt, fmt::format("{} is not what --propose -o json prints: {}", path,
+                                      ExplainJsonError(error))};
   }
 }
 

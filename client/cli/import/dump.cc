@@ -9,7 +9,7 @@
 #include <stdexcept>
 
 #include "absl/strings/escaping.h"
-#include "client/text/utf8.h"
+#include "client/cli/json_error.h"
 
 namespace kvorum::client::cli {
 namespace {
@@ -22,13 +22,11 @@ void RefuseDumpIf(bool is_wrong, const char* why) {
 }
 
 Reading<ForeignDump> TryReading(ForeignDump (*read)(std::string_view), std::string_view text) {
-  constexpr size_t kMaxCauseBytes =
-      200;  // the library quotes the token, which may be a whole value
   try {
     return {read(text), ""};
   } catch (const nlohmann::json::exception& error) {
-    return {std::nullopt, fmt::format("it is not etcdctl's JSON, or cut off: {}",
-                                      CutText(error.what(), kMaxCauseBytes))};
+    return {std::nullopt,
+            fmt::format("it is not etcdctl's JSON, or cut off: {}", ExplainJsonError(error))};
   } catch (const std::invalid_argument& error) {
     return {std::nullopt, error.what()};
   }

@@ -10,6 +10,7 @@
 
 #include "absl/strings/ascii.h"
 #include "client/cli/input.h"
+#include "client/cli/json_error.h"
 #include "client/cli/whole_file.h"
 #include "client/text/utf8.h"
 
@@ -69,7 +70,7 @@ Reading<ContextsFile> ReadContexts(const CommandContext& context) {
     file.current = json.value("current", "");
     json.at("contexts").get_to(file.contexts);
   } catch (const nlohmann::json::exception& error) {
-    return {std::nullopt, fmt::format("{}: {}", path, error.what())};
+    return {std::nullopt, fmt::format("{}: {}", path, ExplainJsonError(error))};
   }
   for (const auto& [name, values] : file.contexts) {
     if (const std::string fault = FindContextFault(name, values, context); !fault.empty()) {

@@ -18,6 +18,7 @@ namespace {
 using client::testing::FakeController;
 using ::testing::ElementsAre;
 using ::testing::HasSubstr;
+using ::testing::Not;
 
 std::string Saved(const std::string& name, std::string_view bytes) {
   const std::string path = ::testing::TempDir() + "/kvorum_input_" + name;
@@ -85,6 +86,49 @@ TEST_F(InputTest, OptionsAndVariablesAreSpelledInManyWays) {
   unsetenv("KVORUM_TIMEOUT");
   EXPECT_EQ(result.err, "");
   EXPECT_EQ(value_, "from a variable");
+}
+
+TEST_F(InputTest, JsonThatIsWrongIsRefusedWithItsPlaceOnOneShortLine) {
+  const std::string long_text(100'000, 'x');
+  const std::pair<std::string, std::string> files[] = {
+      {"{\"operations\": [\r\n{}\r\n{}]}", "line 3, column 1"},
+      {"// why\n{}", "line 1, column 1"},
+      {"{\n“operations”: []}", "line 2, column 1"},
+      {"{}\n{}\n", "line 2, column 1"},
+      {"", "end of input"},
+      {"{\"operations\":\n\"" + long_text, "missing closing quote"},
+      {"{\"operations\":\n\"\x1b[2J", "line 2"},
+      {std::string(100'000, '['), "line 1"},
+  };
+  const std::vector<std::string> commands[] = {{"commit"}, {"partition", "reassign"}};
+  for (const auto& [bytes, place] : files) {
+    for (std::vector<std::string> args : commands) {
+      const std::string path = Saved("wrong.json", bytes);
+      args.insert(args.end(), {"--file", path, "--endpoints", server_.endpoint()});
+      const InputResult result = RunInput(args);
+      SCOPED_TRACE(args.front() + " of " + bytes.substr(0, 40));
+      EXPECT_EQ(result.exit_code, ExitCode::kUsage);
+      ASSERT_LT(result.err.size(), path.size() + 300);
+      EXPECT_THAT(result.err, HasSubstr(path));
+      EXPECT_THAT(result.err, HasSubstr(place));
+      EXPECT_EQ(result.err.find_first_of("\n\x1b"), result.err.size() - 1);
+      EXPECT_THAT(result.err, Not(HasSubstr("\\x0a")));
+      EXPECT_THAT(result.err, Not(HasSubstr("json.exception")));
+    }
+  }
+}
+
+// Protobuf takes single quotes and a comma at the end, so they are not what is wrong.
+TEST_F(InputTest, AnOperationThatIsWrongIsRefusedWithItsField) {
+  const auto refusal = [&](const std::string& operation) {
+    const std::string path = Saved("operations.json", "{'operations': [" + operation + ",]}");
+    return RunInput({"commit", "--file", path, "--endpoints", server_.endpoint()}).err;
+  };
+  EXPECT_THAT(refusal("{'putt': {}}"), HasSubstr("(operations[0]) putt"));
+  const std::string err = refusal("{'put_entry': {'value': '" + std::string(100'000, '!') + "'}}");
+  ASSERT_LT(err.size(), 1000u);
+  EXPECT_THAT(err, HasSubstr("operations[0].put_entry.value"));
+  EXPECT_THAT(err, HasSubstr("base64"));
 }
 
 TEST(ReadTextTest, NamesTheFileThatCannotBeRead) {

@@ -1,0 +1,55 @@
+#include "client/cli/json_error.h"
+
+#include <fmt/core.h>
+
+#include <nlohmann/json.hpp>
+#include <optional>
+#include <tuple>
+
+#include "client/text/utf8.h"
+
+namespace kvorum::client::cli {
+namespace {
+
+// Both libraries quote the file, and a value may be megabytes long.
+std::string ShortCause(std::string_view cause) {
+  constexpr size_t kMaxCauseBytes = 200;
+  const std::string_view beginning = CutText(cause, kMaxCauseBytes);
+  return fmt::format("{}{}", beginning, beginning.size() < cause.size() ? "..." : "");
+}
+
+// The first place where `json` departs from the standard. No value is kept, as the file may be
+// large.
+std::optional<std::string> FindJsonSyntaxError(std::string_view json) {
+  try {
+    std::ignore = nlohmann::json::parse(json, [](auto&&...) { return false; });
+    return std::nullopt;
+  } catch (const nlohmann::json::exception& error) {
+    return ExplainJsonError(error);
+  }
+}
+
+}  // namespace
+
+std::string ExplainJsonError(const std::exception& error) {
+  // "[json.exception.parse_error.101] parse error at line 1, column 2: ...; last read: '...'"
+  std::string_view cause = error.what();
+  for (const std::string_view preamble : {"] ", "parse error at "}) {
+    if (const size_t found = cause.find(preamble); found != std::string_view::npos) {
+      cause.remove_prefix(found + preamble.size());
+    }
+  }
+  return ShortCause(cause.substr(0, cause.find("; last read: ")));
+}
+
+std::string ExplainJsonError(const google::protobuf::util::Status& refusal, std::string_view json) {
+  const std::string cause = refusal.message().ToString();
+  // Protobuf shows wrong syntax as an excerpt above a caret, and counts no lines. It takes more
+  // than the standard does (single quotes, a comma at the end), so the standard is asked only then.
+  if (cause.ends_with('^')) {
+    return FindJsonSyntaxError(json).value_or(ShortCause(cause.substr(0, cause.find('\n'))));
+  }
+  return ShortCause(cause) + (cause.ends_with("TYPE_BYTES") ? "; bytes are written in base64" : "");
+}
+
+}  // namespace kvorum::client::cli
