@@ -1,9 +1,6 @@
 find_package(nlohmann_json 3.11 CONFIG REQUIRED)
 file(GLOB_RECURSE KVORUM_CLI_SOURCES CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.cc)
-list(FILTER KVORUM_CLI_SOURCES EXCLUDE REGEX "/(main|command_line)\\.cc$")
-# What kvorumd's command line has in common with kvorumctl's.
-kvorum_library(kvorum_command_line SOURCES command_line.cc DEPS kvorum_client kvorum_text CLI11::CLI11)
-target_compile_options(kvorum_command_line PRIVATE ${KVORUM_COLD_CODE})
+list(FILTER KVORUM_CLI_SOURCES EXCLUDE REGEX "/main\\.cc$")
 kvorum_library(kvorum_cli SOURCES ${KVORUM_CLI_SOURCES} DEPS kvorum_command_line kvorum_certificates
                kvorum_backup OpenSSL::SSL nlohmann_json::nlohmann_json)
 target_compile_definitions(kvorum_cli PRIVATE KVORUM_VERSION="${PROJECT_VERSION}")

@@ -17,8 +17,8 @@
 #include "client/cli/shell/completion.h"
 #include "client/cli/shell/contexts.h"
 #include "client/cli/shell/yaml_output.h"
-#include "client/text/number_options.h"
-#include "client/text/spelling.h"
+#include "client/common/text/spelling.h"
+#include "client/flags/number_options.h"
 
 namespace kvorum::client::cli {
 namespace {

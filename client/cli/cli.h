@@ -11,9 +11,9 @@
 #include <utility>
 #include <vector>
 
-#include "client/cli/command_line.h"
 #include "client/cli/output.h"
 #include "client/controller_client.h"
+#include "client/flags/command_line.h"
 
 namespace kvorum::client::cli {
 

@@ -13,8 +13,8 @@
 #include <string_view>
 #include <utility>
 
-#include "client/certificates/openssl_handles.h"
 #include "client/cli/connection.h"
+#include "client/common/tls/openssl_handles.h"
 
 namespace kvorum::client::cli {
 namespace {

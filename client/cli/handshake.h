@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "client/certificates/identity.h"
+#include "client/common/tls/identity.h"
 #include "client/transport_security.h"
 
 namespace kvorum::client::cli {

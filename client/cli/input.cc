@@ -6,7 +6,7 @@
 #include <fstream>
 #include <iostream>
 
-#include "client/text/saved_text.h"
+#include "client/common/text/saved_text.h"
 
 namespace kvorum::client::cli {
 

@@ -6,7 +6,7 @@
 #include <optional>
 #include <tuple>
 
-#include "client/text/utf8.h"
+#include "client/common/text/utf8.h"
 
 namespace kvorum::client::cli {
 namespace {

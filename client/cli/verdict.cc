@@ -6,8 +6,8 @@
 #include <string>
 #include <vector>
 
+#include "client/cli/commands/quorum_report.h"
 #include "client/cli/connection.h"
-#include "client/cli/quorum_report.h"
 
 namespace kvorum::client::cli {
 namespace {

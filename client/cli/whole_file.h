@@ -4,7 +4,7 @@
 #include <string>
 #include <string_view>
 
-#include "client/text/spelling.h"
+#include "client/common/text/spelling.h"
 
 namespace kvorum::client::cli {
 

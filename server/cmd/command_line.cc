@@ -10,9 +10,9 @@
 #include <system_error>
 #include <vector>
 
-#include "client/cli/command_line.h"
-#include "client/text/number_options.h"
-#include "client/text/spelling.h"
+#include "client/common/text/spelling.h"
+#include "client/flags/command_line.h"
+#include "client/flags/number_options.h"
 #include "server/base/status_macros.h"
 #include "server/cmd/dump_log.h"
 #include "server/cmd/exit_codes.h"

@@ -6,8 +6,8 @@
 #include <charconv>
 #include <random>
 
-#include "client/text/spelling.h"
-#include "client/text/utf8.h"
+#include "client/common/text/spelling.h"
+#include "client/common/text/utf8.h"
 #include "server/base/crc32c.h"
 #include "server/base/errors.h"
 #include "server/base/random.h"

@@ -9,7 +9,7 @@
 #include <string>
 #include <utility>
 
-#include "client/text/spelling.h"
+#include "client/common/text/spelling.h"
 #include "server/base/errors.h"
 #include "server/base/status_macros.h"
 #include "server/config/host_port.h"

@@ -8,8 +8,8 @@
 #include <optional>
 #include <utility>
 
-#include "client/text/saved_text.h"
-#include "client/text/spelling.h"
+#include "client/common/text/saved_text.h"
+#include "client/common/text/spelling.h"
 #include "server/base/errors.h"
 #include "server/base/status_macros.h"
 #include "server/config/settings.h"

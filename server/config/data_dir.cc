@@ -6,7 +6,7 @@
 #include <system_error>
 #include <utility>
 
-#include "client/text/spelling.h"
+#include "client/common/text/spelling.h"
 #include "server/base/errors.h"
 
 namespace kvorum {

@@ -7,9 +7,9 @@
 #include <optional>
 #include <vector>
 
-#include "client/text/edit_distance.h"
-#include "client/text/spelling.h"
-#include "client/text/utf8.h"
+#include "client/common/text/edit_distance.h"
+#include "client/common/text/spelling.h"
+#include "client/common/text/utf8.h"
 #include "server/base/errors.h"
 #include "server/base/status_macros.h"
 #include "server/config/security_rows.h"

@@ -21,7 +21,7 @@
 #include <sstream>
 #include <utility>
 
-#include "client/text/spelling.h"
+#include "client/common/text/spelling.h"
 #include "server/config/settings.h"
 
 namespace kvorum {

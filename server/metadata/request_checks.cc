@@ -2,7 +2,7 @@
 
 #include <fmt/format.h>
 
-#include "client/text/utf8.h"
+#include "client/common/text/utf8.h"
 #include "server/base/errors.h"
 
 namespace kvorum {

@@ -5,7 +5,7 @@
 #include <string_view>
 #include <utility>
 
-#include "client/text/utf8.h"
+#include "client/common/text/utf8.h"
 #include "server/base/check.h"
 #include "server/base/errors.h"
 #include "server/base/overloaded.h"

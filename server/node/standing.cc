@@ -4,7 +4,7 @@
 
 #include <optional>
 
-#include "client/text/utf8.h"
+#include "client/common/text/utf8.h"
 #include "server/base/errors.h"
 #include "server/base/mutants.h"
 #include "server/base/status_macros.h"

@@ -5,7 +5,7 @@
 #include <string_view>
 #include <utility>
 
-#include "client/text/utf8.h"
+#include "client/common/text/utf8.h"
 #include "server/base/log.h"
 #include "server/runtime/clock.h"
 

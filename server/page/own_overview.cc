@@ -15,7 +15,7 @@
 #include <utility>
 #include <vector>
 
-#include "client/text/utf8.h"
+#include "client/common/text/utf8.h"
 #include "server/observability/shown_broker_state.h"
 #include "server/runtime/await.h"
 

@@ -6,8 +6,8 @@
 #include <map>
 #include <utility>
 
-#include "client/text/record_kind.h"
-#include "client/text/utf8.h"
+#include "client/common/text/record_kind.h"
+#include "client/common/text/utf8.h"
 #include "server/base/crc32c.h"
 #include "server/base/errors.h"
 #include "server/base/mutants.h"

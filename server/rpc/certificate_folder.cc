@@ -11,7 +11,7 @@
 #include <cstring>
 #include <utility>
 
-#include "client/certificates/issue.h"
+#include "client/common/tls/issue.h"
 #include "server/base/check.h"
 #include "server/base/log.h"
 

@@ -7,7 +7,7 @@
 #include <string_view>
 #include <vector>
 
-#include "client/certificates/identity.h"
+#include "client/common/tls/identity.h"
 #include "server/base/mutex.h"
 
 namespace kvorum::rpc {

@@ -7,7 +7,7 @@
 #include <utility>
 #include <vector>
 
-#include "client/text/utf8.h"
+#include "client/common/text/utf8.h"
 #include "server/base/wildcard.h"
 
 namespace kvorum::rpc {

@@ -4,7 +4,7 @@
 #include <string>
 #include <string_view>
 
-#include "client/certificates/certificate.h"
+#include "client/common/tls/certificate.h"
 #include "server/base/ids.h"
 #include "server/config/security_settings.h"
 

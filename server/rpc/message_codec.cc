@@ -3,7 +3,7 @@
 #include <fmt/format.h>
 #include <google/protobuf/message.h>
 
-#include "client/text/message_text.h"
+#include "client/common/text/message_text.h"
 #include "server/base/errors.h"
 
 namespace kvorum::rpc {

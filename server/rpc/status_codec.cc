@@ -5,7 +5,7 @@
 #include <string>
 #include <string_view>
 
-#include "client/text/utf8.h"
+#include "client/common/text/utf8.h"
 #include "google/rpc/error_details.pb.h"
 #include "google/rpc/status.pb.h"
 #include "server/base/errors.h"

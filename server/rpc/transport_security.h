@@ -7,7 +7,7 @@
 #include <memory>
 #include <string>
 
-#include "client/certificates/identity.h"
+#include "client/common/tls/identity.h"
 
 namespace grpc::experimental {
 class CertificateProviderInterface;

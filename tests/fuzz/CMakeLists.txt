@@ -1,8 +1,8 @@
 # Of the large libraries only what the parsers need: the fuzzer then builds in a few minutes.
 set(PARSED_BY
-    client/call_timer.cc client/channels.cc client/cli/command_line.cc client/cli/scram.cc
-    client/endpoints.cc client/shown_text.cc client/status.cc client/time_point.cc
-    client/transport_security.cc server/backup/backup_reader.cc server/backup/sha256.cc
+    client/cpp/src/call_timer.cc client/cpp/src/channels.cc client/flags/command_line.cc client/cli/scram.cc
+    client/cpp/src/endpoints.cc client/cpp/src/shown_text.cc client/cpp/src/status.cc client/cpp/src/time_point.cc
+    client/cpp/src/transport_security.cc server/backup/backup_reader.cc server/backup/sha256.cc
     server/cmd/initial_voters.cc
     server/metadata/configs/broker_config_keys.cc server/metadata/configs/config_keys.cc
     server/metadata/configs/topic_config_keys.cc server/metadata/paging.cc

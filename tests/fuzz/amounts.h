@@ -5,7 +5,7 @@
 #include <string>
 #include <string_view>
 
-#include "client/text/spelling.h"
+#include "client/common/text/spelling.h"
 
 namespace kvorum::fuzz {
 

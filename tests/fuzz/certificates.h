@@ -5,8 +5,8 @@
 #include <string>
 #include <string_view>
 
-#include "client/certificates/certificate.h"
-#include "client/certificates/openssl_handles.h"
+#include "client/common/tls/certificate.h"
+#include "client/common/tls/openssl_handles.h"
 #include "server/rpc/certificate_owner.h"
 #include "tests/fuzz/soundness.h"
 

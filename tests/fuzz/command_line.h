@@ -6,8 +6,8 @@
 #include <string_view>
 #include <vector>
 
-#include "client/cli/command_line.h"
-#include "client/text/number_options.h"
+#include "client/flags/command_line.h"
+#include "client/flags/number_options.h"
 
 namespace kvorum::fuzz {
 

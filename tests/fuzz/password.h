@@ -1,7 +1,7 @@
 #pragma once
 
 #include "client/cli/scram.h"
-#include "client/text/saved_text.h"
+#include "client/common/text/saved_text.h"
 #include "tests/fuzz/soundness.h"
 
 namespace kvorum::fuzz {

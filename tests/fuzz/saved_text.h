@@ -3,8 +3,8 @@
 #include <string>
 #include <string_view>
 
-#include "client/text/saved_text.h"
-#include "client/text/utf8.h"
+#include "client/common/text/saved_text.h"
+#include "client/common/text/utf8.h"
 
 namespace kvorum::fuzz {
 

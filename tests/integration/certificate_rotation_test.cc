@@ -6,7 +6,7 @@
 #include <string>
 #include <string_view>
 
-#include "client/certificates/issue.h"
+#include "client/common/tls/issue.h"
 #include "tests/integration/live_broker.h"
 #include "tests/integration/test_util.h"
 #include "tests/support/test_authority.h"

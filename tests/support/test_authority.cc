@@ -3,7 +3,7 @@
 #include <cstdlib>
 #include <utility>
 
-#include "client/certificates/identity.h"
+#include "client/common/tls/identity.h"
 #include "server/base/check.h"
 
 namespace kvorum::testing {

@@ -57,5 +57,5 @@ else
     client=_deps/kvorum-build/client/CMakeFiles/kvorum_client.dir
     mkdir -p CMakeFiles/app.dir $client
     grep -E '/protoc |/(main|status)\.cc$' ../steps | xargs -d '\n' -n 1 sh -c
-    ls CMakeFiles/app.dir/main.cc.o $client/status.cc.o
+    ls CMakeFiles/app.dir/main.cc.o $client/cpp/src/status.cc.o
 fi

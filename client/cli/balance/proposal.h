@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "client/cli/cli.h"
-#include "client/text/spelling.h"
+#include "client/common/text/spelling.h"
 
 namespace kvorum::client::cli {
 

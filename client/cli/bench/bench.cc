@@ -7,8 +7,8 @@
 #include <nlohmann/json.hpp>
 
 #include "client/cli/bench/disk_verdict.h"
+#include "client/cli/commands/quorum_report.h"
 #include "client/cli/node_call.h"
-#include "client/cli/quorum_report.h"
 #include "client/cli/stop_signals.h"
 #include "client/random_id.h"
 #include "kvorum/v1/diagnosis.grpc.pb.h"

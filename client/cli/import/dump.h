@@ -5,7 +5,7 @@
 #include <string_view>
 #include <vector>
 
-#include "client/text/spelling.h"
+#include "client/common/text/spelling.h"
 
 namespace kvorum::client::cli {
 

@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "client/text/utf8.h"
+#include "client/common/text/utf8.h"
 
 namespace kvorum::client::cli {
 namespace {

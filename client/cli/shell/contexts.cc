@@ -12,7 +12,7 @@
 #include "client/cli/input.h"
 #include "client/cli/json_error.h"
 #include "client/cli/whole_file.h"
-#include "client/text/utf8.h"
+#include "client/common/text/utf8.h"
 
 namespace kvorum::client::cli {
 namespace {

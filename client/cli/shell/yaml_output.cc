@@ -7,8 +7,8 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_replace.h"
+#include "client/common/text/spelling.h"
 #include "client/shown_text.h"
-#include "client/text/spelling.h"
 
 namespace kvorum::client::cli {
 namespace {

@@ -7,9 +7,9 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_replace.h"
+#include "client/common/text/record_kind.h"
+#include "client/common/text/spelling.h"
 #include "client/record_text.h"
-#include "client/text/record_kind.h"
-#include "client/text/spelling.h"
 
 namespace kvorum::client::cli {
 namespace {

@@ -11,9 +11,9 @@
 #include "client/cli/cli.h"
 #include "client/cli/watch/selection.h"
 #include "client/cli/watch/start.h"
+#include "client/common/text/spelling.h"
 #include "client/metadata_watcher.h"
 #include "client/record_text.h"
-#include "client/text/spelling.h"
 
 namespace kvorum::client::cli {
 namespace {

@@ -8,8 +8,8 @@
 #include <filesystem>
 #include <sstream>
 
-#include "client/certificates/identity.h"
 #include "client/cli/cli.h"
+#include "client/common/tls/identity.h"
 #include "tests/support/process.h"
 #include "tests/support/test_authority.h"
 #include "tests/unit/client/fake_controller.h"

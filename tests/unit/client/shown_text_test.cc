@@ -2,8 +2,8 @@
 
 #include <gtest/gtest.h>
 
+#include "client/common/text/utf8.h"
 #include "client/record_text.h"
-#include "client/text/utf8.h"
 
 namespace kvorum::client {
 namespace {

@@ -3,7 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "client/cli/quorum_report.h"
+#include "client/cli/commands/quorum_report.h"
 
 namespace kvorum::client::cli {
 namespace {

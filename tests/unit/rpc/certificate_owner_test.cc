@@ -7,7 +7,7 @@
 #include <string>
 #include <utility>
 
-#include "client/certificates/issue.h"
+#include "client/common/tls/issue.h"
 #include "server/rpc/callers.h"
 
 namespace kvorum::rpc {

@@ -1,10 +1,10 @@
-#include "client/text/saved_text.h"
+#include "client/common/text/saved_text.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "client/text/message_text.h"
-#include "client/text/utf8.h"
+#include "client/common/text/message_text.h"
+#include "client/common/text/utf8.h"
 #include "kvorum/v1/metadata.pb.h"
 
 namespace kvorum {

@@ -1,4 +1,4 @@
-#include "client/text/spelling.h"
+#include "client/common/text/spelling.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -6,7 +6,7 @@
 #include <CLI/CLI.hpp>
 #include <utility>
 
-#include "client/text/number_options.h"
+#include "client/flags/number_options.h"
 
 namespace kvorum {
 namespace {

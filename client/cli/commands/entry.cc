@@ -1,0 +1,253 @@
+#include <fmt/core.h>
+
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "client/cli/cli.h"
+#include "client/cli/input.h"
+#include "client/common/text/saved_text.h"
+#include "client/record_text.h"
+
+namespace kvorum::client::cli {
+namespace {
+
+struct EntryArgs {
+  std::string key;
+  std::string value;
+  std::string value_file;
+  std::optional<int64_t> expected_version;
+  bool may_be_done = false;  // --if-not-exists, --if-exists
+  bool raw = false;
+  std::string name_space;
+  std::optional<int32_t> owner_broker;
+  std::optional<int64_t> owner_epoch;
+  std::string session;
+  std::string prefix;
+  bool keys_only = false;
+  int limit = kDefaultListLimit;
+};
+
+// The value given, or the contents of --value-file: its bytes, unless it says that it is text in
+// another form than UTF-8.
+Reading<std::string> ReadValue(const CommandContext& context, const EntryArgs& args) {
+  if (args.value_file.empty()) {
+    return {args.value, ""};
+  }
+  Reading<std::string> bytes = ReadBytes(args.value_file);
+  if (!bytes.value.has_value() || args.raw || !HasByteOrderMark(*bytes.value)) {
+    return bytes;
+  }
+  Reading<std::string> text = DecodeText(*bytes.value);
+  if (!text.value.has_value()) {
+    return bytes;
+  }
+  context.err << fmt::format(
+      "{} begins with a byte-order mark: its text is stored as UTF-8, without the mark; --raw "
+      "stores its bytes\n",
+      args.value_file);
+  return text;
+}
+
+ExitCode Put(const CommandContext& context, const EntryArgs& args) {
+  Reading<std::string> value = ReadValue(context, args);
+  if (!value.value.has_value()) {
+    context.err << Format("error: {}\n", value.why);
+    return ExitCode::kUsage;
+  }
+  v1::PutEntryRequest request;
+  request.set_key(args.key);
+  request.set_value(*std::move(value.value));
+  request.set_namespace_(args.name_space);
+  request.set_session_id(args.session);
+  if (args.owner_broker.has_value()) {
+    request.mutable_owner()->set_broker_id(*args.owner_broker);
+    request.mutable_owner()->set_broker_epoch(*args.owner_epoch);
+  }
+  if (args.expected_version.has_value() || args.may_be_done) {
+    request.set_expected_version(args.expected_version.value_or(0));
+  }
+  *request.mutable_options() = context.MakeWriteOptions();
+  const size_t size = request.value().size();
+  const Result<v1::PutEntryResponse> answer = context.client->PutEntry(std::move(request));
+  if (!answer.ok()) {
+    CallError error = answer.error();
+    if (args.may_be_done && error.reason == v1::INVALID_UPDATE_VERSION) {
+      return context.LeaveUnchanged(args.key + " exists already, and stays as it is");
+    }
+    if (size > kMaxRequestBytes) {  // so large that no controller was asked
+      error.message += fmt::format("; a value has {} at most", kMaxEntryValueSize);
+    }
+    return context.Fail(error);
+  }
+  if (context.json()) {
+    context.PrintJson(*answer);
+  } else {
+    context.out << Format("put {} version {}\n", args.key, answer->version());
+  }
+  return context.ReportPropagation(answer->header());
+}
+
+ExitCode Get(const CommandContext& context, const EntryArgs& args) {
+  v1::GetEntryRequest request;
+  request.set_key(args.key);
+  request.set_namespace_(args.name_space);
+  const Result<v1::GetEntryResponse> answer = context.client->GetEntry(std::move(request));
+  if (!answer.ok()) {
+    return context.Fail(answer.error());
+  }
+  if (context.json()) {
+    return context.PrintJson(*answer);
+  }
+  if (args.raw) {
+    context.out << answer->entry().value();
+    return ExitCode::kOk;
+  }
+  Table table({"KEY", ">VERSION", "VALUE"});
+  table.Add({answer->entry().key(), CountText(answer->entry().version()),
+             ValueText(answer->entry().value())});
+  table.Print(context.out);
+  return ExitCode::kOk;
+}
+
+ExitCode Delete(const CommandContext& context, const EntryArgs& args) {
+  v1::DeleteEntryRequest request;
+  request.set_key(args.key);
+  request.set_namespace_(args.name_space);
+  if (args.expected_version.has_value()) {
+    request.set_expected_version(*args.expected_version);
+  }
+  *request.mutable_options() = context.MakeWriteOptions();
+  const Result<v1::DeleteEntryResponse> answer = context.client->DeleteEntry(std::move(request));
+  if (!answer.ok()) {
+    return args.may_be_done && answer.error().reason == v1::UNKNOWN_KEY
+               ? context.LeaveUnchanged("there is no key " + args.key)
+               : context.Fail(answer.error());
+  }
+  if (context.json()) {
+    context.PrintJson(*answer);
+  } else {
+    context.out << Format("deleted {}\n", args.key);
+  }
+  return context.ReportPropagation(answer->header());
+}
+
+ExitCode List(const CommandContext& context, const EntryArgs& args) {
+  v1::ListEntriesRequest request;
+  request.set_prefix(args.prefix);
+  request.set_namespace_(args.name_space);
+  request.set_keys_only(args.keys_only);
+  const Result<v1::ListEntriesResponse> answer = ListEntries(context, request, args.limit);
+  return PrintList(context, answer, Table({"KEY", ">VERSION", "VALUE"}), [&](Table& table) {
+    for (const v1::Entry& entry : answer->entries()) {
+      table.Add({entry.key(), CountText(entry.version()),
+                 args.keys_only ? "-" : ValueText(entry.value())});
+    }
+  });
+}
+
+ExitCode Namespaces(const CommandContext& context, const EntryArgs& args) {
+  using Response = v1::ListEntryNamespacesResponse;
+  const Result<Response> answer = CollectPages<Response>(
+      args.limit,
+      [&](const v1::PageRequest& page) {
+        v1::ListEntryNamespacesRequest request;
+        *request.mutable_page() = page;
+        return context.client->ListEntryNamespaces(std::move(request));
+      },
+      [](Response& all, const Response& page) {
+        all.mutable_namespaces()->MergeFrom(page.namespaces());
+        return all.namespaces_size();
+      });
+  return PrintList(context, answer, Table({"NAMESPACE", ">ENTRIES", ">BYTES"}), [&](Table& table) {
+    for (const Response::Namespace& found : answer->namespaces()) {
+      table.Add({found.name().empty() ? "(default)" : found.name(), CountText(found.entry_count()),
+                 CountText(found.size_bytes())});
+    }
+  });
+}
+
+using SharedEntryArgs = std::shared_ptr<EntryArgs>;
+
+void AddNamespace(CLI::App& command, const SharedEntryArgs& args) {
+  command.add_option("--namespace", args->name_space, "Where the key is; default: the default one");
+}
+
+void AddLimit(CLI::App& command, const SharedEntryArgs& args) {
+  command.add_option("--limit", args->limit, "Items at most")
+      ->check(CLI::Range(1, kMaxListLimit))
+      ->capture_default_str();
+}
+
+}  // namespace
+
+Result<v1::ListEntriesResponse> ListEntries(const CommandContext& context,
+                                            v1::ListEntriesRequest request, int limit) {
+  return CollectPages<v1::ListEntriesResponse>(
+      limit,
+      [&](const v1::PageRequest& page) {
+        *request.mutable_page() = page;
+        return context.client->ListEntries(request);
+      },
+      [](v1::ListEntriesResponse& all, const v1::ListEntriesResponse& page) {
+        all.mutable_entries()->MergeFrom(page.entries());
+        return all.entries_size();
+      });
+}
+
+void AddEntryCommands(CLI::App& app, CommandContext& context) {
+  CLI::App* entry = app.add_subcommand("entry", "Small keys and values of your own");
+  entry->require_subcommand(1);
+  const auto args = std::make_shared<EntryArgs>();
+
+  CLI::App* put = AddVerb(*entry, context, "put", "Write a key", Put, args);
+  put->add_option("KEY", args->key)->required();
+  CLI::Option* value = put->add_option("VALUE", args->value);
+  put->parse_complete_callback([put, value] {
+    if (value->count() == 0 && !put->remaining().empty()) {
+      throw CLI::ValidationError("VALUE", "none follows \"--\", which is itself written -- --");
+    }
+  });
+  put->add_option("--value-file", args->value_file, "Read the value from a file; - is stdin")
+      ->excludes(value);
+  put->add_flag("--raw", args->raw, "The file's bytes, even if it is text with a byte-order mark");
+  put->add_option("--expected-version", args->expected_version,
+                  "Write only over this version; 0: only if there is none");
+  put->add_flag("--if-not-exists", args->may_be_done,
+                "A key that exists is no error, and keeps its value")
+      ->excludes("--expected-version");
+  CLI::Option* owner = put->add_option("--owner-broker", args->owner_broker,
+                                       "The entry goes when this broker's session ends");
+  CLI::Option* epoch =
+      put->add_option("--owner-epoch", args->owner_epoch, "The broker's epoch, see broker list");
+  put->add_option("--session", args->session, "The entry goes when this client's session ends")
+      ->excludes(owner)
+      ->check([](const std::string& id) { return id.empty() ? "the id is empty" : ""; });
+  owner->needs(epoch);
+  epoch->needs(owner);
+
+  CLI::App* get = AddVerb(*entry, context, "get", "Read a key", Get, args);
+  get->add_option("KEY", args->key)->required();
+  get->add_flag("--raw", args->raw, "The value's bytes and nothing else");
+
+  CLI::App* remove = AddVerb(*entry, context, "delete", "Delete a key", Delete, args);
+  remove->add_option("KEY", args->key)->required();
+  remove->add_option("--expected-version", args->expected_version, "Delete only this version");
+  remove->add_flag("--if-exists", args->may_be_done, "A key that is not there is no error");
+
+  CLI::App* list = AddVerb(*entry, context, "list", "List keys in order", List, args);
+  list->add_option("--prefix", args->prefix, "Only keys that start with this");
+  list->add_flag("--keys-only", args->keys_only, "Without the values");
+  AddLimit(*list, args);
+
+  CLI::App* namespaces = AddVerb(*entry, context, "namespaces",
+                                 "List namespaces and what they hold", Namespaces, args);
+  AddLimit(*namespaces, args);
+
+  for (CLI::App* command : {put, get, remove, list}) {
+    AddNamespace(*command, args);
+  }
+}
+
+}  // namespace kvorum::client::cli

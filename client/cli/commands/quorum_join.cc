@@ -1,0 +1,424 @@
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "client/cli/cli.h"
+#include "client/cli/commands/quorum_change.h"
+#include "client/cli/node_call.h"
+
+namespace kvorum::client::cli {
+namespace {
+
+using std::chrono::milliseconds;
+using SteadyClock = std::chrono::steady_clock;
+
+// A disk that its leader has heard so lately is not lost.
+constexpr milliseconds kHeardLately{10'000};
+// A replica that had everything so lately keeps up.
+constexpr milliseconds kCaughtUpLately{2'000};
+// Between two looks at a replica that catches up.
+constexpr milliseconds kLookPause{200};
+// For one controller to say who it is, where several may be the one.
+constexpr milliseconds kWhoTimeout{2'000};
+// For a controller to listen that has just been started, or told its cluster.
+constexpr milliseconds kStartPatience{5'000};
+
+constexpr char kGoesOn[] = ". Run the same command again: it goes on where it stopped";
+constexpr char kStartOthers[] =
+    ". Start the others first; if their disks are gone for good, `kvorumd recover inspect` shows "
+    "what is left";
+
+struct JoinArgs {
+  VoterArgs voter;
+  std::string at;  // client endpoint of the controller; empty: looked for
+};
+
+// A controller that is to become a voter.
+struct Newcomer {
+  std::string endpoint;
+  v1::DescribeNodeResponse state;
+
+  const std::string& directory_id() const { return state.self().directory_id(); }
+};
+
+CallError Objection(std::string message) {
+  return LocalError(grpc::StatusCode::FAILED_PRECONDITION, std::move(message));
+}
+
+std::string EndpointText(const v1::Endpoint& endpoint) {
+  const bool is_v6 = endpoint.host().find(':') != std::string::npos;
+  return Format("{}{}{}:{}", is_v6 ? "[" : "", endpoint.host(), is_v6 ? "]" : "", endpoint.port());
+}
+
+template <typename Replicas>
+const v1::ReplicaStatus* FindNode(const Replicas& replicas, int32_t node_id) {
+  const auto found = std::find_if(replicas.begin(), replicas.end(),
+                                  [&](const auto& r) { return r.node_id() == node_id; });
+  return found == replicas.end() ? nullptr : &*found;
+}
+
+template <typename Replicas>
+const v1::ReplicaStatus* FindDisk(const Replicas& replicas, const std::string& directory_id) {
+  const auto found = std::find_if(replicas.begin(), replicas.end(),
+                                  [&](const auto& r) { return r.directory_id() == directory_id; });
+  return found == replicas.end() ? nullptr : &*found;
+}
+
+// Where the controller may be that calls itself `node_id`.
+std::vector<std::string> PlacesOf(const CommandContext& context,
+                                  const v1::DescribeQuorumResponse& quorum, int32_t node_id) {
+  std::vector<std::string> places;
+  const auto add = [&places](const std::string& endpoint) {
+    if (!endpoint.empty() && std::find(places.begin(), places.end(), endpoint) == places.end()) {
+      places.push_back(endpoint);
+    }
+  };
+  for (const auto* replicas : {&quorum.voters(), &quorum.observers()}) {
+    if (const v1::ReplicaStatus* known = FindNode(*replicas, node_id)) {
+      add(known->client_endpoint());
+    }
+  }
+  for (const std::string& endpoint : context.endpoints->configured()) {
+    add(endpoint);
+  }
+  return places;
+}
+
+// A listener that closes cancels the calls that it has.
+bool IsSilence(const CallError& error) {
+  return error.code == grpc::StatusCode::UNAVAILABLE || error.code == grpc::StatusCode::CANCELLED;
+}
+
+// Asks each place once. Sets `is_somebody_silent` when one of them does not answer.
+Result<Newcomer> LookForNewcomer(const CommandContext& context,
+                                 const v1::DescribeQuorumResponse& quorum, const JoinArgs& args,
+                                 bool& is_somebody_silent) {
+  const int32_t node_id = args.voter.node_id;
+  if (!args.at.empty()) {
+    auto state = AskNode(context, args.at, &v1::ClusterService::Stub::DescribeNode,
+                         v1::DescribeNodeRequest(), context.timeout);
+    if (!state.ok()) {
+      is_somebody_silent = IsSilence(state.error());
+      return state.error();
+    }
+    if (state->self().node_id() != node_id) {
+      return Objection(Format("{} is node {}, not node {}: nothing was changed", args.at,
+                              state->self().node_id(), node_id));
+    }
+    return Newcomer{args.at, *std::move(state)};
+  }
+  for (const std::string& endpoint : PlacesOf(context, quorum, node_id)) {
+    auto state = AskNode(context, endpoint, &v1::ClusterService::Stub::DescribeNode,
+                         v1::DescribeNodeRequest(), std::min(context.timeout, kWhoTimeout));
+    if (state.ok() && state->self().node_id() == node_id) {
+      return Newcomer{endpoint, *std::move(state)};
+    }
+    is_somebody_silent = is_somebody_silent || (!state.ok() && IsSilence(state.error()));
+  }
+  return Objection(Format(
+      "no controller is found that says it is node {0}: start it on its empty disk (`kvorumd run "
+      "--node-id {0} …`; it waits there), and say where with --at host:port of its client-listener",
+      node_id));
+}
+
+// Looks again while a place is silent: a controller does not listen between its start and its wait
+// for a cluster, nor between that wait and its service.
+Result<Newcomer> FindNewcomer(const CommandContext& context,
+                              const v1::DescribeQuorumResponse& quorum, const JoinArgs& args) {
+  const auto deadline = SteadyClock::now() + std::min(context.timeout / 2, kStartPatience);
+  for (bool is_first = true;; is_first = false) {
+    bool is_somebody_silent = false;
+    Result<Newcomer> newcomer = LookForNewcomer(context, quorum, args, is_somebody_silent);
+    const auto next = SteadyClock::now() + kLookPause;
+    if (newcomer.ok() || !is_somebody_silent || next >= deadline) {
+      return newcomer;
+    }
+    if (is_first) {
+      context.err << Format("waiting: node {} does not answer yet\n", args.voter.node_id);
+    }
+    context.endpoints->Pause(next);
+  }
+}
+
+// Tells a controller that waits on an empty directory what it belongs to.
+std::optional<CallError> TellCluster(const CommandContext& context,
+                                     const v1::DescribeQuorumResponse& quorum,
+                                     const Newcomer& newcomer) {
+  const v1::ResponseHeader& header = quorum.header();
+  const v1::DescribeNodeResponse& state = newcomer.state;
+  if (state.initialized() && state.cluster_id() == header.cluster_id() &&
+      state.generation() == header.committed().generation()) {
+    return std::nullopt;
+  }
+  v1::JoinRequest request;
+  request.set_cluster_id(header.cluster_id());
+  request.set_generation(header.committed().generation());
+  for (const v1::ReplicaStatus& voter : quorum.voters()) {
+    if (voter.node_id() != state.self().node_id()) {
+      *request.add_controllers() = voter.controller_endpoint();
+    }
+  }
+  const auto joined = AskNode(context, newcomer.endpoint, &v1::ClusterService::Stub::Join, request,
+                              context.timeout);
+  if (joined.ok()) {
+    context.err << Format("node {} joins cluster {} with disk {}\n", state.self().node_id(),
+                          header.cluster_id(), joined->self().directory_id());
+    return std::nullopt;
+  }
+  return joined.error();
+}
+
+// Waits until the leader hears the replica as one that has everything: among `replicas`, as an
+// observer or as a voter.
+template <typename Replicas>
+std::optional<CallError> AwaitCaughtUp(const CommandContext& context, const Newcomer& newcomer,
+                                       const Replicas& (v1::DescribeQuorumResponse::*replicas)()
+                                           const) {
+  const auto deadline = SteadyClock::now() + context.timeout;
+  std::string shown;
+  while (true) {
+    const Result<v1::DescribeQuorumResponse> quorum = AskLeader(context);
+    std::string text = quorum.ok() ? "" : ToText(quorum.error());
+    if (quorum.ok()) {
+      const v1::ReplicaStatus* replica = FindDisk(((*quorum).*replicas)(), newcomer.directory_id());
+      const int64_t age = replica == nullptr ? -1 : replica->last_caught_up_age_ms();
+      if (age >= 0 && age < kCaughtUpLately.count()) {
+        return std::nullopt;
+      }
+      text = Format("node {} holds {} of {}", newcomer.state.self().node_id(),
+                    replica == nullptr ? 0 : std::max<int64_t>(0, replica->log_end_offset()),
+                    quorum->log_end_offset());
+    }
+    if (SteadyClock::now() + kLookPause >= deadline) {
+      return LocalError(grpc::StatusCode::DEADLINE_EXCEEDED,
+                        text + "; it goes on by itself, and --timeout 10m waits for longer");
+    }
+    if (text != shown) {
+      context.err << "waiting: " << text << "\n";
+      shown = text;
+    }
+    context.endpoints->Pause(std::chrono::steady_clock::now() + kLookPause);
+  }
+}
+
+// Has the leader prove a majority now, by a linearizable read: its check of a removal counts a
+// voter that died a moment ago as heard.
+std::optional<CallError> ConfirmMajority(const CommandContext& context) {
+  const auto read = context.client->DescribeFeatures(
+      {}, CallOptions{context.timeout, context.endpoints->Preferred()});
+  if (read.ok()) {
+    return std::nullopt;
+  }
+  CallError error = read.error();
+  error.message += ". No majority confirms the leader, and nothing was changed";
+  error.message += kStartOthers;
+  return error;
+}
+
+// The disk that is given up: heard lately it is none that is lost, and without it the others must
+// be enough.
+std::optional<CallError> CheckLost(const CommandContext& context, const v1::ReplicaStatus& lost,
+                                   const VoterArgs& args) {
+  const int64_t age = lost.last_fetch_age_ms();
+  if (age >= 0 && age < kHeardLately.count() && !args.yes && !args.dry_run) {
+    return Objection(
+        Format("the disk {} of node {} was heard {} ago: it is not lost, or only just. If it "
+               "is to be given up, say --yes",
+               lost.directory_id(), args.node_id, AgeText(age)));
+  }
+  VoterArgs check = args;
+  check.directory_id = lost.directory_id();
+  check.dry_run = true;
+  const Result<v1::RemoveVoterResponse> answer = RemoveVoter(context, check);
+  if (answer.ok()) {
+    return ConfirmMajority(context);
+  }
+  CallError error = answer.error();
+  if (error.reason == v1::QUORUM_AT_RISK) {
+    error.message += kStartOthers;
+  }
+  return error;
+}
+
+ExitCode FailMidway(const CommandContext& context, CallError error) {
+  error.message += kGoesOn;
+  return context.Fail(error);
+}
+
+// The last steps of both commands: from a controller that runs to a voter.
+ExitCode MakeVoter(const CommandContext& context, const Newcomer& newcomer, VoterArgs args) {
+  args.directory_id = newcomer.directory_id();
+  if (args.endpoint.empty()) {
+    args.endpoint = EndpointText(newcomer.state.self().controller_endpoint());
+  }
+  const Result<v1::AddVoterResponse> added = AddVoter(context, args);
+  if (!added.ok()) {
+    return FailMidway(context, added.error());
+  }
+  if (!args.dry_run) {
+    if (const auto error = AwaitCaughtUp(context, newcomer, &v1::DescribeQuorumResponse::voters)) {
+      return FailMidway(context, *error);
+    }
+  }
+  if (context.json()) {
+    return context.PrintJson(*added);
+  }
+  PrintQuorum(context,
+              args.dry_run ? "nothing was changed; this would be the quorum"
+                           : Format("node {} is a voter", args.node_id),
+              added->quorum());
+  return ExitCode::kOk;
+}
+
+// The quorum of which the newcomer is a voter with its disk, and the others as they are.
+v1::AddVoterResponse WithNewcomer(const v1::DescribeQuorumResponse& quorum,
+                                  const Newcomer& newcomer) {
+  const v1::ClusterVoter& self = newcomer.state.self();
+  v1::AddVoterResponse response;
+  *response.mutable_header() = quorum.header();
+  v1::QuorumView& view = *response.mutable_quorum();
+  const auto add = [&view](const auto& voter) {
+    v1::QuorumVoter& added = *view.add_voters();
+    added.set_node_id(voter.node_id());
+    added.set_directory_id(voter.directory_id());
+    *added.mutable_controller_endpoint() = voter.controller_endpoint();
+  };
+  for (const v1::ReplicaStatus& voter : quorum.voters()) {
+    if (voter.node_id() != self.node_id()) {
+      add(voter);
+    }
+  }
+  add(self);
+  view.set_majority(view.voters_size() / 2 + 1);
+  view.set_fault_tolerance(view.voters_size() - view.majority());
+  return response;
+}
+
+ExitCode SayIsVoter(const CommandContext& context, const v1::DescribeQuorumResponse& quorum,
+                    const Newcomer& newcomer) {
+  if (context.json()) {
+    return context.PrintJson(WithNewcomer(quorum, newcomer));
+  }
+  context.out << Format("node {} is a voter with the disk that it runs on, {}: nothing to do\n",
+                        newcomer.state.self().node_id(), newcomer.directory_id());
+  return ExitCode::kOk;
+}
+
+// What the command would do. `lost`: the voter whose place is taken; nullptr: none.
+ExitCode ShowSteps(const CommandContext& context, const v1::DescribeQuorumResponse& quorum,
+                   const Newcomer& newcomer, const v1::ReplicaStatus* lost) {
+  const v1::AddVoterResponse result = WithNewcomer(quorum, newcomer);
+  if (context.json()) {
+    return context.PrintJson(result);
+  }
+  const int32_t node_id = newcomer.state.self().node_id();
+  context.out << Format("- node {} at {} follows with disk {}\n", node_id, newcomer.endpoint,
+                        newcomer.directory_id());
+  if (lost != nullptr) {
+    const int left = quorum.voters_size() - 1;
+    context.out << Format(
+        "- its disk {} is no voter any more: {} remain, and {} of them are needed\n",
+        lost->directory_id(), left, left / 2 + 1);
+  }
+  context.out << Format("- node {} becomes a voter with disk {}\n", node_id,
+                        newcomer.directory_id());
+  PrintQuorum(context, "nothing was changed; after these steps this would be the quorum",
+              result.quorum());
+  return ExitCode::kOk;
+}
+
+// Each step follows from what the cluster says, so that the command goes on wherever it was
+// interrupted. Never both changes at once: the old set and the new one could each have a majority
+// that knows nothing of the other.
+ExitCode ReplaceDisk(const CommandContext& context, const JoinArgs& args) {
+  const Result<v1::DescribeQuorumResponse> quorum = AskLeader(context);
+  if (!quorum.ok()) {
+    return context.Fail(quorum.error());
+  }
+  const Result<Newcomer> newcomer = FindNewcomer(context, *quorum, args);
+  if (!newcomer.ok()) {
+    return context.Fail(newcomer.error());
+  }
+  const v1::ReplicaStatus* lost = FindNode(quorum->voters(), args.voter.node_id);
+  if (lost != nullptr && lost->directory_id() == newcomer->directory_id()) {
+    return SayIsVoter(context, *quorum, *newcomer);
+  }
+  if (lost != nullptr) {
+    if (const auto error = CheckLost(context, *lost, args.voter)) {
+      return context.Fail(*error);
+    }
+  }
+  if (args.voter.dry_run) {
+    return ShowSteps(context, *quorum, *newcomer, lost);
+  }
+  if (const auto error = TellCluster(context, *quorum, *newcomer)) {
+    return context.Fail(*error);
+  }
+  if (lost != nullptr) {
+    if (const auto error =
+            AwaitCaughtUp(context, *newcomer, &v1::DescribeQuorumResponse::observers)) {
+      return FailMidway(context, *error);
+    }
+    VoterArgs removal = args.voter;
+    removal.directory_id = lost->directory_id();
+    const Result<v1::RemoveVoterResponse> removed = RemoveVoter(context, removal);
+    if (!removed.ok() && removed.error().reason != v1::VOTER_NOT_FOUND) {
+      return FailMidway(context, removed.error());
+    }
+    context.err << Format("node {} is no voter with its lost disk any more\n", args.voter.node_id);
+  }
+  return MakeVoter(context, *newcomer, args.voter);
+}
+
+}  // namespace
+
+ExitCode AddWaitingVoter(const CommandContext& context, const VoterArgs& voter,
+                         const std::string& at) {
+  const Result<v1::DescribeQuorumResponse> quorum = AskLeader(context);
+  if (!quorum.ok()) {
+    return context.Fail(quorum.error());
+  }
+  const Result<Newcomer> newcomer = FindNewcomer(context, *quorum, {voter, at});
+  if (!newcomer.ok()) {
+    return context.Fail(newcomer.error());
+  }
+  if (const v1::ReplicaStatus* known = FindNode(quorum->voters(), voter.node_id)) {
+    return known->directory_id() == newcomer->directory_id()
+               ? SayIsVoter(context, *quorum, *newcomer)
+               : context.Fail(Objection(Format(
+                     "node {0} is a voter with another disk, {1}. If that is lost: `kvorumctl "
+                     "quorum replace-disk --node-id {0}`",
+                     voter.node_id, known->directory_id())));
+  }
+  if (voter.dry_run && !newcomer->state.initialized()) {
+    return ShowSteps(context, *quorum, *newcomer, nullptr);
+  }
+  if (const auto error = TellCluster(context, *quorum, *newcomer)) {
+    return context.Fail(*error);
+  }
+  return MakeVoter(context, *newcomer, voter);
+}
+
+void AddQuorumJoinCommands(CLI::App& quorum, CommandContext& context) {
+  const auto args = std::make_shared<JoinArgs>();
+  CLI::App* replace = quorum.add_subcommand(
+      "replace-disk",
+      "Make a voter that lost its disk, and waits on an empty one, a voter again; after an "
+      "interruption the same command goes on");
+  replace->add_option("ID,--node-id,--id", args->voter.node_id, "Of the controller")->required();
+  replace->add_option("--at", args->at,
+                      "host:port of its client-listener; absent: where it was, or of --endpoints");
+  replace->add_flag("--dry-run,--validate-only", args->voter.dry_run,
+                    "Make every check, show the steps");
+  replace->add_flag("--yes", args->voter.yes,
+                    "Also if the old disk was heard within the last 10 seconds");
+  replace->callback([&context, args] {
+    context.action = [&context, args] { return ReplaceDisk(context, *args); };
+  });
+}
+
+}  // namespace kvorum::client::cli

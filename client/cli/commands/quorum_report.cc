@@ -1,0 +1,227 @@
+#include "client/cli/commands/quorum_report.h"
+
+#include <algorithm>
+#include <future>
+#include <iterator>
+#include <map>
+#include <set>
+#include <tuple>
+#include <utility>
+
+#include "client/cli/connection.h"
+#include "client/cli/handshake.h"
+
+namespace kvorum::client::cli {
+namespace {
+
+// A controller that hangs holds the command up for so long at most.
+constexpr std::chrono::milliseconds kNodeTimeout{2000};
+constexpr int kMaxRounds = 4;
+// A leader counts a voter for 1.5 fetch timeouts; this is that time with the default timeout.
+constexpr std::chrono::milliseconds kFetchCountsFor{2250};
+
+ControllerWord AskController(const CommandContext& context, const std::string& endpoint) {
+  ControllerWord word;
+  word.endpoint = endpoint;
+  const Result<v1::DescribeQuorumResponse> answer =
+      context.client->DescribeQuorum({}, {std::min(context.timeout, kNodeTimeout), endpoint});
+  if (answer.ok()) {
+    word.answer = *answer;
+    return word;
+  }
+  const CallError& error = answer.error();
+  word.problem = ToText(error);
+  word.is_empty = error.reason == v1::CLUSTER_NOT_INITIALIZED;
+  if (word.is_empty) {
+    word.silence = "waits on an empty disk";
+  } else {
+    word.silence = error.from_server() ? error.reason_name : ConnectReason(endpoint);
+    if (word.silence == kHangs) {
+      if (std::string trouble = FindTlsTrouble(endpoint, context.tls); !trouble.empty()) {
+        word.problem = std::move(trouble);
+        word.silence = kTlsFails;
+      }
+    }
+  }
+  return word;
+}
+
+std::vector<ControllerWord> AskAtOnce(const CommandContext& context,
+                                      const std::vector<std::string>& endpoints) {
+  std::vector<std::future<ControllerWord>> calls;
+  for (const std::string& endpoint : endpoints) {
+    calls.push_back(std::async(std::launch::async,
+                               [&context, endpoint] { return AskController(context, endpoint); }));
+  }
+  std::vector<ControllerWord> words;
+  for (std::future<ControllerWord>& call : calls) {
+    words.push_back(call.get());
+  }
+  return words;
+}
+
+// Voters that somebody names and that are not among `words`, by where clients are told to find
+// them.
+std::vector<std::string> NamedButNotAsked(const std::vector<ControllerWord>& words) {
+  std::set<int32_t> answered;
+  std::set<std::string> asked;
+  std::map<int32_t, std::string> named;
+  for (const ControllerWord& word : words) {
+    asked.insert(word.endpoint);
+    if (word.answer.has_value()) {
+      answered.insert(word.answer->header().node_id());
+      for (const v1::ReplicaStatus& voter : word.answer->voters()) {
+        if (!voter.client_endpoint().empty()) {
+          named[voter.node_id()] = voter.client_endpoint();
+        }
+      }
+    }
+  }
+  std::vector<std::string> endpoints;
+  for (const auto& [node_id, endpoint] : named) {
+    if (!answered.contains(node_id) && asked.insert(endpoint).second) {
+      endpoints.push_back(endpoint);
+    }
+  }
+  return endpoints;
+}
+
+std::string ControllerEndpointOf(const v1::ReplicaStatus& voter) {
+  return fmt::format("{}:{}", voter.controller_endpoint().host(),
+                     voter.controller_endpoint().port());
+}
+
+// Voters of whom nobody says where clients find them, because they have been gone for long: whether
+// they are there shows where the other controllers find them.
+std::vector<ControllerWord> LookForTheRest(const QuorumReport& report) {
+  std::vector<std::future<ControllerWord>> looks;
+  if (report.newest() != nullptr) {
+    for (const v1::ReplicaStatus& voter : report.newest()->voters()) {
+      if (report.Find(voter) == nullptr && voter.has_controller_endpoint()) {
+        looks.push_back(std::async(std::launch::async, [endpoint = ControllerEndpointOf(voter)] {
+          const std::string reason = ConnectReason(endpoint);
+          return ControllerWord{
+              .endpoint = endpoint,
+              .problem =
+                  "no controller says where clients find it; its controller-listener: " + reason,
+              .silence = reason == kHangs ? "runs, client address unknown" : reason};
+        }));
+      }
+    }
+  }
+  std::vector<ControllerWord> words;
+  for (std::future<ControllerWord>& look : looks) {
+    words.push_back(look.get());
+  }
+  return words;
+}
+
+// A node that was reached under two names has one word.
+void RemoveRepeated(std::vector<ControllerWord>& words) {
+  std::set<int32_t> seen;
+  std::erase_if(words, [&seen](const ControllerWord& word) {
+    return word.answer.has_value() && !seen.insert(word.answer->header().node_id()).second;
+  });
+}
+
+// The later the epoch and the longer the log, the more an answer knows; the node id makes the
+// choice the same for everybody.
+auto Knowledge(const v1::DescribeQuorumResponse& answer) {
+  return std::tuple(answer.header().leader_epoch(), answer.log_end_offset(),
+                    -answer.header().node_id());
+}
+
+// A leader of an early release tells when each voter last fetched, but not how many may fail. A
+// rolling upgrade needs that number while such a controller leads.
+void CountToleranceIfUntold(v1::DescribeQuorumResponse& answer) {
+  if (!answer.active_controller() || answer.has_failures_tolerated_now() ||
+      answer.voters().empty()) {
+    return;
+  }
+  int heard = 0;
+  for (v1::ReplicaStatus& voter : *answer.mutable_voters()) {
+    const int64_t age_ms = voter.last_fetch_age_ms();
+    voter.set_last_heard_age_ms(age_ms);
+    heard += age_ms >= 0 && age_ms <= kFetchCountsFor.count() ? 1 : 0;
+  }
+  answer.set_failures_tolerated_now(heard - (answer.voters_size() / 2 + 1));
+}
+
+}  // namespace
+
+QuorumReport::QuorumReport(std::vector<ControllerWord> controllers) { Add(std::move(controllers)); }
+
+void QuorumReport::Add(std::vector<ControllerWord> controllers) {
+  std::move(controllers.begin(), controllers.end(), std::back_inserter(controllers_));
+  leader_ = nullptr;
+  newest_ = nullptr;
+  for (ControllerWord& word : controllers_) {
+    if (!word.answer.has_value()) {
+      continue;
+    }
+    CountToleranceIfUntold(*word.answer);
+    const v1::DescribeQuorumResponse& answer = *word.answer;
+    if (answer.active_controller() &&
+        (leader_ == nullptr || Knowledge(answer) > Knowledge(*leader_))) {
+      leader_ = &answer;
+    }
+    if (newest_ == nullptr || Knowledge(answer) > Knowledge(*newest_)) {
+      newest_ = &answer;
+    }
+  }
+  newest_ = leader_ == nullptr ? newest_ : leader_;
+}
+
+int QuorumReport::answer_count() const {
+  return static_cast<int>(std::count_if(controllers_.begin(), controllers_.end(),
+                                        [](const auto& word) { return word.answer.has_value(); }));
+}
+
+const ControllerWord* QuorumReport::Find(const v1::ReplicaStatus& voter) const {
+  const ControllerWord* found = nullptr;
+  for (const ControllerWord& word : controllers_) {
+    if (word.answer.has_value() && word.answer->header().node_id() == voter.node_id()) {
+      return &word;
+    }
+    if (!word.answer.has_value() && (word.endpoint == voter.client_endpoint() ||
+                                     word.endpoint == ControllerEndpointOf(voter))) {
+      found = &word;
+    }
+  }
+  return found;
+}
+
+std::string QuorumReport::Health() const {
+  if (leader_ == nullptr) {
+    return newest_ == nullptr ? "unreachable" : "unhealthy";
+  }
+  const bool all_answer = answer_count() >= leader_->voters_size() &&
+                          answer_count() == static_cast<int>(controllers_.size());
+  const bool all_are_heard = leader_->failures_tolerated_now() >= leader_->fault_tolerance();
+  return all_answer && all_are_heard && MayGrow(*leader_) ? "healthy" : "degraded";
+}
+
+ExitCode QuorumReport::exit_code() const {
+  if (leader_ != nullptr) {
+    return ExitCode::kOk;
+  }
+  return newest_ == nullptr ? ExitCode::kUnavailable : ExitCode::kUnhealthy;
+}
+
+QuorumReport AskControllers(const CommandContext& context) {
+  std::vector<ControllerWord> words;
+  std::vector<std::string> next = context.endpoints->configured();
+  // A follower names the leader, and the leader the others.
+  for (int round = 0; round < kMaxRounds && !next.empty(); ++round) {
+    for (ControllerWord& word : AskAtOnce(context, next)) {
+      words.push_back(std::move(word));
+    }
+    next = NamedButNotAsked(words);
+  }
+  RemoveRepeated(words);
+  QuorumReport report(std::move(words));
+  report.Add(LookForTheRest(report));
+  return report;
+}
+
+}  // namespace kvorum::client::cli

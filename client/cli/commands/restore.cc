@@ -1,0 +1,245 @@
+// `cluster init --from-backup`, and `cluster resume` behind it.
+#include <fmt/core.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <chrono>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "client/cli/agreement.h"
+#include "client/cli/backup_file.h"
+#include "client/cli/cli.h"
+#include "client/cli/commands/quorum_report.h"
+#include "client/cli/node_call.h"
+#include "kvorum/v1/cluster.grpc.pb.h"
+
+namespace kvorum::client::cli {
+namespace {
+
+using Stub = v1::ClusterService::Stub;
+using std::chrono::steady_clock;
+
+// When it has everything a controller writes its own snapshot, and says nothing meanwhile.
+constexpr std::chrono::minutes kStorePatience{5};
+constexpr char kUnfenceEnable[] = "broker.unfence.enable";
+
+struct RestoreArgs {
+  std::string file;
+  bool trusts_backup = false;
+};
+
+// The controllers of --endpoints, and what each of them is to be sent.
+struct Target {
+  std::vector<std::string> endpoints;
+  v1::InitializeRequest cluster;
+};
+
+Result<Target> FindTarget(const CommandContext& context, const RestoreArgs& args,
+                          const backup::Backup& backup) {
+  Target target;
+  v1::InitializeRequest& cluster = target.cluster;
+  cluster.set_cluster_id(backup.head.cluster_id());
+  cluster.mutable_origin()->set_digest(backup.digest);
+  cluster.mutable_origin()->set_lets_brokers_serve(args.trusts_backup);
+  for (const std::string& endpoint : context.endpoints->configured()) {
+    const auto node =
+        AskNode(context, endpoint, &Stub::DescribeNode, v1::DescribeNodeRequest(), context.timeout);
+    if (!node.ok()) {
+      CallError error = node.error();
+      error.message += "; all controllers of the restored cluster must run: nothing was changed";
+      return error;
+    }
+    target.endpoints.push_back(endpoint);
+    // One that is of this restore already was sent the same list; of another it says so itself.
+    *cluster.add_voters() = node->self();
+  }
+  std::sort(cluster.mutable_voters()->begin(), cluster.mutable_voters()->end(),
+            [](const auto& a, const auto& b) { return a.node_id() < b.node_id(); });
+  return target;
+}
+
+// Sends the backup on an open call. A controller that has it already answers before its end.
+grpc::Status SendFile(const CommandContext& context, const std::string& file,
+                      grpc::ClientContext& call, grpc::ClientWriter<v1::RestoreRequest>& stream,
+                      const v1::InitializeRequest& cluster) {
+  v1::RestoreRequest message;
+  *message.mutable_cluster() = cluster;
+  bool is_late = false;
+  const std::string fault = ReadInPieces(file, [&](std::string_view piece) {
+    const CallTimer::Limit limit(context.endpoints->call_timer(), call,
+                                 steady_clock::now() + context.timeout);
+    message.set_data(std::string(piece));
+    const bool goes_on = stream.Write(message);
+    is_late = !goes_on && limit.is_over();
+    message.clear_cluster();
+    return goes_on;
+  });
+  if (!fault.empty()) {
+    call.TryCancel();  // else it would take what came for all
+    stream.Finish();
+    return {grpc::StatusCode::INTERNAL, fault};
+  }
+  const CallTimer::Limit limit(context.endpoints->call_timer(), call,
+                               steady_clock::now() + kStorePatience);
+  stream.WritesDone();
+  const grpc::Status status = stream.Finish();
+  return is_late || (!status.ok() && limit.is_over())
+             ? grpc::Status(grpc::StatusCode::DEADLINE_EXCEEDED, "it took nothing for too long")
+             : status;
+}
+
+std::optional<CallError> RestoreOne(const CommandContext& context, const std::string& endpoint,
+                                    const std::string& file, const v1::InitializeRequest& cluster) {
+  CallPlan plan;
+  plan.kind = CallKind::kIdempotent;
+  plan.deadline = steady_clock::now() + context.timeout;
+  plan.pinned_endpoint = endpoint;
+  const Result<std::string> answered = RunCall(
+      *context.endpoints, plan,
+      [&](const std::shared_ptr<grpc::Channel>& channel, grpc::ClientContext& /*of_attempt*/) {
+        Stub stub(channel);
+        grpc::ClientContext call;
+        v1::InitializeResponse response;
+        const auto stream = stub.Restore(&call, &response);
+        return SendFile(context, file, call, *stream, cluster);
+      });
+  if (answered.ok()) {
+    return std::nullopt;
+  }
+  CallError error = answered.error();
+  error.message = Format("{}: {}", endpoint, error.message);
+  return error;
+}
+
+ExitCode Restore(const CommandContext& context, const RestoreArgs& args) {
+  if (args.file == "-") {
+    context.err << "error: --from-backup: name a file; it is read once for each controller\n";
+    return ExitCode::kUsage;
+  }
+  const Result<backup::Backup> backup = ReadBackup(args.file);
+  if (!backup.ok()) {
+    return context.Fail(backup.error());
+  }
+  const Result<Target> target = FindTarget(context, args, *backup);
+  if (!target.ok()) {
+    return context.Fail(target.error());
+  }
+  // Older releases know no such question, and no backups either.
+  std::optional<CallError> error =
+      AwaitAgreement(context, target->endpoints, [&](const std::string& endpoint) {
+        const auto answer =
+            AskNode(context, endpoint, &Stub::CheckInitialize, target->cluster, context.timeout);
+        return answer.ok() ? std::nullopt : std::optional(answer.error());
+      });
+  if (!error.has_value()) {
+    error = AskAll(target->endpoints, [&](const std::string& endpoint) {
+      return RestoreOne(context, endpoint, args.file, target->cluster);
+    });
+    if (error.has_value()) {
+      error->message += "\nRun the same command again: it goes on where it stopped";
+    }
+  }
+  if (error.has_value()) {
+    return context.Fail(*error);
+  }
+  const auto leads = context.client->ListBrokers({});
+  if (!leads.ok()) {
+    context.err << Format("error: cluster {} is restored, but nobody leads it yet\n{}\n",
+                          backup->head.cluster_id(), Verdict(AskControllers(context)));
+    return ExitCode::kUnhealthy;
+  }
+  const v1::BackupSummary summary = backup::Summarize(*backup);
+  if (context.json()) {
+    return context.PrintJson(summary);
+  }
+  context.out
+      << Format("cluster {} is restored on {} controllers; node {} leads\n",
+                backup->head.cluster_id(), target->endpoints.size(), leads->header().leader_id())
+      << SummaryText(summary)
+      << "What was written later is lost. What was revoked later is permitted again: revoke "
+         "it anew.\n"
+      << (args.trusts_backup ? "Brokers serve as soon as they have registered.\n"
+                             : "Brokers stay fenced until `kvorumctl cluster resume`.\n");
+  return ExitCode::kOk;
+}
+
+// Registered brokers that have not said how far their logs go.
+Result<std::vector<int32_t>> FindSilent(const CommandContext& context) {
+  const Result<v1::ListBrokersResponse> brokers = ListBrokers(context, kMaxListLimit);
+  if (!brokers.ok()) {
+    return brokers.error();
+  }
+  std::vector<int32_t> silent;
+  for (const v1::BrokerInfo& broker : brokers->brokers()) {
+    if (broker.fenced() && !broker.told_log_ends()) {
+      silent.push_back(broker.broker_id());
+    }
+  }
+  return silent;
+}
+
+ExitCode Resume(const CommandContext& context, const RestoreArgs& args) {
+  if (!args.trusts_backup) {
+    const Result<std::vector<int32_t>> silent = FindSilent(context);
+    if (!silent.ok()) {
+      return context.Fail(silent.error());
+    }
+    if (!silent->empty()) {
+      return context.Fail(LocalError(
+          grpc::StatusCode::FAILED_PRECONDITION,
+          Format(
+              "these brokers have not told how far their logs go, so nobody knows whether they "
+              "have most of a partition: {}. Start them; `kvorumctl broker unregister` those that "
+              "are gone for good. With --trust-backup they are not waited for: where somebody has "
+              "not told, who led by the backup leads again",
+              std::string(fmt::format("{}", fmt::join(*silent, ", "))))));
+    }
+  }
+  v1::AlterConfigsRequest request;
+  *request.mutable_options() = context.MakeWriteOptions();
+  v1::AlterConfigsRequest::Item& item = *request.add_resources();
+  item.mutable_resource()->set_type(v1::CONFIG_RESOURCE_TYPE_BROKER);
+  item.add_operations()->set_name(kUnfenceEnable);
+  item.mutable_operations(0)->set_operation(v1::CONFIG_OPERATION_DELETE);
+  return Finish(context, context.client->AlterConfigs(std::move(request)),
+                [](const v1::AlterConfigsResponse::Result&) {
+                  return std::string("brokers may serve, as soon as they have caught up");
+                });
+}
+
+}  // namespace
+
+void AddRestoreCommands(CLI::App& app, CommandContext& context) {
+  CLI::App* cluster = app.get_subcommand("cluster");
+  CLI::App* init = cluster->get_subcommand("init");
+  const auto args = std::make_shared<RestoreArgs>();
+  init->add_option("--from-backup", args->file,
+                   "Begin with the metadata of this backup, under its cluster's name")
+      ->excludes(init->get_option("--cluster-id"));
+  init->add_flag("--trust-backup", args->trusts_backup,
+                 "With --from-backup: let brokers serve at once, without `cluster resume`");
+  // Behind that of the subcommand, which has chosen a plain initialization.
+  cluster->callback([&context, args, init] {
+    if (!args->file.empty()) {
+      context.action = [&context, args] { return Restore(context, *args); };
+    } else if (args->trusts_backup && init->parsed()) {
+      context.action = [&context] {
+        context.err << "error: --trust-backup needs --from-backup\n";
+        return ExitCode::kUsage;
+      };
+    }
+  });
+  const auto of_resume = std::make_shared<RestoreArgs>();
+  CLI::App* resume =
+      AddVerb(*cluster, context, "resume", "Let brokers serve that stay fenced since a restore",
+              &Resume, of_resume);
+  resume->add_flag(
+      "--trust-backup", of_resume->trusts_backup,
+      "Also if brokers have not told how far their logs go: who led by the backup leads");
+}
+
+}  // namespace kvorum::client::cli

@@ -1,0 +1,214 @@
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <chrono>
+#include <memory>
+#include <string>
+
+#include "client/cli/commands/quorum_report.h"
+#include "client/common/text/spelling.h"
+
+namespace kvorum::client::cli {
+namespace {
+
+constexpr int kMaxFailures = 100;
+constexpr std::chrono::milliseconds kStatusInterval{250};
+
+// Anybody who reaches the node may do everything. Who says nothing of it is of a release that knew
+// no TLS.
+bool IsOpen(const v1::NodeSecurity& security) { return security.tls_mode() != "require"; }
+
+std::string SecurityText(const v1::NodeSecurity& security) {
+  if (IsOpen(security)) {
+    return security.tls_mode().empty() ? "open" : "open, tls " + security.tls_mode();
+  }
+  if (security.authorization() == "on") {
+    return "tls, acls";
+  }
+  return security.authorization() == "log" ? "tls, log only" : "tls";
+}
+
+// A cluster is as open as its most open node.
+void PrintWarnings(const CommandContext& context, const QuorumReport& report) {
+  int open_count = 0;
+  for (const ControllerWord& word : report.controllers()) {
+    if (!word.answer.has_value()) {
+      continue;
+    }
+    const v1::NodeSecurity& security = word.answer->security();
+    open_count += IsOpen(security) ? 1 : 0;
+    if (!security.problem().empty()) {
+      context.out << Format("WARNING: node {}: {}\n", word.answer->header().node_id(),
+                            security.problem());
+    }
+  }
+  if (open_count > 0) {
+    context.out << fmt::format(
+        "WARNING: {} of {} controllers {} open: whoever reaches one can change everything; see "
+        "tls-directory in its settings\n",
+        open_count, report.answer_count(), open_count == 1 ? "is" : "are");
+  }
+}
+
+void PrintTable(const CommandContext& context, const QuorumReport& report) {
+  Table table({"NODE", "ENDPOINT", "ROLE", ">EPOCH", ">LEADER", ">HIGH-WATERMARK", ">APPLIED",
+               ">LOG-END", "SECURITY", "PROBLEM"});
+  for (const ControllerWord& word : report.controllers()) {
+    if (!word.answer.has_value()) {
+      table.Add({"-", word.endpoint, "unreachable", "-", "-", "-", "-", "-", "-", word.problem});
+      continue;
+    }
+    const v1::DescribeQuorumResponse& answer = *word.answer;
+    table.Add(
+        {fmt::format("{}{}", answer.header().node_id(), &answer == report.leader() ? "*" : ""),
+         word.endpoint, answer.role(), CountText(answer.header().leader_epoch()),
+         CountText(answer.header().leader_id()), CountText(answer.high_watermark()),
+         CountText(answer.header().applied().offset()), CountText(answer.log_end_offset()),
+         SecurityText(answer.security()), "-"});
+  }
+  context.out << Verdict(report) << "\n";
+  table.Print(context.out);
+  PrintWarnings(context, report);
+}
+
+void PrintReportJson(const CommandContext& context, const QuorumReport& report) {
+  std::string nodes;
+  for (const ControllerWord& word : report.controllers()) {
+    nodes += fmt::format(
+        "{}\n  {{\"endpoint\": {}, \"reachable\": {}, \"problem\": {}, \"quorum\": {}}}",
+        nodes.empty() ? "" : ",", JsonString(word.endpoint), word.answer.has_value(),
+        JsonString(word.problem),
+        word.answer.has_value() ? ToJson(*word.answer, /*on_one_line=*/true) : "null");
+  }
+  const v1::DescribeQuorumResponse* leader = report.leader();
+  const bool is_known = leader != nullptr && leader->has_failures_tolerated_now();
+  context.out << fmt::format(
+      "{{\"health\": {}, \"leader_id\": {}, \"verdict\": {}, \"failures_tolerated_now\": {}, "
+      "\"nodes\": [{}\n]}}\n",
+      JsonString(report.Health()), leader == nullptr ? -1 : leader->header().node_id(),
+      JsonString(Verdict(report)),
+      is_known ? fmt::format("{}", leader->failures_tolerated_now()) : "null", nodes);
+}
+
+ExitCode Print(const CommandContext& context, const QuorumReport& report) {
+  if (context.json()) {
+    PrintReportJson(context, report);
+  } else {
+    PrintTable(context, report);
+  }
+  return report.exit_code();
+}
+
+// Whether so many controllers may fail now, by the leader's word and by each voter's own: a leader
+// still counts for a moment who has just been stopped, and who has just been started may not have
+// heard of it yet.
+bool Tolerates(const QuorumReport& report, int failures) {
+  const v1::DescribeQuorumResponse* leader = report.leader();
+  if (leader == nullptr || !leader->has_failures_tolerated_now()) {
+    return false;
+  }
+  const auto takes_part = [&](const v1::ReplicaStatus& voter) {
+    const ControllerWord* word = report.Find(voter);
+    return voter.disk() != v1::DISK_STATE_NO_ROOM && word != nullptr && word->answer.has_value() &&
+           word->answer->high_watermark() >= 0 &&
+           word->answer->header().leader_id() == leader->header().node_id();
+  };
+  const auto& voters = leader->voters();
+  const auto present = static_cast<int>(std::count_if(voters.begin(), voters.end(), takes_part));
+  const int majority = leader->voters_size() / 2 + 1;
+  return std::min(present - majority, leader->failures_tolerated_now()) >= failures;
+}
+
+ExitCode PrintOnceItTolerates(const CommandContext& context, int failures) {
+  const auto deadline = std::chrono::steady_clock::now() + context.timeout;
+  for (;;) {
+    const QuorumReport report = AskControllers(context);
+    if (Tolerates(report, failures)) {
+      return Print(context, report);
+    }
+    const v1::DescribeQuorumResponse* newest = report.newest();
+    const int most = newest == nullptr ? failures : (newest->voters_size() - 1) / 2;
+    if (most < failures) {
+      Print(context, report);
+      context.err << fmt::format("error: {} voter{} never tolerate{} more than {}\n",
+                                 newest->voters_size(), newest->voters_size() == 1 ? "" : "s",
+                                 newest->voters_size() == 1 ? "s" : "", most);
+      return ExitCode::kConflict;
+    }
+    if (std::chrono::steady_clock::now() + kStatusInterval >= deadline) {
+      Print(context, report);
+      context.err << fmt::format("error: {} more may not fail yet, after {}\n", failures,
+                                 context.timeout_text);
+      return ExitCode::kTimedOut;
+    }
+    context.endpoints->Pause(std::chrono::steady_clock::now() +
+                             kStatusInterval);  // nothing tells it
+  }
+}
+
+// `until`: "leader", "healthy", or a time in the place of --timeout.
+ExitCode PrintOnceItWorks(const CommandContext& context, const std::string& until) {
+  const bool is_time = ParseDuration(until).count() > 0;
+  const bool wants_all = IsSameWord(until, "healthy");
+  const std::string& limit = is_time ? until : context.timeout_text;
+  const auto deadline = std::chrono::steady_clock::now() + ParseDuration(limit);
+  for (;;) {
+    const QuorumReport report = AskControllers(context);
+    if (wants_all ? report.Health() == "healthy" : report.leader() != nullptr) {
+      return Print(context, report);
+    }
+    if (std::chrono::steady_clock::now() + kStatusInterval >= deadline) {
+      Print(context, report);
+      return context.Refuse(fmt::format("still {} after {}", report.Health(), limit),
+                            ExitCode::kTimedOut);
+    }
+    context.endpoints->Pause(std::chrono::steady_clock::now() + kStatusInterval);
+  }
+}
+
+// Scripts give the common --wait to every command, which means nothing for this one.
+bool IsWaitOfWrites(const std::string& text) {
+  return IsSameWord(text, "committed") || IsSameWord(text, "applied") || text == "0" || text == "1";
+}
+
+std::string ValidateStatusWait(const std::string& text) {
+  return IsSameWord(text, "leader") || IsSameWord(text, "healthy") || IsWaitOfWrites(text) ||
+                 ParseDuration(text).count() > 0
+             ? ""
+             : text + " is not leader, healthy or a time with its unit";
+}
+
+}  // namespace
+
+void AddStatusCommand(CLI::App& app, CommandContext& context) {
+  CLI::App* status =
+      app.add_subcommand("status",
+                         "Do writes work, and how many controllers may still fail? Asks every "
+                         "controller; 0 when one of them is active, 7 when none is");
+  const auto failures = std::make_shared<int>(-1);
+  status
+      ->add_option("--until-tolerates", *failures,
+                   "Wait, for --timeout at most, until so many controllers may fail: between two "
+                   "steps of a rolling restart")
+      ->check(AtLeast(0, kMaxFailures));
+  const auto until = std::make_shared<std::string>();
+  status
+      ->add_option("--wait", *until,
+                   "Wait, for --timeout or this time, until writes work; healthy: until every "
+                   "controller takes part. 6 if the time runs out")
+      ->expected(0, 1)
+      ->default_str("leader")
+      ->type_name("[{leader,healthy}|TIME]")
+      ->check(ValidateStatusWait);
+  status->callback([&context, failures, until] {
+    context.action = [&context, failures, until] {
+      if (*failures < 0 && !until->empty() && !IsWaitOfWrites(*until)) {
+        return PrintOnceItWorks(context, *until);
+      }
+      return *failures < 0 ? Print(context, AskControllers(context))
+                           : PrintOnceItTolerates(context, *failures);
+    };
+  });
+}
+
+}  // namespace kvorum::client::cli
