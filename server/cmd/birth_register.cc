@@ -9,7 +9,7 @@
 #include "server/base/log.h"
 #include "server/base/status_macros.h"
 #include "server/cmd/format.h"
-#include "storage/birth_file.h"
+#include "storage/datadir/birth_file.h"
 
 namespace kvorum {
 namespace {

@@ -9,7 +9,7 @@
 #include "kvorum/v1/cluster.pb.h"
 #include "server/base/mutex.h"
 #include "server/birth/birth.h"
-#include "storage/meta_properties.h"
+#include "storage/datadir/meta_properties.h"
 
 namespace kvorum {
 

@@ -17,7 +17,7 @@
 #include "server/cmd/bootstrap.h"
 #include "server/cmd/format.h"
 #include "server/runtime/clock.h"
-#include "storage/waiting_identity.h"
+#include "storage/datadir/waiting_identity.h"
 
 namespace kvorum {
 namespace {

@@ -13,8 +13,8 @@
 #include "server/cmd/waiting_listeners.h"
 #include "server/config/server_config.h"
 #include "server/rpc/birth_client.h"
-#include "storage/directory_lock.h"
-#include "storage/meta_properties.h"
+#include "storage/datadir/directory_lock.h"
+#include "storage/datadir/meta_properties.h"
 
 namespace kvorum {
 

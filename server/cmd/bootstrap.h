@@ -13,8 +13,8 @@
 #include "server/config/server_config.h"
 #include "server/rpc/cluster_service.h"
 #include "server/rpc/waiting_server.h"
-#include "storage/meta_properties.h"
-#include "storage/waiting_identity.h"
+#include "storage/datadir/meta_properties.h"
+#include "storage/datadir/waiting_identity.h"
 
 namespace kvorum {
 

@@ -26,7 +26,7 @@
 #include "server/config/config_loader.h"
 #include "server/config/data_dir.h"
 #include "server/config/settings.h"
-#include "storage/meta_properties.h"
+#include "storage/datadir/meta_properties.h"
 
 namespace kvorum {
 namespace {

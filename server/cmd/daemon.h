@@ -19,7 +19,7 @@
 #include "server/rpc/peer_client.h"
 #include "server/rpc/security.h"
 #include "server/runtime/node_runner.h"
-#include "storage/meta_properties.h"
+#include "storage/datadir/meta_properties.h"
 #include "storage/storage.h"
 
 namespace kvorum {

@@ -12,7 +12,7 @@
 #include "server/base/errors.h"
 #include "server/base/random.h"
 #include "server/base/status_macros.h"
-#include "storage/birth_file.h"
+#include "storage/datadir/birth_file.h"
 #include "storage/rocksdb/rocksdb_storage.h"
 
 namespace kvorum {

@@ -5,7 +5,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "storage/meta_properties.h"
+#include "storage/datadir/meta_properties.h"
 
 namespace kvorum {
 

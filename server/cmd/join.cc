@@ -8,8 +8,8 @@
 #include "server/base/log.h"
 #include "server/base/status_macros.h"
 #include "server/cmd/format.h"
-#include "storage/small_file.h"
-#include "storage/waiting_identity.h"
+#include "storage/datadir/small_file.h"
+#include "storage/datadir/waiting_identity.h"
 
 namespace kvorum {
 namespace {

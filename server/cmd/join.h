@@ -7,7 +7,7 @@
 #include "absl/status/statusor.h"
 #include "kvorum/v1/cluster.pb.h"
 #include "server/config/server_config.h"
-#include "storage/meta_properties.h"
+#include "storage/datadir/meta_properties.h"
 
 namespace kvorum {
 

@@ -11,7 +11,7 @@
 #include "server/base/status_macros.h"
 #include "server/cmd/format.h"
 #include "server/rpc/cluster_probe.h"
-#include "storage/meta_properties.h"
+#include "storage/datadir/meta_properties.h"
 
 namespace kvorum {
 namespace {

@@ -9,7 +9,7 @@
 #include "kvorum/v1/cluster.pb.h"
 #include "server/config/server_config.h"
 #include "server/rpc/security.h"
-#include "storage/waiting_identity.h"
+#include "storage/datadir/waiting_identity.h"
 
 namespace kvorum {
 

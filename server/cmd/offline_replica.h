@@ -13,7 +13,7 @@
 #include "absl/status/statusor.h"
 #include "kvorum/v1/offline.pb.h"
 #include "server/raft/voter_set.h"
-#include "storage/meta_properties.h"
+#include "storage/datadir/meta_properties.h"
 #include "storage/rocksdb/rocksdb_storage.h"
 
 namespace kvorum {

@@ -6,7 +6,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "kvorum/v1/offline.pb.h"
-#include "storage/meta_properties.h"
+#include "storage/datadir/meta_properties.h"
 
 namespace kvorum {
 

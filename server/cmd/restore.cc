@@ -17,9 +17,9 @@
 #include "server/metadata/image_writer.h"
 #include "server/metadata/restored_image.h"
 #include "server/node/control_codec.h"
-#include "storage/guard_file.h"
+#include "storage/datadir/guard_file.h"
+#include "storage/datadir/small_file.h"
 #include "storage/rocksdb/rocksdb_storage.h"
-#include "storage/small_file.h"
 
 namespace kvorum {
 namespace {

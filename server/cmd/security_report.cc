@@ -6,7 +6,7 @@
 
 #include "server/cmd/bootstrap.h"
 #include "server/rpc/library_setup.h"
-#include "storage/meta_properties.h"
+#include "storage/datadir/meta_properties.h"
 
 namespace kvorum {
 namespace {

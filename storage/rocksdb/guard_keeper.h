@@ -5,7 +5,7 @@
 #include <optional>
 
 #include "absl/status/status.h"
-#include "storage/guard_file.h"
+#include "storage/datadir/guard_file.h"
 #include "storage/rocksdb/commit_thread.h"
 
 namespace kvorum {

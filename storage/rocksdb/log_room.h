@@ -6,7 +6,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "storage/disk_space.h"
+#include "storage/datadir/disk_space.h"
 
 namespace kvorum {
 

@@ -9,7 +9,7 @@
 
 #include "absl/status/status.h"
 #include "server/base/time.h"
-#include "storage/guard_file.h"
+#include "storage/datadir/guard_file.h"
 #include "storage/rocksdb/commit_thread.h"
 
 namespace kvorum {

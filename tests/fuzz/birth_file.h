@@ -1,6 +1,6 @@
 #pragma once
 
-#include "storage/birth_file.h"
+#include "storage/datadir/birth_file.h"
 #include "tests/fuzz/checksums.h"
 #include "tests/fuzz/scratch_file.h"
 

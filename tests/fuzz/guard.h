@@ -3,7 +3,7 @@
 #include <array>
 #include <memory>
 
-#include "storage/guard_file.h"
+#include "storage/datadir/guard_file.h"
 #include "tests/fuzz/checksums.h"
 #include "tests/fuzz/soundness.h"
 

@@ -1,6 +1,6 @@
 #pragma once
 
-#include "storage/meta_properties_codec.h"
+#include "storage/datadir/meta_properties_codec.h"
 #include "tests/fuzz/checksums.h"
 #include "tests/fuzz/soundness.h"
 

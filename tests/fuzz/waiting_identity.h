@@ -1,6 +1,6 @@
 #pragma once
 
-#include "storage/waiting_identity.h"
+#include "storage/datadir/waiting_identity.h"
 #include "tests/fuzz/checksums.h"
 #include "tests/fuzz/scratch_file.h"
 

@@ -5,7 +5,7 @@
 
 #include <map>
 
-#include "storage/meta_properties.h"
+#include "storage/datadir/meta_properties.h"
 #include "tests/storage/storage_test_util.h"
 
 namespace kvorum {

@@ -5,7 +5,7 @@
 #include <sys/stat.h>
 
 #include "server/base/errors.h"
-#include "storage/meta_properties.h"
+#include "storage/datadir/meta_properties.h"
 #include "storage/rocksdb/key_codec.h"
 #include "storage/types/big_endian.h"
 #include "tests/storage/storage_test_util.h"

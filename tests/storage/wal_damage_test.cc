@@ -5,7 +5,7 @@
 #include <gtest/gtest.h>
 
 #include "server/base/random.h"
-#include "storage/meta_properties.h"
+#include "storage/datadir/meta_properties.h"
 #include "storage/rocksdb/database.h"
 #include "storage/rocksdb/options.h"
 #include "tests/storage/storage_test_util.h"

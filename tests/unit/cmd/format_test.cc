@@ -7,8 +7,8 @@
 #include <filesystem>
 
 #include "server/cmd/initial_voters.h"
-#include "storage/birth_file.h"
-#include "storage/waiting_identity.h"
+#include "storage/datadir/birth_file.h"
+#include "storage/datadir/waiting_identity.h"
 
 namespace kvorum {
 namespace {

@@ -1,12 +1,12 @@
-#include "storage/birth_file.h"
+#include "storage/datadir/birth_file.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include <filesystem>
 
-#include "storage/guard_file.h"
-#include "storage/meta_properties_codec.h"
+#include "storage/datadir/guard_file.h"
+#include "storage/datadir/meta_properties_codec.h"
 #include "tests/storage/storage_test_util.h"
 
 namespace kvorum {

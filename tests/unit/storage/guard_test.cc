@@ -3,7 +3,7 @@
 
 #include <map>
 
-#include "storage/guard_file.h"
+#include "storage/datadir/guard_file.h"
 #include "storage/log_verifier.h"
 #include "tests/storage/storage_test_util.h"
 

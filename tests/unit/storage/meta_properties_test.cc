@@ -1,4 +1,4 @@
-#include "storage/meta_properties.h"
+#include "storage/datadir/meta_properties.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -10,7 +10,7 @@
 
 #include "server/base/errors.h"
 #include "server/base/random.h"
-#include "storage/meta_properties_codec.h"
+#include "storage/datadir/meta_properties_codec.h"
 #include "tests/storage/storage_test_util.h"
 
 namespace {

@@ -1,4 +1,4 @@
-#include "storage/waiting_identity.h"
+#include "storage/datadir/waiting_identity.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

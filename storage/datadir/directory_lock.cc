@@ -1,11 +1,11 @@
-#include "storage/directory_lock.h"
+#include "storage/datadir/directory_lock.h"
 
 #include <fcntl.h>
 #include <fmt/format.h>
 #include <sys/file.h>
 #include <unistd.h>
 
-#include "storage/small_file.h"
+#include "storage/datadir/small_file.h"
 
 namespace kvorum {
 

@@ -1,4 +1,4 @@
-#include "storage/small_file.h"
+#include "storage/datadir/small_file.h"
 
 #include <fcntl.h>
 #include <fmt/format.h>

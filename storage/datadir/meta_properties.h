@@ -12,8 +12,8 @@
 namespace kvorum {
 
 inline constexpr int32_t kMetaPropertiesVersion = 1;
-// Of a disk that may not vote under its identity yet, or never (storage/birth_file.h): a release
-// that knows nothing of that must not open the directory.
+// Of a disk that may not vote under its identity yet, or never (storage/datadir/birth_file.h): a
+// release that knows nothing of that must not open the directory.
 inline constexpr int32_t kUnbornPropertiesVersion = 2;
 inline constexpr size_t kMaxMetaPropertiesBytes = 64 * 1024;
 inline constexpr size_t kMaxInitialVoters = 64;

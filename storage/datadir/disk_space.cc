@@ -1,11 +1,11 @@
-#include "storage/disk_space.h"
+#include "storage/datadir/disk_space.h"
 
 #include <fcntl.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
 
-#include "storage/small_file.h"
+#include "storage/datadir/small_file.h"
 
 namespace kvorum {
 namespace {

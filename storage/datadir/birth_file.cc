@@ -1,4 +1,4 @@
-#include "storage/birth_file.h"
+#include "storage/datadir/birth_file.h"
 
 #include <fmt/format.h>
 
@@ -11,8 +11,8 @@
 
 #include "server/base/crc32c.h"
 #include "server/base/status_macros.h"
-#include "storage/guard_file.h"
-#include "storage/small_file.h"
+#include "storage/datadir/guard_file.h"
+#include "storage/datadir/small_file.h"
 
 namespace kvorum {
 namespace {

@@ -1,4 +1,4 @@
-#include "storage/guard_file.h"
+#include "storage/datadir/guard_file.h"
 
 #include <fcntl.h>
 #include <fmt/format.h>
@@ -13,7 +13,7 @@
 #include "server/base/crc32c.h"
 #include "server/base/errors.h"
 #include "server/base/status_macros.h"
-#include "storage/small_file.h"
+#include "storage/datadir/small_file.h"
 #include "storage/types/big_endian.h"
 
 namespace kvorum {

@@ -1,4 +1,4 @@
-#include "storage/waiting_identity.h"
+#include "storage/datadir/waiting_identity.h"
 
 #include <fmt/format.h>
 #include <unistd.h>
@@ -12,8 +12,8 @@
 
 #include "server/base/crc32c.h"
 #include "server/base/status_macros.h"
-#include "storage/meta_properties.h"
-#include "storage/small_file.h"
+#include "storage/datadir/meta_properties.h"
+#include "storage/datadir/small_file.h"
 
 namespace kvorum {
 namespace {

@@ -6,7 +6,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "server/base/ids.h"
-#include "storage/directory_lock.h"
+#include "storage/datadir/directory_lock.h"
 
 namespace kvorum {
 

@@ -1,4 +1,4 @@
-#include "storage/meta_properties.h"
+#include "storage/datadir/meta_properties.h"
 
 #include <fmt/format.h>
 #include <sys/stat.h>
@@ -10,8 +10,8 @@
 
 #include "server/base/errors.h"
 #include "server/base/status_macros.h"
-#include "storage/meta_properties_codec.h"
-#include "storage/small_file.h"
+#include "storage/datadir/meta_properties_codec.h"
+#include "storage/datadir/small_file.h"
 
 namespace kvorum {
 namespace {

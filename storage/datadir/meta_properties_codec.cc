@@ -1,4 +1,4 @@
-#include "storage/meta_properties_codec.h"
+#include "storage/datadir/meta_properties_codec.h"
 
 #include <fmt/format.h>
 

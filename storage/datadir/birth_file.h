@@ -4,7 +4,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "storage/meta_properties.h"
+#include "storage/datadir/meta_properties.h"
 #include "storage/types/birth_record.h"
 
 namespace kvorum {
