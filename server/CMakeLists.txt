@@ -1,18 +1,8 @@
-add_subdirectory(base)
-add_subdirectory(birth)
-add_subdirectory(raft)
-add_subdirectory(metadata)
-add_subdirectory(backup)
-add_subdirectory(controller)
-add_subdirectory(publish)
-add_subdirectory(node)
-add_subdirectory(runtime)
-add_subdirectory(rpc)
-add_subdirectory(config)
-add_subdirectory(observability)
-add_subdirectory(page)
-add_subdirectory(trouble)
-add_subdirectory(cmd)
+# In dependency order: a folder includes only folders before it.
+foreach(folder base config raft metadata controller publish backup identity security node runtime net
+               offline observability rpc admin faults bootstrap daemon cmd)
+  add_subdirectory(${folder})
+endforeach()
 # No daemon with known bugs, not even by accident.
 if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/main.cc AND NOT KVORUM_MUTANTS)
   # A broker's request is a hundred small allocations on one thread, freed on another.

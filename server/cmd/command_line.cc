@@ -16,8 +16,6 @@
 #include "server/base/status_macros.h"
 #include "server/cmd/dump_log.h"
 #include "server/cmd/exit_codes.h"
-#include "server/cmd/format.h"
-#include "server/cmd/initial_voters.h"
 #include "server/cmd/print.h"
 #include "server/cmd/probe.h"
 #include "server/cmd/recover.h"
@@ -26,6 +24,8 @@
 #include "server/config/config_loader.h"
 #include "server/config/data_dir.h"
 #include "server/config/settings.h"
+#include "server/offline/format.h"
+#include "server/offline/initial_voters.h"
 #include "storage/datadir/meta_properties.h"
 
 namespace kvorum {

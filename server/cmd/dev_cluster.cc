@@ -11,9 +11,9 @@
 #include "server/base/errors.h"
 #include "server/base/status_macros.h"
 #include "server/cmd/exit_codes.h"
-#include "server/cmd/format.h"
 #include "server/cmd/print.h"
-#include "server/trouble/troublemaker.h"
+#include "server/faults/troublemaker.h"
+#include "server/offline/format.h"
 
 namespace kvorum {
 namespace {

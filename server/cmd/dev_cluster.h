@@ -9,9 +9,9 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "server/cmd/daemon.h"
 #include "server/config/config_loader.h"
-#include "server/trouble/plan.h"
+#include "server/daemon/daemon.h"
+#include "server/faults/plan.h"
 
 namespace kvorum {
 

@@ -8,9 +8,9 @@
 #include "server/base/errors.h"
 #include "server/base/status_macros.h"
 #include "server/cmd/exit_codes.h"
-#include "server/cmd/offline_replica.h"
 #include "server/cmd/print.h"
 #include "server/metadata/credentials/credentials_image.h"
+#include "server/offline/offline_replica.h"
 
 namespace kvorum {
 namespace {

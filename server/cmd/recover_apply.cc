@@ -9,11 +9,11 @@
 
 #include "server/base/status_macros.h"
 #include "server/cmd/exit_codes.h"
-#include "server/cmd/format.h"
-#include "server/cmd/offline_replica.h"
 #include "server/cmd/print.h"
 #include "server/cmd/recover.h"
 #include "server/node/control_codec.h"
+#include "server/offline/format.h"
+#include "server/offline/offline_replica.h"
 #include "storage/log_verifier.h"
 
 namespace kvorum {

@@ -8,9 +8,9 @@
 #include <utility>
 
 #include "server/cmd/exit_codes.h"
-#include "server/cmd/offline_replica.h"
 #include "server/cmd/print.h"
 #include "server/cmd/recover.h"
+#include "server/offline/offline_replica.h"
 #include "storage/log_verifier.h"
 
 namespace kvorum {

@@ -18,18 +18,18 @@
 #include <system_error>
 #include <utility>
 
+#include "server/admin/security_report.h"
 #include "server/base/errors.h"
 #include "server/base/log.h"
-#include "server/cmd/birth_wait.h"
-#include "server/cmd/bootstrap.h"
+#include "server/bootstrap/birth_wait.h"
+#include "server/bootstrap/bootstrap.h"
+#include "server/bootstrap/join.h"
+#include "server/bootstrap/observer_join.h"
 #include "server/cmd/exit_codes.h"
-#include "server/cmd/format.h"
-#include "server/cmd/join.h"
-#include "server/cmd/observer_join.h"
 #include "server/cmd/print.h"
-#include "server/cmd/security_report.h"
-#include "server/cmd/service_manager.h"
-#include "server/rpc/library_setup.h"
+#include "server/daemon/service_manager.h"
+#include "server/offline/format.h"
+#include "server/rpc/transport/library_setup.h"
 
 namespace kvorum {
 namespace {

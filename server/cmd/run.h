@@ -2,9 +2,9 @@
 
 #include <string>
 
-#include "server/cmd/daemon.h"
 #include "server/cmd/dev_cluster.h"
 #include "server/config/config_loader.h"
+#include "server/daemon/daemon.h"
 
 namespace kvorum {
 

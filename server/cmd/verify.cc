@@ -10,10 +10,10 @@
 #include "server/base/errors.h"
 #include "server/base/status_macros.h"
 #include "server/cmd/exit_codes.h"
-#include "server/cmd/offline_replica.h"
 #include "server/cmd/print.h"
 #include "server/metadata/metadata_delta.h"
 #include "server/metadata/record_codec.h"
+#include "server/offline/offline_replica.h"
 #include "storage/log_verifier.h"
 #include "storage/snapshot_rules.h"
 

@@ -14,8 +14,8 @@
 #include <thread>
 
 #include "absl/status/statusor.h"
-#include "server/base/listening_sockets.h"
 #include "server/base/time.h"
+#include "server/net/listening_sockets.h"
 
 namespace kvorum {
 

@@ -1,2 +1,3 @@
-kvorum_library(kvorum_rpc DEPS kvorum_runtime kvorum_backup kvorum_certificates kvorum_grpc gRPC::grpc++
-               absl::synchronization)
+file(GLOB_RECURSE sources CONFIGURE_DEPENDS *.cc)
+kvorum_library(kvorum_rpc SOURCES ${sources} DEPS kvorum_runtime kvorum_net kvorum_security kvorum_backup
+               kvorum_grpc gRPC::grpc++ absl::synchronization)

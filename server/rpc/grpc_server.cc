@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "server/base/status_macros.h"
-#include "server/rpc/transport_options.h"
+#include "server/rpc/transport/transport_options.h"
 
 namespace kvorum::rpc {
 namespace {

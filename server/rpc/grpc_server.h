@@ -4,20 +4,20 @@
 #include <string>
 
 #include "absl/status/status.h"
-#include "server/rpc/client_services.h"
-#include "server/rpc/cluster_service.h"
-#include "server/rpc/diagnosis_service.h"
-#include "server/rpc/health.h"
-#include "server/rpc/listening_server.h"
-#include "server/rpc/overview_service.h"
-#include "server/rpc/pipeline_service.h"
-#include "server/rpc/poller_warmer.h"
-#include "server/rpc/raft_service.h"
-#include "server/rpc/reflection_service.h"
-#include "server/rpc/stream_service.h"
-#include "server/rpc/super_user_check.h"
+#include "server/rpc/api/client_services.h"
+#include "server/rpc/api/diagnosis_service.h"
+#include "server/rpc/api/pipeline_service.h"
+#include "server/rpc/api/stream_service.h"
+#include "server/rpc/cluster/cluster_service.h"
+#include "server/rpc/peer/overview_service.h"
+#include "server/rpc/peer/raft_service.h"
+#include "server/rpc/transport/health.h"
+#include "server/rpc/transport/listening_server.h"
+#include "server/rpc/transport/poller_warmer.h"
+#include "server/rpc/transport/reflection_service.h"
 #include "server/runtime/node_runner.h"
 #include "server/runtime/request_observer.h"
+#include "server/security/super_user_check.h"
 
 namespace kvorum::rpc {
 

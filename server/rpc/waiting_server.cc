@@ -8,8 +8,8 @@
 #include <utility>
 
 #include "server/base/status_macros.h"
-#include "server/rpc/status_codec.h"
-#include "server/rpc/transport_options.h"
+#include "server/rpc/transport/status_codec.h"
+#include "server/rpc/transport/transport_options.h"
 
 namespace kvorum::rpc {
 namespace {

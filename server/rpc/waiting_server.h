@@ -6,12 +6,12 @@
 
 #include "absl/status/status.h"
 #include "server/base/time.h"
-#include "server/rpc/cluster_service.h"
-#include "server/rpc/diagnosis_service.h"
-#include "server/rpc/health.h"
-#include "server/rpc/listening_server.h"
-#include "server/rpc/reflection_service.h"
-#include "server/rpc/super_user_check.h"
+#include "server/rpc/api/diagnosis_service.h"
+#include "server/rpc/cluster/cluster_service.h"
+#include "server/rpc/transport/health.h"
+#include "server/rpc/transport/listening_server.h"
+#include "server/rpc/transport/reflection_service.h"
+#include "server/security/super_user_check.h"
 
 namespace kvorum::rpc {
 

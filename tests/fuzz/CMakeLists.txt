@@ -3,12 +3,12 @@ set(PARSED_BY
     client/cpp/src/call_timer.cc client/cpp/src/channels.cc client/flags/command_line.cc client/cli/scram.cc
     client/cpp/src/endpoints.cc client/cpp/src/shown_text.cc client/cpp/src/status.cc client/cpp/src/time_point.cc
     client/cpp/src/transport_security.cc server/backup/backup_reader.cc server/backup/sha256.cc
-    server/cmd/initial_voters.cc
+    server/offline/initial_voters.cc
     server/metadata/configs/broker_config_keys.cc server/metadata/configs/config_keys.cc
     server/metadata/configs/topic_config_keys.cc server/metadata/paging.cc
     server/metadata/record_codec.cc server/metadata/request_checks.cc server/node/control_codec.cc
-    server/observability/http_endpoint.cc server/raft/voter_set.cc server/rpc/certificate_owner.cc
-    server/rpc/raft_codec.cc server/runtime/clock.cc storage/rocksdb/status_convert.cc
+    server/observability/http_endpoint.cc server/raft/voter_set.cc server/security/certificate_owner.cc
+    server/rpc/peer/raft_codec.cc server/runtime/clock.cc storage/rocksdb/status_convert.cc
     storage/rocksdb/wal_check.cc)
 list(TRANSFORM PARSED_BY PREPEND ${CMAKE_SOURCE_DIR}/)
 foreach(source ${PARSED_BY})

@@ -7,7 +7,7 @@
 
 #include "client/common/tls/certificate.h"
 #include "client/common/tls/openssl_handles.h"
-#include "server/rpc/certificate_owner.h"
+#include "server/security/certificate_owner.h"
 #include "tests/fuzz/soundness.h"
 
 namespace kvorum::fuzz {

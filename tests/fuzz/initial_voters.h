@@ -1,7 +1,7 @@
 #pragma once
 
-#include "server/cmd/initial_voters.h"
 #include "server/config/host_port.h"
+#include "server/offline/initial_voters.h"
 #include "tests/fuzz/soundness.h"
 
 namespace kvorum::fuzz {

@@ -2,7 +2,7 @@
 
 #include <array>
 
-#include "server/rpc/raft_codec.h"
+#include "server/rpc/peer/raft_codec.h"
 #include "tests/fuzz/soundness.h"
 
 namespace kvorum::fuzz {

@@ -211,7 +211,7 @@ test('whatever people write is shown as text', async () => {
 });
 
 test('the files have no way in for markup', () => {
-  const folder = path.join(here, '../../server/page/files');
+  const folder = path.join(here, '../../server/admin/files');
   for (const file of fs.readdirSync(folder)) {
     assert.doesNotMatch(fs.readFileSync(path.join(folder, file), 'utf8'),
                         /innerHTML|outerHTML|insertAdjacentHTML|document\.write|\beval\b|new Function|\son\w+=|style=|https?:/,

@@ -2,7 +2,7 @@
 file(GLOB SIM_SOURCES CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.cc
      ${CMAKE_CURRENT_SOURCE_DIR}/checkers/*.cc)
 kvorum_binary(kvorum_sim SOURCES ${SIM_SOURCES}
-              DEPS kvorum_birth kvorum_node kvorum_storage_memory CLI11::CLI11)
+              DEPS kvorum_identity kvorum_node kvorum_storage_memory CLI11::CLI11)
 add_dependencies(tested kvorum_sim)
 
 # Fixed seeds, so that a failure is one of the code and not of the day.

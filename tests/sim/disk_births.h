@@ -3,12 +3,12 @@
 #include <map>
 
 #include "server/base/random.h"
-#include "server/birth/birth.h"
+#include "server/identity/birth.h"
 #include "tests/sim/world.h"
 
 namespace kvorum::sim {
 
-// The births (server/birth) of the first voters' disks, in half of the seeds as if they had been
+// The births (server/identity) of the first voters' disks, in half of the seeds as if they had been
 // formatted from one list: in any order, with some that were not waited for. When one of them is
 // lost later, an empty disk comes first under its identity, and asks around; it must never be born
 // as long as that identity is a voter's. Owned by the simulation.

@@ -1,5 +1,5 @@
-foreach(folder text tls base birth raft storage metadata backup controller publish node runtime rpc config observability page cmd
-               trouble client cli)
+foreach(folder text tls base identity raft storage metadata backup controller publish security node
+               runtime net rpc config observability admin cmd faults client cli)
   if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${folder}/CMakeLists.txt)
     add_subdirectory(${folder})
   endif()

@@ -1,4 +1,4 @@
-#include "server/cmd/format.h"
+#include "server/offline/format.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -6,7 +6,7 @@
 
 #include <filesystem>
 
-#include "server/cmd/initial_voters.h"
+#include "server/offline/initial_voters.h"
 #include "storage/datadir/birth_file.h"
 #include "storage/datadir/waiting_identity.h"
 

@@ -5,11 +5,11 @@
 
 #include <algorithm>
 
-#include "server/cmd/daemon.h"
 #include "server/cmd/exit_codes.h"
-#include "server/cmd/format.h"
-#include "server/cmd/initial_voters.h"
-#include "server/cmd/offline_replica.h"
+#include "server/daemon/daemon.h"
+#include "server/offline/format.h"
+#include "server/offline/initial_voters.h"
+#include "server/offline/offline_replica.h"
 #include "storage/log_verifier.h"
 #include "tests/storage/storage_test_util.h"
 

@@ -1,4 +1,4 @@
-#include "server/cmd/security_report.h"
+#include "server/admin/security_report.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

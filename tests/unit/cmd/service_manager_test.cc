@@ -1,4 +1,4 @@
-#include "server/cmd/service_manager.h"
+#include "server/daemon/service_manager.h"
 
 #include <gtest/gtest.h>
 #include <stdlib.h>

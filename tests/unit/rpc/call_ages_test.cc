@@ -1,4 +1,4 @@
-#include "server/rpc/call_ages.h"
+#include "server/rpc/api/call_ages.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -1,4 +1,4 @@
-#include "server/rpc/corks.h"
+#include "server/rpc/api/corks.h"
 
 #include <fmt/format.h>
 #include <grpcpp/grpcpp.h>
@@ -13,8 +13,8 @@
 
 #include "gtest/gtest.h"
 #include "kvorum/v1/entry.grpc.pb.h"
-#include "server/base/listening_sockets.h"
-#include "server/rpc/transport_options.h"
+#include "server/net/listening_sockets.h"
+#include "server/rpc/transport/transport_options.h"
 
 namespace kvorum::rpc {
 namespace {

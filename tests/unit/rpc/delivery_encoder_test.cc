@@ -1,4 +1,4 @@
-#include "server/rpc/delivery_encoder.h"
+#include "server/rpc/api/delivery_encoder.h"
 
 #include <gtest/gtest.h>
 

@@ -15,8 +15,8 @@
 #include <string>
 #include <thread>
 
-#include "server/base/listening_sockets.h"
 #include "server/base/mutex.h"
+#include "server/net/listening_sockets.h"
 #include "tests/unit/rpc/peer_security_fixture.h"
 
 namespace kvorum::rpc {

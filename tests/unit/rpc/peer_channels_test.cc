@@ -1,4 +1,4 @@
-#include "server/rpc/peer_channels.h"
+#include "server/rpc/peer/peer_channels.h"
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "server/rpc/peer_client.h"
+#include "server/rpc/peer/peer_client.h"
 
 #include <fmt/format.h>
 #include <grpcpp/server.h>
@@ -14,7 +14,7 @@
 #include <utility>
 #include <variant>
 
-#include "server/rpc/raft_codec.h"
+#include "server/rpc/peer/raft_codec.h"
 #include "tests/unit/rpc/far_link.h"
 
 namespace kvorum::rpc {

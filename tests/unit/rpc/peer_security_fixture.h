@@ -8,9 +8,9 @@
 #include <string>
 #include <utility>
 
-#include "server/rpc/cluster_service.h"
-#include "server/rpc/peer_target.h"
-#include "server/rpc/transport_options.h"
+#include "server/rpc/cluster/cluster_service.h"
+#include "server/rpc/peer/peer_target.h"
+#include "server/rpc/transport/transport_options.h"
 #include "tests/support/process.h"
 #include "tests/support/test_authority.h"
 

@@ -1,4 +1,4 @@
-#include "server/rpc/raft_codec.h"
+#include "server/rpc/peer/raft_codec.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

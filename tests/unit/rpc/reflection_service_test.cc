@@ -1,4 +1,4 @@
-#include "server/rpc/reflection_service.h"
+#include "server/rpc/transport/reflection_service.h"
 
 #include <gmock/gmock.h>
 #include <google/protobuf/descriptor.pb.h>

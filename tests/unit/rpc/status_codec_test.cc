@@ -1,4 +1,4 @@
-#include "server/rpc/status_codec.h"
+#include "server/rpc/transport/status_codec.h"
 
 #include <gtest/gtest.h>
 

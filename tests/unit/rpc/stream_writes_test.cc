@@ -1,4 +1,4 @@
-#include "server/rpc/stream_writes.h"
+#include "server/rpc/api/stream_writes.h"
 
 #include <gtest/gtest.h>
 

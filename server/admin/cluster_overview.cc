@@ -1,0 +1,111 @@
+#include "server/admin/cluster_overview.h"
+
+#include <algorithm>
+#include <chrono>
+#include <future>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "kvorum/v1/cluster.pb.h"
+#include "server/admin/own_overview.h"
+#include "server/base/errors.h"
+#include "server/rpc/cluster/voter_check.h"
+#include "server/rpc/peer/overview_client.h"
+
+namespace kvorum {
+namespace {
+
+// Short: a stop waits for them, and so does who looks.
+constexpr Duration kFetchLimit = std::chrono::milliseconds(1500);
+constexpr Duration kCheckLimit = std::chrono::milliseconds(1000);
+
+using Overview = v1::GetOverviewResponse;
+
+bool IsLeaders(const Overview& overview) {
+  const v1::ResponseHeader& header = overview.quorum().header();
+  return overview.has_quorum() && header.leader_id() == header.node_id();
+}
+
+// Asks the other voters that `own` names, all at once. Those that do not answer are left out.
+std::vector<Overview> FetchOthers(const Overview& own, NodeId self, rpc::Security& security) {
+  std::vector<std::future<absl::StatusOr<Overview>>> calls;
+  for (const v1::ReplicaStatus& voter : own.quorum().voters()) {
+    if (voter.node_id() == self.value()) {
+      continue;
+    }
+    const bool leads = voter.node_id() == own.quorum().header().leader_id();
+    calls.push_back(std::async(std::launch::async, [&voter, &security, self, leads] {
+      const v1::Endpoint& at = voter.controller_endpoint();
+      return rpc::FetchOverview(NodeId(voter.node_id()),
+                                {at.host(), static_cast<uint16_t>(at.port())}, self,
+                                leads ? kFetchLimit : kCheckLimit, security);
+    }));
+  }
+  std::vector<Overview> others;
+  for (auto& call : calls) {
+    if (absl::StatusOr<Overview> fetched = call.get(); fetched.ok()) {
+      others.push_back(*std::move(fetched));
+    }
+  }
+  return others;
+}
+
+// Looks for the other voters, all at once.
+void AddVoters(NodeId self, const std::shared_ptr<rpc::Security>& security, Overview& out) {
+  std::vector<std::pair<int32_t, std::future<absl::Status>>> checks;
+  for (const v1::ReplicaStatus& voter : out.quorum().voters()) {
+    if (voter.node_id() == self.value()) {
+      continue;
+    }
+    v1::ClusterVoter wanted;
+    wanted.set_node_id(voter.node_id());
+    wanted.set_directory_id(voter.directory_id());
+    *wanted.mutable_controller_endpoint() = voter.controller_endpoint();
+    const auto found = std::make_shared<std::promise<absl::Status>>();
+    checks.emplace_back(voter.node_id(), found->get_future());
+    rpc::CheckVotersAreThere({wanted}, kCheckLimit, security,
+                             [found](const absl::Status& status) { found->set_value(status); });
+  }
+  for (auto& [node_id, check] : checks) {
+    const absl::Status status = check.get();
+    Overview::Voter& voter = *out.add_voters();
+    voter.set_node_id(node_id);
+    voter.set_problem(status.ok() ? "" : MessageOf(status));
+  }
+}
+
+}  // namespace
+
+ClusterOverview::ClusterOverview(NodeRunner& runner, NodeId self,
+                                 std::shared_ptr<rpc::Security> security)
+    : self_(self),
+      security_(std::move(security)),
+      own_([&runner, self] { return MakeOwnOverview(runner, self); }),
+      shown_([this] { return Make(); }) {}
+
+v1::GetOverviewResponse ClusterOverview::Make() {
+  absl::StatusOr<Overview> own = own_.Get();
+  Overview out = own.ok() ? *std::move(own) : Overview();
+  const int32_t leader_id = out.quorum().header().leader_id();
+  auto controllers = out.controllers();
+  for (Overview& other : FetchOthers(out, self_, *security_)) {
+    controllers.MergeFrom(other.controllers());
+    if (IsLeaders(other) && other.quorum().header().node_id() == leader_id) {
+      out = std::move(other);
+    }
+  }
+  if (!IsLeaders(out)) {
+    AddVoters(self_, security_, out);
+  }
+  *out.mutable_controllers() = std::move(controllers);
+  out.set_asked_node_id(self_.value());
+  return out;
+}
+
+void ClusterOverview::Stop() {
+  shown_.Stop();
+  own_.Stop();
+}
+
+}  // namespace kvorum

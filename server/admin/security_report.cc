@@ -1,0 +1,75 @@
+#include "server/admin/security_report.h"
+
+#include <fmt/format.h>
+
+#include <optional>
+
+#include "server/bootstrap/bootstrap.h"
+#include "server/rpc/transport/library_setup.h"
+#include "storage/datadir/meta_properties.h"
+
+namespace kvorum {
+namespace {
+
+bool IsLoopback(const HostPort& address) {
+  return address.host == "localhost" || address.host == "::1" || address.host.starts_with("127.");
+}
+
+// Absent: nobody has said so yet.
+std::optional<NodeId> NodeIdOf(const ServerConfig& config) {
+  const absl::StatusOr<MetaProperties> properties = ReadMetaProperties(config.data_dir);
+  if (properties.ok()) {
+    return properties->node_id;
+  }
+  return config.node_id.has_value() ? std::optional(NodeId(*config.node_id)) : std::nullopt;
+}
+
+}  // namespace
+
+std::string OpenDoorWarning(const ServerConfig& config) {
+  const SecuritySettings& security = config.security;
+  if (!security.accepts_plaintext()) {
+    return "";
+  }
+  std::string open;
+  for (const HostPort& listener : {config.client_listener, config.controller_listener}) {
+    if (!IsLoopback(listener)) {
+      open += (open.empty() ? "" : " or ") + listener.ToString();
+    }
+  }
+  if (open.empty()) {
+    return "";
+  }
+  return fmt::format("whoever reaches {} can read and change everything; see {} in kvorumd.toml",
+                     open,
+                     security.has_tls() ? "tls-mode, which accepts plaintext," : "tls-directory");
+}
+
+void AddSecurity(const rpc::Security& security, MetricPage& page) {
+  const rpc::Security::Numbers numbers = security.numbers();
+  page.Add("kvorum_security_open", numbers.is_open ? 1 : 0);
+  if (!security.has_tls()) {
+    return;
+  }
+  page.Add("kvorum_tls_files_valid", numbers.are_files_valid ? 1 : 0);
+  for (const auto& certificate : numbers.certificates) {
+    page.Add(
+        "kvorum_tls_certificate_expiry_seconds", certificate.seconds_left,
+        {{"listener", std::string(certificate.listener)}, {"of", std::string(certificate.of)}});
+  }
+  page.Add("kvorum_tls_handshake_failures_total", static_cast<double>(rpc::TlsHandshakeFailures()));
+  for (const auto& [listener, count] : numbers.plaintext_connections) {
+    page.Add("kvorum_plaintext_connections_total", static_cast<double>(count),
+             {{"listener", std::string(listener)}});
+  }
+}
+
+rpc::Security::Options SecurityOptionsOf(const ServerConfig& config) {
+  return {.settings = config.security,
+          .client_max_age = config.client_max_age,
+          .client_host = ClientEndpoint(config).host,
+          .controller_host = ControllerEndpoint(config).host,
+          .node_id = NodeIdOf(config)};
+}
+
+}  // namespace kvorum

@@ -1,1 +1,0 @@
-kvorum_library(kvorum_birth DEPS kvorum_storage_types)

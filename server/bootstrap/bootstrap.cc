@@ -1,0 +1,369 @@
+#include "server/bootstrap/bootstrap.h"
+
+#include <fmt/format.h>
+#include <netinet/in.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "server/base/errors.h"
+#include "server/base/log.h"
+#include "server/base/status_macros.h"
+#include "server/bootstrap/restore.h"
+#include "server/offline/format.h"
+#include "server/offline/initial_voters.h"
+
+namespace kvorum {
+namespace {
+
+constexpr size_t kMaxHostNameBytes = 256;
+
+// A port nobody uses at this moment; for listeners that ask for any.
+uint16_t FreePort() {
+  const int fd = ::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+  sockaddr_in address{};
+  address.sin_family = AF_INET;
+  socklen_t size = sizeof(address);
+  uint16_t port = 0;
+  if (fd >= 0 && ::bind(fd, reinterpret_cast<sockaddr*>(&address), size) == 0 &&
+      ::getsockname(fd, reinterpret_cast<sockaddr*>(&address), &size) == 0) {
+    port = ntohs(address.sin_port);
+  }
+  if (fd >= 0) {
+    ::close(fd);
+  }
+  return port;
+}
+
+// The listener itself, unless it stands for all addresses of this machine.
+HostPort Reachable(const std::optional<HostPort>& advertised, const HostPort& listener) {
+  if (advertised.has_value()) {
+    return *advertised;
+  }
+  HostPort endpoint = listener;
+  if (char name[kMaxHostNameBytes] = {};
+      endpoint.is_wildcard() && ::gethostname(name, sizeof(name) - 1) == 0) {
+    endpoint.host = name;
+  }
+  return endpoint;
+}
+
+v1::ClusterVoter ToProto(const InitialVoter& voter) {
+  v1::ClusterVoter out;
+  out.set_node_id(voter.key.node_id.value());
+  out.set_directory_id(voter.key.directory_id.ToString());
+  out.mutable_controller_endpoint()->set_host(voter.host);
+  out.mutable_controller_endpoint()->set_port(voter.port);
+  return out;
+}
+
+absl::StatusOr<InitialVoter> FromProto(const v1::ClusterVoter& voter) {
+  const std::optional<Uuid> directory = Uuid::Parse(voter.directory_id());
+  const v1::Endpoint& endpoint = voter.controller_endpoint();
+  if (voter.node_id() < 0 || !directory.has_value() || directory->is_zero() ||
+      endpoint.host().empty() || endpoint.port() == 0 || endpoint.port() > UINT16_MAX) {
+    return InvalidRequest(fmt::format(
+        "voters: \"{}\" needs a node id from 0, a directory id (UUID), and a controller endpoint "
+        "with host and port",
+        voter.ShortDebugString()));
+  }
+  return InitialVoter{{NodeId(voter.node_id()), *directory},
+                      endpoint.host(),
+                      static_cast<uint16_t>(endpoint.port())};
+}
+
+// The voters of a request that is well-formed.
+absl::StatusOr<std::vector<InitialVoter>> VotersFrom(const v1::InitializeRequest& request) {
+  KVORUM_RETURN_IF_ERROR(CheckClusterId(request.cluster_id()));
+  if (request.voters().empty() || request.voters_size() > static_cast<int>(kMaxInitialVoters)) {
+    return InvalidRequest(fmt::format("voters: {} of them; 1 to {} are possible",
+                                      request.voters_size(), kMaxInitialVoters));
+  }
+  std::vector<InitialVoter> voters;
+  for (const v1::ClusterVoter& voter : request.voters()) {
+    KVORUM_ASSIGN_OR_RETURN(InitialVoter parsed, FromProto(voter));
+    voters.push_back(std::move(parsed));
+  }
+  KVORUM_RETURN_IF_ERROR(CheckAndSortVoters("voters", voters));
+  if (request.has_origin()) {
+    KVORUM_RETURN_IF_ERROR(CheckOrigin(request.origin()));
+  }
+  return voters;
+}
+
+// The same on all who are sent the same.
+uint64_t GenerationFrom(const v1::InitializeRequest& request,
+                        const std::vector<InitialVoter>& voters) {
+  const uint64_t generation = GenerationOf(request.cluster_id(), voters);
+  return request.has_origin() ? GenerationOfRestored(generation, request.origin()) : generation;
+}
+
+v1::InitializeResponse Accepted(const MetaProperties& properties) {
+  v1::InitializeResponse response;
+  response.set_cluster_id(properties.cluster_id);
+  response.set_generation(properties.generation);
+  return response;
+}
+
+// For one that is initialized already: OK for the very same.
+absl::StatusOr<v1::InitializeResponse> CompareWith(const MetaProperties& properties,
+                                                   const v1::InitializeRequest& request,
+                                                   const std::vector<InitialVoter>& voters) {
+  if (request.cluster_id() == properties.cluster_id && voters == properties.initial_voters) {
+    if (GenerationFrom(request, voters) == properties.generation) {
+      return Accepted(properties);
+    }
+    return MakeError(
+        ErrorReason::CLUSTER_ALREADY_INITIALIZED,
+        fmt::format("node {} belongs to generation {:016x} of cluster {} already, which did not "
+                    "begin with {}",
+                    properties.node_id, properties.generation, properties.cluster_id,
+                    request.has_origin() ? "this backup" : "an empty log"));
+  }
+  return MakeError(
+      ErrorReason::CLUSTER_ALREADY_INITIALIZED,
+      fmt::format(
+          "node {} belongs to cluster {} of {} initial voters already; it joins no other. A "
+          "new cluster needs controllers on empty directories; a controller joins this one "
+          "by `kvorumctl quorum add-voter`",
+          properties.node_id, properties.cluster_id, properties.initial_voters.size()));
+}
+
+}  // namespace
+
+v1::DescribeNodeResponse DescribeSelf(const ServerConfig& config, const ReplicaKey& replica) {
+  const HostPort controller = ControllerEndpoint(config);
+  v1::DescribeNodeResponse out;
+  *out.mutable_self() = ToProto({replica, controller.host, controller.port});
+  out.set_client_endpoint(ClientEndpoint(config).ToString());
+  return out;
+}
+
+v1::DescribeNodeResponse DescribeMember(const ServerConfig& config,
+                                        const MetaProperties& properties, BirthState birth) {
+  v1::DescribeNodeResponse out =
+      DescribeSelf(config, {properties.node_id, properties.directory_id});
+  out.set_initialized(true);
+  out.set_cluster_id(properties.cluster_id);
+  out.set_generation(properties.generation);
+  for (const InitialVoter& voter : properties.initial_voters) {
+    *out.add_initial_voters() = ToProto(voter);
+  }
+  out.set_birth(ToProto(birth));
+  return out;
+}
+
+ServerConfig WithFreePorts(ServerConfig config) {
+  for (HostPort* listener : {&config.client_listener, &config.controller_listener}) {
+    if (listener->port == 0) {
+      listener->port = FreePort();
+    }
+  }
+  if (config.http_listener.has_value() && config.http_listener->port == 0) {
+    config.http_listener->port = FreePort();
+  }
+  return config;
+}
+
+rpc::Listeners ListenersOf(const ServerConfig& config) {
+  return {.client = config.client_listener.ToString(),
+          .controller = config.controller_listener.ToString(),
+          .client_max_connections = static_cast<size_t>(config.client_max_connections)};
+}
+
+HostPort ClientEndpoint(const ServerConfig& config) {
+  return Reachable(config.client_advertised, config.client_listener);
+}
+
+HostPort ControllerEndpoint(const ServerConfig& config) {
+  return Reachable(config.controller_advertised, config.controller_listener);
+}
+
+std::vector<std::string> NamesOf(const ServerConfig& config) {
+  std::vector<std::string> names = {ClientEndpoint(config).host, ControllerEndpoint(config).host};
+  if (config.http_listener.has_value()) {
+    names.push_back(config.http_listener->host);
+  }
+  return names;
+}
+
+bool MustWaitForCluster(const ServerConfig& config) {
+  return config.node_id.has_value() && !config.observer &&
+         absl::IsNotFound(ReadMetaProperties(config.data_dir).status());
+}
+
+// --- Bootstrap ---
+
+Bootstrap::Bootstrap(const ServerConfig& config, std::shared_ptr<rpc::Security> security,
+                     std::unique_ptr<WaitingIdentity> identity,
+                     std::function<void()> on_initialized)
+    : config_(config),
+      identity_(std::move(identity)),
+      on_initialized_(std::move(on_initialized)),
+      listeners_(*this, std::move(security)) {}
+
+absl::StatusOr<std::unique_ptr<Bootstrap>> Bootstrap::Start(const ServerConfig& config,
+                                                            std::shared_ptr<rpc::Security> security,
+                                                            std::function<void()> on_initialized) {
+  KVORUM_ASSIGN_OR_RETURN(
+      std::unique_ptr<WaitingIdentity> identity,
+      WaitingIdentity::Take(config.data_dir, NodeId(*config.node_id), *Uuid::Parse(RandomId())));
+  std::unique_ptr<Bootstrap> bootstrap(
+      new Bootstrap(config, std::move(security), std::move(identity), std::move(on_initialized)));
+  KVORUM_RETURN_IF_ERROR(bootstrap->listeners_.Start(config));
+  return bootstrap;
+}
+
+absl::Status Bootstrap::Refusal() const {
+  return MakeError(
+      ErrorReason::CLUSTER_NOT_INITIALIZED,
+      "this controller belongs to no cluster yet; run `kvorumctl --endpoints … cluster "
+      "init` once, with the client endpoints of all its controllers");
+}
+
+std::string Bootstrap::Text() const {
+  return fmt::format("node={} directory={} clients={} controllers={}", identity_->replica().node_id,
+                     identity_->replica().directory_id, ClientEndpoint(config_).ToString(),
+                     ControllerEndpoint(config_).ToString());
+}
+
+bool Bootstrap::is_initialized() const {
+  MutexLock lock(mutex_);
+  return properties_.has_value();
+}
+
+void Bootstrap::Stop() { listeners_.Stop(); }
+
+v1::DescribeNodeResponse Bootstrap::Describe() const {
+  MutexLock lock(mutex_);
+  return properties_.has_value() ? DescribeMember(config_, *properties_, BirthState::kBorn)
+                                 : DescribeSelf(config_, identity_->replica());
+}
+
+absl::Status Bootstrap::CheckClusterName(const std::string& cluster_id) const {
+  return config_.cluster_id.empty() || config_.cluster_id == cluster_id
+             ? absl::OkStatus()
+             : MakeError(ErrorReason::INCONSISTENT_CLUSTER_ID,
+                         fmt::format("this controller is configured for cluster {}, not for {}",
+                                     config_.cluster_id, cluster_id));
+}
+
+absl::Status Bootstrap::CheckSelf(const std::vector<InitialVoter>& voters) const {
+  const ReplicaKey& self = identity_->replica();
+  const bool is_listed = std::any_of(voters.begin(), voters.end(),
+                                     [&self](const InitialVoter& v) { return v.key == self; });
+  if (!is_listed) {
+    return MakeError(ErrorReason::INVALID_VOTER_KEY,
+                     fmt::format("this controller is {}, and the voters do not name it: either the "
+                                 "list was made before its disk was emptied, or for others",
+                                 self));
+  }
+  return absl::OkStatus();
+}
+
+absl::StatusOr<std::optional<v1::InitializeResponse>> Bootstrap::Check(
+    const v1::InitializeRequest& request, const std::vector<InitialVoter>& voters) const {
+  if (properties_.has_value()) {
+    KVORUM_ASSIGN_OR_RETURN(v1::InitializeResponse done,
+                            CompareWith(*properties_, request, voters));
+    return std::optional(std::move(done));
+  }
+  KVORUM_RETURN_IF_ERROR(CheckClusterName(request.cluster_id()));
+  KVORUM_RETURN_IF_ERROR(CheckSelf(voters));
+  return std::optional<v1::InitializeResponse>();
+}
+
+absl::Status Bootstrap::CheckInitialize(const v1::InitializeRequest& request) const {
+  KVORUM_ASSIGN_OR_RETURN(const std::vector<InitialVoter> voters, VotersFrom(request));
+  MutexLock lock(mutex_);
+  return Check(request, voters).status();
+}
+
+absl::StatusOr<v1::InitializeResponse> Bootstrap::BecomeVoter(
+    const v1::InitializeRequest& request,
+    const std::function<absl::Status(const MetaProperties&)>& fill) {
+  KVORUM_ASSIGN_OR_RETURN(const std::vector<InitialVoter> voters, VotersFrom(request));
+  MutexLock lock(mutex_);
+  KVORUM_ASSIGN_OR_RETURN(const std::optional<v1::InitializeResponse> done, Check(request, voters));
+  if (done.has_value()) {
+    return *done;
+  }
+  if (request.has_origin() && fill == nullptr) {
+    return InvalidRequest("origin: the backup itself is needed, and Restore takes it");
+  }
+  KVORUM_RETURN_IF_ERROR(RemoveUnfinishedRestore(config_.data_dir));
+  KVORUM_ASSIGN_OR_RETURN(const MetaProperties properties,
+                          Format({.data_dir = config_.data_dir,
+                                  .cluster_id = request.cluster_id(),
+                                  .node_id = identity_->replica().node_id.value(),
+                                  .initial_voters = voters,
+                                  .generation = GenerationFrom(request, voters),
+                                  .directory_id = {},
+                                  .has_drawn_ids = true,
+                                  .fill = fill}));
+  EndRestore(config_.data_dir);
+  OnFormatted(properties);
+  return Accepted(properties);
+}
+
+absl::StatusOr<v1::InitializeResponse> Bootstrap::Initialize(const v1::InitializeRequest& request) {
+  return BecomeVoter(request, nullptr);
+}
+
+absl::StatusOr<v1::InitializeResponse> Bootstrap::Restore(const v1::InitializeRequest& request,
+                                                          const backup::Backup& backup) {
+  KVORUM_ASSIGN_OR_RETURN(const std::shared_ptr<const MetadataImage> image,
+                          ImageFor(request.origin(), backup));
+  return BecomeVoter(request, [this, &image](const MetaProperties& properties) {
+    return StoreFirstSnapshot(properties, config_.data_dir, image);
+  });
+}
+
+absl::StatusOr<v1::JoinResponse> Bootstrap::Join(const v1::JoinRequest& request) {
+  KVORUM_RETURN_IF_ERROR(CheckClusterId(request.cluster_id()));
+  MutexLock lock(mutex_);
+  if (!properties_.has_value()) {
+    KVORUM_RETURN_IF_ERROR(CheckClusterName(request.cluster_id()));
+    KVORUM_RETURN_IF_ERROR(RemoveUnfinishedRestore(config_.data_dir));
+    KVORUM_ASSIGN_OR_RETURN(const MetaProperties properties,
+                            FormatToFollow(config_, identity_->replica(), request));
+    OnFormatted(properties);
+  }
+  return AnswerAsMember(DescribeMember(config_, *properties_, BirthState::kBorn), request);
+}
+
+void Bootstrap::OnFormatted(const MetaProperties& properties) {
+  properties_ = properties;
+  identity_->Remove();
+  LogInfo("node", "node={} initialized for cluster={} generation={:016x} voters={}",
+          properties.node_id, properties.cluster_id, properties.generation,
+          properties.initial_voters.size());
+  on_initialized_();
+}
+
+// --- ClusterMember ---
+
+ClusterMember::ClusterMember(const ServerConfig& config, const MetaProperties& properties,
+                             BirthRegister& births)
+    : births_(births),
+      properties_(properties),
+      description_(DescribeMember(config, properties, BirthState::kBorn)) {}
+
+absl::StatusOr<v1::InitializeResponse> InitializeAgain(const MetaProperties& properties,
+                                                       const v1::InitializeRequest& request) {
+  KVORUM_ASSIGN_OR_RETURN(const std::vector<InitialVoter> voters, VotersFrom(request));
+  return CompareWith(properties, request, voters);
+}
+
+absl::Status ClusterMember::CheckInitialize(const v1::InitializeRequest& request) const {
+  return InitializeAgain(properties_, request).status();
+}
+
+absl::StatusOr<v1::InitializeResponse> ClusterMember::Initialize(
+    const v1::InitializeRequest& request) {
+  return InitializeAgain(properties_, request);
+}
+
+}  // namespace kvorum

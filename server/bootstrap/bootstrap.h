@@ -1,0 +1,130 @@
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "server/base/mutex.h"
+#include "server/bootstrap/birth_register.h"
+#include "server/bootstrap/join.h"
+#include "server/bootstrap/waiting_listeners.h"
+#include "server/config/server_config.h"
+#include "server/rpc/cluster/cluster_service.h"
+#include "server/rpc/waiting_server.h"
+#include "storage/datadir/meta_properties.h"
+#include "storage/datadir/waiting_identity.h"
+
+namespace kvorum {
+
+// The birth of a cluster: a controller on an empty directory waits until ClusterService/Initialize
+// tells it who the voters are, or ClusterService/Join which cluster it follows. Never on its own
+// account: a voter that came back on an empty disk and formatted itself would have forgotten its
+// votes.
+
+// The configuration with a free port where it says 0.
+ServerConfig WithFreePorts(ServerConfig config);
+
+// What this node listens on for gRPC.
+rpc::Listeners ListenersOf(const ServerConfig& config);
+
+// Where clients, and the other controllers, are told to find this node.
+HostPort ClientEndpoint(const ServerConfig& config);
+HostPort ControllerEndpoint(const ServerConfig& config);
+// By which names this node is known.
+std::vector<std::string> NamesOf(const ServerConfig& config);
+
+// True for `run` with a node id on a directory that was never formatted.
+bool MustWaitForCluster(const ServerConfig& config);
+
+// A controller that waits. Owned by `run`; its calls come on gRPC's threads.
+class Bootstrap final : public rpc::WaitingHost {
+ public:
+  // `on_initialized` is called once, on a gRPC thread, while the call that did it is answered.
+  // REQUIRES: config.node_id is set, and no port is 0.
+  static absl::StatusOr<std::unique_ptr<Bootstrap>> Start(const ServerConfig& config,
+                                                          std::shared_ptr<rpc::Security> security,
+                                                          std::function<void()> on_initialized);
+
+  // "node=1 directory=8925… clients=c1:7400 controllers=c1:7401"
+  std::string Text() const;
+  bool is_initialized() const EXCLUDES_LOCK(mutex_);
+
+  // Frees the listeners, once the answer to who initialized it has left.
+  void Stop();
+
+  v1::DescribeNodeResponse Describe() const override;
+  absl::Status CheckInitialize(const v1::InitializeRequest& request) const override
+      EXCLUDES_LOCK(mutex_);
+  absl::StatusOr<v1::InitializeResponse> Initialize(const v1::InitializeRequest& request) override
+      EXCLUDES_LOCK(mutex_);
+  absl::StatusOr<v1::InitializeResponse> Restore(const v1::InitializeRequest& request,
+                                                 const backup::Backup& backup) override
+      EXCLUDES_LOCK(mutex_);
+  absl::StatusOr<v1::JoinResponse> Join(const v1::JoinRequest& request) override
+      EXCLUDES_LOCK(mutex_);
+  absl::StatusOr<v1::BirthResponse> Birth(const v1::BirthRequest&) override { return Refusal(); }
+  absl::Status Refusal() const override;
+
+ private:
+  Bootstrap(const ServerConfig& config, std::shared_ptr<rpc::Security> security,
+            std::unique_ptr<WaitingIdentity> identity, std::function<void()> on_initialized);
+
+  // What Initialize and CheckInitialize have in common. OK with a value: it is done already.
+  absl::StatusOr<std::optional<v1::InitializeResponse>> Check(
+      const v1::InitializeRequest& request, const std::vector<InitialVoter>& voters) const
+      REQUIRES_LOCK(mutex_);
+  absl::Status CheckClusterName(const std::string& cluster_id) const;
+  // Initialize and Restore. `fill`: see FormatRequest.
+  absl::StatusOr<v1::InitializeResponse> BecomeVoter(
+      const v1::InitializeRequest& request,
+      const std::function<absl::Status(const MetaProperties&)>& fill) EXCLUDES_LOCK(mutex_);
+  // The directory is formatted, as `properties` says.
+  void OnFormatted(const MetaProperties& properties) REQUIRES_LOCK(mutex_);
+  absl::Status CheckSelf(const std::vector<InitialVoter>& voters) const;
+
+  const ServerConfig config_;
+  const std::unique_ptr<WaitingIdentity> identity_;
+  const std::function<void()> on_initialized_;
+  mutable Mutex mutex_;  // held while the directory is formatted: one at a time
+  std::optional<MetaProperties> properties_ GUARDED_BY(mutex_);  // once it is
+
+  WaitingListeners listeners_;
+};
+
+// How a controller describes itself that belongs to no cluster yet, and will be `replica`.
+v1::DescribeNodeResponse DescribeSelf(const ServerConfig& config, const ReplicaKey& replica);
+
+// How a controller of the cluster describes itself, whether it takes part or not yet.
+v1::DescribeNodeResponse DescribeMember(const ServerConfig& config,
+                                        const MetaProperties& properties, BirthState birth);
+
+// OK for what initialized the controller already; an error for anything else.
+absl::StatusOr<v1::InitializeResponse> InitializeAgain(const MetaProperties& properties,
+                                                       const v1::InitializeRequest& request);
+
+// A controller that belongs to a cluster. Owned by Daemon; any thread.
+class ClusterMember final : public rpc::ClusterHost {
+ public:
+  // `births` outlives this.
+  ClusterMember(const ServerConfig& config, const MetaProperties& properties,
+                BirthRegister& births);
+
+  v1::DescribeNodeResponse Describe() const override { return description_; }
+  absl::Status CheckInitialize(const v1::InitializeRequest& request) const override;
+  absl::StatusOr<v1::InitializeResponse> Initialize(const v1::InitializeRequest& request) override;
+  absl::StatusOr<v1::JoinResponse> Join(const v1::JoinRequest& request) override {
+    return AnswerAsMember(description_, request);
+  }
+  absl::StatusOr<v1::BirthResponse> Birth(const v1::BirthRequest& request) override {
+    return births_.Answer(request);
+  }
+
+ private:
+  BirthRegister& births_;
+  const MetaProperties properties_;
+  const v1::DescribeNodeResponse description_;
+};
+
+}  // namespace kvorum

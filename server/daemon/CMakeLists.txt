@@ -1,0 +1,2 @@
+kvorum_library(kvorum_daemon DEPS kvorum_bootstrap)
+target_compile_options(kvorum_daemon PRIVATE ${KVORUM_COLD_CODE})

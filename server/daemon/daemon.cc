@@ -1,0 +1,383 @@
+#include "server/daemon/daemon.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <cstdlib>
+#include <filesystem>
+#include <future>
+#include <system_error>
+#include <utility>
+
+#include "server/admin/diagnosis.h"
+#include "server/admin/page.h"
+#include "server/admin/scrape.h"
+#include "server/base/errors.h"
+#include "server/base/log.h"
+#include "server/base/status_macros.h"
+#include "server/cmd/exit_codes.h"
+#include "server/node/describe_quorum.h"
+#include "server/observability/node_numbers.h"
+#include "server/offline/format.h"
+#include "server/offline/offline_replica.h"
+#include "server/security/access_policy.h"
+#include "storage/rocksdb/rocksdb_storage.h"
+
+namespace kvorum {
+namespace {
+
+// On top of what the node itself may take: its loops, its subscribers' last messages.
+constexpr Duration kShutdownSlack = std::chrono::milliseconds(2000);
+constexpr Duration kCallGrace = std::chrono::milliseconds(200);
+constexpr Duration kInspectTimeout = std::chrono::seconds(1);
+
+NodeConfig MakeNodeConfig(const ServerConfig& config, const MetaProperties& properties,
+                          const std::string& client_endpoint) {
+  std::vector<raft::Voter> voters;
+  for (const InitialVoter& voter : properties.initial_voters) {
+    voters.push_back({voter.key, {voter.host, voter.port}});
+  }
+  NodeConfig node;
+  node.client_endpoint = client_endpoint;
+  node.raft.cluster_id = properties.cluster_id;
+  node.raft.generation = properties.generation;
+  node.raft.self = {properties.node_id, properties.directory_id};
+  node.raft.bootstrap_voters = raft::VoterSet(std::move(voters));
+  node.raft.election_timeout = config.quorum_election_timeout;
+  node.raft.fetch_timeout = config.quorum_fetch_timeout;
+  node.raft.fetch_max_wait = config.quorum_fetch_max_wait;
+  node.raft.request_timeout = config.quorum_request_timeout;
+  node.raft.retry_backoff = config.quorum_retry_backoff;
+  node.raft.shutdown_timeout = config.shutdown_timeout;
+  for (const HostPort& server : config.quorum_bootstrap_servers) {
+    node.raft.bootstrap_servers.push_back({server.host, server.port});
+  }
+  if (config.controller_advertised.has_value()) {
+    node.raft.advertised_address = {config.controller_advertised->host,
+                                    config.controller_advertised->port};
+  }
+  node.raft.is_observer_only = config.observer;
+  node.raft.disk_stall_timeout = config.quorum_disk_stall_timeout;
+  node.raft.loop_stall_timeout = config.quorum_loop_stall_timeout;
+  node.raft.fetch_max_bytes = static_cast<uint32_t>(config.quorum_fetch_max_bytes);
+  node.snapshots.max_log_bytes = config.snapshot_max_log_bytes;
+  node.snapshots.max_interval = config.snapshot_max_interval;
+  node.snapshots.retention_bytes = config.log_retention_bytes;
+  node.snapshots.retention_age = config.log_retention_age;
+  node.disk_room.reserve_bytes = config.disk_reserve_bytes;
+  node.controller.broker_session_timeout = config.broker_session_timeout;
+  node.controller.requests.max_count = static_cast<size_t>(config.request_id_max_count);
+  node.controller.requests.max_age_ms =
+      std::chrono::duration_cast<std::chrono::milliseconds>(config.request_id_retention).count();
+  node.controller.max_idle_interval = config.metadata_max_idle_interval;
+  node.controller.leader_balance_interval = config.leader_balance_interval;
+  node.controller.leader_balance_max_changes =
+      static_cast<size_t>(config.leader_balance_max_changes);
+  node.controller.unclean_election_interval = config.unclean_leader_election_interval;
+  node.controller.default_command_timeout = config.request_timeout;
+  node.controller.bootstrap_metadata_level = kMaxMetadataLevel;
+  return node;
+}
+
+// What the storage has in memory is on disk, too, in its write-ahead logs: a small part of what is
+// to be kept.
+size_t MemtableBytes(const ServerConfig& config) {
+  constexpr int64_t kPart = 8;
+  constexpr int64_t kLeast = 1 << 20;
+  return std::min(RocksDbStorageOptions().memtable_bytes,
+                  static_cast<size_t>(std::max(config.log_retention_bytes / kPart, kLeast)));
+}
+
+// Files that go meanwhile are passed over.
+double BytesOfFiles(const std::string& directory) {
+  double bytes = 0;
+  std::error_code error;
+  for (std::filesystem::directory_iterator it(directory, error), end; !error && it != end;
+       it.increment(error)) {
+    std::error_code gone;
+    const auto size = it->file_size(gone);
+    bytes += gone ? 0 : static_cast<double>(size);
+  }
+  return bytes;
+}
+
+publish::PublisherConfig MakePublisherConfig(const ServerConfig& config,
+                                             const MetaProperties& properties) {
+  publish::PublisherConfig publisher;
+  publisher.cluster_id = properties.cluster_id;
+  publisher.generation = properties.generation;
+  publisher.node_id = properties.node_id;
+  publisher.bookmark_interval = config.stream_bookmark_interval;
+  publisher.stall_timeout = config.stream_stall_timeout;
+  publisher.max_lag = config.stream_max_lag;
+  publisher.tail_max_bytes = static_cast<size_t>(config.stream_tail_max_bytes);
+  publisher.max_subscriptions = static_cast<size_t>(config.stream_max_subscriptions);
+  return publisher;
+}
+
+}  // namespace
+
+absl::StatusOr<MetaProperties> ReadIdentity(const ServerConfig& config) {
+  KVORUM_ASSIGN_OR_RETURN(MetaProperties properties, ReadMetaProperties(config.data_dir));
+  bool is_group_writable = false;
+  KVORUM_RETURN_IF_ERROR(CheckDirectorySafety(config.data_dir, is_group_writable));
+  if (is_group_writable) {
+    LogWarning("storage", "{} may be written to by its group", config.data_dir);
+  }
+  ExpectedIdentity expected;
+  if (!config.cluster_id.empty()) {
+    expected.cluster_id = config.cluster_id;
+  }
+  if (config.node_id.has_value()) {
+    expected.node_id = NodeId(*config.node_id);
+  }
+  KVORUM_RETURN_IF_ERROR(CheckMetaProperties(properties, expected));
+  if (properties.recovering_from.has_value()) {
+    return absl::FailedPreconditionError(fmt::format(
+        "`kvorumd recover apply` on {} began and did not end; run it again", config.data_dir));
+  }
+  if (properties.initial_voters.empty() && config.quorum_bootstrap_servers.empty()) {
+    return MakeError(ErrorReason::INVALID_REQUEST,
+                     fmt::format("{} was formatted without voters: name controllers of the quorum "
+                                 "that it joins in quorum-bootstrap-servers",
+                                 config.data_dir));
+  }
+  return properties;
+}
+
+std::string ListenersText(const ServerConfig& config, NodeId node_id) {
+  return fmt::format("node={} clients={} controllers={} http={}", node_id,
+                     ClientEndpoint(config).ToString(), config.controller_listener.ToString(),
+                     config.http_listener.has_value() ? config.http_listener->ToString() : "off");
+}
+
+void Daemon::Observers::OnRaftTrace(const raft::RaftTrace& trace) { log_.OnRaftTrace(trace); }
+
+void Daemon::Observers::OnLeadership(const raft::LeadershipChange& change) {
+  log_.OnLeadership(change);
+  health_.OnLeadership(change);
+}
+
+void Daemon::Observers::OnActiveController(Epoch epoch, bool active) {
+  log_.OnActiveController(epoch, active);
+  health_.OnActiveController(epoch, active);
+}
+
+void Daemon::Observers::OnReadiness(bool is_ready) { health_.OnReadiness(is_ready); }
+
+void Daemon::Observers::OnSnapshotDamaged(const SnapshotId& id, const absl::Status& status) {
+  log_.OnSnapshotDamaged(id, status);
+}
+
+void Daemon::Observers::OnSnapshotGivenUp(const absl::Status& status) {
+  log_.OnSnapshotGivenUp(status);
+}
+
+void Daemon::Observers::OnDiskLevel(const DiskRoom& room) { log_.OnDiskLevel(room); }
+
+void Daemon::Observers::OnPropagated(Duration elapsed) { log_.OnPropagated(elapsed); }
+
+void Daemon::Observers::OnCommitted(Duration took) { log_.OnCommitted(took); }
+
+void Daemon::Observers::OnAudited(const std::string& line) { log_.OnAudited(line); }
+
+Daemon::Daemon(ServerConfig config, MetaProperties properties,
+               std::unique_ptr<BirthRegister> births, std::shared_ptr<rpc::Security> security)
+    : config_(std::move(config)),
+      properties_(std::move(properties)),
+      client_endpoint_(ClientEndpoint(config_).ToString()),
+      births_(std::move(births)),
+      security_(std::move(security)),
+      cluster_member_(config_, properties_, *births_),
+      refusal_log_(metrics_),
+      raft_observer_(properties_.node_id, metrics_),
+      observers_(raft_observer_, health_),
+      runner_({.client_max = static_cast<size_t>(config_.request_queue_max)}),
+      peers_(runner_, &rpc::ResolveHost, security_),
+      overview_(runner_, properties_.node_id, security_) {}
+
+Daemon::StartResult Daemon::Start(const ServerConfig& config, const MetaProperties& properties,
+                                  std::shared_ptr<rpc::Security> security) {
+  absl::StatusOr<std::unique_ptr<BirthRegister>> births =
+      BirthRegister::Open(config.data_dir, properties);
+  if (!births.ok()) {
+    return {nullptr, births.status(), kExitBadDirectory};
+  }
+  std::unique_ptr<Daemon> daemon(
+      new Daemon(WithFreePorts(config), properties, *std::move(births), std::move(security)));
+  if (absl::Status status = daemon->OpenStorage(); !status.ok()) {
+    const int exit_code = DirectoryExitCode(status, kExitStorageFailed);
+    return {nullptr, std::move(status), exit_code};
+  }
+  if (absl::Status status = daemon->CheckRole(); !status.ok()) {
+    return {nullptr, std::move(status), kExitBadDirectory};
+  }
+  daemon->StartNode();
+  if (absl::Status status = daemon->Listen(); !status.ok()) {
+    if (!daemon->Shutdown()) {
+      LogError("rpc", "{}", status.ToString());
+      std::_Exit(kExitPortTaken);  // its threads still run: nothing may be destroyed under them
+    }
+    return {nullptr, std::move(status), kExitPortTaken};
+  }
+  daemon->is_started_ = true;
+  return {std::move(daemon), absl::OkStatus(), kExitOk};
+}
+
+absl::Status Daemon::OpenStorage() {
+  KVORUM_ASSIGN_OR_RETURN(
+      storage_, RocksDbStorage::Open(
+                    {.data_dir = config_.data_dir,
+                     .cluster_id = properties_.cluster_id,
+                     .replica = {properties_.node_id, properties_.directory_id},
+                     .on_fatal =
+                         [this](const absl::Status& status) {
+                           if (!is_started_.load()) {
+                             EndStart(status);
+                           }
+                           LogError("storage", "the disk cannot be trusted: {}", status.ToString());
+                           std::_Exit(kExitStorageFailed);
+                         },
+                     .on_synced = [this](Duration took) { metrics_.ObserveSync(took); },
+                     .memtable_bytes = MemtableBytes(config_)}));
+  KVORUM_ASSIGN_OR_RETURN(recovered_, storage_->Recover());
+  const Offset end = recovered_.batch_ends.empty() ? recovered_.log_start_offset
+                                                   : recovered_.batch_ends.back().end_offset;
+  LogInfo("storage", "node={} directory={} recovered log_start={} log_end={} epoch={}",
+          properties_.node_id, properties_.directory_id, recovered_.log_start_offset, end,
+          recovered_.quorum_state.epoch);
+  if (recovered_.quarantine.has_value()) {
+    LogError("storage", "node={} quarantined: {}", properties_.node_id,
+             recovered_.quarantine->reason);
+  }
+  return absl::OkStatus();
+}
+
+absl::Status Daemon::CheckRole() const {
+  if (recovered_.retirement.has_value()) {
+    return absl::FailedPreconditionError(
+        fmt::format("{}: {}", config_.data_dir, Explain(*recovered_.retirement)));
+  }
+  const ReplicaKey self{properties_.node_id, properties_.directory_id};
+  if (!config_.observer || !VotersOf(properties_, recovered_).Contains(self)) {
+    KVORUM_CHECK(births_->state() == BirthState::kBorn, "{} is not born and takes part", self);
+    return absl::OkStatus();
+  }
+  return absl::FailedPreconditionError(
+      fmt::format("{} is a voter's: node {} of cluster {} cannot run as an observer. Start it "
+                  "without `observer`, or take it out of the quorum with `kvorumctl quorum "
+                  "remove-voter` while it runs",
+                  config_.data_dir, properties_.node_id, properties_.cluster_id));
+}
+
+void Daemon::StartNode() {
+  const uint64_t seed = RandomSeed();
+  const AccessPolicy access = AccessPolicyOf(config_.security, refusal_log_);
+  NodeConfig node = MakeNodeConfig(config_, properties_, client_endpoint_);
+  node.controller.access = access;
+  node.raft.start = RandomSeed() | 1;  // 0 would say nothing
+  LogInfo("node", "node={} cluster={} generation={:016x} seed={} start={:016x}",
+          properties_.node_id, properties_.cluster_id, properties_.generation, seed,
+          node.raft.start);
+  publish::PublisherConfig publisher = MakePublisherConfig(config_, properties_);
+  publisher.access = access;
+  runner_.Start({.node = std::move(node),
+                 .publisher = std::move(publisher),
+                 .storage = *storage_,
+                 .transport = peers_,
+                 .observer = observers_,
+                 .recovered = recovered_,
+                 .seed = seed});
+}
+
+bool Daemon::IsVoter(const ReplicaKey& replica) {
+  const auto answer = std::make_shared<std::promise<bool>>();
+  std::future<bool> is_voter = answer->get_future();
+  runner_.Inspect([answer, replica](Now, const Node& node) {
+    answer->set_value(MayBeVoter(node.core().Describe(), replica));
+  });
+  return is_voter.wait_for(kInspectTimeout) != std::future_status::ready || is_voter.get();
+}
+
+absl::Status Daemon::Listen() {
+  births_->Join({.is_voter = [this](const ReplicaKey& replica) { return IsVoter(replica); },
+                 .on_forgotten =
+                     [this](const ReplicaKey& replica) {
+                       runner_.Tell([replica](Node& node, Now now) {
+                         node.NoteDisk(now, replica, raft::DiskState::kForgotten);
+                       });
+                     }});
+  server_ = std::make_unique<rpc::GrpcServer>(
+      runner_, metrics_, health_, cluster_member_, security_,
+      SuperUserCheckOf(config_.security, refusal_log_),
+      [this] { return Diagnose(config_, cluster_member_.Describe(), Scrape().body); },
+      [this](OverviewMaker::Done done) { overview_.AskOwn(std::move(done)); });
+  KVORUM_RETURN_IF_ERROR(server_->Start(ListenersOf(config_)));
+  return config_.http_listener.has_value() ? ListenForHttp() : absl::OkStatus();
+}
+
+absl::Status Daemon::ListenForHttp() {
+  HttpEndpoint::Pages pages = {
+      {"/livez", [](const auto&) { return HttpEndpoint::Answer{.body = "ok\n"}; }},
+      {"/readyz",
+       [this](const auto&) {
+         return health_.is_ready()
+                    ? HttpEndpoint::Answer{.body = "ok\n"}
+                    : HttpEndpoint::Answer{.status = 503, .body = "no leader is known\n"};
+       }},
+      {"/metrics", [this](const auto&) { return Scrape(); }}};
+  if (HasHttpPage(config_)) {
+    AddPage([this] { return overview_.Get(); }, NamesOf(config_), pages);
+  }
+  KVORUM_ASSIGN_OR_RETURN(http_,
+                          HttpEndpoint::Start(config_.http_listener->ToString(), std::move(pages)));
+  return absl::OkStatus();
+}
+
+HttpEndpoint::Answer Daemon::Scrape() {
+  MetricPage page;
+  AddNode(runner_, page);
+  metrics_.AddTo(page);
+  page.Add("kvorum_log_bytes", BytesOfFiles(LogDirectory(config_.data_dir)));
+  return AnswerScrape(config_, *security_, cluster_member_.Describe(), std::move(page));
+}
+
+void Daemon::LogState() {
+  runner_.Inspect([](Now now, const Node& node) {
+    const raft::RaftDescription raft = node.core().Describe();
+    LogInfo("node", "role={} epoch={} leader={} high_watermark={} log_end={} durable_end={}",
+            raft::RoleName(raft.role), raft.epoch,
+            raft.heard_leader_id.has_value() ? raft.heard_leader_id->value() : -1,
+            raft.high_watermark.has_value() ? raft.high_watermark->value() : -1, raft.log_end,
+            raft.durable_end_offset);
+    for (const raft::ReplicaDescription& replica : raft.replicas) {
+      const int64_t age_ms =
+          replica.last_fetch.has_value()
+              ? std::chrono::duration_cast<std::chrono::milliseconds>(now.now - *replica.last_fetch)
+                    .count()
+              : -1;
+      LogInfo("node", "replica={} voter={} log_end={} last_fetch_age_ms={}", replica.key,
+              replica.is_voter,
+              replica.log_end_offset.has_value() ? replica.log_end_offset->value() : -1, age_ms);
+    }
+    LogInfo("node", "active_controller={} applied={}", node.active_controller().is_active(),
+            node.committed_image()->provenance().end_offset);
+  });
+}
+
+bool Daemon::Shutdown() {
+  health_.BeginShutdown();
+  const bool in_time = runner_.Shutdown(config_.shutdown_timeout + kShutdownSlack);
+  if (!in_time) {
+    return false;
+  }
+  overview_.Stop();
+  http_.reset();
+  server_.reset();
+  peers_.Stop();
+  runner_.Stop();
+  storage_.reset();  // completions that come now are dropped
+  return true;
+}
+
+}  // namespace kvorum

@@ -1,0 +1,117 @@
+#pragma once
+
+#include <atomic>
+#include <memory>
+#include <string>
+
+#include "absl/status/status.h"
+#include "server/admin/cluster_overview.h"
+#include "server/bootstrap/birth_register.h"
+#include "server/bootstrap/bootstrap.h"
+#include "server/config/server_config.h"
+#include "server/node/ports.h"
+#include "server/observability/http_endpoint.h"
+#include "server/observability/metrics.h"
+#include "server/observability/raft_observer.h"
+#include "server/observability/refusal_log.h"
+#include "server/rpc/grpc_server.h"
+#include "server/rpc/peer/peer_client.h"
+#include "server/rpc/transport/health.h"
+#include "server/rpc/transport/security.h"
+#include "server/runtime/node_runner.h"
+#include "storage/datadir/meta_properties.h"
+#include "storage/storage.h"
+
+namespace kvorum {
+
+// What the directory of `config` says it belongs to, if it may run there. The error ends the start.
+absl::StatusOr<MetaProperties> ReadIdentity(const ServerConfig& config);
+
+// "node=1 clients=c1:7400 controllers=0.0.0.0:7401 http=127.0.0.1:7402"
+std::string ListenersText(const ServerConfig& config, NodeId node_id);
+
+// One controller, whole: the composition root's objects in the order they are built; stopped in
+// reverse. Owned by a command; main thread.
+class Daemon {
+ public:
+  struct StartResult {
+    std::unique_ptr<Daemon> daemon;  // null: see below
+    absl::Status status;
+    int exit_code = 0;
+  };
+
+  // Recovers the log of a directory that belongs to `properties` (ReadIdentity) and begins to
+  // listen.
+  static StartResult Start(const ServerConfig& config, const MetaProperties& properties,
+                           std::shared_ptr<rpc::Security> security);
+
+  Daemon(const Daemon&) = delete;
+  Daemon& operator=(const Daemon&) = delete;
+
+  std::string Describe() const { return ListenersText(config_, properties_.node_id); }
+  const std::string& client_endpoint() const { return client_endpoint_; }
+
+  // Logs the state of the node (SIGUSR1).
+  void LogState();
+
+  // Ordered stop: answers what is pending, hands the leadership over, closes the listeners, stops
+  // the loops. False if that took too long; then only the process's end remains, which is safe at
+  // any time.
+  bool Shutdown();
+
+ private:
+  // Forwards to everybody who observes the node.
+  class Observers : public NodeObserver {
+   public:
+    Observers(RaftObserver& log, rpc::Health& health) : log_(log), health_(health) {}
+    void OnRaftTrace(const raft::RaftTrace& trace) override;
+    void OnLeadership(const raft::LeadershipChange& change) override;
+    void OnActiveController(Epoch epoch, bool active) override;
+    void OnReadiness(bool is_ready) override;
+    void OnSnapshotDamaged(const SnapshotId& id, const absl::Status& status) override;
+    void OnSnapshotGivenUp(const absl::Status& status) override;
+    void OnDiskLevel(const DiskRoom& room) override;
+    void OnPropagated(Duration elapsed) override;
+    void OnCommitted(Duration took) override;
+    void OnAudited(const std::string& line) override;
+
+   private:
+    RaftObserver& log_;
+    rpc::Health& health_;
+  };
+
+  Daemon(ServerConfig config, MetaProperties properties, std::unique_ptr<BirthRegister> births,
+         std::shared_ptr<rpc::Security> security);
+
+  absl::Status OpenStorage();
+  absl::Status CheckRole() const;  // of what was recovered
+  // Asks the node; any thread. True if it can't tell.
+  bool IsVoter(const ReplicaKey& replica);
+  void StartNode();
+  absl::Status Listen();
+  absl::Status ListenForHttp();
+  HttpEndpoint::Answer Scrape();  // any thread
+
+  ServerConfig config_;                   // ports filled in
+  std::atomic<bool> is_started_ = false;  // told by whichever thread meets a failing disk
+  const MetaProperties properties_;
+  const std::string client_endpoint_;
+  const std::unique_ptr<BirthRegister> births_;
+  const std::shared_ptr<rpc::Security> security_;
+  ClusterMember cluster_member_;
+
+  Metrics metrics_;
+  RefusalLog refusal_log_;
+  RaftObserver raft_observer_;
+  rpc::Health health_;
+  Observers observers_;
+  NodeRunner runner_;
+  rpc::PeerClient peers_;
+  RecoveredState recovered_;
+  std::unique_ptr<Storage> storage_;  // its completions go to runner_
+  ClusterOverview overview_;
+  std::unique_ptr<rpc::GrpcServer> server_;
+  std::unique_ptr<HttpEndpoint> http_;
+};
+
+}  // namespace kvorum

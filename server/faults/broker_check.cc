@@ -1,0 +1,252 @@
+#include "server/faults/broker_check.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+namespace kvorum::trouble {
+
+BrokerCheck::BrokerCheck(Duration session_timeout, bool is_announced)
+    : is_announced_(is_announced), card_(session_timeout) {
+  constexpr std::chrono::seconds kToStart{30};
+  if (is_announced) {
+    card_.Await(Point::kRegisters, "did not register with this id at this cluster", kToStart);
+  }
+}
+
+bool BrokerCheck::IsOfSuccessor(const v1::RegisterBrokerRequest& request,
+                                const std::string& connection) const {
+  if (request.incarnation_id() == incarnation_) {
+    return false;
+  }
+  if (card_.is_closed()) {
+    return true;
+  }
+  const bool is_expected = epoch_.has_value() ? may_register_ : connections_.empty();
+  return !is_announced_ && !is_expected && !card_.awaits(Point::kSameIncarnation) &&
+         std::find(connections_.begin(), connections_.end(), connection) == connections_.end();
+}
+
+void BrokerCheck::OnCall(const std::string& connection) {
+  constexpr size_t kMaxConnections = 32;
+  std::erase(connections_, connection);
+  connections_.push_back(connection);
+  if (connections_.size() > kMaxConnections) {
+    connections_.pop_front();
+  }
+  since_call_ = Duration::zero();
+  FailOverdue();
+}
+
+void BrokerCheck::OnRegister(const v1::RegisterBrokerRequest& request) {
+  if (request.incarnation_id() == incarnation_) {
+    card_.Meet(Point::kSameIncarnation);
+  } else if (may_register_) {
+    card_.Excuse(Point::kSameIncarnation);
+  } else if (card_.awaits(Point::kSameIncarnation)) {
+    card_.Fail(Point::kSameIncarnation, "drew another incarnation_id when the answer was lost");
+    may_register_ = true;
+  } else {
+    card_.Fail(Point::kRegistersOnce,
+               fmt::format("registered as another incarnation while epoch {} was valid", *epoch_));
+  }
+  incarnation_ = request.incarnation_id();
+  since_heartbeat_ = Duration::zero();
+  if (!epoch_.has_value()) {
+    card_.Await(Point::kRegisters, "no registration of it was accepted");
+  }
+}
+
+void BrokerCheck::OnRegistered(int64_t epoch, bool is_answer_lost) {
+  if (epoch_ != epoch) {
+    if (is_unregistered_) {
+      card_.Excuse(Point::kRegistersAgain);
+      card_.Pass(Point::kRegistersAgain);
+    }
+    epoch_ = epoch;
+    may_register_ = is_unregistered_ = is_serving_ = has_heartbeat_ = false;
+  }
+  if (is_answer_lost) {
+    card_.Await(Point::kSameIncarnation, "did not repeat a registration whose answer was lost");
+    return;
+  }
+  card_.Meet(Point::kRegisters);
+  card_.Await(Point::kServes,
+              fmt::format("stayed fenced: no heartbeat with epoch {} had caught up", epoch));
+}
+
+void BrokerCheck::OnRegistrationRefused(v1::ErrorReason reason, const std::string& message) {
+  if (reason == v1::DUPLICATE_BROKER_REGISTRATION) {
+    card_.Postpone();  // it has to wait for the session of the incarnation before
+  } else if (reason == v1::INVALID_REGISTRATION || reason == v1::INVALID_REQUEST ||
+             reason == v1::INCONSISTENT_CLUSTER_ID || reason == v1::UNSUPPORTED_VERSION) {
+    card_.Fail(Point::kRegisters, fmt::format("{}: {}", v1::ErrorReason_Name(reason), message));
+  }
+}
+
+void BrokerCheck::OnHeartbeat(const v1::HeartbeatRequest& request) {
+  stream_.OnApplied(request.applied_offset());
+  since_heartbeat_ = Duration::zero();
+  if (beating_for_ > card_.patience()) {
+    beating_for_ = Duration::zero();
+    card_.Pass(Point::kHeartbeats);
+  }
+  if (request.want_fence()) {
+    card_.Excuse(Point::kServes);
+  }
+  if (request.want_shutdown()) {
+    ++goodbye_count_;
+    card_.Close();
+    OnStopping();
+  }
+}
+
+void BrokerCheck::OnHeartbeatAnswered(const v1::HeartbeatResponse& response) {
+  const int32_t leader_epoch = response.header().leader_epoch();
+  if (leader_epoch_.has_value() && leader_epoch > *leader_epoch_) {
+    card_.Pass(Point::kFindsLeader);
+    if (has_heartbeat_) {
+      card_.Pass(Point::kRegistersOnce);
+    }
+  }
+  if (leader_epoch >= awaited_leader_epoch_) {
+    card_.Excuse(Point::kFindsLeader);
+  }
+  leader_epoch_ = leader_epoch;
+  has_heartbeat_ = true;
+  if (!response.is_fenced()) {
+    card_.Excuse(Point::kServes);
+    if (!is_serving_) {
+      card_.Pass(Point::kServes);
+    }
+  }
+  is_serving_ = !response.is_fenced();
+  if (response.in_controlled_shutdown() && !std::exchange(was_asked_to_stay_, true)) {
+    goodbye_count_ = 1;
+  }
+  if (response.should_shutdown() && !std::exchange(has_ended_, true)) {
+    card_.Pass(Point::kLeaves);
+  }
+}
+
+void BrokerCheck::OnAcknowledge(const v1::AcknowledgeMetadataRequest& request) {
+  stream_.OnApplied(request.applied_offset());
+  if (request.has_rejected()) {
+    card_.Fail(Point::kAcknowledges,
+               fmt::format("rejected the record at {}: {:.1024}", request.rejected().offset(),
+                           request.rejected().message()));
+  }
+}
+
+void BrokerCheck::OnHold(bool has_deadline) {
+  ++open_hold_count_;
+  if (has_deadline) {
+    card_.Fail(Point::kHoldsSession, "called HoldSession with a deadline");
+  }
+  card_.Meet(Point::kHoldsSession);
+}
+
+void BrokerCheck::OnHoldEnded() {
+  if (--open_hold_count_ == 0) {
+    card_.Await(Point::kHoldsSession, "did not call HoldSession again after it had ended");
+  }
+}
+
+void BrokerCheck::OnStepBegun(const Step& step) {
+  if (is_running()) {
+    card_.set_step(step.number);
+    step_ = step.kind;
+  }
+}
+
+void BrokerCheck::OnStepOver() {
+  if (step_.has_value() && is_running()) {
+    ++step_counts_[*step_];
+  }
+  step_.reset();
+}
+
+void BrokerCheck::OnLeaderChanged(int32_t leader_id, int32_t leader_epoch) {
+  if (leader_epoch_.has_value() && *leader_epoch_ < leader_epoch) {
+    awaited_leader_epoch_ = leader_epoch;
+    card_.Await(Point::kFindsLeader,
+                fmt::format("no heartbeat succeeded at the new leader, node {}", leader_id));
+  }
+}
+
+void BrokerCheck::OnRegistrationGone(int64_t epoch) {
+  if (epoch_ == epoch) {
+    PermitRegistration();
+    card_.Excuse(Point::kServes);
+    card_.Await(Point::kRegistersAgain,
+                fmt::format("did not register again when epoch {} was no longer valid", epoch));
+  }
+}
+
+void BrokerCheck::OnProcessEnded(const std::string& how) {
+  if (std::exchange(has_ended_, true)) {
+    return;
+  }
+  // A broker without a registration has nothing to give up, and one that asked again and again may
+  // run out of time: neither gets a verdict.
+  if (card_.awaits(Point::kRegisters)) {
+    card_.Fail(Point::kRegisters, how + " before it had an epoch");
+  } else if (is_announced_ && card_.awaits(Point::kRegistersAgain)) {
+    card_.Fail(Point::kRegistersAgain, how + " when it was unregistered");
+  } else if (goodbye_count_ == 0 && !may_register_) {
+    card_.Fail(Point::kLeaves, how + " without want_shutdown");
+  } else if (goodbye_count_ == 1 && !may_register_) {
+    card_.Fail(Point::kLeaves, how + " after one want_shutdown, before should_shutdown");
+  }
+  card_.Close();
+}
+
+void BrokerCheck::Advance(Duration elapsed, bool is_hindered) {
+  calm_left_ -= std::min(calm_left_, elapsed);
+  if (epoch_.has_value()) {
+    since_heartbeat_ += elapsed;
+    beating_for_ += elapsed;
+  }
+  if (is_hindered) {
+    return;
+  }
+  since_call_ += elapsed;
+  card_.Advance(elapsed);
+  // What is overdue counts only against a process that is known to live, so that one that has died
+  // is blamed for that alone.
+  if ((is_announced_ && card_.awaits(Point::kRegisters)) || stream_.is_open() ||
+      open_hold_count_ > 0) {
+    since_call_ = Duration::zero();  // one that is open counts
+    FailOverdue();
+  } else if (since_call_ > card_.patience()) {
+    OnProcessEnded("vanished");
+  }
+}
+
+void BrokerCheck::FailOverdue() {
+  card_.FailOverdue();
+  if (since_heartbeat_ > card_.patience()) {
+    card_.Fail(Point::kHeartbeats, fmt::format("sent no heartbeat for {}, the session timeout",
+                                               SecondsText(card_.patience())));
+  }
+}
+
+bool BrokerCheck::needs_calm() const {
+  return !has_ended_ && (card_.awaits_reaction() || calm_left_ > Duration::zero());
+}
+
+dev::v1::CheckBrokerResponse BrokerCheck::Report(const std::set<Kind>& kinds) const {
+  dev::v1::CheckBrokerResponse response;
+  card_.Report(kinds, response);
+  if (step_counts_.size() == kinds.size() && !kinds.empty()) {
+    const auto by_count = [](const auto& a, const auto& b) { return a.second < b.second; };
+    response.set_round_count(
+        std::min_element(step_counts_.begin(), step_counts_.end(), by_count)->second);
+  }
+  response.set_has_ended(has_ended_);
+  response.set_is_calm(!card_.awaits_reaction());
+  return response;
+}
+
+}  // namespace kvorum::trouble

@@ -1,0 +1,89 @@
+#include "server/faults/operator.h"
+
+#include <fmt/format.h>
+
+#include <utility>
+
+#include "client/controller_client.h"
+
+namespace kvorum::trouble {
+namespace {
+
+constexpr char kEntryNamespace[] = "kvorum-trouble";
+constexpr char kLargePrefix[] = "large/";
+// Together more than the 128 KiB of a stream's message.
+constexpr int kLargeEntryCount = 3;
+constexpr size_t kLargeEntryBytes = 48 << 10;
+constexpr std::chrono::seconds kCallTimeout{5};
+
+template <typename Response>
+absl::Status StatusOf(const client::Result<Response>& result) {
+  return result.ok() ? absl::OkStatus() : client::ToAbslStatus(result.error());
+}
+
+}  // namespace
+
+Operator::Operator(std::vector<std::string> endpoints)
+    : client_(std::make_unique<client::ControllerClient>(
+          std::make_shared<client::Endpoints>(std::move(endpoints)),
+          client::ControllerClientOptions{.timeout = kCallTimeout})) {}
+
+Operator::~Operator() = default;
+
+absl::StatusOr<int32_t> Operator::MakeLeader(int32_t node) {
+  // Only a leader answers this read, and only one that a majority still follows.
+  const std::string& endpoint = client_->endpoints()->configured()[node - 1];
+  const auto read = client_->ListBrokers({}, {.endpoint = endpoint});
+  if (read.ok()) {
+    return read->header().leader_epoch();
+  }
+  v1::TransferLeadershipRequest request;
+  request.set_node_id(node);
+  const auto moved = client_->TransferLeadership(request);
+  if (!moved.ok()) {
+    return StatusOf(moved);
+  }
+  return moved->header().leader_epoch();
+}
+
+absl::Status Operator::Unregister(int32_t broker_id) {
+  v1::UnregisterBrokerRequest request;
+  request.set_broker_id(broker_id);
+  const auto done = client_->UnregisterBroker(request);
+  return done.ok() || done.error().reason == v1::BROKER_ID_NOT_REGISTERED ? absl::OkStatus()
+                                                                          : StatusOf(done);
+}
+
+absl::Status Operator::WriteSmallCommit() {
+  v1::PutEntryRequest request;
+  request.set_namespace_(kEntryNamespace);
+  request.set_key("small");
+  return StatusOf(client_->PutEntry(request));
+}
+
+absl::Status Operator::WriteLargeCommit() {
+  v1::ListEntriesRequest list;
+  list.set_namespace_(kEntryNamespace);
+  list.set_prefix(kLargePrefix);
+  list.set_keys_only(true);
+  list.mutable_page()->set_page_size(kLargeEntryCount);
+  const auto before = client_->ListEntries(list);
+  if (!before.ok()) {
+    return StatusOf(before);
+  }
+  v1::CommitRequest request;
+  for (int i = 0; i < kLargeEntryCount; ++i) {
+    v1::PutEntryRequest& put = *request.add_operations()->mutable_put_entry();
+    put.set_namespace_(kEntryNamespace);
+    put.set_key(fmt::format("{}{}/{}", kLargePrefix, before->header().applied().offset(), i));
+    put.set_value(std::string(kLargeEntryBytes, '.'));
+  }
+  for (const auto& entry : before->entries()) {
+    v1::DeleteEntryRequest& remove = *request.add_operations()->mutable_delete_entry();
+    remove.set_namespace_(kEntryNamespace);
+    remove.set_key(entry.key());
+  }
+  return StatusOf(client_->Commit(std::move(request)));
+}
+
+}  // namespace kvorum::trouble

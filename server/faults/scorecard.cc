@@ -1,0 +1,141 @@
+#include "server/faults/scorecard.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+namespace kvorum::trouble {
+namespace {
+
+struct PointRow {
+  const char* name;
+  const char* demand;
+  std::vector<Kind> occasions = {};  // one of them is needed to exercise it; empty: none is
+  bool is_optional = false;
+};
+
+std::array<PointRow, kPointCount> PointRows() {
+  const std::vector<Kind> failovers = {Kind::kLeaderMoves, Kind::kLeaderDown};
+  const std::vector<Kind> cuts = {Kind::kCutCommit, Kind::kCutSnapshot, Kind::kReset,
+                                  Kind::kNewGeneration};
+  return {{
+      {"registers", "gets a broker epoch"},
+      {"same-incarnation", "repeats a registration whose answer was lost", {Kind::kLostAnswers}},
+      {"registers-once", "keeps its registration when the leader changes", failovers},
+      {"registers-again", "registers again when it was unregistered", {Kind::kUnregister}},
+      {"serves", "catches up and is unfenced"},
+      {"heartbeats", "sends a heartbeat within every session timeout"},
+      {"finds-leader", "sends its heartbeats to a new leader", failovers},
+      {"holds-session", "calls HoldSession without a deadline, and again when it ends", {}, true},
+      {"resubscribes", "subscribes again, with its broker_id, when its stream breaks", cuts},
+      {"resumes", "resumes from a position that it was given", cuts},
+      {"whole-commits", "does not count a commit before its last part", cuts},
+      {"whole-snapshots", "does not count a snapshot before its end", {Kind::kCutSnapshot}},
+      {"reset", "takes the snapshot that follows a Reset", {Kind::kReset}},
+      {"new-generation", "drops its position at GENERATION_MISMATCH", {Kind::kNewGeneration}},
+      {"go-away", "subscribes again after GoAway", {Kind::kGoAway}},
+      {"silence", "replaces a stream that has fallen silent", {Kind::kSilence}},
+      {"acknowledges", "reports what it was given as applied"},
+      {"true-offsets", "reports only the ends of commits and snapshots that it was given"},
+      {"copy", "has the right number of entries (entries=N in subscriber_id)", {}, true},
+      {"leaves", "sends want_shutdown until it hears should_shutdown"},
+  }};
+}
+
+}  // namespace
+
+std::string SecondsText(Duration duration) {
+  return fmt::format("{:.1f} s", std::chrono::duration<double>(duration).count());
+}
+
+bool Scorecard::IsJudged(Point point) {
+  return of(point).failure.empty() && (!is_closed_ || point == Point::kLeaves);
+}
+
+void Scorecard::Pass(Point point) {
+  if (IsJudged(point)) {
+    ++of(point).pass_count;
+  }
+}
+
+void Scorecard::Fail(Point point, const std::string& what) {
+  if (IsJudged(point)) {
+    of(point).failure = step_ == 0 ? what : fmt::format("step {}: {}", step_, what);
+    Excuse(point);
+  }
+}
+
+void Scorecard::Await(Point point, std::string lack, Duration extra) {
+  if (IsJudged(point) && !awaits(point)) {
+    of(point).awaited = Awaited{std::move(lack), patience_ + extra};
+  }
+}
+
+void Scorecard::Meet(Point point) {
+  if (awaits(point)) {
+    Excuse(point);
+    Pass(point);
+  }
+}
+
+bool Scorecard::awaits_reaction() const {
+  const auto count = std::count_if(scores_.begin(), scores_.end(),
+                                   [](const Score& score) { return score.awaited.has_value(); });
+  return count > (awaits(Point::kAcknowledges) ? 1 : 0);
+}
+
+void Scorecard::Advance(Duration elapsed) {
+  for (Score& score : scores_) {
+    if (score.awaited.has_value()) {
+      score.awaited->waited += elapsed;
+    }
+  }
+}
+
+void Scorecard::Postpone() {
+  for (Score& score : scores_) {
+    if (score.awaited.has_value()) {
+      score.awaited->waited = Duration::zero();
+    }
+  }
+}
+
+void Scorecard::FailOverdue() {
+  for (size_t i = 0; i < kPointCount; ++i) {
+    const std::optional<Awaited>& awaited = scores_[i].awaited;
+    if (awaited.has_value() && awaited->waited > awaited->limit) {
+      Fail(static_cast<Point>(i),
+           fmt::format("{} (waited {})", awaited->lack, SecondsText(awaited->limit)));
+    }
+  }
+}
+
+void Scorecard::Close() {
+  is_closed_ = true;
+  for (Score& score : scores_) {
+    score.awaited.reset();
+  }
+}
+
+void Scorecard::Report(const std::set<Kind>& kinds, dev::v1::CheckBrokerResponse& response) const {
+  using Checked = dev::v1::CheckedPoint;
+  auto score = scores_.begin();
+  for (const PointRow& row : PointRows()) {
+    const bool has_occasion =
+        row.occasions.empty() || std::any_of(row.occasions.begin(), row.occasions.end(),
+                                             [&kinds](Kind kind) { return kinds.contains(kind); });
+    Checked& point = *response.add_points();
+    point.set_name(row.name);
+    point.set_is_optional(row.is_optional || !has_occasion);
+    point.set_pass_count(score->pass_count);
+    point.set_detail(score->failure.empty() ? row.demand : score->failure);
+    point.set_verdict(!score->failure.empty() ? Checked::VERDICT_FAILED
+                      : score->pass_count > 0 ? Checked::VERDICT_PASSED
+                                              : Checked::VERDICT_NOT_EXERCISED);
+    ++score;
+  }
+}
+
+}  // namespace kvorum::trouble

@@ -1,0 +1,93 @@
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <utility>
+
+#include "kvorum/v1/error.pb.h"
+#include "kvorum/v1/stream.pb.h"
+#include "server/faults/scorecard.h"
+
+namespace kvorum::trouble {
+
+// How long a stream must be silent before its subscriber can be sure that it is dead.
+Duration SureSilence(const v1::Hello& hello);
+
+// Holds what a broker says it has applied, and where it resumes, against what its streams have
+// delivered. A delivered message may not have arrived, so a broker may always have less. Owned by
+// BrokerCheck; under the lock of the Stage.
+class StreamCheck {
+ public:
+  static constexpr size_t kMaxEnds = 10'000;  // offsets below the oldest one are not judged
+
+  explicit StreamCheck(Scorecard& card) : card_(card) {}
+
+  // Returns the number of the new stream. The next four methods are for the latest stream only.
+  int64_t OnSubscribe(const v1::SubscribeRequest& request);
+  void OnDelivered(const v1::MetadataUpdate& update);
+  void OnSilenced();
+  void OnBroken(v1::ErrorReason reason);
+  // However it ended, also after OnBroken.
+  void OnClosed();
+
+  // The applied_offset of a heartbeat or an acknowledgement.
+  void OnApplied(int64_t offset);
+
+  int64_t latest_stream() const { return stream_count_; }
+  bool is_open() const { return is_open_; }
+  bool awaits_end_of_silence() const { return card_.awaits(Point::kSilence); }
+
+ private:
+  using EntryName = std::pair<std::string, std::string>;  // namespace and key
+
+  // A position that the broker may have reached.
+  struct End {
+    uint64_t generation = 0;
+    int32_t epoch = 0;
+    uint64_t filter_id = 0;
+    std::optional<size_t> entry_count;
+  };
+  // A commit or snapshot of which only the beginning was delivered.
+  struct Torso {
+    Point point;
+    int64_t end;
+  };
+
+  void CheckResume(const v1::SubscribeRequest& request);
+  // Whether `offset`, which the broker `did` something with, is a known end. Fails the point of the
+  // torso if it is that one's end, else `point`.
+  bool CheckEnd(int64_t offset, Point point, const char* did);
+  void BeginSnapshot();
+  void EndSnapshot(const v1::Position& position);
+  void OnCommit(const v1::Commit& commit);
+  void NoteEntries(const google::protobuf::RepeatedPtrField<v1::MetadataRecord>& records);
+  void Reach(const v1::Position& position);
+
+  Scorecard& card_;
+  int64_t stream_count_ = 0;
+  bool is_open_ = false;
+  v1::Hello hello_;
+
+  std::map<int64_t, End> ends_;  // by offset
+  std::optional<Torso> torso_;
+  int64_t delivered_ = 0;  // the last end
+  int64_t applied_ = 0;    // the highest end that was reported
+  int64_t awaited_ = 0;    // by kAcknowledges
+
+  // It may have dropped its position, until it reports `snapshot_end_`.
+  bool may_start_over_ = true;
+  std::optional<int64_t> snapshot_end_;
+  bool is_reset_ = false;  // this stream had a Reset
+  bool was_ever_reset_ = false;
+
+  // Kept only for a broker that tells how many entries it has.
+  bool tells_entries_ = false;
+  std::optional<std::set<EntryName>> entries_;  // at `entries_end_`; absent before a snapshot
+  int64_t entries_end_ = 0;
+  std::map<EntryName, bool> pending_entries_;  // since the last end: whether each exists
+};
+
+}  // namespace kvorum::trouble

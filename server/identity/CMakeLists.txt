@@ -1,0 +1,1 @@
+kvorum_library(kvorum_identity DEPS kvorum_storage_types)

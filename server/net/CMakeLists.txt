@@ -1,0 +1,1 @@
+kvorum_library(kvorum_net DEPS kvorum_runtime)

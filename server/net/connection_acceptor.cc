@@ -1,0 +1,205 @@
+#include "server/net/connection_acceptor.h"
+
+#include <poll.h>
+#include <pthread.h>
+#include <sys/epoll.h>
+#include <sys/eventfd.h>
+#include <sys/resource.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <array>
+#include <cerrno>
+#include <cstring>
+#include <span>
+#include <utility>
+
+#include "server/base/check.h"
+#include "server/base/log.h"
+
+namespace kvorum::rpc {
+namespace {
+
+constexpr auto kBetweenReports = std::chrono::seconds(60);
+constexpr size_t kMaxEvents = 64;
+constexpr char kTlsHandshake = 0x16;  // the type of its first record (RFC 8446, section 5.1)
+
+// 0: `fd` is closed.
+ino_t InodeOf(int fd) {
+  struct stat status {};
+  return ::fstat(fd, &status) == 0 ? status.st_ino : 0;
+}
+
+// The system gives a new descriptor the lowest free number. So whoever takes none from here on
+// leaves `kept` of them to others, whatever these have open.
+int FirstKeptDescriptor(int kept) {
+  rlimit limit{};
+  ::getrlimit(RLIMIT_NOFILE, &limit);  // each time: an operator may change it (prlimit)
+  const int all = static_cast<int>(std::min<rlim_t>(limit.rlim_cur, INT32_MAX));
+  constexpr int kFew = ConnectionAcceptor::kFewDescriptors;
+  return all - kept * std::min(all, kFew) / kFew;
+}
+
+}  // namespace
+
+ConnectionAcceptor::ConnectionAcceptor(std::string name, ListeningSockets sockets,
+                                       ConnectionLimits limits, Handler handler)
+    : ConnectionAcceptor(std::move(name), std::move(sockets), limits,
+                         Sorted{.tls = nullptr, .plaintext = std::move(handler)}) {}
+
+ConnectionAcceptor::ConnectionAcceptor(std::string name, ListeningSockets sockets,
+                                       ConnectionLimits limits, Sorted handlers)
+    : name_(std::move(name)),
+      sockets_(std::move(sockets)),
+      limits_(limits),
+      handlers_(std::move(handlers)),
+      is_sorting_(handlers_.tls != nullptr),
+      stop_event_(::eventfd(0, EFD_CLOEXEC)),
+      poll_(::epoll_create1(EPOLL_CLOEXEC)) {
+  KVORUM_CHECK(stop_event_ >= 0 && poll_ >= 0, "no descriptor for {}: {}", name_,
+               std::strerror(errno));
+  Watch(stop_event_);
+  for (const int fd : sockets_.fds()) {
+    Watch(fd);
+  }
+  thread_ = std::thread([this] { Run(); });
+}
+
+ConnectionAcceptor::~ConnectionAcceptor() {
+  ::eventfd_write(stop_event_, 1);
+  thread_.join();
+  for (const auto& [fd, until] : silent_) {
+    ::close(fd);
+  }
+  ::close(poll_);
+  ::close(stop_event_);
+}
+
+void ConnectionAcceptor::Watch(int fd) const {
+  epoll_event event{.events = EPOLLIN | EPOLLRDHUP, .data = {.fd = fd}};
+  ::epoll_ctl(poll_, EPOLL_CTL_ADD, fd, &event);
+}
+
+void ConnectionAcceptor::Run() {
+  pthread_setname_np(pthread_self(), "kv-accept");
+  std::array<epoll_event, kMaxEvents> events;
+  while (true) {
+    const int count = ::epoll_wait(poll_, events.data(), events.size(), WaitMs());
+    for (const epoll_event& event : std::span(events).first(std::max(count, 0))) {
+      const int fd = event.data.fd;
+      if (fd == stop_event_) {
+        return;
+      }
+      if (silent_.contains(fd)) {
+        Sort(fd);
+      } else {
+        AcceptOne(fd);
+      }
+    }
+    CloseSilent();
+  }
+}
+
+int ConnectionAcceptor::WaitMs() const {
+  if (silent_.empty()) {
+    return -1;
+  }
+  const auto left = by_age_.front().second - std::chrono::steady_clock::now();
+  const auto left_ms = std::chrono::ceil<std::chrono::milliseconds>(left).count();
+  return static_cast<int>(std::max<int64_t>(left_ms, 0));
+}
+
+void ConnectionAcceptor::AcceptOne(int listener) {
+  const int fd = ::accept4(listener, nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC);
+  if (fd >= 0 && HasRoomFor(fd)) {
+    open_.push_back({fd, InodeOf(fd)});
+    if (is_sorting_) {
+      const SteadyTime until = std::chrono::steady_clock::now() + kFirstByteLimit;
+      silent_[fd] = until;
+      by_age_.emplace_back(fd, until);
+      Watch(fd);  // tells at once what is there already
+    } else {
+      handlers_.plaintext(fd);
+    }
+  } else if (fd >= 0) {
+    TurnAway(fd);
+  } else if (errno == EMFILE || errno == ENFILE || errno == ENOBUFS || errno == ENOMEM) {
+    // The connection waits in the kernel's queue, and the socket stays readable.
+    Report(std::strerror(errno));
+    pollfd stop{.fd = stop_event_, .events = POLLIN, .revents = 0};
+    ::poll(&stop, 1, static_cast<int>(kPause.count()));
+  }
+}
+
+void ConnectionAcceptor::Sort(int fd) {
+  char first = 0;
+  const ssize_t count = ::recv(fd, &first, 1, MSG_PEEK | MSG_DONTWAIT);
+  if (count < 0 && (errno == EAGAIN || errno == EINTR)) {
+    return;
+  }
+  ::epoll_ctl(poll_, EPOLL_CTL_DEL, fd, nullptr);
+  silent_.erase(fd);
+  if (count <= 0) {
+    ::close(fd);  // who only looks whether somebody listens hangs up
+  } else if (first == kTlsHandshake) {
+    handlers_.tls(fd);
+  } else {
+    handlers_.plaintext(fd);
+  }
+}
+
+void ConnectionAcceptor::CloseSilent() {
+  const SteadyTime now = std::chrono::steady_clock::now();
+  while (!by_age_.empty()) {
+    const auto [fd, until] = by_age_.front();
+    const auto silent = silent_.find(fd);
+    const bool is_silent = silent != silent_.end() && silent->second == until;
+    if (is_silent && until > now) {
+      return;
+    }
+    if (is_silent) {
+      silent_.erase(silent);
+      ::close(fd);
+    }
+    by_age_.pop_front();
+  }
+}
+
+bool ConnectionAcceptor::HasRoomFor(int fd) {
+  if (open_.size() >= limits_.connections) {
+    ForgetClosed();
+  }
+  return open_.size() < limits_.connections && fd < FirstKeptDescriptor(limits_.kept_descriptors);
+}
+
+void ConnectionAcceptor::ForgetClosed() {
+  const SteadyTime now = std::chrono::steady_clock::now();
+  if (now < next_look_) {
+    return;  // a flood of connections must not cost a walk over all of them each
+  }
+  next_look_ = now + kPause;
+  std::erase_if(open_, [](const Connection& connection) {
+    return InodeOf(connection.fd) != connection.inode;
+  });
+}
+
+void ConnectionAcceptor::TurnAway(int fd) {
+  const linger at_once{.l_onoff = 1, .l_linger = 0};  // nothing of it stays in the kernel
+  ::setsockopt(fd, SOL_SOCKET, SO_LINGER, &at_once, sizeof(at_once));
+  ::close(fd);
+  ++turned_away_;
+  Report("it is full; see client-max-connections, and the limit of descriptors (ulimit -n)");
+}
+
+void ConnectionAcceptor::Report(std::string_view what) {
+  const SteadyTime now = std::chrono::steady_clock::now();
+  if (now >= next_report_) {
+    next_report_ = now + kBetweenReports;
+    LogWarning("rpc", "{} accepts no connection: {}. Turned away since the last report: {}", name_,
+               what, std::exchange(turned_away_, 0));
+  }
+}
+
+}  // namespace kvorum::rpc

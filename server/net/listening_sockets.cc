@@ -1,0 +1,160 @@
+#include "server/net/listening_sockets.h"
+
+#include <fmt/format.h>
+#include <netdb.h>
+#include <netinet/in.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <cstring>
+#include <memory>
+#include <utility>
+
+#include "absl/status/status.h"
+#include "server/base/log.h"
+
+namespace kvorum {
+namespace {
+
+struct SocketAddress {
+  sockaddr_storage bytes{};
+  socklen_t size = 0;
+
+  sockaddr* get() { return reinterpret_cast<sockaddr*>(&bytes); }
+  in_port_t& port() {
+    return bytes.ss_family == AF_INET6 ? reinterpret_cast<sockaddr_in6&>(bytes).sin6_port
+                                       : reinterpret_cast<sockaddr_in&>(bytes).sin_port;
+  }
+  bool is_wildcard() const {
+    return bytes.ss_family == AF_INET6
+               ? IN6_IS_ADDR_UNSPECIFIED(&reinterpret_cast<const sockaddr_in6&>(bytes).sin6_addr)
+               : reinterpret_cast<const sockaddr_in&>(bytes).sin_addr.s_addr == INADDR_ANY;
+  }
+};
+
+SocketAddress EveryAddress(int family, in_port_t port) {
+  SocketAddress address;  // all zero: the wildcard of either family
+  address.bytes.ss_family = static_cast<sa_family_t>(family);
+  address.size = family == AF_INET6 ? sizeof(sockaddr_in6) : sizeof(sockaddr_in);
+  address.port() = port;
+  return address;
+}
+
+std::string Explain(int error) {
+  switch (error) {
+    case EADDRINUSE:
+      return "another process uses the port";
+    case EADDRNOTAVAIL:
+      return "the host is no address of this machine";
+    default:
+      return std::strerror(error);
+  }
+}
+
+// What `address`, host:port, stands for.
+absl::StatusOr<std::vector<SocketAddress>> Resolve(const std::string& address) {
+  const size_t colon = std::min(address.rfind(':'), address.size());
+  std::string host = address.substr(0, colon);
+  if (host.starts_with('[') && host.ends_with(']')) {
+    host = host.substr(1, host.size() - 2);
+  }
+  addrinfo hints{};
+  hints.ai_socktype = SOCK_STREAM;
+  hints.ai_flags = AI_NUMERICSERV | AI_PASSIVE;
+  addrinfo* list = nullptr;
+  const std::string port = address.substr(std::min(colon + 1, address.size()));
+  if (const int error = ::getaddrinfo(host.c_str(), port.c_str(), &hints, &list); error != 0) {
+    return absl::UnavailableError(::gai_strerror(error));
+  }
+  const std::unique_ptr<addrinfo, decltype(&::freeaddrinfo)> owner(list, &::freeaddrinfo);
+  std::vector<SocketAddress> addresses;
+  for (const addrinfo* entry = list; entry != nullptr; entry = entry->ai_next) {
+    SocketAddress& copy = addresses.emplace_back();
+    std::memcpy(&copy.bytes, entry->ai_addr, entry->ai_addrlen);
+    copy.size = entry->ai_addrlen;
+  }
+  return addresses;
+}
+
+// A socket that listens on `address`, whose port is filled in; or the error, negative.
+int ListenOn(SocketAddress& address) {
+  const int fd = ::socket(address.bytes.ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+  if (fd < 0) {
+    return -errno;
+  }
+  const int on = 1;
+  const int off = 0;
+  const bool is_ipv6 = address.bytes.ss_family == AF_INET6;
+  if (::setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on)) == 0 &&
+      (!is_ipv6 || ::setsockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, &off, sizeof(off)) == 0) &&
+      ::bind(fd, address.get(), address.size) == 0 && ::listen(fd, SOMAXCONN) == 0 &&
+      ::getsockname(fd, address.get(), &address.size) == 0) {
+    return fd;
+  }
+  const int error = errno;
+  ::close(fd);
+  return -error;
+}
+
+}  // namespace
+
+absl::StatusOr<ListeningSockets> ListeningSockets::Open(std::string_view listener,
+                                                        const std::string& address) {
+  const auto failed = [&](const std::string& reason) {
+    return absl::UnavailableError(
+        fmt::format("{} {} cannot be listened on: {}", listener, address, reason));
+  };
+  absl::StatusOr<std::vector<SocketAddress>> addresses = Resolve(address);
+  if (!addresses.ok()) {
+    return failed(std::string(addresses.status().message()));
+  }
+  ListeningSockets sockets;
+  int first_error = 0;
+  const auto listen = [&](SocketAddress candidate) {
+    if (candidate.port() == 0) {
+      candidate.port() = htons(sockets.port_);
+    }
+    const int fd = ListenOn(candidate);
+    if (fd < 0) {
+      first_error = first_error == 0 ? -fd : first_error;
+      return false;
+    }
+    sockets.fds_.push_back(fd);
+    sockets.port_ = ntohs(candidate.port());
+    return true;
+  };
+  for (SocketAddress& candidate : *addresses) {
+    if (!candidate.is_wildcard()) {
+      listen(candidate);
+    } else if (!listen(EveryAddress(AF_INET6, candidate.port()))) {
+      listen(EveryAddress(AF_INET, candidate.port()));  // a machine without IPv6
+    }
+  }
+  if (sockets.fds_.empty()) {
+    return failed(Explain(first_error));
+  }
+  if (first_error != 0 && first_error != EAFNOSUPPORT && first_error != EADDRNOTAVAIL) {
+    LogWarning("node", "{} {}: one of its addresses cannot be listened on: {}", listener, address,
+               Explain(first_error));
+  }
+  return sockets;
+}
+
+ListeningSockets::~ListeningSockets() {
+  for (const int fd : fds_) {
+    ::close(fd);
+  }
+}
+
+ListeningSockets::ListeningSockets(ListeningSockets&& other) noexcept
+    : fds_(std::exchange(other.fds_, {})), port_(other.port_) {}
+
+ListeningSockets& ListeningSockets::operator=(ListeningSockets&& other) noexcept {
+  std::swap(fds_, other.fds_);
+  std::swap(port_, other.port_);
+  return *this;
+}
+
+}  // namespace kvorum

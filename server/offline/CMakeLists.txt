@@ -1,0 +1,2 @@
+kvorum_library(kvorum_offline DEPS kvorum_config kvorum_node kvorum_storage_rocksdb)
+target_compile_options(kvorum_offline PRIVATE ${KVORUM_COLD_CODE})

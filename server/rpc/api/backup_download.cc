@@ -1,0 +1,74 @@
+#include "server/rpc/api/backup_download.h"
+
+#include <fmt/format.h>
+#include <grpcpp/server_context.h>
+
+#include <string>
+#include <utility>
+
+#include "kvorum/v1/maintenance.pb.h"
+#include "server/base/errors.h"
+#include "server/rpc/transport/message_codec.h"
+#include "server/rpc/transport/status_codec.h"
+
+namespace kvorum::rpc {
+
+bool OpenBackups::Begin() {
+  if (++count_ <= kMost) {
+    return true;
+  }
+  --count_;
+  return false;
+}
+
+void BackupDownload::Begin(const absl::StatusOr<BackupSource>& source) {
+  if (!source.ok()) {
+    End(source.status());
+    return;
+  }
+  is_counted_ = open_.Begin();
+  if (!is_counted_) {
+    End(MakeError(ErrorReason::CLASS_SHED,
+                  fmt::format("{} backups are being read from this controller, the most it serves "
+                              "at a time; use another one, or try again later",
+                              OpenBackups::kMost)));
+    return;
+  }
+  made_ms_ = source->head.made_ms();
+  writer_.emplace(source->head, source->image);
+  StartSendInitialMetadata();  // what follows is not for the node's loop
+}
+
+void BackupDownload::GoOn(bool ok) {
+  if (!ok) {
+    End(absl::CancelledError("the caller is gone"));
+    return;
+  }
+  v1::DownloadBackupResponse response;
+  response.set_data(writer_->Next());
+  if (response.data().empty()) {
+    is_whole_ = true;
+    End(absl::OkStatus());
+    return;
+  }
+  message_.Clear();  // gRPC ends the process rather than write over the last one
+  WriteResponse(response, &message_);
+  StartWrite(&message_);
+}
+
+void BackupDownload::End(const absl::Status& status) {
+  observer_.OnReply("MaintenanceService/DownloadBackup", status.code());
+  Finish(ToGrpcStatus(status));
+}
+
+void BackupDownload::OnDone() {
+  if (is_whole_ && !context_.IsCancelled()) {
+    observer_.OnBackupDownloaded(made_ms_);
+  }
+  if (is_counted_) {
+    open_.End();
+  }
+  delete this;
+}
+
+}  // namespace kvorum::rpc

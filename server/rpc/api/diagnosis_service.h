@@ -1,0 +1,39 @@
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <utility>
+
+#include "kvorum/v1/diagnosis.grpc.pb.h"
+#include "server/rpc/transport/message_codec.h"
+#include "server/rpc/transport/security.h"
+#include "server/security/super_user_check.h"
+
+namespace kvorum::rpc {
+
+// What a controller says of itself to super-users: of one that takes part and of one that waits.
+// Owned by a server; called by gRPC's threads.
+class DiagnosisServiceImpl final
+    : public RawMethods<v1::DiagnosisService::Service,
+                        v1::DiagnosisService::WithRawCallbackMethod_Diagnose> {
+ public:
+  // Called on gRPC's threads; may take a second or two, since nobody asks often.
+  using Source = std::function<v1::DiagnoseResponse()>;
+
+  DiagnosisServiceImpl(Source source, std::shared_ptr<Security> security,
+                       SuperUserCheck check_super_user)
+      : source_(std::move(source)),
+        security_(std::move(security)),
+        check_super_user_(std::move(check_super_user)) {}
+
+  grpc::ServerUnaryReactor* Diagnose(grpc::CallbackServerContext* context,
+                                     const grpc::ByteBuffer* request,
+                                     grpc::ByteBuffer* response) override;
+
+ private:
+  const Source source_;
+  const std::shared_ptr<Security> security_;
+  const SuperUserCheck check_super_user_;
+};
+
+}  // namespace kvorum::rpc

@@ -1,0 +1,277 @@
+#pragma once
+
+#include <grpcpp/support/server_callback.h>
+
+#include <atomic>
+#include <chrono>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <string_view>
+#include <type_traits>
+#include <utility>
+#include <variant>
+
+#include "absl/status/statusor.h"
+#include "server/base/status_macros.h"
+#include "server/controller/commands.h"
+#include "server/rpc/api/backup_download.h"
+#include "server/rpc/api/call_ages.h"
+#include "server/rpc/transport/message_codec.h"
+#include "server/rpc/transport/security.h"
+#include "server/rpc/transport/status_codec.h"
+#include "server/runtime/clock.h"
+#include "server/runtime/node_runner.h"
+#include "server/runtime/request_observer.h"
+
+namespace kvorum::rpc {
+
+// A kind of call: the lane its requests wait in, and the method of ClientRequests that answers
+// them.
+template <typename Argument, typename Reply>
+using RequestHandler = void (ClientRequests::*)(Now, Argument, const RequestContext&,
+                                                ClientRequests::Done<Reply>);
+template <typename Argument, typename Answer>
+struct CallKind {
+  using Request = std::remove_cvref_t<Argument>;  // a message, or a variant of several
+  using Reply = Answer;
+
+  Lane lane;
+  RequestHandler<Argument, Reply> handle;
+  RequestClass request_class;
+};
+template <typename Argument, typename Reply>
+CallKind(Lane, RequestHandler<Argument, Reply>, RequestClass) -> CallKind<Argument, Reply>;
+
+// True if the caller wants the answer only when others have applied the write.
+template <typename Request>
+bool WaitsForBrokers(const Request& request) {
+  if constexpr (requires { request.options().wait(); }) {
+    return request.options().wait() > v1::WAIT_COMMITTED;
+  }
+  return false;
+}
+template <typename... Requests>
+bool WaitsForBrokers(const std::variant<Requests...>& request) {
+  return std::visit([](const auto& inner) { return WaitsForBrokers(inner); }, request);
+}
+
+// The glue of every unary method of the client services: the request goes through the door into
+// node's loop, the reply back to the caller. Borrows its references for its life; any thread.
+// Replies are sent from node's loop.
+class UnaryCalls {
+ public:
+  UnaryCalls(NodeRunner& runner, RequestObserver& observer, std::shared_ptr<Security> security)
+      : runner_(runner),
+        observer_(observer),
+        security_(std::move(security)),
+        ages_(security_->client_max_age(),
+              [this](uint64_t hold) { EndHold(hold, controller::HoldEnd::kExpired); }) {}
+
+  template <typename Kind>
+  struct Method {
+    Kind kind;
+    std::string_view name;
+    // Makes a request of the kind an empty one of this method.
+    void (*choose)(typename Kind::Request&);
+  };
+
+  template <typename Kind>
+  grpc::ServerUnaryReactor* Call(const Method<Kind>& method, grpc::CallbackServerContext* context,
+                                 const grpc::ByteBuffer* bytes, grpc::ByteBuffer* response) {
+    const Kind& kind = method.kind;
+    grpc::ServerUnaryReactor* reactor = context->DefaultReactor();
+    const TimePoint begin = ReadSteadyTime();
+    Replier reply{observer_, method.name, reactor, response, kind.request_class, begin};
+    typename Kind::Request request;
+    method.choose(request);
+    const absl::Status parsed = ParseRequest(bytes, MessageIn(request));
+    absl::StatusOr<RequestContext> known = ContextOf(*context);
+    if (!known.ok() || !parsed.ok()) {
+      reply(known.ok() ? parsed : known.status());
+      return reactor;
+    }
+    if (WaitsForBrokers(request)) {
+      reply.request_class = RequestClass::kPatient;
+    }
+    auto replier = WithSecurity<typename Kind::Reply>(reply, known->caller);
+    runner_.Call(
+        kind.lane, std::move(replier),
+        [this, handle = kind.handle, message = std::move(request), known = *std::move(known),
+         measured_from = IsInSample() ? begin : kNever](Node& node, Now now, auto done) mutable {
+          if (measured_from != kNever) {
+            observer_.OnDequeued(ReadSteadyTime() - measured_from);
+          }
+          (node.requests().*handle)(now, std::move(message), known, std::move(done));
+        });
+    return reactor;
+  }
+
+  grpc::ServerUnaryReactor* HoldSession(std::string_view method,
+                                        grpc::CallbackServerContext* context,
+                                        const grpc::ByteBuffer* request,
+                                        grpc::ByteBuffer* response) {
+    absl::StatusOr<v1::HoldSessionRequest> parsed = ParseRequest<v1::HoldSessionRequest>(request);
+    absl::StatusOr<RequestContext> known = ContextOf(*context);
+    if (!known.ok() || !parsed.ok()) {
+      grpc::ServerUnaryReactor* refusal = context->DefaultReactor();
+      Replier{observer_, method, refusal, response}(known.ok() ? parsed.status() : known.status());
+      return refusal;
+    }
+    const controller::HoldId hold = next_hold_.fetch_add(1, std::memory_order_relaxed);
+    auto* reactor = new HoldReactor(*this, hold, context->deadline());
+    ages_.Begin(hold);
+    runner_.Call(Lane::kUrgent, HoldReplier{{observer_, method, reactor, response}, *reactor},
+                 [hold, message = *std::move(parsed), known = *std::move(known)](
+                     Node& node, Now now, auto done) {
+                   node.requests().HandleHoldSession(now, message, hold, known, std::move(done));
+                 });
+    return reactor;
+  }
+
+  // Not unary: many messages answer it.
+  grpc::ServerWriteReactor<grpc::ByteBuffer>* DownloadBackup(grpc::CallbackServerContext* context,
+                                                             const grpc::ByteBuffer* request) {
+    auto* reactor = new BackupDownload(*context, observer_, open_backups_);
+    absl::StatusOr<v1::DownloadBackupRequest> parsed =
+        ParseRequest<v1::DownloadBackupRequest>(request);
+    absl::StatusOr<RequestContext> known = ContextOf(*context);
+    if (!known.ok() || !parsed.ok()) {
+      reactor->Begin(known.ok() ? parsed.status() : known.status());
+      return reactor;
+    }
+    runner_.Call(
+        Lane::kUrgent,
+        [reactor](const absl::StatusOr<BackupSource>& source) { reactor->Begin(source); },
+        [message = *std::move(parsed), known = *std::move(known)](Node& node, Now now, auto done) {
+          node.requests().HandleDownloadBackup(now, message, known, std::move(done));
+        });
+    return reactor;
+  }
+
+ private:
+  // One of 16, and the first of each thread.
+  static bool IsInSample() {
+    constexpr uint32_t kOneOf = 16;
+    thread_local uint32_t calls = 0;
+    return calls++ % kOneOf == 0;
+  }
+
+  // What gRPC knows of a request beside its message.
+  absl::StatusOr<RequestContext> ContextOf(const grpc::CallbackServerContext& context) const {
+    KVORUM_ASSIGN_OR_RETURN(CallerPtr caller, security_->FindCaller(context));
+    return RequestContext{.deadline = DeadlineFromSystemTime(context.deadline()),
+                          .caller = std::move(caller)};
+  }
+
+  void EndHold(controller::HoldId hold, controller::HoldEnd how) {
+    runner_.Tell(
+        [hold, how](Node& node, Now now) { node.requests().HandleHoldEnded(now, hold, how); });
+  }
+
+  // A call that is open for long, whose end by the caller is news. Owns itself until OnDone, which
+  // comes after the reply.
+  class HoldReactor final : public grpc::ServerUnaryReactor {
+   public:
+    using Deadline = std::chrono::system_clock::time_point;
+
+    HoldReactor(UnaryCalls& calls, controller::HoldId hold, Deadline deadline)
+        : calls_(calls), hold_(hold), deadline_(deadline) {}
+    bool is_cancelled() const { return is_cancelled_; }
+    void OnCancel() override {
+      is_cancelled_ = true;
+      // Counted from the call's arrival here, so it is over a little earlier for the caller.
+      const bool is_over = std::chrono::system_clock::now() + kDeadlineLag >= deadline_;
+      calls_.EndHold(hold_,
+                     is_over ? controller::HoldEnd::kExpired : controller::HoldEnd::kCallerGone);
+    }
+    void OnDone() override { delete this; }
+
+   private:
+    static constexpr auto kDeadlineLag = std::chrono::seconds(1);
+
+    UnaryCalls& calls_;
+    const controller::HoldId hold_;
+    const Deadline deadline_;
+    std::atomic<bool> is_cancelled_ = false;
+  };
+
+  // `any` itself, or the message that this variant holds.
+  template <typename Any>
+  static auto& MessageIn(Any& any) {
+    using Message = std::conditional_t<std::is_const_v<Any>, const google::protobuf::Message,
+                                       google::protobuf::Message>;
+    if constexpr (std::is_base_of_v<Message, Any>) {
+      return static_cast<Message&>(any);
+    } else {
+      return std::visit([](Message& inner) -> Message& { return inner; }, any);
+    }
+  }
+
+  // Sends the caller what became of the request.
+  struct Replier {
+    RequestObserver& observer;
+    std::string_view method;
+    grpc::ServerUnaryReactor* reactor;
+    grpc::ByteBuffer* response;
+    RequestClass request_class = RequestClass::kPatient;
+    TimePoint begin{};  // none: nobody wants to know how long it was open
+
+    template <typename Reply>
+    void operator()(const absl::StatusOr<Reply>& reply) const {
+      if (reply.ok()) {
+        WriteResponse(MessageIn(*reply), response);
+      }
+      (*this)(reply.status());
+    }
+    void operator()(const absl::Status& status) const {
+      observer.OnAnswered({.method = method,
+                           .code = status.code(),
+                           .request_class = request_class,
+                           .took = begin == TimePoint() ? Duration() : ReadSteadyTime() - begin});
+      reactor->Finish(ToGrpcStatus(status));
+    }
+  };
+
+  // Adds to the node's answer how its connections are protected, which it does not know.
+  struct SecurityTeller {
+    Replier reply;
+    const Security& security;
+    CallerPtr caller;
+
+    void operator()(absl::StatusOr<v1::DescribeQuorumResponse> answer) const {
+      if (answer.ok()) {
+        *answer->mutable_security() = security.Describe(caller);
+      }
+      reply(answer);
+    }
+  };
+  template <typename Response>
+  auto WithSecurity(const Replier& reply, const CallerPtr& caller) const {
+    if constexpr (std::is_same_v<Response, v1::DescribeQuorumResponse>) {
+      return SecurityTeller{reply, *security_, caller};
+    } else {
+      return reply;
+    }
+  }
+
+  // A call that we end for its age, and not its caller, ends well: the caller begins another.
+  struct HoldReplier {
+    Replier reply;
+    const HoldReactor& reactor;
+
+    void operator()(const absl::StatusOr<v1::HoldSessionResponse>& answer) const {
+      const bool is_old = absl::IsCancelled(answer.status()) && !reactor.is_cancelled();
+      reply(is_old ? v1::HoldSessionResponse() : answer);
+    }
+  };
+
+  NodeRunner& runner_;
+  RequestObserver& observer_;
+  const std::shared_ptr<Security> security_;
+  std::atomic<controller::HoldId> next_hold_{1};
+  OpenBackups open_backups_;
+  CallAges ages_;  // last: its thread uses the others
+};
+
+}  // namespace kvorum::rpc

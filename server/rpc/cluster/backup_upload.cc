@@ -1,0 +1,56 @@
+#include "server/rpc/cluster/backup_upload.h"
+
+#include "server/base/errors.h"
+#include "server/base/status_macros.h"
+#include "server/rpc/transport/message_codec.h"
+#include "server/rpc/transport/status_codec.h"
+
+namespace kvorum::rpc {
+
+BackupUpload::BackupUpload(ClusterHost& host, const absl::Status& admitted,
+                           grpc::ByteBuffer* response)
+    : host_(host), response_(response) {
+  if (admitted.ok()) {
+    StartRead(&message_);
+  } else {
+    End(admitted);
+  }
+}
+
+absl::Status BackupUpload::Take(const v1::RestoreRequest& request) {
+  if (!cluster_.has_value()) {
+    if (!request.cluster().has_origin()) {
+      return InvalidRequest("cluster.origin: the first message names the backup");
+    }
+    cluster_ = request.cluster();
+    KVORUM_RETURN_IF_ERROR(host_.CheckInitialize(*cluster_));
+  }
+  return loader_.Add(request.data());
+}
+
+void BackupUpload::OnReadDone(bool ok) {
+  if (!ok) {  // that was all
+    const absl::StatusOr<backup::Backup> backup = loader_.Finish();
+    End(backup.ok() ? host_.Restore(*cluster_, *backup)
+                    : absl::StatusOr<v1::InitializeResponse>(backup.status()));
+    return;
+  }
+  const absl::StatusOr<v1::RestoreRequest> request = ParseRequest<v1::RestoreRequest>(&message_);
+  const absl::Status status = request.ok() ? Take(*request) : request.status();
+  if (!status.ok()) {
+    End(status);
+  } else if (host_.Describe().initialized()) {
+    End(host_.Initialize(*cluster_));  // it has exactly this, as was checked
+  } else {
+    StartRead(&message_);
+  }
+}
+
+void BackupUpload::End(const absl::StatusOr<v1::InitializeResponse>& result) {
+  if (result.ok()) {
+    WriteResponse(*result, response_);
+  }
+  Finish(ToGrpcStatus(result.status()));
+}
+
+}  // namespace kvorum::rpc

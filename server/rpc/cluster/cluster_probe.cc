@@ -1,0 +1,39 @@
+#include "server/rpc/cluster/cluster_probe.h"
+
+#include <fmt/format.h>
+#include <grpc/support/time.h>
+#include <grpcpp/client_context.h>
+
+#include "kvorum/v1/cluster.grpc.pb.h"
+#include "server/net/host_lookup.h"
+#include "server/rpc/peer/peer_target.h"
+#include "server/runtime/clock.h"
+
+namespace kvorum::rpc {
+
+absl::StatusOr<v1::DescribeNodeResponse> AskForCluster(const raft::PeerAddress& address,
+                                                       Duration timeout, const Security& security) {
+  const TimePoint deadline = ReadClock().now + timeout;
+  const SocketAddresses found = ResolveWithin(address.host, address.port, timeout);
+  if (found.empty()) {
+    return absl::UnavailableError(fmt::format("{}:{} has no address", address.host, address.port));
+  }
+  const auto stub = v1::ClusterService::NewStub(OpenPeerChannel(address, found, security));
+  const Duration left = deadline - ReadClock().now;
+  grpc::ClientContext context;
+  context.set_deadline(gpr_time_from_nanos(left.count(), GPR_TIMESPAN));
+  context.set_wait_for_ready(true);  // an attempt to connect that fails is not the last one
+  v1::DescribeNodeResponse response;
+  const grpc::Status status = stub->DescribeNode(&context, {}, &response);
+  if (!status.ok()) {
+    return absl::UnavailableError(fmt::format("{}:{} does not say what cluster it belongs to: {}",
+                                              address.host, address.port, status.error_message()));
+  }
+  if (!response.initialized()) {
+    return absl::UnavailableError(
+        fmt::format("{}:{} belongs to no cluster yet", address.host, address.port));
+  }
+  return response;
+}
+
+}  // namespace kvorum::rpc

@@ -1,0 +1,78 @@
+#pragma once
+
+#include <memory>
+#include <optional>
+#include <string_view>
+#include <utility>
+
+#include "absl/status/statusor.h"
+#include "kvorum/v1/cluster.grpc.pb.h"
+#include "server/backup/backup.h"
+#include "server/rpc/transport/message_codec.h"
+#include "server/rpc/transport/security.h"
+#include "server/security/super_user_check.h"
+
+namespace kvorum::rpc {
+
+// Who answers ClusterService: a controller that waits to be told its cluster, or one that belongs
+// to one. Owned by the composition root, outlives the service; any thread.
+class ClusterHost {
+ public:
+  virtual ~ClusterHost() = default;
+  virtual v1::DescribeNodeResponse Describe() const = 0;
+  // Every check of Initialize but whether the other voters can be reached.
+  virtual absl::Status CheckInitialize(const v1::InitializeRequest& request) const = 0;
+  virtual absl::StatusOr<v1::InitializeResponse> Initialize(
+      const v1::InitializeRequest& request) = 0;
+  // With a backup that was read whole. Who belongs to a cluster says whether it is that one.
+  virtual absl::StatusOr<v1::InitializeResponse> Restore(const v1::InitializeRequest& request,
+                                                         const backup::Backup& /*backup*/) {
+    return Initialize(request);
+  }
+  virtual absl::StatusOr<v1::JoinResponse> Join(const v1::JoinRequest& request) = 0;
+  virtual absl::StatusOr<v1::BirthResponse> Birth(const v1::BirthRequest& request) = 0;
+};
+
+// Owned by a server; called by gRPC's threads. Initialize, Restore, Join and Birth write files:
+// they block their thread, a few times in the life of a cluster.
+class ClusterServiceImpl final
+    : public RawMethods<v1::ClusterService::Service,
+                        v1::ClusterService::WithRawCallbackMethod_DescribeNode,
+                        v1::ClusterService::WithRawCallbackMethod_CheckInitialize,
+                        v1::ClusterService::WithRawCallbackMethod_Initialize,
+                        v1::ClusterService::WithRawCallbackMethod_Restore,
+                        v1::ClusterService::WithRawCallbackMethod_Join,
+                        v1::ClusterService::WithRawCallbackMethod_Birth> {
+ public:
+  using Context = grpc::CallbackServerContext;
+  using Reactor = grpc::ServerUnaryReactor;
+  using Bytes = grpc::ByteBuffer;
+
+  ClusterServiceImpl(ClusterHost& host, ListenerKind listener, std::shared_ptr<Security> security,
+                     SuperUserCheck check_super_user)
+      : host_(host),
+        listener_(listener),
+        security_(std::move(security)),
+        check_super_user_(std::move(check_super_user)) {}
+
+  Reactor* DescribeNode(Context* context, const Bytes* request, Bytes* response) override;
+  Reactor* CheckInitialize(Context* context, const Bytes* request, Bytes* response) override;
+  Reactor* Initialize(Context* context, const Bytes* request, Bytes* response) override;
+  grpc::ServerReadReactor<Bytes>* Restore(Context* context, Bytes* response) override;
+  Reactor* Join(Context* context, const Bytes* request, Bytes* response) override;
+  Reactor* Birth(Context* context, const Bytes* request, Bytes* response) override;
+
+ private:
+  // Whether the caller may: anybody whom the listener knows, as `sender` of the request on that of
+  // the controllers.
+  absl::Status Admit(const Context& context, std::optional<NodeId> sender = std::nullopt) const;
+  // On the client-listener: whether he may change the cluster.
+  absl::Status AdmitSuperUser(const Context& context, std::string_view method) const;
+
+  ClusterHost& host_;
+  const ListenerKind listener_;
+  const std::shared_ptr<Security> security_;
+  const SuperUserCheck check_super_user_;
+};
+
+}  // namespace kvorum::rpc

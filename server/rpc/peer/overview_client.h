@@ -1,0 +1,18 @@
+#pragma once
+
+#include "absl/status/statusor.h"
+#include "kvorum/v1/overview.pb.h"
+#include "server/base/ids.h"
+#include "server/base/time.h"
+#include "server/raft/voter_set.h"
+#include "server/rpc/transport/security.h"
+
+namespace kvorum::rpc {
+
+// What controller `id`, whose controller-listener is at `address`, knows; `self` asks. Blocks, for
+// `limit` at most.
+absl::StatusOr<v1::GetOverviewResponse> FetchOverview(NodeId id, const raft::PeerAddress& address,
+                                                      NodeId self, Duration limit,
+                                                      Security& security);
+
+}  // namespace kvorum::rpc

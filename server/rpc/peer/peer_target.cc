@@ -1,0 +1,71 @@
+#include "server/rpc/peer/peer_target.h"
+
+#include <arpa/inet.h>
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+#include <grpcpp/create_channel.h>
+#include <grpcpp/support/channel_arguments.h>
+#include <net/if.h>
+#include <netinet/in.h>
+
+#include <algorithm>
+
+#include "server/rpc/transport/transport_options.h"
+
+namespace kvorum::rpc {
+namespace {
+
+// "1.2.3.4:7401"
+std::string TargetOf(const sockaddr_in& address) {
+  char text[INET_ADDRSTRLEN] = {};
+  ::inet_ntop(AF_INET, &address.sin_addr, text, sizeof(text));
+  return fmt::format("{}:{}", text, ntohs(address.sin_port));
+}
+
+// "[fe80::1%2]:7401", with what has another meaning in a URI written in hexadecimal.
+std::string TargetOf(const sockaddr_in6& address) {
+  char text[INET6_ADDRSTRLEN] = {};
+  ::inet_ntop(AF_INET6, &address.sin6_addr, text, sizeof(text));
+  const std::string zone =
+      address.sin6_scope_id == 0 ? "" : fmt::format("%25{}", address.sin6_scope_id);
+  return fmt::format("%5B{}{}%5D:{}", text, zone, ntohs(address.sin6_port));
+}
+
+}  // namespace
+
+std::string PeerTarget(const SocketAddresses& addresses) {
+  const bool is_v4 = std::all_of(addresses.begin(), addresses.end(), [](const SocketAddress& a) {
+    return a.storage.ss_family == AF_INET;
+  });
+  std::vector<std::string> targets;
+  for (const SocketAddress& address : addresses) {
+    if (address.storage.ss_family == AF_INET6) {
+      targets.push_back(TargetOf(reinterpret_cast<const sockaddr_in6&>(address.storage)));
+      continue;
+    }
+    const std::string target = TargetOf(reinterpret_cast<const sockaddr_in&>(address.storage));
+    const size_t colon = target.find(':');
+    // A list is of one family; gRPC takes an IPv4 address out of its IPv6 form again.
+    targets.push_back(
+        is_v4 ? target
+              : fmt::format("%5B::ffff:{}%5D{}", target.substr(0, colon), target.substr(colon)));
+  }
+  return fmt::format("{}:{}", is_v4 ? "ipv4" : "ipv6", fmt::join(targets, ","));
+}
+
+std::shared_ptr<grpc::Channel> OpenPeerChannel(const raft::PeerAddress& address,
+                                               const SocketAddresses& found,
+                                               const Security& security) {
+  grpc::ChannelArguments arguments = PeerChannelArguments();
+  // What the listener, or a proxy before it, is told that it is called.
+  arguments.SetString(GRPC_ARG_DEFAULT_AUTHORITY,
+                      address.host.find(':') == std::string::npos
+                          ? fmt::format("{}:{}", address.host, address.port)
+                          : fmt::format("[{}]:{}", address.host, address.port));
+  if (security.settings().connects_with_tls()) {
+    arguments.SetSslTargetNameOverride(address.host);  // the target has numbers only
+  }
+  return grpc::CreateCustomChannel(PeerTarget(found), security.ForPeers(), arguments);
+}
+
+}  // namespace kvorum::rpc

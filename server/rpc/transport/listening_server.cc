@@ -1,0 +1,102 @@
+#include "server/rpc/transport/listening_server.h"
+
+#include <fmt/format.h>
+#include <netdb.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include <utility>
+
+#include "server/base/status_macros.h"
+#include "server/net/listening_sockets.h"
+#include "server/rpc/transport/transport_options.h"
+
+namespace kvorum::rpc {
+namespace {
+
+// What gRPC sets for the connections that it accepts itself.
+void SetSocketOptions(int fd) {
+  const int no_delay = 1;
+  ::setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &no_delay, sizeof(no_delay));
+  ::setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &kKeepaliveTimeoutMs,
+               sizeof(kKeepaliveTimeoutMs));
+}
+
+// Hands connections to a server that is about to be built.
+ConnectionAcceptor::Handler HandOver(grpc::ServerBuilder& builder,
+                                     const ListeningServer::Options& options,
+                                     std::shared_ptr<grpc::ServerCredentials> credentials) {
+  using Builder = grpc::ServerBuilder::experimental_type;
+  std::shared_ptr<grpc::experimental::ExternalConnectionAcceptor> target =
+      builder.experimental().AddExternalConnectionAcceptor(Builder::ExternalConnectionType::FROM_FD,
+                                                           std::move(credentials));
+  return [target = std::move(target), on_accepted = options.on_accepted](int fd) {
+    on_accepted(fd);
+    SetSocketOptions(fd);
+    grpc::experimental::ExternalConnectionAcceptor::NewConnectionParameters connection;
+    connection.fd = fd;
+    target->HandleNewConnection(&connection);
+  };
+}
+
+// "10.0.0.1", of who is at the other end.
+std::string PeerOf(int fd) {
+  sockaddr_storage address{};
+  socklen_t size = sizeof(address);
+  char host[NI_MAXHOST] = "?";
+  if (::getpeername(fd, reinterpret_cast<sockaddr*>(&address), &size) == 0) {
+    ::getnameinfo(reinterpret_cast<sockaddr*>(&address), size, host, sizeof(host), nullptr, 0,
+                  NI_NUMERICHOST);
+  }
+  return host;
+}
+
+ConnectionAcceptor::Sorted SortedHandlers(grpc::ServerBuilder& builder,
+                                          const ListeningServer::Options& options) {
+  ConnectionAcceptor::Handler plaintext = [](int fd) { ::close(fd); };
+  if (options.security->settings().accepts_plaintext()) {
+    plaintext = HandOver(builder, options, PlaintextServerCredentials());
+  }
+  return {.tls = HandOver(builder, options, options.security->ServerTls(options.kind)),
+          .plaintext = [security = options.security, kind = options.kind,
+                        plaintext = std::move(plaintext)](int fd) {
+            security->NotePlaintext(kind, PeerOf(fd));
+            plaintext(fd);
+          }};
+}
+
+}  // namespace
+
+absl::StatusOr<std::unique_ptr<ListeningServer>> ListeningServer::Start(
+    grpc::ServerBuilder& builder, const Options& options) {
+  const std::string name(ListenerName(options.kind));
+  KVORUM_ASSIGN_OR_RETURN(ListeningSockets sockets, ListeningSockets::Open(name, options.address));
+  ConnectionAcceptor::Sorted handlers;
+  if (options.security->has_tls()) {
+    handlers = SortedHandlers(builder, options);
+  } else {
+    handlers.plaintext = HandOver(builder, options, PlaintextServerCredentials());
+  }
+  std::unique_ptr<ListeningServer> server(new ListeningServer);
+  server->port_ = sockets.port();
+  server->server_ = builder.BuildAndStart();
+  if (server->server_ == nullptr) {
+    return absl::UnavailableError(fmt::format("{}: gRPC does not start", name));
+  }
+  server->acceptor_ = std::make_unique<ConnectionAcceptor>(name, std::move(sockets), options.limits,
+                                                           std::move(handlers));
+  return server;
+}
+
+ListeningServer::~ListeningServer() { Shutdown(std::chrono::system_clock::now()); }
+
+void ListeningServer::Shutdown(std::chrono::system_clock::time_point deadline) {
+  acceptor_.reset();
+  if (server_ != nullptr) {
+    server_->Shutdown(deadline);
+  }
+}
+
+}  // namespace kvorum::rpc

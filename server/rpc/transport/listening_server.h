@@ -1,0 +1,56 @@
+#pragma once
+
+#include <grpcpp/server.h>
+#include <grpcpp/server_builder.h>
+
+#include <chrono>
+#include <functional>
+#include <memory>
+#include <string>
+
+#include "absl/status/statusor.h"
+#include "server/net/connection_acceptor.h"
+#include "server/rpc/transport/security.h"
+
+namespace kvorum::rpc {
+
+// The two addresses that a controller listens on, host:port.
+struct Listeners {
+  std::string client;
+  std::string controller;
+  size_t client_max_connections = 0;
+};
+
+// A gRPC server and the acceptor of its connections. Owned by who built it; the main thread.
+class ListeningServer {
+ public:
+  struct Options {
+    ListenerKind kind{};
+    std::string address;  // host:port; 0: any
+    ConnectionLimits limits;
+    std::shared_ptr<Security> security;
+    std::function<void(int fd)> on_accepted = [](int) {};  // before gRPC has it
+  };
+  // Starts what `builder` holds. Unavailable, naming the listener, the address and the reason, if
+  // that cannot be listened on.
+  static absl::StatusOr<std::unique_ptr<ListeningServer>> Start(grpc::ServerBuilder& builder,
+                                                                const Options& options);
+  ~ListeningServer();
+  ListeningServer(const ListeningServer&) = delete;
+  ListeningServer& operator=(const ListeningServer&) = delete;
+
+  int port() const { return port_; }
+  grpc::Server& grpc() { return *server_; }
+
+  // Frees the address, takes no new calls, and cancels at `deadline` those that have not ended.
+  void Shutdown(std::chrono::system_clock::time_point deadline);
+
+ private:
+  ListeningServer() = default;
+
+  int port_ = 0;
+  std::unique_ptr<grpc::Server> server_;
+  std::unique_ptr<ConnectionAcceptor> acceptor_;  // gone before the server is shut down
+};
+
+}  // namespace kvorum::rpc

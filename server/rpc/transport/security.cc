@@ -1,0 +1,204 @@
+#include "server/rpc/transport/security.h"
+
+#include <fmt/format.h>
+#include <grpcpp/client_context.h>
+#include <pthread.h>
+
+#include <chrono>
+#include <utility>
+
+#include "server/base/errors.h"
+#include "server/base/log.h"
+#include "server/base/status_macros.h"
+#include "server/runtime/clock.h"
+
+namespace kvorum::rpc {
+namespace {
+
+constexpr std::chrono::seconds kLookInterval{5};
+constexpr Duration kBetweenRefusals = std::chrono::minutes(1);
+
+double SecondsUntil(tls::Time time) {
+  return std::chrono::duration<double>(time - std::chrono::system_clock::now()).count();
+}
+
+}  // namespace
+
+absl::StatusOr<std::shared_ptr<Security>> Security::Open(Options options) {
+  std::shared_ptr<Security> security(new Security(std::move(options)));
+  if (security->has_tls()) {
+    KVORUM_RETURN_IF_ERROR(security->OpenFolders());
+    security->thread_ = std::thread([raw = security.get()] { raw->Run(); });
+  }
+  return security;
+}
+
+std::shared_ptr<Security> Security::None() {
+  return std::shared_ptr<Security>(new Security(Options()));
+}
+
+Security::Security(Options options)
+    : options_(std::move(options)),
+      callers_(std::make_shared<Callers>(options_.settings)),
+      peer_credentials_(PlaintextChannelCredentials()) {}
+
+Security::~Security() {
+  {
+    MutexLock lock(mutex_);
+    is_stopping_ = true;
+    stopped_.NotifyAll();
+  }
+  if (thread_.joinable()) {
+    thread_.join();
+  }
+}
+
+absl::Status Security::OpenFolders() {
+  tls::IdentityFiles files = tls::FilesIn(settings().tls_directory);
+  if (!settings().tls_ca_file.empty()) {
+    files.authorities = settings().tls_ca_file;
+  }
+  const bool share_one = settings().tls_controller_directory.empty();
+  std::vector<std::string> client_hosts = {options_.client_host};
+  if (share_one && options_.controller_host != options_.client_host) {
+    client_hosts.push_back(options_.controller_host);
+  }
+  Side& clients = sides_[static_cast<size_t>(ListenerKind::kClients)];
+  Side& controllers = sides_[static_cast<size_t>(ListenerKind::kControllers)];
+  const CertificateFolder::OwnerCheck check_owner =
+      [callers = callers_, id = options_.node_id](const tls::Certificate& certificate) {
+        return callers->FindOwnFault(certificate, id);
+      };
+  clients.folder = std::make_shared<CertificateFolder>(files, std::move(client_hosts),
+                                                       share_one ? check_owner : nullptr);
+  controllers.folder = share_one
+                           ? clients.folder
+                           : std::make_shared<CertificateFolder>(
+                                 tls::FilesIn(settings().tls_controller_directory),
+                                 std::vector<std::string>{options_.controller_host}, check_owner);
+  for (Side* side : {&clients, &controllers}) {
+    side->folder->Look(std::chrono::system_clock::now());
+    if (const CertificateFolder::State state = side->folder->state(); !state.own_end.has_value()) {
+      // Some issuers leave it empty.
+      const bool lacks_authorities =
+          settings().tls_ca_file.empty() && state.problem.starts_with(files.authorities);
+      return InvalidRequest(state.problem + (lacks_authorities ? ", or set tls-ca-file" : ""));
+    }
+  }
+  clients.credentials = std::make_shared<TlsCredentials>(clients.folder->published());
+  controllers.credentials = share_one
+                                ? clients.credentials
+                                : std::make_shared<TlsCredentials>(controllers.folder->published());
+  if (settings().connects_with_tls()) {
+    peer_credentials_ = controllers.credentials->ForChannels(
+        [callers = callers_](const std::string& host, const std::string& certificate) {
+          return callers->FindServerFault(host, certificate);
+        });
+  }
+  return absl::OkStatus();
+}
+
+void Security::Run() {
+  pthread_setname_np(pthread_self(), "kv-certificates");
+  const Side& clients = side(ListenerKind::kClients);
+  const Side& controllers = side(ListenerKind::kControllers);
+  while (true) {
+    {
+      MutexLock lock(mutex_);
+      const auto next = std::chrono::steady_clock::now() + kLookInterval;
+      while (!is_stopping_ && stopped_.WaitUntil(mutex_, next)) {
+      }
+      if (is_stopping_) {
+        return;
+      }
+    }
+    const tls::Time now = std::chrono::system_clock::now();
+    clients.folder->Look(now);
+    if (controllers.folder != clients.folder) {
+      controllers.folder->Look(now);
+    }
+  }
+}
+
+std::shared_ptr<grpc::ServerCredentials> Security::ServerTls(ListenerKind listener) const {
+  return side(listener).credentials->ForServer();
+}
+
+std::shared_ptr<grpc::ChannelCredentials> Security::ForPeers() const { return peer_credentials_; }
+
+absl::StatusOr<CallerPtr> Security::FindCaller(const grpc::CallbackServerContext& context) {
+  return has_tls() ? callers_->Find(context) : CallerPtr();
+}
+
+absl::Status Security::CheckCaller(const grpc::CallbackServerContext& context,
+                                   std::optional<NodeId> sender) {
+  return settings().accepts_plaintext()
+             ? absl::OkStatus()
+             : callers_->CheckController(*context.auth_context(), sender);
+}
+
+absl::Status Security::CheckAnswerer(const grpc::ClientContext& context, NodeId id) {
+  return settings().connects_with_tls()
+             ? callers_->CheckController(*context.auth_context(),
+                                         id < NodeId(0) ? std::nullopt : std::optional(id))
+             : absl::OkStatus();
+}
+
+void Security::NotePlaintext(ListenerKind listener, std::string_view address) {
+  ++sides_[static_cast<size_t>(listener)].plaintext_connections;
+  if (settings().accepts_plaintext()) {
+    return;
+  }
+  const TimePoint now = ReadClock().now;
+  MutexLock lock(mutex_);
+  if (now >= next_report_) {
+    next_report_ = now + kBetweenRefusals;
+    LogWarning("tls", "{}: {} came in plaintext and was refused (tls-mode is {})",
+               ListenerName(listener), address, TlsModeName(settings().tls_mode));
+  }
+}
+
+v1::NodeSecurity Security::Describe(const CallerPtr& caller) const {
+  v1::NodeSecurity out;
+  out.set_authorization(std::string(AuthorizationModeName(settings().authorization)));
+  if (caller != nullptr) {
+    out.set_principal(caller->principal);
+    out.set_is_super_user(caller->is_super_user);
+  }
+  if (!has_tls()) {
+    return out;
+  }
+  out.set_tls_mode(std::string(TlsModeName(settings().tls_mode)));
+  const CertificateFolder::State clients = side(ListenerKind::kClients).folder->state();
+  const CertificateFolder::State controllers = side(ListenerKind::kControllers).folder->state();
+  out.set_certificate_expiry_ms(
+      std::chrono::duration_cast<std::chrono::milliseconds>(clients.own_end->time_since_epoch())
+          .count());
+  out.set_problem(clients.problem.empty() ? controllers.problem : clients.problem);
+  return out;
+}
+
+Security::Numbers Security::numbers() const {
+  Numbers numbers;
+  numbers.is_open = settings().accepts_plaintext();
+  if (!has_tls()) {
+    return numbers;
+  }
+  for (const ListenerKind kind : {ListenerKind::kClients, ListenerKind::kControllers}) {
+    const std::string_view listener = kind == ListenerKind::kClients ? "client" : "controller";
+    const CertificateFolder::State state = side(kind).folder->state();
+    numbers.are_files_valid = numbers.are_files_valid && state.problem.empty();
+    numbers.certificates.push_back({listener, "own", SecondsUntil(*state.own_end)});
+    numbers.certificates.push_back({listener, "ca", SecondsUntil(*state.authorities_end)});
+    numbers.plaintext_connections.emplace_back(listener, side(kind).plaintext_connections.load());
+  }
+  // Whoever is connected was seen since: at the latest his long calls began anew.
+  const tls::Time since = std::chrono::system_clock::now() -
+                          std::chrono::duration_cast<tls::Time::duration>(2 * client_max_age());
+  if (const std::optional<tls::Time> first = callers_->FirstEnd(since)) {
+    numbers.certificates.push_back({"client", "client", SecondsUntil(*first)});
+  }
+  return numbers;
+}
+
+}  // namespace kvorum::rpc

@@ -1,0 +1,71 @@
+#include "server/rpc/transport/transport_security.h"
+
+#include <grpcpp/security/tls_certificate_provider.h>
+#include <grpcpp/security/tls_certificate_verifier.h>
+#include <grpcpp/security/tls_credentials_options.h>
+
+#include <utility>
+
+namespace kvorum::rpc {
+namespace {
+
+constexpr unsigned kLookSeconds = 1;
+
+class ServerVerifier final : public grpc::experimental::ExternalCertificateVerifier {
+ public:
+  explicit ServerVerifier(TlsCredentials::ServerCheck check) : check_(std::move(check)) {}
+
+  bool Verify(grpc::experimental::TlsCustomVerificationCheckRequest* request,
+              std::function<void(grpc::Status)>, grpc::Status* result) override {
+    const grpc::string_ref host = request->target_name();
+    const grpc::string_ref certificate = request->peer_cert();
+    const std::string fault =
+        check_({host.data(), host.size()}, {certificate.data(), certificate.size()});
+    *result =
+        fault.empty() ? grpc::Status::OK : grpc::Status(grpc::StatusCode::UNAUTHENTICATED, fault);
+    return true;  // it is done
+  }
+  void Cancel(grpc::experimental::TlsCustomVerificationCheckRequest*) override {}
+
+ private:
+  const TlsCredentials::ServerCheck check_;
+};
+
+template <typename Options>
+void UseProvider(Options& options) {
+  options.watch_root_certs();
+  options.watch_identity_key_cert_pairs();
+}
+
+}  // namespace
+
+std::shared_ptr<grpc::ServerCredentials> PlaintextServerCredentials() {
+  return grpc::InsecureServerCredentials();
+}
+
+std::shared_ptr<grpc::ChannelCredentials> PlaintextChannelCredentials() {
+  return grpc::InsecureChannelCredentials();
+}
+
+TlsCredentials::TlsCredentials(const tls::IdentityFiles& files)
+    : provider_(std::make_shared<grpc::experimental::FileWatcherCertificateProvider>(
+          files.key, files.certificate, files.authorities, kLookSeconds)) {}
+
+std::shared_ptr<grpc::ServerCredentials> TlsCredentials::ForServer() const {
+  grpc::experimental::TlsServerCredentialsOptions options(provider_);
+  UseProvider(options);
+  options.set_cert_request_type(GRPC_SSL_REQUEST_AND_REQUIRE_CLIENT_CERTIFICATE_AND_VERIFY);
+  return grpc::experimental::TlsServerCredentials(options);
+}
+
+std::shared_ptr<grpc::ChannelCredentials> TlsCredentials::ForChannels(ServerCheck check) const {
+  grpc::experimental::TlsChannelCredentialsOptions options;
+  options.set_certificate_provider(provider_);
+  UseProvider(options);
+  options.set_certificate_verifier(
+      grpc::experimental::ExternalCertificateVerifier::Create<ServerVerifier>(std::move(check)));
+  options.set_check_call_host(false);  // a channel of ours has one host, and the check knows it
+  return grpc::experimental::TlsCredentials(options);
+}
+
+}  // namespace kvorum::rpc

@@ -1,0 +1,106 @@
+#include "server/security/certificate_owner.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <charconv>
+#include <utility>
+#include <vector>
+
+#include "client/common/text/utf8.h"
+#include "server/base/wildcard.h"
+
+namespace kvorum::rpc {
+namespace {
+
+constexpr std::string_view kUser = "User:";
+constexpr size_t kMaxNameBytes = 249;
+
+std::vector<std::string> FieldsOf(const tls::Certificate& certificate, PrincipalSource source) {
+  switch (source) {
+    case PrincipalSource::kCommonName:
+      return certificate.common_names;
+    case PrincipalSource::kUri:
+      return certificate.uris;
+    case PrincipalSource::kDns:
+      return certificate.dns_names;
+    case PrincipalSource::kSubject:
+      return {certificate.subject};
+  }
+  return {};
+}
+
+bool IsControl(char c) { return (c >= 0 && c < ' ') || c == '\x7f'; }
+
+// Why nobody can be called that; empty: somebody can.
+std::string_view FaultOfName(std::string_view name) {
+  if (name.empty()) {
+    return "is empty";
+  }
+  if (name.size() > kMaxNameBytes) {
+    return "is longer than 249 bytes";
+  }
+  if (!IsUtf8(name) || std::any_of(name.begin(), name.end(), IsControl) ||
+      name.find("\xc2\x85") != std::string_view::npos) {  // a line end, too
+    return "has control characters";
+  }
+  return name == "*" || name == "ANONYMOUS" ? "has a meaning of its own in ACLs" : "";
+}
+
+// The decimal id that '*' of `pattern` stands for in `principal`.
+std::optional<int32_t> IdIn(std::string_view principal, std::string_view pattern) {
+  const std::optional<std::string_view> text = MatchWildcard(pattern, principal);
+  if (!text.has_value() || text->empty() || (text->size() > 1 && text->front() == '0') ||
+      text->front() == '-') {
+    return std::nullopt;
+  }
+  int32_t id = 0;
+  const auto [end, error] = std::from_chars(text->data(), text->data() + text->size(), id);
+  return error == std::errc() && end == text->data() + text->size() ? std::optional(id)
+                                                                    : std::nullopt;
+}
+
+std::string PrincipalOf(std::string_view name, const std::vector<PrincipalRule>& rules) {
+  for (const PrincipalRule& rule : rules) {
+    if (const auto filling = MatchWildcard(rule.pattern, name)) {
+      return FillWildcard(rule.principal, *filling);
+    }
+  }
+  return fmt::format("{}{}", kUser, name);
+}
+
+}  // namespace
+
+Reading<CertificateOwner> OwnerOf(const tls::Certificate& certificate,
+                                  const SecuritySettings& settings) {
+  const std::string_view source = PrincipalSourceName(settings.principal_source);
+  const std::vector<std::string> fields = FieldsOf(certificate, settings.principal_source);
+  if (fields.size() != 1) {
+    return {{}, fmt::format("the certificate must have one {}, and has {}", source, fields.size())};
+  }
+  if (const std::string_view fault = FaultOfName(fields.front()); !fault.empty()) {
+    return {{}, fmt::format("the {} of the certificate {}", source, fault)};
+  }
+  CertificateOwner owner;
+  owner.principal = PrincipalOf(fields.front(), settings.principal_map);
+  if (const std::string_view fault =
+          FaultOfName(std::string_view(owner.principal).substr(kUser.size()));
+      !fault.empty()) {
+    return {{}, fmt::format("what principal-map makes of the {} {}", source, fault)};
+  }
+  owner.is_super_user = std::find(settings.super_users.begin(), settings.super_users.end(),
+                                  owner.principal) != settings.super_users.end();
+  if (const std::optional<int32_t> id = IdIn(owner.principal, settings.broker_principal)) {
+    owner.broker_id = BrokerId(*id);
+  }
+  if (const std::optional<int32_t> id = IdIn(owner.principal, settings.controller_principal)) {
+    owner.node_id = NodeId(*id);
+  }
+  const bool share_one = settings.controller_principal.find('*') == std::string::npos;
+  owner.is_controller =
+      share_one ? owner.principal == settings.controller_principal : owner.node_id.has_value();
+  owner.not_after = certificate.not_after;
+  return {std::move(owner), ""};
+}
+
+}  // namespace kvorum::rpc

@@ -1,0 +1,1 @@
+kvorum_test(page_unit_test LABEL unit DEPS kvorum_admin)

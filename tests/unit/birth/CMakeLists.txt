@@ -1,3 +1,0 @@
-kvorum_test(birth_test LABEL unit DEPS kvorum_birth)
-# A search through 70,000 states.
-target_compile_options(birth_test PRIVATE -O2)

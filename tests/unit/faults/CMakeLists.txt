@@ -1,0 +1,1 @@
+kvorum_test(trouble_test LABEL unit DEPS kvorum_faults)

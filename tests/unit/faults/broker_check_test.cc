@@ -1,0 +1,151 @@
+// The edges of the judgement, on a clock of the test. Whole brokers: tests/trouble.
+
+#include "server/faults/broker_check.h"
+
+#include <google/protobuf/text_format.h>
+
+#include "gtest/gtest.h"
+#include "server/faults/stage.h"
+
+namespace kvorum::trouble {
+namespace {
+
+template <typename Message>
+Message FromText(const std::string& text) {
+  Message message;
+  EXPECT_TRUE(google::protobuf::TextFormat::ParseFromString(text, &message)) << text;
+  return message;
+}
+
+// A broker that has applied a snapshot at 10, and was given a commit up to 14.
+class BrokerCheckTest : public ::testing::Test {
+ protected:
+  BrokerCheckTest() {
+    check_.OnCall("first connection");
+    check_.OnRegister(FromText<v1::RegisterBrokerRequest>("incarnation_id: 'a'"));
+    check_.OnRegistered(5, /*is_answer_lost=*/false);
+    Subscribe("");
+    Deliver("hello { snapshot_follows: true start { offset: 10 epoch: 2 } }");
+    Deliver("snapshot_end { position { offset: 10 epoch: 2 } }");
+    Beat("applied_offset: 10");
+    Deliver("commit { from: 10 to { offset: 14 epoch: 2 } }");
+  }
+
+  void Subscribe(const std::string& text) {
+    check_.stream().OnSubscribe(FromText<v1::SubscribeRequest>(text));
+  }
+  void Deliver(const std::string& text) {
+    check_.stream().OnDelivered(FromText<v1::MetadataUpdate>(text));
+  }
+  void Beat(const std::string& request, const std::string& response = "") {
+    check_.OnHeartbeat(FromText<v1::HeartbeatRequest>(request));
+    check_.OnHeartbeatAnswered(FromText<v1::HeartbeatResponse>(response));
+  }
+  // For longer than the session timeout.
+  void StayAt(int offset, bool is_hindered) {
+    for (int i = 0; i < 10; ++i) {
+      check_.Advance(std::chrono::seconds(1), is_hindered);
+      Beat("applied_offset: " + std::to_string(offset));
+    }
+  }
+  std::string PointsWith(dev::v1::CheckedPoint::Verdict verdict) const {
+    std::string names;
+    const dev::v1::CheckBrokerResponse report = check_.Report(*KindsWithout({}));
+    for (const dev::v1::CheckedPoint& point : report.points()) {
+      if (point.verdict() == verdict) {
+        names += (names.empty() ? "" : " ") + point.name();
+      }
+    }
+    return names;
+  }
+  std::string Failed() const { return PointsWith(dev::v1::CheckedPoint::VERDICT_FAILED); }
+  std::string Passed() const { return PointsWith(dev::v1::CheckedPoint::VERDICT_PASSED); }
+
+  BrokerCheck check_{std::chrono::seconds(9), /*is_announced=*/false};
+};
+
+TEST_F(BrokerCheckTest, PassesOnlyWhatHasHappened) {
+  EXPECT_EQ(Passed(), "registers serves acknowledges true-offsets");
+}
+
+TEST_F(BrokerCheckTest, ABrokerMayLackWhatWasDeliveredButNotWhatItReported) {
+  Subscribe("resume_from { offset: 10 epoch: 2 }");
+  EXPECT_EQ(Failed(), "");
+  Beat("applied_offset: 14");
+  Subscribe("resume_from { offset: 10 epoch: 2 }");
+  EXPECT_EQ(Failed(), "resumes");
+}
+
+TEST_F(BrokerCheckTest, AnOffsetWithoutItsEpochIsNoPosition) {
+  Subscribe("resume_from { offset: 14 }");
+  EXPECT_EQ(Failed(), "resumes");
+}
+
+TEST_F(BrokerCheckTest, ReportsMayOvertakeEachOtherButNotTheStream) {
+  Beat("applied_offset: 14");
+  Beat("applied_offset: 10");
+  EXPECT_EQ(Failed(), "");
+  Beat("applied_offset: 15");
+  EXPECT_EQ(Failed(), "true-offsets");
+}
+
+TEST_F(BrokerCheckTest, ThePositionMayBeDroppedAtReset) {
+  Deliver("reset {}");
+  Beat("applied_offset: 14");
+  Subscribe("");
+  EXPECT_EQ(Failed(), "");
+}
+
+TEST_F(BrokerCheckTest, TheSnapshotAfterResetMustBeReported) {
+  Deliver("reset {}");
+  Deliver("snapshot_end { position { offset: 20 epoch: 2 } }");
+  StayAt(14, /*is_hindered=*/false);
+  EXPECT_EQ(Failed(), "reset");
+}
+
+TEST_F(BrokerCheckTest, TimeUnderTroubleIsNotHeldAgainstTheBroker) {
+  StayAt(10, /*is_hindered=*/true);
+  EXPECT_EQ(Failed(), "");
+  StayAt(10, /*is_hindered=*/false);
+  EXPECT_EQ(Failed(), "acknowledges");
+}
+
+TEST_F(BrokerCheckTest, ABrokerBetweenTwoStreamsHasNotVanished) {
+  check_.Advance(std::chrono::seconds(10), /*is_hindered=*/false);
+  check_.stream().OnClosed();
+  check_.Advance(std::chrono::seconds(1), /*is_hindered=*/false);
+  EXPECT_FALSE(check_.has_ended());
+  check_.Advance(std::chrono::seconds(9), /*is_hindered=*/false);
+  EXPECT_TRUE(check_.has_ended());
+}
+
+TEST_F(BrokerCheckTest, WhoKeptAskingToLeaveAndGaveUpGetsNoVerdict) {
+  const std::string before = Passed();
+  Beat("want_shutdown: true", "in_controlled_shutdown: true");
+  Beat("want_shutdown: true", "in_controlled_shutdown: true");
+  check_.OnProcessEnded("ended");
+  EXPECT_EQ(Failed(), "");
+  EXPECT_EQ(Passed(), before);
+}
+
+TEST_F(BrokerCheckTest, AnUnaskedIncarnationOnANewConnectionIsTheNextProcess) {
+  const auto next = FromText<v1::RegisterBrokerRequest>("incarnation_id: 'b'");
+  EXPECT_TRUE(check_.IsOfSuccessor(next, "second connection"));
+  EXPECT_FALSE(check_.IsOfSuccessor(next, "first connection"));
+  check_.OnRegistrationGone(5);
+  EXPECT_FALSE(check_.IsOfSuccessor(next, "second connection"));
+}
+
+TEST(TroubleStageTest, BrokersThatHaveEndedMakeRoomForOthers) {
+  Stage stage{.settings = {}};
+  MutexLock lock(stage.mutex);
+  for (size_t id = 0; id < Stage::kMaxBrokers; ++id) {
+    ASSERT_NE(stage.Watch(static_cast<int32_t>(id)), nullptr);
+  }
+  EXPECT_EQ(stage.Watch(1000), nullptr);
+  stage.Watch(3)->OnProcessEnded("ended");
+  EXPECT_NE(stage.Watch(1000), nullptr);
+}
+
+}  // namespace
+}  // namespace kvorum::trouble

@@ -1,1 +1,0 @@
-kvorum_test(page_unit_test LABEL unit DEPS kvorum_page)

@@ -1,1 +1,0 @@
-kvorum_test(trouble_test LABEL unit DEPS kvorum_trouble)
