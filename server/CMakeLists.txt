@@ -9,3 +9,7 @@ if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/main.cc AND NOT KVORUM_MUTANTS)
   kvorum_binary(kvorumd SOURCES main.cc DEPS kvorum_cmd $<TARGET_NAME_IF_EXISTS:PkgConfig::JEMALLOC>)
   install(TARGETS kvorumd RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR} COMPONENT daemon)
 endif()
+
+kvorum_binary(kvorumctl SOURCES kvorumctl.cc DEPS kvorum_cli kvorum_backup)
+target_compile_options(kvorumctl PRIVATE ${KVORUM_COLD_CODE})
+install(TARGETS kvorumctl RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR} COMPONENT client)

@@ -1,13 +1,9 @@
 find_package(nlohmann_json 3.11 CONFIG REQUIRED)
 file(GLOB_RECURSE KVORUM_CLI_SOURCES CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.cc)
-list(FILTER KVORUM_CLI_SOURCES EXCLUDE REGEX "/main\\.cc$")
 kvorum_library(kvorum_cli SOURCES ${KVORUM_CLI_SOURCES} DEPS kvorum_command_line kvorum_certificates
-               kvorum_backup OpenSSL::SSL nlohmann_json::nlohmann_json)
+               absl::statusor OpenSSL::SSL nlohmann_json::nlohmann_json)
 target_compile_definitions(kvorum_cli PRIVATE KVORUM_VERSION="${PROJECT_VERSION}")
 target_compile_options(kvorum_cli PRIVATE ${KVORUM_COLD_CODE})
-kvorum_binary(kvorumctl SOURCES main.cc DEPS kvorum_cli)
-target_compile_options(kvorumctl PRIVATE ${KVORUM_COLD_CODE})
-install(TARGETS kvorumctl RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR} COMPONENT client)
 
 # `kvorumctl completion SHELL` prints these files.
 foreach(shell bash zsh fish)

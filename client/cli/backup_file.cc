@@ -41,11 +41,11 @@ std::string ReadInPieces(const std::string& path,
   return in.bad() ? Format("cannot read {}", path) : "";
 }
 
-Result<backup::Backup> ReadBackup(const std::string& path) {
-  backup::BackupLoader loader;
+Result<InspectedBackup> ReadBackup(const BackupInspector& inspector, const std::string& path) {
+  const std::unique_ptr<BackupScan> loader = inspector.ScanContents();
   absl::Status status;
   const std::string fault = ReadInPieces(path, [&](std::string_view piece) {
-    status = loader.Add(piece);
+    status = loader->Add(piece);
     return status.ok();
   });
   if (!fault.empty()) {
@@ -54,9 +54,9 @@ Result<backup::Backup> ReadBackup(const std::string& path) {
   if (!status.ok()) {
     return ErrorOf(path, status);
   }
-  absl::StatusOr<backup::Backup> backup = loader.Finish();
-  return backup.ok() ? Result<backup::Backup>(*std::move(backup))
-                     : Result<backup::Backup>(ErrorOf(path, backup.status()));
+  absl::StatusOr<InspectedBackup> backup = loader->Finish();
+  return backup.ok() ? Result<InspectedBackup>(*std::move(backup))
+                     : Result<InspectedBackup>(ErrorOf(path, backup.status()));
 }
 
 std::string SummaryText(const v1::BackupSummary& summary) {

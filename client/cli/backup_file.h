@@ -4,8 +4,8 @@
 #include <string>
 #include <string_view>
 
+#include "client/cli/backup_inspector.h"
 #include "client/status.h"
-#include "server/backup/backup.h"
 
 namespace kvorum::client::cli {
 
@@ -15,7 +15,7 @@ std::string ReadInPieces(const std::string& path,
                          const std::function<bool(std::string_view piece)>& take);
 
 // Reads and replays a backup, with the code by which controllers will. Errors name the file.
-Result<backup::Backup> ReadBackup(const std::string& path);
+Result<InspectedBackup> ReadBackup(const BackupInspector& inspector, const std::string& path);
 
 // Some lines for people.
 std::string SummaryText(const v1::BackupSummary& summary);

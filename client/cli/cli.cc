@@ -294,8 +294,9 @@ std::string ValidatePair(const std::string& text) {
                                            : fmt::format("{} is not KEY=VALUE", text);
 }
 
-ExitCode RunCli(const std::vector<std::string>& args, std::ostream& out, std::ostream& err) {
-  CommandContext context{out, err};
+ExitCode RunCli(const std::vector<std::string>& args, std::ostream& out, std::ostream& err,
+                const BackupInspector* backups) {
+  CommandContext context{out, err, backups};
   CLI::App app("Talks to a Kvorum metadata quorum.", "kvorumctl");
   app.formatter(std::make_shared<HelpWithCommonFlags>(app));
   AddGlobalOptions(app, context);

@@ -17,10 +17,13 @@
 
 namespace kvorum::client::cli {
 
+class BackupInspector;
+
 // What every command works with. Owned by RunCli; one thread.
 struct CommandContext {
   std::ostream& out;
   std::ostream& err;
+  const BackupInspector* backups = nullptr;
   std::string endpoints_text = "localhost:7400";
   std::string timeout_text = "10s";
   std::string context_name;  // of the named context in use; empty: none
@@ -85,7 +88,9 @@ Result<v1::DescribePartitionsResponse> ListPartitions(const CommandContext& cont
 std::string_view BrokerStateText(const v1::BrokerInfo& broker);
 
 // The whole of kvorumctl, without the process around it. `args` without the program's name.
-ExitCode RunCli(const std::vector<std::string>& args, std::ostream& out, std::ostream& err);
+// REQUIRES: `backups` is set if the command reads or saves a backup.
+ExitCode RunCli(const std::vector<std::string>& args, std::ostream& out, std::ostream& err,
+                const BackupInspector* backups = nullptr);
 
 // "500ms", "10s", "1h30m"; zero: malformed, or not within 1 ms to 24 h.
 std::chrono::milliseconds ParseDuration(const std::string& text);

@@ -1,5 +1,3 @@
-#include "server/backup/backup.h"
-
 #include <fmt/core.h>
 
 #include <chrono>
@@ -35,7 +33,7 @@ class Download {
   }
 
   const v1::BackupHead& head() const { return head_; }
-  int64_t size_bytes() const { return reader_->size_bytes(); }
+  int64_t size_bytes() const { return size_bytes_; }
 
   // Asks one controller. As long as more comes it may take as long as it likes.
   grpc::Status Run(const std::shared_ptr<grpc::Channel>& channel) {
@@ -78,27 +76,19 @@ class Download {
   }
 
   std::string BeginAnew() {
-    const bool is_first = !reader_.has_value();
-    const bool is_printed = !is_first && file_ == nullptr && reader_->size_bytes() > 0;
+    const bool is_first = scan_ == nullptr;
+    const bool is_printed = file_ == nullptr && size_bytes_ > 0;
     if (is_printed) {
       return "the connection broke when a part of the backup was printed already";
     }
-    reader_.emplace();
+    scan_ = context_.backups->ScanChecksums();
+    size_bytes_ = 0;
     return is_first || file_ == nullptr ? "" : file_->Restart();
   }
 
   std::string Take(const std::string& bytes) {
-    bool is_first = reader_->size_bytes() == 0;
-    const absl::Status status = reader_->Add(bytes, [&](std::string_view part) -> absl::Status {
-      if (std::exchange(is_first, false)) {
-        absl::StatusOr<v1::BackupHead> head = backup::ReadHead(part);
-        if (!head.ok()) {
-          return head.status();
-        }
-        head_ = *std::move(head);
-      }
-      return absl::OkStatus();
-    });
+    size_bytes_ += static_cast<int64_t>(bytes.size());
+    const absl::Status status = scan_->Add(bytes);
     if (!status.ok()) {
       return "what came is no backup: " + std::string(status.message());
     }
@@ -110,15 +100,20 @@ class Download {
                : "the output cannot be written";
   }
 
-  grpc::Status Check() const {
-    const absl::Status whole = reader_->Finish();
-    return whole.ok() ? grpc::Status() : Broken(std::string(whole.message()));
+  grpc::Status Check() {
+    const absl::StatusOr<InspectedBackup> backup = scan_->Finish();
+    if (!backup.ok()) {
+      return Broken(std::string(backup.status().message()));
+    }
+    head_ = backup->head;
+    return {};
   }
 
   const CommandContext& context_;
   WholeFile* const file_;
   v1::DownloadBackupRequest request_;
-  std::optional<backup::BackupReader> reader_;  // of the present attempt
+  std::unique_ptr<BackupScan> scan_;  // of the present attempt
+  int64_t size_bytes_ = 0;
   v1::BackupHead head_;
 };
 
@@ -171,11 +166,11 @@ ExitCode SaveBackup(const CommandContext& context, const SaveArgs& args) {
 }
 
 ExitCode CheckBackup(const CommandContext& context, const std::string& file) {
-  const Result<backup::Backup> backup = ReadBackup(file);
+  const Result<InspectedBackup> backup = ReadBackup(*context.backups, file);
   if (!backup.ok()) {
     return context.Fail(backup.error());
   }
-  const v1::BackupSummary summary = backup::Summarize(*backup);
+  const v1::BackupSummary summary = backup->summary;
   if (context.json()) {
     return context.PrintJson(summary);
   }

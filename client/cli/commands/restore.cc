@@ -39,7 +39,7 @@ struct Target {
 };
 
 Result<Target> FindTarget(const CommandContext& context, const RestoreArgs& args,
-                          const backup::Backup& backup) {
+                          const InspectedBackup& backup) {
   Target target;
   v1::InitializeRequest& cluster = target.cluster;
   cluster.set_cluster_id(backup.head.cluster_id());
@@ -120,7 +120,7 @@ ExitCode Restore(const CommandContext& context, const RestoreArgs& args) {
     context.err << "error: --from-backup: name a file; it is read once for each controller\n";
     return ExitCode::kUsage;
   }
-  const Result<backup::Backup> backup = ReadBackup(args.file);
+  const Result<InspectedBackup> backup = ReadBackup(*context.backups, args.file);
   if (!backup.ok()) {
     return context.Fail(backup.error());
   }
@@ -152,7 +152,7 @@ ExitCode Restore(const CommandContext& context, const RestoreArgs& args) {
                           backup->head.cluster_id(), Verdict(AskControllers(context)));
     return ExitCode::kUnhealthy;
   }
-  const v1::BackupSummary summary = backup::Summarize(*backup);
+  const v1::BackupSummary summary = backup->summary;
   if (context.json()) {
     return context.PrintJson(summary);
   }

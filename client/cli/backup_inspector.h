@@ -1,0 +1,40 @@
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <string_view>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "kvorum/v1/backup.pb.h"
+
+namespace kvorum::client::cli {
+
+struct InspectedBackup {
+  v1::BackupHead head;
+  std::string digest;         // SHA-256
+  v1::BackupSummary summary;  // empty if the records were not replayed
+};
+
+// Validates one backup file as its bytes arrive. Errors are final. Use from one thread.
+class BackupScan {
+ public:
+  virtual ~BackupScan() = default;
+  virtual absl::Status Add(std::string_view bytes) = 0;
+  // Fails if the file is incomplete. Call it once, last.
+  virtual absl::StatusOr<InspectedBackup> Finish() = 0;
+};
+
+// Gives the CLI access to the backup format, which belongs to the server. server/kvorumctl.cc
+// supplies the implementation, so that no client code depends on server code.
+class BackupInspector {
+ public:
+  virtual ~BackupInspector() = default;
+  // Verifies only the framing and the checksums.
+  virtual std::unique_ptr<BackupScan> ScanChecksums() const = 0;
+  // Also replays the records, with the code that controllers use for a restore.
+  virtual std::unique_ptr<BackupScan> ScanContents() const = 0;
+};
+
+}  // namespace kvorum::client::cli

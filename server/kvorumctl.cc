@@ -1,0 +1,69 @@
+// The entry point of kvorumctl. It is here because the CLI reads backups with the server's code.
+
+#include <iostream>
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "client/cli/backup_inspector.h"
+#include "client/cli/cli.h"
+#include "server/backup/backup.h"
+#include "server/base/status_macros.h"
+
+namespace kvorum::client::cli {
+namespace {
+
+class ChecksumScan final : public BackupScan {
+ public:
+  absl::Status Add(std::string_view bytes) override {
+    return reader_.Add(bytes, [this](std::string_view part) -> absl::Status {
+      if (!std::exchange(has_head_, true)) {
+        KVORUM_ASSIGN_OR_RETURN(head_, backup::ReadHead(part));
+      }
+      return absl::OkStatus();
+    });
+  }
+  absl::StatusOr<InspectedBackup> Finish() override {
+    KVORUM_RETURN_IF_ERROR(reader_.Finish());
+    return InspectedBackup{.head = head_, .digest = reader_.digest()};
+  }
+
+ private:
+  backup::BackupReader reader_;
+  bool has_head_ = false;
+  v1::BackupHead head_;
+};
+
+class ContentScan final : public BackupScan {
+ public:
+  absl::Status Add(std::string_view bytes) override { return loader_.Add(bytes); }
+  absl::StatusOr<InspectedBackup> Finish() override {
+    KVORUM_ASSIGN_OR_RETURN(const backup::Backup loaded, loader_.Finish());
+    return InspectedBackup{loaded.head, loaded.digest, backup::Summarize(loaded)};
+  }
+
+ private:
+  backup::BackupLoader loader_;
+};
+
+class ServerBackupInspector final : public BackupInspector {
+ public:
+  std::unique_ptr<BackupScan> ScanChecksums() const override {
+    return std::make_unique<ChecksumScan>();
+  }
+  std::unique_ptr<BackupScan> ScanContents() const override {
+    return std::make_unique<ContentScan>();
+  }
+};
+
+}  // namespace
+}  // namespace kvorum::client::cli
+
+int main(int argc, char** argv) {
+  namespace cli = kvorum::client::cli;
+  cli::PrepareOutput();
+  const std::vector<std::string> args(argv + 1, argv + argc);
+  const cli::ServerBackupInspector backups;
+  return static_cast<int>(cli::RunCli(args, std::cout, std::cerr, &backups));
+}
