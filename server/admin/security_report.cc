@@ -4,7 +4,7 @@
 
 #include <optional>
 
-#include "server/bootstrap/bootstrap.h"
+#include "server/config/listeners.h"
 #include "server/rpc/transport/library_setup.h"
 #include "storage/datadir/meta_properties.h"
 

@@ -1,9 +1,6 @@
 #include "server/bootstrap/bootstrap.h"
 
 #include <fmt/format.h>
-#include <netinet/in.h>
-#include <sys/socket.h>
-#include <unistd.h>
 
 #include <algorithm>
 #include <utility>
@@ -17,38 +14,6 @@
 
 namespace kvorum {
 namespace {
-
-constexpr size_t kMaxHostNameBytes = 256;
-
-// A port nobody uses at this moment; for listeners that ask for any.
-uint16_t FreePort() {
-  const int fd = ::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
-  sockaddr_in address{};
-  address.sin_family = AF_INET;
-  socklen_t size = sizeof(address);
-  uint16_t port = 0;
-  if (fd >= 0 && ::bind(fd, reinterpret_cast<sockaddr*>(&address), size) == 0 &&
-      ::getsockname(fd, reinterpret_cast<sockaddr*>(&address), &size) == 0) {
-    port = ntohs(address.sin_port);
-  }
-  if (fd >= 0) {
-    ::close(fd);
-  }
-  return port;
-}
-
-// The listener itself, unless it stands for all addresses of this machine.
-HostPort Reachable(const std::optional<HostPort>& advertised, const HostPort& listener) {
-  if (advertised.has_value()) {
-    return *advertised;
-  }
-  HostPort endpoint = listener;
-  if (char name[kMaxHostNameBytes] = {};
-      endpoint.is_wildcard() && ::gethostname(name, sizeof(name) - 1) == 0) {
-    endpoint.host = name;
-  }
-  return endpoint;
-}
 
 v1::ClusterVoter ToProto(const InitialVoter& voter) {
   v1::ClusterVoter out;
@@ -155,38 +120,10 @@ v1::DescribeNodeResponse DescribeMember(const ServerConfig& config,
   return out;
 }
 
-ServerConfig WithFreePorts(ServerConfig config) {
-  for (HostPort* listener : {&config.client_listener, &config.controller_listener}) {
-    if (listener->port == 0) {
-      listener->port = FreePort();
-    }
-  }
-  if (config.http_listener.has_value() && config.http_listener->port == 0) {
-    config.http_listener->port = FreePort();
-  }
-  return config;
-}
-
 rpc::Listeners ListenersOf(const ServerConfig& config) {
   return {.client = config.client_listener.ToString(),
           .controller = config.controller_listener.ToString(),
           .client_max_connections = static_cast<size_t>(config.client_max_connections)};
-}
-
-HostPort ClientEndpoint(const ServerConfig& config) {
-  return Reachable(config.client_advertised, config.client_listener);
-}
-
-HostPort ControllerEndpoint(const ServerConfig& config) {
-  return Reachable(config.controller_advertised, config.controller_listener);
-}
-
-std::vector<std::string> NamesOf(const ServerConfig& config) {
-  std::vector<std::string> names = {ClientEndpoint(config).host, ControllerEndpoint(config).host};
-  if (config.http_listener.has_value()) {
-    names.push_back(config.http_listener->host);
-  }
-  return names;
 }
 
 bool MustWaitForCluster(const ServerConfig& config) {

@@ -10,6 +10,7 @@
 #include "server/bootstrap/birth_register.h"
 #include "server/bootstrap/join.h"
 #include "server/bootstrap/waiting_listeners.h"
+#include "server/config/listeners.h"
 #include "server/config/server_config.h"
 #include "server/rpc/cluster/cluster_service.h"
 #include "server/rpc/waiting_server.h"
@@ -23,17 +24,8 @@ namespace kvorum {
 // account: a voter that came back on an empty disk and formatted itself would have forgotten its
 // votes.
 
-// The configuration with a free port where it says 0.
-ServerConfig WithFreePorts(ServerConfig config);
-
 // What this node listens on for gRPC.
 rpc::Listeners ListenersOf(const ServerConfig& config);
-
-// Where clients, and the other controllers, are told to find this node.
-HostPort ClientEndpoint(const ServerConfig& config);
-HostPort ControllerEndpoint(const ServerConfig& config);
-// By which names this node is known.
-std::vector<std::string> NamesOf(const ServerConfig& config);
 
 // True for `run` with a node id on a directory that was never formatted.
 bool MustWaitForCluster(const ServerConfig& config);

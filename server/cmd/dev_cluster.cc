@@ -9,8 +9,8 @@
 #include <utility>
 
 #include "server/base/errors.h"
+#include "server/base/exit_codes.h"
 #include "server/base/status_macros.h"
-#include "server/cmd/exit_codes.h"
 #include "server/cmd/print.h"
 #include "server/faults/troublemaker.h"
 #include "server/offline/format.h"

@@ -6,8 +6,8 @@
 #include <cstdio>
 
 #include "server/base/errors.h"
+#include "server/base/exit_codes.h"
 #include "server/base/status_macros.h"
-#include "server/cmd/exit_codes.h"
 #include "server/cmd/print.h"
 #include "server/metadata/credentials/credentials_image.h"
 #include "server/offline/offline_replica.h"

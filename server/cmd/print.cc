@@ -1,6 +1,7 @@
 #include "server/cmd/print.h"
 
 #include <google/protobuf/text_format.h>
+#include <google/protobuf/util/json_util.h>
 
 #include <algorithm>
 #include <cerrno>
@@ -9,7 +10,7 @@
 #include <memory>
 #include <system_error>
 
-#include "server/cmd/exit_codes.h"
+#include "server/base/exit_codes.h"
 
 namespace kvorum {
 namespace {
@@ -71,6 +72,34 @@ std::string OneLine(const google::protobuf::Message& message) {
     text.pop_back();
   }
   return text;
+}
+
+void PrintJsonLine(const google::protobuf::Message& message) {
+  google::protobuf::util::JsonPrintOptions options;
+  options.always_print_primitive_fields = true;
+  options.preserve_proto_field_names = true;
+  std::string json;
+  // Cannot fail: no Any is in it, and every string is ours or was checked as UTF-8 when parsed.
+  google::protobuf::util::MessageToJsonString(message, &json, options).ok();
+  Write(json + "\n");
+}
+
+int ExitCodeOf(const absl::Status& status) {
+  if (status.ok()) {
+    return kExitOk;
+  }
+  Complain(std::string(status.message()));
+  switch (status.code()) {
+    case absl::StatusCode::kInvalidArgument:
+      return kExitUsage;
+    case absl::StatusCode::kResourceExhausted:
+      return kExitNoRoom;
+    case absl::StatusCode::kDataLoss:
+    case absl::StatusCode::kUnavailable:
+      return kExitStorageFailed;
+    default:
+      return kExitBadDirectory;
+  }
 }
 
 }  // namespace kvorum

@@ -4,6 +4,7 @@
 
 #include <string>
 
+#include "absl/status/status.h"
 #include "client/shown_text.h"
 
 namespace kvorum {
@@ -26,5 +27,11 @@ void Complain(const std::string& message);
 
 // As ShortDebugString, but text is shown as text.
 std::string OneLine(const google::protobuf::Message& message);
+
+// One line of protobuf JSON on stdout, with the field names of the .proto files.
+void PrintJsonLine(const google::protobuf::Message& message);
+
+// Prints `status` on stderr and returns the exit code for it; kExitOk for OK.
+int ExitCodeOf(const absl::Status& status);
 
 }  // namespace kvorum

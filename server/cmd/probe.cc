@@ -6,7 +6,7 @@
 #include <chrono>
 
 #include "absl/strings/ascii.h"
-#include "server/cmd/exit_codes.h"
+#include "server/base/exit_codes.h"
 #include "server/cmd/print.h"
 
 namespace kvorum {

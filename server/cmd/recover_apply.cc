@@ -7,8 +7,8 @@
 #include <memory>
 #include <utility>
 
+#include "server/base/exit_codes.h"
 #include "server/base/status_macros.h"
-#include "server/cmd/exit_codes.h"
 #include "server/cmd/print.h"
 #include "server/cmd/recover.h"
 #include "server/node/control_codec.h"

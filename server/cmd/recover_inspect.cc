@@ -7,7 +7,7 @@
 #include <tuple>
 #include <utility>
 
-#include "server/cmd/exit_codes.h"
+#include "server/base/exit_codes.h"
 #include "server/cmd/print.h"
 #include "server/cmd/recover.h"
 #include "server/offline/offline_replica.h"

@@ -20,12 +20,12 @@
 
 #include "server/admin/security_report.h"
 #include "server/base/errors.h"
+#include "server/base/exit_codes.h"
 #include "server/base/log.h"
 #include "server/bootstrap/birth_wait.h"
 #include "server/bootstrap/bootstrap.h"
 #include "server/bootstrap/join.h"
 #include "server/bootstrap/observer_join.h"
-#include "server/cmd/exit_codes.h"
 #include "server/cmd/print.h"
 #include "server/daemon/service_manager.h"
 #include "server/offline/format.h"

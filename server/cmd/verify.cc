@@ -8,8 +8,8 @@
 #include <utility>
 
 #include "server/base/errors.h"
+#include "server/base/exit_codes.h"
 #include "server/base/status_macros.h"
-#include "server/cmd/exit_codes.h"
 #include "server/cmd/print.h"
 #include "server/metadata/metadata_delta.h"
 #include "server/metadata/record_codec.h"

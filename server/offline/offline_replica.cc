@@ -1,7 +1,6 @@
 #include "server/offline/offline_replica.h"
 
 #include <fmt/format.h>
-#include <google/protobuf/util/json_util.h>
 
 #include <algorithm>
 #include <cstdio>
@@ -9,8 +8,6 @@
 #include <utility>
 
 #include "server/base/status_macros.h"
-#include "server/cmd/exit_codes.h"
-#include "server/cmd/print.h"
 #include "server/node/control_codec.h"
 #include "storage/log_verifier.h"
 
@@ -160,33 +157,5 @@ v1::SnapshotState DescribeSnapshot(const SnapshotManifest& snapshot) {
 }
 
 std::string HexText(uint64_t value) { return fmt::format("{:016x}", value); }
-
-void PrintJsonLine(const google::protobuf::Message& message) {
-  google::protobuf::util::JsonPrintOptions options;
-  options.always_print_primitive_fields = true;
-  options.preserve_proto_field_names = true;
-  std::string json;
-  // Cannot fail: no Any is in it, and every string is ours or was checked as UTF-8 when parsed.
-  google::protobuf::util::MessageToJsonString(message, &json, options).ok();
-  Write(json + "\n");
-}
-
-int ExitCodeOf(const absl::Status& status) {
-  if (status.ok()) {
-    return kExitOk;
-  }
-  Complain(std::string(status.message()));
-  switch (status.code()) {
-    case absl::StatusCode::kInvalidArgument:
-      return kExitUsage;
-    case absl::StatusCode::kResourceExhausted:
-      return kExitNoRoom;
-    case absl::StatusCode::kDataLoss:
-    case absl::StatusCode::kUnavailable:
-      return kExitStorageFailed;
-    default:
-      return kExitBadDirectory;
-  }
-}
 
 }  // namespace kvorum

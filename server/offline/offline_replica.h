@@ -1,7 +1,5 @@
 #pragma once
 
-#include <google/protobuf/message.h>
-
 #include <functional>
 #include <memory>
 #include <optional>
@@ -58,11 +56,5 @@ raft::VoterSet VotersOf(const MetaProperties& properties, const RecoveredState& 
 
 v1::SnapshotState DescribeSnapshot(const SnapshotManifest& snapshot);
 std::string HexText(uint64_t value);  // 16 digits
-
-// One line of protobuf JSON on stdout, with the field names of the .proto files.
-void PrintJsonLine(const google::protobuf::Message& message);
-
-// Prints `status` on stderr and returns the exit code for it; kExitOk for OK.
-int ExitCodeOf(const absl::Status& status);
 
 }  // namespace kvorum

@@ -31,7 +31,7 @@ foreach(source ${PARSED_BY})
   set_source_files_properties(${source} PROPERTIES UNITY_GROUP ${folder})
 endforeach()
 kvorum_binary(kvorum_fuzz SOURCES fuzzer.cc parsers.cc ${PARSED_BY}
-              DEPS kvorum_certificates kvorum_config kvorum_storage gRPC::grpc++
+              DEPS kvorum_certificates kvorum_client_headers kvorum_config kvorum_storage gRPC::grpc++
                    RocksDB::rocksdb-shared)
 set_target_properties(kvorum_fuzz PROPERTIES UNITY_BUILD_MODE GROUP)
 target_link_options(kvorum_fuzz PRIVATE -fsanitize=fuzzer)

@@ -22,69 +22,70 @@ NO_SPDLOG = [r"<spdlog/"]
 EVERYWHERE = [r"absl::Mutex", r"<ranges>", r"<format>", r"<source_location>", r"\bco_await\b",
               r"using namespace", r"sleep_for", r"\busleep\("]
 
+PURE = NO_GRPC + NO_ROCKSDB + NO_SPDLOG + DETERMINISTIC
+NO_IO_LIBRARIES = NO_GRPC + NO_ROCKSDB + NO_SPDLOG
+TEXT = "client/common/text"
+TLS = "client/common/tls"
+
 # folder: (folders of ours it may include, patterns it must not contain)
 ARROWS = {
-    "client/text": ([], NO_GRPC + NO_ROCKSDB + NO_SPDLOG),
+    TEXT: ([], NO_IO_LIBRARIES),
     # Only the template Reading of the other folder, which is not installed.
-    "client/certificates": (["client/text/spelling.h"], NO_GRPC + NO_ROCKSDB + NO_PROTOBUF + NO_SPDLOG),
+    TLS: ([f"{TEXT}/spelling.h"], NO_IO_LIBRARIES + NO_PROTOBUF),
+    "client/flags": ([TEXT, "client/shown_text.h"], NO_IO_LIBRARIES),
+    # Headers without a .cc: the client library is installed without that folder.
+    "client/cpp": ([TLS, "kvorum/v1", "google/rpc", f"{TEXT}/message_text.h", f"{TEXT}/utf8.h"],
+                   NO_ROCKSDB + NO_SPDLOG + [r"<CLI/"]),
+    "client/cli": (["client/cpp", "client/flags", TEXT, TLS, "kvorum/v1", "kvorum/dev/v1", "google/rpc"],
+                   NO_ROCKSDB + NO_SPDLOG),
+    "client/examples": (["client/cpp", "kvorum/v1", "google/rpc"], NO_ROCKSDB + NO_SPDLOG),
     "server/base": (["kvorum/v1/error.pb.h"], NO_GRPC + NO_ROCKSDB + NO_PROTOBUF),
     "storage/types": (["server/base"], NO_GRPC + NO_ROCKSDB + NO_PROTOBUF),
     "storage": (["server/base", "storage/types"], NO_GRPC + NO_ROCKSDB + NO_PROTOBUF),
+    "storage/datadir": (["server/base", "storage", "storage/types"], NO_GRPC + NO_ROCKSDB + NO_PROTOBUF),
     "storage/memory": (["server/base", "storage", "storage/types"],
                        NO_GRPC + NO_ROCKSDB + NO_PROTOBUF + DETERMINISTIC),
-    "storage/rocksdb": (["server/base", "storage", "storage/types"], NO_GRPC + NO_PROTOBUF),
-    "server/birth": (["server/base", "storage/types"],
-                     NO_GRPC + NO_ROCKSDB + NO_PROTOBUF + NO_SPDLOG + DETERMINISTIC),
-    "server/raft": (["server/base", "storage/types"],
-                    NO_GRPC + NO_ROCKSDB + NO_PROTOBUF + NO_SPDLOG + DETERMINISTIC),
-    "server/metadata": (["server/base", "kvorum/v1", "client/text/utf8.h"],
-                        NO_GRPC + NO_ROCKSDB + NO_SPDLOG + DETERMINISTIC),
-    "server/backup": (["server/base", "server/metadata", "storage/types/big_endian.h", "kvorum/v1"],
-                      NO_GRPC + NO_ROCKSDB + NO_SPDLOG + DETERMINISTIC),
-    "server/controller": (["server/base", "server/metadata", "kvorum/v1"],
-                          NO_GRPC + NO_ROCKSDB + NO_SPDLOG + DETERMINISTIC),
-    "server/publish": (["server/base", "server/metadata", "kvorum/v1", "client/text/utf8.h",
-                        "client/text/record_kind.h"],
-                       NO_GRPC + NO_ROCKSDB + NO_SPDLOG + DETERMINISTIC),
-    "server/node": (["server/base", "server/raft", "server/controller", "server/publish",
-                     "server/metadata", "storage", "storage/types", "kvorum/v1", "client/text/utf8.h",
-                     "client/content_digest.h"],
-                    NO_GRPC + NO_ROCKSDB + NO_SPDLOG + DETERMINISTIC),
-    "server/runtime": (["server/base", "server/node", "server/raft", "server/controller",
-                        "server/publish", "storage", "storage/types", "kvorum/v1"],
-                       NO_GRPC + NO_ROCKSDB + NO_SPDLOG),
+    "storage/rocksdb": (["server/base", "storage", "storage/datadir", "storage/types"], NO_GRPC + NO_PROTOBUF),
+    "server/config": (["server/base", TEXT], NO_IO_LIBRARIES + NO_PROTOBUF),
+    "server/raft": (["server/base", "storage/types"], PURE + NO_PROTOBUF),
+    "server/metadata": (["server/base", "kvorum/v1", f"{TEXT}/utf8.h"], PURE),
+    "server/controller": (["server/base", "server/metadata", "kvorum/v1"], PURE),
+    "server/publish": (["server/base", "server/metadata", "kvorum/v1", TEXT], PURE),
+    "server/backup": (["server/base", "server/metadata", "storage/types", "kvorum/v1"], PURE),
+    "server/identity": (["server/base", "storage/types"], PURE + NO_PROTOBUF),
+    "server/security": (["server/base", "server/config", "server/metadata", TEXT, TLS], NO_IO_LIBRARIES),
+    "server/node": (["server/base", "server/raft", "server/controller", "server/publish", "server/metadata",
+                     "storage", "storage/types", "kvorum/v1", TEXT, "client/content_digest.h"], PURE),
+    "server/runtime": (["server/base", "server/node", "server/raft", "server/controller", "server/publish",
+                        "storage", "storage/types", "kvorum/v1"], NO_IO_LIBRARIES),
+    "server/net": (["server/base", "server/runtime/clock.h"], NO_IO_LIBRARIES + NO_PROTOBUF),
+    "server/offline": (["server/base", "server/config", "server/raft", "server/node", "storage", "storage/datadir",
+                        "storage/rocksdb", "kvorum/v1", TEXT], NO_IO_LIBRARIES),
+    "server/observability": (["server/base", "server/runtime", "server/node", "server/raft", "server/metadata",
+                              "server/net", "kvorum/v1", TEXT], NO_GRPC + NO_ROCKSDB),
     "server/rpc": (["server/base", "server/runtime", "server/node/ports.h", "server/node/control_codec.h",
-                    "server/publish/subscriber_sink.h", "server/controller/commands.h",
-                    "server/raft", "server/config/security_settings.h",
-                    "server/metadata/acls/caller.h", "server/backup", "storage/types", "kvorum/v1",
-                    "google/rpc", "grpc/health/v1", "grpc/reflection/v1alpha",
-                    "client/text", "client/certificates"],
-                   NO_ROCKSDB + NO_SPDLOG),
-    "server/config": (["server/base", "client/text"], NO_GRPC + NO_ROCKSDB + NO_PROTOBUF + NO_SPDLOG),
-    "server/observability": (["server/base", "server/runtime", "server/node", "server/raft",
-                              "server/metadata/access/judgement.h", "client/text/utf8.h",
-                              "server/metadata/brokers/brokers_image.h", "kvorum/v1/overview.pb.h"],
-                             NO_GRPC + NO_ROCKSDB),
-    "server/page": (["server/base", "server/runtime", "server/node", "server/rpc", "server/metadata",
-                     "server/observability", "kvorum/v1", "client/text/utf8.h"], NO_ROCKSDB + NO_SPDLOG),
+                    "server/publish/subscriber_sink.h", "server/controller/commands.h", "server/raft",
+                    "server/config/security_settings.h", "server/metadata/acls/caller.h", "server/backup",
+                    "server/security", "server/net", "storage/types", "kvorum/v1", "google/rpc", "grpc/health/v1",
+                    "grpc/reflection/v1alpha", TEXT, TLS], NO_ROCKSDB + NO_SPDLOG),
+    "server/admin": (["server/base", "server/config", "server/runtime", "server/node", "server/net", "server/rpc",
+                      "server/metadata", "server/observability", "storage/datadir", "kvorum/v1", TEXT],
+                     NO_ROCKSDB + NO_SPDLOG),
     # It stands outside the controllers, as their client; only server/cmd may include it.
-    "server/trouble": (["server/base", "server/rpc", "client", "kvorum/v1", "kvorum/dev/v1"], NO_ROCKSDB + NO_SPDLOG),
-    # Both command lines understand and say the same.
-    "server/cmd": (["server", "storage", "kvorum/v1", "client/text", "client/shown_text.h", "client/cli/command_line.h",
-                    "client/certificates"], []),
-    # Headers without a .cc: the client library is installed without that folder.
-    "client": (["client", "client/certificates", "kvorum/v1", "google/rpc", "client/text/message_text.h",
-                "client/text/utf8.h"], NO_ROCKSDB + NO_SPDLOG + [r"<CLI/"]),
-    # A backup is looked through by the code that will restore it.
-    "client/cli": (["client", "client/certificates", "kvorum/v1", "google/rpc", "client/text", "server/backup",
-                    "kvorum/dev/v1"],
-                   NO_ROCKSDB + NO_SPDLOG),
-    "client/examples": (["client", "kvorum/v1", "google/rpc"], NO_ROCKSDB + NO_SPDLOG),
+    "server/faults": (["server/base", "server/rpc", "client/cpp", "kvorum/v1", "kvorum/dev/v1"],
+                      NO_ROCKSDB + NO_SPDLOG),
 }
+# The folders that assemble a process may include every server folder above them but server/faults.
+for name in ("server/bootstrap", "server/daemon"):
+    ARROWS[name] = ([below for below in ARROWS if not below.startswith(("client", "server/faults"))] + ["kvorum/v1"],
+                    NO_ROCKSDB + NO_SPDLOG)
+ARROWS["server/cmd"] = ([below for below in ARROWS if not below.startswith("client")]
+                        + ["kvorum/v1", TEXT, TLS, "client/flags", "client/shown_text.h"], [])
+ENTRY_POINTS = ["server/main.cc", "server/kvorumctl.cc"]
 
 # Whoever makes credentials decides who is trusted: one file on each side.
 CREDENTIALS = re.compile(r"\bgrpc::(experimental::)?(Insecure|Ssl|Tls)\w*Credentials\(")
-MAKERS_OF_CREDENTIALS = ["client/transport_security.cc", "server/rpc/transport_security.cc"]
+MAKERS_OF_CREDENTIALS = ["client/cpp/src/transport_security.cc", "server/rpc/transport/transport_security.cc"]
 
 INCLUDE = re.compile(r'^\s*#include\s+"([^"]+)"', re.MULTILINE)
 
@@ -100,17 +101,15 @@ def folder_of(path):
 
 
 def is_allowed(include, folder, allowed):
-    owner = folder_of(pathlib.PurePath(include))
-    if owner == folder or include.startswith(folder + "/") and owner in (folder, None):
+    if include in allowed:
         return True
-    for target in allowed:
-        if include == target:
-            return True
-        # "storage" allows storage/*.h, not the folders below it that have rows of their own.
-        if include.startswith(target + "/") and (owner in (target, None) or target == "server"
-                                                 or (target == "storage" and folder == "server/cmd")):
-            return True
-    return False
+    if re.fullmatch(r"client/\w+\.h", include):  # an installed header
+        include = f"client/cpp/include/{include}"
+    # "storage" allows storage/*.h, not the folders below it that have rows of their own.
+    owner = folder_of(pathlib.PurePath(include))
+    if owner is not None:
+        return owner == folder or owner in allowed
+    return any(include.startswith(target + "/") for target in allowed)
 
 
 def strip_comments(text):
@@ -127,7 +126,7 @@ def main():
             text = path.read_text()
             folder = folder_of(relative)
             if folder is None:
-                if relative.as_posix() == "server/main.cc":
+                if relative.as_posix() in ENTRY_POINTS:
                     continue
                 breaches.append(f"{relative}: its folder has no row in tests/tools/check_layers.py")
                 continue

@@ -5,7 +5,7 @@
 
 #include <algorithm>
 
-#include "server/cmd/exit_codes.h"
+#include "server/base/exit_codes.h"
 #include "server/daemon/daemon.h"
 #include "server/offline/format.h"
 #include "server/offline/initial_voters.h"

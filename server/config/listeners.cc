@@ -1,0 +1,72 @@
+#include "server/config/listeners.h"
+
+#include <netinet/in.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+namespace kvorum {
+namespace {
+
+constexpr size_t kMaxHostNameBytes = 256;
+
+// Returns a port that is unused at this moment, or 0 if there is none.
+uint16_t FreePort() {
+  const int fd = ::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+  sockaddr_in address{};
+  address.sin_family = AF_INET;
+  socklen_t size = sizeof(address);
+  uint16_t port = 0;
+  if (fd >= 0 && ::bind(fd, reinterpret_cast<sockaddr*>(&address), size) == 0 &&
+      ::getsockname(fd, reinterpret_cast<sockaddr*>(&address), &size) == 0) {
+    port = ntohs(address.sin_port);
+  }
+  if (fd >= 0) {
+    ::close(fd);
+  }
+  return port;
+}
+
+// Returns `advertised` if it is set, else `listener` with the host name in place of a wildcard.
+HostPort Reachable(const std::optional<HostPort>& advertised, const HostPort& listener) {
+  if (advertised.has_value()) {
+    return *advertised;
+  }
+  HostPort endpoint = listener;
+  if (char name[kMaxHostNameBytes] = {};
+      endpoint.is_wildcard() && ::gethostname(name, sizeof(name) - 1) == 0) {
+    endpoint.host = name;
+  }
+  return endpoint;
+}
+
+}  // namespace
+
+ServerConfig WithFreePorts(ServerConfig config) {
+  for (HostPort* listener : {&config.client_listener, &config.controller_listener}) {
+    if (listener->port == 0) {
+      listener->port = FreePort();
+    }
+  }
+  if (config.http_listener.has_value() && config.http_listener->port == 0) {
+    config.http_listener->port = FreePort();
+  }
+  return config;
+}
+
+HostPort ClientEndpoint(const ServerConfig& config) {
+  return Reachable(config.client_advertised, config.client_listener);
+}
+
+HostPort ControllerEndpoint(const ServerConfig& config) {
+  return Reachable(config.controller_advertised, config.controller_listener);
+}
+
+std::vector<std::string> NamesOf(const ServerConfig& config) {
+  std::vector<std::string> names = {ClientEndpoint(config).host, ControllerEndpoint(config).host};
+  if (config.http_listener.has_value()) {
+    names.push_back(config.http_listener->host);
+  }
+  return names;
+}
+
+}  // namespace kvorum
