@@ -4,13 +4,16 @@
 # each broker has applied, then the live stream until Ctrl-C, which leaves no process behind.
 #   --once           exit 0 after the demonstration
 #   --secure         with TLS and ACLs: certificates for all, and a user who may only read
+#   --kafka          run three stock Kafka brokers instead of the demo brokers, produce and consume,
+#                    and kill the active controller (uses KAFKA_HOME, or fetches Kafka with Maven)
 #   --data-dir DIR   keep the data there (default: a temporary directory, removed at the end)
 #   --base-port P    clients on P, P+1, P+2; controllers on P+10 …; HTTP on P+20 … (default 7400)
+#                    With --kafka, also Kafka listeners on P+30 … and brokers on P+40 …
 set -euo pipefail
 caller_dir=$PWD
 cd "$(dirname "$0")/.."
 
-usage() { sed -n '2,9s/^# \{0,1\}//p' "$0"; }
+usage() { sed -n '2,11s/^# \{0,1\}//p' "$0"; }
 fail() {
     temporary=0 # the logs it may name are worth keeping
     echo "quickstart: $*" >&2
@@ -19,12 +22,14 @@ fail() {
 
 once=0
 secure=0
+kafka=0
 data_dir=""
 base_port=7400
 while (($# > 0)); do
     case "$1" in
         --once) once=1 ;;
         --secure) secure=1 ;;
+        --kafka) kafka=1 ;;
         --data-dir)
             data_dir=${2:?--data-dir needs a directory}
             [[ $data_dir == /* ]] || data_dir=$caller_dir/$data_dir
@@ -48,7 +53,16 @@ done
 [[ $base_port =~ ^[0-9]+$ ]] && ((base_port >= 1 && base_port <= 65513)) ||
     fail "--base-port $base_port: a number from 1 to 65513 is needed (22 ports above it are used)"
 
-for offset in 0 1 2 10 11 12 20 21 22; do
+port_offsets=(0 1 2 10 11 12 20 21 22)
+id_base=0
+if ((kafka)); then
+    ((!secure)) || fail "--kafka cannot be combined with --secure, because the Kafka listener has no TLS"
+    ((base_port <= 65493)) || fail "--base-port $base_port: with --kafka, the highest base port is 65493"
+    port_offsets+=(30 31 32 40 41 42)
+    id_base=9000 # Kafka brokers and controllers cannot share an id
+fi
+
+for offset in "${port_offsets[@]}"; do
     port=$((base_port + offset))
     if (exec 3<>"/dev/tcp/127.0.0.1/$port") 2>/dev/null; then
         fail "port $port is taken; stop what listens there, or choose others with --base-port"
@@ -56,6 +70,10 @@ for offset in 0 1 2 10 11 12 20 21 22; do
 done
 
 deploy/install-deps.sh
+if ((kafka)); then
+    deploy/install-deps.sh --kafka
+    kafka_bin=$(deploy/kafka/fetch.sh)
+fi
 echo "building (the first time takes some minutes) ..."
 cmake --preset release >/dev/null
 cmake --build --preset release --target kvorumd kvorumctl demo_broker
@@ -108,30 +126,35 @@ endpoints=""
 if [[ ! -e $data_dir/voters ]]; then
     voters=""
     for node in 1 2 3; do
-        voters+="${voters:+,}$node@$host:$((base_port + 9 + node)):$("$bin/kvorumd" random-id)"
+        voters+="${voters:+,}$((id_base + node))@$host:$((base_port + 9 + node)):$("$bin/kvorumd" random-id)"
     done
     echo "$voters" >"$data_dir/voters"
 fi
 voters=$(<"$data_dir/voters")
-[[ $voters == 1@$host:$((base_port + 10)):* ]] ||
+[[ $voters == $((id_base + 1))@* ]] ||
+    fail "$data_dir was created $( ((kafka)) && echo without || echo with) --kafka; choose another --data-dir"
+[[ $voters == $((id_base + 1))@$host:$((base_port + 10)):* ]] ||
     fail "$data_dir was made with another --base-port: its voters are $voters"
 
-for node in 1 2 3; do
-    dir=$data_dir/controller-$node
+# Starts the first, second or third controller.
+start_controller() {
+    local node=$1 dir=$data_dir/controller-$1 flags=()
     if [[ ! -e $dir/meta.properties ]]; then
-        "$bin/kvorumd" format --data-dir "$dir" --cluster-id quickstart --node-id "$node" \
-            --initial-voters "$voters"
+        "$bin/kvorumd" format --data-dir "$dir" --cluster-id quickstart \
+            --node-id "$((id_base + node))" --initial-voters "$voters"
     fi
-    security=()
-    ((secure)) && security=(--tls-directory "$certificates/controller-$node"
+    ((secure)) && flags=(--tls-directory "$certificates/controller-$node"
         --authorization on --super-users User:admin)
-    client=$host:$((base_port + node - 1))
-    endpoints+="${endpoints:+,}$client"
-    setsid "$bin/kvorumd" run --data-dir "$dir" --client-listener "$client" \
+    ((kafka)) && flags=(--kafka-listener "$host:$((base_port + 29 + node))")
+    setsid "$bin/kvorumd" run --data-dir "$dir" --client-listener "$host:$((base_port + node - 1))" \
         --controller-listener "$host:$((base_port + 9 + node))" \
-        --http-listener "$host:$((base_port + 19 + node))" "${security[@]}" \
+        --http-listener "$host:$((base_port + 19 + node))" "${flags[@]}" \
         >"$data_dir/controller-$node.log" 2>&1 &
-    pids+=($!)
+    pids[node - 1]=$!
+}
+for node in 1 2 3; do
+    start_controller "$node"
+    endpoints+="${endpoints:+,}$host:$((base_port + node - 1))"
 done
 
 export KVORUM_ENDPOINTS=$endpoints
@@ -149,6 +172,11 @@ until "${ctl[@]}" --timeout 2s status >/dev/null 2>&1; do
     ((SECONDS < give_up)) || fail "no leader within a minute; see $data_dir/controller-*.log"
     read -rt 0.1 <> <(:) || true
 done
+
+if ((kafka)); then
+    source deploy/kafka/demonstration.sh
+    exit 0
+fi
 
 for broker in 1 2 3; do
     security=()
