@@ -1,0 +1,17 @@
+# Tests with Apache Kafka's own brokers and clients. README.md describes them.
+function(kafka_test name label timeout)
+  add_test(NAME kafka_${name}
+           COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/${name}.py ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
+  set_tests_properties(kafka_${name} PROPERTIES LABELS ${label} TIMEOUT ${timeout} PROCESSORS 2)
+endfunction()
+
+kafka_test(listener_test kafka 300)
+kafka_test(admin_test kafka 900)
+kafka_test(cluster_test kafka 900)
+kafka_test(fault_run slow 1500)
+kafka_test(pause_run slow 900)
+kafka_test(join_run slow 900)
+
+if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/codec/CMakeLists.txt)
+  add_subdirectory(codec)
+endif()

@@ -1,0 +1,43 @@
+"""Talks to java/Driver.java, the JVM that runs Kafka's client code for a test."""
+import json
+import os
+import subprocess
+import threading
+from typing import Any
+
+from processes import HERE, Sandbox, built_once, digest, kafka_bin, run
+
+Json = Any
+
+
+class Driver:
+    def __init__(self, box: Sandbox) -> None:
+        sources = list(HERE.glob("java/*.java"))
+        classes = built_once(f"driver/{digest(sources)}", lambda directory: run(
+            "javac", "-J-XX:TieredStopAtLevel=1", "-proc:none", "-cp", f"{kafka_bin().parent}/libs/*",
+            "-d", directory, *sources))
+        log = box.stack.enter_context(open(box.folder / "driver.log", "w", encoding="utf-8"))
+        self._lock = threading.Lock()
+        self._java = box.stack.enter_context(subprocess.Popen(
+            [kafka_bin() / "kafka-run-class", "Driver"], env={**os.environ, "CLASSPATH": str(classes)},
+            stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=log, encoding="utf-8"))
+        box.stack.callback(self._java.kill)
+
+    def execute(self, op: str, **arguments: Json) -> Json:
+        assert self._java.stdin and self._java.stdout
+        with self._lock:
+            print(json.dumps({"op": op, **arguments}), file=self._java.stdin, flush=True)
+            line = self._java.stdout.readline()
+        assert line, "the driver exited"
+        answer = json.loads(line)
+        assert "result" in answer, f"{op} {str(arguments)[:300]} failed: {answer['failure']}"
+        return answer["result"]
+
+    def wire(self, address: str, api: str, body: Json, version: int = -1) -> Json:
+        """Sends one request. `body` and the result are in the JSON form of Kafka's generated classes."""
+        return self.execute("wire", address=address, api=api, body=body, version=version)
+
+    def admin(self, address: str, api: str, body: Json, controllers: bool = False) -> Json:
+        """Makes the Admin call that corresponds to the request `body`."""
+        bootstrap = "bootstrap.controllers" if controllers else "bootstrap.servers"
+        return self.execute("admin", bootstrap=bootstrap, address=address, api=api, body=body)

@@ -1,0 +1,48 @@
+#!/usr/bin/env python3
+"""Measures how a stock broker joins a cluster with many partitions that it does not host.
+
+Reports the time until the broker serves, and the controller's peak memory during that time.
+"""
+import re
+import time
+from pathlib import Path
+
+import harness
+import messages
+from placeholder_broker import PlaceholderBroker
+from processes import say
+
+PARTITIONS_PER_TOPIC = 1000
+
+
+def memory_mib(pid: int, field: str) -> int:
+    return int(re.findall(rf"{field}:\s+(\d+) kB", Path(f"/proc/{pid}/status").read_text())[0]) // 1024
+
+
+def main() -> None:
+    parser = harness.argument_parser(__doc__)
+    parser.add_argument("topics", type=int, nargs="?", default=100, help="how many topics of 1000 partitions (100)")
+    arguments = parser.parse_args()
+    names = [f"topic-{number}" for number in range(arguments.topics)]
+    with harness.cluster("join", arguments.target) as cluster:
+        hosts = [PlaceholderBroker(cluster, node) for node in (11, 12, 13)]
+        with hosts[0].unfenced(), hosts[1].unfenced(), hosts[2].unfenced():
+            for name in names:
+                cluster.ask_controller(messages.create_topics(messages.topic(name, PARTITIONS_PER_TOPIC, 3)))
+            pid = cluster.controllers.nodes[cluster.leader()].popen.pid
+            before, earlier_peak = memory_mib(pid, "VmRSS"), memory_mib(pid, "VmHWM")
+            # Writing 5 resets the peak resident size of the process.
+            Path(f"/proc/{pid}/clear_refs").write_text("5")
+            start = time.monotonic()
+            cluster.add_brokers(1)
+            seconds, peak = time.monotonic() - start, memory_mib(pid, "VmHWM")
+            say(f"the broker joined {len(names) * PARTITIONS_PER_TOPIC} partitions in {seconds:.1f} s, "
+                "including the start of its JVM")
+            say(f"active controller's memory: {before} MiB before, peak {peak} MiB during the join, "
+                f"peak {earlier_peak} MiB while the topics were created")
+            for name in (names[0], names[-1]):
+                assert len(cluster.partitions(name)) == PARTITIONS_PER_TOPIC
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,30 @@
+"""Runs the producer and the transactional copier of java/Traffic.java against a cluster."""
+import messages
+from harness import Cluster
+from processes import say, wait_for
+
+SOURCE, COPY = "source", "copy"
+PARTITIONS = 3
+
+
+class Traffic:
+    def __init__(self, cluster: Cluster, records_per_second: int) -> None:
+        self._cluster = cluster
+        cluster.admin(messages.create_topics(*(messages.topic(name, PARTITIONS, 3) for name in (SOURCE, COPY))))
+        cluster.sync()
+        cluster.driver.execute("start_traffic", address=cluster.servers(), source=SOURCE, copy=COPY,
+                               rate=records_per_second)
+        self.wait_for_progress()
+
+    def wait_for_progress(self) -> None:
+        """Waits until more records are acknowledged and more are copied."""
+        before = self._cluster.driver.execute("traffic_progress")
+        for count in ("acknowledged", "copied"):
+            wait_for(f"more {count} records", lambda: self._cluster.driver.execute("traffic_progress")[count]
+                     > before[count], timeout=180)
+
+    def finish(self) -> None:
+        """Checks that every acknowledged record is in both topics exactly once."""
+        result = self._cluster.driver.execute("finish_traffic")
+        say(f"traffic: {result}")
+        assert result["acknowledged"] > 0 and not any(result["violations"].values()), result
