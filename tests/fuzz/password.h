@@ -1,6 +1,6 @@
 #pragma once
 
-#include "client/cli/scram.h"
+#include "client/common/scram/scram.h"
 #include "client/common/text/saved_text.h"
 #include "tests/fuzz/soundness.h"
 
@@ -14,7 +14,7 @@ inline std::string PasswordFault(std::string_view bytes) {
   }
   const std::string password(FirstLine(*text.value));
   const auto keys = [](const std::string& of) {
-    return client::cli::DeriveScramKeys(v1::SCRAM_MECHANISM_SHA_256, of, "salt", 1).stored_key;
+    return DeriveScramKeys(v1::SCRAM_MECHANISM_SHA_256, of, "salt", 1).stored_key;
   };
   return keys(password) != keys(password + "x") ? "" : "a longer password has the same keys";
 }

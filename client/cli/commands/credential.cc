@@ -9,7 +9,7 @@
 
 #include "client/cli/cli.h"
 #include "client/cli/input.h"
-#include "client/cli/scram.h"
+#include "client/common/scram/scram.h"
 #include "client/record_text.h"
 
 namespace kvorum::client::cli {

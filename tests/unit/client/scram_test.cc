@@ -1,4 +1,4 @@
-#include "client/cli/scram.h"
+#include "client/common/scram/scram.h"
 
 #include <fmt/format.h>
 #include <gtest/gtest.h>

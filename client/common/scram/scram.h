@@ -5,7 +5,7 @@
 
 #include "kvorum/v1/record.pb.h"
 
-namespace kvorum::client::cli {
+namespace kvorum {
 
 // What a server stores of a password (RFC 5802 "3. SCRAM Algorithm Overview").
 struct ScramKeys {
@@ -17,7 +17,10 @@ struct ScramKeys {
 ScramKeys DeriveScramKeys(v1::ScramMechanism mechanism, const std::string& password,
                           const std::string& salt, int32_t iterations);
 
+// The same from the salted password, which is what Kafka's admin clients send.
+ScramKeys KeysOfSaltedPassword(v1::ScramMechanism mechanism, const std::string& salted);
+
 // 16 bytes from the system's generator; empty: it has none to give.
 std::string DrawSalt();
 
-}  // namespace kvorum::client::cli
+}  // namespace kvorum

@@ -1,4 +1,4 @@
-#include "client/cli/scram.h"
+#include "client/common/scram/scram.h"
 
 #include <openssl/evp.h>
 #include <openssl/hmac.h>
@@ -6,7 +6,7 @@
 
 #include <string_view>
 
-namespace kvorum::client::cli {
+namespace kvorum {
 namespace {
 
 constexpr size_t kSaltBytes = 16;
@@ -38,9 +38,14 @@ ScramKeys DeriveScramKeys(v1::ScramMechanism mechanism, const std::string& passw
   PKCS5_PBKDF2_HMAC(password.data(), static_cast<int>(password.size()), Bytes(salt),
                     static_cast<int>(salt.size()), iterations, hash, static_cast<int>(key_bytes),
                     Bytes(salted));
+  return KeysOfSaltedPassword(mechanism, salted);
+}
+
+ScramKeys KeysOfSaltedPassword(v1::ScramMechanism mechanism, const std::string& salted) {
+  const EVP_MD* hash = HashOf(mechanism);
   const std::string client_key = Hmac(hash, salted, "Client Key");
   ScramKeys keys;
-  keys.stored_key.resize(key_bytes);
+  keys.stored_key.resize(client_key.size());
   EVP_Digest(client_key.data(), client_key.size(), Bytes(keys.stored_key), nullptr, hash, nullptr);
   keys.server_key = Hmac(hash, salted, "Server Key");
   return keys;
@@ -51,4 +56,4 @@ std::string DrawSalt() {
   return RAND_bytes(Bytes(salt), static_cast<int>(salt.size())) == 1 ? salt : std::string();
 }
 
-}  // namespace kvorum::client::cli
+}  // namespace kvorum

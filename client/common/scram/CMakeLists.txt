@@ -1,0 +1,1 @@
+kvorum_library(kvorum_scram DEPS kvorum_protos OpenSSL::Crypto)
