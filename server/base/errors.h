@@ -23,6 +23,9 @@ struct ErrorInfo {
   absl::StatusCode code;
   Retry retry;
   Outcome outcome;
+  // The error code on the Kafka listener: that of Kafka's error of the same name, or of one that
+  // makes a broker do the right thing. -1 is UNKNOWN_SERVER_ERROR.
+  int16_t kafka_code = -1;
 };
 
 // The row of `reason`.

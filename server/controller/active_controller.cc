@@ -96,6 +96,16 @@ void ActiveController::Activate(Now now, Epoch epoch, ImagePtr committed) {
   balancing_.Start(now.now);
   unclean_elections_.Start(now.now);
   MaybeBootstrap(now);
+  MaybeUpdateKafkaQuorum(now);
+}
+
+void ActiveController::MaybeUpdateKafkaQuorum(Now now) {
+  if (!plan_.latest()->kafka().is_enabled()) {
+    return;
+  }
+  if (auto record = UpdateKafkaQuorum(plan_.latest()->kafka(), log_.voter_levels())) {
+    plan_.AppendBatch(now, {*std::move(record)});
+  }
 }
 
 void ActiveController::MaybeBootstrap(Now now) {
@@ -144,15 +154,15 @@ void ActiveController::StopFencing() {
 // --- writes ---
 
 CommandContext ActiveController::MakeContext(Now now, const Caller* caller) {
-  return {
-      .image = *plan_.latest(),
-      .next_offset = log_.log_end_offset(),
-      .wall_ms = now.wall_ms,
-      .random = random_,
-      .liveness = brokers_.sessions(),
-      .voters = [this] { return log_.voter_levels(); },
-      .generation = generation_,
-      .principal = caller == nullptr ? std::string_view() : std::string_view(caller->principal)};
+  return {.image = *plan_.latest(),
+          .next_offset = log_.log_end_offset(),
+          .wall_ms = now.wall_ms,
+          .random = random_,
+          .liveness = brokers_.sessions(),
+          .voters = [this] { return log_.voter_levels(); },
+          .generation = generation_,
+          .principal = caller == nullptr ? std::string_view() : std::string_view(caller->principal),
+          .policy = config_.policy};
 }
 
 absl::Status ActiveController::CheckAdmits(Now now, TimePoint deadline) const {
@@ -227,6 +237,7 @@ void ActiveController::Write(Now now, const Request& request, const RequestConte
                                 std::move(done));
     return;
   }
+  brokers_.NoteAwaitedWrite(decided->end.offset);
   replies_.WhenApplied(replies_.ToPosition(decided->end), *wait, context.deadline,
                        [response = std::move(decided->response), done = std::move(done),
                         hides_brokers = judgement.hides_brokers](
@@ -290,6 +301,9 @@ absl::StatusOr<ActiveController::Decided<Response>> ActiveController::Append(
     plan_.AppendRecords(now, std::move(result.records), result.is_atomic);
     VisitRegistrations(request,
                        [&](BrokerId broker) { brokers_.OnRegistrationChanged(now, broker); });
+    if constexpr (std::is_same_v<Request, v1::EnableKafkaRequest>) {
+      MaybeUpdateKafkaQuorum(now);
+    }
   }
   return Decided<Response>{std::move(result.response), plan_.latest()->provenance().position()};
 }
@@ -402,6 +416,13 @@ void ActiveController::HandleHoldSession(Now now, const v1::HoldSessionRequest& 
   }
 }
 
+void ActiveController::ExtendFirstSession(Now now, BrokerId broker) {
+  if (is_active()) {
+    brokers_.Advance(now.now);
+    brokers_.ExtendFirstSession(broker);
+  }
+}
+
 void ActiveController::OnHoldEnded(Now now, HoldId hold, HoldEnd how) {
   brokers_.Advance(now.now);
   brokers_.OnHoldEnded(hold, how);
@@ -410,6 +431,7 @@ void ActiveController::OnHoldEnded(Now now, HoldId hold, HoldEnd how) {
 void ActiveController::AwaitApplied(Now now, const v1::Position& position, const AppliedWait& wait,
                                     TimePoint deadline, Done<v1::Propagation> done) {
   brokers_.Advance(now.now);
+  brokers_.NoteAwaitedWrite(Offset(position.offset()));
   replies_.AwaitApplied(position, wait, DeadlineOr(now, deadline), std::move(done));
 }
 
@@ -453,6 +475,7 @@ void ActiveController::HandleTimer(Now now) {
     brokers_.CheckSessions(now);
   }
   sessions_.ExpireSessions(now);
+  MaybeUpdateKafkaQuorum(now);
   for (PartitionSweep* sweep : {&balancing_, &unclean_elections_}) {
     if (now.now >= sweep->NextDeadline()) {
       plan_.AppendIfAny(now, sweep->Step(now.now, *plan_.latest()));

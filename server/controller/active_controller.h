@@ -82,6 +82,8 @@ class ActiveController {
   // --- what happens meanwhile ---
   // The call of HandleHoldSession is over, from outside. Unknown ones are passed over.
   void OnHoldEnded(Now now, HoldId hold, HoldEnd how);
+  // See BrokerSupervisor::ExtendFirstSession. Does nothing on a standby.
+  void ExtendFirstSession(Now now, BrokerId broker);
   void OnCommitted(Now now, ImagePtr committed);
   // Lets go of the committed image, so that it is changed in place instead of copied. The next call
   // must be OnCommitted.
@@ -144,6 +146,8 @@ class ActiveController {
 
   CommandContext MakeContext(Now now, const Caller* caller = nullptr);
   void MaybeBootstrap(Now now);
+  // In a Kafka cluster, tells the brokers about a change of the voters or their addresses.
+  void MaybeUpdateKafkaQuorum(Now now);
   TimePoint DeadlineOr(Now now, TimePoint deadline) const {
     return deadline == kNever ? now.now + config_.default_command_timeout : deadline;
   }

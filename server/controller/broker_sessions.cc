@@ -37,6 +37,14 @@ void BrokerSessions::Touch(BrokerId broker, BrokerEpoch epoch,
   }
 }
 
+void BrokerSessions::ExtendFirst(BrokerId broker, TimePoint limit) {
+  const auto it = sessions_.find(broker);
+  if (it != sessions_.end() && !it->second.applied_offset.has_value() && HasLiveSession(broker)) {
+    TimePoint& contact = it->second.last_contact;
+    contact = std::max(contact, std::min(now_, limit - session_timeout_));
+  }
+}
+
 void BrokerSessions::MarkGone(BrokerId broker, BrokerEpoch epoch) {
   const auto it = sessions_.find(broker);
   if (it != sessions_.end() && it->second.epoch == epoch) {

@@ -33,6 +33,8 @@ class BrokerSessions : public BrokerLiveness {
   void Begin(BrokerId broker, BrokerEpoch epoch);
   // A sign of life of `epoch`; begins the session if there is none of that epoch.
   void Touch(BrokerId broker, BrokerEpoch epoch, std::optional<Offset> applied_offset);
+  // Renews a session in which the broker has not reported yet, but not beyond `limit`.
+  void ExtendFirst(BrokerId broker, TimePoint limit);
   // The process of `epoch` is gone, as far as this controller can see. A sign of life takes it
   // back.
   void MarkGone(BrokerId broker, BrokerEpoch epoch);

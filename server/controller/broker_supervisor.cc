@@ -23,6 +23,8 @@ constexpr size_t kMaxRejectionBytes = 1024;
 void BrokerSupervisor::Start(TimePoint now) {
   ForgetSessions();
   sessions_.Advance(now);
+  started_ = now;
+  awaited_end_ = plan_.committed_end();
   for (const auto& [id, broker] : plan_.latest()->brokers().brokers) {
     bool has_grace = !broker->is_fenced;
     KVORUM_MUTANT(R26, has_grace = false);
@@ -212,10 +214,14 @@ HeartbeatFacts BrokerSupervisor::GatherFacts(const v1::HeartbeatRequest& request
                                              BrokerState state) {
   const Broker& broker = Planned(BrokerId(request.broker_id()));
   const Offset applied(request.applied_offset());
+  // A Kafka broker heartbeats only every 2 s, so a target that it narrowly misses delays its start.
+  // It needs only the writes that somebody waited for (guarantee W2).
+  const Offset needed = plan_.latest()->kafka().is_enabled()
+                            ? std::min(awaited_end_, plan_.committed_end())
+                            : plan_.committed_end();
   // Asked for first, since the first heartbeat fixes it, caught up or not.
-  const Offset target = state == BrokerState::kFenced
-                            ? sessions_.UnfenceTarget(broker.id, plan_.committed_end())
-                            : Offset(0);
+  const Offset target =
+      state == BrokerState::kFenced ? sessions_.UnfenceTarget(broker.id, needed) : Offset(0);
   HeartbeatFacts facts;
   // Without a directory that works it can't serve anybody.
   const bool is_diskless =

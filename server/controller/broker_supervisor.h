@@ -1,5 +1,6 @@
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <functional>
 #include <vector>
@@ -16,6 +17,9 @@
 #include "server/controller/plan.h"
 
 namespace kvorum::controller {
+
+// After a failover, a broker that is alive has this long to find the new controller.
+inline constexpr Duration kMaxFirstSession = std::chrono::seconds(30);
 
 // Watches the brokers: keeps their sessions, carries out what their heartbeats ask for, and fences
 // those that are silent. All fencing and unfencing is decided here. Owned by ActiveController; loop
@@ -53,6 +57,14 @@ class BrokerSupervisor {
     held_sessions_.EndIf(is_over);
   }
   void OnHoldEnded(HoldId hold, HoldEnd how);
+
+  // Counts other evidence that `broker` is alive, until its first heartbeat to this controller and
+  // for kMaxFirstSession at most. A Kafka broker can spend longer than a session on a hung leader.
+  void ExtendFirstSession(BrokerId broker) {
+    sessions_.ExtendFirst(broker, started_ + kMaxFirstSession);
+  }
+  // A writer waits until the brokers have applied the log up to `end`.
+  void NoteAwaitedWrite(Offset end) { awaited_end_ = std::max(awaited_end_, end); }
 
   // --- what becomes of them ---
   // `broker` was registered again, or unregistered, by the plan.
@@ -94,6 +106,8 @@ class BrokerSupervisor {
   BrokerSessions sessions_;
   HeldSessions held_sessions_;
   LogEnds log_ends_;
+  TimePoint started_{};
+  Offset awaited_end_;  // no writer has waited for the brokers beyond it
   TimePoint next_check_ = kNever;
   int64_t expired_sessions_ = 0;
 };

@@ -5,6 +5,7 @@
 
 #include "server/base/time.h"
 #include "server/metadata/access/judgement.h"
+#include "server/metadata/command.h"
 #include "server/metadata/requests/completed_requests.h"
 
 namespace kvorum::controller {
@@ -12,6 +13,7 @@ namespace kvorum::controller {
 // Settings of the active controller. Names and defaults of the keys: config/server_config.h.
 struct ControllerConfig {
   AccessPolicy access;  // by which requests are judged
+  CommandPolicy policy;
   Duration broker_session_timeout = std::chrono::milliseconds(9000);
   // A NoOp record after this long without any; zero: never. Keeps the committed end moving.
   Duration max_idle_interval = std::chrono::milliseconds(500);

@@ -40,6 +40,12 @@ class BrokerLiveness {
   virtual bool HasToldLogEnds(BrokerId /*broker*/) const { return false; }
 };
 
+// The controller's settings that decide which commands are allowed.
+struct CommandPolicy {
+  bool allows_topic_deletion = true;
+  bool has_remote_storage = false;  // the Kafka brokers have tiered storage configured
+};
+
 // What a mutating command may look at. Borrowed for the call.
 struct CommandContext {
   const MetadataImage& image;  // `latest`: with everything appended so far
@@ -52,6 +58,7 @@ struct CommandContext {
   MetadataLimits limits = {};
   uint64_t generation = 0;          // of the cluster
   std::string_view principal = {};  // who asks; empty: not known
+  CommandPolicy policy = {};
 };
 
 // Decided facts and the reply, whose header is the node's to fill. Without records the reply waits

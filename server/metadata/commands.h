@@ -11,6 +11,7 @@
 #include "server/metadata/credentials/credentials_commands.h"
 #include "server/metadata/entries/entries_commands.h"
 #include "server/metadata/features/features_commands.h"
+#include "server/metadata/kafka/kafka_commands.h"
 #include "server/metadata/producer_ids/producer_ids_commands.h"
 #include "server/metadata/quotas/quotas_commands.h"
 #include "server/metadata/sessions/sessions_commands.h"
@@ -28,7 +29,7 @@ using CommandRequest =
                  v1::AlterUserScramCredentialsRequest, v1::UpdateFeaturesRequest,
                  v1::AllocateProducerIdsRequest, v1::DrainBrokerRequest, v1::UndrainBrokerRequest,
                  v1::ElectLeadersRequest, v1::AlterPartitionReassignmentsRequest, v1::CommitRequest,
-                 v1::OpenSessionRequest, v1::CloseSessionRequest>;
+                 v1::OpenSessionRequest, v1::CloseSessionRequest, v1::EnableKafkaRequest>;
 
 // Every request that reads it: those with a Query.
 using QueryRequest = std::variant<
@@ -36,7 +37,7 @@ using QueryRequest = std::variant<
     v1::GetTopicRequest, v1::DescribeConfigsRequest, v1::DescribeClientQuotasRequest,
     v1::DescribeAclsRequest, v1::DescribeUserScramCredentialsRequest, v1::DescribeFeaturesRequest,
     v1::ListEntryNamespacesRequest, v1::GetBrokerRequest, v1::DescribePartitionsRequest,
-    v1::ListPartitionReassignmentsRequest, v1::ListSessionsRequest>;
+    v1::ListPartitionReassignmentsRequest, v1::ListSessionsRequest, v1::DescribeKafkaRequest>;
 
 // Their answers, in the same order. These are declared for their types only.
 template <typename... Requests>

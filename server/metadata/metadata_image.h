@@ -10,6 +10,7 @@
 #include "server/metadata/domain.h"
 #include "server/metadata/entries/entries_image.h"
 #include "server/metadata/features/features_image.h"
+#include "server/metadata/kafka/kafka_image.h"
 #include "server/metadata/producer_ids/producer_ids_image.h"
 #include "server/metadata/provenance.h"
 #include "server/metadata/quotas/quotas_image.h"
@@ -24,7 +25,7 @@ namespace kvorum {
 // and text follow from it.
 using Domains = DomainList<FeaturesImage, BrokersImage, TopicsImage, ConfigsImage, QuotasImage,
                            ProducerIdsImage, AclsImage, CredentialsImage, EntriesImage,
-                           SessionsImage, RequestsImage>;
+                           SessionsImage, KafkaImage, RequestsImage>;
 
 template <typename Image>
 using SharedImage = std::shared_ptr<const Image>;
@@ -59,6 +60,7 @@ class MetadataImage {
   const CredentialsImage& credentials() const { return Get<CredentialsImage>(); }
   const EntriesImage& entries() const { return Get<EntriesImage>(); }
   const SessionsImage& sessions() const { return Get<SessionsImage>(); }
+  const KafkaImage& kafka() const { return Get<KafkaImage>(); }
   const RequestsImage& requests() const { return Get<RequestsImage>(); }
 
   // Sum over all entities of a hash of each, kept by the domains: O(1). Equal on all nodes that

@@ -17,6 +17,15 @@ int32_t LevelOfEntry(const v1::EntryRecord& entry) {
   return entry.namespace_().empty() && !entry.has_owner() ? kFirstLevel : kSettingsLevel;
 }
 
+int32_t LevelOfRegistration(const v1::RegisterBrokerRecord& broker) {
+  for (const v1::Endpoint& endpoint : broker.endpoints()) {
+    if (endpoint.has_security_protocol()) {
+      return kKafkaLevel;
+    }
+  }
+  return broker.features().empty() ? kFirstLevel : kSettingsLevel;
+}
+
 // Of a partition, or a change of one.
 template <typename Record>
 int32_t LevelOfMove(const Record& record) {
@@ -86,11 +95,15 @@ int32_t LevelOfAll(const Image& image) {
 int32_t MinMetadataLevel(const v1::MetadataRecord& record) {
   switch (record.record_case()) {
     case v1::MetadataRecord::kRegisterBroker:
-      return record.register_broker().features().empty() ? kFirstLevel : kSettingsLevel;
+      return LevelOfRegistration(record.register_broker());
     case v1::MetadataRecord::kPartition:
       return LevelOfMove(record.partition());
     case v1::MetadataRecord::kPartitionChange:
-      return LevelOfMove(record.partition_change());
+      return record.partition_change().leader_epoch_raised()
+                 ? kKafkaLevel
+                 : LevelOfMove(record.partition_change());
+    case v1::MetadataRecord::kRemoveAccessControlEntry:
+      return record.remove_access_control_entry().was_of_entries() ? kKafkaLevel : kSettingsLevel;
     case v1::MetadataRecord::kConfig:
       return record.config().has_secret() ? kSecretsLevel : kSettingsLevel;
     case v1::MetadataRecord::kRemoveConfig:

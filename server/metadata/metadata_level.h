@@ -28,6 +28,7 @@ struct LevelRange {
 struct VoterLevels {
   NodeId node_id;
   std::optional<LevelRange> levels;
+  std::optional<v1::KafkaVoter> kafka = std::nullopt;  // set if it has reported a Kafka listener
 };
 
 // The lowest level whose readers know `record` with all its fields. A new field of an old kind is

@@ -69,6 +69,10 @@ decltype(auto) VisitRecord(const v1::MetadataRecord& record, Visitor&& visitor) 
       return visitor(record.remove_session());
     case v1::MetadataRecord::kLockNumber:
       return visitor(record.lock_number());
+    case v1::MetadataRecord::kKafkaCluster:
+      return visitor(record.kafka_cluster());
+    case v1::MetadataRecord::kKafkaQuorum:
+      return visitor(record.kafka_quorum());
     case v1::MetadataRecord::RECORD_NOT_SET:
       break;
   }
@@ -90,9 +94,10 @@ enum MetadataLevel : int32_t {
   kEntryAclsLevel = 4,  // access control of entries
   kCallersLevel = 4,    // who asked for a mutation
   kSessionsLevel = 5,   // sessions of clients, their entries, locks
+  kKafkaLevel = 6,      // the Kafka records, and the fields that Kafka brokers need
 };
 inline constexpr int32_t kMinMetadataLevel = kFirstLevel;
-inline constexpr int32_t kMaxMetadataLevel = 5;
+inline constexpr int32_t kMaxMetadataLevel = 6;
 
 // What a cluster may hold from each level on, from the first: a downgrade below it would lose that.
 inline constexpr std::array kHeldFromLevel = {
@@ -103,6 +108,7 @@ inline constexpr std::array kHeldFromLevel = {
     "moves of replicas whose target was changed, configs that only brokers know, access control of "
     "entries",
     "sessions, the numbers of locks",
+    "Kafka support, which cannot be turned off",
 };
 static_assert(kHeldFromLevel.size() == kMaxMetadataLevel);
 
@@ -153,6 +159,9 @@ constexpr RecordTraits TraitsOf(v1::MetadataRecord::RecordCase kind) {
     case v1::MetadataRecord::kRemoveSession:
     case v1::MetadataRecord::kLockNumber:
       return {.since = kSessionsLevel, .is_private = true};
+    case v1::MetadataRecord::kKafkaCluster:
+    case v1::MetadataRecord::kKafkaQuorum:
+      return {.since = kKafkaLevel, .is_private = true};
   }
   return {};
 }

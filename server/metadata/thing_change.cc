@@ -59,6 +59,8 @@ ThingChange DescribeChange(const v1::MetadataRecord& record, TopicNameOf topic_n
       [](const v1::SessionRecord&) {},
       [](const v1::RemoveSessionRecord&) {},
       [](const v1::LockNumberRecord&) {},
+      [](const v1::KafkaClusterRecord&) {},
+      [](const v1::KafkaQuorumRecord&) {},
       // A partition is told by the name of its topic, which its record lacks.
       [&](const v1::TopicRecord& r) {
         out = MakeChange(v1::THING_KIND_TOPIC, ThingChange::EFFECT_MADE, r.name());

@@ -219,12 +219,33 @@ void ClientRequests::HandleDescribeCluster(Now, const v1::DescribeClusterRequest
   WithHeader(std::move(done))(DescribeCluster(ports_.core.Describe(), ports_.peers));
 }
 
+absl::Status ClientRequests::CheckKafkaVoter(NodeId node) const {
+  const MetadataImage& image = *ports_.controller.latest();
+  if (!image.kafka().is_enabled()) {
+    return absl::OkStatus();
+  }
+  if (image.brokers().Find(BrokerId(node.value())) != nullptr) {
+    return InvalidRequest(fmt::format(
+        "a broker has the id {}, and Kafka does not let a controller share it; use another node id",
+        node));
+  }
+  if (!ports_.peers.EndpointOf(node).empty() && !ports_.peers.KafkaEndpointOf(node).has_value() &&
+      ports_.core.voters().Find(node) == nullptr) {
+    return InvalidRequest(fmt::format(
+        "node {} has no Kafka listener; restart it with --kafka-listener HOST:PORT", node));
+  }
+  return absl::OkStatus();
+}
+
 void ClientRequests::HandleQuorumChange(Now now, const QuorumCommand& command,
                                         const RequestContext& context, Done<QuorumReply> done) {
   absl::Status status = ports_.standing.CheckLeads(controller::ClusterIdOf(command));
   if (status.ok()) {
     status = std::visit([&](const auto& request) { return JudgeHere(request, context).status; },
                         command);
+  }
+  if (const auto* add = std::get_if<v1::AddVoterRequest>(&command); add != nullptr && status.ok()) {
+    status = CheckKafkaVoter(NodeId(add->voter().node_id()));
   }
   if (!status.ok()) {
     done(std::move(status));

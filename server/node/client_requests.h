@@ -103,7 +103,14 @@ class ClientRequests {
                          const RequestContext& context, Done<v1::HoldSessionResponse> done);
   void HandleHoldEnded(Now now, controller::HoldId hold, controller::HoldEnd how);
 
+  // Reports that a Kafka broker is alive although it has sent this controller no heartbeat yet.
+  void HandleBrokerAlive(Now now, BrokerId broker) {
+    ports_.controller.ExtendFirstSession(now, broker);
+  }
+
  private:
+  // In a Kafka cluster a new voter needs a Kafka listener, and an id that no broker has.
+  absl::Status CheckKafkaVoter(NodeId node) const;
   TimePoint DeadlineOf(Now now, const RequestContext& context) const;
   v1::Position ToPosition(const OffsetAndEpoch& end) const;
   // Of what is neither planned nor a read: by the rights that are committed here.

@@ -56,7 +56,7 @@ void CommitApplier::Apply(const std::vector<RecordBatch>& batches) {
     chain_hash_ = batch.chain_hash;
     provenance = {batch.end_offset(), batch.epoch, batch.append_time_ms};
     feed_.OnCommit({batch.base_offset, batch.end_offset(), batch.epoch,
-                    batch.is_control ? nullptr : batch.payload});
+                    batch.is_control ? nullptr : batch.payload, batch.append_time_ms});
   }
   image_ = delta.Apply(provenance);
   feed_.OnImage(image_);

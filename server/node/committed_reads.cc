@@ -13,9 +13,14 @@
 namespace kvorum {
 namespace {
 
-absl::Status Discarded(OffsetAndEpoch from) {
-  return MakeError(ErrorReason::POSITION_DISCARDED,
-                   fmt::format("{} (offset/epoch) is no place in this node's log", from));
+absl::Status Discarded(OffsetAndEpoch from, Offset log_start) {
+  absl::Status status =
+      MakeError(ErrorReason::POSITION_DISCARDED,
+                fmt::format("{} (offset/epoch) is no place in this node's log", from));
+  if (from.offset < log_start) {
+    SetErrorFact(status, publish::kLogStartFact, std::to_string(log_start.value()));
+  }
+  return status;
 }
 
 std::vector<publish::CommittedUpdate> ToUpdates(const std::vector<RecordBatch>& batches) {
@@ -23,7 +28,7 @@ std::vector<publish::CommittedUpdate> ToUpdates(const std::vector<RecordBatch>& 
   updates.reserve(batches.size());
   for (const RecordBatch& batch : batches) {
     updates.push_back({batch.base_offset, batch.end_offset(), batch.epoch,
-                       batch.is_control ? nullptr : batch.payload});
+                       batch.is_control ? nullptr : batch.payload, batch.append_time_ms});
   }
   return updates;
 }
@@ -34,7 +39,7 @@ void CommittedReads::Read(OffsetAndEpoch from, size_t max_bytes,
                           publish::CommittedLog::ReadDone done) {
   const LogRange range{from.offset, ports_.applier.applied_end(), max_bytes};
   if (range.from > range.to || ports_.core.EpochBelow(from.offset) != from.epoch) {
-    done(Discarded(from));
+    done(Discarded(from, ports_.core.log_start_offset()));
     return;
   }
   if (range.from == range.to) {
@@ -54,7 +59,8 @@ void CommittedReads::Read(OffsetAndEpoch from, size_t max_bytes,
       if (batches.ok()) {
         done(ToUpdates(*batches));
       } else if (absl::IsNotFound(batches.status())) {
-        done(Discarded(from));  // inside a batch: nobody who followed this log stands there
+        done(Discarded(from, ports_.core.log_start_offset()));  // inside a batch: nobody who
+                                                                // followed this log stands there
       } else {
         ports_.executor.Fail(batches.status());
       }

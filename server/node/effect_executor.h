@@ -46,9 +46,12 @@ class EffectExecutor {
     EffectTarget& target;
   };
 
-  // `client_endpoint` is stamped on everything that goes to peers.
-  EffectExecutor(Ports ports, std::string client_endpoint)
-      : ports_(ports), client_endpoint_(std::move(client_endpoint)) {}
+  // The endpoints are stamped on everything that goes to peers.
+  EffectExecutor(Ports ports, std::string client_endpoint,
+                 std::optional<raft::PeerAddress> kafka_endpoint = std::nullopt)
+      : ports_(ports),
+        client_endpoint_(std::move(client_endpoint)),
+        kafka_endpoint_(std::move(kafka_endpoint)) {}
 
   // Remembers who waits for the answer of an inbound request.
   raft::RequestToken AddRequest(ReplyDone done);
@@ -84,11 +87,13 @@ class EffectExecutor {
   template <typename Header>
   void Introduce(Header& header) const {
     header.client_endpoint = client_endpoint_;
+    header.kafka_endpoint = kafka_endpoint_;
     header.min_metadata_level = kMinMetadataLevel;
     header.max_metadata_level = kMaxMetadataLevel;
   }
 
   std::string client_endpoint_;
+  std::optional<raft::PeerAddress> kafka_endpoint_;
   raft::RequestToken last_token_{0};
   std::map<raft::RequestToken, ReplyDone> waiting_;
   size_t inflight_bytes_ = 0;

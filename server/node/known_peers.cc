@@ -9,13 +9,20 @@ constexpr size_t kMaxKnownDisks = 1024;
 
 }  // namespace
 
-KnownPeers::KnownPeers(const ReplicaKey& self, const std::string& client_endpoint) : self_(self) {
+KnownPeers::KnownPeers(const ReplicaKey& self, const std::string& client_endpoint,
+                       std::optional<raft::PeerAddress> kafka_endpoint)
+    : self_(self) {
+  if (kafka_endpoint.has_value()) {
+    kafka_endpoints_[self.node_id] = *std::move(kafka_endpoint);
+  }
   endpoints_[self.node_id] = client_endpoint;
   levels_[self.node_id] = LevelRange();
 }
 
 void KnownPeers::LearnEndpoint(NodeId peer, const std::optional<ReplicaKey>& key,
-                               const std::string& endpoint, const raft::VoterSet& voters) {
+                               const std::string& endpoint,
+                               const std::optional<raft::PeerAddress>& kafka_endpoint,
+                               const raft::VoterSet& voters) {
   if (peer < NodeId(0) || endpoint.empty() || endpoint.size() > kMaxEndpointBytes) {
     return;
   }
@@ -28,6 +35,14 @@ void KnownPeers::LearnEndpoint(NodeId peer, const std::optional<ReplicaKey>& key
   }
   if (std::string& known = endpoints_[peer]; known != endpoint) {
     known = endpoint;
+  }
+  if (peer == self_.node_id) {
+    return;
+  }
+  if (kafka_endpoint.has_value()) {
+    kafka_endpoints_[peer] = *kafka_endpoint;
+  } else {
+    kafka_endpoints_.erase(peer);
   }
 }
 
@@ -51,11 +66,23 @@ std::string KnownPeers::EndpointOf(NodeId node) const {
   return it == endpoints_.end() ? "" : it->second;
 }
 
+std::optional<raft::PeerAddress> KnownPeers::KafkaEndpointOf(NodeId node) const {
+  const auto it = kafka_endpoints_.find(node);
+  return it == kafka_endpoints_.end() ? std::nullopt : std::optional(it->second);
+}
+
 std::vector<VoterLevels> KnownPeers::LevelsOf(const raft::VoterSet& voters) const {
   std::vector<VoterLevels> levels;
   for (const auto& [id, voter] : voters.voters()) {
     const auto known = levels_.find(id);
     levels.push_back({id, known == levels_.end() ? std::nullopt : std::optional(known->second)});
+    if (const std::optional<raft::PeerAddress> address = KafkaEndpointOf(id)) {
+      v1::KafkaVoter& kafka = levels.back().kafka.emplace();
+      kafka.set_node_id(id.value());
+      kafka.set_directory_id(voter.key.directory_id.ToBytes());
+      kafka.set_host(address->host);
+      kafka.set_port(address->port);
+    }
   }
   return levels;
 }

@@ -25,14 +25,15 @@ struct NotedDisk {
 // Owned by Node; loop thread only.
 class KnownPeers {
  public:
-  KnownPeers(const ReplicaKey& self, const std::string& client_endpoint);
+  KnownPeers(const ReplicaKey& self, const std::string& client_endpoint,
+             std::optional<raft::PeerAddress> kafka_endpoint = std::nullopt);
 
   // `header` came from node `peer`; `key` is its replica where the header names it, as a request's
   // does.
   template <typename Header>
   void Learn(NodeId peer, const std::optional<ReplicaKey>& key, const Header& header,
              const raft::VoterSet& voters) {
-    LearnEndpoint(peer, key, header.client_endpoint, voters);
+    LearnEndpoint(peer, key, header.client_endpoint, header.kafka_endpoint, voters);
     if (voters.Find(peer) != nullptr) {
       // A release that says nothing knows the first level.
       levels_[peer] = {std::max(header.min_metadata_level, kMinMetadataLevel),
@@ -46,16 +47,20 @@ class KnownPeers {
   const ReplicaKey& self() const { return self_; }
   // Where clients reach `node`, host:port; empty: not known.
   std::string EndpointOf(NodeId node) const;
+  // Returns the Kafka listener of `node`, or nullopt if it has reported none.
+  std::optional<raft::PeerAddress> KafkaEndpointOf(NodeId node) const;
   const std::map<ReplicaKey, NotedDisk>& disks() const { return disks_; }
   std::vector<VoterLevels> LevelsOf(const raft::VoterSet& voters) const;
 
  private:
   void LearnEndpoint(NodeId peer, const std::optional<ReplicaKey>& key, const std::string& endpoint,
+                     const std::optional<raft::PeerAddress>& kafka_endpoint,
                      const raft::VoterSet& voters);
 
   const ReplicaKey self_;
   std::map<NodeId, std::string> endpoints_;  // of voters, and of observers as far as there is room
-  std::map<NodeId, LevelRange> levels_;      // of voters
+  std::map<NodeId, raft::PeerAddress> kafka_endpoints_;  // of nodes in endpoints_
+  std::map<NodeId, LevelRange> levels_;                  // of voters
   std::map<ReplicaKey, NotedDisk> disks_;
 };
 

@@ -125,13 +125,13 @@ Node::Node(NodeConfig config, Ports ports, const RecoveredState& recovered, Rand
       core_(WithCodec(config_.raft), recovered, random.Fork(), now.now),
       recent_(config_.recent_batches_max_bytes),
       applier_(ports.feed, GenesisChainHash(config_.raft.cluster_id)),
-      peers_(config_.raft.self, config_.client_endpoint),
+      peers_(config_.raft.self, config_.client_endpoint, config_.kafka_endpoint),
       room_(config_.disk_room),
       appender_(std::make_unique<Appender>(*this, core_)),
       controller_(config_.controller, config_.raft.generation, *appender_, random.Fork()),
       target_(std::make_unique<Target>(*this)),
       executor_({ports.storage, ports.transport, ports.host, ports.observer, recent_, *target_},
-                config_.client_endpoint),
+                config_.client_endpoint, config_.kafka_endpoint),
       snapshot_target_(std::make_unique<SnapshotTarget>(*this)),
       snapshots_(config_.snapshots,
                  {ports.storage, ports.host, core_, *snapshot_target_, step_raft_}, recovered),
@@ -261,14 +261,19 @@ void Node::OnDiskMeasured(Now now, const absl::StatusOr<DiskSpace>& space) {
 }
 
 void Node::MaybeLetOthersLead(Now now) {
-  if (room_.level() < DiskLevel::kShort || !core_.is_leader() || core_.is_transferring() ||
-      standing_.is_draining() || now.now < next_hand_over_) {
+  // Kafka brokers cannot follow a leader that has no Kafka listener.
+  const bool lacks_kafka =
+      applier_.image()->kafka().is_enabled() && !config_.kafka_endpoint.has_value();
+  if ((room_.level() < DiskLevel::kShort && !lacks_kafka) || !core_.is_leader() ||
+      core_.is_transferring() || standing_.is_draining() || now.now < next_hand_over_) {
     return;
   }
   for (const raft::ReplicaDescription& replica : core_.Describe().replicas) {
     if (!replica.is_voter || replica.key == config_.raft.self ||
         !room_.HasRoom(config_.raft.self, replica.key) ||
-        replica.log_end_offset != core_.log_end_offset()) {
+        replica.log_end_offset != core_.log_end_offset() ||
+        (room_.level() < DiskLevel::kShort &&
+         !peers_.KafkaEndpointOf(replica.key.node_id).has_value())) {
       continue;
     }
     next_hand_over_ = now.now + kHandOverInterval;
@@ -449,6 +454,10 @@ void Node::PublishLeader() {
   view.high_watermark = core_.high_watermark().value_or(Offset(0));
   if (view.leader_id.has_value()) {
     view.leader_endpoint = peers_.EndpointOf(*view.leader_id);
+    if (auto kafka = peers_.KafkaEndpointOf(*view.leader_id)) {
+      view.leader_kafka_host = std::move(kafka->host);
+      view.leader_kafka_port = kafka->port;
+    }
   }
   if (view != published_leader_) {
     published_leader_ = view;

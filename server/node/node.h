@@ -45,6 +45,7 @@ namespace kvorum {
 struct NodeConfig {
   raft::RaftConfig raft;        // encoders are filled in by Node
   std::string client_endpoint;  // this node's client listener, host:port, for leader hints
+  std::optional<raft::PeerAddress> kafka_endpoint;  // the advertised Kafka listener, if it has one
   controller::ControllerConfig controller;
   SnapshotConfig snapshots;
   PinnedPagesLimits pinned_pages;

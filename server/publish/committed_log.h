@@ -10,6 +10,9 @@
 
 namespace kvorum::publish {
 
+// The error fact that a POSITION_DISCARDED has if the position is below the log's start.
+inline constexpr char kLogStartFact[] = "log_start_offset";
+
 // Committed batches older than the ring, and the one question only raft can answer. Implemented by
 // node (posting to its loop); `done` is called on the publish loop, never inside the call.
 class CommittedLog {

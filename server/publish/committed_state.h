@@ -20,7 +20,9 @@ struct LeaderView {
   std::optional<NodeId> leader_id;
   Epoch epoch;
   Offset high_watermark;
-  std::string leader_endpoint;  // client listener; empty: unknown
+  std::string leader_endpoint;      // client listener; empty: unknown
+  std::string leader_kafka_host{};  // empty: unknown, or the leader has no Kafka listener
+  uint16_t leader_kafka_port = 0;
 
   friend bool operator==(const LeaderView&, const LeaderView&) = default;
 };

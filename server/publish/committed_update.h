@@ -14,6 +14,7 @@ struct CommittedUpdate {
   Offset to;
   Epoch epoch;
   std::shared_ptr<const std::string> payload;
+  int64_t append_time_ms = 0;
 };
 
 }  // namespace kvorum::publish

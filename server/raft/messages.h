@@ -54,6 +54,7 @@ struct RequestHeader {
   std::optional<PeerAddress> sender_address{};  // where the sender listens for controllers
   uint64_t start = 0;      // drawn by each start of the sender; 0: a release that does not say
   bool is_cloned = false;  // a clone of the receiver was refused here
+  std::optional<PeerAddress> kafka_endpoint{};  // as client_endpoint; nullopt: no Kafka listener
 };
 
 // The answering node's view after it handled the request.
@@ -66,8 +67,9 @@ struct ResponseHeader {
   int32_t max_metadata_level = 0;
   // Where `leader_id` is reached, for those whose log does not name it (KIP-853 "NodeEndpoints").
   std::optional<Voter> leader_voter{};
-  uint64_t start = 0;      // of the answering node, as in RequestHeader
-  bool is_cloned = false;  // of the requester, the same; only a Fetch is told
+  uint64_t start = 0;                           // of the answering node, as in RequestHeader
+  bool is_cloned = false;                       // of the requester, the same; only a Fetch is told
+  std::optional<PeerAddress> kafka_endpoint{};  // the answering node's, as in RequestHeader
 };
 
 // What is known of a replica's disk. The numbers are those of v1::DiskState.

@@ -54,6 +54,8 @@ SettingsState::Problem SettingsState::Apply(const v1::MetadataRecord& record) {
     case v1::MetadataRecord::kSession:
     case v1::MetadataRecord::kRemoveSession:
     case v1::MetadataRecord::kLockNumber:
+    case v1::MetadataRecord::kKafkaCluster:
+    case v1::MetadataRecord::kKafkaQuorum:
       return "record that is private to controllers";
     // MetadataCache's own.
     case v1::MetadataRecord::kNoOp:

@@ -16,6 +16,7 @@
 #include "kvorum/v1/credential.grpc.pb.h"
 #include "kvorum/v1/entry.grpc.pb.h"
 #include "kvorum/v1/feature.grpc.pb.h"
+#include "kvorum/v1/kafka.grpc.pb.h"
 #include "kvorum/v1/maintenance.grpc.pb.h"
 #include "kvorum/v1/metadata.grpc.pb.h"
 #include "kvorum/v1/producer_id.grpc.pb.h"
@@ -443,6 +444,16 @@ Result<v1::DescribeFeaturesResponse> ControllerClient::DescribeFeatures(
     v1::DescribeFeaturesRequest request, const CallOptions& call) {
   return Call(&v1::FeatureService::Stub::DescribeFeatures, CallKind::kRead, std::move(request),
               call);
+}
+
+Result<v1::EnableKafkaResponse> ControllerClient::EnableKafka(v1::EnableKafkaRequest request,
+                                                              const CallOptions& call) {
+  return Call(&v1::KafkaService::Stub::EnableKafka, CallKind::kWrite, std::move(request), call);
+}
+
+Result<v1::DescribeKafkaResponse> ControllerClient::DescribeKafka(v1::DescribeKafkaRequest request,
+                                                                  const CallOptions& call) {
+  return Call(&v1::KafkaService::Stub::DescribeKafka, CallKind::kRead, std::move(request), call);
 }
 
 Result<v1::AllocateProducerIdsResponse> ControllerClient::AllocateProducerIds(

@@ -102,7 +102,10 @@ absl::StatusOr<CommandResult<v1::DeleteAclsResponse>> Execute(
                                      "request; use narrower ones",
                                      kMaxAclsDeletedPerRequest));
       }
-      result.records.emplace_back().mutable_remove_access_control_entry()->set_id(id.ToBytes());
+      auto& removal = *result.records.emplace_back().mutable_remove_access_control_entry();
+      removal.set_id(id.ToBytes());
+      removal.set_was_of_entries(context.image.kafka().is_enabled() &&
+                                 record->binding().resource_type() == v1::ACL_RESOURCE_TYPE_ENTRY);
       item.add_ids(id.ToString());
     }
   }

@@ -10,6 +10,7 @@
 #include "server/base/errors.h"
 #include "server/metadata/configs/config_keys.h"
 #include "server/metadata/entries/owned_entries.h"
+#include "server/metadata/kafka/kafka_features.h"
 
 namespace kvorum {
 namespace {
@@ -63,6 +64,10 @@ bool AreBrokersHeldBack(const ConfigsImage& configs) {
 }
 
 bool MayUnfence(const MetadataImage& image, BrokerId id) {
+  if (const Broker* broker = image.brokers().Find(id);
+      broker != nullptr && image.kafka().is_enabled() && !IsKafkaBroker(*broker)) {
+    return false;  // it registered before Kafka was enabled
+  }
   const std::string resource = fmt::format("{}", id);
   const std::string* own =
       image.configs().Find({v1::CONFIG_RESOURCE_TYPE_BROKER, resource, kUnfenceEnable});

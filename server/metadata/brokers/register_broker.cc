@@ -16,6 +16,7 @@
 #include "server/metadata/brokers/brokers_commands.h"
 #include "server/metadata/entries/owned_entries.h"
 #include "server/metadata/features/features_commands.h"
+#include "server/metadata/kafka/kafka_commands.h"
 #include "server/metadata/metadata_level.h"
 #include "server/metadata/request_checks.h"
 #include "server/metadata/topics/partition_moves.h"
@@ -143,13 +144,18 @@ absl::Status CheckLogDirOwners(const v1::RegisterBrokerRequest& request,
   return absl::OkStatus();
 }
 
-// Without what the log's language does not have at `metadata_level`.
+// Without what the log's language does not have in `image`.
 v1::RegisterBrokerRecord ToRecord(const v1::RegisterBrokerRequest& request,
-                                  int32_t metadata_level) {
+                                  const MetadataImage& image) {
   v1::RegisterBrokerRecord record;
   record.set_broker_id(request.broker_id());
   record.set_incarnation_id(request.incarnation_id());
   *record.mutable_endpoints() = request.endpoints();
+  if (!image.kafka().is_enabled()) {
+    for (v1::Endpoint& endpoint : *record.mutable_endpoints()) {
+      endpoint.clear_security_protocol();
+    }
+  }
   record.set_rack(request.rack());
   *record.mutable_log_dirs() = request.log_dirs();
   *record.mutable_features() = request.features();
@@ -157,7 +163,7 @@ v1::RegisterBrokerRecord ToRecord(const v1::RegisterBrokerRequest& request,
             [](const auto& a, const auto& b) { return a.name() < b.name(); });
   v1::MetadataRecord whole;
   *whole.mutable_register_broker() = record;
-  if (MinMetadataLevel(whole) > metadata_level) {
+  if (MinMetadataLevel(whole) > image.features().metadata_level()) {
     record.clear_features();
   }
   return record;
@@ -165,8 +171,8 @@ v1::RegisterBrokerRecord ToRecord(const v1::RegisterBrokerRequest& request,
 
 CommandResult<v1::RegisterBrokerResponse> RegisterAgain(const v1::RegisterBrokerRequest& request,
                                                         const Broker& current,
-                                                        int32_t metadata_level) {
-  v1::RegisterBrokerRecord record = ToRecord(request, metadata_level);
+                                                        const MetadataImage& image) {
+  v1::RegisterBrokerRecord record = ToRecord(request, image);
   record.set_broker_epoch(current.epoch.value());
   record.set_fenced(current.is_fenced);
   record.set_in_controlled_shutdown(current.in_controlled_shutdown);
@@ -202,6 +208,7 @@ absl::StatusOr<CommandResult<v1::RegisterBrokerResponse>> Execute(
     const CommandContext& context, const v1::RegisterBrokerRequest& request) {
   KVORUM_ASSIGN_OR_RETURN(const Uuid incarnation, ValidateRegistration(request));
   KVORUM_RETURN_IF_ERROR(ValidateSupportedFeatures(request.features()));
+  KVORUM_RETURN_IF_ERROR(CheckKafkaRegistration(context, request));
   const BrokerId id{request.broker_id()};
   const Broker* current = context.image.brokers().Find(id);
   // A process that knows the epoch of the one before has read it where that one left it as its last
@@ -221,7 +228,7 @@ absl::StatusOr<CommandResult<v1::RegisterBrokerResponse>> Execute(
   const FeaturesImage& features = context.image.features();
   KVORUM_RETURN_IF_ERROR(CheckSupportsFinalized(features, request.features()));
   if (is_same) {
-    return RegisterAgain(request, *current, features.metadata_level());
+    return RegisterAgain(request, *current, context.image);
   }
   CommandResult<v1::RegisterBrokerResponse> result;
   if (current != nullptr) {
@@ -234,7 +241,7 @@ absl::StatusOr<CommandResult<v1::RegisterBrokerResponse>> Execute(
                           std::make_move_iterator(owned.end()));
   }
   const Offset offset = context.next_offset + static_cast<int64_t>(result.records.size());
-  v1::RegisterBrokerRecord record = ToRecord(request, features.metadata_level());
+  v1::RegisterBrokerRecord record = ToRecord(request, context.image);
   record.set_broker_epoch(offset.value());
   record.set_fenced(true);
   record.set_drained(current != nullptr && current->is_drained);  // the operator's word stands

@@ -367,6 +367,8 @@ absl::StatusOr<CommandResult<v1::AlterConfigsResponse>> Execute(
   return result;
 }
 
+absl::Status CheckConfigsForKafka(const CommandContext&) { return absl::OkStatus(); }
+
 bool MayGrow(const v1::AlterConfigsRequest& request, const MetadataImage&) {
   return std::any_of(request.resources().begin(), request.resources().end(), [](const auto& item) {
     return std::any_of(item.operations().begin(), item.operations().end(), [](const auto& change) {

@@ -33,6 +33,9 @@ absl::StatusOr<std::vector<v1::MetadataRecord>> PlanTopicConfigs(const CommandCo
 // OK if the configs of `resource` can be set. Else the reason why not, as above.
 absl::Status ValidateConfigResource(const MetadataImage& image, const v1::ConfigResource& resource);
 
+// Returns INVALID_REQUEST, naming the config, if a Kafka broker would reject one that is stored.
+absl::Status CheckConfigsForKafka(const CommandContext& context);
+
 bool MayGrow(const v1::AlterConfigsRequest& request, const MetadataImage& image);
 
 }  // namespace kvorum

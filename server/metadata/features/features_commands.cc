@@ -13,6 +13,7 @@
 #include "server/base/mutants.h"
 #include "server/base/status_macros.h"
 #include "server/metadata/item_status.h"
+#include "server/metadata/kafka/kafka_features.h"
 #include "server/metadata/request_checks.h"
 
 namespace kvorum {
@@ -37,7 +38,8 @@ std::optional<LevelRange> RangeOf(const Features& features, std::string_view nam
 }
 
 bool IsKnown(const MetadataImage& image, std::string_view name) {
-  if (name == kMetadataVersionFeature || image.features().LevelOf(name) > 0) {
+  if (name == kMetadataVersionFeature || image.features().LevelOf(name) > 0 ||
+      image.kafka().is_enabled()) {  // CheckKafkaFeatureLevel decides
     return true;
   }
   for (const auto& [id, broker] : image.brokers().brokers) {
@@ -141,6 +143,8 @@ absl::Status ValidateItem(const CommandContext& context, const FeatureItem& item
   KVORUM_RETURN_IF_ERROR(CheckDirection(item, current));
   if (is_metadata) {
     KVORUM_RETURN_IF_ERROR(CheckMetadataLevel(context, item));
+  } else if (context.image.kafka().is_enabled()) {
+    KVORUM_RETURN_IF_ERROR(CheckKafkaFeatureLevel(context.image, item.name(), item.level()));
   } else if (item.level() > 0) {
     v1::MetadataRecord record;
     record.mutable_feature_level()->set_name(item.name());
@@ -234,6 +238,10 @@ absl::StatusOr<v1::DescribeFeaturesResponse> Query(const QueryContext& context,
   for (const std::string_view name : names) {
     const bool is_metadata = name == kMetadataVersionFeature;
     LevelRange common = is_metadata ? LevelRange() : LevelRange{0, kMaxFeatureLevel};
+    if (const KafkaFeature* kafka = FindKafkaFeature(name);
+        kafka != nullptr && image.kafka().is_enabled()) {
+      common = {kafka->min_level, kafka->max_level()};
+    }
     for (const auto& [id, broker] : image.brokers().brokers) {
       const std::optional<LevelRange> range = RangeOf(broker->features, name);
       if (range.has_value() || !is_metadata) {

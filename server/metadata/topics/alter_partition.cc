@@ -178,7 +178,7 @@ absl::StatusOr<v1::PartitionInfo> AlterOnePartition(const AlterationItem& item,
   KVORUM_RETURN_IF_ERROR(ValidateRecovery(target, named));
   KVORUM_RETURN_IF_ERROR(ValidateEligible(item, named.key, brokers));
 
-  const ActiveBrokers active{.brokers = brokers};
+  const ActiveBrokers active{.image = alteration.image};
   auto record = ChangePartition(named.now(), target, active);
   if (!record.has_value()) {
     return ToPartitionInfo(item.partition_index(), named.partition);

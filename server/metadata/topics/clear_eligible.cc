@@ -31,7 +31,7 @@ std::vector<v1::MetadataRecord> ClearEligibleWhereMinInsyncChanges(
     delta.Replay(record, image.provenance().end_offset);
   }
   const std::shared_ptr<const MetadataImage> after = delta.Apply(image.provenance());
-  const ActiveBrokers active{.brokers = image.brokers()};
+  const ActiveBrokers active{.image = image};
   // Eligible leaders are only where fewer are in sync than must be.
   for (const auto& [id, nothing] : image.topics().With(PartitionTrait::kAtMinIsr)) {
     const Topic& topic = *image.topics().Find(id);

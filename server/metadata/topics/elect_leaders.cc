@@ -95,7 +95,7 @@ absl::StatusOr<v1::PartitionInfo> ElectOne(const NamedPartition& named, Election
   }
   PartitionTarget target(named.partition);
   target.election = elections.election;
-  const ActiveBrokers active{.brokers = elections.image.brokers()};
+  const ActiveBrokers active{.image = elections.image};
   auto record = ChangePartition(named.now(), target, active);
   if (!record.has_value()) {
     if (elections.election == Election::kPreferred) {

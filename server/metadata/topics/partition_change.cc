@@ -190,6 +190,8 @@ class PartitionChangeBuilder {
     }
     change.set_leader(next_.leader.value());
     change.set_leader_epoch(next_.leader_epoch);
+    change.set_leader_epoch_raised(active_.image.kafka().is_enabled() &&
+                                   next_.leader_epoch != current_.leader_epoch);
     change.set_partition_epoch(next_.partition_epoch);
     change.set_leader_recovery_state(next_.leader_recovery_state);
     return record;

@@ -11,17 +11,17 @@ namespace kvorum {
 
 // Who may lead: the active brokers, as they will be once a change is through.
 struct ActiveBrokers {
-  const BrokersImage& brokers;
+  const MetadataImage& image;
   std::optional<BrokerId> leaving = std::nullopt;   // about to be fenced, to shut down, to go
   std::optional<BrokerId> arriving = std::nullopt;  // about to be active
   std::optional<BrokerId> draining = std::nullopt;  // about to be drained
 
   bool Contains(BrokerId id) const {
-    return id == arriving || (id != leaving && brokers.IsActive(id));
+    return id == arriving || (id != leaving && image.brokers().IsActive(id));
   }
   // Leads only where nobody else can.
   bool IsDrained(BrokerId id) const {
-    const Broker* broker = brokers.Find(id);
+    const Broker* broker = image.brokers().Find(id);
     return id == draining || (broker != nullptr && broker->is_drained);
   }
 };

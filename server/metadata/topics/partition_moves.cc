@@ -45,7 +45,7 @@ SweepStep Sweep(const MetadataImage& image, PartitionTrait trait, const Partitio
 
 SweepStep RemoveFromIsrs(const MetadataImage& image, BrokerId leaving, Departure departure,
                          const PartitionKey& from, size_t max_changes) {
-  const ActiveBrokers active{.brokers = image.brokers(), .leaving = leaving};
+  const ActiveBrokers active{.image = image, .leaving = leaving};
   const bool is_unclean = departure == Departure::kUnclean;
   SweepStep step{.is_done = true};
   image.topics().VisitHostedBy(
@@ -80,7 +80,7 @@ std::vector<v1::MetadataRecord> RemoveFromIsrs(const MetadataImage& image, Broke
 
 std::vector<v1::MetadataRecord> ElectWhereLeaderless(const MetadataImage& image,
                                                      BrokerId arriving) {
-  const ActiveBrokers active{.brokers = image.brokers(), .arriving = arriving};
+  const ActiveBrokers active{.image = image, .arriving = arriving};
   std::vector<v1::MetadataRecord> records;
   const auto& hosted = image.topics().hosted;
   for (const auto& [topic_id, nothing] : image.topics().With(PartitionTrait::kLeaderless)) {
@@ -105,7 +105,7 @@ std::vector<v1::MetadataRecord> ElectWhereLeaderless(const MetadataImage& image,
 
 SweepStep PreferMostComplete(const MetadataImage& image, BrokerId broker, const PartitionKey& from,
                              size_t max_changes, const FindMostComplete& find) {
-  const ActiveBrokers active{.brokers = image.brokers()};
+  const ActiveBrokers active{.image = image};
   SweepStep step{.is_done = true};
   image.topics().VisitHostedBy(
       broker, from, [&](const Topic& topic, int32_t index, const Partition& current) {
@@ -126,7 +126,7 @@ SweepStep PreferMostComplete(const MetadataImage& image, BrokerId broker, const 
 }
 
 std::vector<v1::MetadataRecord> MoveLeadersAway(const MetadataImage& image, BrokerId draining) {
-  const ActiveBrokers active{.brokers = image.brokers(), .draining = draining};
+  const ActiveBrokers active{.image = image, .draining = draining};
   std::vector<v1::MetadataRecord> records;
   const auto visit = [&](const Topic& topic, int32_t index, const Partition& current) {
     if (current.leader == draining) {
@@ -140,7 +140,7 @@ std::vector<v1::MetadataRecord> MoveLeadersAway(const MetadataImage& image, Brok
 }
 
 SweepStep BalanceLeaders(const MetadataImage& image, const PartitionKey& from, size_t max_changes) {
-  const ActiveBrokers active{.brokers = image.brokers()};
+  const ActiveBrokers active{.image = image};
   return Sweep(image, PartitionTrait::kNotPreferredLeader, from, max_changes,
                [&](const Topic& topic, int32_t index,
                    const Partition& current) -> std::optional<v1::MetadataRecord> {
@@ -158,7 +158,7 @@ SweepStep BalanceLeaders(const MetadataImage& image, const PartitionKey& from, s
 }
 
 SweepStep ElectUncleanly(const MetadataImage& image, const PartitionKey& from, size_t max_changes) {
-  const ActiveBrokers active{.brokers = image.brokers()};
+  const ActiveBrokers active{.image = image};
   return Sweep(image, PartitionTrait::kLeaderless, from, max_changes,
                [&](const Topic& topic, int32_t index,
                    const Partition& current) -> std::optional<v1::MetadataRecord> {

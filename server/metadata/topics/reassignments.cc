@@ -161,7 +161,7 @@ absl::StatusOr<v1::PartitionInfo> ReassignOne(const ReassignmentItem& item,
   KVORUM_ASSIGN_OR_RETURN(const PartitionTarget target, item.cancel()
                                                             ? PlanCancel(item, named, request)
                                                             : PlanMove(item, named, request));
-  const ActiveBrokers active{.brokers = request.image.brokers()};
+  const ActiveBrokers active{.image = request.image};
   auto record = ChangePartition(named.now(), target, active);
   if (!record.has_value()) {
     return ToPartitionInfo(named.key.index, named.partition);

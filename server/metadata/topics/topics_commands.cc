@@ -17,6 +17,8 @@
 #include "server/metadata/configs/config_keys.h"
 #include "server/metadata/configs/configs_commands.h"
 #include "server/metadata/item_status.h"
+#include "server/metadata/kafka/kafka_features.h"
+#include "server/metadata/kafka/kafka_topics.h"
 #include "server/metadata/record_codec.h"
 #include "server/metadata/record_visit.h"
 #include "server/metadata/topics/placement_explanation.h"
@@ -57,8 +59,12 @@ std::set<std::string_view> RepeatedNames(const Items& items) {
 
 // What a topic will be called in metrics must be free: in the image, and among the topics that the
 // same request makes.
-absl::Status ValidateNewName(std::string_view name, const TopicsImage& topics,
+absl::Status ValidateNewName(std::string_view name, const MetadataImage& image,
                              const std::map<std::string, std::string>& planned) {
+  const TopicsImage& topics = image.topics();
+  if (name == kKafkaMetadataTopic && image.kafka().is_enabled()) {
+    return InvalidRequest(fmt::format("Kafka reserves the topic name '{}'; use another", name));
+  }
   KVORUM_RETURN_IF_ERROR(ValidateTopicName(name));
   if (topics.Find(name) != nullptr) {
     return MakeError(ErrorReason::TOPIC_ALREADY_EXISTS,
@@ -123,7 +129,8 @@ absl::StatusOr<std::vector<BrokerList>> PlanPartitions(const CommandContext& con
 
 Uuid DrawTopicId(const CommandContext& context) {
   Uuid id = Uuid::FromRandom(context.random);
-  while (context.image.topics().Find(id) != nullptr) {
+  while (context.image.topics().Find(id) != nullptr ||
+         (context.image.kafka().is_enabled() && !IsKafkaTopicId(id))) {
     id = Uuid::FromRandom(context.random);
   }
   return id;
@@ -259,8 +266,11 @@ absl::StatusOr<CommandResult<v1::CreateTopicsResponse>> Execute(
     item.set_name(topic.name());
     absl::Status status = repeated.contains(topic.name())
                               ? NamedTwice(topic.name())
-                              : ValidateNewName(topic.name(), context.image.topics(), planned);
-    if (status.ok()) {
+                              : ValidateNewName(topic.name(), context.image, planned);
+    if (status.ok() && context.image.kafka().is_enabled()) {
+      status = CreateOne(context, WithMinInsyncAsConfig(topic), request.explain(), new_configs,
+                         result.records, item);
+    } else if (status.ok()) {
       status = CreateOne(context, topic, request.explain(), new_configs, result.records, item);
     }
     if (status.ok()) {
@@ -290,6 +300,10 @@ absl::StatusOr<CommandResult<v1::CreateTopicsResponse>> Execute(
 absl::StatusOr<CommandResult<v1::DeleteTopicsResponse>> Execute(
     const CommandContext& context, const v1::DeleteTopicsRequest& request) {
   KVORUM_RETURN_IF_ERROR(CheckItemCount("topics", request.topics_size(), kMaxTopicsPerRequest));
+  if (!context.policy.allows_topic_deletion) {
+    return MakeError(ErrorReason::TOPIC_DELETION_DISABLED,
+                     "topic deletion is disabled by the controllers' setting topic-deletion");
+  }
   std::vector<absl::StatusOr<const Topic*>> topics;
   std::map<Uuid, int> times;  // that each is named, by name or id
   for (const v1::TopicRef& ref : request.topics()) {
@@ -311,6 +325,9 @@ absl::StatusOr<CommandResult<v1::DeleteTopicsResponse>> Execute(
       if (times[topic.id] > 1) {
         status = NamedTwice(*topic.name);
       } else {
+        if (context.image.kafka().is_enabled()) {
+          RemoveTopicConfigs(context.image.configs(), *topic.name, result.records);
+        }
         v1::RemoveTopicRecord& record = *result.records.emplace_back().mutable_remove_topic();
         record.set_topic_id(topic.id.ToBytes());
         record.set_name(*topic.name);

@@ -26,9 +26,10 @@ namespace kvorum {
 namespace {
 
 // What brokers and sessions say of themselves, and a transaction itself.
-using NoOperation = std::variant<v1::RegisterBrokerRequest, v1::AlterPartitionRequest,
-                                 v1::AllocateProducerIdsRequest, v1::OpenSessionRequest,
-                                 v1::CloseSessionRequest, v1::CommitRequest>;
+using NoOperation =
+    std::variant<v1::RegisterBrokerRequest, v1::AlterPartitionRequest,
+                 v1::AllocateProducerIdsRequest, v1::OpenSessionRequest, v1::CloseSessionRequest,
+                 v1::EnableKafkaRequest, v1::CommitRequest>;
 static_assert(std::variant_size_v<CommandRequest> ==
                   std::variant_size_v<std::variant<KVORUM_OPERATIONS>> +
                       std::variant_size_v<NoOperation>,

@@ -102,6 +102,24 @@ absl::StatusOr<raft::PeerAddress> DecodeAddress(std::string_view field, const st
 
 enum class Receiver { kNamed, kMayBeAnyone };
 
+template <typename Wire, typename Header>
+absl::Status DecodeKafkaEndpoint(const Wire& wire, Header& header) {
+  if (wire.has_kafka_endpoint()) {
+    KVORUM_ASSIGN_OR_RETURN(header.kafka_endpoint,
+                            DecodeAddress("header.kafka_endpoint", wire.kafka_endpoint().host(),
+                                          wire.kafka_endpoint().port()));
+  }
+  return absl::OkStatus();
+}
+
+template <typename Header, typename Wire>
+void EncodeKafkaEndpoint(const Header& header, Wire& wire) {
+  if (header.kafka_endpoint.has_value()) {
+    wire.mutable_kafka_endpoint()->set_host(header.kafka_endpoint->host);
+    wire.mutable_kafka_endpoint()->set_port(header.kafka_endpoint->port);
+  }
+}
+
 absl::StatusOr<raft::RequestHeader> DecodeHeader(const v1::RaftRequestHeader& wire,
                                                  Receiver receiver = Receiver::kNamed) {
   raft::RequestHeader header;
@@ -129,6 +147,7 @@ absl::StatusOr<raft::RequestHeader> DecodeHeader(const v1::RaftRequestHeader& wi
   header.start = wire.start();
   header.is_cloned = wire.cloned();
   KVORUM_RETURN_IF_ERROR(DecodeLevels(wire, header));
+  KVORUM_RETURN_IF_ERROR(DecodeKafkaEndpoint(wire, header));
   return header;
 }
 
@@ -148,6 +167,7 @@ void EncodeHeader(const raft::RequestHeader& header, v1::RaftRequestHeader& wire
   wire.set_cloned(header.is_cloned);
   wire.set_min_metadata_level(header.min_metadata_level);
   wire.set_max_metadata_level(header.max_metadata_level);
+  EncodeKafkaEndpoint(header, wire);
 }
 
 v1::RaftError EncodeError(raft::RaftError error) {
@@ -244,6 +264,7 @@ absl::StatusOr<raft::ResponseHeader> DecodeHeader(const v1::RaftResponseHeader& 
   header.start = wire.start();
   header.is_cloned = wire.cloned();
   KVORUM_RETURN_IF_ERROR(DecodeLevels(wire, header));
+  KVORUM_RETURN_IF_ERROR(DecodeKafkaEndpoint(wire, header));
   if (wire.has_leader_address()) {
     const v1::ControllerAddress& leader = wire.leader_address();
     raft::Voter voter;
@@ -266,6 +287,7 @@ void EncodeHeader(const raft::ResponseHeader& header, v1::RaftResponseHeader& wi
   wire.set_client_endpoint(header.client_endpoint);
   wire.set_min_metadata_level(header.min_metadata_level);
   wire.set_max_metadata_level(header.max_metadata_level);
+  EncodeKafkaEndpoint(header, wire);
   wire.set_start(header.start);
   wire.set_cloned(header.is_cloned);
   if (header.leader_voter.has_value()) {

@@ -15,6 +15,7 @@
 #include "kvorum/v1/credential.pb.h"
 #include "kvorum/v1/entry.pb.h"
 #include "kvorum/v1/feature.pb.h"
+#include "kvorum/v1/kafka.pb.h"
 #include "kvorum/v1/maintenance.pb.h"
 #include "kvorum/v1/metadata.pb.h"
 #include "kvorum/v1/producer_id.pb.h"
@@ -124,6 +125,10 @@ class ControllerClient {
                                                     const CallOptions& call = {});
   Result<v1::DescribeFeaturesResponse> DescribeFeatures(v1::DescribeFeaturesRequest request,
                                                         const CallOptions& call = {});
+  Result<v1::EnableKafkaResponse> EnableKafka(v1::EnableKafkaRequest request,
+                                              const CallOptions& call = {});
+  Result<v1::DescribeKafkaResponse> DescribeKafka(v1::DescribeKafkaRequest request,
+                                                  const CallOptions& call = {});
   // A reply that is lost costs a block, no more, and therefore it is repeated.
   Result<v1::AllocateProducerIdsResponse> AllocateProducerIds(
       v1::AllocateProducerIdsRequest request, const CallOptions& call = {});

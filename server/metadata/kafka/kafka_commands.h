@@ -1,0 +1,37 @@
+#pragma once
+
+#include <optional>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "kvorum/v1/broker.pb.h"
+#include "kvorum/v1/kafka.pb.h"
+#include "server/metadata/command.h"
+
+namespace kvorum {
+
+// Finalizes the features of a Kafka release, after checking that its brokers can load and use all
+// stored metadata. From then on the other commands keep it that way.
+absl::StatusOr<CommandResult<v1::EnableKafkaResponse>> Execute(
+    const CommandContext& context, const v1::EnableKafkaRequest& request);
+
+absl::StatusOr<v1::DescribeKafkaResponse> Query(const QueryContext& context,
+                                                const v1::DescribeKafkaRequest& request);
+
+// Returns INVALID_REGISTRATION if this is a Kafka cluster and the broker cannot be part of it.
+absl::Status CheckKafkaRegistration(const CommandContext& context,
+                                    const v1::RegisterBrokerRequest& request);
+
+// Returns the record that tells Kafka brokers about `voters`, or nullopt if they already know.
+// REQUIRES: kafka.is_enabled().
+std::optional<v1::MetadataRecord> UpdateKafkaQuorum(const KafkaImage& kafka,
+                                                    const std::vector<VoterLevels>& voters);
+
+inline bool MayGrow(const v1::EnableKafkaRequest&, const MetadataImage&) { return false; }
+
+// These requests name no resource that needs a permission of its own.
+inline void AppendNeeds(const v1::EnableKafkaRequest&, Needs&) {}
+inline void AppendNeeds(const v1::DescribeKafkaRequest&, Needs&) {}
+
+}  // namespace kvorum

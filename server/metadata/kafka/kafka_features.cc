@@ -1,0 +1,70 @@
+#include "server/metadata/kafka/kafka_features.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "server/base/errors.h"
+#include "server/metadata/configs/config_keys.h"
+#include "server/metadata/metadata_level.h"
+#include "server/metadata/request_checks.h"
+
+namespace kvorum {
+
+const KafkaFeature* FindKafkaFeature(std::string_view name) {
+  const auto found = std::find_if(kKafkaFeatures.begin(), kKafkaFeatures.end(),
+                                  [name](const KafkaFeature& row) { return row.name == name; });
+  return found == kKafkaFeatures.end() ? nullptr : &*found;
+}
+
+std::string_view KafkaReleaseOf(int32_t level) {
+  const auto& levels = kKafkaFeatures.front().level_by_release;
+  return kKafkaReleases[std::lower_bound(levels.begin(), levels.end() - 1, level) - levels.begin()];
+}
+
+std::string_view FromKafkaFeatureName(std::string_view name) {
+  return name == kMetadataVersionFeature ? kKafkaVersionFeature : name;
+}
+
+std::optional<std::string_view> ToKafkaFeatureName(std::string_view name) {
+  if (name == kMetadataVersionFeature) {
+    return std::nullopt;
+  }
+  return name == kKafkaVersionFeature ? kMetadataVersionFeature : name;
+}
+
+absl::Status CheckKafkaFeatureLevel(const MetadataImage& image, std::string_view name,
+                                    int32_t level) {
+  const KafkaFeature* feature = FindKafkaFeature(name);
+  if (feature == nullptr) {
+    return level == 0 && name != kKraftVersionFeature
+               ? absl::OkStatus()
+               : MakeError(ErrorReason::INVALID_UPDATE_VERSION,
+                           fmt::format("the controllers of a Kafka cluster cannot set feature {} "
+                                       "to level {}",
+                                       ShownText(name), level));
+  }
+  // No level in this range changes Kafka's records, so every downgrade within it is safe.
+  if (level < feature->min_level || level > feature->max_level()) {
+    return MakeError(
+        ErrorReason::INVALID_UPDATE_VERSION,
+        fmt::format("level {} of '{}' is not supported; the controllers support {} to {}", level,
+                    name, feature->min_level, feature->max_level()));
+  }
+  if (name == kKafkaElrFeature && level > 0 &&
+      image.configs().Find({v1::CONFIG_RESOURCE_TYPE_BROKER, {}, kMinInsyncReplicas}) == nullptr) {
+    return MakeError(
+        ErrorReason::INVALID_UPDATE_VERSION,
+        fmt::format("'{0}' needs a cluster-wide {1}; set it first with `kafka-configs "
+                    "--alter --entity-type brokers --entity-default --add-config {1}=2`",
+                    name, kMinInsyncReplicas));
+  }
+  return absl::OkStatus();
+}
+
+bool IsKafkaBroker(const Broker& broker) {
+  return std::any_of(broker.features.begin(), broker.features.end(),
+                     [](const auto& feature) { return feature.name() == kKafkaVersionFeature; });
+}
+
+}  // namespace kvorum

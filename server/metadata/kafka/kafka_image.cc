@@ -1,0 +1,81 @@
+#include "server/metadata/kafka/kafka_image.h"
+
+#include <fmt/format.h>
+
+#include <utility>
+
+#include "server/base/check.h"
+#include "server/base/crc32c.h"
+#include "server/metadata/entity_hash.h"
+
+namespace kvorum {
+namespace {
+
+template <typename Record>
+void ReplaceSingleton(v1::MetadataRecord::RecordCase kind, const Record& record,
+                      std::shared_ptr<const Record>& stored, uint64_t& state_hash) {
+  if (stored != nullptr) {
+    state_hash -= EntityHash(kind, *stored);
+  }
+  stored = std::make_shared<const Record>(record);
+  state_hash += EntityHash(kind, record);
+}
+
+}  // namespace
+
+const v1::KafkaVoter* KafkaImage::FindVoter(int32_t node_id) const {
+  if (quorum != nullptr) {
+    for (const v1::KafkaVoter& voter : quorum->voters()) {
+      if (voter.node_id() == node_id) {
+        return &voter;
+      }
+    }
+  }
+  return nullptr;
+}
+
+void KafkaImage::Replay(const v1::KafkaClusterRecord& record, Offset /*offset*/) {
+  ReplaceSingleton(v1::MetadataRecord::kKafkaCluster, record, cluster, state_hash);
+}
+
+void KafkaImage::Replay(const v1::KafkaQuorumRecord& record, Offset offset) {
+  KVORUM_CHECK(is_enabled(), "offset {}: Kafka voters before Kafka is enabled", offset);
+  KVORUM_CHECK(!record.voters().empty(), "offset {}: no Kafka voters", offset);
+  ReplaceSingleton(v1::MetadataRecord::kKafkaQuorum, record, quorum, state_hash);
+}
+
+bool KafkaImage::Cursor::Next(v1::MetadataRecord& record) {
+  if (cluster != nullptr) {
+    *record.mutable_kafka_cluster() = *std::exchange(cluster, nullptr);
+    return true;
+  }
+  if (quorum != nullptr) {
+    *record.mutable_kafka_quorum() = *std::exchange(quorum, nullptr);
+    return true;
+  }
+  return false;
+}
+
+std::string KafkaImage::ToText() const {
+  std::string text;
+  if (cluster != nullptr) {
+    text += fmt::format("  kafka generation={:016x} offset={} listener={}\n", cluster->generation(),
+                        cluster->offset(), cluster->listener_name());
+  }
+  if (quorum != nullptr) {
+    for (const v1::KafkaVoter& voter : quorum->voters()) {
+      text += fmt::format("  kafka_voter {} {}:{}\n", voter.node_id(), voter.host(), voter.port());
+    }
+  }
+  return text;
+}
+
+EntityId EntityOf(const v1::KafkaClusterRecord& /*record*/) {
+  return Hash64("", v1::MetadataRecord::kKafkaCluster);
+}
+
+EntityId EntityOf(const v1::KafkaQuorumRecord& /*record*/) {
+  return Hash64("", v1::MetadataRecord::kKafkaQuorum);
+}
+
+}  // namespace kvorum

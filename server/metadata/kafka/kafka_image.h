@@ -1,0 +1,46 @@
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <string>
+
+#include "kvorum/v1/record.pb.h"
+#include "server/base/ids.h"
+#include "server/metadata/domain.h"
+
+namespace kvorum {
+
+// Explains why a Kafka cluster of another generation serves no brokers. A running broker would
+// delete every topic that the restored metadata lacks.
+inline constexpr char kKafkaClosedMessage[] =
+    "this cluster was restored or recovered, which is not supported with Kafka brokers yet; the "
+    "Kafka listener stays closed so that brokers do not delete topics";
+
+// Records whether this is a Kafka cluster, and the voters that its brokers know.
+struct KafkaImage {
+  std::shared_ptr<const v1::KafkaClusterRecord> cluster;  // null unless Kafka is enabled
+  std::shared_ptr<const v1::KafkaQuorumRecord> quorum;    // null until a leader has written it
+  uint64_t state_hash = 0;
+
+  bool is_enabled() const { return cluster != nullptr; }
+  // Returns null if the brokers know no voter with this id.
+  const v1::KafkaVoter* FindVoter(int32_t node_id) const;
+
+  void Replay(const v1::KafkaClusterRecord& record, Offset offset);
+  void Replay(const v1::KafkaQuorumRecord& record, Offset offset);
+
+  // Yields the records that recreate the image, which it borrows.
+  struct Cursor {
+    const v1::KafkaClusterRecord* cluster;
+    const v1::KafkaQuorumRecord* quorum;
+
+    bool Next(v1::MetadataRecord& record);
+  };
+  Cursor Records() const { return {cluster.get(), quorum.get()}; }
+  std::string ToText() const;
+};
+
+EntityId EntityOf(const v1::KafkaClusterRecord& record);
+EntityId EntityOf(const v1::KafkaQuorumRecord& record);
+
+}  // namespace kvorum

@@ -1,0 +1,43 @@
+#include "server/metadata/kafka/kafka_topics.h"
+
+#include <algorithm>
+#include <string>
+
+#include "server/metadata/configs/config_keys.h"
+
+namespace kvorum {
+
+v1::NewTopic WithMinInsyncAsConfig(v1::NewTopic topic) {
+  const int32_t value = topic.min_insync_replicas();
+  if (value <= 1 || value > static_cast<int32_t>(kMaxReplicas)) {
+    return topic;  // unset, or invalid and refused later
+  }
+  topic.clear_min_insync_replicas();
+  if (std::none_of(topic.configs().begin(), topic.configs().end(),
+                   [](const auto& config) { return config.name() == kMinInsyncReplicas; })) {
+    v1::TopicConfig& config = *topic.add_configs();
+    config.set_name(kMinInsyncReplicas);
+    config.set_value(std::to_string(value));
+  }
+  return topic;
+}
+
+bool IsKafkaTopicId(const Uuid& id) {
+  constexpr int kBase64Dash = 62;
+  return static_cast<uint8_t>(id.bytes().front()) >> 2 != kBase64Dash;
+}
+
+void RemoveTopicConfigs(const ConfigsImage& configs, std::string_view topic,
+                        std::vector<v1::MetadataRecord>& records) {
+  constexpr auto kType = v1::CONFIG_RESOURCE_TYPE_TOPIC;
+  for (auto at =
+           configs.configs.lower_bound(ConfigKey{.type = kType, .resource = topic, .name = {}});
+       at != configs.configs.end() && at->key.type == kType && at->key.resource == topic; ++at) {
+    v1::RemoveConfigRecord& record = *records.emplace_back().mutable_remove_config();
+    record.set_resource_type(kType);
+    record.set_resource_name(std::string(topic));
+    record.set_name(std::string(at->key.name));
+  }
+}
+
+}  // namespace kvorum

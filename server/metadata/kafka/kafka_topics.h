@@ -1,0 +1,27 @@
+#pragma once
+
+#include <string_view>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "kvorum/v1/topic.pb.h"
+#include "server/base/uuid.h"
+#include "server/metadata/metadata_image.h"
+
+namespace kvorum {
+
+// The rules that only the topics of a Kafka cluster follow.
+
+// Returns `topic` with its min_insync_replicas moved into its configs, where brokers can see it.
+v1::NewTopic WithMinInsyncAsConfig(v1::NewTopic topic);
+
+// Returns false if the id begins with '-' in Kafka's base64 form, which tools take for a flag.
+bool IsKafkaTopicId(const Uuid& id);
+
+// Appends a removal for each config of a topic that is about to be deleted. Without them, a broker
+// that receives the creation and the deletion together keeps the configs for the next topic of that
+// name.
+void RemoveTopicConfigs(const ConfigsImage& configs, std::string_view topic,
+                        std::vector<v1::MetadataRecord>& records);
+
+}  // namespace kvorum
