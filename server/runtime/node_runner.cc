@@ -10,6 +10,30 @@
 #include "server/runtime/clock.h"
 
 namespace kvorum {
+
+// Passes everything to two feeds.
+class NodeRunner::SharedFeed final : public CommitFeed {
+ public:
+  SharedFeed(CommitFeed& first, CommitFeed& second) : first_(first), second_(second) {}
+
+  void OnCommit(publish::CommittedUpdate update) override {
+    first_.OnCommit(update);
+    second_.OnCommit(std::move(update));
+  }
+  void OnImage(std::shared_ptr<const MetadataImage> image) override {
+    first_.OnImage(image);
+    second_.OnImage(std::move(image));
+  }
+  void OnLeader(publish::LeaderView leader) override {
+    first_.OnLeader(leader);
+    second_.OnLeader(std::move(leader));
+  }
+
+ private:
+  CommitFeed& first_;
+  CommitFeed& second_;
+};
+
 NodeRunner::NodeRunner(Mailbox::Limits limits) : loop_("kv-node", limits) {}
 
 NodeRunner::~NodeRunner() { Stop(); }
@@ -18,13 +42,18 @@ void NodeRunner::Start(Parts parts) {
   KVORUM_CHECK(node_ == nullptr, "started twice");
   publisher_ = std::make_unique<PublishRunner>(std::move(parts.publisher),
                                                static_cast<publish::CommittedLog&>(*this));
-  node_ = std::make_unique<Node>(std::move(parts.node),
-                                 Node::Ports{.storage = parts.storage,
-                                             .transport = parts.transport,
-                                             .host = *this,
-                                             .feed = *publisher_,
-                                             .observer = parts.observer},
-                                 parts.recovered, Random(parts.seed), ReadClock());
+  listener_ = parts.listener;
+  if (listener_ != nullptr) {
+    shared_feed_ = std::make_unique<SharedFeed>(*publisher_, *listener_);
+  }
+  node_ = std::make_unique<Node>(
+      std::move(parts.node),
+      Node::Ports{.storage = parts.storage,
+                  .transport = parts.transport,
+                  .host = *this,
+                  .feed = shared_feed_ != nullptr ? *shared_feed_ : *publisher_,
+                  .observer = parts.observer},
+      parts.recovered, Random(parts.seed), ReadClock());
   publisher_->Start();
   loop_.Start(*this);
 }
@@ -125,6 +154,9 @@ void NodeRunner::OnTurnEnd(Now now) {
     then();
   }
   at_turn_end_.clear();
+  if (listener_ != nullptr) {
+    listener_->Flush();
+  }
   publisher_->Flush();
   if (!shutting_down_ || !node_->is_shut_down()) {
     return;

@@ -24,6 +24,13 @@ class PeerResponses {
   virtual void OnSendFailure(NodeId to, raft::CorrelationId id, raft::SendFailure failure) = 0;
 };
 
+// A second consumer of committed metadata. All calls come on the node loop.
+class CommitListener : public CommitFeed {
+ public:
+  // Called at the end of each turn, so that the listener can wake its own thread once.
+  virtual void Flush() = 0;
+};
+
 // Node on its loop and UpdatePublisher on another, behind functions that any thread may call. Owned
 // by the composition root. Life: construct, Start, …, Shutdown, Stop, destroy.
 //
@@ -42,6 +49,7 @@ class NodeRunner : public PeerResponses,
     NodeObserver& observer;
     const RecoveredState& recovered;
     uint64_t seed = 0;
+    CommitListener* listener = nullptr;  // optional
   };
 
   explicit NodeRunner(Mailbox::Limits limits);
@@ -106,6 +114,8 @@ class NodeRunner : public PeerResponses,
   void Stop();
 
  private:
+  class SharedFeed;
+
   // NodeHost
   void Post(std::function<void(Now)> task) override;
   void RunOrPost(std::function<void(Now)> task) override;
@@ -125,8 +135,10 @@ class NodeRunner : public PeerResponses,
   static absl::Status RefusedError(PostResult result);
 
   std::unique_ptr<PublishRunner> publisher_;
-  std::unique_ptr<Node> node_;  // node's loop only, once started
-  bool shutting_down_ = false;  // node's loop only
+  CommitListener* listener_ = nullptr;
+  std::unique_ptr<CommitFeed> shared_feed_;         // null without a listener
+  std::unique_ptr<Node> node_;                      // node's loop only, once started
+  bool shutting_down_ = false;                      // node's loop only
   std::vector<std::function<void()>> at_turn_end_;  // node's loop only
 
   Mutex mutex_;

@@ -3,31 +3,12 @@
 #include <grpcpp/impl/codegen/server_callback_handlers.h>
 
 #include <string_view>
-#include <tuple>
 #include <type_traits>
 
 #include "kvorum/v1/schema_lists.h"
 
 namespace kvorum::rpc {
 namespace {
-
-// The kinds of calls: lane, handler, and whose times are comparable. A method is of the kind whose
-// handler takes its request. What keeps brokers alive and what an operator needs when things go
-// badly does not wait behind clients.
-constexpr std::tuple kCallKinds = {
-    CallKind{Lane::kClient, &ClientRequests::HandleCommand, RequestClass::kWrite},
-    CallKind{Lane::kClient, &ClientRequests::HandleQuery, RequestClass::kRead},
-    CallKind{Lane::kClient, &ClientRequests::HandleAwaitApplied, RequestClass::kPatient},
-    CallKind{Lane::kUrgent, &ClientRequests::HandleBrokerReport, RequestClass::kSession},
-    CallKind{Lane::kUrgent, &ClientRequests::HandleRenewSession, RequestClass::kSession},
-    CallKind{Lane::kClient, &ClientRequests::HandleAcquireLock, RequestClass::kPatient},
-    CallKind{Lane::kUrgent, &ClientRequests::HandleDescribeQuorum, RequestClass::kRead},
-    CallKind{Lane::kUrgent, &ClientRequests::HandleDescribeCluster, RequestClass::kRead},
-    CallKind{Lane::kUrgent, &ClientRequests::HandleQuorumChange, RequestClass::kPatient},
-    CallKind{Lane::kUrgent, &ClientRequests::HandleTriggerSnapshot, RequestClass::kPatient},
-    CallKind{Lane::kClient, &ClientRequests::HandleDigestMetadata, RequestClass::kPatient},
-    CallKind{Lane::kClient, &ClientRequests::HandleListCommits, RequestClass::kPatient},
-};
 
 // A method as gRPC's generated services register it.
 struct ServedMethod {
@@ -48,19 +29,15 @@ ServedMethod ServeAs(UnaryCalls& calls, const UnaryCalls::Method<Kind>& method) 
   });
 }
 
-template <typename Request, size_t kIndex = 0>
+template <typename Request>
 ServedMethod Serve(UnaryCalls& calls, std::string_view name) {
-  static_assert(kIndex < std::tuple_size_v<decltype(kCallKinds)>,
-                "nothing answers this request: name it in server/metadata/commands.h");
-  constexpr auto kKind = std::get<kIndex>(kCallKinds);
-  using Kind = std::remove_const_t<decltype(kKind)>;
+  using Kind = decltype(KindOf<Request>());
   using Taken = typename Kind::Request;
   if constexpr (std::is_same_v<Request, Taken>) {
-    return ServeAs<Kind>(calls, {kKind, name, [](Taken&) {}});
-  } else if constexpr (std::is_constructible_v<Taken, std::in_place_type_t<Request>>) {
-    return ServeAs<Kind>(calls, {kKind, name, [](Taken& any) { any.template emplace<Request>(); }});
+    return ServeAs<Kind>(calls, {KindOf<Request>(), name, [](Taken&) {}});
   } else {
-    return Serve<Request, kIndex + 1>(calls, name);
+    return ServeAs<Kind>(
+        calls, {KindOf<Request>(), name, [](Taken& any) { any.template emplace<Request>(); }});
   }
 }
 

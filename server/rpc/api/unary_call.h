@@ -21,40 +21,11 @@
 #include "server/rpc/transport/security.h"
 #include "server/rpc/transport/status_codec.h"
 #include "server/runtime/clock.h"
+#include "server/runtime/dispatcher.h"
 #include "server/runtime/node_runner.h"
 #include "server/runtime/request_observer.h"
 
 namespace kvorum::rpc {
-
-// A kind of call: the lane its requests wait in, and the method of ClientRequests that answers
-// them.
-template <typename Argument, typename Reply>
-using RequestHandler = void (ClientRequests::*)(Now, Argument, const RequestContext&,
-                                                ClientRequests::Done<Reply>);
-template <typename Argument, typename Answer>
-struct CallKind {
-  using Request = std::remove_cvref_t<Argument>;  // a message, or a variant of several
-  using Reply = Answer;
-
-  Lane lane;
-  RequestHandler<Argument, Reply> handle;
-  RequestClass request_class;
-};
-template <typename Argument, typename Reply>
-CallKind(Lane, RequestHandler<Argument, Reply>, RequestClass) -> CallKind<Argument, Reply>;
-
-// True if the caller wants the answer only when others have applied the write.
-template <typename Request>
-bool WaitsForBrokers(const Request& request) {
-  if constexpr (requires { request.options().wait(); }) {
-    return request.options().wait() > v1::WAIT_COMMITTED;
-  }
-  return false;
-}
-template <typename... Requests>
-bool WaitsForBrokers(const std::variant<Requests...>& request) {
-  return std::visit([](const auto& inner) { return WaitsForBrokers(inner); }, request);
-}
 
 // The glue of every unary method of the client services: the request goes through the door into
 // node's loop, the reply back to the caller. Borrows its references for its life; any thread.
@@ -81,8 +52,8 @@ class UnaryCalls {
                                  const grpc::ByteBuffer* bytes, grpc::ByteBuffer* response) {
     const Kind& kind = method.kind;
     grpc::ServerUnaryReactor* reactor = context->DefaultReactor();
-    const TimePoint begin = ReadSteadyTime();
-    Replier reply{observer_, method.name, reactor, response, kind.request_class, begin};
+    Replier reply{
+        {observer_, method.name, kind.request_class, ReadSteadyTime()}, reactor, response};
     typename Kind::Request request;
     method.choose(request);
     const absl::Status parsed = ParseRequest(bytes, MessageIn(request));
@@ -92,18 +63,10 @@ class UnaryCalls {
       return reactor;
     }
     if (WaitsForBrokers(request)) {
-      reply.request_class = RequestClass::kPatient;
+      reply.meter.request_class = RequestClass::kPatient;
     }
     auto replier = WithSecurity<typename Kind::Reply>(reply, known->caller);
-    runner_.Call(
-        kind.lane, std::move(replier),
-        [this, handle = kind.handle, message = std::move(request), known = *std::move(known),
-         measured_from = IsInSample() ? begin : kNever](Node& node, Now now, auto done) mutable {
-          if (measured_from != kNever) {
-            observer_.OnDequeued(ReadSteadyTime() - measured_from);
-          }
-          (node.requests().*handle)(now, std::move(message), known, std::move(done));
-        });
+    Dispatch(runner_, kind, reply.meter, std::move(request), *std::move(known), std::move(replier));
     return reactor;
   }
 
@@ -115,13 +78,14 @@ class UnaryCalls {
     absl::StatusOr<RequestContext> known = ContextOf(*context);
     if (!known.ok() || !parsed.ok()) {
       grpc::ServerUnaryReactor* refusal = context->DefaultReactor();
-      Replier{observer_, method, refusal, response}(known.ok() ? parsed.status() : known.status());
+      Replier{
+          {observer_, method}, refusal, response}(known.ok() ? parsed.status() : known.status());
       return refusal;
     }
     const controller::HoldId hold = next_hold_.fetch_add(1, std::memory_order_relaxed);
     auto* reactor = new HoldReactor(*this, hold, context->deadline());
     ages_.Begin(hold);
-    runner_.Call(Lane::kUrgent, HoldReplier{{observer_, method, reactor, response}, *reactor},
+    runner_.Call(Lane::kUrgent, HoldReplier{{{observer_, method}, reactor, response}, *reactor},
                  [hold, message = *std::move(parsed), known = *std::move(known)](
                      Node& node, Now now, auto done) {
                    node.requests().HandleHoldSession(now, message, hold, known, std::move(done));
@@ -140,23 +104,13 @@ class UnaryCalls {
       reactor->Begin(known.ok() ? parsed.status() : known.status());
       return reactor;
     }
-    runner_.Call(
-        Lane::kUrgent,
-        [reactor](const absl::StatusOr<BackupSource>& source) { reactor->Begin(source); },
-        [message = *std::move(parsed), known = *std::move(known)](Node& node, Now now, auto done) {
-          node.requests().HandleDownloadBackup(now, message, known, std::move(done));
-        });
+    Dispatch(runner_, KindOf<v1::DownloadBackupRequest>(), {observer_}, *std::move(parsed),
+             *std::move(known),
+             [reactor](const absl::StatusOr<BackupSource>& source) { reactor->Begin(source); });
     return reactor;
   }
 
  private:
-  // One of 16, and the first of each thread.
-  static bool IsInSample() {
-    constexpr uint32_t kOneOf = 16;
-    thread_local uint32_t calls = 0;
-    return calls++ % kOneOf == 0;
-  }
-
   // What gRPC knows of a request beside its message.
   absl::StatusOr<RequestContext> ContextOf(const grpc::CallbackServerContext& context) const {
     KVORUM_ASSIGN_OR_RETURN(CallerPtr caller, security_->FindCaller(context));
@@ -210,12 +164,9 @@ class UnaryCalls {
 
   // Sends the caller what became of the request.
   struct Replier {
-    RequestObserver& observer;
-    std::string_view method;
+    RequestMeter meter;
     grpc::ServerUnaryReactor* reactor;
     grpc::ByteBuffer* response;
-    RequestClass request_class = RequestClass::kPatient;
-    TimePoint begin{};  // none: nobody wants to know how long it was open
 
     template <typename Reply>
     void operator()(const absl::StatusOr<Reply>& reply) const {
@@ -225,10 +176,7 @@ class UnaryCalls {
       (*this)(reply.status());
     }
     void operator()(const absl::Status& status) const {
-      observer.OnAnswered({.method = method,
-                           .code = status.code(),
-                           .request_class = request_class,
-                           .took = begin == TimePoint() ? Duration() : ReadSteadyTime() - begin});
+      meter.Count(status);
       reactor->Finish(ToGrpcStatus(status));
     }
   };
