@@ -13,8 +13,8 @@ fail() {
     exit 1
 }
 
-# kvorum-0 is node 1. Kubernetes writes the whole name of a pod, with namespace and domain, into its
-# /etc/hosts.
+# kvorum-0 is node KVORUM_BASE_ID, by default 1. Use 9001 with Kafka, whose brokers cannot share an id
+# with a controller. Kubernetes writes the full name of a pod into its /etc/hosts.
 name_after_pod() {
     name=$(hostname --fqdn)
     pod=${name%%.*}
@@ -26,7 +26,14 @@ name_after_pod() {
         *.*) ;;
         *) fail "others cannot find $pod: its StatefulSet needs a headless service as serviceName" ;;
     esac
-    : "${KVORUM_NODE_ID:=$((ordinal + 1))}"
+    case "${KVORUM_BASE_ID:=1}" in
+        *[!0-9]* | 0?*) fail "KVORUM_BASE_ID must be a whole number, not $KVORUM_BASE_ID" ;;
+    esac
+    : "${KVORUM_NODE_ID:=$((ordinal + KVORUM_BASE_ID))}"
+    unset KVORUM_BASE_ID
+    case "${KVORUM_KAFKA_LISTENER:-}" in
+        *:*) export KVORUM_KAFKA_ADVERTISED="${KVORUM_KAFKA_ADVERTISED:-$name:${KVORUM_KAFKA_LISTENER##*:}}" ;;
+    esac
     : "${KVORUM_CLIENT_ADVERTISED:=$name:7400}"
     : "${KVORUM_CONTROLLER_ADVERTISED:=$name:7401}"
     export KVORUM_NODE_ID KVORUM_CLIENT_ADVERTISED KVORUM_CONTROLLER_ADVERTISED

@@ -3,6 +3,7 @@
 #   deploy/install-deps.sh            to build and run
 #   deploy/install-deps.sh --test     also what the tests and benchmarks use
 #   deploy/install-deps.sh --java     only what builds and runs the Java client
+#   deploy/install-deps.sh --kafka    only what fetches and runs Apache Kafka
 #   deploy/install-deps.sh --runtime  only what the built binaries link (for images)
 # Does nothing when everything is there already.
 set -euo pipefail
@@ -16,6 +17,7 @@ build=(
     libgrpc++-dev protobuf-compiler-grpc libprotobuf-dev protobuf-compiler
     libabsl-dev librocksdb-dev libspdlog-dev libfmt-dev libcli11-dev prometheus-cpp-dev libxxhash-dev
     libjemalloc-dev libtomlplusplus-dev libssl-dev libcpp-httplib-dev nlohmann-json3-dev
+    libasio-dev
 )
 # libgrpc-java does not depend on the libraries that it needs.
 java=(
@@ -40,9 +42,10 @@ case "${1:-}" in
     "") wanted=("${build[@]}" libgtest-dev libgmock-dev libbenchmark-dev) ;;
     --test) wanted=("${build[@]}" "${testing[@]}") ;;
     --java) wanted=("${java[@]}") ;;
+    --kafka) wanted=(default-jre-headless maven) ;;
     --runtime) wanted=("${runtime[@]}") ;;
     *)
-        echo "usage: $0 [--test | --java | --runtime]" >&2
+        echo "usage: $0 [--test | --java | --kafka | --runtime]" >&2
         exit 2
         ;;
 esac

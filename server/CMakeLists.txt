@@ -1,6 +1,6 @@
 # In dependency order: a folder includes only folders before it.
 foreach(folder base config raft metadata controller publish backup identity security node runtime net
-               offline observability rpc admin faults bootstrap daemon cmd)
+               offline observability rpc kafka admin faults bootstrap daemon cmd)
   add_subdirectory(${folder})
 endforeach()
 # No daemon with known bugs, not even by accident.

@@ -32,9 +32,9 @@ std::string OpenDoorWarning(const ServerConfig& config) {
     return "";
   }
   std::string open;
-  for (const HostPort& listener : {config.client_listener, config.controller_listener}) {
-    if (!IsLoopback(listener)) {
-      open += (open.empty() ? "" : " or ") + listener.ToString();
+  for (const auto& [name, address] : ListenersIn(config)) {
+    if (name != "http-listener" && !IsLoopback(*address)) {
+      open += (open.empty() ? "" : " or ") + address->ToString();
     }
   }
   if (open.empty()) {

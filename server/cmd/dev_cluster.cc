@@ -28,7 +28,8 @@ std::string NodeDirectory(const std::string& data_dir, int32_t node_id) {
 std::vector<HostPort*> AddressesOf(ServerConfig& config) {
   std::vector<HostPort*> addresses = {&config.client_listener, &config.controller_listener};
   for (std::optional<HostPort>* address :
-       {&config.http_listener, &config.client_advertised, &config.controller_advertised}) {
+       {&config.http_listener, &config.client_advertised, &config.controller_advertised,
+        &config.kafka_listener, &config.kafka_advertised}) {
     if (address->has_value()) {
       addresses.push_back(&**address);
     }

@@ -42,13 +42,10 @@ HostPort Reachable(const std::optional<HostPort>& advertised, const HostPort& li
 }  // namespace
 
 ServerConfig WithFreePorts(ServerConfig config) {
-  for (HostPort* listener : {&config.client_listener, &config.controller_listener}) {
-    if (listener->port == 0) {
-      listener->port = FreePort();
+  for (const auto& [name, address] : ListenersIn(config)) {
+    if (address->port == 0) {
+      address->port = FreePort();
     }
-  }
-  if (config.http_listener.has_value() && config.http_listener->port == 0) {
-    config.http_listener->port = FreePort();
   }
   return config;
 }
@@ -59,6 +56,13 @@ HostPort ClientEndpoint(const ServerConfig& config) {
 
 HostPort ControllerEndpoint(const ServerConfig& config) {
   return Reachable(config.controller_advertised, config.controller_listener);
+}
+
+std::optional<HostPort> KafkaEndpoint(const ServerConfig& config) {
+  if (!config.kafka_listener.has_value()) {
+    return std::nullopt;
+  }
+  return Reachable(config.kafka_advertised, *config.kafka_listener);
 }
 
 std::vector<std::string> NamesOf(const ServerConfig& config) {

@@ -1,6 +1,9 @@
 #pragma once
 
+#include <optional>
 #include <string>
+#include <string_view>
+#include <type_traits>
 #include <vector>
 
 #include "server/config/host_port.h"
@@ -8,12 +11,36 @@
 
 namespace kvorum {
 
+template <typename Address>
+struct NamedListener {
+  std::string_view name;  // of its setting
+  Address* address;       // points into the configuration
+};
+
+// Returns every listener that `config` turns on.
+template <typename Config>
+auto ListenersIn(Config& config) {
+  using Address = std::remove_reference_t<decltype((config.client_listener))>;
+  std::vector<NamedListener<Address>> listeners;
+  if (config.http_listener.has_value()) {
+    listeners.push_back({"http-listener", &*config.http_listener});
+  }
+  listeners.push_back({"client-listener", &config.client_listener});
+  listeners.push_back({"controller-listener", &config.controller_listener});
+  if (config.kafka_listener.has_value()) {
+    listeners.push_back({"kafka-listener", &*config.kafka_listener});
+  }
+  return listeners;
+}
+
 // Returns `config` with a free port for each listener whose port is 0.
 ServerConfig WithFreePorts(ServerConfig config);
 
 // Return the addresses that this node advertises to clients and to other controllers.
 HostPort ClientEndpoint(const ServerConfig& config);
 HostPort ControllerEndpoint(const ServerConfig& config);
+// Returns the address advertised to Kafka brokers, or nullopt without a Kafka listener.
+std::optional<HostPort> KafkaEndpoint(const ServerConfig& config);
 
 // Returns the host names under which this node can be reached.
 std::vector<std::string> NamesOf(const ServerConfig& config);

@@ -7,6 +7,7 @@
 #include "server/base/errors.h"
 #include "server/base/status_macros.h"
 #include "server/base/wildcard.h"
+#include "server/config/listeners.h"
 
 namespace kvorum {
 namespace {
@@ -20,23 +21,29 @@ absl::Status CheckPorts(const ServerConfig& config) {
     return a.port != 0 && a.port == b.port &&
            (a.host == b.host || a.is_wildcard() || b.is_wildcard());
   };
-  if (clash(config.client_listener, config.controller_listener)) {
-    return InvalidRequest(
-        fmt::format("client-listener {} and controller-listener {} are the same address",
-                    config.client_listener.ToString(), config.controller_listener.ToString()));
+  const auto listeners = ListenersIn(config);
+  for (auto first = listeners.begin(); first != listeners.end(); ++first) {
+    for (auto second = std::next(first); second != listeners.end(); ++second) {
+      if (clash(*first->address, *second->address)) {
+        return InvalidRequest(fmt::format("{} {} and {} {} are the same address", first->name,
+                                          first->address->ToString(), second->name,
+                                          second->address->ToString()));
+      }
+    }
   }
-  if (!config.http_listener.has_value()) {
-    return absl::OkStatus();
+  return absl::OkStatus();
+}
+
+absl::Status CheckKafka(const ServerConfig& config) {
+  if (!config.kafka_listener.has_value()) {
+    return config.kafka_advertised.has_value()
+               ? InvalidRequest("kafka-advertised needs kafka-listener")
+               : absl::OkStatus();
   }
-  if (clash(*config.http_listener, config.client_listener)) {
+  if (config.security.has_tls() || config.security.authorization != AuthorizationMode::kOff) {
     return InvalidRequest(
-        fmt::format("http-listener {} and client-listener {} are the same address",
-                    config.http_listener->ToString(), config.client_listener.ToString()));
-  }
-  if (clash(*config.http_listener, config.controller_listener)) {
-    return InvalidRequest(
-        fmt::format("http-listener {} and controller-listener {} are the same address",
-                    config.http_listener->ToString(), config.controller_listener.ToString()));
+        "kafka-listener cannot be combined with tls-directory or authorization yet: it has no "
+        "authentication, so anyone who reached it could read and change all metadata");
   }
   return absl::OkStatus();
 }
@@ -125,6 +132,8 @@ absl::Status ValidateRelations(const ServerConfig& config) {
   }
   KVORUM_RETURN_IF_ERROR(CheckAdvertised("client-advertised", config.client_advertised));
   KVORUM_RETURN_IF_ERROR(CheckAdvertised("controller-advertised", config.controller_advertised));
+  KVORUM_RETURN_IF_ERROR(CheckAdvertised("kafka-advertised", config.kafka_advertised));
+  KVORUM_RETURN_IF_ERROR(CheckKafka(config));
   // A follower must be able to miss one whole long poll without calling an election.
   if (config.quorum_fetch_timeout <= 2 * config.quorum_fetch_max_wait) {
     return InvalidRequest(fmt::format(

@@ -31,6 +31,14 @@ struct ServerConfig {
   std::optional<bool> http_page;  // absent: unless callers need rights, which it does not ask for
   bool metrics_old_names = true;
 
+  std::optional<HostPort> kafka_listener;    // absent: none
+  std::optional<HostPort> kafka_advertised;  // absent: the listener or host name
+  int64_t kafka_max_connections = 10'000;
+  int64_t kafka_default_partitions = 1;
+  int64_t kafka_default_replication_factor = 0;  // 0: three, or fewer if there are fewer brokers
+  bool kafka_remote_storage = false;
+  bool topic_deletion = true;
+
   SecuritySettings security;
 
   Duration quorum_election_timeout = std::chrono::milliseconds(500);

@@ -290,6 +290,29 @@ constexpr auto kSettings = std::to_array<Setting>({
      GetHttpPage, SetHttpPage},
     SwitchSetting<&C::metrics_old_names>(
         "metrics-old-names", "/metrics has the names that earlier releases gave its values, too"),
+    OptionalAddressSetting<&C::kafka_listener>(
+        "kafka-listener", "host:port on which to serve Apache Kafka brokers; off: none"),
+    OptionalAddressSetting<&C::kafka_advertised>(
+        "kafka-advertised",
+        "host:port at which Kafka brokers reach this controller; off: derived from kafka-listener"),
+    NumberSetting<&C::kafka_max_connections>(
+        "kafka-max-connections",
+        "Maximum connections to the Kafka listener; a broker needs up to ten", 1, 1'000'000),
+    NumberSetting<&C::kafka_default_partitions>(
+        "kafka-default-partitions",
+        "Partitions of a topic whose Kafka client asks for the default (num.partitions)", 1,
+        10'000),
+    NumberSetting<&C::kafka_default_replication_factor>(
+        "kafka-default-replication-factor",
+        "Replicas of a topic whose Kafka client asks for the default; 0: three, or the number of "
+        "brokers if that is lower",
+        0, 64),
+    SwitchSetting<&C::kafka_remote_storage>("kafka-remote-storage",
+                                            "Allow remote.storage.enable on topics; set it only if "
+                                            "every Kafka broker has tiered storage"),
+    SwitchSetting<&C::topic_deletion>(
+        "topic-deletion",
+        "Allow clients to delete topics, on every listener (delete.topic.enable)"),
     MillisSetting<&C::quorum_election_timeout>("quorum-election-timeout-ms",
                                                "Time to win an election; every draw is T to 2T", 10,
                                                600'000),

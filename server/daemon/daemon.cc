@@ -28,7 +28,6 @@ namespace {
 
 // On top of what the node itself may take: its loops, its subscribers' last messages.
 constexpr Duration kShutdownSlack = std::chrono::milliseconds(2000);
-constexpr Duration kCallGrace = std::chrono::milliseconds(200);
 constexpr Duration kInspectTimeout = std::chrono::seconds(1);
 
 NodeConfig MakeNodeConfig(const ServerConfig& config, const MetaProperties& properties,
@@ -39,6 +38,11 @@ NodeConfig MakeNodeConfig(const ServerConfig& config, const MetaProperties& prop
   }
   NodeConfig node;
   node.client_endpoint = client_endpoint;
+  if (const std::optional<HostPort> kafka = KafkaEndpoint(config)) {
+    node.kafka_endpoint = {kafka->host, kafka->port};
+  }
+  node.controller.policy = {.allows_topic_deletion = config.topic_deletion,
+                            .has_remote_storage = config.kafka_remote_storage};
   node.raft.cluster_id = properties.cluster_id;
   node.raft.generation = properties.generation;
   node.raft.self = {properties.node_id, properties.directory_id};
@@ -115,6 +119,15 @@ publish::PublisherConfig MakePublisherConfig(const ServerConfig& config,
   return publisher;
 }
 
+kafka::FrontConfig MakeKafkaConfig(const ServerConfig& config, const MetaProperties& properties) {
+  return {
+      .cluster_id = properties.cluster_id,
+      .generation = properties.generation,
+      .node_id = properties.node_id,
+      .default_partitions = static_cast<int32_t>(config.kafka_default_partitions),
+      .default_replication_factor = static_cast<int32_t>(config.kafka_default_replication_factor)};
+}
+
 }  // namespace
 
 absl::StatusOr<MetaProperties> ReadIdentity(const ServerConfig& config) {
@@ -146,9 +159,11 @@ absl::StatusOr<MetaProperties> ReadIdentity(const ServerConfig& config) {
 }
 
 std::string ListenersText(const ServerConfig& config, NodeId node_id) {
-  return fmt::format("node={} clients={} controllers={} http={}", node_id,
+  const std::optional<HostPort> kafka = KafkaEndpoint(config);
+  return fmt::format("node={} clients={} controllers={} http={}{}", node_id,
                      ClientEndpoint(config).ToString(), config.controller_listener.ToString(),
-                     config.http_listener.has_value() ? config.http_listener->ToString() : "off");
+                     config.http_listener.has_value() ? config.http_listener->ToString() : "off",
+                     kafka.has_value() ? " kafka=" + kafka->ToString() : "");
 }
 
 void Daemon::Observers::OnRaftTrace(const raft::RaftTrace& trace) { log_.OnRaftTrace(trace); }
@@ -281,13 +296,19 @@ void Daemon::StartNode() {
           node.raft.start);
   publish::PublisherConfig publisher = MakePublisherConfig(config_, properties_);
   publisher.access = access;
+  if (config_.kafka_listener.has_value()) {
+    kafka_ = std::make_unique<kafka::KafkaListener>(
+        MakeKafkaConfig(config_, properties_), static_cast<size_t>(config_.kafka_max_connections),
+        runner_, metrics_);
+  }
   runner_.Start({.node = std::move(node),
                  .publisher = std::move(publisher),
                  .storage = *storage_,
                  .transport = peers_,
                  .observer = observers_,
                  .recovered = recovered_,
-                 .seed = seed});
+                 .seed = seed,
+                 .listener = kafka_ == nullptr ? nullptr : &kafka_->feed()});
 }
 
 bool Daemon::IsVoter(const ReplicaKey& replica) {
@@ -313,6 +334,9 @@ absl::Status Daemon::Listen() {
       [this] { return Diagnose(config_, cluster_member_.Describe(), Scrape().body); },
       [this](OverviewMaker::Done done) { overview_.AskOwn(std::move(done)); });
   KVORUM_RETURN_IF_ERROR(server_->Start(ListenersOf(config_)));
+  if (kafka_ != nullptr) {
+    KVORUM_RETURN_IF_ERROR(kafka_->Listen(config_.kafka_listener->ToString()));
+  }
   return config_.http_listener.has_value() ? ListenForHttp() : absl::OkStatus();
 }
 
@@ -373,6 +397,9 @@ bool Daemon::Shutdown() {
   }
   overview_.Stop();
   http_.reset();
+  if (kafka_ != nullptr) {
+    kafka_->Stop();
+  }
   server_.reset();
   peers_.Stop();
   runner_.Stop();

@@ -9,6 +9,7 @@
 #include "server/bootstrap/birth_register.h"
 #include "server/bootstrap/bootstrap.h"
 #include "server/config/server_config.h"
+#include "server/kafka/net/kafka_listener.h"
 #include "server/node/ports.h"
 #include "server/observability/http_endpoint.h"
 #include "server/observability/metrics.h"
@@ -108,7 +109,8 @@ class Daemon {
   NodeRunner runner_;
   rpc::PeerClient peers_;
   RecoveredState recovered_;
-  std::unique_ptr<Storage> storage_;  // its completions go to runner_
+  std::unique_ptr<Storage> storage_;             // its completions go to runner_
+  std::unique_ptr<kafka::KafkaListener> kafka_;  // null without kafka-listener
   ClusterOverview overview_;
   std::unique_ptr<rpc::GrpcServer> server_;
   std::unique_ptr<HttpEndpoint> http_;

@@ -18,6 +18,7 @@ DETERMINISTIC = [
 NO_GRPC = [r"<grpc", r"\bgrpc::"]
 NO_ROCKSDB = [r"<rocksdb/", r"\brocksdb::"]
 NO_PROTOBUF = [r"<google/protobuf", r"(?<!kvorum/v1/error)\.pb\.h"]
+NO_ASIO = [r"<asio"]
 NO_SPDLOG = [r"<spdlog/"]
 EVERYWHERE = [r"absl::Mutex", r"<ranges>", r"<format>", r"<source_location>", r"\bco_await\b",
               r"using namespace", r"sleep_for", r"\busleep\("]
@@ -32,11 +33,13 @@ ARROWS = {
     TEXT: ([], NO_IO_LIBRARIES),
     # Only the template Reading of the other folder, which is not installed.
     TLS: ([f"{TEXT}/spelling.h"], NO_IO_LIBRARIES + NO_PROTOBUF),
+    "client/common/scram": (["kvorum/v1"], NO_IO_LIBRARIES),
     "client/flags": ([TEXT, "client/shown_text.h"], NO_IO_LIBRARIES),
     # Headers without a .cc: the client library is installed without that folder.
     "client/cpp": ([TLS, "kvorum/v1", "google/rpc", f"{TEXT}/message_text.h", f"{TEXT}/utf8.h"],
                    NO_ROCKSDB + NO_SPDLOG + [r"<CLI/"]),
-    "client/cli": (["client/cpp", "client/flags", TEXT, TLS, "kvorum/v1", "kvorum/dev/v1", "google/rpc"],
+    "client/cli": (["client/cpp", "client/flags", "client/common/scram", TEXT, TLS, "kvorum/v1", "kvorum/dev/v1",
+                    "google/rpc"],
                    NO_ROCKSDB + NO_SPDLOG),
     "client/examples": (["client/cpp", "kvorum/v1", "google/rpc"], NO_ROCKSDB + NO_SPDLOG),
     "server/base": (["kvorum/v1/error.pb.h"], NO_GRPC + NO_ROCKSDB + NO_PROTOBUF),
@@ -68,6 +71,13 @@ ARROWS = {
                     "server/config/security_settings.h", "server/metadata/acls/caller.h", "server/backup",
                     "server/security", "server/net", "storage/types", "kvorum/v1", "google/rpc", "grpc/health/v1",
                     "grpc/reflection/v1alpha", TEXT, TLS], NO_ROCKSDB + NO_SPDLOG),
+    "server/kafka/wire": (["server/base", f"{TEXT}/utf8.h"], PURE + NO_PROTOBUF + NO_ASIO),
+    "server/kafka/view": (["server/base", "server/kafka/wire", "server/metadata", "server/publish", "kvorum/v1"],
+                          PURE + NO_ASIO),
+    "server/kafka/front": (["server/base", "server/kafka/wire", "server/kafka/view", "server/metadata", "kvorum/v1",
+                            "server/controller", "server/publish", "client/common/scram", TEXT], PURE + NO_ASIO),
+    "server/kafka/net": (["server/base", "server/kafka/wire", "server/kafka/front", "server/runtime", "server/net"],
+                         NO_IO_LIBRARIES),
     "server/admin": (["server/base", "server/config", "server/runtime", "server/node", "server/net", "server/rpc",
                       "server/metadata", "server/observability", "storage/datadir", "kvorum/v1", TEXT],
                      NO_ROCKSDB + NO_SPDLOG),

@@ -1,0 +1,9 @@
+file(GLOB format_sources CONFIGURE_DEPENDS wire/*.cc view/*.cc)
+kvorum_library(kvorum_kafka_view SOURCES ${format_sources} DEPS kvorum_metadata)
+file(GLOB front_sources CONFIGURE_DEPENDS front/*.cc)
+kvorum_library(kvorum_kafka_front SOURCES ${front_sources} DEPS kvorum_kafka_view kvorum_scram absl::btree)
+
+find_path(ASIO_INCLUDE_DIR asio.hpp REQUIRED)
+file(GLOB net_sources CONFIGURE_DEPENDS net/*.cc)
+kvorum_library(kvorum_kafka SOURCES ${net_sources} DEPS kvorum_kafka_front kvorum_runtime kvorum_net)
+target_include_directories(kvorum_kafka SYSTEM PRIVATE ${ASIO_INCLUDE_DIR})

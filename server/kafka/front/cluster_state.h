@@ -1,0 +1,71 @@
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <variant>
+#include <vector>
+
+#include "server/kafka/front/ports.h"
+#include "server/publish/committed_state.h"
+#include "server/publish/committed_update.h"
+
+namespace kvorum::kafka {
+
+// The settings of the Kafka listener.
+struct FrontConfig {
+  std::string cluster_id;
+  uint64_t generation = 0;
+  NodeId node_id;
+  int32_t default_partitions = 1;
+  int32_t default_replication_factor = 0;  // 0: Kvorum's own rule
+};
+
+// The parts of a committed image that Front keeps. It leaves out those that change often, because
+// the node changes a part in place only while nothing else holds it.
+struct ImageSummary {
+  ImageSummary() : ImageSummary(*MetadataImage::Empty()) {}
+  explicit ImageSummary(const MetadataImage& image)
+      : end(image.provenance().position()),
+        features(std::get<SharedImage<FeaturesImage>>(image.images())),
+        brokers(std::get<SharedImage<BrokersImage>>(image.images())),
+        configs(std::get<SharedImage<ConfigsImage>>(image.images())),
+        kafka(image.kafka()) {}
+
+  OffsetAndEpoch end;
+  SharedImage<FeaturesImage> features;
+  SharedImage<BrokersImage> brokers;
+  SharedImage<ConfigsImage> configs;
+  KafkaImage kafka;
+};
+
+// What the node's commit feed reports, in its order.
+using Fact = std::variant<publish::CommittedUpdate, ImageSummary, publish::LeaderView>;
+
+// This node's view of the cluster, as far as the Kafka loop has received it.
+struct ClusterState {
+  FrontConfig config;
+  ImageSummary image;
+  publish::LeaderView leader;
+
+  bool is_leader() const { return leader.leader_id == config.node_id; }
+  // Returns true once this leader has committed a record of its epoch. Only then is its committed
+  // end known to be at least that of every earlier leader.
+  bool is_active() const { return is_leader() && image.end.epoch == leader.epoch; }
+  // Returns true if Kafka is enabled, and the cluster was not restored or recovered since.
+  bool is_open() const {
+    return image.kafka.is_enabled() && image.kafka.cluster->generation() == config.generation;
+  }
+  // REQUIRES: !is_open().
+  std::string_view why_closed() const {
+    if (image.kafka.is_enabled()) {
+      return kKafkaClosedMessage;
+    }
+    return is_active() ? "Kafka is not enabled on this cluster; run `kvorumctl kafka enable`"
+                       : "Kafka is not enabled, or this controller has not caught up yet";
+  }
+};
+
+}  // namespace kvorum::kafka

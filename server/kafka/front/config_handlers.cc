@@ -1,0 +1,168 @@
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <map>
+#include <set>
+#include <utility>
+
+#include "server/kafka/front/handlers.h"
+#include "server/kafka/front/item_batch.h"
+#include "server/kafka/view/names.h"
+#include "server/metadata/configs/configs_commands.h"
+
+namespace kvorum::kafka {
+namespace {
+
+// Returns the reason why the configs of this type cannot be read or changed here, if there is one.
+Error CheckResourceType(int8_t type) {
+  if (type == kBrokerLoggerResource) {
+    return {ErrorReason::INVALID_REQUEST,
+            "Kvorum controllers have no Java loggers; use their setting log-level"};
+  }
+  if (FromKafka(kResourceTypes, type) == v1::CONFIG_RESOURCE_TYPE_UNSPECIFIED) {
+    return {ErrorReason::UNSUPPORTED_VERSION,
+            fmt::format("resource type {} is unknown", int{type})};
+  }
+  return {};
+}
+
+template <typename Config>
+void FillOperation(const Config& config, v1::AlterConfigsRequest::Operation& operation) {
+  v1::ConfigOperation kind = v1::CONFIG_OPERATION_SET;
+  if constexpr (requires { config.operation; }) {
+    kind = FromKafka(kConfigOperations, config.operation);
+  }
+  if (kind == v1::CONFIG_OPERATION_SET && !config.value.has_value()) {
+    kind = v1::CONFIG_OPERATION_DELETE;
+  }
+  operation.set_name(config.name);
+  operation.set_operation(kind);
+  if (kind != v1::CONFIG_OPERATION_DELETE) {
+    operation.set_value(config.value.value_or(""));
+  }
+}
+
+// Handles both requests that change configs.
+template <typename Request>
+void AlterResources(const ExchangePtr<Request>& call, bool replace) {
+  // A replacement may delete many configs, so each resource weighs at least this much.
+  constexpr size_t kMinWeight = 50;
+  ItemBatch batch(call, AdminCommand<v1::AlterConfigsRequest>(*call, call->request.validate_only),
+                  kMaxConfigOperationsPerRequest);
+  std::map<std::pair<int8_t, std::string_view>, int> times;
+  for (const auto& resource : call->request.resources) {
+    ++times[{resource.type, resource.name}];
+  }
+  call->response.resources.reserve(times.size());
+  for (const auto& resource : call->request.resources) {
+    const int count = std::exchange(times[{resource.type, resource.name}], 0);
+    if (count == 0) {
+      continue;
+    }
+    ResourceError& out = call->response.resources.emplace_back(
+        ResourceError{.type = resource.type, .name = resource.name});
+    const Error error = count > 1 ? Error(ErrorReason::INVALID_REQUEST,
+                                          "the request names this resource more than once")
+                                  : CheckResourceType(resource.type);
+    if (!error.ok()) {
+      error.CopyTo(out);
+      continue;
+    }
+    auto& item = *batch.AddFor(out, std::max(resource.configs.size(), kMinWeight)).add_resources();
+    item.mutable_resource()->set_type(FromKafka(kResourceTypes, resource.type));
+    item.mutable_resource()->set_name(resource.name);
+    item.set_replace(replace);
+    // Of several changes to one config, the last counts.
+    std::map<std::string_view, v1::AlterConfigsRequest::Operation> operations;
+    for (const auto& config : resource.configs) {
+      FillOperation(config, operations[config.name] = {});
+    }
+    for (auto& [name, operation] : operations) {
+      *item.add_operations() = std::move(operation);
+    }
+  }
+  RunAndFinish(batch, call);
+}
+
+DescribeConfigsResponse::Config ToKafkaConfig(const v1::ConfigEntry& entry) {
+  DescribeConfigsResponse::Config config{.name = entry.name(),
+                                         .value = entry.value(),
+                                         .source = ToKafka(kConfigSources, entry.source()),
+                                         .type = ToKafka(kConfigTypes, entry.type())};
+  for (const v1::ConfigSynonym& synonym : entry.synonyms()) {
+    config.synonyms.push_back(
+        {synonym.name(), synonym.value(), ToKafka(kConfigSources, synonym.source())});
+  }
+  if (!entry.documentation().empty()) {
+    config.documentation = entry.documentation();
+  }
+  return config;
+}
+
+// A KRaft controller describes two broker resources: the cluster-wide defaults that are set, and
+// its own configuration. Here the latter is the cluster-wide value of every broker config.
+Error DescribeResource(Exchange<DescribeConfigsRequest>& call, const MetadataImage& image,
+                       const DescribeConfigsRequest::Resource& resource,
+                       DescribeConfigsResponse::Resource& out) {
+  if (Error error = CheckResourceType(resource.type); !error.ok()) {
+    return {ErrorReason::INVALID_REQUEST, *error.message};
+  }
+  const bool is_broker = resource.type == kBrokerResource;
+  if (is_broker && !resource.name.empty() &&
+      resource.name != fmt::format("{}", call.state.config.node_id)) {
+    return {ErrorReason::INVALID_REQUEST,
+            "a controller describes only itself; use --bootstrap-server for a broker"};
+  }
+  v1::DescribeConfigsRequest query;
+  query.set_include_synonyms(call.request.include_synonyms);
+  query.set_include_documentation(call.request.include_documentation);
+  v1::ConfigResource& named = *query.add_resources()->mutable_resource();
+  named.set_type(FromKafka(kResourceTypes, resource.type));
+  named.set_name(is_broker ? "" : resource.name);
+  const absl::StatusOr<v1::DescribeConfigsResponse> answer = Query({.image = image}, query);
+  if (!answer.ok()) {
+    return call.ErrorOf(answer.status());
+  }
+  std::set<std::string_view> keys;
+  if (resource.keys.has_value()) {
+    keys.insert(resource.keys->begin(), resource.keys->end());
+  }
+  for (const v1::ConfigEntry& entry : answer->results(0).configs()) {
+    const bool is_listed =
+        !is_broker || !resource.name.empty() || entry.source() == v1::CONFIG_SOURCE_CLUSTER_DEFAULT;
+    if (is_listed && (keys.empty() || keys.contains(entry.name()))) {
+      out.configs.push_back(ToKafkaConfig(entry));
+    }
+  }
+  return call.ErrorOf(answer->results(0).status());
+}
+
+}  // namespace
+
+void Handle(const ExchangePtr<AlterConfigsRequest>& call) {
+  AlterResources(call, /*replace=*/true);
+}
+
+void Handle(const ExchangePtr<IncrementalAlterConfigsRequest>& call) {
+  AlterResources(call, /*replace=*/false);
+}
+
+void Handle(const ExchangePtr<DescribeConfigsRequest>& call) {
+  // A resource yields kilobytes, and this loop also carries the heartbeats.
+  static constexpr size_t kMaxResources = 10'000;
+  call->backend.ReadImage(call->api, [call](const absl::StatusOr<ImagePtr>& image) {
+    const Error refusal =
+        call->request.resources.size() > kMaxResources
+            ? Error(ErrorReason::POLICY_VIOLATION,
+                    fmt::format("describe at most {} resources at a time", kMaxResources))
+            : call->ErrorOf(image.status());
+    for (const DescribeConfigsRequest::Resource& resource : call->request.resources) {
+      auto& out = call->response.resources.emplace_back(
+          DescribeConfigsResponse::Resource{.type = resource.type, .name = resource.name});
+      (refusal.ok() ? DescribeResource(*call, **image, resource, out) : refusal).CopyTo(out);
+    }
+    call->Finish();
+  });
+}
+
+}  // namespace kvorum::kafka

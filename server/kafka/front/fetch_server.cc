@@ -1,0 +1,335 @@
+#include "server/kafka/front/fetch_server.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "server/base/errors.h"
+#include "server/kafka/view/log_view.h"
+#include "server/metadata/kafka/kafka_features.h"
+#include "server/metadata/request_checks.h"
+
+namespace kvorum::kafka {
+namespace {
+
+constexpr Uuid kMetadataTopicId{{0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 1}};
+constexpr int32_t kMaxFetchWaitMs = 5'000;
+constexpr int32_t kMaxFetchBytes = 8 << 20;
+// Bounds the time for which translating older batches occupies the loop.
+constexpr size_t kMaxLookupBytes = size_t{1} << 20;
+// Brokers retry a redirect at once, so one that names no leader is held for this long.
+constexpr Duration kLeaderWait = std::chrono::milliseconds(50);
+
+int16_t KafkaCode(ErrorReason reason) { return GetErrorInfo(reason).kafka_code; }
+
+size_t ResponseLimit(int32_t max_bytes) {
+  return static_cast<size_t>(std::clamp(max_bytes, 1, kMaxFetchBytes));
+}
+
+// Returns the only partition of a request if it is partition 0, else null.
+template <typename Request>
+const typename Request::Partition* OnlyPartition(const Request& request) {
+  const bool is_one = request.topics.size() == 1 && request.topics[0].partitions.size() == 1;
+  return is_one && request.topics[0].partitions[0].index == 0 ? &request.topics[0].partitions[0]
+                                                              : nullptr;
+}
+
+std::string ForeignPosition(int32_t broker, OffsetAndEpoch position) {
+  return fmt::format(
+      "broker {} fetches from offset {} of epoch {}, which is not in this cluster's log; stop it "
+      "and "
+      "check that its {}-0 directory belongs to this cluster",
+      broker, position.offset, position.epoch, kKafkaMetadataTopic);
+}
+
+}  // namespace
+
+void FetchServer::OnConnected(ConnectionId connection) { snapshots_.OnConnected(connection); }
+
+void FetchServer::OnCommit(const publish::CommittedUpdate& update) {
+  if (state_.is_leader() && state_.is_open()) {
+    tail_.Append(update);
+  } else {
+    tail_.Clear();
+  }
+}
+
+std::optional<FetchServer::Refusal> FetchServer::CheckCluster(
+    const std::optional<std::string>& cluster_id, int32_t replica_id) const {
+  if (cluster_id.has_value() && *cluster_id != state_.config.cluster_id) {
+    return Refusal{
+        KafkaCode(ErrorReason::INCONSISTENT_CLUSTER_ID),
+        fmt::format("broker {} has cluster id {}, but this cluster's id is {}; format it as "
+                    "`kvorumctl kafka broker-config` shows",
+                    replica_id, ShownText(*cluster_id), state_.config.cluster_id)};
+  }
+  // A standby that is still catching up cannot know that Kafka is disabled.
+  if (!state_.is_open() && (state_.is_active() || state_.image.kafka.is_enabled())) {
+    return Refusal{.reason = std::string(state_.why_closed())};
+  }
+  if (NodeId(replica_id) == state_.config.node_id ||
+      NodeId(replica_id) == state_.leader.leader_id ||
+      state_.image.kafka.FindVoter(replica_id) != nullptr) {
+    return Refusal{.reason =
+                       fmt::format("broker {} has the id of a controller; give it another node.id",
+                                   replica_id)};
+  }
+  return std::nullopt;
+}
+
+LeaderAndEpoch FetchServer::CurrentLeader() const {
+  return {state_.leader.leader_id->value(), state_.leader.epoch.value()};
+}
+
+std::optional<FetchServer::Redirect> FetchServer::FindRedirect(const Peer& peer,
+                                                               Epoch epoch) const {
+  const publish::LeaderView& leader = state_.leader;
+  const Redirect nowhere{KafkaCode(ErrorReason::NOT_LEADER_OR_FOLLOWER), {-1, epoch.value()}};
+  if (epoch > leader.epoch) {
+    return Redirect{KafkaCode(ErrorReason::UNKNOWN_LEADER_EPOCH), nowhere.leader};
+  }
+  // A broker dies if it is told of a leader without an address.
+  if (!state_.is_open() || !leader.leader_id.has_value() || leader.leader_kafka_host.empty()) {
+    return nowhere;
+  }
+  if (epoch < leader.epoch) {
+    return Redirect{KafkaCode(ErrorReason::FENCED_LEADER_EPOCH), CurrentLeader()};
+  }
+  // A restarted broker may know the leader's id but not its address. It learns the address only
+  // from an error, and dies of a successful response.
+  if (!state_.is_leader() || !peer.knows_leader) {
+    return Redirect{nowhere.error_code, CurrentLeader()};
+  }
+  return std::nullopt;
+}
+
+template <typename Response>
+void FetchServer::AddLeaderEndpoint(const LeaderAndEpoch& leader, Response& response) const {
+  if (leader.leader_id >= 0) {
+    response.node_endpoints = {{.node_id = leader.leader_id,
+                                .host = state_.leader.leader_kafka_host,
+                                .port = state_.leader.leader_kafka_port}};
+  }
+}
+
+FetchResponse FetchServer::MakeResponse(FetchResponse::Partition partition) const {
+  if (!partition.current_leader.has_value()) {
+    partition.current_leader = CurrentLeader();
+  }
+  FetchResponse response;
+  AddLeaderEndpoint(*partition.current_leader, response);
+  FetchResponse::Topic& topic = response.topics.emplace_back();
+  topic.id = kMetadataTopicId;
+  topic.partitions.push_back(std::move(partition));
+  return response;
+}
+
+void FetchServer::Fetch(ConnectionId connection, const FetchRequest& request,
+                        std::function<void(FetchResponse)> reply) {
+  const FetchRequest::Partition* partition = OnlyPartition(request);
+  if (partition == nullptr || request.topics[0].id != kMetadataTopicId ||
+      partition->fetch_offset < 0) {
+    host_.Close(connection, "a Fetch must name one offset of the metadata log and nothing else");
+    return;
+  }
+  const TimePoint now = host_.now().now;
+  Peer& peer = peers_[connection];
+  peer.replica_id = request.replica.has_value() ? request.replica->id : -1;
+  peer.observer.directory_id = partition->directory_id.value_or(Uuid());
+  peer.fetch = WaitingFetch{
+      .id = ++last_fetch_id_,
+      .epoch = Epoch(partition->current_leader_epoch),
+      .position = {Offset(partition->fetch_offset), Epoch(partition->last_fetched_epoch)},
+      .max_bytes = ResponseLimit(request.max_bytes),
+      .received = now,
+      .deadline =
+          now + std::chrono::milliseconds(std::clamp(request.max_wait_ms, 0, kMaxFetchWaitMs)),
+      .reply = std::move(reply),
+      .refusal = CheckCluster(request.cluster_id, peer.replica_id)};
+  Step(connection, peer);
+}
+
+void FetchServer::Poll() {
+  snapshots_.Expire();
+  next_deadline_ = kNever;
+  for (auto& [connection, peer] : peers_) {
+    if (peer.fetch.has_value()) {
+      Step(connection, peer);
+    }
+  }
+}
+
+void FetchServer::Step(ConnectionId connection, Peer& peer) {
+  if (std::optional<FetchResponse> response = Answer(connection, peer)) {
+    std::exchange(peer.fetch, std::nullopt)->reply(*std::move(response));
+  } else if (peer.fetch->deadline > host_.now().now) {  // else it waits for its lookup
+    next_deadline_ = std::min(next_deadline_, peer.fetch->deadline);
+  }
+}
+
+std::optional<FetchResponse> FetchServer::Answer(ConnectionId connection, Peer& peer) {
+  WaitingFetch& fetch = *peer.fetch;
+  const TimePoint now = host_.now().now;
+  if (!fetch.refusal.has_value()) {
+    fetch.refusal = CheckCluster(std::nullopt, peer.replica_id);  // the voters may have changed
+  }
+  if (fetch.refusal.has_value()) {
+    // Held for the full wait, or the broker logs dozens of errors a second.
+    host_.Warn(connection, fetch.refusal->reason);
+    return now < fetch.deadline
+               ? std::nullopt
+               : std::optional(FetchResponse{.error_code = fetch.refusal->error_code});
+  }
+  if (const std::optional<Redirect> redirect = FindRedirect(peer, fetch.epoch)) {
+    fetch.deadline = std::min(fetch.deadline, std::max(now, fetch.received + kLeaderWait));
+    if (redirect->leader.leader_id < 0 && now < fetch.deadline) {
+      return std::nullopt;
+    }
+    peer.knows_leader = peer.knows_leader || redirect->leader.leader_id >= 0;
+    return MakeResponse({.error_code = redirect->error_code, .current_leader = redirect->leader});
+  }
+  if (state_.is_active()) {
+    if (std::optional<FetchResponse> response = AnswerFromLog(connection, peer)) {
+      return response;
+    }
+  }
+  if (now < fetch.deadline || fetch.lookup == Lookup::kPending) {
+    return std::nullopt;
+  }
+  // Without records and with a high watermark of -1, the response changes nothing.
+  return fetch.refusal.has_value() ? FetchResponse{.error_code = fetch.refusal->error_code}
+                                   : MakeResponse({});
+}
+
+std::optional<FetchResponse> FetchServer::AnswerFromLog(ConnectionId connection, Peer& peer) {
+  WaitingFetch& fetch = *peer.fetch;
+  const OffsetAndEpoch end = state_.image.end;
+  if (fetch.position == end) {
+    const bool is_due = peer.sent_high_watermark != end.offset || host_.now().now >= fetch.deadline;
+    return is_due ? std::optional(Deliver(peer, {.end = end.offset})) : std::nullopt;
+  }
+  const bool is_new = fetch.position.offset == Offset(0);
+  // No broker can have received an offset from before Kafka was enabled, or an uncommitted one.
+  if (!is_new && (fetch.position.offset <= Offset(state_.image.kafka.cluster->offset()) ||
+                  fetch.position.offset >= end.offset || fetch.position.epoch > end.epoch)) {
+    fetch.refusal = Refusal{.reason = ForeignPosition(peer.replica_id, fetch.position)};
+    host_.Warn(connection, fetch.refusal->reason);
+    return std::nullopt;
+  }
+  if (is_new || fetch.lookup == Lookup::kBelowLogStart) {
+    const std::optional<OffsetAndEpoch> id =
+        snapshots_.Offer(connection, is_new ? OffsetAndEpoch() : fetch.position);
+    // The node can hand out an image before its commits have reached this loop.
+    if (!id.has_value() || id->offset > end.offset) {
+      return std::nullopt;
+    }
+    return MakeResponse({.snapshot_id = SnapshotPosition{id->offset.value(), id->epoch.value()}});
+  }
+  if (fetch.found.has_value()) {
+    return fetch.found->end > end.offset ? std::nullopt
+                                         : std::optional(Deliver(peer, *std::move(fetch.found)));
+  }
+  if (std::optional<LogTail::Range> range = tail_.Read(fetch.position, fetch.max_bytes)) {
+    return Deliver(peer, *std::move(range));
+  }
+  if (fetch.lookup == Lookup::kNone) {
+    LookUp(connection, fetch);
+  }
+  return std::nullopt;
+}
+
+void FetchServer::LookUp(ConnectionId connection, WaitingFetch& fetch) {
+  fetch.lookup = Lookup::kPending;
+  backend_.ReadCommitted(
+      fetch.position, std::min(fetch.max_bytes, kMaxLookupBytes),
+      [this, connection,
+       id = fetch.id](const absl::StatusOr<std::vector<publish::CommittedUpdate>>& updates) {
+        const auto peer = peers_.find(connection);
+        if (peer == peers_.end() || !peer->second.fetch.has_value() ||
+            peer->second.fetch->id != id) {
+          return;
+        }
+        WaitingFetch& waiting = *peer->second.fetch;
+        waiting.lookup = Lookup::kNone;
+        if (updates.ok()) {
+          waiting.found = LogTail::Range{.end = waiting.position.offset};
+          for (const publish::CommittedUpdate& update : *updates) {
+            waiting.found->bytes += ToKafkaBatch(update);
+            waiting.found->end = update.to;
+          }
+        } else if (GetErrorFacts(updates.status()).contains(publish::kLogStartFact)) {
+          waiting.lookup = Lookup::kBelowLogStart;
+        } else {
+          waiting.refusal =
+              Refusal{.reason = ForeignPosition(peer->second.replica_id, waiting.position)};
+        }
+        Step(connection, peer->second);
+      });
+}
+
+FetchResponse FetchServer::Deliver(Peer& peer, LogTail::Range range) {
+  const Offset end = state_.image.end.offset;
+  FetchResponse::Partition partition{.records = Bytes{std::move(range.bytes)}};
+  peer.observed_epoch = state_.leader.epoch;
+  peer.observer.end = peer.fetch->position.offset;
+  peer.observer.last_fetch_ms = host_.now().wall_ms;
+  // A broker caps the high watermark at its own log end. If it got one earlier, it would consider
+  // itself caught up and start with stale metadata.
+  if (range.end == end) {
+    partition.high_watermark = end.value();
+    peer.sent_high_watermark = end;
+    peer.observer.last_caught_up_ms = peer.observer.last_fetch_ms;
+  }
+  return MakeResponse(std::move(partition));
+}
+
+FetchSnapshotResponse FetchServer::FetchSnapshot(ConnectionId connection,
+                                                 const FetchSnapshotRequest& request) {
+  const FetchSnapshotRequest::Partition* asked = OnlyPartition(request);
+  if (asked == nullptr || request.topics[0].name != kKafkaMetadataTopic) {
+    return {.error_code = KafkaCode(ErrorReason::INVALID_REQUEST)};
+  }
+  if (const std::optional<Refusal> refusal = CheckCluster(request.cluster_id, request.replica_id)) {
+    host_.Warn(connection, refusal->reason);
+    return {.error_code = refusal->error_code};
+  }
+  FetchSnapshotResponse response{.topics = {{.name = request.topics[0].name}}};
+  FetchSnapshotResponse::Partition& partition = response.topics[0].partitions.emplace_back();
+  // A broker that downloads a snapshot already follows the leader.
+  const std::optional<Redirect> redirect =
+      FindRedirect({.knows_leader = true}, Epoch(asked->current_leader_epoch));
+  partition.current_leader = redirect.has_value() ? redirect->leader : CurrentLeader();
+  AddLeaderEndpoint(*partition.current_leader, response);
+  if (redirect.has_value()) {
+    partition.error_code = redirect->error_code;
+    return response;
+  }
+  const std::string* bytes =
+      snapshots_.Find({Offset(asked->snapshot_id.end_offset), Epoch(asked->snapshot_id.epoch)});
+  if (bytes == nullptr) {
+    partition.error_code = KafkaCode(ErrorReason::SNAPSHOT_NOT_FOUND);
+  } else if (asked->position < 0 || asked->position >= static_cast<int64_t>(bytes->size())) {
+    partition.error_code = KafkaCode(ErrorReason::POSITION_OUT_OF_RANGE);
+  } else {
+    partition.snapshot_id = asked->snapshot_id;
+    partition.size = static_cast<int64_t>(bytes->size());
+    partition.position = asked->position;
+    partition.bytes.data =
+        bytes->substr(static_cast<size_t>(asked->position), ResponseLimit(request.max_bytes));
+  }
+  return response;
+}
+
+std::map<int32_t, FetchServer::Observer> FetchServer::Observers() const {
+  std::map<int32_t, Observer> observers;
+  for (const auto& [connection, peer] : peers_) {
+    if (peer.replica_id >= 0 && peer.observed_epoch == state_.leader.epoch &&
+        peer.observer.last_fetch_ms > observers[peer.replica_id].last_fetch_ms) {
+      observers[peer.replica_id] = peer.observer;
+    }
+  }
+  return observers;
+}
+
+}  // namespace kvorum::kafka

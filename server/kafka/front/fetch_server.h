@@ -1,0 +1,111 @@
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "server/kafka/front/cluster_state.h"
+#include "server/kafka/front/log_tail.h"
+#include "server/kafka/front/ports.h"
+#include "server/kafka/front/snapshot_cache.h"
+#include "server/kafka/wire/log_messages.h"
+
+namespace kvorum::kafka {
+
+// Serves the committed log to brokers. A broker's Raft client ends the process on any answer that
+// it considers impossible, so the rules in README.md are followed strictly. Owned by Front.
+class FetchServer {
+ public:
+  // A broker that has fetched from this leader.
+  struct Observer {
+    Uuid directory_id;
+    Offset end;
+    int64_t last_fetch_ms = -1;  // Unix milliseconds
+    int64_t last_caught_up_ms = -1;
+  };
+
+  FetchServer(const ClusterState& state, Backend& backend, Host& host)
+      : state_(state),
+        backend_(backend),
+        host_(host),
+        snapshots_(backend, host, [this] { Poll(); }) {}
+
+  void OnConnected(ConnectionId connection);
+  void OnClosed(ConnectionId connection) { peers_.erase(connection); }
+  void OnCommit(const publish::CommittedUpdate& update);
+
+  void Fetch(ConnectionId connection, const FetchRequest& request,
+             std::function<void(FetchResponse)> reply);
+  FetchSnapshotResponse FetchSnapshot(ConnectionId connection, const FetchSnapshotRequest& request);
+
+  // Answers every waiting Fetch that can or must be answered. Call it when the state has changed,
+  // and at NextDeadline().
+  void Poll();
+  TimePoint NextDeadline() const { return std::min(next_deadline_, snapshots_.NextDeadline()); }
+
+  // Returns the brokers whose connections have fetched in this epoch, by id.
+  std::map<int32_t, Observer> Observers() const;
+
+ private:
+  // The whole request is refused, with an error that a broker survives.
+  struct Refusal {
+    int16_t error_code = kUnknownServerError;
+    std::string reason;
+  };
+  // The broker must fetch from another node or in another epoch.
+  struct Redirect {
+    int16_t error_code = 0;
+    LeaderAndEpoch leader;
+  };
+  enum class Lookup { kNone, kPending, kBelowLogStart };
+
+  struct WaitingFetch {
+    uint64_t id = 0;
+    Epoch epoch;
+    OffsetAndEpoch position;
+    size_t max_bytes = 0;
+    TimePoint received;
+    TimePoint deadline;
+    std::function<void(FetchResponse)> reply;
+    std::optional<Refusal> refusal;
+    Lookup lookup = Lookup::kNone;        // of a position that is not in the tail
+    std::optional<LogTail::Range> found;  // by that lookup
+  };
+  struct Peer {
+    int32_t replica_id = -1;
+    bool knows_leader = false;  // it was told the leader's address on this connection
+    Offset sent_high_watermark{-1};
+    Epoch observed_epoch{-1};
+    Observer observer;
+    std::optional<WaitingFetch> fetch;
+  };
+
+  std::optional<Refusal> CheckCluster(const std::optional<std::string>& cluster_id,
+                                      int32_t replica_id) const;
+  std::optional<Redirect> FindRedirect(const Peer& peer, Epoch epoch) const;
+  LeaderAndEpoch CurrentLeader() const;
+  template <typename Response>
+  void AddLeaderEndpoint(const LeaderAndEpoch& leader, Response& response) const;
+
+  void Step(ConnectionId connection, Peer& peer);
+  // These return nullopt if the Fetch should wait.
+  std::optional<FetchResponse> Answer(ConnectionId connection, Peer& peer);
+  std::optional<FetchResponse> AnswerFromLog(ConnectionId connection, Peer& peer);
+  void LookUp(ConnectionId connection, WaitingFetch& fetch);
+  FetchResponse Deliver(Peer& peer, LogTail::Range range);
+  FetchResponse MakeResponse(FetchResponse::Partition partition) const;
+
+  const ClusterState& state_;
+  Backend& backend_;
+  Host& host_;
+  LogTail tail_;
+  SnapshotCache snapshots_;
+  std::map<ConnectionId, Peer> peers_;  // only connections that fetch
+  uint64_t last_fetch_id_ = 0;
+  TimePoint next_deadline_ = kNever;
+};
+
+}  // namespace kvorum::kafka

@@ -1,0 +1,48 @@
+#pragma once
+
+#include "server/kafka/front/call.h"
+#include "server/kafka/front/fetch_server.h"
+#include "server/kafka/wire/requests.h"
+
+namespace kvorum::kafka {
+
+// A handler translates a request into commands or reads, fills the response, and calls Finish()
+// exactly once. Handlers hold no rules about the metadata: those are in server/metadata.
+
+// broker_handlers.cc
+void Handle(const ExchangePtr<BrokerRegistrationRequest>& call);
+void Handle(const ExchangePtr<BrokerHeartbeatRequest>& call);
+void Handle(const ExchangePtr<AllocateProducerIdsRequest>& call);
+void Handle(const ExchangePtr<AlterPartitionRequest>& call);
+void Handle(const ExchangePtr<AssignReplicasToDirsRequest>& call);
+
+// topic_handlers.cc
+void Handle(const ExchangePtr<CreateTopicsRequest>& call);
+void Handle(const ExchangePtr<DeleteTopicsRequest>& call);
+void Handle(const ExchangePtr<CreatePartitionsRequest>& call);
+
+// partition_handlers.cc
+void Handle(const ExchangePtr<ElectLeadersRequest>& call);
+void Handle(const ExchangePtr<AlterPartitionReassignmentsRequest>& call);
+void Handle(const ExchangePtr<ListPartitionReassignmentsRequest>& call);
+
+// config_handlers.cc
+void Handle(const ExchangePtr<AlterConfigsRequest>& call);
+void Handle(const ExchangePtr<IncrementalAlterConfigsRequest>& call);
+void Handle(const ExchangePtr<DescribeConfigsRequest>& call);
+
+// user_handlers.cc
+void Handle(const ExchangePtr<AlterClientQuotasRequest>& call);
+void Handle(const ExchangePtr<AlterUserScramCredentialsRequest>& call);
+void Handle(const ExchangePtr<CreateAclsRequest>& call);
+void Handle(const ExchangePtr<DeleteAclsRequest>& call);
+void Handle(const ExchangePtr<DescribeAclsRequest>& call);
+
+// cluster_handlers.cc
+void Handle(const ExchangePtr<ApiVersionsRequest>& call);
+void Handle(const ExchangePtr<DescribeClusterRequest>& call);
+void Handle(const ExchangePtr<DescribeQuorumRequest>& call, const FetchServer& fetches);
+void Handle(const ExchangePtr<UpdateFeaturesRequest>& call);
+void Handle(const ExchangePtr<UnregisterBrokerRequest>& call);
+
+}  // namespace kvorum::kafka

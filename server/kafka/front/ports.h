@@ -1,0 +1,66 @@
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "kvorum/v1/quorum.pb.h"
+#include "server/base/time.h"
+#include "server/controller/commands.h"
+#include "server/metadata/metadata_image.h"
+#include "server/publish/committed_log.h"
+
+namespace kvorum::kafka {
+
+// Identifies a connection. A later connection has a greater id.
+using ConnectionId = uint64_t;
+using ImagePtr = std::shared_ptr<const MetadataImage>;
+
+template <typename T>
+using Done = std::function<void(absl::StatusOr<T>)>;
+
+// The node, as Front uses it. Every callback runs at most once, on the Kafka loop, and never inside
+// the call. `api` names the Kafka request in the metrics and has static storage.
+class Backend {
+ public:
+  virtual ~Backend() = default;
+
+  virtual void Execute(std::string_view api, controller::Command command, TimePoint deadline,
+                       Done<controller::CommandReply> done) = 0;
+  virtual void Report(std::string_view api, controller::BrokerReport report,
+                      Done<controller::BrokerReportReply> done) = 0;
+  virtual void DescribeQuorum(std::string_view api, Done<v1::DescribeQuorumResponse> done) = 0;
+  // Returns the committed image, as a linearizable read. Do not keep it, because the node must copy
+  // whatever it changes while the image is held.
+  virtual void ReadImage(std::string_view api, Done<ImagePtr> done) = 0;
+  // See publish::CommittedLog.
+  virtual void ReadCommitted(OffsetAndEpoch from, size_t max_bytes,
+                             publish::CommittedLog::ReadDone done) = 0;
+  // See ClientRequests::HandleBrokerAlive.
+  virtual void NoteAlive(BrokerId broker) = 0;
+};
+
+// The Kafka loop's surroundings: sockets and a clock in production, their models in the simulator.
+// Callbacks run as those of Backend do.
+class Host {
+ public:
+  virtual ~Host() = default;
+
+  virtual Now now() const = 0;
+  // Sends a response, without its size. The connection's next request is read only after this.
+  virtual void Send(ConnectionId connection, std::string response) = 0;
+  // Logs `reason` and closes the connection. Front::OnClosed follows later.
+  virtual void Close(ConnectionId connection, std::string_view reason) = 0;
+  // Logs a problem of the peer that an operator must fix, once for each connection.
+  virtual void Warn(ConnectionId connection, std::string_view problem) = 0;
+  // Runs `work` on another thread.
+  virtual void Encode(std::function<std::string()> work, std::function<void(std::string)> done) = 0;
+  // Calls `accepted` if the address accepts a TCP connection. Sends no bytes.
+  virtual void Probe(const std::string& host, uint16_t port, std::function<void()> accepted) = 0;
+};
+
+}  // namespace kvorum::kafka

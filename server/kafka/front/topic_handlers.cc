@@ -1,0 +1,266 @@
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <map>
+#include <set>
+#include <string>
+#include <utility>
+
+#include "server/kafka/front/handlers.h"
+#include "server/kafka/front/item_batch.h"
+#include "server/kafka/view/names.h"
+#include "server/metadata/configs/config_keys.h"
+#include "server/metadata/topics/topics_commands.h"
+
+namespace kvorum::kafka {
+namespace {
+
+// A deletion writes a record for each config of a topic. So many topics fit one batch with all
+// configs set.
+constexpr size_t kTopicsPerCommand = 200;
+// In Kvorum's API 0 means the default. Kafka refuses it, as both refuse this value.
+constexpr int32_t kInvalidCount = -2;
+
+// Kafka gives one result for each name, also if a request repeats it. Calls `add(topic, result)`
+// for each name that occurs once, and refuses the others.
+template <typename Topics, typename Results, typename Add>
+void ForEachUniqueTopic(const Topics& topics, Results& results, Add add) {
+  std::map<std::string_view, int> times;
+  for (const auto& topic : topics) {
+    ++times[topic.name];
+  }
+  results.reserve(times.size());
+  for (const auto& topic : topics) {
+    const int count = std::exchange(times[topic.name], 0);
+    if (count == 0) {
+      continue;
+    }
+    auto& result = results.emplace_back();
+    result.name = topic.name;
+    if (count == 1) {
+      add(topic, result);
+    } else {
+      Error(ErrorReason::INVALID_REQUEST, "the request names this topic more than once")
+          .CopyTo(result);
+    }
+  }
+}
+
+// --- CreateTopics ---
+
+int32_t CountOrDefault(int32_t count, int32_t configured, bool has_assignments) {
+  if (count == -1) {
+    return has_assignments ? 0 : configured;
+  }
+  return count == 0 ? kInvalidCount : count;
+}
+
+int64_t PartitionsToCreate(const CreateTopicsRequest::Topic& topic, const FrontConfig& config) {
+  return topic.assignments.empty()
+             ? std::max(CountOrDefault(topic.partition_count, config.default_partitions, false), 0)
+             : static_cast<int64_t>(topic.assignments.size());
+}
+
+void FillNewTopic(const CreateTopicsRequest::Topic& topic, const FrontConfig& config,
+                  v1::NewTopic& out) {
+  const bool has_assignments = !topic.assignments.empty();
+  out.set_name(topic.name);
+  out.set_replication_factor(
+      CountOrDefault(topic.replication_factor, config.default_replication_factor, has_assignments));
+  // If both counts are invalid, Kafka reports the replication factor.
+  if (out.replication_factor() >= 0) {
+    out.set_partition_count(
+        CountOrDefault(topic.partition_count, config.default_partitions, has_assignments));
+  }
+  for (const CreateTopicsRequest::Assignment& assignment : topic.assignments) {
+    v1::ReplicaAssignment& replicas = *out.add_assignments();
+    replicas.set_partition_index(assignment.index);
+    replicas.mutable_replicas()->Assign(assignment.broker_ids.begin(), assignment.broker_ids.end());
+  }
+  for (const NamedValue& entry : topic.configs) {
+    v1::TopicConfig& added = *out.add_configs();
+    added.set_name(entry.name);
+    added.set_value(*entry.value);
+  }
+}
+
+// Returns every config of a new topic with the value that is in effect.
+std::vector<CreateTopicsResponse::Config> EffectiveConfigs(const ConfigsImage& configs,
+                                                           const std::vector<NamedValue>& own) {
+  std::vector<CreateTopicsResponse::Config> effective;
+  for (const ConfigKeyInfo& key : ConfigKeysOf(v1::CONFIG_RESOURCE_TYPE_TOPIC)) {
+    std::string value(key.default_value);
+    v1::ConfigSource source = v1::CONFIG_SOURCE_STATIC_DEFAULT;
+    const auto set = std::find_if(
+        own.begin(), own.end(), [&key](const NamedValue& entry) { return entry.name == key.name; });
+    if (set != own.end()) {
+      value = NormalConfigValue(key, *set->value);
+      source = v1::CONFIG_SOURCE_TOPIC;
+    } else if (const std::string* of_cluster =
+                   configs.Find({v1::CONFIG_RESOURCE_TYPE_BROKER, {}, key.broker_key})) {
+      value = *of_cluster;
+      source = v1::CONFIG_SOURCE_CLUSTER_DEFAULT;
+    }
+    effective.push_back({.name = std::string(key.name),
+                         .value = std::move(value),
+                         .source = ToKafka(kConfigSources, source)});
+  }
+  return effective;
+}
+
+void FillCreated(Exchange<CreateTopicsRequest>& call, const CreateTopicsRequest::Topic& topic,
+                 const v1::CreateTopicsResponse::Result& result, CreateTopicsResponse::Topic& out) {
+  constexpr int16_t kFirstVersionWithConfigs = 5;
+  out.id = Uuid::Parse(result.topic_id()).value_or(Uuid());
+  out.partition_count = result.partition_count();
+  out.replication_factor = static_cast<int16_t>(result.replication_factor());
+  if (call.version >= kFirstVersionWithConfigs) {
+    out.configs = EffectiveConfigs(*call.state.image.configs, topic.configs);
+  }
+}
+
+// Returns the fault that keeps a topic from being translated, if it has one.
+Error CheckCreatable(const CreateTopicsRequest::Topic& topic, int64_t total_partitions) {
+  if (total_partitions > kMaxPartitionsPerRequest) {
+    return {ErrorReason::POLICY_VIOLATION,
+            fmt::format("the request creates {} partitions; the limit is {}", total_partitions,
+                        kMaxPartitionsPerRequest)};
+  }
+  for (const NamedValue& entry : topic.configs) {
+    if (!entry.value.has_value()) {
+      return {ErrorReason::INVALID_CONFIG, fmt::format("config '{}' has no value", entry.name)};
+    }
+  }
+  return {};
+}
+
+// --- DeleteTopics ---
+
+// Returns the topics of the request in the form of the newest version, each once. Refuses those
+// that it names twice, or by both name and id, or by neither.
+std::vector<DeleteTopicsResponse::Topic> TopicsToDelete(const DeleteTopicsRequest& request) {
+  std::vector<DeleteTopicsRequest::Topic> named = request.topics;
+  for (const std::string& name : request.topic_names) {
+    named.push_back({.name = name});
+  }
+  std::vector<DeleteTopicsResponse::Topic> topics;
+  std::map<std::pair<std::optional<std::string>, Uuid>, size_t> positions;
+  for (const DeleteTopicsRequest::Topic& topic : named) {
+    const auto [position, is_new] = positions.try_emplace({topic.name, topic.id}, topics.size());
+    if (is_new) {
+      topics.push_back({.name = topic.name, .id = topic.id});
+    }
+    if (topic.name.has_value() != topic.id.is_zero()) {
+      Error(ErrorReason::INVALID_REQUEST, "give either a topic's name or its id")
+          .CopyTo(topics[position->second]);
+    } else if (!is_new) {
+      Error(ErrorReason::INVALID_REQUEST, "the request names this topic more than once")
+          .CopyTo(topics[position->second]);
+    }
+  }
+  return topics;
+}
+
+// --- CreatePartitions ---
+
+void AddPartitions(const ExchangePtr<CreatePartitionsRequest>& call, const TopicsImage& topics) {
+  ItemBatch batch(call,
+                  AdminCommand<v1::CreatePartitionsRequest>(*call, call->request.validate_only),
+                  kMaxPartitionsPerRequest);
+  ForEachUniqueTopic(
+      call->request.topics, call->response.topics, [&](const auto& topic, auto& out) {
+        const Topic* current = topics.Find(topic.name);
+        const int32_t first = current == nullptr ? 0 : current->partition_count();
+        if (topic.assignments.has_value() && topic.assignments->empty() && current != nullptr &&
+            topic.count > first) {
+          Error(ErrorReason::INVALID_REPLICA_ASSIGNMENT,
+                "give an assignment for each new partition")
+              .CopyTo(out);
+          return;
+        }
+        const int64_t weight =
+            std::max(int64_t{topic.count} - first, kMaxPartitionsPerRequest / kMaxTopicsPerRequest);
+        v1::CreatePartitionsRequest::Item& item =
+            *batch.AddFor(out, static_cast<size_t>(weight)).add_topics();
+        item.set_name(topic.name);
+        item.set_new_partition_count(topic.count);
+        for (size_t i = 0; topic.assignments.has_value() && i < topic.assignments->size(); ++i) {
+          const std::vector<int32_t>& replicas = (*topic.assignments)[i].broker_ids;
+          v1::ReplicaAssignment& assignment = *item.add_assignments();
+          assignment.set_partition_index(first + static_cast<int32_t>(i));
+          assignment.mutable_replicas()->Assign(replicas.begin(), replicas.end());
+        }
+      });
+  RunAndFinish(batch, call);
+}
+
+}  // namespace
+
+void Handle(const ExchangePtr<CreateTopicsRequest>& call) {
+  int64_t total_partitions = 0;
+  for (const CreateTopicsRequest::Topic& topic : call->request.topics) {
+    total_partitions += PartitionsToCreate(topic, call->state.config);
+  }
+  ItemBatch batch(call, AdminCommand<v1::CreateTopicsRequest>(*call, call->request.validate_only),
+                  kTopicsPerCommand);
+  ForEachUniqueTopic(
+      call->request.topics, call->response.topics, [&](const auto& topic, auto& out) {
+        if (const Error error = CheckCreatable(topic, total_partitions); !error.ok()) {
+          error.CopyTo(out);
+          return;
+        }
+        const auto on_result = [&exchange = *call, &topic, &out](
+                                   const Error& error,
+                                   const v1::CreateTopicsResponse::Result& result) {
+          error.CopyTo(out);
+          if (error.ok()) {
+            FillCreated(exchange, topic, result, out);
+          }
+        };
+        FillNewTopic(topic, call->state.config, *batch.Add(on_result).add_topics());
+      });
+  RunAndFinish(batch, call);
+}
+
+void Handle(const ExchangePtr<DeleteTopicsRequest>& call) {
+  constexpr int16_t kFirstVersionWithDisabledError = 3;
+  ItemBatch batch(call, AdminCommand<v1::DeleteTopicsRequest>(*call), kTopicsPerCommand);
+  call->response.topics = TopicsToDelete(call->request);
+  for (DeleteTopicsResponse::Topic& out : call->response.topics) {
+    if (out.error_code != 0) {
+      continue;
+    }
+    const auto on_result = [&out, version = call->version](
+                               const Error& error, const v1::DeleteTopicsResponse::Result& result) {
+      const bool is_too_new = error.Is(ErrorReason::TOPIC_DELETION_DISABLED) &&
+                              version < kFirstVersionWithDisabledError;
+      (is_too_new ? Error(ErrorReason::INVALID_REQUEST, *error.message) : error).CopyTo(out);
+      if (error.ok()) {
+        out.name = result.name();
+        out.id = Uuid::Parse(result.topic_id()).value_or(Uuid());
+      }
+    };
+    v1::TopicRef& topic = *batch.Add(on_result).add_topics();
+    if (out.name.has_value()) {
+      topic.set_name(*out.name);
+    } else {
+      topic.set_topic_id(out.id.ToString());
+    }
+  }
+  RunAndFinish(batch, call);
+}
+
+// Kafka's assignments have no partition numbers, so the topics' sizes are read first.
+void Handle(const ExchangePtr<CreatePartitionsRequest>& call) {
+  call->backend.ReadImage(call->api, [call](const absl::StatusOr<ImagePtr>& image) {
+    if (image.ok()) {
+      AddPartitions(call, (*image)->topics());
+      return;
+    }
+    ForEachUniqueTopic(call->request.topics, call->response.topics,
+                       [&](const auto&, auto& out) { call->ErrorOf(image.status()).CopyTo(out); });
+    call->Finish();
+  });
+}
+
+}  // namespace kvorum::kafka

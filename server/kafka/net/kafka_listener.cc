@@ -1,0 +1,249 @@
+#include "server/kafka/net/kafka_listener.h"
+
+#include <fcntl.h>
+#include <fmt/format.h>
+#include <pthread.h>
+
+#include <asio/io_context.hpp>
+#include <asio/post.hpp>
+#include <asio/steady_timer.hpp>
+#include <asio/thread_pool.hpp>
+#include <atomic>
+#include <map>
+#include <optional>
+#include <thread>
+#include <utility>
+#include <vector>
+
+#include "server/base/log.h"
+#include "server/base/status_macros.h"
+#include "server/kafka/front/front.h"
+#include "server/kafka/net/connection.h"
+#include "server/kafka/net/node_backend.h"
+#include "server/net/connect_probe.h"
+#include "server/net/host_lookup.h"
+#include "server/net/listening_sockets.h"
+#include "server/runtime/clock.h"
+
+namespace kvorum::kafka {
+namespace {
+
+constexpr Duration kAcceptRetry = std::chrono::milliseconds(100);
+constexpr Duration kUpkeepInterval = std::chrono::seconds(10);
+// More problems within one upkeep interval are counted in a single line.
+constexpr int64_t kMaxLogLines = 200;
+
+}  // namespace
+
+class KafkaListener::Loop final : private Host {
+ public:
+  Loop(FrontConfig config, size_t max_connections, NodeRunner& runner, RequestObserver& observer)
+      : max_connections_(max_connections),
+        backend_(
+            runner, observer, [this](std::function<void()> task) { Post(std::move(task)); },
+            [this](std::vector<Fact> facts) { front_.OnFacts(std::move(facts)); }),
+        front_(std::move(config), backend_, *this) {}
+
+  CommitListener& feed() { return backend_; }
+  Numbers numbers() const { return {connection_count_, rejections_}; }
+
+  absl::Status Listen(const std::string& address) {
+    KVORUM_ASSIGN_OR_RETURN(const ListeningSockets sockets,
+                            ListeningSockets::Open("kafka-listener", address));
+    acceptors_.reserve(sockets.fds().size());
+    for (const int fd : sockets.fds()) {
+      sockaddr_storage bound{};
+      socklen_t size = sizeof(bound);
+      ::getsockname(fd, reinterpret_cast<sockaddr*>(&bound), &size);
+      asio::error_code error;
+      acceptors_.emplace_back(io_).assign(
+          bound.ss_family == AF_INET6 ? asio::ip::tcp::v6() : asio::ip::tcp::v4(),
+          ::fcntl(fd, F_DUPFD_CLOEXEC, 0), error);
+      if (error) {
+        return absl::UnavailableError(
+            fmt::format("kafka-listener {}: {}", address, error.message()));
+      }
+      Accept(acceptors_.back());
+    }
+    Upkeep();
+    thread_ = std::thread([this] {
+      ::pthread_setname_np(::pthread_self(), "kv-kafka");
+      while (io_.run_one() > 0) {
+        ArmTimer();
+      }
+    });
+    return absl::OkStatus();
+  }
+
+  void Stop() {
+    io_.stop();
+    if (thread_.joinable()) {
+      thread_.join();
+    }
+    lookup_.Stop();
+    probe_.Stop();
+    encoder_.join();
+    acceptors_.clear();
+    for (const auto& [id, peer] : std::exchange(peers_, {})) {
+      peer.connection->Close("");
+    }
+  }
+
+ private:
+  struct Peer {
+    std::shared_ptr<Connection> connection;
+    bool was_reported = false;
+  };
+
+  void Post(std::function<void()> task) { asio::post(io_, std::move(task)); }
+
+  void Accept(asio::ip::tcp::acceptor& acceptor) {
+    acceptor.async_accept([this, &acceptor](const asio::error_code& error,
+                                            asio::ip::tcp::socket socket) {
+      if (!error) {
+        Admit(std::move(socket));
+        return Accept(acceptor);
+      }
+      // Most likely the process has no file descriptors left.
+      Report(fmt::format("cannot accept a connection: {}", error.message()));
+      const auto pause = std::make_shared<asio::steady_timer>(io_, kAcceptRetry);
+      pause->async_wait([this, &acceptor, pause](const asio::error_code&) { Accept(acceptor); });
+    });
+  }
+
+  void Admit(asio::ip::tcp::socket socket) {
+    if (peers_.size() >= max_connections_) {
+      Report(fmt::format("refused a connection because {} are open; raise kafka-max-connections",
+                         peers_.size()));
+      return;
+    }
+    const ConnectionId id = ++last_connection_;
+    const auto connection = std::make_shared<Connection>(
+        std::move(socket),
+        Connection::Callbacks{
+            .on_request = [this, id](std::string_view frame) { front_.OnRequest(id, frame); },
+            .on_closed = [this, id](std::string_view reason) { OnClosed(id, reason); }});
+    peers_[id].connection = connection;
+    connection_count_ = static_cast<int64_t>(peers_.size());
+    front_.OnConnected(id);
+    connection->Start();
+  }
+
+  void OnClosed(ConnectionId id, std::string_view reason) {
+    if (!reason.empty()) {
+      Report(fmt::format("closed the connection from {}: {}", peers_.at(id).connection->peer(),
+                         reason));
+    }
+    peers_.erase(id);
+    connection_count_ = static_cast<int64_t>(peers_.size());
+    front_.OnClosed(id);
+  }
+
+  void Report(std::string_view problem) {
+    ++rejections_;
+    if (++recent_problems_ <= kMaxLogLines) {
+      LogLine(LogLevel::kWarning, "kafka", problem);
+    }
+  }
+
+  void Upkeep() {
+    if (const int64_t problems = std::exchange(recent_problems_, 0); problems > kMaxLogLines) {
+      LogWarning("kafka", "{} more problems with connections were not logged",
+                 problems - kMaxLogLines);
+    }
+    const TimePoint time = ReadSteadyTime();
+    for (const auto& [id, peer] : peers_) {
+      peer.connection->CloseIfIdle(time);
+    }
+    upkeep_timer_.expires_after(kUpkeepInterval);
+    upkeep_timer_.async_wait([this](const asio::error_code&) { Upkeep(); });
+  }
+
+  // A timer that fires too early does no harm, so it is only ever moved to an earlier time.
+  void ArmTimer() {
+    const TimePoint deadline = front_.NextDeadline();
+    if (deadline >= armed_for_) {
+      return;
+    }
+    armed_for_ = deadline;
+    front_timer_.expires_at(ToSteadyTime(deadline));
+    front_timer_.async_wait([this](const asio::error_code& cancelled) {
+      if (!cancelled) {
+        armed_for_ = kNever;
+        front_.OnTimer();
+      }
+    });
+  }
+
+  // Host
+  Now now() const override { return ReadClock(); }
+  void Send(ConnectionId id, std::string response) override {
+    if (const auto peer = peers_.find(id); peer != peers_.end()) {
+      peer->second.connection->Send(std::move(response));
+    }
+  }
+  void Close(ConnectionId id, std::string_view reason) override {
+    if (const auto peer = peers_.find(id); peer != peers_.end()) {
+      peer->second.connection->Close(std::string(reason));
+    }
+  }
+  void Warn(ConnectionId id, std::string_view problem) override {
+    if (const auto peer = peers_.find(id);
+        peer != peers_.end() && !std::exchange(peer->second.was_reported, true)) {
+      Report(fmt::format("connection from {}: {}", peer->second.connection->peer(), problem));
+    }
+  }
+  void Encode(std::function<std::string()> work, std::function<void(std::string)> done) override {
+    asio::post(encoder_, [this, work = std::move(work), done = std::move(done)] {
+      Post([done, bytes = work()]() mutable { done(std::move(bytes)); });
+    });
+  }
+  void Probe(const std::string& host, uint16_t port, std::function<void()> accepted) override {
+    const auto connect = [this, accepted = std::move(accepted)](rpc::SocketAddresses addresses) {
+      probe_.Probe(std::move(addresses), [this, accepted](rpc::ProbeResult result) {
+        if (result == rpc::ProbeResult::kConnected) {
+          Post(accepted);
+        }
+      });
+    };
+    if (const std::optional<rpc::SocketAddress> address = rpc::ParseNumeric(host, port)) {
+      connect({*address});
+    } else {
+      lookup_.Start(host, port, connect);
+    }
+  }
+
+  const size_t max_connections_;
+  asio::io_context io_{1};
+  asio::steady_timer front_timer_{io_};
+  asio::steady_timer upkeep_timer_{io_};
+  asio::thread_pool encoder_{1};
+  rpc::ConnectProbe probe_;
+  rpc::HostLookup lookup_;
+  NodeBackend backend_;
+  Front front_;
+  std::vector<asio::ip::tcp::acceptor> acceptors_;
+  std::map<ConnectionId, Peer> peers_;
+  ConnectionId last_connection_ = 0;
+  TimePoint armed_for_ = kNever;
+  int64_t recent_problems_ = 0;
+  std::atomic<int64_t> connection_count_ = 0;
+  std::atomic<int64_t> rejections_ = 0;
+  std::thread thread_;
+};
+
+KafkaListener::KafkaListener(FrontConfig config, size_t max_connections, NodeRunner& runner,
+                             RequestObserver& observer)
+    : loop_(std::make_unique<Loop>(std::move(config), max_connections, runner, observer)) {}
+
+KafkaListener::~KafkaListener() { Stop(); }
+
+CommitListener& KafkaListener::feed() { return loop_->feed(); }
+
+absl::Status KafkaListener::Listen(const std::string& address) { return loop_->Listen(address); }
+
+void KafkaListener::Stop() { loop_->Stop(); }
+
+KafkaListener::Numbers KafkaListener::numbers() const { return loop_->numbers(); }
+
+}  // namespace kvorum::kafka

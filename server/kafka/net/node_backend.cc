@@ -1,0 +1,87 @@
+#include "server/kafka/net/node_backend.h"
+
+#include <map>
+#include <string>
+#include <utility>
+
+#include "server/kafka/wire/requests.h"
+#include "server/runtime/dispatcher.h"
+
+namespace kvorum::kafka {
+namespace {
+
+// Returns the label of a Kafka API in the request metrics, with static storage.
+std::string_view MethodLabel(std::string_view api) {
+  static const auto* const kLabels = [] {
+    auto* labels = new std::map<std::string_view, std::string>;
+    AllRequests::ForEach([labels]<typename Request>(RequestType<Request>) {
+      (*labels)[Request::kApi.name] = "Kafka/" + std::string(Request::kApi.name);
+    });
+    return labels;
+  }();
+  return kLabels->at(api);
+}
+
+}  // namespace
+
+NodeBackend::NodeBackend(NodeRunner& runner, RequestObserver& observer, Post post,
+                         std::function<void(std::vector<Fact>)> on_facts)
+    : runner_(runner),
+      observer_(observer),
+      post_(std::move(post)),
+      on_facts_(std::move(on_facts)) {}
+
+template <typename Request, typename Reply>
+void NodeBackend::Send(std::string_view api, Request request, TimePoint deadline,
+                       Done<Reply> done) {
+  constexpr auto kKind = KindOf<Request>();
+  const RequestMeter meter{observer_, MethodLabel(api), kKind.request_class, ReadSteadyTime()};
+  Dispatch(runner_, kKind, meter, std::move(request), {.deadline = deadline},
+           [this, meter, done = std::move(done)](absl::StatusOr<Reply> reply) {
+             meter.Count(reply.status());
+             post_([done, reply = std::move(reply)]() mutable { done(std::move(reply)); });
+           });
+}
+
+void NodeBackend::Execute(std::string_view api, controller::Command command, TimePoint deadline,
+                          Done<controller::CommandReply> done) {
+  Send(api, std::move(command), deadline, std::move(done));
+}
+
+void NodeBackend::Report(std::string_view api, controller::BrokerReport report,
+                         Done<controller::BrokerReportReply> done) {
+  Send(api, std::move(report), kNever, std::move(done));
+}
+
+void NodeBackend::DescribeQuorum(std::string_view api, Done<v1::DescribeQuorumResponse> done) {
+  Send(api, v1::DescribeQuorumRequest(), kNever, std::move(done));
+}
+
+// A backup is the node's authorized way to hand out its image.
+void NodeBackend::ReadImage(std::string_view api, Done<ImagePtr> done) {
+  Send<v1::DownloadBackupRequest, BackupSource>(
+      api, {}, kNever, [done = std::move(done)](const absl::StatusOr<BackupSource>& source) {
+        done(source.ok() ? absl::StatusOr<ImagePtr>(source->image) : source.status());
+      });
+}
+
+void NodeBackend::ReadCommitted(OffsetAndEpoch from, size_t max_bytes,
+                                publish::CommittedLog::ReadDone done) {
+  runner_.Tell([this, from, max_bytes, done = std::move(done)](Node& node, Now now) {
+    node.HandleReadCommitted(now, from, max_bytes, [this, done](auto updates) {
+      post_([done, updates = std::move(updates)]() mutable { done(std::move(updates)); });
+    });
+  });
+}
+
+void NodeBackend::NoteAlive(BrokerId broker) {
+  runner_.Tell([broker](Node& node, Now now) { node.requests().HandleBrokerAlive(now, broker); });
+}
+
+void NodeBackend::Flush() {
+  if (!facts_.empty()) {
+    post_([this, facts = std::exchange(facts_, {})]() mutable { on_facts_(std::move(facts)); });
+  }
+}
+
+}  // namespace kvorum::kafka
