@@ -27,6 +27,7 @@ constexpr Noun kNouns[] = {
     {KVORUM_VERBS(AddQuorumCommands), v1::THING_KIND_VOTERS},
     {KVORUM_VERBS(AddClusterCommands)},
     {KVORUM_VERBS(AddRestoreCommands)},
+    {KVORUM_VERBS(AddKafkaCommands)},
     {KVORUM_VERBS(AddSnapshotCommands)},
     {KVORUM_VERBS(AddBackupCommands)},
     {KVORUM_VERBS(AddBrokerCommands), v1::THING_KIND_BROKER},

@@ -1,0 +1,157 @@
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "client/cli/cli.h"
+#include "client/common/text/spelling.h"
+
+namespace kvorum::client::cli {
+namespace {
+
+struct KafkaArgs {
+  std::string release;
+  std::string min_insync_replicas;
+  std::string listener_name;
+  bool validate_only = false;
+  bool static_voters = false;
+};
+
+// Returns 0 for "none", and nullopt if the text is neither that nor a positive number.
+std::optional<int32_t> ParseMinInsync(const std::string& text) {
+  if (IsSameWord(text, "none")) {
+    return 0;
+  }
+  const std::optional<int32_t> number = ParseId(text);
+  return number > 0 ? number : std::nullopt;
+}
+
+ExitCode EnableKafka(const CommandContext& context, const KafkaArgs& args) {
+  const std::optional<int32_t> min_insync = ParseMinInsync(args.min_insync_replicas);
+  if (!min_insync.has_value()) {
+    return context.Refuse(
+        Format("--min-insync-replicas: {} is invalid; use a positive number or none",
+               args.min_insync_replicas));
+  }
+  v1::EnableKafkaRequest request;
+  request.set_release(args.release);
+  request.set_min_insync_replicas(*min_insync);
+  request.set_listener_name(args.listener_name);
+  *request.mutable_options() = context.MakeWriteOptions();
+  request.mutable_options()->set_validate_only(args.validate_only);
+  const Result<v1::EnableKafkaResponse> answer = context.client->EnableKafka(std::move(request));
+  if (!answer.ok()) {
+    return context.Fail(answer.error());
+  }
+  if (*min_insync == 0) {
+    context.err << "warning: the controllers cannot see a min.insync.replicas in the brokers' "
+                   "files, and may then "
+                   "elect a replica that lacks acknowledged records. Set it as a topic or "
+                   "cluster-wide config.\n";
+  }
+  if (context.json()) {
+    return context.PrintJson(*answer);
+  }
+  context.out << Format("Kafka {} for brokers of release {} and newer.\n",
+                        args.validate_only ? "can be enabled" : "is enabled", args.release)
+              << fmt::format("Brokers cannot use the controllers' ids: {}.\n",
+                             fmt::join(answer->controller_ids(), ", "));
+  if (!args.validate_only) {
+    context.out << "Run `kvorumctl kafka broker-config` to get the brokers' settings.\n";
+  }
+  return ExitCode::kOk;
+}
+
+std::string KafkaAddress(const v1::DescribeKafkaResponse::Controller& controller) {
+  const bool is_ipv6 = controller.host().find(':') != std::string::npos;
+  return is_ipv6 ? Format("[{}]:{}", controller.host(), controller.port())
+                 : Format("{}:{}", controller.host(), controller.port());
+}
+
+void PrintBrokerProperties(const v1::DescribeKafkaResponse& kafka, bool static_voters,
+                           std::ostream& out) {
+  std::vector<int32_t> ids;
+  std::vector<std::string> addresses;
+  for (const v1::DescribeKafkaResponse::Controller& controller : kafka.controllers()) {
+    ids.push_back(controller.node_id());
+    addresses.push_back((static_voters ? fmt::format("{}@", controller.node_id()) : "") +
+                        KafkaAddress(controller));
+  }
+  out << Format("# Add these lines to server.properties of each broker (Kafka {} or newer).\n",
+                kafka.release())
+      << "# Give each broker one directory in log.dirs, and a node.id of its own.\n"
+      << fmt::format("# Brokers cannot use the controllers' ids: {}.\n", fmt::join(ids, ", "))
+      << "process.roles=broker\n"
+      << Format("controller.listener.names={}\n", kafka.listener_name())
+      << fmt::format("controller.quorum.{}={}\n", static_voters ? "voters" : "bootstrap.servers",
+                     fmt::join(addresses, ","))
+      << "# Add the broker's own listeners to this map if they have other names.\n"
+      << Format(
+             "listener.security.protocol.map={}:PLAINTEXT,PLAINTEXT:PLAINTEXT,SSL:SSL,SASL_"
+             "PLAINTEXT:SASL_PLAINTEXT,SASL_SSL:SASL_SSL\n",
+             kafka.listener_name())
+      << "# Format each broker once, before its first start:\n"
+      << Format("#   kafka-storage.sh format --config server.properties --cluster-id={}\n",
+                kafka.header().cluster_id());
+}
+
+ExitCode PrintBrokerConfig(const CommandContext& context, const KafkaArgs& args) {
+  const Result<v1::DescribeKafkaResponse> answer = context.client->DescribeKafka({});
+  if (!answer.ok()) {
+    return context.Fail(answer.error());
+  }
+  if (!answer->enabled()) {
+    return context.Refuse(
+        "Kafka is not enabled on this cluster; run `kvorumctl kafka enable --release 4.0 "
+        "--min-insync-replicas 2`",
+        ExitCode::kFailed);
+  }
+  if (answer->generation() != answer->header().applied().generation()) {
+    return context.Refuse(
+        "this cluster was restored or recovered, so its Kafka listener stays closed; that is not "
+        "supported with Kafka brokers yet",
+        ExitCode::kFailed);
+  }
+  if (context.json()) {
+    return context.PrintJson(*answer);
+  }
+  PrintBrokerProperties(*answer, args.static_voters, context.out);
+  return ExitCode::kOk;
+}
+
+}  // namespace
+
+void AddKafkaCommands(CLI::App& app, CommandContext& context) {
+  CLI::App* kafka =
+      app.add_subcommand("kafka", "Run unmodified Apache Kafka brokers on this cluster");
+  kafka->require_subcommand(1);
+  const auto args = std::make_shared<KafkaArgs>();
+  CLI::App* enable =
+      AddVerb(*kafka, context, "enable",
+              "Prepare the cluster for Kafka brokers. This cannot be undone", EnableKafka, args);
+  enable
+      ->add_option(
+          "--release", args->release,
+          "The Kafka release whose features to turn on: 4.0, 4.1 or 4.2. Newer brokers work too")
+      ->required();
+  enable
+      ->add_option("--min-insync-replicas", args->min_insync_replicas,
+                   "The cluster-wide min.insync.replicas, which overrides the brokers' files. "
+                   "Release 4.0 also accepts none")
+      ->required();
+  enable->add_option("--listener-name", args->listener_name,
+                     "The brokers' controller.listener.names (default: CONTROLLER)");
+  enable->add_flag("--validate-only,--dry-run", args->validate_only,
+                   "Check the cluster and change nothing");
+  CLI::App* config =
+      AddVerb(*kafka, context, "broker-config",
+              "Print the properties and the format command for a broker", PrintBrokerConfig, args);
+  config->add_flag("--static-voters", args->static_voters,
+                   "Print controller.quorum.voters instead of controller.quorum.bootstrap.servers");
+}
+
+}  // namespace kvorum::client::cli
