@@ -46,9 +46,9 @@ work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 install -D -s -t "$work/$name/bin" build/release/bin/{kvorumd,kvorumctl,demo_broker}
 install -t "$work/$name/bin" deploy/{backup,restore-drill}.sh
-install -m 644 -t "$work/$name" LICENSE deploy/{kvorumd.toml,manual.md}
+install -m 644 -t "$work/$name" LICENSE CHANGELOG.md SECURITY.md deploy/kvorumd.toml
 install -t "$work/$name" deploy/install-deps.sh
-cp -r deploy/{kubernetes,prometheus,grafana} "$work/$name"
+cp -r docs deploy/{kubernetes,prometheus,grafana} "$work/$name"
 sed -i "s/newTag: .*/newTag: \"$version\"/" "$work/$name/kubernetes/image/kustomization.yaml"
 tar -C "$work" --owner=0 --group=0 --sort=name -czf "$out/$name.tar.gz" "$name"
 
@@ -71,7 +71,8 @@ page() {
     ((!with_image)) || echo "| \`$image\` | the image \`kvorum:$version\`: \`gunzip -k $image && docker load -i ${image%.gz}\` |"
     echo "| \`SHA256SUMS\` | \`sha256sum --check --ignore-missing SHA256SUMS\` |"
     echo
-    sed 's/^#/##/' deploy/upgrading.md
+    # The page's relative links do not resolve here, so keep only their text.
+    sed -E 's/^#/##/; s/\[([^]]*)\]\([^)]*\)/\1/g' docs/operations/upgrade.md
 }
 page >"$out"/README.md
 (cd "$out" && sha256sum -- *.deb *.tar.gz README.md >SHA256SUMS)

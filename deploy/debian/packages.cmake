@@ -12,7 +12,8 @@ foreach(completion "bash;bash-completion/completions;kvorumctl" "zsh;zsh/vendor-
           RENAME ${name} COMPONENT tool EXCLUDE_FROM_ALL)
 endforeach()
 install(FILES ${here}/kvorumd.toml DESTINATION /etc/kvorum COMPONENT daemon EXCLUDE_FROM_ALL)
-install(FILES ${here}/../kvorumd.toml ${here}/../manual.md DESTINATION share/doc/kvorum
+install(FILES ${here}/../kvorumd.toml DESTINATION share/doc/kvorum COMPONENT daemon EXCLUDE_FROM_ALL)
+install(DIRECTORY ${PROJECT_SOURCE_DIR}/docs DESTINATION share/doc/kvorum
         COMPONENT daemon EXCLUDE_FROM_ALL)
 install(FILES ${here}/../systemd/kvorum.sysusers DESTINATION lib/sysusers.d RENAME kvorum.conf
         COMPONENT daemon EXCLUDE_FROM_ALL)

@@ -1,6 +1,6 @@
 # Alerts for Prometheus. They expect a job whose name contains "kvorum", and one job, or one namespace, for each
 # cluster. `critical` wants somebody now, `warning` in working hours. `runbook` is where the manual has the commands.
-# What each metric means: server/observability/METRICS.md.
+# What each metric means: docs/reference/metrics.md.
 groups:
   - name: kvorum
     rules:
@@ -12,18 +12,18 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          runbook: deploy/manual.md#p2
+          runbook: docs/operations/troubleshooting.md#kvorumnoleader
           summary: "{{ $labels.job }}: no controller is active, so nothing can be written"
           description: >-
             `kvorumctl status` names the controllers that are missing: start them. Only if the disks of a majority are
-            gone for good, go on with deploy/manual.md#p5.
+            gone for good, follow docs/operations/disaster-recovery.md.
 
       - alert: KvorumDiskForgot
         expr: kvorum_disk_state{state="forgotten"} == 1
         for: 1m
         labels: {severity: critical}
         annotations:
-          runbook: deploy/manual.md#p3
+          runbook: docs/operations/troubleshooting.md#kvorumdiskforgot
           summary: "{{ $labels.instance }}: its disk is empty, and an earlier one had its identity"
           description: >-
             Do not format it again. The other controllers go on without it. Mount the earlier disk; if that is lost, run
@@ -33,7 +33,7 @@ groups:
         expr: kvorum_read_only == 1
         labels: {severity: critical}
         annotations:
-          runbook: deploy/manual.md#p4
+          runbook: docs/operations/troubleshooting.md#kvorumreadonly
           summary: "{{ $labels.job }}: a majority of the controllers has too little disk space, so the metadata can't grow"
           description: >-
             Delete what is not Kvorum's from their disks, or enlarge the volumes; nothing below `log/` or `snapshots/`.
@@ -44,17 +44,18 @@ groups:
         for: 2m
         labels: {severity: critical}
         annotations:
+          runbook: docs/operations/troubleshooting.md#kvorumofflinepartitions
           summary: "{{ $labels.job }}: {{ $value }} partitions have no leader"
           description: >-
             `kvorumctl partition list --offline` names them and their replicas: start those brokers. If they are gone for
-            good, `kvorumctl partition elect --unclean` takes another replica and loses what that one lacks.
+            good, `kvorumctl partition elect TOPIC --unclean` takes another replica and loses what that one lacks.
 
       - alert: KvorumNoFailureTolerated
         expr: kvorum_raft_failures_tolerated < 1 and kvorum_raft_voters > 2
         for: 5m
         labels: {severity: critical}
         annotations:
-          runbook: deploy/manual.md#p2
+          runbook: docs/operations/troubleshooting.md#kvorumnofailuretolerated
           summary: "{{ $labels.job }}: writes work, but the next controller that fails stops them"
           description: >-
             `kvorumctl status` names the controller that is silent: start it. Only if its disk is lost, run
@@ -65,7 +66,7 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          runbook: deploy/manual.md#p2
+          runbook: docs/operations/troubleshooting.md#kvorumcontrollerdown
           summary: >-
             {{ $labels.instance }} {{ if $labels.state }}runs and does not vote: its disk is
             {{ $labels.state }}{{ else }}does not answer{{ end }}
@@ -83,7 +84,7 @@ groups:
         for: 15m
         labels: {severity: warning}
         annotations:
-          runbook: deploy/manual.md#p4
+          runbook: docs/operations/troubleshooting.md#kvorumdiskfilling
           summary: "{{ $labels.instance }}: the disk is full soon; {{ $value | humanize1024 }}B are free, or will be in a day"
           description: >-
             Nothing is refused yet. Delete what is not Kvorum's, or enlarge the volume. `kvorum_log_bytes` says how much is
@@ -96,10 +97,11 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
+          runbook: docs/operations/troubleshooting.md#kvorumfsyncslow
           summary: "{{ $labels.instance }}: one of a hundred writes to disk takes {{ $value | humanizeDuration }} or more"
           description: >-
             Look for others that use this disk, and for its errors in the kernel's log. If this controller leads, let
-            another one: `kvorumctl quorum transfer-leadership`.
+            another one: `kvorumctl quorum transfer-leadership --node-id N`.
 
       - alert: KvorumCommitSlow
         expr: >-
@@ -108,6 +110,7 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
+          runbook: docs/operations/troubleshooting.md#kvorumcommitslow
           summary: "{{ $labels.job }}: one of a hundred writes waits {{ $value | humanizeDuration }} or more for a majority"
           description: >-
             If KvorumFsyncSlow names a disk, begin there. Otherwise compare `kvorum_follower_lag_records`: followers that
@@ -117,6 +120,7 @@ groups:
         expr: max by (job, namespace) (increase(kvorum_leader_changes_total[15m])) > 3
         labels: {severity: warning}
         annotations:
+          runbook: docs/operations/troubleshooting.md#kvorumleaderunsteady
           summary: "{{ $labels.job }}: {{ $value | humanize }} elections in a quarter of an hour"
           description: >-
             Machines that stand still, or a network that loses packets. The controllers' log lines `leadership_given_up` and
@@ -127,7 +131,7 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          runbook: deploy/manual.md#p11
+          runbook: docs/operations/troubleshooting.md#kvorumbrokersfenced
           summary: "{{ $labels.job }}: {{ $value }} brokers are registered and do not serve"
           description: >-
             `kvorumctl broker list` names them, `kvorumctl broker lag` says what they last rejected. Start them; drain those
@@ -138,6 +142,7 @@ groups:
         for: 15m
         labels: {severity: warning}
         annotations:
+          runbook: docs/operations/troubleshooting.md#kvorumunderreplicated
           summary: "{{ $labels.job }}: {{ $value }} partitions have fewer replicas in sync than they should"
           description: >-
             `kvorumctl partition list --under-replicated` names them. Start the brokers that are missing; if all run, look at
@@ -150,6 +155,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
+          runbook: docs/operations/troubleshooting.md#kvorumrequestsfail
           summary: "{{ $labels.job }}: {{ $value | humanize }} calls a second of {{ $labels.method }} end with {{ $labels.code }}"
           description: >-
             What the caller is told says why. CLASS_SHED: more clients than one controller serves, so find who asks so much.
@@ -160,7 +166,7 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          runbook: deploy/manual.md#p6
+          runbook: docs/operations/troubleshooting.md#kvorumbackupold
           summary: "{{ $labels.job }}: the last backup is older than 26 hours, or there is none"
           description: >-
             See why the timer or job that makes them failed, then save one by hand: `kvorumctl backup save FILE`.
@@ -170,6 +176,7 @@ groups:
         for: 1h
         labels: {severity: warning}
         annotations:
+          runbook: docs/operations/troubleshooting.md#kvorumcertificateends
           summary: >-
             {{ $labels.instance }}: {{ if $labels.of }}a certificate ({{ $labels.of }}, {{ $labels.listener }}) ends in
             {{ $value | humanizeDuration }}{{ else }}the files of certificates do not fit together{{ end }}

@@ -18,7 +18,7 @@
 
 namespace kvorum {
 
-// Exit codes of the daemon, documented in deploy/manual.md, P2.
+// Exit codes of the daemon, documented in docs/operations/troubleshooting.md.
 inline constexpr int kExitCheckFailed = 70;  // an invariant broke: a bug
 inline constexpr int kExitStorageFailed =
     71;  // a write or fsync failed, or the log can't be trusted

@@ -5,7 +5,7 @@
 
 namespace kvorum {
 
-// Beside those of base/check.h; documented in deploy/manual.md, P2.
+// Beside those of base/check.h; documented in docs/operations/troubleshooting.md.
 inline constexpr int kExitOk = 0;
 inline constexpr int kExitUsage = 1;       // the command line or the configuration is wrong
 inline constexpr int kExitOutputLost = 1;  // what a command prints cannot be written

@@ -13,7 +13,7 @@
 
 namespace kvorum::trouble {
 
-// client/TROUBLE.md says what each does.
+// docs/development/fault-injection.md says what each does.
 enum class Kind {
   kLeaderMoves,
   kLeaderDown,

@@ -22,8 +22,8 @@ inline constexpr prometheus::MetricType kCounter = prometheus::MetricType::Count
 inline constexpr prometheus::MetricType kGauge = prometheus::MetricType::Gauge;
 inline constexpr prometheus::MetricType kHistogram = prometheus::MetricType::Histogram;
 
-// Every metric of this program: the only place that names them. METRICS.md is made from it. A name,
-// once released, stays: whoever renames one gives its row the old name.
+// Every metric of this program: the only place that names them. docs/reference/metrics.md is
+// generated from it. A released name stays: after a rename, the row keeps it as the old name.
 inline constexpr auto kMetrics = std::to_array<MetricInfo>({
     // --- who leads, and how safe the quorum is ---
     {"kvorum_controller_active", kGauge, "", "1 on the active controller", "ActiveControllerCount",

@@ -1,6 +1,6 @@
-# The C++ examples of client/README.md are built as they stand there: each block that begins with
+# The C++ examples of docs/development/cpp.md are built unchanged: each block that begins with
 # "// Usage: NAME" becomes the program readme_NAME, which pages_test runs.
-set(readme ${PROJECT_SOURCE_DIR}/client/README.md)
+set(readme ${PROJECT_SOURCE_DIR}/docs/development/cpp.md)
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${readme})
 file(READ ${readme} rest)
 while(rest MATCHES "```cpp\n// Usage: ([a-z_]+)([^`]*)```(.*)")

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Runs the examples in the clients' pages, and compares client/BROKERS.md with the server's source.
+"""Runs the examples in the clients' pages, and compares the pages' tables with the server's source.
 
 A line of a Python example says what it writes in a comment: `# prints True`.
 Usage: pages_test.py BIN_DIR
@@ -13,15 +13,17 @@ from pathlib import Path
 from quorum import TOP, Quorum, eventually, run
 
 BIN = Path(sys.argv.pop(1))
+BROKER_PAGE = "docs/development/writing-a-broker.md"
+ERRORS_PAGE = "docs/reference/errors.md"
 
 
 def read(path):
     return (TOP / path).read_text(encoding="utf-8")
 
 
-def rows_under(heading):
+def rows_under(page, heading):
     """(name, the other cells) for each name in the first column of that section's table."""
-    section = read("client/BROKERS.md").split(f"# {heading}\n")[1].split("\n#")[0]
+    section = read(page).split(f"# {heading}\n")[1].split("\n#")[0]
     for line in re.findall(r"^\| (`.*) \|$", section, re.MULTILINE):
         names, *cells = line.split(" | ")
         yield from ((name, cells) for name in re.findall(r"`(\w+)`", names))
@@ -38,7 +40,7 @@ class TablesTest(unittest.TestCase):
         self.assertCountEqual([row[0] for row in table],
                               re.findall(r"(\w+) = \d", read("protos/kvorum/v1/error.proto")))
         written = [(reason, code.lower(), retry, (re.findall(r"Outcome `(\w+)`", meaning) or ["not_executed"])[0])
-                   for reason, (code, retry, meaning) in rows_under("Reasons")]
+                   for reason, (code, retry, meaning) in rows_under(ERRORS_PAGE, "Reasons")]
         self.assertCountEqual(written, [(reason, *map(snake, rest)) for reason, *rest in table])
 
     def test_the_keys_are_those_that_the_server_sets(self):
@@ -47,17 +49,17 @@ class TablesTest(unittest.TestCase):
         for key in re.findall(r"(?<!void )SetErrorFact\([^,]+,\s+([^,]+),", source):
             is_of_transaction = key == 'fmt::format("{}_index"'
             keys |= {"operation_index", "precondition_index"} if is_of_transaction else {key.strip('"')}
-        self.assertCountEqual(dict(rows_under("Keys of ErrorInfo.metadata")), keys)
+        self.assertCountEqual(dict(rows_under(ERRORS_PAGE, "Keys of ErrorInfo.metadata")), keys)
 
     def test_every_update_of_a_stream_is_explained(self):
         updates = read("protos/kvorum/v1/stream.proto").split("oneof update {")[1].split("}")[0]
-        self.assertCountEqual(dict(rows_under("The stream")), re.findall(r"(\w+) \w+ = \d", updates))
+        self.assertCountEqual(dict(rows_under(BROKER_PAGE, "The stream")), re.findall(r"(\w+) \w+ = \d", updates))
 
 
 class ExamplesTest(unittest.TestCase):
     def test_those_in_python_print_what_they_say(self):
         quorum = self.enterContext(Quorum(BIN, size=1))
-        for page in ("client/BROKERS.md", "client/python/README.md"):
+        for page in (BROKER_PAGE, ERRORS_PAGE, "client/python/README.md"):
             examples = re.findall(r"```python\n(.*?)```", read(page), re.DOTALL)
             self.assertTrue(examples)
             for example in examples:
@@ -66,7 +68,8 @@ class ExamplesTest(unittest.TestCase):
                 self.assertEqual(list(dict.fromkeys(printed.splitlines())), re.findall("# prints (.*)", example))
 
     def test_those_in_cpp_are_all_run_here(self):
-        self.assertEqual(re.findall(r"```cpp\n(?:// Usage: )?(\w*)", read("client/README.md")), ["broker", "tool"])
+        page = read("docs/development/cpp.md")
+        self.assertEqual(re.findall(r"```cpp\n(?:// Usage: )?(\w*)", page), ["broker", "tool"])
 
     def test_the_broker_in_cpp_applies_and_leaves_at_enter(self):
         quorum = self.enterContext(Quorum(BIN, size=1))

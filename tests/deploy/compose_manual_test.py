@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Types deploy/manual.md at the containers of deploy/compose.yaml, while this machine writes through their ports.
+"""Runs the runbooks of docs/operations/docker.md on deploy/compose.yaml while the host keeps writing.
 
 Usage: compose_manual_test.py BIN_DIR OLDER_COMMIT OLDER_BIN_DIR
 The cluster begins on an older release, whose kvorumd and kvorumctl are in OLDER_BIN_DIR. It is upgraded, loses its
@@ -56,9 +56,6 @@ class Operator:
     """A terminal in which the manual is typed, and the mishaps that it is typed for."""
 
     def __init__(self, programs: Path, home: Path, engine: str) -> None:
-        manual = typed_manual.read_file("deploy/manual.md").replace("cluster prod", "cluster compose")
-        self.blocks = {re.split(r"[:\n]", section)[0]: typed_manual.read_blocks(section)
-                       for section in manual.split("\n## ")}
         (home / "deploy").symlink_to(typed_manual.TOP / "deploy")
         path = f"{programs}:{os.environ['PATH']}"
         self.shell = typed_manual.Shell(str(home), path)
@@ -66,7 +63,9 @@ class Operator:
         plugins = os.environ.get("DOCKER_CONFIG", Path.home() / ".docker")
         self.type(f"export DOCKER_HOST={engine} DOCKER_CONFIG='{plugins}' COMPOSE_PROJECT_NAME={PROJECT}")
         self.type("export COMPOSE_PROGRESS=quiet")
-        self.follow("With Compose")
+        # The shell reads commands from its standard input, which `docker compose run` would consume.
+        self.type('docker() { command docker "$@" </dev/null; }')
+        self.follow("Use Compose")
         self.writer = steady_writer.Writer({"PATH": path, "KVORUM_ENDPOINTS": self.ask("echo $KVORUM_ENDPOINTS")})
 
     def ask(self, command: str) -> str:
@@ -74,12 +73,10 @@ class Operator:
         assert code == 0, f"{command}: {output}"
         return output.strip()
 
-    def follow(self, procedure: str, *numbers: int) -> None:
-        """Types the blocks of these numbers, or all."""
-        print(f"\n== {procedure}", flush=True)
-        for number, block in enumerate(self.blocks[procedure]):
-            if number in numbers or not numbers:
-                self.shell.type_block(block)
+    def follow(self, title: str, page: str = "docker") -> None:
+        print(f"\n== {page}: {title}", flush=True)
+        for block in typed_manual.read_runbooks(page)[title]:
+            self.shell.type_block(block)
 
     def await_writes(self) -> None:
         wanted = len(self.writer.acknowledged) + 5
@@ -91,23 +88,24 @@ class Operator:
 
     def begin(self, commit: str) -> None:
         """As the older release's compose.yaml has it."""
-        self.type(f"install_release 1 {OLDER}")
+        self.type(f"docker tag {OLDER} kvorum:latest")
         voters = re.search(r"1@controller-1\S+", run("git", "show", f"{commit}:deploy/compose.yaml"))
         for node in NODES:
             if voters:
-                self.type(f"compose run --rm -T -e KVORUM_INITIAL_VOTERS={voters[0]} controller-{node} format")
-            self.type(f"start {node}")
+                self.type(f"docker compose run --rm -e KVORUM_INITIAL_VOTERS={voters[0]} controller-{node} format")
+            self.type(f"docker compose up -d controller-{node}")
+            self.type(f"curl -fs --retry 60 --retry-delay 1 --retry-all-errors 127.0.0.1:74{node - 1}2/livez")
         if not voters:
             self.type("kvorumctl --timeout 1m cluster init --if-needed --cluster-id compose")
-        self.type("compose up -d --no-deps broker-1 broker-2 broker-3")
+        self.type("docker compose up -d --no-deps broker-1 broker-2 broker-3")
         self.writer.start()
         self.await_writes()
         self.check_brokers()
         self.type("kvorumctl topic create orders --partitions 3 --replication-factor 3")
 
     def roll_to(self, image: str) -> None:
-        self.type(f"RELEASE={image}")
-        self.follow("P8", 1)
+        self.type(f"docker tag {image} kvorum:latest")
+        self.follow("Upgrade or roll back")
         wanted = run("podman", "image", "inspect", "--format", "{{.Id}}", LIBRARY + image)
         for node in NODES:
             assert run("podman", "inspect", "--format", "{{.Image}}", f"{PROJECT}-controller-{node}-1") == wanted, node
@@ -116,7 +114,7 @@ class Operator:
 
     def kill_leader(self) -> None:
         self.type("kvorumctl quorum transfer-leadership --node-id 2")  # the manual's ill node
-        self.type("compose kill controller-2")
+        self.type("docker compose kill controller-2")
         self.await_writes()
         typed_manual.wait_until(lambda: "Node 2 has been silent" in self.ask("kvorumctl status"), "status names it")
 
@@ -127,33 +125,33 @@ class Operator:
 def try_out(operator: Operator, commit: str) -> None:
     operator.begin(commit)
     operator.roll_to(NEWER)
-    operator.follow("P1")
+    operator.type("kvorumctl status && kvorumctl history --since 15m && kvorumctl bundle bundle.txt")
 
     operator.kill_leader()
-    operator.follow("P2", 0, 2)  # the block between them mounts a disk
+    operator.follow("Diagnose a controller")
     operator.await_writes()
 
     operator.lose_volume(2)
-    operator.follow("P3")
+    operator.follow("Replace a lost disk")
     operator.await_writes()
 
     operator.roll_to(OLDER)
     operator.kill_leader()
-    operator.follow("P2", 0, 2)
+    operator.follow("Diagnose a controller")
     operator.roll_to(NEWER)
-    operator.follow("P8", 2)
+    operator.follow("Raise the metadata level", page="upgrade")
 
     operator.type("kvorumctl quorum transfer-leadership --node-id 1")  # so the survivor has every write
     operator.lose_volume(2)
     operator.lose_volume(3)
-    operator.follow("P5")
+    operator.follow("Recover from a lost majority")
     operator.await_writes()
 
     operator.writer.pause()
-    operator.follow("P6")
+    operator.follow("Save a backup", page="backup")
     for node in NODES:
         operator.lose_volume(node)
-    operator.follow("P7")
+    operator.follow("Restore a backup")
     operator.writer.resume()
     operator.await_writes()
     operator.check_brokers()

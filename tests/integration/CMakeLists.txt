@@ -30,7 +30,7 @@ foreach(subject PowerLoss Snapshot)
 endforeach()
 set_tests_properties(PowerLossTorture PowerLossTortureShort PROPERTIES
                      SKIP_REGULAR_EXPRESSION "\\[  SKIPPED \\]")
-# What deploy/*.md have people type, typed as it stands.
+# These run the commands of the runbooks in docs/operations.
 foreach(test manual_test secured_manual_test)
   add_test(NAME ${test} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/${test}.py
                                 ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})

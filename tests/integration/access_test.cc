@@ -1,5 +1,5 @@
 // Every method, called by every kind of caller, over real connections. The table is written by
-// hand: who changes a rule of the schema (protos/ACCESS.md) decides it here once more.
+// hand: who changes a rule of the schema (docs/reference/permissions.md) decides it here once more.
 
 #include <fmt/format.h>
 #include <gtest/gtest.h>

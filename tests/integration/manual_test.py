@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
-"""Types every block of deploy/manual.md, in order, on machines to which just that has happened what each
-procedure is for, while somebody writes all the time. Afterwards nothing acknowledged may be missing.
+"""Runs the Debian runbooks of docs/operations, each after causing the failure that it repairs.
 
+A client writes throughout, and no acknowledged write may be missing at the end.
 Usage: manual_test.py BIN_DIR. Exits with 77 if it may not make networks.
 """
 
@@ -77,31 +77,31 @@ class Night:
         quorum = json.loads(ctl("-o", "json", "quorum", "describe"))
         return max(int(voter.get("last_heard_age_ms", 0)) for voter in quorum["voters"] if voter["node_id"] == node_id)
 
-    def before_p2(self) -> None:
+    def unmount_disk(self) -> None:
         """host-b has started again without its disk."""
         self.kill("host-b")
         self.machines.on("host-b", "umount /var/lib && systemctl start kvorum")
 
-    def before_p3(self) -> None:
+    def lose_one_disk(self) -> None:
         """The disk of host-b is lost."""
         self.kill("host-b")
         self.machines.on("host-b", "rm -rf /var/lib/kvorum/*")
         wait_until(lambda: self.silence_of(2) > LOST_AFTER_MS, "the leader misses node 2")
 
-    def before_p4(self) -> None:
+    def fill_two_disks(self) -> None:
         """Somebody else has filled two of three disks."""
         for host in ("host-b", "host-c"):
             self.machines.on(host, "mkdir -p /var/lib/cores; cat /dev/zero >/var/lib/cores/core.4711 || true")
         wait_until(lambda: "ONLY DELETIONS WORK" in ctl("status"), "the leader knows of the full disks")
 
-    def before_p5(self) -> None:
+    def lose_two_disks(self) -> None:
         """Two of three disks are lost. Node 1 leads, so it has whatever was acknowledged."""
         ctl("quorum", "transfer-leadership", "--node-id", "1")
         for host in ("host-b", "host-c"):
             self.kill(host)
             self.machines.on(host, "rm -rf /var/lib/kvorum/*")
 
-    def before_p7(self) -> None:
+    def lose_all_disks(self) -> None:
         """All disks are lost, and just before somebody had saved a backup again."""
         self.writer.pause()
         for backup in machines.HOME.glob("*.backup"):
@@ -110,40 +110,59 @@ class Night:
             self.kill(host)
             self.machines.on(host, "rm -rf /var/lib/kvorum/*")
 
-    def before_p8(self) -> None:
+    def provide_packages(self) -> None:
         """There is a new release."""
         self.writer.resume()
-        (machines.HOME / "kvorum_1.1_amd64.deb").write_text("kvorum (1.1)", encoding="utf-8")
+        for version in ("0.1.0", "0.2.0"):
+            (machines.HOME / f"kvorum_{version}_amd64.deb").write_text(f"kvorum ({version})", encoding="utf-8")
 
-    def before_p11(self) -> None:
+    def recreate_topic(self) -> None:
         """These brokers copy no data, so since the restore none is in sync with the leader it got."""
         ctl("topic", "delete", "orders")
         self.make_topic()
 
 
-def check_links(manual: str) -> None:
-    """Alerts and other pages name procedures."""
-    for page in (typed_manual.TOP / "deploy").rglob("*.*"):
-        for anchor in re.findall(r"manual\.md#(\w+)", page.read_text(encoding="utf-8", errors="replace")):
-            if f'<a id="{anchor}"></a>' not in manual:
-                sys.exit(f"{page}: the manual has no {anchor}")
+# Page, section, and the method that prepares the machines, in the order in which they run.
+RUNBOOKS = (
+    ("troubleshooting", "First steps", None),
+    ("troubleshooting", "A controller is down", Night.unmount_disk),
+    ("membership", "Replace a lost disk", Night.lose_one_disk),
+    ("troubleshooting", "A disk is full", Night.fill_two_disks),
+    ("disaster-recovery", "Recover from a lost majority", Night.lose_two_disks),
+    ("backup", "Save a backup", None),
+    ("backup", "Restore a backup", Night.lose_all_disks),
+    ("upgrade", "Upgrade the controllers", Night.provide_packages),
+    ("upgrade", "Roll back", None),
+    ("upgrade", "Raise the metadata level", None),
+    ("membership", "Grow to five controllers", None),
+    ("membership", "Shrink to three controllers", None),
+    ("membership", "Move a controller", None),
+    ("brokers", "Restart a broker", Night.recreate_topic),
+    ("brokers", "Remove a broker", None),
+    ("backup", "Test a backup", None),
+)
+TESTED_ELSEWHERE = ("docker", "security")  # by compose_manual_test.py and secured_manual_test.py
+
+
+def read_all_runbooks() -> dict[tuple[str, str], list[typed_manual.Block]]:
+    pages = [path.stem for path in (typed_manual.TOP / "docs/operations").glob("*.md")]
+    runbooks = {(page, title): blocks for page in pages if page not in TESTED_ELSEWHERE
+                for title, blocks in typed_manual.read_runbooks(page).items()}
+    if mismatched := set(runbooks) ^ {(page, title) for page, title, _ in RUNBOOKS}:
+        sys.exit(f"RUNBOOKS must list exactly the sections that have sh blocks; check {sorted(mismatched)}")
+    return runbooks
 
 
 def main() -> None:
     typed_manual.enter_namespaces()
-    manual = typed_manual.read_file("deploy/manual.md")
-    check_links(manual)
+    runbooks = read_all_runbooks()
     night = Night(sys.argv[1])
     shell = typed_manual.Shell(str(machines.HOME), machines.PATH)
-    for section in manual.split("\n## ")[1:]:
-        title = section.splitlines()[0]
-        if title == "With Compose":  # tests/deploy/compose_manual_test.py types it
-            continue
-        print(f"\n== {title}", flush=True)
-        procedure = re.match(r"P\d+", title)
-        if procedure is not None:
-            getattr(night, f"before_{procedure[0].lower()}", lambda: None)()
-        for block in typed_manual.read_blocks(section):
+    for page, title, prepare in RUNBOOKS:
+        print(f"\n== {page}: {title}", flush=True)
+        if prepare is not None:
+            prepare(night)
+        for block in runbooks[page, title]:
             shell.type_block(block)
     night.writer.pause()
     night.writer.check()

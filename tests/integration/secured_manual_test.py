@@ -1,8 +1,7 @@
 #!/usr/bin/env python3
-"""Types the commands of deploy/secured.md, but for those that build, and compares what it sees with what the
-page says.
+"""Runs the tutorial and the OpenSSL commands of docs/operations/security.md and checks their results.
 
-Usage: secured_manual_test.py BIN_DIR. Exits with 77 if it may not make networks.
+Usage: secured_manual_test.py BIN_DIR. Exits with 77 if it cannot create a network namespace.
 """
 
 import os
@@ -11,31 +10,47 @@ import tempfile
 
 import typed_manual
 
-PATIENCE_S = 60  # a broker takes a moment to register, and who types is slower
+RETRY_S = 60  # commands are repeated while a controller starts or a broker registers
 
 
 def check(condition: bool, message: str) -> None:
     if not condition:
-        sys.exit(f"deploy/secured.md is wrong: {message}")
+        sys.exit(f"docs/operations/security.md is wrong: {message}")
+
+
+def run_tutorial(shell: typed_manual.Shell, blocks: list[typed_manual.Block]) -> None:
+    seen = {command: shell.type_command(command, RETRY_S) for block in blocks for command in block.commands}
+    check(seen["kvorumctl status"].count("tls, acls") == 3, "not all controllers are secured")
+    check("User:reader" in seen["kvorumctl whoami"], "the caller is not the reader")
+    check("orders" in seen["kvorumctl topic list"], "the reader does not see its topic")
+    check("salaries" not in seen["kvorumctl topic list"], "the reader sees another topic")
+    check("7d" in seen["kvorumctl entry get config/retention --namespace app"], "the reader cannot read its entry")
+
+
+def run_openssl(shell: typed_manual.Shell, blocks: list[typed_manual.Block]) -> None:
+    """Issues the certificates, then bootstraps a cluster with them."""
+    for block in blocks:
+        shell.type_block(block)
+    shell.type_command("export KVORUM_ENDPOINTS=localhost:7400 KVORUM_TLS_DIRECTORY=$PWD/admin")
+    shell.type_command("kvorumd run --node-id 1 --data-dir data --tls-directory controller-1 --authorization on"
+                       " --super-users User:admin --client-advertised localhost:7400"
+                       " --controller-advertised localhost:7401 >controller.log 2>&1 &")
+    shell.type_command("kvorumctl cluster init --if-needed", RETRY_S)
+    shell.type_command("kvorumctl tls check")
+    check("User:admin" in shell.type_command("kvorumctl whoami"), "the certificate does not name admin")
 
 
 def main() -> None:
     typed_manual.enter_namespaces()
-    on_one_machine, _ = typed_manual.read_file("deploy/secured.md").split("\n## ")
-    build, *blocks = typed_manual.read_blocks(on_one_machine)
-    check("cmake --build" in "".join(build.commands), "it does not begin with the build")
-    seen = {}
+    runbooks = typed_manual.read_runbooks("security")
     with tempfile.TemporaryDirectory(prefix="kvorum-manual-") as home:
         shell = typed_manual.Shell(home, f"{os.path.abspath(sys.argv[1])}:/usr/bin:/bin")
         try:
-            for command in (command for block in blocks for command in block.commands):
-                seen[command] = shell.type_command(command, PATIENCE_S)
+            run_tutorial(shell, runbooks.pop("Try it on one machine"))
+            run_openssl(shell, runbooks.pop("Issue certificates with OpenSSL"))
         finally:
             shell.run("kill $(jobs -p) 2>/dev/null; wait")
-    check(seen["kvorumctl status"].count("tls, acls") == 3, "not all controllers are closed")
-    check("User:reader" in seen["kvorumctl whoami"], "it is somebody else")
-    check("orders" in seen["kvorumctl topic list"], "the reader does not see its topic")
-    check("salaries" not in seen["kvorumctl topic list"], "the reader sees more than its topic")
+    check(not runbooks, f"no test runs the sh blocks of {list(runbooks)}")
 
 
 if __name__ == "__main__":

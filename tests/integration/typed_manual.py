@@ -1,7 +1,8 @@
-"""Types the shell blocks of a manual as they stand there, and holds what they print against what it says.
+"""Runs the shell blocks of a documentation page and compares their output with the page.
 
-A block of ```sh is typed, command by command. Behind it, ```text is what it prints: these lines in this order, among
-others, where … stands for anything. A command that is to fail says so in a comment: `# exit code 8`.
+Each ```sh block is run command by command; ```bash blocks are not run. A ```text block that follows lists lines that
+the output must contain in that order, where … matches anything. A command that is expected to fail has a comment
+such as `# exit code 8`.
 """
 
 import dataclasses
@@ -133,3 +134,11 @@ class Shell:
 
 def read_file(path: str) -> str:
     return (TOP / path).read_text(encoding="utf-8")
+
+
+def read_runbooks(page: str) -> dict[str, list[Block]]:
+    """Returns the blocks of a page in docs/operations, by second-level heading. Omits sections without blocks."""
+    introduction, *sections = read_file(f"docs/operations/{page}.md").split("\n## ")
+    if read_blocks(introduction):
+        sys.exit(f"{page}: no test runs an sh block above the first section")
+    return {section.splitlines()[0]: blocks for section in sections if (blocks := read_blocks(section))}

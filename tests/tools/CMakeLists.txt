@@ -3,6 +3,9 @@ foreach(check check_layers check_citations check_citations_test check_mutants li
   add_test(NAME ${check} COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/${check}.py)
   set_tests_properties(${check} PROPERTIES LABELS unit)
 endforeach()
+add_test(NAME check_reference COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/generate_reference.py
+                                      --check ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
+set_tests_properties(check_reference PROPERTIES LABELS unit TIMEOUT 300)
 # With the names of the table; an integration test has those that a cluster serves.
 add_test(NAME check_monitoring COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/check_monitoring.py)
 set_tests_properties(check_monitoring PROPERTIES LABELS unit SKIP_RETURN_CODE 77)

@@ -15,10 +15,11 @@ RULE_PAGES = {
     "raft rule": "server/raft/RULES.md",
     "metadata rule": "server/metadata/RULES.md",
     "storage rule": "storage/DURABILITY.md",
-    "API promise": "protos/PROMISES.md",
+    "API promise": "docs/concepts/guarantees.md",
 }
 SUFFIXES = {".h", ".cc", ".proto", ".py", ".sh", ".txt", ".cmake", ".yml", ".yaml", ".md"}
 LEFT_OUT = {"build", "node_modules", ".git", "released", "check_citations_test.py"}  # what was released stays
+FOREIGN_FILES = {"zkSnapShotToolkit.sh"}  # ZooKeeper's; the help of kvorumctl names it without a folder
 
 SECTION = "\u00a7"
 SEPARATOR = re.compile(r", | and | to ")
@@ -29,6 +30,8 @@ MUTANT = re.compile(r"\b[Mm]utants? " + LIST.format(r"R\d\w*|(?:[A-Z][a-z]+){2,}
 DOCUMENT = re.compile(r"(?<![\w./*-])(grpc )?([\w.-]+/)*[\w.-]+\.md\b")
 SOURCE = re.compile(r"(?<![\w./*<-])(?:[\w-]+/)*[a-z]\w+\.(?:cc|h|proto|py|sh)\b")
 LINK = re.compile(r"\]\((?!\w+:|#)([^)#\s]+)")
+HEADING_LINK = re.compile(r"\]\((?!\w+:)([^)#\s]*)#([^)\s]+)")
+HEADING = re.compile(r"^#+ (.*)", re.MULTILINE)
 TEST = re.compile(r"`(?:(\w+Test)\.)?([A-Z]\w+|\*)`")
 PUBLIC_SECTION = re.compile(rf"(?:Raft|thesis|RFC \d+)(?:,? (?:and )?{SECTION}[\d.]+)+")
 
@@ -75,7 +78,7 @@ class Defined:
     def has_source(self, name: str) -> bool:
         """A path that does not begin with a folder of ours is of other people's sources."""
         folder = name.split("/")[0]
-        is_foreign = folder != name and not (self.root / folder).exists()
+        is_foreign = name in FOREIGN_FILES or (folder != name and not (self.root / folder).exists())
         return is_foreign or any(file.endswith(f"/{name}") for file in self.files)
 
     def has_test(self, suite: str, name: str) -> bool:
@@ -98,13 +101,20 @@ def cited_tests(text: str) -> Iterator[tuple[str, str]]:
             yield from TEST.findall(row.rstrip(" |").split(" | ")[-1])
 
 
+def anchors_of(page: pathlib.Path) -> set[str]:
+    """Returns the link targets that Markdown renderers derive from the page's headings."""
+    headings = HEADING.findall(FENCED.sub("", read(page)))
+    return {re.sub(r"[^\w -]", "", heading.lower()).replace(" ", "-") for heading in headings}
+
+
 def breaches_of(path: pathlib.Path, defined: Defined) -> Iterator[str]:
     lines = read(path)
     text = COMMENT_GOES_ON.sub(" ", lines)
     for name in cited_names(text):
         if name.lower() not in defined.names:
             yield f"there is no {name}"
-    for document in DOCUMENT.finditer(text):
+    # A Markdown link in source code belongs to a generated page, and is checked there.
+    for document in DOCUMENT.finditer(text if path.suffix == ".md" else LINK.sub("", text)):
         if not document[1] and not defined.has_document(document[0], path):
             yield f"there is no document {document[0]}"
     comments = "\n".join(COMMENT.get(path.suffix, SCRIPT_COMMENT).findall(lines))
@@ -117,6 +127,10 @@ def breaches_of(path: pathlib.Path, defined: Defined) -> Iterator[str]:
         for link in LINK.findall(FENCED.sub("", lines)):
             if not (path.parent / link).exists():
                 yield f"the link {link} leads nowhere"
+        for link, anchor in HEADING_LINK.findall(FENCED.sub("", lines)):
+            page = path.parent / link if link else path
+            if page.suffix == ".md" and page.exists() and anchor not in anchors_of(page):
+                yield f"the link {link}#{anchor} names no heading"
     if path.relative_to(defined.root).as_posix() in RULE_PAGES.values():
         for suite, name in cited_tests(lines):
             if not defined.has_test(suite, name):

@@ -54,6 +54,12 @@ class CheckCitationsTest(unittest.TestCase):
         self.assertEqual(breaches_with("server/raft/RULES.md", rules),
                          ["server/raft/RULES.md: there is no test OneTest.Breaks"])
 
+    def test_finds_links_to_missing_headings(self) -> None:
+        page = "# Use `kvorumctl`, step 1\n```\n# comment\n```\n[a](#use-kvorumctl-step-1) [b](#comment)\n"
+        self.assertEqual(breaches_with("server/README.md", page + "[c](raft/RULES.md#votes)"),
+                         ["server/README.md: the link #comment names no heading",
+                          "server/README.md: the link raft/RULES.md#votes names no heading"])
+
 
 if __name__ == "__main__":
     unittest.main()

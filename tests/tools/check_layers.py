@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
 """Checks the allowed arrows between folders: who may include whom, and words a folder must not say.
 
-The table below is ARCHITECTURE.md's, as data. THINK before changing it: an arrow that is missing here
-is missing on purpose. Run from anywhere; exits 1 and lists every breach.
+The table below enforces the layers of ARCHITECTURE.md. THINK before changing it: an arrow that is missing
+here is missing on purpose. Run from anywhere; exits 1 and lists every breach.
 """
 
 import pathlib

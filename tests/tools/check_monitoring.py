@@ -22,6 +22,7 @@ RULES = ROOT / "deploy/prometheus/kvorum.rules.yaml"
 DASHBOARD = ROOT / "deploy/grafana/kvorum.json"
 ALERT_TESTS = ROOT / "tests/tools/alerts.test.yaml"
 RELEASED = ROOT / "tests/released/metrics.txt"
+RUNBOOKS = "docs/operations/troubleshooting.md"
 SKIPPED = 77
 
 # What Prometheus adds to everything that it scrapes, and what its functions make.
@@ -133,6 +134,18 @@ def check_tests() -> Iterator[str]:
             yield f"{ALERT_TESTS.name} has no test of {alert}"
 
 
+def check_runbooks() -> Iterator[str]:
+    """Each alert must link to its own section of the troubleshooting page."""
+    rules = RULES.read_text(encoding="utf-8")
+    sections = re.findall(r"^### (Kvorum\w+)$", (ROOT / RUNBOOKS).read_text(encoding="utf-8"), re.MULTILINE)
+    alerts = dict(re.findall(r"- alert: (\w+)\n(.*?)(?=- alert: |\Z)", rules, re.DOTALL))
+    for alert in sorted(set(sections) ^ set(alerts)):
+        yield f"{alert} must be both an alert and a section of {RUNBOOKS}"
+    for alert, rule in alerts.items():
+        if (annotation := f"runbook: {RUNBOOKS}#{alert.lower()}") + "\n" not in rule:
+            yield f"{alert} lacks the annotation `{annotation}`"
+
+
 def main() -> None:
     if shutil.which("promtool") is None:
         print("skipped: promtool is missing; deploy/install-deps.sh --test installs it")
@@ -141,6 +154,7 @@ def main() -> None:
     panels = list(expressions(json.loads(DASHBOARD.read_text(encoding="utf-8"))))
     alerts = rule_expressions()
     problems = promtool("check", "rules", str(RULES))
+    problems += check_runbooks()
     with tempfile.NamedTemporaryFile("w", suffix=".yaml") as file:
         file.write(as_rules(panels))
         file.flush()

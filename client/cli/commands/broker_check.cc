@@ -1,4 +1,5 @@
-// `kvorumctl broker check`: what `kvorumd dev --trouble` has seen of a broker (client/TROUBLE.md).
+// `kvorumctl broker check`: what `kvorumd dev --trouble` has seen of a broker.
+// See docs/development/fault-injection.md.
 
 #include <fcntl.h>
 #include <fmt/format.h>

@@ -1,5 +1,5 @@
 #!/usr/bin/env node
-// A small broker from the .proto files and gRPC alone, as client/BROKERS.md describes it.
+// A small broker from the .proto files and gRPC alone, following docs/development/writing-a-broker.md.
 // Run it with: npm ci && node broker.js --id 7
 'use strict';
 const crypto = require('node:crypto');

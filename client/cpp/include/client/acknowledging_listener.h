@@ -11,7 +11,7 @@ namespace kvorum::client {
 
 // Between a watcher and a broker's cache: the controller hears of a position when the cache has it
 // and `on_change` has returned, and of a record that the cache refuses. Owned by the broker; called
-// on the watcher's thread. README.md shows a whole broker.
+// on the watcher's thread. docs/development/cpp.md shows a whole broker.
 class AcknowledgingListener : public MetadataListener {
  public:
   // Both must outlive the listener. `on_change` is called after each snapshot and commit.
