@@ -149,20 +149,7 @@ void ClientRequests::HandleRenewSession(Now now, const v1::RenewSessionRequest& 
     done(std::move(status));
     return;
   }
-  // A renewal appends nothing, so a controller that rests answers it, too.
-  const auto renew = [this, request, context, done = WithHeader(std::move(done))](
-                         Now confirmed, const absl::StatusOr<Offset>& leads) {
-    if (!leads.ok()) {
-      done(leads.status());
-    } else if (!ports_.controller.is_active() || ports_.controller.epoch() != ports_.core.epoch()) {
-      done(ports_.standing.NotLeader());
-    } else {
-      ports_.controller.HandleRenewSession(confirmed, request, context, done);
-    }
-  };
-  KVORUM_MUTANT(RenewalUnconfirmed, return renew(now, Offset(0)));
-  // A leader that was frozen must not renew what its successor has ended (metadata rule K2).
-  ports_.read_offsets.ConfirmLeadership(now, renew);
+  renewals_.Renew(now, request, context, WithHeader(std::move(done)));
 }
 
 void ClientRequests::HandleAcquireLock(Now now, const v1::AcquireLockRequest& request,

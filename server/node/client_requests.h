@@ -21,6 +21,7 @@
 #include "server/node/ports.h"
 #include "server/node/quorum_changes.h"
 #include "server/node/reads.h"
+#include "server/node/renewals.h"
 #include "server/node/snapshots.h"
 #include "server/node/standing.h"
 #include "server/raft/raft_core.h"
@@ -61,7 +62,11 @@ class ClientRequests {
   };
   // `default_timeout`: of requests without a deadline.
   ClientRequests(Ports ports, Duration default_timeout)
-      : ports_(std::move(ports)), default_timeout_(default_timeout) {}
+      : ports_(std::move(ports)),
+        default_timeout_(default_timeout),
+        renewals_({ports_.core, ports_.standing, ports_.controller, ports_.read_offsets}) {}
+
+  Renewals& renewals() { return renewals_; }
 
   void HandleCommand(Now now, controller::Command command, const RequestContext& context,
                      Done<controller::CommandReply> done);
@@ -129,6 +134,7 @@ class ClientRequests {
 
   const Ports ports_;
   const Duration default_timeout_;
+  Renewals renewals_;
 };
 
 }  // namespace kvorum

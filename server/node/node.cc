@@ -207,7 +207,12 @@ void Node::HandleSendFailure(Now now, NodeId to, raft::CorrelationId id,
 
 void Node::HandleReadBarrier(Now now, const v1::ReadBarrierRequest& request,
                              Done<v1::ReadBarrierResponse> done) {
-  read_offsets_.AnswerBarrier(now, request, std::move(done));
+  if (request.has_renewal()) {
+    requests_.renewals().AnswerForwarded(now, request, std::move(done));
+  } else {
+    read_offsets_.AnswerBarrier(
+        now, request, [done = std::move(done)](Now, auto response) { done(std::move(response)); });
+  }
 }
 
 void Node::NoteDisk(Now now, const ReplicaKey& replica, raft::DiskState disk) {
@@ -433,6 +438,7 @@ void Node::MaybeFinishDraining(Now now) {
   is_raft_stopping_ = true;
   Step(now, raft::BeginShutdown{});
   reads_.Stop(now);
+  requests_.renewals().Stop();
   snapshots_.FailWaiting(Standing::ShuttingDown());
   digests_.FailWaiting(Standing::ShuttingDown());
 }

@@ -58,8 +58,9 @@ void ReadOffsets::OnConfirmed(Now now, const raft::ReadConfirmed& read) {
 }
 
 void ReadOffsets::AnswerBarrier(Now now, const v1::ReadBarrierRequest& request,
-                                std::function<void(absl::StatusOr<v1::ReadBarrierResponse>)> done) {
-  const auto answer = [this, done = std::move(done)](v1::RaftError error, Offset read_offset) {
+                                std::function<void(Now, v1::ReadBarrierResponse)> done) {
+  const auto answer = [this, done = std::move(done)](Now when, v1::RaftError error,
+                                                     Offset read_offset) {
     v1::ReadBarrierResponse response;
     v1::RaftResponseHeader& header = *response.mutable_header();
     header.set_error(error);
@@ -67,20 +68,21 @@ void ReadOffsets::AnswerBarrier(Now now, const v1::ReadBarrierRequest& request,
     header.set_leader_id(ports_.core.leader_id().value_or(NodeId(-1)).value());
     header.set_client_endpoint(ports_.client_endpoint);
     response.set_read_offset(read_offset.value());
-    done(std::move(response));
+    done(when, std::move(response));
   };
   if (!IsForReplica(request.header(), ports_.config)) {
-    answer(request.header().cluster_id() == ports_.config.cluster_id
+    answer(now,
+           request.header().cluster_id() == ports_.config.cluster_id
                ? v1::RAFT_ERROR_INVALID_VOTER_KEY
                : v1::RAFT_ERROR_INCONSISTENT_CLUSTER_ID,
            Offset(-1));
     return;
   }
-  ConfirmLeadership(now, [answer](Now, absl::StatusOr<Offset> read_offset) {
+  ConfirmLeadership(now, [answer](Now confirmed, absl::StatusOr<Offset> read_offset) {
     if (read_offset.ok()) {
-      answer(v1::RAFT_ERROR_NONE, *read_offset);
+      answer(confirmed, v1::RAFT_ERROR_NONE, *read_offset);
     } else {
-      answer(v1::RAFT_ERROR_NOT_LEADER_OR_FOLLOWER, Offset(-1));
+      answer(confirmed, v1::RAFT_ERROR_NOT_LEADER_OR_FOLLOWER, Offset(-1));
     }
   });
 }
@@ -91,7 +93,8 @@ void ReadOffsets::MaybeSendBarrier(Now now) {
   if (is_barrier_in_flight_ || before_barrier_.empty()) {
     return;
   }
-  is_barrier_in_flight_ = SendBarrier();
+  is_barrier_in_flight_ =
+      SendBarrier({}, [this](Now later, const auto& response) { OnBarrier(later, response); });
   // What comes from now on waits for the next one: this one may be answered before it arrives.
   std::vector<Done> waiting = std::exchange(before_barrier_, {});
   if (is_barrier_in_flight_) {
@@ -103,7 +106,7 @@ void ReadOffsets::MaybeSendBarrier(Now now) {
   }
 }
 
-bool ReadOffsets::SendBarrier() {
+bool ReadOffsets::SendBarrier(v1::ReadBarrierRequest request, BarrierDone done) {
   const std::optional<NodeId> leader_id = ports_.core.leader_id();
   const raft::Voter* leader =
       leader_id.has_value() ? ports_.core.voters().Find(*leader_id) : nullptr;
@@ -111,7 +114,6 @@ bool ReadOffsets::SendBarrier() {
   if (leader == nullptr || leader->key == self) {
     return false;
   }
-  v1::ReadBarrierRequest request;
   v1::RaftRequestHeader& header = *request.mutable_header();
   header.set_cluster_id(ports_.config.cluster_id);
   header.set_generation(ports_.config.generation);
@@ -121,9 +123,10 @@ bool ReadOffsets::SendBarrier() {
   header.mutable_receiver()->set_directory_id(leader->key.directory_id.ToBytes());
   header.set_client_endpoint(ports_.client_endpoint);
   return ports_.transport.SendReadBarrier(
-      *leader, std::move(request), [this](absl::StatusOr<v1::ReadBarrierResponse> response) {
+      *leader, std::move(request),
+      [this, done = std::move(done)](absl::StatusOr<v1::ReadBarrierResponse> response) {
         ports_.host.Post(
-            [this, response = std::move(response)](Now later) { OnBarrier(later, response); });
+            [done, response = std::move(response)](Now later) { done(later, response); });
       });
 }
 

@@ -43,7 +43,7 @@ class ReadOffsets {
   void OnConfirmed(Now now, const raft::ReadConfirmed& read);
   // A follower asks this node.
   void AnswerBarrier(Now now, const v1::ReadBarrierRequest& request,
-                     std::function<void(absl::StatusOr<v1::ReadBarrierResponse>)> done);
+                     std::function<void(Now, v1::ReadBarrierResponse)> done);
 
   // Who waits for a barrier gets `status`.
   void FailBarriers(Now now, const absl::Status& status);
@@ -51,9 +51,13 @@ class ReadOffsets {
   bool is_confirming() const { return !confirming_.empty(); }
   size_t at_barriers() const { return before_barrier_.size() + behind_barrier_.size(); }
 
+  // Fills the header of `request` and sends it to the leader. `done` runs later on the loop.
+  // Returns false, and drops `done`, if no leader can be asked.
+  using BarrierDone = std::function<void(Now, const absl::StatusOr<v1::ReadBarrierResponse>&)>;
+  bool SendBarrier(v1::ReadBarrierRequest request, BarrierDone done);
+
  private:
   void MaybeSendBarrier(Now now);
-  bool SendBarrier();
   void OnBarrier(Now now, const absl::StatusOr<v1::ReadBarrierResponse>& response);
 
   const Ports ports_;

@@ -1,0 +1,113 @@
+#include "server/node/renewals.h"
+
+#include <memory>
+#include <utility>
+
+#include "server/base/errors.h"
+#include "server/base/mutants.h"
+#include "server/metadata/item_status.h"
+
+namespace kvorum {
+
+void Renewals::Renew(Now now, const v1::RenewSessionRequest& request, const RequestContext& context,
+                     Done done) {
+  if (!ports_.core.is_leader() && Forward(request, context, done)) {
+    return;
+  }
+  KVORUM_MUTANT(RenewalUnconfirmed, return RenewConfirmed(now, request, context, done));
+  // A leader that was frozen must not renew a session that its successor has ended.
+  ports_.read_offsets.ConfirmLeadership(
+      now, [this, request, context, done = std::move(done)](Now confirmed,
+                                                            const absl::StatusOr<Offset>& leads) {
+        if (leads.ok()) {
+          RenewConfirmed(confirmed, request, context, done);
+        } else {
+          done(leads.status());
+        }
+      });
+}
+
+// A renewal appends nothing, so a controller that accepts no writes answers it too.
+void Renewals::RenewConfirmed(Now now, const v1::RenewSessionRequest& request,
+                              const RequestContext& context, Done done) {
+  if (!ports_.controller.is_active() || ports_.controller.epoch() != ports_.core.epoch()) {
+    done(ports_.standing.NotLeader());
+  } else {
+    ports_.controller.HandleRenewSession(now, request, context, std::move(done));
+  }
+}
+
+void Renewals::AnswerForwarded(Now now, const v1::ReadBarrierRequest& request, BarrierDone done) {
+  // The barrier checks the sender's cluster and confirms the leadership.
+  ports_.read_offsets.AnswerBarrier(
+      now, request,
+      [this, renewal = request.renewal(), done = std::move(done)](
+          Now confirmed, v1::ReadBarrierResponse response) {
+        if (response.header().error() != v1::RAFT_ERROR_NONE) {
+          done(std::move(response));
+          return;
+        }
+        v1::RenewSessionRequest renew;
+        renew.set_session_id(renewal.session_id());
+        RequestContext context;
+        if (!renewal.principal().empty()) {
+          context.caller =
+              std::make_shared<const Caller>(Caller{renewal.principal(), renewal.address()});
+        }
+        RenewConfirmed(confirmed, renew, context,
+                       [answer = std::move(response), done](const auto& renewed) mutable {
+                         *answer.mutable_renewal() = ToItemStatus(renewed.status());
+                         done(std::move(answer));
+                       });
+      });
+}
+
+bool Renewals::Forward(const v1::RenewSessionRequest& request, const RequestContext& context,
+                       const Done& done) {
+  constexpr size_t kSessionIdBytes = 36;
+  if (!ports_.standing.CheckServes().ok() || !ports_.core.heard_leader_id().has_value() ||
+      forwarded_.size() >= kMaxForwarded || request.session_id().size() != kSessionIdBytes) {
+    return false;
+  }
+  v1::ReadBarrierRequest barrier;
+  barrier.mutable_renewal()->set_session_id(request.session_id());
+  if (context.caller != nullptr) {
+    barrier.mutable_renewal()->set_principal(context.caller->principal);
+    barrier.mutable_renewal()->set_address(context.caller->address);
+  }
+  const uint64_t id = ++last_id_;
+  if (!ports_.read_offsets.SendBarrier(std::move(barrier), [this, id](Now, const auto& response) {
+        OnLeaderAnswer(id, response);
+      })) {
+    return false;
+  }
+  forwarded_.emplace(id, done);
+  return true;
+}
+
+void Renewals::OnLeaderAnswer(uint64_t id,
+                              const absl::StatusOr<v1::ReadBarrierResponse>& response) {
+  auto waiting = forwarded_.extract(id);
+  if (waiting.empty() || ports_.standing.has_failed()) {
+    return;
+  }
+  const bool is_answered = response.ok() && response->has_renewal();
+  if (is_answered && response->renewal().code() == 0) {
+    waiting.mapped()(v1::RenewSessionResponse());
+  } else if (is_answered &&
+             ParseErrorReason(response->renewal().reason()) == ErrorReason::SESSION_EXPIRED) {
+    waiting.mapped()(MakeError(ErrorReason::SESSION_EXPIRED, response->renewal().message()));
+  } else {
+    // This includes a denial: the leader may know from the client's certificate that it is a
+    // super-user, which is not forwarded.
+    waiting.mapped()(ports_.standing.NotLeader());
+  }
+}
+
+void Renewals::Stop() {
+  for (const auto& [id, done] : std::exchange(forwarded_, {})) {
+    done(Standing::ShuttingDown());
+  }
+}
+
+}  // namespace kvorum
