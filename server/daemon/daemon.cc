@@ -362,6 +362,9 @@ HttpEndpoint::Answer Daemon::Scrape() {
   MetricPage page;
   AddNode(runner_, page);
   metrics_.AddTo(page);
+  const auto kafka = kafka_ == nullptr ? kafka::KafkaListener::Numbers() : kafka_->numbers();
+  page.Add("kvorum_kafka_connections", static_cast<double>(kafka.connections));
+  page.Add("kvorum_kafka_connection_errors_total", static_cast<double>(kafka.rejections));
   page.Add("kvorum_log_bytes", BytesOfFiles(LogDirectory(config_.data_dir)));
   return AnswerScrape(config_, *security_, cluster_member_.Describe(), std::move(page));
 }

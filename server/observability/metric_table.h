@@ -96,6 +96,11 @@ inline constexpr auto kMetrics = std::to_array<MetricInfo>({
      "From arrival until the node looks at a request; one of 16 is measured", "EventQueueTimeMs"},
     {"kvorum_loop_busy_seconds_total", kCounter, "loop", "Time in which a loop did something",
      "EventQueueProcessingTimeMs"},
+    {"kvorum_kafka_connections", kGauge, "", "Open connections to the Kafka listener", ""},
+    {"kvorum_kafka_connection_errors_total", kCounter, "",
+     "Connections to the Kafka listener that were refused, closed or warned about; the log has the "
+     "reasons",
+     ""},
     {"kvorum_authorization_refused_total", kCounter, "method",
      "Requests, or items of them, to which their caller has no right: refused, or permitted all "
      "the same with authorization = \"log\"",
