@@ -84,6 +84,8 @@ Result<v1::ListEntriesResponse> ListEntries(const CommandContext& context,
 Result<v1::DescribePartitionsResponse> ListPartitions(const CommandContext& context,
                                                       v1::DescribePartitionsRequest request,
                                                       int limit);
+// Returns the committed offsets that the broker has not acknowledged, or -1 if that is unknown.
+int64_t LagOf(const v1::BrokerInfo& broker, const v1::ResponseHeader& header);
 // "active", "fenced", "drained" and so on.
 std::string_view BrokerStateText(const v1::BrokerInfo& broker);
 

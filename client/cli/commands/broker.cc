@@ -20,13 +20,6 @@ std::string EndpointsText(const v1::BrokerInfo& broker) {
   return text;
 }
 
-// Committed offsets that the broker has not acknowledged; -1: not known.
-int64_t LagOf(const v1::BrokerInfo& broker, const v1::ResponseHeader& header) {
-  return broker.applied_offset() < 0
-             ? -1
-             : std::max<int64_t>(0, header.committed().offset() - broker.applied_offset());
-}
-
 // What protobuf JSON would say if there were such a message.
 std::string LagJson(const v1::ListBrokersResponse& answer) {
   std::string json = fmt::format("{{\n  \"committed\": \"{}\",\n  \"brokers\": [",
@@ -201,6 +194,12 @@ ExitCode Unregister(const CommandContext& context, int32_t broker_id, bool is_su
 }
 
 }  // namespace
+
+int64_t LagOf(const v1::BrokerInfo& broker, const v1::ResponseHeader& header) {
+  return broker.applied_offset() < 0
+             ? -1
+             : std::max<int64_t>(0, header.committed().offset() - broker.applied_offset());
+}
 
 std::string_view BrokerStateText(const v1::BrokerInfo& broker) {
   if (broker.fenced()) {

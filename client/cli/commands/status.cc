@@ -13,6 +13,7 @@ namespace {
 
 constexpr int kMaxFailures = 100;
 constexpr std::chrono::milliseconds kStatusInterval{250};
+constexpr std::chrono::milliseconds kBrokersTimeout{1000};
 
 // Anybody who reaches the node may do everything. Who says nothing of it is of a release that knew
 // no TLS.
@@ -50,6 +51,33 @@ void PrintWarnings(const CommandContext& context, const QuorumReport& report) {
   }
 }
 
+// Prints one line about the brokers, if there are any and the leader lists them promptly.
+void PrintBrokers(const CommandContext& context) {
+  v1::ListBrokersRequest request;
+  request.mutable_page()->set_page_size(kDefaultListLimit);
+  const Result<v1::ListBrokersResponse> answer = context.client->ListBrokers(
+      std::move(request), {.timeout = std::min(context.timeout, kBrokersTimeout)});
+  if (!answer.ok() || answer->brokers().empty()) {
+    return;
+  }
+  int fenced = 0;
+  const v1::BrokerInfo* slowest = nullptr;
+  for (const v1::BrokerInfo& broker : answer->brokers()) {
+    fenced += broker.fenced() ? 1 : 0;
+    if (!broker.fenced() && broker.applied_offset() >= 0 &&
+        (slowest == nullptr || broker.applied_offset() < slowest->applied_offset())) {
+      slowest = &broker;
+    }
+  }
+  context.out << fmt::format("Brokers: {} active, {} fenced.", answer->brokers_size() - fenced,
+                             fenced);
+  if (slowest != nullptr) {
+    context.out << fmt::format(" Largest lag: {} records (broker {}).",
+                               LagOf(*slowest, answer->header()), slowest->broker_id());
+  }
+  context.out << "\n";
+}
+
 void PrintTable(const CommandContext& context, const QuorumReport& report) {
   Table table({"NODE", "ENDPOINT", "ROLE", ">EPOCH", ">LEADER", ">HIGH-WATERMARK", ">APPLIED",
                ">LOG-END", "SECURITY", "PROBLEM"});
@@ -68,6 +96,9 @@ void PrintTable(const CommandContext& context, const QuorumReport& report) {
   }
   context.out << Verdict(report) << "\n";
   table.Print(context.out);
+  if (report.leader() != nullptr) {
+    PrintBrokers(context);
+  }
   PrintWarnings(context, report);
 }
 
