@@ -183,6 +183,12 @@ void Handle(const ExchangePtr<UpdateFeaturesRequest>& call) {
     }
     call->Finish();
   };
+  for (const UpdateFeaturesRequest::Update& update : call->request.updates) {
+    if (update.feature == kKafkaVersionFeature) {
+      return finish({ErrorReason::INVALID_UPDATE_VERSION,
+                     "Kafka's name for this feature is metadata.version"});
+    }
+  }
   v1::UpdateFeaturesRequest command = FeaturesCommand(*call);
   if (command.updates().empty()) {
     return finish({});

@@ -9,6 +9,7 @@
 #include "server/kafka/front/item_batch.h"
 #include "server/kafka/view/names.h"
 #include "server/metadata/configs/configs_commands.h"
+#include "server/metadata/topics/topic_validation.h"
 
 namespace kvorum::kafka {
 namespace {
@@ -24,6 +25,25 @@ Error CheckResourceType(int8_t type) {
             fmt::format("resource type {} is unknown", int{type})};
   }
   return {};
+}
+
+// Returns the fault that keeps the changes to a resource from being translated, if there is one.
+template <typename Resource>
+Error CheckChanges(const Resource& resource) {
+  if constexpr (requires { resource.configs[0].operation; }) {
+    for (const auto& config : resource.configs) {
+      const v1::ConfigOperation kind = FromKafka(kConfigOperations, config.operation);
+      if (kind == v1::CONFIG_OPERATION_UNSPECIFIED) {
+        return {ErrorReason::INVALID_REQUEST,
+                fmt::format("config operation {} is unknown", int{config.operation})};
+      }
+      if (!config.value.has_value() && kind != v1::CONFIG_OPERATION_SET &&
+          kind != v1::CONFIG_OPERATION_DELETE) {
+        return {ErrorReason::INVALID_REQUEST, fmt::format("config '{}' has no value", config.name)};
+      }
+    }
+  }
+  return CheckResourceType(resource.type);
 }
 
 template <typename Config>
@@ -49,13 +69,13 @@ void AlterResources(const ExchangePtr<Request>& call, bool replace) {
   constexpr size_t kMinWeight = 50;
   ItemBatch batch(call, AdminCommand<v1::AlterConfigsRequest>(*call, call->request.validate_only),
                   kMaxConfigOperationsPerRequest);
-  std::map<std::pair<int8_t, std::string_view>, int> times;
+  Mentions<std::pair<int8_t, std::string_view>> resources;
   for (const auto& resource : call->request.resources) {
-    ++times[{resource.type, resource.name}];
+    resources.Add({resource.type, resource.name});
   }
-  call->response.resources.reserve(times.size());
+  call->response.resources.reserve(resources.size());
   for (const auto& resource : call->request.resources) {
-    const int count = std::exchange(times[{resource.type, resource.name}], 0);
+    const int count = resources.Take({resource.type, resource.name});
     if (count == 0) {
       continue;
     }
@@ -63,7 +83,7 @@ void AlterResources(const ExchangePtr<Request>& call, bool replace) {
         ResourceError{.type = resource.type, .name = resource.name});
     const Error error = count > 1 ? Error(ErrorReason::INVALID_REQUEST,
                                           "the request names this resource more than once")
-                                  : CheckResourceType(resource.type);
+                                  : CheckChanges(resource);
     if (!error.ok()) {
       error.CopyTo(out);
       continue;
@@ -90,6 +110,9 @@ DescribeConfigsResponse::Config ToKafkaConfig(const v1::ConfigEntry& entry) {
                                          .source = ToKafka(kConfigSources, entry.source()),
                                          .type = ToKafka(kConfigTypes, entry.type())};
   for (const v1::ConfigSynonym& synonym : entry.synonyms()) {
+    if (synonym.source() == v1::CONFIG_SOURCE_STATIC_DEFAULT) {
+      break;  // a broker's file may set another default, which the controller cannot know
+    }
     config.synonyms.push_back(
         {synonym.name(), synonym.value(), ToKafka(kConfigSources, synonym.source())});
   }
@@ -112,6 +135,11 @@ Error DescribeResource(Exchange<DescribeConfigsRequest>& call, const MetadataIma
       resource.name != fmt::format("{}", call.state.config.node_id)) {
     return {ErrorReason::INVALID_REQUEST,
             "a controller describes only itself; use --bootstrap-server for a broker"};
+  }
+  if (resource.type == kTopicResource) {
+    if (const absl::Status name = ValidateTopicName(resource.name); !name.ok()) {
+      return call.ErrorOf(name);
+    }
   }
   v1::DescribeConfigsRequest query;
   query.set_include_synonyms(call.request.include_synonyms);

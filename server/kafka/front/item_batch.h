@@ -2,6 +2,7 @@
 
 #include <cstddef>
 #include <functional>
+#include <map>
 #include <memory>
 #include <type_traits>
 #include <utility>
@@ -11,6 +12,20 @@
 #include "server/kafka/front/call.h"
 
 namespace kvorum::kafka {
+
+// Counts how often a request names each item. Kafka gives one result for an item, and refuses it if
+// it is named more than once.
+template <typename Key>
+class Mentions {
+ public:
+  void Add(const Key& key) { ++counts_[key]; }
+  // Returns the count the first time that it is called for `key`, and 0 after that.
+  int Take(const Key& key) { return std::exchange(counts_[key], 0); }
+  size_t size() const { return counts_.size(); }
+
+ private:
+  std::map<Key, int> counts_;
+};
 
 // Executes the items of one Kafka request, in as many commands as Kvorum's limits require. The
 // commands run one after another, so a large request does not monopolize the node.

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <map>
-#include <set>
 #include <string>
 #include <utility>
 
@@ -21,17 +20,16 @@ constexpr size_t kTopicsPerCommand = 200;
 // In Kvorum's API 0 means the default. Kafka refuses it, as both refuse this value.
 constexpr int32_t kInvalidCount = -2;
 
-// Kafka gives one result for each name, also if a request repeats it. Calls `add(topic, result)`
-// for each name that occurs once, and refuses the others.
+// Adds a result for each name. Calls `add(topic, result)` if it occurs once, and else refuses it.
 template <typename Topics, typename Results, typename Add>
 void ForEachUniqueTopic(const Topics& topics, Results& results, Add add) {
-  std::map<std::string_view, int> times;
+  Mentions<std::string_view> names;
   for (const auto& topic : topics) {
-    ++times[topic.name];
+    names.Add(topic.name);
   }
-  results.reserve(times.size());
+  results.reserve(names.size());
   for (const auto& topic : topics) {
-    const int count = std::exchange(times[topic.name], 0);
+    const int count = names.Take(topic.name);
     if (count == 0) {
       continue;
     }
@@ -61,6 +59,15 @@ int64_t PartitionsToCreate(const CreateTopicsRequest::Topic& topic, const FrontC
              : static_cast<int64_t>(topic.assignments.size());
 }
 
+// Of several values for one config, the last counts. REQUIRES: no value is null.
+std::map<std::string_view, std::string_view> OwnConfigs(const CreateTopicsRequest::Topic& topic) {
+  std::map<std::string_view, std::string_view> configs;
+  for (const NamedValue& entry : topic.configs) {
+    configs[entry.name] = *entry.value;
+  }
+  return configs;
+}
+
 void FillNewTopic(const CreateTopicsRequest::Topic& topic, const FrontConfig& config,
                   v1::NewTopic& out) {
   const bool has_assignments = !topic.assignments.empty();
@@ -77,24 +84,23 @@ void FillNewTopic(const CreateTopicsRequest::Topic& topic, const FrontConfig& co
     replicas.set_partition_index(assignment.index);
     replicas.mutable_replicas()->Assign(assignment.broker_ids.begin(), assignment.broker_ids.end());
   }
-  for (const NamedValue& entry : topic.configs) {
+  for (const auto& [name, value] : OwnConfigs(topic)) {
     v1::TopicConfig& added = *out.add_configs();
-    added.set_name(entry.name);
-    added.set_value(*entry.value);
+    added.set_name(std::string(name));
+    added.set_value(std::string(value));
   }
 }
 
 // Returns every config of a new topic with the value that is in effect.
-std::vector<CreateTopicsResponse::Config> EffectiveConfigs(const ConfigsImage& configs,
-                                                           const std::vector<NamedValue>& own) {
+std::vector<CreateTopicsResponse::Config> EffectiveConfigs(
+    const ConfigsImage& configs, const CreateTopicsRequest::Topic& topic) {
+  const auto own = OwnConfigs(topic);
   std::vector<CreateTopicsResponse::Config> effective;
   for (const ConfigKeyInfo& key : ConfigKeysOf(v1::CONFIG_RESOURCE_TYPE_TOPIC)) {
     std::string value(key.default_value);
     v1::ConfigSource source = v1::CONFIG_SOURCE_STATIC_DEFAULT;
-    const auto set = std::find_if(
-        own.begin(), own.end(), [&key](const NamedValue& entry) { return entry.name == key.name; });
-    if (set != own.end()) {
-      value = NormalConfigValue(key, *set->value);
+    if (const auto set = own.find(key.name); set != own.end()) {
+      value = set->second;
       source = v1::CONFIG_SOURCE_TOPIC;
     } else if (const std::string* of_cluster =
                    configs.Find({v1::CONFIG_RESOURCE_TYPE_BROKER, {}, key.broker_key})) {
@@ -115,7 +121,7 @@ void FillCreated(Exchange<CreateTopicsRequest>& call, const CreateTopicsRequest:
   out.partition_count = result.partition_count();
   out.replication_factor = static_cast<int16_t>(result.replication_factor());
   if (call.version >= kFirstVersionWithConfigs) {
-    out.configs = EffectiveConfigs(*call.state.image.configs, topic.configs);
+    out.configs = EffectiveConfigs(*call.state.image.configs, topic);
   }
 }
 

@@ -1,4 +1,3 @@
-#include <map>
 #include <utility>
 
 #include "client/common/scram/scram.h"
@@ -59,39 +58,45 @@ void Handle(const ExchangePtr<AlterClientQuotasRequest>& call) {
   RunAndFinish(batch, call);
 }
 
-// All changes of one user are one item. The command reports users in the order in which they first
-// appear, deletions before upsertions, so those with deletions are added first.
+// As in KRaft, a request can change only one credential of each user.
 void Handle(const ExchangePtr<AlterUserScramCredentialsRequest>& call) {
-  struct Changes {
-    std::vector<const AlterUserScramCredentialsRequest::Deletion*> deletions;
-    std::vector<const AlterUserScramCredentialsRequest::Upsertion*> upsertions;
-  };
-  std::map<std::string_view, Changes> users;
-  for (const auto& deletion : call->request.deletions) {
-    users[deletion.user].deletions.push_back(&deletion);
-  }
-  for (const auto& upsertion : call->request.upsertions) {
-    users[upsertion.user].upsertions.push_back(&upsertion);
-  }
+  const AlterUserScramCredentialsRequest& request = call->request;
   ItemBatch batch(call, AdminCommand<v1::AlterUserScramCredentialsRequest>(*call),
                   kMaxCredentialsPerRequest);
+  Mentions<std::string_view> users;
+  for (const auto& deletion : request.deletions) {
+    users.Add(deletion.user);
+  }
+  for (const auto& upsertion : request.upsertions) {
+    users.Add(upsertion.user);
+  }
   call->response.results.reserve(users.size());
-  for (const bool with_deletions : {true, false}) {
-    for (const auto& [user, changes] : users) {
-      if (changes.deletions.empty() == with_deletions) {
-        continue;
-      }
-      auto& out = call->response.results.emplace_back(
-          AlterUserScramCredentialsResponse::Result{.user = std::string(user)});
-      auto& command = batch.AddFor(out, changes.deletions.size() + changes.upsertions.size());
-      for (const auto* deletion : changes.deletions) {
-        auto& added = *command.add_deletions();
-        added.set_user(deletion->user);
-        added.set_mechanism(static_cast<v1::ScramMechanism>(deletion->mechanism));
-      }
-      for (const auto* upsertion : changes.upsertions) {
-        FillUpsertion(*upsertion, *command.add_upsertions());
-      }
+  // Returns the command for the user's change, or null if it is refused.
+  const auto add = [&](const std::string& user) -> v1::AlterUserScramCredentialsRequest* {
+    const int count = users.Take(user);
+    if (count == 0) {
+      return nullptr;
+    }
+    auto& out = call->response.results.emplace_back(
+        AlterUserScramCredentialsResponse::Result{.user = user});
+    if (count > 1) {
+      Error(ErrorReason::DUPLICATE_RESOURCE, "change one credential of a user at a time")
+          .CopyTo(out);
+      return nullptr;
+    }
+    return &batch.AddFor(out);
+  };
+  // The command reports its deletions first.
+  for (const auto& deletion : request.deletions) {
+    if (auto* command = add(deletion.user)) {
+      auto& added = *command->add_deletions();
+      added.set_user(deletion.user);
+      added.set_mechanism(static_cast<v1::ScramMechanism>(deletion.mechanism));
+    }
+  }
+  for (const auto& upsertion : request.upsertions) {
+    if (auto* command = add(upsertion.user)) {
+      FillUpsertion(upsertion, *command->add_upsertions());
     }
   }
   RunAndFinish(batch, call);

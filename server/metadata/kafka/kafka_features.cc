@@ -37,12 +37,9 @@ absl::Status CheckKafkaFeatureLevel(const MetadataImage& image, std::string_view
                                     int32_t level) {
   const KafkaFeature* feature = FindKafkaFeature(name);
   if (feature == nullptr) {
-    return level == 0 && name != kKraftVersionFeature
-               ? absl::OkStatus()
-               : MakeError(ErrorReason::INVALID_UPDATE_VERSION,
-                           fmt::format("the controllers of a Kafka cluster cannot set feature {} "
-                                       "to level {}",
-                                       ShownText(name), level));
+    return MakeError(ErrorReason::INVALID_UPDATE_VERSION,
+                     fmt::format("the controllers of a Kafka cluster cannot change feature {}",
+                                 ShownText(name)));
   }
   // No level in this range changes Kafka's records, so every downgrade within it is safe.
   if (level < feature->min_level || level > feature->max_level()) {
