@@ -43,6 +43,9 @@ expect POD=kvorum-2.kvorum-controllers.prod.svc.example.org statefulset 'kvorumd
     KVORUM_CLIENT_ADVERTISED=kvorum-2.kvorum-controllers.prod.svc.example.org:7400 \
     KVORUM_CONTROLLER_ADVERTISED=kvorum-2.kvorum-controllers.prod.svc.example.org:7401
 expect POD=kvorum-0.n,KVORUM_NODE_ID=7 statefulset KVORUM_NODE_ID=7
+expect POD=kvorum-2.n,KVORUM_BASE_ID=9001,KVORUM_KAFKA_LISTENER=0.0.0.0:9093 statefulset KVORUM_NODE_ID=9003 \
+    KVORUM_KAFKA_ADVERTISED=kvorum-2.n:9093
+expect POD=kvorum-2.n,KVORUM_BASE_ID=many statefulset 'KVORUM_BASE_ID must be a whole number'
 expect POD=kvorum-0 statefulset 'needs a headless service'
 expect POD=kvorum-7d9f8.n statefulset 'not a pod of a StatefulSet'
 expect POD=kvorum.n statefulset 'not a pod of a StatefulSet'

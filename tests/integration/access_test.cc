@@ -61,6 +61,8 @@ const std::map<std::string, Row> kAccessTable = {
     {"EntryService/Put", {"key: 'k'", kAdmin}},
     {"FeatureService/DescribeFeatures", {"", kEverybody}},
     {"FeatureService/UpdateFeatures", {"", kAdmin}},
+    {"KafkaService/DescribeKafka", {"", kBrokers}},
+    {"KafkaService/EnableKafka", {"", kAdmin}},
     {"MaintenanceService/DigestMetadata", {"broker_id: 1", kBrokerOne}},
     {"MaintenanceService/DownloadBackup", {"", kAdmin}},
     {"MaintenanceService/ListCommits", {"", kAdmin}},

@@ -121,6 +121,7 @@ const std::vector<std::string>& CommandMethods() {
                                     "kvorum.v1.AclService/DeleteAcls",
                                     "kvorum.v1.CredentialService/AlterUserScramCredentials",
                                     "kvorum.v1.FeatureService/UpdateFeatures",
+                                    "kvorum.v1.KafkaService/EnableKafka",
                                     "kvorum.v1.ProducerIdService/AllocateProducerIds",
                                     "kvorum.v1.SessionService/OpenSession",
                                     "kvorum.v1.SessionService/CloseSession",
@@ -141,6 +142,7 @@ const std::vector<std::string>& QueryMethods() {
                                     "kvorum.v1.AclService/DescribeAcls",
                                     "kvorum.v1.CredentialService/DescribeUserScramCredentials",
                                     "kvorum.v1.FeatureService/DescribeFeatures",
+                                    "kvorum.v1.KafkaService/DescribeKafka",
                                     "kvorum.v1.SessionService/ListSessions",
                                     "kvorum.v1.MaintenanceService/ListCommits"};
   return methods;

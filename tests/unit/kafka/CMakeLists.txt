@@ -1,0 +1,1 @@
+kvorum_test(kafka_unit_test LABEL unit DEPS kvorum_kafka_front kvorum_node kvorum_storage_memory)
