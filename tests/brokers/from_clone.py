@@ -1,8 +1,10 @@
 """The Python client of this clone, and what its tests share. They take BIN_DIR, then unittest's arguments."""
+import os
 import sys
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "client/python"))
+if not os.environ.get("USE_INSTALLED_KVORUM"):  # set by python_pypi_test.py
+    sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "client/python"))
 import kvorum  # noqa: E402
 from kvorum import v1  # noqa: E402
 

@@ -121,7 +121,8 @@ class ArgumentsTest(unittest.TestCase):
             self.assertRaisesRegex(RuntimeError, "inside `with`", next, kvorum.Watch(client))
 
     def test_it_has_every_call_of_the_cpp_client(self):
-        theirs = set(re.findall(r"\(\s*v1::(\w+Request) request", (TOP / "client/controller_client.h").read_text()))
+        header = (TOP / "client/cpp/include/client/controller_client.h").read_text()
+        theirs = set(re.findall(r"\(\s*v1::(\w+Request) request", header))
         ours = {each.request.__name__ for each in vars(kvorum.methods.Methods).values() if hasattr(each, "request")}
         self.assertGreater(len(theirs), 40)
         self.assertEqual(theirs - ours, set())

@@ -4,9 +4,13 @@ from . import v1
 from .broker import Broker
 from .broker_session import BrokerSession
 from .client import AsyncClient, Client
-from .errors import ApplyError, CallError, ClosedError, Error
+from .entries import KeyValue
+from .entry_watch import EntryEvent, EntryWatch
+from .ephemeral import EphemeralEntry
+from .errors import ApplyError, CallError, ClosedError, Error, ForkError, UnavailableTimeout
 from .lock import Election, Leader, Lock
 from .session import Session
+from .session_state import SessionState
 from .snapshot import BrokerInfo, Changes, Entry, Partition, Snapshot, Topic
 from .stream_assembler import Commit, SnapshotBegin, SnapshotEnd, SnapshotRecords, Update
 from .subscription import Subscription
@@ -15,6 +19,7 @@ from .watch import Cache, Watch
 
 __all__ = [
     "ApplyError", "AsyncClient", "Broker", "BrokerInfo", "BrokerSession", "Cache", "CallError", "Changes", "Client",
-    "ClosedError", "Commit", "Election", "Entry", "Error", "Leader", "Lock", "Partition", "Session", "Snapshot",
-    "SnapshotBegin", "SnapshotEnd", "SnapshotRecords", "Subscription", "Tls", "Topic", "Update", "Watch", "v1",
+    "ClosedError", "Commit", "Election", "Entry", "EntryEvent", "EntryWatch", "EphemeralEntry", "Error", "ForkError",
+    "KeyValue", "Leader", "Lock", "Partition", "Session", "SessionState", "Snapshot", "SnapshotBegin", "SnapshotEnd",
+    "SnapshotRecords", "Subscription", "Tls", "Topic", "UnavailableTimeout", "Update", "Watch", "v1",
 ]

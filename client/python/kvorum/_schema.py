@@ -1,17 +1,48 @@
-"""Makes the package kvorum.v1 of the .proto files: when a wheel is built, or at the import from a clone."""
+"""Generates the package kvorum.v1 from the .proto files, when a wheel is built or on import from a clone."""
 import importlib
+import importlib.util
+import re
 import shutil
 import subprocess
+import sys
 import tempfile
 from pathlib import Path
 
 HERE = Path(__file__).resolve().parent
+MODULE = """\
+# Generated from {name}.proto. Do not edit.
+from google.protobuf import descriptor_pool as _pool
+from google.protobuf.internal import builder as _builder
+{imports}
+
+DESCRIPTOR = _pool.Default().AddSerializedFile({descriptor})
+_builder.BuildMessageAndEnumDescriptors(DESCRIPTOR, globals())
+_builder.BuildTopDescriptorsAndMessages(DESCRIPTOR, __name__, globals())
+"""
+
+
+def _find_protoc() -> list[str]:
+    """Returns the command of the first protoc that can write type stubs: grpcio-tools', or the one in PATH."""
+    candidates = [[sys.executable, "-m", "grpc_tools.protoc"]] if importlib.util.find_spec("grpc_tools") else []
+    for command in candidates + ([["protoc"]] if shutil.which("protoc") else []):
+        if b"--pyi_out" in subprocess.run([*command, "--help"], capture_output=True, check=False).stdout:
+            return command
+    raise ImportError("kvorum needs protoc 3.20 or later to compile its schema: pip install grpcio-tools")
+
+
+def _make_portable(module: Path) -> None:
+    """Keeps only the imports and the descriptor, because protoc's code requires a protobuf as new as protoc."""
+    code = module.read_text(encoding="utf-8")
+    imports = "\n".join(re.findall(r"^from \S+ import \w+_pb2 as \w+$", code, re.MULTILINE))
+    descriptors = re.findall(r"AddSerializedFile\((b'.*')\)$", code, re.MULTILINE)
+    if len(descriptors) != 1:
+        raise ImportError(f"cannot find the descriptor in {module.name}: build with an older protoc")
+    name = module.stem.removesuffix("_pb2")
+    module.write_text(MODULE.format(name=name, imports=imports, descriptor=descriptors[0]), encoding="utf-8")
 
 
 def generate(out: Path) -> None:
     """Writes `out`/kvorum/v1, with type stubs. Its __init__.py has every message and constant."""
-    if not shutil.which("protoc"):
-        raise ImportError("kvorum needs protoc 3.20 or later to compile its schema: apt install protobuf-compiler")
     protos = HERE.parents[2] / "protos"
     package = out / "kvorum/v1"
     package.mkdir(parents=True, exist_ok=True)
@@ -22,8 +53,10 @@ def generate(out: Path) -> None:
         for path in (protos / "google/rpc").glob("*.proto"):
             renamed = path.read_bytes().replace(b"package google.rpc;", b"package kvorum.rpc;")
             (sources / f"rpc_{path.name}").write_bytes(renamed)
-        subprocess.run(["protoc", f"--proto_path={scratch}", f"--python_out={out}", f"--pyi_out={out}",
+        subprocess.run([*_find_protoc(), f"--proto_path={scratch}", f"--python_out={out}", f"--pyi_out={out}",
                         *sorted(sources.glob("*.proto"))], check=True)
+    for module in package.glob("*_pb2.py"):
+        _make_portable(module)
     unchecked = "# mypy: ignore-errors\n"  # protoc's stubs give the right types, but do not pass --strict
     for stub in package.glob("*.pyi"):
         # Some messages have a field `self`, which protoc lets clash with the first argument.

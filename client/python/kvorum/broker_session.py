@@ -13,6 +13,7 @@ from .connection import Connection
 from .errors import CallError
 from .loop import Scope, seconds
 from .methods import Method, Methods, Request, Response
+from .outage import log
 from .retry import backoff
 from .snapshot import copy_of
 
@@ -22,8 +23,6 @@ ACKNOWLEDGE_S = 0.02  # what is applied meanwhile goes into one call
 MAX_LOG_ENDS = 10_000  # in a heartbeat
 MAX_REJECTION_BYTES = 1024
 MUST_REGISTER_AGAIN = ("STALE_BROKER_EPOCH", "BROKER_ID_NOT_REGISTERED")
-
-log = logging.getLogger("kvorum")
 
 
 class BrokerSession(Scope):

@@ -3,10 +3,13 @@ import asyncio
 import math
 import time
 import uuid
-from typing import Any, Iterable, Mapping
+import warnings
+import weakref
+from typing import Any, Callable, Coroutine, Iterable, Mapping
 
-from . import v1
+from . import entries, v1
 from .endpoints import Endpoints, parse_endpoints
+from .entry_watch import EntryWatch
 from .errors import CallError
 from .loop import seconds
 from .methods import Method, Methods, Request, Response
@@ -27,6 +30,12 @@ class BaseClient(Methods):
     channel_options: gRPC's channel arguments, which go before the client's own.
     """
 
+    put = entries.Operation(entries.put)
+    get = entries.Operation(entries.get)
+    delete = entries.Operation(entries.delete)
+    delete_prefix = entries.Operation(entries.delete_prefix)
+    list = entries.Operation(entries.list_prefix)
+
     def __init__(self, endpoints: str | Iterable[str] = "localhost:7400", *, tls: Tls | None = None,
                  cluster_id: str = "", timeout: float = 10.0, reads_own_writes: bool = False,
                  channel_options: Mapping[str, int | str] | None = None) -> None:
@@ -36,6 +45,13 @@ class BaseClient(Methods):
         self._reads_own_writes = reads_own_writes
         self._endpoints = Endpoints(endpoints, tls, channel_options or {})
         self._loop = self._endpoints.loop
+        weakref.finalize(self, _close_dropped, self._endpoints).atexit = False
+
+    def watch(self, key: str | None = None, *, prefix: str | None = None, namespace: str = "") -> EntryWatch:
+        """Returns the put and delete events of one key, or of all keys under a prefix, for `for` or `async for`."""
+        if (key is None) == (prefix is None) or key == "":
+            raise ValueError("pass either a non-empty key or a prefix to watch()")
+        return EntryWatch(self, v1.EntryRange(namespace=namespace, prefix=key or prefix, exact=prefix is None))
 
     async def _call(self, method: Method[Request, Response], request: Request, *, timeout: float | None = None,
                     endpoint: str = "", attempt_s: float = ATTEMPT_S) -> Response:
@@ -98,6 +114,11 @@ class BaseClient(Methods):
         return response
 
 
+def _close_dropped(endpoints: Endpoints) -> None:
+    if endpoints.loop.begin_close(endpoints.close):
+        warnings.warn(f"unclosed Kvorum client for {','.join(endpoints.configured)}", ResourceWarning)
+
+
 def _header(response: Any) -> v1.ResponseHeader:
     header: v1.ResponseHeader = response.header
     return header
@@ -109,8 +130,13 @@ class Client(BaseClient):
     def _invoke(self, method: Method[Request, Response], request: Request, **options: Any) -> Response:
         return self._loop.run(self._call(method, request, **options))
 
+    def _execute(self, function: Callable[..., Coroutine[Any, Any, Any]], /, *arguments: Any, **options: Any) -> Any:
+        return self._loop.run(function(self, *arguments, **options))
+
     def close(self) -> None:
-        self._loop.close(self._endpoints.close)
+        """Reports open sessions and locks as lost, waits for their callbacks, releases them, and disconnects."""
+        if self._loop.begin_close(self._endpoints.close):
+            self._loop.closed.result()
 
     def __enter__(self) -> "Client":
         return self
@@ -125,8 +151,14 @@ class AsyncClient(BaseClient):
     async def _invoke(self, method: Method[Request, Response], request: Request, **options: Any) -> Response:
         return await self._loop.run_async(self._call(method, request, **options))
 
+    async def _execute(self, function: Callable[..., Coroutine[Any, Any, Any]], /, *arguments: Any,
+                       **options: Any) -> Any:
+        return await self._loop.run_async(function(self, *arguments, **options))
+
     async def close(self) -> None:
-        await asyncio.to_thread(self._loop.close, self._endpoints.close)
+        """Does the same as Client.close. The shutdown continues if the caller is cancelled."""
+        if self._loop.begin_close(self._endpoints.close):
+            await asyncio.wrap_future(self._loop.closed)
 
     async def __aenter__(self) -> "AsyncClient":
         return self

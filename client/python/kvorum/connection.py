@@ -13,6 +13,7 @@ from typing import Iterator
 import grpc
 
 from .errors import CallError, parse_status
+from .fork import active_call
 from .loop import Loop, Signal
 
 # gRPC 1.51 ends a call by the wall clock, which may be set back. This much later it is ended without gRPC.
@@ -74,7 +75,8 @@ class Connection:
             raise CallError("UNAVAILABLE", "the connection was lost", retry="other_node")
         self._call_count += 1
         try:
-            yield
+            with active_call():
+                yield
         except CallError as error:
             self.is_retired |= not error.reason and not error.is_permanent
             raise

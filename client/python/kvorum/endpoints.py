@@ -9,7 +9,9 @@ import grpc
 
 from .connection import Connection
 from .errors import CallError
+from .fork import check_grpc_is_usable
 from .loop import Loop
+from .outage import OutageLog
 from .tls import Credentials, Tls
 
 DEFAULT_PORT = 7400
@@ -42,6 +44,7 @@ def parse_endpoints(given: str | Iterable[str]) -> list[str]:
 
 @dataclasses.dataclass
 class _Place:
+    outage: OutageLog
     connection: Connection | None = None
     dial: asyncio.Task[Connection | CallError] | None = None
     connect_s: float = CONNECT_S
@@ -53,12 +56,13 @@ class Endpoints:
     """Owned by a client, whose loop it starts; loop only."""
 
     def __init__(self, given: str | Iterable[str], tls: Tls | None, options: Mapping[str, int | str]) -> None:
+        check_grpc_is_usable()
         self.configured = parse_endpoints(given)
         self._credentials = None if tls is None else Credentials(tls)
         self._options = {**CHANNEL_OPTIONS, **options}
         if tls is not None and tls.server_name:
             self._options["grpc.ssl_target_name_override"] = tls.server_name
-        self._places = {endpoint: _Place() for endpoint in self.configured}
+        self._places = {endpoint: _Place(OutageLog(f"connect to {endpoint}")) for endpoint in self.configured}
         self._turn = 0
         self.leader = ""
         self.loop = Loop()
@@ -122,6 +126,7 @@ class Endpoints:
             await connection.probe(time.monotonic() + place.connect_s)
         except CallError as error:
             place.is_failing, place.node_id = True, None
+            place.outage.failed(error)
             # While another controller answers, one that hangs must not cost ever more time.
             is_alone = all(self._places[name].is_failing for name in self.configured)
             if error.code == "DEADLINE_EXCEEDED" and (is_alone or endpoint == self.leader):
@@ -131,6 +136,7 @@ class Endpoints:
             connection.retire()
             raise
         place.connection, place.is_failing, place.connect_s = connection, False, CONNECT_S
+        place.outage.succeeded()
         return connection
 
     def _place(self, endpoint: str) -> _Place:
@@ -138,7 +144,7 @@ class Endpoints:
             if len(self._places) >= 2 * MAX_ENDPOINTS:
                 oldest_hint = list(self._places)[len(self.configured)]
                 self._disconnect(self._places.pop(oldest_hint))
-            self._places[endpoint] = _Place()
+            self._places[endpoint] = _Place(OutageLog(f"connect to {endpoint}"))
         return self._places[endpoint]
 
     @staticmethod

@@ -20,6 +20,10 @@ class ClosedError(Error):
     """The client is closed. A write that was under way may have been carried out."""
 
 
+class ForkError(Error):
+    """The client cannot work in this process because of a fork. Create clients after the fork."""
+
+
 class ApplyError(Error):
     """A record is unknown to this client, or does not fit its copy of the metadata."""
 
@@ -28,7 +32,7 @@ class ApplyError(Error):
 
 @dataclass(eq=False)
 class CallError(Error):
-    """Why a call failed. Decide by the fields, never by `message`; client/BROKERS.md explains their values."""
+    """Why a call failed. Decide by the fields, never by `message`."""
 
     code: str  # gRPC's, such as "NOT_FOUND"
     message: str
@@ -53,6 +57,10 @@ class CallError(Error):
     def is_permanent(self) -> bool:
         """Whether somebody must change the request, the rights or a version before it can succeed."""
         return self.code in REFUSING_CODES or self.reason in ("INCONSISTENT_CLUSTER_ID", "UNSUPPORTED_VERSION")
+
+
+class UnavailableTimeout(CallError, TimeoutError):
+    """No leader answered before a lock's timeout, so it is unknown whether the lock is free."""
 
 
 def plain_text(text: str) -> str:

@@ -1,40 +1,132 @@
-"""Locks, and elections on top of them. client/SESSIONS.md has the rules."""
+"""Distributed locks, and leader election on top of them."""
+import asyncio
+import contextlib
+import dataclasses
 import functools
 import math
+import threading
 import time
-from typing import NamedTuple
+from typing import Iterator, NamedTuple
 
 from . import v1
 from .client import BaseClient
-from .errors import CallError
+from .entries import put_request, to_bytes
+from .errors import CallError, UnavailableTimeout
 from .loop import Feed, Scope
 from .methods import Methods
-from .session import Session
+from .outage import OutageLog
+from .session import RETRY_S, Session
+from .session_state import StateCallback, StateListener
+from .snapshot import copy_of
 from .watch import Watch
 
-MAX_PARKED_S = 5.0  # of one call; a leader that froze is left after this time
+MAX_PARKED_S = 2.5  # of one call, so that a frozen leader is noticed
 ANSWER_S = 1.0
+MIN_CALL_S = 2.0  # a short wait for the lock must still leave time to connect
 
 
-class Lock(Scope):
-    """Is held inside its `with` block, unless it is lost: guard writes by `guard` or `number`.
+class _Acquisition(Scope):
+    """One wait for a lock, and the time for which it is then held.
 
-    Each Lock has a session of its own and is entered once, so that no late request can take or drop another's.
-
-    value: what readers of the entry `key` see while it is held.
-    timeout: seconds to wait in the queue before TimeoutError; 0: try once.
+    It has a session of its own, so that a delayed request cannot take or release the lock of another acquisition.
     """
 
-    def __init__(self, client: BaseClient, key: str, *, namespace: str = "", value: bytes = b"", ttl: float = 10.0,
-                 timeout: float = math.inf) -> None:
+    def __init__(self, client: BaseClient, request: v1.AcquireLockRequest, ttl: float, timeout: float,
+                 on_state: StateCallback | None) -> None:
         super().__init__(client._loop)
         if not timeout >= 0:
             raise ValueError(f"timeout is {timeout}: give seconds, 0 or more")
+        self._client, self._request, self._ttl, self._timeout = client, request, ttl, timeout
+        self._listener = StateListener(self._loop, on_state)
+        self.session = Session(client, ttl=ttl)
+        self.number = 0
+
+    async def _started(self) -> None:
+        await self._changed.until(lambda: self._is_over)
+        self._check()
+        if not self.number:
+            raise RuntimeError(f"release() was called while waiting for the lock {self._request.key!r}")
+
+    async def _run(self) -> None:
+        deadline = time.monotonic() + self._timeout
+        outage = OutageLog(f"request the lock {self._request.key!r}")
+        while True:
+            try:
+                number = await self._ask(deadline)
+            except CallError as error:
+                self._on_failure(error, deadline)
+                outage.failed(error)
+                await asyncio.sleep(RETRY_S)
+                continue
+            outage.succeeded()
+            if number and self.session.is_valid:
+                self.number = number
+                self.session._attach(self._listener)
+                return
+            if time.monotonic() >= deadline:
+                raise TimeoutError(f"the lock {self._request.key!r} was not free within {self._timeout:g} s")
+
+    def _on_failure(self, error: CallError, deadline: float) -> None:
+        """Raises unless the request should be repeated."""
+        if error.reason == "SESSION_EXPIRED":
+            self.session._lose(str(error))
+        elif error.reason and error.retry == "no" or error.is_permanent:
+            raise error
+        if time.monotonic() >= deadline:
+            raise UnavailableTimeout(**dataclasses.asdict(error)) from None
+
+    async def _ask(self, deadline: float) -> int:
+        least = MIN_CALL_S if self._timeout else self._client.timeout
+        if not self.session.is_valid:  # a lost session has also lost its place in the queue
+            self.session._begin_exit(True)
+            self.session = Session(self._client, ttl=self._ttl)
+            self.session._open_timeout = min(max(deadline - time.monotonic(), least), self._client.timeout)
+            await self.session._enter()
+        wait = min(max(deadline - time.monotonic(), 0), MAX_PARKED_S)
+        request = copy_of(self._request)
+        request.session_id = self.session.id
+        request.wait_timeout.FromMilliseconds(math.ceil(wait * 1000))
+        response = await self._client._call(Methods.acquire_lock, request, timeout=max(wait + ANSWER_S, least))
+        return response.lock_number
+
+    async def _finish(self, failed: bool) -> None:
+        assert self._task is not None
+        self._task.cancel()  # otherwise it would open another session
+        await self.session._exit(failed, None if self.number else ANSWER_S)
+
+
+class Lock:
+    """A lock that is granted in request order. Use `with`, or `acquire` and `release`. It is not reentrant.
+
+    A lock can be lost while it is held, so guard writes with `guard` or `number`.
+
+    value: the value of the entry `key` while the lock is held.
+    timeout: seconds to wait, also through an outage, before `with` raises TimeoutError; 0 tries once.
+    on_state: called on a separate thread when the held lock is suspended, connected again, or lost.
+    """
+
+    def __init__(self, client: BaseClient, key: str, *, namespace: str = "", value: bytes | str = b"",
+                 ttl: float = 10.0, timeout: float = math.inf, on_state: StateCallback | None = None) -> None:
         self._client, self._timeout = client, timeout
-        self._request = v1.AcquireLockRequest(namespace=namespace, key=key, value=value)
-        self._new_session = functools.partial(Session, client, ttl=ttl)
-        self.session = self._new_session()
-        self.number = 0  # greater than that of every holder before
+        self._request = v1.AcquireLockRequest(namespace=namespace, key=key, value=to_bytes(value))
+        self._create = functools.partial(_Acquisition, client, self._request, ttl, on_state=on_state)
+        self._current = self._create(timeout)
+        self._mutex = threading.Lock()
+        self._is_in_use = False  # from the start of an acquisition to its release
+
+    @property
+    def session(self) -> Session:
+        return self._current.session
+
+    @property
+    def number(self) -> int:
+        """The fencing token, which is greater than that of every earlier holder; 0 until the lock is acquired."""
+        return self._current.number
+
+    @property
+    def error(self) -> Exception | None:
+        """Why the last acquisition failed."""
+        return self._current.error
 
     @property
     def is_held(self) -> bool:
@@ -42,59 +134,92 @@ class Lock(Scope):
 
     @property
     def guard(self) -> v1.Precondition:
-        """A commit with this precondition is refused with LOCK_NOT_HELD once the lock is lost."""
+        """A write with this precondition fails with LOCK_NOT_HELD once the lock is lost."""
+        if not self.number:
+            raise RuntimeError("the lock has no guard yet: use it in a `with` block, or call acquire() first")
         return v1.Precondition(lock=v1.Precondition.LockHeld(
             namespace=self._request.namespace, key=self._request.key, lock_number=self.number))
 
-    def set_value(self, value: bytes) -> None:
-        """The number stays."""
-        self._loop.run(self._set_value(value))
+    def acquire(self, timeout: float | None = None) -> bool:
+        """Returns False if another holder still has the lock after `timeout`, which defaults to the constructor's.
 
-    async def set_value_async(self, value: bytes) -> None:
-        await self._loop.run_async(self._set_value(value))
+        Raises UnavailableTimeout if no leader answers by then.
+        """
+        with _unless_busy(), self._acquiring(timeout) as acquisition:
+            acquisition.open()
+            return True
+        return False
 
-    async def _set_value(self, value: bytes) -> None:
-        put = v1.PutEntryRequest(namespace=self._request.namespace, key=self._request.key, value=value,
-                                 session_id=self.session.id)
-        await self._client._call(Methods.commit, v1.CommitRequest(preconditions=[self.guard],
+    async def acquire_async(self, timeout: float | None = None) -> bool:
+        with _unless_busy(), self._acquiring(timeout) as acquisition:
+            await acquisition.open_async()
+            return True
+        return False
+
+    def release(self) -> None:
+        """Releases the lock, if it is held. It can then be acquired again."""
+        self._detach().close()
+
+    async def release_async(self) -> None:
+        await self._detach().close_async()
+
+    def set_value(self, value: bytes | str) -> None:
+        """Changes the value of the lock's entry, and keeps the fencing token."""
+        self._client._loop.run(self._set_value(value))
+
+    async def set_value_async(self, value: bytes | str) -> None:
+        await self._client._loop.run_async(self._set_value(value))
+
+    async def _set_value(self, value: bytes | str) -> None:
+        put = put_request(self._request.namespace, self._request.key, value)
+        guard, put.session_id = self.guard, self.session.id
+        await self._client._call(Methods.commit, v1.CommitRequest(preconditions=[guard],
                                                                   operations=[v1.Operation(put_entry=put)]))
 
-    async def _started(self) -> None:
-        await self._changed.until(lambda: self._is_over)
-        self._check()
+    @contextlib.contextmanager
+    def _acquiring(self, timeout: float | None) -> Iterator[_Acquisition]:
+        self._client._loop.check_process()
+        acquisition = self._create(self._timeout if timeout is None else timeout)
+        with self._mutex:
+            if self._is_in_use:
+                raise RuntimeError("this Lock is already in use: release it first, or create one for each thread")
+            self._current, self._is_in_use = acquisition, True
+        try:
+            yield acquisition
+        except BaseException:
+            with self._mutex:
+                self._is_in_use &= self._current is not acquisition
+            raise
 
-    async def _run(self) -> None:
-        deadline = time.monotonic() + self._timeout
-        await self.session._enter()  # a cluster that is not there at all is an error, not a wait
-        while True:
-            try:
-                self.number = await self._ask(deadline)
-            except CallError as error:
-                if error.reason == "SESSION_EXPIRED":
-                    self.session._is_lost = True
-                elif error.reason and error.retry == "no" or error.is_permanent or time.monotonic() >= deadline:
-                    raise
-            if self.is_held:
-                return
-            self.number = 0
-            if time.monotonic() >= deadline:
-                raise TimeoutError(f"the lock {self._request.key!r} was not free within {self._timeout:g} s")
+    def _detach(self) -> _Acquisition:
+        acquisition, self._is_in_use = self._current, False
+        return acquisition
 
-    async def _ask(self, deadline: float) -> int:
-        if not self.session.is_valid:  # its place in the queue went with it
-            await self.session._exit(True)
-            self.session = self._new_session()
-            await self.session._enter()
-        wait = min(max(deadline - time.monotonic(), 0), MAX_PARKED_S)
-        self._request.session_id = self.session.id
-        self._request.wait_timeout.FromMilliseconds(math.ceil(wait * 1000))
-        timeout = wait + ANSWER_S if wait else None
-        return (await self._client._call(Methods.acquire_lock, self._request, timeout=timeout)).lock_number
+    def __enter__(self) -> "Lock":
+        with self._acquiring(None) as acquisition:
+            acquisition.open()
+        return self
 
-    async def _finish(self, failed: bool) -> None:
-        assert self._task is not None
-        self._task.cancel()  # or it would open another session
-        await self.session._exit(failed)
+    def __exit__(self, *_: object) -> None:
+        self.release()
+
+    async def __aenter__(self) -> "Lock":
+        with self._acquiring(None) as acquisition:
+            await acquisition.open_async()
+        return self
+
+    async def __aexit__(self, *_: object) -> None:
+        await self.release_async()
+
+
+@contextlib.contextmanager
+def _unless_busy() -> Iterator[None]:
+    """Suppresses the TimeoutError which means that another holder has the lock."""
+    try:
+        yield
+    except TimeoutError as error:
+        if isinstance(error, CallError):
+            raise
 
 
 class Leader(NamedTuple):
@@ -116,9 +241,11 @@ class Election(Feed[Leader]):
         self._changed = self._watch._changed
         self._told: Leader | None = None
 
-    def campaign(self, value: bytes, *, ttl: float = 10.0, timeout: float = math.inf) -> Lock:
-        """The caller leads inside the `with` block of the result."""
-        return Lock(self._client, self._key, namespace=self._namespace, value=value, ttl=ttl, timeout=timeout)
+    def campaign(self, value: bytes | str, *, ttl: float = 10.0, timeout: float = math.inf,
+                 on_state: StateCallback | None = None) -> Lock:
+        """Returns the election's lock. The caller is the leader while it holds that lock."""
+        return Lock(self._client, self._key, namespace=self._namespace, value=value, ttl=ttl, timeout=timeout,
+                    on_state=on_state)
 
     def leader(self) -> Leader:
         return self._loop.run(self._leader())

@@ -7,11 +7,13 @@ import asyncio
 import concurrent.futures
 import contextlib
 import math
+import os
 import threading
 import time
+import weakref
 from typing import Any, Callable, Coroutine, Generic, TypeVar
 
-from .errors import ClosedError
+from .errors import ClosedError, ForkError
 
 T = TypeVar("T")
 S = TypeVar("S", bound="Scope")
@@ -23,9 +25,35 @@ class Loop:
     def __init__(self) -> None:
         self._loop = asyncio.new_event_loop()
         self._lock = threading.RLock()  # nothing is submitted behind the shutdown
-        self._is_closed = False
-        self._thread = threading.Thread(target=self._loop.run_forever, name="kvorum", daemon=True)
+        self._pid = os.getpid()
+        self._closer: threading.Thread | None = None  # the thread that began to close the loop
+        self.closed: concurrent.futures.Future[None] = concurrent.futures.Future()
+        self.closed.set_running_or_notify_cancel()  # so that a cancelled waiter cannot cancel it
+        self.scopes: weakref.WeakSet[Scope] = weakref.WeakSet()  # those that are open; loop only
+        self._thread = threading.Thread(target=self._serve, name="kvorum", daemon=True)
         self._thread.start()
+
+    def _serve(self) -> None:
+        try:
+            self._loop.run_forever()
+            self._loop.close()
+        finally:
+            self.closed.set_result(None)
+
+    @property
+    def is_inherited(self) -> bool:
+        """Whether this process is a forked child, in which the loop's thread does not exist."""
+        return os.getpid() != self._pid
+
+    def check_process(self) -> None:
+        """Raises ForkError in a forked child. Call it before taking a lock, which may have been held at the fork."""
+        if self.is_inherited:
+            raise ForkError("this client was created before a fork and cannot be used in the child; "
+                            "create the client in each worker, after the fork")
+
+    def check_open(self) -> None:
+        if self._closer is not None:
+            raise ClosedError("the client is closed")
 
     def run(self, work: Coroutine[Any, Any, T]) -> T:
         future = self._submit(work)
@@ -37,44 +65,67 @@ class Loop:
     async def run_async(self, work: Coroutine[Any, Any, T]) -> T:
         return await asyncio.wrap_future(self._submit(work))
 
+    def run_or(self, if_closed: T, work: Coroutine[Any, Any, T]) -> T:
+        """Like `run`, but returns `if_closed` if the client is closed or was inherited through a fork."""
+        try:
+            return self.run(work)
+        except (ClosedError, ForkError):
+            return if_closed
+
+    async def run_or_async(self, if_closed: T, work: Coroutine[Any, Any, T]) -> T:
+        try:
+            return await self.run_async(work)
+        except (ClosedError, ForkError):
+            return if_closed
+
     def post(self, function: Callable[[], object]) -> None:
         """Takes no lock, so signal handlers may call it. Does nothing once the loop is closed."""
-        with contextlib.suppress(RuntimeError):
-            self._loop.call_soon_threadsafe(function)
+        if not self.is_inherited:
+            with contextlib.suppress(RuntimeError):
+                self._loop.call_soon_threadsafe(function)
 
-    def close(self, last: Callable[[], None]) -> None:
-        """Cancels all work, calls `last` on the loop, and ends the thread."""
+    def begin_close(self, last: Callable[[], None]) -> bool:
+        """Starts to end all sessions, cancel all work, call `last` on the loop, and end the thread.
+
+        Returns True if the caller should wait for `closed`. A second caller must not wait, because it may be a
+        callback that the shutdown is waiting for.
+        """
+        if self.is_inherited:
+            return False  # the sessions belong to the parent
         with self._lock:
-            if self._is_closed:
-                return
-            done = self._submit(self._cancel_all(last))
-            self._is_closed = True
-        done.result()
-        self.post(self._loop.stop)
-        self._thread.join()
-        self._loop.close()
+            if self._closer is not None:
+                return False
+            self._closer = threading.current_thread()
+            asyncio.run_coroutine_threadsafe(self._shut_down(self._closer, last), self._loop)
+        return True
 
-    async def _cancel_all(self, last: Callable[[], None]) -> None:
-        while others := asyncio.all_tasks() - {asyncio.current_task()}:
-            for task in others:
-                task.cancel()
-            await asyncio.wait(others, timeout=0.01)
-        last()
+    async def _shut_down(self, closer: threading.Thread, last: Callable[[], None]) -> None:
+        try:
+            await asyncio.gather(*[scope._on_client_close(closer) for scope in self.scopes])
+            while others := asyncio.all_tasks() - {asyncio.current_task()}:
+                for task in others:
+                    task.cancel()
+                await asyncio.wait(others, timeout=0.01)
+            last()
+        finally:
+            self._loop.call_soon(self._loop.stop)
 
     def _submit(self, work: Coroutine[Any, Any, T]) -> concurrent.futures.Future[T]:
-        with self._lock:
-            if self._is_closed:
-                work.close()
-                raise ClosedError("the client is closed")
-            return asyncio.run_coroutine_threadsafe(self._until_closed(work), self._loop)
+        try:
+            self.check_process()
+            with self._lock:
+                self.check_open()
+                return asyncio.run_coroutine_threadsafe(self._until_closed(work), self._loop)
+        except (ClosedError, ForkError):
+            work.close()
+            raise
 
     async def _until_closed(self, work: Coroutine[Any, Any, T]) -> T:
         try:
             return await work
         except asyncio.CancelledError:
-            with self._lock:
-                if self._is_closed:
-                    raise ClosedError("the client was closed") from None
+            if self._closer is not None:
+                raise ClosedError("the client was closed") from None
             raise
 
 
@@ -113,12 +164,13 @@ class Signal:
 
 
 class Scope:
-    """Something that runs on the loop for the length of one `with` or `async with`."""
+    """Something that runs on the loop for one `with` or `async with`, or from `open` to `close`."""
 
     def __init__(self, loop: Loop) -> None:
         self._loop = loop
         self._changed = Signal(loop)
         self._task: asyncio.Task[None] | None = None
+        self._leaving: asyncio.Task[None] | None = None
         self._is_over = False
         self.error: Exception | None = None  # why it has ended by itself
 
@@ -131,6 +183,9 @@ class Scope:
     async def _finish(self, failed: bool) -> None:
         """The block is being left, by an exception if `failed`. `_run` is cancelled when this returns."""
 
+    async def _on_client_close(self, closer: threading.Thread) -> None:
+        """The thread `closer` is closing the client. All work is cancelled when this returns."""
+
     async def _supervise(self) -> None:
         try:
             await self._run()
@@ -141,8 +196,10 @@ class Scope:
             self._changed.notify()
 
     async def _enter(self) -> None:
-        if self._task is not None:
-            raise RuntimeError(f"a {type(self).__name__} is entered once: make a new one")
+        self._loop.check_open()
+        if self._task is not None or self._is_over:
+            raise RuntimeError(f"a {type(self).__name__} can be opened only once: create a new one")
+        self._loop.scopes.add(self)
         self._task = asyncio.create_task(self._supervise())
         try:
             await self._started()
@@ -150,34 +207,65 @@ class Scope:
             await self._exit(True)
             raise
 
-    async def _exit(self, failed: bool) -> None:
+    def _begin_exit(self, failed: bool) -> None:
+        """Starts the cleanup once, in a task of its own, so that cancelling a caller does not cancel it."""
         if self._task is None:
-            return
+            self._is_over = True  # refuses an `_enter` that is still queued
+        elif self._leaving is None:
+            self._leaving = asyncio.create_task(self._leave(self._task, failed))
+
+    def _exit_soon(self, failed: bool) -> None:
+        """Starts the cleanup from any thread, without waiting."""
+        self._loop.post(lambda: self._begin_exit(failed))
+
+    async def _exit(self, failed: bool, timeout: float | None = None) -> None:
+        """Waits for the cleanup, which continues after `timeout`."""
+        self._begin_exit(failed)
+        if self._leaving is not None:
+            await asyncio.wait([self._leaving], timeout=timeout)
+
+    async def _leave(self, task: asyncio.Task[None], failed: bool) -> None:
         try:
             await self._finish(failed)
         finally:
-            self._task.cancel()
-            await asyncio.wait([self._task])
+            task.cancel()
+            await asyncio.wait([task])
+            self._loop.scopes.discard(self)
             self._is_over = True
             self._changed.notify()
 
     def _check(self) -> None:
+        self._loop.check_process()
         if self._task is None:
-            raise RuntimeError(f"a {type(self).__name__} works inside `with` or `async with` only")
+            raise RuntimeError(f"a {type(self).__name__} works only inside `with` or `async with`, or after open()")
         if self.error is not None:
             raise self.error
+
+    def open(self: S) -> S:
+        """Does what entering a `with` block does, and returns this object."""
+        return self.__enter__()
+
+    def close(self) -> None:
+        """Does what leaving a `with` block does. Any thread may call it, also more than once."""
+        self.__exit__(None)
+
+    async def open_async(self: S) -> S:
+        return await self.__aenter__()
+
+    async def close_async(self) -> None:
+        await self.__aexit__(None)
 
     def __enter__(self: S) -> S:
         try:
             self._loop.run(self._enter())
-        except KeyboardInterrupt as interruption:
+        except (KeyboardInterrupt, SystemExit) as interruption:  # raised by a signal handler
             self.__exit__(interruption)  # on the loop it may have succeeded at that moment
             raise
         return self
 
     def __exit__(self, exception: object, *_: object) -> None:
-        with contextlib.suppress(ClosedError):
-            self._loop.run(self._exit(exception is not None))
+        self._exit_soon(exception is not None)
+        self._loop.run_or(None, self._exit(exception is not None))
 
     async def __aenter__(self: S) -> S:
         try:
@@ -188,8 +276,8 @@ class Scope:
         return self
 
     async def __aexit__(self, exception: object, *_: object) -> None:
-        with contextlib.suppress(ClosedError):
-            await self._loop.run_async(self._exit(exception is not None))
+        self._exit_soon(exception is not None)  # before the first await, at which the caller can be cancelled
+        await self._loop.run_or_async(None, self._exit(exception is not None))
 
 
 class Feed(Scope, Generic[T]):
@@ -216,6 +304,7 @@ class Feed(Scope, Generic[T]):
         return self
 
     def __next__(self) -> T:
+        self._loop.check_process()
         while (item := self._take()) is None:
             if not self._loop.run(self._wait()):
                 raise StopIteration
@@ -225,6 +314,7 @@ class Feed(Scope, Generic[T]):
         return self
 
     async def __anext__(self) -> T:
+        self._loop.check_process()
         await asyncio.sleep(0)  # a stream that never pauses must not starve the reader's other tasks
         while (item := self._take()) is None:
             if not await self._loop.run_async(self._wait()):

@@ -1,27 +1,27 @@
 """Keeps a stream of the metadata open."""
 import asyncio
 import itertools
-import logging
 import math
 import random
 from collections import deque
-from typing import Callable
+from typing import TYPE_CHECKING, Callable
 
 from . import v1
-from .client import BaseClient
 from .connection import Stream
 from .errors import CallError
 from .loop import Feed
+from .outage import OutageLog, log
 from .retry import backoff
 from .snapshot import copy_of
 from .stream_assembler import BrokenPromise, StreamAssembler, Update
+
+if TYPE_CHECKING:
+    from .client import BaseClient
 
 HELLO_S = 4.0  # longer than a controller that is behind waits before it says GoAway
 MIN_SILENCE_S = 0.5
 SILENT_BOOKMARK_INTERVALS = 3
 POSITION_IS_OF_NO_USE = ("GENERATION_MISMATCH", "POSITION_DISCARDED", "POSITION_OUT_OF_RANGE")
-
-log = logging.getLogger("kvorum")
 
 
 class Subscription(Feed[Update]):
@@ -31,8 +31,9 @@ class Subscription(Feed[Update]):
     on another controller. Iteration raises CallError if the cluster refuses the request for good.
     """
 
-    def __init__(self, client: BaseClient, request: v1.SubscribeRequest | None = None) -> None:
+    def __init__(self, client: "BaseClient", request: v1.SubscribeRequest | None = None) -> None:
         super().__init__(client._loop)
+        self._client = client  # keeps it from being garbage collected
         self._endpoints = client._endpoints
         self._request = v1.SubscribeRequest(cluster_id=client.cluster_id)
         self._request.MergeFrom(request or v1.SubscribeRequest())
@@ -47,7 +48,7 @@ class Subscription(Feed[Update]):
     @property
     def is_live(self) -> bool:
         """Whether a stream is open and past its snapshot."""
-        return self._assembler.is_live
+        return self._assembler.is_live and not self._loop.is_inherited
 
     def _has_more(self) -> bool:
         return bool(self._updates)
@@ -64,12 +65,16 @@ class Subscription(Feed[Update]):
         configured = self._endpoints.configured
         turns = itertools.cycle(random.sample(configured, len(configured)))  # so that subscribers spread
         hint, pauses = "", backoff(0.02, 0.5)
+        outage = OutageLog("follow the metadata")
         while True:
             self.endpoint = hint or next(turns)
             try:
                 hint = await self._follow()
                 if self.is_live:
                     pauses = backoff(0.02, 0.5)
+                    outage.succeeded()
+                else:
+                    outage.failed(self.last_error)
             finally:
                 self._assembler.on_stream_start()
                 self._changed.notify()

@@ -39,6 +39,7 @@ class Copy(Scope):
 
     def snapshot(self) -> Snapshot:
         """The metadata after the last commit that was applied. Raises the error that has ended the copy."""
+        self._loop.check_process()
         with self._lock:
             self._check()
             if self._draft is not None:
