@@ -17,5 +17,11 @@ fi
 # For a process this short, the optimising compiler costs more than it saves.
 export MAVEN_OPTS="-XX:TieredStopAtLevel=1 ${MAVEN_OPTS-}"
 cd "$here"
-exec mvn --batch-mode --quiet --settings "$here/debian-settings.xml" -Doutput="$output" \
-    -Dmaven.repo.local="$output/repository" "${@:2}" install
+grpc=1.41.3 protobuf=3.21.12
+mvn --batch-mode --quiet --settings "$here/debian-settings.xml" -Doutput="$output" \
+    -Dmaven.repo.local="$output/repository" -Dgrpc.version=$grpc -Dprotobuf.version=$protobuf \
+    -Dprotoc=protoc "${@:2}" install
+# Maven installs pom.xml unchanged, but projects that use this repository need Debian's versions.
+sed -i -e "s|<grpc.version>[^<]*|<grpc.version>$grpc|" \
+    -e "s|<protobuf.version>[^<]*|<protobuf.version>$protobuf|" \
+    "$output"/repository/kvorum/kvorum-client/*/*.pom

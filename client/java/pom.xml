@@ -9,12 +9,12 @@
     <license><name>Apache-2.0</name></license>
   </licenses>
 
-  <!-- All versions are those of Debian 12, so that build.sh needs no network. -->
+  <!-- build.sh overrides the two versions with Debian's. protobuf is the one that gRPC uses. -->
   <properties>
-    <grpc.version>1.41.3</grpc.version>
-    <protobuf.version>3.21.12</protobuf.version>
-    <protoc>protoc</protoc>
+    <grpc.version>1.86.0</grpc.version>
+    <protobuf.version>3.25.9</protobuf.version>
     <protoc.grpc>/usr/bin/grpc_java_plugin</protoc.grpc>
+    <protoc.include>.</protoc.include>
     <protos>${project.basedir}/../../protos</protos>
     <output>${project.basedir}/../../build/java</output>
     <maven.compiler.release>17</maven.compiler.release>
@@ -50,6 +50,7 @@
   </dependencies>
 
   <build>
+    <!-- Plugin versions are those of Debian 12, so that build.sh needs no network. -->
     <directory>${output}</directory>
     <plugins>
       <plugin>
@@ -64,9 +65,12 @@
               <target>
                 <delete dir="${output}/generated"/>
                 <mkdir dir="${output}/generated"/>
+                <chmod perm="+x"><fileset dir="${output}" includes="tools/*.exe"/></chmod>
                 <apply executable="${protoc}" dir="${protos}" relative="true" parallel="true"
                        failonerror="true">
                   <arg value="--plugin=protoc-gen-grpc=${protoc.grpc}"/>
+                  <arg value="--proto_path=."/>
+                  <arg value="--proto_path=${protoc.include}"/>
                   <arg value="--java_out=${output}/generated"/>
                   <arg value="--grpc_out=${output}/generated"/>
                   <!-- Without what only controllers and their offline tools use. -->
@@ -117,4 +121,71 @@
       <plugin><artifactId>maven-install-plugin</artifactId><version>3.1.0</version></plugin>
     </plugins>
   </build>
+
+  <profiles>
+    <!-- Downloads the code generators from Maven Central, unless -Dprotoc names a local one. -->
+    <profile>
+      <id>download-generators</id>
+      <activation><property><name>!protoc</name></property></activation>
+      <properties>
+        <protoc>${output}/tools/protoc.exe</protoc>
+        <protoc.grpc>${output}/tools/protoc-gen-grpc-java.exe</protoc.grpc>
+        <protoc.include>${output}/tools</protoc.include>
+      </properties>
+      <build>
+        <plugins>
+          <plugin>
+            <groupId>kr.motd.maven</groupId>
+            <artifactId>os-maven-plugin</artifactId>
+            <version>1.7.1</version>
+            <executions>
+              <execution><phase>validate</phase><goals><goal>detect</goal></goals></execution>
+            </executions>
+          </plugin>
+          <plugin>
+            <artifactId>maven-dependency-plugin</artifactId>
+            <version>3.8.1</version>
+            <configuration><outputDirectory>${output}/tools</outputDirectory></configuration>
+            <executions>
+              <execution>
+                <id>generators</id>
+                <phase>initialize</phase>
+                <goals><goal>copy</goal></goals>
+                <configuration>
+                  <stripVersion>true</stripVersion>
+                  <stripClassifier>true</stripClassifier>
+                  <overWriteReleases>true</overWriteReleases>
+                  <artifactItems>
+                    <artifactItem>
+                      <groupId>com.google.protobuf</groupId>
+                      <artifactId>protoc</artifactId>
+                      <version>${protobuf.version}</version>
+                      <classifier>${os.detected.classifier}</classifier>
+                      <type>exe</type>
+                    </artifactItem>
+                    <artifactItem>
+                      <groupId>io.grpc</groupId>
+                      <artifactId>protoc-gen-grpc-java</artifactId>
+                      <version>${grpc.version}</version>
+                      <classifier>${os.detected.classifier}</classifier>
+                      <type>exe</type>
+                    </artifactItem>
+                  </artifactItems>
+                </configuration>
+              </execution>
+              <execution>
+                <id>well-known-types</id>
+                <phase>initialize</phase>
+                <goals><goal>unpack-dependencies</goal></goals>
+                <configuration>
+                  <includeArtifactIds>protobuf-java</includeArtifactIds>
+                  <includes>**/*.proto</includes>
+                </configuration>
+              </execution>
+            </executions>
+          </plugin>
+        </plugins>
+      </build>
+    </profile>
+  </profiles>
 </project>

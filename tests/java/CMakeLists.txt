@@ -11,3 +11,20 @@ set_tests_properties(java_build PROPERTIES FIXTURES_SETUP java)
 set_tests_properties(java_client_test broker_java_test PROPERTIES FIXTURES_REQUIRED java)
 set_tests_properties(java_build java_client_test broker_java_test
                      PROPERTIES LABELS integration TIMEOUT 600)
+
+add_test(NAME java_central_test
+         COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/central_test.py ${CMAKE_RUNTIME_OUTPUT_DIRECTORY}
+                 ${CMAKE_CURRENT_BINARY_DIR}/central)
+set_tests_properties(java_central_test
+                     PROPERTIES LABELS integration TIMEOUT 600 SKIP_RETURN_CODE 77)
+
+file(GLOB consumers CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/tests/released/*/Consumer.java)
+foreach(consumer ${consumers})
+  cmake_path(GET consumer PARENT_PATH release)
+  cmake_path(GET release FILENAME commit)
+  add_test(NAME released_java_${commit}
+           COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/released_test.sh ${CMAKE_RUNTIME_OUTPUT_DIRECTORY}
+                   ${CMAKE_CURRENT_BINARY_DIR}/maven ${release})
+  set_tests_properties(released_java_${commit}
+                       PROPERTIES FIXTURES_REQUIRED java LABELS integration TIMEOUT 120)
+endforeach()

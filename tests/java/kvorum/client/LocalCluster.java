@@ -1,11 +1,14 @@
 package kvorum.client;
 
 import static kvorum.client.Fixtures.PATIENCE;
+import static kvorum.client.Fixtures.eventually;
 import static kvorum.client.Fixtures.putOf;
 import static org.junit.Assert.assertEquals;
 
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -50,9 +53,23 @@ final class LocalCluster extends TemporaryFolder {
         .redirectOutput(path(id + ".log").toFile()).start());
   }
 
+  void awaitLog(int id, String text) {
+    eventually(() -> {
+      try {
+        return Files.readString(path(id + ".log")).contains(text);
+      } catch (IOException e) {
+        throw new UncheckedIOException(e);
+      }
+    });
+  }
+
   ControllerClient connect(Endpoints endpoints) {
     opened.add(endpoints);
     return new ControllerClient(endpoints).withTimeout(PATIENCE);
+  }
+
+  int size() {
+    return nodes.size();
   }
 
   String endpoint(int id) {

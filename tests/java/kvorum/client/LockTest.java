@@ -101,7 +101,7 @@ public class LockTest {
     cluster.start(1);
     var own = cluster.connect(Endpoints.plaintext(cluster.endpoints()));
     HeldLock first = new ClusterLock(own, NAME, Duration.ofSeconds(2)).acquire();
-    own.endpoints.close();
+    own.endpoints.channels.close();
     try (var second = new ClusterLock(cluster.client, NAME, LONG).tryAcquire(PATIENCE).get()) {
       assertFalse(first.isHeld());
       first.session().lost().get(PATIENCE.toSeconds(), TimeUnit.SECONDS);

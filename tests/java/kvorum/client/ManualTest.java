@@ -1,6 +1,7 @@
 package kvorum.client;
 
 import static kvorum.client.Fixtures.assertContains;
+import static org.junit.Assert.assertFalse;
 
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -27,7 +28,8 @@ public class ManualTest {
         program.replaceAll("\"localhost:7400[^\"]*", "\"" + cluster.endpoints()));
     Files.writeString(cluster.path("flags"), "-cp '" + System.getProperty("java.class.path") + "'");
     String output = cluster.run("java -XX:TieredStopAtLevel=1 @flags Manual.java");
-    assertContains("orders has 6 partitions", output);
-    assertContains("UNKNOWN_KEY", output);
+    var promised = Pattern.compile("// prints (.*)").matcher(manual).results().toList();
+    assertFalse(promised.isEmpty());
+    promised.forEach(line -> assertContains("\n" + line.group(1) + "\n", "\n" + output));
   }
 }

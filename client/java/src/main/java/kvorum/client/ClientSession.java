@@ -1,10 +1,12 @@
 package kvorum.client;
 
-import io.grpc.Context;
 import io.grpc.Deadline;
 import java.lang.System.Logger.Level;
 import java.time.Duration;
+import java.util.Locale;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
 import kvorum.v1.Error.ErrorReason;
 import kvorum.v1.Session.CloseSessionRequest;
 import kvorum.v1.Session.OpenSessionRequest;
@@ -18,6 +20,8 @@ public final class ClientSession implements AutoCloseable {
   private static final Duration MIN_RENEW_TIMEOUT = Duration.ofMillis(300);
   private static final Duration MAX_RENEW_TIMEOUT = Duration.ofSeconds(3);
   private static final Duration RETRY_PAUSE = Duration.ofMillis(50);
+  /** Closing the endpoints during an outage must not block for a long call timeout. */
+  private static final Duration MAX_ABANDON_RELEASE = Duration.ofSeconds(5);
   /** Waits go by a clock that stands still while the machine sleeps, so none may be long. */
   private static final Duration MAX_WAIT = Duration.ofMillis(250);
 
@@ -38,28 +42,42 @@ public final class ClientSession implements AutoCloseable {
   private final Duration ttl;
   private final RenewSessionRequest renewal;
   private final CompletableFuture<Void> lost = new CompletableFuture<>();
+  private final Worker keeper = new Worker("kvorum-session", this::keep);
+  private final Worker releaser = new Worker("kvorum-release", this::release);
+  private StateListeners listeners = new StateListeners();
+  private SessionState reported = SessionState.CONNECTED;
+  private String problem = "no renewal was confirmed in time";
   private volatile Moment sent; // of the last request that was confirmed
   private boolean expired;
   private boolean closed;
 
-  private ClientSession(ControllerClient client, Duration ttl, String description) {
+  private ClientSession(
+      ControllerClient client, Duration ttl, String description, Duration openTimeout) {
     this.client = client;
     this.ttl = ttl;
     sent = Moment.now();
+    Deadline deadline = Times.after(openTimeout);
     var open = OpenSessionRequest.newBuilder().setTtl(Times.toProto(ttl));
-    String id = client.openSession(open.setDescription(description).build()).getSessionId();
+    String id = client.withTimeout(openTimeout)
+        .openSession(open.setDescription(description).build()).getSessionId();
     renewal = RenewSessionRequest.newBuilder().setSessionId(id).build();
-    Deadline deadline = Times.after(client.timeout());
     while (untilRenewal().isNegative()) { // the open was slow, as during an election
       sent = Moment.now();
-      client.withTimeout(Times.left(deadline)).renewSession(renewal);
+      client.withTimeout(Times.max(Times.left(deadline), MIN_RENEW_TIMEOUT)).renewSession(renewal);
     }
   }
 
   /** {@code ttl} is 1 s to 1 h; {@code description} is for people. */
   public static ClientSession open(ControllerClient client, Duration ttl, String description) {
-    var session = new ClientSession(client, ttl, description);
-    new Worker("kvorum-session", session::keep).start();
+    return open(client, ttl, description, client.timeout());
+  }
+
+  static ClientSession open(
+      ControllerClient client, Duration ttl, String description, Duration openTimeout) {
+    client.endpoints.sessions.checkOpen();
+    var session = new ClientSession(client, ttl, description, openTimeout);
+    client.endpoints.sessions.add(session);
+    session.keeper.start();
     return session;
   }
 
@@ -74,33 +92,94 @@ public final class ClientSession implements AutoCloseable {
     return !expired && !closed;
   }
 
-  /** Completes when the session is lost, before the controllers let it expire; not by closing. */
+  public synchronized SessionState state() {
+    if (!isValid()) {
+      return expired ? SessionState.LOST : SessionState.CLOSED;
+    }
+    boolean isOverdue = sent.leftOf(ttl.dividedBy(2)).isNegative();
+    return isOverdue ? SessionState.SUSPENDED : SessionState.CONNECTED;
+  }
+
+  /** Reports when the session is suspended, connected again, or lost, on a separate thread. */
+  public synchronized void addStateListener(Consumer<SessionState> listener) {
+    listeners.add(listener);
+  }
+
+  /** Completes when the session is lost, before it can expire; not after {@link #close}. */
   public CompletableFuture<Void> lost() {
     return lost.copy();
   }
 
-  /** Ends the session, and removes what lives with it. If nobody answers, it runs out by itself. */
+  /** Ends the session, which deletes its entries. If no leader answers, it is left to expire. */
   @Override
   public void close() {
+    beginClose();
+    releaser.join();
+  }
+
+  /** Like {@link #close}, but continues in the background after {@code wait}. */
+  void closeWithin(Duration wait) {
+    beginClose();
+    awaitEnd(releaser, wait);
+  }
+
+  /** Reports the current state, and all later changes, to {@code others} instead. */
+  synchronized void reportTo(StateListeners others) {
+    listeners = others;
+    others.report(state());
+  }
+
+  /** Reports the session as lost, waits for the listeners, and only then releases its locks. */
+  void abandon(Thread closer) {
+    StateListeners told;
     synchronized (this) {
-      if (closed) {
-        return;
+      if (isValid()) {
+        expired = true;
+        problem = "its endpoints were closed";
+        notifyAll();
       }
-      closed = true;
-      notifyAll();
+      report();
+      told = listeners;
     }
-    // A caller that was interrupted or cancelled must give up its lock all the same.
-    boolean wasInterrupted = Thread.interrupted();
+    Deadline deadline = Times.after(Times.min(ttl, client.timeout()));
+    if (!keeper.runsOn(closer)) {
+      awaitEnd(keeper, Times.left(deadline)); // it runs the callbacks of lost()
+    }
+    Times.await(told, deadline, () -> told.isDrainedFor(closer));
+    closeWithin(MAX_ABANDON_RELEASE);
+  }
+
+  private static void awaitEnd(Worker worker, Duration wait) {
+    worker.ended().completeOnTimeout(null, wait.toNanos(), TimeUnit.NANOSECONDS).join();
+  }
+
+  // On another thread, so that a caller that is interrupted or cancelled still releases its lock.
+  private synchronized void beginClose() {
+    closed = true;
+    notifyAll();
+    releaser.start();
+  }
+
+  private void release() {
     var request = CloseSessionRequest.newBuilder().setSessionId(id()).build();
     try {
-      Duration timeout = Times.min(ttl, client.timeout());
-      Context.ROOT.run(() -> client.withTimeout(timeout).closeSession(request));
+      client.withTimeout(Times.min(ttl, client.timeout())).closeSession(request);
     } catch (KvorumException e) {
       Worker.LOG.log(Level.WARNING, "session " + id() + " is left to expire: " + e.getMessage());
     } finally {
-      if (wasInterrupted) {
-        Thread.currentThread().interrupt();
+      client.endpoints.sessions.remove(this);
+    }
+  }
+
+  private synchronized void report() {
+    SessionState state = state();
+    if (state != reported) {
+      reported = state;
+      if (state == SessionState.SUSPENDED || state == SessionState.LOST) {
+        Worker.LOG.log(Level.WARNING,
+            "session " + id() + " is " + state.name().toLowerCase(Locale.ROOT) + ": " + problem);
       }
+      listeners.report(state);
     }
   }
 
@@ -115,14 +194,17 @@ public final class ClientSession implements AutoCloseable {
 
   private void keep() {
     while (isValid()) {
+      report();
       if (untilRenewal().isNegative()) {
         renew();
       } else {
         pause(Times.min(untilRenewal(), MAX_WAIT));
       }
     }
+    report();
     if (expired) {
       lost.complete(null);
+      client.endpoints.sessions.remove(this);
     }
   }
 
@@ -140,7 +222,10 @@ public final class ClientSession implements AutoCloseable {
       }
     } catch (KvorumException e) {
       synchronized (this) {
-        expired |= !closed && e.reason() == ErrorReason.SESSION_EXPIRED;
+        if (isValid()) {
+          expired = e.reason() == ErrorReason.SESSION_EXPIRED;
+          problem = e.getMessage();
+        }
       }
       pause(Times.min(RETRY_PAUSE, untilExpiry()));
     }

@@ -14,8 +14,10 @@ import kvorum.v1.Session.AcquireLockRequest;
  * its own, so threads exclude each other as processes do, and it is not reentrant. Thread-safe.
  */
 public final class ClusterLock {
-  private static final Duration MAX_PARKED = Duration.ofSeconds(5);
+  private static final Duration MAX_PARKED = Duration.ofMillis(2500);
   private static final Duration ANSWER_TIME = Duration.ofSeconds(1);
+  /** A short wait for the lock must still leave time to connect. */
+  private static final Duration MIN_CALL = Duration.ofSeconds(2);
   private static final Duration RETRY_PAUSE = Duration.ofMillis(50);
 
   private final ControllerClient client;
@@ -35,8 +37,9 @@ public final class ClusterLock {
   }
 
   /**
-   * Waits for the lock; with a timeout of zero it asks once. Empty: somebody else has it. While
-   * no leader answers, opening and closing the session may each add the client's timeout.
+   * Waits for the lock, and returns empty if another holder still has it after {@code timeout}.
+   * During an outage this takes up to 3 s longer. A timeout of zero tries once, within the
+   * client's timeout.
    *
    * @throws KvorumException if it is refused, or no leader answers when the time is over
    */
@@ -45,57 +48,74 @@ public final class ClusterLock {
   }
 
   Optional<HeldLock> tryAcquire(ByteString value, Duration timeout) {
-    Deadline deadline = Times.after(timeout);
-    while (true) {
-      try {
-        return acquireInNewSession(value, deadline);
-      } catch (KvorumException e) {
-        pauseOrThrow(e, e.isTransient() || e.reason() == ErrorReason.SESSION_EXPIRED, deadline);
-      }
-    }
+    return new Acquisition(value, timeout).run();
   }
 
-  private Optional<HeldLock> acquireInNewSession(ByteString value, Deadline deadline) {
-    var session = ClientSession.open(client, ttl, "lock");
-    long number = 0;
-    try {
-      number = awaitNumber(session, value, deadline);
-    } finally {
-      if (number == 0) {
-        session.close(); // which leaves the queue
-      }
-    }
-    return Optional.ofNullable(number == 0 ? null : new HeldLock(client, name, session, number));
-  }
+  /** One wait for the lock. Used by the calling thread only. */
+  private final class Acquisition {
+    private final OutageLog outage = new OutageLog("request the lock " + name.key());
+    private final AcquireLockRequest.Builder request;
+    private final Deadline deadline;
+    private final Duration minCall;
 
-  /** 0: the time is over. The session keeps its place in the queue between the calls. */
-  private long awaitNumber(ClientSession session, ByteString value, Deadline deadline) {
-    var request = AcquireLockRequest.newBuilder()
-        .setSessionId(session.id())
-        .setNamespace(name.namespace())
-        .setKey(name.key())
-        .setValue(value);
-    while (session.isValid()) {
-      Duration wait = Times.min(Times.left(deadline), MAX_PARKED);
-      request.setWaitTimeout(Times.toProto(wait));
-      try {
-        var caller = wait.isZero() ? client : client.withTimeout(wait.plus(ANSWER_TIME));
-        long number = caller.acquireLock(request.build()).getLockNumber();
-        if (number == 0 ? deadline.isExpired() : session.isValid()) {
-          return number;
+    Acquisition(ByteString value, Duration timeout) {
+      request = AcquireLockRequest.newBuilder()
+          .setNamespace(name.namespace()).setKey(name.key()).setValue(value);
+      deadline = Times.after(timeout);
+      minCall = timeout.isZero() ? client.timeout() : MIN_CALL;
+    }
+
+    Optional<HeldLock> run() {
+      while (true) {
+        try {
+          return acquireInNewSession();
+        } catch (KvorumException e) {
+          pauseOrThrow(e, e.isTransient() || e.reason() == ErrorReason.SESSION_EXPIRED);
         }
-      } catch (KvorumException e) {
-        pauseOrThrow(e, e.isTransient(), deadline);
       }
     }
-    throw KvorumException.local(Code.NOT_FOUND, ErrorReason.SESSION_EXPIRED,
-        "the session was not renewed in time while it waited for " + name.key());
-  }
 
-  private static void pauseOrThrow(KvorumException error, boolean mayPass, Deadline deadline) {
-    if (!mayPass || deadline.isExpired()) {
-      throw error;
+    private Optional<HeldLock> acquireInNewSession() {
+      Duration openTimeout = Times.min(Times.max(Times.left(deadline), minCall), client.timeout());
+      var session = ClientSession.open(client, ttl, "lock", openTimeout);
+      long number = 0;
+      try {
+        number = awaitNumber(session);
+      } finally {
+        if (number == 0) {
+          session.closeWithin(ANSWER_TIME); // which leaves the queue
+        }
+      }
+      return Optional.ofNullable(number == 0 ? null : new HeldLock(client, name, session, number));
     }
-    Times.sleepUntil(Times.after(RETRY_PAUSE));
+
+    /** Returns 0 at the deadline. The session keeps its place in the queue between the calls. */
+    private long awaitNumber(ClientSession session) {
+      request.setSessionId(session.id());
+      while (session.isValid()) {
+        Duration wait = Times.min(Times.left(deadline), MAX_PARKED);
+        request.setWaitTimeout(Times.toProto(wait));
+        try {
+          var caller = client.withTimeout(Times.max(wait.plus(ANSWER_TIME), minCall));
+          long number = caller.acquireLock(request.build()).getLockNumber();
+          outage.succeeded();
+          if (number == 0 ? deadline.isExpired() : session.isValid()) {
+            return number;
+          }
+        } catch (KvorumException e) {
+          pauseOrThrow(e, e.isTransient());
+        }
+      }
+      throw KvorumException.local(Code.NOT_FOUND, ErrorReason.SESSION_EXPIRED,
+          "the session was not renewed in time while it waited for " + name.key());
+    }
+
+    private void pauseOrThrow(KvorumException error, boolean mayPass) {
+      if (!mayPass || deadline.isExpired()) {
+        throw error;
+      }
+      outage.failed(error.getMessage());
+      Times.sleepUntil(Times.after(RETRY_PAUSE));
+    }
   }
 }

@@ -4,9 +4,9 @@ import com.google.protobuf.ByteString;
 import java.time.Duration;
 import java.time.temporal.ChronoUnit;
 import java.util.Optional;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
 import kvorum.v1.EntryOuterClass.GetEntryRequest;
-import kvorum.v1.Error.ErrorReason;
 import kvorum.v1.Record.EntryRecord;
 import kvorum.v1.Stream.EntryRange;
 import kvorum.v1.Stream.SubscribeRequest;
@@ -32,6 +32,10 @@ public final class Election {
     return tryCampaign(value, ChronoUnit.FOREVER.getDuration()).orElseThrow();
   }
 
+  public HeldLock campaign(String value) {
+    return campaign(ByteString.copyFromUtf8(value));
+  }
+
   /** Empty: somebody else still leads after {@code timeout}. */
   public Optional<HeldLock> tryCampaign(ByteString value, Duration timeout) {
     return lock.tryAcquire(value, timeout);
@@ -40,25 +44,20 @@ public final class Election {
   /** By a linearizable read. Empty: nobody leads. */
   public Optional<Leader> leader() {
     var request = GetEntryRequest.newBuilder().setNamespace(name.namespace()).setKey(name.key());
-    try {
-      var entry = client.getEntry(request.build()).getEntry();
-      return leaderOf(entry.getValue(), entry.getLockNumber());
-    } catch (KvorumException e) {
-      if (e.reason() != ErrorReason.UNKNOWN_KEY) {
-        throw e;
-      }
-      return Optional.empty();
-    }
+    return Kvorum.ifKeyExists(() -> client.getEntry(request.build()).getEntry())
+        .flatMap(entry -> leaderOf(entry.getValue(), entry.getLockNumber()));
   }
 
   /** Tells who leads now and after each change, on the watcher's thread, until that is closed. */
   public MetadataWatcher observe(Consumer<Optional<Leader>> observer) {
     var cache = new MetadataCache();
+    var reported = new AtomicReference<Optional<Leader>>();
     cache.addListener(changes -> {
-      if (!changes.isEmpty()) {
-        EntryRecord entry =
-            changes.snapshot().entries().getOrDefault(name, EntryRecord.getDefaultInstance());
-        observer.accept(leaderOf(entry.getValue(), entry.getLockNumber()));
+      EntryRecord entry =
+          changes.snapshot().entries().getOrDefault(name, EntryRecord.getDefaultInstance());
+      Optional<Leader> leader = leaderOf(entry.getValue(), entry.getLockNumber());
+      if (!leader.equals(reported.getAndSet(leader))) { // a new stream may repeat the snapshot
+        observer.accept(leader);
       }
     });
     var request = SubscribeRequest.newBuilder();

@@ -2,6 +2,7 @@ package kvorum.client;
 
 import io.grpc.Deadline;
 import io.grpc.ManagedChannel;
+import java.lang.ref.Cleaner;
 import java.net.URI;
 import java.net.URISyntaxException;
 import java.time.Duration;
@@ -21,11 +22,14 @@ public final class Endpoints implements AutoCloseable {
   /** How long one controller may take to connect before the next is tried. */
   private static final Duration CONNECT_SLICE = Duration.ofMillis(300);
   private static final int NOBODY = -1;
+  private static final Cleaner CLEANER = Cleaner.create();
 
   final Channels channels;
+  final OpenSessions sessions = new OpenSessions();
   private final List<String> configured;
   /** Who answered there last. Absent: not tried yet. */
   private final Map<String, Integer> nodes = new HashMap<>();
+  private final Map<String, OutageLog> outages = new HashMap<>();
   private String leader = "";
   private int turn;
 
@@ -42,6 +46,7 @@ public final class Endpoints implements AutoCloseable {
           + MAX_COUNT + " as host:port,host:port");
     }
     channels = new Channels(tls);
+    CLEANER.register(this, channels::close); // in case the application never closes them
   }
 
   /**
@@ -66,9 +71,12 @@ public final class Endpoints implements AutoCloseable {
     return configured;
   }
 
+  /** Reports open sessions and locks as lost, waits for their listeners, and releases them. */
   @Override
   public void close() {
-    channels.close();
+    if (sessions.close()) {
+      channels.close();
+    }
   }
 
   static URI parse(String endpoint) {
@@ -91,11 +99,23 @@ public final class Endpoints implements AutoCloseable {
   /** Connects to one of several: it gets no more than its slice of the time. */
   ManagedChannel connectInTurn(String endpoint, Deadline deadline) {
     try {
-      return channels.connect(endpoint, deadline.minimum(Times.after(CONNECT_SLICE)));
+      var channel = channels.connect(endpoint, deadline.minimum(Times.after(CONNECT_SLICE)));
+      outageOf(endpoint).succeeded();
+      return channel;
     } catch (KvorumException e) {
       noteNode(endpoint, NOBODY);
+      if (e.isTransient()) {
+        outageOf(endpoint).failed(e.getMessage());
+      }
       throw e;
     }
+  }
+
+  private synchronized OutageLog outageOf(String endpoint) {
+    if (outages.size() >= 2 * MAX_COUNT) {
+      outages.keySet().retainAll(configured);
+    }
+    return outages.computeIfAbsent(endpoint, name -> new OutageLog("connect to " + name));
   }
 
   /** The leader as far as known, else the endpoint whose turn it is. */

@@ -1,6 +1,7 @@
 package kvorum.client;
 
 import com.google.protobuf.ByteString;
+import java.util.function.Consumer;
 import kvorum.v1.EntryOuterClass.PutEntryRequest;
 import kvorum.v1.Metadata.Precondition;
 
@@ -27,6 +28,11 @@ public final class HeldLock implements AutoCloseable {
     return session.isValid();
   }
 
+  /** Reports when the lock is suspended, connected again, or lost, on a separate thread. */
+  public void addStateListener(Consumer<SessionState> listener) {
+    session.addStateListener(listener);
+  }
+
   /** The lock lives with it; {@link ClientSession#lost} tells when to stop working. */
   public ClientSession session() {
     return session;
@@ -48,9 +54,13 @@ public final class HeldLock implements AutoCloseable {
         .build());
   }
 
-  /** Releases the lock. */
+  /** Releases the lock. Does nothing the second time. */
+  public void release() {
+    session.close();
+  }
+
   @Override
   public void close() {
-    session.close();
+    release();
   }
 }

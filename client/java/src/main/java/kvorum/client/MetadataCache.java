@@ -24,22 +24,38 @@ public final class MetadataCache implements MetadataListener {
   private final List<Consumer<MetadataChanges>> listeners = new CopyOnWriteArrayList<>();
   private final TreeMap<Long, Long> digests = new TreeMap<>(); // by offset; guarded by this
   private volatile MetadataSnapshot current = new MetadataSnapshot();
+  private volatile Throwable failure; // that stopped the watcher
   private SnapshotBuilder incoming; // the watcher's thread only
 
-  /** Takes no lock and copies nothing. */
+  /**
+   * Returns the current state. Takes no lock and copies nothing.
+   *
+   * @throws IllegalStateException if the watcher has failed, because the state is then out of date
+   */
   public MetadataSnapshot snapshot() {
+    Throwable cause = failure;
+    if (cause != null) {
+      throw new IllegalStateException("the cache is no longer updated: " + cause, cause);
+    }
     return current;
   }
 
-  /** {@code listener} is called on the watcher's thread after each snapshot and each commit. */
+  /**
+   * Calls {@code listener} on the watcher's thread after each snapshot and each commit. If it
+   * throws, the watcher fails, so that no later commit is applied on top of a skipped one.
+   */
   public void addListener(Consumer<MetadataChanges> listener) {
     listeners.add(listener);
   }
 
-  /** Waits until the cache has everything below {@code position}; false after {@code timeout}. */
+  /**
+   * Waits until the cache has everything below {@code position}. Returns false after {@code
+   * timeout}, or at once if the watcher has failed before it reached the position.
+   */
   public boolean awaitPosition(Position position, Duration timeout) {
-    return Times.await(
-        this, Times.after(timeout), () -> Positions.covers(current.position(), position));
+    Times.await(this, Times.after(timeout),
+        () -> failure != null || Positions.covers(current.position(), position));
+    return Positions.covers(current.position(), position);
   }
 
   /**
@@ -85,10 +101,17 @@ public final class MetadataCache implements MetadataListener {
     publish(new SnapshotBuilder(current).applyCommit(commit));
   }
 
+  @Override
+  public synchronized void onFailure(Throwable cause) {
+    failure = cause;
+    notifyAll();
+  }
+
   private void publish(MetadataChanges changes) {
     incoming = null;
     synchronized (this) {
       current = changes.snapshot();
+      failure = null; // a new watcher may have taken over
       if (changes.everything()) {
         digests.clear();
       } else if (digests.size() == KEPT_DIGESTS) {

@@ -28,4 +28,7 @@ public interface MetadataListener {
 
   /** Everything below the bookmark's position has been delivered. */
   default void onBookmark(Bookmark bookmark) {}
+
+  /** The watcher has stopped permanently because of {@code cause}. No other call follows. */
+  default void onFailure(Throwable cause) {}
 }

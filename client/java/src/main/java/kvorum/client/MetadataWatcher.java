@@ -44,6 +44,8 @@ public final class MetadataWatcher implements AutoCloseable {
 
   // The watcher's thread only.
   private final StreamAssembler assembler;
+  private final MetadataListener listener;
+  private final OutageLog outage = new OutageLog("follow the metadata");
   private final Backoff backoff = new Backoff(20, 500);
   private String endpoint = "";
   private String lastError = "";
@@ -57,6 +59,7 @@ public final class MetadataWatcher implements AutoCloseable {
       ControllerClient client, SubscribeRequest request, MetadataListener listener) {
     endpoints = client.endpoints;
     this.request = client.addressed(request);
+    this.listener = listener;
     assembler = new StreamAssembler(listener, request);
     publishProgress();
   }
@@ -95,6 +98,15 @@ public final class MetadataWatcher implements AutoCloseable {
   }
 
   private void run() {
+    try {
+      followUntilClosed();
+    } catch (Throwable e) {
+      listener.onFailure(e);
+      throw e;
+    }
+  }
+
+  private void followUntilClosed() {
     List<String> all = endpoints.configured();
     int turn = ThreadLocalRandom.current().nextInt(all.size()); // so that subscribers spread
     String hint = "";
@@ -113,6 +125,9 @@ public final class MetadataWatcher implements AutoCloseable {
       } finally {
         assembler.onStreamEnd();
         publishProgress();
+      }
+      if (!closed) {
+        outage.failed(lastError);
       }
       Times.await(this, Times.after(backoff.next()), () -> closed);
     }
@@ -147,6 +162,7 @@ public final class MetadataWatcher implements AutoCloseable {
       if (assembler.isLive()) {
         wasLive = true;
         backoff.reset();
+        outage.succeeded();
       }
       long silenceMs = assembler.hello().getBookmarkIntervalMs() * SILENT_BOOKMARK_INTERVALS;
       silence = Duration.ofMillis(Math.max(silenceMs, MIN_SILENCE_MS));

@@ -21,7 +21,7 @@ final class Worker {
     }, name);
     thread.setDaemon(true);
     thread.setUncaughtExceptionHandler((unused, cause) -> {
-      LOG.log(Level.ERROR, name + " has stopped: " + cause);
+      LOG.log(Level.ERROR, name + " has stopped: " + cause, cause);
       ended.completeExceptionally(cause);
     });
   }
@@ -36,6 +36,10 @@ final class Worker {
 
   CompletableFuture<Void> ended() {
     return ended.copy();
+  }
+
+  boolean runsOn(Thread other) {
+    return thread == other;
   }
 
   /** Waits for the end of the work, unless the work itself calls this. */
