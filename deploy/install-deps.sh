@@ -28,13 +28,15 @@ testing=(
     "${java[@]}" junit4 checkstyle openssl
     zsh fish zookeeper
     libgtest-dev libgmock-dev libbenchmark-dev python3-grpcio python3-protobuf
-    python3-pip python3-setuptools python3-wheel
+    python3-pip python3-setuptools python3-venv python3-wheel
     clang libclang-rt-14-dev llvm clang-format clang-tidy shellcheck flake8 mypy python3-typeshed curl
     etcd-server etcd-client xfsprogs prometheus lintian python3-yaml iproute2 socat
     libzookeeper-mt-dev valgrind chromium
 )
 # For buf, the page's test and the broker in Node.js. Debian's would displace one from elsewhere.
 command -v npm >/dev/null || testing+=(npm)
+# For the broker in Go.
+command -v go >/dev/null || testing+=(golang-go)
 
 case "${1:-}" in
     "") wanted=("${build[@]}" libgtest-dev libgmock-dev libbenchmark-dev) ;;
