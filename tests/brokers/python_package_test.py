@@ -20,6 +20,8 @@ from kvorum import v1
 kvorum.Client().put_entry(v1.PutEntryRequest(value="text"))  # type: ignore[arg-type]
 text: str = kvorum.Client().put_entry(v1.PutEntryRequest()).version  # type: ignore[assignment]
 kvorum.AsyncClient().put_entry(v1.PutEntryRequest()).version  # type: ignore[attr-defined]
+kvorum.Client().put("key", 1)  # type: ignore[arg-type]
+kvorum.AsyncClient().list("prefix")[0]  # type: ignore[index]
 next(kvorum.Watch(kvorum.Client())).topic  # type: ignore[attr-defined]
 """
 
@@ -42,7 +44,7 @@ class PackageTest(unittest.TestCase):
         shutil.rmtree(self.clone)
         example = EXAMPLES[0].replace("localhost:7400", self.quorum.endpoints)
         printed = run(self.python, "-c", example + "print(kvorum.__file__)", env={"PATH": str(self.folder)})
-        self.assertRegex(printed, "^b'7d'\nINVALID_UPDATE_VERSION not_executed\n.*/venv/")
+        self.assertRegex(printed, r"^\['7d'\]\nput config/retention 7d\n.*/venv/")
 
     def test_from_a_wheel_with_its_types(self):
         self.pip("wheel", "--no-build-isolation", "--no-deps", "--wheel-dir", self.folder, self.clone / "client/python")

@@ -70,7 +70,7 @@ async def put(client: "BaseClient", key: str, value: bytes | str, *, namespace: 
     if guard is None:
         return (await client._call(Methods.put_entry, request)).version
     commit = v1.CommitRequest(preconditions=[guard], operations=[v1.Operation(put_entry=request)])
-    return (await client._call(Methods.commit, commit)).results[0].put_entry.version
+    return int((await client._call(Methods.commit, commit)).results[0].put_entry.version)
 
 
 async def get(client: "BaseClient", key: str, *, namespace: str = "") -> KeyValue | None:

@@ -16,6 +16,7 @@ SUSPENDED_SHARE = 0.5  # of the TTL
 TRUSTED_SHARE = 0.9  # of the TTL; the rest allows for clocks that run at different rates
 MIN_RENEWAL_S, MAX_RENEWAL_S = 0.3, 3.0  # for one attempt
 RETRY_S = 0.05
+MAX_RELEASE_S = 5.0  # closing the client during an outage must not block for a long call timeout
 LOOK_S = 0.2  # the loop's timers stand still while the machine sleeps
 
 
@@ -147,7 +148,7 @@ class Session(Scope):
         """Tells the owner that the session is lost before its locks pass to the next holders."""
         self._lose("its client was closed")
         await self._listener.drain(closer, time.monotonic() + min(self._ttl, self._client.timeout))
-        await self._exit(True)
+        await self._exit(True, MAX_RELEASE_S)
 
     async def _finish(self, failed: bool) -> None:
         assert self._task is not None
