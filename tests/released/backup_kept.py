@@ -1,15 +1,16 @@
 #!/usr/bin/python3
 """Restores a released controller's metadata into an empty one, and asks there what was asked then: from the
 backup that the release has left, and from one that today's programs make of its data. What a restore
-changes (brokers, leaders) is left out.
+changes (brokers, leaders) is left out. A restore ends all sessions, so their entries must be gone.
 
 Usage: backup_kept.py BIN_DIR RELEASED_DIR
 """
+import base64
 import json
 import sys
 import tempfile
 from pathlib import Path
-from typing import Iterator
+from typing import Any, Iterator
 
 from data_kept import missing
 from programs import Controller, released_data
@@ -23,6 +24,22 @@ def save(programs: Path, released: Path, backup: Path) -> None:
             controller.ask(command).check_returncode()
 
 
+def without_sessions(answers: dict[str, Any]) -> dict[str, Any]:
+    """Returns the answers without the entries that sessions own. Asking for such an entry must fail."""
+    owned = [entry for answer in answers.values() for entry in answer.get("entries", []) if entry.get("session_id")]
+    for question, answer in answers.items():
+        if answer.get("entry", {}).get("session_id"):
+            answers[question] = None
+        elif "entries" in answer:
+            answer["entries"] = [entry for entry in answer["entries"] if entry not in owned]
+        for namespace in answer.get("namespaces", []):
+            gone = [entry for entry in owned if entry["namespace"] == namespace["name"]]
+            size = sum(len(entry["key"].encode()) + len(base64.b64decode(entry["value"])) for entry in gone)
+            namespace["entry_count"] = str(int(namespace["entry_count"]) - len(gone))
+            namespace["size_bytes"] = str(int(namespace["size_bytes"]) - size)
+    return answers
+
+
 def lost(programs: Path, backup: Path, data: Path, answers: dict[str, object]) -> Iterator[str]:
     """What a controller that begins on the empty `data` with `backup` does not answer any more."""
     with Controller(programs, data) as controller:
@@ -32,13 +49,15 @@ def lost(programs: Path, backup: Path, data: Path, answers: dict[str, object]) -
         for question, answer in answers.items():
             run = controller.ask(question)
             new = json.loads(run.stdout) if run.returncode == 0 else run.stderr.strip()[:200]
+            if answer is None:
+                new = None if run.returncode != 0 and "UNKNOWN_KEY" in run.stdout + run.stderr else new
             yield from missing(answer, new, f"{backup.name}: {question}")
 
 
 def main(bin_dir: str, released_dir: str) -> int:
     released, programs = Path(released_dir), Path(bin_dir)
     answers = json.loads((released / "answers.json").read_text(encoding="utf-8"))
-    kept = {question: answer for question, answer in answers.items() if question.startswith(KEPT)}
+    kept = without_sessions({question: answer for question, answer in answers.items() if question.startswith(KEPT)})
     differences: list[str] = []
     with tempfile.TemporaryDirectory() as scratch:
         made = Path(scratch) / "made.backup"

@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """Runs a released consumer, as it was compiled today, against today's controller on released data.
 
-Usage: consumer_kept.py BIN_DIR RELEASED_DIR PROGRAM
+Usage: consumer_kept.py BIN_DIR RELEASED_DIR COMMAND...     the endpoint is appended to COMMAND
 """
 import subprocess
 import sys
@@ -10,9 +10,9 @@ from pathlib import Path
 from programs import Controller, released_data
 
 
-def main(bin_dir: str, released_dir: str, program: str) -> int:
+def main(bin_dir: str, released_dir: str, *command: str) -> int:
     with released_data(Path(released_dir)) as data, Controller(Path(bin_dir), data) as controller:
-        return subprocess.run([program, controller.endpoint], timeout=60, check=False).returncode
+        return subprocess.run([*command, controller.endpoint], timeout=100, check=False).returncode
 
 
 if __name__ == "__main__":

@@ -27,7 +27,8 @@ def main(bin_dir: str, earlier: str, commit: str) -> int:
     subprocess.run(["protoc", "-I.", "--include_imports", "-o", str(target / "api.pb"), *protos],
                    cwd=PROTOS, check=True)
     (target / "flags.txt").write_text("\n".join(sorted(all_flags(programs))) + "\n", encoding="utf-8")
-    shutil.copy(source / "consumer.cc", target)
+    for consumer in source.glob("[Cc]onsumer.*"):
+        shutil.copy(consumer, target)
     with released_data(source) as data:
         with Controller(programs, data) as controller:
             for write in WRITES:
