@@ -138,6 +138,17 @@ public class LifecycleTest {
   }
 
   @Test
+  public void closeEndsWatchesWithoutLoggingAnError() throws Exception {
+    start();
+    MetadataWatcher watch;
+    try (Kvorum own = Kvorum.connect(cluster.endpoints())) {
+      watch = own.watchPrefix("", event -> { });
+    }
+    assertEquals(Code.CANCELLED, ((KvorumException) failureOf(watch.ended())).code());
+    assertFalse(log.contains("has stopped"));
+  }
+
+  @Test
   public void watcherWithoutControllerWarns() throws Exception {
     start();
     cluster.kill(1);

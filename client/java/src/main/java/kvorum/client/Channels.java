@@ -95,7 +95,7 @@ final class Channels {
 
   private synchronized Link linkTo(String endpoint) {
     if (closed) {
-      throw KvorumException.local(Code.CANCELLED, "the endpoints are closed");
+      throw KvorumException.closed();
     }
     Link link = links.get(endpoint);
     if (link != null && !link.isSpent()) {

@@ -23,6 +23,7 @@ public final class KvorumException extends RuntimeException {
   public enum Retry { NO, SAME_NODE, OTHER_NODE, READ_AGAIN_FIRST }
 
   private static final long serialVersionUID = 1;
+  private static final String CLOSED = "the endpoints are closed";
   private static final long MAX_RETRY_DELAY_SECONDS = 24 * 3600;
   static final Metadata.Key<byte[]> DETAILS =
       Metadata.Key.of("grpc-status-details-bin", Metadata.BINARY_BYTE_MARSHALLER);
@@ -84,6 +85,10 @@ public final class KvorumException extends RuntimeException {
         && (retry() == Retry.SAME_NODE || retry() == Retry.OTHER_NODE);
   }
 
+  boolean isCausedByClose() {
+    return !isFromController() && getMessage().endsWith(CLOSED);
+  }
+
   boolean isDenial() {
     return code == Code.PERMISSION_DENIED || code == Code.UNAUTHENTICATED;
   }
@@ -135,6 +140,10 @@ public final class KvorumException extends RuntimeException {
 
   static KvorumException local(Code code, String message) {
     return local(code, ErrorReason.UNKNOWN, message);
+  }
+
+  static KvorumException closed() {
+    return local(Code.CANCELLED, CLOSED);
   }
 
   /** For a caught InterruptedException: sets the thread's flag again. */

@@ -1,6 +1,5 @@
 package kvorum.client;
 
-import io.grpc.Status.Code;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
@@ -16,7 +15,7 @@ final class OpenSessions {
 
   synchronized void checkOpen() {
     if (isClosing) {
-      throw KvorumException.local(Code.CANCELLED, "the endpoints are closed");
+      throw KvorumException.closed();
     }
   }
 

@@ -21,7 +21,9 @@ final class Worker {
     }, name);
     thread.setDaemon(true);
     thread.setUncaughtExceptionHandler((unused, cause) -> {
-      LOG.log(Level.ERROR, name + " has stopped: " + cause, cause);
+      // Closing the endpoints is the application's way to stop everything that uses them.
+      boolean isClosed = cause instanceof KvorumException e && e.isCausedByClose();
+      LOG.log(isClosed ? Level.DEBUG : Level.ERROR, name + " has stopped: " + cause, cause);
       ended.completeExceptionally(cause);
     });
   }
