@@ -88,6 +88,9 @@ class Methods:
     update_features = Method(v1.UpdateFeaturesRequest, v1.UpdateFeaturesResponse, Kind.ONCE)
     describe_features = Method(v1.DescribeFeaturesRequest, v1.DescribeFeaturesResponse, Kind.READ)
 
+    enable_kafka = Method(v1.EnableKafkaRequest, v1.EnableKafkaResponse, Kind.ONCE)
+    describe_kafka = Method(v1.DescribeKafkaRequest, v1.DescribeKafkaResponse, Kind.READ)
+
     allocate_producer_ids = Method(v1.AllocateProducerIdsRequest, v1.AllocateProducerIdsResponse, Kind.IDEMPOTENT)
 
     drain_broker = Method(v1.DrainBrokerRequest, v1.DrainBrokerResponse, Kind.IDEMPOTENT)

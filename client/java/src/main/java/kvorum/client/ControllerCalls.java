@@ -52,6 +52,11 @@ import kvorum.v1.Feature.DescribeFeaturesResponse;
 import kvorum.v1.Feature.UpdateFeaturesRequest;
 import kvorum.v1.Feature.UpdateFeaturesResponse;
 import kvorum.v1.FeatureServiceGrpc;
+import kvorum.v1.Kafka.DescribeKafkaRequest;
+import kvorum.v1.Kafka.DescribeKafkaResponse;
+import kvorum.v1.Kafka.EnableKafkaRequest;
+import kvorum.v1.Kafka.EnableKafkaResponse;
+import kvorum.v1.KafkaServiceGrpc;
 import kvorum.v1.Maintenance.DigestMetadataRequest;
 import kvorum.v1.Maintenance.DigestMetadataResponse;
 import kvorum.v1.Maintenance.ListCommitsRequest;
@@ -318,6 +323,14 @@ public abstract class ControllerCalls {
 
   public GetTopicResponse getTopic(GetTopicRequest request) {
     return call(TopicServiceGrpc.getGetTopicMethod(), CallKind.REPEATABLE, request);
+  }
+
+  public EnableKafkaResponse enableKafka(EnableKafkaRequest request) {
+    return call(KafkaServiceGrpc.getEnableKafkaMethod(), CallKind.WRITE, request);
+  }
+
+  public DescribeKafkaResponse describeKafka(DescribeKafkaRequest request) {
+    return call(KafkaServiceGrpc.getDescribeKafkaMethod(), CallKind.REPEATABLE, request);
   }
 
   public ElectLeadersResponse electLeaders(ElectLeadersRequest request) {
