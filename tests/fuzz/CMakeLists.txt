@@ -5,6 +5,7 @@ set(PARSED_BY
     client/cpp/src/transport_security.cc server/backup/backup_reader.cc server/backup/sha256.cc
     server/offline/initial_voters.cc
     server/metadata/configs/broker_config_keys.cc server/metadata/configs/config_keys.cc
+    server/metadata/configs/group_config_keys.cc server/metadata/configs/java_syntax.cc
     server/metadata/configs/topic_config_keys.cc server/metadata/paging.cc
     server/metadata/record_codec.cc server/metadata/request_checks.cc server/node/control_codec.cc
     server/observability/http_endpoint.cc server/raft/voter_set.cc server/security/certificate_owner.cc

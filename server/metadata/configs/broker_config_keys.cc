@@ -158,7 +158,7 @@ constexpr auto kBrokerKeys = std::to_array<ConfigKeyInfo>({
                   .documentation = "topics fall back to it for preallocate"},
     ConfigKeyInfo{.name = "log.remote.copy.lag.bytes",
                   .type = v1::CONFIG_TYPE_LONG,
-                  .default_value = "0",
+                  .default_value = "-1",
                   .min = -1,
                   .documentation = "topics fall back to it for remote.copy.lag.bytes"},
     ConfigKeyInfo{.name = "log.remote.copy.lag.ms",
@@ -169,7 +169,6 @@ constexpr auto kBrokerKeys = std::to_array<ConfigKeyInfo>({
     ConfigKeyInfo{.name = "log.retention.bytes",
                   .type = v1::CONFIG_TYPE_LONG,
                   .default_value = "-1",
-                  .min = -1,
                   .documentation = "topics fall back to it for retention.bytes"},
     ConfigKeyInfo{.name = "log.retention.ms",
                   .type = v1::CONFIG_TYPE_LONG,
@@ -272,8 +271,8 @@ constexpr ConfigListForm kClientSelectors = {
       return std::all_of(items.begin(), items.end(), [&](std::string_view item) {
         const size_t equals = std::min(item.find('='), item.size() - 1);
         const std::string_view pattern = item.substr(equals + 1);
-        return std::find(kSelectors.begin(), kSelectors.end(), item.substr(0, equals)) !=
-                   kSelectors.end() &&
+        return std::find(kSelectors.begin(), kSelectors.end(),
+                         TrimConfigText(item.substr(0, equals))) != kSelectors.end() &&
                !pattern.empty() && pattern.find('=') == std::string_view::npos;
       });
     },
@@ -298,64 +297,9 @@ constexpr auto kClientMetricsKeys = std::to_array<ConfigKeyInfo>({
                   .documentation = "prefixes of metric names; empty: none, *: all"},
 });
 
-constexpr auto kGroupKeys = std::to_array<ConfigKeyInfo>({
-    ConfigKeyInfo{.name = "consumer.heartbeat.interval.ms",
-                  .type = v1::CONFIG_TYPE_INT,
-                  .default_value = "5000",
-                  .min = 1,
-                  .documentation = "how often members of a consumer group report"},
-    ConfigKeyInfo{.name = "consumer.session.timeout.ms",
-                  .type = v1::CONFIG_TYPE_INT,
-                  .default_value = "45000",
-                  .min = 1,
-                  .documentation = "silence after which a member is removed"},
-    ConfigKeyInfo{.name = "share.auto.offset.reset",
-                  .type = v1::CONFIG_TYPE_STRING,
-                  .default_value = "latest",
-                  .allowed = "earliest|latest",
-                  .documentation = "where a share group without offsets begins"},
-    ConfigKeyInfo{.name = "share.heartbeat.interval.ms",
-                  .type = v1::CONFIG_TYPE_INT,
-                  .default_value = "5000",
-                  .min = 1,
-                  .documentation = "how often members of a share group report"},
-    ConfigKeyInfo{.name = "share.isolation.level",
-                  .type = v1::CONFIG_TYPE_STRING,
-                  .default_value = "read_uncommitted",
-                  .allowed = "read_committed|read_uncommitted",
-                  .documentation = "what a share group reads of transactions"},
-    ConfigKeyInfo{.name = "share.record.lock.duration.ms",
-                  .type = v1::CONFIG_TYPE_INT,
-                  .default_value = "30000",
-                  .min = 1000,
-                  .max = 3600000,
-                  .documentation = "how long a delivered record is locked"},
-    ConfigKeyInfo{.name = "share.session.timeout.ms",
-                  .type = v1::CONFIG_TYPE_INT,
-                  .default_value = "45000",
-                  .min = 1,
-                  .documentation = "silence after which a member is removed"},
-    ConfigKeyInfo{.name = "streams.heartbeat.interval.ms",
-                  .type = v1::CONFIG_TYPE_INT,
-                  .default_value = "5000",
-                  .min = 1,
-                  .documentation = "how often members of a streams group report"},
-    ConfigKeyInfo{.name = "streams.num.standby.replicas",
-                  .type = v1::CONFIG_TYPE_INT,
-                  .default_value = "0",
-                  .min = 0,
-                  .documentation = "standby tasks of a streams group"},
-    ConfigKeyInfo{.name = "streams.session.timeout.ms",
-                  .type = v1::CONFIG_TYPE_INT,
-                  .default_value = "45000",
-                  .min = 1,
-                  .documentation = "silence after which a member is removed"},
-});
-
 }  // namespace
 
 std::span<const ConfigKeyInfo> BrokerConfigKeys() { return kBrokerKeys; }
 std::span<const ConfigKeyInfo> ClientMetricsConfigKeys() { return kClientMetricsKeys; }
-std::span<const ConfigKeyInfo> GroupConfigKeys() { return kGroupKeys; }
 
 }  // namespace kvorum

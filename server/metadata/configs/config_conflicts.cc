@@ -62,7 +62,7 @@ class Agreement {
 
   void Require(bool holds, std::initializer_list<std::string_view> names, std::string_view rule) {
     if (holds || !status_.ok() || std::none_of(names.begin(), names.end(), [this](auto name) {
-          return configs_.Sets(name);
+          return configs_.Touches(name);
         })) {
       return;
     }
@@ -87,6 +87,18 @@ class Agreement {
 
 }  // namespace
 
+std::vector<const v1::ConfigRecord*> StoredConfigsOf(const ConfigsImage& image,
+                                                     const v1::ConfigResource& resource) {
+  std::vector<const v1::ConfigRecord*> stored;
+  for (auto at = image.configs.lower_bound(ConfigKey{resource.type(), resource.name(), {}});
+       at != image.configs.end() && at->key.type == resource.type() &&
+       at->key.resource == resource.name();
+       ++at) {
+    stored.push_back(at->value.get());
+  }
+  return stored;
+}
+
 std::string_view PlannedConfigs::ValueOf(std::string_view name) const {
   const auto change = changes.find(name);
   if (change != changes.end() && change->second.has_value()) {
@@ -106,9 +118,9 @@ std::string_view PlannedConfigs::ValueOf(std::string_view name) const {
   return all == nullptr ? key.default_value : std::string_view(*all);
 }
 
-bool PlannedConfigs::Sets(std::string_view name) const {
+bool PlannedConfigs::Touches(std::string_view name) const {
   const auto change = changes.find(name);
-  return change != changes.end() && change->second.has_value();
+  return change != changes.end() && (checks_deletions || change->second.has_value());
 }
 
 absl::Status CheckConfigsAgree(const PlannedConfigs& configs) {

@@ -61,7 +61,7 @@ bool IsAllowed(const ConfigKeyInfo& key, std::string_view item) {
 
 absl::Status ValidateList(const ConfigKeyInfo& key, std::string_view value) {
   for (const std::string_view item : SplitConfigList(value)) {
-    if (item.empty() || !IsAllowed(key, item)) {
+    if ((item.empty() && key.form == nullptr) || !IsAllowed(key, item)) {
       return Invalid(key, value,
                      key.allowed.empty() ? "items that are not empty, separated by commas"
                                          : fmt::format("items of {}", key.allowed));
@@ -89,12 +89,22 @@ std::span<const ConfigKeyInfo> ConfigKeysOf(v1::ConfigResourceType type) {
   }
 }
 
-const ConfigKeyInfo* FindConfigKey(v1::ConfigResourceType type, std::string_view name) {
-  const std::span<const ConfigKeyInfo> keys = ConfigKeysOf(type);
+const ConfigKeyInfo* FindInKeyTable(std::span<const ConfigKeyInfo> keys, std::string_view name) {
   const auto found =
       std::lower_bound(keys.begin(), keys.end(), name,
                        [](const ConfigKeyInfo& key, std::string_view n) { return key.name < n; });
   return found != keys.end() && found->name == name ? &*found : nullptr;
+}
+
+const ConfigKeyInfo* FindConfigKey(v1::ConfigResourceType type, std::string_view name) {
+  if (const ConfigKeyInfo* key = FindInKeyTable(ConfigKeysOf(type), name)) {
+    return key;
+  }
+  if (type == v1::CONFIG_RESOURCE_TYPE_TOPIC) {
+    return FindInKeyTable(InternalTopicConfigKeys(), name);
+  }
+  return type == v1::CONFIG_RESOURCE_TYPE_GROUP ? FindInKeyTable(InternalGroupConfigKeys(), name)
+                                                : nullptr;
 }
 
 bool IsSecret(v1::ConfigResourceType type, std::string_view name) {
@@ -122,14 +132,26 @@ std::vector<std::string_view> SplitConfigList(std::string_view value) {
   return items;
 }
 
+std::string_view TrimConfigText(std::string_view text) {
+  while (!text.empty() && static_cast<uint8_t>(text.front()) <= ' ') {
+    text.remove_prefix(1);
+  }
+  while (!text.empty() && static_cast<uint8_t>(text.back()) <= ' ') {
+    text.remove_suffix(1);
+  }
+  return text;
+}
+
 std::string NormalConfigValue(const ConfigKeyInfo& key, std::string_view value) {
-  if (key.type == v1::CONFIG_TYPE_STRING || key.type == v1::CONFIG_TYPE_LIST) {
+  if (key.type == v1::CONFIG_TYPE_LIST) {
     return std::string(value);
   }
-  const size_t begin = std::min(value.find_first_not_of(' '), value.size());
-  value.remove_prefix(begin);
-  value.remove_suffix(value.size() - (value.find_last_not_of(' ') + 1));
-  if (value.size() > 1 && value[0] == '+' && value[1] != '-') {
+  value = TrimConfigText(value);
+  if (key.type == v1::CONFIG_TYPE_STRING) {
+    return std::string(value);
+  }
+  if (value.size() > 1 && value[0] == '+' &&
+      (value[1] == '.' || (value[1] >= '0' && value[1] <= '9'))) {
     value.remove_prefix(1);
   }
   std::string normal(value);
@@ -161,6 +183,9 @@ absl::Status ValidateConfigValue(const ConfigKeyInfo& key, std::string_view valu
     case v1::CONFIG_TYPE_LIST:
       return ValidateList(key, value);
     default:  // strings; the generated enum has sentinels
+      if (key.form != nullptr && !key.form->is_met({value})) {
+        return Invalid(key, value, key.form->wanted);
+      }
       return IsAllowed(key, value) ? absl::OkStatus()
                                    : Invalid(key, value, fmt::format("one of {}", key.allowed));
   }

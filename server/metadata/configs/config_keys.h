@@ -22,7 +22,7 @@ inline constexpr char kUnfenceEnable[] = "broker.unfence.enable";
 inline constexpr size_t kMaxConfigValueBytes = 32'767;  // Kafka's: a signed 16-bit length
 inline constexpr size_t kMaxSecretNameBytes = 512;
 
-// What all items of a list must look like, together.
+// The syntax of all items of a list together. A string is checked as a single item.
 struct ConfigListForm {
   bool (*is_met)(const std::vector<std::string_view>& items);
   std::string_view wanted;  // in words
@@ -38,16 +38,16 @@ struct ConfigKeyInfo {
   int64_t max = INT64_MAX;
   // Of strings and the items of lists, separated by '|'; empty: anything.
   std::string_view allowed;
-  const ConfigListForm* form = nullptr;  // of lists; null: any
+  const ConfigListForm* form = nullptr;  // of lists and strings; null: any
   // Of a topic's key: the broker key it falls back to; empty: none.
   std::string_view broker_key;
   std::string_view documentation;
 };
 
-// All keys of a kind of resource, by name. Empty for a kind that is unknown.
+// Returns the keys that a description always lists, sorted by name. Empty for an unknown type.
 std::span<const ConfigKeyInfo> ConfigKeysOf(v1::ConfigResourceType type);
 
-// nullptr if the kind of resource has no such key.
+// Also finds Kafka's internal keys, which ConfigKeysOf omits. Returns null for an unknown key.
 const ConfigKeyInfo* FindConfigKey(v1::ConfigResourceType type, std::string_view name);
 
 // True for what brokers alone know: ssl.*, listener.name.*, configs of plug-ins. It may be a
@@ -57,8 +57,11 @@ bool IsSecret(v1::ConfigResourceType type, std::string_view name);
 // The items of a list value, without the blanks around them; none for an empty one.
 std::vector<std::string_view> SplitConfigList(std::string_view value);
 
-// `value` as it is kept: of numbers and booleans without the blanks around them and a plus sign,
-// and in lower case, so that whoever reads a config need not know all that Kafka's parsers take.
+// Returns `text` without leading and trailing spaces and control characters, as Kafka trims values.
+std::string_view TrimConfigText(std::string_view text);
+
+// Returns `value` as it is stored, so that readers need not know all that Kafka's parsers accept.
+// Every value but a list is trimmed, numbers lose their plus sign, and booleans become lower case.
 std::string NormalConfigValue(const ConfigKeyInfo& key, std::string_view value);
 
 // OK if `value`, a normal one, is of the key's type and range. Else INVALID_CONFIG.

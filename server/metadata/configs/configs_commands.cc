@@ -1,12 +1,10 @@
 #include "server/metadata/configs/configs_commands.h"
 
 #include <fmt/format.h>
-#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <charconv>
 #include <iterator>
-#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
@@ -15,8 +13,8 @@
 #include "server/base/errors.h"
 #include "server/base/mutants.h"
 #include "server/base/status_macros.h"
-#include "server/metadata/configs/config_conflicts.h"
 #include "server/metadata/configs/config_keys.h"
+#include "server/metadata/configs/resource_plan.h"
 #include "server/metadata/item_status.h"
 #include "server/metadata/record_codec.h"
 #include "server/metadata/request_checks.h"
@@ -26,7 +24,6 @@
 namespace kvorum {
 namespace {
 
-using ConfigOperation = v1::AlterConfigsRequest::Operation;
 using ResourceKey = std::pair<v1::ConfigResourceType, std::string_view>;
 
 absl::Status CheckConfigCount(const CommandContext& context, size_t count) {
@@ -59,179 +56,35 @@ absl::Status ValidateBrokerName(const BrokersImage& brokers, std::string_view na
   return absl::OkStatus();
 }
 
-absl::StatusOr<const ConfigKeyInfo*> ResolveKey(v1::ConfigResourceType type,
-                                                std::string_view name) {
-  const ConfigKeyInfo* key = FindConfigKey(type, name);
-  if (key == nullptr) {
-    return MakeError(ErrorReason::INVALID_CONFIG,
-                     fmt::format("config {} is not known for this kind of resource; describe the "
-                                 "resource to see those that are",
-                                 ShownText(name)));
-  }
-  return key;
-}
-
-// `current` with items added or removed.
-absl::StatusOr<std::string> EditList(const ConfigKeyInfo& key, std::string_view current,
-                                     const ConfigOperation& operation) {
-  if (key.type != v1::CONFIG_TYPE_LIST) {
-    return MakeError(ErrorReason::INVALID_CONFIG,
-                     fmt::format("config '{}' is no list; use SET", key.name));
-  }
-  std::vector<std::string_view> items = SplitConfigList(current);
-  for (const std::string_view item : SplitConfigList(operation.value())) {
-    const auto found = std::find(items.begin(), items.end(), item);
-    if (operation.operation() == v1::CONFIG_OPERATION_SUBTRACT) {
-      if (found != items.end()) {
-        items.erase(found);
-      }
-    } else if (found == items.end()) {
-      items.push_back(item);
-    }
-  }
-  return fmt::format("{}", fmt::join(items, ","));
-}
-
-// What the config is to be; nullopt: not set any more.
-absl::StatusOr<std::optional<std::string>> NewValue(const ConfigKeyInfo& key,
-                                                    const std::string* current,
-                                                    const ConfigOperation& operation) {
-  std::string value = NormalConfigValue(key, operation.value());
-  switch (operation.operation()) {
-    case v1::CONFIG_OPERATION_DELETE:
-      if (!operation.value().empty()) {
-        return MakeError(
-            ErrorReason::INVALID_REQUEST,
-            fmt::format("DELETE of config '{}' has a value; leave it unset", key.name));
-      }
-      return std::optional<std::string>();
-    case v1::CONFIG_OPERATION_SET:
-      break;
-    case v1::CONFIG_OPERATION_APPEND:
-    case v1::CONFIG_OPERATION_SUBTRACT: {
-      // The operation's own items first, so that a bad one is named as it came. One that is taken
-      // out may be such: it was stored before it was refused.
-      if (operation.operation() == v1::CONFIG_OPERATION_APPEND) {
-        KVORUM_RETURN_IF_ERROR(ValidateConfigValue(key, operation.value()));
-      }
-      KVORUM_ASSIGN_OR_RETURN(
-          value, EditList(key, current != nullptr ? *current : key.default_value, operation));
-      break;
-    }
-    default:
-      return MakeError(
-          ErrorReason::INVALID_REQUEST,
-          fmt::format("operation {} on config '{}' is unknown; use SET, DELETE, APPEND "
-                      "or SUBTRACT",
-                      static_cast<int>(operation.operation()), key.name));
-  }
-  KVORUM_RETURN_IF_ERROR(ValidateConfigValue(key, value));
-  return std::optional(std::move(value));
-}
-
-// KIP-966: what keeps replicas eligible to lead must be the same whichever broker leads.
-absl::Status CheckMayDiffer(const v1::ConfigResource& resource, const ConfigKeyInfo& key,
-                            const ConfigOperation& operation) {
-  if (resource.type() != v1::CONFIG_RESOURCE_TYPE_BROKER || resource.name().empty() ||
-      key.name != kMinInsyncReplicas || operation.operation() == v1::CONFIG_OPERATION_DELETE) {
-    return absl::OkStatus();
-  }
-  return MakeError(
-      ErrorReason::INVALID_CONFIG,
-      fmt::format("config '{}' can't differ from broker to broker; set it for all (the "
-                  "resource named ''), or for a topic",
-                  key.name));
-}
-
-// Fills what both kinds of record name.
-template <typename Record>
-void SetKey(const v1::ConfigResource& resource, std::string_view name, Record& record) {
-  record.set_resource_type(resource.type());
-  record.set_resource_name(resource.name());
-  record.set_name(std::string(name));
-}
-
-// A config that brokers alone know. It may be a password: no message says what it is, and it is
-// written again though it is the same, so that nobody can find it out by trying, and the broker
-// loads it anew as Kafka's do.
-absl::StatusOr<std::optional<v1::MetadataRecord>> PlanSecret(const v1::ConfigResource& resource,
-                                                             const ConfigOperation& operation,
-                                                             const ConfigsImage& configs) {
-  if (operation.name().size() > kMaxSecretNameBytes || !IsPrintableUtf8(operation.name())) {
-    return MakeError(ErrorReason::INVALID_CONFIG,
-                     fmt::format("a config name of {} bytes; use 1 to {} of printable UTF-8",
-                                 operation.name().size(), kMaxSecretNameBytes));
-  }
-  if (operation.value().size() > kMaxConfigValueBytes) {
-    return MakeError(ErrorReason::INVALID_CONFIG,
-                     fmt::format("the value of config '{}' is {} bytes long; the limit is {}",
-                                 operation.name(), operation.value().size(), kMaxConfigValueBytes));
-  }
-  v1::MetadataRecord record;
-  if (operation.operation() == v1::CONFIG_OPERATION_SET) {
-    SetKey(resource, operation.name(), *record.mutable_config());
-    record.mutable_config()->set_secret(operation.value());
-    return std::optional(std::move(record));
-  }
-  if (operation.operation() != v1::CONFIG_OPERATION_DELETE || !operation.value().empty()) {
-    return MakeError(ErrorReason::INVALID_CONFIG,
-                     fmt::format("config '{}' is known to brokers only; use SET, or DELETE without "
-                                 "a value",
-                                 operation.name()));
-  }
-  if (configs.Find({resource.type(), resource.name(), operation.name()}) == nullptr) {
-    return std::optional<v1::MetadataRecord>();
-  }
-  SetKey(resource, operation.name(), *record.mutable_remove_config());
-  record.mutable_remove_config()->set_was_secret(true);
-  return std::optional(std::move(record));
+bool IsMissingResource(const absl::Status& status) {
+  const ErrorReason reason = GetErrorReason(status);
+  return reason == ErrorReason::UNKNOWN_TOPIC_OR_PARTITION ||
+         reason == ErrorReason::BROKER_ID_NOT_REGISTERED;
 }
 
 absl::StatusOr<std::vector<v1::MetadataRecord>> PlanResource(
-    const MetadataImage& image, const v1::AlterConfigsRequest::Item& item) {
-  KVORUM_RETURN_IF_ERROR(ValidateConfigResource(image, item.resource()));
-  if (item.operations().empty()) {
+    const CommandContext& context, const v1::AlterConfigsRequest::Item& item) {
+  const bool is_kafka = context.image.kafka().is_enabled();
+  const absl::Status resource = ValidateConfigResource(context.image, item.resource());
+  // KRaft reports an invalid config before a resource that does not exist.
+  if (!resource.ok() && !(is_kafka && IsMissingResource(resource))) {
+    return resource;
+  }
+  if (item.operations().empty() && !item.replace() && !is_kafka) {
     return MakeError(ErrorReason::INVALID_REQUEST,
                      fmt::format("resource {} has no operations; give at least one",
                                  ShownText(item.resource().name())));
   }
-  std::vector<v1::MetadataRecord> records;
-  PlannedConfigs planned{.image = image.configs(), .resource = item.resource(), .changes = {}};
-  for (const ConfigOperation& operation : item.operations()) {
-    KVORUM_MUTANT(ConfigForgotten, if (!planned.changes.empty()) break);
-    if (planned.changes.contains(operation.name())) {
-      return MakeError(ErrorReason::INVALID_REQUEST,
-                       fmt::format("config {} is named more than once; name it once",
-                                   ShownText(operation.name())));
-    }
-    // What was stored as a secret stays one, also when a later release knows the key.
-    if (IsSecret(item.resource().type(), operation.name()) ||
-        image.configs().HoldsSecret(
-            {item.resource().type(), item.resource().name(), operation.name()})) {
-      KVORUM_ASSIGN_OR_RETURN(std::optional<v1::MetadataRecord> record,
-                              PlanSecret(item.resource(), operation, image.configs()));
-      if (record.has_value()) {
-        records.push_back(*std::move(record));
-      }
-      planned.changes.emplace(operation.name(), std::nullopt);  // no rule is about it
-      continue;
-    }
-    KVORUM_ASSIGN_OR_RETURN(const ConfigKeyInfo* key,
-                            ResolveKey(item.resource().type(), operation.name()));
-    KVORUM_RETURN_IF_ERROR(CheckMayDiffer(item.resource(), *key, operation));
-    const std::string* current =
-        image.configs().Find({item.resource().type(), item.resource().name(), key->name});
-    KVORUM_ASSIGN_OR_RETURN(std::optional<std::string> value, NewValue(*key, current, operation));
-    if (value.has_value() && (current == nullptr || *current != *value)) {
-      v1::ConfigRecord& record = *records.emplace_back().mutable_config();
-      SetKey(item.resource(), key->name, record);
-      record.set_value(*value);
-    } else if (!value.has_value() && current != nullptr) {
-      SetKey(item.resource(), key->name, *records.emplace_back().mutable_remove_config());
-    }
-    planned.changes.emplace(key->name, std::move(value));
+  ResourcePlan plan(context, item.resource());
+  for (const auto& operation : item.operations()) {
+    KVORUM_MUTANT(ConfigForgotten, if (!plan.is_empty()) break);
+    KVORUM_RETURN_IF_ERROR(plan.Add(operation.name(), operation));
   }
-  KVORUM_RETURN_IF_ERROR(CheckConfigsAgree(planned));
+  if (item.replace()) {
+    KVORUM_RETURN_IF_ERROR(plan.DeleteOthers());
+  }
+  KVORUM_ASSIGN_OR_RETURN(std::vector<v1::MetadataRecord> records, plan.Finish());
+  KVORUM_RETURN_IF_ERROR(resource);
   return records;
 }
 
@@ -256,6 +109,11 @@ absl::Status ValidateConfigResource(const MetadataImage& image,
                                     const v1::ConfigResource& resource) {
   switch (resource.type()) {
     case v1::CONFIG_RESOURCE_TYPE_TOPIC: {
+      if (image.kafka().is_enabled()) {
+        KVORUM_RETURN_IF_ERROR(resource.name().empty()
+                                   ? InvalidRequest("the topic name is empty; name a topic")
+                                   : ValidateTopicName(resource.name()));
+      }
       v1::TopicRef ref;
       ref.set_name(resource.name());
       return ResolveTopic(image.topics(), ref).status();
@@ -263,14 +121,17 @@ absl::Status ValidateConfigResource(const MetadataImage& image,
     case v1::CONFIG_RESOURCE_TYPE_BROKER:
       return ValidateBrokerName(image.brokers(), resource.name());
     case v1::CONFIG_RESOURCE_TYPE_CLIENT_METRICS:
-    case v1::CONFIG_RESOURCE_TYPE_GROUP:
-      if (resource.name().empty() || resource.name().size() > kMaxConfigResourceNameBytes ||
+    case v1::CONFIG_RESOURCE_TYPE_GROUP: {
+      const size_t max_bytes =
+          image.kafka().is_enabled() ? kMaxConfigValueBytes : kMaxConfigResourceNameBytes;
+      if (resource.name().empty() || resource.name().size() > max_bytes ||
           !IsPrintableUtf8(resource.name())) {
         return MakeError(ErrorReason::INVALID_REQUEST,
                          fmt::format("resource name of {} bytes; give 1 to {} of printable UTF-8",
-                                     resource.name().size(), kMaxConfigResourceNameBytes));
+                                     resource.name().size(), max_bytes));
       }
       return absl::OkStatus();
+    }
     default:
       return MakeError(ErrorReason::INVALID_REQUEST,
                        fmt::format("resource type {} is unknown; use TOPIC, BROKER, CLIENT_METRICS "
@@ -285,21 +146,15 @@ absl::StatusOr<std::vector<v1::MetadataRecord>> PlanTopicConfigs(const CommandCo
   v1::ConfigResource resource;
   resource.set_type(v1::CONFIG_RESOURCE_TYPE_TOPIC);
   resource.set_name(topic.name());
-  std::vector<v1::MetadataRecord> records;
-  PlannedConfigs configs{.image = context.image.configs(), .resource = resource, .changes = {}};
+  ResourcePlan plan(context, resource);
+  v1::AlterConfigsRequest::Operation operation;
+  operation.set_operation(v1::CONFIG_OPERATION_SET);
   for (const v1::TopicConfig& config : topic.configs()) {
-    KVORUM_ASSIGN_OR_RETURN(const ConfigKeyInfo* key, ResolveKey(resource.type(), config.name()));
-    std::string value = NormalConfigValue(*key, config.value());
-    if (!configs.changes.emplace(key->name, value).second) {
-      return MakeError(ErrorReason::INVALID_REQUEST,
-                       fmt::format("config '{}' is named more than once; name it once", key->name));
-    }
-    KVORUM_RETURN_IF_ERROR(ValidateConfigValue(*key, value));
-    v1::ConfigRecord& record = *records.emplace_back().mutable_config();
-    SetKey(resource, key->name, record);
-    record.set_value(std::move(value));
+    operation.set_name(config.name());
+    operation.set_value(config.value());
+    KVORUM_RETURN_IF_ERROR(plan.Add(config.name(), operation));
   }
-  KVORUM_RETURN_IF_ERROR(CheckConfigsAgree(configs));
+  KVORUM_ASSIGN_OR_RETURN(std::vector<v1::MetadataRecord> records, plan.Finish());
   if (!records.empty()) {
     KVORUM_RETURN_IF_ERROR(CheckConfigCount(
         context, context.image.configs().configs.size() + planned + records.size()));
@@ -337,7 +192,7 @@ absl::StatusOr<CommandResult<v1::AlterConfigsResponse>> Execute(
             ? MakeError(ErrorReason::INVALID_REQUEST,
                         fmt::format("resource {} is named more than once; name it once",
                                     ShownText(item.resource().name())))
-            : PlanResource(context.image, item);
+            : PlanResource(context, item);
     if (records.ok()) {
       const int64_t growth = Growth(context.image, *records);
       const absl::Status fits = growth > 0
@@ -366,8 +221,6 @@ absl::StatusOr<CommandResult<v1::AlterConfigsResponse>> Execute(
   }
   return result;
 }
-
-absl::Status CheckConfigsForKafka(const CommandContext&) { return absl::OkStatus(); }
 
 bool MayGrow(const v1::AlterConfigsRequest& request, const MetadataImage&) {
   return std::any_of(request.resources().begin(), request.resources().end(), [](const auto& item) {

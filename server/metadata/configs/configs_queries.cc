@@ -9,8 +9,11 @@
 #include "server/base/crc32c.h"
 #include "server/base/errors.h"
 #include "server/base/status_macros.h"
+#include "server/metadata/configs/config_conflicts.h"
+#include "server/metadata/configs/config_key_tables.h"
 #include "server/metadata/configs/config_keys.h"
 #include "server/metadata/configs/configs_commands.h"
+#include "server/metadata/configs/kafka_config_rules.h"
 #include "server/metadata/item_status.h"
 #include "server/metadata/paging.h"
 #include "server/metadata/request_checks.h"
@@ -106,6 +109,15 @@ absl::Status FillResult(const MetadataImage& image, const v1::DescribeConfigsReq
     for (const ConfigKeyInfo& key : ConfigKeysOf(item.resource().type())) {
       *result.add_configs() = Describe(lookup, item.resource(), key, request);
     }
+    // The other keys are listed only if they are set.
+    const v1::ConfigResourceType type = item.resource().type();
+    for (const v1::ConfigRecord* stored : StoredConfigsOf(image.configs(), item.resource())) {
+      const ConfigKeyInfo* key = FindClusterConfigKey(image, type, stored->name());
+      if (key != nullptr && !stored->has_secret() &&
+          FindInKeyTable(ConfigKeysOf(type), key->name) == nullptr) {
+        *result.add_configs() = Describe(lookup, item.resource(), *key, request);
+      }
+    }
     return absl::OkStatus();
   }
   std::set<std::string_view> seen;
@@ -117,6 +129,11 @@ absl::Status FillResult(const MetadataImage& image, const v1::DescribeConfigsReq
           fmt::format("config {} is named more than once; name it once", ShownText(name)));
     }
     const ConfigKeyInfo* key = FindConfigKey(item.resource().type(), name);
+    const ConfigKey stored{item.resource().type(), item.resource().name(), name};
+    if (key == nullptr && image.configs().Find(stored) != nullptr &&
+        !image.configs().HoldsSecret(stored)) {
+      key = FindClusterConfigKey(image, stored.type, name);
+    }
     if (key == nullptr) {
       result.clear_configs();
       return MakeError(ErrorReason::INVALID_CONFIG,

@@ -15,11 +15,16 @@ constexpr bool IsNumber(std::string_view text) {
 constexpr ConfigListForm kThrottledReplicas = {
     [](const std::vector<std::string_view>& items) {
       const auto is_pair = [](std::string_view item) {
-        const size_t colon = std::min(item.find(':'), item.size() - 1);
-        return IsNumber(item.substr(0, colon)) && IsNumber(item.substr(colon + 1));
+        const size_t colon = item.find(':');
+        return colon != std::string_view::npos && IsNumber(item.substr(0, colon)) &&
+               IsNumber(item.substr(colon + 1));
       };
-      return (items.size() == 1 && items[0] == "*") ||
-             std::all_of(items.begin(), items.end(), is_pair);
+      // Kafka ignores commas at the end, but brokers fail on other empty items.
+      auto end = items.end();
+      while (end != items.begin() && (end - 1)->empty()) {
+        --end;
+      }
+      return (items.size() == 1 && items[0] == "*") || std::all_of(items.begin(), end, is_pair);
     },
     "partition:broker pairs, or * alone"};
 
@@ -63,6 +68,10 @@ constexpr auto kTopicKeys = std::to_array<ConfigKeyInfo>({
                   .min = 0,
                   .broker_key = "log.cleaner.delete.retention.ms",
                   .documentation = "how long a compacted topic keeps tombstones"},
+    ConfigKeyInfo{.name = "errors.deadletterqueue.group.enable",
+                  .type = v1::CONFIG_TYPE_BOOLEAN,
+                  .default_value = "false",
+                  .documentation = "whether share groups may use the topic as a dead-letter queue"},
     ConfigKeyInfo{.name = "file.delete.delay.ms",
                   .type = v1::CONFIG_TYPE_LONG,
                   .default_value = "60000",
@@ -117,6 +126,12 @@ constexpr auto kTopicKeys = std::to_array<ConfigKeyInfo>({
                   .min = 1,
                   .broker_key = "log.cleaner.max.compaction.lag.ms",
                   .documentation = "latest time a record may stay uncompacted"},
+    ConfigKeyInfo{.name = "max.decompressed.message.bytes",
+                  .type = v1::CONFIG_TYPE_INT,
+                  .default_value = "2147483639",
+                  .min = 1,
+                  .max = 2147483639,
+                  .documentation = "largest record after decompression"},
     ConfigKeyInfo{.name = "max.message.bytes",
                   .type = v1::CONFIG_TYPE_INT,
                   .default_value = "1048588",
@@ -167,7 +182,7 @@ constexpr auto kTopicKeys = std::to_array<ConfigKeyInfo>({
                   .documentation = "whether segments are allocated as a whole"},
     ConfigKeyInfo{.name = "remote.copy.lag.bytes",
                   .type = v1::CONFIG_TYPE_LONG,
-                  .default_value = "0",
+                  .default_value = "-1",
                   .min = -1,
                   .broker_key = "log.remote.copy.lag.bytes",
                   .documentation = "bytes of a tiered topic that stay uncopied; -1: as many as are "
@@ -195,7 +210,6 @@ constexpr auto kTopicKeys = std::to_array<ConfigKeyInfo>({
     ConfigKeyInfo{.name = "retention.bytes",
                   .type = v1::CONFIG_TYPE_LONG,
                   .default_value = "-1",
-                  .min = -1,
                   .broker_key = "log.retention.bytes",
                   .documentation = "bytes of a partition that are kept; -1: no limit"},
     ConfigKeyInfo{.name = "retention.ms",
@@ -237,8 +251,17 @@ constexpr auto kTopicKeys = std::to_array<ConfigKeyInfo>({
             "whether a replica that is not in sync may lead when no other can; loses data"},
 });
 
+constexpr auto kInternalTopicKeys = std::to_array<ConfigKeyInfo>({
+    ConfigKeyInfo{.name = "internal.segment.bytes",
+                  .type = v1::CONFIG_TYPE_INT,
+                  .default_value = "1073741824",
+                  .min = 14,
+                  .documentation = "overrides segment.bytes, also with less than 1 MiB"},
+});
+
 }  // namespace
 
 std::span<const ConfigKeyInfo> TopicConfigKeys() { return kTopicKeys; }
+std::span<const ConfigKeyInfo> InternalTopicConfigKeys() { return kInternalTopicKeys; }
 
 }  // namespace kvorum

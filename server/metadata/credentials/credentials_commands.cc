@@ -23,6 +23,20 @@ namespace {
 using Deletion = v1::AlterUserScramCredentialsRequest::Deletion;
 using Upsertion = v1::AlterUserScramCredentialsRequest::Upsertion;
 
+// The rules that differ in a Kafka cluster, where they follow KRaft's.
+struct CredentialRules {
+  size_t max_user_bytes = kMaxCredentialUserBytes;
+  size_t min_salt_bytes = kMinScramSaltBytes;
+  size_t max_salt_bytes = kMaxScramSaltBytes;
+  bool allows_one_change_per_user = false;  // otherwise one per mechanism
+};
+
+// A user name must fit into a page token.
+constexpr CredentialRules kKafkaCredentialRules = {.max_user_bytes = 1'000,
+                                                   .min_salt_bytes = 0,
+                                                   .max_salt_bytes = 1'024,
+                                                   .allows_one_change_per_user = true};
+
 absl::Status Unacceptable(std::string_view message) {
   return MakeError(ErrorReason::UNACCEPTABLE_CREDENTIAL, message);
 }
@@ -41,11 +55,11 @@ size_t KeyBytes(v1::ScramMechanism mechanism) {
 
 // What deletions and upsertions share.
 template <typename Change>
-absl::Status ValidateChange(const Change& change) {
-  if (change.user().empty() || change.user().size() > kMaxCredentialUserBytes ||
+absl::Status ValidateChange(const Change& change, const CredentialRules& rules) {
+  if (change.user().empty() || change.user().size() > rules.max_user_bytes ||
       !IsPrintableUtf8(change.user())) {
     return Unacceptable(fmt::format("user of {} bytes; give 1 to {} of printable UTF-8",
-                                    change.user().size(), kMaxCredentialUserBytes));
+                                    change.user().size(), rules.max_user_bytes));
   }
   if (KeyBytes(change.mechanism()) == 0) {
     return MakeError(ErrorReason::UNSUPPORTED_SASL_MECHANISM,
@@ -55,17 +69,17 @@ absl::Status ValidateChange(const Change& change) {
   return absl::OkStatus();
 }
 
-absl::Status ValidateUpsertion(const Upsertion& upsertion) {
-  KVORUM_RETURN_IF_ERROR(ValidateChange(upsertion));
+absl::Status ValidateUpsertion(const Upsertion& upsertion, const CredentialRules& rules) {
+  KVORUM_RETURN_IF_ERROR(ValidateChange(upsertion, rules));
   if (upsertion.iterations() < kMinScramIterations ||
       upsertion.iterations() > kMaxScramIterations) {
     return Unacceptable(fmt::format("{} iterations; use {} to {}", upsertion.iterations(),
                                     kMinScramIterations, kMaxScramIterations));
   }
-  if (upsertion.salt().size() < kMinScramSaltBytes ||
-      upsertion.salt().size() > kMaxScramSaltBytes) {
+  if (upsertion.salt().size() < rules.min_salt_bytes ||
+      upsertion.salt().size() > rules.max_salt_bytes) {
     return Unacceptable(fmt::format("a salt of {} bytes; use {} to {}", upsertion.salt().size(),
-                                    kMinScramSaltBytes, kMaxScramSaltBytes));
+                                    rules.min_salt_bytes, rules.max_salt_bytes));
   }
   const size_t key_bytes = KeyBytes(upsertion.mechanism());
   if (upsertion.stored_key().size() != key_bytes || upsertion.server_key().size() != key_bytes) {
@@ -78,6 +92,7 @@ absl::Status ValidateUpsertion(const Upsertion& upsertion) {
 
 // All that a request says of one user.
 struct UserPlan {
+  CredentialRules rules;
   absl::Status status;
   std::set<int> mechanisms;
   std::vector<v1::MetadataRecord> records;
@@ -88,6 +103,12 @@ struct UserPlan {
 
 template <typename Change>
 absl::Status CheckNotTwice(const Change& change, UserPlan& plan) {
+  if (plan.rules.allows_one_change_per_user && !plan.mechanisms.empty()) {
+    return MakeError(
+        ErrorReason::DUPLICATE_RESOURCE,
+        fmt::format("user {} is changed twice; a Kafka cluster needs one request for each change",
+                    ShownText(change.user())));
+  }
   if (!plan.mechanisms.insert(change.mechanism()).second) {
     return MakeError(ErrorReason::DUPLICATE_RESOURCE,
                      fmt::format("user '{}' is changed twice for one mechanism in the request; "
@@ -98,7 +119,7 @@ absl::Status CheckNotTwice(const Change& change, UserPlan& plan) {
 }
 
 absl::Status PlanDeletion(const CredentialsImage& image, const Deletion& deletion, UserPlan& plan) {
-  KVORUM_RETURN_IF_ERROR(ValidateChange(deletion));
+  KVORUM_RETURN_IF_ERROR(ValidateChange(deletion, plan.rules));
   KVORUM_RETURN_IF_ERROR(CheckNotTwice(deletion, plan));
   if (!image.credentials.Contains(CredentialKey{deletion.user(), deletion.mechanism()})) {
     return MakeError(ErrorReason::RESOURCE_NOT_FOUND,
@@ -116,7 +137,7 @@ absl::Status PlanDeletion(const CredentialsImage& image, const Deletion& deletio
 
 absl::Status PlanUpsertion(const CredentialsImage& image, const Upsertion& upsertion,
                            UserPlan& plan) {
-  KVORUM_RETURN_IF_ERROR(ValidateUpsertion(upsertion));
+  KVORUM_RETURN_IF_ERROR(ValidateUpsertion(upsertion, plan.rules));
   KVORUM_RETURN_IF_ERROR(CheckNotTwice(upsertion, plan));
   v1::UserScramCredentialRecord record;
   record.set_user(upsertion.user());
@@ -169,6 +190,8 @@ absl::StatusOr<CommandResult<v1::AlterUserScramCredentialsResponse>> Execute(
     const auto [at, is_new] = plans.try_emplace(user);
     if (is_new) {
       order.push_back(user);
+      at->second.rules =
+          context.image.kafka().is_enabled() ? kKafkaCredentialRules : CredentialRules();
     }
     return at->second;
   };

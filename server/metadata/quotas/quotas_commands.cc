@@ -1,8 +1,6 @@
 #include "server/metadata/quotas/quotas_commands.h"
 
-#include <arpa/inet.h>
 #include <fmt/format.h>
-#include <netinet/in.h>
 
 #include <algorithm>
 #include <array>
@@ -21,6 +19,7 @@
 #include "server/base/status_macros.h"
 #include "server/metadata/item_status.h"
 #include "server/metadata/paging.h"
+#include "server/metadata/quotas/quota_address.h"
 #include "server/metadata/record_codec.h"
 #include "server/metadata/request_checks.h"
 
@@ -32,6 +31,9 @@ using QuotaOperation = v1::AlterClientQuotasRequest::Operation;
 // Types of brokers' own, which keep the limits in them.
 constexpr double kMaxInt = INT32_MAX;
 constexpr double kMaxLong = 9223372036854775808.0;  // what 2^63 - 1 is as a double
+
+// Two names of this length still fit into a page token.
+constexpr size_t kMaxKafkaQuotaNameBytes = 500;
 
 struct QuotaKeyInfo {
   std::string_view name;
@@ -64,12 +66,6 @@ bool IsKnown(v1::QuotaEntityType type) {
   return v1::QuotaEntityType_IsValid(type) && type != v1::QUOTA_ENTITY_TYPE_UNSPECIFIED;
 }
 
-bool IsAddress(const std::string& text) {
-  std::array<unsigned char, sizeof(in6_addr)> bytes{};
-  return inet_pton(AF_INET, text.c_str(), bytes.data()) == 1 ||
-         inet_pton(AF_INET6, text.c_str(), bytes.data()) == 1;
-}
-
 // Told from names, which brokers would never match. Some that are no address may be stored: they
 // can be found and removed.
 bool LooksLikeAddress(std::string_view text) {
@@ -80,20 +76,22 @@ bool LooksLikeAddress(std::string_view text) {
          });
 }
 
-absl::Status ValidateName(v1::QuotaEntityType type, std::string_view name) {
-  if (name.empty() || name.size() > kMaxQuotaNameBytes || !IsPrintableUtf8(name)) {
+absl::Status ValidateName(v1::QuotaEntityType type, std::string_view name, bool is_kafka) {
+  const size_t max_bytes = is_kafka ? kMaxKafkaQuotaNameBytes : kMaxQuotaNameBytes;
+  if (name.empty() || name.size() > max_bytes || !IsPrintableUtf8(name)) {
     return InvalidRequest(
         fmt::format("{} of {} bytes; give 1 to {} of printable UTF-8, or none for the "
                     "default",
-                    TypeName(type), name.size(), kMaxQuotaNameBytes));
+                    TypeName(type), name.size(), max_bytes));
   }
-  if (type == v1::QUOTA_ENTITY_TYPE_IP && !LooksLikeAddress(name)) {
+  if (type == v1::QUOTA_ENTITY_TYPE_IP && !LooksLikeAddress(name) &&
+      !IsQuotaAddress(name, is_kafka)) {
     return InvalidRequest(fmt::format("ip {} is no address; use a numeric one", ShownText(name)));
   }
   return absl::OkStatus();
 }
 
-absl::Status ValidateEntity(const QuotaEntityParts& entity) {
+absl::Status ValidateEntity(const QuotaEntityParts& entity, bool is_kafka) {
   if (entity.empty()) {
     return InvalidRequest("the entity has no parts; name a user, a client-id, both, or an ip");
   }
@@ -104,12 +102,13 @@ absl::Status ValidateEntity(const QuotaEntityParts& entity) {
           fmt::format("the entity has a part of type {}; use USER, CLIENT_ID or IP",
                       static_cast<int>(part.type())));
     }
-    if (!types.insert(part.type()).second) {
+    // In Kafka, the last part of a type counts.
+    if (!types.insert(part.type()).second && !is_kafka) {
       return InvalidRequest(
           fmt::format("the entity has two parts {}; give each once", TypeName(part.type())));
     }
     if (part.has_name()) {
-      KVORUM_RETURN_IF_ERROR(ValidateName(part.type(), part.name()));
+      KVORUM_RETURN_IF_ERROR(ValidateName(part.type(), part.name(), is_kafka));
     }
   }
   if (types.contains(v1::QUOTA_ENTITY_TYPE_IP) && types.size() > 1) {
@@ -118,7 +117,11 @@ absl::Status ValidateEntity(const QuotaEntityParts& entity) {
   return absl::OkStatus();
 }
 
-absl::Status ValidateOperation(const v1::QuotaEntity& first, const QuotaOperation& operation) {
+absl::Status ValidateOperation(const v1::QuotaEntity& first, const QuotaOperation& operation,
+                               bool is_kafka) {
+  if (is_kafka && !operation.has_value()) {
+    return absl::OkStatus();  // Kafka ignores the removal of an unknown key
+  }
   const bool is_ip = first.type() == v1::QUOTA_ENTITY_TYPE_IP;
   const auto key = std::find_if(kQuotaKeys.begin(), kQuotaKeys.end(),
                                 [&](const QuotaKeyInfo& k) { return k.name == operation.key(); });
@@ -135,7 +138,7 @@ absl::Status ValidateOperation(const v1::QuotaEntity& first, const QuotaOperatio
   if (!operation.has_value()) {
     return absl::OkStatus();
   }
-  if (is_ip && first.has_name() && !IsAddress(first.name())) {
+  if (is_ip && first.has_name() && !IsQuotaAddress(first.name(), is_kafka)) {
     return InvalidRequest(
         fmt::format("ip {} is no address; use a numeric one", ShownText(first.name())));
   }
@@ -163,9 +166,9 @@ QuotaEntityParts ByType(const QuotaEntityParts& entity) {
 }
 
 absl::StatusOr<std::vector<v1::MetadataRecord>> PlanEntity(
-    const QuotasImage& image, const v1::AlterClientQuotasRequest::Item& item) {
-  KVORUM_RETURN_IF_ERROR(ValidateEntity(item.entity()));
-  if (item.operations().empty()) {
+    const QuotasImage& image, const v1::AlterClientQuotasRequest::Item& item, bool is_kafka) {
+  KVORUM_RETURN_IF_ERROR(ValidateEntity(item.entity(), is_kafka));
+  if (item.operations().empty() && !is_kafka) {
     return InvalidRequest("the entity has no operations; give at least one");
   }
   const QuotaEntityParts entity = ByType(item.entity());
@@ -173,10 +176,10 @@ absl::StatusOr<std::vector<v1::MetadataRecord>> PlanEntity(
   std::vector<v1::MetadataRecord> records;
   std::set<std::string_view> seen;
   for (const QuotaOperation& operation : item.operations()) {
-    KVORUM_RETURN_IF_ERROR(ValidateOperation(entity[0], operation));
+    KVORUM_RETURN_IF_ERROR(ValidateOperation(entity[0], operation, is_kafka));
     if (!seen.insert(operation.key()).second) {
-      return InvalidRequest(
-          fmt::format("quota key '{}' is named more than once; name it once", operation.key()));
+      return InvalidRequest(fmt::format("quota key {} is named more than once; name it once",
+                                        ShownText(operation.key())));
     }
     const auto* limits = current == nullptr ? nullptr : &current->limits;
     const auto found = limits == nullptr ? std::map<std::string, double>::const_iterator()
@@ -196,7 +199,7 @@ absl::StatusOr<std::vector<v1::MetadataRecord>> PlanEntity(
   return records;
 }
 
-absl::Status ValidateFilters(const v1::DescribeClientQuotasRequest& request) {
+absl::Status ValidateFilters(const v1::DescribeClientQuotasRequest& request, bool is_kafka) {
   if (request.filters_size() > kMaxQuotaFilters) {
     return InvalidRequest(fmt::format("{} filters; the limit is {}, one for each type",
                                       request.filters_size(), kMaxQuotaFilters));
@@ -218,7 +221,7 @@ absl::Status ValidateFilters(const v1::DescribeClientQuotasRequest& request) {
           "the filter for {} says nothing; set name, is_default or any", TypeName(filter.type())));
     }
     if (filter.match_case() == v1::QuotaFilter::kName) {
-      KVORUM_RETURN_IF_ERROR(ValidateName(filter.type(), filter.name()));
+      KVORUM_RETURN_IF_ERROR(ValidateName(filter.type(), filter.name(), is_kafka));
     }
   }
   return absl::OkStatus();
@@ -247,9 +250,10 @@ absl::StatusOr<CommandResult<v1::AlterClientQuotasResponse>> Execute(
     const CommandContext& context, const v1::AlterClientQuotasRequest& request) {
   KVORUM_RETURN_IF_ERROR(
       CheckItemCount("entities", request.entities_size(), kMaxQuotaEntitiesPerRequest));
+  const bool is_kafka = context.image.kafka().is_enabled();
   std::map<std::string, int> times;
   for (const v1::AlterClientQuotasRequest::Item& item : request.entities()) {
-    if (ValidateEntity(item.entity()).ok()) {
+    if (ValidateEntity(item.entity(), is_kafka).ok()) {
       ++times[QuotaEntityKey(item.entity())];
     }
   }
@@ -259,7 +263,7 @@ absl::StatusOr<CommandResult<v1::AlterClientQuotasResponse>> Execute(
     v1::AlterClientQuotasResponse::Result& item_result = *result.response.add_results();
     *item_result.mutable_entity() = item.entity();
     absl::StatusOr<std::vector<v1::MetadataRecord>> records =
-        PlanEntity(context.image.quotas(), item);
+        PlanEntity(context.image.quotas(), item, is_kafka);
     if (records.ok() && times[QuotaEntityKey(item.entity())] > 1) {
       records = InvalidRequest("the entity is named more than once in the request; name it once");
     }
@@ -286,7 +290,7 @@ absl::StatusOr<CommandResult<v1::AlterClientQuotasResponse>> Execute(
 
 absl::StatusOr<v1::DescribeClientQuotasResponse> Query(
     const QueryContext& context, const v1::DescribeClientQuotasRequest& request) {
-  KVORUM_RETURN_IF_ERROR(ValidateFilters(request));
+  KVORUM_RETURN_IF_ERROR(ValidateFilters(request, context.image.kafka().is_enabled()));
   std::string scope = request.strict() ? "quotas/strict" : "quotas";
   for (const v1::QuotaFilter& filter : request.filters()) {
     scope += fmt::format("/{:016x}", Hash64(filter.SerializeAsString()));

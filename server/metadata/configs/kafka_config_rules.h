@@ -1,0 +1,37 @@
+#pragma once
+
+#include <string>
+#include <string_view>
+
+#include "absl/status/status.h"
+#include "server/base/errors.h"
+#include "server/metadata/command.h"
+#include "server/metadata/configs/config_conflicts.h"
+#include "server/metadata/configs/config_keys.h"
+
+// The additional rules for the configs of a Kafka cluster. They refuse what a supported broker
+// would reject, with the error that KRaft uses.
+namespace kvorum {
+
+// Like FindConfigKey, but a Kafka cluster knows further broker keys.
+const ConfigKeyInfo* FindClusterConfigKey(const MetadataImage& image, v1::ConfigResourceType type,
+                                          std::string_view name);
+
+ErrorReason KafkaReasonForUnknownKey(v1::ConfigResourceType type);
+
+// Like NormalConfigValue, but also trims the items of a list, which brokers do not always do.
+std::string NormalKafkaValue(const ConfigKeyInfo& key, std::string_view value);
+
+// Like ValidateConfigValue, but with the narrower ranges and syntax of Kafka's brokers.
+absl::Status ValidateKafkaValue(v1::ConfigResourceType type, const ConfigKeyInfo& key,
+                                std::string_view value);
+
+// Returns INVALID_CONFIG if this broker config cannot be changed in this way on this resource. The
+// message never shows the value.
+absl::Status CheckKafkaOperation(const MetadataImage& image, const v1::ConfigResource& resource,
+                                 const v1::AlterConfigsRequest::Operation& operation);
+
+// Returns INVALID_CONFIG if a topic turns tiered storage on or off, and its brokers could not.
+absl::Status CheckKafkaTiering(const PlannedConfigs& configs, const CommandPolicy& policy);
+
+}  // namespace kvorum
