@@ -20,8 +20,7 @@ from scenarios.steps import comparable
 FLAGS = ["--kafka-default-replication-factor", "1", "--leader-balance-interval-ms", "0"]
 
 
-def run_scenarios(name, target, only=""):
-    results = {}
+def run_scenarios(results, name, target, only=""):
     with harness.cluster(name, target, controllers=1, release="4.0", min_insync_replicas=1, flags=FLAGS) as running:
         running.add_brokers(1, 2, static_voters=[2])
         PlaceholderBroker(running, 3)
@@ -43,7 +42,7 @@ def kraft_results():
     shared = [file for file in HERE.glob("*.py") if not file.name.endswith(("_test.py", "_run.py"))]
     key = digest([*shared, *HERE.glob("scenarios/*.py"), *HERE.glob("java/*.java")])
     directory = built_once(f"admin/{'-'.join(VERSIONS)}-{key}", lambda cache: (cache / "results.json").write_text(
-        json.dumps(run_scenarios("admin-kraft", "kraft"), indent=1)))
+        json.dumps(run_scenarios({}, "admin-kraft", "kraft"), indent=1)))
     say(f"KRaft's results are in {directory}/results.json")
     return json.loads((directory / "results.json").read_text())
 
@@ -91,11 +90,14 @@ def main():
     parser.add_argument("--only", default="", metavar="REGEX", help="run only the scenarios whose name matches")
     arguments = parser.parse_args()
     kraft = kraft_results()
-    results = run_scenarios("admin", arguments.target, arguments.only)
     entries = tomllib.loads((HERE / "differences.toml").read_text()).get("difference", [])
-    # Older brokers reject some requests themselves, so a listed difference may not show with them.
-    complaints = list(compare(kraft, results, [] if arguments.target == "kraft" else entries, VERSIONS == [NEWEST]))
-    print(*complaints, sep="\n")
+    results = {}
+    try:
+        run_scenarios(results, "admin", arguments.target, arguments.only)
+    finally:
+        # Older brokers reject some requests themselves, so a listed difference may not show with them.
+        complaints = list(compare(kraft, results, [] if arguments.target == "kraft" else entries, VERSIONS == [NEWEST]))
+        print(*complaints, sep="\n")
     return 1 if complaints else 0
 
 

@@ -107,10 +107,13 @@ def broker_visibility(cluster):
     wait_for("three brokers with an applied offset", lambda: caught_up() == [1, 2, 3])
     listing = kvorum.ctl_text("broker", "list")
     assert all(broker.address in listing for broker in cluster.brokers.values()), listing
-    status = kvorum.ctl_text("status")
-    assert re.search(r"(?i)\b3\b.*brokers|brokers.*\b3\b", status), status
     wanted = {f'kvorum_broker_lag_records{{broker="{broker}"}}' for broker in cluster.brokers}
     wait_for("the brokers' lag in the metrics", lambda: wanted <= kvorum.metrics(cluster.leader()).keys())
+
+
+def status(cluster):
+    text = cluster.controllers.ctl_text("status")
+    assert re.search(r"(?i)\b3\b.*brokers|brokers.*\b3\b", text), text
 
 
 def history(cluster):
@@ -167,12 +170,12 @@ def voter_changes(cluster):
     kvorum.nodes[9002].kill()
     shutil.rmtree(kvorum.data_dir(9002))
     kvorum.start(9002)
-    kvorum.ctl("quorum", "replace-disk", "--node-id", "9002")
+    kvorum.ctl("quorum", "replace-disk", "--node-id", "9002", "--yes")
     lead_with(cluster, 9002)
 
 
 COMMON_STEPS = [check_forwarding, librdkafka, old_java_client, controller_failover, broker_restart, dump_log]
-KVORUM_STEPS = [broker_visibility, history, grpc_topic, drain, voter_changes]
+KVORUM_STEPS = [broker_visibility, history, grpc_topic, drain, voter_changes, status]
 
 
 def main():

@@ -30,6 +30,7 @@ class PlaceholderBroker:
 
     @contextlib.contextmanager
     def unfenced(self) -> Iterator[None]:
+        """Sends heartbeats while the block runs."""
         done = threading.Event()
 
         def keep_session() -> None:
@@ -43,4 +44,6 @@ class PlaceholderBroker:
         finally:
             done.set()
             thread.join()
+
+    def fence(self) -> None:
         wait_for(f"broker {self.id} to be fenced", lambda: self._heartbeat(want_fence=True))

@@ -87,6 +87,9 @@ def incremental() -> Iterator[Scenario]:
             "repeated resource": alter_configs((TOPIC, "$", good), (TOPIC, "$", good)),
             "resource type 0": change(0, "$", *good), "resource type 64": change(64, "$", *good)}.items():
         yield Scenario(f"alter configs: {title}", [CONFIGURED, request, see_configs(TOPIC)], raw=True)
+    # Only validated, because KRaft accepts this value and brokers then fail to apply it.
+    yield Scenario("alter configs: throttled partition beyond 32 bits", [
+        CONFIGURED, change(TOPIC, "$", (SET, "leader.replication.throttled.replicas", "99999999999:1"), validate=True)])
     # KRaft resigns on each of these, which takes more than a second, so they run on one route only.
     for title, bad in {"unknown operation": (9, "retention.ms", "7"),
                        "append null": (APPEND, "cleanup.policy", None)}.items():

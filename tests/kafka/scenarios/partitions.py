@@ -31,8 +31,10 @@ def wait_for_move(session: Session) -> None:
 
 
 def leaderless(session: Session) -> None:
-    with PlaceholderBroker(session.cluster, 4).unfenced():
+    only_replica = PlaceholderBroker(session.cluster, 4)
+    with only_replica.unfenced():
         session.prepare(create_topics(topic("$", on=[[4]])))
+    only_replica.fence()
     PLACEMENT(session)
     for kind in (PREFERRED, UNCLEAN):
         call(elect_leaders(kind, [("$", [0])]))(session)
