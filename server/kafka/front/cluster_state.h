@@ -58,13 +58,13 @@ struct ClusterState {
   bool is_open() const {
     return image.kafka.is_enabled() && image.kafka.cluster->generation() == config.generation;
   }
-  // REQUIRES: !is_open().
+  // Returns why the listener is closed. The result is empty if it is open, or if this node is a
+  // standby that may not have caught up.
   std::string_view why_closed() const {
     if (image.kafka.is_enabled()) {
-      return kKafkaClosedMessage;
+      return is_open() ? "" : kKafkaClosedMessage;
     }
-    return is_active() ? "Kafka is not enabled on this cluster; run `kvorumctl kafka enable`"
-                       : "Kafka is not enabled, or this controller has not caught up yet";
+    return is_active() ? "Kafka is not enabled on this cluster; run `kvorumctl kafka enable`" : "";
   }
 };
 

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "server/base/errors.h"
+#include "server/base/mutants.h"
 #include "server/kafka/view/log_view.h"
 #include "server/metadata/kafka/kafka_features.h"
 #include "server/metadata/request_checks.h"
@@ -64,8 +65,7 @@ std::optional<FetchServer::Refusal> FetchServer::CheckCluster(
                     "`kvorumctl kafka broker-config` shows",
                     replica_id, ShownText(*cluster_id), state_.config.cluster_id)};
   }
-  // A standby that is still catching up cannot know that Kafka is disabled.
-  if (!state_.is_open() && (state_.is_active() || state_.image.kafka.is_enabled())) {
+  if (!state_.why_closed().empty()) {
     return Refusal{.reason = std::string(state_.why_closed())};
   }
   if (NodeId(replica_id) == state_.config.node_id ||
@@ -96,6 +96,7 @@ std::optional<FetchServer::Redirect> FetchServer::FindRedirect(const Peer& peer,
   if (epoch < leader.epoch) {
     return Redirect{KafkaCode(ErrorReason::FENCED_LEADER_EPOCH), CurrentLeader()};
   }
+  KVORUM_MUTANT(KafkaFirstFetchServed, if (state_.is_leader()) return std::nullopt);
   // A restarted broker may know the leader's id but not its address. It learns the address only
   // from an error, and dies of a successful response.
   if (!state_.is_leader() || !peer.knows_leader) {
@@ -189,7 +190,7 @@ std::optional<FetchResponse> FetchServer::Answer(ConnectionId connection, Peer& 
     peer.knows_leader = peer.knows_leader || redirect->leader.leader_id >= 0;
     return MakeResponse({.error_code = redirect->error_code, .current_leader = redirect->leader});
   }
-  if (state_.is_active()) {
+  if (state_.is_active() || KVORUM_IS_MUTANT(KafkaNewLeaderServesEarly)) {
     if (std::optional<FetchResponse> response = AnswerFromLog(connection, peer)) {
       return response;
     }
@@ -274,6 +275,7 @@ FetchResponse FetchServer::Deliver(Peer& peer, LogTail::Range range) {
   peer.observed_epoch = state_.leader.epoch;
   peer.observer.end = peer.fetch->position.offset;
   peer.observer.last_fetch_ms = host_.now().wall_ms;
+  KVORUM_MUTANT(KafkaHighWatermarkEarly, partition.high_watermark = end.value());
   // A broker caps the high watermark at its own log end. If it got one earlier, it would consider
   // itself caught up and start with stale metadata.
   if (range.end == end) {

@@ -112,7 +112,7 @@ absl::Status Front::Start(ConnectionId connection, const RequestHeader& header, 
                                    std::is_same_v<Request, FetchRequest> ||
                                    std::is_same_v<Request, FetchSnapshotRequest>;
   if (!kIsAlwaysServed && !state_.is_open()) {
-    return InvalidRequest(state_.why_closed());
+    return InvalidRequest(state_.why_closed());  // without a reason, nothing is logged
   }
   if constexpr (requires { request.timeout_ms; }) {
     if (request.timeout_ms > 0) {

@@ -53,7 +53,7 @@ class Host {
   virtual Now now() const = 0;
   // Sends a response, without its size. The connection's next request is read only after this.
   virtual void Send(ConnectionId connection, std::string response) = 0;
-  // Logs `reason` and closes the connection. Front::OnClosed follows later.
+  // Logs `reason`, if any, and closes the connection. Front::OnClosed follows later.
   virtual void Close(ConnectionId connection, std::string_view reason) = 0;
   // Logs a problem of the peer that an operator must fix, once for each connection.
   virtual void Warn(ConnectionId connection, std::string_view problem) = 0;
