@@ -20,7 +20,7 @@ class Agreement {
   absl::Status status() const { return status_; }
 
   void CheckCompaction(std::string_view least, std::string_view most) {
-    Require(Number(least) <= Number(most), {least, most},
+    Require(configs_.NumberOf(least) <= configs_.NumberOf(most), {least, most},
             "the least lag of compaction is not above the greatest");
   }
 
@@ -39,7 +39,7 @@ class Agreement {
   }
 
   void CheckHeartbeats(std::string_view interval, std::string_view session) {
-    Require(Number(interval) < Number(session), {interval, session},
+    Require(configs_.NumberOf(interval) < configs_.NumberOf(session), {interval, session},
             "a session is longer than the interval of its heartbeats");
   }
 
@@ -49,11 +49,13 @@ class Agreement {
                             std::string_view local_name, std::string_view lag_name) {
     constexpr std::string_view kReadsOnly = "remote.log.copy.disable";
     constexpr int64_t kAsWhole = -2;
-    const int64_t whole = Number(whole_name);
-    const int64_t local = Number(local_name) == kAsWhole ? whole : Number(local_name);
+    const int64_t whole = configs_.NumberOf(whole_name);
+    const int64_t local =
+        configs_.NumberOf(local_name) == kAsWhole ? whole : configs_.NumberOf(local_name);
     Require(whole < 0 || (local >= 0 && local <= whole), {tiered, whole_name, local_name},
             "local disks keep no more than the topic as a whole");
-    Require(local < 0 || Number(lag_name) <= local, {tiered, whole_name, local_name, lag_name},
+    Require(local < 0 || configs_.NumberOf(lag_name) <= local,
+            {tiered, whole_name, local_name, lag_name},
             "records are copied before they leave the local disks");
     Require(configs_.ValueOf(kReadsOnly) != "true" || local == whole,
             {tiered, kReadsOnly, whole_name, local_name},
@@ -72,13 +74,6 @@ class Agreement {
     }
     status_ = MakeError(ErrorReason::INVALID_CONFIG,
                         fmt::format("{} can't be together: {}; change one of them", values, rule));
-  }
-
-  int64_t Number(std::string_view name) const {
-    const std::string_view text = configs_.ValueOf(name);
-    int64_t number = 0;
-    std::from_chars(text.data(), text.data() + text.size(), number);  // validated when it was set
-    return number;
   }
 
   const PlannedConfigs& configs_;
@@ -116,6 +111,13 @@ std::string_view PlannedConfigs::ValueOf(std::string_view name) const {
                                ? nullptr
                                : image.Find({v1::CONFIG_RESOURCE_TYPE_BROKER, {}, fallback});
   return all == nullptr ? key.default_value : std::string_view(*all);
+}
+
+int64_t PlannedConfigs::NumberOf(std::string_view name) const {
+  const std::string_view text = ValueOf(name);
+  int64_t number = 0;
+  std::from_chars(text.data(), text.data() + text.size(), number);  // validated when it was set
+  return number;
 }
 
 bool PlannedConfigs::Touches(std::string_view name) const {

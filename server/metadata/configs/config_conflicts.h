@@ -1,5 +1,6 @@
 #pragma once
 
+#include <cstdint>
 #include <map>
 #include <optional>
 #include <string>
@@ -28,6 +29,7 @@ struct PlannedConfigs {
 
   // What is in effect: the resource's own, that of all brokers, the static default.
   std::string_view ValueOf(std::string_view name) const;
+  int64_t NumberOf(std::string_view name) const;
   // Returns true if the rules about this key must be checked.
   bool Touches(std::string_view name) const;
 };

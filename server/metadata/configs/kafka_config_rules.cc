@@ -29,7 +29,6 @@ struct KafkaRange {
 constexpr auto kKafkaRanges = std::to_array<KafkaRange>({
     {"segment.bytes", 1 << 20},
     {"log.segment.bytes", 1 << 20},
-    {"log.cleaner.dedupe.buffer.size", (1 << 20) + 1},
     {"log.cleaner.threads", 1},
     {"consumer.assignment.interval.ms", 0, 15'000},
     {"consumer.heartbeat.interval.ms", 5'000, 15'000},
@@ -86,7 +85,7 @@ bool IsKafkaSelectorList(std::string_view value) {
 bool IsKafkaConnectionLimitList(std::string_view value) {
   const auto is_host_character = [](char c) {
     return (c >= '0' && c <= ':') || (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') ||
-           std::string_view("-%._[]").find(c) != std::string_view::npos;
+           std::string_view("-%._").find(c) != std::string_view::npos;
   };
   const std::vector<std::string_view> items = SplitConfigList(value);
   return std::all_of(items.begin(), items.end(), [&](std::string_view item) {
@@ -135,6 +134,51 @@ bool IsUtf8WithLineBreaks(std::string text) {
   std::replace_if(
       text.begin(), text.end(), [](char c) { return static_cast<uint8_t>(c) < ' '; }, ' ');
   return IsPrintableUtf8(text);
+}
+
+absl::Status CheckKafkaTiering(const PlannedConfigs& configs, const CommandPolicy& policy) {
+  constexpr std::string_view kName = "remote.storage.enable";
+  if (configs.resource.type() != v1::CONFIG_RESOURCE_TYPE_TOPIC || !configs.Touches(kName)) {
+    return absl::OkStatus();
+  }
+  if (configs.ValueOf(kName) == "true") {
+    return policy.has_remote_storage
+               ? absl::OkStatus()
+               : RefuseKafkaConfig(
+                     kName,
+                     "cannot be true without tiered storage; configure it on the brokers, then "
+                     "start the controllers with --kafka-remote-storage");
+  }
+  const std::string* before =
+      configs.image.Find({configs.resource.type(), configs.resource.name(), kName});
+  if (before != nullptr && *before == "true" &&
+      configs.ValueOf("remote.log.delete.on.disable") != "true") {
+    return RefuseKafkaConfig(
+        kName,
+        "cannot be turned off while remote data remains; also set "
+        "remote.log.delete.on.disable=true, or set only remote.log.copy.disable=true");
+  }
+  return absl::OkStatus();
+}
+
+// A broker that finds one of these contradictions ignores all its dynamic configs. Its properties
+// file is unknown here, so the defaults stand in for it.
+absl::Status CheckKafkaBrokerConfigsAgree(const PlannedConfigs& configs) {
+  constexpr std::string_view kPerIp = "max.connections.per.ip";
+  constexpr std::string_view kOverrides = "max.connections.per.ip.overrides";
+  if ((configs.Touches(kPerIp) || configs.Touches(kOverrides)) && configs.NumberOf(kPerIp) == 0 &&
+      configs.ValueOf(kOverrides).empty()) {
+    return RefuseKafkaConfig(kPerIp, fmt::format("cannot be 0 unless {} is set too", kOverrides));
+  }
+  constexpr std::string_view kBuffer = "log.cleaner.dedupe.buffer.size";
+  constexpr std::string_view kThreads = "log.cleaner.threads";
+  if ((configs.Touches(kBuffer) || configs.Touches(kThreads)) &&
+      configs.NumberOf(kBuffer) / std::max<int64_t>(configs.NumberOf(kThreads), 1) <= 1 << 20) {
+    return RefuseKafkaConfig(
+        kBuffer,
+        fmt::format("must be more than 1 MiB for each of {}; change one of them", kThreads));
+  }
+  return absl::OkStatus();
 }
 
 }  // namespace
@@ -222,29 +266,12 @@ absl::Status CheckKafkaOperation(const MetadataImage& image, const v1::ConfigRes
              : RefuseKafkaConfig(name, "has a value that is not text; use UTF-8");
 }
 
-absl::Status CheckKafkaTiering(const PlannedConfigs& configs, const CommandPolicy& policy) {
-  constexpr std::string_view kName = "remote.storage.enable";
-  if (configs.resource.type() != v1::CONFIG_RESOURCE_TYPE_TOPIC || !configs.Touches(kName)) {
-    return absl::OkStatus();
+absl::Status CheckKafkaConfigsAgree(const PlannedConfigs& configs, const CommandPolicy& policy) {
+  KVORUM_RETURN_IF_ERROR(CheckConfigsAgree(configs));
+  if (configs.resource.type() == v1::CONFIG_RESOURCE_TYPE_BROKER) {
+    return CheckKafkaBrokerConfigsAgree(configs);
   }
-  if (configs.ValueOf(kName) == "true") {
-    return policy.has_remote_storage
-               ? absl::OkStatus()
-               : RefuseKafkaConfig(
-                     kName,
-                     "cannot be true without tiered storage; configure it on the brokers, then "
-                     "start the controllers with --kafka-remote-storage");
-  }
-  const std::string* before =
-      configs.image.Find({configs.resource.type(), configs.resource.name(), kName});
-  if (before != nullptr && *before == "true" &&
-      configs.ValueOf("remote.log.delete.on.disable") != "true") {
-    return RefuseKafkaConfig(
-        kName,
-        "cannot be turned off while remote data remains; also set "
-        "remote.log.delete.on.disable=true, or set only remote.log.copy.disable=true");
-  }
-  return absl::OkStatus();
+  return CheckKafkaTiering(configs, policy);
 }
 
 }  // namespace kvorum

@@ -31,7 +31,8 @@ absl::Status ValidateKafkaValue(v1::ConfigResourceType type, const ConfigKeyInfo
 absl::Status CheckKafkaOperation(const MetadataImage& image, const v1::ConfigResource& resource,
                                  const v1::AlterConfigsRequest::Operation& operation);
 
-// Returns INVALID_CONFIG if a topic turns tiered storage on or off, and its brokers could not.
-absl::Status CheckKafkaTiering(const PlannedConfigs& configs, const CommandPolicy& policy);
+// Like CheckConfigsAgree, with the further rules of Kafka's brokers, such as when a topic may turn
+// tiered storage on or off.
+absl::Status CheckKafkaConfigsAgree(const PlannedConfigs& configs, const CommandPolicy& policy);
 
 }  // namespace kvorum

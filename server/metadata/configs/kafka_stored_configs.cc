@@ -52,8 +52,7 @@ absl::Status CheckStoredResource(const CommandContext& context,
       all.changes.emplace(stored->name(), stored->value());
     }
   }
-  KVORUM_RETURN_IF_ERROR(CheckConfigsAgree(all));
-  return CheckKafkaTiering(all, context.policy);
+  return CheckKafkaConfigsAgree(all, context.policy);
 }
 
 std::string ShownConfigResource(const v1::ConfigResource& resource) {

@@ -210,10 +210,8 @@ absl::Status ResourcePlan::DeleteOthers() {
 }
 
 absl::StatusOr<std::vector<v1::MetadataRecord>> ResourcePlan::Finish() {
-  KVORUM_RETURN_IF_ERROR(CheckConfigsAgree(planned_));
-  if (is_kafka_) {
-    KVORUM_RETURN_IF_ERROR(CheckKafkaTiering(planned_, context_.policy));
-  }
+  KVORUM_RETURN_IF_ERROR(is_kafka_ ? CheckKafkaConfigsAgree(planned_, context_.policy)
+                                   : CheckConfigsAgree(planned_));
   return std::move(records_);
 }
 

@@ -33,7 +33,7 @@ struct CredentialRules {
 
 // A user name must fit into a page token.
 constexpr CredentialRules kKafkaCredentialRules = {.max_user_bytes = 1'000,
-                                                   .min_salt_bytes = 0,
+                                                   .min_salt_bytes = 1,
                                                    .max_salt_bytes = 1'024,
                                                    .allows_one_change_per_user = true};
 

@@ -102,8 +102,7 @@ absl::Status ValidateEntity(const QuotaEntityParts& entity, bool is_kafka) {
           fmt::format("the entity has a part of type {}; use USER, CLIENT_ID or IP",
                       static_cast<int>(part.type())));
     }
-    // In Kafka, the last part of a type counts.
-    if (!types.insert(part.type()).second && !is_kafka) {
+    if (!types.insert(part.type()).second) {
       return InvalidRequest(
           fmt::format("the entity has two parts {}; give each once", TypeName(part.type())));
     }
