@@ -6,6 +6,7 @@
 
 #include "server/kafka/view/names.h"
 #include "server/kafka/wire/metadata_records.h"
+#include "server/metadata/configs/config_keys.h"
 #include "server/metadata/kafka/kafka_features.h"
 #include "server/metadata/record_visit.h"
 
@@ -115,11 +116,17 @@ std::optional<PartitionChangeRecord> Translate(const v1::PartitionChangeRecord& 
 }
 
 std::optional<ConfigRecord> Translate(const v1::ConfigRecord& in) {
+  if (in.name() == kUnfenceEnable) {
+    return std::nullopt;  // only the controllers read this config
+  }
   return {{ToKafka(kResourceTypes, in.resource_type()), in.resource_name(), in.name(),
            in.has_secret() ? in.secret() : in.value()}};
 }
 
 std::optional<ConfigRecord> Translate(const v1::RemoveConfigRecord& in) {
+  if (in.name() == kUnfenceEnable) {
+    return std::nullopt;
+  }
   return {
       {ToKafka(kResourceTypes, in.resource_type()), in.resource_name(), in.name(), std::nullopt}};
 }

@@ -56,11 +56,13 @@ struct BrokerRegistrationChangeRecord {
   int64_t broker_epoch = 0;
   std::optional<int8_t> fenced;
   std::optional<int8_t> in_controlled_shutdown;
+  std::optional<std::vector<Uuid>> log_dirs;
 
   static void Fields(auto& m, auto& io) { io(m.broker_id, m.broker_epoch); }
   static void Tags(auto& m, auto tag) {
     tag(0, m.fenced);
     tag(1, m.in_controlled_shutdown);
+    tag(2, m.log_dirs);
   }
 };
 
