@@ -69,7 +69,13 @@ class ExamplesTest(unittest.TestCase):
 
     def test_those_in_cpp_are_all_run_here(self):
         page = read("docs/development/cpp.md")
-        self.assertEqual(re.findall(r"```cpp\n(?:// Usage: )?(\w*)", page), ["broker", "tool"])
+        self.assertEqual(re.findall(r"```cpp\n(?:// Usage: )?(\w*)", page), ["hello", "broker", "tool"])
+
+    def test_the_first_in_cpp_prints_what_it_says(self):
+        quorum = self.enterContext(Quorum(BIN, size=1))
+        self.assertEqual(run(BIN / "readme_hello", quorum.endpoints).splitlines(),
+                         re.findall("// prints (.*)", read("docs/development/cpp.md")))
+        self.assertEqual(quorum.ctl("entry", "get", "compacted-to")["entry"]["key"], "compacted-to")
 
     def test_the_broker_in_cpp_applies_and_leaves_at_enter(self):
         quorum = self.enterContext(Quorum(BIN, size=1))

@@ -3,8 +3,10 @@
 #include <google/protobuf/util/time_util.h>
 
 #include <algorithm>
-#include <atomic>
+#include <thread>
 #include <utility>
+
+#include "session_group.h"
 
 namespace kvorum::client {
 namespace {
@@ -15,67 +17,144 @@ using std::chrono::nanoseconds;
 // A waiting call is answered as soon as the lock is free. It ends after this time all the same, so
 // that a frozen leader is noticed.
 constexpr milliseconds kLongestLockCall{2'500};
+constexpr milliseconds kEndlessLockWait = std::chrono::years(100);
+// These bound the calls of a wait through outages. A short wait must still leave time to connect.
+constexpr milliseconds kShortestLockCall{2'000};
+constexpr milliseconds kLongestSessionOpening{5'000};
+constexpr milliseconds kLockAnswerTime{1'000};
+constexpr milliseconds kLockRetryPause{50};
 
-// Who is first, the grant or the loss of the session.
-enum class Claim { kWaiting, kHeld, kLost };
-
-// The lock's number; 0: `end` has come, or the session is lost or closed.
-Result<int64_t> WaitInQueue(ControllerClient& client, const LockOptions& options, Session& session,
-                            nanoseconds end) {
-  const std::stop_callback stopper(options.stop, [&session] { session.Close(); });
-  v1::AcquireLockRequest request;
-  request.set_session_id(session.id());
-  request.set_namespace_(options.name_space);
-  request.set_key(options.key);
-  request.set_value(options.value);
-  do {
-    const auto wait = std::clamp<nanoseconds>(end - TimeSinceBoot(), {}, kLongestLockCall);
-    *request.mutable_wait_timeout() =
-        google::protobuf::util::TimeUtil::NanosecondsToDuration(wait.count());
-    const Result<v1::AcquireLockResponse> answer = client.AcquireLock(request);
-    if (answer.ok()) {
-      if (answer->lock_number() != 0) {
-        return answer->lock_number();
-      }
-    } else if (answer.error().reason == v1::SESSION_EXPIRED) {
-      break;
-    } else if (DecideNextStep(answer.error(), CallKind::kIdempotent) == NextStep::kGiveUp ||
-               TimeSinceBoot() >= end) {
-      return answer.error();
-    }
-  } while (session.IsValid() && TimeSinceBoot() < end);
-  return int64_t{0};
+// Returns true if another attempt with a new session may succeed.
+bool MayPassWithNewSession(const CallError& error) {
+  return error.reason == v1::OUTCOME_UNKNOWN || error.reason == v1::SESSION_EXPIRED ||
+         DecideNextStep(error, CallKind::kIdempotent) != NextStep::kGiveUp;
 }
 
-}  // namespace
+struct LockGrant {
+  std::unique_ptr<Session> session;  // null if the wait ended without the lock
+  int64_t number = 0;
+};
 
-Result<std::unique_ptr<Lock>> Lock::Acquire(ControllerClient& client, const LockOptions& options) {
-  constexpr milliseconds kForEver = std::chrono::years(100);
-  const nanoseconds end =
-      TimeSinceBoot() + std::clamp(options.wait.value_or(kForEver), milliseconds(0), kForEver);
-  // A waiter that has lost its session queues again with another.
-  do {
-    const auto claim = std::make_shared<std::atomic<Claim>>(Claim::kWaiting);
-    SessionOptions own = options.session;
-    own.on_lost = [claim, tell = options.session.on_lost] {
-      if (claim->exchange(Claim::kLost) == Claim::kHeld && tell) {
-        tell();
+// One wait for a lock. Used by the calling thread only.
+class Acquisition {
+ public:
+  Acquisition(ControllerClient& client, const LockOptions& options)
+      : client_(client),
+        options_(options),
+        end_(TimeSinceBoot() + std::clamp(options.wait.value_or(kEndlessLockWait), milliseconds(0),
+                                          kEndlessLockWait)),
+        outage_(options.session.group, "request the lock " + options.key) {}
+
+  Result<LockGrant> Run() {
+    while (true) {
+      Result<LockGrant> grant = TryInNewSession();
+      if (grant.ok()) {
+        return grant;
       }
-    };
-    Result<std::unique_ptr<Session>> opened = Session::Open(client, std::move(own));
+      // A waiter that has lost its session queues again with another.
+      const bool has_expired = grant.error().reason == v1::SESSION_EXPIRED;
+      if (options_.waits_through_outages ? !MayPassWithNewSession(grant.error()) : !has_expired) {
+        return grant;
+      }
+      if (options_.stop.stop_requested()) {
+        return LockGrant();
+      }
+      if (left() <= nanoseconds(0)) {
+        return options_.waits_through_outages ? std::move(grant) : LockGrant();
+      }
+      if (!has_expired) {
+        outage_.OnFailure(grant.error());
+        std::this_thread::sleep_for(kLockRetryPause);
+      }
+    }
+  }
+
+ private:
+  nanoseconds left() const { return end_ - TimeSinceBoot(); }
+
+  CallOptions CallWithin(nanoseconds time) const {
+    if (!options_.waits_through_outages || options_.wait == milliseconds(0)) {
+      return {};
+    }
+    return {.timeout = std::max(std::chrono::ceil<milliseconds>(time), kShortestLockCall)};
+  }
+
+  Result<LockGrant> TryInNewSession() {
+    SessionOptions silent = options_.session;
+    silent.on_lost = nullptr;
+    silent.on_state = nullptr;
+    Result<std::unique_ptr<Session>> opened =
+        Session::Open(client_, std::move(silent),
+                      CallWithin(std::min<nanoseconds>(left(), kLongestSessionOpening)));
     if (!opened.ok()) {
       return opened.error();
     }
     std::unique_ptr<Session> session = std::move(opened).value();
-    const Result<int64_t> number = WaitInQueue(client, options, *session, end);
+    const Result<int64_t> number = WaitInQueue(*session);
+    if (number.ok() && *number != 0 && session->ReportTo(ListenerOf(options_.session))) {
+      return LockGrant{std::move(session), *number};
+    }
+    const bool is_valid = session->IsValid();
+    if (options_.session.group != nullptr) {
+      options_.session.group->Discard(std::move(session), kLockAnswerTime);
+    }
     if (!number.ok()) {
       return number.error();
     }
-    if (*number != 0 && session->IsValid() && claim->exchange(Claim::kHeld) == Claim::kWaiting) {
-      return std::unique_ptr<Lock>(new Lock(client, options, std::move(session), *number));
+    if (is_valid) {
+      return LockGrant();
     }
-  } while (!options.stop.stop_requested() && TimeSinceBoot() < end);
-  return std::unique_ptr<Lock>();
+    CallError lost = LocalError(grpc::StatusCode::UNAVAILABLE,
+                                "the session was lost while it waited for " + options_.key);
+    lost.reason = v1::SESSION_EXPIRED;
+    return lost;
+  }
+
+  // Returns the fencing token, or 0 if the wait is over or the session is no longer valid.
+  Result<int64_t> WaitInQueue(Session& session) {
+    const std::stop_callback stopper(options_.stop, [&session] { session.Close(); });
+    v1::AcquireLockRequest request;
+    request.set_session_id(session.id());
+    request.set_namespace_(options_.name_space);
+    request.set_key(options_.key);
+    request.set_value(options_.value);
+    do {
+      const auto wait = std::clamp<nanoseconds>(left(), {}, kLongestLockCall);
+      *request.mutable_wait_timeout() =
+          google::protobuf::util::TimeUtil::NanosecondsToDuration(wait.count());
+      const Result<v1::AcquireLockResponse> answer =
+          client_.AcquireLock(request, CallWithin(wait + kLockAnswerTime));
+      if (answer.ok()) {
+        outage_.OnSuccess();
+        if (answer->lock_number() != 0) {
+          return answer->lock_number();
+        }
+      } else if (DecideNextStep(answer.error(), CallKind::kIdempotent) == NextStep::kGiveUp ||
+                 left() <= nanoseconds(0)) {
+        return answer.error();
+      } else {
+        outage_.OnFailure(answer.error());
+      }
+    } while (session.IsValid() && left() > nanoseconds(0));
+    return int64_t{0};
+  }
+
+  ControllerClient& client_;
+  const LockOptions& options_;
+  const nanoseconds end_;
+  OutageLog outage_;
+};
+
+}  // namespace
+
+Result<std::unique_ptr<Lock>> Lock::Acquire(ControllerClient& client, const LockOptions& options) {
+  Result<LockGrant> result = Acquisition(client, options).Run();
+  if (!result.ok()) {
+    return result.error();
+  }
+  auto [session, number] = std::move(result).value();
+  return std::unique_ptr<Lock>(
+      session == nullptr ? nullptr : new Lock(client, options, std::move(session), number));
 }
 
 Lock::Lock(ControllerClient& client, const LockOptions& options, std::unique_ptr<Session> session,

@@ -62,7 +62,7 @@ void TransportSecurity::Configure(grpc::ChannelArguments& arguments) const {
 
 std::string TransportSecurity::DescribeFailure(const std::string& endpoint) const {
   if (!options_.has_value()) {
-    return fmt::format("no connection to {}; is it running?", endpoint);
+    return fmt::format("cannot connect to {}; is it running?", endpoint);
   }
   const std::lock_guard<std::mutex> lock(mutex_);
   if (!problem_.empty()) {

@@ -17,11 +17,14 @@ struct LockOptions {
   std::string name_space;
   std::string key;
   std::string value;
-  // Of the lock's own session. `on_lost` is called only for a lock that was acquired.
+  // Of the lock's own session. Its listeners are called only for a lock that was acquired.
   SessionOptions session;
   // How long to wait for other holders. Absent: for ever; zero: not at all.
   std::optional<std::chrono::milliseconds> wait;
   std::stop_token stop;  // ends the wait
+  // If true, an outage is an error only when `wait` is over, and it is reported at most 3 s later.
+  // If false, each call has the client's timeout, and a failure to open the session is an error.
+  bool waits_through_outages = false;
 };
 
 // One acquisition of a lock, with a session of its own; released when destroyed. Owned by the

@@ -1,0 +1,91 @@
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "client/controller_client.h"
+#include "client/election.h"
+#include "client/entry_watch.h"
+#include "client/ephemeral_entry.h"
+#include "client/lock.h"
+
+namespace kvorum::client {
+
+void WarnOnStderr(const std::string& message);
+
+struct KvorumOptions {
+  std::string name_space;         // of all keys; empty for the default one
+  std::optional<TlsOptions> tls;  // absent for plaintext
+  ControllerClientOptions client;
+  // Receives a line about each suspended or lost session, and about failures that a lock or an
+  // ephemeral entry retries. It is called from several threads, and may be null.
+  std::function<void(const std::string&)> on_warning = WarnOnStderr;
+};
+
+struct WriteConditions {
+  // The write fails with INVALID_UPDATE_VERSION unless the entry has this version. For Put, 0
+  // requires a new key.
+  std::optional<int64_t> expected_version;
+  const Lock* guard = nullptr;  // the write fails with LOCK_NOT_HELD if this lock was lost
+};
+
+// Entries, watches, locks and elections by key, without request messages. It must outlive the
+// objects that it returns. Thread-safe.
+class Kvorum {
+ public:
+  // Takes "host:port,host:port". Connections are opened on first use.
+  static Result<std::unique_ptr<Kvorum>> Connect(std::string_view endpoints,
+                                                 KvorumOptions options = {});
+  ~Kvorum();  // closes
+
+  // Returns the new version.
+  Result<int64_t> Put(std::string key, std::string value, const WriteConditions& conditions = {});
+  // Returns nullopt if the entry does not exist. The read is linearizable.
+  Result<std::optional<KeyValue>> Get(std::string key);
+  // Returns false if the entry did not exist.
+  Result<bool> Delete(std::string key, const WriteConditions& conditions = {});
+  // Deletes the entries under a non-empty prefix one at a time, except locks. Returns how many.
+  Result<int64_t> DeletePrefix(const std::string& prefix, const Lock* guard = nullptr);
+  // Returns all entries under a prefix, sorted by key, as they were at one moment.
+  Result<std::vector<KeyValue>> List(const std::string& prefix);
+
+  Result<std::unique_ptr<EntryWatch>> Watch(std::string key, EntryListener listener);
+  Result<std::unique_ptr<EntryWatch>> WatchPrefix(std::string prefix, EntryListener listener);
+
+  // `session.on_state` also receives kConnected when the entry exists again after kLost.
+  Result<std::unique_ptr<EphemeralEntry>> Register(std::string key, std::string value,
+                                                   SessionOptions session = {});
+  // Waits for a lock, also through an outage. Returns null if another holder still has it after
+  // `options.wait`. To campaign in an election, set `options.value`.
+  Result<std::unique_ptr<Lock>> Acquire(LockOptions options);
+  // Reports the leader of an election, and then every change.
+  Result<std::unique_ptr<ElectionObserver>> Observe(
+      const std::string& key, std::function<void(const ElectedLeader&)> on_change);
+
+  // Returns the client that has the complete API.
+  ControllerClient& client() { return client_; }
+
+  // Reports kLost to every lock and ephemeral entry, waits for their listeners, and then releases
+  // them. Later calls and waits for locks fail with CANCELLED. Watches run until they are
+  // destroyed.
+  void Close();
+
+ private:
+  Kvorum(std::shared_ptr<Endpoints> endpoints, KvorumOptions options);
+
+  Result<v1::OperationResult> Write(v1::Operation operation, const Lock* guard);
+  Result<std::vector<v1::Entry>> ReadPages(const std::string& prefix, bool keys_only);
+  Result<std::unique_ptr<EntryWatch>> StartWatch(std::string prefix, bool is_exact,
+                                                 EntryListener listener);
+
+  const KvorumOptions options_;
+  ControllerClient client_;
+  const std::unique_ptr<SessionGroup> sessions_;
+};
+
+}  // namespace kvorum::client
