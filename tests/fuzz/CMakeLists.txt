@@ -3,7 +3,7 @@ set(PARSED_BY
     client/cpp/src/call_timer.cc client/cpp/src/channels.cc client/flags/command_line.cc client/common/scram/scram.cc
     client/cpp/src/endpoints.cc client/cpp/src/shown_text.cc client/cpp/src/status.cc client/cpp/src/time_point.cc
     client/cpp/src/transport_security.cc server/backup/backup_reader.cc server/backup/sha256.cc
-    server/offline/initial_voters.cc
+    server/offline/initial_voters.cc server/kafka/wire/codec.cc server/kafka/wire/frame.cc
     server/metadata/configs/broker_config_keys.cc server/metadata/configs/config_keys.cc
     server/metadata/configs/group_config_keys.cc server/metadata/configs/java_syntax.cc
     server/metadata/configs/topic_config_keys.cc server/metadata/paging.cc
@@ -20,7 +20,7 @@ endforeach()
 
 if(NOT KVORUM_FUZZ)
   kvorum_test(fuzz_corpus_test LABEL unit SOURCES corpus_test.cc parsers.cc
-              DEPS kvorum_cmd kvorum_cli)
+              DEPS kvorum_cmd kvorum_cli kvorum_kafka_view)
   target_compile_definitions(fuzz_corpus_test PRIVATE KVORUM_SOURCE_DIR="${CMAKE_SOURCE_DIR}")
   return()
 endif()

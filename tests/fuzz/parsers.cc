@@ -15,6 +15,7 @@
 #include "tests/fuzz/host_port.h"
 #include "tests/fuzz/http_request.h"
 #include "tests/fuzz/initial_voters.h"
+#include "tests/fuzz/kafka_request.h"
 #include "tests/fuzz/meta_properties.h"
 #include "tests/fuzz/page_token.h"
 #include "tests/fuzz/password.h"
@@ -55,6 +56,7 @@ std::span<const Parser> Parsers() {
       {"raft_message", RaftMessageFault},
       {"certificates", CertificatesFault},
       {"http_request", HttpRequestFault},
+      {"kafka_request", KafkaRequestFault},
       {"page_token", PageTokenFault},
       {"config_value", ConfigValueFault},
       {"error_details", ErrorDetailsFault},
