@@ -21,24 +21,33 @@ public final class Configs {
       "TOPIC \\w+.replication.throttled.replicas=(,0:1|\\*,|99999999999:1)",
       // A Java suffix on a number.
       "TOPIC min.cleanable.dirty.ratio=0.5f",
-      // These may contain passwords or depend on a listener, so they are passed on unchecked.
+      // These belong to a listener and may be passwords, so they have no row in our tables.
       "BROKER ((ssl|sasl)\\..*|listener.security.protocol.map|principal.builder.class)",
       // This needs a level of metadata.version that Kvorum does not support.
       "BROKER cordoned.log.dirs");
 
-  private static final List<String> NUMBERS = List.of("-1", "0", "1", "", " 1\t", "+1", "01", "-0", "1.0", "x");
+  private static final List<String> NUMBERS =
+      List.of("-1", "0", "1", "", " 1\t", "+1", "01", "-0", "1.0", "x");
   private static final Map<ConfigDef.Type, List<String>> SAMPLES = Map.of(
-      ConfigDef.Type.BOOLEAN, List.of("true", "false", " TRUE ", "1", ""),
-      ConfigDef.Type.DOUBLE, List.of("-0.1", "-0", "0", ".5", "1.", "1.01", "1e-1", "+0.5", "NaN", "Infinity", "0.5f", ""),
-      ConfigDef.Type.STRING, List.of("", "x", "__x", "none", "producer", "uncompressed", "gzip", "lz4", "snappy",
-          " zstd ", "ZSTD", "CreateTime", "LogAppendTime", "earliest", "latest", "by_duration:PT1H", "by_duration:",
-          "by_duration:-PT1H", "read_committed", "read_uncommitted", "sticky", "a:1,::1:2", "[::1]:2", "a:x", "a b:1"),
-      ConfigDef.Type.LIST, List.of("", " ", ",", "x", "x,x", "x,", "*", "*,", "*,0:1", "compact", " compact , delete",
-          "delete,delete", "compact,", "0:1", "0:1, 1:2", "0:1,", ",0:1", "0:", "99999999999:1", "client_id=a.*",
-          "client_id = a,client_source_port=1", "client_id=(", "client_id=", "client_id=a=b", "x=y"));
-  private static final List<String> PATTERN_PARTS = List.of("a", "z", "0", ".", "*", "+", "?", "|", "(", ")", "(?:", "(?i)",
-      "(?!", "(?", "[", "[^", "]", "-", "&&", "^", "$", "{", "}", "{2}", "\\", "\\d", "\\b", "\\Q", "\\E", "\\p{Alpha}", " ", "\u00e9");
-  private static final List<String> DURATION_PARTS = List.of("T", "t", "1D", "2h", "3M", "4S", "999999999D", "5.", "6", "-", "S");
+      ConfigDef.Type.BOOLEAN,
+      List.of("true", "false", " TRUE ", "1", ""),
+      ConfigDef.Type.DOUBLE,
+      List.of("-0.1", "-0", "0", ".5", "1.", "1.01", "1e-1", "+0.5", "NaN", "Infinity", "0.5f", ""),
+      ConfigDef.Type.STRING,
+      List.of("", "x", "__x", "none", "producer", "uncompressed", "gzip", "lz4", "snappy", " zstd ",
+          "ZSTD", "CreateTime", "LogAppendTime", "earliest", "latest", "by_duration:PT1H",
+          "by_duration:", "by_duration:-PT1H", "read_committed", "read_uncommitted", "sticky",
+          "a:1,::1:2", "[::1]:2", "a:x", "a b:1"),
+      ConfigDef.Type.LIST,
+      List.of("", " ", ",", "x", "x,x", "x,", "*", "*,", "*,0:1", "compact", " compact , delete",
+          "delete,delete", "compact,", "0:1", "0:1, 1:2", "0:1,", ",0:1", "0:", "99999999999:1",
+          "client_id=a.*", "client_id = a,client_source_port=1", "client_id=(",
+          "client_id=", "client_id=a=b", "x=y"));
+  private static final List<String> PATTERN_PARTS = List.of("a", "z", "0", ".", "*", "+", "?", "|",
+      "(", ")", "(?:", "(?i)", "(?!", "(?", "[", "[^", "]", "-", "&&", "^", "$", "{", "}", "{2}",
+      "\\", "\\d", "\\b", "\\Q", "\\E", "\\p{Alpha}", " ", "\u00e9");
+  private static final List<String> DURATION_PARTS =
+      List.of("T", "t", "1D", "2h", "3M", "4S", "999999999D", "5.", "6", "-", "S");
 
   private final KafkaConfigs kafka = new KafkaConfigs();
   private final Set<String> failures = new TreeSet<>();
@@ -85,12 +94,15 @@ public final class Configs {
           compare(type, name, value);
         }
         checkDefault(type, key, defaults.get(name));
-      } else if (Tool.IS_NEWEST_KAFKA && type != Type.BROKER) { // brokers ignore keys of later releases
+      } else if (Tool.IS_NEWEST_KAFKA
+          && type != Type.BROKER) { // brokers ignore keys of later releases
         failures.add("only Kvorum has " + type + " " + name);
       }
     }
     if (Tool.IS_NEWEST_KAFKA) {
-      KafkaConfigs.dynamicKeys(type).stream().filter(name -> !defaults.containsKey(name))
+      KafkaConfigs.dynamicKeys(type)
+          .stream()
+          .filter(name -> !defaults.containsKey(name))
           .forEach(name -> onlyKafka.add(type + " " + name));
     }
   }
@@ -98,15 +110,18 @@ public final class Configs {
   private void checkDefault(Type type, ConfigDef.ConfigKey key, String ours) {
     if (type != Type.BROKER && key.defaultValue != null
         && !key.defaultValue.equals(ConfigDef.parseType(key.name, ours, key.type))) {
-      failures.add(type + " " + key.name + " has the default " + ours + " instead of " + key.defaultValue);
+      failures.add(
+          type + " " + key.name + " has the default " + ours + " instead of " + key.defaultValue);
     }
   }
 
   /** For whole numbers, these include our lowest and highest value and the values beyond them. */
-  private List<String> candidates(Type type, ConfigDef.ConfigKey key, String ourDefault) throws IOException {
+  private List<String> candidates(Type type, ConfigDef.ConfigKey key, String ourDefault)
+      throws IOException {
     List<String> values = new ArrayList<>(SAMPLES.getOrDefault(key.type, NUMBERS));
     if (!SAMPLES.containsKey(key.type)) {
-      BigInteger valid = new BigInteger(ourDefault.isEmpty() ? key.defaultValue.toString() : ourDefault);
+      BigInteger valid =
+          new BigInteger(ourDefault.isEmpty() ? key.defaultValue.toString() : ourDefault);
       for (BigInteger step : List.of(BigInteger.ONE, BigInteger.ONE.negate())) {
         BigInteger bound = findBound(type, key.name, valid, step.shiftLeft(Long.SIZE));
         values.addAll(List.of(bound.toString(), bound.add(step).toString()));
@@ -115,8 +130,11 @@ public final class Configs {
     return values;
   }
 
-  /** Bisects between a value that we accept and one that we refuse, and returns the last accepted. */
-  private BigInteger findBound(Type type, String name, BigInteger valid, BigInteger invalid) throws IOException {
+  /**
+   * Bisects between a value that we accept and one that we refuse, and returns the last accepted.
+   */
+  private BigInteger findBound(Type type, String name, BigInteger valid, BigInteger invalid)
+      throws IOException {
     while (valid.subtract(invalid).abs().compareTo(BigInteger.ONE) > 0) {
       BigInteger middle = valid.add(invalid).shiftRight(1);
       if (ask(type, name, middle.toString()).error == 0) {
@@ -152,7 +170,8 @@ public final class Configs {
   }
 
   /** We accept only a part of Java's syntax, so Kafka must accept every random text that we do. */
-  private void checkSyntax(Type type, String name, String prefix, List<String> parts) throws IOException {
+  private void checkSyntax(Type type, String name, String prefix, List<String> parts)
+      throws IOException {
     Random random = new Random(1);
     int before = accepted;
     for (int sample = 0; sample < 30_000; sample++) {
@@ -180,6 +199,7 @@ public final class Configs {
   private Answer ask(Type type, String name, String value) throws IOException {
     String hex = Tool.HEX.formatHex(value.getBytes(StandardCharsets.UTF_8));
     String[] words = tool.ask(type.id() + " " + name + " " + hex).split(" ", 2);
-    return new Answer(Short.parseShort(words[0]), new String(Tool.HEX.parseHex(words[1]), StandardCharsets.UTF_8));
+    return new Answer(Short.parseShort(words[0]),
+        new String(Tool.HEX.parseHex(words[1]), StandardCharsets.UTF_8));
   }
 }

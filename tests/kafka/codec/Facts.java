@@ -4,8 +4,8 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import org.apache.kafka.common.Uuid;
-import org.apache.kafka.common.message.VotersRecord;
 import org.apache.kafka.common.message.DescribeClientQuotasRequestData;
+import org.apache.kafka.common.message.VotersRecord;
 import org.apache.kafka.image.MetadataImage;
 import org.apache.kafka.image.TopicImage;
 import org.apache.kafka.metadata.BrokerRegistration;
@@ -26,12 +26,14 @@ final class Facts {
   }
 
   private void add(String format, Object... values) {
-    lines.add(String.format(Locale.ROOT, format, Arrays.stream(values).map(Facts::shown).toArray()));
+    lines.add(
+        String.format(Locale.ROOT, format, Arrays.stream(values).map(Facts::shown).toArray()));
   }
 
   private static Object shown(Object value) {
     if (value instanceof Uuid id) {
-      return Tool.HEX.toHexDigits(id.getMostSignificantBits()) + Tool.HEX.toHexDigits(id.getLeastSignificantBits());
+      return Tool.HEX.toHexDigits(id.getMostSignificantBits())
+          + Tool.HEX.toHexDigits(id.getLeastSignificantBits());
     }
     if (value instanceof byte[] bytes) {
       return Tool.HEX.formatHex(bytes);
@@ -41,10 +43,22 @@ final class Facts {
 
   private void addCluster(MetadataImage image, VotersRecord voters) {
     add("feature metadata.version %s", image.features().metadataVersionOrThrow().featureLevel());
-    image.features().finalizedVersions().forEach((name, level) -> add("feature %s %s", name, level));
+    image
+        .features()
+        .finalizedVersions()
+        .forEach((name, level) -> add("feature %s %s", name, level));
     for (VotersRecord.Voter voter : voters.voters()) {
-      voter.endpoints().forEach(endpoint -> add("voter %s %s %s %s:%s", voter.voterId(),
-          voter.voterDirectoryId(), endpoint.name(), endpoint.host(), endpoint.port()));
+      voter
+          .endpoints()
+          .forEach(
+              endpoint ->
+                  add(
+                      "voter %s %s %s %s:%s",
+                      voter.voterId(),
+                      voter.voterDirectoryId(),
+                      endpoint.name(),
+                      endpoint.host(),
+                      endpoint.port()));
     }
     if (!image.producerIds().isEmpty()) {
       add("producer ids from %s", image.producerIds().nextProducerId());
@@ -55,29 +69,62 @@ final class Facts {
   private void addBroker(BrokerRegistration broker) {
     int id = broker.id();
     String state = broker.inControlledShutdown() ? "stopping" : "active";
-    add("broker %s epoch %s incarnation %s rack %s %s", id, broker.epoch(), broker.incarnationId(),
-        broker.rack().orElse("none"), broker.fenced() ? "fenced" : state);
-    broker.listeners().forEach((name, at) ->
-        add("broker %s listener %s %s:%s protocol %s", id, name, at.host(), at.port(), at.securityProtocol().id));
-    broker.supportedFeatures().forEach((name, range) ->
-        add("broker %s feature %s %s to %s", id, name, range.min(), range.max()));
+    add(
+        "broker %s epoch %s incarnation %s rack %s %s",
+        id,
+        broker.epoch(),
+        broker.incarnationId(),
+        broker.rack().orElse("none"),
+        broker.fenced() ? "fenced" : state);
+    broker
+        .listeners()
+        .forEach(
+            (name, at) ->
+                add(
+                    "broker %s listener %s %s:%s protocol %s",
+                    id, name, at.host(), at.port(), at.securityProtocol().id));
+    broker
+        .supportedFeatures()
+        .forEach(
+            (name, range) ->
+                add("broker %s feature %s %s to %s", id, name, range.min(), range.max()));
     broker.directories().forEach(directory -> add("broker %s directory %s", id, directory));
   }
 
   private void addTopic(TopicImage topic) {
     add("topic %s %s", topic.name(), topic.id());
-    topic.partitions().forEach((index, p) -> add(
-        "partition %s-%s replicas %s isr %s elr %s last %s adding %s removing %s leader %s epochs %s %s %s",
-        topic.name(), index, p.replicas, p.isr, p.elr, p.lastKnownElr, p.addingReplicas, p.removingReplicas,
-        p.leader, p.leaderEpoch, p.partitionEpoch, p.leaderRecoveryState));
+    topic
+        .partitions()
+        .forEach(
+            (index, p) ->
+                add(
+                    "partition %s-%s replicas %s isr %s elr %s last %s adding %s removing %s"
+                        + " leader %s epochs %s %s %s",
+                    topic.name(),
+                    index,
+                    p.replicas,
+                    p.isr,
+                    p.elr,
+                    p.lastKnownElr,
+                    p.addingReplicas,
+                    p.removingReplicas,
+                    p.leader,
+                    p.leaderEpoch,
+                    p.partitionEpoch,
+                    p.leaderRecoveryState));
   }
 
   private void addConfigs(MetadataImage image) {
     for (var resource : image.configs().resourceData().keySet()) {
-      image.configs().configMapForResource(resource).forEach((name, value) ->
-          add("config %s '%s' %s=%s", resource.type(), resource.name(), name, value));
+      image
+          .configs()
+          .configMapForResource(resource)
+          .forEach(
+              (name, value) ->
+                  add("config %s '%s' %s=%s", resource.type(), resource.name(), name, value));
     }
-    for (var quota : image.clientQuotas().describe(new DescribeClientQuotasRequestData()).entries()) {
+    var all = image.clientQuotas().describe(new DescribeClientQuotasRequestData());
+    for (var quota : all.entries()) {
       TreeMap<String, String> entity = new TreeMap<>();
       quota.entity().forEach(part -> entity.put(part.entityType(), part.entityName()));
       quota.values().forEach(limit -> add("quota %s %s=%.1f", entity, limit.key(), limit.value()));
@@ -85,9 +132,35 @@ final class Facts {
   }
 
   private void addSecurity(MetadataImage image) {
-    image.acls().acls().forEach((id, acl) -> add("acl %s %s %s %s %s %s %s %s", id, acl.resourceType(),
-        acl.resourceName(), acl.patternType(), acl.principal(), acl.host(), acl.operation(), acl.permissionType()));
-    image.scram().mechanisms().forEach((mechanism, users) -> users.forEach((user, keys) ->
-        add("credential %s %s %s %s %s %s", user, mechanism, keys.iterations(), keys.salt(), keys.storedKey(), keys.serverKey())));
+    image
+        .acls()
+        .acls()
+        .forEach(
+            (id, acl) ->
+                add(
+                    "acl %s %s %s %s %s %s %s %s",
+                    id,
+                    acl.resourceType(),
+                    acl.resourceName(),
+                    acl.patternType(),
+                    acl.principal(),
+                    acl.host(),
+                    acl.operation(),
+                    acl.permissionType()));
+    image
+        .scram()
+        .mechanisms()
+        .forEach(
+            (mechanism, users) ->
+                users.forEach(
+                    (user, keys) ->
+                        add(
+                            "credential %s %s %s %s %s %s",
+                            user,
+                            mechanism,
+                            keys.iterations(),
+                            keys.salt(),
+                            keys.storedKey(),
+                            keys.serverKey())));
   }
 }

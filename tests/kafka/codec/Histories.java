@@ -26,13 +26,37 @@ public final class Histories {
   private static final int SEEDS = 12;
 
   /** The histories must contain each of these, or they have stopped testing it. */
-  private static final List<String> REQUIRED = List.of(
-      "^RegisterBrokerRecord", "^UnregisterBrokerRecord", "^BrokerRegistrationChangeRecord", "^TopicRecord",
-      "^RemoveTopicRecord", "^PartitionRecord", "^PartitionChangeRecord", "^ConfigRecord", "^ClientQuotaRecord",
-      "^AccessControlEntryRecord", "^RemoveAccessControlEntryRecord", "^UserScramCredentialRecord",
-      "^RemoveUserScramCredentialRecord", "^FeatureLevelRecord", "^ProducerIdsRecord", "^NoOpRecord", "^VotersRecord",
-      " elr \\[\\d", " last \\[\\d", " adding \\[\\d", " removing \\[\\d", " leader -1 ", " RECOVERING", " stopping",
-      "^config TOPIC", "^config GROUP", "^config CLIENT_METRICS", "password=", "^quota \\{ip");
+  private static final List<String> REQUIRED =
+      List.of(
+          "^RegisterBrokerRecord",
+          "^UnregisterBrokerRecord",
+          "^BrokerRegistrationChangeRecord",
+          "^TopicRecord",
+          "^RemoveTopicRecord",
+          "^PartitionRecord",
+          "^PartitionChangeRecord",
+          "^ConfigRecord",
+          "^ClientQuotaRecord",
+          "^AccessControlEntryRecord",
+          "^RemoveAccessControlEntryRecord",
+          "^UserScramCredentialRecord",
+          "^RemoveUserScramCredentialRecord",
+          "^FeatureLevelRecord",
+          "^ProducerIdsRecord",
+          "^NoOpRecord",
+          "^VotersRecord",
+          " elr \\[\\d",
+          " last \\[\\d",
+          " adding \\[\\d",
+          " removing \\[\\d",
+          " leader -1 ",
+          " RECOVERING",
+          " stopping",
+          "^config TOPIC",
+          "^config GROUP",
+          "^config CLIENT_METRICS",
+          "password=",
+          "^quota \\{ip");
 
   private static final Set<String> seen = new TreeSet<>();
 
@@ -60,7 +84,9 @@ public final class Histories {
       }
     }
     for (String pattern : REQUIRED) {
-      Tool.check(seen.stream().anyMatch(Pattern.compile(pattern).asPredicate()), "no history has " + pattern);
+      Tool.check(
+          seen.stream().anyMatch(Pattern.compile(pattern).asPredicate()),
+          "no history has " + pattern);
     }
     System.out.println(SEEDS + " histories with " + batches + " batches gave equal images");
   }
@@ -77,9 +103,11 @@ public final class Histories {
 
   private void readBatch(byte[] bytes) throws Exception {
     List<Batch<ApiMessageAndVersion>> batches = Kafka.readLog(bytes);
-    Tool.check(batches.size() == 1 && batches.get(0).baseOffset() == nextOffset, "the log has a gap");
+    Tool.check(
+        batches.size() == 1 && batches.get(0).baseOffset() == nextOffset, "the log has a gap");
     List<ApiMessage> messages = messagesOf(batches);
-    Tool.check(batches.get(0).lastOffset() == nextOffset + messages.size() - 1, "a record is missing");
+    Tool.check(
+        batches.get(0).lastOffset() == nextOffset + messages.size() - 1, "a record is missing");
     nextOffset += messages.size();
     for (ApiMessage message : messages) {
       seen.add(message.getClass().getSimpleName());
@@ -94,9 +122,12 @@ public final class Histories {
     List<Batch<ApiMessageAndVersion>> batches = Kafka.readSnapshot(bytes);
     List<ApiMessage> head = messagesOf(batches.subList(0, 1));
     List<ApiMessage> data = messagesOf(batches.subList(1, batches.size()));
-    Tool.check(head.contains(new KRaftVersionRecord().setKRaftVersion((short) 1)), "no kraft.version");
+    Tool.check(
+        head.contains(new KRaftVersionRecord().setKRaftVersion((short) 1)), "no kraft.version");
     Tool.check(data.remove(data.size() - 1) instanceof SnapshotFooterRecord, "no footer");
-    Tool.check(((FeatureLevelRecord) data.get(0)).name().equals("metadata.version"), "metadata.version is not first");
+    Tool.check(
+        ((FeatureLevelRecord) data.get(0)).name().equals("metadata.version"),
+        "metadata.version is not first");
     MetadataImage loaded = apply(MetadataImage.EMPTY, data, true);
     if (first == null) {
       first = previous = stepwise = loaded;
@@ -107,8 +138,10 @@ public final class Histories {
     Tool.check(voters.equals(votersIn(head, null)), "the snapshot has other voters than the log");
     compare("the snapshot", loaded, loaded);
     compare("batch by batch", stepwise, loaded);
-    compare("one delta since the previous snapshot",
-        apply(previous, records.subList(recordsAtPrevious, records.size()), false), loaded);
+    compare(
+        "one delta since the previous snapshot",
+        apply(previous, records.subList(recordsAtPrevious, records.size()), false),
+        loaded);
     compare("one delta since the first snapshot", apply(first, records, false), loaded);
     compare("the snapshot on a running broker", apply(previous, data, true), loaded);
     checkWritable(stepwise);
@@ -123,10 +156,16 @@ public final class Histories {
     Set<String> missing = new TreeSet<>(expected);
     missing.removeAll(actual);
     actual.removeAll(expected);
-    Tool.check(missing.isEmpty() && actual.isEmpty(),
-        way + " differs from our image\n  only in Kvorum: " + missing + "\n  only in Kafka: " + actual);
+    Tool.check(
+        missing.isEmpty() && actual.isEmpty(),
+        way
+            + " differs from our image\n  only in Kvorum: "
+            + missing
+            + "\n  only in Kafka: "
+            + actual);
     // This also covers the directories of replicas, which our image does not have.
-    Tool.check(image.topics().equals(loaded.topics()), way + " gives other topics than the snapshot");
+    Tool.check(
+        image.topics().equals(loaded.topics()), way + " gives other topics than the snapshot");
   }
 
   /** A broker writes snapshots of its own, which fails if its level cannot express the image. */
@@ -148,7 +187,9 @@ public final class Histories {
   private static VotersRecord votersIn(List<ApiMessage> messages, VotersRecord known) {
     for (ApiMessage message : messages) {
       if (message instanceof VotersRecord record) {
-        Tool.check(VoterSet.fromVotersRecord(record).voterIds().size() == record.voters().size(), "a voter is repeated");
+        Tool.check(
+            VoterSet.fromVotersRecord(record).voterIds().size() == record.voters().size(),
+            "a voter is repeated");
         known = record;
       }
     }

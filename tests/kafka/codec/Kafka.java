@@ -42,32 +42,42 @@ final class Kafka {
   }
 
   /** Decodes batches as a broker reads its log, and checks their checksums. */
-  static List<Batch<ApiMessageAndVersion>> readLog(byte[] bytes) throws ReflectiveOperationException {
+  static List<Batch<ApiMessageAndVersion>> readLog(byte[] bytes)
+      throws ReflectiveOperationException {
     Constructor<?> constructor = RecordsIterator.class.getConstructors()[0];
     return drain(constructor.newInstance(readerArguments(constructor, bytes)));
   }
 
   /** Decodes a snapshot as a broker does, which requires its header. */
-  static List<Batch<ApiMessageAndVersion>> readSnapshot(byte[] bytes) throws ReflectiveOperationException {
-    Method of = Arrays.stream(RecordsSnapshotReader.class.getMethods())
-        .filter(m -> m.getName().equals("of")).findFirst().orElseThrow();
+  static List<Batch<ApiMessageAndVersion>> readSnapshot(byte[] bytes)
+      throws ReflectiveOperationException {
+    Method of =
+        Arrays.stream(RecordsSnapshotReader.class.getMethods())
+            .filter(m -> m.getName().equals("of"))
+            .findFirst()
+            .orElseThrow();
     return drain(of.invoke(null, readerArguments(of, bytes)));
   }
 
-  private static Object[] readerArguments(Executable reader, byte[] bytes) throws ReflectiveOperationException {
+  private static Object[] readerArguments(Executable reader, byte[] bytes)
+      throws ReflectiveOperationException {
     Object records = memoryRecords(bytes);
     List<Object> arguments = new ArrayList<>();
     for (Class<?> type : reader.getParameterTypes()) {
-      arguments.add(switch (type.getSimpleName()) {
-        case "Records" -> records;
-        case "RawSnapshotReader" -> Proxy.newProxyInstance(type.getClassLoader(), new Class<?>[] {type},
-            (self, called, values) -> called.getName().equals("records") ? records : null);
-        case "RecordSerde" -> new MetadataRecordSerde();
-        case "BufferSupplier" -> type.getMethod("create").invoke(null);
-        case "int" -> MAX_BATCH_BYTES;
-        case "boolean" -> true; // validate checksums
-        default -> type.getConstructor().newInstance();
-      });
+      arguments.add(
+          switch (type.getSimpleName()) {
+            case "Records" -> records;
+            case "RawSnapshotReader" ->
+                Proxy.newProxyInstance(
+                    type.getClassLoader(),
+                    new Class<?>[] {type},
+                    (self, called, values) -> called.getName().equals("records") ? records : null);
+            case "RecordSerde" -> new MetadataRecordSerde();
+            case "BufferSupplier" -> type.getMethod("create").invoke(null);
+            case "int" -> MAX_BATCH_BYTES;
+            case "boolean" -> true; // validate checksums
+            default -> type.getConstructor().newInstance();
+          });
     }
     return arguments.toArray();
   }

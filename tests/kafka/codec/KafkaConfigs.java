@@ -15,20 +15,23 @@ import org.apache.kafka.storage.internals.log.LogConfig;
 
 /** Kafka's own definitions and validation of configs, with default settings. */
 final class KafkaConfigs {
-  private final ControllerConfigurationValidator validator = new ControllerConfigurationValidator(brokerConfig(Map.of()));
+  private final ControllerConfigurationValidator validator =
+      new ControllerConfigurationValidator(brokerConfig(Map.of()));
 
   static ConfigDef definitions(ConfigResource.Type type) throws ReflectiveOperationException {
-    Class<?> owner = switch (type) {
-      case TOPIC -> LogConfig.class;
-      case GROUP -> GroupConfig.class;
-      case CLIENT_METRICS -> ClientMetricsConfigs.class;
-      default -> null;
-    };
+    Class<?> owner =
+        switch (type) {
+          case TOPIC -> LogConfig.class;
+          case GROUP -> GroupConfig.class;
+          case CLIENT_METRICS -> ClientMetricsConfigs.class;
+          default -> null;
+        };
     if (owner == null) {
       return KafkaConfig.configDef();
     }
     for (Field field : owner.getDeclaredFields()) {
-      if (field.getName().startsWith("CONFIG") && ConfigDef.class.isAssignableFrom(field.getType())) {
+      if (field.getName().startsWith("CONFIG")
+          && ConfigDef.class.isAssignableFrom(field.getType())) {
         field.setAccessible(true);
         return (ConfigDef) field.get(null);
       }
@@ -39,9 +42,13 @@ final class KafkaConfigs {
   /** Returns the keys that can be changed at run time. Only the newest release is supported. */
   @SuppressWarnings("unchecked")
   static Set<String> dynamicKeys(ConfigResource.Type type) throws ReflectiveOperationException {
-    return new TreeSet<>(type == ConfigResource.Type.BROKER
-        ? (Set<String>) Kafka.find("server.config.DynamicBrokerConfig").getField("ALL_DYNAMIC_CONFIGS").get(null)
-        : definitions(type).names());
+    return new TreeSet<>(
+        type == ConfigResource.Type.BROKER
+            ? (Set<String>)
+                Kafka.find("server.config.DynamicBrokerConfig")
+                    .getField("ALL_DYNAMIC_CONFIGS")
+                    .get(null)
+            : definitions(type).names());
   }
 
   /** Returns the error code for a value, or 0. KRaft leaves broker configs to the brokers. */
@@ -62,8 +69,16 @@ final class KafkaConfigs {
 
   private static KafkaConfig brokerConfig(Map<String, String> overrides) {
     Properties properties = new Properties();
-    properties.putAll(Map.of("process.roles", "broker", "node.id", "1", "controller.listener.names", "CONTROLLER",
-        "controller.quorum.voters", "9001@localhost:9093"));
+    properties.putAll(
+        Map.of(
+            "process.roles",
+            "broker",
+            "node.id",
+            "1",
+            "controller.listener.names",
+            "CONTROLLER",
+            "controller.quorum.voters",
+            "9001@localhost:9093"));
     properties.putAll(overrides);
     return KafkaConfig.fromProps(properties, false);
   }

@@ -19,9 +19,16 @@ import org.apache.kafka.common.protocol.types.RawTaggedField;
 /** Checks that random messages from Kafka's generated classes pass through our codecs unchanged. */
 public final class Messages {
   private static final int SAMPLES = 50;
-  private static final Map<Short, Supplier<ApiMessage>> CONTROL_RECORDS = Map.of(
-      (short) 3, SnapshotHeaderRecord::new, (short) 4, SnapshotFooterRecord::new,
-      (short) 5, KRaftVersionRecord::new, (short) 6, VotersRecord::new);
+  private static final Map<Short, Supplier<ApiMessage>> CONTROL_RECORDS =
+      Map.of(
+          (short) 3,
+          SnapshotHeaderRecord::new,
+          (short) 4,
+          SnapshotFooterRecord::new,
+          (short) 5,
+          KRaftVersionRecord::new,
+          (short) 6,
+          VotersRecord::new);
 
   private final RandomMessages random = new RandomMessages(1);
   private final Map<String, String> failures = new TreeMap<>();
@@ -41,7 +48,8 @@ public final class Messages {
         }
       }
       messages.failures.forEach((name, failure) -> System.out.println(name + ": " + failure));
-      Tool.check(messages.count > 0 && messages.failures.isEmpty(), "some codecs differ from Kafka's");
+      Tool.check(
+          messages.count > 0 && messages.failures.isEmpty(), "some codecs differ from Kafka's");
       System.out.println(messages.count + " messages passed unchanged");
     }
   }
@@ -49,10 +57,21 @@ public final class Messages {
   private void checkCodec(String[] words) throws Exception {
     short key = Short.parseShort(words[1]);
     switch (words[0]) {
-      case "control" -> roundTrip("control", key, (short) 0, "", CONTROL_RECORDS.get(key).get(), true);
-      case "record" -> roundTrip("record", key, Short.parseShort(words[2]), "",
-          MetadataRecordType.fromId(key).newMetadataRecord(), true);
-      default -> checkApi(ApiMessageType.fromApiKey(key), Short.parseShort(words[2]), Short.parseShort(words[3]));
+      case "control" ->
+          roundTrip("control", key, (short) 0, "", CONTROL_RECORDS.get(key).get(), true);
+      case "record" ->
+          roundTrip(
+              "record",
+              key,
+              Short.parseShort(words[2]),
+              "",
+              MetadataRecordType.fromId(key).newMetadataRecord(),
+              true);
+      default ->
+          checkApi(
+              ApiMessageType.fromApiKey(key),
+              Short.parseShort(words[2]),
+              Short.parseShort(words[3]));
     }
   }
 
@@ -62,25 +81,44 @@ public final class Messages {
     for (short version = min; version <= Math.min(max, known); version++) {
       short headerVersion = api.requestHeaderVersion(version);
       boolean isFlexible = headerVersion >= 2;
-      RequestHeaderData request = random.fill(new RequestHeaderData(), headerVersion)
-          .setRequestApiKey(api.apiKey()).setRequestApiVersion(version);
-      roundTrip("request", api.apiKey(), version, encode(request, headerVersion), api.newRequest(), isFlexible);
-      ResponseHeaderData response = new ResponseHeaderData().setCorrelationId(request.correlationId());
-      roundTrip("response", api.apiKey(), version, encode(response, api.responseHeaderVersion(version)),
-          api.newResponse(), isFlexible);
+      RequestHeaderData request =
+          random
+              .fill(new RequestHeaderData(), headerVersion)
+              .setRequestApiKey(api.apiKey())
+              .setRequestApiVersion(version);
+      roundTrip(
+          "request",
+          api.apiKey(),
+          version,
+          encode(request, headerVersion),
+          api.newRequest(),
+          isFlexible);
+      ResponseHeaderData response =
+          new ResponseHeaderData().setCorrelationId(request.correlationId());
+      roundTrip(
+          "response",
+          api.apiKey(),
+          version,
+          encode(response, api.responseHeaderVersion(version)),
+          api.newResponse(),
+          isFlexible);
     }
   }
 
   /** A flexible message also carries a tagged field of a future release, which must be skipped. */
-  private void roundTrip(String kind, short key, short version, String header, ApiMessage message, boolean isFlexible) throws Exception {
+  private void roundTrip(
+      String kind, short key, short version, String header, ApiMessage message, boolean isFlexible)
+      throws Exception {
     String expected = header + encode(random.fill(message, version), version);
     if (isFlexible) {
       message.unknownTaggedFields().add(new RawTaggedField(1000, new byte[] {1, 2, 3}));
     }
-    String actual = tool.ask(kind + " " + key + " " + version + " " + header + encode(message, version));
+    String actual =
+        tool.ask(kind + " " + key + " " + version + " " + header + encode(message, version));
     count++;
     if (!actual.equals(expected)) {
-      failures.merge(message.getClass().getSimpleName() + " v" + version,
+      failures.merge(
+          message.getClass().getSimpleName() + " v" + version,
           message + "\n  Kafka:  " + expected + "\n  Kvorum: " + actual,
           (earlier, later) -> earlier.length() <= later.length() ? earlier : later);
     }

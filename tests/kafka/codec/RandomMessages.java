@@ -38,10 +38,14 @@ final class RandomMessages {
     return message;
   }
 
-  private void set(Message message, Field field, short version) throws ReflectiveOperationException {
+  private void set(Message message, Field field, short version)
+      throws ReflectiveOperationException {
     String name = "set" + field.name.replace("_", "");
-    Method setter = Arrays.stream(message.getClass().getMethods())
-        .filter(m -> m.getName().equalsIgnoreCase(name)).findFirst().orElseThrow();
+    Method setter =
+        Arrays.stream(message.getClass().getMethods())
+            .filter(m -> m.getName().equalsIgnoreCase(name))
+            .findFirst()
+            .orElseThrow();
     Object value;
     if (field.type.isNullable() && !isRequiredRecords(field) && random.nextInt(4) == 0) {
       value = null;
@@ -60,7 +64,8 @@ final class RandomMessages {
     return field.name.equals("unaligned_records");
   }
 
-  private Object items(Collection<Object> items, ParameterizedType type, short version) throws ReflectiveOperationException {
+  private Object items(Collection<Object> items, ParameterizedType type, short version)
+      throws ReflectiveOperationException {
     for (int left = random.nextInt(4); left > 0; left--) {
       items.add(value((Class<?>) type.getActualTypeArguments()[0], version));
     }
@@ -85,7 +90,10 @@ final class RandomMessages {
         Object created = type.getConstructor().newInstance();
         yield created instanceof Message message
             ? fill(message, version)
-            : items((Collection<Object>) created, (ParameterizedType) type.getGenericSuperclass(), version);
+            : items(
+                (Collection<Object>) created,
+                (ParameterizedType) type.getGenericSuperclass(),
+                version);
       }
     };
   }
