@@ -85,13 +85,14 @@ LeaderAndEpoch FetchServer::CurrentLeader() const {
 std::optional<FetchServer::Redirect> FetchServer::FindRedirect(const Peer& peer,
                                                                Epoch epoch) const {
   const publish::LeaderView& leader = state_.leader;
-  const Redirect nowhere{KafkaCode(ErrorReason::NOT_LEADER_OR_FOLLOWER), {-1, epoch.value()}};
-  if (epoch > leader.epoch) {
-    return Redirect{KafkaCode(ErrorReason::UNKNOWN_LEADER_EPOCH), nowhere.leader};
-  }
   // A broker dies if it is told of a leader without an address.
-  if (!state_.is_open() || !leader.leader_id.has_value() || leader.leader_kafka_host.empty()) {
-    return nowhere;
+  if (epoch > leader.epoch || !state_.is_open() || !leader.leader_id.has_value() ||
+      leader.leader_kafka_host.empty()) {
+    // This error makes the broker try its bootstrap servers. After NOT_LEADER_OR_FOLLOWER or
+    // UNKNOWN_LEADER_EPOCH, it would keep asking a former leader that is cut off from the quorum.
+    ErrorReason reason = ErrorReason::BROKER_NOT_AVAILABLE;
+    KVORUM_MUTANT(KafkaFormerLeaderKeepsBrokers, reason = ErrorReason::NOT_LEADER_OR_FOLLOWER);
+    return Redirect{KafkaCode(reason), {-1, epoch.value()}};
   }
   if (epoch < leader.epoch) {
     return Redirect{KafkaCode(ErrorReason::FENCED_LEADER_EPOCH), CurrentLeader()};
@@ -100,7 +101,7 @@ std::optional<FetchServer::Redirect> FetchServer::FindRedirect(const Peer& peer,
   // A restarted broker may know the leader's id but not its address. It learns the address only
   // from an error, and dies of a successful response.
   if (!state_.is_leader() || !peer.knows_leader) {
-    return Redirect{nowhere.error_code, CurrentLeader()};
+    return Redirect{KafkaCode(ErrorReason::NOT_LEADER_OR_FOLLOWER), CurrentLeader()};
   }
   return std::nullopt;
 }
@@ -190,7 +191,9 @@ std::optional<FetchResponse> FetchServer::Answer(ConnectionId connection, Peer& 
     peer.knows_leader = peer.knows_leader || redirect->leader.leader_id >= 0;
     return MakeResponse({.error_code = redirect->error_code, .current_leader = redirect->leader});
   }
-  if (state_.is_active() || KVORUM_IS_MUTANT(KafkaNewLeaderServesEarly)) {
+  bool serves_log = state_.is_active();
+  KVORUM_MUTANT(KafkaNewLeaderServesEarly, serves_log = true);
+  if (serves_log) {
     if (std::optional<FetchResponse> response = AnswerFromLog(connection, peer)) {
       return response;
     }

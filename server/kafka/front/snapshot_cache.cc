@@ -3,12 +3,14 @@
 #include <algorithm>
 #include <utility>
 
+#include "server/base/mutants.h"
 #include "server/kafka/view/log_view.h"
 
 namespace kvorum::kafka {
 
 std::optional<OffsetAndEpoch> SnapshotCache::Offer(ConnectionId connection,
                                                    OffsetAndEpoch position) {
+  KVORUM_MUTANT(KafkaOldSnapshot, connection = 0);
   if (!snapshots_.empty()) {
     Snapshot& newest = snapshots_.back();
     if (newest.newest_connection >= connection && newest.id.offset > position.offset &&
