@@ -1,8 +1,9 @@
 # The deterministic simulator: README.md.
 file(GLOB SIM_SOURCES CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.cc
      ${CMAKE_CURRENT_SOURCE_DIR}/checkers/*.cc)
-kvorum_binary(kvorum_sim SOURCES ${SIM_SOURCES}
-              DEPS kvorum_identity kvorum_node kvorum_storage_memory CLI11::CLI11)
+file(GLOB SIM_KAFKA_SOURCES CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/kafka/*.cc)
+kvorum_binary(kvorum_sim SOURCES ${SIM_SOURCES} ${SIM_KAFKA_SOURCES}
+              DEPS kvorum_identity kvorum_kafka_front kvorum_node kvorum_storage_memory CLI11::CLI11)
 add_dependencies(tested kvorum_sim)
 
 # Fixed seeds, so that a failure is one of the code and not of the day.
@@ -22,9 +23,11 @@ kvorum_sim_seeds(sim_long_runs 100 --base 2000000 --seconds 180)
 set(exhaustive $<TARGET_FILE:kvorum_sim> --exhaustive --nodes 3 --ops 1 --crashes 1 --timeouts 1
                --depth 40)
 if(KVORUM_SANITIZE)
+  kvorum_sim_seeds(sim_kafka 300 --base 1 --kafka)
   kvorum_sim_test(sim_exhaustive ${exhaustive} --max-states 9000)
   kvorum_sim_test(sim_exhaustive_diverged ${exhaustive} --diverged --max-states 9000)
 else()
+  kvorum_sim_seeds(sim_kafka 300 --base 1 --kafka --require-marks)
   # Deep enough to commit and to truncate: else they fail.
   kvorum_sim_test(sim_exhaustive ${exhaustive} --max-states 180000 --must-commit)
   kvorum_sim_test(sim_exhaustive_diverged ${exhaustive} --diverged --max-states 180000 --must-commit

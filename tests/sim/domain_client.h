@@ -49,6 +49,7 @@ class DomainClient {
   controller::Command DrawElection();
   controller::Command DrawMove();
   controller::Command DrawFeatures();
+  controller::Command DrawKafkaSetup();
   template <typename Request>
   void DrawOptions(Request& request);
   std::string Draw(const char* prefix, uint64_t count);

@@ -5,6 +5,7 @@
 #include <string>
 #include <variant>
 
+#include "server/metadata/kafka/kafka_features.h"
 #include "server/metadata/metadata_level.h"
 #include "tests/sim/domain_client.h"
 #include "tests/sim/sim_broker.h"
@@ -33,11 +34,19 @@ std::string DomainClient::Draw(const char* prefix, uint64_t count) {
   return fmt::format("{}{}", prefix, random_.Below(count));
 }
 
-int32_t DomainClient::DrawBroker() {
-  return static_cast<int32_t>(random_.Below(static_cast<uint64_t>(world_.options.brokers)));
+int32_t DomainClient::DrawBroker() { return DrawBrokerId(random_, world_.options); }
+
+controller::Command DomainClient::DrawKafkaSetup() {
+  v1::EnableKafkaRequest request;
+  request.set_release(std::string(kKafkaReleases[random_.Below(kKafkaReleases.size())]));
+  request.set_min_insync_replicas(static_cast<int32_t>(random_.Between(0, 2)));
+  return request;
 }
 
 controller::Command DomainClient::DrawCommand() {
+  if (world_.options.kafka && !world_.ghost.image()->kafka().is_enabled()) {
+    return DrawKafkaSetup();
+  }
   ++operations_;
   return random_.OneIn(1, 4) ? DrawTransaction() : DrawOperation();
 }
@@ -136,6 +145,14 @@ controller::Command DomainClient::DrawTopics() {
         v1::TopicConfig& config = *topic.add_configs();
         config.set_name("min.insync.replicas");
         config.set_value(Draw("", 2) == "0" ? "1" : "2");
+      }
+      // A Kafka cluster must refuse these, because they would break its brokers.
+      if (world_.options.kafka && random_.OneIn(1, 10)) {
+        topic.set_name(std::string(kKafkaMetadataTopic));
+      } else if (world_.options.kafka && random_.OneIn(1, 10)) {
+        v1::TopicConfig& config = *topic.add_configs();
+        config.set_name("segment.bytes");
+        config.set_value("65536");
       }
       return request;
     }
@@ -322,9 +339,14 @@ controller::Command DomainClient::DrawFeatures() {
     const int32_t current = features.metadata_level();
     add(kMetadataVersionFeature, current,
         random_.OneIn(1, 3) ? current - 1
-                            : static_cast<int32_t>(random_.Between(current, kMaxMetadataLevel)));
+                            : static_cast<int32_t>(
+                                  random_.Between(current, world_.options.highest_metadata_level)));
   }
-  if (which > 1) {
+  if (which > 1 && world_.options.kafka) {
+    const KafkaFeature& feature = kKafkaFeatures[random_.Below(kKafkaFeatures.size())];
+    add(std::string(feature.name).c_str(), features.LevelOf(feature.name),
+        static_cast<int32_t>(random_.Between(feature.min_level, feature.max_level())));
+  } else if (which > 1) {
     // Never beyond what all will support: while none is registered, nothing would refuse it.
     add(kSimFeature, features.LevelOf(kSimFeature),
         static_cast<int32_t>(random_.Between(0, kMaxSimFeatureLevel)));

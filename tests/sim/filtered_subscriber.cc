@@ -136,8 +136,7 @@ v1::SubscribeRequest FilteredSubscriber::DrawRequest() {
   }
   if (random_.OneIn(1, 2)) {
     filter.set_hosted_by_broker(true);
-    request.set_broker_id(
-        static_cast<int32_t>(random_.Below(static_cast<uint64_t>(world_.options.brokers))));
+    request.set_broker_id(DrawBrokerId(random_, world_.options));
   }
   return request;
 }
@@ -194,9 +193,8 @@ void FilteredSubscriber::MovePartition() {
   item.mutable_topic()->set_name(*topic->value.name);
   item.set_partition_index(
       static_cast<int32_t>(random_.Below(static_cast<uint64_t>(topic->value.partition_count()))));
-  const auto brokers = static_cast<uint64_t>(world_.options.brokers);
-  const auto first = static_cast<int32_t>(random_.Below(brokers));
-  const auto second = static_cast<int32_t>(random_.Below(brokers));
+  const int32_t first = DrawBrokerId(random_, world_.options);
+  const int32_t second = DrawBrokerId(random_, world_.options);
   item.add_replicas(first);
   if (second != first && random_.OneIn(1, 3)) {
     item.add_replicas(second);

@@ -79,8 +79,11 @@ void Liveness::StartEverybody() {
   }
   for (const NodeId id : others_) {
     CutOff(id);
+    // Kafka brokers must find the majority even if they can still reach the minority.
     for (const auto& broker : brokers_) {
-      world_.cut_paths.insert({broker->id(), id});
+      if (!world_.options.kafka || random_.OneIn(1, 2)) {
+        world_.cut_paths.insert({broker->id(), id});
+      }
     }
     for (int i = 0; i < world_.options.workload.clients; ++i) {
       world_.cut_paths.insert({kFirstClientActor + i, id});

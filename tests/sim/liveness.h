@@ -11,9 +11,9 @@
 #include <vector>
 
 #include "server/base/random.h"
+#include "tests/sim/broker_model.h"
 #include "tests/sim/filtered_subscriber.h"
 #include "tests/sim/quorum_operator.h"
-#include "tests/sim/sim_broker.h"
 #include "tests/sim/sim_client.h"
 #include "tests/sim/world.h"
 
@@ -26,7 +26,7 @@ namespace kvorum::sim {
 // quiet (40 Bounded). Owned by the simulation.
 class Liveness {
  public:
-  using Brokers = std::vector<std::unique_ptr<SimBroker>>;
+  using Brokers = BrokerModels;
   using Clients = std::vector<std::unique_ptr<SimClient>>;
   using Subscribers = std::vector<std::unique_ptr<FilteredSubscriber>>;
   struct Actors {

@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include <iterator>
+#include <memory>
 #include <utility>
 #include <variant>
 
@@ -24,9 +26,10 @@ LockClient::LockClient(World& world, LockChecker& checker, int index, Random ran
       finder_(world, random_.Fork()) {}
 
 template <typename T>
-void LockClient::Send(ClientCall<T> call, std::function<void(const absl::StatusOr<T>&)> then) {
+void LockClient::Send(ClientCall<T> call, std::function<void(const absl::StatusOr<T>&)> then,
+                      std::optional<NodeId> via) {
   call.actor = actor_;
-  call.to = finder_.target();
+  call.to = via.value_or(finder_.target());
   call.timeout = world_.options.workload.call_timeout;
   if (!call.on_leave) {
     call.on_leave = [](SimProcess&, const absl::StatusOr<T>&) {};
@@ -70,7 +73,7 @@ void LockClient::Act() {
 
 void LockClient::Suffer() {
   const Duration length = DrawBetween(random_, {}, kLongestHolderFault);
-  switch (random_.Below(3)) {
+  switch (random_.Below(4)) {
     case 0:
       world_.log.Line("lock client {} is killed", actor_);
       return BeginAnew();
@@ -78,14 +81,24 @@ void LockClient::Suffer() {
       world_.log.Line("lock client {} is stopped", actor_);
       frozen_until_ = world_.queue.now() + length;
       return;
+    case 2:
+      world_.log.Line("lock client {} is cut off from the leader", actor_);
+      if (const SimProcess* leader = world_.NewestLeader()) {
+        CutOffFrom(leader->id().node, length);
+      }
+      return;
     default:
       world_.log.Line("lock client {} is cut off", actor_);
       for (const auto& machine : world_.controllers) {
-        const std::pair path(actor_, machine.first);
-        world_.cut_paths.insert(path);
-        world_.queue.After(length, [this, path] { world_.cut_paths.erase(path); });
+        CutOffFrom(machine.first, length);
       }
   }
+}
+
+void LockClient::CutOffFrom(NodeId controller, Duration length) {
+  const std::pair path(actor_, controller);
+  world_.cut_paths.insert(path);
+  world_.queue.After(length, [this, path] { world_.cut_paths.erase(path); });
 }
 
 void LockClient::BeginAnew() {
@@ -117,20 +130,36 @@ void LockClient::Renew() {
   v1::RenewSessionRequest request;
   request.set_session_id(attempt_.session_id);
   ClientCall<v1::RenewSessionResponse> call;
-  call.invoke = [request](SimProcess& process, Now now, TimePoint deadline, auto done) {
+  const auto reached_leader = std::make_shared<bool>(false);
+  call.invoke = [request, reached_leader](SimProcess& process, Now now, TimePoint deadline,
+                                          auto done) {
+    *reached_leader = process.node().core().is_leader();
     process.node().requests().HandleRenewSession(now, request, process.ContextOf(deadline),
                                                  std::move(done));
   };
-  call.on_leave = [this, request, sent = checker_.Now()](SimProcess& process, const auto& reply) {
-    if (reply.ok()) {
+  call.on_leave = [this, request, reached_leader, sent = checker_.Now()](SimProcess& process,
+                                                                         const auto& reply) {
+    if (reply.ok() && *reached_leader) {
       checker_.OnRenewed(process, request.session_id(), sent);
+    } else if (reply.ok()) {
+      checker_.OnRenewedThrough(process, request.session_id(), sent);
+      const std::optional<NodeId> leader = process.node().core().leader_id();
+      if (leader.has_value() && world_.IsCut(actor_, *leader) &&
+          !world_.IsCut(actor_, process.id().node)) {
+        world_.log.Hit(Mark::kRenewedWhileCutOff);
+      }
     }
   };
-  Send<v1::RenewSessionResponse>(std::move(call), [this](const auto& reply) {
-    if (!reply.ok()) {
-      attempt_.next_renewal = {};
-    }
-  });
+  const auto any = std::next(world_.controllers.begin(),
+                             static_cast<int64_t>(random_.Below(world_.controllers.size())));
+  Send<v1::RenewSessionResponse>(
+      std::move(call),
+      [this](const auto& reply) {
+        if (!reply.ok()) {
+          attempt_.next_renewal = {};
+        }
+      },
+      random_.OneIn(1, 2) ? any->first : finder_.target());
 }
 
 void LockClient::Acquire() {

@@ -2,6 +2,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <string>
 
 #include "server/base/random.h"
@@ -36,6 +37,7 @@ class LockClient {
 
   void Act();
   void Suffer();
+  void CutOffFrom(NodeId controller, Duration length);
   void BeginAnew();
 
   void Open();
@@ -45,8 +47,10 @@ class LockClient {
   void Close();
 
   // `then` gets the answer, or an error in its place, unless another attempt has begun since.
+  // The call goes to `via` if it is set, and otherwise to the presumed leader.
   template <typename T>
-  void Send(ClientCall<T> call, std::function<void(const absl::StatusOr<T>&)> then);
+  void Send(ClientCall<T> call, std::function<void(const absl::StatusOr<T>&)> then,
+            std::optional<NodeId> via = std::nullopt);
 
   World& world_;
   LockChecker& checker_;

@@ -201,6 +201,19 @@ constexpr std::array<std::string_view, kMarkCount> kNames = {
     "lock_expired",
     "guarded_write",
     "stale_holder_refused",
+    "renewal_forwarded",
+    "renewed_while_cut_off",
+    "kafka_first_snapshot",
+    "kafka_log_replaced",
+    "kafka_download_abandoned",
+    "kafka_partial_fetch",
+    "kafka_log_lookup",
+    "kafka_leader_address_lost",
+    "kafka_session_extended",
+    "kafka_probe_accepted",
+    "kafka_controlled_shutdown",
+    "kafka_stale_epoch",
+    "kafka_isr_changed",
 };
 static_assert(!kNames.back().empty(), "a mark without a name");
 

@@ -53,8 +53,9 @@ def run(command, mutant):
 
 
 def simulate(binary, name, options):
+    mode = ["--kafka"] if name.startswith("Kafka") else []
     code, output = run([binary, "--seeds", str(options.seeds), "--base", str(options.base),
-                        "--jobs", str(options.jobs)], name)
+                        "--jobs", str(options.jobs), *mode], name)
     if code == 0:
         return None
     passed = re.search(r": (\d+) passed", output)

@@ -472,7 +472,7 @@ void Nemesis::JumpWallClock() {
 // --- brokers ---
 
 void Nemesis::StopBroker() {
-  SimBroker& broker = DrawBroker();
+  BrokerModel& broker = DrawBroker();
   if (!broker.is_up()) {
     return;
   }

@@ -6,10 +6,10 @@
 #include <vector>
 
 #include "server/base/random.h"
+#include "tests/sim/broker_model.h"
 #include "tests/sim/disk_copies.h"
 #include "tests/sim/intruder.h"
 #include "tests/sim/odd_subscriber.h"
-#include "tests/sim/sim_broker.h"
 #include "tests/sim/world.h"
 
 namespace kvorum::sim {
@@ -20,7 +20,7 @@ namespace kvorum::sim {
 // the simulation.
 class Nemesis {
  public:
-  using Brokers = std::vector<std::unique_ptr<SimBroker>>;
+  using Brokers = BrokerModels;
 
   Nemesis(World& world, Brokers& brokers, Random random);
 
@@ -79,7 +79,7 @@ class Nemesis {
   void HealLater();
   SimController* DrawMachine();
   SimProcess* DrawProcess();
-  SimBroker& DrawBroker() { return *brokers_[random_.Below(brokers_.size())]; }
+  BrokerModel& DrawBroker() { return *brokers_[random_.Below(brokers_.size())]; }
   void CutBothWays(NodeId a, NodeId b);
   void Split(bool with_bridge);
   void Ring();

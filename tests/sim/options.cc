@@ -138,6 +138,15 @@ void DrawHurriedSnapshots(SimOptions& options) {
   options.max_idle_interval = LogUniformMs(random, 100, 200);
 }
 
+void AdaptToKafka(SimOptions& options) {
+  options.kafka = true;
+  options.first_broker_id = 100;
+  options.bootstrap_metadata_level = options.highest_metadata_level = kMaxMetadataLevel;
+  options.judges_callers = false;  // a node with authorization refuses the Kafka listener
+  // Each broker compares its whole image after every Fetch, which would be too slow.
+  options.workload.large_commands = false;
+}
+
 LivenessMode DrawLiveness(Random& random) {
   return random.OneIn(2, 5)   ? LivenessMode::kAllHealthy
          : random.OneIn(1, 3) ? LivenessMode::kMinorityDown
@@ -162,7 +171,12 @@ Duration DrawBetween(Random& random, Duration low, Duration high) {
   return Duration(random.Between(low.count(), std::max(low, high).count()));
 }
 
-SimOptions DrawOptions(uint64_t seed, Duration fault_phase) {
+int32_t DrawBrokerId(Random& random, const SimOptions& options) {
+  return options.first_broker_id +
+         static_cast<int32_t>(random.Below(static_cast<uint64_t>(options.brokers)));
+}
+
+SimOptions DrawOptions(uint64_t seed, Duration fault_phase, bool kafka) {
   // Not the run's own stream: drawing one option more must not change the rest of an old seed more
   // than it has to.
   Random random(seed ^ 0x6b766f72756d0001ULL);
@@ -196,9 +210,12 @@ SimOptions DrawOptions(uint64_t seed, Duration fault_phase) {
     options.quorum_change_interval = LogUniformMs(random, 300, 5000);
   }
   options.workload.broker_features = random.OneIn(2, 3);
+  // The other seeds include the regressions that were found before level 6, and keep their meaning.
+  const int32_t highest =
+      seed % 5 == 0 || seed % 5 == 2 ? kMaxMetadataLevel : int32_t{kSessionsLevel};
+  options.highest_metadata_level = highest;
   options.bootstrap_metadata_level =
-      random.OneIn(3, 4) ? kMaxMetadataLevel
-                         : static_cast<int32_t>(random.Between(0, kMaxMetadataLevel - 1));
+      random.OneIn(3, 4) ? highest : static_cast<int32_t>(random.Between(0, highest - 1));
   options.lock_clients = seed % 4 == 2 ? 3 : 0;
   DrawSubscribers(options);
   DrawWaitsAndLists(options);
@@ -206,6 +223,9 @@ SimOptions DrawOptions(uint64_t seed, Duration fault_phase) {
   DrawHurriedSnapshots(options);
   if (Random apart(seed ^ 0x6b766f72756d0003ULL); apart.OneIn(1, 6)) {
     options.disk.read_slowness = static_cast<int>(LogUniform(apart, 4, 200));
+  }
+  if (kafka) {
+    AdaptToKafka(options);
   }
   return options;
 }
@@ -229,7 +249,7 @@ std::string ToText(const SimOptions& options) {
       "large={} liveness={} reencode={} snapshot_bytes={} snapshot_ms={} retention_bytes={} "
       "retention_ms={} kept={} chunk_bytes={} quorum_change_ms={} hesitant={} features={} waits={} "
       "pages={} judges={} locks={} "
-      "level={}",
+      "level={} highest_level={} kafka={}",
       options.voters, options.observers, options.brokers, options.workload.clients,
       options.filtered_subscribers, options.session_clients, options.filtered_tail_max_bytes,
       ms(options.filter_linger), ms(options.election_timeout), ms(options.fetch_timeout),
@@ -248,7 +268,7 @@ std::string ToText(const SimOptions& options) {
       options.snapshots.chunk_bytes, ms(options.quorum_change_interval),
       options.hesitant_successors, options.workload.broker_features, options.workload.waits,
       options.workload.lists_by_pages, options.judges_callers, options.lock_clients,
-      options.bootstrap_metadata_level);
+      options.bootstrap_metadata_level, options.highest_metadata_level, options.kafka);
 }
 
 }  // namespace kvorum::sim

@@ -76,6 +76,10 @@ struct SimOptions {
   int voters = 3;
   int observers = 0;
   int brokers = 3;
+  // Kafka is enabled, and the brokers are models of Kafka's. Their ids differ from all
+  // controllers'.
+  bool kafka = false;
+  int first_broker_id = 0;
   int filtered_subscribers = 0;
   int session_clients = 0;
   int lock_clients = 0;  // where there are any, filters select entries, too
@@ -87,6 +91,7 @@ struct SimOptions {
   uint32_t fetch_max_bytes = 0;
   Duration broker_session_timeout{};
   int32_t bootstrap_metadata_level = 0;
+  int32_t highest_metadata_level = 0;  // no client upgrades beyond it
   Duration max_idle_interval{};
   Duration bookmark_interval{};
   Duration stream_stall_timeout{};
@@ -118,7 +123,7 @@ struct SimOptions {
   bool judges_callers = false;
 };
 
-SimOptions DrawOptions(uint64_t seed, Duration fault_phase);
+SimOptions DrawOptions(uint64_t seed, Duration fault_phase, bool kafka);
 
 // A calm network and quick disks, for the liveness phase.
 NetworkFaults CalmNetwork();
@@ -130,5 +135,6 @@ std::string ToText(const SimOptions& options);
 // A value between low and high whose logarithm is uniform.
 int64_t LogUniform(Random& random, int64_t low, int64_t high);
 Duration DrawBetween(Random& random, Duration low, Duration high);
+int32_t DrawBrokerId(Random& random, const SimOptions& options);
 
 }  // namespace kvorum::sim

@@ -35,17 +35,17 @@ struct SeedReport {
   Marks marks;
 };
 
-std::string ReplayCommand(uint64_t seed, Duration fault_phase) {
-  return fmt::format("kvorum_sim --seed {} --seconds {}", seed,
-                     std::chrono::duration_cast<std::chrono::seconds>(fault_phase).count());
+std::string ReplayCommand(uint64_t seed, const RunnerOptions& options) {
+  return fmt::format("kvorum_sim --seed {} --seconds {}{}", seed,
+                     std::chrono::duration_cast<std::chrono::seconds>(options.fault_phase).count(),
+                     options.kafka ? " --kafka" : "");
 }
 
 RunResult RunSeed(uint64_t seed, const RunnerOptions& options) {
-  SetCheckFailureHook([seed, fault_phase = options.fault_phase](const std::string&) {
-    std::fprintf(stderr, "FAILED replay with: %s --log\n",
-                 ReplayCommand(seed, fault_phase).c_str());
+  SetCheckFailureHook([seed, options](const std::string&) {
+    std::fprintf(stderr, "FAILED replay with: %s --log\n", ReplayCommand(seed, options).c_str());
   });
-  SimOptions drawn = DrawOptions(seed, options.fault_phase);
+  SimOptions drawn = DrawOptions(seed, options.fault_phase, options.kafka);
   drawn.print_events = options.print_events;
   const RunResult result = Simulation(drawn).Run();
   if (options.check_determinism || seed % kDeterminismSample == 0) {
@@ -58,17 +58,17 @@ RunResult RunSeed(uint64_t seed, const RunnerOptions& options) {
   return result;
 }
 
-// How many marks were never reached.
-uint64_t PrintMarks(const Marks& marks) {
+// Returns how many marks were never reached. Each mode counts only its own marks as missing.
+uint64_t PrintMarks(const Marks& marks, bool kafka) {
   std::string never;
   uint64_t missing = 0;
   for (size_t i = 0; i < kMarkCount; ++i) {
     const Mark mark = static_cast<Mark>(i);
-    if (marks.Count(mark) == 0) {
+    if (marks.Count(mark) > 0) {
+      fmt::print("  {:<34} {}\n", MarkName(mark), marks.Count(mark));
+    } else if (MarkName(mark).starts_with("kafka_") == kafka) {
       never += fmt::format(" {}", MarkName(mark));
       ++missing;
-    } else {
-      fmt::print("  {:<34} {}\n", MarkName(mark), marks.Count(mark));
     }
   }
   fmt::print("marks never reached:{}\n", never.empty() ? " none" : never);
@@ -102,7 +102,7 @@ class Campaign {
         Replace(workers, i);
       }
     }
-    const uint64_t missing = PrintMarks(marks_);
+    const uint64_t missing = PrintMarks(marks_, options_.kafka);
     Summarise();
     return failed_ + (options_.require_marks ? missing : 0);
   }
@@ -168,8 +168,7 @@ class Campaign {
     if (code == kExitSignalled) {
       // A worker that was killed by a signal could not say so itself.
       fmt::print(stderr, "FAILED (signal {}) replay with: {} --log\n",
-                 WIFSIGNALED(status) ? WTERMSIG(status) : 0,
-                 ReplayCommand(ended.next, options_.fault_phase));
+                 WIFSIGNALED(status) ? WTERMSIG(status) : 0, ReplayCommand(ended.next, options_));
     }
     if (!options_.keep_going) {
       end_ = options_.base;  // starts no more; the others finish their share
@@ -218,11 +217,11 @@ class Campaign {
 
 void RunOneSeed(const RunnerOptions& options) {
   fmt::print("seed={} {}\nfaults={}\n", options.base,
-             ToText(DrawOptions(options.base, options.fault_phase)),
+             ToText(DrawOptions(options.base, options.fault_phase, options.kafka)),
              Nemesis::Describe(options.base));
   std::fflush(stdout);
   const RunResult result = RunSeed(options.base, options);
-  PrintMarks(result.marks);
+  PrintMarks(result.marks, options.kafka);
   fmt::print("seed={} hash={:016x} events={} committed={}\n", options.base, result.hash,
              result.events, result.committed);
 }
@@ -244,6 +243,8 @@ uint64_t RunRegressions(const std::string& path) {
     RunnerOptions options;
     options.base = seed;
     options.jobs = 1;
+    std::string mode;
+    options.kafka = words >> mode && mode == "kafka";
     options.fault_phase = std::chrono::seconds(fault_seconds);
     failed += RunManySeeds(options);
   }

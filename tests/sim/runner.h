@@ -13,6 +13,7 @@ struct RunnerOptions {
   uint64_t seeds = 1;
   int jobs = 2;
   Duration fault_phase = std::chrono::seconds(30);
+  bool kafka = false;  // see SimOptions
   bool print_events = false;
   bool keep_going = false;         // after a failing seed
   bool check_determinism = false;  // run each seed twice
@@ -27,7 +28,8 @@ void RunOneSeed(const RunnerOptions& options);
 // paths that were required and not reached.
 uint64_t RunManySeeds(const RunnerOptions& options);
 
-// Replays the lines of a file: "<seed> <fault seconds>  # what it found". Returns the failures.
+// Replays the lines of a file: "<seed> <fault seconds> [kafka]  # what it found". Returns the
+// failures.
 uint64_t RunRegressions(const std::string& path);
 
 }  // namespace kvorum::sim

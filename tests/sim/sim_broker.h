@@ -10,6 +10,7 @@
 #include "server/base/random.h"
 #include "server/base/uuid.h"
 #include "server/controller/commands.h"
+#include "tests/sim/broker_model.h"
 #include "tests/sim/checkers/client_checker.h"
 #include "tests/sim/checkers/stream_checker.h"
 #include "tests/sim/client_call.h"
@@ -27,27 +28,22 @@ inline constexpr int32_t kMaxSimFeatureLevel = 2;
 // controller and resumes elsewhere when it ends, and, as the leader of partitions, changes their
 // in-sync replicas. Lives as long as the simulation; each life is one broker process. Owned by the
 // simulation.
-class SimBroker : public SimStream::Reader {
+class SimBroker : public BrokerModel, public SimStream::Reader {
  public:
   SimBroker(World& world, ClientChecker& checker, int id, Random random);
 
-  int id() const { return id_; }
-  bool is_up() const { return is_up_; }
-  bool is_leaving() const { return is_leaving_; }
-  std::optional<int64_t> broker_epoch() const { return broker_epoch_; }
-  Offset applied_end() const;
-  std::optional<BookmarkCount> bookmarks() const;  // of the stream that is open
-
-  void Start();
-  void Crash();
-  // Asks to be fenced and then stops.
-  void Leave();
-  void CutStream();
-  // By mistake, a second process with this broker's id: it asks to be registered, and if it may,
-  // ends.
-  void StartTwin();
-  // From now on it reads without delay, wants to serve, and changes no in-sync replicas.
-  void Calm();
+  // BrokerModel.
+  int id() const override { return id_; }
+  bool is_up() const override { return is_up_; }
+  std::optional<int64_t> broker_epoch() const override { return broker_epoch_; }
+  Offset applied_end() const override;
+  std::optional<BookmarkCount> bookmarks() const override;
+  void Start() override;
+  void Crash() override;
+  void Leave() override;
+  void CutStream() override;
+  void StartTwin() override;
+  void Calm() override;
 
   // SimStream::Reader.
   void OnStreamMessage(const std::string& bytes) override;

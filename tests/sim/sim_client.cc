@@ -131,7 +131,7 @@ void SimClient::DrawWait(v1::WriteOptions& options) {
       const auto first = static_cast<int32_t>(random_.Below(brokers + 1));
       for (int32_t id = first; id <= world_.options.brokers; ++id) {
         if (id == first || random_.OneIn(1, 2)) {
-          options.add_wait_broker_ids(id);
+          options.add_wait_broker_ids(world_.options.first_broker_id + id);
         }
       }
       break;
@@ -157,8 +157,7 @@ controller::Command SimClient::DrawCommand() {
   }
   if (kind == 14 && random_.OneIn(1, 8)) {
     v1::UnregisterBrokerRequest request;
-    request.set_broker_id(
-        static_cast<int32_t>(random_.Below(static_cast<uint64_t>(world_.options.brokers))));
+    request.set_broker_id(DrawBrokerId(random_, world_.options));
     world_.log.Hit(Mark::kBrokerUnregistered);
     return request;
   }

@@ -42,6 +42,7 @@ int main(int argc, char** argv) {
   app.add_option("--jobs", options.jobs, "Worker processes")->check(CLI::Range(1, 256));
   app.add_option("--seconds", fault_seconds, "Virtual length of the phase with faults")
       ->check(CLI::Range(1, 3600));
+  app.add_flag("--kafka", options.kafka, "Run a Kafka cluster with models of stock brokers");
   app.add_flag("--log", options.print_events, "Print every event");
   app.add_flag("--keep-going", options.keep_going, "Go on after a failing seed");
   app.add_flag("--require-marks", options.require_marks, "Fail if a rare path was never reached");

@@ -3,6 +3,8 @@
 #include <algorithm>
 
 #include "tests/sim/checkers/checks.h"
+#include "tests/sim/checkers/lock_checker.h"
+#include "tests/sim/kafka/sim_listener.h"
 #include "tests/sim/sim_network.h"
 #include "tests/support/access.h"
 
@@ -39,6 +41,9 @@ NodeConfig MakeNodeConfig(const World& world, const SimController& machine, uint
   config.raft.request_timeout = options.request_timeout;
   config.raft.fetch_max_bytes = options.fetch_max_bytes;
   config.client_endpoint = machine.client_endpoint();
+  if (options.kafka) {
+    config.kafka_endpoint = {machine.address().host, kSimKafkaPort};
+  }
   config.controller.broker_session_timeout = options.broker_session_timeout;
   config.controller.max_idle_interval = options.max_idle_interval;
   config.controller.bootstrap_metadata_level = options.bootstrap_metadata_level;
@@ -71,13 +76,19 @@ SimProcess::SimProcess(World& world, SimController& machine, ProcessId id,
       random_(random),
       storage_(world, id, machine.disk(), machine.disk_faults(), random_.Fork()),
       publisher_(world, *this, random_.Fork()),
-      node_(std::make_unique<Node>(MakeNodeConfig(world, machine, StartOf(id)),
-                                   Node::Ports{.storage = storage_,
-                                               .transport = *this,
-                                               .host = *this,
-                                               .feed = publisher_,
-                                               .observer = *this},
-                                   recovered, random_.Fork(), LocalNow())) {}
+      kafka_listener_(world.options.kafka
+                          ? std::make_unique<SimListener>(world, *this, random_.Fork())
+                          : nullptr),
+      node_(std::make_unique<Node>(
+          MakeNodeConfig(world, machine, StartOf(id)),
+          Node::Ports{.storage = storage_,
+                      .transport = *this,
+                      .host = *this,
+                      .feed = kafka_listener_ != nullptr
+                                  ? static_cast<CommitFeed&>(*kafka_listener_)
+                                  : publisher_,
+                      .observer = *this},
+          recovered, random_.Fork(), LocalNow())) {}
 
 SimProcess::~SimProcess() = default;
 
@@ -201,7 +212,11 @@ bool SimProcess::SendReadBarrier(const raft::Voter& leader, v1::ReadBarrierReque
         receiver->Post([&world, receiver, from, to, back, once, request](Now now) {
           receiver->node().HandleReadBarrier(
               now, request,
-              [&world, from, to, back, once](absl::StatusOr<v1::ReadBarrierResponse> response) {
+              [&world, receiver, from, to, back, once,
+               renewal = request.renewal()](absl::StatusOr<v1::ReadBarrierResponse> response) {
+                if (response.ok() && response->has_renewal() && response->renewal().code() == 0) {
+                  world.locks->OnRenewedForFollower(*receiver, renewal.session_id());
+                }
                 if (!world.network->IsCut(to, from)) {
                   world.queue.After(back,
                                     [once, response = std::move(response)] { once(response); });
@@ -237,6 +252,9 @@ void SimProcess::PauseUntil(TimePoint when) {
   next_turn_ = kNever;
   ++turn_generation_;
   publisher_.PauseUntil(when);
+  if (kafka_listener_ != nullptr) {
+    kafka_listener_->PauseUntil(when);
+  }
   ScheduleTurnAt(when);
 }
 
@@ -296,6 +314,9 @@ void SimProcess::FinishTurn() {
     return;
   }
   world_.checks->OnTurn(*this);
+  if (kafka_listener_ != nullptr) {
+    kafka_listener_->Flush();
+  }
   if (shutdown_began_.has_value()) {
     const Duration since = world_.queue.now() - *shutdown_began_;
     if (MayExit()) {
@@ -350,6 +371,11 @@ void SimProcess::CheckNothingUnanswered() const {
                unanswered_);
 }
 
-void SimProcess::Die() { publisher_.Die(); }
+void SimProcess::Die() {
+  publisher_.Die();
+  if (kafka_listener_ != nullptr) {
+    kafka_listener_->Die();
+  }
+}
 
 }  // namespace kvorum::sim

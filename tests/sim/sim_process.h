@@ -19,6 +19,8 @@
 
 namespace kvorum::sim {
 
+class SimListener;
+
 // One incarnation of a controller: a Node on a virtual loop with the ports around it. A turn takes
 // some events, gives each to the node and ends the turn, as production's loop does. Dies with
 // everything that was on its way to it. Owned by its SimController.
@@ -35,6 +37,8 @@ class SimProcess : public NodeHost, public NodeObserver, public PeerTransport {
   SimStorage& storage() { return storage_; }
   const SimStorage& storage() const { return storage_; }
   SimPublisher& publisher() { return publisher_; }
+  // REQUIRES: options.kafka.
+  SimListener& kafka_listener() { return *kafka_listener_; }
   Now LocalNow() const;
 
   // Of a request from outside: a super-user's, or that broker's, where callers are judged.
@@ -120,7 +124,8 @@ class SimProcess : public NodeHost, public NodeObserver, public PeerTransport {
 
   SimStorage storage_;
   SimPublisher publisher_;
-  std::unique_ptr<Node> node_;  // posts to the loop from the beginning
+  std::unique_ptr<SimListener> kafka_listener_;  // null unless options.kafka
+  std::unique_ptr<Node> node_;                   // posts to the loop from the beginning
 };
 
 }  // namespace kvorum::sim

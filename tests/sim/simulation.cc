@@ -2,7 +2,9 @@
 
 #include <utility>
 
+#include "tests/sim/kafka/kafka_broker.h"
 #include "tests/sim/liveness.h"
+#include "tests/sim/sim_broker.h"
 #include "tests/sim/sim_controller.h"
 #include "tests/sim/sim_process.h"
 
@@ -26,6 +28,7 @@ Simulation::Simulation(SimOptions options)
       lock_checker_(world_) {
   world_.network = &network_;
   world_.checks = &checks_;
+  world_.locks = &lock_checker_;
   MakeControllers();
   births_ = std::make_unique<DiskBirths>(world_);
   world_.births = births_.get();
@@ -62,7 +65,12 @@ void Simulation::MakeControllers() {
 
 void Simulation::MakeActors() {
   for (int i = 0; i < world_.options.brokers; ++i) {
-    brokers_.push_back(std::make_unique<SimBroker>(world_, client_checker_, i, random_.Fork()));
+    const int id = world_.options.first_broker_id + i;
+    if (world_.options.kafka) {
+      brokers_.push_back(std::make_unique<KafkaBroker>(world_, id, random_.Fork()));
+    } else {
+      brokers_.push_back(std::make_unique<SimBroker>(world_, client_checker_, id, random_.Fork()));
+    }
   }
   for (int i = 0; i < world_.options.workload.clients; ++i) {
     clients_.push_back(std::make_unique<SimClient>(world_, client_checker_, kFirstClientActor + i,
@@ -81,7 +89,16 @@ void Simulation::MakeActors() {
   }
 }
 
-RunResult Simulation::Run() {
+void Simulation::AwaitKafka() {
+  const TimePoint limit = world_.queue.now() + std::chrono::minutes(1);
+  world_.network_faults = CalmNetwork();
+  while (world_.ghost.image()->kafka().quorum == nullptr) {
+    KVORUM_CHECK(world_.queue.RunNext(limit), "liveness: L2: Kafka is not enabled");
+  }
+  world_.network_faults = world_.options.network;
+}
+
+void Simulation::StartActors() {
   for (const auto& [id, machine] : world_.controllers) {
     machine->Start();
   }
@@ -100,12 +117,22 @@ RunResult Simulation::Run() {
   for (const auto& client : lock_clients_) {
     client->Start();
   }
-  operator_of_quorum_->Start();
-  domain_client_->Start();
+  if (world_.options.kafka) {
+    domain_client_->Start();
+    AwaitKafka();
+    operator_of_quorum_->Start();
+  } else {
+    operator_of_quorum_->Start();
+    domain_client_->Start();
+  }
   nemesis_->Start();
   if (guest_ != nullptr) {
     guest_->Start();
   }
+}
+
+RunResult Simulation::Run() {
+  StartActors();
   const TimePoint end_of_faults = world_.queue.now() + world_.options.fault_phase;
   while (world_.queue.RunNext(end_of_faults)) {
   }

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "server/base/random.h"
+#include "tests/sim/broker_model.h"
 #include "tests/sim/checkers/checks.h"
 #include "tests/sim/checkers/client_checker.h"
 #include "tests/sim/checkers/model_checker.h"
@@ -17,7 +18,6 @@
 #include "tests/sim/options.h"
 #include "tests/sim/quorum_operator.h"
 #include "tests/sim/session_client.h"
-#include "tests/sim/sim_broker.h"
 #include "tests/sim/sim_client.h"
 #include "tests/sim/sim_network.h"
 #include "tests/sim/world.h"
@@ -43,6 +43,9 @@ class Simulation {
  private:
   void MakeControllers();
   void MakeActors();
+  void StartActors();
+  // Runs without faults until DomainClient has enabled Kafka.
+  void AwaitKafka();
 
   World world_;
   Random random_;
@@ -52,7 +55,7 @@ class Simulation {
   ClientChecker client_checker_;
   ModelChecker model_checker_;
   LockChecker lock_checker_;
-  std::vector<std::unique_ptr<SimBroker>> brokers_;
+  BrokerModels brokers_;
   std::vector<std::unique_ptr<SimClient>> clients_;
   std::vector<std::unique_ptr<FilteredSubscriber>> subscribers_;
   std::vector<std::unique_ptr<SessionClient>> sessions_;

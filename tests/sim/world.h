@@ -20,6 +20,7 @@ namespace kvorum::sim {
 
 class Checks;
 class DiskBirths;
+class LockChecker;
 class SimController;
 class SimNetwork;
 class SimProcess;
@@ -61,11 +62,14 @@ struct World {
   std::map<int32_t, Offset> applied_by_broker;
   // And what each has said that it could not apply.
   std::map<int32_t, std::set<Offset>> rejected_by_broker;
+  // The ids of the Kafka brokers whose own port accepts connections, by host.
+  std::map<std::string, int> listening_brokers;
   // By how much the fastest clock that a controller ever had was ahead.
   int64_t fastest_clock_ppm = options.max_clock_drift_ppm;
   SimNetwork* network = nullptr;
   Checks* checks = nullptr;
   DiskBirths* births = nullptr;
+  LockChecker* locks = nullptr;
 
   NetworkFaults network_faults;
   bool is_calm = false;  // nothing breaks for a while: what happens to a disk's copy is looked at

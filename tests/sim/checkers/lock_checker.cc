@@ -27,6 +27,26 @@ void LockChecker::OnRenewed(const SimProcess& process, const std::string& sessio
   OnOpened(process, session_id, sent);
 }
 
+void LockChecker::OnRenewedForFollower(const SimProcess& leader, const std::string& session_id) {
+  KVORUM_CHECK(leader.node().active_controller().is_active(),
+               "invariant 47 SessionTime: {} renews {} although it is not the active controller",
+               leader.id(), session_id);
+  Sweep();
+  Sent& confirmed = sessions_.at(session_id).confirmed;
+  confirmed = {world_.queue.now(), std::max(confirmed.epoch, leader.node().core().epoch())};
+}
+
+void LockChecker::OnRenewedThrough(const SimProcess& follower, const std::string& session_id,
+                                   const Sent& sent) {
+  OnOpened(follower, session_id, sent);
+  const Sent& confirmed = sessions_.at(session_id).confirmed;
+  KVORUM_CHECK(confirmed.at >= sent.at && confirmed.epoch >= sent.epoch,
+               "invariant 47 SessionTime: {} renews {}, which no leader of epoch {} or later has "
+               "confirmed since the request was sent",
+               follower.id(), session_id, sent.epoch);
+  world_.log.Hit(Mark::kRenewalForwarded);
+}
+
 void LockChecker::OnGranted(const SimProcess& process, const std::string& session_id,
                             int64_t number) {
   world_.checks->SyncCommits(process);

@@ -29,6 +29,10 @@ class LockChecker {
   // Answers, as they leave `process`.
   void OnOpened(const SimProcess& process, const std::string& session_id, const Sent& sent);
   void OnRenewed(const SimProcess& process, const std::string& session_id, const Sent& sent);
+  // A follower answers a renewal. That counts only if a leader has confirmed it since `sent`.
+  void OnRenewedThrough(const SimProcess& follower, const std::string& session_id,
+                        const Sent& sent);
+  void OnRenewedForFollower(const SimProcess& leader, const std::string& session_id);
   void OnGranted(const SimProcess& process, const std::string& session_id, int64_t number);
   // Its client gives up what it was promised.
   void OnCloseSent(const std::string& session_id);
@@ -44,6 +48,7 @@ class LockChecker {
     TimePoint renewed;  // when the newest request that was answered OK was sent
     TimePoint ended = kNever;
     bool is_given_up = false;
+    Sent confirmed;  // the latest time and epoch at which a leader renewed it for a follower
   };
   struct Lock {
     int64_t number = 0;  // 0: free

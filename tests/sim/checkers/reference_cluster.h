@@ -52,6 +52,7 @@ class ReferenceCluster {
   void Undrain(int32_t broker);
   void Unregister(int32_t broker);
   void UpdateFeatures(const v1::UpdateFeaturesRequest& request);
+  void EnableKafka(const std::string& release);
   // Before and after a change of configs, which has effects where it changes this: what is in
   // effect for each topic.
   std::map<std::string, size_t> MinInsync() const;
@@ -66,6 +67,7 @@ class ReferenceCluster {
   bool HasSession(int32_t broker, int64_t epoch) const;
   bool HasFeatures() const;  // finalized ones, or of brokers
   bool HasReplacedMoves() const;
+  bool is_kafka() const { return LevelOf("kafka.metadata.version") > 0; }
   int32_t metadata_level() const { return LevelOf("metadata.version"); }
 
   // The first difference to `image`, in words; empty: none.

@@ -6,6 +6,7 @@
 #include <algorithm>
 
 #include "server/base/uuid.h"
+#include "server/metadata/kafka/kafka_features.h"
 #include "tests/sim/checkers/reference_cluster.h"
 
 namespace kvorum::sim {
@@ -32,6 +33,16 @@ bool ReferenceCluster::HasReplacedMoves() const {
 int32_t ReferenceCluster::LevelOf(const std::string& feature) const {
   const auto found = features_.find(feature);
   return found != features_.end() ? found->second : feature == kMetadataVersion ? 1 : 0;
+}
+
+void ReferenceCluster::EnableKafka(const std::string& release) {
+  const auto index =
+      std::find(kKafkaReleases.begin(), kKafkaReleases.end(), release) - kKafkaReleases.begin();
+  for (const KafkaFeature& feature : kKafkaFeatures) {
+    if (const int32_t level = feature.level_by_release.at(index); level > 0) {
+      features_[std::string(feature.name)] = level;
+    }
+  }
 }
 
 void ReferenceCluster::UpdateFeatures(const v1::UpdateFeaturesRequest& request) {

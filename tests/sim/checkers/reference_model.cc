@@ -235,8 +235,19 @@ class ReferenceModel::Applier {
         std::any_of(model_.configs_.begin(), model_.configs_.end(),
                     [](const auto& resource) { return resource.second.contains("ssl.key"); });
     Require((level > 1 || model_.IsPlain()) && (level > 3 || !model_.cluster_.HasReplacedMoves()) &&
-                (level > 3 || !has_secrets),
+                (level > 3 || !has_secrets) && (level > 5 || !model_.cluster_.is_kafka()),
             "a downgrade of metadata.version lost something");
+  }
+
+  void Do(const v1::EnableKafkaRequest& request, const v1::EnableKafkaResponse&) {
+    if (model_.cluster_.is_kafka()) {
+      return;  // a repeated request changes nothing
+    }
+    model_.cluster_.EnableKafka(request.release());
+    if (request.min_insync_replicas() > 0) {
+      model_.configs_[{v1::CONFIG_RESOURCE_TYPE_BROKER, ""}]["min.insync.replicas"] =
+          std::to_string(request.min_insync_replicas());
+    }
   }
 
   void Do(const v1::CommitRequest& request, const v1::CommitResponse& response) {

@@ -37,6 +37,14 @@ std::string EntryText(const std::string& value, int64_t version, int32_t owner,
 
 // The level of metadata.version that knows `record`.
 int32_t LevelOf(const v1::MetadataRecord& record) {
+  const auto& endpoints = record.register_broker().endpoints();
+  if (record.has_kafka_cluster() || record.has_kafka_quorum() ||
+      record.partition_change().leader_epoch_raised() ||
+      record.remove_access_control_entry().was_of_entries() ||
+      std::any_of(endpoints.begin(), endpoints.end(),
+                  [](const v1::Endpoint& endpoint) { return endpoint.has_security_protocol(); })) {
+    return 6;
+  }
   if (record.has_session() || record.has_remove_session() || record.has_lock_number() ||
       !record.entry().session_id().empty()) {
     return 5;
@@ -170,6 +178,8 @@ void ReferenceModel::RequireLevels(const std::vector<v1::MetadataRecord>& record
     if (record.has_feature_level() && record.feature_level().name() == "metadata.version") {
       level = record.feature_level().level();
     }
+    RequireModel(LevelOf(record) < 6 || record.has_kafka_cluster() || cluster_.is_kafka(),
+                 "a record of level 6 is written although Kafka is not enabled");
     RequireModel(LevelOf(record) <= level,
                  fmt::format("level {} does not have {}", level, record.ShortDebugString()));
   }
