@@ -141,7 +141,7 @@ class Reader : public FieldVisitor<Reader> {
     if constexpr (requires { Nullable(*field); }) {
       Field(field);
     } else {
-      Field(field.emplace());
+      Field(field.emplace(T()));  // Clang rejects emplace() for a nested struct with defaults
     }
     rest_ = error_.empty() ? after : std::string_view();
   }
