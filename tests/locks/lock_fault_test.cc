@@ -23,10 +23,6 @@ void PrintTo(Fault fault, std::ostream* out) {
 
 constexpr int kLockLost = 6;
 
-int PortOf(const std::string& endpoint) {
-  return std::stoi(endpoint.substr(endpoint.rfind(':') + 1));
-}
-
 class LockFaultTest : public LockFixture, public ::testing::WithParamInterface<Fault> {
  protected:
   LockFaultTest() : LockFixture(3) {}

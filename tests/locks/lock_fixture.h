@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "client/kvorum.h"
 #include "tests/integration/restore_fixture.h"
 
 namespace kvorum::testing {
@@ -14,6 +15,19 @@ namespace kvorum::testing {
 class LockFixture : public RestoreFixture {
  protected:
   explicit LockFixture(int controllers) : cluster_({.controllers = controllers}) {}
+
+  static int PortOf(const std::string& endpoint) {
+    return std::stoi(endpoint.substr(endpoint.rfind(':') + 1));
+  }
+
+  static std::unique_ptr<client::Kvorum> Connect(const std::string& endpoints,
+                                                 client::KvorumOptions options = {}) {
+    if (const std::string directory = CallerDirectory(); !directory.empty()) {
+      options.tls.emplace().directory = directory;
+    }
+    options.client.timeout = kPatience;
+    return client::Kvorum::Connect(endpoints, std::move(options)).value();
+  }
 
   std::string PathOf(const std::string& name) const { return directory_.path() + "/" + name; }
 

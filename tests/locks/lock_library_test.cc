@@ -46,6 +46,8 @@ TEST_F(LockLibraryTest, AnObserverSeesEachLeaderAndADeposedOneIsTold) {
   const client::SessionOptions session{.ttl = seconds(3), .on_lost = [&lost] { lost.set_value(); }};
   const auto first =
       Lock::Acquire(*client_, {.key = "job", .value = "a", .session = session}).value();
+  // The observer may start at a follower, which must not be behind.
+  ASSERT_TRUE(AwaitConvergence(cluster_).has_value());
   std::mutex mutex;
   std::string seen;
   const client::ElectionObserver observer(client_->endpoints(), "", "job", [&](const auto& leader) {

@@ -46,7 +46,7 @@ class Acquisition {
         outage_(options.session.group, "request the lock " + options.key) {}
 
   Result<LockGrant> Run() {
-    while (true) {
+    do {
       Result<LockGrant> grant = TryInNewSession();
       if (grant.ok()) {
         return grant;
@@ -66,7 +66,8 @@ class Acquisition {
         outage_.OnFailure(grant.error());
         std::this_thread::sleep_for(kLockRetryPause);
       }
-    }
+    } while (!options_.stop.stop_requested());
+    return LockGrant();
   }
 
  private:
