@@ -51,6 +51,17 @@ void KafkaBroker::Start() {
   raft_.Start();
   Later(kLifecycleRetry, &KafkaBroker::Register);
   Later(kAlterPartitionInterval, &KafkaBroker::ChangeIsr);
+  RepairOutdatedAddress();
+}
+
+// Such a broker cannot download a snapshot until the next election, and no response of a controller
+// can correct the address. So an operator steps in once the faults have ended.
+void KafkaBroker::RepairOutdatedAddress() {
+  if (is_calm_ && is_up_ && raft_.has_outdated_address()) {
+    Crash();
+    raft_.DeleteQuorumState();
+    Start();
+  }
 }
 
 void KafkaBroker::Crash() {
@@ -79,6 +90,7 @@ void KafkaBroker::CutStream() {
 void KafkaBroker::Calm() {
   is_calm_ = true;
   raft_.PauseUntil({});
+  RepairOutdatedAddress();
 }
 
 kafka::BrokerRegistrationRequest KafkaBroker::MakeRegistration(const Uuid& incarnation) const {

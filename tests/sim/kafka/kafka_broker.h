@@ -36,6 +36,7 @@ class KafkaBroker final : public BrokerModel {
  private:
   // Runs `task` after about `delay`, unless this process has ended by then.
   void Later(Duration delay, void (KafkaBroker::*task)());
+  void RepairOutdatedAddress();
   kafka::BrokerRegistrationRequest MakeRegistration(const Uuid& incarnation) const;
   void Register();
   void Heartbeat();

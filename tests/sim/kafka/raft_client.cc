@@ -4,6 +4,7 @@
 #include <iterator>
 
 #include "server/base/check.h"
+#include "tests/sim/sim_controller.h"
 
 namespace kvorum::sim {
 namespace {
@@ -72,6 +73,12 @@ void KafkaRaftClient::Start() {
 void KafkaRaftClient::Stop() {
   ++life_;
   channel_.Abandon();
+}
+
+bool KafkaRaftClient::has_outdated_address() const {
+  const NodeId leader(leader_.leader_id);
+  return !leader_host_.empty() && leader_host_ != ConfiguredHost(leader) &&
+         leader_host_ != world_.MachineOf(leader).address().host;
 }
 
 std::string KafkaRaftClient::ControllerHost() const {

@@ -22,6 +22,11 @@ class KafkaRaftClient {
   // Starts on the stored state, of which a part or all may have been lost.
   void Start();
   void Stop();
+  // Returns true if it seeks its leader at an address that the leader has left. Kafka takes that
+  // address from its own voter set at a start, and keeps it for the whole epoch.
+  bool has_outdated_address() const;
+  // Deletes the stored leader and epoch, as an operator can. It takes effect at the next start.
+  void DeleteQuorumState() { leader_ = {-1, log_.end().epoch.value()}; }
   void ResetConnections() { channel_.Reset(); }
   // Sends no further request before `when`.
   void PauseUntil(TimePoint when) { paused_until_ = when; }
