@@ -60,13 +60,20 @@ def type_of(manifest: Manifest) -> tuple[str, str]:
     return f"{package}/{version}/{kind}", f"I{kind}"
 
 
+def without_nulls(value: Any) -> Any:
+    """Removes null fields, which tell `kubectl apply` to delete a field and are not part of the types."""
+    if isinstance(value, dict):
+        return {key: without_nulls(field) for key, field in value.items() if field is not None}
+    return value
+
+
 def as_typescript(manifests: list[Manifest]) -> str:
     """Each manifest as a constant of its kind's type, on a line of its own."""
     lines = []
     for number, manifest in enumerate(manifests):
         module, name = type_of(manifest)
         lines.append(f'import {{ {name} as T{number} }} from "{module}"; '
-                     f"export const m{number}: T{number} = {json.dumps(manifest)};")
+                     f"export const m{number}: T{number} = {json.dumps(without_nulls(manifest))};")
     return "\n".join(lines)
 
 
@@ -123,6 +130,13 @@ class KubernetesTest(unittest.TestCase):
             self.assertEqual(self.find(folder, "StatefulSet")["spec"]["replicas"], controllers)
             budget = self.find(folder, "PodDisruptionBudget")["spec"]["minAvailable"]
             self.assertEqual(budget, controllers // 2 + 1)
+
+    def test_applying_a_change_restarts_no_pod(self) -> None:
+        for folder in ("base", "five"):
+            spec = self.find(folder, "StatefulSet")["spec"]
+            # Without the null, the API server rejects the change from a RollingUpdate.
+            self.assertEqual(spec["updateStrategy"], {"type": "OnDelete", "rollingUpdate": None})
+            self.assertEqual(spec["podManagementPolicy"], "Parallel")  # immutable
 
     def test_the_cluster_is_made_of_the_first_three(self) -> None:
         service = self.find("base", "StatefulSet")["spec"]["serviceName"]

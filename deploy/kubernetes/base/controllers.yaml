@@ -8,8 +8,14 @@ metadata:
 spec:
   replicas: 3
   serviceName: kvorum-controllers
-  # One after the other would wait for ever: the first is not ready before the second is there.
+  # OrderedReady would block a cold start, because no pod is ready until a majority runs.
   podManagementPolicy: Parallel
+  # A RollingUpdate of parallel pods restarts a controller even while another one is down, which loses the
+  # majority. Run rollout.sh after each change instead.
+  updateStrategy:
+    type: OnDelete
+    # Clears the default that the API server stored for earlier manifests, which OnDelete does not allow.
+    rollingUpdate: null
   minReadySeconds: 10
   # An emptied disk has forgotten its votes: no claim goes by itself.
   persistentVolumeClaimRetentionPolicy:

@@ -9,7 +9,7 @@ resources:
 components:
   - ../image
 configMapGenerator:
-  # Its name ends in a hash of the file: a changed setting restarts the controllers one by one.
+  # The name ends in a hash of the file, so a changed setting marks the pods as outdated for rollout.sh.
   - name: kvorum
     files:
       - kvorumd.toml
