@@ -1,43 +1,54 @@
-# Alerts for Prometheus. They expect a job whose name contains "kvorum", and one job, or one namespace, for each
-# cluster. `critical` wants somebody now, `warning` in working hours. `runbook` is where the manual has the commands.
-# What each metric means: docs/reference/metrics.md.
+# Prometheus alerts for Kvorum. Use one job, or one namespace, per cluster, and put "kvorum" in the job name.
+# `critical` needs immediate attention, and `warning` can wait for working hours. `runbook` links to the manual.
+# The metrics are described in docs/reference/metrics.md.
 groups:
   - name: kvorum
     rules:
-      - alert: KvorumNoLeader
-        # A controller that is down says 0, too, and a list of targets that is empty says something else than nothing.
+      # One series per cluster. A cluster is remembered for a day, because pending pods are not scrape targets.
+      # A job that has not answered for a day is recognized by its name. The Prometheus operator names jobs
+      # NAMESPACE/MONITOR, so only the part after the slash counts.
+      - record: kvorum:cluster
         expr: >-
-          max by (job, namespace) (kvorum_controller_active or up{job=~".*kvorum.*"} * 0) < 1
-          or absent(up{job=~".*kvorum.*"})
+          group by (job, namespace) (max_over_time(kvorum_controller_active[1d]) or kvorum_disk_state
+          or (up{job=~".*kvorum[^/]*"} unless on (job, namespace) max_over_time(up{job=~".*kvorum[^/]*"}[1d]) == 1))
+
+      - alert: KvorumNoLeader
+        expr: >-
+          (kvorum:cluster unless on (job, namespace) kvorum_controller_active == 1) or absent(kvorum:cluster)
         for: 1m
         labels: {severity: critical}
         annotations:
           runbook: docs/operations/troubleshooting.md#kvorumnoleader
-          summary: "{{ $labels.job }}: no controller is active, so nothing can be written"
+          summary: "{{ or $labels.job \"Kvorum\" }}: no controller is active, so writes fail"
           description: >-
-            `kvorumctl status` names the controllers that are missing: start them. Only if the disks of a majority are
-            gone for good, follow docs/operations/disaster-recovery.md.
+            Run `kvorumctl status` to find the missing controllers, and start them. Follow
+            docs/operations/disaster-recovery.md only if a majority of the disks is permanently lost.
 
       - alert: KvorumDiskForgot
-        expr: kvorum_disk_state{state="forgotten"} == 1
+        # The join adds the node id that the suggested command needs.
+        expr: >-
+          (kvorum_disk_state{state="forgotten"} == 1) * on (job, namespace, instance) group_left (node_id)
+          topk by (job, namespace, instance) (1, kvorum_node_info)
+          or on (job, namespace, instance) kvorum_disk_state{state="forgotten"} == 1
         for: 1m
         labels: {severity: critical}
         annotations:
           runbook: docs/operations/troubleshooting.md#kvorumdiskforgot
-          summary: "{{ $labels.instance }}: its disk is empty, and an earlier one had its identity"
+          summary: "{{ $labels.instance }}: the data directory was reformatted, so the controller cannot vote"
           description: >-
-            Do not format it again. The other controllers go on without it. Mount the earlier disk; if that is lost, run
-            `kvorumctl quorum replace-disk --node-id N`.
+            Do not format it again. Mount the original disk, or replace the disk if it is lost.
+            {{ if $labels.node_id }}Preview the replacement with
+            `kvorumctl quorum replace-disk --node-id {{ $labels.node_id }} --dry-run`.{{ end }}
 
       - alert: KvorumReadOnly
         expr: kvorum_read_only == 1
         labels: {severity: critical}
         annotations:
           runbook: docs/operations/troubleshooting.md#kvorumreadonly
-          summary: "{{ $labels.job }}: a majority of the controllers has too little disk space, so the metadata can't grow"
+          summary: "{{ $labels.job }}: a majority of the controllers is low on disk space, so the metadata cannot grow"
           description: >-
-            Delete what is not Kvorum's from their disks, or enlarge the volumes; nothing below `log/` or `snapshots/`.
-            Writes come back by themselves.
+            Enlarge the volumes or delete unrelated files. Never delete anything in `log/` or `snapshots/`. Writes resume
+            automatically.
 
       - alert: KvorumOfflinePartitions
         expr: kvorum_offline_partitions > 0
@@ -47,8 +58,8 @@ groups:
           runbook: docs/operations/troubleshooting.md#kvorumofflinepartitions
           summary: "{{ $labels.job }}: {{ $value }} partitions have no leader"
           description: >-
-            `kvorumctl partition list --offline` names them and their replicas: start those brokers. If they are gone for
-            good, `kvorumctl partition elect TOPIC --unclean` takes another replica and loses what that one lacks.
+            Run `kvorumctl partition list --offline` and start the brokers that hold the replicas. If those brokers are
+            permanently lost, the runbook describes an unclean election, which can lose data.
 
       - alert: KvorumNoFailureTolerated
         expr: kvorum_raft_failures_tolerated < 1 and kvorum_raft_voters > 2
@@ -56,27 +67,42 @@ groups:
         labels: {severity: critical}
         annotations:
           runbook: docs/operations/troubleshooting.md#kvorumnofailuretolerated
-          summary: "{{ $labels.job }}: writes work, but the next controller that fails stops them"
+          summary: "{{ $labels.job }}: one more controller failure will stop writes"
           description: >-
-            `kvorumctl status` names the controller that is silent: start it. Only if its disk is lost, run
-            `kvorumctl quorum replace-disk --node-id N`.
+            Postpone all maintenance. Run `kvorumctl status` to find the missing controllers, and start them.
 
       - alert: KvorumControllerDown
-        expr: up{job=~".*kvorum.*"} == 0 or kvorum_disk_state{state=~"waiting|unborn|quarantined"} == 1
+        expr: >-
+          (up == 0 and on (job, namespace) kvorum:cluster) or kvorum_disk_state{state=~"waiting|unborn|quarantined"} == 1
         for: 10m
         labels: {severity: warning}
         annotations:
           runbook: docs/operations/troubleshooting.md#kvorumcontrollerdown
           summary: >-
-            {{ $labels.instance }} {{ if $labels.state }}runs and does not vote: its disk is
-            {{ $labels.state }}{{ else }}does not answer{{ end }}
+            {{ $labels.instance }} {{ if $labels.state }}is running but cannot vote, because its disk state is
+            {{ $labels.state }}{{ else }}is unreachable{{ end }}
           description: >-
-            Start it; its exit code and the last line of its log say why it ended. `waiting`: its directory is empty, so see
-            whether the disk is mounted. `unborn`: start the other controllers. `quarantined`: it lost a part of its log and
-            fetches it; if that lasts, check the disk.
+            If the controller has stopped, read its exit code and log, and start it. In the state `waiting`, check that
+            the disk is mounted. In the state `unborn`, start the other controllers. In the state `quarantined`, it is
+            fetching a lost part of its log; check the disk if this persists.
+
+      - alert: KvorumVoterMissing
+        # Uses the leader's view, so it covers pending pods and network partitions. The value is the number of missing
+        # voters. KvorumControllerDown covers targets that fail their scrape.
+        expr: >-
+          max by (job, namespace) (floor((kvorum_raft_voters - 1) / 2) - kvorum_raft_failures_tolerated) > 0
+          unless on (job, namespace) up == 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          runbook: docs/operations/troubleshooting.md#kvorumvotermissing
+          summary: "{{ $labels.job }}: the leader has no contact with {{ $value }} of the voters"
+          description: >-
+            Run `kvorumctl status` to identify them. On Kubernetes, look for pending pods. If the controllers are
+            running, check the network between them.
 
       - alert: KvorumDiskFilling
-        # Nobody can tell the next day from the first two hours.
+        # The prediction needs at least two hours of data.
         expr: >-
           kvorum_disk_free_bytes < 2 * kvorum_disk_reserve_bytes
           or predict_linear(kvorum_disk_free_bytes[6h], 86400) < kvorum_disk_reserve_bytes
@@ -85,10 +111,10 @@ groups:
         labels: {severity: warning}
         annotations:
           runbook: docs/operations/troubleshooting.md#kvorumdiskfilling
-          summary: "{{ $labels.instance }}: the disk is full soon; {{ $value | humanize1024 }}B are free, or will be in a day"
+          summary: "{{ $labels.instance }}: free disk space is {{ $value | humanize1024 }}B, or will be within a day"
           description: >-
-            Nothing is refused yet. Delete what is not Kvorum's, or enlarge the volume. `kvorum_log_bytes` says how much is
-            Kvorum's; `log-retention-bytes` bounds it.
+            Enlarge the volume or delete unrelated files. `kvorum_log_bytes` shows the size of the log, and
+            `log-retention-bytes` limits it.
 
       - alert: KvorumFsyncSlow
         expr: >-
@@ -98,10 +124,10 @@ groups:
         labels: {severity: warning}
         annotations:
           runbook: docs/operations/troubleshooting.md#kvorumfsyncslow
-          summary: "{{ $labels.instance }}: one of a hundred writes to disk takes {{ $value | humanizeDuration }} or more"
+          summary: "{{ $labels.instance }}: the 99th percentile of fsync latency is {{ $value | humanizeDuration }}"
           description: >-
-            Look for others that use this disk, and for its errors in the kernel's log. If this controller leads, let
-            another one: `kvorumctl quorum transfer-leadership --node-id N`.
+            Look for other processes that use the disk, and for I/O errors in the kernel log. If
+            `kvorumctl quorum describe` shows this controller as the leader, transfer leadership to another voter.
 
       - alert: KvorumCommitSlow
         expr: >-
@@ -111,20 +137,20 @@ groups:
         labels: {severity: warning}
         annotations:
           runbook: docs/operations/troubleshooting.md#kvorumcommitslow
-          summary: "{{ $labels.job }}: one of a hundred writes waits {{ $value | humanizeDuration }} or more for a majority"
+          summary: "{{ $labels.job }}: the 99th percentile of commit latency is {{ $value | humanizeDuration }}"
           description: >-
-            If KvorumFsyncSlow names a disk, begin there. Otherwise compare `kvorum_follower_lag_records`: followers that
-            are behind are slow themselves, or the network to them is.
+            Resolve KvorumFsyncSlow first if it is firing. Otherwise, find the slow followers with
+            `kvorum_follower_lag_records`, and check their CPU and network.
 
       - alert: KvorumLeaderUnsteady
         expr: max by (job, namespace) (increase(kvorum_leader_changes_total[15m])) > 3
         labels: {severity: warning}
         annotations:
           runbook: docs/operations/troubleshooting.md#kvorumleaderunsteady
-          summary: "{{ $labels.job }}: {{ $value | humanize }} elections in a quarter of an hour"
+          summary: "{{ $labels.job }}: {{ $value | humanize }} leader elections in 15 minutes"
           description: >-
-            Machines that stand still, or a network that loses packets. The controllers' log lines `leadership_given_up` and
-            `check_quorum_failed` say which.
+            Search the controllers' logs. `leadership_given_up` points to a stalled disk or process, and
+            `check_quorum_failed` points to the network.
 
       - alert: KvorumBrokersFenced
         expr: kvorum_brokers{state="fenced"} > 0
@@ -132,10 +158,10 @@ groups:
         labels: {severity: warning}
         annotations:
           runbook: docs/operations/troubleshooting.md#kvorumbrokersfenced
-          summary: "{{ $labels.job }}: {{ $value }} brokers are registered and do not serve"
+          summary: "{{ $labels.job }}: {{ $value }} registered brokers are fenced"
           description: >-
-            `kvorumctl broker list` names them, `kvorumctl broker lag` says what they last rejected. Start them; drain those
-            that are to stay away, or unregister them.
+            `kvorumctl broker list` identifies them, and `kvorumctl broker lag` shows any record that they rejected. Start
+            them, or drain or unregister those that are no longer needed.
 
       - alert: KvorumUnderReplicated
         expr: kvorum_under_replicated_partitions > 0
@@ -143,10 +169,10 @@ groups:
         labels: {severity: warning}
         annotations:
           runbook: docs/operations/troubleshooting.md#kvorumunderreplicated
-          summary: "{{ $labels.job }}: {{ $value }} partitions have fewer replicas in sync than they should"
+          summary: "{{ $labels.job }}: {{ $value }} partitions are under-replicated"
           description: >-
-            `kvorumctl partition list --under-replicated` names them. Start the brokers that are missing; if all run, look at
-            the disks and the network of those that are not in sync.
+            Run `kvorumctl partition list --under-replicated` and start the missing brokers. If they are all running, check
+            the disks and network of those that are out of sync.
 
       - alert: KvorumRequestsFail
         expr: >-
@@ -156,10 +182,22 @@ groups:
         labels: {severity: warning}
         annotations:
           runbook: docs/operations/troubleshooting.md#kvorumrequestsfail
-          summary: "{{ $labels.job }}: {{ $value | humanize }} calls a second of {{ $labels.method }} end with {{ $labels.code }}"
+          summary: "{{ $labels.job }}: {{ $value | humanize }} {{ $labels.method }} calls per second fail with {{ $labels.code }}"
           description: >-
-            What the caller is told says why. CLASS_SHED: more clients than one controller serves, so find who asks so much.
-            DISK_SPACE_LOW: make room, see KvorumReadOnly. INTERNAL, DATA_LOSS: keep the log of the controller and report it.
+            The client's error gives the reason. For CLASS_SHED, find the client that overloads the controller. For
+            DISK_SPACE_LOW, free disk space. For INTERNAL or DATA_LOSS, run `kvorumctl bundle bundle.txt` and report a bug.
+
+      - alert: KvorumKafkaConnectionErrors
+        # The window spans the restart backoff of a failing broker. It is shorter than `for`, so one burst does not fire.
+        expr: sum by (job, namespace) (increase(kvorum_kafka_connection_errors_total[10m])) > 0
+        for: 20m
+        labels: {severity: warning}
+        annotations:
+          runbook: docs/operations/troubleshooting.md#kvorumkafkaconnectionerrors
+          summary: "{{ $labels.job }}: connections to the Kafka listener keep failing"
+          description: >-
+            A Kafka broker is probably misconfigured. The controllers log each cause under the component `kafka`. Run
+            `kvorumctl broker list` to see which brokers have registered.
 
       - alert: KvorumBackupOld
         expr: time() - max by (job, namespace) (max_over_time(kvorum_backup_timestamp_seconds[7d])) > 93600
@@ -167,19 +205,24 @@ groups:
         labels: {severity: warning}
         annotations:
           runbook: docs/operations/troubleshooting.md#kvorumbackupold
-          summary: "{{ $labels.job }}: the last backup is older than 26 hours, or there is none"
+          summary: "{{ $labels.job }}: no backup has completed in the last 26 hours"
           description: >-
-            See why the timer or job that makes them failed, then save one by hand: `kvorumctl backup save FILE`.
+            Save one now with `kvorumctl backup save kvorum.backup`, then find out why the backup timer or job failed.
 
       - alert: KvorumCertificateEnds
-        expr: kvorum_tls_certificate_expiry_seconds < 7 * 86400 or kvorum_tls_files_valid == 0
-        for: 1h
+        # The longest remaining validity seen in three weeks stands in for the certificate's lifetime. Automatic
+        # renewal usually happens when a third or more is left, so short-lived certificates fire only if it is overdue.
+        expr: >-
+          kvorum_tls_certificate_expiry_seconds
+          < clamp_max(max_over_time(kvorum_tls_certificate_expiry_seconds[21d]) / 4, 7 * 86400)
+          or (kvorum_tls_files_valid == 0 and max_over_time(kvorum_tls_files_valid[55m]) == 0)
+        for: 5m
         labels: {severity: warning}
         annotations:
           runbook: docs/operations/troubleshooting.md#kvorumcertificateends
           summary: >-
-            {{ $labels.instance }}: {{ if $labels.of }}a certificate ({{ $labels.of }}, {{ $labels.listener }}) ends in
-            {{ $value | humanizeDuration }}{{ else }}the files of certificates do not fit together{{ end }}
+            {{ $labels.instance }}: {{ if $labels.of }}a certificate ({{ $labels.of }}, {{ $labels.listener }} listener)
+            expires in {{ $value | humanizeDuration }}{{ else }}the TLS files are invalid{{ end }}
           description: >-
-            Put a new certificate in the place of the old one; nothing is restarted. `own` is the controller's, `ca` one that
-            it trusts, `client` that of a broker or tool that is connected. If the files are wrong, the log says how.
+            Replace the certificate files; no restart is needed. `own` is the controller's certificate, `ca` is a trusted
+            CA's, and `client` is a connected client's. If the files are invalid, the log gives the reason.

@@ -190,19 +190,100 @@ tests:
         eval_time: 27h
         exp_samples: [{labels: '{alertname="KvorumBackupOld"}', value: 1}]
 
-  - name: certificates end, or do not fit
+  - name: a long-lived certificate fires seven days before it expires
+    interval: 5m
+    input_series:
+      - {series: 'up{job="kvorum",instance="a"}', values: '1+0x600'}
+      - {series: 'kvorum_controller_active{job="kvorum",instance="a"}', values: '1+0x600'}
+      # The first sample stands for the three weeks before.
+      - {series: 'kvorum_tls_certificate_expiry_seconds{job="kvorum",instance="a",of="own"}', values: '7776000 606000-300x40'}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 25m, exp_samples: []}
+      - expr: *firing
+        eval_time: 40m
+        exp_samples: [{labels: '{alertname="KvorumCertificateEnds"}', value: 1}]
+
+  - name: a one-hour certificate is renewed twice, then fires before it expires and stays firing
     interval: 1m
     input_series:
       - *up
       - *active
-      - {series: 'kvorum_tls_certificate_expiry_seconds{job="kvorum",instance="a",of="own"}', values: '606000-60x200'}
-      - {series: 'kvorum_tls_files_valid{job="kvorum",instance="a"}', values: '1+0x200'}
-      - {series: 'kvorum_tls_files_valid{job="kvorum",instance="b"}', values: '1+0x100 0+0x100'}
+      - series: 'kvorum_tls_certificate_expiry_seconds{job="kvorum",instance="a",of="own"}'
+        values: '3600-60x39 3600-60x39 3600-60x100'
     promql_expr_test:
-      - {expr: *firing, eval_time: 70m, exp_samples: []}
+      - {expr: 'count_over_time(ALERTS[3h])', eval_time: 120m, exp_samples: []}
       - expr: *firing
-        eval_time: 90m
+        eval_time: 132m
         exp_samples: [{labels: '{alertname="KvorumCertificateEnds"}', value: 1}]
       - expr: *firing
         eval_time: 170m
-        exp_samples: [{labels: '{alertname="KvorumCertificateEnds"}', value: 2}]
+        exp_samples: [{labels: '{alertname="KvorumCertificateEnds"}', value: 1}]
+
+  - name: the TLS files are invalid for an hour
+    interval: 1m
+    input_series:
+      - *up
+      - *active
+      - {series: 'kvorum_tls_files_valid{job="kvorum",instance="b"}', values: '1+0x10 0+0x100'}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 60m, exp_samples: []}
+      - expr: *firing
+        eval_time: 75m
+        exp_samples: [{labels: '{alertname="KvorumCertificateEnds"}', value: 1}]
+
+  - name: other jobs with kvorum in their name or namespace are ignored
+    interval: 1m
+    input_series:
+      - *up
+      - *active
+      - {series: 'up{job="kvorum/brokers",namespace="kvorum",instance="b"}', values: '0+0x30'}
+      - {series: 'up{job="kvorum/kvorum-exporter",namespace="kvorum",instance="c"}', values: '1+0x5 0+0x25'}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 30m, exp_samples: []}
+
+  - name: beside a healthy cluster, one has only pending pods and one has never answered
+    interval: 1m
+    input_series:
+      - *up
+      - *active
+      - {series: 'up{job="b/kvorum",namespace="b",instance="b"}', values: '1+0x5 stale'}
+      - {series: 'kvorum_controller_active{job="b/kvorum",namespace="b",instance="b"}', values: '1+0x5 stale'}
+      - {series: 'up{job="kvorum-prod",instance="c"}', values: '0+0x60'}
+    promql_expr_test:
+      - expr: 'count by (job) (ALERTS{alertname="KvorumNoLeader",alertstate="firing"})'
+        eval_time: 60m
+        exp_samples: [{labels: '{job="b/kvorum"}', value: 1}, {labels: '{job="kvorum-prod"}', value: 1}]
+
+  - name: one of five pods is pending across a leader change, then a second one
+    interval: 1m
+    input_series:
+      - *up
+      - *active
+      - {series: 'kvorum_raft_voters{job="kvorum",instance="a"}', values: '5+0x60'}
+      - {series: 'kvorum_raft_voters{job="kvorum",instance="b"}', values: '5+0x60'}
+      - {series: 'kvorum_raft_failures_tolerated{job="kvorum",instance="a"}', values: '2+0x19 1+0x4 stale'}
+      - {series: 'kvorum_raft_failures_tolerated{job="kvorum",instance="b"}', values: '_x25 1+0x14 0+0x20'}
+      - {series: 'kvorum_raft_voters{job="kvorum-even",instance="c"}', values: '4+0x60'}
+      - {series: 'kvorum_raft_failures_tolerated{job="kvorum-even",instance="c"}', values: '1+0x60'}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 29m, exp_samples: []}
+      - expr: *firing
+        eval_time: 31m
+        exp_samples: [{labels: '{alertname="KvorumVoterMissing"}', value: 1}]
+      - expr: *firing
+        eval_time: 50m
+        exp_samples:
+          - {labels: '{alertname="KvorumVoterMissing"}', value: 1}
+          - {labels: '{alertname="KvorumNoFailureTolerated"}', value: 1}
+
+  - name: one burst of Kafka connection errors, then a broker that fails every five minutes
+    interval: 5m
+    input_series:
+      - *up
+      - *active
+      - {series: 'kvorum_kafka_connection_errors_total{job="kvorum",instance="a"}', values: '0 0 500+0x9 501+1x20'}
+    promql_expr_test:
+      - {expr: 'count_over_time(ALERTS{alertstate="firing"}[2h])', eval_time: 75m, exp_samples: []}
+      - expr: *firing
+        eval_time: 100m
+        exp_samples: [{labels: '{alertname="KvorumKafkaConnectionErrors"}', value: 1}]

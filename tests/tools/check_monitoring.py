@@ -3,7 +3,7 @@
 cluster serves.
 
 Usage: check_monitoring.py [PAGE ...], each PAGE a file with the answer of one /metrics. Without any, the names are
-those of tests/released/metrics.txt. Exits with 77 where promtool is missing.
+those of server/observability/metric_table.h. Exits with 77 where promtool is missing.
 """
 
 import json
@@ -22,12 +22,13 @@ RULES = ROOT / "deploy/prometheus/kvorum.rules.yaml"
 DASHBOARD = ROOT / "deploy/grafana/kvorum.json"
 ALERT_TESTS = ROOT / "tests/tools/alerts.test.yaml"
 RELEASED = ROOT / "tests/released/metrics.txt"
+METRIC_TABLE = ROOT / "server/observability/metric_table.h"
 RUNBOOKS = "docs/operations/troubleshooting.md"
 SKIPPED = 77
 
 # What Prometheus adds to everything that it scrapes, and what its functions make.
 ADDED_LABELS = {"job", "instance", "namespace", "le"}
-ADDED_METRICS = {"up": ADDED_LABELS}
+ADDED_METRICS = {"up": ADDED_LABELS, "kvorum:cluster": ADDED_LABELS}
 # Words of PromQL that are no metrics, with the labels that stand behind them.
 GROUPING = re.compile(r"\b(?:by|without|on|ignoring|group_left|group_right)\s*\([^)]*\)")
 OPERATORS = {"and", "or", "unless", "offset", "bool"}
@@ -85,13 +86,13 @@ def labels_of_pages(pages: list[str]) -> Labels:
     return labels
 
 
-def labels_of_release() -> Labels:
-    """Without the earlier names, which neither rules nor panels use."""
+def labels_of_table() -> Labels:
+    """Returns the daemon's metrics without their old names, which neither rules nor panels use."""
     labels: Labels = {}
-    for name, kind, names in released():
-        if name.startswith(("kvorum_", "process_")):
-            parts = ("_bucket", "_sum", "_count") if kind == "histogram" else ("",)
-            labels |= {name + part: names for part in parts}
+    table = METRIC_TABLE.read_text(encoding="utf-8")
+    for name, kind, names in re.findall(r'\{"((?:kvorum|process)_\w+)",\s*(\w+),\s*"([^"]*)"', table):
+        parts = ("_bucket", "_sum", "_count") if kind == "kHistogram" else ("",)
+        labels |= {name + part: set(re.findall(r"\w+", names)) for part in parts}
     return labels
 
 
@@ -159,11 +160,11 @@ def main() -> None:
         file.write(as_rules(panels))
         file.flush()
         problems += promtool("check", "rules", file.name)
-    known = labels_of_pages(pages) if pages else labels_of_release()
+    known = labels_of_pages(pages) if pages else labels_of_table()
     problems += check_names(alerts + panels, {**known, **ADDED_METRICS})
     problems += check_pages(pages) if pages else check_tests()
     print(*problems, sep="\n", end="\n" if problems else "")
-    print(f"{len(alerts)} alerts, {len(panels)} expressions of panels, {len(known)} metrics: {len(problems)} problems")
+    print(f"{len(alerts)} rules, {len(panels)} expressions of panels, {len(known)} metrics: {len(problems)} problems")
     sys.exit(1 if problems else 0)
 
 
