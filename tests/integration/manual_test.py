@@ -23,6 +23,8 @@ ENVIRONMENT = typed_manual.SANITIZERS | {"PATH": machines.PATH, "KVORUM_ENDPOINT
 LOST_AFTER_MS = 10_000  # a disk that was heard since is not taken for lost
 
 CONTROLLER_UNIT = typed_manual.read_file("deploy/systemd/kvorum.service")
+[BACKUP_DIRECTORY] = re.findall(r"^ExecStart=\S+/backup.sh (\S+)$",
+                                typed_manual.read_file("deploy/systemd/kvorum-backup.service"), re.MULTILINE)
 BROKER_UNIT = """[Service]
 ExecStart=/usr/bin/demo_broker --id {number} --endpoints {endpoints} --print-updates 0
 User=kvorum
@@ -73,12 +75,17 @@ class Night:
         """The machine has no power any more."""
         self.machines.on(host, "kill -9 $(cat /run/kvorum.pid); until [ -e /run/kvorum.code ]; do sleep 0.05; done")
 
+    def run_backup_timer(self, host: str) -> None:
+        self.machines.on(host, f"KVORUM_ENDPOINTS={host}:7400 {typed_manual.TOP}/deploy/backup.sh {BACKUP_DIRECTORY}")
+
     def silence_of(self, node_id: int) -> int:
         quorum = json.loads(ctl("-o", "json", "quorum", "describe"))
         return max(int(voter.get("last_heard_age_ms", 0)) for voter in quorum["voters"] if voter["node_id"] == node_id)
 
     def unmount_disk(self) -> None:
-        """host-b has started again without its disk."""
+        """All hosts save a backup, which soon becomes outdated. Then host-b restarts without its disk."""
+        for host in CONTROLLERS:
+            self.run_backup_timer(host)
         self.kill("host-b")
         self.machines.on("host-b", "umount /var/lib && systemctl start kvorum")
 
@@ -102,10 +109,11 @@ class Night:
             self.machines.on(host, "rm -rf /var/lib/kvorum/*")
 
     def lose_all_disks(self) -> None:
-        """All disks are lost, and just before somebody had saved a backup again."""
+        """All data directories are lost. Only the timer's latest backup on host-b has every write."""
+        (machines.HOME / "restore.backup").write_bytes((machines.HOME / "prod.backup").read_bytes())
+        ctl("entry", "put", "latest", "kept")
         self.writer.pause()
-        for backup in machines.HOME.glob("*.backup"):
-            ctl("backup", "save", str(backup))
+        self.run_backup_timer("host-b")
         for host in CONTROLLERS:
             self.kill(host)
             self.machines.on(host, "rm -rf /var/lib/kvorum/*")
@@ -166,6 +174,8 @@ def main() -> None:
             shell.type_block(block)
     night.writer.pause()
     night.writer.check()
+    if "kept" not in ctl("entry", "get", "latest"):
+        sys.exit("the restore did not use the newest backup")
     if "writes work; 1 more controller may fail" not in (verdict := ctl("status")):
         sys.exit(f"at the end it does not stand as it stood: {verdict}")
 

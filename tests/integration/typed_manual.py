@@ -1,8 +1,8 @@
 """Runs the shell blocks of a documentation page and compares their output with the page.
 
-Each ```sh block is run command by command; ```bash blocks are not run. A ```text block that follows lists lines that
-the output must contain in that order, where … matches anything. A command that is expected to fail has a comment
-such as `# exit code 8`.
+Each ```sh block is run command by command, where a subshell is one command; ```bash blocks are not run. A ```text
+block that follows lists lines that the output must contain in that order, where … matches anything. A command that is
+expected to fail has a comment such as `# exit code 8`.
 """
 
 import dataclasses
