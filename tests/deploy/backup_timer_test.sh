@@ -54,3 +54,8 @@ next=$(inside systemctl show --value --property NextElapseUSecRealtime kvorum-ba
 echo "the next backup: $next"
 [[ $next == *:00:00* ]] || fail "the timer is not set for a full hour"
 (($(date -d "$next" +%s) <= EPOCHSECONDS + 3600)) || fail "that is more than an hour from now"
+
+inside dpkg --remove kvorum
+! inside systemctl is-active --quiet kvorum-backup.timer || fail "the timer still runs after the package was removed"
+inside test ! -L /etc/systemd/system/timers.target.wants/kvorum-backup.timer || fail "the timer is still enabled"
+inside test -s "$backup" || fail "removing the package deleted the backup"

@@ -3,6 +3,15 @@
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 
+# Removing the package must disable every unit that has an [Install] section.
+mapfile -t units < <(grep -lx '\[Install\]' deploy/systemd/*)
+for unit in "${units[@]##*/}"; do
+    if ! grep 'systemctl disable --now ' deploy/debian/prerm | grep -qwF "$unit"; then
+        echo "deploy/debian/prerm does not disable $unit"
+        exit 1
+    fi
+done
+
 if ! command -v systemd-analyze >/dev/null; then
     echo "skipped: systemd-analyze is not installed"
     exit 77
