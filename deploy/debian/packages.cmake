@@ -55,11 +55,13 @@ set(CPACK_DEBIAN_PACKAGE_SECTION database)
 set(CPACK_DEBIAN_COMPRESSION_TYPE xz)
 
 set(CPACK_COMPONENT_DAEMON_DESCRIPTION
-    "controller of a metadata quorum
-Three or five of them keep the metadata of brokers and storage nodes: who is
-there, who leads what, and every change as a stream. They speak gRPC.
+    "replicated metadata controller for brokers and storage systems
+A quorum of three or five Kvorum controllers stores cluster membership,
+partition leadership and configuration, and streams every change to its
+clients over gRPC.
 .
-Installing starts nothing: see /etc/kvorum/kvorumd.toml.")
+Installing this package does not start the service. See
+/etc/kvorum/kvorumd.toml for the first steps.")
 set(CPACK_DEBIAN_DAEMON_PACKAGE_SHLIBDEPS ON)
 set(CPACK_DEBIAN_DAEMON_PACKAGE_DEPENDS "systemd | systemd-standalone-sysusers | systemd-sysusers")
 set(CPACK_DEBIAN_DAEMON_PACKAGE_RECOMMENDS "kvorum-client")
@@ -67,15 +69,16 @@ set(CPACK_DEBIAN_DAEMON_PACKAGE_CONTROL_EXTRA
     "${here}/conffiles;${here}/postinst;${here}/prerm;${here}/postrm")
 
 set(CPACK_COMPONENT_TOOL_DESCRIPTION
-    "command line of a Kvorum metadata quorum
-kvorumctl shows how a cluster is, changes its metadata, and follows it.")
+    "command-line client for Kvorum
+kvorumctl reports the health of a Kvorum cluster, reads and changes its
+metadata, and watches for changes.")
 set(CPACK_DEBIAN_TOOL_PACKAGE_SHLIBDEPS ON)
 
 set(CPACK_COMPONENT_CLIENT_DESCRIPTION
-    "C++ client library of Kvorum
-What brokers and tools need to live with a Kvorum metadata quorum: library,
-headers, CMake package, the .proto files for other languages, and an example
-of a broker.")
+    "C++ client library for Kvorum
+This package contains the library, headers and CMake package for building
+brokers and tools that use Kvorum, the .proto files for other languages, and
+an example broker.")
 set(CPACK_DEBIAN_CLIENT_PACKAGE_SECTION libdevel)
 set(CPACK_DEBIAN_CLIENT_PACKAGE_SHLIBDEPS ON)
 set(CPACK_DEBIAN_CLIENT_PACKAGE_DEPENDS
