@@ -111,7 +111,7 @@ def folder_of(path):
 
 
 def is_allowed(include, folder, allowed):
-    if include in allowed:
+    if include in allowed or (ROOT / folder / "src" / include).is_file():  # a private header
         return True
     if re.fullmatch(r"client/\w+\.h", include):  # an installed header
         include = f"client/cpp/include/{include}"

@@ -3,7 +3,8 @@
 #include <google/protobuf/util/time_util.h>
 
 #include <algorithm>
-#include <thread>
+#include <condition_variable>
+#include <mutex>
 #include <utility>
 
 #include "session_group.h"
@@ -64,7 +65,7 @@ class Acquisition {
       }
       if (!has_expired) {
         outage_.OnFailure(grant.error());
-        std::this_thread::sleep_for(kLockRetryPause);
+        PauseUnlessStopped();
       }
     } while (!options_.stop.stop_requested());
     return LockGrant();
@@ -72,6 +73,13 @@ class Acquisition {
 
  private:
   nanoseconds left() const { return end_ - TimeSinceBoot(); }
+
+  void PauseUnlessStopped() const {
+    std::mutex mutex;
+    std::unique_lock lock(mutex);
+    std::condition_variable_any().wait_for(lock, options_.stop, kLockRetryPause,
+                                           [] { return false; });
+  }
 
   CallOptions CallWithin(nanoseconds time) const {
     if (!options_.waits_through_outages || options_.wait == milliseconds(0)) {
