@@ -59,7 +59,7 @@ int64_t PartitionsToCreate(const CreateTopicsRequest::Topic& topic, const FrontC
              : static_cast<int64_t>(topic.assignments.size());
 }
 
-// Of several values for one config, the last counts. REQUIRES: no value is null.
+// If a config has several values, the last one wins. REQUIRES: no value is null.
 std::map<std::string_view, std::string_view> OwnConfigs(const CreateTopicsRequest::Topic& topic) {
   std::map<std::string_view, std::string_view> configs;
   for (const NamedValue& entry : topic.configs) {

@@ -17,7 +17,7 @@ struct LockOptions {
   std::string name_space;
   std::string key;
   std::string value;
-  // Of the lock's own session. Its listeners are called only for a lock that was acquired.
+  // Options for the session of the lock. Its listeners are called only once the lock is acquired.
   SessionOptions session;
   // How long to wait for other holders. Absent: for ever; zero: not at all.
   std::optional<std::chrono::milliseconds> wait;
