@@ -5,8 +5,8 @@
 #include "server/kafka/view/names.h"
 #include "server/metadata/configs/config_key_tables.h"
 #include "server/metadata/configs/resource_plan.h"
-#include "tests/kafka/codec/kafka_world.h"
 #include "tests/kafka/codec/tool.h"
+#include "tests/unit/metadata/kafka_world.h"
 
 namespace kvorum::kafka {
 

@@ -16,6 +16,7 @@
 #include "server/metadata/image_writer.h"
 #include "server/metadata/record_codec.h"
 #include "tests/unit/metadata/random_commands.h"
+#include "tests/unit/metadata/random_kafka_commands.h"
 
 namespace kvorum {
 namespace {
@@ -160,10 +161,10 @@ void CheckSettings(const MetadataImage& image) {
   ASSERT_EQ(MetadataLevelInUse(image), level);
 }
 
-class ReplayPropertyTest : public testing::TestWithParam<uint64_t> {};
+constexpr int32_t kAnyKafkaLevel = 1'000;
 
-TEST_P(ReplayPropertyTest, AllWaysToAnImageGiveTheSameImage) {
-  RandomCommands commands(GetParam());
+template <typename Commands>
+void CheckAllWaysToAnImage(Commands commands) {
   World& world = commands.world();
   std::vector<std::pair<std::shared_ptr<const MetadataImage>, std::string>> old_images;
   for (int step = 0; step < kSteps; ++step) {
@@ -172,7 +173,7 @@ TEST_P(ReplayPropertyTest, AllWaysToAnImageGiveTheSameImage) {
     if (step % 5 == 0) {
       CheckSettings(world.image());
     }
-    if (HasFatalFailure()) {
+    if (testing::Test::HasFatalFailure()) {
       FAIL() << "step " << step << "\n" << ToText(world.image());
     }
     if (step % 40 == 0) {
@@ -217,6 +218,16 @@ TEST_P(ReplayPropertyTest, AllWaysToAnImageGiveTheSameImage) {
   }
 }
 
+class ReplayPropertyTest : public testing::TestWithParam<uint64_t> {};
+
+TEST_P(ReplayPropertyTest, AllWaysToAnImageGiveTheSameImage) {
+  CheckAllWaysToAnImage(RandomCommands(GetParam()));
+}
+
+TEST_P(ReplayPropertyTest, AllWaysToAnImageOfAKafkaClusterGiveTheSameImage) {
+  CheckAllWaysToAnImage(kafka::RandomKafkaCommands(GetParam(), kAnyKafkaLevel));
+}
+
 // Otherwise the property above would say little.
 TEST(RandomCommandsTest, ReachEveryKindOfRecord) {
   // The first and the last of these are the controller's to write.
@@ -232,6 +243,10 @@ TEST(RandomCommandsTest, ReachEveryKindOfRecord) {
     for (const auto& [offset, record] : commands.world().log()) {
       reached.insert(record.record_case());
     }
+  }
+  kafka::RandomKafkaCommands kafka_commands(1, kAnyKafkaLevel);
+  for (const auto& [offset, record] : kafka_commands.world().log()) {
+    reached.insert(record.record_case());
   }
   const auto* oneof = v1::MetadataRecord::descriptor()->FindOneofByName("record");
   EXPECT_EQ(static_cast<int>(reached.size()), oneof->field_count());

@@ -17,23 +17,27 @@ class RenewalsTest : public ::testing::Test, private RefusalObserver {
   using RenewAnswer = std::shared_ptr<Answer<v1::RenewSessionResponse>>;
 
   void SetUp() override {
-    cluster_.StartWithRights(
-        *this, std::make_shared<const Caller>(Caller{"User:alice", "10.0.0.1", {}, true}));
+    cluster_.base_config.controller.access = {Authorization::kOn, this};
+    cluster_.base_config.controller.bootstrap_metadata_level = kMaxMetadataLevel;
+    cluster_.StartAll();
+    const int32_t leader = cluster_.Elect();
+    follower_ = leader % 3 + 1;
+    cluster_.caller = std::make_shared<const Caller>(Caller{"User:alice", "10.0.0.1", {}, true});
     v1::OpenSessionRequest open;
     open.mutable_ttl()->set_seconds(10);
-    const CommandAnswer opened = cluster_.Submit(1, open);
+    const CommandAnswer opened = cluster_.Submit(leader, open);
     cluster_.Settle();
     ASSERT_TRUE(opened->is_ok()) << opened->status();
     request_.set_session_id(opened->As<v1::OpenSessionResponse>().session_id());
   }
 
-  // Sends the renewal to node 2, a follower.
+  // Sends the renewal to a follower.
   RenewAnswer Renew(const std::string& principal = "User:alice") {
     auto answer = std::make_shared<Answer<v1::RenewSessionResponse>>();
     const RequestContext context{.caller =
                                      std::make_shared<const Caller>(Caller{principal, "10.0.0.1"})};
-    cluster_.at(2).node().requests().HandleRenewSession(cluster_.now, request_, context,
-                                                        Into(answer));
+    cluster_.at(follower_).node().requests().HandleRenewSession(cluster_.now, request_, context,
+                                                                Into(answer));
     return answer;
   }
   absl::Status Outcome(const RenewAnswer& answer) {
@@ -44,6 +48,7 @@ class RenewalsTest : public ::testing::Test, private RefusalObserver {
 
   TestCluster cluster_{3};
   v1::RenewSessionRequest request_;
+  int32_t follower_ = 0;
   int refusals_ = 0;
 
  private:
@@ -66,7 +71,7 @@ TEST_F(RenewalsTest, TheLeaderAuthorizesTheClientsPrincipal) {
 
 TEST_F(RenewalsTest, ALeaderOfAnEarlierReleaseRenewsNothing) {
   const RenewAnswer answer = Renew();
-  cluster_.at(2).barriers.back().request.clear_renewal();  // it does not know the field
+  cluster_.at(follower_).barriers.back().request.clear_renewal();  // it does not know the field
   EXPECT_EQ(GetErrorReason(Outcome(answer)), ErrorReason::NOT_CONTROLLER);
 }
 
