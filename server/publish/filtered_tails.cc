@@ -119,6 +119,7 @@ void FilteredTails::DropUnused(TimePoint now) {
   });
   if (rings_.empty()) {
     image_.reset();
+    run_.clear();  // the next ring starts after these commits
   }
 }
 

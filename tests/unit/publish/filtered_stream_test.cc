@@ -679,6 +679,29 @@ TEST_F(FilteredStreamTest, WhatIsKeptForAFilterIsKeptForAWhileForWhoComesBack) {
   }
 }
 
+TEST_F(FilteredStreamTest, TheLastFilterMayExpireBetweenACommitAndItsImage) {
+  CommitSome();
+  FilteredSink first;
+  first.request.mutable_filter()->add_kinds("entry");
+  const SubscriptionId id = Subscribe(first);
+  TakeAll(first, id);
+  publisher().OnClosed(id);
+  publisher().OnCommit(history.AddRecords({PutRecord("k", "old", history.end().offset)}));
+  RunTimersFor(config.filter_linger + seconds(2));
+  publisher().OnImage(now, history.image());
+  images[history.end().offset] = history.image();
+  Commit({PutRecord("k", "new", history.end().offset)});
+
+  FilteredSink second;
+  second.request = first.request;
+  const SubscriptionId second_id = Subscribe(second);
+  TakeAll(second, second_id);
+  Commit({PutRecord("other", "v", history.end().offset)});
+  TakeAll(second, second_id);
+  EXPECT_EQ(second.commits, 1);
+  ExpectTrueEverywhere(second);
+}
+
 TEST_F(FilteredStreamTest, AStreamOfTheLeaderOnlyIsRefusedElsewhereAndEndsWithItsLeadership) {
   CommitSome();
   LeadBy(publisher(), 2, "node-2:7400");
