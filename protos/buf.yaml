@@ -27,6 +27,8 @@ lint:
       - kvorum/v1/raft.proto
 breaking:
   use: [FILE]
+  # A release's descriptor set includes the files of the protoc that wrote it.
+  ignore: [google/protobuf]
   # Earlier releases left these options to protoc, and buf takes writing down the same name for a
   # change. tests/schema compares the names that result.
   except:

@@ -49,6 +49,7 @@ class TablesTest(unittest.TestCase):
         for key in re.findall(r"(?<!void )SetErrorFact\([^,]+,\s+([^,]+),", source):
             is_of_transaction = key == 'fmt::format("{}_index"'
             keys |= {"operation_index", "precondition_index"} if is_of_transaction else {key.strip('"')}
+        keys.remove("publish::kLogStartFact")  # never leaves the server
         self.assertCountEqual(dict(rows_under(ERRORS_PAGE, "Keys of ErrorInfo.metadata")), keys)
 
     def test_every_update_of_a_stream_is_explained(self):

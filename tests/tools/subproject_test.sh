@@ -54,8 +54,8 @@ if [[ ${1-} == --whole ]]; then
 else
     # By their commands: asked for these files, Ninja would first compile all generated messages.
     cd fetched
-    client=_deps/kvorum-build/client/CMakeFiles/kvorum_client.dir
+    client=_deps/kvorum-build/client/cpp/CMakeFiles/kvorum_client.dir/src
     mkdir -p CMakeFiles/app.dir $client
     grep -E '/protoc |/(main|status)\.cc$' ../steps | xargs -d '\n' -n 1 sh -c
-    ls CMakeFiles/app.dir/main.cc.o $client/cpp/src/status.cc.o
+    ls CMakeFiles/app.dir/main.cc.o $client/status.cc.o
 fi

@@ -9,6 +9,7 @@
 #include "server/kafka/front/item_batch.h"
 #include "server/kafka/view/names.h"
 #include "server/metadata/configs/config_keys.h"
+#include "server/metadata/configs/kafka_config_rules.h"
 #include "server/metadata/topics/topics_commands.h"
 
 namespace kvorum::kafka {
@@ -97,7 +98,7 @@ std::vector<CreateTopicsResponse::Config> EffectiveConfigs(
   const auto own = OwnConfigs(topic);
   std::vector<CreateTopicsResponse::Config> effective;
   for (const ConfigKeyInfo& key : ConfigKeysOf(v1::CONFIG_RESOURCE_TYPE_TOPIC)) {
-    std::string value(key.default_value);
+    std::string value(KafkaDefaultOf(key));
     v1::ConfigSource source = v1::CONFIG_SOURCE_STATIC_DEFAULT;
     if (const auto set = own.find(key.name); set != own.end()) {
       value = set->second;

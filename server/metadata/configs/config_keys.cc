@@ -133,10 +133,11 @@ std::vector<std::string_view> SplitConfigList(std::string_view value) {
 }
 
 std::string_view TrimConfigText(std::string_view text) {
-  while (!text.empty() && static_cast<uint8_t>(text.front()) <= ' ') {
+  const auto is_blank = [](char c) { return c > '\0' && c <= ' '; };
+  while (!text.empty() && is_blank(text.front())) {
     text.remove_prefix(1);
   }
-  while (!text.empty() && static_cast<uint8_t>(text.back()) <= ' ') {
+  while (!text.empty() && is_blank(text.back())) {
     text.remove_suffix(1);
   }
   return text;

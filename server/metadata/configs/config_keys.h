@@ -57,7 +57,7 @@ bool IsSecret(v1::ConfigResourceType type, std::string_view name);
 // The items of a list value, without the blanks around them; none for an empty one.
 std::vector<std::string_view> SplitConfigList(std::string_view value);
 
-// Returns `text` without leading and trailing spaces and control characters, as Kafka trims values.
+// Returns `text` without leading and trailing spaces and control characters other than NUL.
 std::string_view TrimConfigText(std::string_view text);
 
 // Returns `value` as it is stored, so that readers need not know all that Kafka's parsers accept.

@@ -25,7 +25,7 @@ namespace {
 class Lookup {
  public:
   Lookup(const MetadataImage& image, const v1::DescribeConfigsRequest& request)
-      : configs_(image.configs()) {
+      : configs_(image.configs()), is_kafka_(image.kafka().is_enabled()) {
     if (request.has_broker_id()) {
       broker_ = fmt::format("{}", request.broker_id());
     }
@@ -54,7 +54,7 @@ class Lookup {
     }
     v1::ConfigSynonym& last = found.emplace_back();
     last.set_name(std::string(key.name));
-    last.set_value(std::string(key.default_value));
+    last.set_value(std::string(is_kafka_ ? KafkaDefaultOf(key) : key.default_value));
     last.set_source(v1::CONFIG_SOURCE_STATIC_DEFAULT);
     return found;
   }
@@ -80,6 +80,7 @@ class Lookup {
   }
 
   const ConfigsImage& configs_;
+  const bool is_kafka_;
   std::string broker_;  // whose configs topics fall back to; empty: only the cluster's
 };
 

@@ -191,6 +191,10 @@ const ConfigKeyInfo* FindClusterConfigKey(const MetadataImage& image, v1::Config
              : key;
 }
 
+std::string_view KafkaDefaultOf(const ConfigKeyInfo& key) {
+  return key.name.ends_with("remote.copy.lag.bytes") ? "-1" : key.default_value;
+}
+
 ErrorReason KafkaReasonForUnknownKey(v1::ConfigResourceType type) {
   return type == v1::CONFIG_RESOURCE_TYPE_CLIENT_METRICS ? ErrorReason::INVALID_REQUEST
                                                          : ErrorReason::INVALID_CONFIG;

@@ -17,6 +17,10 @@ namespace kvorum {
 const ConfigKeyInfo* FindClusterConfigKey(const MetadataImage& image, v1::ConfigResourceType type,
                                           std::string_view name);
 
+// Returns the default in the newest supported Kafka release. The key tables keep the defaults that
+// Kvorum has always reported.
+std::string_view KafkaDefaultOf(const ConfigKeyInfo& key);
+
 ErrorReason KafkaReasonForUnknownKey(v1::ConfigResourceType type);
 
 // Like NormalConfigValue, but also trims the items of a list, which brokers do not always do.

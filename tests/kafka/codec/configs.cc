@@ -4,6 +4,7 @@
 #include "absl/strings/escaping.h"
 #include "server/kafka/view/names.h"
 #include "server/metadata/configs/config_key_tables.h"
+#include "server/metadata/configs/kafka_config_rules.h"
 #include "server/metadata/configs/resource_plan.h"
 #include "tests/kafka/codec/tool.h"
 #include "tests/unit/metadata/kafka_world.h"
@@ -13,7 +14,7 @@ namespace kvorum::kafka {
 void ListConfigKeys(std::ostream& out) {
   const auto print = [&out](int type, std::span<const ConfigKeyInfo> keys) {
     for (const ConfigKeyInfo& key : keys) {
-      out << type << ' ' << key.name << ' ' << key.default_value << '\n';
+      out << type << ' ' << key.name << ' ' << KafkaDefaultOf(key) << '\n';
     }
   };
   for (const auto& [ours, theirs] : kResourceTypes) {
