@@ -207,12 +207,7 @@ void Node::HandleSendFailure(Now now, NodeId to, raft::CorrelationId id,
 
 void Node::HandleReadBarrier(Now now, const v1::ReadBarrierRequest& request,
                              Done<v1::ReadBarrierResponse> done) {
-  if (request.has_renewal()) {
-    requests_.renewals().AnswerForwarded(now, request, std::move(done));
-  } else {
-    read_offsets_.AnswerBarrier(
-        now, request, [done = std::move(done)](Now, auto response) { done(std::move(response)); });
-  }
+  requests_.renewals().AnswerBarrier(now, request, std::move(done));
 }
 
 void Node::NoteDisk(Now now, const ReplicaKey& replica, raft::DiskState disk) {

@@ -37,13 +37,13 @@ void Renewals::RenewConfirmed(Now now, const v1::RenewSessionRequest& request,
   }
 }
 
-void Renewals::AnswerForwarded(Now now, const v1::ReadBarrierRequest& request, BarrierDone done) {
+void Renewals::AnswerBarrier(Now now, const v1::ReadBarrierRequest& request, BarrierDone done) {
   // The barrier checks the sender's cluster and confirms the leadership.
   ports_.read_offsets.AnswerBarrier(
       now, request,
-      [this, renewal = request.renewal(), done = std::move(done)](
-          Now confirmed, v1::ReadBarrierResponse response) {
-        if (response.header().error() != v1::RAFT_ERROR_NONE) {
+      [this, has_renewal = request.has_renewal(), renewal = request.renewal(),
+       done = std::move(done)](Now confirmed, v1::ReadBarrierResponse response) {
+        if (!has_renewal || response.header().error() != v1::RAFT_ERROR_NONE) {
           done(std::move(response));
           return;
         }

@@ -38,8 +38,8 @@ class Renewals {
   // Handles a client's request.
   void Renew(Now now, const v1::RenewSessionRequest& request, const RequestContext& context,
              Done done);
-  // Handles a follower's request. REQUIRES: request.has_renewal().
-  void AnswerForwarded(Now now, const v1::ReadBarrierRequest& request, BarrierDone done);
+  // Answers a follower's read barrier, and renews the session that it may carry.
+  void AnswerBarrier(Now now, const v1::ReadBarrierRequest& request, BarrierDone done);
   // Fails the renewals that wait for the leader.
   void Stop();
 

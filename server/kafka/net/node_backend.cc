@@ -12,14 +12,14 @@ namespace {
 
 // Returns the label of a Kafka API in the request metrics, with static storage.
 std::string_view MethodLabel(std::string_view api) {
-  static const auto* const kLabels = [] {
+  static const auto* const by_api = [] {
     auto* labels = new std::map<std::string_view, std::string>;
     AllRequests::ForEach([labels]<typename Request>(RequestType<Request>) {
       (*labels)[Request::kApi.name] = "Kafka/" + std::string(Request::kApi.name);
     });
     return labels;
   }();
-  return kLabels->at(api);
+  return by_api->at(api);
 }
 
 }  // namespace
