@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "server/base/worker_pool.h"
 #include "storage/rocksdb/commit_thread.h"
 #include "storage/rocksdb/database.h"
 #include "storage/rocksdb/guard_keeper.h"
@@ -18,7 +19,6 @@
 #include "storage/rocksdb/quorum_state_table.h"
 #include "storage/rocksdb/snapshot_pace.h"
 #include "storage/rocksdb/snapshot_table.h"
-#include "storage/rocksdb/worker_pool.h"
 #include "storage/storage.h"
 
 namespace kvorum {

@@ -1,4 +1,4 @@
-#include "storage/rocksdb/worker_pool.h"
+#include "server/base/worker_pool.h"
 
 #include <fmt/format.h>
 
@@ -21,14 +21,14 @@ void WorkerPool::Submit(Task task) {
       Entry entry{.task = std::move(task), .refusal = absl::OkStatus()};
       if (queue_.size() >= kMaxQueuedTasks) {
         entry.refusal = absl::ResourceExhaustedError(
-            fmt::format("{} disk tasks are waiting, no more are taken", queue_.size()));
+            fmt::format("{} tasks are already waiting; try again later", queue_.size()));
       }
       queue_.push_back(std::move(entry));
       wake_.NotifyOne();
       return;
     }
   }
-  task(absl::CancelledError("the storage is stopping"));
+  task(absl::CancelledError("this controller is stopping"));
 }
 
 void WorkerPool::Stop() {
@@ -47,7 +47,7 @@ void WorkerPool::Stop() {
     cancelled.swap(queue_);
   }
   for (Entry& entry : cancelled) {
-    entry.task(absl::CancelledError("the storage is stopping"));
+    entry.task(absl::CancelledError("this controller is stopping"));
   }
 }
 

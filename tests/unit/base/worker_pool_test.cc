@@ -1,4 +1,4 @@
-#include "storage/rocksdb/worker_pool.h"
+#include "server/base/worker_pool.h"
 
 #include <gtest/gtest.h>
 

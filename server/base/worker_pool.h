@@ -10,8 +10,8 @@
 
 namespace kvorum {
 
-// A few threads for disk work that must not delay the commit thread: reads of the log's cold part,
-// snapshots. Owned by RocksDbStorage. Tasks begin in order, end in any.
+// A fixed number of threads for work that may block. The constructor starts all of them, so a task
+// never needs a new thread. Tasks begin in order and end in any order.
 class WorkerPool {
  public:
   // Called with OK to do the work, or with the reason why it is not done: ResourceExhausted (too
