@@ -35,7 +35,9 @@ std::vector<Overview> FetchOthers(const Overview& own, NodeId self, rpc::Securit
       continue;
     }
     const bool leads = voter.node_id() == own.quorum().header().leader_id();
-    calls.push_back(std::async(std::launch::async, [&voter, &security, self, leads] {
+    // With `deferred`, the call runs in get() if no thread can be started.
+    const auto policy = std::launch::async | std::launch::deferred;
+    calls.push_back(std::async(policy, [&voter, &security, self, leads] {
       const v1::Endpoint& at = voter.controller_endpoint();
       return rpc::FetchOverview(NodeId(voter.node_id()),
                                 {at.host(), static_cast<uint16_t>(at.port())}, self,
