@@ -210,11 +210,11 @@ groups:
             Save one now with `kvorumctl backup save kvorum.backup`, then find out why the backup timer or job failed.
 
       - alert: KvorumCertificateEnds
-        # The longest remaining validity seen in three weeks stands in for the certificate's lifetime. Automatic
-        # renewal usually happens when a third or more is left, so short-lived certificates fire only if it is overdue.
+        # Automatic renewal usually happens when a third or more of the lifetime is left, so short-lived certificates
+        # fire only if it is overdue. Controllers of earlier releases do not report the lifetime.
         expr: >-
-          kvorum_tls_certificate_expiry_seconds
-          < clamp_max(max_over_time(kvorum_tls_certificate_expiry_seconds[21d]) / 4, 7 * 86400)
+          kvorum_tls_certificate_expiry_seconds < clamp_max(kvorum_tls_certificate_lifetime_seconds / 4, 7 * 86400)
+          or (kvorum_tls_certificate_expiry_seconds < 7 * 86400 unless kvorum_tls_certificate_lifetime_seconds)
           or (kvorum_tls_files_valid == 0 and max_over_time(kvorum_tls_files_valid[55m]) == 0)
         for: 5m
         labels: {severity: warning}

@@ -161,6 +161,10 @@ inline constexpr auto kMetrics = std::to_array<MetricInfo>({
      "Until the certificate ends: the node's own, the first of the CAs that it trusts, the first "
      "of the clients that are connected",
      "", "tls_certificate_expiry_seconds"},
+    {"kvorum_tls_certificate_lifetime_seconds", kGauge, "listener, of",
+     "Total validity period (notAfter minus notBefore) of the certificate whose expiry is reported "
+     "with the same labels",
+     "", ""},
     {"kvorum_tls_handshake_failures_total", kCounter, "",
      "TLS handshakes that failed, of both directions", "", "tls_handshake_failures_total"},
     {"kvorum_plaintext_connections_total", kCounter, "listener",

@@ -195,8 +195,8 @@ tests:
     input_series:
       - {series: 'up{job="kvorum",instance="a"}', values: '1+0x600'}
       - {series: 'kvorum_controller_active{job="kvorum",instance="a"}', values: '1+0x600'}
-      # The first sample stands for the three weeks before.
-      - {series: 'kvorum_tls_certificate_expiry_seconds{job="kvorum",instance="a",of="own"}', values: '7776000 606000-300x40'}
+      - {series: 'kvorum_tls_certificate_expiry_seconds{job="kvorum",instance="a",of="own"}', values: '606300-300x40'}
+      - {series: 'kvorum_tls_certificate_lifetime_seconds{job="kvorum",instance="a",of="own"}', values: '7776000+0x40'}
     promql_expr_test:
       - {expr: *firing, eval_time: 25m, exp_samples: []}
       - expr: *firing
@@ -210,6 +210,7 @@ tests:
       - *active
       - series: 'kvorum_tls_certificate_expiry_seconds{job="kvorum",instance="a",of="own"}'
         values: '3600-60x39 3600-60x39 3600-60x100'
+      - {series: 'kvorum_tls_certificate_lifetime_seconds{job="kvorum",instance="a",of="own"}', values: '3600+0x180'}
     promql_expr_test:
       - {expr: 'count_over_time(ALERTS[3h])', eval_time: 120m, exp_samples: []}
       - expr: *firing
@@ -217,6 +218,30 @@ tests:
         exp_samples: [{labels: '{alertname="KvorumCertificateEnds"}', value: 1}]
       - expr: *firing
         eval_time: 170m
+        exp_samples: [{labels: '{alertname="KvorumCertificateEnds"}', value: 1}]
+
+  - name: a fresh one-day certificate that replaces a long-lived one does not fire
+    interval: 1m
+    input_series:
+      - *up
+      - *active
+      - series: 'kvorum_tls_certificate_expiry_seconds{job="kvorum",instance="a",of="own"}'
+        values: '7776000-60x9 86400-60x30'
+      - series: 'kvorum_tls_certificate_lifetime_seconds{job="kvorum",instance="a",of="own"}'
+        values: '7776000+0x9 86400+0x30'
+    promql_expr_test:
+      - {expr: 'count_over_time(ALERTS[1h])', eval_time: 40m, exp_samples: []}
+
+  - name: the certificate of a controller that reports no lifetime fires in its last seven days
+    interval: 1m
+    input_series:
+      - *up
+      - *active
+      - {series: 'kvorum_tls_certificate_expiry_seconds{job="kvorum",instance="a",of="own"}', values: '605400-60x30'}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 10m, exp_samples: []}
+      - expr: *firing
+        eval_time: 20m
         exp_samples: [{labels: '{alertname="KvorumCertificateEnds"}', value: 1}]
 
   - name: the TLS files are invalid for an hour
