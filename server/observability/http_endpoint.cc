@@ -5,6 +5,7 @@
 #include <pthread.h>
 #include <strings.h>
 #include <sys/eventfd.h>
+#include <sys/resource.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -12,6 +13,7 @@
 #include <cerrno>
 #include <cstring>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "server/base/check.h"
@@ -24,6 +26,11 @@ namespace {
 constexpr int kPollMs = 500;  // at least so often overdue connections are closed
 constexpr Duration kPause = std::chrono::milliseconds(100);
 constexpr std::string_view kEndOfHead = "\r\n\r\n";
+// Small, so that a new connection is polled before later ones can displace it.
+constexpr int kAcceptsPerPoll = 8;
+// The path that each pool renders, and its number of threads.
+constexpr std::pair<std::string_view, int> kPools[] = {
+    {"/livez", 1}, {"/readyz", 1}, {"/metrics", 2}, {"", 4}};
 
 std::string_view ReasonPhrase(int status) {
   switch (status) {
@@ -71,6 +78,18 @@ std::string_view FindHeader(std::string_view head, std::string_view name) {
   return {};
 }
 
+// Returns the path of the request in `head`, without its query.
+std::string PathOf(std::string_view head) {
+  TakeWord(head);
+  return std::string(head.substr(0, head.find_first_of("? \r")));
+}
+
+// The kernel assigns the lowest free descriptor, so all descriptors below a new `fd` are in use.
+bool AreDescriptorsShort(int fd) {
+  rlimit limit{};
+  return ::getrlimit(RLIMIT_NOFILE, &limit) == 0 && static_cast<rlim_t>(fd) >= limit.rlim_cur / 2;
+}
+
 }  // namespace
 
 std::string HttpEndpoint::Respond(const Pages& pages, std::string_view head) {
@@ -83,10 +102,13 @@ std::string HttpEndpoint::Respond(const Pages& pages, std::string_view head) {
   if (method != "GET" && method != "HEAD") {
     return Serialize({.status = 405, .body = "only GET and HEAD\n"}, true);
   }
-  path = path.substr(0, path.find('?'));
+  const size_t mark = path.find('?');
+  const std::string query = mark == std::string::npos ? "" : path.substr(mark + 1);
+  path = path.substr(0, mark);
   const auto page = pages.find(path);
-  const Answer answer = page == pages.end() ? Answer{.status = 404, .body = "no such page\n"}
-                                            : page->second({.host = FindHeader(head, "Host")});
+  const Answer answer = page == pages.end()
+                            ? Answer{.status = 404, .body = "no such page\n"}
+                            : page->second({.host = FindHeader(head, "Host"), .query = query});
   return Serialize(answer, method == "GET");
 }
 
@@ -106,21 +128,25 @@ HttpEndpoint::HttpEndpoint(ListeningSockets sockets, Pages pages)
       response_event_(::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)) {
   KVORUM_CHECK(stop_event_ >= 0 && response_event_ >= 0, "no descriptor for the http-listener: {}",
                std::strerror(errno));
+  for (const auto& [path, threads] : kPools) {
+    pools_.try_emplace(std::string(path), threads);
+  }
 }
 
 HttpEndpoint::~HttpEndpoint() {
   eventfd_write(stop_event_, 1);
   thread_.join();
-  connections_.clear();  // waits for pages that are being made
+  pools_.clear();  // waits for pages that are being rendered
   ::close(stop_event_);
   ::close(response_event_);
 }
 
 pollfd HttpEndpoint::WhatToPoll(const Connection& connection) {
-  if (!connection.maker.valid()) {
+  if (connection.phase == Connection::Phase::kReceiving) {
     return {.fd = connection.fd, .events = POLLIN, .revents = 0};
   }
-  return {.fd = connection.has_response ? connection.fd : -1, .events = POLLOUT, .revents = 0};
+  const bool is_sending = connection.phase == Connection::Phase::kSending;
+  return {.fd = is_sending ? connection.fd : -1, .events = POLLOUT, .revents = 0};
 }
 
 void HttpEndpoint::Run() {
@@ -129,8 +155,7 @@ void HttpEndpoint::Run() {
   while (true) {
     polled.assign({{.fd = stop_event_, .events = POLLIN, .revents = 0},
                    {.fd = response_event_, .events = POLLIN, .revents = 0}});
-    // A full house does not accept, and is not woken for it either.
-    const bool accepts = connections_.size() < kMaxConnections && ReadClock().now >= accept_from_;
+    const bool accepts = ReadClock().now >= accept_from_;
     for (const int fd : sockets_.fds()) {
       polled.push_back({.fd = accepts ? fd : -1, .events = POLLIN, .revents = 0});
     }
@@ -155,15 +180,19 @@ void HttpEndpoint::Run() {
   for (const Connection& connection : connections_) {
     ::close(connection.fd);
   }
+  connections_.clear();  // so that the pools skip their requests
 }
 
 void HttpEndpoint::Serve(TimePoint now, std::span<const pollfd> polled) {
   auto entry = polled.begin();
   for (auto it = connections_.begin(); it != connections_.end(); ++entry) {
-    const bool is_making = it->maker.valid() && !it->has_response;
-    bool keep = is_making || it->deadline > now;
+    if (it->phase == Connection::Phase::kRendering && it->response->is_ready) {
+      it->phase = Connection::Phase::kSending;
+      it->deadline = now + kConnectionTimeLimit;
+    }
+    bool keep = it->deadline > now;
     if (keep && entry->revents != 0) {
-      keep = it->maker.valid() ? Send(*it) : Receive(*it);
+      keep = it->phase == Connection::Phase::kSending ? Send(*it) : Receive(*it, now);
     }
     if (!keep) {
       ::close(it->fd);
@@ -173,15 +202,38 @@ void HttpEndpoint::Serve(TimePoint now, std::span<const pollfd> polled) {
 }
 
 void HttpEndpoint::Accept(int listener, TimePoint now) {
-  const int fd = ::accept4(listener, nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC);
-  if (fd >= 0) {
+  for (int i = 0; i < kAcceptsPerPoll; ++i) {
+    const int fd = ::accept4(listener, nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC);
+    if (fd < 0) {
+      // accept4 reports EMFILE even if no connection is waiting, which is known only at first.
+      if (errno == EMFILE && i == 0 && !connections_.empty()) {
+        CloseOldest();
+      } else if (i == 0 && errno != EAGAIN && errno != EINTR && errno != ECONNABORTED) {
+        accept_from_ = now + kPause;  // the socket stays readable meanwhile
+      }
+      return;
+    }
+    const size_t limit = AreDescriptorsShort(fd) ? kMaxConnectionsWhenShort : kMaxConnections;
+    if (connections_.size() >= limit) {
+      CloseOldest();
+    }
     connections_.emplace_back(fd, now + kConnectionTimeLimit);
-  } else if (errno != EAGAIN && errno != EINTR && errno != ECONNABORTED) {
-    accept_from_ = now + kPause;  // the socket stays readable meanwhile
   }
 }
 
-bool HttpEndpoint::Receive(Connection& connection) const {
+// Prefers an idle connection, but only in the older half, because a new one may be a probe whose
+// request has not been read yet.
+void HttpEndpoint::CloseOldest() {
+  const auto middle = std::next(connections_.begin(), std::ssize(connections_) / 2);
+  const auto idle = std::find_if(connections_.begin(), middle, [](const Connection& connection) {
+    return connection.phase == Connection::Phase::kReceiving;
+  });
+  const auto closed = idle == middle ? connections_.begin() : idle;
+  ::close(closed->fd);
+  connections_.erase(closed);
+}
+
+bool HttpEndpoint::Receive(Connection& connection, TimePoint now) {
   char bytes[kMaxRequestBytes];
   const ssize_t count = ::recv(connection.fd, bytes, sizeof(bytes), 0);
   if (count <= 0) {
@@ -192,22 +244,39 @@ bool HttpEndpoint::Receive(Connection& connection) const {
   if (end == std::string::npos) {
     return connection.request.size() <= kMaxRequestBytes;
   }
-  connection.maker = std::async(std::launch::async, [this, &connection, end] {
-    connection.response = Respond(pages_, std::string_view(connection.request).substr(0, end));
-    connection.has_response = true;
-    eventfd_write(response_event_, 1);
-  });
+  Render(connection, connection.request.substr(0, end), now);
   return true;
 }
 
+void HttpEndpoint::Render(Connection& connection, std::string head, TimePoint now) {
+  connection.phase = Connection::Phase::kRendering;
+  connection.deadline = kNever;
+  const auto own = pools_.find(PathOf(head));
+  WorkerPool& pool = own != pools_.end() ? own->second : pools_.at("");
+  pool.Submit([this, head = std::move(head), weak = std::weak_ptr(connection.response),
+               latest = now + kConnectionTimeLimit](const absl::Status& admitted) {
+    const std::shared_ptr<Response> response = weak.lock();
+    if (response == nullptr) {
+      return;  // the connection was closed
+    }
+    response->bytes = admitted.ok() && ReadClock().now < latest
+                          ? Respond(pages_, head)
+                          : Serialize({.status = 503, .body = "too many requests; try again\n"},
+                                      !head.starts_with("HEAD "));
+    response->is_ready = true;
+    eventfd_write(response_event_, 1);
+  });
+}
+
 bool HttpEndpoint::Send(Connection& connection) {
-  const ssize_t count = ::send(connection.fd, connection.response.data() + connection.sent,
-                               connection.response.size() - connection.sent, MSG_NOSIGNAL);
+  const std::string& bytes = connection.response->bytes;
+  const ssize_t count = ::send(connection.fd, bytes.data() + connection.sent,
+                               bytes.size() - connection.sent, MSG_NOSIGNAL);
   if (count < 0) {
     return errno == EAGAIN || errno == EINTR;
   }
   connection.sent += static_cast<size_t>(count);
-  return connection.sent < connection.response.size();
+  return connection.sent < bytes.size();
 }
 
 }  // namespace kvorum

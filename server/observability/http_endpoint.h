@@ -4,7 +4,6 @@
 
 #include <atomic>
 #include <functional>
-#include <future>
 #include <list>
 #include <map>
 #include <memory>
@@ -15,22 +14,29 @@
 
 #include "absl/status/statusor.h"
 #include "server/base/time.h"
+#include "server/base/worker_pool.h"
 #include "server/net/listening_sockets.h"
 
 namespace kvorum {
 
 // A few read-only pages over HTTP for probes and Prometheus: GET only, one request per connection,
 // no more than that. Written by hand because the server that prometheus-cpp brings takes a second
-// to stop. Owned by the composition root. One thread serves the connections; each page is made on a
-// thread of its own, so that no probe waits for a loop that does not answer /metrics.
+// to stop. Owned by the composition root. One thread serves the connections, and fixed pools render
+// the pages. /livez, /readyz and /metrics each have their own pool, so they never wait for another
+// page.
 class HttpEndpoint {
  public:
-  static constexpr size_t kMaxConnections = 32;  // more wait in the kernel's queue
+  // At the limit, each new connection replaces the oldest idle one.
+  static constexpr size_t kMaxConnections = 1024;
+  // The limit while half of the process's descriptors are in use, because storage needs the rest.
+  static constexpr size_t kMaxConnectionsWhenShort = 32;
   static constexpr size_t kMaxRequestBytes = 8192;
+  // Applies separately to sending the request, waiting for a pool and reading the response.
   static constexpr auto kConnectionTimeLimit = std::chrono::seconds(5);
 
   struct Request {
     std::string_view host;  // as the client names this server: "10.0.0.1:7402"; empty: not at all
+    std::string_view query = {};  // the text after the "?" of the URL, not decoded
   };
   struct Answer {
     int status = 200;
@@ -52,17 +58,24 @@ class HttpEndpoint {
   static std::string Respond(const Pages& pages, std::string_view head);
 
  private:
+  // The result of a task in a pool. The task may outlive its connection.
+  struct Response {
+    std::string bytes;  // only the task may touch it until `is_ready`
+    std::atomic<bool> is_ready = false;
+  };
+
   // One request on its way in, or its answer on its way out.
   struct Connection {
+    enum class Phase { kReceiving, kRendering, kSending };
+
     Connection(int socket, TimePoint limit) : fd(socket), deadline(limit) {}
 
     const int fd;
-    const TimePoint deadline;
+    Phase phase = Phase::kReceiving;
+    TimePoint deadline;  // of this phase
     std::string request;
-    std::atomic<bool> has_response = false;
-    std::string response;  // the maker's until there is one
+    const std::shared_ptr<Response> response = std::make_shared<Response>();
     size_t sent = 0;
-    std::future<void> maker;  // valid once the request is complete; last: it uses the rest
   };
 
   HttpEndpoint(ListeningSockets sockets, Pages pages);
@@ -70,17 +83,20 @@ class HttpEndpoint {
   void Run();
   void Serve(TimePoint now, std::span<const pollfd> polled);
   void Accept(int listener, TimePoint now);
+  void CloseOldest();
+  void Render(Connection& connection, std::string head, TimePoint now);
   static pollfd WhatToPoll(const Connection& connection);
   // True while the connection is to be kept.
-  bool Receive(Connection& connection) const;
+  bool Receive(Connection& connection, TimePoint now);
   static bool Send(Connection& connection);
 
   const Pages pages_;
   const ListeningSockets sockets_;
   const int stop_event_;
   const int response_event_;
-  std::list<Connection> connections_;  // of the thread, as what follows
-  TimePoint accept_from_;              // later than now after the system had no descriptor for one
+  std::map<std::string, WorkerPool, std::less<>> pools_;  // by path; "" renders all other paths
+  std::list<Connection> connections_;                     // of the thread, as what follows
+  TimePoint accept_from_;  // later than now after the system had no descriptor for one
   std::thread thread_;
 };
 
