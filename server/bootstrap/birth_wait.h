@@ -24,7 +24,7 @@ bool MustWaitForBirth(const ServerConfig& config, const MetaProperties& properti
 
 // A controller on such a directory: it answers the other voters and asks them which disks they
 // have, until it is born. One whose disk has forgotten what its identity promised stays here. Owned
-// by `run`, whose main thread calls it; its answers come on gRPC's threads.
+// by `run`, whose main thread calls it; its answers come on other threads.
 class BirthWait final : public rpc::WaitingHost {
  public:
   // `on_born` is called once or more, on any thread. REQUIRES: no port of `config` is 0.

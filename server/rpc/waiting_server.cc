@@ -16,7 +16,6 @@ namespace {
 
 class Refusal final : public grpc::ServerGenericBidiReactor {
  public:
-  explicit Refusal(const absl::Status& status) { Finish(ToGrpcStatus(status)); }
   void OnDone() override { delete this; }
 };
 
@@ -24,7 +23,11 @@ class Refusal final : public grpc::ServerGenericBidiReactor {
 
 grpc::ServerGenericBidiReactor* WaitingServer::RefusingService::CreateReactor(
     grpc::GenericCallbackServerContext*) {
-  return new Refusal(host_.Refusal());
+  auto* const reactor = new Refusal();
+  worker_.Submit([this, reactor](const absl::Status& go) {
+    reactor->Finish(ToGrpcStatus(go.ok() ? host_.Refusal() : go));
+  });
+  return reactor;
 }
 
 WaitingServer::WaitingServer(WaitingHost& host, Health& health, std::shared_ptr<Security> security,

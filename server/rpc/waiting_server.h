@@ -6,6 +6,7 @@
 
 #include "absl/status/status.h"
 #include "server/base/time.h"
+#include "server/base/worker_pool.h"
 #include "server/rpc/api/diagnosis_service.h"
 #include "server/rpc/cluster/cluster_service.h"
 #include "server/rpc/transport/health.h"
@@ -48,6 +49,7 @@ class WaitingServer {
 
    private:
     const WaitingHost& host_;
+    WorkerPool worker_{1};  // the host may wait for a file to be synced
   };
 
   absl::StatusOr<std::unique_ptr<ListeningServer>> ListenForClients(const Listeners& listeners);

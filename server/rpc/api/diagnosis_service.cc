@@ -1,6 +1,6 @@
 #include "server/rpc/api/diagnosis_service.h"
 
-#include "server/rpc/transport/status_codec.h"
+#include "server/rpc/transport/blocking_call.h"
 
 namespace kvorum::rpc {
 
@@ -13,12 +13,8 @@ grpc::ServerUnaryReactor* DiagnosisServiceImpl::Diagnose(grpc::CallbackServerCon
     status = check_super_user_(caller->get(), "DiagnosisService/Diagnose");
   }
   status.Update(ParseRequest<v1::DiagnoseRequest>(request).status());
-  if (status.ok()) {
-    WriteResponse(source_(), response);
-  }
-  grpc::ServerUnaryReactor* reactor = context->DefaultReactor();
-  reactor->Finish(ToGrpcStatus(status));
-  return reactor;
+  return ServeOnPool(worker_, context, response, status,
+                     [this] { return absl::StatusOr<v1::DiagnoseResponse>(source_()); });
 }
 
 }  // namespace kvorum::rpc

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "kvorum/v1/diagnosis.grpc.pb.h"
+#include "server/base/worker_pool.h"
 #include "server/rpc/transport/message_codec.h"
 #include "server/rpc/transport/security.h"
 #include "server/security/super_user_check.h"
@@ -17,7 +18,7 @@ class DiagnosisServiceImpl final
     : public RawMethods<v1::DiagnosisService::Service,
                         v1::DiagnosisService::WithRawCallbackMethod_Diagnose> {
  public:
-  // Called on gRPC's threads; may take a second or two, since nobody asks often.
+  // Called on the service's own thread, so it may block.
   using Source = std::function<v1::DiagnoseResponse()>;
 
   DiagnosisServiceImpl(Source source, std::shared_ptr<Security> security,
@@ -34,6 +35,7 @@ class DiagnosisServiceImpl final
   const Source source_;
   const std::shared_ptr<Security> security_;
   const SuperUserCheck check_super_user_;
+  WorkerPool worker_{1};  // last, because its tasks use the other members
 };
 
 }  // namespace kvorum::rpc

@@ -7,9 +7,9 @@
 
 namespace kvorum::rpc {
 
-BackupUpload::BackupUpload(ClusterHost& host, const absl::Status& admitted,
+BackupUpload::BackupUpload(ClusterHost& host, WorkerPool& pool, const absl::Status& admitted,
                            grpc::ByteBuffer* response)
-    : host_(host), response_(response) {
+    : host_(host), pool_(pool), response_(response) {
   if (admitted.ok()) {
     StartRead(&message_);
   } else {
@@ -29,7 +29,17 @@ absl::Status BackupUpload::Take(const v1::RestoreRequest& request) {
 }
 
 void BackupUpload::OnReadDone(bool ok) {
-  if (!ok) {  // that was all
+  pool_.Submit([this, ok](const absl::Status& go) {
+    if (go.ok()) {
+      Process(ok);
+    } else {
+      End(go);
+    }
+  });
+}
+
+void BackupUpload::Process(bool has_message) {
+  if (!has_message) {  // that was all
     const absl::StatusOr<backup::Backup> backup = loader_.Finish();
     End(backup.ok() ? host_.Restore(*cluster_, *backup)
                     : absl::StatusOr<v1::InitializeResponse>(backup.status()));

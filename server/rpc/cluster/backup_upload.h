@@ -8,25 +8,29 @@
 #include "absl/status/status.h"
 #include "kvorum/v1/cluster.pb.h"
 #include "server/backup/backup.h"
+#include "server/base/worker_pool.h"
 #include "server/rpc/cluster/cluster_service.h"
 
 namespace kvorum::rpc {
 
 // One call of Restore: replays the backup while it comes, then hands it to the host. Owns itself
-// until OnDone; gRPC's threads, one at a time.
+// until OnDone. Each message is processed on `pool` before the next one is read.
 class BackupUpload final : public grpc::ServerReadReactor<grpc::ByteBuffer> {
  public:
   // `admitted`: whether the caller may. `response` lives until OnDone.
-  BackupUpload(ClusterHost& host, const absl::Status& admitted, grpc::ByteBuffer* response);
+  BackupUpload(ClusterHost& host, WorkerPool& pool, const absl::Status& admitted,
+               grpc::ByteBuffer* response);
 
   void OnReadDone(bool ok) override;
   void OnDone() override { delete this; }
 
  private:
+  void Process(bool has_message);
   absl::Status Take(const v1::RestoreRequest& request);
   void End(const absl::StatusOr<v1::InitializeResponse>& result);
 
   ClusterHost& host_;
+  WorkerPool& pool_;
   grpc::ByteBuffer* const response_;
   grpc::ByteBuffer message_;  // of the read in flight
   std::optional<v1::InitializeRequest> cluster_;

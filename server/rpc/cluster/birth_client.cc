@@ -69,7 +69,8 @@ void BirthClient::Ask(const raft::Voter& voter, const v1::BirthRequest& request)
             !stranger.ok()) {
           answer = std::move(stranger);
         }
-        Finish(voter, answer);
+        // The pool never refuses, because it holds at most one task for each voter.
+        worker_.Submit([this, voter, answer](const absl::Status&) { Finish(voter, answer); });
       });
 }
 

@@ -8,6 +8,7 @@
 #include "kvorum/v1/cluster.grpc.pb.h"
 #include "server/base/ids.h"
 #include "server/base/mutex.h"
+#include "server/base/worker_pool.h"
 #include "server/net/host_lookup.h"
 #include "server/raft/voter_set.h"
 #include "server/rpc/peer/peer_channels.h"
@@ -19,7 +20,8 @@ namespace kvorum::rpc {
 // Owned by the composition root; any thread.
 class BirthClient {
  public:
-  // On a thread of gRPC's. Unimplemented: an older release, which does not know the question.
+  // Runs on the client's own thread, so it may write files. The status is Unimplemented if the
+  // voter runs an older release.
   using OnAnswer = std::function<void(const ReplicaKey&, const absl::StatusOr<v1::BirthResponse>&)>;
 
   BirthClient(std::shared_ptr<Security> security, OnAnswer on_answer);
@@ -50,6 +52,7 @@ class BirthClient {
   PeerChannels channels_ GUARDED_BY(mutex_);
   std::map<ReplicaKey, std::unique_ptr<Call>> calls_ GUARDED_BY(mutex_);  // under way
   bool is_stopped_ GUARDED_BY(mutex_) = false;
+  WorkerPool worker_{1};  // last, because its tasks use the other members
 };
 
 }  // namespace kvorum::rpc

@@ -11,6 +11,7 @@
 #include "server/base/status_macros.h"
 #include "server/rpc/cluster/backup_upload.h"
 #include "server/rpc/cluster/voter_check.h"
+#include "server/rpc/transport/blocking_call.h"
 #include "server/rpc/transport/status_codec.h"
 
 namespace kvorum::rpc {
@@ -19,22 +20,23 @@ namespace {
 // A host that drops packets must not let the caller wait for its own deadline.
 constexpr Duration kVoterCheckLimit = std::chrono::milliseconds(1500);
 
-// Answers with what `answer` makes of the request.
-template <typename Request, typename Answer>
-grpc::ServerUnaryReactor* Reply(grpc::CallbackServerContext* context, const grpc::ByteBuffer* bytes,
-                                grpc::ByteBuffer* response, const Answer& answer) {
-  grpc::ServerUnaryReactor* reactor = context->DefaultReactor();
-  const absl::StatusOr<Request> request = ParseRequest<Request>(bytes);
-  if (!request.ok()) {
-    reactor->Finish(ToGrpcStatus(request.status()));
-    return reactor;
-  }
-  const auto result = answer(*request);
-  if (result.ok()) {
-    WriteResponse(*result, response);
-  }
-  reactor->Finish(ToGrpcStatus(result.status()));
-  return reactor;
+// Parses the request and calls `admit` at once, and then calls `answer` on `pool`.
+template <typename Request, typename Admit, typename Answer>
+grpc::ServerUnaryReactor* Reply(WorkerPool& pool, grpc::CallbackServerContext* context,
+                                const grpc::ByteBuffer* bytes, grpc::ByteBuffer* response,
+                                const Admit& admit, Answer answer) {
+  absl::StatusOr<Request> request = ParseRequest<Request>(bytes);
+  const absl::Status admitted = request.ok() ? admit(*request) : request.status();
+  return ServeOnPool(pool, context, response, admitted,
+                     [request = std::move(request), answer] { return answer(*request); });
+}
+
+// Returns the voters of `request` other than `self`.
+std::vector<v1::ClusterVoter> OtherVoters(const v1::InitializeRequest& request, int32_t self) {
+  std::vector<v1::ClusterVoter> others;
+  std::copy_if(request.voters().begin(), request.voters().end(), std::back_inserter(others),
+               [self](const v1::ClusterVoter& voter) { return voter.node_id() != self; });
+  return others;
 }
 
 }  // namespace
@@ -57,58 +59,53 @@ absl::Status ClusterServiceImpl::AdmitSuperUser(const Context& context,
 
 Reactor* ClusterServiceImpl::DescribeNode(Context* context, const Bytes* request, Bytes* response) {
   return Reply<v1::DescribeNodeRequest>(
-      context, request, response,
-      [&](const v1::DescribeNodeRequest&) -> absl::StatusOr<v1::DescribeNodeResponse> {
-        KVORUM_RETURN_IF_ERROR(Admit(*context));
-        return host_.Describe();
-      });
+      queries_, context, request, response, [&](const auto&) { return Admit(*context); },
+      [this](const auto&) { return absl::StatusOr<v1::DescribeNodeResponse>(host_.Describe()); });
 }
 
 Reactor* ClusterServiceImpl::CheckInitialize(Context* context, const Bytes* bytes,
                                              Bytes* response) {
   Reactor* reactor = context->DefaultReactor();
-  const auto request = ParseRequest<v1::InitializeRequest>(bytes);
-  absl::Status status = request.status();
-  status.Update(AdmitSuperUser(*context, "ClusterService/CheckInitialize"));
-  if (status.ok()) {
-    status = host_.CheckInitialize(*request);
-  }
-  if (!status.ok()) {
+  const auto finish = [reactor](const absl::Status& status) {
     reactor->Finish(ToGrpcStatus(status));
+  };
+  auto request = ParseRequest<v1::InitializeRequest>(bytes);
+  absl::Status admitted = request.status();
+  admitted.Update(AdmitSuperUser(*context, "ClusterService/CheckInitialize"));
+  if (!admitted.ok()) {
+    finish(admitted);
     return reactor;
   }
-  const int32_t self = host_.Describe().self().node_id();
-  std::vector<v1::ClusterVoter> others;
-  std::copy_if(request->voters().begin(), request->voters().end(), std::back_inserter(others),
-               [self](const v1::ClusterVoter& voter) { return voter.node_id() != self; });
   WriteResponse(v1::CheckInitializeResponse(), response);
-  CheckVotersAreThere(others, kVoterCheckLimit, security_, [reactor](const absl::Status& checked) {
-    reactor->Finish(ToGrpcStatus(checked));
+  queries_.Submit([this, finish, request = *std::move(request)](const absl::Status& go) {
+    if (const absl::Status status = go.ok() ? host_.CheckInitialize(request) : go; !status.ok()) {
+      finish(status);
+      return;
+    }
+    CheckVotersAreThere(OtherVoters(request, host_.Describe().self().node_id()), kVoterCheckLimit,
+                        security_, finish);
   });
   return reactor;
 }
 
 Reactor* ClusterServiceImpl::Initialize(Context* context, const Bytes* request, Bytes* response) {
   return Reply<v1::InitializeRequest>(
-      context, request, response,
-      [&](const v1::InitializeRequest& message) -> absl::StatusOr<v1::InitializeResponse> {
-        KVORUM_RETURN_IF_ERROR(AdmitSuperUser(*context, "ClusterService/Initialize"));
-        return host_.Initialize(message);
-      });
+      writes_, context, request, response,
+      [&](const auto&) { return AdmitSuperUser(*context, "ClusterService/Initialize"); },
+      [this](const auto& message) { return host_.Initialize(message); });
 }
 
 grpc::ServerReadReactor<grpc::ByteBuffer>* ClusterServiceImpl::Restore(Context* context,
                                                                        Bytes* response) {
-  return new BackupUpload(host_, AdmitSuperUser(*context, "ClusterService/Restore"), response);
+  return new BackupUpload(host_, writes_, AdmitSuperUser(*context, "ClusterService/Restore"),
+                          response);
 }
 
 Reactor* ClusterServiceImpl::Join(Context* context, const Bytes* request, Bytes* response) {
   return Reply<v1::JoinRequest>(
-      context, request, response,
-      [&](const v1::JoinRequest& message) -> absl::StatusOr<v1::JoinResponse> {
-        KVORUM_RETURN_IF_ERROR(AdmitSuperUser(*context, "ClusterService/Join"));
-        return host_.Join(message);
-      });
+      writes_, context, request, response,
+      [&](const auto&) { return AdmitSuperUser(*context, "ClusterService/Join"); },
+      [this](const auto& message) { return host_.Join(message); });
 }
 
 Reactor* ClusterServiceImpl::Birth(Context* context, const Bytes* request, Bytes* response) {
@@ -118,11 +115,9 @@ Reactor* ClusterServiceImpl::Birth(Context* context, const Bytes* request, Bytes
     return reactor;
   }
   return Reply<v1::BirthRequest>(
-      context, request, response,
-      [&](const v1::BirthRequest& message) -> absl::StatusOr<v1::BirthResponse> {
-        KVORUM_RETURN_IF_ERROR(Admit(*context, NodeId(message.node_id())));
-        return host_.Birth(message);
-      });
+      writes_, context, request, response,
+      [&](const auto& message) { return Admit(*context, NodeId(message.node_id())); },
+      [this](const auto& message) { return host_.Birth(message); });
 }
 
 }  // namespace kvorum::rpc

@@ -8,6 +8,7 @@
 #include "absl/status/statusor.h"
 #include "kvorum/v1/cluster.grpc.pb.h"
 #include "server/backup/backup.h"
+#include "server/base/worker_pool.h"
 #include "server/rpc/transport/message_codec.h"
 #include "server/rpc/transport/security.h"
 #include "server/security/super_user_check.h"
@@ -33,8 +34,8 @@ class ClusterHost {
   virtual absl::StatusOr<v1::BirthResponse> Birth(const v1::BirthRequest& request) = 0;
 };
 
-// Owned by a server; called by gRPC's threads. Initialize, Restore, Join and Birth write files:
-// they block their thread, a few times in the life of a cluster.
+// Owned by a server; called by gRPC's threads. The host is called only on the service's own
+// threads, because it writes files and holds its locks meanwhile.
 class ClusterServiceImpl final
     : public RawMethods<v1::ClusterService::Service,
                         v1::ClusterService::WithRawCallbackMethod_DescribeNode,
@@ -73,6 +74,9 @@ class ClusterServiceImpl final
   const ListenerKind listener_;
   const std::shared_ptr<Security> security_;
   const SuperUserCheck check_super_user_;
+  // Last, because their tasks use the other members. Queries do not queue behind writes.
+  WorkerPool queries_{1};
+  WorkerPool writes_{1};
 };
 
 }  // namespace kvorum::rpc

@@ -8,6 +8,7 @@
 #include <functional>
 #include <future>
 #include <string>
+#include <system_error>
 #include <thread>
 #include <utility>
 
@@ -32,48 +33,47 @@ std::string CauseOf(const grpc::Status& status) {
   return last == std::string::npos ? message : message.substr(last + 2);
 }
 
-// Says what is wrong with `voter`; empty: it is there, and the one that the list means. Blocks.
-std::string FindProblem(const v1::ClusterVoter& voter, Duration limit, Security& security) {
-  const TimePoint deadline = ReadClock().now + limit;
-  const raft::PeerAddress address{voter.controller_endpoint().host(),
-                                  static_cast<uint16_t>(voter.controller_endpoint().port())};
-  const SocketAddresses found = ResolveWithin(address.host, address.port, limit);
-  if (found.empty()) {
-    return NameOf(voter) + ": the name has no address";
-  }
-  const auto stub = v1::ClusterService::NewStub(OpenPeerChannel(address, found, security));
+VoterCheck Identify(const v1::ClusterVoter& voter, const std::shared_ptr<grpc::Channel>& channel,
+                    Duration limit, Security& security) {
   grpc::ClientContext context;
-  const Duration left = deadline - ReadClock().now;
-  context.set_deadline(gpr_time_from_nanos(left.count(), GPR_TIMESPAN));
+  context.set_deadline(gpr_time_from_nanos(limit.count(), GPR_TIMESPAN));
   v1::DescribeNodeResponse response;
-  const grpc::Status status = stub->DescribeNode(&context, {}, &response);
+  const grpc::Status status =
+      v1::ClusterService::NewStub(channel)->DescribeNode(&context, {}, &response);
   if (!status.ok()) {
     // Whoever refuses does so with details, as a release does that answers nobody while it waits;
     // a connection that fails has none.
     const bool refuses_us = status.error_code() == grpc::StatusCode::UNAUTHENTICATED ||
                             status.error_code() == grpc::StatusCode::PERMISSION_DENIED;
-    return refuses_us || status.error_details().empty()
-               ? fmt::format("{}: {}", NameOf(voter), CauseOf(status))
-               : "";
+    return {.cause = refuses_us || status.error_details().empty() ? CauseOf(status) : ""};
   }
   if (const absl::Status stranger = security.CheckAnswerer(context, NodeId(voter.node_id()));
       !stranger.ok()) {
-    return fmt::format("{}: {}", NameOf(voter), MessageOf(stranger));
+    return {.cause = MessageOf(stranger)};
   }
   const v1::ClusterVoter& self = response.self();
   if (self.node_id() == voter.node_id() && self.directory_id() == voter.directory_id()) {
-    return "";
+    return {};
   }
-  return fmt::format("{}: that is node {} with directory {}", NameOf(voter), self.node_id(),
-                     self.directory_id());
+  return {.cause =
+              fmt::format("that is node {} with directory {}", self.node_id(), self.directory_id()),
+          .has_empty_directory = self.node_id() == voter.node_id() && !response.initialized()};
+}
+
+// Returns what is wrong with `voter`, or an empty string if it was found. Blocks.
+std::string FindProblem(const v1::ClusterVoter& voter, Duration limit, Security& security) {
+  std::shared_ptr<grpc::Channel> channel;
+  const std::string cause = CheckVoter(voter, limit, security, channel).cause;
+  return cause.empty() ? "" : fmt::format("{}: {}", NameOf(voter), cause);
 }
 
 absl::Status CheckAll(const std::vector<v1::ClusterVoter>& voters, Duration limit,
                       Security& security) {
   std::vector<std::future<std::string>> answers;
   for (const v1::ClusterVoter& voter : voters) {
-    answers.push_back(
-        std::async(std::launch::async, FindProblem, std::cref(voter), limit, std::ref(security)));
+    // With `deferred`, the check runs in get() if no thread can be started.
+    answers.push_back(std::async(std::launch::async | std::launch::deferred, FindProblem,
+                                 std::cref(voter), limit, std::ref(security)));
   }
   std::vector<std::string> problems;
   for (std::future<std::string>& answer : answers) {
@@ -88,13 +88,38 @@ absl::Status CheckAll(const std::vector<v1::ClusterVoter>& voters, Duration limi
 
 }  // namespace
 
+VoterCheck CheckVoter(const v1::ClusterVoter& voter, Duration limit, Security& security,
+                      std::shared_ptr<grpc::Channel>& channel) {
+  const TimePoint deadline = ReadClock().now + limit;
+  if (channel == nullptr) {
+    const raft::PeerAddress address{voter.controller_endpoint().host(),
+                                    static_cast<uint16_t>(voter.controller_endpoint().port())};
+    const SocketAddresses found = ResolveWithin(address.host, address.port, limit);
+    if (found.empty()) {
+      return {.cause = "the name has no address"};
+    }
+    channel = OpenPeerChannel(address, found, security);
+  }
+  VoterCheck check = Identify(voter, channel, deadline - ReadClock().now, security);
+  if (!check.cause.empty()) {
+    channel.reset();
+  }
+  return check;
+}
+
 void CheckVotersAreThere(const std::vector<v1::ClusterVoter>& voters, Duration limit,
                          std::shared_ptr<Security> security,
                          std::function<void(absl::Status)> done) {
   // Names may take their time, and gRPC's threads must not wait for them.
-  std::thread([voters, limit, security = std::move(security), done = std::move(done)] {
-    done(CheckAll(voters, limit, *security));
-  }).detach();
+  try {
+    std::thread([voters, limit, security = std::move(security), done] {
+      done(CheckAll(voters, limit, *security));
+    }).detach();
+  } catch (const std::system_error& error) {
+    done(absl::ResourceExhaustedError(fmt::format(
+        "cannot start a thread to check the other voters ({}); raise the controller's task limit",
+        error.what())));
+  }
 }
 
 }  // namespace kvorum::rpc
