@@ -56,6 +56,9 @@ void AddSecurity(const rpc::Security& security, MetricPage& page) {
     page.Add(
         "kvorum_tls_certificate_expiry_seconds", certificate.seconds_left,
         {{"listener", std::string(certificate.listener)}, {"of", std::string(certificate.of)}});
+    page.Add(
+        "kvorum_tls_certificate_lifetime_seconds", certificate.lifetime_seconds,
+        {{"listener", std::string(certificate.listener)}, {"of", std::string(certificate.of)}});
   }
   page.Add("kvorum_tls_handshake_failures_total", static_cast<double>(rpc::TlsHandshakeFailures()));
   for (const auto& [listener, count] : numbers.plaintext_connections) {

@@ -7,6 +7,7 @@
 #include <functional>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <system_error>
 #include <vector>
 
@@ -20,6 +21,7 @@
 #include "server/cmd/probe.h"
 #include "server/cmd/recover.h"
 #include "server/cmd/run.h"
+#include "server/cmd/signal_waiter.h"
 #include "server/cmd/verify.h"
 #include "server/config/config_loader.h"
 #include "server/config/data_dir.h"
@@ -261,6 +263,9 @@ void AddRecover(CLI::App& app, RecoverFlags& flags, int& exit_code) {
 }  // namespace
 
 int RunCommandLine(int argc, char** argv) {
+  if (argc > 1 && (argv[1] == std::string_view("run") || argv[1] == std::string_view("dev"))) {
+    SignalWaiter::BlockHangup();  // before the settings are read
+  }
   client::cli::PrepareOutput();
   CLI::App app("kvorumd: a controller of a Kvorum metadata quorum", "kvorumd");
   app.failure_message(client::cli::ExplainError);

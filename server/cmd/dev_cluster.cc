@@ -254,7 +254,9 @@ bool DevCluster::Shutdown() {
   // All at once: one after the other, each might be elected and wait for a successor.
   std::vector<std::future<bool>> stops;
   for (const std::unique_ptr<Daemon>& daemon : daemons_) {
-    stops.push_back(std::async(std::launch::async, &Daemon::Shutdown, daemon.get()));
+    // With `deferred`, the node stops in get() if no thread can be started.
+    stops.push_back(
+        std::async(std::launch::async | std::launch::deferred, &Daemon::Shutdown, daemon.get()));
   }
   bool is_in_time = true;
   for (std::future<bool>& stop : stops) {

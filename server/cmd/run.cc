@@ -2,11 +2,9 @@
 
 #include <fmt/format.h>
 #include <poll.h>
-#include <pthread.h>
 #include <signal.h>
 #include <stdlib.h>
 #include <sys/resource.h>
-#include <time.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -27,6 +25,7 @@
 #include "server/bootstrap/join.h"
 #include "server/bootstrap/observer_join.h"
 #include "server/cmd/print.h"
+#include "server/cmd/signal_waiter.h"
 #include "server/daemon/service_manager.h"
 #include "server/offline/format.h"
 #include "server/rpc/transport/library_setup.h"
@@ -40,45 +39,6 @@ constexpr int32_t kDevNodeId = 1;
 constexpr std::chrono::milliseconds kJoinPause{200};
 
 constexpr std::chrono::hours kBetweenWarnings{24};
-
-constexpr int kInitialized = SIGUSR2;  // from the process to itself
-
-// The signals the main thread waits for. Blocked before any thread exists, so that no other thread
-// ever gets them.
-class SignalWaiter {
- public:
-  SignalWaiter() {
-    sigemptyset(&set_);
-    for (const int signal : {SIGTERM, SIGINT, SIGUSR1, kInitialized}) {
-      sigaddset(&set_, signal);
-    }
-    pthread_sigmask(SIG_BLOCK, &set_, nullptr);
-    ::signal(SIGPIPE, SIG_IGN);
-  }
-
-  // `signal` for Wait(), from any thread.
-  static void Raise(int signal) { ::kill(::getpid(), signal); }
-
-  int Wait() const {
-    int signal = 0;
-    sigwait(&set_, &signal);
-    return signal;
-  }
-
-  // As Wait, for `limit` at most: 0 then.
-  int WaitFor(std::chrono::milliseconds limit) const {
-    const auto seconds = std::chrono::duration_cast<std::chrono::seconds>(limit);
-    const timespec time{.tv_sec = seconds.count(),
-                        .tv_nsec = std::chrono::nanoseconds(limit - seconds).count()};
-    return std::max(sigtimedwait(&set_, nullptr, &time), 0);
-  }
-
-  // From now on each of them ends the process at once.
-  void Release() const { pthread_sigmask(SIG_UNBLOCK, &set_, nullptr); }
-
- private:
-  sigset_t set_{};
-};
 
 // Every connection is a descriptor; the soft limit of 1,024 is a default of long ago.
 void RaiseDescriptorLimit() {
@@ -108,7 +68,7 @@ std::optional<int> WaitForCluster(const ServerConfig& config,
                                   const std::shared_ptr<rpc::Security>& security,
                                   const SignalWaiter& signals) {
   const auto bootstrap =
-      Bootstrap::Start(config, security, [] { SignalWaiter::Raise(kInitialized); });
+      Bootstrap::Start(config, security, [] { SignalWaiter::Raise(SignalWaiter::kInitialized); });
   if (!bootstrap.ok()) {
     Complain(std::string(bootstrap.status().message()));
     return absl::IsUnavailable(bootstrap.status()) ? kExitPortTaken
@@ -138,8 +98,8 @@ std::optional<int> WaitForCluster(const ServerConfig& config,
 std::optional<int> WaitForBirth(const ServerConfig& config, const MetaProperties& properties,
                                 const std::shared_ptr<rpc::Security>& security,
                                 const SignalWaiter& signals) {
-  const auto wait =
-      BirthWait::Start(config, properties, security, [] { SignalWaiter::Raise(kInitialized); });
+  const auto wait = BirthWait::Start(config, properties, security,
+                                     [] { SignalWaiter::Raise(SignalWaiter::kInitialized); });
   if (!wait.ok()) {
     Complain(std::string(wait.status().message()));
     return absl::IsUnavailable(wait.status()) ? kExitPortTaken : kExitBadDirectory;
@@ -229,7 +189,7 @@ int ServeUntilStopped(Served& daemon, const ServerConfig& config, const SignalWa
   }
   TellServiceManager("STOPPING=1");
   LogInfo("node", "stopping; a second signal stops at once");
-  signals.Release();
+  SignalWaiter::Release();
   if (!daemon.Shutdown()) {
     LogWarning("node", "the orderly stop took too long; ending without it");
     std::_Exit(kExitOk);  // as safe as a crash: everything acknowledged is on disk
@@ -246,7 +206,7 @@ void PrepareProcess(const ServerConfig& config) {
 
 // `greeting` is printed once the daemon listens.
 int Serve(LoadedConfig loaded, const std::string& greeting) {
-  const SignalWaiter signals;
+  SignalWaiter signals;
   PrepareProcess(loaded.config);
   ServerConfig config = WithFreePorts(loaded.config);
   loaded.config = config;
@@ -257,6 +217,7 @@ int Serve(LoadedConfig loaded, const std::string& greeting) {
     return kExitUsage;
   }
   const std::shared_ptr<rpc::Security>& security = *opened;
+  signals.OnHangup([&security] { security->Reload(); });
   WarnIfOpen(config);
   if (MustWaitForCluster(config)) {
     if (const std::optional<int> exit_code = WaitForCluster(config, security, signals)) {

@@ -8,8 +8,8 @@
 
 namespace kvorum {
 
-// `kvorumd run`: serves until SIGTERM or SIGINT; a second one ends the process at once. Returns the
-// exit code.
+// `kvorumd run`: serves until SIGTERM or SIGINT; a second one ends the process at once. SIGHUP
+// reloads the certificates. Returns the exit code.
 int Run(const LoadedConfig& loaded);
 
 // `kvorumd dev`: controllers on loopback that need no preparation. Without `data-dir` in

@@ -144,13 +144,12 @@ void CertificateFolder::RemindOfEnd(tls::Time now) {
 
 CertificateFolder::State CertificateFolder::state() const {
   MutexLock lock(mutex_);
-  State state{.problem = problem_, .own_end = {}, .authorities_end = {}};
+  State state{.problem = problem_, .own = {}, .authority = {}};
   if (identity_.has_value()) {
-    state.own_end = identity_->leaf().not_after;
-    state.authorities_end =
-        std::min_element(identity_->authorities.begin(), identity_->authorities.end(),
-                         [](const auto& a, const auto& b) { return a.not_after < b.not_after; })
-            ->not_after;
+    state.own = ValidityOf(identity_->leaf());
+    state.authority = ValidityOf(
+        *std::min_element(identity_->authorities.begin(), identity_->authorities.end(),
+                          [](const auto& a, const auto& b) { return a.not_after < b.not_after; }));
   }
   return state;
 }

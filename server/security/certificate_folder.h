@@ -9,6 +9,7 @@
 
 #include "client/common/tls/identity.h"
 #include "server/base/mutex.h"
+#include "server/security/validity.h"
 
 namespace kvorum::rpc {
 
@@ -46,8 +47,8 @@ class CertificateFolder {
   struct State {
     std::string problem;  // with the files as they are now; empty: none
     // Of the certificates in use; absent: there never were any.
-    std::optional<tls::Time> own_end;
-    std::optional<tls::Time> authorities_end;  // of the one that ends first
+    std::optional<Validity> own;
+    std::optional<Validity> authority;  // of the one that ends first
   };
   State state() const EXCLUDES_LOCK(mutex_);
 

@@ -99,7 +99,7 @@ Reading<CertificateOwner> OwnerOf(const tls::Certificate& certificate,
   const bool share_one = settings.controller_principal.find('*') == std::string::npos;
   owner.is_controller =
       share_one ? owner.principal == settings.controller_principal : owner.node_id.has_value();
-  owner.not_after = certificate.not_after;
+  owner.validity = ValidityOf(certificate);
   return {std::move(owner), ""};
 }
 

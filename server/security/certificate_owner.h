@@ -7,6 +7,7 @@
 #include "client/common/tls/certificate.h"
 #include "server/base/ids.h"
 #include "server/config/security_settings.h"
+#include "server/security/validity.h"
 
 namespace kvorum::rpc {
 
@@ -17,7 +18,7 @@ struct CertificateOwner {
   std::optional<BrokerId> broker_id;  // it is this broker
   bool is_controller = false;
   std::optional<NodeId> node_id;  // that controller; absent: all of them share one certificate
-  tls::Time not_after;
+  Validity validity;
 };
 
 // What the settings make of `certificate`, or why it names nobody. One field counts, whatever the

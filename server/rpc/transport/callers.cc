@@ -126,12 +126,13 @@ Callers::Known Callers::Read(std::string_view pem) const {
           .seen_at = {}};
 }
 
-std::optional<tls::Time> Callers::FirstEnd(tls::Time since) const {
-  std::optional<tls::Time> first;
+std::optional<Validity> Callers::FirstToExpire(tls::Time since) const {
+  std::optional<Validity> first;
   MutexLock lock(mutex_);
   for (const auto& [pem, known] : known_) {
-    if (known.owner != nullptr && known.seen_at >= since) {
-      first = std::min(first.value_or(known.owner->not_after), known.owner->not_after);
+    if (known.owner != nullptr && known.seen_at >= since &&
+        (!first.has_value() || known.owner->validity.not_after < first->not_after)) {
+      first = known.owner->validity;
     }
   }
   return first;

@@ -44,8 +44,9 @@ class Callers {
   // do not.
   std::string FindOwnFault(const tls::Certificate& certificate, std::optional<NodeId> id) const;
 
-  // When the first certificate ends of those that were seen since `since`; nullopt: none were.
-  std::optional<tls::Time> FirstEnd(tls::Time since) const EXCLUDES_LOCK(mutex_);
+  // Returns the validity of the certificate that expires first among those seen since `since`, or
+  // nullopt if none was seen.
+  std::optional<Validity> FirstToExpire(tls::Time since) const EXCLUDES_LOCK(mutex_);
 
  private:
   struct Known {

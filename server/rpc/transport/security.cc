@@ -18,8 +18,21 @@ namespace {
 constexpr std::chrono::seconds kLookInterval{5};
 constexpr Duration kBetweenRefusals = std::chrono::minutes(1);
 
-double SecondsUntil(tls::Time time) {
-  return std::chrono::duration<double>(time - std::chrono::system_clock::now()).count();
+Security::CertificateNumbers NumbersOf(std::string_view listener, std::string_view of,
+                                       const Validity& validity) {
+  using Seconds = std::chrono::duration<double>;
+  return {.listener = listener,
+          .of = of,
+          .seconds_left = Seconds(validity.not_after - std::chrono::system_clock::now()).count(),
+          .lifetime_seconds = Seconds(validity.not_after - validity.not_before).count()};
+}
+
+void LogReload(const std::string& problem) {
+  if (problem.empty()) {
+    LogInfo("tls", "reloaded the certificates");
+  } else {
+    LogError("tls", "reloading the certificates failed: {}", problem);
+  }
 }
 
 }  // namespace
@@ -46,7 +59,7 @@ Security::~Security() {
   {
     MutexLock lock(mutex_);
     is_stopping_ = true;
-    stopped_.NotifyAll();
+    wake_.NotifyAll();
   }
   if (thread_.joinable()) {
     thread_.join();
@@ -78,7 +91,7 @@ absl::Status Security::OpenFolders() {
                                  std::vector<std::string>{options_.controller_host}, check_owner);
   for (Side* side : {&clients, &controllers}) {
     side->folder->Look(std::chrono::system_clock::now());
-    if (const CertificateFolder::State state = side->folder->state(); !state.own_end.has_value()) {
+    if (const CertificateFolder::State state = side->folder->state(); !state.own.has_value()) {
       // Some issuers leave it empty.
       const bool lacks_authorities =
           settings().tls_ca_file.empty() && state.problem.starts_with(files.authorities);
@@ -103,21 +116,36 @@ void Security::Run() {
   const Side& clients = side(ListenerKind::kClients);
   const Side& controllers = side(ListenerKind::kControllers);
   while (true) {
+    bool is_requested = false;
     {
       MutexLock lock(mutex_);
       const auto next = std::chrono::steady_clock::now() + kLookInterval;
-      while (!is_stopping_ && stopped_.WaitUntil(mutex_, next)) {
+      while (!is_stopping_ && !is_reload_requested_ && wake_.WaitUntil(mutex_, next)) {
       }
       if (is_stopping_) {
         return;
       }
+      is_requested = std::exchange(is_reload_requested_, false);
     }
     const tls::Time now = std::chrono::system_clock::now();
     clients.folder->Look(now);
     if (controllers.folder != clients.folder) {
       controllers.folder->Look(now);
     }
+    if (is_requested) {
+      LogReload(Describe(nullptr).problem());
+    }
   }
+}
+
+void Security::Reload() {
+  if (!has_tls()) {
+    LogInfo("tls", "no certificates to reload, because tls-directory is not set");
+    return;
+  }
+  MutexLock lock(mutex_);
+  is_reload_requested_ = true;
+  wake_.NotifyAll();
 }
 
 std::shared_ptr<grpc::ServerCredentials> Security::ServerTls(ListenerKind listener) const {
@@ -171,9 +199,9 @@ v1::NodeSecurity Security::Describe(const CallerPtr& caller) const {
   out.set_tls_mode(std::string(TlsModeName(settings().tls_mode)));
   const CertificateFolder::State clients = side(ListenerKind::kClients).folder->state();
   const CertificateFolder::State controllers = side(ListenerKind::kControllers).folder->state();
-  out.set_certificate_expiry_ms(
-      std::chrono::duration_cast<std::chrono::milliseconds>(clients.own_end->time_since_epoch())
-          .count());
+  out.set_certificate_expiry_ms(std::chrono::duration_cast<std::chrono::milliseconds>(
+                                    clients.own->not_after.time_since_epoch())
+                                    .count());
   out.set_problem(clients.problem.empty() ? controllers.problem : clients.problem);
   return out;
 }
@@ -188,15 +216,15 @@ Security::Numbers Security::numbers() const {
     const std::string_view listener = kind == ListenerKind::kClients ? "client" : "controller";
     const CertificateFolder::State state = side(kind).folder->state();
     numbers.are_files_valid = numbers.are_files_valid && state.problem.empty();
-    numbers.certificates.push_back({listener, "own", SecondsUntil(*state.own_end)});
-    numbers.certificates.push_back({listener, "ca", SecondsUntil(*state.authorities_end)});
+    numbers.certificates.push_back(NumbersOf(listener, "own", *state.own));
+    numbers.certificates.push_back(NumbersOf(listener, "ca", *state.authority));
     numbers.plaintext_connections.emplace_back(listener, side(kind).plaintext_connections.load());
   }
   // Whoever is connected was seen since: at the latest his long calls began anew.
   const tls::Time since = std::chrono::system_clock::now() -
                           std::chrono::duration_cast<tls::Time::duration>(2 * client_max_age());
-  if (const std::optional<tls::Time> first = callers_->FirstEnd(since)) {
-    numbers.certificates.push_back({"client", "client", SecondsUntil(*first)});
+  if (const std::optional<Validity> first = callers_->FirstToExpire(since)) {
+    numbers.certificates.push_back(NumbersOf("client", "client", *first));
   }
   return numbers;
 }

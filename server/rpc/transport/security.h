@@ -53,6 +53,9 @@ class Security {
   // Zero: without a limit.
   Duration client_max_age() const { return has_tls() ? options_.client_max_age : Duration::zero(); }
 
+  // Reads the certificate files now instead of at the next periodic check. Does not block.
+  void Reload() EXCLUDES_LOCK(mutex_);
+
   // REQUIRES: has_tls().
   std::shared_ptr<grpc::ServerCredentials> ServerTls(ListenerKind listener) const;
   // To other controllers; their names are checked.
@@ -76,6 +79,7 @@ class Security {
     std::string_view listener;
     std::string_view of;  // "own", "ca" or "client"
     double seconds_left = 0;
+    double lifetime_seconds = 0;
   };
   struct Numbers {
     bool is_open = false;  // whoever reaches it may come in plaintext
@@ -104,8 +108,9 @@ class Security {
   std::shared_ptr<grpc::ChannelCredentials> peer_credentials_;
 
   Mutex mutex_;
-  CondVar stopped_;
+  CondVar wake_;
   bool is_stopping_ GUARDED_BY(mutex_) = false;
+  bool is_reload_requested_ GUARDED_BY(mutex_) = false;
   TimePoint next_report_ GUARDED_BY(mutex_);  // of plaintext that is refused
   std::thread thread_;
 };

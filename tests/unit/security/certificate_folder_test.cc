@@ -70,7 +70,7 @@ TEST_F(CertificateFolderTest, DoesNotReplaceAGoodOneByOneThatOthersRefuse) {
 TEST_F(CertificateFolderTest, SaysWhenTheyEnd) {
   folder_.Look(system_clock::now());
   const auto later = system_clock::now() + std::chrono::days(100);
-  EXPECT_LT(*folder_.state().own_end, later);
+  EXPECT_LT(folder_.state().own->not_after, later);
   folder_.Look(later);
   EXPECT_THAT(folder_.state().problem, HasSubstr("expired"));
 }
@@ -78,7 +78,7 @@ TEST_F(CertificateFolderTest, SaysWhenTheyEnd) {
 TEST_F(CertificateFolderTest, HasNothingToOfferWithoutFiles) {
   CertificateFolder empty(tls::FilesIn(directory_.path() + "/nowhere"), {});
   empty.Look(system_clock::now());
-  EXPECT_FALSE(empty.state().own_end.has_value());
+  EXPECT_FALSE(empty.state().own.has_value());
   EXPECT_THAT(empty.state().problem, HasSubstr("nowhere/tls.crt"));
 }
 

@@ -1,0 +1,66 @@
+#include "server/cmd/signal_waiter.h"
+
+#include <pthread.h>
+#include <time.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <initializer_list>
+
+namespace kvorum {
+namespace {
+
+sigset_t SetOf(std::initializer_list<int> signals) {
+  sigset_t set{};
+  sigemptyset(&set);
+  for (const int signal : signals) {
+    sigaddset(&set, signal);
+  }
+  return set;
+}
+
+}  // namespace
+
+void SignalWaiter::BlockHangup() {
+  const sigset_t hangup = SetOf({SIGHUP});
+  pthread_sigmask(SIG_BLOCK, &hangup, nullptr);
+}
+
+void SignalWaiter::Raise(int signal) { ::kill(::getpid(), signal); }
+
+SignalWaiter::SignalWaiter() : set_(SetOf({SIGTERM, SIGINT, SIGHUP, SIGUSR1, kInitialized})) {
+  pthread_sigmask(SIG_BLOCK, &set_, nullptr);
+  ::signal(SIGPIPE, SIG_IGN);
+}
+
+int SignalWaiter::Wait() const {
+  int signal = 0;
+  while (signal == 0) {
+    signal = WaitFor(std::chrono::hours(1));
+  }
+  return signal;
+}
+
+int SignalWaiter::WaitFor(std::chrono::milliseconds limit) const {
+  const auto deadline = std::chrono::steady_clock::now() + limit;
+  while (true) {
+    const auto left = std::max<std::chrono::nanoseconds>(
+        deadline - std::chrono::steady_clock::now(), std::chrono::nanoseconds::zero());
+    const auto seconds = std::chrono::duration_cast<std::chrono::seconds>(left);
+    const timespec time{.tv_sec = seconds.count(), .tv_nsec = (left - seconds).count()};
+    const int signal = sigtimedwait(&set_, nullptr, &time);
+    if (signal == SIGHUP) {
+      on_hangup_();
+    } else if (signal > 0 || errno != EINTR) {
+      return std::max(signal, 0);
+    }
+  }
+}
+
+void SignalWaiter::Release() {
+  const sigset_t stops = SetOf({SIGTERM, SIGINT});
+  pthread_sigmask(SIG_UNBLOCK, &stops, nullptr);
+}
+
+}  // namespace kvorum

@@ -1,0 +1,41 @@
+#pragma once
+
+#include <signal.h>
+
+#include <chrono>
+#include <functional>
+#include <utility>
+
+namespace kvorum {
+
+// Receives the daemon's signals on the main thread. It must be created before any other thread, so
+// that all threads inherit the blocked signals.
+class SignalWaiter {
+ public:
+  // The process sends this to itself when a waiting phase is over.
+  static constexpr int kInitialized = SIGUSR2;
+
+  // Holds SIGHUP back until a SignalWaiter handles it, so that it cannot end a starting daemon.
+  static void BlockHangup();
+  // Sends `signal` to Wait() or WaitFor(). Any thread may call it.
+  static void Raise(int signal);
+
+  SignalWaiter();
+
+  // Sets the function that Wait() and WaitFor() call for SIGHUP. They never return that signal.
+  void OnHangup(std::function<void()> handler) { on_hangup_ = std::move(handler); }
+
+  // Returns the next signal.
+  int Wait() const;
+  // Returns the next signal, or 0 if none arrives within `limit`.
+  int WaitFor(std::chrono::milliseconds limit) const;
+
+  // Lets SIGTERM and SIGINT end the process at once from now on.
+  static void Release();
+
+ private:
+  sigset_t set_{};
+  std::function<void()> on_hangup_ = [] {};
+};
+
+}  // namespace kvorum
