@@ -1,11 +1,8 @@
-# The files of the page become part of the program: there is nothing to install, or to be missing.
-set(files HTML index.html SCRIPT page.js STYLE page.css)
-while(files)
-  list(POP_FRONT files what name)
-  file(READ files/${name} PAGE_${what})
-  set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS files/${name})
-endwhile()
-configure_file(page_files.cc.in page_files.cc @ONLY)
+# The web UI's files are compiled into the binary, so there is nothing to install.
+file(GLOB page_files CONFIGURE_DEPENDS files/*.html files/*.css files/*.js)
+add_custom_command(OUTPUT page_files.cc
+                   COMMAND ${CMAKE_COMMAND} "-DFILES=${page_files}" -P ${CMAKE_CURRENT_SOURCE_DIR}/embed_files.cmake
+                   DEPENDS ${page_files} embed_files.cmake page_files.cc.in VERBATIM)
 file(GLOB sources CONFIGURE_DEPENDS *.cc)
 kvorum_library(kvorum_admin SOURCES ${sources} ${CMAKE_CURRENT_BINARY_DIR}/page_files.cc
                DEPS kvorum_rpc kvorum_observability kvorum_config)

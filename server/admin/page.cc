@@ -10,6 +10,7 @@
 
 #include "server/admin/page_files.h"
 #include "server/base/errors.h"
+#include "server/base/status_macros.h"
 #include "server/net/host_lookup.h"
 
 namespace kvorum {
@@ -17,7 +18,7 @@ namespace {
 
 constexpr size_t kMaxJsonBytes = 200'000;
 
-// The browser runs and loads what comes from here and nothing else, and shows it in no other page.
+// The browser may load resources only from this server, and must not show the UI in a frame.
 constexpr std::string_view kHeaders =
     "Content-Security-Policy: default-src 'none'; script-src 'self'; style-src 'self'; "
     "connect-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'\r\n"
@@ -55,11 +56,31 @@ std::string ToJson(const v1::GetOverviewResponse& overview) {
   return status.ok() ? json : "{}";
 }
 
-HttpEndpoint::Answer AnswerOverview(const absl::StatusOr<v1::GetOverviewResponse>& overview) {
-  if (!overview.ok()) {
-    return {.status = 503, .body = MessageOf(overview.status()) + "\n", .headers = kHeaders};
+// Wraps `page` so that it refuses requests whose Host header does not name this server.
+HttpEndpoint::Page CheckHost(std::vector<std::string> names, HttpEndpoint::Page page) {
+  return [names = std::move(names), page = std::move(page)](const HttpEndpoint::Request& request) {
+    if (IsThisServer(request.host, names)) {
+      return page(request);
+    }
+    return HttpEndpoint::Answer{.status = 421,
+                                .body =
+                                    "This controller does not have that host name. Use its IP "
+                                    "address, or set client-advertised.\n"};
+  };
+}
+
+std::string ContentTypeOf(std::string_view file_name) {
+  if (file_name.ends_with(".js")) {
+    return "text/javascript; charset=utf-8";
   }
-  return {.content_type = "application/json", .body = OverviewJson(*overview), .headers = kHeaders};
+  return file_name.ends_with(".css") ? "text/css; charset=utf-8" : "text/html; charset=utf-8";
+}
+
+int HttpStatusOf(const absl::Status& error) {
+  if (absl::IsInvalidArgument(error)) {
+    return 400;
+  }
+  return absl::IsNotFound(error) ? 404 : 503;
 }
 
 }  // namespace
@@ -81,28 +102,36 @@ std::string OverviewJson(v1::GetOverviewResponse overview) {
   return json;
 }
 
+HttpEndpoint::Page JsonPage(std::vector<std::string> names, JsonSource source) {
+  return CheckHost(
+      std::move(names),
+      [source = std::move(source)](const HttpEndpoint::Request& request) -> HttpEndpoint::Answer {
+        absl::StatusOr<std::string> json = source(request.query);
+        if (!json.ok()) {
+          return {.status = HttpStatusOf(json.status()),
+                  .body = MessageOf(json.status()) + "\n",
+                  .headers = kHeaders};
+        }
+        return {.content_type = "application/json", .body = *std::move(json), .headers = kHeaders};
+      });
+}
+
 void AddPage(std::function<absl::StatusOr<v1::GetOverviewResponse>()> source,
              std::vector<std::string> names, HttpEndpoint::Pages& pages) {
-  const auto add = [&](const std::string& path, std::function<HttpEndpoint::Answer()> answer) {
-    pages[path] = [names, answer = std::move(answer)](const HttpEndpoint::Request& request) {
-      return IsThisServer(request.host, names)
-                 ? answer()
-                 : HttpEndpoint::Answer{.status = 421,
-                                        .body =
-                                            "this controller is not known by that name: use "
-                                            "its address, or set client-advertised\n"};
-    };
-  };
-  const auto add_file = [&](const std::string& path, std::string_view type, std::string_view file) {
-    add(path, [type, file] {
-      return HttpEndpoint::Answer{
-          .content_type = std::string(type), .body = std::string(file), .headers = kHeaders};
+  for (const PageFile& file : PageFiles()) {
+    const std::string path = file.name == "index.html" ? "/" : "/" + std::string(file.name);
+    pages[path] = CheckHost(names, [file](const HttpEndpoint::Request&) {
+      return HttpEndpoint::Answer{.content_type = ContentTypeOf(file.name),
+                                  .body = std::string(file.content),
+                                  .headers = kHeaders};
     });
-  };
-  add_file("/", "text/html; charset=utf-8", kPageHtml);
-  add_file("/page.js", "text/javascript; charset=utf-8", kPageScript);
-  add_file("/page.css", "text/css; charset=utf-8", kPageStyle);
-  add("/api/overview", [source = std::move(source)] { return AnswerOverview(source()); });
+  }
+  pages["/api/overview"] =
+      JsonPage(std::move(names),
+               [source = std::move(source)](std::string_view) -> absl::StatusOr<std::string> {
+                 KVORUM_ASSIGN_OR_RETURN(v1::GetOverviewResponse overview, source());
+                 return OverviewJson(std::move(overview));
+               });
 }
 
 }  // namespace kvorum

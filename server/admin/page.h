@@ -2,6 +2,7 @@
 
 #include <functional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "absl/status/statusor.h"
@@ -10,13 +11,20 @@
 
 namespace kvorum {
 
-// Adds the page for people to `pages`: its three files and /api/overview, which answers with what
-// `source` says. Browsers may only name this server as localhost, by address or as one of `names`:
-// else another web site could read what is open on loopback, by a name of its own that leads there.
+// Adds the web UI's static files and /api/overview, which returns the result of `source`, to
+// `pages`. The Host header must be localhost, an IP address or one of `names`. Otherwise another
+// web site could read a loopback listener through DNS rebinding.
 void AddPage(std::function<absl::StatusOr<v1::GetOverviewResponse>()> source,
              std::vector<std::string> names, HttpEndpoint::Pages& pages);
 
-// As JSON of at most 200 KB: longer lists are cut.
+// Returns the JSON response to a URL query string.
+using JsonSource = std::function<absl::StatusOr<std::string>(std::string_view query)>;
+
+// Returns a route with the same Host check and response headers. It reports InvalidArgument as
+// HTTP status 400, NotFound as 404 and any other error as 503.
+HttpEndpoint::Page JsonPage(std::vector<std::string> names, JsonSource source);
+
+// Returns at most 200 KB of JSON, truncating lists if necessary.
 std::string OverviewJson(v1::GetOverviewResponse overview);
 
 }  // namespace kvorum

@@ -1,12 +1,16 @@
 #pragma once
 
+#include <span>
 #include <string_view>
 
 namespace kvorum {
 
-// The files of `files/`, as they are.
-extern const std::string_view kPageHtml;
-extern const std::string_view kPageScript;
-extern const std::string_view kPageStyle;
+struct PageFile {
+  std::string_view name;
+  std::string_view content;
+};
+
+// Returns the files in `files/`, which the build embeds unchanged.
+std::span<const PageFile> PageFiles();
 
 }  // namespace kvorum

@@ -6,5 +6,5 @@ if(NODE)
 else()
   add_test(NAME page_test COMMAND ${CMAKE_COMMAND} -E echo "skipped: there is no node")
 endif()
-set_tests_properties(page_test PROPERTIES LABELS integration TIMEOUT 240 SKIP_RETURN_CODE 77
+set_tests_properties(page_test PROPERTIES LABELS integration TIMEOUT 480 SKIP_RETURN_CODE 77
                                           SKIP_REGULAR_EXPRESSION "^skipped: ")

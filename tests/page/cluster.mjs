@@ -6,9 +6,11 @@ import net from 'node:net';
 import os from 'node:os';
 import path from 'node:path';
 
+let nextPort = Number(process.env.PAGE_TEST_FIRST_PORT || 0);  // 0 lets the system choose
+
 async function freePorts(count) {
   const servers = await Promise.all(Array.from({length: count}, () => new Promise((done) => {
-    const server = net.createServer().listen(0, '127.0.0.1', () => done(server));
+    const server = net.createServer().listen(nextPort && nextPort++, '127.0.0.1', () => done(server));
   })));
   const ports = servers.map((server) => server.address().port);
   await Promise.all(servers.map((server) => new Promise((done) => server.close(done))));
@@ -56,7 +58,7 @@ export class Cluster {
 
   // Runs a program to its end. What it says; an error if it fails.
   run(program, ...args) {
-    const done = spawnSync(path.join(this.programs, program), args, {encoding: 'utf8'});
+    const done = spawnSync(path.join(this.programs, program), args, {encoding: 'utf8', maxBuffer: Infinity});
     if (done.status !== 0) {
       throw new Error(`${program} ${args.join(' ')}: ${done.stderr}${done.error || ''}`);
     }

@@ -1,5 +1,5 @@
 #!/usr/bin/env node
-// The page of a controller in a real browser, over three controllers and two brokers.
+// Tests the web UI in a real browser against real controllers.
 //
 // Usage: page_test.mjs BIN_DIR WORK_DIR     WORK_DIR keeps npm's packages, and gets the screenshots
 // Needs Debian's chromium, or CHROMIUM, and npm's registry the first time; else it is skipped (77).
@@ -12,6 +12,7 @@ import path from 'node:path';
 import {after, before, test} from 'node:test';
 import {fileURLToPath} from 'node:url';
 
+import {BrokerFleet} from './broker_fleet.mjs';
 import {Cluster} from './cluster.mjs';
 
 const SKIPPED = 77;
@@ -22,6 +23,7 @@ const FLAGS = ['--disable-quic', '--no-first-run', '--disable-background-network
 
 const [programs, work] = process.argv.slice(2);
 const here = path.dirname(fileURLToPath(import.meta.url));
+const sources = path.join(here, '../../server/admin/files');
 
 function skip(why) {
   console.log(`skipped: ${why}`);
@@ -86,6 +88,10 @@ async function open(node, options = {viewport: {width: 1100, height: 800}}) {
       strangers.push(`request: ${request.url()}`);
     }
   });
+  if (process.env.PAGE_TEST_FROM_DISK) {
+    await opened.route(/^[^?]*\/(\w+\.(js|css))?$/, (route) =>
+      route.fulfill({path: path.join(sources, new URL(route.request().url()).pathname.slice(1) || 'index.html')}));
+  }
   await opened.goto(`http://${node.http}/`);
   return opened;
 }
@@ -97,7 +103,7 @@ async function sees(selector, pattern, timeout = 15_000) {
         ([where, source]) => new RegExp(source).test(document.querySelector(where)?.innerText.trim() || ''),
         [selector, pattern.source], {timeout});
   } catch (error) {
-    assert.fail(`${selector} never says ${pattern}, but: ${await page.innerText(selector)} (${error.name})`);
+    assert.fail(`${selector} never matches ${pattern} (${error.name}). The page says: ${await page.innerText('body')}`);
   }
 }
 
@@ -111,6 +117,20 @@ async function inspect(name, shown = page) {
   const {violations} = await shown.evaluate(() => window.axe.run({resultTypes: ['violations']}));
   assert.deepEqual(violations.map(({id, nodes: [first]}) => `${name}: ${id} at ${first.target}: ${first.failureSummary}`), []);
 }
+
+// Inspects the page at the width of a desktop, and at that of a phone with the dark theme.
+async function inspectBothWidths(name) {
+  await inspect(name);
+  await page.setViewportSize({width: 390, height: 800});
+  await page.emulateMedia({colorScheme: 'dark'});
+  await inspect(`${name}-phone`);
+  await page.emulateMedia({colorScheme: 'light'});
+  await page.setViewportSize({width: 1100, height: 800});
+}
+
+const go = (fragment) => page.evaluate((hash) => { location.hash = hash; }, fragment);
+const follow = (within, name) => page.locator(within).getByRole('link', {name, exact: true}).first().click();
+const rowCount = (selector) => page.locator(`${selector} tbody tr`).count();
 
 function request(node, options) {
   return new Promise((done, fail) => {
@@ -135,17 +155,48 @@ async function openFollower(leader) {
 test('a follower shows what the leader knows', async () => {
   const leader = await findLeader();
   await openFollower(leader);
-  await sees('#verdict', /^Writes work; 1 more controller may fail$/);
-  await sees('#controllers .answer', new RegExp(`^Node ${leader.id} leads. All others keep up.$`));
-  await sees('#brokers .answer', /^All 2 serve.$/);
+  await sees('#counts', /^1\s+Fault tolerance\s+2\s+Brokers\s+0\s+Unavailable brokers\s+0\s+Topics/);
+  await sees(rowOf(leader.id), /leader/);
   cluster.ctl('topic', 'create', 'orders', '--partitions', '3', '--replication-factor', '2');
-  await sees('#partitions .answer', /^All 3 have a leader and all replicas.$/);
-  await sees('#changes', /made topic orders/);
+  await sees('#counts', /1\s+Topics\s+3\s+Partitions\s+0\s+Offline partitions\s+0\s+Under-replicated\s+0\s+Reassigning/);
+  await sees('#banner.good h1', /^Quorum healthy, data plane healthy$/);
+  await sees('#changes', /created topic orders/);
+  assert.equal(await page.locator('#problems').count(), 0);
   const release = cluster.run('kvorumd', '--version').trim().split(' ')[1];
   for (const {id} of cluster.nodes) {
-    await sees(rowOf(id), new RegExp(`sound\\s+[\\d.]+\\s[KMGT]iB free \\(\\d+%\\)\\s+${release}\\s`));
+    await sees(rowOf(id), new RegExp(`healthy\\s+[\\d.]+\\s[KMGT]iB free \\(\\d+%\\)\\s+${release}\\s`));
   }
   await inspect('healthy');
+});
+
+test('a topic leads to its partitions, and those lead to their brokers', async () => {
+  await follow('#tabs', 'Topics');
+  await follow('#topics', 'orders');
+  await sees('#partitions tbody', /^(\s*\d\s+[12]\s+0\s+(1, 2|2, 1)\s+(1, 2|2, 1)\s+healthy){3}$/);
+  await follow('#partitions', '2');
+  await sees('#broker', /^Broker 2\s+State\s+active[^]*Last heartbeat\s+just now\s+Replicas in sync\s+3 of 3/);
+  await sees('#topics', /orders/);
+  await page.goBack();
+  await page.reload();
+  await sees('#topic h2', /^Topic orders$/);
+  for (const [fragment, text] of [
+    ['topic?name=missing', /^This topic does not exist.$/], ['broker?id=7', /^This broker is not registered.$/],
+    ['broker?id=x', /must be an integer/], ['topics?filter=x', /filter must be offline/],
+    ['reassignments', /No reassignments are in progress/], ['constructor', /^Controllers/],
+  ]) {
+    await go(fragment);
+    await sees('#view', text);
+  }
+});
+
+test('a controller that is behind the leader says so', async () => {
+  await page.route('**/api/topics', async (route) =>
+    route.fulfill({json: {...await (await route.fetch()).json(), endOffset: 1}}));
+  await go('topics');
+  await sees('#view', /^This controller is \d+ records behind the leader/);
+  await page.unroute('**/api/topics');
+  await sees('#view', /^Topics/);
+  await go('overview');
 });
 
 test('each row has the free disk and the release of its own controller', async () => {
@@ -157,7 +208,7 @@ test('each row has the free disk and the release of its own controller', async (
                        {nodeId: 1, release: '8.0.0', diskSizeBytes: String(6 * 2 ** 30), diskFreeBytes: String(1.5 * 2 ** 30)}];
   await page.route('**/api/overview', (route) => route.fulfill({json: whole}));
   await sees(rowOf(1), /1\.5\sGiB free \(25%\)\s+8\.0\.0/);
-  await sees(rowOf(2), /sound\s+–/);
+  await sees(rowOf(2), /healthy\s+–/);
   await sees(rowOf(3), /0\sB free \(0%\)\s+7\.0\.0/);
   await page.unroute('**/api/overview');
 });
@@ -171,6 +222,7 @@ test('only this server is asked, and only for reading', async () => {
   for (const [path_, host, status] of [
     ['/', 'evil.example', 421], ['/api/overview', `evil.example:${node.http.split(':')[1]}`, 421],
     ['/api/overview', 'localhost', 200], ['/api/overview', '[::1]:7402', 200], ['/livez', 'evil.example', 200],
+    ['/api/topics', 'evil.example', 421], ['/topics.js', 'evil.example', 421], ['/api/topics?search=%', 'localhost', 400],
   ]) {
     assert.equal((await request(node, {path: path_, headers: {host}})).status, status, `${path_} of ${host}`);
   }
@@ -200,53 +252,61 @@ test('whatever people write is shown as text', async () => {
   for (const change of whole.commits.flatMap((commit) => commit.changes || [])) {
     Object.assign(change, {state: 's', setting: 's', namespace: 'n'});
   }
-  await page.route('**/api/overview', (route) => route.fulfill({json: spoil(whole)}));
-  await sees('#brokers', /cannot apply: <img src=/);
-  await sees('#partitions', /<img src=/);
-  await sees('#cluster', /<img src=/);
-  assert.equal(await page.locator('img, body script, iframe, a').count(), 0);
-  await page.unroute('**/api/overview');
+  whole.health.problems = [{severity: 'critical', text: 'text', fix: 'fix'}];
+  await page.route('**/api/*', async (route) => route.fulfill({
+    json: spoil(route.request().url().endsWith('overview') ? whole : await (await route.fetch()).json()),
+  }));
+  await sees('#unhealthy-brokers', /Cannot apply a record: <img src=/);
+  for (const [fragment, selector] of [
+    ['overview', '#unhealthy'], ['overview', '#cluster'], ['overview', '#banner'], ['overview', '#problems'],
+    ['topics', '#topics'], ['topic?name=orders', '#topic'], ['brokers', '#brokers'], ['broker?id=1', '#broker'],
+  ]) {
+    await go(fragment);
+    await sees(selector, /<img src=/);
+    assert.equal(await page.locator('img, body script, iframe, a:not([href^="#"])').count(), 0);
+  }
+  await page.unroute('**/api/*');
   await sees('#cluster', /^Kvorum cluster page$/);
   assert.deepEqual(strangers, []);
 });
 
 test('the files have no way in for markup', () => {
-  const folder = path.join(here, '../../server/admin/files');
-  for (const file of fs.readdirSync(folder)) {
-    assert.doesNotMatch(fs.readFileSync(path.join(folder, file), 'utf8'),
+  for (const file of fs.readdirSync(sources)) {
+    assert.doesNotMatch(fs.readFileSync(path.join(sources, file), 'utf8'),
                         /innerHTML|outerHTML|insertAdjacentHTML|document\.write|\beval\b|new Function|\son\w+=|style=|https?:/,
                         file);
   }
 });
 
-test('the sentence changes when the leader dies', async () => {
+test('the banner and the problems show the health report when the leader and a broker die', async () => {
   const leader = await findLeader();
   await openFollower(leader);
-  await sees('#verdict h1', /^Writes work; 1 more/);
-  const died = Date.now();
+  await sees('#banner h1', /^Quorum healthy/);
   await cluster.kill(`controller-${leader.id}`);
-  await sees('#verdict h1', /^(?!Writes work; 1 more)/, 5_000);
-  console.log(`the page told it after ${Date.now() - died} ms`);
-  await sees('#verdict', new RegExp(`^Writes work; 0 more controllers may fail\\s+Node ${leader.id} has been silent`));
+  await sees('#banner h1', /^Quorum (degraded|unavailable)/);
+  await sees('#banner.warn h1', /^Quorum degraded/);
+  await sees('#counts', /^0\s+Fault tolerance/);
+  await sees('#view > #problems:first-child', new RegExp(`\\b${leader.id}\\b`));
   assert.doesNotMatch(await page.innerText(rowOf(leader.id)), /free/);
   await cluster.kill('broker-2');
-  await sees('#brokers .answer', /^1 of 2 brokers does not serve.$/, 25_000);
-  await sees('#partitions .answer', /3 of 3 partitions lack replicas/);
-  await inspect('degraded');
-  await page.setViewportSize({width: 390, height: 800});
-  await page.emulateMedia({colorScheme: 'dark'});
-  await inspect('degraded-phone');
-  await page.emulateMedia({colorScheme: 'light'});
-  await page.setViewportSize({width: 1100, height: 800});
+  await sees('#unhealthy-brokers tbody', /^2\s+fenced/, 25_000);
+  await sees('#counts', /1\s+Unavailable brokers[^]*3\s+Under-replicated/);
+  await sees('#banner h1', /^Quorum degraded, data plane degraded$/);
+  const {health} = JSON.parse((await request({http: new URL(page.url()).host}, {path: '/api/overview'})).body);
+  assert.ok((await page.innerText('#banner')).includes(health.data_plane.summary));
+  assert.equal(await page.locator('#problems li').count(), health.problems.length);
+  await inspectBothWidths('degraded');
 });
 
 test('without a leader a controller shows what it knows', async () => {
   const shown = new URL(page.url()).host;
   const other = cluster.nodes.find((node) => node.http !== shown && cluster.processes.has(`controller-${node.id}`));
   await cluster.kill(`controller-${other.id}`);
-  await sees('#verdict', /^Writes stopped: 1 of 3 controllers is there, 2 are needed\s+Node \d at .*start it/);
-  await sees('#view', /^No leader answers. What follows is what node \d knows by itself/);
+  await sees('#banner.bad', /^Quorum unavailable[^]*No leader responded. The data below is from node \d/);
+  await sees(rowOf(other.id), /unreachable/);
   await inspect('leaderless');
+  await go('topics');
+  await sees('#topics', /orders/);
 });
 
 test('where rights count there is a page only if the settings say so', async () => {
@@ -255,8 +315,9 @@ test('where rights count there is a page only if the settings say so', async () 
     secured.ctl('status', '--until-tolerates', '1');
     secured.ctl('entry', 'put', 'greeting', 'hello', '--reason', 'ticket 4711');
     const [closed, ...open_] = secured.nodes;
-    assert.equal((await request(closed, {path: '/'})).status, 404);
-    assert.equal((await request(closed, {path: '/api/overview'})).status, 404);
+    for (const route of ['/', '/api/overview', '/api/counts', '/api/topics', '/api/brokers']) {
+      assert.equal((await request(closed, {path: route})).status, 404, route);
+    }
     assert.equal((await request(closed, {path: '/livez'})).status, 200);
     for (const node of open_) {  // one of them follows
       const {quorum, commits} = JSON.parse((await request(node, {path: '/api/overview'})).body);
@@ -266,6 +327,11 @@ test('where rights count there is a page only if the settings say so', async () 
     const shown = await open(open_[0]);
     await shown.getByText('User:admin').waitFor();
     await inspect('secured', shown);
+    for (const route of ['/api/topics', '/api/topic?name=orders', '/api/reassignments']) {
+      assert.match((await request(open_[0], {path: route})).body, /when authorization is on/, route);
+    }
+    await shown.getByRole('link', {name: 'Topics', exact: true}).click();
+    await shown.getByText('does not list topics or reassignments when authorization is on').waitFor();
     await shown.close();
   } finally {
     await secured.stop();
@@ -276,8 +342,105 @@ test('the page turns grey when nobody answers', async () => {
   for (const node of cluster.nodes.filter(({id}) => cluster.processes.has(`controller-${id}`))) {
     await cluster.kill(`controller-${node.id}`);
   }
-  await sees('#verdict', /^No answer from this controller for/, 20_000);
+  await sees('#banner', /^No response from this controller for/, 20_000);
   assert.ok(await page.locator('body.stale').count());
   await inspect('stale');
   assert.deepEqual(strangers.filter((what) => !what.includes('Failed to fetch')), []);
+});
+
+const topicName = (i) => `${['orders', 'payments', 'clicks', 'audit'][i % 4]}.${String(i).padStart(5, '0')}`;
+
+// Creates 10,000 topics. Topic i has two partitions on three consecutive brokers, starting with i % 100 + 1.
+async function createTopics(large, fleet) {
+  const assignments = (count, first) => Array.from({length: count}, (_, partitionIndex) =>
+    ({partitionIndex, replicas: [0, 1, 2].map((k) => (first(partitionIndex) + k) % 100 + 1)}));
+  const topics = Array.from({length: 9998}, (_, i) => ({name: topicName(i), assignments: assignments(2, () => i)}));
+  topics.push({name: 'wide', assignments: assignments(500, (index) => index)},
+              {name: `z${'_long'.repeat(49)}`, assignments: [{replicas: [50]}]});
+  const file = path.join(large.directory, 'topics.json');
+  while (topics.length > 0) {
+    fs.writeFileSync(file, JSON.stringify({operations: [{createTopics: {topics: topics.splice(0, 1000)}}]}));
+    large.ctl('commit', '--file', file);
+    await fleet.heartbeat();
+  }
+}
+
+async function browseManyTopics() {
+  await follow('#tabs', 'Topics');
+  await sees('#topics tbody', /^audit.00003/);
+  assert.equal(await rowCount('#topics'), 50);
+  await inspectBothWidths('large-topics');
+  for (const [label, first] of [['Next', /^audit.00203/], ['Next', /^audit.00403/], ['Previous', /^audit.00203/]]) {
+    await follow('.pager', label);
+    await sees('#topics tbody', first);
+  }
+  await page.getByRole('searchbox').pressSequentially('MENTS.0999');
+  await sees('#topics tbody', /^payments.09993\s[^\n]*\npayments.09997\s[^\n]*$/);
+  await page.waitForResponse(/api\/topics/);  // the next poll
+  assert.equal(await page.evaluate(() => document.activeElement.value), 'MENTS.0999');
+  await page.getByRole('searchbox').fill(MARKUP);
+  await sees('#topics', /No topics match/);
+  await page.locator('#counts').getByText('Offline partitions').click();
+  await sees('#topics tbody', /^z(_long)+\s[^\n]*1 offline[^\n]*$/);
+  await inspectBothWidths('large-offline');
+  await go('topic?name=wide');
+  await sees('#partitions tbody', /^0\s+1\s+0\s+1, 2, 3\s+1, 2, 3\s+healthy/);
+  assert.equal(await rowCount('#partitions'), 50);
+  await follow('.filters', 'under-replicated');
+  await sees('#partitions tbody', /^47\s+48\s+\d\s+48, 49, 50\s+48, 49\s+under-replicated/);
+  assert.equal(await rowCount('#partitions'), 15);
+  await inspectBothWidths('large-topic');
+}
+
+async function browseManyBrokers() {
+  await follow('#tabs', 'Brokers');
+  await sees('#brokers tbody', /\n50\s+fenced/);
+  assert.equal(await rowCount('#brokers'), 50);
+  await follow('.pager', 'Next');
+  await sees('#brokers tbody', /^51\s[^]*\n77\s+active lagging[^]*\n100\s/);
+  assert.equal(await page.locator('#brokers .badge').count(), 1);
+  await page.getByRole('searchbox').fill('broker-7');
+  await sees('#brokers tbody', /^7\s[^]*\n79\s[^\n]*$/);
+  await inspectBothWidths('large-brokers');
+  await follow('#brokers', '77');
+  await sees('#broker', /active lagging[^]*rack-2[^]*PLAINTEXT broker-77.example:9092/);
+  await sees('#topics tbody', /^audit.00075/);
+  await inspectBothWidths('large-broker');
+}
+
+test('the console works with 10,000 topics and 100 brokers', async () => {
+  const large = await Cluster.start(programs, 1, {flags: () => ['--broker-session-timeout-ms', '60000']});
+  let fleet;
+  try {
+    large.ctl('status', '--until-tolerates', '0');
+    fleet = new BrokerFleet(large.nodes[0]);
+    for (let id = 1; id <= 100; ++id) {
+      await fleet.register(id, `rack-${id % 3}`);
+    }
+    await fleet.start();
+    await createTopics(large, fleet);
+    fleet.frozenOffsets.set(77, await fleet.endOffset());
+    fleet.fenced.add(50);
+    large.ctl('partition', 'reassign', ...Array.from({length: 60}, (_, i) => `${topicName(100 * i)}:1=1,2,9`));
+    await page?.close();
+    page = await open(large.nodes[0]);
+    const sizes = [];
+    page.on('response', (response) => sizes.push(Number(response.headers()['content-length'] || 0)));
+    await sees('#counts', /100\s+Brokers\s+1\s+Unavailable brokers\s+10,000\s+Topics\s+20,497\s+Partitions\s+1\s+Offline[^]*60\s+Reassigning/);
+    await sees('#unhealthy-brokers tbody', /^50\s+fenced[^]*\n77\s+active lagging/, 30_000);
+    await inspectBothWidths('large');
+    await browseManyTopics();
+    await browseManyBrokers();
+    await follow('#tabs', 'Reassignments');
+    await sees('#reassignments tbody', /^(\s*orders.\d+\s+1\s+1, 2, 9\s+9\s+3\s+2 of 3){50}$/);
+    await follow('.pager', 'Next');
+    await sees('#reassignments tbody', /^(\s*orders.\d+\s+1\s+1, 2, 9\s+9\s+3\s+2 of 3){10}$/);
+    await inspectBothWidths('large-reassignments');
+    console.log(`the largest response had ${Math.max(...sizes)} bytes`);
+    assert.ok(Math.max(...sizes) <= 200_000);
+    assert.deepEqual(strangers, []);
+  } finally {
+    fleet?.stop();
+    await large.stop();
+  }
 });

@@ -37,7 +37,8 @@ TEST(PageTest, ServesItsFilesWithHeadersThatLetNothingElseIn) {
     EXPECT_THAT(answer, HasSubstr("\r\nContent-Security-Policy: default-src 'none'; ")) << path;
     EXPECT_THAT(answer, HasSubstr("\r\nX-Content-Type-Options: nosniff\r\n")) << path;
   }
-  EXPECT_THAT(Get("/", "localhost"), HasSubstr("<script src=\"/page.js\" defer></script>"));
+  EXPECT_THAT(Get("/", "localhost"),
+              HasSubstr("<script src=\"/page.js\" type=\"module\"></script>"));
   EXPECT_THAT(Get("/api/overview", "localhost"), HasSubstr(R"({"waiting":"for others"})"));
 }
 

@@ -1,0 +1,79 @@
+// Renders the recent commits.
+import {note, section, summary, table} from './dom.js';
+import {NONE, ago, count, number} from './format.js';
+
+const MAX_DESCRIBED = 3;  // groups of changes per commit
+const EFFECTS = {EFFECT_MADE: 'created', EFFECT_REMOVED: 'deleted', EFFECT_SET: 'set'};
+
+const word = (name, prefix) => (name || '').replace(prefix, '').toLowerCase().replaceAll('_', ' ');
+
+// `change` is the first of `size` consecutive changes to the partitions of one topic, or a single change.
+function resourceText(change, size) {
+  const kind = word(change.kind, 'THING_KIND_');
+  const name = change.name || '';
+  switch (kind) {
+    case 'partition':
+      return size === 1 ? `partition ${number(change.partitionIndex)} of ${name}` : `${size} partitions of ${name}`;
+    case 'entry':
+      return `entry ${name}${change.namespace ? ` in namespace ${change.namespace}` : ''}`;
+    case 'config':
+      return `config ${change.setting || ''} of ${word(change.resourceType, 'CONFIG_RESOURCE_TYPE_')} ${name || '(default)'}`;
+    case 'quota':
+      return `quota ${change.setting || ''}`;
+    case 'credential':
+      return `credential of ${name}`;
+    default:
+      return `${kind} ${name}`;
+  }
+}
+
+function changeText(change, size) {
+  const effect = EFFECTS[change.effect] || 'changed';
+  if (change.kind === 'THING_KIND_LEADER') {
+    return `node ${change.name} became the leader`;
+  }
+  if (change.kind === 'THING_KIND_BROKER') {
+    const event = {created: 'registered', deleted: 'was unregistered'}[effect];
+    return `broker ${change.name} ${event || (change.state ? `is ${change.state}` : 'changed')}`;
+  }
+  return `${effect} ${resourceText(change, size)}`;
+}
+
+function commitText(commit) {
+  const groups = [];
+  for (const change of commit.changes || []) {
+    const group = groups.at(-1);
+    if (group && change.kind === 'THING_KIND_PARTITION' && change.kind === group.first.kind &&
+        change.effect === group.first.effect && change.name === group.first.name) {
+      group.size += 1;
+    } else {
+      groups.push({first: change, size: 1});
+    }
+  }
+  const shown = groups.slice(0, MAX_DESCRIBED);
+  const more = number(commit.changeCount) - shown.reduce((sum, group) => sum + group.size, 0);
+  return shown.map((group) => changeText(group.first, group.size)).join(', ') +
+      (more > 0 ? ` and ${count(more, 'more change')}` : '');
+}
+
+export function changesSection(overview) {
+  const commits = overview.commits || [];
+  const title = 'Changes in the last 15 minutes';
+  if (commits.length === 0) {
+    return section('changes', title, summary('There were no changes.'));
+  }
+  const columns = [
+    ['Time', 'time', (commit) => new Date(number(commit.appendTimeMs)).toLocaleTimeString('en-GB')],
+    ['Change', 'name', (commit) => [commitText(commit), note(commit.reason && `“${commit.reason}”`)]],
+  ];
+  const hasCallers = commits.some((commit) => commit.principal || commit.address);
+  if (hasCallers) {
+    columns.push(['Caller', 'name caller', ({principal, address}) =>
+      [principal || (address ? 'anonymous' : NONE), note(address && `from ${address}`)]]);
+  }
+  const age = number(overview.timeMs) - number(commits[0].appendTimeMs);
+  return section('changes', title,
+      summary(overview.hasMoreCommits && 'More than ', `${count(commits.length, 'commit')}, most recently ${ago(age)}.`,
+              !hasCallers && ' Callers are recorded only with TLS.'),
+      table(columns, commits));
+}

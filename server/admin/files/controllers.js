@@ -1,0 +1,55 @@
+// Renders the table of controllers.
+import {note, section, styled, table} from './dom.js';
+import {NONE, ago, bytes, digits, number} from './format.js';
+import {isLeaderView} from './status.js';
+
+const DISK_STATES = {
+  DISK_STATE_SOUND: 'healthy',
+  DISK_STATE_QUARANTINED: 'quarantined',
+  DISK_STATE_UNBORN: 'not yet joined',
+  DISK_STATE_FORGOTTEN: 'data lost',
+  DISK_STATE_CLONED: 'cloned',
+  DISK_STATE_NO_ROOM: 'full',
+};
+
+function disk(replica, report) {
+  const state = DISK_STATES[replica.disk] || NONE;
+  const size = number(report.diskSizeBytes);
+  const free = number(report.diskFreeBytes);
+  return [styled(state !== 'healthy' && state !== NONE && 'bad', state),
+          note(size > 0 && `${bytes(free)} free (${Math.floor(100 * free / size)}%)`)];
+}
+
+function lastContact(replica, overview) {
+  if (isLeaderView(overview)) {
+    const age = number(replica.lastHeardAgeMs);
+    return age < 0 ? 'never' : ago(age);
+  }
+  if (replica.nodeId === overview.askedNodeId) {
+    return 'this node';
+  }
+  const probe = (overview.voters || []).find(({nodeId}) => nodeId === replica.nodeId);
+  if (!probe) {
+    return NONE;
+  }
+  return probe.problem ? styled('bad', 'unreachable') : 'reachable';
+}
+
+export function controllersSection(overview) {
+  const {quorum} = overview;
+  const hasLeader = isLeaderView(overview);
+  const isLeader = (replica) => hasLeader && replica.nodeId === quorum.header.leaderId;
+  const report = (replica) => (overview.controllers || []).find(({nodeId}) => nodeId === replica.nodeId) || {};
+  const lag = (replica) => (!hasLeader || isLeader(replica) || number(replica.logEndOffset) < 0
+      ? NONE : digits(Math.max(0, number(quorum.logEndOffset) - number(replica.logEndOffset))));
+  const withRole = (replicas, role) => (replicas || []).map((replica) => ({...replica, role}));
+  return section('controllers', 'Controllers', table([
+    ['Node', '', (replica) => number(replica.nodeId)],
+    ['Role', '', (replica) => (isLeader(replica) ? 'leader' : replica.role)],
+    ['Lag', 'number', lag],
+    ['Last contact', 'number', (replica) => (isLeader(replica) ? NONE : lastContact(replica, overview))],
+    ['Disk', '', (replica) => disk(replica, report(replica))],
+    ['Version', 'wide', (replica) => report(replica).release || NONE],
+    ['Client endpoint', 'name wide', (replica) => replica.clientEndpoint || NONE],
+  ], [...withRole(quorum.voters, 'voter'), ...withRole(quorum.observers, 'observer')]));
+}

@@ -1,0 +1,98 @@
+// Renders topics, their partitions and reassignments.
+import {badge, el, facts, note, section, separated, styled, summary, table} from './dom.js';
+import {NONE, count, digits, number} from './format.js';
+import {brokerLink, emptyText, href, link, pager, topicLink} from './route.js';
+
+const MAX_UNHEALTHY = 10;  // rows on the overview, if the topic list can show the rest
+
+// The value of the `filter` parameter, its label, its CSS class and the field that counts its partitions.
+const CONDITIONS = [
+  ['offline', 'offline', 'bad', 'leaderlessPartitionCount'],
+  ['under-min-isr', 'below min ISR', 'bad', 'underMinIsrPartitionCount'],
+  ['under-replicated', 'under-replicated', 'warn', 'underReplicatedPartitionCount'],
+  ['reassigning', 'reassigning', 'info', 'reassigningPartitionCount'],
+];
+
+const brokerLinks = (ids) => (ids.length === 0 ? NONE : separated(ids.map(brokerLink), ', '));
+const leaderCell = ({leader}) => (number(leader) < 0 ? styled('bad', 'none') : brokerLink(number(leader)));
+const badges = (items) => (items.some(Boolean) ? separated(items, ' ') : 'healthy');
+
+function filters({view, parameters}) {
+  const choice = ([filter, label]) => el('a', {
+    href: href(view, {...parameters, filter, from: ''}),
+    'aria-current': filter === (parameters.filter || '') && 'true',
+  }, label);
+  return el('nav', {class: 'filters', 'aria-label': 'Filter'}, [['', 'all'], ...CONDITIONS].map(choice));
+}
+
+const topicStatus = (topic) => badges(CONDITIONS.map(([, label, style, field]) =>
+  topic[field] > 0 && badge(style, `${digits(topic[field])} ${label}`)));
+
+function partitionStatus(partition) {
+  return [badges([
+    partition.leader < 0 && badge('bad', 'offline'),
+    partition.underMinIsr && badge('bad', 'below min ISR'),
+    partition.underReplicated && badge('warn', 'under-replicated'),
+    partition.adding.length + partition.removing.length > 0 && badge('info', 'reassigning'),
+  ]), note(partition.elr.length > 0 && ['Eligible leaders: ', brokerLinks(partition.elr)])];
+}
+
+export function topicsSection(title, {topics, next}, route) {
+  const {search, filter, id, from} = route.parameters;
+  const isFiltered = search || filter || id || from;
+  return section('topics', title, filters(route), table([
+    ['Topic', 'name', ({name}) => link('topic', {name, filter}, name)],
+    ['Partitions', 'number', (topic) => digits(topic.partitionCount)],
+    ['Replication factor', 'number wide', (topic) => topic.replicationFactor],
+    ['Min ISR', 'number wide', (topic) => topic.minInsyncReplicas],
+    ['Status', '', topicStatus],
+  ], topics) || summary(emptyText(next, isFiltered ? 'No topics match.' : 'There are no topics.')), pager(route, next));
+}
+
+export function topicSections(topic, route) {
+  return [
+    section('topic', `Topic ${topic.name}`, facts([
+      ['Partitions', digits(topic.partitionCount)],
+      ['Replication factor', topic.replicationFactor],
+      ['Min ISR', topic.minInsyncReplicas],
+      ['Status', topicStatus(topic)],
+      ['Topic ID', topic.topicId],
+    ])),
+    section('partitions', 'Partitions', filters(route), table([
+      ['Partition', '', (partition) => partition.partitionIndex],
+      ['Leader', '', leaderCell],
+      ['Leader epoch', 'wide', (partition) => partition.leaderEpoch],
+      ['Replicas', '', (partition) => brokerLinks(partition.replicas)],
+      ['ISR', '', (partition) => brokerLinks(partition.isr)],
+      ['Status', '', partitionStatus],
+    ], topic.partitions) || summary(emptyText(topic.next, 'No partitions match.')), pager(route, topic.next)),
+  ];
+}
+
+export function reassignmentsSection({partitions, next}, route) {
+  const target = ({replicas, removing}) => replicas.filter((id) => !removing.includes(id));
+  const inSync = (partition) => target(partition).filter((id) => partition.isr.includes(id));
+  const empty = route.parameters.from ? 'There are no more reassignments.' : 'No reassignments are in progress.';
+  return section('reassignments', 'Reassignments in progress', table([
+    ['Topic', 'name', ({topic}) => topicLink(topic)],
+    ['Partition', '', (partition) => partition.partitionIndex],
+    ['Target replicas', 'wide', (partition) => brokerLinks(target(partition))],
+    ['Adding', '', ({adding, removing}) => brokerLinks(adding.filter((id) => !removing.includes(id)))],
+    ['Removing', '', (partition) => brokerLinks(partition.removing)],
+    ['Target in sync', 'number', (partition) => `${inSync(partition).length} of ${target(partition).length}`],
+  ], partitions) || summary(emptyText(next, empty)), pager(route, next));
+}
+
+// Lists the offline and under-replicated partitions of /api/overview.
+export function unhealthyPartitionsSection(overview, isRestricted) {
+  const partitions = (overview.partitions || []).slice(0, isRestricted ? Infinity : MAX_UNHEALTHY);
+  const total = Math.max(number(overview.leaderlessPartitionCount), number(overview.underReplicatedPartitionCount));
+  return partitions.length > 0 && section('unhealthy', 'Unhealthy partitions',
+      partitions.length < total && summary(`Showing the first ${count(partitions.length, 'partition')}, starting with offline ones.`),
+      table([
+        ['Topic', 'name', ({topic}) => (isRestricted ? topic : topicLink(topic))],
+        ['Partition', '', (partition) => number(partition.partitionIndex)],
+        ['Leader', '', leaderCell],
+        ['Out of sync', '', (partition) => brokerLinks(partition.missing || [])],
+      ], partitions));
+}

@@ -1,0 +1,50 @@
+// Defines the views. Each has its tab, the URLs that it needs and a function that renders their responses.
+import {brokerSection, brokersSections, unhealthyBrokersSection} from './brokers.js';
+import {changesSection} from './changes.js';
+import {controllersSection} from './controllers.js';
+import {withQuery} from './route.js';
+import {problemsSection} from './status.js';
+import {reassignmentsSection, topicSections, topicsSection, unhealthyPartitionsSection} from './topics.js';
+
+export const TABS = [['overview', 'Overview'], ['topics', 'Topics'], ['brokers', 'Brokers'], ['reassignments', 'Reassignments']];
+
+export const VIEWS = new Map(Object.entries({
+  overview: {
+    tab: 'overview',
+    urls: () => [],
+    render: (_, {overview, counts}) => [
+      problemsSection(overview),
+      overview.quorum && [unhealthyBrokersSection(overview), unhealthyPartitionsSection(overview, counts.restricted),
+                          controllersSection(overview), changesSection(overview)],
+    ],
+  },
+  topics: {
+    tab: 'topics',
+    search: 'Search topics by name',
+    urls: ({search, filter, from}) => [withQuery('/api/topics', {search, filter, from})],
+    render: ([page], {route}) => topicsSection('Topics', page, route),
+  },
+  topic: {
+    tab: 'topics',
+    urls: ({name, filter, from}) => [withQuery('/api/topic', {name, filter, from})],
+    render: ([topic], {route}) => topicSections(topic, route),
+  },
+  brokers: {
+    tab: 'brokers',
+    search: 'Search brokers by ID, host or rack',
+    urls: ({search, from}) => [withQuery('/api/brokers', {search, from})],
+    render: ([page], {route, overview}) => brokersSections(page, route, overview),
+  },
+  broker: {
+    tab: 'brokers',
+    urls: ({id, filter, from}, counts) => [withQuery('/api/broker', {id}),
+                                           ...(counts.restricted ? [] : [withQuery('/api/topics', {broker: id, filter, from})])],
+    render: ([broker, page], {route, overview}) =>
+      [brokerSection(broker, overview), page && topicsSection('Topics on this broker', page, route)],
+  },
+  reassignments: {
+    tab: 'reassignments',
+    urls: ({from}) => [withQuery('/api/reassignments', {from})],
+    render: ([page], {route}) => reassignmentsSection(page, route),
+  },
+}));

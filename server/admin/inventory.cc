@@ -1,0 +1,305 @@
+#include "server/admin/inventory.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <cstring>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "client/common/text/utf8.h"
+#include "server/admin/url_query.h"
+#include "server/base/status_macros.h"
+#include "server/observability/shown_broker_state.h"
+
+namespace kvorum {
+namespace {
+
+constexpr size_t kMaxNameBytes = 300;
+
+// Collects one page of a list and enforces the limits.
+class ListPage {
+ public:
+  explicit ListPage(const InventoryLimits& limits) : limits_(limits) {}
+
+  // Examines one item, and adds `row()` if it matches. Returns false if the page ended before this
+  // item, in which case `cursor()` is where the next page starts. A full page continues to the
+  // next match, so that the last page is not empty.
+  template <typename Row, typename Cursor>
+  bool Offer(bool matches, Row row, Cursor cursor) {
+    if (++examined_ > limits_.max_examined || (matches && rows_.size() == limits_.page_size)) {
+      next_ = cursor();
+      return false;
+    }
+    if (matches) {
+      rows_.push_back(row());
+    }
+    return true;
+  }
+
+  JsonObject ToJson(std::string_view key, JsonObject json = {}) const {
+    json.Objects(key, rows_);
+    if (!next_.empty()) {
+      json.String("next", next_);
+    }
+    return json;
+  }
+
+ private:
+  const InventoryLimits limits_;
+  size_t examined_ = 0;
+  std::vector<JsonObject> rows_;
+  std::string next_;
+};
+
+// Finds a substring in linear time, ignoring ASCII case.
+class Search {
+ public:
+  explicit Search(std::string_view text) : text_(Lower(text)) {}
+
+  bool Matches(std::string_view name) const {
+    if (text_.empty()) {
+      return true;
+    }
+    const std::string lower = Lower(name);
+    return ::memmem(lower.data(), lower.size(), text_.data(), text_.size()) != nullptr;
+  }
+
+ private:
+  static std::string Lower(std::string_view text) {
+    std::string lower(text);
+    for (char& c : lower) {
+      c = c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
+    }
+    return lower;
+  }
+
+  const std::string text_;
+};
+
+using TraitFilter = std::optional<PartitionTrait>;  // nullopt matches everything
+
+absl::StatusOr<TraitFilter> ParseFilter(std::string_view name) {
+  const std::pair<std::string_view, TraitFilter> filters[] = {
+      {"", std::nullopt},
+      {"offline", PartitionTrait::kLeaderless},
+      {"under-min-isr", PartitionTrait::kUnderMinIsr},
+      {"under-replicated", PartitionTrait::kUnderReplicated},
+      {"reassigning", PartitionTrait::kReassigning}};
+  for (const auto& [known, filter] : filters) {
+    if (name == known) {
+      return filter;
+    }
+  }
+  return absl::InvalidArgumentError(
+      "The parameter filter must be offline, under-min-isr, under-replicated or reassigning.");
+}
+
+// Parses a cursor of the form "TOPIC_ID:PARTITION".
+absl::StatusOr<PartitionKey> ParsePartitionCursor(std::string_view text) {
+  if (text.empty()) {
+    return PartitionKey();
+  }
+  const size_t colon = text.find(':');
+  const std::optional<Uuid> id = Uuid::Parse(text.substr(0, colon));
+  const absl::StatusOr<int32_t> index = ParseQueryNumber("from", text.substr(colon + 1));
+  if (!id.has_value() || !index.ok()) {
+    return absl::InvalidArgumentError("The parameter from must be the `next` of a previous page.");
+  }
+  return PartitionKey{*id, *index};
+}
+
+std::vector<int32_t> IdsOf(const BrokerList& brokers) {
+  std::vector<int32_t> ids;
+  for (const BrokerId id : brokers) {
+    ids.push_back(id.value());
+  }
+  return ids;
+}
+
+JsonObject TopicJson(const Topic& topic) {
+  return JsonObject()
+      .String("name", *topic.name)
+      .String("topicId", topic.id.ToString())
+      .Number("partitionCount", topic.partition_count())
+      .Number("replicationFactor", topic.replication_factor())
+      .Number("minInsyncReplicas", topic.min_insync_replicas)
+      .Number("leaderlessPartitionCount", topic.count(PartitionTrait::kLeaderless))
+      .Number("underMinIsrPartitionCount", topic.count(PartitionTrait::kUnderMinIsr))
+      .Number("underReplicatedPartitionCount", topic.count(PartitionTrait::kUnderReplicated))
+      .Number("reassigningPartitionCount", topic.count(PartitionTrait::kReassigning));
+}
+
+JsonObject PartitionJson(const Topic& topic, const PartitionList::Entry& entry) {
+  const Partition& partition = entry.partition;
+  return JsonObject()
+      .String("topic", *topic.name)
+      .Number("partitionIndex", entry.index)
+      .Number("leader", partition.leader.value())
+      .Number("leaderEpoch", partition.leader_epoch)
+      .Numbers("replicas", IdsOf(partition.replicas))
+      .Numbers("isr", IdsOf(partition.isr))
+      .Numbers("elr", IdsOf(partition.elr))
+      .Numbers("adding", IdsOf(partition.adding))
+      .Numbers("removing", IdsOf(partition.removing))
+      .Bool("underMinIsr", HasTrait(topic, partition, PartitionTrait::kUnderMinIsr))
+      .Bool("underReplicated", HasTrait(topic, partition, PartitionTrait::kUnderReplicated));
+}
+
+// Offers the partitions of `topic` from index `first`. Returns false if the page ended.
+bool OfferPartitions(const Topic& topic, int32_t first, TraitFilter filter,
+                     const std::string& cursor_prefix, ListPage& page) {
+  if (first >= topic.partition_count() || (filter.has_value() && topic.count(*filter) == 0)) {
+    return true;
+  }
+  for (auto it = topic.partitions.From(first); it != topic.partitions.end(); ++it) {
+    if (!page.Offer(
+            !filter.has_value() || HasTrait(topic, it->partition, *filter),
+            [&] { return PartitionJson(topic, *it); },
+            [&] { return cursor_prefix + std::to_string(it->index); })) {
+      return false;
+    }
+  }
+  return true;
+}
+
+std::string_view HostOf(const Broker& broker) {
+  return broker.endpoints.empty() ? "" : CutText(broker.endpoints.front().host(), kMaxNameBytes);
+}
+
+}  // namespace
+
+absl::Status Inventory::CheckFullAccess() const {
+  if (access_ == InventoryAccess::kFull) {
+    return absl::OkStatus();
+  }
+  return absl::NotFoundError(
+      "The web UI does not list topics or reassignments when authorization is on, because it has "
+      "no authentication. Use kvorumctl instead.");
+}
+
+Inventory::Result Inventory::Counts(std::string_view query) const {
+  KVORUM_RETURN_IF_ERROR(UrlQuery::Parse(query, {}).status());
+  return JsonObject()
+      .Number("topicCount", static_cast<int64_t>(topics_.by_id.size()))
+      .Number("reassigningPartitionCount", topics_.count(PartitionTrait::kReassigning))
+      .Bool("restricted", access_ == InventoryAccess::kRestricted);
+}
+
+Inventory::Result Inventory::ListTopics(std::string_view query) const {
+  KVORUM_RETURN_IF_ERROR(CheckFullAccess());
+  KVORUM_ASSIGN_OR_RETURN(const UrlQuery parameters,
+                          UrlQuery::Parse(query, {"search", "filter", "broker", "from"}));
+  KVORUM_ASSIGN_OR_RETURN(const TraitFilter filter, ParseFilter(parameters.Text("filter")));
+  KVORUM_ASSIGN_OR_RETURN(const int32_t broker, parameters.Number("broker", -1));
+  const Search search(parameters.Text("search"));
+  ListPage page(limits_);
+  for (auto it = topics_.by_name.lower_bound(parameters.Text("from")); it != topics_.by_name.end();
+       ++it) {
+    const Uuid& id = it->value.id;
+    const bool matches = search.Matches(it->key) &&
+                         (!filter.has_value() || topics_.With(*filter).Contains(id)) &&
+                         (broker < 0 || topics_.hosted.Contains(HostedTopic{BrokerId(broker), id}));
+    if (!page.Offer(
+            matches, [&] { return TopicJson(*topics_.Find(id)); },
+            [&] { return std::string(it->key); })) {
+      break;
+    }
+  }
+  return page.ToJson("topics");
+}
+
+Inventory::Result Inventory::DescribeTopic(std::string_view query) const {
+  KVORUM_RETURN_IF_ERROR(CheckFullAccess());
+  KVORUM_ASSIGN_OR_RETURN(const UrlQuery parameters,
+                          UrlQuery::Parse(query, {"name", "filter", "from"}));
+  KVORUM_ASSIGN_OR_RETURN(const TraitFilter filter, ParseFilter(parameters.Text("filter")));
+  KVORUM_ASSIGN_OR_RETURN(const int32_t first, parameters.Number("from", 0));
+  if (parameters.Text("name").empty()) {
+    return absl::InvalidArgumentError("The parameter name is required.");
+  }
+  const Topic* topic = topics_.Find(parameters.Text("name"));
+  if (topic == nullptr) {
+    return absl::NotFoundError("This topic does not exist.");
+  }
+  ListPage page(limits_);
+  OfferPartitions(*topic, first, filter, "", page);
+  return page.ToJson("partitions", TopicJson(*topic));
+}
+
+Inventory::Result Inventory::ListReassignments(std::string_view query) const {
+  KVORUM_RETURN_IF_ERROR(CheckFullAccess());
+  KVORUM_ASSIGN_OR_RETURN(const UrlQuery parameters, UrlQuery::Parse(query, {"from"}));
+  KVORUM_ASSIGN_OR_RETURN(const PartitionKey from, ParsePartitionCursor(parameters.Text("from")));
+  const auto& reassigning = topics_.With(PartitionTrait::kReassigning);
+  ListPage page(limits_);
+  for (auto it = reassigning.lower_bound(from.topic_id); it != reassigning.end(); ++it) {
+    if (!OfferPartitions(*topics_.Find(it->key), it->key == from.topic_id ? from.index : 0,
+                         PartitionTrait::kReassigning, it->key.ToString() + ":", page)) {
+      break;
+    }
+  }
+  return page.ToJson("partitions");
+}
+
+JsonObject Inventory::BrokerJson(const Broker& broker) const {
+  const BrokerLoad load = topics_.LoadOf(broker.id);
+  JsonObject json;
+  json.Number("brokerId", broker.id.value())
+      .String("state", ShownBroker::State_Name(ShownStateOf(broker)))
+      .String("host", HostOf(broker))
+      .Number("replicaCount", load.replicas)
+      .Number("inSyncCount", load.in_sync);
+  if (access_ == InventoryAccess::kFull) {
+    json.Number("leaderCount", load.leaders).String("rack", CutText(broker.rack, kMaxNameBytes));
+  }
+  return json;
+}
+
+Inventory::Result Inventory::ListBrokers(std::string_view query) const {
+  KVORUM_ASSIGN_OR_RETURN(const UrlQuery parameters, UrlQuery::Parse(query, {"search", "from"}));
+  KVORUM_ASSIGN_OR_RETURN(const int32_t first, parameters.Number("from", 0));
+  const Search search(parameters.Text("search"));
+  ListPage page(limits_);
+  for (auto it = brokers_.brokers.lower_bound(BrokerId(first)); it != brokers_.brokers.end();
+       ++it) {
+    const Broker& broker = *it->value;
+    const auto id = [&] { return std::to_string(broker.id.value()); };
+    const bool matches = search.Matches(id()) || search.Matches(HostOf(broker)) ||
+                         (access_ == InventoryAccess::kFull && search.Matches(broker.rack));
+    const auto row = [&] { return BrokerJson(broker); };
+    if (!page.Offer(matches, row, id)) {
+      break;
+    }
+  }
+  return page.ToJson("brokers");
+}
+
+Inventory::Result Inventory::DescribeBroker(std::string_view query) const {
+  KVORUM_ASSIGN_OR_RETURN(const UrlQuery parameters, UrlQuery::Parse(query, {"id"}));
+  KVORUM_ASSIGN_OR_RETURN(const int32_t id, ParseQueryNumber("id", parameters.Text("id")));
+  const Broker* broker = brokers_.Find(BrokerId(id));
+  if (broker == nullptr) {
+    return absl::NotFoundError("This broker is not registered.");
+  }
+  JsonObject json = BrokerJson(*broker);
+  if (access_ == InventoryAccess::kRestricted) {
+    return json;
+  }
+  std::vector<JsonObject> endpoints;
+  endpoints.reserve(broker->endpoints.size());
+  for (const v1::Endpoint& endpoint : broker->endpoints) {
+    endpoints.push_back(JsonObject()
+                            .String("name", CutText(endpoint.name(), kMaxNameBytes))
+                            .String("host", CutText(endpoint.host(), kMaxNameBytes))
+                            .Number("port", endpoint.port()));
+  }
+  return json.Number("brokerEpoch", broker->epoch.value())
+      .Number("logDirCount", static_cast<int64_t>(broker->log_dirs.size()))
+      .Number("offlineLogDirCount", static_cast<int64_t>(broker->offline_log_dirs.size()))
+      .Objects("endpoints", endpoints);
+}
+
+}  // namespace kvorum

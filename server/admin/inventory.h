@@ -1,0 +1,60 @@
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <string_view>
+
+#include "absl/status/statusor.h"
+#include "server/admin/json_object.h"
+#include "server/metadata/brokers/brokers_image.h"
+#include "server/metadata/topics/topics_image.h"
+
+namespace kvorum {
+
+// The web UI has no authentication. If authorization is on, it must therefore not let its viewers
+// enumerate topics or read a broker's rack and listeners.
+enum class InventoryAccess : uint8_t { kFull, kRestricted };
+
+struct InventoryLimits {
+  size_t page_size = 50;
+  size_t max_examined = 100'000;  // topics, partitions or brokers per request
+};
+
+// Answers the web UI's queries about topics, brokers and reassignments from one immutable image,
+// which it borrows. Any thread may use it.
+//
+// Each method takes a URL query string. A list ends when its page is full or when it has examined
+// `max_examined` items. If items remain, the response has a cursor `next`, which the following
+// request passes as `from`. The errors are InvalidArgument and NotFound.
+class Inventory {
+ public:
+  using Result = absl::StatusOr<JsonObject>;
+
+  Inventory(const TopicsImage& topics, const BrokersImage& brokers, InventoryAccess access,
+            InventoryLimits limits = {})
+      : topics_(topics), brokers_(brokers), access_(access), limits_(limits) {}
+
+  // Returns the counts that /api/overview does not have.
+  Result Counts(std::string_view query) const;
+  // Lists topics by name. The parameters are search, filter, broker and from.
+  Result ListTopics(std::string_view query) const;
+  // Describes a topic and lists its partitions. The parameters are name, filter and from.
+  Result DescribeTopic(std::string_view query) const;
+  // Lists the partitions that are being reassigned, by topic id. The parameter is from.
+  Result ListReassignments(std::string_view query) const;
+  // Lists brokers by id. The parameters are search and from.
+  Result ListBrokers(std::string_view query) const;
+  // Describes a broker. The parameter is id.
+  Result DescribeBroker(std::string_view query) const;
+
+ private:
+  absl::Status CheckFullAccess() const;
+  JsonObject BrokerJson(const Broker& broker) const;
+
+  const TopicsImage& topics_;
+  const BrokersImage& brokers_;
+  const InventoryAccess access_;
+  const InventoryLimits limits_;
+};
+
+}  // namespace kvorum

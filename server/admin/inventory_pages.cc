@@ -1,0 +1,60 @@
+#include "server/admin/inventory_pages.h"
+
+#include <chrono>
+#include <future>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "server/admin/inventory.h"
+#include "server/admin/page.h"
+#include "server/base/status_macros.h"
+#include "server/config/listeners.h"
+#include "server/runtime/await.h"
+
+namespace kvorum {
+namespace {
+
+constexpr auto kImageTimeout = std::chrono::seconds(1);
+
+using ImagePtr = std::shared_ptr<const MetadataImage>;
+using InventoryMethod = Inventory::Result (Inventory::*)(std::string_view) const;
+
+absl::StatusOr<std::string> AnswerInventory(NodeRunner& runner, InventoryAccess access,
+                                            InventoryMethod query, std::string_view parameters) {
+  auto promise = std::make_shared<std::promise<ImagePtr>>();
+  std::future<ImagePtr> future = promise->get_future();
+  runner.Inspect([promise = std::move(promise)](Now, const Node& node) {
+    promise->set_value(node.committed_image());
+  });
+  const ImagePtr image =
+      Await(std::move(future), std::chrono::steady_clock::now() + kImageTimeout).value_or(nullptr);
+  if (image == nullptr) {
+    return absl::UnavailableError("This controller is busy or stopping. Try again.");
+  }
+  const Inventory inventory(image->topics(), image->brokers(), access);
+  KVORUM_ASSIGN_OR_RETURN(JsonObject json, (inventory.*query)(parameters));
+  return json.Number("endOffset", image->provenance().end_offset.value()).ToString();
+}
+
+}  // namespace
+
+void AddInventoryPages(NodeRunner& runner, const ServerConfig& config, HttpEndpoint::Pages& pages) {
+  const InventoryAccess access = config.security.authorization == AuthorizationMode::kOn
+                                     ? InventoryAccess::kRestricted
+                                     : InventoryAccess::kFull;
+  const auto add = [&](const std::string& path, InventoryMethod query) {
+    pages[path] = JsonPage(NamesOf(config), [&runner, access, query](std::string_view parameters) {
+      return AnswerInventory(runner, access, query, parameters);
+    });
+  };
+  add("/api/counts", &Inventory::Counts);
+  add("/api/topics", &Inventory::ListTopics);
+  add("/api/topic", &Inventory::DescribeTopic);
+  add("/api/reassignments", &Inventory::ListReassignments);
+  add("/api/brokers", &Inventory::ListBrokers);
+  add("/api/broker", &Inventory::DescribeBroker);
+}
+
+}  // namespace kvorum

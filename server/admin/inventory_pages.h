@@ -1,0 +1,13 @@
+#pragma once
+
+#include "server/config/server_config.h"
+#include "server/observability/http_endpoint.h"
+#include "server/runtime/node_runner.h"
+
+namespace kvorum {
+
+// Adds the web UI's routes for topics, brokers and reassignments to `pages`. They read the
+// committed image of this controller, outside the node loop. `runner` must outlive `pages`.
+void AddInventoryPages(NodeRunner& runner, const ServerConfig& config, HttpEndpoint::Pages& pages);
+
+}  // namespace kvorum

@@ -1,0 +1,28 @@
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace kvorum {
+
+// Builds the text of one JSON object. Keys are written without escaping, so they must be literals.
+class JsonObject {
+ public:
+  JsonObject& Number(std::string_view key, int64_t value);
+  JsonObject& Bool(std::string_view key, bool value);
+  // Bytes that are not valid UTF-8 are replaced with '?'.
+  JsonObject& String(std::string_view key, std::string_view value);
+  JsonObject& Numbers(std::string_view key, const std::vector<int32_t>& values);
+  JsonObject& Objects(std::string_view key, const std::vector<JsonObject>& values);
+
+  std::string ToString() const { return "{" + members_ + "}"; }
+
+ private:
+  JsonObject& Add(std::string_view key, std::string_view json);
+
+  std::string members_;
+};
+
+}  // namespace kvorum
