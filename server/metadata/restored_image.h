@@ -15,6 +15,11 @@ inline constexpr int64_t kOffsetsSkipped = int64_t{1}
 inline constexpr int64_t kProducerIdsSkipped = int64_t{1} << 40;
 inline constexpr int32_t kEpochsSkipped = int32_t{1} << 20;  // of controllers and of partitions
 
+// Returns true if the cluster was ever restored, because only a restore reaches these offsets.
+inline bool WasRestored(const Provenance& provenance) {
+  return provenance.end_offset.value() >= kOffsetsSkipped;
+}
+
 enum class RestoredBrokers {
   kHeldBack,  // by the config broker.unfence.enable
   kMayServe,  // as soon as they have registered

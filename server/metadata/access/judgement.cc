@@ -9,6 +9,7 @@
 #include "server/base/errors.h"
 #include "server/metadata/brokers/broker_fencing.h"
 #include "server/metadata/request_checks.h"
+#include "server/metadata/restored_image.h"
 #include "server/metadata/topics/topic_validation.h"
 
 namespace kvorum {
@@ -84,7 +85,7 @@ class Bench {
         caller_(caller),
         method_(method),
         authorizer_(grounds.acls, caller),
-        is_unsure_(AreBrokersHeldBack(grounds.configs)) {}
+        is_unsure_(WasRestored(grounds.provenance) && AreBrokersHeldBack(grounds.configs)) {}
 
   // OK, or why not.
   absl::Status Check(const Need& need) const {
@@ -94,6 +95,9 @@ class Bench {
                        "the cluster was restored from a backup, which brings back rights that were "
                        "revoked after it: super-users alone may do this until `kvorumctl cluster "
                        "resume`");
+    }
+    if (need.only_if_restored && !WasRestored(grounds_.provenance)) {
+      return absl::OkStatus();
     }
     switch (need.level) {
       case Level::ANYBODY:

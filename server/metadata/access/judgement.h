@@ -48,12 +48,17 @@ struct AccessPolicy {
 struct Grounds {
   explicit Grounds(const MetadataImage& image) : Grounds(image, image.topics()) {}
   Grounds(const MetadataImage& now, const TopicsImage& of_answer)
-      : acls(now.acls()), configs(now.configs()), sessions(now.sessions()), topics(of_answer) {}
+      : acls(now.acls()),
+        configs(now.configs()),
+        sessions(now.sessions()),
+        topics(of_answer),
+        provenance(now.provenance()) {}
 
   const AclsImage& acls;
   const ConfigsImage& configs;
   const SessionsImage& sessions;
   const TopicsImage& topics;
+  const Provenance& provenance;
 };
 
 // What a request may do of what it asks for. By itself: all.

@@ -1,7 +1,9 @@
 #include "server/metadata/access/needs.h"
 
+#include <algorithm>
 #include <utility>
 
+#include "server/metadata/configs/config_keys.h"
 #include "server/metadata/transactions/operations.h"
 
 namespace kvorum {
@@ -9,6 +11,15 @@ namespace {
 
 // A request of all items that it may have, each with a word of its own, is well below.
 constexpr size_t kMaxNeeds = 25'000;
+
+bool SetsUnfencingOfAllBrokers(const v1::AlterConfigsRequest::Item& item) {
+  return item.resource().type() == v1::CONFIG_RESOURCE_TYPE_BROKER &&
+         item.resource().name().empty() &&
+         std::any_of(item.operations().begin(), item.operations().end(), [](const auto& change) {
+           return change.name() == kUnfenceEnable &&
+                  change.operation() != v1::CONFIG_OPERATION_DELETE;
+         });
+}
 
 }  // namespace
 
@@ -207,6 +218,12 @@ void AppendNeeds(const v1::DescribePartitionsRequest& request, Needs& needs) {
 void AppendNeeds(const v1::AlterConfigsRequest& request, Needs& needs) {
   for (int i = 0; i < request.resources_size(); ++i) {
     needs.AddConfigs(request.resources(i).resource(), i);
+    // On a restored cluster, this config suspends the write permissions of all other users.
+    if (SetsUnfencingOfAllBrokers(request.resources(i))) {
+      needs.Add({.level = v1::AccessRule::SUPER_USER,
+                 .of = {.part = NeedOf::Part::kItem, .index = i},
+                 .only_if_restored = true});
+    }
   }
 }
 

@@ -42,6 +42,7 @@ struct Need {
   std::optional<Uuid> topic_id = std::nullopt;  // a topic by its id, in the place of `name`
   // AS_BROKER
   BrokerId broker{};
+  bool only_if_restored = false;  // it applies only to a cluster that was restored from a backup
 };
 
 // What a request needs, in the order in which it names things. Lives for one judgement.

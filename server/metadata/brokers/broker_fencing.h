@@ -22,8 +22,7 @@ absl::Status CheckBrokerEpoch(const BrokersImage& brokers, BrokerId id, BrokerEp
 // registration, and so may be unfenced (KIP-631).
 bool IsCaughtUp(const Broker& broker, Offset applied_offset);
 
-// True from a restore until the operator lets brokers serve: by the config broker.unfence.enable of
-// all of them.
+// Returns true if broker.unfence.enable is false for all brokers. A restore sets it that way.
 bool AreBrokersHeldBack(const ConfigsImage& configs);
 
 // False while that config holds the broker back: its own, else that of all.

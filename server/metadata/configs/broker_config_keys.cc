@@ -20,9 +20,8 @@ constexpr auto kBrokerKeys = std::to_array<ConfigKeyInfo>({
                   .type = v1::CONFIG_TYPE_BOOLEAN,
                   .default_value = "true",
                   .documentation =
-                      "false: the controllers leave the broker fenced. Of all brokers, "
-                      "as after a restore from a backup: super-users alone may "
-                      "change anything, too"},
+                      "If false, a fenced broker stays fenced. A restore sets it for all brokers. "
+                      "On a restored cluster, that also limits writes to super-users"},
     ConfigKeyInfo{.name = "compression.gzip.level",
                   .type = v1::CONFIG_TYPE_INT,
                   .default_value = "-1",

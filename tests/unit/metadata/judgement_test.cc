@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "server/metadata/configs/config_keys.h"
+#include "server/metadata/restored_image.h"
 #include "tests/support/access.h"
 
 namespace kvorum {
@@ -104,6 +105,27 @@ TEST(JudgementTest, AConfigNeedsARightOnWhatItIsOf) {
   EXPECT_EQ(GetErrorReason(judgement.items.at(3)), ErrorReason::CLUSTER_AUTHORIZATION_FAILED);
 }
 
+TEST(JudgementTest, OnlySuperUsersPutARestoredClusterBackOnHold) {
+  const auto original = ImageOf({AllowUser("alice", v1::ACL_OPERATION_ALL)});
+  const MetadataImage resumed(Provenance{.end_offset = Offset(kOffsetsSkipped)},
+                              original->images());
+  v1::AlterConfigsRequest request;
+  v1::AlterConfigsRequest::Item& item = *request.add_resources();
+  item.mutable_resource()->set_type(v1::CONFIG_RESOURCE_TYPE_BROKER);
+  item.add_operations()->set_name(kUnfenceEnable);
+  item.mutable_operations(0)->set_operation(v1::CONFIG_OPERATION_SET);
+  item.mutable_operations(0)->set_value("false");
+  const auto is_allowed = [&](const MetadataImage& image, const CallerPtr& caller) {
+    const Judgement judgement = Judge(kEnforced, Grounds(image), caller, request);
+    return judgement.status.ok() && judgement.items.empty();
+  };
+  EXPECT_TRUE(is_allowed(*original, UserCaller("alice")));
+  EXPECT_FALSE(is_allowed(resumed, UserCaller("alice")));
+  EXPECT_TRUE(is_allowed(resumed, SuperUser()));
+  item.mutable_resource()->set_name("7");
+  EXPECT_TRUE(is_allowed(resumed, UserCaller("alice")));
+}
+
 // What was revoked after the backup is permitted again.
 TEST(JudgementTest, UntilARestoredClusterResumesOnlySuperUsersChangeIt) {
   const auto user = UserCaller("alice");
@@ -116,7 +138,9 @@ TEST(JudgementTest, UntilARestoredClusterResumesOnlySuperUsersChangeIt) {
   held.set_value("false");
   configs->Replay(held, Offset(0), acls->topics());
   std::get<SharedImage<ConfigsImage>>(images) = configs;
-  const MetadataImage restored(Provenance(), images);
+  const MetadataImage never_restored(Provenance(), images);
+  EXPECT_TRUE(Judge(kEnforced, Grounds(never_restored), user, v1::AddVoterRequest()).status.ok());
+  const MetadataImage restored(Provenance{.end_offset = Offset(kOffsetsSkipped)}, images);
   const auto judge = [&](const auto& request, const CallerPtr& caller) {
     EXPECT_TRUE(Judge(kEnforced, Grounds(*acls), caller, request).status.ok());
     return Judge(kEnforced, Grounds(restored), caller, request).status;
