@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "client/common/health/health.h"
 #include "kvorum/v1/cluster.pb.h"
 #include "server/admin/own_overview.h"
 #include "server/base/errors.h"
@@ -77,7 +78,46 @@ void AddVoters(NodeId self, const std::shared_ptr<rpc::Security>& security, Over
   }
 }
 
+// Returns what the answering controller found out about the others while it has no leader's view.
+health::Contacts ContactsOf(const Overview& overview) {
+  using health::Contact;
+  health::Contacts contacts;
+  if (overview.quorum().active_controller()) {
+    return contacts;
+  }
+  const v1::ResponseHeader& header = overview.quorum().header();
+  for (const v1::ReplicaStatus& voter : overview.quorum().voters()) {
+    const bool was_checked = !IsLeaders(overview);
+    contacts[voter.node_id()] = {.result = was_checked ? Contact::kFails : Contact::kAnswers};
+  }
+  for (const Overview::Voter& voter : overview.voters()) {
+    const bool answers = voter.problem().empty() && voter.node_id() != header.leader_id();
+    contacts[voter.node_id()] = {.result = answers ? Contact::kAnswers : Contact::kFails,
+                                 .cause = voter.problem().empty() ? "timeout" : voter.problem()};
+  }
+  contacts[header.node_id()] = {
+      .result = overview.quorum().quarantined() ? Contact::kQuarantined : Contact::kAnswers,
+      .leader_id = header.leader_id()};
+  return contacts;
+}
+
 }  // namespace
+
+v1::HealthReport HealthOf(const v1::GetOverviewResponse& overview) {
+  if (!overview.waiting().empty()) {
+    return health::AssessWithoutView(
+        "This controller has not joined a cluster.",
+        "This controller is waiting, so it cannot report on the cluster.",
+        "If the cluster already exists, run `kvorumctl status` against its other controllers. To "
+        "create a new cluster, run `kvorumctl cluster init`.");
+  }
+  if (!overview.has_quorum()) {
+    return health::AssessWithoutView("This controller is too busy to answer.",
+                                     "This controller did not report its state in time.",
+                                     "Run `kvorumctl status`, and read this controller's log.");
+  }
+  return health::Assess(overview.quorum(), ContactsOf(overview));
+}
 
 ClusterOverview::ClusterOverview(NodeRunner& runner, NodeId self,
                                  std::shared_ptr<rpc::Security> security)
@@ -102,6 +142,7 @@ v1::GetOverviewResponse ClusterOverview::Make() {
   }
   *out.mutable_controllers() = std::move(controllers);
   out.set_asked_node_id(self_.value());
+  *out.mutable_health() = HealthOf(out);
   return out;
 }
 

@@ -11,6 +11,9 @@
 
 namespace kvorum {
 
+// Returns the result of the health model for the other fields of `overview`.
+v1::HealthReport HealthOf(const v1::GetOverviewResponse& overview);
+
 // What the page shows: what the leader knows, fetched by whichever controller is asked. Without a
 // leader, what this one knows and which of the others are there. Owned by the composition root; any
 // thread.

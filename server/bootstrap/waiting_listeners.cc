@@ -3,6 +3,7 @@
 #include <chrono>
 #include <utility>
 
+#include "server/admin/cluster_overview.h"
 #include "server/admin/diagnosis.h"
 #include "server/admin/page.h"
 #include "server/admin/scrape.h"
@@ -44,6 +45,7 @@ absl::Status WaitingListeners::Start(const ServerConfig& config) {
           v1::GetOverviewResponse overview;
           overview.set_asked_node_id(host_.Describe().self().node_id());
           overview.set_waiting(MessageOf(host_.Refusal()));
+          *overview.mutable_health() = HealthOf(overview);
           return overview;
         },
         NamesOf(config), pages);

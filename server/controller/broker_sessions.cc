@@ -9,6 +9,7 @@ void BrokerSessions::Begin(BrokerId broker, BrokerEpoch epoch) {
   sessions_[broker] = Session{.epoch = epoch,
                               .last_contact = now_,
                               .is_gone = false,
+                              .is_lagging = false,
                               .applied_offset = std::nullopt,
                               .unfence_target = std::nullopt,
                               .controlled_shutdown_offset = std::nullopt,
@@ -34,7 +35,22 @@ void BrokerSessions::Touch(BrokerId broker, BrokerEpoch epoch,
     // Reports may overtake each other; what was applied stays applied.
     session.applied_offset =
         std::max(session.applied_offset.value_or(*applied_offset), *applied_offset);
+    session.is_lagging = !committed_ends_.empty() &&
+                         committed_ends_.front().first + kLagLimit <= now_ &&
+                         *session.applied_offset < committed_ends_.front().second;
   }
+}
+
+void BrokerSessions::NoteCommittedEnd(Offset end) {
+  committed_ends_.emplace_back(now_, end);
+  while (committed_ends_.size() > 1 && committed_ends_[1].first + kLagLimit <= now_) {
+    committed_ends_.pop_front();
+  }
+}
+
+bool BrokerSessions::IsLagging(BrokerId broker) const {
+  const Session* session = Find(broker);
+  return session != nullptr && session->is_lagging;
 }
 
 void BrokerSessions::ExtendFirst(BrokerId broker, TimePoint limit) {

@@ -1,9 +1,12 @@
 #pragma once
 
+#include <chrono>
+#include <deque>
 #include <map>
 #include <optional>
 #include <set>
 #include <string>
+#include <utility>
 
 #include "server/base/ids.h"
 #include "server/base/time.h"
@@ -16,6 +19,9 @@ namespace kvorum::controller {
 // every unfenced broker gets a full session of grace.
 class BrokerSessions : public BrokerLiveness {
  public:
+  // A broker lags if it reports less than what was committed this long before its report.
+  static constexpr Duration kLagLimit = std::chrono::seconds(5);
+
   explicit BrokerSessions(Duration session_timeout) : session_timeout_(session_timeout) {}
 
   // Time for the BrokerLiveness questions. Never goes back.
@@ -26,6 +32,7 @@ class BrokerSessions : public BrokerLiveness {
     sessions_.clear();
     unfencings_.clear();
     told_log_ends_.clear();
+    committed_ends_.clear();
   }
   void Remove(BrokerId broker) { sessions_.erase(broker); }
 
@@ -40,6 +47,12 @@ class BrokerSessions : public BrokerLiveness {
   void MarkGone(BrokerId broker, BrokerEpoch epoch);
   // The broker cannot apply the record at `offset` (-1: a snapshot).
   void SetRejection(BrokerId broker, Offset offset, std::string message);
+
+  // Records the committed end of the log as a lag target for reports that arrive kLagLimit later.
+  // The target is fixed because a healthy broker never reaches the moving end of a busy log.
+  void NoteCommittedEnd(Offset end);
+  bool IsLagging(BrokerId broker) const override;
+  bool IsRejecting(BrokerId broker) const override { return RejectedOffset(broker).has_value(); }
 
   // See LogEnds.
   void SetToldLogEnds(BrokerId broker) { told_log_ends_.insert(broker); }
@@ -100,6 +113,7 @@ class BrokerSessions : public BrokerLiveness {
     BrokerEpoch epoch;
     TimePoint last_contact;
     bool is_gone = false;  // its process, since the last contact
+    bool is_lagging = false;
     std::optional<Offset> applied_offset;
     std::optional<Offset> unfence_target;
     std::optional<Offset> controlled_shutdown_offset;
@@ -115,6 +129,8 @@ class BrokerSessions : public BrokerLiveness {
   std::map<BrokerId, Session> sessions_;
   std::map<BrokerId, Offset> unfencings_;
   std::set<BrokerId> told_log_ends_;
+  // Samples of the committed end, oldest first. Only the first can be older than kLagLimit.
+  std::deque<std::pair<TimePoint, Offset>> committed_ends_;
 };
 
 }  // namespace kvorum::controller

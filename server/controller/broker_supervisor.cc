@@ -326,6 +326,7 @@ void BrokerSupervisor::CheckSessions(Now now) {
   if (const Duration late = now.now - next_check_; late > check_interval_) {
     sessions_.Excuse(late);
   }
+  sessions_.NoteCommittedEnd(plan_.committed_end());
   // One at a time, oldest contact first, so that each removal can still elect among the rest
   // (KIP-631; mass fencing after a pause leaves partitions leaderless).
   const std::optional<BrokerId> stale = sessions_.OldestExpired([this](BrokerId id) {

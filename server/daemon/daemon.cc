@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "server/admin/diagnosis.h"
+#include "server/admin/inventory_pages.h"
 #include "server/admin/page.h"
 #include "server/admin/scrape.h"
 #include "server/base/errors.h"
@@ -334,6 +335,7 @@ absl::Status Daemon::Listen() {
       [this] { return Diagnose(config_, cluster_member_.Describe(), Scrape().body); },
       [this](OverviewMaker::Done done) { overview_.AskOwn(std::move(done)); });
   KVORUM_RETURN_IF_ERROR(server_->Start(ListenersOf(config_)));
+  address_monitor_.Start();
   if (kafka_ != nullptr) {
     KVORUM_RETURN_IF_ERROR(kafka_->Listen(config_.kafka_listener->ToString()));
   }
@@ -352,6 +354,7 @@ absl::Status Daemon::ListenForHttp() {
       {"/metrics", [this](const auto&) { return Scrape(); }}};
   if (HasHttpPage(config_)) {
     AddPage([this] { return overview_.Get(); }, NamesOf(config_), pages);
+    AddInventoryPages(runner_, config_, pages);
   }
   KVORUM_ASSIGN_OR_RETURN(http_,
                           HttpEndpoint::Start(config_.http_listener->ToString(), std::move(pages)));
@@ -398,6 +401,7 @@ bool Daemon::Shutdown() {
   if (!in_time) {
     return false;
   }
+  address_monitor_.Stop();
   overview_.Stop();
   http_.reset();
   if (kafka_ != nullptr) {

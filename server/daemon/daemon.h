@@ -5,6 +5,7 @@
 #include <string>
 
 #include "absl/status/status.h"
+#include "server/admin/address_monitor.h"
 #include "server/admin/cluster_overview.h"
 #include "server/bootstrap/birth_register.h"
 #include "server/bootstrap/bootstrap.h"
@@ -112,6 +113,7 @@ class Daemon {
   std::unique_ptr<Storage> storage_;             // its completions go to runner_
   std::unique_ptr<kafka::KafkaListener> kafka_;  // null without kafka-listener
   ClusterOverview overview_;
+  AddressMonitor address_monitor_{runner_, security_};
   std::unique_ptr<rpc::GrpcServer> server_;
   std::unique_ptr<HttpEndpoint> http_;
 };

@@ -38,6 +38,10 @@ class BrokerLiveness {
   virtual std::string LastRejection(BrokerId broker) const = 0;
   // The broker is held back, and has said how far all its logs go.
   virtual bool HasToldLogEnds(BrokerId /*broker*/) const { return false; }
+  // Returns true if the broker's last report was behind the lag target.
+  virtual bool IsLagging(BrokerId /*broker*/) const { return false; }
+  // Returns true if the broker has rejected a record and has applied nothing since.
+  virtual bool IsRejecting(BrokerId /*broker*/) const { return false; }
 };
 
 // The controller's settings that decide which commands are allowed.

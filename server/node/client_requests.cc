@@ -54,6 +54,7 @@ absl::Status ClientRequests::CheckMayAsk(const Request& request,
                                          const RequestContext& context) const {
   absl::Status status = ports_.standing.CheckCluster(request.cluster_id());
   status.Update(ports_.standing.CheckServes());
+  status.Update(ports_.standing.CheckNotSuperseded());
   return status.ok() ? JudgeHere(request, context).status : status;
 }
 
@@ -191,6 +192,14 @@ void ClientRequests::HandleDescribeQuorum(Now now, const v1::DescribeQuorumReque
       DescribeQuorum(ports_.core.Describe(), ports_.peers, now.now);
   response.set_state_hash(fmt::format("{:016x}", ports_.applier.image()->StateHash()));
   response.set_active_controller(ports_.controller.is_active());
+  if (const BrokerLiveness* liveness = ports_.controller.liveness()) {
+    const MetadataImage& image = *ports_.applier.image();
+    AccessPolicy unlogged = ports_.access;  // omitting a field is not a refusal
+    unlogged.observer = nullptr;
+    if (Judge(unlogged, Grounds(image), context.caller, v1::ListBrokersRequest()).status.ok()) {
+      *response.mutable_data_plane() = DescribeDataPlane(image, *liveness);
+    }
+  }
   WithHeader(std::move(done))(std::move(response));
 }
 

@@ -2,6 +2,9 @@
 
 #include <algorithm>
 
+#include "server/metadata/brokers/broker_fencing.h"
+#include "server/metadata/restored_image.h"
+
 namespace kvorum {
 namespace {
 
@@ -53,7 +56,48 @@ void AddWhatPeersSaid(const KnownPeers& peers, TimePoint now, v1::ReplicaStatus&
   }
 }
 
+void AddAddressProblem(const KnownPeers& peers, TimePoint now, v1::ReplicaStatus& voter) {
+  const auto found = peers.address_failures().find(NodeId(voter.node_id()));
+  if (found == peers.address_failures().end()) {
+    return;
+  }
+  const AddressFailure& failure = found->second;
+  if (failure.address.host == voter.controller_endpoint().host() &&
+      failure.address.port == static_cast<uint16_t>(voter.controller_endpoint().port())) {
+    v1::AddressProblem& problem = *voter.mutable_address_problem();
+    problem.set_cause(failure.cause);
+    problem.set_age_ms(std::max<int64_t>(0, AgeMs(failure.since, now)));
+    problem.set_empty_data_directory(failure.has_empty_directory);
+  }
+}
+
 }  // namespace
+
+v1::DataPlaneStatus DescribeDataPlane(const MetadataImage& image, const BrokerLiveness& liveness) {
+  v1::DataPlaneStatus status;
+  for (const auto& [id, broker] : image.brokers().brokers) {
+    status.set_broker_count(status.broker_count() + 1);
+    if (!broker->is_fenced) {
+      status.set_active_broker_count(status.active_broker_count() + 1);
+      if (liveness.IsLagging(id)) {
+        status.add_lagging_brokers(id.value());
+      }
+    } else if (!broker->is_drained) {
+      status.add_fenced_brokers(id.value());
+    }
+    if (liveness.IsRejecting(id) && liveness.HasLiveSession(id)) {
+      status.add_rejecting_brokers(id.value());
+    }
+  }
+  const TopicsImage& topics = image.topics();
+  status.set_partition_count(static_cast<int64_t>(topics.partition_count));
+  status.set_offline_partition_count(topics.count(PartitionTrait::kLeaderless));
+  status.set_under_replicated_partition_count(topics.count(PartitionTrait::kUnderReplicated));
+  status.set_under_min_isr_partition_count(topics.count(PartitionTrait::kUnderMinIsr));
+  status.set_unfencing_disabled(AreBrokersHeldBack(image.configs()));
+  status.set_awaits_resume(status.unfencing_disabled() && WasRestored(image.provenance()));
+  return status;
+}
 
 bool MayBeVoter(const raft::RaftDescription& raft, const ReplicaKey& replica) {
   return raft.voters.empty() || raft.voters.Contains(replica) ||
@@ -147,6 +191,9 @@ v1::DescribeQuorumResponse DescribeQuorum(const raft::RaftDescription& raft,
   }
   for (v1::ReplicaStatus& voter : *response.mutable_voters()) {
     AddWhatPeersSaid(peers, now, voter);
+    if (raft.role == raft::Role::kLeader) {
+      AddAddressProblem(peers, now, voter);
+    }
     if (raft.role == raft::Role::kLeader && raft.leader_id == NodeId(voter.node_id())) {
       voter.set_last_fetch_age_ms(0);
       voter.set_last_caught_up_age_ms(0);

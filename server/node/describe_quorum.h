@@ -3,6 +3,7 @@
 #include "kvorum/v1/quorum.pb.h"
 #include "server/base/ids.h"
 #include "server/base/time.h"
+#include "server/metadata/command.h"
 #include "server/node/known_peers.h"
 #include "server/raft/raft_core.h"
 
@@ -12,6 +13,10 @@ namespace kvorum {
 // header and what raft does not know.
 v1::DescribeQuorumResponse DescribeQuorum(const raft::RaftDescription& raft,
                                           const KnownPeers& peers, TimePoint now);
+
+// Returns the inputs of the health model for brokers and partitions. The cost is linear in the
+// number of brokers.
+v1::DataPlaneStatus DescribeDataPlane(const MetadataImage& image, const BrokerLiveness& liveness);
 
 // The controllers and where they are reached. Fills all but the header.
 v1::DescribeClusterResponse DescribeCluster(const raft::RaftDescription& raft,

@@ -4,6 +4,7 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "server/base/ids.h"
@@ -19,6 +20,15 @@ struct NotedDisk {
   raft::DiskState disk = raft::DiskState::kUnknown;
   TimePoint at;
 };
+
+// A failed check of the address that the voter set has for a voter.
+struct AddressFailure {
+  raft::PeerAddress address;
+  std::string cause;
+  bool has_empty_directory = false;  // the node answers there, but has joined no cluster
+  TimePoint since;                   // of the first of the consecutive failed checks
+};
+using AddressFailures = std::map<NodeId, AddressFailure>;
 
 // Where the controllers are and what they can do: each says in every header where its clients go
 // and which levels of metadata it can work with. Beside it, what was found out about their disks.
@@ -43,6 +53,9 @@ class KnownPeers {
   void NoteDisk(TimePoint now, const ReplicaKey& replica, raft::DiskState disk);
   // Of this node's own disk, as measured.
   void NoteOwnDisk(TimePoint now, bool has_room);
+  // Replaces the results of the previous round of address checks.
+  void SetAddressFailures(AddressFailures failures) { address_failures_ = std::move(failures); }
+  const AddressFailures& address_failures() const { return address_failures_; }
 
   const ReplicaKey& self() const { return self_; }
   // Where clients reach `node`, host:port; empty: not known.
@@ -62,6 +75,7 @@ class KnownPeers {
   std::map<NodeId, raft::PeerAddress> kafka_endpoints_;  // of nodes in endpoints_
   std::map<NodeId, LevelRange> levels_;                  // of voters
   std::map<ReplicaKey, NotedDisk> disks_;
+  AddressFailures address_failures_;
 };
 
 }  // namespace kvorum

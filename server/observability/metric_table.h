@@ -25,6 +25,17 @@ inline constexpr prometheus::MetricType kHistogram = prometheus::MetricType::His
 // Every metric of this program: the only place that names them. docs/reference/metrics.md is
 // generated from it. A released name stays: after a rename, the row keeps it as the old name.
 inline constexpr auto kMetrics = std::to_array<MetricInfo>({
+    // --- the health model, on the active controller ---
+    {"kvorum_health_state", kGauge, "area, state",
+     "1 for the current state of the quorum and of the data plane", ""},
+    {"kvorum_health_problems", kGauge, "kind", "Problems that `kvorumctl status` lists", ""},
+    {"kvorum_quorum_fault_tolerance", kGauge, "",
+     "Further controller failures that writes survive, counting only healthy voters", ""},
+    {"kvorum_brokers_lagging", kGauge, "",
+     "Unfenced brokers that have not applied the records committed 5 seconds before their last "
+     "report",
+     ""},
+
     // --- who leads, and how safe the quorum is ---
     {"kvorum_controller_active", kGauge, "", "1 on the active controller", "ActiveControllerCount",
      "controller_active"},

@@ -12,6 +12,8 @@
 #include <utility>
 #include <vector>
 
+#include "client/common/health/health.h"
+#include "server/node/describe_quorum.h"
 #include "server/observability/shown_broker_state.h"
 #include "server/runtime/await.h"
 
@@ -32,6 +34,7 @@ constexpr std::array kBrokerStateLabels = {std::pair{ShownBroker::STATE_ACTIVE, 
 struct ControllerNumbers {
   std::map<ShownBroker::State, int> brokers;
   std::vector<std::pair<BrokerId, int64_t>> broker_lags;  // of those that have said something
+  v1::DescribeQuorumResponse view;                        // the input of the health model
 };
 
 struct NodeNumbers {
@@ -56,13 +59,17 @@ struct PublisherNumbers {
   size_t tail_bytes = 0;
 };
 
-std::optional<ControllerNumbers> AskController(const Node& node) {
+std::optional<ControllerNumbers> AskController(Now now, const Node& node) {
   const BrokerLiveness* liveness = node.active_controller().liveness();
   if (liveness == nullptr) {
     return std::nullopt;
   }
   ControllerNumbers numbers;
   const MetadataImage& image = *node.committed_image();
+  numbers.view = DescribeQuorum(node.core().Describe(), node.peers(), now.now);
+  numbers.view.mutable_header()->set_node_id(node.peers().self().node_id.value());
+  numbers.view.set_active_controller(true);
+  *numbers.view.mutable_data_plane() = DescribeDataPlane(image, *liveness);
   for (const auto& [id, broker] : image.brokers().brokers) {
     ++numbers.brokers[ShownStateOf(*broker)];
     if (const std::optional<Offset> applied = liveness->AppliedOffset(id)) {
@@ -83,7 +90,7 @@ std::future<NodeNumbers> AskNode(NodeRunner& runner) {
          .raft = node.core().Describe(),
          .snapshot = snapshots.empty() ? std::nullopt : std::optional(snapshots.back()),
          .image = node.committed_image(),
-         .controller = AskController(node),
+         .controller = AskController(now, node),
          .disk = node.disk_room().space(),
          .disk_reserve_bytes = node.disk_room().reserve_bytes(),
          .is_read_only = node.is_read_only(),
@@ -204,6 +211,25 @@ void AddBrokers(ControllerNumbers numbers, MetricPage& page) {
   }
 }
 
+void AddHealth(const v1::HealthReport& report, MetricPage& page) {
+  for (const auto& [name, area] : {std::pair{health::kQuorumArea, &report.quorum()},
+                                   {health::kDataPlaneArea, &report.data_plane()}}) {
+    for (const char* state :
+         {health::kHealthy, health::kDegraded, health::kUnavailable, health::kUnknown}) {
+      page.Add("kvorum_health_state", area->state() == state ? 1 : 0,
+               {{"area", name}, {"state", state}});
+    }
+  }
+  for (const std::string_view kind : health::kKindNames) {
+    const auto count =
+        std::count_if(report.problems().begin(), report.problems().end(),
+                      [kind](const auto& problem) { return problem.kind() == kind; });
+    page.Add("kvorum_health_problems", ToDouble(count), {{"kind", std::string(kind)}});
+  }
+  page.Add("kvorum_quorum_fault_tolerance", report.quorum().fault_tolerance());
+  page.Add("kvorum_brokers_lagging", report.lagging_brokers_size());
+}
+
 void AddController(const NodeNumbers& node, MetricPage& page) {
   page.Add("kvorum_controller_active", node.controller.has_value() ? 1 : 0);
   page.Add("kvorum_broker_sessions_expired_total", ToDouble(node.expired_sessions));
@@ -211,6 +237,7 @@ void AddController(const NodeNumbers& node, MetricPage& page) {
   if (!node.controller.has_value()) {
     return;
   }
+  AddHealth(health::Assess(node.controller->view), page);
   AddBrokers(*node.controller, page);
   const TopicsImage& topics = node.image->topics();
   page.Add("kvorum_offline_partitions", ToDouble(topics.count(PartitionTrait::kLeaderless)));

@@ -116,7 +116,7 @@ class Operator:
         self.type("kvorumctl quorum transfer-leadership --node-id 2")  # the manual's ill node
         self.type("docker compose kill controller-2")
         self.await_writes()
-        typed_manual.wait_until(lambda: "Node 2 has been silent" in self.ask("kvorumctl status"), "status names it")
+        typed_manual.wait_until(lambda: "Node 2 is down" in self.ask("kvorumctl status"), "status names it")
 
     def lose_volume(self, node: int) -> None:
         self.type(f"docker rm --force {PROJECT}-controller-{node}-1 && docker volume rm {PROJECT}_controller-{node}")

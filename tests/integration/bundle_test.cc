@@ -39,7 +39,7 @@ TEST(BundleTest, TellsAllThatAnswerAndWhoDoesNot) {
             std::filesystem::perms::owner_read | std::filesystem::perms::owner_write);
 
   const std::string text = ReadFile(file);
-  EXPECT_TRUE(text.starts_with("==== kvorumctl status\ncluster test: writes work")) << text;
+  EXPECT_TRUE(text.starts_with("==== kvorumctl status\ncluster test: quorum ")) << text;
   EXPECT_THAT(text, HasSubstr("==== kvorumctl broker list\n"));
   for (int i = 0; i < cluster.size(); ++i) {
     const std::string who = "==== controller " + std::to_string(i + 1) + " at ";

@@ -99,7 +99,7 @@ class Night:
         """Somebody else has filled two of three disks."""
         for host in ("host-b", "host-c"):
             self.machines.on(host, "mkdir -p /var/lib/cores; cat /dev/zero >/var/lib/cores/core.4711 || true")
-        wait_until(lambda: "ONLY DELETIONS WORK" in ctl("status"), "the leader knows of the full disks")
+        wait_until(lambda: "Only deletions work" in ctl("status"), "the leader knows of the full disks")
 
     def lose_two_disks(self) -> None:
         """Two of three disks are lost. Node 1 leads, so it has whatever was acknowledged."""
@@ -176,7 +176,7 @@ def main() -> None:
     night.writer.check()
     if "kept" not in ctl("entry", "get", "latest"):
         sys.exit("the restore did not use the newest backup")
-    if "writes work; 1 more controller may fail" not in (verdict := ctl("status")):
+    if "quorum healthy, fault tolerance 1" not in (verdict := ctl("status")):
         sys.exit(f"at the end it does not stand as it stood: {verdict}")
 
 

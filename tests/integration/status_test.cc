@@ -44,29 +44,35 @@ class StatusTest : public ::testing::Test {
 
 TEST_F(StatusTest, TheSameTruthFromEveryNodeWhileControllersDie) {
   ASSERT_GE(leader_, 0);
-  ASSERT_TRUE(Eventually(
-      [&] { return Contains(Ask(leader_, {"status"}).output, "1 more controller may fail"); }));
-  ExpectAllSay({0, 1, 2}, "cluster test: writes work; 1 more controller may fail\n", 0);
+  ASSERT_TRUE(
+      Eventually([&] { return Contains(Ask(leader_, {"status"}).output, "fault tolerance 1"); }));
+  ExpectAllSay({0, 1, 2}, "cluster test: quorum healthy, fault tolerance 1; data plane healthy\n",
+               0);
 
   // Not the leader: it has to notice by itself.
   const int first = (leader_ + 1) % 3;
   const int survivor = (leader_ + 2) % 3;
   cluster_.Kill(first);
-  ASSERT_TRUE(Eventually(
-      [&] { return Contains(Ask(leader_, {"status"}).output, "0 more controllers may fail"); }));
-  ExpectAllSay({leader_, survivor},
-               fmt::format("cluster test: writes work; 0 more controllers may fail. Node {} has "
-                           "been silent",
-                           first + 1),
-               0);
+  ASSERT_TRUE(
+      Eventually([&] { return Contains(Ask(leader_, {"status"}).output, "fault tolerance 0"); }));
+  ExpectAllSay(
+      {leader_, survivor},
+      fmt::format("cluster test: quorum degraded, fault tolerance 0; data plane healthy\n"
+                  "Quorum:     2 of 3 controllers are healthy. One more failure can stop writes.\n"
+                  "Data plane: No brokers are registered.\nCRITICAL:   Node {} is down",
+                  first + 1),
+      0);
 
   cluster_.Kill(leader_);
   ASSERT_TRUE(
-      Eventually([&] { return Contains(Ask(survivor, {"status"}).output, "WRITES STOPPED"); }));
-  ExpectAllSay({survivor}, "cluster test: WRITES STOPPED. 1 of 3 controllers answers, 2 are needed",
-               kNoActiveController);
+      Eventually([&] { return Contains(Ask(survivor, {"status"}).output, "quorum unavailable"); }));
+  ExpectAllSay(
+      {survivor},
+      "cluster test: quorum unavailable; data plane unknown\nQuorum:     1 of 3 controllers is up",
+      kNoActiveController);
   const CommandResult described = Ask(survivor, {"quorum", "describe"});
-  EXPECT_THAT(described.output, Not(HasSubstr("may fail"))) << "nobody knows without a leader";
+  EXPECT_THAT(described.output, Not(HasSubstr("fault tolerance")))
+      << "nobody knows without a leader";
 }
 
 // Between two steps of a rolling restart: who is down must not be taken for one that has come back.
@@ -80,13 +86,13 @@ TEST_F(StatusTest, WaitsUntilAControllerMayFail) {
   cluster_.Kill(follower);
   const CommandResult early = wait("1", "1s");
   EXPECT_EQ(early.exit_code, kTimedOut) << early.output;
-  EXPECT_THAT(early.output, HasSubstr("1 more may not fail yet"));
+  EXPECT_THAT(early.output, HasSubstr("the fault tolerance is still below 1"));
   EXPECT_EQ(wait("0", "20s").exit_code, 0);
 
   cluster_.Start(follower);
   const CommandResult late = wait("1", "20s");
   EXPECT_EQ(late.exit_code, 0) << late.output;
-  EXPECT_THAT(late.output, HasSubstr("1 more controller may fail"));
+  EXPECT_THAT(late.output, HasSubstr("fault tolerance 1"));
   const CommandResult never = wait("2", "20s");
   EXPECT_EQ(never.exit_code, kConflict);
   EXPECT_THAT(never.output, HasSubstr("3 voters never tolerate more than 1"));

@@ -27,19 +27,23 @@ PURE = NO_GRPC + NO_ROCKSDB + NO_SPDLOG + DETERMINISTIC
 NO_IO_LIBRARIES = NO_GRPC + NO_ROCKSDB + NO_SPDLOG
 TEXT = "client/common/text"
 TLS = "client/common/tls"
+HEALTH = "client/common/health"
+FILE = "client/common/file"
 
 # folder: (folders of ours it may include, patterns it must not contain)
 ARROWS = {
     TEXT: ([], NO_IO_LIBRARIES),
+    FILE: ([], NO_IO_LIBRARIES + NO_PROTOBUF),
     # Only the template Reading of the other folder, which is not installed.
-    TLS: ([f"{TEXT}/spelling.h"], NO_IO_LIBRARIES + NO_PROTOBUF),
+    TLS: ([FILE, f"{TEXT}/spelling.h"], NO_IO_LIBRARIES + NO_PROTOBUF),
     "client/common/scram": (["kvorum/v1"], NO_IO_LIBRARIES),
+    HEALTH: (["kvorum/v1"], PURE),
     "client/flags": ([TEXT, "client/shown_text.h"], NO_IO_LIBRARIES),
     # Headers without a .cc: the client library is installed without that folder.
     "client/cpp": ([TLS, "kvorum/v1", "google/rpc", f"{TEXT}/message_text.h", f"{TEXT}/utf8.h"],
                    NO_ROCKSDB + NO_SPDLOG + [r"<CLI/"]),
     "client/cli": (["client/cpp", "client/flags", "client/common/scram", TEXT, TLS, "kvorum/v1", "kvorum/dev/v1",
-                    "google/rpc"],
+                    "google/rpc", FILE, HEALTH],
                    NO_ROCKSDB + NO_SPDLOG),
     "client/examples": (["client/cpp", "kvorum/v1", "google/rpc"], NO_ROCKSDB + NO_SPDLOG),
     "server/base": (["kvorum/v1/error.pb.h"], NO_GRPC + NO_ROCKSDB + NO_PROTOBUF),
@@ -65,7 +69,7 @@ ARROWS = {
     "server/offline": (["server/base", "server/config", "server/raft", "server/node", "storage", "storage/datadir",
                         "storage/rocksdb", "kvorum/v1", TEXT], NO_IO_LIBRARIES),
     "server/observability": (["server/base", "server/runtime", "server/node", "server/raft", "server/metadata",
-                              "server/net", "kvorum/v1", TEXT], NO_GRPC + NO_ROCKSDB),
+                              "server/net", "kvorum/v1", TEXT, HEALTH], NO_GRPC + NO_ROCKSDB),
     "server/rpc": (["server/base", "server/runtime", "server/node/ports.h", "server/node/control_codec.h",
                     "server/publish/subscriber_sink.h", "server/controller/commands.h", "server/raft",
                     "server/config/security_settings.h", "server/metadata/acls/caller.h", "server/backup",
@@ -79,7 +83,7 @@ ARROWS = {
     "server/kafka/net": (["server/base", "server/kafka/wire", "server/kafka/front", "server/runtime", "server/net"],
                          NO_IO_LIBRARIES),
     "server/admin": (["server/base", "server/config", "server/runtime", "server/node", "server/net", "server/rpc",
-                      "server/metadata", "server/observability", "storage/datadir", "kvorum/v1", TEXT],
+                      "server/metadata", "server/observability", "storage/datadir", "kvorum/v1", TEXT, HEALTH],
                      NO_ROCKSDB + NO_SPDLOG),
     # It stands outside the controllers, as their client; only server/cmd may include it.
     "server/faults": (["server/base", "server/rpc", "client/cpp", "kvorum/v1", "kvorum/dev/v1"],

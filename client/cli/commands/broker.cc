@@ -20,6 +20,10 @@ std::string EndpointsText(const v1::BrokerInfo& broker) {
   return text;
 }
 
+std::string MarkLagging(std::string_view state, const v1::BrokerInfo& broker) {
+  return fmt::format("{}{}", state, broker.lagging() ? ",lagging" : "");
+}
+
 // What protobuf JSON would say if there were such a message.
 std::string LagJson(const v1::ListBrokersResponse& answer) {
   std::string json = fmt::format("{{\n  \"committed\": \"{}\",\n  \"brokers\": [",
@@ -28,10 +32,10 @@ std::string LagJson(const v1::ListBrokersResponse& answer) {
   for (const v1::BrokerInfo& broker : answer.brokers()) {
     json += fmt::format(
         "{}    {{\"broker_id\": {}, \"fenced\": {}, \"applied_offset\": \"{}\", \"lag\": \"{}\", "
-        "\"last_heartbeat_age_ms\": \"{}\", \"last_rejection\": {}}}",
+        "\"last_heartbeat_age_ms\": \"{}\", \"last_rejection\": {}, \"lagging\": {}}}",
         separator, broker.broker_id(), broker.fenced(), broker.applied_offset(),
         LagOf(broker, answer.header()), broker.last_heartbeat_age_ms(),
-        JsonString(broker.last_rejection()));
+        JsonString(broker.last_rejection()), broker.lagging());
     separator = ",\n";
   }
   return json + fmt::format("{}],\n  \"page\": {{\"next_page_token\": {}}}\n}}\n",
@@ -51,7 +55,8 @@ ExitCode Lag(const CommandContext& context, int limit) {
   }
   Table table({">ID", "STATE", ">APPLIED", ">LAG", ">HEARTBEAT", "REJECTED"});
   for (const v1::BrokerInfo& broker : answer->brokers()) {
-    table.Add({CountText(broker.broker_id()), broker.fenced() ? "fenced" : "active",
+    table.Add({CountText(broker.broker_id()),
+               MarkLagging(broker.fenced() ? "fenced" : "active", broker),
                CountText(broker.applied_offset()), CountText(LagOf(broker, answer->header())),
                AgeText(broker.last_heartbeat_age_ms()),
                broker.last_rejection().empty() ? "-" : broker.last_rejection()});
@@ -70,7 +75,7 @@ ExitCode List(const CommandContext& context, int limit) {
              "RACK", "ENDPOINTS", "INCARNATION", "REJECTED"}),
       [&](Table& table) {
         for (const v1::BrokerInfo& broker : answer->brokers()) {
-          table.Add({CountText(broker.broker_id()), std::string(BrokerStateText(broker)),
+          table.Add({CountText(broker.broker_id()), MarkLagging(BrokerStateText(broker), broker),
                      CountText(broker.broker_epoch()), CountText(broker.applied_offset()),
                      CountText(LagOf(broker, answer->header())),
                      AgeText(broker.last_heartbeat_age_ms()), CountText(broker.replica_count()),
@@ -95,10 +100,11 @@ ExitCode Get(const CommandContext& context, int32_t broker_id) {
   context.out << Format(
       "broker {} {} epoch={} incarnation={} rack={}\nendpoints    {}\nreplicas     {} ({} in sync, "
       "{} led)\napplied      {} of {}, last heartbeat {}\n",
-      broker.broker_id(), BrokerStateText(broker), broker.broker_epoch(), broker.incarnation_id(),
-      broker.rack().empty() ? "-" : broker.rack(), EndpointsText(broker), broker.replica_count(),
-      broker.in_sync_count(), broker.leader_count(), CountText(broker.applied_offset()),
-      answer->header().committed().offset(), AgeText(broker.last_heartbeat_age_ms()));
+      broker.broker_id(), MarkLagging(BrokerStateText(broker), broker), broker.broker_epoch(),
+      broker.incarnation_id(), broker.rack().empty() ? "-" : broker.rack(), EndpointsText(broker),
+      broker.replica_count(), broker.in_sync_count(), broker.leader_count(),
+      CountText(broker.applied_offset()), answer->header().committed().offset(),
+      AgeText(broker.last_heartbeat_age_ms()));
   for (const std::string& dir : broker.log_dirs()) {
     const auto& offline = broker.offline_log_dirs();
     const bool is_offline = std::find(offline.begin(), offline.end(), dir) != offline.end();

@@ -112,13 +112,15 @@ ExitCode List(const CommandContext& context, const PartitionArgs& args) {
 }
 
 ExitCode Elect(const CommandContext& context, const PartitionArgs& args) {
-  if (args.unclean && !args.yes) {
-    context.err << "error: an unclean election loses what the new leader lacks; say --yes if that "
-                   "is better than to wait\n";
+  if (args.unclean && !args.yes && !args.validate_only) {
+    context.err
+        << "error: an unclean election loses the records that the new leader lacks. Preview "
+           "it with --dry-run, or confirm it with --yes\n";
     return ExitCode::kUsage;
   }
   v1::ElectLeadersRequest request;
   *request.mutable_options() = context.MakeWriteOptions();
+  request.mutable_options()->set_validate_only(args.validate_only);
   request.set_election_type(args.unclean ? v1::ELECTION_TYPE_UNCLEAN : v1::ELECTION_TYPE_PREFERRED);
   v1::ElectLeadersRequest::Item& item = *request.add_topics();
   item.mutable_topic()->set_name(args.topic);
@@ -127,9 +129,10 @@ ExitCode Elect(const CommandContext& context, const PartitionArgs& args) {
   if (answer.ok() && answer->results().empty() && !context.json()) {
     context.out << Format("no partition of topic {} needs an election\n", args.topic);
   }
-  return Finish(context, answer, [](const v1::ElectLeadersResponse::Result& result) {
-    return fmt::format("topic {} partition {}: broker {} leads with epoch {}", result.topic_name(),
+  return Finish(context, answer, [&](const v1::ElectLeadersResponse::Result& result) {
+    return fmt::format("topic {} partition {}: broker {} {} with epoch {}", result.topic_name(),
                        result.partition_index(), result.partition().leader(),
+                       args.validate_only ? "would lead" : "leads",
                        result.partition().leader_epoch());
   });
 }
@@ -289,6 +292,8 @@ void AddPartitionCommands(CLI::App& app, CommandContext& context) {
   elect->add_flag("--unclean", args->unclean,
                   "Where nobody leads: any replica that is alive, with loss of what it lacks");
   elect->add_flag("--yes", args->yes, "Do it without asking");
+  elect->add_flag("--validate-only,--dry-run", args->validate_only,
+                  "Show the leaders that would be elected, and change nothing");
 
   CLI::App* reassign = AddVerb(*partition, context, "reassign",
                                "Move replicas to other brokers, or go back", Reassign, args);

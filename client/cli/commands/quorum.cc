@@ -82,8 +82,8 @@ void PrintDescription(const CommandContext& context, const v1::DescribeQuorumRes
   if (answer.active_controller()) {
     context.out << Format("leader          {} in epoch {}\n", header.leader_id(),
                           header.leader_epoch())
-                << Format("voters          {}; of {}, {} may fail when all are well\n",
-                          VotersText(answer), answer.voters_size(), answer.fault_tolerance());
+                << Format("voters          {}; fault tolerance {} when all are healthy\n",
+                          VotersText(answer), answer.fault_tolerance());
   } else {
     context.out << Format("leader          none answers; the newest epoch is {}\n",
                           header.leader_epoch())
@@ -112,12 +112,12 @@ ExitCode ShowQuorum(const CommandContext& context) {
     return context.Fail(LocalError(grpc::StatusCode::UNAVAILABLE, Verdict(report)));
   }
   if (!context.json()) {
-    context.out << Verdict(report) << "\n\n";
+    context.out << HealthText(report) << "\n";
     PrintDescription(context, *report.newest());
     return report.exit_code();
   }
   context.PrintJson(*report.newest());
-  if (report.leader() == nullptr) {
+  if (report.exit_code() != ExitCode::kOk) {
     context.err << "error: " << Verdict(report) << "\n";
   }
   return report.exit_code();

@@ -10,6 +10,7 @@
 
 #include "client/cli/connection.h"
 #include "client/cli/handshake.h"
+#include "client/common/health/health.h"
 
 namespace kvorum::client::cli {
 namespace {
@@ -19,6 +20,9 @@ constexpr std::chrono::milliseconds kNodeTimeout{2000};
 constexpr int kMaxRounds = 4;
 // A leader counts a voter for 1.5 fetch timeouts; this is that time with the default timeout.
 constexpr std::chrono::milliseconds kFetchCountsFor{2250};
+// The leader repeats its address checks within this time.
+constexpr std::chrono::milliseconds kAddressRecheckTime{700};
+constexpr std::chrono::milliseconds kSettleInterval{100};
 
 ControllerWord AskController(const CommandContext& context, const std::string& endpoint) {
   ControllerWord word;
@@ -33,7 +37,7 @@ ControllerWord AskController(const CommandContext& context, const std::string& e
   word.problem = ToText(error);
   word.is_empty = error.reason == v1::CLUSTER_NOT_INITIALIZED;
   if (word.is_empty) {
-    word.silence = "waits on an empty disk";
+    word.silence = "empty data directory";
   } else {
     word.silence = error.from_server() ? error.reason_name : ConnectReason(endpoint);
     if (word.silence == kHangs) {
@@ -147,6 +151,46 @@ void CountToleranceIfUntold(v1::DescribeQuorumResponse& answer) {
   answer.set_failures_tolerated_now(heard - (answer.voters_size() / 2 + 1));
 }
 
+// Returns true if the leader's view of a voter may be about to change. `elapsed` is the time since
+// the controllers were first asked.
+bool IsUnsettled(const QuorumReport& report, std::chrono::milliseconds elapsed) {
+  const auto conditions = health::ClassifyVoters(*report.leader());
+  const auto& voters = report.leader()->voters();
+  return std::any_of(voters.begin(), voters.end(), [&](const v1::ReplicaStatus& voter) {
+    const health::VoterCondition condition = conditions.at(voter.node_id());
+    if (condition == health::VoterCondition::kBadAddress) {
+      return elapsed < kAddressRecheckTime;  // it may have restarted since the last check
+    }
+    // A voter that does not answer here is alive only if the leader has had contact with it since.
+    const ControllerWord* word = report.Find(voter);
+    return condition != health::VoterCondition::kDown &&
+           condition != health::VoterCondition::kBadDirectory && word != nullptr &&
+           !word->answer.has_value() && voter.last_heard_age_ms() >= elapsed.count();
+  });
+}
+
+// Asks the leader again until its view agrees with the other answers, because the leader needs a
+// moment to notice that a voter has stopped or started.
+void Settle(const CommandContext& context, std::chrono::steady_clock::time_point began,
+            QuorumReport& report) {
+  using std::chrono::steady_clock;
+  const auto deadline = began + std::min(context.timeout, kFetchCountsFor + kNodeTimeout);
+  auto asked_at = began;
+  while (report.leader() != nullptr &&
+         IsUnsettled(report,
+                     std::chrono::duration_cast<std::chrono::milliseconds>(asked_at - began))) {
+    const auto leader = std::find_if(
+        report.controllers().begin(), report.controllers().end(),
+        [&](const auto& word) { return word.answer && &*word.answer == report.leader(); });
+    context.endpoints->Pause(steady_clock::now() + kSettleInterval);
+    asked_at = steady_clock::now();
+    report.Replace(AskController(context, leader->endpoint));
+    if (asked_at >= deadline) {
+      return;
+    }
+  }
+}
+
 }  // namespace
 
 QuorumReport::QuorumReport(std::vector<ControllerWord> controllers) { Add(std::move(controllers)); }
@@ -172,6 +216,13 @@ void QuorumReport::Add(std::vector<ControllerWord> controllers) {
   newest_ = leader_ == nullptr ? newest_ : leader_;
 }
 
+void QuorumReport::Replace(const ControllerWord& word) {
+  std::replace_if(
+      controllers_.begin(), controllers_.end(),
+      [&](const ControllerWord& old) { return old.endpoint == word.endpoint; }, word);
+  Add({});
+}
+
 int QuorumReport::answer_count() const {
   return static_cast<int>(std::count_if(controllers_.begin(), controllers_.end(),
                                         [](const auto& word) { return word.answer.has_value(); }));
@@ -192,23 +243,23 @@ const ControllerWord* QuorumReport::Find(const v1::ReplicaStatus& voter) const {
 }
 
 std::string QuorumReport::Health() const {
-  if (leader_ == nullptr) {
+  if (exit_code() != ExitCode::kOk) {
     return newest_ == nullptr ? "unreachable" : "unhealthy";
   }
   const bool all_answer = answer_count() >= leader_->voters_size() &&
                           answer_count() == static_cast<int>(controllers_.size());
-  const bool all_are_heard = leader_->failures_tolerated_now() >= leader_->fault_tolerance();
-  return all_answer && all_are_heard && MayGrow(*leader_) ? "healthy" : "degraded";
+  return all_answer ? Assess().quorum().state() : health::kDegraded;
 }
 
 ExitCode QuorumReport::exit_code() const {
-  if (leader_ != nullptr) {
+  if (leader_ != nullptr && Assess().quorum().state() != health::kUnavailable) {
     return ExitCode::kOk;
   }
   return newest_ == nullptr ? ExitCode::kUnavailable : ExitCode::kUnhealthy;
 }
 
 QuorumReport AskControllers(const CommandContext& context) {
+  const auto began = std::chrono::steady_clock::now();
   std::vector<ControllerWord> words;
   std::vector<std::string> next = context.endpoints->configured();
   // A follower names the leader, and the leader the others.
@@ -221,6 +272,7 @@ QuorumReport AskControllers(const CommandContext& context) {
   RemoveRepeated(words);
   QuorumReport report(std::move(words));
   report.Add(LookForTheRest(report));
+  Settle(context, began, report);
   return report;
 }
 

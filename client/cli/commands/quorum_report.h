@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "client/cli/cli.h"
+#include "kvorum/v1/overview.pb.h"
 
 namespace kvorum::client::cli {
 
@@ -28,6 +29,8 @@ class QuorumReport {
   QuorumReport(QuorumReport&&) = default;
 
   void Add(std::vector<ControllerWord> controllers);
+  // Replaces the result for the same endpoint with a newer one.
+  void Replace(const ControllerWord& word);
 
   const std::vector<ControllerWord>& controllers() const { return controllers_; }
   int answer_count() const;
@@ -39,7 +42,10 @@ class QuorumReport {
   // not asked.
   const ControllerWord* Find(const v1::ReplicaStatus& voter) const;
 
-  // "healthy", "degraded", "unhealthy": nobody leads, or "unreachable": nobody answers.
+  // Returns the result of the health model.
+  v1::HealthReport Assess() const;
+  // Returns the JSON field `health`, which describes the controllers only: "healthy", "degraded",
+  // "unhealthy" if writes fail, or "unreachable" if no controller answers.
   std::string Health() const;
   ExitCode exit_code() const;
 
@@ -53,12 +59,10 @@ class QuorumReport {
 // a round at once: one that hangs must not hide the others.
 QuorumReport AskControllers(const CommandContext& context);
 
-// Whether a majority of the disks has room, by the leader's word. If not, only what makes the
-// metadata smaller is carried out.
-bool MayGrow(const v1::DescribeQuorumResponse& leader);
-
-// Whether writes work, how many controllers may still fail, what is wrong and what to do next: one
-// line, the same whoever was asked.
+// Returns the states, the fault tolerance, and each problem with its fix, on one line.
 std::string Verdict(const QuorumReport& report);
+
+// Returns the same on several lines, with a summary of the quorum and of the data plane.
+std::string HealthText(const QuorumReport& report);
 
 }  // namespace kvorum::client::cli

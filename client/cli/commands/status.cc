@@ -6,6 +6,7 @@
 #include <string>
 
 #include "client/cli/commands/quorum_report.h"
+#include "client/common/health/health.h"
 #include "client/common/text/spelling.h"
 
 namespace kvorum::client::cli {
@@ -13,7 +14,6 @@ namespace {
 
 constexpr int kMaxFailures = 100;
 constexpr std::chrono::milliseconds kStatusInterval{250};
-constexpr std::chrono::milliseconds kBrokersTimeout{1000};
 
 // Anybody who reaches the node may do everything. Who says nothing of it is of a release that knew
 // no TLS.
@@ -51,39 +51,15 @@ void PrintWarnings(const CommandContext& context, const QuorumReport& report) {
   }
 }
 
-// Prints one line about the brokers, if there are any and the leader lists them promptly.
-void PrintBrokers(const CommandContext& context) {
-  v1::ListBrokersRequest request;
-  request.mutable_page()->set_page_size(kDefaultListLimit);
-  const Result<v1::ListBrokersResponse> answer = context.client->ListBrokers(
-      std::move(request), {.timeout = std::min(context.timeout, kBrokersTimeout)});
-  if (!answer.ok() || answer->brokers().empty()) {
-    return;
-  }
-  int fenced = 0;
-  const v1::BrokerInfo* slowest = nullptr;
-  for (const v1::BrokerInfo& broker : answer->brokers()) {
-    fenced += broker.fenced() ? 1 : 0;
-    if (!broker.fenced() && broker.applied_offset() >= 0 &&
-        (slowest == nullptr || broker.applied_offset() < slowest->applied_offset())) {
-      slowest = &broker;
-    }
-  }
-  context.out << fmt::format("Brokers: {} active, {} fenced.", answer->brokers_size() - fenced,
-                             fenced);
-  if (slowest != nullptr) {
-    context.out << fmt::format(" Largest lag: {} records (broker {}).",
-                               LagOf(*slowest, answer->header()), slowest->broker_id());
-  }
-  context.out << "\n";
-}
-
 void PrintTable(const CommandContext& context, const QuorumReport& report) {
   Table table({"NODE", "ENDPOINT", "ROLE", ">EPOCH", ">LEADER", ">HIGH-WATERMARK", ">APPLIED",
                ">LOG-END", "SECURITY", "PROBLEM"});
   for (const ControllerWord& word : report.controllers()) {
     if (!word.answer.has_value()) {
-      table.Add({"-", word.endpoint, "unreachable", "-", "-", "-", "-", "-", "-", word.problem});
+      // The controller's own error suggests `cluster init`, because it knows of no cluster.
+      const bool is_beside_cluster = word.is_empty && report.newest() != nullptr;
+      table.Add({"-", word.endpoint, word.is_empty ? "waiting" : "unreachable", "-", "-", "-", "-",
+                 "-", "-", is_beside_cluster ? "its data directory is empty" : word.problem});
       continue;
     }
     const v1::DescribeQuorumResponse& answer = *word.answer;
@@ -94,11 +70,8 @@ void PrintTable(const CommandContext& context, const QuorumReport& report) {
          CountText(answer.header().applied().offset()), CountText(answer.log_end_offset()),
          SecurityText(answer.security()), "-"});
   }
-  context.out << Verdict(report) << "\n";
+  context.out << HealthText(report) << "\n";
   table.Print(context.out);
-  if (report.leader() != nullptr) {
-    PrintBrokers(context);
-  }
   PrintWarnings(context, report);
 }
 
@@ -115,10 +88,11 @@ void PrintReportJson(const CommandContext& context, const QuorumReport& report) 
   const bool is_known = leader != nullptr && leader->has_failures_tolerated_now();
   context.out << fmt::format(
       "{{\"health\": {}, \"leader_id\": {}, \"verdict\": {}, \"failures_tolerated_now\": {}, "
-      "\"nodes\": [{}\n]}}\n",
+      "\"health_report\": {}, \"nodes\": [{}\n]}}\n",
       JsonString(report.Health()), leader == nullptr ? -1 : leader->header().node_id(),
       JsonString(Verdict(report)),
-      is_known ? fmt::format("{}", leader->failures_tolerated_now()) : "null", nodes);
+      is_known ? fmt::format("{}", health::SpareVoters(*leader)) : "null",
+      ToJson(report.Assess(), /*on_one_line=*/true), nodes);
 }
 
 ExitCode Print(const CommandContext& context, const QuorumReport& report) {
@@ -130,24 +104,24 @@ ExitCode Print(const CommandContext& context, const QuorumReport& report) {
   return report.exit_code();
 }
 
-// Whether so many controllers may fail now, by the leader's word and by each voter's own: a leader
-// still counts for a moment who has just been stopped, and who has just been started may not have
-// heard of it yet.
+// Returns true if the fault tolerance is at least `failures`. A voter counts only if it also
+// confirms that it follows the leader, because a rolling restart must not rely on the leader's view
+// alone.
 bool Tolerates(const QuorumReport& report, int failures) {
   const v1::DescribeQuorumResponse* leader = report.leader();
   if (leader == nullptr || !leader->has_failures_tolerated_now()) {
     return false;
   }
+  const auto conditions = health::ClassifyVoters(*leader);
   const auto takes_part = [&](const v1::ReplicaStatus& voter) {
     const ControllerWord* word = report.Find(voter);
-    return voter.disk() != v1::DISK_STATE_NO_ROOM && word != nullptr && word->answer.has_value() &&
-           word->answer->high_watermark() >= 0 &&
+    return conditions.at(voter.node_id()) == health::VoterCondition::kOk && word != nullptr &&
+           word->answer.has_value() && word->answer->high_watermark() >= 0 &&
            word->answer->header().leader_id() == leader->header().node_id();
   };
   const auto& voters = leader->voters();
   const auto present = static_cast<int>(std::count_if(voters.begin(), voters.end(), takes_part));
-  const int majority = leader->voters_size() / 2 + 1;
-  return std::min(present - majority, leader->failures_tolerated_now()) >= failures;
+  return present - health::MajorityOf(*leader) >= failures;
 }
 
 ExitCode PrintOnceItTolerates(const CommandContext& context, int failures) {
@@ -168,8 +142,8 @@ ExitCode PrintOnceItTolerates(const CommandContext& context, int failures) {
     }
     if (std::chrono::steady_clock::now() + kStatusInterval >= deadline) {
       Print(context, report);
-      context.err << fmt::format("error: {} more may not fail yet, after {}\n", failures,
-                                 context.timeout_text);
+      context.err << fmt::format("error: the fault tolerance is still below {} after {}\n",
+                                 failures, context.timeout_text);
       return ExitCode::kTimedOut;
     }
     context.endpoints->Pause(std::chrono::steady_clock::now() +
@@ -185,7 +159,7 @@ ExitCode PrintOnceItWorks(const CommandContext& context, const std::string& unti
   const auto deadline = std::chrono::steady_clock::now() + ParseDuration(limit);
   for (;;) {
     const QuorumReport report = AskControllers(context);
-    if (wants_all ? report.Health() == "healthy" : report.leader() != nullptr) {
+    if (wants_all ? report.Health() == "healthy" : report.exit_code() == ExitCode::kOk) {
       return Print(context, report);
     }
     if (std::chrono::steady_clock::now() + kStatusInterval >= deadline) {
@@ -212,21 +186,21 @@ std::string ValidateStatusWait(const std::string& text) {
 }  // namespace
 
 void AddStatusCommand(CLI::App& app, CommandContext& context) {
-  CLI::App* status =
-      app.add_subcommand("status",
-                         "Do writes work, and how many controllers may still fail? Asks every "
-                         "controller; 0 when one of them is active, 7 when none is");
+  CLI::App* status = app.add_subcommand(
+      "status",
+      "Show the health of the quorum and the data plane. Exits with code 0 if the "
+      "quorum works, and 7 if it does not");
   const auto failures = std::make_shared<int>(-1);
   status
       ->add_option("--until-tolerates", *failures,
-                   "Wait, for --timeout at most, until so many controllers may fail: between two "
-                   "steps of a rolling restart")
+                   "Wait until the fault tolerance is at least this number, for at most --timeout. "
+                   "Use it between the steps of a rolling restart")
       ->check(AtLeast(0, kMaxFailures));
   const auto until = std::make_shared<std::string>();
   status
       ->add_option("--wait", *until,
-                   "Wait, for --timeout or this time, until writes work; healthy: until every "
-                   "controller takes part. 6 if the time runs out")
+                   "Wait until the quorum works, or until it is healthy, for at most --timeout or "
+                   "the given time. Exits with code 6 on a timeout")
       ->expected(0, 1)
       ->default_str("leader")
       ->type_name("[{leader,healthy}|TIME]")

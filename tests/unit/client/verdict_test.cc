@@ -48,111 +48,84 @@ ControllerWord Silent(int32_t node_id, const std::string& silence = "refused") {
 QuorumReport ReportOf(std::vector<ControllerWord> words) { return QuorumReport(std::move(words)); }
 
 TEST(VerdictTest, AllIsWell) {
-  const QuorumReport report = ReportOf({SeenBy(1, 2), SeenBy(2, 2), SeenBy(3, 2)});
-  EXPECT_EQ(Verdict(report), "cluster prod: writes work; 1 more controller may fail");
+  ControllerWord leader = SeenBy(2, 2);
+  leader.answer->mutable_data_plane();
+  const QuorumReport report = ReportOf({SeenBy(1, 2), leader, SeenBy(3, 2)});
+  EXPECT_EQ(Verdict(report), "cluster prod: quorum healthy, fault tolerance 1; data plane healthy");
   EXPECT_EQ(report.Health(), "healthy");
   EXPECT_EQ(report.exit_code(), ExitCode::kOk);
 }
 
-TEST(VerdictTest, OneOfThreeIsSilent) {
+TEST(VerdictTest, OneOfThreeIsDown) {
   ControllerWord leader = SeenBy(2, 2);
   leader.answer->set_failures_tolerated_now(0);
   leader.answer->mutable_voters(2)->set_last_heard_age_ms(240'000);
   const QuorumReport report = ReportOf({SeenBy(1, 2), leader, Silent(3)});
-  EXPECT_EQ(
-      Verdict(report),
-      "cluster prod: writes work; 0 more controllers may fail. Node 3 has been silent for "
-      "4.0 min -> start it; only if its disk is lost: kvorumctl quorum replace-disk --node-id "
-      "3");
+  EXPECT_THAT(Verdict(report), HasSubstr("quorum degraded, fault tolerance 0"));
+  EXPECT_THAT(Verdict(report),
+              HasSubstr("Node 3 is down. The leader has had no contact with it for 4 min. Start"));
   EXPECT_EQ(report.Health(), "degraded");
   EXPECT_EQ(report.exit_code(), ExitCode::kOk);
 }
 
-TEST(VerdictTest, OneNeverCameSinceTheLeaderLeads) {
+TEST(VerdictTest, TheAdviceDependsOnHowTheVoterAnswers) {
   ControllerWord leader = SeenBy(2, 2);
   leader.answer->set_failures_tolerated_now(0);
   leader.answer->mutable_voters(0)->set_last_heard_age_ms(-1);
-  EXPECT_THAT(Verdict(ReportOf({leader})), HasSubstr("Node 1 has been silent since node 2 leads"));
-}
-
-TEST(VerdictTest, WhoRunsIsNotToBeStarted) {
-  ControllerWord leader = SeenBy(2, 2);
-  leader.answer->set_failures_tolerated_now(0);
-  leader.answer->mutable_voters(0)->set_last_heard_age_ms(5000);
+  EXPECT_THAT(Verdict(ReportOf({leader})), HasSubstr("no contact with it since the election"));
   EXPECT_THAT(Verdict(ReportOf({leader, SeenBy(1, -1), SeenBy(3, 2)})),
-              HasSubstr("Node 1 runs, but node 2 has not heard it for 5.0 s"));
-  EXPECT_THAT(Verdict(ReportOf({leader, Silent(1, "hangs")})), HasSubstr("-> restart it"));
+              HasSubstr("Node 1 is running but disconnected"));
+  EXPECT_THAT(Verdict(ReportOf({leader, Silent(1, "hangs")})), HasSubstr("Restart it"));
   ControllerWord empty = Silent(1);
   empty.is_empty = true;
-  EXPECT_THAT(Verdict(ReportOf({leader, empty})), HasSubstr("mount the old one"));
+  EXPECT_THAT(Verdict(ReportOf({leader, empty})), HasSubstr("Mount its original disk"));
 }
 
-TEST(VerdictTest, ADiskThatDoesNotCountIsNamedAndNotCalledSilent) {
+TEST(VerdictTest, TheDataPlaneChangesNeitherTheExitCodeNorTheHealthField) {
   ControllerWord leader = SeenBy(2, 2);
-  leader.answer->set_failures_tolerated_now(0);
-  leader.answer->mutable_voters(0)->set_disk(v1::DISK_STATE_QUARANTINED);
-  const std::string verdict = Verdict(ReportOf({SeenBy(1, 2), leader, SeenBy(3, 2)}));
-  EXPECT_THAT(verdict, HasSubstr("Node 1 does not count: its disk lost something"));
-  EXPECT_THAT(verdict, Not(HasSubstr("silent")));
-}
-
-TEST(VerdictTest, OneFullDiskCostsNoWriteAndTwoOfThreeDo) {
-  ControllerWord leader = SeenBy(2, 2);
-  leader.answer->mutable_voters(0)->set_disk(v1::DISK_STATE_NO_ROOM);
-  EXPECT_EQ(Verdict(ReportOf({SeenBy(1, 2), leader, SeenBy(3, 2)})),
-            "cluster prod: writes work; 1 more controller may fail. No room on the disk of 1 -> "
-            "delete there what is not Kvorum's, or enlarge it");
-  leader.answer->mutable_voters(1)->set_disk(v1::DISK_STATE_NO_ROOM);
+  leader.answer->mutable_data_plane()->set_offline_partition_count(1);
   const QuorumReport report = ReportOf({SeenBy(1, 2), leader, SeenBy(3, 2)});
-  EXPECT_EQ(
-      Verdict(report),
-      "cluster prod: ONLY DELETIONS WORK; 1 more controller may fail. No room on the disks of "
-      "1 and 2 -> delete there what is not Kvorum's, or enlarge them");
-  EXPECT_EQ(report.Health(), "degraded");
+  EXPECT_THAT(Verdict(report), HasSubstr("data plane unavailable"));
+  EXPECT_EQ(report.Health(), "healthy");
+  EXPECT_EQ(report.exit_code(), ExitCode::kOk);
+}
+
+TEST(VerdictTest, ALeaderWithoutAMajorityIsUnhealthy) {
+  ControllerWord leader = SeenBy(2, 2);
+  leader.answer->set_failures_tolerated_now(-1);
+  const QuorumReport report = ReportOf({Silent(1), leader, Silent(3)});
+  EXPECT_EQ(report.Health(), "unhealthy");
+  EXPECT_EQ(report.exit_code(), ExitCode::kUnhealthy);
 }
 
 TEST(VerdictTest, OneThatOnlyTheLeaderReachesIsNotCalledDown) {
-  const std::string verdict =
-      Verdict(ReportOf({SeenBy(2, 2), Silent(1, "no route"), SeenBy(3, 2)}));
-  EXPECT_THAT(verdict, HasSubstr("1 more controller may fail. Node 1 works, but does not answer "
-                                 "here (no route)"));
+  const QuorumReport report = ReportOf({SeenBy(2, 2), Silent(1, "no route"), SeenBy(3, 2)});
+  EXPECT_THAT(Verdict(report), HasSubstr("fault tolerance 1"));
+  EXPECT_THAT(Verdict(report), HasSubstr("does not answer here (no route)"));
+  EXPECT_THAT(Verdict(report), Not(HasSubstr("down")));
+  EXPECT_EQ(report.Health(), "degraded");
 }
 
 TEST(VerdictTest, WithoutAMajorityWritesHaveStopped) {
   const QuorumReport report = ReportOf({SeenBy(1, -1), Silent(2), Silent(3, "no route")});
   EXPECT_EQ(Verdict(report),
-            "cluster prod: WRITES STOPPED. 1 of 3 controllers answers, 2 are needed: 1 (answers), "
-            "2 (refused), 3 (no route) -> start 2 or 3");
+            "cluster prod: quorum unavailable; data plane unknown. 1 of 3 controllers is up, and a "
+            "majority is 2. Writes fail. Node 2 does not answer (refused). Start it. Node 3 does "
+            "not answer (no route). Start it.");
   EXPECT_EQ(report.Health(), "unhealthy");
   EXPECT_EQ(report.exit_code(), ExitCode::kUnhealthy);
 }
 
-TEST(VerdictTest, SaysHowManyMustBeStarted) {
-  EXPECT_THAT(Verdict(ReportOf({SeenBy(1, -1, 5), Silent(2), Silent(3), Silent(4), Silent(5)})),
-              HasSubstr("1 of 5 controllers answers, 3 are needed"));
-  EXPECT_THAT(Verdict(ReportOf({SeenBy(1, -1, 5), Silent(2), Silent(3), Silent(4), Silent(5)})),
-              HasSubstr("-> start 2 of 2, 3, 4 and 5"));
-  EXPECT_THAT(Verdict(ReportOf({SeenBy(1, -1, 2), Silent(2)})), HasSubstr("-> start 2"));
-}
-
-TEST(VerdictTest, AnEmptyDiskIsNothingToStart) {
-  ControllerWord empty = Silent(2, "waits on an empty disk");
-  empty.is_empty = true;
-  EXPECT_THAT(Verdict(ReportOf({SeenBy(1, -1), empty, Silent(3)})), HasSubstr("-> start 3"));
-}
-
 TEST(VerdictTest, AMajorityWithoutALeaderIsAboutToElectOne) {
   const QuorumReport report = ReportOf({SeenBy(1, -1), SeenBy(2, -1), Silent(3)});
-  EXPECT_THAT(Verdict(report), HasSubstr("none leads yet"));
+  EXPECT_THAT(Verdict(report), HasSubstr("Writes wait for an election"));
   EXPECT_EQ(report.exit_code(), ExitCode::kUnhealthy);
 }
 
-// Nothing is known of a quorum whose leader cannot be asked: it may well work.
-TEST(VerdictTest, ALeaderThatDoesNotAnswerHereIsHearsay) {
+TEST(VerdictTest, TheQuorumIsUnknownIfOnlyItsLeaderDoesNotAnswer) {
   const QuorumReport report = ReportOf({SeenBy(1, 3), SeenBy(2, 3), Silent(3, "silent")});
-  EXPECT_EQ(Verdict(report),
-            "cluster prod: node 3 leads, by the word of 1 and 2, but does not answer here (silent) "
-            "-> ask from where it can be reached");
+  EXPECT_THAT(Verdict(report), HasSubstr("quorum unknown"));
+  EXPECT_THAT(Verdict(report), HasSubstr("Node 3 is the last known leader"));
   EXPECT_EQ(report.exit_code(), ExitCode::kUnhealthy);
 }
 
@@ -172,17 +145,16 @@ TEST(VerdictTest, ALeaderThatTellsNoToleranceIsJudgedByItsFetches) {
     leader.answer->mutable_voters(2)->set_last_fetch_age_ms(fetch_age_ms);
     return Verdict(ReportOf({leader, SeenBy(1, 2), third}));
   };
-  EXPECT_EQ(verdict(400, SeenBy(3, 2)), "cluster prod: writes work; 1 more controller may fail");
-  EXPECT_THAT(verdict(240'000, Silent(3)),
-              HasSubstr("0 more controllers may fail. Node 3 has been silent for 4.0 min"));
-  EXPECT_THAT(verdict(-1, SeenBy(3, 2)), HasSubstr("0 more controllers may fail. Node 3 runs"));
+  EXPECT_THAT(verdict(400, SeenBy(3, 2)), HasSubstr("quorum healthy, fault tolerance 1"));
+  EXPECT_THAT(verdict(240'000, Silent(3)), HasSubstr("Node 3 is down"));
+  EXPECT_THAT(verdict(-1, SeenBy(3, 2)), HasSubstr("quorum degraded, fault tolerance 0"));
 }
 
 TEST(VerdictTest, NobodyAnswers) {
   const QuorumReport report = ReportOf({Silent(1), Silent(2, "name unknown")});
   EXPECT_EQ(Verdict(report),
-            "no controller answers: c1:7400 (refused), c2:7400 (name unknown) -> start them, or "
-            "check --endpoints");
+            "no controller answers. Asked c1:7400 (refused), c2:7400 (name unknown). Start the "
+            "controllers, or check --endpoints.");
   EXPECT_EQ(report.exit_code(), ExitCode::kUnavailable);
   ControllerWord empty = Silent(1, "waits on an empty disk");
   empty.is_empty = true;

@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <chrono>
 
 namespace kvorum::controller {
@@ -104,6 +105,20 @@ TEST_F(BrokerSessionsTest, ForgetsWhatIsRemoved) {
   sessions.Touch(kTwo, kEpoch, Offset(5));
   sessions.Clear();
   EXPECT_FALSE(sessions.HasLiveSession(kTwo));
+}
+
+TEST_F(BrokerSessionsTest, ABrokerLagsOnlyBehindWhatWasCommittedFiveSecondsEarlier) {
+  // The log grows by 100 records a second. One broker trails by a second, and one gets stuck.
+  for (int64_t second = 1; second <= 20; ++second) {
+    At(second * 1000);
+    sessions.NoteCommittedEnd(Offset(second * 100));
+    sessions.Touch(kOne, kEpoch, Offset(second * 100 - 100));
+    sessions.Touch(kTwo, kEpoch, Offset(std::min<int64_t>(second, 10) * 100));
+    EXPECT_FALSE(sessions.IsLagging(kOne)) << second;
+    EXPECT_EQ(sessions.IsLagging(kTwo), second >= 16) << second;
+  }
+  sessions.Touch(kTwo, kEpoch, Offset(1500));
+  EXPECT_FALSE(sessions.IsLagging(kTwo));
 }
 
 }  // namespace

@@ -1,0 +1,111 @@
+#include "client/common/health/data_plane_health.h"
+
+#include <fmt/format.h>
+
+#include <string>
+
+#include "client/common/health/findings.h"
+
+namespace kvorum::health {
+namespace {
+
+// Returns "Broker 3 is" or "Brokers 3 and 4 are".
+std::string BrokersAre(const google::protobuf::RepeatedField<int32_t>& ids) {
+  return fmt::format("Broker{} {} {}", ids.size() == 1 ? "" : "s",
+                     ListText({ids.begin(), ids.end()}), ids.size() == 1 ? "is" : "are");
+}
+
+void AddHoldProblem(const v1::DataPlaneStatus& status, v1::HealthReport& report) {
+  if (status.awaits_resume()) {
+    AddProblem(Kind::kAwaitsResume, Severity::kCritical,
+               "The cluster was restored from a backup. Until it is resumed, brokers stay fenced "
+               "and only super-users can write.",
+               "Start the brokers, review the ACLs, and run `kvorumctl cluster resume`.", report);
+  } else if (status.unfencing_disabled()) {
+    AddProblem(Kind::kUnfencingDisabled, Severity::kWarning,
+               "broker.unfence.enable is false for all brokers, so a broker that restarts stays "
+               "fenced.",
+               "Run `kvorumctl cluster resume`, which deletes that config.", report);
+  }
+}
+
+void AddPartitionProblems(const v1::DataPlaneStatus& status, v1::HealthReport& report) {
+  const auto share = [&](int64_t count) {
+    return ShareText(count, status.partition_count(), "partition");
+  };
+  if (const int64_t count = status.offline_partition_count(); count > 0) {
+    AddProblem(Kind::kPartitionsOffline, Severity::kCritical, share(count) + " offline.",
+               status.awaits_resume()
+                   ? "Resume the cluster."
+                   : "Run `kvorumctl partition list --offline` and start the brokers that hold "
+                     "the replicas.",
+               report);
+  }
+  if (status.awaits_resume()) {
+    return;  // a restore empties every ISR
+  }
+  if (const int64_t count = status.under_min_isr_partition_count(); count > 0) {
+    AddProblem(Kind::kPartitionsUnderMinIsr, Severity::kCritical,
+               share(count) + " below min.insync.replicas.",
+               "Run `kvorumctl partition list --at-min-isr` and start the missing brokers.",
+               report);
+  }
+  if (const int64_t count = status.under_replicated_partition_count(); count > 0) {
+    AddProblem(Kind::kPartitionsUnderReplicated, Severity::kWarning,
+               share(count) + " under-replicated.",
+               "Run `kvorumctl partition list --under-replicated` and check the brokers that are "
+               "out of sync.",
+               report);
+  }
+}
+
+void AddBrokerProblems(const v1::DataPlaneStatus& status, v1::HealthReport& report) {
+  if (!status.fenced_brokers().empty() && !status.awaits_resume()) {
+    AddProblem(Kind::kBrokersFenced,
+               status.active_broker_count() == 0 ? Severity::kCritical : Severity::kWarning,
+               BrokersAre(status.fenced_brokers()) + " fenced.",
+               "Start each one, or drain or unregister it if it is no longer needed.", report);
+  }
+  if (!status.rejecting_brokers().empty()) {
+    AddProblem(Kind::kBrokersRejecting, Severity::kWarning,
+               BrokersAre(status.rejecting_brokers()) + " unable to apply a metadata record.",
+               "Run `kvorumctl broker lag` to see the reason.", report);
+  }
+  if (!status.lagging_brokers().empty()) {
+    AddProblem(Kind::kBrokersLagging, Severity::kWarning,
+               BrokersAre(status.lagging_brokers()) + " lagging and serving outdated metadata.",
+               "Run `kvorumctl broker lag`, then check each broker's log and its connection to the "
+               "controllers.",
+               report);
+  }
+}
+
+std::string DataPlaneSummary(const v1::DataPlaneStatus& status) {
+  if (status.broker_count() == 0 && status.partition_count() == 0) {
+    return "No brokers are registered.";
+  }
+  return fmt::format("{} active, and {} online.",
+                     ShareText(status.active_broker_count(), status.broker_count(), "broker"),
+                     ShareText(status.partition_count() - status.offline_partition_count(),
+                               status.partition_count(), "partition"));
+}
+
+}  // namespace
+
+void AssessDataPlane(const v1::DataPlaneStatus& status, v1::HealthReport& report) {
+  const int quorum_problems = report.problems_size();
+  AddHoldProblem(status, report);
+  AddPartitionProblems(status, report);
+  AddBrokerProblems(status, report);
+  *report.mutable_lagging_brokers() = status.lagging_brokers();
+  const bool is_unavailable =
+      status.offline_partition_count() > 0 ||
+      (status.active_broker_count() == 0 && !status.fenced_brokers().empty());
+  const bool has_problems = report.problems_size() > quorum_problems;
+  SetState(is_unavailable ? kUnavailable
+           : has_problems ? kDegraded
+                          : kHealthy,
+           DataPlaneSummary(status), *report.mutable_data_plane());
+}
+
+}  // namespace kvorum::health

@@ -1,0 +1,11 @@
+#pragma once
+
+#include "kvorum/v1/overview.pb.h"
+#include "kvorum/v1/quorum.pb.h"
+
+namespace kvorum::health {
+
+// Sets the data plane's state and the lagging brokers, and adds the data plane's problems.
+void AssessDataPlane(const v1::DataPlaneStatus& status, v1::HealthReport& report);
+
+}  // namespace kvorum::health

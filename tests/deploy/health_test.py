@@ -1,0 +1,232 @@
+#!/usr/bin/python3
+"""Breaks real clusters, and checks that `kvorumctl status`, the web UI's JSON and the metrics agree on their health.
+
+Usage: health_test.py BIN_DIR [TEST...]. The test with a full disk is skipped if it cannot mount a tmpfs.
+"""
+
+import json
+import re
+import shutil
+import subprocess
+import sys
+import tempfile
+import unittest
+import uuid
+from pathlib import Path
+
+from controllers import NODES, Controllers, free_addresses, wait_until
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "client/python"))
+import kvorum  # noqa: E402  pylint: disable=wrong-import-position
+
+PROGRAMS = Path(sys.argv.pop(1))
+UNHEALTHY, TIMED_OUT = 7, 6
+
+
+def brief(report):
+    """Returns the quorum's state, the fault tolerance, the data plane's state and the kinds of problems."""
+    return (report["quorum"]["state"], report["quorum"]["fault_tolerance"], report["data_plane"]["state"],
+            sorted(problem["kind"] for problem in report.get("problems", [])))
+
+
+class HealthTest(unittest.TestCase):
+    def setUp(self):
+        self.work = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        self.cluster = Controllers(PROGRAMS, self.work)
+        self.addCleanup(self.cluster.kill_all)
+
+    def start(self, *flags):
+        for node in NODES:
+            if not (self.work / f"data-{node}").exists():
+                self.cluster.format(node)
+            self.cluster.start(node, "--broker-session-timeout-ms=4000", *flags)
+        self.lead_from_node_1()
+
+    def lead_from_node_1(self):
+        self.ctl("--timeout 30s status --wait healthy")
+        wait_until(lambda: self.cluster.run("kvorumctl quorum transfer-leadership 1").returncode == 0, "node 1 leads")
+        self.ctl("--timeout 30s status --wait healthy")
+
+    def ctl(self, arguments, code=0):
+        result = self.cluster.run(f"kvorumctl {arguments}")
+        self.assertEqual(result.returncode, code, result.stdout)
+        return result.stdout
+
+    def status(self):
+        return json.loads(self.cluster.run("kvorumctl -o json status").stdout)
+
+    def overview(self, node=1):
+        return json.loads(self.cluster.get(node, "/api/overview"))["health"]
+
+    def metrics(self):
+        page = self.cluster.get(1, "/metrics")
+        states = dict(re.findall(r'kvorum_health_state\{area="(\w+)",state="(\w+)"\} 1', page))
+        tolerance = re.search(r"^kvorum_quorum_fault_tolerance (\d+)", page, re.MULTILINE)
+        problems = re.findall(r'kvorum_health_problems\{kind="(\w+)"\} (\d+)', page)
+        return (states.get("quorum"), tolerance and int(tolerance[1]), states.get("data_plane"),
+                sorted(kind for kind, count in problems for _ in range(int(count))))
+
+    def expect(self, *expected, viewer=1, meanwhile=lambda: None):
+        """Waits until all three sources report `expected`. `viewer` is the node whose web UI is asked."""
+        seen = []
+
+        def all_agree():
+            meanwhile()
+            seen[:] = [brief(self.status()["health_report"]), brief(self.overview(viewer)), self.metrics()]
+            return seen == [expected] * 3
+
+        try:
+            wait_until(all_agree, f"all report {expected}")
+        except AssertionError as error:
+            self.fail(f"{error}: {seen}")
+
+    def start_broker(self, broker):
+        self.cluster.processes[100 + broker] = subprocess.Popen(
+            ["demo_broker", f"--id={broker}", "--heartbeat-interval-ms=200"], env=self.cluster.environment,
+            stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+
+    def start_brokers(self, *brokers):
+        for broker in brokers:
+            self.start_broker(broker)
+        wait_until(lambda: self.ctl("broker list").count(" active ") == len(brokers), "the brokers are active")
+
+    def kill(self, *processes):
+        for process in processes:
+            self.cluster.processes[process].kill()
+            self.cluster.processes[process].wait()
+
+    def test_the_first_status_after_a_kill_is_true(self):
+        self.start()
+        self.expect("healthy", 1, "healthy", [], viewer=2)
+        self.kill(2)
+        status = self.status()
+        self.assertEqual((status["health"], status["failures_tolerated_now"]), ("degraded", 0))
+        self.expect("degraded", 0, "healthy", ["voter_down"], viewer=3)
+        self.kill(3)
+        self.assertIn("quorum unavailable", self.ctl("status", UNHEALTHY))
+        wait_until(lambda: "1 of 3 controllers is up" in self.overview()["quorum"]["summary"], "node 1 resigns")
+        self.assertEqual(brief(self.overview()), ("unavailable", 0, "unknown", ["voter_down"] * 2))
+
+    def test_a_full_disk_and_a_stopped_voter_stop_writes(self):
+        disk = self.work / "disk"
+        disk.mkdir()
+        if self.cluster.run("mount -t tmpfs -o size=120m,mode=700 tmpfs disk").returncode != 0:
+            self.skipTest("cannot mount a tmpfs")
+        self.addCleanup(subprocess.run, ["umount", "--lazy", disk], check=True)
+        self.cluster.format(3)
+        shutil.move(self.work / "data-3", disk / "data")
+        (self.work / "data-3").symlink_to(disk / "data")
+        self.start()
+
+        def fill_and_write():
+            self.cluster.run("cat /dev/zero >>disk/filler; kvorumctl --timeout 1s entry put key value")
+
+        wait_until(lambda: fill_and_write() or "stopped replicating" in self.ctl("status"), "node 3 stalls")
+        self.expect("degraded", 0, "healthy", ["voter_disk_full"], meanwhile=fill_and_write)
+        self.cluster.stop(2)
+        self.expect("unavailable", 0, "unknown", ["voter_disk_full", "voter_down"], meanwhile=fill_and_write)
+        self.ctl("status", UNHEALTHY)
+
+    def test_a_moved_voter_does_not_count_until_its_address_is_updated(self):
+        self.start()
+        self.cluster.stop(2)
+        address = self.cluster.address[2, "controller"] = free_addresses(1)[0]
+        self.cluster.start(2)
+        self.expect("degraded", 0, "healthy", ["voter_address"], viewer=3)
+        self.ctl("--timeout 2s status --until-tolerates 1", TIMED_OUT)
+        self.cluster.stop(2)
+        self.cluster.start(2, f"--controller-advertised={address}")
+        self.expect("healthy", 1, "healthy", [])
+        self.kill(1)
+        self.ctl("--timeout 30s entry put key value")
+
+    def test_a_voter_on_an_empty_disk_is_not_told_to_create_a_cluster(self):
+        self.start()
+        self.kill(2)
+        shutil.rmtree(self.work / "data-2")
+        self.cluster.start(2, "--node-id=2")
+        self.expect("degraded", 0, "healthy", ["voter_empty"], viewer=3)
+        self.assertNotRegex(text := self.ctl("status"), "unreachable|cluster init")
+        self.assertEqual(self.overview(2)["quorum"]["state"], "unknown")
+        fix = re.search("`(.*replace-disk.*--dry-run)`", text)[1]
+        wait_until(lambda: self.cluster.run(fix).returncode == 0, "the fix runs as printed")
+
+    def test_a_restored_cluster_names_the_command_that_resumes_it(self):
+        self.start()
+        self.start_brokers(11)
+        self.ctl("topic create orders --partitions 2 --replication-factor 1")
+        self.ctl("backup save backup")
+        self.kill(111, *NODES)
+        for node in NODES:
+            shutil.rmtree(self.work / f"data-{node}")
+            self.cluster.start(node, f"--node-id={node}")
+        self.ctl("--timeout 30s cluster init --if-needed --from-backup backup")
+        self.lead_from_node_1()
+        self.start_broker(11)
+        self.expect("healthy", 1, "unavailable", ["awaits_resume", "partitions_offline"], viewer=2)
+        fix = re.search("`(kvorumctl cluster resume)`", self.ctl("status"))[1]
+        wait_until(lambda: self.cluster.run(fix).returncode == 0, "the fix runs as printed")
+        self.expect("healthy", 1, "healthy", [])
+
+    def test_offline_partitions_make_only_the_data_plane_unavailable(self):
+        self.start()
+        self.start_brokers(11, 12)
+        self.ctl("topic create orders --partitions 1 --replication-factor 2")
+        self.kill(111)
+        self.expect("healthy", 1, "degraded", ["brokers_fenced", "partitions_under_replicated"], viewer=2)
+        self.kill(112)
+        wait_until(lambda: "offline" in self.ctl("partition list"), "the partition is offline")
+        self.start_brokers(11)
+        self.expect("healthy", 1, "unavailable", ["brokers_fenced", "partitions_offline", "partitions_under_min_isr",
+                                                  "partitions_under_replicated"], viewer=2)
+        self.assertEqual(self.status()["health"], "healthy")
+        self.assertIn("broker 11 would lead", self.ctl("partition elect orders --unclean --dry-run"))
+        self.assertIn("offline", self.ctl("partition list"))
+
+    def test_a_broker_that_stops_applying_is_lagging_until_it_catches_up(self):
+        self.start()
+        self.start_brokers(11)
+        client = self.enterContext(kvorum.Client(self.cluster.environment["KVORUM_ENDPOINTS"]))
+        registered = client.register_broker(kvorum.v1.RegisterBrokerRequest(
+            broker_id=12, incarnation_id=uuid.uuid4().bytes,
+            endpoints=[{"name": "PLAINTEXT", "host": "localhost", "port": 9092}]))
+        applied = committed = registered.header.committed.offset
+
+        def heartbeat(catch_up):
+            nonlocal applied, committed
+            applied = committed if catch_up else applied
+            answer = client.heartbeat(kvorum.v1.HeartbeatRequest(
+                broker_id=12, broker_epoch=registered.broker_epoch, applied_offset=applied))
+            committed = answer.header.committed.offset
+            return not answer.is_fenced
+
+        wait_until(lambda: heartbeat(True), "broker 12 is unfenced")
+        self.ctl("entry put key value")
+        self.expect("healthy", 1, "degraded", ["brokers_lagging"], viewer=2, meanwhile=lambda: heartbeat(False))
+        self.assertEqual(self.overview(2)["lagging_brokers"], [12])
+        self.assertEqual(re.findall(r"(\d+) +active,lagging", self.ctl("broker list")), ["12"])
+        self.assertIn("\nkvorum_brokers_lagging 1", self.cluster.get(1, "/metrics"))
+        self.expect("healthy", 1, "healthy", [], meanwhile=lambda: heartbeat(True))
+
+    def test_disabling_unfencing_locks_nobody_out(self):
+        self.ctl("tls dev-certificates tls --users alice,bob")
+        self.cluster.environment["KVORUM_TLS_DIRECTORY"] = "tls/admin"
+        for node in NODES:
+            self.cluster.format(node)
+            self.cluster.start(node, f"--tls-directory=tls/controller-{node}", "--authorization=on",
+                               "--super-users=User:admin", "--http-page=true")
+        self.lead_from_node_1()
+        self.ctl("acl create --principal User:alice --operation alter-configs --resource-type cluster "
+                 "--name kafka-cluster")
+        self.ctl("acl create --principal User:bob --operation all --resource-type entry --name team/ "
+                 "--pattern prefixed")
+        self.ctl("--tls-directory tls/alice config set --broker-default broker.unfence.enable=false")
+        self.ctl("--tls-directory tls/bob entry put --namespace team key value")
+        self.expect("healthy", 1, "degraded", ["unfencing_disabled"], viewer=2)
+        self.assertIn("data plane unknown", self.ctl("--tls-directory tls/bob status"))
+        self.ctl("--tls-directory tls/alice config unset --broker-default broker.unfence.enable")
+        self.expect("healthy", 1, "healthy", [])
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -1,0 +1,1 @@
+kvorum_test(health_unit_test LABEL unit DEPS kvorum_health)
