@@ -24,6 +24,16 @@ groups:
             Run `kvorumctl status` to find the missing controllers, and start them. Follow
             docs/operations/disaster-recovery.md only if a majority of the disks is permanently lost.
 
+      - alert: KvorumQuorumUnavailable
+        expr: kvorum_health_state{area="quorum", state="unavailable"} == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          runbook: docs/operations/troubleshooting.md#kvorumquorumunavailable
+          summary: "{{ $labels.job }}: too few controllers replicate the log, so writes fail"
+          description: >-
+            Run `kvorumctl status` to see which controllers are down, behind or out of disk space.
+
       - alert: KvorumDiskForgot
         # The join adds the node id that the suggested command needs.
         expr: >-
@@ -62,14 +72,15 @@ groups:
             permanently lost, the runbook describes an unclean election, which can lose data.
 
       - alert: KvorumNoFailureTolerated
-        expr: kvorum_raft_failures_tolerated < 1 and kvorum_raft_voters > 2
+        # The second metric is the fallback for a leader of an earlier release.
+        expr: (kvorum_quorum_fault_tolerance or kvorum_raft_failures_tolerated) < 1 and kvorum_raft_voters > 2
         for: 5m
         labels: {severity: critical}
         annotations:
           runbook: docs/operations/troubleshooting.md#kvorumnofailuretolerated
           summary: "{{ $labels.job }}: one more controller failure will stop writes"
           description: >-
-            Postpone all maintenance. Run `kvorumctl status` to find the missing controllers, and start them.
+            Postpone all maintenance. Run `kvorumctl status` to find the unhealthy controllers and the fix for each.
 
       - alert: KvorumControllerDown
         expr: >-
@@ -100,6 +111,17 @@ groups:
           description: >-
             Run `kvorumctl status` to identify them. On Kubernetes, look for pending pods. If the controllers are
             running, check the network between them.
+
+      - alert: KvorumQuorumDegraded
+        # Covers the voters that are in contact with the leader. The two alerts above cover the others.
+        expr: kvorum_health_problems{kind=~"voter_address|voter_behind|voter_disk_full"} > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          runbook: docs/operations/troubleshooting.md#kvorumquorumdegraded
+          summary: "{{ $labels.job }}: {{ $value }} of the voters add no fault tolerance ({{ $labels.kind }})"
+          description: >-
+            Run `kvorumctl status` to see which voters have an outdated address, are behind or are out of disk space.
 
       - alert: KvorumDiskFilling
         # The prediction needs at least two hours of data.
@@ -162,6 +184,26 @@ groups:
           description: >-
             `kvorumctl broker list` identifies them, and `kvorumctl broker lag` shows any record that they rejected. Start
             them, or drain or unregister those that are no longer needed.
+
+      - alert: KvorumBrokersLagging
+        expr: kvorum_brokers_lagging > 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          runbook: docs/operations/troubleshooting.md#kvorumbrokerslagging
+          summary: "{{ $labels.job }}: {{ $value }} brokers are serving outdated metadata"
+          description: >-
+            `kvorumctl broker lag` identifies them. Check their logs and their connections to the controllers.
+
+      - alert: KvorumBrokersHeldBack
+        expr: kvorum_health_problems{kind=~"awaits_resume|unfencing_disabled"} > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          runbook: docs/operations/troubleshooting.md#kvorumbrokersheldback
+          summary: "{{ $labels.job }}: brokers stay fenced until the cluster is resumed"
+          description: >-
+            A restore or a user has set `broker.unfence.enable` to false. Run `kvorumctl status` for the next step.
 
       - alert: KvorumUnderReplicated
         expr: kvorum_under_replicated_partitions > 0

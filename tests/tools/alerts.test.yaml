@@ -312,3 +312,60 @@ tests:
       - expr: *firing
         eval_time: 100m
         exp_samples: [{labels: '{alertname="KvorumKafkaConnectionErrors"}', value: 1}]
+
+  - name: the leader is active, but too few voters replicate
+    interval: 1m
+    input_series:
+      - *up
+      - *active
+      - {series: 'kvorum_health_state{job="kvorum",instance="a",area="quorum",state="unavailable"}', values: '0+0x4 1+0x30'}
+      - {series: 'kvorum_health_state{job="kvorum",instance="a",area="data_plane",state="unavailable"}', values: '1+0x30'}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 5m, exp_samples: []}
+      - expr: *firing
+        eval_time: 7m
+        exp_samples:
+          - {labels: '{alertname="KvorumQuorumUnavailable"}', value: 1}
+
+  - name: a voter has moved and still fetches
+    interval: 1m
+    input_series:
+      - *up
+      - *active
+      - {series: 'kvorum_health_problems{job="kvorum",instance="a",kind="voter_address"}', values: '0+0x4 1+0x30'}
+      - {series: 'kvorum_quorum_fault_tolerance{job="kvorum",instance="a"}', values: '1+0x4 0+0x30'}
+      - {series: 'kvorum_raft_failures_tolerated{job="kvorum",instance="a"}', values: '1+0x35'}
+      - {series: 'kvorum_raft_voters{job="kvorum",instance="a"}', values: '3+0x35'}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 9m, exp_samples: []}
+      - expr: *firing
+        eval_time: 16m
+        exp_samples:
+          - {labels: '{alertname="KvorumQuorumDegraded"}', value: 1}
+          - {labels: '{alertname="KvorumNoFailureTolerated"}', value: 1}
+
+  - name: a broker lags
+    interval: 1m
+    input_series:
+      - *up
+      - *active
+      - {series: 'kvorum_brokers_lagging{job="kvorum",instance="a"}', values: '0+0x4 1+0x30'}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 6m, exp_samples: []}
+      - expr: *firing
+        eval_time: 8m
+        exp_samples:
+          - {labels: '{alertname="KvorumBrokersLagging"}', value: 1}
+
+  - name: a restored cluster is not resumed
+    interval: 1m
+    input_series:
+      - *up
+      - *active
+      - {series: 'kvorum_health_problems{job="kvorum",instance="a",kind="awaits_resume"}', values: '0+0x4 1+0x30'}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 14m, exp_samples: []}
+      - expr: *firing
+        eval_time: 16m
+        exp_samples:
+          - {labels: '{alertname="KvorumBrokersHeldBack"}', value: 1}
