@@ -6,7 +6,7 @@
 
 namespace kvorum::publish {
 
-CommitReader::Next CommitReader::FindNext(const CommittedTail& ring) {
+CommitReader::Next CommitReader::FindNext(const CommittedTail& ring, bool is_filtered) {
   if (current_ != nullptr) {
     return Next::kCommit;
   }
@@ -27,6 +27,9 @@ CommitReader::Next CommitReader::FindNext(const CommittedTail& ring) {
     case CommittedTail::Place::kAbove:
       return Next::kNone;  // the log was read further than what has arrived here; it is on its way
     case CommittedTail::Place::kDiverged:
+      if (is_filtered) {
+        return Next::kNotHere;  // inside an entry that spans several batches
+      }
       break;
   }
   KVORUM_CHECK(false, "a stream at {} left the log that ends at {}", position_, ring.end());

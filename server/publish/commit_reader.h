@@ -29,9 +29,9 @@ class CommitReader {
   enum class Next {
     kCommit,   // can be added
     kNone,     // yet
-    kNotHere,  // `ring` no longer has it
+    kNotHere,  // no entry of `ring` starts at the position
   };
-  Next FindNext(const CommittedTail& ring);
+  Next FindNext(const CommittedTail& ring, bool is_filtered);
 
   // Adds the next part; false if it must wait for another message. REQUIRES: FindNext said kCommit.
   bool AddPart(MessageBuilder& message);

@@ -2,10 +2,36 @@
 
 #include <utility>
 
+#include "server/base/check.h"
 #include "server/base/mutants.h"
+#include "server/metadata/record_codec.h"
 #include "server/publish/encode_update.h"
 
 namespace kvorum::publish {
+
+std::vector<v1::MetadataRecord> DecodeCommitted(const CommittedUpdate& update) {
+  if (update.payload == nullptr) {
+    return {};
+  }
+  auto records = DecodeRecords(*update.payload);
+  KVORUM_CHECK(records.ok(), "committed batch at {}: {}", update.from, records.status().ToString());
+  return *std::move(records);
+}
+
+TailEntryPtr MakeFilteredEntry(v1::Commit commit, Offset from, const v1::Position& to,
+                               size_t max_message_bytes) {
+  commit.set_from(from.value());
+  *commit.mutable_to() = to;
+  auto entry = std::make_shared<TailEntry>();
+  entry->from = from;
+  entry->to = Offset(to.offset());
+  entry->epoch = Epoch(to.epoch());
+  entry->parts = EncodeFilteredCommit(std::move(commit), max_message_bytes);
+  for (const EncodedUpdate& part : entry->parts) {
+    entry->bytes += part.bytes();
+  }
+  return entry;
+}
 
 FilteredTail::FilteredTail(std::shared_ptr<const SubscriptionFilter> filter, OffsetAndEpoch start,
                            const Limits& limits)
@@ -141,18 +167,8 @@ void FilteredTail::Flush() {
 }
 
 void FilteredTail::AppendEntry(v1::Commit commit) {
-  const Offset from = tail_.end().offset;
-  commit.set_from(from.value());
-  *commit.mutable_to() = ToPosition(seen_, limits_.generation);
-  auto entry = std::make_shared<TailEntry>();
-  entry->from = from;
-  entry->to = seen_.offset;
-  entry->epoch = seen_.epoch;
-  entry->parts = EncodeFilteredCommit(std::move(commit), limits_.max_message_bytes);
-  for (const EncodedUpdate& part : entry->parts) {
-    entry->bytes += part.bytes();
-  }
-  tail_.Append(std::move(entry));
+  tail_.Append(MakeFilteredEntry(std::move(commit), tail_.end().offset,
+                                 ToPosition(seen_, limits_.generation), limits_.max_message_bytes));
 }
 
 }  // namespace kvorum::publish

@@ -23,6 +23,13 @@ struct CommitInContext {
   const MetadataImage& after;
 };
 
+// Returns the records of a committed batch, or none for a control batch.
+std::vector<v1::MetadataRecord> DecodeCommitted(const CommittedUpdate& update);
+
+// Encodes the records and scope changes in `commit` as the entry for the offsets [from, to).
+TailEntryPtr MakeFilteredEntry(v1::Commit commit, Offset from, const v1::Position& to,
+                               size_t max_message_bytes);
+
 // The newest commits as all subscribers with one filter see them: encoded once, as they arrive,
 // since only then are the images before and after at hand. What is left out is covered by the next
 // entry, so that entries are contiguous and positions advance. Owned by FilteredTails; publish loop

@@ -4,22 +4,11 @@
 
 #include <utility>
 
-#include "server/base/check.h"
 #include "server/base/errors.h"
 #include "server/metadata/metadata_delta.h"
-#include "server/metadata/record_codec.h"
 
 namespace kvorum::publish {
 namespace {
-
-std::vector<v1::MetadataRecord> DecodeCommitted(const CommittedUpdate& update) {
-  if (update.payload == nullptr) {
-    return {};
-  }
-  auto records = DecodeRecords(*update.payload);
-  KVORUM_CHECK(records.ok(), "committed batch at {}: {}", update.from, records.status().ToString());
-  return *std::move(records);
-}
 
 std::shared_ptr<const MetadataImage> ApplyTo(const MetadataImage& before,
                                              const CommittedUpdate& update,

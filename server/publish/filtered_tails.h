@@ -40,6 +40,8 @@ class FilteredTails {
   // Who comes back soon finds the ring of its filter as it was.
   void DropUnused(TimePoint now);
   bool empty() const { return rings_.empty(); }
+  // Returns the image at the end of the rings, or null if there are no rings.
+  const std::shared_ptr<const MetadataImage>& image() const { return image_; }
 
  private:
   struct Ring {

@@ -16,23 +16,13 @@ StartingPoint Anew(v1::Reset::Reason reason, std::string message) {
   return {Kind::kSnapshot, MakeReset(reason, std::move(message))};
 }
 
-StartingPoint FindInFilteredRing(const Possession& has, const CommittedTail& ring) {
+StartingPoint FindInLog(const Possession& has, const CommittedState& state,
+                        const CommittedTail* ring, int64_t max_lag) {
   if (has.filter_changed) {
-    return Anew(v1::Reset::REASON_FILTER,
-                "what the subscriber has was made with another filter, or with none");
+    return Anew(v1::Reset::REASON_FILTER, "the resume position was reached with another filter");
   }
-  if (ring.Locate(has.position) == Place::kFound) {
+  if (ring != nullptr && ring->Locate(has.position) == Place::kFound) {
     return {Kind::kInRing, {}};
-  }
-  // The log could be read, but not what the scope was then.
-  return Anew(
-      v1::Reset::REASON_COMPACTED,
-      fmt::format("{} is no place in what this controller keeps for the filter", has.position));
-}
-
-StartingPoint FindInLog(const Possession& has, const CommittedState& state, int64_t max_lag) {
-  if (has.filter_changed) {
-    return Anew(v1::Reset::REASON_FILTER, "what the subscriber has was made with a filter");
   }
   if (max_lag > 0 && state.LagOf(has.position) > max_lag) {
     return Anew(v1::Reset::REASON_COMPACTED,
@@ -45,7 +35,7 @@ StartingPoint FindInLog(const Possession& has, const CommittedState& state, int6
     return Anew(v1::Reset::REASON_DIVERGED,
                 fmt::format("{} is no place in this log", has.position));
   }
-  return {place == Place::kBelow ? Kind::kInLog : Kind::kInRing, {}};
+  return {place == Place::kBelow || ring != nullptr ? Kind::kInLog : Kind::kInRing, {}};
 }
 
 }  // namespace
@@ -67,7 +57,7 @@ StartingPoint FindStartingPoint(const Possession& has, const CommittedState& sta
     KVORUM_MUTANT(R31, return {Kind::kSnapshot, {}});
     return {Kind::kAhead, {}};
   }
-  return ring == nullptr ? FindInLog(has, state, max_lag) : FindInFilteredRing(has, *ring);
+  return FindInLog(has, state, ring, max_lag);
 }
 
 }  // namespace kvorum::publish

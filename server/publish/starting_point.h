@@ -23,7 +23,7 @@ struct StartingPoint {
   enum class Kind {
     kAhead,     // nothing yet: the subscriber has more than this node
     kInRing,    // the commits from its position on
-    kInLog,     // the same, but the ring no longer has the first of them
+    kInLog,     // the same, but the first of them must be read from the log
     kSnapshot,  // the whole state
   };
   Kind kind;

@@ -1,9 +1,12 @@
 #include "server/publish/stream_cursor.h"
 
+#include <fmt/format.h>
+
 #include <chrono>
 #include <utility>
 
 #include "server/base/mutants.h"
+#include "server/publish/filtered_log.h"
 
 namespace kvorum::publish {
 namespace {
@@ -94,19 +97,36 @@ void StreamCursor::BeginSnapshot(const std::optional<v1::Reset>& reset) {
 void StreamCursor::BeginLogRead() {
   phase_ = Phase::kReadingLog;
   need_ = Need::kLog;
+  if (ring_ != nullptr) {
+    image_before_read_ = state_.filtered().image();
+  }
 }
 
 void StreamCursor::OnLogRead(const std::vector<CommittedUpdate>& updates) {
+  const std::shared_ptr<const MetadataImage> image = std::exchange(image_before_read_, nullptr);
+  if (ring_ == nullptr) {
+    for (const CommittedUpdate& update : updates) {
+      commits_.AddFromLog(MakeTailEntry(update, config_.generation, config_.max_message_bytes));
+    }
+  } else if (!updates.empty() && position().offset < image->provenance().end_offset) {
+    std::vector<TailEntryPtr> entries = FilterLog(*filter_, *ring_, updates, *image, config_);
+    if (entries.empty()) {
+      OnDiscarded(fmt::format("the log does not show which topics matched the filter at offset {}",
+                              position().offset));
+      return;
+    }
+    for (TailEntryPtr& entry : entries) {
+      commits_.AddFromLog(std::move(entry));
+    }
+  }
   if (!is_greeted_) {
     AddHello(position(), false);
-  }
-  for (const CommittedUpdate& update : updates) {
-    commits_.AddFromLog(MakeTailEntry(update, config_.generation, config_.max_message_bytes));
   }
   phase_ = Phase::kTail;
 }
 
 void StreamCursor::OnDiscarded(std::string why) {
+  image_before_read_.reset();
   BeginSnapshot(MakeReset(v1::Reset::REASON_COMPACTED, std::move(why)));
 }
 
@@ -135,19 +155,16 @@ StreamCursor::Need StreamCursor::Fill(MessageBuilder& message) {
   if (phase_ == Phase::kLocating) {
     Locate();
   }
-  do {
-    for (const EncodedUpdate& update : std::exchange(preamble_, {})) {
-      message.Add(update);
-    }
-    if (phase_ == Phase::kSnapshot) {
-      AddSnapshot(message);
-    }
-    if (phase_ == Phase::kTail) {
-      AddBookmark(message);
-      AddCommits(message);
-    }
-    // It fell off its ring just now, and begins anew.
-  } while (message.empty() && phase_ == Phase::kSnapshot);
+  for (const EncodedUpdate& update : std::exchange(preamble_, {})) {
+    message.Add(update);
+  }
+  if (phase_ == Phase::kSnapshot) {
+    AddSnapshot(message);
+  }
+  if (phase_ == Phase::kTail) {
+    AddBookmark(message);
+    AddCommits(message);
+  }
   return std::exchange(need_, Need::kNothing);
 }
 
@@ -184,7 +201,7 @@ bool StreamCursor::HasNextCommit() {
     return false;
   }
   const CommittedTail& ring = ring_ == nullptr ? state_.tail() : *ring_;
-  switch (commits_.FindNext(ring)) {
+  switch (commits_.FindNext(ring, ring_ != nullptr)) {
     case CommitReader::Next::kCommit:
       return true;
     case CommitReader::Next::kNone:
@@ -192,18 +209,13 @@ bool StreamCursor::HasNextCommit() {
     case CommitReader::Next::kNotHere:
       break;
   }
-  const auto skip_to_ring = [&] {
+  [[maybe_unused]] const auto skip_to_ring = [&] {
     commits_.AddFromLog(ring.EntryAt(ring.start().offset));
     return HasNextCommit();
   };
-  if (ring_ == nullptr) {
-    KVORUM_MUTANT(R30, return skip_to_ring());
-    BeginLogRead();
-  } else {
-    KVORUM_MUTANT(FilteredRingSkipped, return skip_to_ring());
-    BeginSnapshot(MakeReset(v1::Reset::REASON_COMPACTED,
-                            "the subscriber is too slow for what is kept for its filter"));
-  }
+  KVORUM_MUTANT(R30, if (ring_ == nullptr) return skip_to_ring());
+  KVORUM_MUTANT(FilteredRingSkipped, if (ring_ != nullptr) return skip_to_ring());
+  BeginLogRead();
   return false;
 }
 
@@ -236,6 +248,7 @@ void StreamCursor::Abandon(TimePoint now) {
   }
   preamble_.clear();
   snapshot_.reset();
+  image_before_read_.reset();
   commits_ = CommitReader(position());
   phase_ = Phase::kDone;
 }

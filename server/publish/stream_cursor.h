@@ -93,7 +93,7 @@ class StreamCursor {
   void AddSnapshot(MessageBuilder& message);
   void AddBookmark(MessageBuilder& message);
   void AddCommits(MessageBuilder& message);
-  // Looking for the next commit may lead out of the ring: to the log, or to a snapshot.
+  // Looking for the next commit starts a log read if the ring does not have it.
   bool HasNextCommit();
 
   const PublisherConfig& config_;
@@ -110,6 +110,9 @@ class StreamCursor {
   std::shared_ptr<const SubscriptionFilter> filter_;  // null: everything
   const CommittedTail* ring_ = nullptr;               // of `filter_`, once located
   std::unique_ptr<SnapshotReader> snapshot_;          // kSnapshot only
+  // Set while a filtered stream reads the log. It is taken before the read is requested, so the
+  // result reaches this image unless the read's size limit cuts it short.
+  std::shared_ptr<const MetadataImage> image_before_read_;
 };
 
 }  // namespace kvorum::publish

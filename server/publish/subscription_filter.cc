@@ -215,11 +215,19 @@ bool SubscriptionFilter::WantsKindsOfTopics() const {
 }
 
 bool SubscriptionFilter::WantsTopic(const Topic& topic) const {
-  if (!is_by_topic() || ids_.contains(topic.id) || names_.contains(*topic.name)) {
+  return MatchesTopic(topic.id, *topic.name).value_or(false);
+}
+
+std::optional<bool> SubscriptionFilter::MatchesTopic(const std::optional<Uuid>& id,
+                                                     std::optional<std::string_view> name) const {
+  const auto is_prefix = [&](const std::string& prefix) { return name->starts_with(prefix); };
+  if (!is_by_topic() || (id.has_value() && ids_.contains(*id)) ||
+      (name.has_value() && (names_.contains(*name) || std::ranges::any_of(prefixes_, is_prefix)))) {
     return true;
   }
-  return std::any_of(prefixes_.begin(), prefixes_.end(),
-                     [&](const std::string& prefix) { return topic.name->starts_with(prefix); });
+  const bool needs_id = !id.has_value() && !ids_.empty();
+  const bool needs_name = !name.has_value() && !(names_.empty() && prefixes_.empty());
+  return needs_id || needs_name ? std::nullopt : std::optional(false);
 }
 
 bool SubscriptionFilter::HasInScope(const MetadataImage& image, const Topic* topic) const {

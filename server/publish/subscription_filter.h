@@ -56,6 +56,10 @@ class SubscriptionFilter {
   bool WantsKindsOfTopics() const;
   // By name, prefix or id; not by host.
   bool WantsTopic(const Topic& topic) const;
+  // The same for a topic of which only the id or the name may be known. Returns nullopt if the
+  // result depends on the missing one.
+  std::optional<bool> MatchesTopic(const std::optional<Uuid>& id,
+                                   std::optional<std::string_view> name) const;
   // By host too, where the filter is by host. False for null.
   bool HasInScope(const MetadataImage& image, const Topic* topic) const;
   // True if a partition with `replicas` is there, and on the host if the filter has one.

@@ -35,13 +35,13 @@ std::vector<std::optional<Uuid>> TopicsOf(const std::vector<v1::MetadataRecord>&
   return topics;
 }
 
+}  // namespace
+
 BrokerList ReplicasOf(const Topic* topic, int32_t index) {
   return topic != nullptr && index < topic->partition_count()
              ? DecodeRow(topic->partitions.RowAt(index)).replicas
              : BrokerList();
 }
-
-}  // namespace
 
 TouchedTopics::TouchedTopics(const std::vector<v1::MetadataRecord>& records,
                              const MetadataImage& before, const MetadataImage& after)

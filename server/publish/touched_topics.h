@@ -9,6 +9,9 @@
 
 namespace kvorum::publish {
 
+// Returns the replicas of a partition, or none if `topic` is null or has no such partition.
+BrokerList ReplicasOf(const Topic* topic, int32_t index);
+
 // The topics and partitions that the records of one commit speak of, before and after it. Looked up
 // once for all filters: a broker that fails touches tens of thousands, and every broker has a
 // filter. Borrows both images.

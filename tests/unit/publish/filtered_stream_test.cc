@@ -537,7 +537,7 @@ TEST_F(FilteredStreamTest, WhoHadAnotherFilterIsToldSoOnce) {
   EXPECT_EQ(sink.position.offset(), history.end().offset.value());
 }
 
-TEST_F(FilteredStreamTest, ASlowSubscriberThatFallsOffItsRingBeginsAnew) {
+TEST_F(FilteredStreamTest, ASlowSubscriberThatFallsOffItsRingReadsTheLog) {
   config.filtered_tail_max_bytes = 2000;
   CommitSome();
   FilteredSink sink;
@@ -547,9 +547,9 @@ TEST_F(FilteredStreamTest, ASlowSubscriberThatFallsOffItsRingBeginsAnew) {
     Commit({PutRecord("k", std::string(100, 'x'), history.end().offset)});
   }
   TakeAll(sink, id);
-  EXPECT_EQ(sink.resets.size(), 1u);
-  EXPECT_EQ(sink.resets[0].reason(), v1::Reset::REASON_COMPACTED);
-  EXPECT_EQ(sink.snapshots, 2);
+  EXPECT_GT(log.reads, 0);
+  EXPECT_EQ(sink.resets.size(), 0u);
+  EXPECT_EQ(sink.commits, 50);
   EXPECT_EQ(sink.position.offset(), history.end().offset.value());
   ExpectTrueEverywhere(sink);
 }
@@ -668,13 +668,9 @@ TEST_F(FilteredStreamTest, WhatIsKeptForAFilterIsKeptForAWhileForWhoComesBack) {
     TakeAll(back, back_id);
     EXPECT_EQ(back.position.offset(), history.end().offset.value());
     ExpectTrueEverywhere(back);
-    if (is_late) {
-      ASSERT_EQ(back.resets.size(), 1u);
-      EXPECT_EQ(back.resets[0].reason(), v1::Reset::REASON_COMPACTED);
-    } else {
-      EXPECT_EQ(back.resets.size(), 0u);
-      EXPECT_EQ(back.commits, 1);
-    }
+    EXPECT_EQ(back.resets.size(), 0u);
+    EXPECT_EQ(back.commits, 1);
+    EXPECT_EQ(log.reads, is_late ? 1 : 0);
     publisher().OnClosed(back_id);
   }
 }
@@ -725,6 +721,147 @@ TEST_F(FilteredStreamTest, AStreamOfTheLeaderOnlyIsRefusedElsewhereAndEndsWithIt
   EXPECT_EQ(served.go_away.hint(), "node-2:7400");
   TakeAll(served, id);
   EXPECT_TRUE(served.closed.has_value() && served.closed->ok());
+}
+
+// Subscribers that resume on a controller that has no ring for their filter.
+class FilteredResumeTest : public FilteredStreamTest {
+ protected:
+  // Gives `sink` the state and the position that another controller would have sent it by now.
+  void Disconnect(FilteredSink& sink) {
+    sink.things = Expected(sink, history.end().offset);
+    *sink.request.mutable_resume_from() = MakePosition(history.end().offset, history.end().epoch);
+    sink.request.set_resume_filter_id((*SubscriptionFilter::Parse(sink.request))->id());
+  }
+  void Resume(FilteredSink& sink) {
+    TakeAll(sink, Subscribe(sink));
+    EXPECT_EQ(sink.hellos, 1);
+    EXPECT_EQ(sink.position.offset(), history.end().offset.value());
+    ExpectTrueEverywhere(sink);
+  }
+  static void FilterByHost(FilteredSink& sink, int32_t broker) {
+    sink.request.set_broker_id(broker);
+    sink.request.mutable_filter()->set_hosted_by_broker(true);
+  }
+};
+
+TEST_F(FilteredResumeTest, EntriesThatWerePutAndDeletedMeanwhileArrive) {
+  config.log_read_bytes = 100;
+  CommitSome();
+  FilteredSink sink;
+  sink.request.mutable_filter()->add_kinds("entry");
+  sink.request.mutable_filter()->add_entries()->set_prefix("jobs/");
+  Disconnect(sink);
+  for (int i = 0; i < 10; ++i) {
+    v1::MetadataRecord removal;
+    removal.mutable_remove_entry()->set_key(fmt::format("jobs/{}", i));
+    Commit({PutRecord(removal.remove_entry().key(), "v", history.end().offset)});
+    Commit({PutRecord("other", "v", history.end().offset), PartitionChange(ids[0], 0, {2}, i + 1)});
+    Commit({removal});
+  }
+  Resume(sink);
+  EXPECT_GT(log.reads, 1);
+  EXPECT_EQ(sink.snapshots, 0);
+  EXPECT_EQ(sink.commits - sink.empty_commits, 20);
+  Commit({PutRecord("jobs/live", "v", history.end().offset)});
+  EXPECT_TRUE(sink.things.contains("entry jobs/live"));
+}
+
+TEST_F(FilteredResumeTest, TopicFiltersFollowANameThatPassesToAnotherTopic) {
+  CommitSome();
+  std::vector<FilteredSink> sinks(5);
+  sinks[0].request.mutable_filter()->add_topic_names("orders");
+  sinks[1].request.mutable_filter()->add_topic_prefixes("orders.");
+  sinks[2].request.mutable_filter()->add_topic_ids(ids[0].ToString());
+  sinks[3].request.mutable_filter()->add_topic_ids(ids[2].ToString());
+  sinks[4].request.mutable_filter()->add_kinds("config");
+  for (FilteredSink& sink : sinks) {
+    Disconnect(sink);
+  }
+  Commit({PartitionChange(ids[0], 0, {2}, 1), PartitionChange(ids[1], 0, {3}, 1)});
+  Commit({ConfigRecord("orders", "1"), ConfigRecord("orders.dead", "1")});
+  Commit({RemoveTopic(ids[0], "orders"), TopicRecord(ids[2], "orders"),
+          PartitionRecord(ids[2], 0, {3}), ConfigRecord("orders", "2")});
+  Commit({RemoveTopic(ids[1], "orders.dead")});
+  for (FilteredSink& sink : sinks) {
+    Resume(sink);
+    EXPECT_EQ(sink.snapshots, 0) << sink.request.ShortDebugString();
+  }
+}
+
+TEST_F(FilteredResumeTest, ADeletedTopicWhoseNameIsBeyondTheReadCausesReset) {
+  config.log_read_bytes = 1;
+  CommitSome();
+  FilteredSink by_name;
+  by_name.request.mutable_filter()->add_topic_names("orders");
+  FilteredSink by_id;
+  by_id.request.mutable_filter()->add_topic_ids(ids[0].ToString());
+  Disconnect(by_name);
+  Disconnect(by_id);
+  Commit({PartitionChange(ids[1], 0, {3}, 1)});
+  Commit({RemoveTopic(ids[1], "orders.dead")});
+  Resume(by_name);
+  ASSERT_EQ(by_name.resets.size(), 1u);
+  EXPECT_EQ(by_name.resets[0].reason(), v1::Reset::REASON_COMPACTED);
+  Resume(by_id);
+  EXPECT_EQ(by_id.snapshots, 0);
+}
+
+TEST_F(FilteredResumeTest, AHostFilterResumesWhileReplicasStayInPlace) {
+  CommitSome();
+  FilteredSink sink;
+  FilterByHost(sink, 1);
+  Disconnect(sink);
+  Commit({PartitionChange(ids[0], 0, {2}, 1), PartitionChange(ids[0], 1, {3}, 1)});
+  Commit({ConfigRecord("orders", "1"), ConfigRecord("orders.dead", "1")});
+  Resume(sink);
+  EXPECT_EQ(sink.snapshots, 0);
+  EXPECT_EQ(sink.commits, 2);
+}
+
+TEST_F(FilteredResumeTest, AHostFilterIsResetAtTheFirstCommitWhoseScopeIsUnknown) {
+  CommitSome();
+  FilteredSink everything;
+  FilteredSink topics;  // moved by a record of a kind that it does not want
+  topics.request.mutable_filter()->add_kinds("topic");
+  for (FilteredSink* sink : {&everything, &topics}) {
+    FilterByHost(*sink, 1);
+    Disconnect(*sink);
+  }
+  Commit({PutRecord("before", "v", history.end().offset)});
+  Commit({PartitionRecord(ids[1], 1, {3, 1})});
+  for (FilteredSink* sink : {&everything, &topics}) {
+    Resume(*sink);
+    EXPECT_EQ(sink->commits, 1);
+    EXPECT_EQ(sink->resets.size(), 1u);
+  }
+}
+
+TEST_F(FilteredResumeTest, APositionInsideAnEntryOfTheRingResumes) {
+  CommitSome();
+  FilteredSink other;
+  FilterByHost(other, 1);
+  TakeAll(other, Subscribe(other));
+  publisher().OnCommit(history.AddRecords({PartitionChange(ids[1], 0, {3}, 1)}));
+  images[history.end().offset] = history.image();
+  FilteredSink sink;
+  FilterByHost(sink, 1);
+  Disconnect(sink);
+  Commit({PartitionRecord(ids[1], 1, {3, 1})});
+  Resume(sink);
+  EXPECT_EQ(sink.snapshots, 0);
+  EXPECT_EQ(sink.commits, 1);
+}
+
+TEST_F(FilteredResumeTest, ACompactedLogCausesReset) {
+  CommitSome();
+  FilteredSink sink;
+  sink.request.mutable_filter()->add_kinds("entry");
+  Disconnect(sink);
+  Commit({PutRecord("k", "w", history.end().offset)});
+  log.read_error = MakeError(ErrorReason::POSITION_DISCARDED, "below the start of the log");
+  Resume(sink);
+  ASSERT_EQ(sink.resets.size(), 1u);
+  EXPECT_EQ(sink.resets[0].reason(), v1::Reset::REASON_COMPACTED);
 }
 
 TEST_F(FilteredStreamTest, ManyFiltersOverARandomHistory) {

@@ -78,7 +78,7 @@ TEST_F(StartingPointTest, WhatAnotherFilterMadeIsReplaced) {
   }
 }
 
-TEST_F(StartingPointTest, WithAFilterOnlyItsRingIsRead) {
+TEST_F(StartingPointTest, AFilteredStreamReadsTheLogBelowItsRing) {
   CommitOneByOne(3);
   CommittedTail ring(1000);
   ring.ResetTo({Offset(2), Epoch(1)});
@@ -86,8 +86,11 @@ TEST_F(StartingPointTest, WithAFilterOnlyItsRingIsRead) {
     return FindStartingPoint({false, {Offset(offset), Epoch(1)}, false}, *state, &ring, 0);
   };
   EXPECT_EQ(at(2).kind, Kind::kInRing);
-  ASSERT_EQ(at(1).kind, Kind::kSnapshot) << "the log does not tell what the scope was";
-  EXPECT_EQ(at(1).reset->reason(), v1::Reset::REASON_COMPACTED);
+  EXPECT_EQ(at(1).kind, Kind::kInLog);
+  const StartingPoint diverged =
+      FindStartingPoint({false, {Offset(1), Epoch(7)}, false}, *state, &ring, 0);
+  ASSERT_EQ(diverged.kind, Kind::kSnapshot);
+  EXPECT_EQ(diverged.reset->reason(), v1::Reset::REASON_DIVERGED);
 }
 
 }  // namespace

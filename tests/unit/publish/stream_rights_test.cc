@@ -240,6 +240,35 @@ TEST_F(StreamRightsTest, TheLogIsNotReadBeyondTheRightsThatAreKnown) {
   EXPECT_TRUE(viewer.closed.has_value() && absl::IsPermissionDenied(*viewer.closed));
 }
 
+TEST_F(StreamRightsTest, AFilteredLogReadShowsOnlyWhatIsPermittedNow) {
+  PublishThings();
+  PublishAcls({AllowUser("alice", v1::ACL_OPERATION_READ, kEntry, "/jobs/*")});
+  PublishPut("jobs/1");
+  PublishPut("payroll");
+  Viewer first;
+  first.request.mutable_filter()->add_entries()->set_prefix("jobs/");
+  View(first, UserCaller("alice"));
+
+  Viewer resumed;
+  resumed.request = first.request;
+  *resumed.request.mutable_resume_from() = MakePosition(Offset(1), Epoch(1));
+  resumed.request.set_resume_filter_id(first.hello.filter_id());
+  View(resumed, UserCaller("alice"));
+  EXPECT_FALSE(resumed.is_reset);
+  EXPECT_THAT(resumed.kinds, UnorderedElementsAre("feature_level", "entry"));
+  EXPECT_EQ(resumed.last_key, "jobs/1");
+
+  Viewer revoked;
+  revoked.request = resumed.request;
+  const SubscriptionId id =
+      publisher().Subscribe(now, revoked.request, revoked, UserCaller("alice"));
+  // The permission is revoked while the log is being read.
+  PublishAcls({MakeAcl("User:alice", v1::ACL_PERMISSION_DENY, v1::ACL_OPERATION_ALL, kEntry, "*")});
+  TakeAllOf(revoked, id);
+  EXPECT_THAT(revoked.kinds, IsEmpty());
+  EXPECT_TRUE(absl::IsPermissionDenied(revoked.closed.value_or(absl::OkStatus())));
+}
+
 TEST_F(StreamRightsTest, AChangedViewBeginsAnew) {
   PublishThings();
   Viewer viewer;
