@@ -36,10 +36,15 @@ void BackupDownload::Begin(const absl::StatusOr<BackupSource>& source) {
   }
   made_ms_ = source->head.made_ms();
   writer_.emplace(source->head, source->image);
-  StartSendInitialMetadata();  // what follows is not for the node's loop
+  StartSendInitialMetadata();
 }
 
-void BackupDownload::GoOn(bool ok) {
+void BackupDownload::PostNext(bool ok) {
+  // The reactor outlives the task, because OnDone comes only after Finish.
+  open_.Post([this, ok](Now /*now*/) { SendNext(ok); });
+}
+
+void BackupDownload::SendNext(bool ok) {
   if (!ok) {
     End(absl::CancelledError("the caller is gone"));
     return;
@@ -57,6 +62,7 @@ void BackupDownload::GoOn(bool ok) {
 }
 
 void BackupDownload::End(const absl::Status& status) {
+  writer_.reset();  // frees the image here instead of in OnDone, which runs on a gRPC thread
   observer_.OnReply("MaintenanceService/DownloadBackup", status.code());
   Finish(ToGrpcStatus(status));
 }

@@ -6,28 +6,43 @@
 #include <atomic>
 #include <cstdint>
 #include <optional>
+#include <utility>
 
 #include "absl/status/statusor.h"
 #include "server/backup/backup_writer.h"
+#include "server/runtime/event_loop.h"
 #include "server/runtime/node_runner.h"
 #include "server/runtime/request_observer.h"
 
 namespace kvorum::rpc {
 
-// How many backups are under way: each holds an image in memory, whatever is written meanwhile.
-class OpenBackups {
+// Limits the backups in progress, because each holds an image in memory, and owns the thread that
+// encodes them. gRPC's callback threads must not encode, because they also carry Raft traffic.
+// Must outlive every BackupDownload.
+class OpenBackups final : private LoopDriver {
  public:
   static constexpr int kMost = 4;
+
+  OpenBackups() { encoder_.Start(*this); }
+  ~OpenBackups() override { encoder_.Stop(); }
 
   // False if there is no room for another.
   bool Begin();
   void End() { --count_; }
 
+  // Runs `task` on the encoder thread.
+  void Post(Task task) { encoder_.Post(std::move(task)); }
+
  private:
+  TimePoint NextDeadline() const override { return kNever; }
+  void OnTimer(Now /*now*/) override {}
+  void OnTurnEnd(Now /*now*/) override {}
+
   std::atomic<int> count_{0};
+  EventLoop encoder_{"backup", Mailbox::Limits()};
 };
 
-// One answer of DownloadBackup. gRPC's threads lay out the file, as fast as the caller takes it.
+// One response to DownloadBackup. The next piece is encoded when the caller has taken the last one.
 // Owns itself until OnDone, which comes after Begin or Refuse.
 class BackupDownload final : public grpc::ServerWriteReactor<grpc::ByteBuffer> {
  public:
@@ -37,12 +52,13 @@ class BackupDownload final : public grpc::ServerWriteReactor<grpc::ByteBuffer> {
   // Once; on any thread.
   void Begin(const absl::StatusOr<BackupSource>& source);
 
-  void OnSendInitialMetadataDone(bool ok) override { GoOn(ok); }
-  void OnWriteDone(bool ok) override { GoOn(ok); }
+  void OnSendInitialMetadataDone(bool ok) override { PostNext(ok); }
+  void OnWriteDone(bool ok) override { PostNext(ok); }
   void OnDone() override;
 
  private:
-  void GoOn(bool ok);
+  void PostNext(bool ok);
+  void SendNext(bool ok);  // on the encoder thread
   void End(const absl::Status& status);
 
   grpc::CallbackServerContext& context_;
