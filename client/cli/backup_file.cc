@@ -1,11 +1,12 @@
 #include "client/cli/backup_file.h"
 
 #include <fmt/core.h>
+#include <unistd.h>
 
 #include <cerrno>
+#include <cstdio>
 #include <cstring>
-#include <fstream>
-#include <iostream>
+#include <memory>
 #include <utility>
 
 #include "client/cli/output.h"
@@ -21,38 +22,39 @@ CallError ErrorOf(const std::string& path, const absl::Status& status) {
                     Format("{}: {}", path, std::string(status.message())));
 }
 
-}  // namespace
-
-std::string ReadInPieces(const std::string& path,
-                         const std::function<bool(std::string_view piece)>& take) {
-  std::ifstream file;
-  if (path != "-") {
-    errno = 0;
-    file.open(path, std::ios::binary);
-    if (!file || file.peek() == std::char_traits<char>::eof()) {
-      return Format("cannot read {}: {}", path, errno != 0 ? std::strerror(errno) : "it is empty");
-    }
-  }
-  std::istream& in = path == "-" ? std::cin : file;
-  std::string piece(kReadBytes, '\0');
-  do {
-    in.read(piece.data(), static_cast<std::streamsize>(piece.size()));
-  } while (take(std::string_view(piece).substr(0, static_cast<size_t>(in.gcount()))) && in);
-  return in.bad() ? Format("cannot read {}", path) : "";
+CallError ReadError(const std::string& path, const char* reason) {
+  return LocalError(grpc::StatusCode::INTERNAL, Format("cannot read {}: {}", path, reason));
 }
 
-Result<InspectedBackup> ReadBackup(const BackupInspector& inspector, const std::string& path) {
-  const std::unique_ptr<BackupScan> loader = inspector.ScanContents();
-  absl::Status status;
-  const std::string fault = ReadInPieces(path, [&](std::string_view piece) {
-    status = loader->Add(piece);
-    return status.ok();
-  });
-  if (!fault.empty()) {
-    return LocalError(grpc::StatusCode::INTERNAL, fault);
+}  // namespace
+
+Result<InspectedBackup> ReadBackup(const BackupInspector& inspector, const std::string& path,
+                                   std::vector<std::string>* pieces) {
+  const std::unique_ptr<std::FILE, int (*)(std::FILE*)> opened(
+      path == "-" ? nullptr : std::fopen(path.c_str(), "rbe"), &std::fclose);
+  std::FILE* const in = path == "-" ? stdin : opened.get();
+  if (in == nullptr) {
+    return ReadError(path, std::strerror(errno));
   }
-  if (!status.ok()) {
-    return ErrorOf(path, status);
+  if (::isatty(::fileno(in)) != 0) {
+    return ReadError(path, "it is a terminal. Name a file or redirect the input.");
+  }
+  const std::unique_ptr<BackupScan> loader = inspector.ScanContents();
+  for (bool is_first = true; std::feof(in) == 0; is_first = false) {
+    std::string piece(kReadBytes, '\0');
+    piece.resize(std::fread(piece.data(), 1, piece.size(), in));
+    if (std::ferror(in) != 0) {
+      return ReadError(path, std::strerror(errno));
+    }
+    if (is_first && piece.empty()) {
+      return ReadError(path, "it is empty");
+    }
+    if (const absl::Status status = loader->Add(piece); !status.ok()) {
+      return ErrorOf(path, status);
+    }
+    if (pieces != nullptr) {
+      pieces->push_back(std::move(piece));
+    }
   }
   absl::StatusOr<InspectedBackup> backup = loader->Finish();
   return backup.ok() ? Result<InspectedBackup>(*std::move(backup))

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include "server/backup/backup_format.h"
+#include "server/backup/foreign_format.h"
 #include "server/base/crc32c.h"
 #include "server/base/errors.h"
 #include "server/base/status_macros.h"
@@ -82,7 +83,7 @@ absl::StatusOr<bool> BackupReader::Step(std::string_view& rest, PartVisitor visi
   switch (place_) {
     case Place::kMagic:
       if (!kMagic.starts_with(rest.substr(0, kMagic.size()))) {
-        return InvalidRequest("it is no backup of Kvorum: `kvorumctl backup save` makes them");
+        return InvalidRequest(DescribeForeignFormat(rest));
       }
       if (rest.size() < kMagic.size()) {
         return false;

@@ -1,14 +1,18 @@
 #include <fmt/core.h>
+#include <unistd.h>
 
 #include <chrono>
+#include <iostream>
 #include <memory>
 #include <optional>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "client/cli/backup_file.h"
 #include "client/cli/cli.h"
-#include "client/cli/whole_file.h"
+#include "client/cli/standard_output.h"
+#include "client/common/file/atomic_file.h"
 #include "client/retry.h"
 #include "kvorum/v1/maintenance.grpc.pb.h"
 
@@ -22,11 +26,13 @@ struct SaveArgs {
   bool is_stale = false;
 };
 
-// A backup on its way from a controller to a file, or to stdout. Owned by SaveBackup; its thread.
+// Downloads and verifies a backup, and writes it to a file or a stream. A backup for a stream is
+// held in memory until it is complete. The download can then be retried, a slow reader does not
+// occupy the controller, and the reader receives nothing if the download fails.
 class Download {
  public:
-  // `file` null: to `context.out`.
-  Download(const CommandContext& context, WholeFile* file, bool is_stale)
+  // If `file` is null, the backup goes to `context.out`.
+  Download(const CommandContext& context, AtomicFile* file, bool is_stale)
       : context_(context), file_(file) {
     request_.mutable_options()->set_consistency(is_stale ? v1::CONSISTENCY_LOCAL
                                                          : v1::CONSISTENCY_LINEARIZABLE);
@@ -37,30 +43,31 @@ class Download {
 
   // Asks one controller. As long as more comes it may take as long as it likes.
   grpc::Status Run(const std::shared_ptr<grpc::Channel>& channel) {
-    if (std::string fault = BeginAnew(); !fault.empty()) {
-      return Broken(std::move(fault));
+    absl::Status taken = Restart();
+    if (!taken.ok()) {
+      return Broken(taken);
     }
     v1::MaintenanceService::Stub stub(channel);
     grpc::ClientContext call;
     const auto stream = stub.DownloadBackup(&call, request_);
     v1::DownloadBackupResponse response;
-    std::string fault;
     bool is_late = false;
-    while (fault.empty()) {
+    const auto read = [&] {
       const CallTimer::Limit limit(context_.endpoints->call_timer(), call,
                                    std::chrono::steady_clock::now() + context_.timeout);
-      if (!stream->Read(&response)) {
-        is_late = limit.is_over();
-        break;
-      }
-      fault = Take(response.data());
+      const bool has_more = stream->Read(&response);
+      is_late = limit.is_over();
+      return has_more;
+    };
+    while (taken.ok() && !is_late && read()) {
+      taken = Take(std::move(*response.mutable_data()));
     }
-    if (!fault.empty()) {
+    if (!taken.ok()) {
       call.TryCancel();
     }
     const grpc::Status status = stream->Finish();
-    if (!fault.empty()) {
-      return Broken(std::move(fault));
+    if (!taken.ok()) {
+      return Broken(taken);
     }
     if (is_late) {
       return {grpc::StatusCode::DEADLINE_EXCEEDED,
@@ -69,58 +76,71 @@ class Download {
     return status.ok() ? Check() : status;
   }
 
- private:
-  // What no other controller can do better.
-  static grpc::Status Broken(std::string fault) {
-    return {grpc::StatusCode::DATA_LOSS, std::move(fault)};
+  // Completes the output after a successful Run. Waits as long as a reader needs.
+  absl::Status Commit() {
+    if (file_ == nullptr) {
+      for (const std::string& piece : held_) {
+        context_.out.write(piece.data(), static_cast<std::streamsize>(piece.size()));
+      }
+      return context_.out.flush() ? absl::OkStatus()
+                                  : absl::DataLossError("cannot write the backup to the output");
+    }
+    for (const std::string& piece : held_) {
+      if (absl::Status status = file_->Write(piece); !status.ok()) {
+        return status;
+      }
+    }
+    return file_->Commit();
   }
 
-  std::string BeginAnew() {
-    const bool is_first = scan_ == nullptr;
-    const bool is_printed = file_ == nullptr && size_bytes_ > 0;
-    if (is_printed) {
-      return "the connection broke when a part of the backup was printed already";
-    }
+ private:
+  // Returns an error that is not retried on another controller.
+  static grpc::Status Broken(const absl::Status& status) {
+    return {grpc::StatusCode::DATA_LOSS, std::string(status.message())};
+  }
+
+  bool is_stream() const { return file_ == nullptr || file_->is_stream(); }
+
+  absl::Status Restart() {
     scan_ = context_.backups->ScanChecksums();
     size_bytes_ = 0;
-    return is_first || file_ == nullptr ? "" : file_->Restart();
+    held_.clear();
+    return is_stream() ? absl::OkStatus() : file_->Truncate();
   }
 
-  std::string Take(const std::string& bytes) {
+  absl::Status Take(std::string bytes) {
     size_bytes_ += static_cast<int64_t>(bytes.size());
-    const absl::Status status = scan_->Add(bytes);
-    if (!status.ok()) {
-      return "what came is no backup: " + std::string(status.message());
+    if (const absl::Status status = scan_->Add(bytes); !status.ok()) {
+      return absl::DataLossError("the download is invalid: " + std::string(status.message()));
     }
-    if (file_ != nullptr) {
+    if (!is_stream()) {
       return file_->Write(bytes);
     }
-    return context_.out.write(bytes.data(), static_cast<std::streamsize>(bytes.size()))
-               ? ""
-               : "the output cannot be written";
+    held_.push_back(std::move(bytes));
+    return absl::OkStatus();
   }
 
   grpc::Status Check() {
     const absl::StatusOr<InspectedBackup> backup = scan_->Finish();
     if (!backup.ok()) {
-      return Broken(std::string(backup.status().message()));
+      return Broken(backup.status());
     }
     head_ = backup->head;
     return {};
   }
 
   const CommandContext& context_;
-  WholeFile* const file_;
+  AtomicFile* const file_;
+  std::vector<std::string> held_;  // only for a stream
   v1::DownloadBackupRequest request_;
   std::unique_ptr<BackupScan> scan_;  // of the present attempt
   int64_t size_bytes_ = 0;
   v1::BackupHead head_;
 };
 
-ExitCode ReportSaved(const CommandContext& context, const SaveArgs& args,
+ExitCode ReportSaved(const CommandContext& context, const SaveArgs& args, bool is_printed,
                      const Download& download) {
   const v1::BackupHead& head = download.head();
-  const bool is_printed = args.file == kStandardStream;
   std::ostream& out = is_printed ? context.err : context.out;
   if (context.json()) {
     out << ToJson(head, /*on_one_line=*/is_printed) << "\n";
@@ -138,15 +158,23 @@ ExitCode ReportSaved(const CommandContext& context, const SaveArgs& args,
 }
 
 ExitCode SaveBackup(const CommandContext& context, const SaveArgs& args) {
-  Reading<std::unique_ptr<WholeFile>> file;
-  if (args.file != kStandardStream) {
-    file = WholeFile::Begin(args.file);
-    if (!file.value.has_value()) {
-      return context.Fail(LocalError(grpc::StatusCode::INTERNAL, file.why));
-    }
+  const auto fail = [&](const absl::Status& status) {
+    return context.Fail(LocalError(grpc::StatusCode::INTERNAL, std::string(status.message())));
+  };
+  const bool is_printed = IsStandardOutput(args.file);
+  const absl::StatusOr<std::unique_ptr<AtomicFile>> file =
+      is_printed ? std::unique_ptr<AtomicFile>()
+                 : AtomicFile::Open(args.file, {.allows_stream = true});
+  if (!file.ok()) {
+    return fail(file.status());
   }
-  WholeFile* const target = file.value.has_value() ? file.value->get() : nullptr;
-  Download download(context, target, args.is_stale);
+  if (is_printed ? &context.out == &std::cout && ::isatty(STDOUT_FILENO) != 0
+                 : (*file)->is_terminal()) {
+    return context.Refuse(
+        "the output is a terminal, which would damage the backup. Name a file or redirect the "
+        "output, and run docker exec or kubectl exec without -t.");
+  }
+  Download download(context, file->get(), args.is_stale);
   CallPlan plan;
   plan.kind = CallKind::kRead;
   plan.deadline = std::chrono::steady_clock::now() + context.timeout;
@@ -157,12 +185,8 @@ ExitCode SaveBackup(const CommandContext& context, const SaveArgs& args) {
   if (!answered.ok()) {
     return context.Fail(answered.error());
   }
-  if (target != nullptr) {
-    if (std::string fault = target->Finish(); !fault.empty()) {
-      return context.Fail(LocalError(grpc::StatusCode::INTERNAL, std::move(fault)));
-    }
-  }
-  return ReportSaved(context, args, download);
+  const absl::Status status = download.Commit();
+  return status.ok() ? ReportSaved(context, args, is_printed, download) : fail(status);
 }
 
 ExitCode CheckBackup(const CommandContext& context, const std::string& file) {

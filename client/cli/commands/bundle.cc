@@ -12,13 +12,13 @@
 
 #include "client/cli/commands/quorum_report.h"
 #include "client/cli/node_call.h"
-#include "client/cli/whole_file.h"
+#include "client/cli/standard_output.h"
+#include "client/common/file/atomic_file.h"
 #include "kvorum/v1/diagnosis.grpc.pb.h"
 
 namespace kvorum::client::cli {
 namespace {
 
-constexpr char kStandardOutput[] = "-";
 constexpr std::chrono::milliseconds kDiagnosisTimeout{5000};
 
 // What people ask first, in that order.
@@ -115,11 +115,12 @@ ExitCode MakeBundle(const CommandContext& context, const std::string& path) {
                     PlainLines(answer->metrics()));
     text += Section(who + ": log", PlainLines(answer->log()));
   }
-  const bool is_printed = path == kStandardOutput;
+  const bool is_printed = IsStandardOutput(path);
   if (is_printed) {
     context.out << text;
-  } else if (std::string fault = WriteWholeFile(path, text); !fault.empty()) {
-    return context.Fail(LocalError(grpc::StatusCode::INTERNAL, std::move(fault)));
+  } else if (const absl::Status status = WriteAtomicFile(path, text, {.allows_stream = true});
+             !status.ok()) {
+    return context.Fail(LocalError(grpc::StatusCode::INTERNAL, std::string(status.message())));
   }
   (is_printed ? context.err : context.out) << Format(
       "{}: {} controller{}, {} bytes. It has names of topics, keys and users, and no "

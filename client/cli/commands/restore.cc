@@ -38,6 +38,9 @@ struct Target {
   v1::InitializeRequest cluster;
 };
 
+// The bytes of a backup. They are held in memory because a pipe can be read only once.
+using Pieces = std::vector<std::string>;
+
 Result<Target> FindTarget(const CommandContext& context, const RestoreArgs& args,
                           const InspectedBackup& backup) {
   Target target;
@@ -63,25 +66,21 @@ Result<Target> FindTarget(const CommandContext& context, const RestoreArgs& args
 }
 
 // Sends the backup on an open call. A controller that has it already answers before its end.
-grpc::Status SendFile(const CommandContext& context, const std::string& file,
-                      grpc::ClientContext& call, grpc::ClientWriter<v1::RestoreRequest>& stream,
+grpc::Status SendFile(const CommandContext& context, const Pieces& file, grpc::ClientContext& call,
+                      grpc::ClientWriter<v1::RestoreRequest>& stream,
                       const v1::InitializeRequest& cluster) {
   v1::RestoreRequest message;
   *message.mutable_cluster() = cluster;
   bool is_late = false;
-  const std::string fault = ReadInPieces(file, [&](std::string_view piece) {
+  for (const std::string& piece : file) {
     const CallTimer::Limit limit(context.endpoints->call_timer(), call,
                                  steady_clock::now() + context.timeout);
-    message.set_data(std::string(piece));
-    const bool goes_on = stream.Write(message);
-    is_late = !goes_on && limit.is_over();
+    message.set_data(piece);
+    if (!stream.Write(message)) {
+      is_late = limit.is_over();
+      break;
+    }
     message.clear_cluster();
-    return goes_on;
-  });
-  if (!fault.empty()) {
-    call.TryCancel();  // else it would take what came for all
-    stream.Finish();
-    return {grpc::StatusCode::INTERNAL, fault};
   }
   const CallTimer::Limit limit(context.endpoints->call_timer(), call,
                                steady_clock::now() + kStorePatience);
@@ -93,7 +92,7 @@ grpc::Status SendFile(const CommandContext& context, const std::string& file,
 }
 
 std::optional<CallError> RestoreOne(const CommandContext& context, const std::string& endpoint,
-                                    const std::string& file, const v1::InitializeRequest& cluster) {
+                                    const Pieces& file, const v1::InitializeRequest& cluster) {
   CallPlan plan;
   plan.kind = CallKind::kIdempotent;
   plan.deadline = steady_clock::now() + context.timeout;
@@ -116,11 +115,8 @@ std::optional<CallError> RestoreOne(const CommandContext& context, const std::st
 }
 
 ExitCode Restore(const CommandContext& context, const RestoreArgs& args) {
-  if (args.file == "-") {
-    context.err << "error: --from-backup: name a file; it is read once for each controller\n";
-    return ExitCode::kUsage;
-  }
-  const Result<InspectedBackup> backup = ReadBackup(*context.backups, args.file);
+  Pieces file;
+  const Result<InspectedBackup> backup = ReadBackup(*context.backups, args.file, &file);
   if (!backup.ok()) {
     return context.Fail(backup.error());
   }
@@ -137,7 +133,7 @@ ExitCode Restore(const CommandContext& context, const RestoreArgs& args) {
       });
   if (!error.has_value()) {
     error = AskAll(target->endpoints, [&](const std::string& endpoint) {
-      return RestoreOne(context, endpoint, args.file, target->cluster);
+      return RestoreOne(context, endpoint, file, target->cluster);
     });
     if (error.has_value()) {
       error->message += "\nRun the same command again: it goes on where it stopped";
@@ -218,7 +214,7 @@ void AddRestoreCommands(CLI::App& app, CommandContext& context) {
   CLI::App* init = cluster->get_subcommand("init");
   const auto args = std::make_shared<RestoreArgs>();
   init->add_option("--from-backup", args->file,
-                   "Begin with the metadata of this backup, under its cluster's name")
+                   "Restore this backup, under its cluster id; -: standard input")
       ->excludes(init->get_option("--cluster-id"));
   init->add_flag("--trust-backup", args->trusts_backup,
                  "With --from-backup: let brokers serve at once, without `cluster resume`");

@@ -11,7 +11,7 @@
 #include "absl/strings/ascii.h"
 #include "client/cli/input.h"
 #include "client/cli/json_error.h"
-#include "client/cli/whole_file.h"
+#include "client/common/file/atomic_file.h"
 #include "client/common/text/utf8.h"
 
 namespace kvorum::client::cli {
@@ -102,11 +102,11 @@ ExitCode ChangeContexts(const CommandContext& context, const std::string& done,
   if (path.empty()) {
     return context.Refuse("contexts are kept below XDG_CONFIG_HOME or HOME; set one of them");
   }
-  std::error_code ignored;  // Begin says why there is no folder
+  std::error_code ignored;  // Open reports a missing directory
   std::filesystem::create_directories(path.parent_path(), ignored);
-  const Reading<std::unique_ptr<WholeFile>> next = WholeFile::Begin(path);
-  if (!next.value.has_value()) {
-    return context.Refuse(next.why, ExitCode::kFailed);
+  const absl::StatusOr<std::unique_ptr<AtomicFile>> next = AtomicFile::Open(path, {});
+  if (!next.ok()) {
+    return context.Refuse(std::string(next.status().message()), ExitCode::kFailed);
   }
   Reading<ContextsFile> file = ReadContexts(context);
   const ExitCode code = file.value.has_value() ? change(*file.value) : context.Refuse(file.why);
@@ -114,10 +114,10 @@ ExitCode ChangeContexts(const CommandContext& context, const std::string& done,
     return code;
   }
   const std::string json = ContextsJson(*file.value);
-  std::string fault = (*next.value)->Write(json);
-  fault = fault.empty() ? (*next.value)->Finish() : fault;
-  if (!fault.empty()) {
-    return context.Refuse(fault, ExitCode::kFailed);
+  absl::Status status = (*next)->Write(json);
+  status = status.ok() ? (*next)->Commit() : status;
+  if (!status.ok()) {
+    return context.Refuse(std::string(status.message()), ExitCode::kFailed);
   }
   context.out << (context.json() ? json : PlainText(done) + "\n");
   return ExitCode::kOk;

@@ -1,1 +1,2 @@
-kvorum_library(kvorum_certificates DEPS OpenSSL::Crypto fmt::fmt)
+file(GLOB sources CONFIGURE_DEPENDS *.cc ../file/*.cc)
+kvorum_library(kvorum_certificates SOURCES ${sources} DEPS OpenSSL::Crypto absl::statusor fmt::fmt)

@@ -1,22 +1,19 @@
 #include "client/common/tls/issue.h"
 
-#include <fcntl.h>
 #include <fmt/format.h>
 #include <openssl/bn.h>
 #include <openssl/ec.h>
 #include <openssl/err.h>
 #include <openssl/pem.h>
-#include <sys/stat.h>
-#include <unistd.h>
 
 #include <algorithm>
 #include <cctype>
-#include <cerrno>
 #include <filesystem>
 #include <string_view>
 #include <system_error>
 #include <utility>
 
+#include "client/common/file/atomic_file.h"
 #include "client/common/tls/identity.h"
 #include "client/common/tls/openssl_handles.h"
 
@@ -150,17 +147,6 @@ IssuedCertificate ToPem(X509* x509, EVP_PKEY* key) {
   return {TextOf(certificate), TextOf(secret)};
 }
 
-bool WriteAll(int fd, std::string_view text) {
-  while (!text.empty()) {
-    const ssize_t count = ::write(fd, text.data(), text.size());
-    if (count < 0 && errno != EINTR) {
-      return false;
-    }
-    text.remove_prefix(static_cast<size_t>(std::max<ssize_t>(count, 0)));
-  }
-  return ::fsync(fd) == 0;
-}
-
 }  // namespace
 
 Reading<IssuedCertificate> Issue(const CertificateOrder& order, const IssuedCertificate* issuer) {
@@ -213,21 +199,8 @@ bool AddHost(const std::string& host, CertificateOrder& order) {
 }
 
 std::string SaveText(const std::string& path, const std::string& text, bool is_secret) {
-  constexpr mode_t kOwnerOnly = 0600;
-  constexpr mode_t kEverybody = 0644;
-  const std::string draft = path + ".new";
-  ::unlink(draft.c_str());
-  const int fd = ::open(draft.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC,
-                        is_secret ? kOwnerOnly : kEverybody);
-  const bool is_written = fd >= 0 && WriteAll(fd, text);
-  const int error = errno;
-  if (fd >= 0) {
-    ::close(fd);
-  }
-  if (!is_written || ::rename(draft.c_str(), path.c_str()) != 0) {
-    return fmt::format("{}: {}", path, std::generic_category().message(is_written ? errno : error));
-  }
-  return "";
+  const mode_t mode = is_secret ? AtomicFile::kOwnerOnly : AtomicFile::kWorldReadable;
+  return std::string(WriteAtomicFile(path, text, {.mode = mode}).message());
 }
 
 std::string SaveIdentity(const std::string& directory, const IssuedCertificate& identity,

@@ -143,7 +143,9 @@ TEST(BackupTest, IsRefusedWithTheEndOfAnother) {
 }
 
 TEST(BackupTest, OtherFilesAndThoseOfNewerReleasesAreNamed) {
-  EXPECT_THAT(std::string(Load("PK\x03\x04 a zip").status().message()), HasSubstr("no backup"));
+  EXPECT_THAT(std::string(Load("PK\x03\x04 ...").status().message()), HasSubstr("zip archive"));
+  EXPECT_THAT(std::string(Load("\x28\xb5\x2f\xfd").status().message()), HasSubstr("zstd -dc"));
+  EXPECT_THAT(std::string(Load("some text").status().message()), HasSubstr("not a Kvorum backup"));
   EXPECT_THAT(std::string(Load("").status().message()), HasSubstr("cut off"));
   const auto image = ImageOf(6, 10);
   v1::BackupHead newer = HeadOf(*image);
