@@ -74,8 +74,8 @@ class FilesTest(ShellCase):
         self.sh("mkdir directory; ln -s loop loop; mkfifo blocked.part")
         self.enterContext(socket.socket(socket.AF_UNIX)).bind("socket")
         for writer in WRITERS:
-            for name, message in (("directory", "is a directory"), ("socket", "is a socket"), ("loop", "symbolic links"),
-                                  ("blocked", "temporary file")):
+            for name, message in (("directory", "is a directory"), ("socket", "is a socket"),
+                                  ("loop", "symbolic links"), ("blocked", "temporary file")):
                 self.assertIn(message, self.ctl(f"{writer} {name}", 1))
         self.assertTrue(Path("socket").is_socket() and Path("loop").is_symlink() and Path("blocked.part").is_fifo())
 
