@@ -63,9 +63,14 @@ export class BrokerFleet {
       this.#call('Heartbeat', {2: id, 3: epoch, 4: this.frozenOffsets.get(id) ?? end, 5: Number(this.fenced.has(id))})));
   }
 
-  // Sends heartbeats until stop(). A failed round is not fatal, because the next one repeats it.
+  // Returns when all brokers are active, and keeps sending heartbeats until stop().
   async start() {
-    await this.heartbeat();
+    let overview;
+    do {
+      await this.heartbeat();
+      overview = await this.#get('/api/overview');
+    } while (overview.brokerCount !== this.#epochs.size || overview.unavailableBrokerCount);
+    // A failed round is not fatal, because the next one repeats it.
     this.timer = setInterval(() => this.heartbeat().catch((error) => console.log(String(error))), HEARTBEAT_MS);
   }
 

@@ -10,6 +10,7 @@ import http from 'node:http';
 import {createRequire} from 'node:module';
 import path from 'node:path';
 import {after, before, test} from 'node:test';
+import {setTimeout} from 'node:timers/promises';
 import {fileURLToPath} from 'node:url';
 
 import {BrokerFleet} from './broker_fleet.mjs';
@@ -89,7 +90,7 @@ async function open(node, options = {viewport: {width: 1100, height: 800}}) {
     }
   });
   if (process.env.PAGE_TEST_FROM_DISK) {
-    await opened.route(/^[^?]*\/(\w+\.(js|css))?$/, (route) =>
+    await opened.context().route(/^[^?]*\/(\w+\.(js|css))?$/, (route) =>
       route.fulfill({path: path.join(sources, new URL(route.request().url()).pathname.slice(1) || 'index.html')}));
   }
   await opened.goto(`http://${node.http}/`);
@@ -140,6 +141,15 @@ function request(node, options) {
       answer.on('end', () => done({status: answer.statusCode, headers: answer.headers, body}));
     }).on('error', fail).end();
   });
+}
+
+async function waitForHttp(node) {
+  for (const deadline = Date.now() + 15_000; Date.now() < deadline; await setTimeout(50)) {
+    if (await request(node, {path: '/livez'}).catch(() => null)) {
+      return true;
+    }
+  }
+  return false;
 }
 
 async function findLeader() {
@@ -193,8 +203,8 @@ test('a controller that is behind the leader says so', async () => {
   await page.route('**/api/topics', async (route) =>
     route.fulfill({json: {...await (await route.fetch()).json(), endOffset: 1}}));
   await go('topics');
-  await sees('#view', /^This controller is \d+ records behind the leader/);
-  await page.unroute('**/api/topics');
+  await sees('#view', /^This controller is at least \d+ records behind the leader/);
+  await page.unrouteAll({behavior: 'wait'});
   await sees('#view', /^Topics/);
   await go('overview');
 });
@@ -265,7 +275,7 @@ test('whatever people write is shown as text', async () => {
     await sees(selector, /<img src=/);
     assert.equal(await page.locator('img, body script, iframe, a:not([href^="#"])').count(), 0);
   }
-  await page.unroute('**/api/*');
+  await page.unrouteAll({behavior: 'wait'});
   await sees('#cluster', /^Kvorum cluster page$/);
   assert.deepEqual(strangers, []);
 });
@@ -338,6 +348,21 @@ test('where rights count there is a page only if the settings say so', async () 
   }
 });
 
+test('a controller that has not joined a cluster says so in every view', async () => {
+  const node = cluster.nodes.find(({id}) => !cluster.processes.has(`controller-${id}`));
+  cluster.spawn('waiting', 'kvorumd', 'run', '--node-id', '9', '--data-dir', path.join(cluster.directory, 'waiting'),
+                '--client-listener', node.client, '--controller-listener', node.controller, '--http-listener', node.http);
+  assert.ok(await waitForHttp(node), 'the controller did not start');
+  const shown = await open(node);
+  await shown.getByRole('heading', {name: 'This controller has not joined a cluster'}).waitFor();
+  await shown.locator('#problems').waitFor();
+  await inspect('waiting', shown);
+  await shown.goto(`http://${node.http}/#topics`);
+  await shown.getByText('This view is available after the controller has joined a cluster.').waitFor();
+  await shown.close();
+  await cluster.kill('waiting');
+});
+
 test('the page turns grey when nobody answers', async () => {
   for (const node of cluster.nodes.filter(({id}) => cluster.processes.has(`controller-${id}`))) {
     await cluster.kill(`controller-${node.id}`);
@@ -370,10 +395,12 @@ async function browseManyTopics() {
   await sees('#topics tbody', /^audit.00003/);
   assert.equal(await rowCount('#topics'), 50);
   await inspectBothWidths('large-topics');
-  for (const [label, first] of [['Next', /^audit.00203/], ['Next', /^audit.00403/], ['Previous', /^audit.00203/]]) {
-    await follow('.pager', label);
-    await sees('#topics tbody', first);
-  }
+  await follow('.pager', 'Next');
+  await sees('#topics tbody', /^audit.00203/);
+  await page.keyboard.press('Enter');  // the focus is still on Next
+  await sees('#topics tbody', /^audit.00403/);
+  await follow('.pager', 'Previous');
+  await sees('#topics tbody', /^audit.00203/);
   await page.getByRole('searchbox').pressSequentially('MENTS.0999');
   await sees('#topics tbody', /^payments.09993\s[^\n]*\npayments.09997\s[^\n]*$/);
   await page.waitForResponse(/api\/topics/);  // the next poll

@@ -73,7 +73,7 @@ export function changesSection(overview) {
   }
   const age = number(overview.timeMs) - number(commits[0].appendTimeMs);
   return section('changes', title,
-      summary(overview.hasMoreCommits && 'More than ', `${count(commits.length, 'commit')}, most recently ${ago(age)}.`,
+      summary(overview.hasMoreCommits && 'More than ', `${count(commits.length, 'commit')}. The latest was ${ago(age)}.`,
               !hasCallers && ' Callers are recorded only with TLS.'),
       table(columns, commits));
 }

@@ -23,7 +23,7 @@ function disk(replica, report) {
 function lastContact(replica, overview) {
   if (isLeaderView(overview)) {
     const age = number(replica.lastHeardAgeMs);
-    return age < 0 ? 'never' : ago(age);
+    return age < 0 ? styled('warn', 'none') : ago(age);
   }
   if (replica.nodeId === overview.askedNodeId) {
     return 'this node';

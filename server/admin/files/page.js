@@ -1,5 +1,5 @@
 // Polls the controller and renders the current view.
-import {badge, el, patch} from './dom.js';
+import {badge, el, patch, styled} from './dom.js';
 import {ago, count, number} from './format.js';
 import {currentRoute, href} from './route.js';
 import {bannerContent, bannerOf, countTiles, problemsOf, staleBanner} from './status.js';
@@ -51,8 +51,9 @@ function showNavigation() {
   const view = currentView();
   const problems = problemsOf(overview);
   const style = problems.some(({severity}) => severity === 'critical') ? 'bad' : 'warn';
+  const problemCount = [problems.length, styled('wide', problems.length === 1 ? ' problem' : ' problems')];
   const tab = ([name, label]) => el('a', {href: href(name), 'aria-current': name === view.tab && 'page'}, label,
-      name === 'overview' && problems.length > 0 && [' ', badge(style, count(problems.length, 'problem'))]);
+      name === 'overview' && problems.length > 0 && [' ', badge(style, problemCount)]);
   patch(byId('counts'), overview.quorum && countTiles(overview, counts));
   patch(byId('tabs'), overview.quorum && TABS.map(tab));
   byId('search').hidden = !view.search || !overview.quorum || (counts.restricted && view.tab === 'topics');
@@ -64,7 +65,7 @@ function showNavigation() {
 // had at the previous poll, because it is normal to lack the newest ones.
 function lagNotice([response]) {
   return response && response.endOffset < latest.earlierEndOffset && el('p', {class: 'notice'},
-      `This controller is ${count(number(latest.overview.endOffset) - response.endOffset, 'record')} behind the leader, ` +
+      `This controller is at least ${count(latest.earlierEndOffset - response.endOffset, 'record')} behind the leader, ` +
       'so this view may be out of date.');
 }
 

@@ -26,10 +26,10 @@ export function pager({view, parameters}, next) {
     previousCursors.set(href(view, page(next)), parameters.from || '');
   }
   const previous = previousCursors.get(href(view, parameters));
+  // Disabled links keep their place, so that the keyboard focus stays on the same one from page to page.
+  const step = (label, isEnabled, from) => el('a', {href: isEnabled && href(view, page(from))}, label);
   return (parameters.from || next) && el('nav', {class: 'pager', 'aria-label': 'Pages'},
-      parameters.from && link(view, page(''), 'First'),
-      previous !== undefined && link(view, page(previous), 'Previous'),
-      next && link(view, page(next), 'Next'));
+      step('First', parameters.from, ''), step('Previous', previous !== undefined, previous), step('Next', next, next));
 }
 
 // Returns the text for a page without rows. It has a cursor if the server reached its work limit.
