@@ -13,11 +13,6 @@
 namespace kvorum {
 namespace {
 
-// Between two attempts to have somebody lead who has room.
-constexpr Duration kHandOverInterval = std::chrono::seconds(10);
-// What fills all disks at once is noticed everywhere meanwhile, and said.
-constexpr Duration kHandOverDelay = std::chrono::seconds(3);
-
 raft::RaftConfig WithCodec(raft::RaftConfig config) {
   config.encode_control = EncodeControlBatch;
   config.encode_voters = EncodeVoterSet;
@@ -127,6 +122,7 @@ Node::Node(NodeConfig config, Ports ports, const RecoveredState& recovered, Rand
       applier_(ports.feed, GenesisChainHash(config_.raft.cluster_id)),
       peers_(config_.raft.self, config_.client_endpoint, config_.kafka_endpoint),
       room_(config_.disk_room),
+      freshness_(config_.raft, core_, now.now),
       appender_(std::make_unique<Appender>(*this, core_)),
       controller_(config_.controller, config_.raft.generation, *appender_, random.Fork()),
       target_(std::make_unique<Target>(*this)),
@@ -135,7 +131,7 @@ Node::Node(NodeConfig config, Ports ports, const RecoveredState& recovered, Rand
       snapshot_target_(std::make_unique<SnapshotTarget>(*this)),
       snapshots_(config_.snapshots,
                  {ports.storage, ports.host, core_, *snapshot_target_, step_raft_}, recovered),
-      standing_({config_.raft, core_, applier_, controller_, peers_, room_, executor_}),
+      standing_({config_.raft, core_, applier_, controller_, peers_, room_, executor_, freshness_}),
       read_offsets_({config_.raft, config_.client_endpoint, core_, standing_, ports.transport,
                      ports.host, step_raft_}),
       reads_({core_, applier_, controller_, standing_, read_offsets_, config_.controller.access},
@@ -187,13 +183,15 @@ void Node::HandleRaftRequest(Now now, raft::RaftRequest request,
       room_.NoteVoter(header.sender, fetch->disk != raft::DiskState::kNoRoom);
     }
   }
-  const raft::RequestToken token = executor_.AddRequest(std::move(done));
+  const raft::RequestToken token =
+      executor_.AddRequest(freshness_.InformSuperseded(header, std::move(done)));
   Step(now, raft::RequestReceived{token, std::move(request)});
 }
 
 void Node::HandleRaftResponse(Now now, NodeId from, raft::CorrelationId id,
                               raft::RaftResponse response) {
   peers_.Learn(from, std::nullopt, HeaderOf(response), core_.voters());
+  freshness_.OnResponse(now.now, response);
   raft::ResponseReceived answer{from, id, std::move(response)};
   if (!held_answers_.Take(now.now, room_.level() == DiskLevel::kFull, answer)) {
     Step(now, std::move(answer));
@@ -224,67 +222,6 @@ void Node::HandleReadCommitted(Now, OffsetAndEpoch from, size_t max_bytes,
 void Node::HandleConfirmCommittedEnd(Now now, publish::CommittedLog::EndDone done) {
   read_offsets_.ConfirmLeadership(
       now, [done = std::move(done)](Now, absl::StatusOr<Offset> end) { done(std::move(end)); });
-}
-
-// --- disks ---
-
-bool Node::is_read_only() const {
-  return core_.is_leader() && !room_.CheckGrowth(config_.raft.self, core_.voters()).ok();
-}
-
-void Node::MaybeMeasureDisk(Now now) {
-  if (now.now < room_.NextCheck() || standing_.is_draining()) {
-    return;
-  }
-  room_.BeginCheck();
-  ports_.storage.MeasureSpace([this](absl::StatusOr<DiskSpace> space) {
-    ports_.host.Post([this, space = std::move(space)](Now later) { OnDiskMeasured(later, space); });
-  });
-}
-
-void Node::OnDiskMeasured(Now now, const absl::StatusOr<DiskSpace>& space) {
-  if (!space.ok()) {
-    room_.OnUnknown(now.now);
-    return;
-  }
-  const auto& snapshots = core_.snapshots();
-  const int64_t snapshot_bytes = snapshots.empty() ? 0 : snapshots.back().size_bytes;
-  if (room_.OnMeasured(now.now, *space, snapshot_bytes, config_.snapshots.max_log_bytes)) {
-    next_hand_over_ = now.now + kHandOverDelay;
-    ports_.observer.OnDiskLevel(room_);
-    const bool has_room = room_.HasRoom(config_.raft.self, config_.raft.self);
-    executor_.SetHasRoom(has_room);
-    peers_.NoteOwnDisk(now.now, has_room);
-    snapshots_.SetDiskLow(now, room_.level() != DiskLevel::kAmple);
-  }
-  MaybeLetOthersLead(now);
-}
-
-void Node::MaybeLetOthersLead(Now now) {
-  // Kafka brokers cannot follow a leader that has no Kafka listener.
-  const bool lacks_kafka =
-      applier_.image()->kafka().is_enabled() && !config_.kafka_endpoint.has_value();
-  if ((room_.level() < DiskLevel::kShort && !lacks_kafka) || !core_.is_leader() ||
-      core_.is_transferring() || standing_.is_draining() || now.now < next_hand_over_) {
-    return;
-  }
-  for (const raft::ReplicaDescription& replica : core_.Describe().replicas) {
-    if (!replica.is_voter || replica.key == config_.raft.self ||
-        !room_.HasRoom(config_.raft.self, replica.key) ||
-        replica.log_end_offset != core_.log_end_offset() ||
-        (room_.level() < DiskLevel::kShort &&
-         !peers_.KafkaEndpointOf(replica.key.node_id).has_value())) {
-      continue;
-    }
-    next_hand_over_ = now.now + kHandOverInterval;
-    v1::TransferLeadershipRequest request;
-    request.set_node_id(replica.key.node_id.value());
-    const TimePoint deadline = now.now + config_.controller.default_command_timeout;
-    auto event =
-        quorum_changes_.Begin(request, deadline, [](const absl::StatusOr<QuorumReply>&) {});
-    Step(now, *std::move(event));
-    return;
-  }
 }
 
 // --- commits and roles ---
@@ -414,7 +351,8 @@ TimePoint Node::NextDeadline() const {
   const TimePoint of_upkeep =
       standing_.is_draining() ? kNever : std::min(room_.NextCheck(), snapshots_.NextDeadline());
   return std::min({core_.NextDeadline(), of_controller, of_upkeep, held_answers_.NextDeadline(),
-                   reads_.NextDeadline(), is_raft_stopping_ ? kNever : drain_deadline_});
+                   reads_.NextDeadline(), freshness_.NextDeadline(),
+                   is_raft_stopping_ ? kNever : drain_deadline_});
 }
 
 void Node::BeginShutdown(Now now) {
@@ -493,6 +431,9 @@ void Node::EndTurn(Now now) {
   }
   if (!executor_.failed()) {
     PublishLeader();
+    if (const auto freshness = freshness_.Update(now.now, applier_.applied_end())) {
+      ports_.feed.OnFreshness(*freshness);
+    }
   }
 }
 

@@ -25,6 +25,7 @@
 #include "server/node/committed_reads.h"
 #include "server/node/disk_room.h"
 #include "server/node/effect_executor.h"
+#include "server/node/freshness_tracker.h"
 #include "server/node/held_answers.h"
 #include "server/node/known_peers.h"
 #include "server/node/log_meter.h"
@@ -96,6 +97,8 @@ class Node {
 
   // --- from brokers, clients and operators ---
   ClientRequests& requests() { return requests_; }
+  KnownPeers& peers() { return peers_; }
+  const KnownPeers& peers() const { return peers_; }
 
   // --- from the publish loop (see publish/committed_log.h) ---
   void HandleReadCommitted(Now now, OffsetAndEpoch from, size_t max_bytes,
@@ -134,7 +137,7 @@ class Node {
 
   void Step(Now now, raft::Event event);
 
-  // --- disks ---
+  // --- disks (node_disks.cc) ---
   void MaybeMeasureDisk(Now now);
   void OnDiskMeasured(Now now, const absl::StatusOr<DiskSpace>& space);
   void MaybeLetOthersLead(Now now);
@@ -159,6 +162,7 @@ class Node {
   CommitApplier applier_;
   KnownPeers peers_;
   DiskRoom room_;
+  FreshnessTracker freshness_;
   std::unique_ptr<Appender> appender_;
   controller::ActiveController controller_;
   std::unique_ptr<Target> target_;

@@ -11,6 +11,7 @@
 #include "server/base/time.h"
 #include "server/metadata/metadata_image.h"
 #include "server/publish/committed_update.h"
+#include "server/publish/freshness.h"
 #include "server/publish/update_publisher.h"
 #include "server/raft/effects.h"
 #include "server/raft/events.h"
@@ -68,6 +69,7 @@ class CommitFeed {
   virtual void OnCommit(publish::CommittedUpdate update) = 0;
   virtual void OnImage(std::shared_ptr<const MetadataImage> image) = 0;
   virtual void OnLeader(publish::LeaderView leader) = 0;
+  virtual void OnFreshness(publish::Freshness) {}
 };
 
 // Sees what happens: logs, counters, health, checkers.

@@ -50,6 +50,7 @@ absl::Status Reads::CheckQuery(const controller::Query& query) const {
   KVORUM_RETURN_IF_ERROR(ports_.standing.CheckCluster(controller::ClusterIdOf(query)));
   const v1::ReadOptions& options = OptionsOf(query);
   KVORUM_RETURN_IF_ERROR(CheckReadOptions(options));
+  KVORUM_RETURN_IF_ERROR(ports_.standing.CheckNotSuperseded());
   if (options.has_min_position()) {
     KVORUM_RETURN_IF_ERROR(ports_.standing.CheckIsPosition(options.min_position()));
   }

@@ -53,6 +53,10 @@ absl::Status Standing::CheckServes() const {
   return is_draining_ || has_failed() ? ShuttingDown() : absl::OkStatus();
 }
 
+absl::Status Standing::CheckNotSuperseded() const {
+  return facts_.freshness.is_superseded() ? publish::SupersededError() : absl::OkStatus();
+}
+
 bool Standing::IsActiveController() const {
   const controller::ActiveController& controller = facts_.controller;
   // An event of this turn may have deposed raft; the controller learns that at its end.
@@ -72,6 +76,7 @@ bool Standing::MustRest() const {
 }
 
 absl::Status Standing::NotLeader() const {
+  KVORUM_RETURN_IF_ERROR(CheckNotSuperseded());
   const raft::RaftCore& core = facts_.core;
   const std::optional<NodeId> leader = core.heard_leader_id();
   if (core.is_transferring()) {

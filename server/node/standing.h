@@ -8,6 +8,7 @@
 #include "server/node/commit_applier.h"
 #include "server/node/disk_room.h"
 #include "server/node/effect_executor.h"
+#include "server/node/freshness_tracker.h"
 #include "server/node/known_peers.h"
 #include "server/raft/raft_core.h"
 
@@ -26,6 +27,7 @@ class Standing {
     const KnownPeers& peers;
     const DiskRoom& room;
     const EffectExecutor& executor;
+    const FreshnessTracker& freshness;
   };
   explicit Standing(const Facts& facts) : facts_(facts) {}
 
@@ -36,6 +38,8 @@ class Standing {
   // SHUTTING_DOWN once this node stops, or has failed.
   absl::Status CheckServes() const;
   static absl::Status ShuttingDown();
+  // Returns an error if another generation has replaced the one that this node belongs to.
+  absl::Status CheckNotSuperseded() const;
   // OK only on the active controller of that cluster.
   absl::Status CheckLeads(const std::string& cluster_id) const;
   // For who needs the active controller, which this node is not: who is, or why nobody is.

@@ -27,6 +27,7 @@ class Subscription {
   struct Terms {
     bool wants_leader = false;          // to be served by the leader only
     TimePoint ahead_deadline = kNever;  // for this node to apply as much as the subscriber has
+    TimePoint linger_until{};           // a stale node does not end the stream before this time
   };
 
   // Who is judged by its rights, again whenever those change.
@@ -44,6 +45,7 @@ class Subscription {
   StreamCursor& cursor() { return cursor_; }
   const StreamCursor& cursor() const { return cursor_; }
   bool wants_leader() const { return terms_.wants_leader; }
+  TimePoint linger_until() const { return terms_.linger_until; }
   void SetVisitor(std::unique_ptr<Visitor> visitor) { visitor_ = std::move(visitor); }
   Visitor* visitor() { return visitor_.get(); }  // null: nobody is judged
 

@@ -19,6 +19,11 @@
 namespace kvorum::publish {
 namespace {
 
+// A stale node keeps a new stream open for this long before it sends GoAway. Released clients reset
+// their backoff on every stream that starts, so they would otherwise spin during an outage.
+constexpr Duration kStaleLinger = std::chrono::milliseconds(500);
+constexpr Duration kStaleCheckInterval = std::chrono::milliseconds(100);
+
 // The log may be read further than what has arrived here, and rights with it.
 std::vector<CommittedUpdate> UpTo(Offset end, std::vector<CommittedUpdate> updates) {
   std::erase_if(updates, [end](const CommittedUpdate& update) { return update.to > end; });
@@ -64,6 +69,7 @@ absl::StatusOr<std::shared_ptr<const SubscriptionFilter>> UpdatePublisher::Admit
   if (shutting_down_) {
     return MakeError(ErrorReason::SHUTTING_DOWN, "this controller is stopping; use another one");
   }
+  KVORUM_RETURN_IF_ERROR(CheckFreshness(request));
   KVORUM_RETURN_IF_ERROR(CheckSubscribeRequest(request, config_));
   if (request.source() == v1::SOURCE_LEADER) {
     KVORUM_RETURN_IF_ERROR(CheckIsLeader());
@@ -79,6 +85,23 @@ absl::StatusOr<std::shared_ptr<const SubscriptionFilter>> UpdatePublisher::Admit
     KVORUM_RETURN_IF_ERROR(state_.filtered().CheckRoom(*filter));
   }
   return filter;
+}
+
+absl::Status UpdatePublisher::CheckFreshness(const v1::SubscribeRequest& request) const {
+  if (freshness_.is_superseded) {
+    return SupersededError();
+  }
+  // This node may be superseded without knowing it. GENERATION_MISMATCH would make the subscriber
+  // replace its newer state with this node's.
+  const bool is_this_cluster =
+      request.cluster_id().empty() || request.cluster_id() == config_.cluster_id;
+  if (IsStale(now_) && is_this_cluster && request.has_resume_from() &&
+      request.resume_from().generation() != config_.generation) {
+    return MakeError(ErrorReason::LEADER_NOT_AVAILABLE,
+                     "resume_from is of another generation, and this controller is not in sync "
+                     "with a quorum; use another controller");
+  }
+  return absl::OkStatus();
 }
 
 absl::Status UpdatePublisher::CheckIsLeader() const {
@@ -113,9 +136,10 @@ SubscriptionId UpdatePublisher::Subscribe(TimePoint now, const v1::SubscribeRequ
   has.filter_changed = request.resume_filter_id() != SubscriptionFilter::IdOf(filter->get());
   has.position = {Offset(request.resume_from().offset()), Epoch(request.resume_from().epoch())};
   KVORUM_MUTANT(FilterChangeUnnoticed, has.filter_changed = false);
-  Subscription& subscription = subscriptions_.Add(
-      Subscription(id, sink, {request.source() == v1::SOURCE_LEADER, now + config_.ahead_timeout},
-                   StreamCursor(config_, state_, has, *std::move(filter))));
+  Subscription& subscription = subscriptions_.Add(Subscription(
+      id, sink,
+      {request.source() == v1::SOURCE_LEADER, now + config_.ahead_timeout, now + kStaleLinger},
+      StreamCursor(config_, state_, has, *std::move(filter))));
   if (config_.access.is_on()) {
     subscription.SetVisitor(
         std::make_unique<Subscription::Visitor>(Subscription::Visitor{caller, request, nullptr}));
@@ -217,6 +241,10 @@ void UpdatePublisher::Pump(TimePoint now, Subscription& subscription) {
   }
   MessageBuilder message(config_.max_message_bytes);
   Ask(subscription.Fill(message), subscription);
+  if (message.empty() && MustLeave(now, subscription)) {
+    GoAway(subscription, "this controller is not in sync with the quorum");
+    subscription.Fill(message);
+  }
   if (message.empty()) {
     return;
   }
@@ -279,8 +307,30 @@ void UpdatePublisher::OnCommittedEnd(SubscriptionId id, const absl::StatusOr<Off
 
 // --- time ---
 
+bool UpdatePublisher::IsStale(TimePoint now) const {
+  KVORUM_MUTANT(StaleKeepsStreams, return false);
+  return freshness_.is_stale(now);
+}
+
+bool UpdatePublisher::MustLeave(TimePoint now, const Subscription& subscription) const {
+  return IsStale(now) && now >= subscription.linger_until() && !subscription.end().has_value() &&
+         !subscription.cursor().is_reading_log();
+}
+
+TimePoint UpdatePublisher::NextStaleCheck() const {
+  return subscriptions_.size() == 0
+             ? kNever
+             : std::max(freshness_.stale_at, last_stale_check_ + kStaleCheckInterval);
+}
+
+TimePoint UpdatePublisher::NextDeadline() const { return std::min(next_tick_, NextStaleCheck()); }
+
 void UpdatePublisher::HandleTimer(TimePoint now) {
   now_ = now;
+  if (now >= NextStaleCheck()) {
+    last_stale_check_ = now;
+    PumpAll(now);
+  }
   if (now < next_tick_) {
     return;
   }
@@ -298,7 +348,7 @@ void UpdatePublisher::OnTick(TimePoint now, Subscription& subscription) {
   }
   if (subscription.is_left_behind(now)) {
     GoAway(subscription, "this controller has not applied that much yet");
-  } else {
+  } else if (!IsStale(now)) {
     subscription.cursor().OnBookmarkTick();
   }
   Pump(now, subscription);

@@ -16,6 +16,7 @@
 #include "server/publish/committed_log.h"
 #include "server/publish/committed_state.h"
 #include "server/publish/committed_update.h"
+#include "server/publish/freshness.h"
 #include "server/publish/publisher_config.h"
 #include "server/publish/shared_messages.h"
 #include "server/publish/subscriber_sink.h"
@@ -39,6 +40,8 @@ class UpdatePublisher {
   // The image after everything up to the last OnCommit; ends each run of commits.
   void OnImage(TimePoint now, std::shared_ptr<const MetadataImage> image);
   void OnLeader(LeaderView leader);
+  // While the node is stale, a stream gets the applied state and then GoAway, but no bookmarks.
+  void OnFreshness(Freshness freshness) { freshness_ = freshness; }
 
   // --- from subscribers ---
   // The sink must outlive the subscription: until its Close is called, or OnClosed returns.
@@ -50,7 +53,7 @@ class UpdatePublisher {
   void OnClosed(SubscriptionId id);  // the subscriber is gone; its sink is not used again
 
   void HandleTimer(TimePoint now);
-  TimePoint NextDeadline() const { return next_tick_; }
+  TimePoint NextDeadline() const;
 
   // Says GoAway to everybody and closes as their last delivery is taken.
   void BeginShutdown(TimePoint now);
@@ -67,6 +70,7 @@ class UpdatePublisher {
   absl::StatusOr<std::shared_ptr<const SubscriptionFilter>> Admit(
       const v1::SubscribeRequest& request) const;
   absl::Status CheckIsLeader() const;
+  absl::Status CheckFreshness(const v1::SubscribeRequest& request) const;
 
   // Whether the next message may go out, by the rights as they are after everything that could be
   // in it. Ends the stream if a right is gone.
@@ -76,6 +80,11 @@ class UpdatePublisher {
   // Sends the next message, if there is one and the last was taken.
   void Pump(TimePoint now, Subscription& subscription);
   void OnTick(TimePoint now, Subscription& subscription);
+  bool IsStale(TimePoint now) const;
+  // Returns whether to end a stream for which there is nothing to send at the moment.
+  bool MustLeave(TimePoint now, const Subscription& subscription) const;
+  // Returns when the streams of a stale node are next checked, or kNever if there are no streams.
+  TimePoint NextStaleCheck() const;
 
   // For a cursor that waits for the log.
   void Ask(StreamCursor::Need need, const Subscription& subscription);
@@ -98,6 +107,8 @@ class UpdatePublisher {
   SubscriptionId next_id_{1};
   TimePoint now_{};  // of the event being handled, for answers of the log
   TimePoint next_tick_ = kNever;
+  Freshness freshness_;
+  TimePoint last_stale_check_{};
   bool shutting_down_ = false;
   int64_t slow_endings_ = 0;
 };

@@ -50,14 +50,7 @@ Duration HearingWindow(const RaftConfig& config) { return config.fetch_timeout *
 // which a majority, self included, has been heard.
 TimePoint CheckQuorumDeadline(const RaftState& state, const Leader& leader) {
   KVORUM_MUTANT(R17, return kNever);
-  const TimePoint heard = MajorityValue<TimePoint>(Voters(state), [&](const Voter& voter) {
-    if (voter.key == state.config.self) {
-      return kNever;
-    }
-    const auto it = leader.progress.find(voter.key);
-    return it == leader.progress.end() ? leader.since
-                                       : it->second.last_contact().value_or(leader.since);
-  });
+  const TimePoint heard = LastMajorityContact(state, leader);
   return heard == kNever ? kNever : heard + HearingWindow(state.config);
 }
 
@@ -170,6 +163,17 @@ void MaybeAdvanceHighWatermark(RaftState& state) {
     WakeFetches(state, [&](const WaitingFetch& fetch) { return fetch.high_watermark < reached; });
   }
   MaybeConfirmReads(state);
+}
+
+TimePoint LastMajorityContact(const RaftState& state, const Leader& leader) {
+  return MajorityValue<TimePoint>(Voters(state), [&](const Voter& voter) {
+    if (voter.key == state.config.self) {
+      return kNever;
+    }
+    const auto it = leader.progress.find(voter.key);
+    return it == leader.progress.end() ? leader.since
+                                       : it->second.last_contact().value_or(leader.since);
+  });
 }
 
 size_t CountHeard(const RaftState& state, const VoterSet& voters) {

@@ -17,6 +17,10 @@ void MaybeAdvanceHighWatermark(RaftState& state);
 // When a fetch is answered whose only news is the high watermark (raft rule F10).
 TimePoint CommitNewsDue(const Leader& leader);
 
+// Returns the latest time since which a majority of the voters has contacted `leader`, or kNever if
+// the leader is a majority by itself.
+TimePoint LastMajorityContact(const RaftState& state, const Leader& leader);
+
 // Voters of `voters` that were heard lately, as check-quorum counts them; this replica is one of
 // them if it is in the set. REQUIRES: Leader.
 size_t CountHeard(const RaftState& state, const VoterSet& voters);

@@ -70,6 +70,8 @@ struct ResponseHeader {
   uint64_t start = 0;                           // of the answering node, as in RequestHeader
   bool is_cloned = false;                       // of the requester, the same; only a Fetch is told
   std::optional<PeerAddress> kafka_endpoint{};  // the answering node's, as in RequestHeader
+  // The answering node is in a working quorum of another generation of the requester's cluster.
+  bool is_other_generation = false;
 };
 
 // What is known of a replica's disk. The numbers are those of v1::DiskState.

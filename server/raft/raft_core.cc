@@ -259,6 +259,10 @@ bool RaftCore::hears_leader() const {
   return follower != nullptr && follower->has_fetched && HeardLeader(*state_).has_value();
 }
 
+TimePoint RaftCore::last_majority_contact(TimePoint now) const {
+  return std::min(now, LastMajorityContact(*state_, std::get<Leader>(state_->role)));
+}
+
 bool RaftCore::is_transferring() const { return is_leader() && state_->transfer.has_value(); }
 
 const VoterSet& RaftCore::voters() const { return Voters(*state_); }

@@ -141,6 +141,9 @@ class RaftCore {
   // True while the quorum is known to work from here: this node leads and has committed in its
   // epoch, or its leader has answered a fetch since it began to follow it.
   bool hears_leader() const;
+  // Returns the latest time, at most `now`, at which this leader is known to have had a majority.
+  // REQUIRES: is_leader().
+  TimePoint last_majority_contact(TimePoint now) const;
   // True while a leader that is being replaced should append nothing, lest its successor never
   // catch up.
   bool is_transferring() const;

@@ -28,6 +28,10 @@ class NodeRunner::SharedFeed final : public CommitFeed {
     first_.OnLeader(leader);
     second_.OnLeader(std::move(leader));
   }
+  void OnFreshness(publish::Freshness freshness) override {
+    first_.OnFreshness(freshness);
+    second_.OnFreshness(freshness);
+  }
 
  private:
   CommitFeed& first_;

@@ -22,6 +22,8 @@ void PublishRunner::OnImage(std::shared_ptr<const MetadataImage> image) {
 
 void PublishRunner::OnLeader(publish::LeaderView leader) { facts_.emplace_back(std::move(leader)); }
 
+void PublishRunner::OnFreshness(publish::Freshness freshness) { facts_.emplace_back(freshness); }
+
 void PublishRunner::Flush() {
   if (facts_.empty()) {
     return;
@@ -33,7 +35,8 @@ void PublishRunner::Flush() {
                      [&](std::shared_ptr<const MetadataImage>& image) {
                        publisher_.OnImage(now.now, std::move(image));
                      },
-                     [&](publish::LeaderView& leader) { publisher_.OnLeader(std::move(leader)); }},
+                     [&](publish::LeaderView& leader) { publisher_.OnLeader(std::move(leader)); },
+                     [&](publish::Freshness freshness) { publisher_.OnFreshness(freshness); }},
           fact);
     }
   };

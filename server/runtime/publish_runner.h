@@ -30,6 +30,7 @@ class PublishRunner : public CommitFeed, private LoopDriver {
   void OnCommit(publish::CommittedUpdate update) override;
   void OnImage(std::shared_ptr<const MetadataImage> image) override;
   void OnLeader(publish::LeaderView leader) override;
+  void OnFreshness(publish::Freshness freshness) override;
   void Flush();
 
   // --- any thread ---
@@ -47,7 +48,7 @@ class PublishRunner : public CommitFeed, private LoopDriver {
 
  private:
   using Fact = std::variant<publish::CommittedUpdate, std::shared_ptr<const MetadataImage>,
-                            publish::LeaderView>;
+                            publish::LeaderView, publish::Freshness>;
 
   TimePoint NextDeadline() const override { return publisher_.NextDeadline(); }
   void OnTimer(Now now) override { publisher_.HandleTimer(now.now); }

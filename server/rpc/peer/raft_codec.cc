@@ -263,6 +263,7 @@ absl::StatusOr<raft::ResponseHeader> DecodeHeader(const v1::RaftResponseHeader& 
   header.client_endpoint = wire.client_endpoint();
   header.start = wire.start();
   header.is_cloned = wire.cloned();
+  header.is_other_generation = wire.other_generation();
   KVORUM_RETURN_IF_ERROR(DecodeLevels(wire, header));
   KVORUM_RETURN_IF_ERROR(DecodeKafkaEndpoint(wire, header));
   if (wire.has_leader_address()) {
@@ -290,6 +291,7 @@ void EncodeHeader(const raft::ResponseHeader& header, v1::RaftResponseHeader& wi
   EncodeKafkaEndpoint(header, wire);
   wire.set_start(header.start);
   wire.set_cloned(header.is_cloned);
+  wire.set_other_generation(header.is_other_generation);
   if (header.leader_voter.has_value()) {
     v1::ControllerAddress& leader = *wire.mutable_leader_address();
     EncodeKey(header.leader_voter->key, *leader.mutable_key());

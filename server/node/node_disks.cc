@@ -1,0 +1,76 @@
+// The part of Node that measures free disk space and hands leadership over when it runs low.
+#include <chrono>
+#include <utility>
+
+#include "server/node/node.h"
+
+namespace kvorum {
+namespace {
+
+// The time between two attempts to transfer leadership to a voter with free space.
+constexpr Duration kHandOverInterval = std::chrono::seconds(10);
+// If all disks fill up at once, this delay lets the other voters report it before a transfer.
+constexpr Duration kHandOverDelay = std::chrono::seconds(3);
+
+}  // namespace
+
+bool Node::is_read_only() const {
+  return core_.is_leader() && !room_.CheckGrowth(config_.raft.self, core_.voters()).ok();
+}
+
+void Node::MaybeMeasureDisk(Now now) {
+  if (now.now < room_.NextCheck() || standing_.is_draining()) {
+    return;
+  }
+  room_.BeginCheck();
+  ports_.storage.MeasureSpace([this](absl::StatusOr<DiskSpace> space) {
+    ports_.host.Post([this, space = std::move(space)](Now later) { OnDiskMeasured(later, space); });
+  });
+}
+
+void Node::OnDiskMeasured(Now now, const absl::StatusOr<DiskSpace>& space) {
+  if (!space.ok()) {
+    room_.OnUnknown(now.now);
+    return;
+  }
+  const auto& snapshots = core_.snapshots();
+  const int64_t snapshot_bytes = snapshots.empty() ? 0 : snapshots.back().size_bytes;
+  if (room_.OnMeasured(now.now, *space, snapshot_bytes, config_.snapshots.max_log_bytes)) {
+    next_hand_over_ = now.now + kHandOverDelay;
+    ports_.observer.OnDiskLevel(room_);
+    const bool has_room = room_.HasRoom(config_.raft.self, config_.raft.self);
+    executor_.SetHasRoom(has_room);
+    peers_.NoteOwnDisk(now.now, has_room);
+    snapshots_.SetDiskLow(now, room_.level() != DiskLevel::kAmple);
+  }
+  MaybeLetOthersLead(now);
+}
+
+void Node::MaybeLetOthersLead(Now now) {
+  // Kafka brokers cannot follow a leader that has no Kafka listener.
+  const bool lacks_kafka =
+      applier_.image()->kafka().is_enabled() && !config_.kafka_endpoint.has_value();
+  if ((room_.level() < DiskLevel::kShort && !lacks_kafka) || !core_.is_leader() ||
+      core_.is_transferring() || standing_.is_draining() || now.now < next_hand_over_) {
+    return;
+  }
+  for (const raft::ReplicaDescription& replica : core_.Describe().replicas) {
+    if (!replica.is_voter || replica.key == config_.raft.self ||
+        !room_.HasRoom(config_.raft.self, replica.key) ||
+        replica.log_end_offset != core_.log_end_offset() ||
+        (room_.level() < DiskLevel::kShort &&
+         !peers_.KafkaEndpointOf(replica.key.node_id).has_value())) {
+      continue;
+    }
+    next_hand_over_ = now.now + kHandOverInterval;
+    v1::TransferLeadershipRequest request;
+    request.set_node_id(replica.key.node_id.value());
+    const TimePoint deadline = now.now + config_.controller.default_command_timeout;
+    auto event =
+        quorum_changes_.Begin(request, deadline, [](const absl::StatusOr<QuorumReply>&) {});
+    Step(now, *std::move(event));
+    return;
+  }
+}
+
+}  // namespace kvorum
