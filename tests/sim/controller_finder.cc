@@ -22,7 +22,10 @@ void ControllerFinder::TryAnother() {
 }
 
 void ControllerFinder::OnError(const absl::Status& status) {
-  if (GetErrorInfo(GetErrorReason(status)).retry != Retry::kOtherNode) {
+  // Like the client libraries, leave a node that knows no leader, because it may be cut off.
+  const ErrorReason reason = GetErrorReason(status);
+  if (GetErrorInfo(reason).retry != Retry::kOtherNode &&
+      reason != ErrorReason::LEADER_NOT_AVAILABLE) {
     return;
   }
   const std::map<std::string, std::string> facts = GetErrorFacts(status);

@@ -180,6 +180,7 @@ void Liveness::Run() {
   }
   HalfLinkOthers();
   CheckStaysQuiet();
+  CheckSubscribersLeaveMinority();
 }
 
 SimProcess* Liveness::Leader() const {

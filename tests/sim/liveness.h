@@ -22,8 +22,9 @@ namespace kvorum::sim {
 // What must come true once faults stop, while a majority of the voters is well: L1 one leader and
 // no more elections, L2 writes commit, L3 all agree, L4 every call ends, L5 streams catch up, L6
 // brokers are fenced and unfenced, L7 changes of the quorum end, L8 snapshots are made and the log
-// before them goes, L9 the log of an idle cluster hardly grows. And that a quiet cluster stays
-// quiet (40 Bounded). Owned by the simulation.
+// before them goes, L9 the log of an idle cluster hardly grows, L10 subscribers leave a minority
+// that has fallen behind. And that a quiet cluster stays quiet (40 Bounded). Owned by the
+// simulation.
 class Liveness {
  public:
   using Brokers = BrokerModels;
@@ -59,6 +60,8 @@ class Liveness {
   std::string MissingAfterSnapshots(const MadeSnapshots& made) const;
   void CheckCommitLag();
   void CheckStaysQuiet();
+  void StrandMinority();
+  void CheckSubscribersLeaveMinority();
   // By actor; nullopt: without a stream at the moment.
   using BookmarkCounts = std::map<int, std::optional<BookmarkCount>>;
   BookmarkCounts CountBookmarks() const;

@@ -58,6 +58,10 @@ void SimPublisher::OnLeader(publish::LeaderView leader) {
   });
 }
 
+void SimPublisher::OnFreshness(publish::Freshness freshness) {
+  Post([this, freshness](TimePoint) { publisher_.OnFreshness(freshness); });
+}
+
 void SimPublisher::ReadCommitted(OffsetAndEpoch from, size_t max_bytes, ReadDone done) {
   world_.log.Hit(Mark::kPublisherLogRead);
   process_.Post([this, from, max_bytes, done = std::move(done)](Now now) {

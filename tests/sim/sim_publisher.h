@@ -28,6 +28,7 @@ class SimPublisher : public CommitFeed, public publish::CommittedLog {
   void OnCommit(publish::CommittedUpdate update) override;
   void OnImage(std::shared_ptr<const MetadataImage> image) override;
   void OnLeader(publish::LeaderView leader) override;
+  void OnFreshness(publish::Freshness freshness) override;
   // CommittedLog: from this loop.
   void ReadCommitted(OffsetAndEpoch from, size_t max_bytes, ReadDone done) override;
   void ConfirmCommittedEnd(EndDone done) override;

@@ -156,6 +156,7 @@ void ClearSoftState(v1::BrokerInfo& broker) {
   broker.clear_applied_offset();
   broker.clear_last_heartbeat_age_ms();
   broker.clear_last_rejection();
+  broker.clear_lagging();
 }
 void ClearSoftState(v1::ListBrokersResponse& response) {
   for (v1::BrokerInfo& broker : *response.mutable_brokers()) {

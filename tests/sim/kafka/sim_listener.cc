@@ -34,6 +34,10 @@ void SimListener::OnLeader(publish::LeaderView leader) {
   process_.publisher().OnLeader(std::move(leader));
 }
 
+void SimListener::OnFreshness(publish::Freshness freshness) {
+  process_.publisher().OnFreshness(freshness);
+}
+
 void SimListener::Flush() {
   if (!facts_.empty()) {
     Post([this, facts = std::exchange(facts_, {})]() mutable { front_.OnFacts(std::move(facts)); });

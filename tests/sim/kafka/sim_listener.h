@@ -31,6 +31,7 @@ class SimListener final : public CommitFeed, private kafka::Backend, private kaf
   void OnCommit(publish::CommittedUpdate update) override;
   void OnImage(kafka::ImagePtr image) override;
   void OnLeader(publish::LeaderView leader) override;
+  void OnFreshness(publish::Freshness freshness) override;
   // Call it at the end of each turn of the node loop.
   void Flush();
 
