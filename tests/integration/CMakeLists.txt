@@ -4,7 +4,7 @@ file(GLOB tests CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*_test.cc)
 set(timed ${CMAKE_CURRENT_SOURCE_DIR}/failover_time_test.cc)
 file(GLOB torture CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*_torture_test.cc)
 list(REMOVE_ITEM helpers ${tests})
-list(REMOVE_ITEM tests ${timed} ${torture})
+list(REMOVE_ITEM tests ${timed} ${torture} ${CMAKE_CURRENT_SOURCE_DIR}/daemon_process_test.cc)
 
 kvorum_library(kvorum_integration SOURCES ${helpers}
                DEPS kvorum_test_support kvorum_grpc GTest::gtest)
@@ -16,6 +16,9 @@ target_compile_definitions(integration_test PRIVATE
 kvorum_test(failover_time_test LABEL integration TIMEOUT 60 SOURCES ${timed}
             DEPS kvorum_integration)
 set_tests_properties(failover_time_test PROPERTIES RUN_SERIAL TRUE)
+kvorum_test(daemon_process_test LABEL integration PER_CASE TIMEOUT 60
+            SOURCES daemon_process_test.cc DEPS kvorum_integration)
+add_dependencies(daemon_process_test kvorumd kvorumctl kvorum_thread_limit)
 # Many rounds in a run of its own; a few of the same among the others.
 add_executable(torture_test ${torture})
 add_dependencies(tested torture_test)

@@ -1,6 +1,8 @@
 kvorum_library(kvorum_test_support DEPS kvorum_client kvorum_base)
-# For LD_PRELOAD: a process whose wall clock a test sets.
-add_library(kvorum_wall_clock MODULE preload/wall_clock.cc)
-target_link_libraries(kvorum_wall_clock PRIVATE kvorum_flags ${CMAKE_DL_LIBS})
-set_target_properties(kvorum_wall_clock PROPERTIES PREFIX "" LIBRARY_OUTPUT_DIRECTORY
-                                                   ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
+# For LD_PRELOAD: they let a test set a process's wall clock, or stop it from starting threads.
+foreach(module wall_clock thread_limit)
+  add_library(kvorum_${module} MODULE preload/${module}.cc)
+  target_link_libraries(kvorum_${module} PRIVATE kvorum_flags ${CMAKE_DL_LIBS})
+  set_target_properties(kvorum_${module} PROPERTIES PREFIX "" LIBRARY_OUTPUT_DIRECTORY
+                                                    ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
+endforeach()

@@ -4,10 +4,12 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 #include <netinet/in.h>
+#include <sys/resource.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
 #include <future>
+#include <list>
 
 namespace kvorum {
 namespace {
@@ -51,6 +53,10 @@ class Client {
       text.append(bytes, static_cast<size_t>(n));
     }
     return text;
+  }
+  bool IsClosedByServer() const {
+    char byte = 0;
+    return ::recv(fd_, &byte, 1, MSG_DONTWAIT | MSG_PEEK) == 0;
   }
 
  private:
@@ -143,6 +149,85 @@ TEST(HttpEndpointTest, APageThatTakesLongHoldsUpNoOther) {
   EXPECT_THAT(live.ReadAll(), EndsWith("ok\n"));
   release.set_value();
   EXPECT_THAT(slow.ReadAll(), EndsWith("at last\n"));
+}
+
+// Sets the soft limit on descriptors for one test.
+class DescriptorLimit {
+ public:
+  explicit DescriptorLimit(rlim_t count) {
+    ::getrlimit(RLIMIT_NOFILE, &before_);
+    const rlimit limit{count, before_.rlim_max};
+    EXPECT_EQ(::setrlimit(RLIMIT_NOFILE, &limit), 0);
+  }
+  ~DescriptorLimit() { ::setrlimit(RLIMIT_NOFILE, &before_); }
+  DescriptorLimit(const DescriptorLimit&) = delete;
+  DescriptorLimit& operator=(const DescriptorLimit&) = delete;
+
+ private:
+  rlimit before_{};
+};
+
+std::string Get(uint16_t port, const std::string& path) {
+  Client client(port);
+  client.Send("GET " + path + " HTTP/1.1\r\n\r\n");
+  return client.ReadAll();
+}
+
+TEST(HttpEndpointTest, AProbeDoesNotWaitForIdleConnectionsToExpire) {
+  const DescriptorLimit limit(4096);
+  const uint16_t port = FreePort();
+  const auto endpoint = HttpEndpoint::Start(Loopback(port), TestPages());
+  ASSERT_TRUE(endpoint.ok()) << endpoint.status();
+  std::list<Client> idle;
+  while (idle.size() < 500) {
+    idle.emplace_back(port);
+  }
+  EXPECT_THAT(Get(port, "/livez"), EndsWith("ok\n"));
+  EXPECT_FALSE(idle.front().IsClosedByServer());
+
+  while (idle.size() < 1100) {
+    idle.emplace_back(port);
+  }
+  EXPECT_THAT(Get(port, "/livez"), EndsWith("ok\n"));
+  EXPECT_TRUE(idle.front().IsClosedByServer());
+  EXPECT_FALSE(idle.back().IsClosedByServer());
+}
+
+TEST(HttpEndpointTest, IdleConnectionsLeaveDescriptorsForTheRestOfTheProcess) {
+  // With both ends of every connection in this process, 300 connections exceed the limit.
+  const DescriptorLimit limit(512);
+  const uint16_t port = FreePort();
+  const auto endpoint = HttpEndpoint::Start(Loopback(port), TestPages());
+  ASSERT_TRUE(endpoint.ok()) << endpoint.status();
+  std::list<Client> idle;
+  while (idle.size() < 300) {
+    idle.emplace_back(port);
+  }
+  EXPECT_THAT(Get(port, "/livez"), EndsWith("ok\n"));
+  EXPECT_TRUE(idle.front().IsClosedByServer());
+  EXPECT_FALSE(idle.back().IsClosedByServer());
+}
+
+TEST(HttpEndpointTest, ProbesAreServedWhileEveryConnectionWaitsForASlowPage) {
+  const DescriptorLimit limit(4096);
+  std::promise<void> release;
+  HttpEndpoint::Pages pages = TestPages();
+  pages["/metrics"] = pages["/slow"] = [released = release.get_future().share()](const auto&) {
+    released.wait();
+    return HttpEndpoint::Answer{.body = "at last\n"};
+  };
+  const uint16_t port = FreePort();
+  const auto endpoint = HttpEndpoint::Start(Loopback(port), pages);
+  ASSERT_TRUE(endpoint.ok()) << endpoint.status();
+  std::list<Client> slow;
+  for (int i = 0; i < 1100; ++i) {
+    slow.emplace_back(port).Send(i % 2 == 0 ? "GET /metrics HTTP/1.1\r\n\r\n"
+                                            : "GET /slow HTTP/1.1\r\n\r\n");
+  }
+  EXPECT_THAT(Get(port, "/livez?verbose"), EndsWith("ok\n"));
+  EXPECT_THAT(Get(port, "/readyz"), EndsWith("no\n"));
+  release.set_value();
+  EXPECT_THAT(slow.back().ReadAll(), StartsWith("HTTP/1.1 "));
 }
 
 TEST(HttpEndpointTest, TakenPortIsAnErrorThatNamesIt) {

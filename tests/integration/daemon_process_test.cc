@@ -1,0 +1,188 @@
+// Neither SIGHUP nor a shortage of threads ends a controller.
+
+#include <fcntl.h>
+#include <fmt/format.h>
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <csignal>
+#include <cstdlib>
+#include <fstream>
+#include <string>
+#include <vector>
+
+#include "tests/integration/raw_call.h"
+#include "tests/integration/test_util.h"
+
+namespace kvorum::testing {
+namespace {
+
+using ::testing::HasSubstr;
+using ::testing::StartsWith;
+
+// Returns the response with its status line.
+std::string Get(const Cluster& cluster, int index, const std::string& path) {
+  return RunCommand({"curl", "-sSi", "-m", "10", "http://" + cluster.http_endpoint(index) + path})
+      .output;
+}
+
+::testing::AssertionResult Logs(Cluster& cluster, int index, const std::string& text) {
+  const auto has_text = [&] { return Contains(cluster.ReadLog(index), text); };
+  Eventually([&] { return has_text() || !cluster.process(index).is_running(); });
+  return has_text() ? ::testing::AssertionSuccess()
+                    : ::testing::AssertionFailure() << cluster.ReadLog(index);
+}
+
+std::vector<std::string> DevCommand(const std::string& directory, int controllers) {
+  return {Cluster::BinaryPath("kvorumd"),
+          "dev",
+          "--data-dir=" + directory + "/data",
+          fmt::format("--controllers={}", controllers),
+          "--client-listener=127.0.0.1:0",
+          "--controller-listener=127.0.0.1:0",
+          "--http-listener=off"};
+}
+
+TEST(HangupTest, ReloadsCertificatesAndReportsInvalidFiles) {
+  Cluster cluster({.controllers = 1, .is_secure = true});
+  cluster.StartAll();
+  ASSERT_EQ(cluster.WaitForLeader(), 0);
+  const tls::Time now = std::chrono::system_clock::now();
+  const std::string folder = cluster.authority().Give(
+      "controller-1",
+      {.not_before = now - std::chrono::hours(1), .not_after = now + std::chrono::hours(1)});
+  cluster.process(0).Signal(SIGHUP);
+  ASSERT_TRUE(Logs(cluster, 0, "reloaded the certificates"));
+  const std::string renewed =
+      "\nkvorum_tls_certificate_lifetime_seconds{listener=\"client\",of=\"own\"} 7200\n";
+  EXPECT_THAT(Get(cluster, 0, "/metrics"), HasSubstr(renewed));
+
+  std::ofstream(folder + "/tls.crt") << "not a certificate";
+  cluster.process(0).Signal(SIGHUP);
+  ASSERT_TRUE(Logs(cluster, 0, "reloading the certificates failed"));
+  EXPECT_THAT(Get(cluster, 0, "/metrics"), HasSubstr(renewed));
+  EXPECT_TRUE(cluster.MakeClient()->PutEntry(MakePut("a", "b")).ok());
+}
+
+TEST(HangupTest, IsHandledWhileWaitingForInitialization) {
+  Cluster cluster({.controllers = 1, .is_formatted = false, .is_secure = true});
+  cluster.Start(0);
+  ASSERT_TRUE(Logs(cluster, 0, "kvorumd waiting"));
+  cluster.process(0).Signal(SIGHUP);
+  EXPECT_TRUE(Logs(cluster, 0, "reloaded the certificates"));
+  EXPECT_EQ(cluster.Stop(0), 0);
+}
+
+TEST(HangupTest, IsHandledWhileWaitingForOtherVotersWithoutTls) {
+  Cluster cluster({.is_secure = false});
+  cluster.Start(0);
+  const int observer = cluster.AddObserver();
+  cluster.Start(observer);
+  for (const int index : {0, observer}) {
+    ASSERT_TRUE(Logs(cluster, index, index == 0 ? "kvorumd ready" : "kvorumd waiting"));
+    cluster.process(index).Signal(SIGHUP);
+    EXPECT_TRUE(Logs(cluster, index, "no certificates to reload"));
+    EXPECT_EQ(cluster.Stop(index), 0);
+  }
+}
+
+TEST(HangupTest, EndsNeitherAStartNorAShutdown) {
+  const TemporaryDirectory directory("hangup");
+  const std::string settings = directory.path() + "/kvorumd.toml";
+  const std::string log = directory.path() + "/log";
+  ASSERT_EQ(::mkfifo(settings.c_str(), 0600), 0);
+  std::vector<std::string> command = DevCommand(directory.path(), 1);
+  command.push_back("--config=" + settings);
+  Process daemon(command, log);
+  // The pipe can be opened once the daemon is reading its settings.
+  int pipe = -1;
+  ASSERT_TRUE(Eventually([&] {
+    pipe = ::open(settings.c_str(), O_WRONLY | O_NONBLOCK | O_CLOEXEC);
+    return pipe >= 0;
+  })) << ReadFile(log);
+  daemon.Signal(SIGHUP);
+  ::close(pipe);
+  ASSERT_TRUE(Eventually([&] { return Contains(ReadFile(log), "kvorumd ready"); }))
+      << ReadFile(log);
+  daemon.Signal(SIGTERM);
+  while (daemon.is_running()) {
+    daemon.Signal(SIGHUP);
+    ::usleep(100);
+  }
+  EXPECT_EQ(daemon.Wait(), 0);
+}
+
+class ThreadShortageTest : public ::testing::Test {
+ protected:
+  // Runs `start` so that the processes that it creates are subject to UseUpThreads().
+  template <typename Start>
+  void StartLimited(const Start& start) {
+    ::setenv("LD_PRELOAD", Cluster::BinaryPath("kvorum_thread_limit.so").c_str(), 1);
+    ::setenv("KVORUM_NO_THREADS", marker_.c_str(), 1);
+    start();
+    ::unsetenv("LD_PRELOAD");
+  }
+  void UseUpThreads() const { std::ofstream(marker_) << "\n"; }
+
+  const TemporaryDirectory directory_{"threads"};
+  const std::string marker_ = directory_.path() + "/no-threads";
+};
+
+TEST_F(ThreadShortageTest, AClusterKeepsServing) {
+  Cluster cluster(QuietOptions());
+  StartLimited([&] { cluster.StartAll(); });
+  const int leader = cluster.WaitForLeader();
+  ASSERT_GE(leader, 0);
+  ASSERT_TRUE(AwaitConvergence(cluster).has_value());
+  UseUpThreads();
+
+  for (const std::string path : {"/livez", "/metrics", "/", "/api/overview"}) {
+    EXPECT_THAT(Get(cluster, leader, path), StartsWith("HTTP/1.1 200 ")) << path;
+  }
+  const auto channel = MakeRawChannel(cluster.endpoint(leader));
+  EXPECT_TRUE(Call(channel, {"kvorum.v1.DiagnosisService/Diagnose", ""}).status.ok());
+  EXPECT_TRUE(cluster.MakeClient()->PutEntry(MakePut("a", "b")).ok());
+  const CommandResult snapshot = RunCommand(
+      {Cluster::BinaryPath("kvorumctl"), "--endpoints", cluster.endpoints(), "snapshot", "make"});
+  EXPECT_EQ(snapshot.exit_code, 0) << snapshot.output;
+
+  // Without a leader, the overview also checks each voter.
+  const int last = (leader + 1) % 3;
+  EXPECT_EQ(cluster.Stop((leader + 2) % 3), 0);
+  EXPECT_EQ(cluster.Stop(leader), 0);
+  EXPECT_THAT(Get(cluster, last, "/api/overview"), StartsWith("HTTP/1.1 200 "));
+  EXPECT_EQ(cluster.Stop(last), 0) << cluster.ReadLog(last);
+}
+
+TEST_F(ThreadShortageTest, InitializationIsRefusedWithTheReason) {
+  Cluster cluster({.is_formatted = false});
+  StartLimited([&] { cluster.StartAll(); });
+  for (int i = 0; i < cluster.size(); ++i) {
+    ASSERT_TRUE(Logs(cluster, i, "kvorumd waiting"));
+  }
+  UseUpThreads();
+  const CommandResult init =
+      RunCommand({Cluster::BinaryPath("kvorumctl"), "--endpoints", cluster.endpoints(), "--timeout",
+                  "3s", "cluster", "init", "--cluster-id", "test"});
+  EXPECT_THAT(init.output, HasSubstr("cannot start a thread"));
+  for (int i = 0; i < cluster.size(); ++i) {
+    EXPECT_EQ(cluster.Stop(i), 0) << cluster.ReadLog(i);
+  }
+}
+
+TEST_F(ThreadShortageTest, ADevelopmentClusterShutsDown) {
+  const std::string log = directory_.path() + "/log";
+  Process daemon;
+  StartLimited([&] { daemon = Process(DevCommand(directory_.path(), 3), log); });
+  ASSERT_TRUE(Eventually([&] { return Contains(ReadFile(log), "kvorumd ready"); }))
+      << ReadFile(log);
+  UseUpThreads();
+  daemon.Signal(SIGHUP);
+  daemon.Signal(SIGTERM);
+  EXPECT_EQ(daemon.Wait(), 0) << ReadFile(log);
+}
+
+}  // namespace
+}  // namespace kvorum::testing
