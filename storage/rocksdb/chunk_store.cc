@@ -14,6 +14,7 @@
 #include "storage/log_verifier.h"
 #include "storage/rocksdb/database.h"
 #include "storage/rocksdb/key_codec.h"
+#include "storage/rocksdb/link_fallback_file_system.h"
 #include "storage/rocksdb/options.h"
 #include "storage/rocksdb/status_convert.h"
 #include "storage/types/big_endian.h"
@@ -22,8 +23,6 @@ namespace kvorum {
 namespace {
 
 constexpr size_t kCrcBytes = 4;
-// No name that RocksDB knows: it lets such a file alone.
-constexpr std::string_view kUnfinishedSuffix = ".part";
 
 // The row's key is part of the checksum: a chunk under another's key is damage too.
 uint32_t ChunkCrc(std::string_view key, std::string_view chunk) {

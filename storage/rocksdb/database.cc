@@ -3,8 +3,10 @@
 #include <fcntl.h>
 #include <fmt/format.h>
 #include <rocksdb/convenience.h>
+#include <rocksdb/transaction_log.h>
 #include <unistd.h>
 
+#include <charconv>
 #include <utility>
 
 #include "server/base/log.h"
@@ -57,6 +59,28 @@ absl::Status OpenError(const rocksdb::Status& status, const std::string& directo
   return status.IsCorruption() ? WithRemedy(error) : error;
 }
 
+// Each open creates a write-ahead log, but RocksDB deletes the earlier ones only after a flush. A
+// database that was not written to never flushes, so it would gain an empty file with each start.
+// Call this after recovery has verified the logs. A failure only leaves the file for the next
+// start.
+void RemoveEmptyWals(rocksdb::DB& db) {
+  std::vector<rocksdb::Env::FileAttributes> files;
+  std::unique_ptr<rocksdb::LogFile> current;
+  if (!db.GetCurrentWalFile(&current).ok() ||
+      !db.GetEnv()->GetChildrenFileAttributes(db.GetName(), &files).ok()) {
+    return;
+  }
+  for (const rocksdb::Env::FileAttributes& file : files) {
+    uint64_t number = 0;
+    const char* const end = file.name.data() + file.name.size();
+    const auto parsed = std::from_chars(file.name.data(), end, number);
+    const bool is_wal = parsed.ec == std::errc() && std::string_view(parsed.ptr, end) == ".log";
+    if (is_wal && file.size_bytes == 0 && number < current->LogNumber()) {
+      db.GetEnv()->DeleteFile(db.GetName() + "/" + file.name).PermitUncheckedError();
+    }
+  }
+}
+
 }  // namespace
 
 absl::StatusOr<std::unique_ptr<Database>> Database::Open(const std::string& directory,
@@ -90,6 +114,9 @@ absl::StatusOr<std::unique_ptr<Database>> Database::OpenAs(bool read_only,
     return OpenError(status, directory);
   }
   database->db_.reset(db);
+  if (!read_only) {
+    RemoveEmptyWals(*db);
+  }
   return database;
 }
 

@@ -14,6 +14,7 @@
 #include "storage/log_verifier.h"
 #include "storage/rocksdb/fail_stop_file_system.h"
 #include "storage/rocksdb/key_codec.h"
+#include "storage/rocksdb/link_fallback_file_system.h"
 #include "storage/rocksdb/status_convert.h"
 #include "storage/rocksdb/wal_check.h"
 #include "storage/snapshot_rules.h"
@@ -74,7 +75,8 @@ RocksDbStorage::RocksDbStorage(RocksDbStorageOptions options)
       batch_(/*reserved_bytes=*/0, /*max_bytes=*/0, kProtectionBytesPerKey,
              /*default_cf_ts_sz=*/0) {
   env_ = rocksdb::NewCompositeEnv(std::make_shared<FailStopFileSystem>(
-      options_.file_system != nullptr ? options_.file_system : rocksdb::FileSystem::Default(),
+      std::make_shared<LinkFallbackFileSystem>(
+          options_.file_system != nullptr ? options_.file_system : rocksdb::FileSystem::Default()),
       [this](const absl::Status& status) { ReportFatal(status); },
       [this] {
         if (!options_.read_only && !room_.Check().ok()) {
