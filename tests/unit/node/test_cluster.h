@@ -132,6 +132,7 @@ class TestController : public NodeHost,
     ++images;
   }
   void OnLeader(publish::LeaderView view) override { leader = std::move(view); }
+  void OnFreshness(publish::Freshness next) override { freshness = next; }
 
   // Runs what was posted, then ends the turn. False if nothing was posted.
   bool RunTasks(Now now) {
@@ -161,6 +162,7 @@ class TestController : public NodeHost,
   int images = 0;
   int jumps = 0;  // images that came from a snapshot
   publish::LeaderView leader;
+  publish::Freshness freshness;
 
  private:
   NodeId id_;
