@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """The Python client with a gRPC server that follows a script: what no real controller does on demand."""
 import threading
+import time
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 
@@ -94,6 +95,13 @@ class ScriptedTest(unittest.TestCase):
                 self.assertEqual(self.follow(BEGIN + updates, resumed), [(10, "a"), (12, "abc")])
                 again = self.sent("Subscribe", v1.SubscribeRequest)[1]
                 self.assertEqual((again.resume_from, again.resume_filter_id), (at(10), 77))
+
+    def test_backs_off_while_streams_end_with_go_away_before_any_bookmark(self):
+        stale = [{"hello": {"start": at(10)}}, GO_AWAY]
+        start = time.monotonic()
+        steps = self.follow([*BEGIN, GO_AWAY], *[stale] * 6, [stale[0], commit(10, "b")])
+        self.assertEqual(steps, [(10, "a"), (12, "ab")])
+        self.assertGreater(time.monotonic() - start, 0.7)  # a lower bound; seven initial pauses take 0.14 s
 
     def test_a_gap_is_mended_by_a_snapshot(self):
         for gap in (commit(11, "x"), {"bookmark": {"position": at(11)}}):

@@ -188,6 +188,7 @@ MetadataWatcher::StreamEnd MetadataWatcher::ReadStream(Stream& stream,
   StreamEnd end;
   assembler_.OnStreamStart();
   milliseconds silence = options_.hello_timeout;
+  bool has_bookmark = false;
   while (true) {
     const Stream::ReadResult result = stream.Read(silence);
     if (result == Stream::ReadResult::kTimedOut) {
@@ -206,6 +207,10 @@ MetadataWatcher::StreamEnd MetadataWatcher::ReadStream(Stream& stream,
       return end;
     }
     for (v1::MetadataUpdate& update : *stream.message().mutable_updates()) {
+      has_bookmark = has_bookmark || update.has_bookmark();
+      if (update.has_go_away() && !has_bookmark) {
+        end.made_progress = false;  // the controller is stale, and the others may be too
+      }
       const StreamAssembler::Verdict verdict = assembler_.OnUpdate(update);
       if (verdict != StreamAssembler::Verdict::kGoOn) {
         end.reason = assembler_.problem();

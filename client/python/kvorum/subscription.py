@@ -41,6 +41,7 @@ class Subscription(Feed[Update]):
         self._assembler = StreamAssembler(resume_from, self._request.resume_filter_id)
         self._updates: deque[Update] = deque()  # of one message: a slow reader holds the stream up
         self._broker_epoch: Callable[[], int] = lambda: -1
+        self._was_turned_away = False  # by GoAway before any bookmark, as a stale controller does
         self.endpoint = ""  # that serves, or was tried last
         self.last_error = ""  # why the last stream ended
         self.broken_promise_count = 0  # gaps, duplicates and malformed updates, none of which was delivered
@@ -68,9 +69,10 @@ class Subscription(Feed[Update]):
         outage = OutageLog("follow the metadata")
         while True:
             self.endpoint = hint or next(turns)
+            self._was_turned_away = False
             try:
                 hint = await self._follow()
-                if self.is_live:
+                if self.is_live and not self._was_turned_away:
                     pauses = backoff(0.02, 0.5)
                     outage.succeeded()
                 else:
@@ -112,14 +114,16 @@ class Subscription(Feed[Update]):
             return self._endpoints.leader_named_by(self.endpoint, error)
 
     async def _read(self, stream: Stream) -> str:
-        silence = HELLO_S
+        silence, has_bookmark = HELLO_S, False
         while True:
             await self._changed.until(lambda: not self._updates)
             if (message := await stream.read(silence)) is None:
                 self.last_error = "the controller closed the stream"
                 return self.endpoint if self.is_live else ""  # it was old, no more
             for update in v1.SubscribeResponse.FromString(message).updates:
+                has_bookmark = has_bookmark or update.HasField("bookmark")
                 if update.HasField("go_away"):
+                    self._was_turned_away = not has_bookmark
                     self.last_error = f"GoAway: {update.go_away.message!r}"
                     return str(update.go_away.hint)
                 self._updates.extend(self._assembler.on_update(update))

@@ -53,6 +53,7 @@ public final class MetadataWatcher implements AutoCloseable {
   private long brokenPromiseCount;
   private int denialCount;
   private boolean wasLive;
+  private boolean madeProgress; // on the current stream
 
   /** {@code request} has the filter, the source, and where to begin if not with a snapshot. */
   public MetadataWatcher(
@@ -129,6 +130,10 @@ public final class MetadataWatcher implements AutoCloseable {
       if (!closed) {
         outage.failed(lastError);
       }
+      if (madeProgress) {
+        backoff.reset();
+        madeProgress = false;
+      }
       Times.await(this, Times.after(backoff.next()), () -> closed);
     }
   }
@@ -137,6 +142,7 @@ public final class MetadataWatcher implements AutoCloseable {
   private String follow(Subscription subscription) throws StreamAssembler.BrokenPromise {
     ManagedChannel channel = null;
     Duration silence = HELLO_TIMEOUT;
+    boolean hasBookmark = false;
     while (!closed) {
       SubscribeResponse message;
       try { // not around the listener, whose own failed calls are no end of the stream
@@ -153,7 +159,9 @@ public final class MetadataWatcher implements AutoCloseable {
         if (closed) {
           return "";
         }
+        hasBookmark |= update.hasBookmark();
         if (update.hasGoAway()) {
+          madeProgress &= hasBookmark; // a stale controller sends none, and all may be stale
           lastError = "GoAway: " + KvorumException.oneLine(update.getGoAway().getMessage());
           return update.getGoAway().getHint();
         }
@@ -161,7 +169,7 @@ public final class MetadataWatcher implements AutoCloseable {
       }
       if (assembler.isLive()) {
         wasLive = true;
-        backoff.reset();
+        madeProgress = true;
         outage.succeeded();
       }
       long silenceMs = assembler.hello().getBookmarkIntervalMs() * SILENT_BOOKMARK_INTERVALS;
