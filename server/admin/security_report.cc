@@ -56,6 +56,9 @@ void AddSecurity(const rpc::Security& security, MetricPage& page) {
     page.Add(
         "kvorum_tls_certificate_expiry_seconds", certificate.seconds_left,
         {{"listener", std::string(certificate.listener)}, {"of", std::string(certificate.of)}});
+  }
+  // A second loop, because the samples of one metric must be adjacent.
+  for (const auto& certificate : numbers.certificates) {
     page.Add(
         "kvorum_tls_certificate_lifetime_seconds", certificate.lifetime_seconds,
         {{"listener", std::string(certificate.listener)}, {"of", std::string(certificate.of)}});
