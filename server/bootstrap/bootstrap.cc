@@ -156,8 +156,9 @@ absl::StatusOr<std::unique_ptr<Bootstrap>> Bootstrap::Start(const ServerConfig& 
 absl::Status Bootstrap::Refusal() const {
   return MakeError(
       ErrorReason::CLUSTER_NOT_INITIALIZED,
-      "this controller belongs to no cluster yet; run `kvorumctl --endpoints … cluster "
-      "init` once, with the client endpoints of all its controllers");
+      "this controller belongs to no cluster yet. For a new cluster, run `kvorumctl --endpoints … "
+      "cluster init` once, with the client endpoints of all its controllers. If the cluster "
+      "exists, `kvorumctl status` on another controller shows how to add this one");
 }
 
 std::string Bootstrap::Text() const {
