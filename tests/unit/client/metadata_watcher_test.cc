@@ -135,6 +135,24 @@ TEST(MetadataWatcherTest, GoesOnAtAnotherServerWhenOneIsKilled) {
   EXPECT_EQ(listener.Calls(), "commit 10-11 x1, commit 11-12 x1");
 }
 
+TEST(MetadataWatcherTest, BacksOffWhileStreamsEndWithGoAwayBeforeAnyBookmark) {
+  FakeController stale;
+  stale.on_subscribe = [](const v1::SubscribeRequest& request, FakeStream& stream) {
+    stream.SendHello(request.resume_from(), false);
+    v1::MetadataUpdate update;
+    update.mutable_go_away();
+    stream.Send(std::move(update));
+    return grpc::Status::OK;
+  };
+  testing::RecordingListener listener;
+  MetadataWatcher watcher(EndpointsOf({stale.endpoint()}), ResumeAt(10), listener);
+  const auto start = std::chrono::steady_clock::now();
+  watcher.Start();
+  EXPECT_TRUE(Eventually([&] { return stale.call_count() >= 8; }));
+  // This is a lower bound, so a slow machine cannot fail it. Seven initial pauses take 70 ms.
+  EXPECT_GE(std::chrono::steady_clock::now() - start, milliseconds(500));
+}
+
 TEST(MetadataWatcherTest, FollowsTheHintOfAGoAway) {
   FakeController leaving;
   FakeController staying;
