@@ -40,6 +40,12 @@ constexpr std::chrono::milliseconds kJoinPause{200};
 
 constexpr std::chrono::hours kBetweenWarnings{24};
 
+// The time to hand over leadership, and then to close the listeners and the storage.
+std::chrono::seconds StopLimitOf(const ServerConfig& config) {
+  return std::chrono::ceil<std::chrono::seconds>(config.shutdown_timeout) +
+         std::chrono::seconds(10);
+}
+
 // Every connection is a descriptor; the soft limit of 1,024 is a default of long ago.
 void RaiseDescriptorLimit() {
   rlimit limit{};
@@ -206,7 +212,7 @@ void PrepareProcess(const ServerConfig& config) {
 
 // `greeting` is printed once the daemon listens.
 int Serve(LoadedConfig loaded, const std::string& greeting) {
-  SignalWaiter signals;
+  SignalWaiter signals(StopLimitOf(loaded.config));
   PrepareProcess(loaded.config);
   ServerConfig config = WithFreePorts(loaded.config);
   loaded.config = config;
@@ -324,7 +330,7 @@ std::string DevGreeting(const ServerConfig& config, bool is_temporary) {
 }
 
 int ServeDevCluster(const LoadedConfig& loaded, const DevOptions& options, bool is_temporary) {
-  const SignalWaiter signals;
+  const SignalWaiter signals(StopLimitOf(loaded.config));
   PrepareProcess(loaded.config);
   WarnIfOpen(loaded.config);
   DevCluster cluster(loaded, options);

@@ -7,6 +7,9 @@
 #include <algorithm>
 #include <cerrno>
 #include <initializer_list>
+#include <string_view>
+
+#include "server/base/exit_codes.h"
 
 namespace kvorum {
 namespace {
@@ -20,6 +23,13 @@ sigset_t SetOf(std::initializer_list<int> signals) {
   return set;
 }
 
+// This is as safe as a crash, because everything that was acknowledged is on disk.
+void ExitNow(int /*signal*/) {
+  constexpr std::string_view kMessage = "kvorumd: the shutdown took too long; exiting now\n";
+  [[maybe_unused]] const ssize_t written = ::write(STDERR_FILENO, kMessage.data(), kMessage.size());
+  ::_exit(kExitOk);
+}
+
 }  // namespace
 
 void SignalWaiter::BlockHangup() {
@@ -29,7 +39,8 @@ void SignalWaiter::BlockHangup() {
 
 void SignalWaiter::Raise(int signal) { ::kill(::getpid(), signal); }
 
-SignalWaiter::SignalWaiter() : set_(SetOf({SIGTERM, SIGINT, SIGHUP, SIGUSR1, kInitialized})) {
+SignalWaiter::SignalWaiter(std::chrono::seconds stop_limit)
+    : stop_limit_(stop_limit), set_(SetOf({SIGTERM, SIGINT, SIGHUP, SIGUSR1, kInitialized})) {
   pthread_sigmask(SIG_BLOCK, &set_, nullptr);
   ::signal(SIGPIPE, SIG_IGN);
 }
@@ -50,6 +61,10 @@ int SignalWaiter::WaitFor(std::chrono::milliseconds limit) const {
     const auto seconds = std::chrono::duration_cast<std::chrono::seconds>(left);
     const timespec time{.tv_sec = seconds.count(), .tv_nsec = (left - seconds).count()};
     const int signal = sigtimedwait(&set_, nullptr, &time);
+    if (signal == SIGTERM || signal == SIGINT) {
+      ::signal(SIGALRM, &ExitNow);
+      ::alarm(static_cast<unsigned>(stop_limit_.count()));
+    }
     if (signal == SIGHUP) {
       on_hangup_();
     } else if (signal > 0 || errno != EINTR) {

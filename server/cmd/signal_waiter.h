@@ -20,7 +20,9 @@ class SignalWaiter {
   // Sends `signal` to Wait() or WaitFor(). Any thread may call it.
   static void Raise(int signal);
 
-  SignalWaiter();
+  // Once it has returned SIGTERM or SIGINT, the process exits with code 0 after `stop_limit` at the
+  // latest. gRPC loses callbacks if it fails to start a thread, and its shutdown then never ends.
+  explicit SignalWaiter(std::chrono::seconds stop_limit);
 
   // Sets the function that Wait() and WaitFor() call for SIGHUP. They never return that signal.
   void OnHangup(std::function<void()> handler) { on_hangup_ = std::move(handler); }
@@ -34,6 +36,7 @@ class SignalWaiter {
   static void Release();
 
  private:
+  const std::chrono::seconds stop_limit_;
   sigset_t set_{};
   std::function<void()> on_hangup_ = [] {};
 };
