@@ -405,6 +405,8 @@ int RunDev(const LoadedConfig& asked, const DevOptions& options) {
     return ServeDevCluster(loaded, options, temporary != nullptr);
   }
   config = WithFreePorts(config);  // those that are told and written down
+  // Formatting starts RocksDB's threads, which must inherit the blocked signals.
+  const SignalWaiter blocks_signals(StopLimitOf(config));
   if (const absl::Status status = FormatForDev(config); !status.ok()) {
     Complain(std::string(status.message()));
     return DirectoryExitCode(status);

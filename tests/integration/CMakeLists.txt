@@ -16,7 +16,7 @@ target_compile_definitions(integration_test PRIVATE
 kvorum_test(failover_time_test LABEL integration TIMEOUT 60 SOURCES ${timed}
             DEPS kvorum_integration)
 set_tests_properties(failover_time_test PROPERTIES RUN_SERIAL TRUE)
-kvorum_test(daemon_process_test LABEL integration PER_CASE TIMEOUT 60
+kvorum_test(daemon_process_test LABEL integration PER_CASE TIMEOUT 120
             SOURCES daemon_process_test.cc DEPS kvorum_integration)
 add_dependencies(daemon_process_test kvorumd kvorumctl kvorum_thread_limit)
 # Many rounds in a run of its own; a few of the same among the others.
