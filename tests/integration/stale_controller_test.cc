@@ -91,6 +91,9 @@ TEST_F(StaleControllerTest, ServesItsStateDuringAnOutageAndNothingAfterARecovery
   EXPECT_THAT(ReadNewStream().status.error_message(), HasSubstr("generation"));
   EXPECT_THAT(AskStaleNode({"history", "--local"}).output, HasSubstr("recovery or restore"));
   EXPECT_NE(AskStaleNode({"backup", "save", backup + "2", "--stale"}).exit_code, 0);
+  const std::string both = cluster_.endpoint(kRecovered) + "," + cluster_.endpoint(kStale);
+  EXPECT_THAT(RunCommand({Cluster::BinaryPath("kvorumctl"), "--endpoints", both, "status"}).output,
+              HasSubstr("not of the leader's generation"));
 }
 
 }  // namespace

@@ -51,6 +51,15 @@ void PrintWarnings(const CommandContext& context, const QuorumReport& report) {
   }
 }
 
+// Returns "-", unless a recovery or restore has left this controller behind.
+std::string GenerationProblem(const QuorumReport& report, const v1::ResponseHeader& header) {
+  const uint64_t own = header.applied().generation();
+  return report.leader() == nullptr || own == 0 ||
+                 own == report.leader()->header().applied().generation()
+             ? "-"
+             : "not of the leader's generation; stop it, and add it on an empty directory";
+}
+
 void PrintTable(const CommandContext& context, const QuorumReport& report) {
   Table table({"NODE", "ENDPOINT", "ROLE", ">EPOCH", ">LEADER", ">HIGH-WATERMARK", ">APPLIED",
                ">LOG-END", "SECURITY", "PROBLEM"});
@@ -68,7 +77,7 @@ void PrintTable(const CommandContext& context, const QuorumReport& report) {
          word.endpoint, answer.role(), CountText(answer.header().leader_epoch()),
          CountText(answer.header().leader_id()), CountText(answer.high_watermark()),
          CountText(answer.header().applied().offset()), CountText(answer.log_end_offset()),
-         SecurityText(answer.security()), "-"});
+         SecurityText(answer.security()), GenerationProblem(report, answer.header())});
   }
   context.out << HealthText(report) << "\n";
   table.Print(context.out);
