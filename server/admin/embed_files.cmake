@@ -1,4 +1,4 @@
-# Writes page_files.cc, which holds the contents of FILES, to the working directory.
+# Writes a source file that holds the contents of FILES to the working directory.
 cmake_policy(VERSION 3.20)
 foreach(path IN LISTS FILES)
   get_filename_component(name "${path}" NAME)

@@ -54,7 +54,10 @@ void Node::MaybeLetOthersLead(Now now) {
       core_.is_transferring() || standing_.is_draining() || now.now < next_hand_over_) {
     return;
   }
-  for (const raft::ReplicaDescription& replica : core_.Describe().replicas) {
+  // A voter that is cut off can look caught up, so choose the one that fetched last.
+  const raft::RaftDescription quorum = core_.Describe();
+  const raft::ReplicaDescription* successor = nullptr;
+  for (const raft::ReplicaDescription& replica : quorum.replicas) {
     if (!replica.is_voter || replica.key == config_.raft.self ||
         !room_.HasRoom(config_.raft.self, replica.key) ||
         replica.log_end_offset != core_.log_end_offset() ||
@@ -62,15 +65,19 @@ void Node::MaybeLetOthersLead(Now now) {
          !peers_.KafkaEndpointOf(replica.key.node_id).has_value())) {
       continue;
     }
-    next_hand_over_ = now.now + kHandOverInterval;
-    v1::TransferLeadershipRequest request;
-    request.set_node_id(replica.key.node_id.value());
-    const TimePoint deadline = now.now + config_.controller.default_command_timeout;
-    auto event =
-        quorum_changes_.Begin(request, deadline, [](const absl::StatusOr<QuorumReply>&) {});
-    Step(now, *std::move(event));
+    if (successor == nullptr || replica.last_fetch > successor->last_fetch) {
+      successor = &replica;
+    }
+  }
+  if (successor == nullptr) {
     return;
   }
+  next_hand_over_ = now.now + kHandOverInterval;
+  v1::TransferLeadershipRequest request;
+  request.set_node_id(successor->key.node_id.value());
+  const TimePoint deadline = now.now + config_.controller.default_command_timeout;
+  auto event = quorum_changes_.Begin(request, deadline, [](const absl::StatusOr<QuorumReply>&) {});
+  Step(now, *std::move(event));
 }
 
 }  // namespace kvorum
