@@ -185,7 +185,10 @@ TEST(CliTest, FindsAClusterHealthyOnlyWithAnActiveController) {
   FakeController a;
   FakeController b;
   AnswerAs(a, Node(1, 2));
-  AnswerAs(b, Node(2, 2));
+  v1::DescribeQuorumResponse leader = Node(2, 2);
+  leader.add_voters()->set_node_id(1);
+  leader.add_voters()->set_node_id(2);
+  AnswerAs(b, leader);
   const CliResult healthy =
       RunWith(a.endpoint() + "," + b.endpoint(), {"status", "--output", "json"});
   EXPECT_EQ(healthy.exit_code, ExitCode::kOk);
