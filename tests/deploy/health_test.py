@@ -160,6 +160,8 @@ class HealthTest(unittest.TestCase):
         for node in NODES:
             shutil.rmtree(self.work / f"data-{node}")
             self.cluster.start(node, f"--node-id={node}")
+        wait_until(lambda: [node["problem"].count("belongs to no cluster") for node in self.status()["nodes"]]
+                   == [1] * len(NODES), "all controllers wait")
         self.ctl("--timeout 30s cluster init --if-needed --from-backup backup")
         self.lead_from_node_1()
         self.start_broker(11)
