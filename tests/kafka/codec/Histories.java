@@ -58,7 +58,7 @@ public final class Histories {
           "password=",
           "^quota \\{ip");
 
-  private static final Set<String> seen = new TreeSet<>();
+  private static final Set<String> SEEN = new TreeSet<>();
 
   private final List<ApiMessage> records = new ArrayList<>(); // all since the first snapshot
   private final Set<String> expected = new TreeSet<>();
@@ -85,7 +85,7 @@ public final class Histories {
     }
     for (String pattern : REQUIRED) {
       Tool.check(
-          seen.stream().anyMatch(Pattern.compile(pattern).asPredicate()),
+          SEEN.stream().anyMatch(Pattern.compile(pattern).asPredicate()),
           "no history has " + pattern);
     }
     System.out.println(SEEDS + " histories with " + batches + " batches gave equal images");
@@ -110,7 +110,7 @@ public final class Histories {
         batches.get(0).lastOffset() == nextOffset + messages.size() - 1, "a record is missing");
     nextOffset += messages.size();
     for (ApiMessage message : messages) {
-      seen.add(message.getClass().getSimpleName());
+      SEEN.add(message.getClass().getSimpleName());
     }
     voters = votersIn(messages, voters);
     messages.removeIf(VotersRecord.class::isInstance);
@@ -147,7 +147,7 @@ public final class Histories {
     checkWritable(stepwise);
     previous = loaded;
     recordsAtPrevious = records.size();
-    seen.addAll(expected);
+    SEEN.addAll(expected);
     expected.clear();
   }
 
@@ -186,11 +186,11 @@ public final class Histories {
   /** Returns the last voters in `messages`, or `known` if there are none. */
   private static VotersRecord votersIn(List<ApiMessage> messages, VotersRecord known) {
     for (ApiMessage message : messages) {
-      if (message instanceof VotersRecord record) {
+      if (message instanceof VotersRecord voters) {
         Tool.check(
-            VoterSet.fromVotersRecord(record).voterIds().size() == record.voters().size(),
+            VoterSet.fromVotersRecord(voters).voterIds().size() == voters.voters().size(),
             "a voter is repeated");
-        known = record;
+        known = voters;
       }
     }
     return known;
