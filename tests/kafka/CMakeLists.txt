@@ -12,6 +12,4 @@ kafka_test(fault_run slow 1500)
 kafka_test(pause_run slow 900)
 kafka_test(join_run slow 900)
 
-if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/codec/CMakeLists.txt)
-  add_subdirectory(codec)
-endif()
+add_subdirectory(codec)

@@ -64,17 +64,10 @@ struct AlterConfigsRequest {
   static void Fields(auto& m, auto& io) { io(m.resources, m.validate_only); }
 };
 
-struct IncrementalAlterConfigsResponse {
-  int32_t throttle_time_ms = 0;
-  std::vector<ResourceError> resources;
-
-  static void Fields(auto& m, auto& io) { io(m.throttle_time_ms, m.resources); }
-};
-
 // The operations are 0 for set, 1 for delete, 2 for append and 3 for subtract.
 struct IncrementalAlterConfigsRequest {
   static constexpr Api kApi{44, "IncrementalAlterConfigs", 0, 1, 1};
-  using Response = IncrementalAlterConfigsResponse;
+  using Response = AlterConfigsResponse;
 
   struct Config {
     std::string name;
