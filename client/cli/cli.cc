@@ -17,7 +17,7 @@
 #include "client/cli/shell/completion.h"
 #include "client/cli/shell/contexts.h"
 #include "client/cli/shell/yaml_output.h"
-#include "client/common/text/spelling.h"
+#include "client/common/text/value_parser.h"
 #include "client/flags/number_options.h"
 
 namespace kvorum::client::cli {

@@ -6,7 +6,7 @@
 #include <climits>
 #include <optional>
 
-#include "client/cli/guarded_command.h"
+#include "client/cli/supervised_process.h"
 
 namespace kvorum::client::cli {
 namespace {
@@ -25,7 +25,7 @@ ExitCode ReportLoss(const CommandContext& context, const Holding& holding, const
 
 ExitCode RunWhileValid(const CommandContext& context, const HoldArgs& args, const Holding& holding,
                        CaughtSignals& signals) {
-  GuardedCommand command(ParseDuration(args.ttl) / 10);
+  SupervisedProcess command(ParseDuration(args.ttl) / 10);
   if (const std::error_code error =
           command.Start(args.command, holding.variables, holding.session.valid_until())) {
     context.err << Format("error: {} cannot be run: {}\n", args.command.front(), error.message());

@@ -6,7 +6,7 @@
 #include <fstream>
 #include <iostream>
 
-#include "client/common/text/saved_text.h"
+#include "client/common/text/text_decoder.h"
 
 namespace kvorum::client::cli {
 

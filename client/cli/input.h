@@ -6,7 +6,7 @@
 #include <string_view>
 #include <vector>
 
-#include "client/common/text/spelling.h"
+#include "client/common/text/value_parser.h"
 
 namespace kvorum::client::cli {
 

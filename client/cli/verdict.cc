@@ -12,7 +12,7 @@
 namespace kvorum::client::cli {
 namespace {
 
-health::Contact ContactFrom(const ControllerWord& word, int32_t newest_epoch) {
+health::Contact ContactFrom(const ControllerReply& word, int32_t newest_epoch) {
   using health::Contact;
   if (!word.answer.has_value()) {
     return {.result = word.is_empty            ? Contact::kEmpty
@@ -30,7 +30,7 @@ v1::HealthReport AssessSilence(const QuorumReport& report) {
   std::vector<std::string> states;
   bool all_are_empty = true;
   bool has_tls_trouble = false;
-  for (const ControllerWord& word : report.controllers()) {
+  for (const ControllerReply& word : report.controllers()) {
     all_are_empty = all_are_empty && word.is_empty;
     has_tls_trouble = has_tls_trouble || word.silence == kTlsFails;
     states.push_back(fmt::format("{} ({})", word.endpoint, word.silence));
@@ -69,11 +69,11 @@ v1::HealthReport QuorumReport::Assess() const {
   health::Contacts contacts;
   const int32_t epoch = newest_->header().leader_epoch();
   for (const v1::ReplicaStatus& voter : newest_->voters()) {
-    if (const ControllerWord* word = Find(voter)) {
+    if (const ControllerReply* word = Find(voter)) {
       contacts[voter.node_id()] = ContactFrom(*word, epoch);
     }
   }
-  for (const ControllerWord& word : controllers_) {  // observers also know the leader
+  for (const ControllerReply& word : controllers_) {  // observers also know the leader
     if (word.answer.has_value()) {
       contacts[word.answer->header().node_id()] = ContactFrom(word, epoch);
     }

@@ -4,7 +4,7 @@
 #include <cstdint>
 #include <string>
 
-#include "client/common/text/spelling.h"
+#include "client/common/text/value_parser.h"
 
 namespace kvorum {
 

@@ -7,8 +7,8 @@
 #include <utility>
 
 #include "server/admin/security_report.h"
-#include "server/observability/node_numbers.h"
-#include "server/observability/process_numbers.h"
+#include "server/observability/node_metrics.h"
+#include "server/observability/process_metrics.h"
 
 namespace kvorum {
 namespace {
@@ -23,7 +23,7 @@ std::string_view DiskStateOf(const v1::DescribeNodeResponse& waiting) {
 }  // namespace
 
 HttpEndpoint::Answer AnswerScrape(const ServerConfig& config, const rpc::Security& security,
-                                  const v1::DescribeNodeResponse& self, MetricPage page) {
+                                  const v1::DescribeNodeResponse& self, MetricSnapshot page) {
   AddSecurity(security, page);
   page.Add("kvorum_build_info", 1, {{"version", KVORUM_VERSION}});
   page.Add("kvorum_node_info", 1,
@@ -37,7 +37,8 @@ HttpEndpoint::Answer AnswerScrape(const ServerConfig& config, const rpc::Securit
 
 HttpEndpoint::Answer AnswerScrapeOfWaiting(const ServerConfig& config,
                                            const rpc::Security& security,
-                                           const v1::DescribeNodeResponse& self, MetricPage page) {
+                                           const v1::DescribeNodeResponse& self,
+                                           MetricSnapshot page) {
   page.AddStates("kvorum_disk_state", kDiskStates, DiskStateOf(self));
   return AnswerScrape(config, security, self, std::move(page));
 }

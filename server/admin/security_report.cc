@@ -45,7 +45,7 @@ std::string OpenDoorWarning(const ServerConfig& config) {
                      security.has_tls() ? "tls-mode, which accepts plaintext," : "tls-directory");
 }
 
-void AddSecurity(const rpc::Security& security, MetricPage& page) {
+void AddSecurity(const rpc::Security& security, MetricSnapshot& page) {
   const rpc::Security::Numbers numbers = security.numbers();
   page.Add("kvorum_security_open", numbers.is_open ? 1 : 0);
   if (!security.has_tls()) {

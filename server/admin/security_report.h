@@ -3,7 +3,7 @@
 #include <string>
 
 #include "server/config/server_config.h"
-#include "server/observability/metric_page.h"
+#include "server/observability/metric_snapshot.h"
 #include "server/rpc/transport/security.h"
 
 namespace kvorum {
@@ -12,7 +12,7 @@ namespace kvorum {
 std::string OpenDoorWarning(const ServerConfig& config);
 
 // The share of /metrics. Any thread.
-void AddSecurity(const rpc::Security& security, MetricPage& page);
+void AddSecurity(const rpc::Security& security, MetricSnapshot& page);
 
 // How the connections of a node with these settings are protected.
 rpc::Security::Options SecurityOptionsOf(const ServerConfig& config);

@@ -107,7 +107,7 @@ v1::DescribeNodeResponse DescribeSelf(const ServerConfig& config, const ReplicaK
 }
 
 v1::DescribeNodeResponse DescribeMember(const ServerConfig& config,
-                                        const MetaProperties& properties, BirthState birth) {
+                                        const MetaProperties& properties, ClaimState birth) {
   v1::DescribeNodeResponse out =
       DescribeSelf(config, {properties.node_id, properties.directory_id});
   out.set_initialized(true);
@@ -176,7 +176,7 @@ void Bootstrap::Stop() { listeners_.Stop(); }
 
 v1::DescribeNodeResponse Bootstrap::Describe() const {
   MutexLock lock(mutex_);
-  return properties_.has_value() ? DescribeMember(config_, *properties_, BirthState::kBorn)
+  return properties_.has_value() ? DescribeMember(config_, *properties_, ClaimState::kConfirmed)
                                  : DescribeSelf(config_, identity_->replica());
 }
 
@@ -269,7 +269,7 @@ absl::StatusOr<v1::JoinResponse> Bootstrap::Join(const v1::JoinRequest& request)
                             FormatToFollow(config_, identity_->replica(), request));
     OnFormatted(properties);
   }
-  return AnswerAsMember(DescribeMember(config_, *properties_, BirthState::kBorn), request);
+  return AnswerAsMember(DescribeMember(config_, *properties_, ClaimState::kConfirmed), request);
 }
 
 void Bootstrap::OnFormatted(const MetaProperties& properties) {
@@ -284,10 +284,10 @@ void Bootstrap::OnFormatted(const MetaProperties& properties) {
 // --- ClusterMember ---
 
 ClusterMember::ClusterMember(const ServerConfig& config, const MetaProperties& properties,
-                             BirthRegister& births)
+                             ClaimStore& births)
     : births_(births),
       properties_(properties),
-      description_(DescribeMember(config, properties, BirthState::kBorn)) {}
+      description_(DescribeMember(config, properties, ClaimState::kConfirmed)) {}
 
 absl::StatusOr<v1::InitializeResponse> InitializeAgain(const MetaProperties& properties,
                                                        const v1::InitializeRequest& request) {

@@ -7,7 +7,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "server/base/mutex.h"
-#include "server/bootstrap/birth_register.h"
+#include "server/bootstrap/claim_store.h"
 #include "server/bootstrap/join.h"
 #include "server/bootstrap/waiting_listeners.h"
 #include "server/config/listeners.h"
@@ -90,7 +90,7 @@ v1::DescribeNodeResponse DescribeSelf(const ServerConfig& config, const ReplicaK
 
 // How a controller of the cluster describes itself, whether it takes part or not yet.
 v1::DescribeNodeResponse DescribeMember(const ServerConfig& config,
-                                        const MetaProperties& properties, BirthState birth);
+                                        const MetaProperties& properties, ClaimState birth);
 
 // OK for what initialized the controller already; an error for anything else.
 absl::StatusOr<v1::InitializeResponse> InitializeAgain(const MetaProperties& properties,
@@ -100,8 +100,7 @@ absl::StatusOr<v1::InitializeResponse> InitializeAgain(const MetaProperties& pro
 class ClusterMember final : public rpc::ClusterHost {
  public:
   // `births` outlives this.
-  ClusterMember(const ServerConfig& config, const MetaProperties& properties,
-                BirthRegister& births);
+  ClusterMember(const ServerConfig& config, const MetaProperties& properties, ClaimStore& births);
 
   v1::DescribeNodeResponse Describe() const override { return description_; }
   absl::Status CheckInitialize(const v1::InitializeRequest& request) const override;
@@ -114,7 +113,7 @@ class ClusterMember final : public rpc::ClusterHost {
   }
 
  private:
-  BirthRegister& births_;
+  ClaimStore& births_;
   const MetaProperties properties_;
   const v1::DescribeNodeResponse description_;
 };

@@ -21,7 +21,7 @@ constexpr Duration kAnswerGrace = std::chrono::milliseconds(2000);
 
 absl::Status WaitingListeners::Start(const ServerConfig& config) {
   const auto scrape = [this, config] {
-    MetricPage page;
+    MetricSnapshot page;
     metrics_.AddTo(page);
     return AnswerScrapeOfWaiting(config, *security_, host_.Describe(), std::move(page));
   };

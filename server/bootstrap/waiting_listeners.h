@@ -5,9 +5,9 @@
 
 #include "absl/status/status.h"
 #include "server/config/server_config.h"
+#include "server/observability/denial_log.h"
 #include "server/observability/http_endpoint.h"
 #include "server/observability/metrics.h"
-#include "server/observability/refusal_log.h"
 #include "server/rpc/transport/health.h"
 #include "server/rpc/waiting_server.h"
 
@@ -31,7 +31,7 @@ class WaitingListeners {
   rpc::WaitingHost& host_;
   const std::shared_ptr<rpc::Security> security_;
   Metrics metrics_;
-  RefusalLog refusals_{metrics_};
+  DenialLog refusals_{metrics_};
   rpc::Health health_;
   std::unique_ptr<rpc::WaitingServer> server_;
   std::unique_ptr<HttpEndpoint> http_;

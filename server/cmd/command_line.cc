@@ -11,7 +11,7 @@
 #include <system_error>
 #include <vector>
 
-#include "client/common/text/spelling.h"
+#include "client/common/text/value_parser.h"
 #include "client/flags/command_line.h"
 #include "client/flags/number_options.h"
 #include "server/base/exit_codes.h"
@@ -50,14 +50,14 @@ void AddDataDir(CLI::App& command, Value& data_dir, const std::string& help) {
       throw CLI::ValidationError(std::string(path.status().message()));
     }
     for (const std::string& warning : warnings) {
-      Complain(warning);
+      PrintError(warning);
     }
     return *path;
   });
 }
 
 int UsageError(const std::string& message) {
-  Complain(message);
+  PrintError(message);
   return kExitUsage;
 }
 
@@ -120,7 +120,7 @@ void AddDev(CLI::App& app, DevFlags& flags, int& exit_code) {
 
 int PrintConfig(const LoadedConfig& loaded) {
   for (const std::string& warning : loaded.warnings) {
-    Complain(warning);
+    PrintError(warning);
   }
   Write(DescribeConfig(loaded));
   return kExitOk;
@@ -157,13 +157,13 @@ int RunFormat(const FormatFlags& flags) {
   }
   const absl::StatusOr<MetaProperties> properties = Format(*request);
   if (!properties.ok()) {
-    Complain(std::string(properties.status().message()));
+    PrintError(std::string(properties.status().message()));
     return properties.status().code() == absl::StatusCode::kInvalidArgument
                ? kExitUsage
                : DirectoryExitCode(properties.status());
   }
   if (request->initial_voters.empty() && !flags.directory_id.empty()) {
-    Complain(
+    PrintError(
         fmt::format("--directory-id {} must never have been another disk's: this one knows "
                     "nothing of what that has voted. Without the flag an id is drawn",
                     flags.directory_id));

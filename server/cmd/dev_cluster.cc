@@ -12,7 +12,7 @@
 #include "server/base/exit_codes.h"
 #include "server/base/status_macros.h"
 #include "server/cmd/print.h"
-#include "server/faults/troublemaker.h"
+#include "server/faults/fault_injector.h"
 #include "server/offline/format.h"
 
 namespace kvorum {
@@ -56,7 +56,7 @@ absl::Status ValidateDevDirectory(const std::string& data_dir, size_t controller
 }
 
 int RefuseStart(const absl::Status& status, int exit_code) {
-  Complain(MessageOf(status));
+  PrintError(MessageOf(status));
   return exit_code;
 }
 
@@ -187,7 +187,8 @@ absl::Status DevCluster::HideBehindTrouble(std::vector<ServerConfig>& nodes) {
   }
   const trouble::Settings settings{*options_.trouble_seed, options_.trouble_kinds,
                                    loaded_.config.broker_session_timeout};
-  KVORUM_ASSIGN_OR_RETURN(troublemaker_, trouble::Troublemaker::Listen(settings, std::move(ports)));
+  KVORUM_ASSIGN_OR_RETURN(fault_injector_,
+                          trouble::FaultInjector::Listen(settings, std::move(ports)));
   return absl::OkStatus();
 }
 
@@ -220,8 +221,8 @@ int DevCluster::Start() {
 }
 
 void DevCluster::BeginTrouble(std::function<void(const std::string&)> print) {
-  if (troublemaker_ != nullptr) {
-    troublemaker_->Begin(std::move(print));
+  if (fault_injector_ != nullptr) {
+    fault_injector_->Begin(std::move(print));
   }
 }
 
@@ -248,8 +249,8 @@ void DevCluster::LogState() {
 }
 
 bool DevCluster::Shutdown() {
-  if (troublemaker_ != nullptr) {
-    troublemaker_->Stop();
+  if (fault_injector_ != nullptr) {
+    fault_injector_->Stop();
   }
   // All at once: one after the other, each might be elected and wait for a successor.
   std::vector<std::future<bool>> stops;

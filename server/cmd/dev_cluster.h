@@ -11,12 +11,12 @@
 #include "absl/status/statusor.h"
 #include "server/config/config_loader.h"
 #include "server/daemon/daemon.h"
-#include "server/faults/plan.h"
+#include "server/faults/fault_plan.h"
 
 namespace kvorum {
 
 namespace trouble {
-class Troublemaker;
+class FaultInjector;
 }
 
 inline constexpr char kDevClusterId[] = "dev";
@@ -72,7 +72,7 @@ class DevCluster {
   std::vector<int> reserving_sockets_;
   std::vector<ServerConfig> nodes_;  // with the ports that others know
   std::vector<std::unique_ptr<Daemon>> daemons_;
-  std::unique_ptr<trouble::Troublemaker> troublemaker_;
+  std::unique_ptr<trouble::FaultInjector> fault_injector_;
 };
 
 }  // namespace kvorum

@@ -37,7 +37,7 @@ class TextPrinter : public TextFormat::FastFieldValuePrinter {
 
 [[noreturn]] void EndWithoutOutput() {
   if (errno != EPIPE) {  // who closed the pipe knows
-    Complain("the output cannot be written: " + std::generic_category().message(errno));
+    PrintError("the output cannot be written: " + std::generic_category().message(errno));
   }
   std::_Exit(kExitOutputLost);
 }
@@ -57,7 +57,7 @@ int FinishOutput(int exit_code) {
   return exit_code;
 }
 
-void Complain(const std::string& message) {
+void PrintError(const std::string& message) {
   std::fputs(("kvorumd: " + client::PlainText(message) + "\n").c_str(), stderr);
 }
 
@@ -88,7 +88,7 @@ int ExitCodeOf(const absl::Status& status) {
   if (status.ok()) {
     return kExitOk;
   }
-  Complain(std::string(status.message()));
+  PrintError(std::string(status.message()));
   switch (status.code()) {
     case absl::StatusCode::kInvalidArgument:
       return kExitUsage;

@@ -23,7 +23,7 @@ void Print(fmt::format_string<client::Shown<Args>...> format, const Args&... arg
 }
 
 // One line on stderr, behind the program's name. Whether it can be written changes nothing.
-void Complain(const std::string& message);
+void PrintError(const std::string& message);
 
 // As ShortDebugString, but text is shown as text.
 std::string OneLine(const google::protobuf::Message& message);

@@ -18,7 +18,7 @@ constexpr std::chrono::seconds kAnswerTimeout{4};
 constexpr int kHttpOk = 200;
 
 int Fail(const std::string& message) {
-  Complain(message);
+  PrintError(message);
   return kExitUnwell;
 }
 

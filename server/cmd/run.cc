@@ -20,8 +20,8 @@
 #include "server/base/errors.h"
 #include "server/base/exit_codes.h"
 #include "server/base/log.h"
-#include "server/bootstrap/birth_wait.h"
 #include "server/bootstrap/bootstrap.h"
+#include "server/bootstrap/claim_waiter.h"
 #include "server/bootstrap/join.h"
 #include "server/bootstrap/observer_join.h"
 #include "server/cmd/print.h"
@@ -76,7 +76,7 @@ std::optional<int> WaitForCluster(const ServerConfig& config,
   const auto bootstrap =
       Bootstrap::Start(config, security, [] { SignalWaiter::Raise(SignalWaiter::kInitialized); });
   if (!bootstrap.ok()) {
-    Complain(std::string(bootstrap.status().message()));
+    PrintError(std::string(bootstrap.status().message()));
     return absl::IsUnavailable(bootstrap.status()) ? kExitPortTaken
                                                    : DirectoryExitCode(bootstrap.status());
   }
@@ -104,10 +104,10 @@ std::optional<int> WaitForCluster(const ServerConfig& config,
 std::optional<int> WaitForBirth(const ServerConfig& config, const MetaProperties& properties,
                                 const std::shared_ptr<rpc::Security>& security,
                                 const SignalWaiter& signals) {
-  const auto wait = BirthWait::Start(config, properties, security,
-                                     [] { SignalWaiter::Raise(SignalWaiter::kInitialized); });
+  const auto wait = ClaimWaiter::Start(config, properties, security,
+                                       [] { SignalWaiter::Raise(SignalWaiter::kInitialized); });
   if (!wait.ok()) {
-    Complain(std::string(wait.status().message()));
+    PrintError(std::string(wait.status().message()));
     return absl::IsUnavailable(wait.status()) ? kExitPortTaken : kExitBadDirectory;
   }
   // It listens, and whoever starts the others only after this line must not wait for ever.
@@ -138,7 +138,7 @@ std::optional<int> JoinAsObserver(const ServerConfig& config,
                                   const std::shared_ptr<rpc::Security>& security,
                                   const SignalWaiter& signals) {
   const auto fail = [](const absl::Status& status) {
-    Complain(std::string(status.message()));
+    PrintError(std::string(status.message()));
     return DirectoryExitCode(status);
   };
   const auto join = ObserverJoin::Start(config, security);
@@ -219,7 +219,7 @@ int Serve(LoadedConfig loaded, const std::string& greeting) {
   config.as_told = DescribeConfig(loaded);
   const auto opened = rpc::Security::Open(SecurityOptionsOf(config));
   if (!opened.ok()) {
-    Complain(MessageOf(opened.status()));
+    PrintError(MessageOf(opened.status()));
     return kExitUsage;
   }
   const std::shared_ptr<rpc::Security>& security = *opened;
@@ -244,7 +244,7 @@ int Serve(LoadedConfig loaded, const std::string& greeting) {
     properties = Identify(config);  // another one, if it was told to join
   }
   if (!properties.ok()) {
-    Complain(std::string(properties.status().message()));
+    PrintError(std::string(properties.status().message()));
     return kExitBadDirectory;
   }
   const Daemon::StartResult started = [&] {
@@ -252,7 +252,7 @@ int Serve(LoadedConfig loaded, const std::string& greeting) {
     return Daemon::Start(config, *properties, security);
   }();
   if (started.daemon == nullptr) {
-    Complain(std::string(started.status.message()));
+    PrintError(std::string(started.status.message()));
     return started.exit_code;
   }
   Daemon& daemon = *started.daemon;
@@ -364,7 +364,7 @@ int ServeDevCluster(const LoadedConfig& loaded, const DevOptions& options, bool 
 int Run(const LoadedConfig& loaded) {
   PrintWarnings(loaded);
   if (loaded.config.data_dir.empty()) {
-    Complain("data-dir is not set; name the directory of this node, or try `kvorumd dev`");
+    PrintError("data-dir is not set; name the directory of this node, or try `kvorumd dev`");
     return kExitUsage;
   }
   return Serve(loaded, "");
@@ -375,11 +375,11 @@ int RunDev(const LoadedConfig& asked, const DevOptions& options) {
   LoadedConfig loaded = asked;
   ServerConfig& config = loaded.config;
   if (config.observer) {
-    Complain("`dev` is a quorum of its own and observes none");
+    PrintError("`dev` is a quorum of its own and observes none");
     return kExitUsage;
   }
   if (const absl::Status status = ValidateDevOptions(options, config); !status.ok()) {
-    Complain(MessageOf(status));
+    PrintError(MessageOf(status));
     return kExitUsage;
   }
   // Nothing of a development controller is reachable from outside unless asked for.
@@ -398,7 +398,7 @@ int RunDev(const LoadedConfig& asked, const DevOptions& options) {
     config.data_dir = temporary->path();
   }
   if (config.data_dir.empty()) {
-    Complain("no temporary directory can be made; name one with --data-dir");
+    PrintError("no temporary directory can be made; name one with --data-dir");
     return kExitBadDirectory;
   }
   if (options.controller_count > 1) {
@@ -408,7 +408,7 @@ int RunDev(const LoadedConfig& asked, const DevOptions& options) {
   // Formatting starts RocksDB's threads, which must inherit the blocked signals.
   const SignalWaiter blocks_signals(StopLimitOf(config));
   if (const absl::Status status = FormatForDev(config); !status.ok()) {
-    Complain(std::string(status.message()));
+    PrintError(std::string(status.message()));
     return DirectoryExitCode(status);
   }
   const std::string greeting = DevGreeting(config, temporary != nullptr);

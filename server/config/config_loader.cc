@@ -8,8 +8,8 @@
 #include <optional>
 #include <utility>
 
-#include "client/common/text/saved_text.h"
-#include "client/common/text/spelling.h"
+#include "client/common/text/text_decoder.h"
+#include "client/common/text/value_parser.h"
 #include "server/base/errors.h"
 #include "server/base/status_macros.h"
 #include "server/config/settings.h"

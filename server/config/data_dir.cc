@@ -6,7 +6,7 @@
 #include <system_error>
 #include <utility>
 
-#include "client/common/text/spelling.h"
+#include "client/common/text/value_parser.h"
 #include "server/base/errors.h"
 
 namespace kvorum {

@@ -10,7 +10,7 @@
 #include <utility>
 #include <vector>
 
-#include "client/common/text/spelling.h"
+#include "client/common/text/value_parser.h"
 #include "server/base/status_macros.h"
 
 namespace kvorum {

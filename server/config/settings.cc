@@ -8,8 +8,8 @@
 #include <vector>
 
 #include "client/common/text/edit_distance.h"
-#include "client/common/text/spelling.h"
 #include "client/common/text/utf8.h"
+#include "client/common/text/value_parser.h"
 #include "server/base/errors.h"
 #include "server/base/status_macros.h"
 #include "server/config/security_rows.h"

@@ -21,7 +21,7 @@
 #include <sstream>
 #include <utility>
 
-#include "client/common/text/spelling.h"
+#include "client/common/text/value_parser.h"
 #include "server/config/settings.h"
 
 namespace kvorum {

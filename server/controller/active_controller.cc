@@ -213,9 +213,11 @@ void ActiveController::Write(Now now, const Request& request, const RequestConte
   }
   // On the plan, in whose order writes and changes of rights are: there is nothing between check
   // and use.
-  Judgement judgement = Judge(config_.access, Grounds(*plan_.latest()), context.caller, request);
-  KVORUM_MUTANT(JudgedByCommitted, judgement = Judge(config_.access, Grounds(*plan_.committed()),
-                                                     context.caller, request));
+  AuthorizationResult judgement =
+      Authorize(config_.access, AuthorizationContext(*plan_.latest()), context.caller, request);
+  KVORUM_MUTANT(JudgedByCommitted,
+                judgement = Authorize(config_.access, AuthorizationContext(*plan_.committed()),
+                                      context.caller, request));
   using Response = decltype(kvorum::Execute(MakeContext(now), request)->response);
   absl::StatusOr<Decided<Response>> decided =
       FindOrAppend<Response>(now, request, {context, judgement}, *id);
@@ -258,7 +260,7 @@ void ActiveController::Write(Now now, const Request& request, const RequestConte
 template <typename Response, typename Request>
 absl::StatusOr<ActiveController::Decided<Response>> ActiveController::FindOrAppend(
     Now now, const Request& request, const Admission& admission, const std::optional<Uuid>& id) {
-  const Judgement& judgement = admission.judgement;
+  const AuthorizationResult& judgement = admission.judgement;
   if (!id.has_value() || request.options().validate_only()) {
     KVORUM_RETURN_IF_ERROR(judgement.status);
     return Append<Response>(now, request, admission, std::nullopt);
@@ -365,7 +367,9 @@ absl::Status ActiveController::CheckReport(const BrokerReport& report,
                                            const RequestContext& context) const {
   return std::visit(
       [&](const auto& request) {
-        return Judge(config_.access, Grounds(*plan_.latest()), context.caller, request).status;
+        return Authorize(config_.access, AuthorizationContext(*plan_.latest()), context.caller,
+                         request)
+            .status;
       },
       report);
 }
@@ -406,7 +410,8 @@ void ActiveController::HandleHoldSession(Now now, const v1::HoldSessionRequest& 
                                          Done<v1::HoldSessionResponse> done) {
   brokers_.Advance(now.now);
   absl::Status status =
-      Judge(config_.access, Grounds(*plan_.latest()), context.caller, request).status;
+      Authorize(config_.access, AuthorizationContext(*plan_.latest()), context.caller, request)
+          .status;
   status.Update(
       brokers_.CheckSender(request.broker_id(), request.broker_epoch(), /*applied_offset=*/0));
   if (status.ok()) {

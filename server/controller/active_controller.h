@@ -59,7 +59,7 @@ class ActiveController {
   }
 
   // Called with a line for each committed change of access control, credentials and features.
-  void SetAuditObserver(AuditTrail::Tell tell) { audit_.SetObserver(std::move(tell)); }
+  void SetAuditObserver(AuditTrail::Observer tell) { audit_.SetObserver(std::move(tell)); }
 
   // --- requests. REQUIRES: is_active() ---
   // A broker keeps this call open: `done` comes when the controller ends it, or after the caller
@@ -113,7 +113,7 @@ class ActiveController {
   // Who asks for a write, and what of it they may have.
   struct Admission {
     const RequestContext& context;
-    const Judgement& judgement;
+    const AuthorizationResult& judgement;
   };
 
   // A write passes through these in turn: what it asks for beside its change is checked, and

@@ -18,9 +18,9 @@ namespace kvorum::controller {
 // Owned by ActiveController; loop thread only. Deterministic.
 class AuditTrail {
  public:
-  using Tell = std::function<void(const std::string& line)>;
+  using Observer = std::function<void(const std::string& line)>;
 
-  void SetObserver(Tell tell) { tell_ = std::move(tell); }
+  void SetObserver(Observer tell) { tell_ = std::move(tell); }
 
   // `records` are about to be planned on `before` and appended from `offset` on.
   void Note(const Caller* caller, const std::vector<v1::MetadataRecord>& records,
@@ -35,7 +35,7 @@ class AuditTrail {
     std::string text;
   };
 
-  Tell tell_ = [](const std::string&) {};
+  Observer tell_ = [](const std::string&) {};
   std::deque<Line> waiting_;  // by offset
 };
 

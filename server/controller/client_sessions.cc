@@ -47,7 +47,8 @@ void ClientSessions::GiveWholeTime(TimePoint now, const v1::SessionRecord& sessi
 
 absl::Status ClientSessions::Renew(Now now, const v1::RenewSessionRequest& request,
                                    const CallerPtr& caller) {
-  KVORUM_RETURN_IF_ERROR(Judge(ports_.config.access, Grounds(image()), caller, request).status);
+  KVORUM_RETURN_IF_ERROR(
+      Authorize(ports_.config.access, AuthorizationContext(image()), caller, request).status);
   KVORUM_ASSIGN_OR_RETURN(const v1::SessionRecord* session,
                           FindLiveSession(ports_.make_context(now), request.session_id()));
   KVORUM_MUTANT(RenewalForgotten, return absl::OkStatus());
@@ -126,7 +127,7 @@ absl::StatusOr<v1::AcquireLockResponse> ClientSessions::DecideAndAppend(Now now,
                                                                         const LockCall& call) {
   const CallerPtr& caller = call.context.caller;
   KVORUM_RETURN_IF_ERROR(
-      Judge(ports_.config.access, Grounds(image()), caller, call.request).status);
+      Authorize(ports_.config.access, AuthorizationContext(image()), caller, call.request).status);
   KVORUM_ASSIGN_OR_RETURN(
       auto result, AcquireLock(ports_.make_context(now), call.request, call.is_willing_to_wait));
   const bool is_holder = result.response.lock_number() != 0;

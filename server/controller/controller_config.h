@@ -4,7 +4,7 @@
 #include <cstdint>
 
 #include "server/base/time.h"
-#include "server/metadata/access/judgement.h"
+#include "server/metadata/access/authorization.h"
 #include "server/metadata/command.h"
 #include "server/metadata/requests/completed_requests.h"
 

@@ -18,7 +18,7 @@
 #include "server/base/log.h"
 #include "server/base/status_macros.h"
 #include "server/node/describe_quorum.h"
-#include "server/observability/node_numbers.h"
+#include "server/observability/node_metrics.h"
 #include "server/offline/format.h"
 #include "server/offline/offline_replica.h"
 #include "server/security/access_policy.h"
@@ -189,7 +189,7 @@ void Daemon::Observers::OnSnapshotGivenUp(const absl::Status& status) {
   log_.OnSnapshotGivenUp(status);
 }
 
-void Daemon::Observers::OnDiskLevel(const DiskRoom& room) { log_.OnDiskLevel(room); }
+void Daemon::Observers::OnDiskLevel(const DiskSpaceMonitor& room) { log_.OnDiskLevel(room); }
 
 void Daemon::Observers::OnPropagated(Duration elapsed) { log_.OnPropagated(elapsed); }
 
@@ -197,8 +197,8 @@ void Daemon::Observers::OnCommitted(Duration took) { log_.OnCommitted(took); }
 
 void Daemon::Observers::OnAudited(const std::string& line) { log_.OnAudited(line); }
 
-Daemon::Daemon(ServerConfig config, MetaProperties properties,
-               std::unique_ptr<BirthRegister> births, std::shared_ptr<rpc::Security> security)
+Daemon::Daemon(ServerConfig config, MetaProperties properties, std::unique_ptr<ClaimStore> births,
+               std::shared_ptr<rpc::Security> security)
     : config_(std::move(config)),
       properties_(std::move(properties)),
       client_endpoint_(ClientEndpoint(config_).ToString()),
@@ -214,8 +214,8 @@ Daemon::Daemon(ServerConfig config, MetaProperties properties,
 
 Daemon::StartResult Daemon::Start(const ServerConfig& config, const MetaProperties& properties,
                                   std::shared_ptr<rpc::Security> security) {
-  absl::StatusOr<std::unique_ptr<BirthRegister>> births =
-      BirthRegister::Open(config.data_dir, properties);
+  absl::StatusOr<std::unique_ptr<ClaimStore>> births =
+      ClaimStore::Open(config.data_dir, properties);
   if (!births.ok()) {
     return {nullptr, births.status(), kExitBadDirectory};
   }
@@ -276,7 +276,7 @@ absl::Status Daemon::CheckRole() const {
   }
   const ReplicaKey self{properties_.node_id, properties_.directory_id};
   if (!config_.observer || !VotersOf(properties_, recovered_).Contains(self)) {
-    KVORUM_CHECK(births_->state() == BirthState::kBorn, "{} is not born and takes part", self);
+    KVORUM_CHECK(births_->state() == ClaimState::kConfirmed, "{} is not born and takes part", self);
     return absl::OkStatus();
   }
   return absl::FailedPreconditionError(
@@ -326,7 +326,7 @@ absl::Status Daemon::Listen() {
                  .on_forgotten =
                      [this](const ReplicaKey& replica) {
                        runner_.Tell([replica](Node& node, Now now) {
-                         node.NoteDisk(now, replica, raft::DiskState::kForgotten);
+                         node.NoteDisk(now, replica, raft::DiskState::kSuperseded);
                        });
                      }});
   server_ = std::make_unique<rpc::GrpcServer>(
@@ -362,7 +362,7 @@ absl::Status Daemon::ListenForHttp() {
 }
 
 HttpEndpoint::Answer Daemon::Scrape() {
-  MetricPage page;
+  MetricSnapshot page;
   AddNode(runner_, page);
   metrics_.AddTo(page);
   const auto kafka = kafka_ == nullptr ? kafka::KafkaListener::Numbers() : kafka_->numbers();

@@ -7,15 +7,15 @@
 #include "absl/status/status.h"
 #include "server/admin/address_monitor.h"
 #include "server/admin/cluster_overview.h"
-#include "server/bootstrap/birth_register.h"
 #include "server/bootstrap/bootstrap.h"
+#include "server/bootstrap/claim_store.h"
 #include "server/config/server_config.h"
 #include "server/kafka/net/kafka_listener.h"
 #include "server/node/ports.h"
+#include "server/observability/denial_log.h"
 #include "server/observability/http_endpoint.h"
 #include "server/observability/metrics.h"
 #include "server/observability/raft_observer.h"
-#include "server/observability/refusal_log.h"
 #include "server/rpc/grpc_server.h"
 #include "server/rpc/peer/peer_client.h"
 #include "server/rpc/transport/health.h"
@@ -72,7 +72,7 @@ class Daemon {
     void OnReadiness(bool is_ready) override;
     void OnSnapshotDamaged(const SnapshotId& id, const absl::Status& status) override;
     void OnSnapshotGivenUp(const absl::Status& status) override;
-    void OnDiskLevel(const DiskRoom& room) override;
+    void OnDiskLevel(const DiskSpaceMonitor& room) override;
     void OnPropagated(Duration elapsed) override;
     void OnCommitted(Duration took) override;
     void OnAudited(const std::string& line) override;
@@ -82,7 +82,7 @@ class Daemon {
     rpc::Health& health_;
   };
 
-  Daemon(ServerConfig config, MetaProperties properties, std::unique_ptr<BirthRegister> births,
+  Daemon(ServerConfig config, MetaProperties properties, std::unique_ptr<ClaimStore> births,
          std::shared_ptr<rpc::Security> security);
 
   absl::Status OpenStorage();
@@ -98,12 +98,12 @@ class Daemon {
   std::atomic<bool> is_started_ = false;  // told by whichever thread meets a failing disk
   const MetaProperties properties_;
   const std::string client_endpoint_;
-  const std::unique_ptr<BirthRegister> births_;
+  const std::unique_ptr<ClaimStore> births_;
   const std::shared_ptr<rpc::Security> security_;
   ClusterMember cluster_member_;
 
   Metrics metrics_;
-  RefusalLog refusal_log_;
+  DenialLog refusal_log_;
   RaftObserver raft_observer_;
   rpc::Health health_;
   Observers observers_;

@@ -50,25 +50,25 @@ std::string SecondsText(Duration duration) {
   return fmt::format("{:.1f} s", std::chrono::duration<double>(duration).count());
 }
 
-bool Scorecard::IsJudged(Point point) {
+bool Scorecard::RequiresAuthorization(Point point) {
   return of(point).failure.empty() && (!is_closed_ || point == Point::kLeaves);
 }
 
 void Scorecard::Pass(Point point) {
-  if (IsJudged(point)) {
+  if (RequiresAuthorization(point)) {
     ++of(point).pass_count;
   }
 }
 
 void Scorecard::Fail(Point point, const std::string& what) {
-  if (IsJudged(point)) {
+  if (RequiresAuthorization(point)) {
     of(point).failure = step_ == 0 ? what : fmt::format("step {}: {}", step_, what);
     Excuse(point);
   }
 }
 
 void Scorecard::Await(Point point, std::string lack, Duration extra) {
-  if (IsJudged(point) && !awaits(point)) {
+  if (RequiresAuthorization(point) && !awaits(point)) {
     of(point).awaited = Awaited{std::move(lack), patience_ + extra};
   }
 }

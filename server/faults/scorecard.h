@@ -8,7 +8,7 @@
 
 #include "kvorum/dev/v1/trouble.pb.h"
 #include "server/base/time.h"
-#include "server/faults/plan.h"
+#include "server/faults/fault_plan.h"
 
 namespace kvorum::trouble {
 
@@ -85,7 +85,7 @@ class Scorecard {
   };
 
   Score& of(Point point) { return scores_[static_cast<size_t>(point)]; }
-  bool IsJudged(Point point);
+  bool RequiresAuthorization(Point point);
 
   const Duration patience_;
   std::array<Score, kPointCount> scores_;

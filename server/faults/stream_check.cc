@@ -31,7 +31,7 @@ int64_t StreamCheck::OnSubscribe(const v1::SubscribeRequest& request) {
     CheckResume(request);
   } else if (may_start_over_) {
     card_.Meet(Point::kNewGeneration);
-    if (torso_.has_value() && torso_->point == Point::kWholeSnapshots) {
+    if (partial_.has_value() && partial_->point == Point::kWholeSnapshots) {
       card_.Pass(Point::kWholeSnapshots);
     }
   } else {
@@ -63,8 +63,8 @@ void StreamCheck::CheckResume(const v1::SubscribeRequest& request) {
                fmt::format("resumed from {}, though it had applied {}", from.offset(), applied_));
   }
   card_.Pass(Point::kResumes);
-  if (torso_.has_value() && !ends_.contains(torso_->end)) {
-    card_.Pass(torso_->point);
+  if (partial_.has_value() && !ends_.contains(partial_->end)) {
+    card_.Pass(partial_->point);
   }
   const std::optional<size_t> told = ToldEntryCount(request.subscriber_id());
   if (!told.has_value() || !end.entry_count.has_value()) {
@@ -83,10 +83,10 @@ bool StreamCheck::CheckEnd(int64_t offset, Point point, const char* did) {
   if (next != ends_.end() && next->first == offset) {
     return true;
   }
-  if (torso_.has_value() && torso_->end == offset) {
-    card_.Fail(torso_->point,
+  if (partial_.has_value() && partial_->end == offset) {
+    card_.Fail(partial_->point,
                fmt::format("{} {}, the end of a {} of which it had only the beginning", did, offset,
-                           torso_->point == Point::kWholeCommits ? "commit" : "snapshot"));
+                           partial_->point == Point::kWholeCommits ? "commit" : "snapshot"));
   } else if (next == ends_.begin()) {
     return false;  // from before the streams that were watched
   } else if (next == ends_.end()) {
@@ -105,7 +105,7 @@ void StreamCheck::OnDelivered(const v1::MetadataUpdate& update) {
       hello_ = update.hello();
       if (hello_.snapshot_follows()) {
         BeginSnapshot();
-        torso_ = Torso{Point::kWholeSnapshots, hello_.start().offset()};
+        partial_ = PartialMessage{Point::kWholeSnapshots, hello_.start().offset()};
       } else if (ends_.empty()) {
         snapshot_end_ = hello_.start().offset();  // it brings a state of its own
         Reach(hello_.start());
@@ -152,7 +152,7 @@ void StreamCheck::EndSnapshot(const v1::Position& position) {
 void StreamCheck::OnCommit(const v1::Commit& commit) {
   NoteEntries(commit.records());
   if (commit.part() + 1 < commit.part_count()) {
-    torso_ = Torso{Point::kWholeCommits, commit.to().offset()};
+    partial_ = PartialMessage{Point::kWholeCommits, commit.to().offset()};
     return;
   }
   if (!snapshot_end_.has_value()) {
@@ -190,7 +190,7 @@ void StreamCheck::Reach(const v1::Position& position) {
     end.entry_count = entries_->size();
   }
   pending_entries_.clear();
-  torso_.reset();
+  partial_.reset();
   delivered_ = position.offset();
   ends_.emplace(delivered_, end);
   if (ends_.size() > kMaxEnds) {

@@ -51,7 +51,7 @@ class StreamCheck {
     std::optional<size_t> entry_count;
   };
   // A commit or snapshot of which only the beginning was delivered.
-  struct Torso {
+  struct PartialMessage {
     Point point;
     int64_t end;
   };
@@ -72,7 +72,7 @@ class StreamCheck {
   v1::Hello hello_;
 
   std::map<int64_t, End> ends_;  // by offset
-  std::optional<Torso> torso_;
+  std::optional<PartialMessage> partial_;
   int64_t delivered_ = 0;  // the last end
   int64_t applied_ = 0;    // the highest end that was reported
   int64_t awaited_ = 0;    // by kAcknowledges

@@ -19,7 +19,7 @@
 
 namespace kvorum {
 
-class Needs;
+class RequiredPermissions;
 
 // Soft state of the active controller about brokers, never in records (KIP-631). Implemented by the
 // controller; loop thread only.

@@ -32,15 +32,16 @@ v1::Position ClientRequests::ToPosition(const OffsetAndEpoch& end) const {
 }
 
 template <typename Request>
-Judgement ClientRequests::JudgeHere(const Request& request, const RequestContext& context) const {
-  const Grounds grounds(*ports_.applier.image());
+AuthorizationResult ClientRequests::AuthorizeLocally(const Request& request,
+                                                     const RequestContext& context) const {
+  const AuthorizationContext grounds(*ports_.applier.image());
   if (ports_.standing.has_caught_up()) {
-    return Judge(ports_.access, grounds, context.caller, request);
+    return Authorize(ports_.access, grounds, context.caller, request);
   }
   // What is not known yet refuses nobody for good.
   AccessPolicy unheard = ports_.access;
   unheard.observer = nullptr;
-  Judgement judgement = Judge(unheard, grounds, context.caller, request);
+  AuthorizationResult judgement = Authorize(unheard, grounds, context.caller, request);
   if (!judgement.status.ok()) {
     judgement.status = MakeError(ErrorReason::LEADER_NOT_AVAILABLE,
                                  "this controller does not yet know who may do what; try again "
@@ -55,7 +56,7 @@ absl::Status ClientRequests::CheckMayAsk(const Request& request,
   absl::Status status = ports_.standing.CheckCluster(request.cluster_id());
   status.Update(ports_.standing.CheckServes());
   status.Update(ports_.standing.CheckNotSuperseded());
-  return status.ok() ? JudgeHere(request, context).status : status;
+  return status.ok() ? AuthorizeLocally(request, context).status : status;
 }
 
 template <typename T>
@@ -92,7 +93,7 @@ void ClientRequests::HandleAwaitApplied(Now now, const v1::AwaitAppliedRequest& 
                                         Done<v1::AwaitAppliedResponse> done) {
   absl::Status status = ports_.standing.CheckLeads(request.cluster_id());
   const absl::StatusOr<controller::AppliedWait> wait = controller::ParseAppliedWait(request);
-  const Judgement judgement = JudgeHere(request, context);
+  const AuthorizationResult judgement = AuthorizeLocally(request, context);
   status.Update(judgement.status);
   if (status.ok()) {
     status = wait.ok() ? ports_.standing.CheckIsOnLog(request.position()) : wait.status();
@@ -183,7 +184,7 @@ void ClientRequests::HandleDescribeQuorum(Now now, const v1::DescribeQuorumReque
                                           const RequestContext& context,
                                           Done<v1::DescribeQuorumResponse> done) {
   absl::Status status = ports_.standing.CheckCluster(request.cluster_id());
-  status.Update(JudgeHere(request, context).status);
+  status.Update(AuthorizeLocally(request, context).status);
   if (!status.ok()) {
     done(std::move(status));
     return;
@@ -196,7 +197,8 @@ void ClientRequests::HandleDescribeQuorum(Now now, const v1::DescribeQuorumReque
     const MetadataImage& image = *ports_.applier.image();
     AccessPolicy unlogged = ports_.access;  // omitting a field is not a refusal
     unlogged.observer = nullptr;
-    if (Judge(unlogged, Grounds(image), context.caller, v1::ListBrokersRequest()).status.ok()) {
+    if (Authorize(unlogged, AuthorizationContext(image), context.caller, v1::ListBrokersRequest())
+            .status.ok()) {
       *response.mutable_data_plane() = DescribeDataPlane(image, *liveness);
     }
   }
@@ -207,7 +209,7 @@ void ClientRequests::HandleDescribeCluster(Now, const v1::DescribeClusterRequest
                                            const RequestContext& context,
                                            Done<v1::DescribeClusterResponse> done) {
   absl::Status status = ports_.standing.CheckCluster(request.cluster_id());
-  status.Update(JudgeHere(request, context).status);
+  status.Update(AuthorizeLocally(request, context).status);
   if (!status.ok()) {
     done(std::move(status));
     return;
@@ -237,8 +239,8 @@ void ClientRequests::HandleQuorumChange(Now now, const QuorumCommand& command,
                                         const RequestContext& context, Done<QuorumReply> done) {
   absl::Status status = ports_.standing.CheckLeads(controller::ClusterIdOf(command));
   if (status.ok()) {
-    status = std::visit([&](const auto& request) { return JudgeHere(request, context).status; },
-                        command);
+    status = std::visit(
+        [&](const auto& request) { return AuthorizeLocally(request, context).status; }, command);
   }
   if (const auto* add = std::get_if<v1::AddVoterRequest>(&command); add != nullptr && status.ok()) {
     status = CheckKafkaVoter(NodeId(add->voter().node_id()));
@@ -275,7 +277,7 @@ void ClientRequests::HandleTriggerSnapshot(Now now, const v1::TriggerSnapshotReq
       now, ports_.applier.image(), ports_.applier.chain_hash(),
       [this, done = WithHeader(std::move(done))](const absl::StatusOr<SnapshotManifest>& made) {
         if (!made.ok() || ports_.standing.has_failed()) {
-          done(made.ok() ? Standing::ShuttingDown() : made.status());
+          done(made.ok() ? ServingState::ShuttingDown() : made.status());
           return;
         }
         v1::TriggerSnapshotResponse response;
@@ -325,7 +327,7 @@ void ClientRequests::HandleListCommits(Now now, const v1::ListCommitsRequest& re
                  done = std::move(done)](const absl::StatusOr<controller::QueryReply>& reply) {
                   absl::Status status = reply.status();
                   if (status.ok()) {
-                    status = JudgeHere(request, until).status;
+                    status = AuthorizeLocally(request, until).status;
                   }
                   if (status.ok()) {
                     ports_.history.List(request, until.deadline, done);

@@ -22,8 +22,8 @@
 #include "server/node/quorum_changes.h"
 #include "server/node/reads.h"
 #include "server/node/renewals.h"
+#include "server/node/serving_state.h"
 #include "server/node/snapshots.h"
-#include "server/node/standing.h"
 #include "server/raft/raft_core.h"
 
 namespace kvorum {
@@ -48,7 +48,7 @@ class ClientRequests {
     const raft::RaftCore& core;
     const CommitApplier& applier;
     const KnownPeers& peers;
-    const Standing& standing;
+    const ServingState& standing;
     controller::ActiveController& controller;
     ReadOffsets& read_offsets;
     Reads& reads;
@@ -120,7 +120,7 @@ class ClientRequests {
   v1::Position ToPosition(const OffsetAndEpoch& end) const;
   // Of what is neither planned nor a read: by the rights that are committed here.
   template <typename Request>
-  Judgement JudgeHere(const Request& request, const RequestContext& context) const;
+  AuthorizationResult AuthorizeLocally(const Request& request, const RequestContext& context) const;
   // Whether this node serves, and the caller may have what it asks this node for.
   template <typename Request>
   absl::Status CheckMayAsk(const Request& request, const RequestContext& context) const;

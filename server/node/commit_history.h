@@ -13,7 +13,7 @@
 #include "server/node/effect_executor.h"
 #include "server/node/ports.h"
 #include "server/node/recent_batches.h"
-#include "server/node/standing.h"
+#include "server/node/serving_state.h"
 #include "server/raft/raft_core.h"
 #include "storage/storage.h"
 
@@ -32,7 +32,7 @@ class CommitHistory {
     const raft::RaftCore& core;
     const RecentBatches& recent;
     const CommitApplier& applier;
-    const Standing& standing;
+    const ServingState& standing;
     const EffectExecutor& executor;
   };
   explicit CommitHistory(const Ports& ports) : ports_(ports) {}

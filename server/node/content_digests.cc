@@ -23,10 +23,10 @@ void ContentDigests::Begin() {
   making_.emplace(Making{ImageCursor(image, Audience::kSubscribers),
                          {.of = image->provenance()},
                          std::exchange(next_, {})});
-  host_.Post([this](Now) { GoOn(); });
+  host_.Post([this](Now) { Continue(); });
 }
 
-void ContentDigests::GoOn() {
+void ContentDigests::Continue() {
   if (!making_.has_value()) {
     return;  // given up
   }
@@ -44,7 +44,7 @@ void ContentDigests::GoOn() {
     }
     making_->digest.value += client::DigestOf(record);
   }
-  host_.Post([this](Now) { GoOn(); });
+  host_.Post([this](Now) { Continue(); });
 }
 
 void ContentDigests::FailWaiting(const absl::Status& status) {

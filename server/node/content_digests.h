@@ -42,7 +42,7 @@ class ContentDigests {
   };
 
   void Begin();
-  void GoOn();
+  void Continue();
 
   NodeHost& host_;
   const std::function<std::shared_ptr<const MetadataImage>()> image_;

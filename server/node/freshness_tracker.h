@@ -29,7 +29,7 @@ class FreshnessTracker {
 
   // Returns `respond`, wrapped if the response must tell the sender that it is superseded.
   Respond InformSuperseded(const raft::RequestHeader& request, Respond respond) const;
-  // Call it before HeldAnswers changes the response.
+  // Call it before DelayedFetchResponses changes the response.
   void OnResponse(TimePoint now, const raft::RaftResponse& response);
 
   // Call it at the end of every turn. Returns a value if the publisher needs a new one.

@@ -31,7 +31,7 @@ class Node::Appender : public controller::LogAppender {
     return node_.peers_.LevelsOf(core_.voters());
   }
   absl::Status CheckIsOnLog(const v1::Position& position) const override {
-    return node_.standing_.CheckIsOnLog(position);
+    return node_.serving_state_.CheckIsOnLog(position);
   }
   absl::Status CheckGrowth() const override {
     return node_.room_.CheckGrowth(node_.config_.raft.self, core_.voters());
@@ -78,7 +78,7 @@ class Node::Target : public EffectTarget {
     node_.read_offsets_.OnConfirmed(now, read);
   }
   void OnQuorumChangeDone(const raft::QuorumChangeDone& change) override {
-    const Standing& standing = node_.standing_;
+    const ServingState& standing = node_.serving_state_;
     node_.quorum_changes_.Finish(
         change, standing.MakeHeader(),
         change.error == raft::ChangeError::kNotLeader ? standing.NotLeader() : absl::OkStatus());
@@ -131,15 +131,17 @@ Node::Node(NodeConfig config, Ports ports, const RecoveredState& recovered, Rand
       snapshot_target_(std::make_unique<SnapshotTarget>(*this)),
       snapshots_(config_.snapshots,
                  {ports.storage, ports.host, core_, *snapshot_target_, step_raft_}, recovered),
-      standing_({config_.raft, core_, applier_, controller_, peers_, room_, executor_, freshness_}),
-      read_offsets_({config_.raft, config_.client_endpoint, core_, standing_, ports.transport,
+      serving_state_(
+          {config_.raft, core_, applier_, controller_, peers_, room_, executor_, freshness_}),
+      read_offsets_({config_.raft, config_.client_endpoint, core_, serving_state_, ports.transport,
                      ports.host, step_raft_}),
-      reads_({core_, applier_, controller_, standing_, read_offsets_, config_.controller.access},
-             config_.pinned_pages, config_.raft.generation),
+      reads_(
+          {core_, applier_, controller_, serving_state_, read_offsets_, config_.controller.access},
+          config_.pinned_pages, config_.raft.generation),
       committed_reads_({ports.storage, ports.host, core_, recent_, applier_, executor_}),
       digests_(ports.host, [this] { return applier_.image(); }),
-      history_({ports.storage, ports.host, core_, recent_, applier_, standing_, executor_}),
-      requests_({config_.raft, core_, applier_, peers_, standing_, controller_, read_offsets_,
+      history_({ports.storage, ports.host, core_, recent_, applier_, serving_state_, executor_}),
+      requests_({config_.raft, core_, applier_, peers_, serving_state_, controller_, read_offsets_,
                  reads_, quorum_changes_, snapshots_, digests_, history_, ports.observer,
                  step_raft_, config_.controller.access},
                 config_.controller.default_command_timeout),
@@ -279,14 +281,14 @@ void Node::Apply(Now now, const std::vector<RecordBatch>& batches) {
 }
 
 void Node::OnApplied(Now now) {
-  standing_.OnApplied();
+  serving_state_.OnApplied();
   controller_.OnCommitted(now, applier_.image());
   reads_.OnApplied(now);
   MaybeActivate(now);
 }
 
 void Node::MaybeMakeSnapshot(Now now) {
-  if (standing_.CheckServes().ok()) {
+  if (serving_state_.CheckServes().ok()) {
     snapshots_.MaybeMake(now, applier_.image(), applier_.chain_hash());
   }
 }
@@ -326,9 +328,9 @@ void Node::HandleTimer(Now now) {
   if (executor_.failed()) {
     return;
   }
-  if (standing_.IsActiveController()) {
+  if (serving_state_.IsActiveController()) {
     controller_.HandleTimer(now);
-  } else if (!core_.is_transferring() && standing_.MustRest()) {
+  } else if (!core_.is_transferring() && serving_state_.MustRest()) {
     controller_.ExpireWaits(now);
   }
   reads_.Expire(now);
@@ -345,26 +347,27 @@ TimePoint Node::NextDeadline() const {
     return kNever;
   }
   // While leadership goes elsewhere the controller rests: what is due waits for its successor.
-  const TimePoint of_controller = core_.is_transferring() ? kNever
-                                  : standing_.MustRest()  ? controller_.NextExpiry()
-                                                          : controller_.NextDeadline();
-  const TimePoint of_upkeep =
-      standing_.is_draining() ? kNever : std::min(room_.NextCheck(), snapshots_.NextDeadline());
+  const TimePoint of_controller = core_.is_transferring()     ? kNever
+                                  : serving_state_.MustRest() ? controller_.NextExpiry()
+                                                              : controller_.NextDeadline();
+  const TimePoint of_upkeep = serving_state_.is_draining()
+                                  ? kNever
+                                  : std::min(room_.NextCheck(), snapshots_.NextDeadline());
   return std::min({core_.NextDeadline(), of_controller, of_upkeep, held_answers_.NextDeadline(),
                    reads_.NextDeadline(), freshness_.NextDeadline(),
                    is_raft_stopping_ ? kNever : drain_deadline_});
 }
 
 void Node::BeginShutdown(Now now) {
-  if (!standing_.is_draining()) {
-    standing_.BeginDraining();
+  if (!serving_state_.is_draining()) {
+    serving_state_.BeginDraining();
     controller_.StopFencing();
     drain_deadline_ = now.now + config_.drain_timeout;
   }
 }
 
 void Node::MaybeFinishDraining(Now now) {
-  if (!standing_.is_draining() || is_raft_stopping_ || executor_.failed() ||
+  if (!serving_state_.is_draining() || is_raft_stopping_ || executor_.failed() ||
       (controller_.pending_replies() > 0 && now.now < drain_deadline_)) {
     return;
   }
@@ -372,8 +375,8 @@ void Node::MaybeFinishDraining(Now now) {
   Step(now, raft::BeginShutdown{});
   reads_.Stop(now);
   requests_.renewals().Stop();
-  snapshots_.FailWaiting(Standing::ShuttingDown());
-  digests_.FailWaiting(Standing::ShuttingDown());
+  snapshots_.FailWaiting(ServingState::ShuttingDown());
+  digests_.FailWaiting(ServingState::ShuttingDown());
 }
 
 bool Node::is_shut_down() const {
@@ -403,7 +406,7 @@ void Node::PublishLeader() {
     ports_.feed.OnLeader(std::move(view));
   }
   const bool is_ready =
-      standing_.has_caught_up() && core_.hears_leader() && !standing_.is_draining();
+      serving_state_.has_caught_up() && core_.hears_leader() && !serving_state_.is_draining();
   if (is_ready != is_ready_) {
     is_ready_ = is_ready;
     ports_.observer.OnReadiness(is_ready);

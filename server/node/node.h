@@ -23,10 +23,10 @@
 #include "server/node/commit_applier.h"
 #include "server/node/commit_history.h"
 #include "server/node/committed_reads.h"
-#include "server/node/disk_room.h"
+#include "server/node/delayed_fetch_responses.h"
+#include "server/node/disk_space_monitor.h"
 #include "server/node/effect_executor.h"
 #include "server/node/freshness_tracker.h"
-#include "server/node/held_answers.h"
 #include "server/node/known_peers.h"
 #include "server/node/log_meter.h"
 #include "server/node/pinned_pages.h"
@@ -35,8 +35,8 @@
 #include "server/node/read_offsets.h"
 #include "server/node/reads.h"
 #include "server/node/recent_batches.h"
+#include "server/node/serving_state.h"
 #include "server/node/snapshots.h"
-#include "server/node/standing.h"
 #include "server/publish/committed_log.h"
 #include "server/raft/raft_core.h"
 #include "storage/storage.h"
@@ -50,7 +50,7 @@ struct NodeConfig {
   controller::ControllerConfig controller;
   SnapshotConfig snapshots;
   PinnedPagesLimits pinned_pages;
-  DiskRoomConfig disk_room;
+  DiskSpaceConfig disk_room;
   size_t recent_batches_max_bytes = 32 << 20;
   size_t apply_max_bytes = 4 << 20;             // of batches applied in one go
   size_t max_inflight_append_bytes = 32 << 20;  // not yet durable: above it no client writes
@@ -119,9 +119,9 @@ class Node {
   bool accepts_commands() const;
 
   const raft::RaftCore& core() const { return core_; }
-  const Standing& standing() const { return standing_; }
+  const ServingState& standing() const { return serving_state_; }
   // How full this disk is, and, on the leader, who else has no room.
-  const DiskRoom& disk_room() const { return room_; }
+  const DiskSpaceMonitor& disk_room() const { return room_; }
   // This node leads, and refuses what makes the metadata larger.
   bool is_read_only() const;
   const controller::ActiveController& active_controller() const { return controller_; }
@@ -161,7 +161,7 @@ class Node {
   RecentBatches recent_;
   CommitApplier applier_;
   KnownPeers peers_;
-  DiskRoom room_;
+  DiskSpaceMonitor room_;
   FreshnessTracker freshness_;
   std::unique_ptr<Appender> appender_;
   controller::ActiveController controller_;
@@ -169,7 +169,7 @@ class Node {
   EffectExecutor executor_;
   std::unique_ptr<SnapshotTarget> snapshot_target_;
   Snapshots snapshots_;
-  Standing standing_;
+  ServingState serving_state_;
   ReadOffsets read_offsets_;
   Reads reads_;
   CommittedReads committed_reads_;
@@ -177,7 +177,7 @@ class Node {
   QuorumChanges quorum_changes_;
   CommitHistory history_;
   ClientRequests requests_;
-  HeldAnswers held_answers_;
+  DelayedFetchResponses held_answers_;
   LogMeter log_meter_{[this](Duration took) { ports_.observer.OnCommitted(took); }};
 
   bool is_apply_due_ = false;  // at the end of the turn

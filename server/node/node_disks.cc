@@ -19,7 +19,7 @@ bool Node::is_read_only() const {
 }
 
 void Node::MaybeMeasureDisk(Now now) {
-  if (now.now < room_.NextCheck() || standing_.is_draining()) {
+  if (now.now < room_.NextCheck() || serving_state_.is_draining()) {
     return;
   }
   room_.BeginCheck();
@@ -51,7 +51,7 @@ void Node::MaybeLetOthersLead(Now now) {
   const bool lacks_kafka =
       applier_.image()->kafka().is_enabled() && !config_.kafka_endpoint.has_value();
   if ((room_.level() < DiskLevel::kShort && !lacks_kafka) || !core_.is_leader() ||
-      core_.is_transferring() || standing_.is_draining() || now.now < next_hand_over_) {
+      core_.is_transferring() || serving_state_.is_draining() || now.now < next_hand_over_) {
     return;
   }
   // A voter that is cut off can look caught up, so choose the one that fetched last.

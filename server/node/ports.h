@@ -18,7 +18,7 @@
 
 namespace kvorum {
 
-class DiskRoom;  // disk_room.h
+class DiskSpaceMonitor;  // disk_space_monitor.h
 
 // Gives raft an event, which may make effects that the end of the turn carries out.
 using StepRaft = std::function<void(Now, raft::Event)>;
@@ -88,7 +88,7 @@ class NodeObserver {
   // A snapshot that was made or received here could not be written: another is tried later.
   virtual void OnSnapshotGivenUp(const absl::Status&) {}
   // The disk has more room than before, or less.
-  virtual void OnDiskLevel(const DiskRoom&) {}
+  virtual void OnDiskLevel(const DiskSpaceMonitor&) {}
   // Every broker that serves has applied a commit of this active controller, so long after it. A
   // sample: one commit is followed at a time.
   virtual void OnPropagated(Duration) {}

@@ -11,7 +11,7 @@
 #include "kvorum/v1/raft.pb.h"
 #include "server/base/time.h"
 #include "server/node/ports.h"
-#include "server/node/standing.h"
+#include "server/node/serving_state.h"
 #include "server/raft/effects.h"
 #include "server/raft/raft_core.h"
 
@@ -29,7 +29,7 @@ class ReadOffsets {
     const raft::RaftConfig& config;
     const std::string& client_endpoint;  // as the headers to peers have it
     const raft::RaftCore& core;
-    const Standing& standing;
+    const ServingState& standing;
     PeerTransport& transport;
     NodeHost& host;
     StepRaft step_raft;

@@ -98,7 +98,7 @@ void Reads::AnswerAt(Now now, Offset offset, Waiting waiting) {
   if (offset <= ports_.applier.applied_end()) {
     AnswerNow(now, waiting);
   } else if (is_stopped_) {
-    waiting.done(Standing::ShuttingDown());
+    waiting.done(ServingState::ShuttingDown());
   } else {
     next_deadline_ = std::min(next_deadline_, std::max(waiting.context.deadline, now.now));
     waiting_.emplace(offset, std::move(waiting));
@@ -144,8 +144,9 @@ absl::StatusOr<controller::QueryReply> Reads::AnswerFromImage(Now now, const Req
     }
   }
   // A later page, too, shows what the caller may see now.
-  Judgement judgement = Judge(ports_.access, Grounds(*newest, image->topics()), caller, request);
-  KVORUM_MUTANT(ReadsUnjudged, judgement = Judgement());
+  AuthorizationResult judgement =
+      Authorize(ports_.access, AuthorizationContext(*newest, image->topics()), caller, request);
+  KVORUM_MUTANT(ReadsUnjudged, judgement = AuthorizationResult());
   KVORUM_RETURN_IF_ERROR(judgement.status);
   std::optional<Authorizer> viewer;
   if (judgement.hides_list) {
@@ -209,9 +210,9 @@ void Reads::Stop(Now now) {
   is_stopped_ = true;
   next_deadline_ = kNever;
   for (auto& [offset, waiting] : std::exchange(waiting_, {})) {
-    waiting.done(Standing::ShuttingDown());
+    waiting.done(ServingState::ShuttingDown());
   }
-  ports_.offsets.FailBarriers(now, Standing::ShuttingDown());
+  ports_.offsets.FailBarriers(now, ServingState::ShuttingDown());
 }
 
 }  // namespace kvorum

@@ -10,11 +10,11 @@
 #include "server/controller/active_controller.h"
 #include "server/controller/commands.h"
 #include "server/controller/request_context.h"
-#include "server/metadata/access/judgement.h"
+#include "server/metadata/access/authorization.h"
 #include "server/node/commit_applier.h"
 #include "server/node/pinned_pages.h"
 #include "server/node/read_offsets.h"
-#include "server/node/standing.h"
+#include "server/node/serving_state.h"
 #include "server/raft/raft_core.h"
 
 namespace kvorum {
@@ -30,7 +30,7 @@ class Reads {
     const raft::RaftCore& core;
     const CommitApplier& applier;
     const controller::ActiveController& controller;  // tells what only the leader knows
-    const Standing& standing;
+    const ServingState& standing;
     ReadOffsets& offsets;
     const AccessPolicy& access;
   };

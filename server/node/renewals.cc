@@ -106,7 +106,7 @@ void Renewals::OnLeaderAnswer(uint64_t id,
 
 void Renewals::Stop() {
   for (const auto& [id, done] : std::exchange(forwarded_, {})) {
-    done(Standing::ShuttingDown());
+    done(ServingState::ShuttingDown());
   }
 }
 

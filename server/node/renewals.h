@@ -11,7 +11,7 @@
 #include "server/controller/active_controller.h"
 #include "server/controller/request_context.h"
 #include "server/node/read_offsets.h"
-#include "server/node/standing.h"
+#include "server/node/serving_state.h"
 #include "server/raft/raft_core.h"
 
 namespace kvorum {
@@ -29,7 +29,7 @@ class Renewals {
 
   struct Ports {
     const raft::RaftCore& core;
-    const Standing& standing;
+    const ServingState& standing;
     controller::ActiveController& controller;
     ReadOffsets& read_offsets;
   };

@@ -14,7 +14,7 @@
 
 #include "server/base/mutex.h"
 #include "server/base/time.h"
-#include "server/observability/metric_page.h"
+#include "server/observability/metric_snapshot.h"
 #include "server/raft/effects.h"
 #include "server/raft/raft_trace.h"
 #include "server/runtime/request_observer.h"
@@ -43,7 +43,7 @@ class Metrics : public RequestObserver {
   void ObserveCommit(Duration took);
   void ObservePropagation(Duration took);
 
-  void AddTo(MetricPage& page) const { page.Add(registry_); }
+  void AddTo(MetricSnapshot& page) const { page.Add(registry_); }
 
  private:
   static constexpr size_t kRaftTraceKinds = 32;  // more than there are

@@ -2,7 +2,7 @@
 
 #include "server/base/errors.h"
 #include "server/base/log.h"
-#include "server/node/disk_room.h"
+#include "server/node/disk_space_monitor.h"
 #include "server/runtime/clock.h"
 
 namespace kvorum {
@@ -109,7 +109,7 @@ void RaftObserver::OnSnapshotGivenUp(const absl::Status& status) {
   LogWarning("snapshots", "node={} {}; another is tried soon", self_, MessageOf(status));
 }
 
-void RaftObserver::OnDiskLevel(const DiskRoom& room) {
+void RaftObserver::OnDiskLevel(const DiskSpaceMonitor& room) {
   Log(room.level() == DiskLevel::kAmple ? LogLevel::kInfo : LogLevel::kWarning, "storage",
       "node={} disk={} free_bytes={} reserve_bytes={} size_bytes={}", self_,
       DiskLevelName(room.level()), room.space().free_bytes, room.reserve_bytes(),

@@ -19,7 +19,7 @@ class RaftObserver : public NodeObserver {
   void OnReadiness(bool) override {}
   void OnSnapshotDamaged(const SnapshotId& id, const absl::Status& status) override;
   void OnSnapshotGivenUp(const absl::Status& status) override;
-  void OnDiskLevel(const DiskRoom& room) override;
+  void OnDiskLevel(const DiskSpaceMonitor& room) override;
   void OnPropagated(Duration elapsed) override { metrics_.ObservePropagation(elapsed); }
   void OnCommitted(Duration took) override { metrics_.ObserveCommit(took); }
   void OnAudited(const std::string& line) override;

@@ -6,8 +6,8 @@
 #include <charconv>
 #include <random>
 
-#include "client/common/text/spelling.h"
 #include "client/common/text/utf8.h"
+#include "client/common/text/value_parser.h"
 #include "server/base/crc32c.h"
 #include "server/base/errors.h"
 #include "server/base/random.h"
@@ -51,10 +51,10 @@ absl::StatusOr<std::optional<MetaProperties>> FindSameFormat(const FormatRequest
 }
 
 // A single voter has nobody to ask.
-BirthRecord NewBirthRecord(const FormatRequest& request, const MetaProperties& properties) {
+ClaimRecord NewClaimRecord(const FormatRequest& request, const MetaProperties& properties) {
   return request.has_drawn_ids || properties.initial_voters.size() <= 1
              ? BornWithDrawnIds(properties)
-             : BirthRecord{.birth_id = *Uuid::Parse(RandomId())};
+             : ClaimRecord{.birth_id = *Uuid::Parse(RandomId())};
 }
 
 absl::StatusOr<MetaProperties> WriteFormat(const FormatRequest& request,
@@ -75,7 +75,7 @@ absl::StatusOr<MetaProperties> WriteFormat(const FormatRequest& request,
   if (request.fill != nullptr) {
     KVORUM_RETURN_IF_ERROR(request.fill(properties));
   }
-  const BirthRecord birth = NewBirthRecord(request, properties);
+  const ClaimRecord birth = NewClaimRecord(request, properties);
   KVORUM_RETURN_IF_ERROR(WriteBirthFile(request.data_dir, birth));
   properties.format_version = FormatVersionFor(birth);
   // Last: it is what makes the directory formatted.

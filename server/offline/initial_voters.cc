@@ -9,7 +9,7 @@
 #include <string>
 #include <utility>
 
-#include "client/common/text/spelling.h"
+#include "client/common/text/value_parser.h"
 #include "server/base/errors.h"
 #include "server/base/status_macros.h"
 #include "server/config/host_port.h"

@@ -7,7 +7,7 @@
 
 #include "server/base/ids.h"
 #include "server/base/time.h"
-#include "server/metadata/access/judgement.h"
+#include "server/metadata/access/authorization.h"
 
 namespace kvorum::publish {
 

@@ -16,7 +16,7 @@ StartingPoint Anew(v1::Reset::Reason reason, std::string message) {
   return {Kind::kSnapshot, MakeReset(reason, std::move(message))};
 }
 
-StartingPoint FindInLog(const Possession& has, const CommittedState& state,
+StartingPoint FindInLog(const ResumeState& has, const CommittedState& state,
                         const CommittedTail* ring, int64_t max_lag) {
   if (has.filter_changed) {
     return Anew(v1::Reset::REASON_FILTER, "the resume position was reached with another filter");
@@ -47,7 +47,7 @@ v1::Reset MakeReset(v1::Reset::Reason reason, std::string message) {
   return reset;
 }
 
-StartingPoint FindStartingPoint(const Possession& has, const CommittedState& state,
+StartingPoint FindStartingPoint(const ResumeState& has, const CommittedState& state,
                                 const CommittedTail* ring, int64_t max_lag) {
   if (has.is_empty) {
     return {Kind::kSnapshot, {}};

@@ -12,7 +12,7 @@
 namespace kvorum::publish {
 
 // What a subscriber brings along.
-struct Possession {
+struct ResumeState {
   bool is_empty = false;        // nothing: it wants a snapshot
   OffsetAndEpoch position;      // has everything below
   bool filter_changed = false;  // made with another filter than is asked for
@@ -34,7 +34,7 @@ v1::Reset MakeReset(v1::Reset::Reason reason, std::string message);
 
 // `ring` is that of the subscriber's filter, null without one; at most `max_lag` offsets are read
 // from the log, any number if it is 0. REQUIRES: state.is_known().
-StartingPoint FindStartingPoint(const Possession& has, const CommittedState& state,
+StartingPoint FindStartingPoint(const ResumeState& has, const CommittedState& state,
                                 const CommittedTail* ring, int64_t max_lag);
 
 }  // namespace kvorum::publish

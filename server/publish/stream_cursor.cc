@@ -24,7 +24,7 @@ EncodedUpdate EncodeBookmark(const v1::Position& position, const LeaderView& lea
 }  // namespace
 
 StreamCursor::StreamCursor(const PublisherConfig& config, CommittedState& state,
-                           const Possession& has, std::shared_ptr<const SubscriptionFilter> filter)
+                           const ResumeState& has, std::shared_ptr<const SubscriptionFilter> filter)
     : config_(config),
       state_(state),
       is_empty_(has.is_empty),
@@ -44,7 +44,7 @@ void StreamCursor::Locate() {
     case StartingPoint::Kind::kAhead:
       if (state_.is_leader() && !asked_for_end_) {
         asked_for_end_ = true;
-        need_ = Need::kCommittedEnd;
+        need_ = Permission::kCommittedEnd;
       }
       return;
     case StartingPoint::Kind::kInRing:
@@ -96,7 +96,7 @@ void StreamCursor::BeginSnapshot(const std::optional<v1::Reset>& reset) {
 
 void StreamCursor::BeginLogRead() {
   phase_ = Phase::kReadingLog;
-  need_ = Need::kLog;
+  need_ = Permission::kLog;
   if (ring_ != nullptr) {
     image_before_read_ = state_.filtered().image();
   }
@@ -151,7 +151,7 @@ void StreamCursor::AddHello(OffsetAndEpoch start, bool snapshot_follows) {
 
 // --- the next message ---
 
-StreamCursor::Need StreamCursor::Fill(MessageBuilder& message) {
+StreamCursor::Permission StreamCursor::Fill(MessageBuilder& message) {
   if (phase_ == Phase::kLocating) {
     Locate();
   }
@@ -165,7 +165,7 @@ StreamCursor::Need StreamCursor::Fill(MessageBuilder& message) {
     AddBookmark(message);
     AddCommits(message);
   }
-  return std::exchange(need_, Need::kNothing);
+  return std::exchange(need_, Permission::kNothing);
 }
 
 void StreamCursor::AddSnapshot(MessageBuilder& message) {

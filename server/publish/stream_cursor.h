@@ -29,17 +29,17 @@ namespace kvorum::publish {
 class StreamCursor {
  public:
   // `filter` null: everything.
-  StreamCursor(const PublisherConfig& config, CommittedState& state, const Possession& has,
+  StreamCursor(const PublisherConfig& config, CommittedState& state, const ResumeState& has,
                std::shared_ptr<const SubscriptionFilter> filter);
 
   // What the cursor waits for once a message is made, and somebody has to ask the log for.
-  enum class Need {
+  enum class Permission {
     kNothing,
     kLog,           // OnLogRead, or OnDiscarded: commits from position() on
     kCommittedEnd,  // OnCommittedEndTold: whether position() is beyond it
   };
   // Puts what comes next into `message`, until that is full or there is no more for now.
-  Need Fill(MessageBuilder& message);
+  Permission Fill(MessageBuilder& message);
 
   // Another filter than it was made with, after all. REQUIRES: is_locating().
   void SetFilter(std::shared_ptr<const SubscriptionFilter> filter, bool filter_changed) {
@@ -99,7 +99,7 @@ class StreamCursor {
   const PublisherConfig& config_;
   CommittedState& state_;
   Phase phase_ = Phase::kLocating;
-  Need need_ = Need::kNothing;
+  Permission need_ = Permission::kNothing;
   bool is_greeted_ = false;  // Hello is out or in the preamble
   bool is_empty_;            // the subscriber has nothing yet
   bool filter_changed_;      // what it has was made with another one

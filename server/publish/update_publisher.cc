@@ -14,7 +14,7 @@
 #include "server/publish/message_builder.h"
 #include "server/publish/subscribe_request.h"
 #include "server/publish/subscription_filter.h"
-#include "server/publish/subscription_rights.h"
+#include "server/publish/subscription_permissions.h"
 
 namespace kvorum::publish {
 namespace {
@@ -131,7 +131,7 @@ SubscriptionId UpdatePublisher::Subscribe(TimePoint now, const v1::SubscribeRequ
     sink.Close(filter.status());
     return id;
   }
-  Possession has;
+  ResumeState has;
   has.is_empty = !request.has_resume_from();
   has.filter_changed = request.resume_filter_id() != SubscriptionFilter::IdOf(filter->get());
   has.position = {Offset(request.resume_from().offset()), Epoch(request.resume_from().epoch())};
@@ -169,7 +169,8 @@ bool UpdatePublisher::MayGoOn(TimePoint now, Subscription& subscription) {
   if (image == nullptr) {
     return false;  // the same
   }
-  const auto filter = FilterFor(config_.access, Grounds(*image), visitor->caller, visitor->request);
+  const auto filter =
+      FilterFor(config_.access, AuthorizationContext(*image), visitor->caller, visitor->request);
   absl::Status status = filter.status();
   if (status.ok() && *filter != nullptr) {
     status = state_.filtered().CheckRoom(**filter);
@@ -254,18 +255,18 @@ void UpdatePublisher::Pump(TimePoint now, Subscription& subscription) {
   subscription.Deliver(message.delivery(), deadline);
 }
 
-void UpdatePublisher::Ask(StreamCursor::Need need, const Subscription& subscription) {
+void UpdatePublisher::Ask(StreamCursor::Permission need, const Subscription& subscription) {
   const SubscriptionId id = subscription.id();
   switch (need) {
-    case StreamCursor::Need::kNothing:
+    case StreamCursor::Permission::kNothing:
       return;
-    case StreamCursor::Need::kLog:
+    case StreamCursor::Permission::kLog:
       log_.ReadCommitted(subscription.cursor().position(), config_.log_read_bytes,
                          [this, id](const absl::StatusOr<std::vector<CommittedUpdate>>& updates) {
                            OnLogRead(id, updates);
                          });
       return;
-    case StreamCursor::Need::kCommittedEnd:
+    case StreamCursor::Permission::kCommittedEnd:
       log_.ConfirmCommittedEnd(
           [this, id](const absl::StatusOr<Offset>& end) { OnCommittedEnd(id, end); });
       return;

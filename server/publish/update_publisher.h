@@ -87,7 +87,7 @@ class UpdatePublisher {
   TimePoint NextStaleCheck() const;
 
   // For a cursor that waits for the log.
-  void Ask(StreamCursor::Need need, const Subscription& subscription);
+  void Ask(StreamCursor::Permission need, const Subscription& subscription);
   void OnLogRead(SubscriptionId id, const absl::StatusOr<std::vector<CommittedUpdate>>& updates);
   void OnCommittedEnd(SubscriptionId id, const absl::StatusOr<Offset>& end);
 

@@ -79,8 +79,8 @@ enum class DiskState {
   kUnknown = 0,
   kSound = 1,
   kQuarantined = 2,
-  kUnborn = 3,
-  kForgotten = 4,
+  kPending = 3,
+  kSuperseded = 4,
   kCloned = 5,
   kNoRoom = 6,
 };

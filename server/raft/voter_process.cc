@@ -158,8 +158,8 @@ bool WorksWith(const RaftState& state, const ReplicaKey& voter) {
          (follower != nullptr && follower->has_fetched && follower->leader.key == voter);
 }
 
-RaftError JudgeOther(RaftState& state, const RaftRequest& request, Epoch epoch,
-                     VoterProcess& known) {
+RaftError AuthorizeOther(RaftState& state, const RaftRequest& request, Epoch epoch,
+                         VoterProcess& known) {
   KVORUM_MUTANT(CloneCounts, return RaftError::kNone);
   const RequestHeader& header = HeaderOf(request);
   SecondProcess& other = NoteOther(state, known, header);
@@ -215,7 +215,7 @@ RaftError CheckProcess(RaftState& state, const RaftRequest& request, Epoch epoch
   const bool is_other = IsOther(known, header.start);
   RaftError error = RaftError::kNone;
   if (is_other) {
-    error = JudgeOther(state, request, epoch, known);
+    error = AuthorizeOther(state, request, epoch, known);
   } else if (known.is_unjudged) {
     error = JudgeDisk(state, request, epoch, known, /*is_in_its_place=*/true);
   }
@@ -311,7 +311,7 @@ bool HasRefusedClone(const RaftState& state, const ReplicaKey& voter) {
 std::optional<DiskState> RefusedDiskOf(const RaftState& state, const ReplicaKey& voter) {
   const VoterProcess* known = FindProcess(state, voter);
   if (known != nullptr && known->is_put_back) {
-    return DiskState::kForgotten;
+    return DiskState::kSuperseded;
   }
   return HasRefusedClone(state, voter) ? std::optional(DiskState::kCloned) : std::nullopt;
 }

@@ -19,14 +19,14 @@ Authorization AuthorizationOf(AuthorizationMode mode) {
 
 }  // namespace
 
-AccessPolicy AccessPolicyOf(const SecuritySettings& settings, RefusalObserver& refusals) {
+AccessPolicy AccessPolicyOf(const SecuritySettings& settings, DenialObserver& refusals) {
   return {.authorization = AuthorizationOf(settings.authorization), .observer = &refusals};
 }
 
-rpc::SuperUserCheck SuperUserCheckOf(const SecuritySettings& settings, RefusalObserver& refusals) {
+rpc::SuperUserCheck SuperUserCheckOf(const SecuritySettings& settings, DenialObserver& refusals) {
   return
       [policy = AccessPolicyOf(settings, refusals)](const Caller* caller, std::string_view method) {
-        return JudgeSuperUser(policy, caller, method);
+        return AuthorizeSuperUser(policy, caller, method);
       };
 }
 

@@ -20,7 +20,7 @@ namespace {
 constexpr size_t kMaxBirthFileBytes = 64 * 1024;
 constexpr std::array<std::string_view, 3> kStateNames = {"unborn", "born", "forgotten"};
 
-std::string EncodeBirth(const BirthRecord& record) {
+std::string EncodeBirth(const ClaimRecord& record) {
   std::string text = fmt::format(
       "# Which disk this is, and those it has seen in the places of the other voters. Do not edit "
       "or copy it.\nbirth.id={}\nstate={}\ncame.late={}\n",
@@ -34,7 +34,7 @@ std::string EncodeBirth(const BirthRecord& record) {
 }
 
 // "<node id>@<directory id>@<birth id>"
-bool SetDisk(std::string_view value, bool is_late, BirthRecord& record) {
+bool SetDisk(std::string_view value, bool is_late, ClaimRecord& record) {
   const size_t first = value.find('@');
   const size_t second = value.rfind('@');
   int32_t node = -1;
@@ -49,13 +49,13 @@ bool SetDisk(std::string_view value, bool is_late, BirthRecord& record) {
   return directory.has_value() && birth.has_value();
 }
 
-bool SetBirthField(std::string_view key, std::string_view value, BirthRecord& record) {
+bool SetBirthField(std::string_view key, std::string_view value, ClaimRecord& record) {
   if (key == "birth.id") {
     record.birth_id = Uuid::Parse(value).value_or(Uuid());
   } else if (key == "state") {
     for (size_t i = 0; i < kStateNames.size(); ++i) {
       if (kStateNames[i] == value) {
-        record.state = static_cast<BirthState>(i);
+        record.state = static_cast<ClaimState>(i);
       }
     }
   } else if (key == "came.late") {
@@ -66,8 +66,8 @@ bool SetBirthField(std::string_view key, std::string_view value, BirthRecord& re
   return true;
 }
 
-std::optional<BirthRecord> DecodeBirth(std::string_view text) {
-  BirthRecord record;
+std::optional<ClaimRecord> DecodeBirth(std::string_view text) {
+  ClaimRecord record;
   std::string_view rest = text;
   while (!rest.empty()) {
     const std::string_view line = rest.substr(0, rest.find('\n'));
@@ -94,10 +94,10 @@ bool WasUsed(const std::string& data_dir, const MetaProperties& properties) {
 
 std::string BirthFilePath(const std::string& data_dir) { return data_dir + "/birth.properties"; }
 
-absl::StatusOr<BirthRecord> ReadBirthFile(const std::string& data_dir) {
+absl::StatusOr<ClaimRecord> ReadBirthFile(const std::string& data_dir) {
   const std::string path = BirthFilePath(data_dir);
   KVORUM_ASSIGN_OR_RETURN(const std::string text, ReadSmallFile(path, kMaxBirthFileBytes));
-  std::optional<BirthRecord> record = DecodeBirth(text);
+  std::optional<ClaimRecord> record = DecodeBirth(text);
   if (!record.has_value()) {
     return absl::DataLossError(fmt::format(
         "{} was edited or is damaged: which disk this is can't be told any more. Restore the file "
@@ -107,16 +107,16 @@ absl::StatusOr<BirthRecord> ReadBirthFile(const std::string& data_dir) {
   return *std::move(record);
 }
 
-absl::Status WriteBirthFile(const std::string& data_dir, const BirthRecord& record) {
+absl::Status WriteBirthFile(const std::string& data_dir, const ClaimRecord& record) {
   return WriteFileAtOnce(data_dir, BirthFilePath(data_dir), EncodeBirth(record));
 }
 
-int32_t FormatVersionFor(const BirthRecord& record) {
-  return record.state == BirthState::kBorn ? kMetaPropertiesVersion : kUnbornPropertiesVersion;
+int32_t FormatVersionFor(const ClaimRecord& record) {
+  return record.state == ClaimState::kConfirmed ? kMetaPropertiesVersion : kUnbornPropertiesVersion;
 }
 
-BirthRecord BornWithDrawnIds(const MetaProperties& properties) {
-  BirthRecord record{.birth_id = properties.directory_id, .state = BirthState::kBorn};
+ClaimRecord BornWithDrawnIds(const MetaProperties& properties) {
+  ClaimRecord record{.birth_id = properties.directory_id, .state = ClaimState::kConfirmed};
   for (const InitialVoter& voter : properties.initial_voters) {
     if (voter.key.node_id != properties.node_id) {
       record.disks[voter.key] = {.birth_id = voter.key.directory_id};
@@ -125,9 +125,9 @@ BirthRecord BornWithDrawnIds(const MetaProperties& properties) {
   return record;
 }
 
-absl::StatusOr<BirthRecord> OpenBirthRecord(const std::string& data_dir,
+absl::StatusOr<ClaimRecord> OpenClaimRecord(const std::string& data_dir,
                                             const MetaProperties& properties, const Uuid& fresh) {
-  absl::StatusOr<BirthRecord> record = ReadBirthFile(data_dir);
+  absl::StatusOr<ClaimRecord> record = ReadBirthFile(data_dir);
   if (record.ok() || !absl::IsNotFound(record.status())) {
     return record;
   }
@@ -140,12 +140,12 @@ absl::StatusOr<BirthRecord> OpenBirthRecord(const std::string& data_dir,
   if (properties.initial_voters.size() <= 1 || WasUsed(data_dir, properties)) {
     return BornWithDrawnIds(properties);
   }
-  const BirthRecord unborn{.birth_id = fresh};
-  KVORUM_RETURN_IF_ERROR(StoreBirthRecord(data_dir, unborn));
+  const ClaimRecord unborn{.birth_id = fresh};
+  KVORUM_RETURN_IF_ERROR(StoreClaimRecord(data_dir, unborn));
   return unborn;
 }
 
-absl::Status MatchFormatVersion(const std::string& data_dir, const BirthRecord& record) {
+absl::Status MatchFormatVersion(const std::string& data_dir, const ClaimRecord& record) {
   KVORUM_ASSIGN_OR_RETURN(MetaProperties properties, ReadMetaProperties(data_dir));
   if (properties.format_version == FormatVersionFor(record)) {
     return absl::OkStatus();
@@ -154,7 +154,7 @@ absl::Status MatchFormatVersion(const std::string& data_dir, const BirthRecord& 
   return ReplaceMetaProperties(data_dir, properties);
 }
 
-absl::Status StoreBirthRecord(const std::string& data_dir, const BirthRecord& record) {
+absl::Status StoreClaimRecord(const std::string& data_dir, const ClaimRecord& record) {
   KVORUM_RETURN_IF_ERROR(WriteBirthFile(data_dir, record));
   return MatchFormatVersion(data_dir, record);
 }

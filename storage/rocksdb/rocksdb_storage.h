@@ -13,7 +13,7 @@
 #include "storage/rocksdb/commit_thread.h"
 #include "storage/rocksdb/database.h"
 #include "storage/rocksdb/guard_keeper.h"
-#include "storage/rocksdb/log_room.h"
+#include "storage/rocksdb/log_space_budget.h"
 #include "storage/rocksdb/log_table.h"
 #include "storage/rocksdb/options.h"
 #include "storage/rocksdb/quorum_state_table.h"
@@ -77,7 +77,7 @@ class RocksDbStorage : public Storage {
   void ReportFatal(const absl::Status& status);
 
   const RocksDbStorageOptions options_;
-  LogRoom room_;
+  LogSpaceBudget room_;
   SnapshotPace pace_;
   std::atomic<bool> fatal_reported_ = false;
   std::unique_ptr<rocksdb::Env> env_;

@@ -5,7 +5,7 @@
 #include <string>
 #include <string_view>
 
-#include "client/common/text/spelling.h"
+#include "client/common/text/value_parser.h"
 
 namespace kvorum::fuzz {
 

@@ -12,7 +12,7 @@ inline std::string BirthFileFault(std::string_view bytes) {
   static const ScratchDirectory directory;
   for (const std::string& text : {std::string(bytes), WithChecksumLine(bytes)}) {
     directory.Write(BirthFilePath(directory.path()), text);
-    const absl::StatusOr<BirthRecord> record = ReadBirthFile(directory.path());
+    const absl::StatusOr<ClaimRecord> record = ReadBirthFile(directory.path());
     if (!record.ok() && !absl::IsDataLoss(record.status())) {
       return "refused otherwise than as damaged: " + record.status().ToString();
     }

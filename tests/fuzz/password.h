@@ -1,7 +1,7 @@
 #pragma once
 
 #include "client/common/scram/scram.h"
-#include "client/common/text/saved_text.h"
+#include "client/common/text/text_decoder.h"
 #include "tests/fuzz/soundness.h"
 
 namespace kvorum::fuzz {

@@ -3,7 +3,7 @@
 #include <string>
 #include <string_view>
 
-#include "client/common/text/saved_text.h"
+#include "client/common/text/text_decoder.h"
 #include "client/common/text/utf8.h"
 
 namespace kvorum::fuzz {

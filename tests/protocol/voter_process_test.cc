@@ -133,7 +133,7 @@ TEST_F(VoterProcessTest, ADiskThatLacksWhatWasCountedIsRefused) {
   leader_.RunFor(milliseconds(1500));
   EXPECT_EQ(Ask(FetchOf(kSecond, 0)), RaftError::kPutBack);
   EXPECT_TRUE(leader_.has_trace(RaftTraceKind::kPutBackRefused));
-  EXPECT_EQ(leader_.Describe().replicas.at(1).disk, DiskState::kForgotten);
+  EXPECT_EQ(leader_.Describe().replicas.at(1).disk, DiskState::kSuperseded);
   FetchRequest knows = FetchOf(kSecond, 0);
   knows.is_quarantined = true;
   EXPECT_EQ(Ask(knows), RaftError::kNone) << "it says itself that it has forgotten something";

@@ -42,14 +42,15 @@ void DiskBirths::BearAll() {
   std::vector<ReplicaKey> keys;
   for (const auto& [id, voter] : world_.bootstrap_voters.voters()) {
     keys.push_back(voter.key);
-    born_.emplace(voter.key, Birth(OthersThan(voter.key), {.birth_id = Uuid::FromRandom(random_)}));
+    born_.emplace(voter.key,
+                  IdentityClaim(OthersThan(voter.key), {.birth_id = Uuid::FromRandom(random_)}));
   }
   while (!std::all_of(born_.begin(), born_.end(),
                       [](const auto& entry) { return entry.second.is_born(); })) {
     const size_t i = random_.Below(keys.size());
     const ReplicaKey& other = keys[(i + 1 + random_.Below(keys.size() - 1)) % keys.size()];
-    Birth& asker = born_.at(keys[i]);
-    Birth& asked = born_.at(other);
+    IdentityClaim& asker = born_.at(keys[i]);
+    IdentityClaim& asked = born_.at(other);
     if (random_.OneIn(1, 4)) {
       asker.OnSilence(other);
     } else {
@@ -66,9 +67,9 @@ void DiskBirths::OnLost(const ReplicaKey& lost) {
   empty_.erase(node);
   if (born_.erase(lost) > 0) {
     world_.log.Line("an empty disk comes as {}", lost);
-    empty_.emplace(
-        node, EmptyDisk{.identity = lost,
-                        .birth = Birth(OthersThan(lost), {.birth_id = Uuid::FromRandom(random_)})});
+    empty_.emplace(node, EmptyDisk{.identity = lost,
+                                   .birth = IdentityClaim(
+                                       OthersThan(lost), {.birth_id = Uuid::FromRandom(random_)})});
   }
 }
 
@@ -78,7 +79,7 @@ bool DiskBirths::Reaches(NodeId from, NodeId to) const {
 }
 
 // As a node that takes part does: what is not in its list it looks up in the voter set.
-BirthAnswer DiskBirths::Answer(const ReplicaKey& voter, const EmptyDisk& asker) {
+ClaimAnswer DiskBirths::Answer(const ReplicaKey& voter, const EmptyDisk& asker) {
   const Uuid& birth_id = asker.birth.record().birth_id;
   const auto born = born_.find(voter);
   if (born != born_.end()) {
@@ -89,8 +90,8 @@ BirthAnswer DiskBirths::Answer(const ReplicaKey& voter, const EmptyDisk& asker) 
   const SimController& machine = *world_.controllers.at(voter.node_id);
   const bool is_voter = MayBeVoter(machine.process()->node().core().Describe(), asker.identity);
   return {.birth_id = machine.key().directory_id,
-          .state = BirthState::kBorn,
-          .place = is_voter ? BirthAnswer::Place::kAnothers : BirthAnswer::Place::kYoursLate};
+          .state = ClaimState::kConfirmed,
+          .place = is_voter ? ClaimAnswer::Place::kAnothers : ClaimAnswer::Place::kYoursLate};
 }
 
 bool DiskBirths::AsksAround(NodeId node) {
@@ -112,7 +113,7 @@ bool DiskBirths::AsksAround(NodeId node) {
   if (disk.birth.is_forgotten()) {
     world_.log.Hit(Mark::kEmptyDiskForgotten);
   }
-  if (disk.birth.record().state == BirthState::kUnborn && ++disk.rounds < kMaxRounds) {
+  if (disk.birth.record().state == ClaimState::kPending && ++disk.rounds < kMaxRounds) {
     return true;
   }
   empty_.erase(it);

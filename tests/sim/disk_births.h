@@ -3,7 +3,7 @@
 #include <map>
 
 #include "server/base/random.h"
-#include "server/identity/birth.h"
+#include "server/identity/identity_claim.h"
 #include "tests/sim/world.h"
 
 namespace kvorum::sim {
@@ -26,19 +26,19 @@ class DiskBirths {
  private:
   struct EmptyDisk {
     ReplicaKey identity;
-    Birth birth;
+    IdentityClaim birth;
     int rounds = 0;
   };
 
   std::set<ReplicaKey> OthersThan(const ReplicaKey& key) const;
   void BearAll();
   bool Reaches(NodeId from, NodeId to) const;
-  BirthAnswer Answer(const ReplicaKey& voter, const EmptyDisk& asker);
+  ClaimAnswer Answer(const ReplicaKey& voter, const EmptyDisk& asker);
 
   World& world_;
   Random random_;  // of its own: a seed without lists is as it was before
   const bool has_list_;
-  std::map<ReplicaKey, Birth> born_;  // disks that are there since the beginning
+  std::map<ReplicaKey, IdentityClaim> born_;  // disks that are there since the beginning
   std::map<NodeId, EmptyDisk> empty_;
 };
 

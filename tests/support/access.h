@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "kvorum/v1/acl.pb.h"
-#include "server/metadata/access/judgement.h"
+#include "server/metadata/access/authorization.h"
 
 // Callers, their rights, and what is heard of refusals.
 namespace kvorum {
@@ -69,9 +69,9 @@ inline v1::CreateAclsRequest Block(const std::string& principal) {
   return CreateAcls(bindings);
 }
 
-class HeardRefusals : public RefusalObserver {
+class HeardRefusals : public DenialObserver {
  public:
-  void OnRefused(const Refusal& refusal) override {
+  void OnRefused(const Denial& refusal) override {
     lines.push_back(fmt::format("{}{} {} {} {}", refusal.is_permitted ? "would refuse " : "",
                                 refusal.caller.principal, refusal.method, refusal.operation,
                                 refusal.resource));

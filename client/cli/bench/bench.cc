@@ -203,7 +203,7 @@ ExitCode Bench(const CommandContext& context, const BenchArgs& args) {
     return ExitCode::kFailed;
   }
   std::vector<BenchDisk> disks;
-  for (const ControllerWord& word : report.controllers()) {
+  for (const ControllerReply& word : report.controllers()) {
     disks.push_back(word.answer.has_value()
                         ? BenchDisk{word.answer->header().node_id(), word.endpoint,
                                     AskForMetrics(context, word.endpoint)}

@@ -12,7 +12,7 @@
 
 #include "client/cli/caught_signals.h"
 #include "client/cli/cli.h"
-#include "client/cli/guarded_command.h"
+#include "client/cli/supervised_process.h"
 #include "client/retry.h"
 #include "kvorum/dev/v1/trouble.grpc.pb.h"
 
@@ -213,7 +213,7 @@ class BrokerCheckRun {
   const CommandContext& context_;
   const BrokerCheckArgs& args_;
   CaughtSignals signals_;
-  GuardedCommand broker_{/*grace=*/std::chrono::seconds(3)};
+  SupervisedProcess broker_{/*grace=*/std::chrono::seconds(3)};
   std::optional<int> exit_code_;
   bool is_interrupted_ = false;
 };

@@ -84,7 +84,7 @@ std::string Answer(const CommandContext& context, const std::vector<std::string>
 std::set<std::string> FindControllers(const CommandContext& context) {
   std::set<std::string> endpoints;
   const QuorumReport report = AskControllers(context);
-  for (const ControllerWord& word : report.controllers()) {
+  for (const ControllerReply& word : report.controllers()) {
     if (word.answer.has_value() || word.is_empty) {
       endpoints.insert(word.endpoint);
     }

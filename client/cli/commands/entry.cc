@@ -7,7 +7,7 @@
 
 #include "client/cli/cli.h"
 #include "client/cli/input.h"
-#include "client/common/text/saved_text.h"
+#include "client/common/text/text_decoder.h"
 #include "client/record_text.h"
 
 namespace kvorum::client::cli {

@@ -14,7 +14,7 @@
 #include "absl/strings/str_replace.h"
 #include "client/cli/cli.h"
 #include "client/cli/input.h"
-#include "client/common/text/spelling.h"
+#include "client/common/text/value_parser.h"
 #include "client/record_text.h"
 
 namespace kvorum::client::cli {

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "client/cli/cli.h"
-#include "client/common/text/spelling.h"
+#include "client/common/text/value_parser.h"
 
 namespace kvorum::client::cli {
 namespace {

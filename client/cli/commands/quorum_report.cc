@@ -24,8 +24,8 @@ constexpr std::chrono::milliseconds kFetchCountsFor{2250};
 constexpr std::chrono::milliseconds kAddressRecheckTime{700};
 constexpr std::chrono::milliseconds kSettleInterval{100};
 
-ControllerWord AskController(const CommandContext& context, const std::string& endpoint) {
-  ControllerWord word;
+ControllerReply AskController(const CommandContext& context, const std::string& endpoint) {
+  ControllerReply word;
   word.endpoint = endpoint;
   const Result<v1::DescribeQuorumResponse> answer =
       context.client->DescribeQuorum({}, {std::min(context.timeout, kNodeTimeout), endpoint});
@@ -50,15 +50,15 @@ ControllerWord AskController(const CommandContext& context, const std::string& e
   return word;
 }
 
-std::vector<ControllerWord> AskAtOnce(const CommandContext& context,
-                                      const std::vector<std::string>& endpoints) {
-  std::vector<std::future<ControllerWord>> calls;
+std::vector<ControllerReply> AskAtOnce(const CommandContext& context,
+                                       const std::vector<std::string>& endpoints) {
+  std::vector<std::future<ControllerReply>> calls;
   for (const std::string& endpoint : endpoints) {
     calls.push_back(std::async(std::launch::async,
                                [&context, endpoint] { return AskController(context, endpoint); }));
   }
-  std::vector<ControllerWord> words;
-  for (std::future<ControllerWord>& call : calls) {
+  std::vector<ControllerReply> words;
+  for (std::future<ControllerReply>& call : calls) {
     words.push_back(call.get());
   }
   return words;
@@ -66,11 +66,11 @@ std::vector<ControllerWord> AskAtOnce(const CommandContext& context,
 
 // Voters that somebody names and that are not among `words`, by where clients are told to find
 // them.
-std::vector<std::string> NamedButNotAsked(const std::vector<ControllerWord>& words) {
+std::vector<std::string> NamedButNotAsked(const std::vector<ControllerReply>& words) {
   std::set<int32_t> answered;
   std::set<std::string> asked;
   std::map<int32_t, std::string> named;
-  for (const ControllerWord& word : words) {
+  for (const ControllerReply& word : words) {
     asked.insert(word.endpoint);
     if (word.answer.has_value()) {
       answered.insert(word.answer->header().node_id());
@@ -97,14 +97,14 @@ std::string ControllerEndpointOf(const v1::ReplicaStatus& voter) {
 
 // Voters of whom nobody says where clients find them, because they have been gone for long: whether
 // they are there shows where the other controllers find them.
-std::vector<ControllerWord> LookForTheRest(const QuorumReport& report) {
-  std::vector<std::future<ControllerWord>> looks;
+std::vector<ControllerReply> LookForTheRest(const QuorumReport& report) {
+  std::vector<std::future<ControllerReply>> looks;
   if (report.newest() != nullptr) {
     for (const v1::ReplicaStatus& voter : report.newest()->voters()) {
       if (report.Find(voter) == nullptr && voter.has_controller_endpoint()) {
         looks.push_back(std::async(std::launch::async, [endpoint = ControllerEndpointOf(voter)] {
           const std::string reason = ConnectReason(endpoint);
-          return ControllerWord{
+          return ControllerReply{
               .endpoint = endpoint,
               .problem =
                   "no controller says where clients find it; its controller-listener: " + reason,
@@ -113,17 +113,17 @@ std::vector<ControllerWord> LookForTheRest(const QuorumReport& report) {
       }
     }
   }
-  std::vector<ControllerWord> words;
-  for (std::future<ControllerWord>& look : looks) {
+  std::vector<ControllerReply> words;
+  for (std::future<ControllerReply>& look : looks) {
     words.push_back(look.get());
   }
   return words;
 }
 
 // A node that was reached under two names has one word.
-void RemoveRepeated(std::vector<ControllerWord>& words) {
+void RemoveRepeated(std::vector<ControllerReply>& words) {
   std::set<int32_t> seen;
-  std::erase_if(words, [&seen](const ControllerWord& word) {
+  std::erase_if(words, [&seen](const ControllerReply& word) {
     return word.answer.has_value() && !seen.insert(word.answer->header().node_id()).second;
   });
 }
@@ -162,7 +162,7 @@ bool IsUnsettled(const QuorumReport& report, std::chrono::milliseconds elapsed) 
       return elapsed < kAddressRecheckTime;  // it may have restarted since the last check
     }
     // A voter that does not answer here is alive only if the leader has had contact with it since.
-    const ControllerWord* word = report.Find(voter);
+    const ControllerReply* word = report.Find(voter);
     return condition != health::VoterCondition::kDown &&
            condition != health::VoterCondition::kBadDirectory && word != nullptr &&
            !word->answer.has_value() && voter.last_heard_age_ms() >= elapsed.count();
@@ -193,13 +193,15 @@ void Settle(const CommandContext& context, std::chrono::steady_clock::time_point
 
 }  // namespace
 
-QuorumReport::QuorumReport(std::vector<ControllerWord> controllers) { Add(std::move(controllers)); }
+QuorumReport::QuorumReport(std::vector<ControllerReply> controllers) {
+  Add(std::move(controllers));
+}
 
-void QuorumReport::Add(std::vector<ControllerWord> controllers) {
+void QuorumReport::Add(std::vector<ControllerReply> controllers) {
   std::move(controllers.begin(), controllers.end(), std::back_inserter(controllers_));
   leader_ = nullptr;
   newest_ = nullptr;
-  for (ControllerWord& word : controllers_) {
+  for (ControllerReply& word : controllers_) {
     if (!word.answer.has_value()) {
       continue;
     }
@@ -216,10 +218,10 @@ void QuorumReport::Add(std::vector<ControllerWord> controllers) {
   newest_ = leader_ == nullptr ? newest_ : leader_;
 }
 
-void QuorumReport::Replace(const ControllerWord& word) {
+void QuorumReport::Replace(const ControllerReply& word) {
   std::replace_if(
       controllers_.begin(), controllers_.end(),
-      [&](const ControllerWord& old) { return old.endpoint == word.endpoint; }, word);
+      [&](const ControllerReply& old) { return old.endpoint == word.endpoint; }, word);
   Add({});
 }
 
@@ -228,9 +230,9 @@ int QuorumReport::answer_count() const {
                                         [](const auto& word) { return word.answer.has_value(); }));
 }
 
-const ControllerWord* QuorumReport::Find(const v1::ReplicaStatus& voter) const {
-  const ControllerWord* found = nullptr;
-  for (const ControllerWord& word : controllers_) {
+const ControllerReply* QuorumReport::Find(const v1::ReplicaStatus& voter) const {
+  const ControllerReply* found = nullptr;
+  for (const ControllerReply& word : controllers_) {
     if (word.answer.has_value() && word.answer->header().node_id() == voter.node_id()) {
       return &word;
     }
@@ -260,11 +262,11 @@ ExitCode QuorumReport::exit_code() const {
 
 QuorumReport AskControllers(const CommandContext& context) {
   const auto began = std::chrono::steady_clock::now();
-  std::vector<ControllerWord> words;
+  std::vector<ControllerReply> words;
   std::vector<std::string> next = context.endpoints->configured();
   // A follower names the leader, and the leader the others.
   for (int round = 0; round < kMaxRounds && !next.empty(); ++round) {
-    for (ControllerWord& word : AskAtOnce(context, next)) {
+    for (ControllerReply& word : AskAtOnce(context, next)) {
       words.push_back(std::move(word));
     }
     next = NamedButNotAsked(words);

@@ -13,7 +13,7 @@ namespace kvorum::client::cli {
 inline constexpr char kTlsFails[] = "TLS fails";
 
 // One controller's own word, or why it gave none.
-struct ControllerWord {
+struct ControllerReply {
   std::string endpoint;
   std::optional<v1::DescribeQuorumResponse> answer;
   std::string problem;    // why there is no answer
@@ -25,14 +25,14 @@ struct ControllerWord {
 // controller of the highest epoch and nobody else, so that it does not matter who is asked.
 class QuorumReport {
  public:
-  explicit QuorumReport(std::vector<ControllerWord> controllers);
+  explicit QuorumReport(std::vector<ControllerReply> controllers);
   QuorumReport(QuorumReport&&) = default;
 
-  void Add(std::vector<ControllerWord> controllers);
+  void Add(std::vector<ControllerReply> controllers);
   // Replaces the result for the same endpoint with a newer one.
-  void Replace(const ControllerWord& word);
+  void Replace(const ControllerReply& word);
 
-  const std::vector<ControllerWord>& controllers() const { return controllers_; }
+  const std::vector<ControllerReply>& controllers() const { return controllers_; }
   int answer_count() const;
   // The active controller's answer; nullptr: none has answered.
   const v1::DescribeQuorumResponse* leader() const { return leader_; }
@@ -40,7 +40,7 @@ class QuorumReport {
   const v1::DescribeQuorumResponse* newest() const { return newest_; }
   // The word of that voter, by its id or else by where it is looked for; nullptr: it was
   // not asked.
-  const ControllerWord* Find(const v1::ReplicaStatus& voter) const;
+  const ControllerReply* Find(const v1::ReplicaStatus& voter) const;
 
   // Returns the result of the health model.
   v1::HealthReport Assess() const;
@@ -50,7 +50,7 @@ class QuorumReport {
   ExitCode exit_code() const;
 
  private:
-  std::vector<ControllerWord> controllers_;
+  std::vector<ControllerReply> controllers_;
   const v1::DescribeQuorumResponse* leader_ = nullptr;  // both in controllers_
   const v1::DescribeQuorumResponse* newest_ = nullptr;
 };

@@ -7,7 +7,7 @@
 
 #include "client/cli/commands/quorum_report.h"
 #include "client/common/health/health.h"
-#include "client/common/text/spelling.h"
+#include "client/common/text/value_parser.h"
 
 namespace kvorum::client::cli {
 namespace {
@@ -32,7 +32,7 @@ std::string SecurityText(const v1::NodeSecurity& security) {
 // A cluster is as open as its most open node.
 void PrintWarnings(const CommandContext& context, const QuorumReport& report) {
   int open_count = 0;
-  for (const ControllerWord& word : report.controllers()) {
+  for (const ControllerReply& word : report.controllers()) {
     if (!word.answer.has_value()) {
       continue;
     }
@@ -63,7 +63,7 @@ std::string GenerationProblem(const QuorumReport& report, const v1::ResponseHead
 void PrintTable(const CommandContext& context, const QuorumReport& report) {
   Table table({"NODE", "ENDPOINT", "ROLE", ">EPOCH", ">LEADER", ">HIGH-WATERMARK", ">APPLIED",
                ">LOG-END", "SECURITY", "PROBLEM"});
-  for (const ControllerWord& word : report.controllers()) {
+  for (const ControllerReply& word : report.controllers()) {
     if (!word.answer.has_value()) {
       // The controller's own error suggests `cluster init`, because it knows of no cluster.
       const bool is_beside_cluster = word.is_empty && report.newest() != nullptr;
@@ -86,7 +86,7 @@ void PrintTable(const CommandContext& context, const QuorumReport& report) {
 
 void PrintReportJson(const CommandContext& context, const QuorumReport& report) {
   std::string nodes;
-  for (const ControllerWord& word : report.controllers()) {
+  for (const ControllerReply& word : report.controllers()) {
     nodes += fmt::format(
         "{}\n  {{\"endpoint\": {}, \"reachable\": {}, \"problem\": {}, \"quorum\": {}}}",
         nodes.empty() ? "" : ",", JsonString(word.endpoint), word.answer.has_value(),
@@ -123,7 +123,7 @@ bool Tolerates(const QuorumReport& report, int failures) {
   }
   const auto conditions = health::ClassifyVoters(*leader);
   const auto takes_part = [&](const v1::ReplicaStatus& voter) {
-    const ControllerWord* word = report.Find(voter);
+    const ControllerReply* word = report.Find(voter);
     return conditions.at(voter.node_id()) == health::VoterCondition::kOk && word != nullptr &&
            word->answer.has_value() && word->answer->high_watermark() >= 0 &&
            word->answer->header().leader_id() == leader->header().node_id();

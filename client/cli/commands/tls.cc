@@ -11,7 +11,7 @@
 
 #include "client/cli/cli.h"
 #include "client/cli/handshake.h"
-#include "client/common/text/spelling.h"
+#include "client/common/text/value_parser.h"
 #include "client/common/tls/issue.h"
 
 namespace kvorum::client::cli {

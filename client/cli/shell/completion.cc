@@ -10,7 +10,7 @@
 
 #include "absl/strings/ascii.h"
 #include "client/cli/cli.h"
-#include "client/common/text/spelling.h"
+#include "client/common/text/value_parser.h"
 
 namespace kvorum::client::cli {
 namespace {

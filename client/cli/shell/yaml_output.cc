@@ -7,7 +7,7 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_replace.h"
-#include "client/common/text/spelling.h"
+#include "client/common/text/value_parser.h"
 #include "client/shown_text.h"
 
 namespace kvorum::client::cli {

@@ -8,7 +8,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_replace.h"
 #include "client/common/text/record_kind.h"
-#include "client/common/text/spelling.h"
+#include "client/common/text/value_parser.h"
 #include "client/record_text.h"
 
 namespace kvorum::client::cli {

@@ -11,7 +11,7 @@
 #include "client/cli/cli.h"
 #include "client/cli/watch/selection.h"
 #include "client/cli/watch/start.h"
-#include "client/common/text/spelling.h"
+#include "client/common/text/value_parser.h"
 #include "client/metadata_watcher.h"
 #include "client/record_text.h"
 

@@ -3,7 +3,7 @@
 #include <string>
 #include <vector>
 
-#include "client/common/text/spelling.h"
+#include "client/common/text/value_parser.h"
 #include "client/common/tls/certificate.h"
 
 namespace kvorum::tls {

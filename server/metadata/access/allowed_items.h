@@ -34,13 +34,13 @@ inline void NameItem(const v1::AlterConfigsRequest::Item& item,
 }
 
 template <typename Request>
-concept IsJudgedByItem = requires(Request& request) {
+concept IsAuthorizedByItem = requires(Request& request) {
   ItemsOf(request);
 };
 
 // What `request` does without the items that are `refused`, with results for all of them, in its
 // order.
-template <IsJudgedByItem Request>
+template <IsAuthorizedByItem Request>
 auto ExecuteWithout(const std::map<int, absl::Status>& refused, const CommandContext& context,
                     const Request& request) -> decltype(Execute(context, request)) {
   Request rest = request;
@@ -79,7 +79,7 @@ auto ExecuteWithout(const std::map<int, absl::Status>& refused, const CommandCon
 template <typename Request>
 auto ExecuteAllowed(const std::map<int, absl::Status>& refused, const CommandContext& context,
                     const Request& request) -> decltype(Execute(context, request)) {
-  if constexpr (IsJudgedByItem<Request>) {
+  if constexpr (IsAuthorizedByItem<Request>) {
     if (!refused.empty()) {
       return ExecuteWithout(refused, context, request);
     }

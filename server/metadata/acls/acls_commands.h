@@ -31,8 +31,8 @@ inline bool MayGrow(const v1::CreateAclsRequest&, const MetadataImage&) { return
 inline bool MayGrow(const v1::DeleteAclsRequest&, const MetadataImage&) { return false; }
 
 // They name nothing that takes a right of its own (access/needs.h).
-inline void AppendNeeds(const v1::CreateAclsRequest&, Needs&) {}
-inline void AppendNeeds(const v1::DeleteAclsRequest&, Needs&) {}
-inline void AppendNeeds(const v1::DescribeAclsRequest&, Needs&) {}
+inline void AppendPermissions(const v1::CreateAclsRequest&, RequiredPermissions&) {}
+inline void AppendPermissions(const v1::DeleteAclsRequest&, RequiredPermissions&) {}
+inline void AppendPermissions(const v1::DescribeAclsRequest&, RequiredPermissions&) {}
 
 }  // namespace kvorum

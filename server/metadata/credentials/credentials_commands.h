@@ -28,7 +28,8 @@ absl::StatusOr<v1::DescribeUserScramCredentialsResponse> Query(
 bool MayGrow(const v1::AlterUserScramCredentialsRequest& request, const MetadataImage& image);
 
 // They name nothing that takes a right of its own (access/needs.h).
-inline void AppendNeeds(const v1::AlterUserScramCredentialsRequest&, Needs&) {}
-inline void AppendNeeds(const v1::DescribeUserScramCredentialsRequest&, Needs&) {}
+inline void AppendPermissions(const v1::AlterUserScramCredentialsRequest&, RequiredPermissions&) {}
+inline void AppendPermissions(const v1::DescribeUserScramCredentialsRequest&,
+                              RequiredPermissions&) {}
 
 }  // namespace kvorum

@@ -38,7 +38,7 @@ std::vector<v1::MetadataRecord> BootstrapRecords(int32_t metadata_level);
 inline bool MayGrow(const v1::UpdateFeaturesRequest&, const MetadataImage&) { return false; }
 
 // They name nothing that takes a right of its own (access/needs.h).
-inline void AppendNeeds(const v1::UpdateFeaturesRequest&, Needs&) {}
-inline void AppendNeeds(const v1::DescribeFeaturesRequest&, Needs&) {}
+inline void AppendPermissions(const v1::UpdateFeaturesRequest&, RequiredPermissions&) {}
+inline void AppendPermissions(const v1::DescribeFeaturesRequest&, RequiredPermissions&) {}
 
 }  // namespace kvorum

@@ -31,7 +31,7 @@ std::optional<v1::MetadataRecord> UpdateKafkaQuorum(const KafkaImage& kafka,
 inline bool MayGrow(const v1::EnableKafkaRequest&, const MetadataImage&) { return false; }
 
 // These requests name no resource that needs a permission of its own.
-inline void AppendNeeds(const v1::EnableKafkaRequest&, Needs&) {}
-inline void AppendNeeds(const v1::DescribeKafkaRequest&, Needs&) {}
+inline void AppendPermissions(const v1::EnableKafkaRequest&, RequiredPermissions&) {}
+inline void AppendPermissions(const v1::DescribeKafkaRequest&, RequiredPermissions&) {}
 
 }  // namespace kvorum

@@ -23,7 +23,7 @@ absl::StatusOr<v1::DescribeClientQuotasResponse> Query(
 bool MayGrow(const v1::AlterClientQuotasRequest& request, const MetadataImage& image);
 
 // They name nothing that takes a right of its own (access/needs.h).
-inline void AppendNeeds(const v1::AlterClientQuotasRequest&, Needs&) {}
-inline void AppendNeeds(const v1::DescribeClientQuotasRequest&, Needs&) {}
+inline void AppendPermissions(const v1::AlterClientQuotasRequest&, RequiredPermissions&) {}
+inline void AppendPermissions(const v1::DescribeClientQuotasRequest&, RequiredPermissions&) {}
 
 }  // namespace kvorum

@@ -64,7 +64,7 @@ class PipelineServiceImpl::Pipeline final
     } else {
       end_ = caller.status();
     }
-    GoOn();
+    Continue();
   }
 
   void OnReadDone(bool ok) override {
@@ -75,7 +75,7 @@ class PipelineServiceImpl::Pipeline final
     if (!ok || !status.ok() || ReadSteadyTime() >= old_at_) {
       end_ = status;
     }
-    GoOn();
+    Continue();
   }
 
   void OnWriteDone(bool ok) override {
@@ -83,7 +83,7 @@ class PipelineServiceImpl::Pipeline final
     is_writing_ = false;
     is_broken_ = !ok;
     ForgetOldest();
-    GoOn();
+    Continue();
   }
 
   void OnDone() override { self_.reset(); }
@@ -191,7 +191,7 @@ class PipelineServiceImpl::Pipeline final
       service_.runner_.AtTurnEnd([this, alive = shared_from_this()] {
         waits_for_turn_end_ = false;
         MutexLock lock(mutex_);
-        GoOn();
+        Continue();
       });
     }
   }
@@ -204,7 +204,7 @@ class PipelineServiceImpl::Pipeline final
   }
 
   // Begins what can begin. gRPC runs no reaction inside these calls, so the lock may be held.
-  void GoOn() REQUIRES_LOCK(mutex_) {
+  void Continue() REQUIRES_LOCK(mutex_) {
     while (is_broken_ && !outgoing_.empty()) {
       ForgetOldest();
     }

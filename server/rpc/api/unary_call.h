@@ -16,7 +16,7 @@
 #include "server/base/status_macros.h"
 #include "server/controller/commands.h"
 #include "server/rpc/api/backup_download.h"
-#include "server/rpc/api/call_ages.h"
+#include "server/rpc/api/call_expiry.h"
 #include "server/rpc/transport/message_codec.h"
 #include "server/rpc/transport/security.h"
 #include "server/rpc/transport/status_codec.h"
@@ -219,7 +219,7 @@ class UnaryCalls {
   const std::shared_ptr<Security> security_;
   std::atomic<controller::HoldId> next_hold_{1};
   OpenBackups open_backups_;
-  CallAges ages_;  // last: its thread uses the others
+  CallExpiry ages_;  // last: its thread uses the others
 };
 
 }  // namespace kvorum::rpc

@@ -94,9 +94,9 @@ void FetchStream::Fetch(const v1::FetchRequest& request, v1::FetchResponse& resp
 const PeerConnectionPointer& FetchStream::connection() const { return reactor_->connection(); }
 grpc::ClientContext& FetchStream::context() { return reactor_->context(); }
 
-std::shared_ptr<FetchStream> FetchWay::Choose(CallbackThreads& threads,
-                                              const PeerConnectionPointer& connection,
-                                              Duration timeout, TimePoint now) {
+std::shared_ptr<FetchStream> FetchMode::Choose(CallbackThreads& threads,
+                                               const PeerConnectionPointer& connection,
+                                               Duration timeout, TimePoint now) {
   if (now >= period_end_ || (stream_ != nullptr && stream_->connection() != connection)) {
     const bool pays = fetch_count_ >= kMinFetches && now >= unknown_until_;
     stream_ = pays ? std::make_shared<FetchStream>(threads, connection, timeout) : nullptr;
@@ -107,7 +107,7 @@ std::shared_ptr<FetchStream> FetchWay::Choose(CallbackThreads& threads,
   return stream_;
 }
 
-void FetchWay::Reset() {
+void FetchMode::Reset() {
   stream_ = nullptr;
   fetch_count_ = 0;
 }

@@ -41,7 +41,7 @@ class FetchStream {
 
 // Chooses for each fetch from one peer between a call of its own and a stream. Owned by PeerClient,
 // whose lock guards it.
-class FetchWay {
+class FetchMode {
  public:
   // A stream pays from so many fetches within its life on.
   static constexpr int kMinFetches = 4;

@@ -50,7 +50,7 @@ class PeerClient : public PeerTransport {
     CallPointer newest;       // null or finished: nothing to replace
     bool reachable = true;    // as last seen; for the log only
     bool is_hurried = false;  // its back-off was cut short since it last answered
-    FetchWay fetches;
+    FetchMode fetches;
   };
 
   void Submit(const CallPointer& call) EXCLUDES_LOCK(mutex_);

@@ -18,7 +18,7 @@ namespace {
 constexpr std::chrono::seconds kLookInterval{5};
 constexpr Duration kBetweenRefusals = std::chrono::minutes(1);
 
-Security::CertificateNumbers NumbersOf(std::string_view listener, std::string_view of,
+Security::CertificateMetrics NumbersOf(std::string_view listener, std::string_view of,
                                        const Validity& validity) {
   using Seconds = std::chrono::duration<double>;
   return {.listener = listener,

@@ -75,7 +75,7 @@ class Security {
 
   v1::NodeSecurity Describe(const CallerPtr& caller) const;
 
-  struct CertificateNumbers {
+  struct CertificateMetrics {
     std::string_view listener;
     std::string_view of;  // "own", "ca" or "client"
     double seconds_left = 0;
@@ -84,7 +84,7 @@ class Security {
   struct Numbers {
     bool is_open = false;  // whoever reaches it may come in plaintext
     bool are_files_valid = true;
-    std::vector<CertificateNumbers> certificates;
+    std::vector<CertificateMetrics> certificates;
     std::vector<std::pair<std::string_view, int64_t>> plaintext_connections;  // by listener
   };
   Numbers numbers() const;

@@ -14,7 +14,7 @@ using ::testing::Not;
 std::string EndpointOf(int32_t node_id) { return fmt::format("c{}:7400", node_id); }
 
 // As node `node_id` of `voters` sees the quorum; `leader_id` -1: it hears of none.
-ControllerWord SeenBy(int32_t node_id, int32_t leader_id, int voters = 3, int32_t epoch = 5) {
+ControllerReply SeenBy(int32_t node_id, int32_t leader_id, int voters = 3, int32_t epoch = 5) {
   v1::DescribeQuorumResponse answer;
   answer.mutable_header()->set_cluster_id("prod");
   answer.mutable_header()->set_node_id(node_id);
@@ -31,24 +31,24 @@ ControllerWord SeenBy(int32_t node_id, int32_t leader_id, int voters = 3, int32_
   if (node_id == leader_id) {
     answer.set_failures_tolerated_now(answer.fault_tolerance());
   }
-  ControllerWord word;
+  ControllerReply word;
   word.endpoint = EndpointOf(node_id);
   word.answer = std::move(answer);
   return word;
 }
 
-ControllerWord Silent(int32_t node_id, const std::string& silence = "refused") {
-  ControllerWord word;
+ControllerReply Silent(int32_t node_id, const std::string& silence = "refused") {
+  ControllerReply word;
   word.endpoint = EndpointOf(node_id);
   word.problem = "no connection";
   word.silence = silence;
   return word;
 }
 
-QuorumReport ReportOf(std::vector<ControllerWord> words) { return QuorumReport(std::move(words)); }
+QuorumReport ReportOf(std::vector<ControllerReply> words) { return QuorumReport(std::move(words)); }
 
 TEST(VerdictTest, AllIsWell) {
-  ControllerWord leader = SeenBy(2, 2);
+  ControllerReply leader = SeenBy(2, 2);
   leader.answer->mutable_data_plane();
   const QuorumReport report = ReportOf({SeenBy(1, 2), leader, SeenBy(3, 2)});
   EXPECT_EQ(Verdict(report), "cluster prod: quorum healthy, fault tolerance 1; data plane healthy");
@@ -57,7 +57,7 @@ TEST(VerdictTest, AllIsWell) {
 }
 
 TEST(VerdictTest, OneOfThreeIsDown) {
-  ControllerWord leader = SeenBy(2, 2);
+  ControllerReply leader = SeenBy(2, 2);
   leader.answer->set_failures_tolerated_now(0);
   leader.answer->mutable_voters(2)->set_last_heard_age_ms(240'000);
   const QuorumReport report = ReportOf({SeenBy(1, 2), leader, Silent(3)});
@@ -69,20 +69,20 @@ TEST(VerdictTest, OneOfThreeIsDown) {
 }
 
 TEST(VerdictTest, TheAdviceDependsOnHowTheVoterAnswers) {
-  ControllerWord leader = SeenBy(2, 2);
+  ControllerReply leader = SeenBy(2, 2);
   leader.answer->set_failures_tolerated_now(0);
   leader.answer->mutable_voters(0)->set_last_heard_age_ms(-1);
   EXPECT_THAT(Verdict(ReportOf({leader})), HasSubstr("no contact with it since the election"));
   EXPECT_THAT(Verdict(ReportOf({leader, SeenBy(1, -1), SeenBy(3, 2)})),
               HasSubstr("Node 1 is running but disconnected"));
   EXPECT_THAT(Verdict(ReportOf({leader, Silent(1, "hangs")})), HasSubstr("Restart it"));
-  ControllerWord empty = Silent(1);
+  ControllerReply empty = Silent(1);
   empty.is_empty = true;
   EXPECT_THAT(Verdict(ReportOf({leader, empty})), HasSubstr("Mount its original disk"));
 }
 
 TEST(VerdictTest, TheDataPlaneChangesNeitherTheExitCodeNorTheHealthField) {
-  ControllerWord leader = SeenBy(2, 2);
+  ControllerReply leader = SeenBy(2, 2);
   leader.answer->mutable_data_plane()->set_offline_partition_count(1);
   const QuorumReport report = ReportOf({SeenBy(1, 2), leader, SeenBy(3, 2)});
   EXPECT_THAT(Verdict(report), HasSubstr("data plane unavailable"));
@@ -91,7 +91,7 @@ TEST(VerdictTest, TheDataPlaneChangesNeitherTheExitCodeNorTheHealthField) {
 }
 
 TEST(VerdictTest, ALeaderWithoutAMajorityIsUnhealthy) {
-  ControllerWord leader = SeenBy(2, 2);
+  ControllerReply leader = SeenBy(2, 2);
   leader.answer->set_failures_tolerated_now(-1);
   const QuorumReport report = ReportOf({Silent(1), leader, Silent(3)});
   EXPECT_EQ(report.Health(), "unhealthy");
@@ -130,8 +130,8 @@ TEST(VerdictTest, TheQuorumIsUnknownIfOnlyItsLeaderDoesNotAnswer) {
 }
 
 TEST(VerdictTest, TheLatestEpochIsBelievedWhoeverAnswersFirst) {
-  const ControllerWord former = SeenBy(1, 1, 3, 5);
-  const ControllerWord present = SeenBy(2, 2, 3, 6);
+  const ControllerReply former = SeenBy(1, 1, 3, 5);
+  const ControllerReply present = SeenBy(2, 2, 3, 6);
   EXPECT_EQ(ReportOf({former, present}).leader()->header().node_id(), 2);
   EXPECT_EQ(ReportOf({present, former}).leader()->header().node_id(), 2);
 }
@@ -139,8 +139,8 @@ TEST(VerdictTest, TheLatestEpochIsBelievedWhoeverAnswersFirst) {
 // Without the count, a rolling upgrade from such a release would wait for ever after its first
 // step.
 TEST(VerdictTest, ALeaderThatTellsNoToleranceIsJudgedByItsFetches) {
-  const auto verdict = [](int64_t fetch_age_ms, const ControllerWord& third) {
-    ControllerWord leader = SeenBy(2, 2);
+  const auto verdict = [](int64_t fetch_age_ms, const ControllerReply& third) {
+    ControllerReply leader = SeenBy(2, 2);
     leader.answer->clear_failures_tolerated_now();
     leader.answer->mutable_voters(2)->set_last_fetch_age_ms(fetch_age_ms);
     return Verdict(ReportOf({leader, SeenBy(1, 2), third}));
@@ -156,7 +156,7 @@ TEST(VerdictTest, NobodyAnswers) {
             "no controller answers. Asked c1:7400 (refused), c2:7400 (name unknown). Start the "
             "controllers, or check --endpoints.");
   EXPECT_EQ(report.exit_code(), ExitCode::kUnavailable);
-  ControllerWord empty = Silent(1, "waits on an empty disk");
+  ControllerReply empty = Silent(1, "waits on an empty disk");
   empty.is_empty = true;
   EXPECT_THAT(Verdict(ReportOf({empty})), HasSubstr("kvorumctl cluster init"));
 }

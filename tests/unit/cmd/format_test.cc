@@ -230,17 +230,18 @@ TEST_F(FormatTest, ADiskOfAListMayNotVoteYetUnlessTheDisksDrewTheirIds) {
                         .node_id = 1,
                         .initial_voters = *ParseInitialVoters(TwoVoters())};
   ASSERT_TRUE(Format(request).ok());
-  EXPECT_EQ(ReadBirthFile(request.data_dir)->state, BirthState::kUnborn);
+  EXPECT_EQ(ReadBirthFile(request.data_dir)->state, ClaimState::kPending);
   request.data_dir = directory_ + "/b";
   request.has_drawn_ids = true;
   ASSERT_TRUE(Format(request).ok());
-  EXPECT_EQ(ReadBirthFile(request.data_dir)->state, BirthState::kBorn);
+  EXPECT_EQ(ReadBirthFile(request.data_dir)->state, ClaimState::kConfirmed);
   request = {.data_dir = directory_ + "/c",
              .cluster_id = "c-1",
              .node_id = 1,
              .initial_voters = {request.initial_voters.front()}};
   ASSERT_TRUE(Format(request).ok());
-  EXPECT_EQ(ReadBirthFile(request.data_dir)->state, BirthState::kBorn) << "it has nobody to ask";
+  EXPECT_EQ(ReadBirthFile(request.data_dir)->state, ClaimState::kConfirmed)
+      << "it has nobody to ask";
 }
 
 TEST_F(FormatTest, ADiskThatNeverVotedCanBeFormattedAnewToJoin) {
@@ -263,7 +264,7 @@ TEST_F(FormatTest, ADiskThatNeverVotedCanBeFormattedAnewToJoin) {
                               .generation = 7,
                               .directory_id = next->directory_id.ToString()});
   ASSERT_TRUE(joined.ok()) << joined.status();
-  EXPECT_EQ(ReadBirthFile(data_dir)->state, BirthState::kBorn);
+  EXPECT_EQ(ReadBirthFile(data_dir)->state, ClaimState::kConfirmed);
 }
 
 }  // namespace

@@ -5,7 +5,7 @@
 #include <google/protobuf/text_format.h>
 
 #include "gtest/gtest.h"
-#include "server/faults/stage.h"
+#include "server/faults/fault_state.h"
 
 namespace kvorum::trouble {
 namespace {
@@ -137,9 +137,9 @@ TEST_F(BrokerCheckTest, AnUnaskedIncarnationOnANewConnectionIsTheNextProcess) {
 }
 
 TEST(TroubleStageTest, BrokersThatHaveEndedMakeRoomForOthers) {
-  Stage stage{.settings = {}};
+  FaultState stage{.settings = {}};
   MutexLock lock(stage.mutex);
-  for (size_t id = 0; id < Stage::kMaxBrokers; ++id) {
+  for (size_t id = 0; id < FaultState::kMaxBrokers; ++id) {
     ASSERT_NE(stage.Watch(static_cast<int32_t>(id)), nullptr);
   }
   EXPECT_EQ(stage.Watch(1000), nullptr);

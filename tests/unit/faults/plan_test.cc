@@ -1,12 +1,11 @@
-#include "server/faults/plan.h"
-
 #include "gtest/gtest.h"
+#include "server/faults/fault_plan.h"
 
 namespace kvorum::trouble {
 namespace {
 
 std::string FirstSteps(uint64_t seed) {
-  Plan plan(seed, 3, *KindsWithout({}));
+  FaultPlan plan(seed, 3, *KindsWithout({}));
   std::string text;
   for (int i = 0; i < 4; ++i) {
     text += ToText(plan.Next()) + "\n";
@@ -28,7 +27,7 @@ TEST(TroublePlanTest, EachRoundHasEveryKindThatIsLeftIn) {
   const std::set<Kind> kinds = *KindsWithout({"silence", "reset"});
   EXPECT_EQ(kinds.size(), kKindNames.size() - 2);
   EXPECT_FALSE(kinds.contains(Kind::kSilence));
-  Plan plan(7, 3, kinds);
+  FaultPlan plan(7, 3, kinds);
   for (int round = 0; round < 20; ++round) {
     std::set<Kind> seen;
     for (size_t i = 0; i < kinds.size(); ++i) {
@@ -40,7 +39,7 @@ TEST(TroublePlanTest, EachRoundHasEveryKindThatIsLeftIn) {
 
 TEST(TroublePlanTest, TheLeaderGoesDownAndAFollowerFallsBehind) {
   for (const int32_t node_count : {3, 4, 7}) {
-    Plan plan(7, node_count, {Kind::kLeaderDown, Kind::kNodeBehind});
+    FaultPlan plan(7, node_count, {Kind::kLeaderDown, Kind::kNodeBehind});
     std::set<int32_t> leaders;
     for (int i = 0; i < 200; ++i) {
       const int32_t before = plan.leader();

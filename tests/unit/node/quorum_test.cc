@@ -372,7 +372,7 @@ TEST_F(QuorumTest, SaysHowManyMayFailAsItIsAndNotAsItCouldBe) {
 
 TEST_F(QuorumTest, ShowsWhatWasFoundOutAboutADisk) {
   Begin();
-  LeaderNode().NoteDisk(cluster.now, TestVoter(follower).key, raft::DiskState::kForgotten);
+  LeaderNode().NoteDisk(cluster.now, TestVoter(follower).key, raft::DiskState::kSuperseded);
   const v1::DescribeQuorumResponse seen = Describe(leader);
   for (const v1::ReplicaStatus& voter : seen.voters()) {
     EXPECT_EQ(voter.disk(),

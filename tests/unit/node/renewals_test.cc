@@ -12,7 +12,7 @@
 namespace kvorum {
 namespace {
 
-class RenewalsTest : public ::testing::Test, private RefusalObserver {
+class RenewalsTest : public ::testing::Test, private DenialObserver {
  protected:
   using RenewAnswer = std::shared_ptr<Answer<v1::RenewSessionResponse>>;
 
@@ -52,7 +52,7 @@ class RenewalsTest : public ::testing::Test, private RefusalObserver {
   int refusals_ = 0;
 
  private:
-  void OnRefused(const Refusal& /*refusal*/) override { ++refusals_; }
+  void OnRefused(const Denial& /*refusal*/) override { ++refusals_; }
 };
 
 TEST_F(RenewalsTest, ASessionLivesOnRenewalsThroughAFollowerAndThenExpires) {

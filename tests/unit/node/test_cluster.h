@@ -304,7 +304,7 @@ class TestCluster {
   }
 
   // Callers are judged, and all requests come from `super_user`. Controller 1 leads.
-  void StartWithRights(RefusalObserver& refusals, CallerPtr super_user) {
+  void StartWithRights(DenialObserver& refusals, CallerPtr super_user) {
     base_config.controller.access = {Authorization::kOn, &refusals};
     base_config.controller.bootstrap_metadata_level = kMaxMetadataLevel;
     StartAll();

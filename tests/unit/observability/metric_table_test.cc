@@ -14,8 +14,8 @@
 #include <sstream>
 #include <string>
 
-#include "server/observability/metric_page.h"
-#include "server/observability/process_numbers.h"
+#include "server/observability/metric_snapshot.h"
+#include "server/observability/process_metrics.h"
 
 namespace kvorum {
 namespace {
@@ -98,7 +98,7 @@ TEST(MetricTableTest, NamesAreUniqueAndSayWhatTheyCount) {
 }
 
 TEST(MetricPageTest, OldNamesHaveTheirOldTypesAndMeanings) {
-  MetricPage page;
+  MetricSnapshot page;
   page.Add("kvorum_stream_slow_endings_total", 3);
   page.Add("raft_current_state", 1, {{"state", "leader"}});
   EXPECT_THAT(page.ToText(/*with_old_names=*/true),
@@ -112,7 +112,7 @@ TEST(MetricPageTest, OldNamesHaveTheirOldTypesAndMeanings) {
 }
 
 TEST(ProcessNumbersTest, TellWhatTheSystemKnows) {
-  MetricPage page;
+  MetricSnapshot page;
   AddProcess(page);
   const std::string text = page.ToText(/*with_old_names=*/false);
   for (const char* name : {"cpu_seconds_total", "resident_memory_bytes", "virtual_memory_bytes",

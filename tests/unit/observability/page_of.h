@@ -8,7 +8,7 @@ namespace kvorum {
 
 // What a scrape would show of `metrics`.
 inline std::string PageOf(const Metrics& metrics, bool with_old_names = false) {
-  MetricPage page;
+  MetricSnapshot page;
   metrics.AddTo(page);
   return page.ToText(with_old_names);
 }

@@ -1,11 +1,10 @@
-#include "server/observability/refusal_log.h"
-
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include <string>
 #include <vector>
 
+#include "server/observability/denial_log.h"
 #include "tests/support/access.h"
 #include "tests/unit/observability/page_of.h"
 
@@ -31,8 +30,8 @@ class RefusalLogTest : public testing::Test {
   Metrics metrics;
 
  private:
-  RefusalLog log_{metrics, [this] { return now; },
-                  [this](const std::string& line) { lines.push_back(line); }};
+  DenialLog log_{metrics, [this] { return now; },
+                 [this](const std::string& line) { lines.push_back(line); }};
 };
 
 TEST_F(RefusalLogTest, TellsTheSameOnceAMinuteAndThenHowOftenItWas) {

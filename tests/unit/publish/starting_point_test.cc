@@ -70,7 +70,7 @@ TEST_F(StartingPointTest, FromTooFarBehindASnapshotIsSooner) {
 
 TEST_F(StartingPointTest, WhatAnotherFilterMadeIsReplaced) {
   CommitOneByOne(3);
-  const Possession has{false, history.end(), true};
+  const ResumeState has{false, history.end(), true};
   for (const CommittedTail* ring : {static_cast<const CommittedTail*>(nullptr), &state->tail()}) {
     const StartingPoint start = FindStartingPoint(has, *state, ring, 0);
     ASSERT_EQ(start.kind, Kind::kSnapshot);

@@ -206,7 +206,7 @@ TEST(PeerClientTest, FetchesInARowTakeStreamsWhichTellOfADeath) {
   Granter peer("127.0.0.1");
   Asker asker(&ResolveHost);
   EXPECT_EQ(FetchFor(asker, peer, milliseconds(1500)), std::nullopt);  // longer than a timeout
-  EXPECT_GT(peer.streamed, FetchWay::kMinFetches);
+  EXPECT_GT(peer.streamed, FetchMode::kMinFetches);
   peer.Kill();
   EXPECT_NE(FetchFor(asker, peer, seconds(5)), std::nullopt);
   EXPECT_EQ(FetchFor(asker, peer, seconds(5)), raft::SendFailure::kRefused);

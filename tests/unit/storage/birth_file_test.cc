@@ -52,8 +52,8 @@ class BirthFileTest : public ::testing::Test {
 
 TEST_F(BirthFileTest, ReadsWhatItWrote) {
   EXPECT_TRUE(absl::IsNotFound(ReadBirthFile(dir_.path()).status()));
-  const BirthRecord record{.birth_id = kDisk,
-                           .state = BirthState::kForgotten,
+  const ClaimRecord record{.birth_id = kDisk,
+                           .state = ClaimState::kSuperseded,
                            .came_late = true,
                            .disks = {{{NodeId(2), kDisk}, {.birth_id = kOther, .is_late = true}},
                                      {{NodeId(10), kOther}, {.birth_id = kDisk}}}};
@@ -65,7 +65,7 @@ TEST_F(BirthFileTest, ReadsWhatItWrote) {
 
 TEST_F(BirthFileTest, AnyChangedByteIsNoticed) {
   ASSERT_TRUE(WriteBirthFile(dir_.path(), {.birth_id = kDisk,
-                                           .state = BirthState::kForgotten,
+                                           .state = ClaimState::kSuperseded,
                                            .disks = {{{NodeId(2), kDisk}, {.birth_id = kOther}}}})
                   .ok());
   const std::string text = ReadFile(BirthFilePath(dir_.path()));
@@ -82,9 +82,9 @@ TEST_F(BirthFileTest, ADirectoryThatWasUsedBeforeThereWereBirthsIsBornAndStaysAs
   used.epoch = Epoch(1);
   FormatAsBefore(used);
   const std::string before = ReadFile(MetaPropertiesPath(dir_.path()));
-  const auto record = OpenBirthRecord(dir_.path(), properties_, kDisk);
+  const auto record = OpenClaimRecord(dir_.path(), properties_, kDisk);
   ASSERT_TRUE(record.ok()) << record.status();
-  EXPECT_EQ(record->state, BirthState::kBorn);
+  EXPECT_EQ(record->state, ClaimState::kConfirmed);
   EXPECT_EQ(record->disks.size(), 2U) << "nobody can come in the place of the others";
   EXPECT_EQ(ReadFile(MetaPropertiesPath(dir_.path())), before);
   EXPECT_FALSE(std::filesystem::exists(BirthFilePath(dir_.path())));
@@ -92,24 +92,24 @@ TEST_F(BirthFileTest, ADirectoryThatWasUsedBeforeThereWereBirthsIsBornAndStaysAs
 
 TEST_F(BirthFileTest, OneThatWasNeverUsedIsUnbornAndRefusedByOlderReleases) {
   FormatAsBefore(unused_);
-  const auto record = OpenBirthRecord(dir_.path(), properties_, kDisk);
+  const auto record = OpenClaimRecord(dir_.path(), properties_, kDisk);
   ASSERT_TRUE(record.ok()) << record.status();
-  EXPECT_EQ(*record, BirthRecord{.birth_id = kDisk});
-  EXPECT_EQ(*OpenBirthRecord(dir_.path(), properties_, kOther), *record) << "drawn once";
+  EXPECT_EQ(*record, ClaimRecord{.birth_id = kDisk});
+  EXPECT_EQ(*OpenClaimRecord(dir_.path(), properties_, kOther), *record) << "drawn once";
   EXPECT_THAT(ReadFile(MetaPropertiesPath(dir_.path())), HasSubstr("format.version=2\n"));
 
-  BirthRecord born = *record;
-  born.state = BirthState::kBorn;
-  ASSERT_TRUE(StoreBirthRecord(dir_.path(), born).ok());
+  ClaimRecord born = *record;
+  born.state = ClaimState::kConfirmed;
+  ASSERT_TRUE(StoreClaimRecord(dir_.path(), born).ok());
   EXPECT_EQ(FormatVersion(), kMetaPropertiesVersion) << "the way back is open";
 }
 
 TEST_F(BirthFileTest, AnUnbornDirectoryWithoutItsFileIsNotGuessedAbout) {
   FormatAsBefore(unused_);
-  ASSERT_TRUE(StoreBirthRecord(dir_.path(), {.birth_id = kDisk}).ok());
+  ASSERT_TRUE(StoreClaimRecord(dir_.path(), {.birth_id = kDisk}).ok());
   std::filesystem::remove(BirthFilePath(dir_.path()));
   const MetaProperties properties = *ReadMetaProperties(dir_.path());
-  EXPECT_TRUE(absl::IsDataLoss(OpenBirthRecord(dir_.path(), properties, kOther).status()));
+  EXPECT_TRUE(absl::IsDataLoss(OpenClaimRecord(dir_.path(), properties, kOther).status()));
 }
 
 }  // namespace

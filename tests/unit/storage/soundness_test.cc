@@ -141,7 +141,7 @@ TEST(StorageSoundnessTest, FilesOfADataDirectory) {
     return std::string(std::istreambuf_iterator<char>(file), {});
   };
   Random random(5);
-  const BirthRecord record{
+  const ClaimRecord record{
       .birth_id = Uuid::FromRandom(random),
       .came_late = true,
       .disks = {{RandomReplica(random), {.birth_id = Uuid::FromRandom(random), .is_late = true}}}};

@@ -1,0 +1,282 @@
+#include "server/bootstrap/claim_waiter.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <chrono>
+#include <filesystem>
+#include <iterator>
+#include <system_error>
+#include <utility>
+#include <vector>
+
+#include "server/base/errors.h"
+#include "server/base/log.h"
+#include "server/base/status_macros.h"
+#include "server/bootstrap/bootstrap.h"
+#include "server/offline/format.h"
+#include "server/runtime/clock.h"
+#include "storage/datadir/waiting_identity.h"
+
+namespace kvorum {
+namespace {
+
+constexpr Duration kAskPause = std::chrono::milliseconds(50);
+// A forgotten disk only says that it is there.
+constexpr Duration kTellPause = std::chrono::seconds(2);
+// Who is not heard for so long need not be waited for.
+constexpr Duration kPatience = std::chrono::seconds(10);
+// Voters that are started together are not worth a word.
+constexpr Duration kSilentStart = std::chrono::seconds(2);
+
+raft::Voter ToVoter(const InitialVoter& voter) { return {voter.key, {voter.host, voter.port}}; }
+
+std::string NodesOf(const std::set<ReplicaKey>& replicas) {
+  std::vector<NodeId> nodes;
+  for (const ReplicaKey& replica : replicas) {
+    nodes.push_back(replica.node_id);
+  }
+  return fmt::format("{}", fmt::join(nodes, ", "));
+}
+
+}  // namespace
+
+bool MustWaitForBirth(const ServerConfig& config, const MetaProperties& properties) {
+  std::error_code error;
+  if (config.observer || !std::filesystem::exists(LogDirectory(config.data_dir), error)) {
+    return false;
+  }
+  const auto births = ClaimStore::Open(config.data_dir, properties);
+  return births.ok() && (*births)->state() != ClaimState::kConfirmed;
+}
+
+ClaimWaiter::ClaimWaiter(const ServerConfig& config, const MetaProperties& properties, Parts parts)
+    : config_(config),
+      properties_(properties),
+      directory_(std::move(parts.directory)),
+      births_(std::move(parts.births)),
+      on_born_(std::move(parts.on_born)),
+      waiting_since_(ReadClock().now),
+      awaited_(births_->awaited()),
+      listeners_(*this, parts.security),
+      client_(parts.security,
+              [this](const ReplicaKey& from, const absl::StatusOr<v1::BirthResponse>& answer) {
+                OnAnswer(from, answer);
+              }) {}
+
+absl::StatusOr<std::unique_ptr<ClaimWaiter>> ClaimWaiter::Start(
+    const ServerConfig& config, const MetaProperties& properties,
+    std::shared_ptr<rpc::Security> security, std::function<void()> on_born) {
+  KVORUM_ASSIGN_OR_RETURN(std::unique_ptr<DirectoryLock> directory,
+                          DirectoryLock::Take(config.data_dir));
+  KVORUM_ASSIGN_OR_RETURN(std::unique_ptr<ClaimStore> births,
+                          ClaimStore::Open(config.data_dir, properties));
+  std::unique_ptr<ClaimWaiter> wait(new ClaimWaiter(
+      config, properties,
+      {std::move(directory), std::move(births), std::move(security), std::move(on_born)}));
+  KVORUM_RETURN_IF_ERROR(wait->listeners_.Start(config));
+  return wait;
+}
+
+void ClaimWaiter::Stop() {
+  client_.Stop();
+  listeners_.Stop();
+  directory_.reset();
+}
+
+Duration ClaimWaiter::AskAgain() {
+  const v1::BirthRequest question = births_->Question();
+  for (const InitialVoter& voter : properties_.initial_voters) {
+    if (voter.key.node_id != properties_.node_id) {
+      client_.Ask(ToVoter(voter), question);
+    }
+  }
+  const TimePoint now = ReadClock().now;
+  const ClaimState state = births_->state();
+  const std::set<ReplicaKey> awaited = births_->awaited();
+  if (awaited != awaited_) {
+    awaited_ = awaited;
+    waiting_since_ = now;
+  }
+  if (state == ClaimState::kPending && now - waiting_since_ >= kPatience) {
+    LosePatience(awaited, now);
+  }
+  if (state == ClaimState::kSuperseded) {
+    DrawNextIdentityOnce();
+  }
+  if (state == ClaimState::kSuperseded || now - waiting_since_ >= kSilentStart) {
+    Log(state, awaited);
+  }
+  return state == ClaimState::kSuperseded ? kTellPause : kAskPause;
+}
+
+void ClaimWaiter::LosePatience(const std::set<ReplicaKey>& awaited, TimePoint now) {
+  std::set<ReplicaKey> silent;
+  {
+    MutexLock lock(mutex_);
+    std::set_difference(awaited.begin(), awaited.end(), mute_.begin(), mute_.end(),
+                        std::inserter(silent, silent.end()));
+  }
+  waiting_since_ = now;
+  births_->OnSilence(silent);
+  if (is_born()) {
+    LogWarning("node", "born without the controllers {}, which were not heard: no more may fail",
+               NodesOf(silent));
+    on_born_();
+  }
+}
+
+void ClaimWaiter::DrawNextIdentityOnce() {
+  MutexLock lock(mutex_);
+  if (next_.has_value()) {
+    return;
+  }
+  const auto next =
+      DrawNextIdentity(config_.data_dir, properties_.node_id, *Uuid::Parse(RandomId()));
+  if (next.ok()) {
+    next_ = *next;
+  } else {
+    LogError("storage", "{}", MessageOf(next.status()));
+  }
+}
+
+void ClaimWaiter::OnAnswer(const ReplicaKey& from,
+                           const absl::StatusOr<v1::BirthResponse>& answer) {
+  {
+    MutexLock lock(mutex_);
+    const absl::StatusCode code = answer.status().code();
+    if (code == absl::StatusCode::kUnimplemented || code == absl::StatusCode::kInternal) {
+      mute_.insert(from);
+    } else {
+      mute_.erase(from);
+    }
+    // Of another cluster, or of one that was recovered since; or without a controller's
+    // certificate.
+    const bool is_refusal = code == absl::StatusCode::kFailedPrecondition ||
+                            code == absl::StatusCode::kPermissionDenied ||
+                            code == absl::StatusCode::kUnauthenticated;
+    if (is_refusal && refusals_.insert(from).second) {
+      LogWarning("node", "node {} refuses our identity: {}", from.node_id,
+                 MessageOf(answer.status()));
+    }
+  }
+  MutexLock lock(join_mutex_);
+  if (answer.ok() && !joined_.has_value()) {
+    births_->OnAnswer(from, *answer);
+    if (is_born()) {
+      on_born_();
+    }
+  }
+}
+
+void ClaimWaiter::Log(ClaimState state, const std::set<ReplicaKey>& awaited) {
+  std::string text = Advice();
+  if (logged_ == text) {
+    return;
+  }
+  if (state == ClaimState::kSuperseded) {
+    LogError("node", "{}", text);
+  } else if (!awaited.empty()) {
+    LogWarning("node", "{}", text);
+  }
+  logged_ = std::move(text);
+}
+
+std::string ClaimWaiter::Advice() const {
+  std::set<ReplicaKey> mute;
+  {
+    MutexLock lock(mutex_);
+    mute = mute_;
+  }
+  switch (births_->state()) {
+    case ClaimState::kSuperseded:
+      return fmt::format(
+          "node {} has an empty disk, and an earlier one had its identity: what that had promised "
+          "is forgotten, so this one neither votes nor counts. Mount the earlier disk again; if it "
+          "is lost, run `kvorumctl quorum replace-disk --node-id {}`",
+          properties_.node_id, properties_.node_id);
+    case ClaimState::kPending:
+      return fmt::format(
+          "node {} does not vote before the other controllers know its disk; these have not "
+          "answered that they do: {}. Start them; after 10 s without them a majority is enough "
+          "for a cluster that begins{}",
+          properties_.node_id, NodesOf(births_->awaited()),
+          mute.empty() ? ""
+                       : fmt::format(". {} can't say it: upgrade or stop them", NodesOf(mute)));
+    case ClaimState::kConfirmed:
+      break;
+  }
+  return "this controller is about to take part";
+}
+
+// --- rpc::WaitingHost ---
+
+v1::DescribeNodeResponse ClaimWaiter::Describe() const {
+  const ClaimState state = births_->state();
+  std::optional<ReplicaKey> next;
+  {
+    MutexLock lock(mutex_);
+    next = next_;
+  }
+  v1::DescribeNodeResponse response =
+      next.has_value() ? DescribeSelf(config_, *next) : DescribeMember(config_, properties_, state);
+  response.set_birth(ToProto(state));
+  response.set_advice(Advice());
+  return response;
+}
+
+absl::Status ClaimWaiter::CheckInitialize(const v1::InitializeRequest& request) const {
+  return InitializeAgain(properties_, request).status();
+}
+
+absl::StatusOr<v1::InitializeResponse> ClaimWaiter::Initialize(
+    const v1::InitializeRequest& request) {
+  return InitializeAgain(properties_, request);
+}
+
+bool ClaimWaiter::has_joined() const {
+  MutexLock lock(join_mutex_);
+  return joined_.has_value();
+}
+
+absl::StatusOr<v1::JoinResponse> ClaimWaiter::Join(const v1::JoinRequest& request) {
+  std::optional<ReplicaKey> next;
+  {
+    MutexLock lock(mutex_);
+    next = next_;
+  }
+  if (!next.has_value()) {
+    return births_->state() == ClaimState::kSuperseded ? absl::StatusOr<v1::JoinResponse>(Refusal())
+                                                       : AnswerAsMember(Describe(), request);
+  }
+  MutexLock lock(join_mutex_);
+  if (!joined_.has_value()) {
+    KVORUM_ASSIGN_OR_RETURN(joined_, FormatForgottenToFollow(config_, *next, request));
+    LogInfo("node", "node={} gives its forgotten disk up and joins as directory={}",
+            joined_->node_id, joined_->directory_id);
+    on_born_();
+  }
+  return AnswerAsMember(DescribeMember(config_, *joined_, ClaimState::kConfirmed), request);
+}
+
+absl::StatusOr<v1::BirthResponse> ClaimWaiter::Birth(const v1::BirthRequest& request) {
+  MutexLock lock(join_mutex_);
+  if (joined_.has_value()) {
+    return Refusal();  // the directory is another replica's
+  }
+  absl::StatusOr<v1::BirthResponse> response = births_->Answer(request);
+  if (is_born()) {
+    on_born_();
+  }
+  return response;
+}
+
+absl::Status ClaimWaiter::Refusal() const {
+  // Others may lead, and a client finds them by itself.
+  return MakeError(births_->state() == ClaimState::kSuperseded ? ErrorReason::NOT_CONTROLLER
+                                                               : ErrorReason::LEADER_NOT_AVAILABLE,
+                   Advice());
+}
+
+}  // namespace kvorum

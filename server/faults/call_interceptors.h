@@ -1,0 +1,17 @@
+#pragma once
+
+#include <cstdint>
+#include <memory>
+
+#include "server/faults/fault_state.h"
+#include "server/faults/interceptor.h"
+
+namespace kvorum::trouble {
+
+// For a call to the client listener of `node`. `stage` outlives the taps.
+std::unique_ptr<Interceptor> MakeClientTap(FaultState& stage, int32_t node, const CallFacts& call);
+
+// For a call from one controller to another.
+std::unique_ptr<Interceptor> MakePeerTap(FaultState& stage, const CallFacts& call);
+
+}  // namespace kvorum::trouble

@@ -1,0 +1,70 @@
+#pragma once
+
+#include <array>
+#include <chrono>
+#include <cstdint>
+#include <set>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "server/base/random.h"
+
+namespace kvorum::trouble {
+
+// docs/development/fault-injection.md says what each does.
+enum class Kind {
+  kLeaderMoves,
+  kLeaderDown,
+  kSlowNode,
+  kNodeBehind,
+  kLostAnswers,
+  kCutCommit,
+  kCutSnapshot,
+  kReset,
+  kNewGeneration,
+  kGoAway,
+  kSilence,
+  kUnregister,
+};
+inline constexpr std::array<std::string_view, 12> kKindNames = {
+    "leader-moves", "leader-down", "slow-node",      "node-behind", "lost-answers", "cut-commit",
+    "cut-snapshot", "reset",       "new-generation", "go-away",     "silence",      "unregister"};
+
+// All kinds but those named. INVALID_REQUEST for an unknown name, or if none is left.
+absl::StatusOr<std::set<Kind>> KindsWithout(const std::vector<std::string>& names);
+
+struct Step {
+  int64_t number = 0;  // from 1
+  Kind kind{};
+  int32_t leader = 0;  // who leads when it is over
+  int32_t node = 0;    // who is down, slow or behind
+  std::chrono::milliseconds length{};
+  std::chrono::milliseconds delay{};  // of each answer of a slow node
+};
+
+// "step 3 slow-node: node 2 answers 180 ms late for 900 ms"
+std::string ToText(const Step& step);
+
+// The endless sequence of steps that a seed stands for: rounds, each with every kind once. Nodes
+// are numbered from 1, and node 1 leads at first. Owned by value; one thread.
+class FaultPlan {
+ public:
+  // REQUIRES: node_count >= 2.
+  FaultPlan(uint64_t seed, int32_t node_count, std::set<Kind> kinds);
+
+  // REQUIRES: there is a kind.
+  Step Next();
+  int32_t leader() const { return leader_; }  // after the last step
+
+ private:
+  Random random_;
+  int32_t node_count_;
+  std::set<Kind> kinds_;
+  std::vector<Kind> rest_of_round_;
+  int32_t leader_ = 1;
+  int64_t step_count_ = 0;
+};
+
+}  // namespace kvorum::trouble

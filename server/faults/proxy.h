@@ -1,0 +1,45 @@
+#pragma once
+
+#include <grpcpp/generic/async_generic_service.h>
+#include <grpcpp/generic/generic_stub.h>
+
+#include <atomic>
+#include <memory>
+#include <string>
+
+#include "absl/status/statusor.h"
+#include "server/faults/interceptor.h"
+#include "server/rpc/transport/callback_threads.h"
+#include "server/rpc/transport/listening_server.h"
+
+namespace kvorum::trouble {
+
+// Listens in place of one listener of a controller, and passes every gRPC call on to it through a
+// Tap. It knows no service: each call is two streams of bytes, with one message under way in each,
+// so flow control reaches through. Its end closes the port and all connections. Owned by
+// Troublemaker; calls run on gRPC's callback threads.
+class Proxy final : private grpc::CallbackGenericService {
+ public:
+  // `target` is host:port. Unavailable if `listener` cannot be listened on.
+  static absl::StatusOr<std::unique_ptr<Proxy>> Start(const rpc::ListeningServer::Options& listener,
+                                                      const std::string& target, TapMaker make_tap);
+  ~Proxy() override;
+  Proxy(const Proxy&) = delete;
+  Proxy& operator=(const Proxy&) = delete;
+
+ private:
+  class Call;
+
+  Proxy(const std::string& target, TapMaker make_tap);
+
+  grpc::ServerGenericBidiReactor* CreateReactor(
+      grpc::GenericCallbackServerContext* context) override;
+
+  rpc::CallbackThreads threads_;
+  const TapMaker make_tap_;
+  grpc::GenericStub stub_;
+  std::atomic<bool> is_closing_ = false;
+  std::unique_ptr<rpc::ListeningServer> server_;
+};
+
+}  // namespace kvorum::trouble

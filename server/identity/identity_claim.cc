@@ -1,0 +1,125 @@
+#include "server/identity/identity_claim.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "server/base/check.h"
+#include "server/base/mutants.h"
+
+namespace kvorum {
+
+IdentityClaim::IdentityClaim(std::set<ReplicaKey> others, ClaimRecord stored)
+    : others_(std::move(others)), stored_(std::move(stored)), wanted_(stored_) {
+  Decide();
+}
+
+const ClaimRecord& IdentityClaim::told() const {
+  KVORUM_MUTANT(BirthUnsynced, return wanted_);
+  return stored_;
+}
+
+void IdentityClaim::WriteDown(const ReplicaKey& replica, const Uuid& birth_id, bool is_born) {
+  bool may_correct = is_born && wanted_.state == ClaimState::kPending;
+  KVORUM_MUTANT(PlaceGivenAway, may_correct = true);
+  const auto [it, is_first] = wanted_.disks.try_emplace(replica);
+  if (is_first || (may_correct && it->second.birth_id != birth_id)) {
+    it->second = {.birth_id = birth_id, .is_late = wanted_.state == ClaimState::kConfirmed};
+  }
+}
+
+void IdentityClaim::OnQuestion(const ReplicaKey& from, const Uuid& birth_id) {
+  if (wanted_.state != ClaimState::kSuperseded) {
+    WriteDown(from, birth_id, /*is_born=*/false);
+  }
+}
+
+ClaimAnswer IdentityClaim::AnswerTo(const ReplicaKey& from, const Uuid& birth_id) const {
+  using Place = ClaimAnswer::Place;
+  const ClaimRecord& record = told();
+  ClaimAnswer answer{.birth_id = record.birth_id,
+                     .state = record.state,
+                     .came_late = record.came_late,
+                     .place = Place::kAnothers};
+  const auto it = record.disks.find(from);
+  if (it != record.disks.end() && it->second.birth_id == birth_id) {
+    answer.place = it->second.is_late ? Place::kYoursLate : Place::kYours;
+  }
+  return answer;
+}
+
+void IdentityClaim::OnAnswer(const ReplicaKey& from, const ClaimAnswer& answer) {
+  using Place = ClaimAnswer::Place;
+  if (wanted_.state != ClaimState::kPending || !others_.contains(from) ||
+      answer.state == ClaimState::kSuperseded) {
+    return;
+  }
+  const bool is_born = answer.state == ClaimState::kConfirmed;
+  if (is_born && answer.place == Place::kAnothers) {
+    wanted_.state = ClaimState::kSuperseded;
+    return;
+  }
+  if (is_born && answer.place == Place::kYoursLate) {
+    wanted_.came_late = true;
+  }
+  const bool was_known = KnowsThisDisk(from);
+  WriteDown(from, answer.birth_id, is_born);
+  answers_[from] = answer;
+  if (!was_known && KnowsThisDisk(from)) {
+    silent_.clear();
+  }
+  Decide();
+}
+
+void IdentityClaim::OnSilence(const ReplicaKey& other) {
+  silent_.insert(other);
+  Decide();
+}
+
+void IdentityClaim::OnStored() {
+  stored_ = wanted_;
+  Decide();
+}
+
+// Both have written each other down.
+bool IdentityClaim::KnowsThisDisk(const ReplicaKey& other) const {
+  const auto answer = answers_.find(other);
+  const auto disk = wanted_.disks.find(other);
+  return answer != answers_.end() && answer->second.place != ClaimAnswer::Place::kAnothers &&
+         disk != wanted_.disks.end() && disk->second.birth_id == answer->second.birth_id;
+}
+
+bool IdentityClaim::CanConfirm() const {
+  size_t knowing = 0;  // of the others
+  size_t early = 0;    // of these, who can not have been born without this disk
+  for (const ReplicaKey& other : others_) {
+    if (KnowsThisDisk(other)) {
+      const ClaimAnswer& answer = answers_.at(other);
+      bool is_early =
+          answer.place == ClaimAnswer::Place::kYours && !answer.came_late && !wanted_.came_late;
+      KVORUM_MUTANT(BornByMajority, is_early = true);
+      ++knowing;
+      early += is_early ? 1 : 0;
+    } else if (!silent_.contains(other)) {
+      return false;
+    }
+  }
+  // Half of all voters and this one are a majority. Any two sets of the others, one of that half
+  // and one of the rest's size, have a voter in common.
+  const size_t half = (others_.size() + 1) / 2;
+  return knowing == others_.size() || early >= half || knowing >= others_.size() + 1 - half;
+}
+
+void IdentityClaim::Decide() {
+  if (wanted_.state == ClaimState::kPending && CanConfirm()) {
+    wanted_.state = ClaimState::kConfirmed;
+  }
+}
+
+std::set<ReplicaKey> IdentityClaim::awaited() const {
+  std::set<ReplicaKey> awaited;
+  std::copy_if(others_.begin(), others_.end(), std::inserter(awaited, awaited.end()),
+               [this](const ReplicaKey& other) { return !KnowsThisDisk(other); });
+  return awaited;
+}
+
+}  // namespace kvorum

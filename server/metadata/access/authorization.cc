@@ -1,0 +1,303 @@
+#include "server/metadata/access/authorization.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+
+#include "server/base/errors.h"
+#include "server/metadata/brokers/broker_fencing.h"
+#include "server/metadata/request_checks.h"
+#include "server/metadata/restored_image.h"
+#include "server/metadata/topics/topic_validation.h"
+
+namespace kvorum {
+namespace {
+
+using Level = v1::AccessRule;
+
+// The most that requests with results of their own for each item may have: kMaxTopicsPerRequest,
+// kMaxConfigResourcesPerRequest.
+constexpr int kMaxItems = 1'000;
+
+const Caller& Nobody() {
+  static const Caller& nobody = *new Caller{.principal = "User:ANONYMOUS", .address = ""};
+  return nobody;
+}
+
+std::string_view NameOf(v1::AclOperation operation) {
+  constexpr std::string_view kPrefix = "ACL_OPERATION_";
+  return std::string_view(v1::AclOperation_Name(operation)).substr(kPrefix.size());
+}
+
+struct Kind {
+  std::string_view name;
+  std::string_view plural;
+  ErrorReason reason;
+};
+
+Kind KindOf(v1::AclResourceType type) {
+  switch (type) {
+    case v1::ACL_RESOURCE_TYPE_TOPIC:
+      return {"topic", "topics", ErrorReason::TOPIC_AUTHORIZATION_FAILED};
+    case v1::ACL_RESOURCE_TYPE_GROUP:
+      return {"group", "groups", ErrorReason::GROUP_AUTHORIZATION_FAILED};
+    case v1::ACL_RESOURCE_TYPE_ENTRY:
+      return {"entry", "entries", ErrorReason::ENTRY_AUTHORIZATION_FAILED};
+    default:
+      return {"cluster", "clusters", ErrorReason::CLUSTER_AUTHORIZATION_FAILED};
+  }
+}
+
+std::string ShownResource(const Permission& need) {
+  const Kind kind = KindOf(need.type);
+  if (need.type == v1::ACL_RESOURCE_TYPE_CLUSTER) {
+    return "the cluster";
+  }
+  if (need.level == Level::ON_ANY_RESOURCE) {
+    return fmt::format("at least one {}", kind.name);
+  }
+  if (need.is_prefix) {
+    return need.name.empty()
+               ? fmt::format("all {}", kind.plural)
+               : fmt::format("all {} that begin with {}", kind.plural, ShownText(need.name));
+  }
+  return fmt::format("{} {}{}", kind.name, ShownText(need.name),
+                     need.or_on_cluster ? ", or on the cluster" : "");
+}
+
+// To register and to read: permitted by rights that may have been revoked, too.
+bool IsHarmless(const Permission& need) {
+  return need.level == Level::ANYBODY || need.level == Level::AS_BROKER ||
+         need.of.part == PermissionSource::Part::kView ||
+         need.operation == v1::ACL_OPERATION_READ || need.operation == v1::ACL_OPERATION_DESCRIBE ||
+         need.operation == v1::ACL_OPERATION_DESCRIBE_CONFIGS;
+}
+
+// Judges one need after the other.
+class Bench {
+ public:
+  Bench(const AccessPolicy& policy, const AuthorizationContext& grounds, const Caller& caller,
+        const std::string& method)
+      : policy_(policy),
+        grounds_(grounds),
+        caller_(caller),
+        method_(method),
+        authorizer_(grounds.acls, caller),
+        is_unsure_(WasRestored(grounds.provenance) && AreBrokersHeldBack(grounds.configs)) {}
+
+  // OK, or why not.
+  absl::Status Check(const Permission& need) const {
+    if (is_unsure_ && !IsHarmless(need)) {
+      Tell(need);
+      return MakeError(ErrorReason::CLUSTER_AUTHORIZATION_FAILED,
+                       "the cluster was restored from a backup, which brings back rights that were "
+                       "revoked after it: super-users alone may do this until `kvorumctl cluster "
+                       "resume`");
+    }
+    if (need.only_if_restored && !WasRestored(grounds_.provenance)) {
+      return absl::OkStatus();
+    }
+    switch (need.level) {
+      case Level::ANYBODY:
+        return absl::OkStatus();
+      case Level::ON_CLUSTER:
+        return authorizer_.AllowsOnCluster(need.operation) ? absl::OkStatus() : Refuse(need);
+      case Level::ON_RESOURCE:
+        return need.topic_id.has_value() ? CheckTopicId(need)
+               : IsAllowed(need)         ? absl::OkStatus()
+                                         : Refuse(need);
+      case Level::AS_BROKER:
+        return authorizer_.AllowsToBe(need.broker) ? absl::OkStatus() : Refuse(need);
+      case Level::ON_ANY_RESOURCE:
+        return authorizer_.AllowsAny(need.operation, need.type) ? absl::OkStatus() : Refuse(need);
+      case Level::SESSION_OWNER:
+        return MayUseSession(need) ? absl::OkStatus() : Refuse(need);
+      default:
+        return Refuse(need);
+    }
+  }
+
+ private:
+  bool IsAllowed(const Permission& need) const {
+    return (need.or_on_cluster && authorizer_.AllowsOnCluster(need.operation)) ||
+           (need.is_prefix ? authorizer_.AllowsPrefix(need.operation, need.type, need.name)
+                           : authorizer_.Allows(need.operation, need.type, need.name));
+  }
+
+  // A session that has ended is refused for that. One that was opened before callers were known is
+  // anybody's, so that it outlives the change to TLS.
+  bool MayUseSession(const Permission& need) const {
+    const v1::SessionRecord* session = grounds_.sessions.Find(need.name);
+    return session == nullptr || session->principal().empty() ||
+           session->principal() == caller_.principal || authorizer_.AllowsOnCluster(need.operation);
+  }
+
+  // Who may not know the topic hears what is said of an id that never was.
+  absl::Status CheckTopicId(const Permission& need) const {
+    Permission named = need;
+    const Topic* topic = grounds_.topics.Find(*need.topic_id);
+    named.name = topic == nullptr ? "" : *topic->name;
+    if (IsAllowed(named)) {
+      return absl::OkStatus();
+    }
+    if (topic == nullptr) {
+      return UnknownTopicId(*need.topic_id);
+    }
+    const absl::Status refusal = Refuse(named);
+    return authorizer_.Allows(v1::ACL_OPERATION_DESCRIBE, named.type, named.name)
+               ? refusal
+               : UnknownTopicId(*need.topic_id);
+  }
+
+  void Tell(const Permission& need) const {
+    // To be shown less is no refusal; before rights count it is good to know.
+    if (need.of.part != PermissionSource::Part::kView ||
+        policy_.authorization == Authorization::kLog) {
+      Report(policy_, &caller_, method_, need);
+    }
+  }
+
+  absl::Status Refuse(const Permission& need) const {
+    Tell(need);
+    return RefusalOf(&caller_, need);
+  }
+
+  const AccessPolicy& policy_;
+  const AuthorizationContext& grounds_;
+  const Caller& caller_;
+  const std::string& method_;
+  const Authorizer authorizer_;
+  const bool is_unsure_;  // whether the rights are those of today
+};
+
+void Hide(AnswerPart view, AuthorizationResult& judgement) {
+  switch (view) {
+    case AnswerPart::kList:
+      judgement.hides_list = true;
+      return;
+    case AnswerPart::kExplanations:
+      judgement.hides_explanations = true;
+      return;
+    case AnswerPart::kBrokers:
+      judgement.hides_brokers = true;
+      return;
+  }
+}
+
+}  // namespace
+
+absl::Status RefusalOf(const Caller* caller, const Permission& need) {
+  if (caller == nullptr) {
+    return MakeError(ErrorReason::CLUSTER_AUTHORIZATION_FAILED,
+                     "it is not known who asks; connect with TLS and a client certificate");
+  }
+  const std::string& who = caller->principal;
+  switch (need.level) {
+    case Level::SESSION_OWNER:
+      return MakeError(
+          ErrorReason::CLUSTER_AUTHORIZATION_FAILED,
+          fmt::format("{} has not opened session {}, and needs {} on the cluster to act for it",
+                      who, need.name, NameOf(need.operation)));
+    case Level::ON_CLUSTER:
+    case Level::ON_RESOURCE:
+    case Level::ON_ANY_RESOURCE:
+      return MakeError(KindOf(need.type).reason,
+                       fmt::format("{} needs {} on {}; who administers the cluster can allow it "
+                                   "with `kvorumctl acl create`",
+                                   who, NameOf(need.operation), ShownResource(need)));
+    case Level::AS_BROKER:
+      return MakeError(ErrorReason::CLUSTER_AUTHORIZATION_FAILED,
+                       fmt::format("{} is not broker {}, and needs CLUSTER_ACTION on the cluster "
+                                   "to act for it",
+                                   who, need.broker));
+    default:
+      return MakeError(
+          ErrorReason::CLUSTER_AUTHORIZATION_FAILED,
+          fmt::format("{} is no super-user, whom this controller's settings name", who));
+  }
+}
+
+void Report(const AccessPolicy& policy, const Caller* caller, std::string_view method,
+            const Permission& need) {
+  if (policy.observer == nullptr) {
+    return;
+  }
+  Denial refusal{.caller = caller == nullptr ? Nobody() : *caller,
+                 .method = method,
+                 .operation = {},
+                 .resource = "cluster",
+                 .is_permitted = policy.authorization == Authorization::kLog};
+  if (need.level == Level::AS_BROKER) {
+    refusal.operation = NameOf(v1::ACL_OPERATION_CLUSTER_ACTION);
+    refusal.resource = fmt::format("broker:{}", need.broker);
+  } else if (need.operation != v1::ACL_OPERATION_UNSPECIFIED) {
+    refusal.operation = NameOf(need.operation);
+    if (need.type != v1::ACL_RESOURCE_TYPE_CLUSTER) {
+      refusal.resource =
+          fmt::format("{}:{}{}", KindOf(need.type).name, need.name, need.is_prefix ? "*" : "");
+    }
+  }
+  policy.observer->OnRefused(refusal);
+}
+
+absl::Status AuthorizeSuperUser(const AccessPolicy& policy, const Caller* caller,
+                                std::string_view method) {
+  if (!policy.is_on() || (caller != nullptr && caller->is_super_user)) {
+    return absl::OkStatus();
+  }
+  Report(policy, caller, method, Permission());
+  return policy.authorization == Authorization::kLog ? absl::OkStatus()
+                                                     : RefusalOf(caller, Permission());
+}
+
+absl::Status RefuseForItem(int index, const absl::Status& fault) {
+  absl::Status status =
+      MakeError(GetErrorReason(fault),
+                fmt::format("item {}: {}; nothing was carried out", index, MessageOf(fault)));
+  SetErrorFact(status, "item_index", fmt::format("{}", index));
+  return status;
+}
+
+AuthorizationResult AuthorizePermissions(const AccessPolicy& policy,
+                                         const AuthorizationContext& grounds, const Caller* caller,
+                                         const RequiredPermissions& needs) {
+  const bool is_enforced = policy.authorization == Authorization::kOn;
+  AuthorizationResult judgement;
+  if (caller == nullptr) {
+    Report(policy, caller, needs.method(), Permission());
+    judgement.status = is_enforced ? RefusalOf(caller, Permission()) : absl::OkStatus();
+    return judgement;
+  }
+  const Bench bench(policy, grounds, *caller, needs.method());
+  int last_item = 0;
+  for (const Permission& need : needs.all()) {
+    const absl::Status status = bench.Check(need);
+    const bool is_item = need.of.part == PermissionSource::Part::kItem;
+    last_item = is_item ? std::max(last_item, need.of.index) : last_item;
+    if (status.ok() || !is_enforced) {
+      continue;
+    }
+    if (need.of.part == PermissionSource::Part::kView) {
+      Hide(need.of.view, judgement);
+    } else if (is_item) {
+      judgement.items.emplace(need.of.index, status);
+    } else {
+      judgement.status = status;
+      judgement.refused = need.of;
+      return judgement;
+    }
+  }
+  if (last_item >= kMaxItems && !judgement.items.empty()) {
+    const auto& [index, fault] = *judgement.items.begin();
+    judgement.status = RefuseForItem(index, fault);
+  } else if (needs.is_too_much() && is_enforced) {
+    judgement.status = MakeError(
+        ErrorReason::POLICY_VIOLATION,
+        fmt::format("the request names more than {} things; split it", needs.all().size()));
+  }
+  return judgement;
+}
+
+}  // namespace kvorum

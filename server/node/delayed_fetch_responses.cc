@@ -1,0 +1,46 @@
+#include "server/node/delayed_fetch_responses.h"
+
+#include <algorithm>
+#include <utility>
+#include <variant>
+
+namespace kvorum {
+
+bool DelayedFetchResponses::Take(TimePoint now, bool is_full, raft::ResponseReceived& answer) {
+  auto* fetch = std::get_if<raft::FetchResponse>(&answer.response);
+  if (fetch == nullptr || fetch->header.error != raft::RaftError::kNone) {
+    return false;
+  }
+  if (is_full && !fetch->batches.empty()) {
+    // An election commits with the first record of its epoch, and until then nobody answers reads.
+    const auto first_left_out =
+        std::find_if_not(fetch->batches.begin(), fetch->batches.end(),
+                         [](const auto& batch) { return batch.is_control; });
+    const bool is_any_taken = first_left_out != fetch->batches.begin();
+    fetch->batches.erase(first_left_out, fetch->batches.end());
+    if (is_any_taken) {
+      return false;
+    }
+  } else if (!fetch->snapshot_id.has_value() || (!is_full && now >= next_copy_)) {
+    return false;
+  }
+  if (fetch->snapshot_id.has_value()) {
+    // The leader could not compare its log with ours: what it committed may be other than what is
+    // here.
+    fetch->snapshot_id.reset();
+    fetch->high_watermark.reset();
+  }
+  held_.push_back({now + delay_, std::move(answer)});
+  return true;
+}
+
+std::optional<raft::ResponseReceived> DelayedFetchResponses::TakeDue(TimePoint now) {
+  if (held_.empty() || held_.front().due > now) {
+    return std::nullopt;
+  }
+  raft::ResponseReceived answer = std::move(held_.front().answer);
+  held_.pop_front();
+  return answer;
+}
+
+}  // namespace kvorum

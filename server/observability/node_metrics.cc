@@ -1,0 +1,285 @@
+#include "server/observability/node_metrics.h"
+
+#include <algorithm>
+#include <array>
+#include <chrono>
+#include <future>
+#include <map>
+#include <memory>
+#include <optional>
+#include <span>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "client/common/health/health.h"
+#include "server/node/describe_quorum.h"
+#include "server/observability/shown_broker_state.h"
+#include "server/runtime/await.h"
+
+namespace kvorum {
+namespace {
+
+constexpr auto kPatience = std::chrono::seconds(1);
+constexpr size_t kMaxObserversShown = 32;
+constexpr size_t kMaxBrokersShown = 200;
+constexpr std::array<std::string_view, 7> kRaftStates = {
+    "leader", "follower", "candidate", "prospective", "unattached", "resigned", "observer"};
+constexpr std::array kBrokerStateLabels = {std::pair{ShownBroker::STATE_ACTIVE, "active"},
+                                           std::pair{ShownBroker::STATE_DRAINED, "drained"},
+                                           std::pair{ShownBroker::STATE_FENCED, "fenced"},
+                                           std::pair{ShownBroker::STATE_STOPPING, "stopping"}};
+
+// What only the active controller knows.
+struct ControllerMetrics {
+  std::map<ShownBroker::State, int> brokers;
+  std::vector<std::pair<BrokerId, int64_t>> broker_lags;  // of those that have said something
+  v1::DescribeQuorumResponse view;                        // the input of the health model
+};
+
+struct NodeMetrics {
+  Now now;
+  raft::RaftDescription raft;
+  std::optional<SnapshotManifest> snapshot;  // the newest
+  std::shared_ptr<const MetadataImage> image;
+  std::optional<ControllerMetrics> controller;  // absent on standbys
+  DiskSpace disk;
+  int64_t disk_reserve_bytes = 0;
+  bool is_read_only = false;
+  int64_t appended_records = 0;
+  int64_t fetched_records = 0;
+  int64_t expired_sessions = 0;
+  int64_t unclean_elections = 0;
+};
+
+struct PublisherMetrics {
+  size_t subscribers = 0;
+  int64_t slow_endings = 0;
+  int64_t max_lag = 0;
+  size_t tail_bytes = 0;
+};
+
+std::optional<ControllerMetrics> AskController(Now now, const Node& node) {
+  const BrokerLiveness* liveness = node.active_controller().liveness();
+  if (liveness == nullptr) {
+    return std::nullopt;
+  }
+  ControllerMetrics numbers;
+  const MetadataImage& image = *node.committed_image();
+  numbers.view = DescribeQuorum(node.core().Describe(), node.peers(), now.now);
+  numbers.view.mutable_header()->set_node_id(node.peers().self().node_id.value());
+  numbers.view.set_active_controller(true);
+  *numbers.view.mutable_data_plane() = DescribeDataPlane(image, *liveness);
+  for (const auto& [id, broker] : image.brokers().brokers) {
+    ++numbers.brokers[ShownStateOf(*broker)];
+    if (const std::optional<Offset> applied = liveness->AppliedOffset(id)) {
+      numbers.broker_lags.emplace_back(
+          id, std::max<int64_t>(0, image.provenance().end_offset - *applied));
+    }
+  }
+  return numbers;
+}
+
+std::future<NodeMetrics> AskNode(NodeRunner& runner) {
+  const auto answer = std::make_shared<std::promise<NodeMetrics>>();
+  runner.Inspect([answer](Now now, const Node& node) {
+    const auto& snapshots = node.core().snapshots();
+    const controller::ActiveController& active = node.active_controller();
+    answer->set_value(
+        {.now = now,
+         .raft = node.core().Describe(),
+         .snapshot = snapshots.empty() ? std::nullopt : std::optional(snapshots.back()),
+         .image = node.committed_image(),
+         .controller = AskController(now, node),
+         .disk = node.disk_room().space(),
+         .disk_reserve_bytes = node.disk_room().reserve_bytes(),
+         .is_read_only = node.is_read_only(),
+         .appended_records = node.log_meter().appended_records(),
+         .fetched_records = node.log_meter().fetched_records(),
+         .expired_sessions = active.expired_sessions(),
+         .unclean_elections = active.unclean_elections()});
+  });
+  return answer->get_future();
+}
+
+std::future<PublisherMetrics> AskPublisher(NodeRunner& runner) {
+  const auto answer = std::make_shared<std::promise<PublisherMetrics>>();
+  runner.publisher().Post([answer](Now, publish::UpdatePublisher& publisher) {
+    answer->set_value({.subscribers = publisher.subscription_count(),
+                       .slow_endings = publisher.slow_endings(),
+                       .max_lag = publisher.max_lag(),
+                       .tail_bytes = publisher.tail_bytes()});
+  });
+  return answer->get_future();
+}
+
+template <typename T>
+double ToDouble(T number) {
+  return static_cast<double>(number);
+}
+double ToDouble(Offset offset) { return static_cast<double>(offset.value()); }
+
+void AddRaft(const raft::RaftDescription& raft, MetricSnapshot& page) {
+  const bool takes_part = raft.is_voter || raft.role == raft::Role::kLeader;
+  page.AddStates("kvorum_raft_state", kRaftStates,
+                 takes_part ? raft::RoleName(raft.role) : "observer");
+  page.Add("raft_current_state", 1, {{"state", std::string(raft::RoleName(raft.role))}});
+  page.Add("kvorum_raft_epoch", raft.epoch.value());
+  page.Add("kvorum_raft_leader_id",
+           raft.heard_leader_id.has_value() ? raft.heard_leader_id->value() : -1);
+  page.Add("kvorum_raft_voters", ToDouble(raft.voters.size()));
+  if (raft.failures_tolerated.has_value()) {
+    page.Add("kvorum_raft_failures_tolerated", *raft.failures_tolerated);
+  }
+  page.Add("kvorum_raft_high_watermark",
+           raft.high_watermark.has_value() ? ToDouble(*raft.high_watermark) : -1);
+  page.Add("kvorum_raft_log_end_offset", ToDouble(raft.log_end.offset));
+  page.Add("kvorum_raft_log_start_offset", ToDouble(raft.log_start_offset));
+  page.Add("kvorum_raft_durable_end_offset", ToDouble(raft.durable_end_offset));
+  page.AddStates("kvorum_disk_state", kDiskStates, raft.is_quarantined ? "quarantined" : "sound");
+}
+
+void AddReplicas(const NodeMetrics& node, MetricSnapshot& page) {
+  if (node.raft.role != raft::Role::kLeader) {
+    return;
+  }
+  std::vector<const raft::ReplicaDescription*> shown;
+  size_t observers = 0;
+  for (const raft::ReplicaDescription& replica : node.raft.replicas) {
+    observers += replica.is_voter ? 0 : 1;
+    if (replica.last_fetch.has_value() && (replica.is_voter || observers <= kMaxObserversShown)) {
+      shown.push_back(&replica);
+    }
+  }
+  page.Add("kvorum_raft_observers", ToDouble(observers));
+  const auto id_of = [](const raft::ReplicaDescription& replica) {
+    return MetricSnapshot::Labels{{"node_id", std::to_string(replica.key.node_id.value())}};
+  };
+  for (const raft::ReplicaDescription* replica : shown) {
+    const Offset end = replica->log_end_offset.value_or(Offset(0));
+    page.Add("kvorum_follower_lag_records",
+             ToDouble(std::max<int64_t>(0, node.raft.durable_end_offset - end)), id_of(*replica));
+  }
+  for (const raft::ReplicaDescription* replica : shown) {
+    page.Add("kvorum_follower_fetch_age_seconds",
+             std::chrono::duration<double>(node.now.now - *replica->last_fetch).count(),
+             id_of(*replica));
+  }
+}
+
+void AddDisk(const NodeMetrics& node, MetricSnapshot& page) {
+  page.Add("kvorum_disk_size_bytes", ToDouble(node.disk.size_bytes));
+  page.Add("kvorum_disk_free_bytes", ToDouble(node.disk.free_bytes));
+  page.Add("kvorum_disk_reserve_bytes", ToDouble(node.disk_reserve_bytes));
+  if (node.raft.role == raft::Role::kLeader) {
+    page.Add("kvorum_read_only", node.is_read_only ? 1 : 0);
+  }
+  if (node.snapshot.has_value()) {
+    page.Add("kvorum_snapshot_bytes", ToDouble(node.snapshot->size_bytes));
+    page.Add("kvorum_snapshot_timestamp_seconds",
+             ToDouble(node.snapshot->last_append_time_ms) / 1000);
+  }
+}
+
+void AddMetadata(const NodeMetrics& node, MetricSnapshot& page) {
+  const Provenance& provenance = node.image->provenance();
+  page.Add("kvorum_metadata_applied_offset", ToDouble(provenance.end_offset));
+  if (provenance.append_time_ms > 0) {
+    page.Add("kvorum_metadata_applied_lag_seconds",
+             ToDouble(std::max<int64_t>(0, node.now.wall_ms - provenance.append_time_ms)) / 1000);
+  }
+  page.Add("kvorum_metadata_version", node.image->features().metadata_level());
+  page.Add("kvorum_topics", ToDouble(node.image->topics().by_id.size()));
+  page.Add("kvorum_partitions", ToDouble(node.image->topics().partition_count));
+}
+
+void AddBrokers(ControllerMetrics numbers, MetricSnapshot& page) {
+  for (const auto& [state, label] : kBrokerStateLabels) {
+    page.Add("kvorum_brokers", numbers.brokers[state], {{"state", label}});
+  }
+  const auto id_of = [](BrokerId broker) {
+    return MetricSnapshot::Labels{{"broker", std::to_string(broker.value())}};
+  };
+  for (const auto& [broker, lag] : numbers.broker_lags) {
+    page.Add("broker_metadata_lag", ToDouble(lag), id_of(broker));
+  }
+  std::stable_sort(numbers.broker_lags.begin(), numbers.broker_lags.end(),
+                   [](const auto& a, const auto& b) { return a.second > b.second; });
+  const size_t shown = std::min(numbers.broker_lags.size(), kMaxBrokersShown);
+  for (const auto& [broker, lag] : std::span(numbers.broker_lags).first(shown)) {
+    page.Add("kvorum_broker_lag_records", ToDouble(lag), id_of(broker));
+  }
+}
+
+void AddHealth(const v1::HealthReport& report, MetricSnapshot& page) {
+  for (const auto& [name, area] : {std::pair{health::kQuorumArea, &report.quorum()},
+                                   {health::kDataPlaneArea, &report.data_plane()}}) {
+    for (const char* state :
+         {health::kHealthy, health::kDegraded, health::kUnavailable, health::kUnknown}) {
+      page.Add("kvorum_health_state", area->state() == state ? 1 : 0,
+               {{"area", name}, {"state", state}});
+    }
+  }
+  for (const std::string_view kind : health::kKindNames) {
+    const auto count =
+        std::count_if(report.problems().begin(), report.problems().end(),
+                      [kind](const auto& problem) { return problem.kind() == kind; });
+    page.Add("kvorum_health_problems", ToDouble(count), {{"kind", std::string(kind)}});
+  }
+  page.Add("kvorum_quorum_fault_tolerance", report.quorum().fault_tolerance());
+  page.Add("kvorum_brokers_lagging", report.lagging_brokers_size());
+}
+
+void AddController(const NodeMetrics& node, MetricSnapshot& page) {
+  page.Add("kvorum_controller_active", node.controller.has_value() ? 1 : 0);
+  page.Add("kvorum_broker_sessions_expired_total", ToDouble(node.expired_sessions));
+  page.Add("kvorum_unclean_elections_total", ToDouble(node.unclean_elections));
+  if (!node.controller.has_value()) {
+    return;
+  }
+  AddHealth(health::Assess(node.controller->view), page);
+  AddBrokers(*node.controller, page);
+  const TopicsImage& topics = node.image->topics();
+  page.Add("kvorum_offline_partitions", ToDouble(topics.count(PartitionTrait::kLeaderless)));
+  page.Add("kvorum_under_replicated_partitions",
+           ToDouble(topics.count(PartitionTrait::kUnderReplicated)));
+  page.Add("kvorum_under_min_isr_partitions", ToDouble(topics.count(PartitionTrait::kUnderMinIsr)));
+  page.Add("kvorum_preferred_replica_imbalance",
+           ToDouble(topics.count(PartitionTrait::kNotPreferredLeader)));
+}
+
+void AddPublisher(const PublisherMetrics& publisher, MetricSnapshot& page) {
+  page.Add("kvorum_stream_subscribers", ToDouble(publisher.subscribers));
+  page.Add("kvorum_stream_max_lag_records", ToDouble(publisher.max_lag));
+  page.Add("kvorum_stream_slow_endings_total", ToDouble(publisher.slow_endings));
+  page.Add("kvorum_stream_tail_bytes", ToDouble(publisher.tail_bytes));
+}
+
+}  // namespace
+
+void AddNode(NodeRunner& runner, MetricSnapshot& page) {
+  std::future<NodeMetrics> node_answer = AskNode(runner);
+  std::future<PublisherMetrics> publisher_answer = AskPublisher(runner);
+  const auto until = std::chrono::steady_clock::now() + kPatience;
+  if (const std::optional<NodeMetrics> node = Await(std::move(node_answer), until)) {
+    AddController(*node, page);
+    AddRaft(node->raft, page);
+    page.Add("kvorum_appended_records_total", ToDouble(node->appended_records));
+    page.Add("kvorum_fetched_records_total", ToDouble(node->fetched_records));
+    AddReplicas(*node, page);
+    AddDisk(*node, page);
+    AddMetadata(*node, page);
+  }
+  if (const std::optional<PublisherMetrics> publisher = Await(std::move(publisher_answer), until)) {
+    AddPublisher(*publisher, page);
+  }
+  // These need no answer, and tell why there was none.
+  page.Add("kvorum_requests_waiting", ToDouble(runner.waiting_requests()));
+  for (const auto& [loop, busy] :
+       {std::pair{"node", runner.busy_time()}, {"publish", runner.publisher().busy_time()}}) {
+    page.Add("kvorum_loop_busy_seconds_total", std::chrono::duration<double>(busy).count(),
+             {{"loop", loop}});
+  }
+}
+
+}  // namespace kvorum

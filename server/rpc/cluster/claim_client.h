@@ -1,0 +1,58 @@
+#pragma once
+
+#include <functional>
+#include <map>
+#include <memory>
+
+#include "absl/status/statusor.h"
+#include "kvorum/v1/cluster.grpc.pb.h"
+#include "server/base/ids.h"
+#include "server/base/mutex.h"
+#include "server/base/worker_pool.h"
+#include "server/net/host_lookup.h"
+#include "server/raft/voter_set.h"
+#include "server/rpc/peer/peer_channels.h"
+#include "server/rpc/transport/callback_threads.h"
+
+namespace kvorum::rpc {
+
+// Asks other controllers which disks they have, before there is a node whose PeerClient could.
+// Owned by the composition root; any thread.
+class ClaimClient {
+ public:
+  // Runs on the client's own thread, so it may write files. The status is Unimplemented if the
+  // voter runs an older release.
+  using OnAnswer = std::function<void(const ReplicaKey&, const absl::StatusOr<v1::BirthResponse>&)>;
+
+  ClaimClient(std::shared_ptr<Security> security, OnAnswer on_answer);
+  ~ClaimClient();
+  ClaimClient(const ClaimClient&) = delete;
+  ClaimClient& operator=(const ClaimClient&) = delete;
+
+  // Does nothing while the last question to this voter is under way.
+  void Ask(const raft::Voter& voter, const v1::BirthRequest& request) EXCLUDES_LOCK(mutex_);
+
+  // Ends what is under way. After it nothing is answered. Idempotent.
+  void Stop() EXCLUDES_LOCK(mutex_);
+
+ private:
+  struct Call;
+
+  void Finish(const raft::Voter& voter, const absl::StatusOr<v1::BirthResponse>& answer)
+      EXCLUDES_LOCK(mutex_);
+  void LookUp(const raft::PeerAddress& address) REQUIRES_LOCK(mutex_);
+  void EndCalls() EXCLUDES_LOCK(mutex_);
+
+  CallbackThreads threads_;  // first: a channel may die wherever its last call does
+  const std::shared_ptr<Security> security_;
+  const OnAnswer on_answer_;
+  HostLookup lookup_;
+  Mutex mutex_;
+  CondVar ended_;
+  PeerChannels channels_ GUARDED_BY(mutex_);
+  std::map<ReplicaKey, std::unique_ptr<Call>> calls_ GUARDED_BY(mutex_);  // under way
+  bool is_stopped_ GUARDED_BY(mutex_) = false;
+  WorkerPool worker_{1};  // last, because its tasks use the other members
+};
+
+}  // namespace kvorum::rpc

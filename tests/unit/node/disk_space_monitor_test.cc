@@ -1,0 +1,87 @@
+#include "server/node/disk_space_monitor.h"
+
+#include <gtest/gtest.h>
+
+#include "server/base/errors.h"
+
+namespace kvorum {
+namespace {
+
+using std::chrono::seconds;
+
+constexpr int64_t kMiB = 1 << 20;
+constexpr int64_t kGiB = 1 << 30;
+
+class DiskSpaceMonitorTest : public testing::Test {
+ protected:
+  // As after so many equal measurements, one a second.
+  DiskLevel See(int64_t free_bytes, int times = 1) {
+    for (int i = 0; i < times; ++i) {
+      now_ += seconds(1);
+      room_.OnMeasured(now_,
+                       {.size_bytes = size_, .free_bytes = free_bytes, .needed_bytes = needed_},
+                       snapshot_bytes_, /*log_bytes=*/20 * kMiB);
+    }
+    return room_.level();
+  }
+
+  DiskSpaceMonitor room_{DiskSpaceConfig()};
+  TimePoint now_{};
+  int64_t size_ = 100 * kGiB;
+  int64_t needed_ = 25 * kMiB;
+  int64_t snapshot_bytes_ = kMiB;
+};
+
+TEST_F(DiskSpaceMonitorTest, LevelsGoDownAtTheSecondSight) {
+  EXPECT_EQ(See(50 * kGiB), DiskLevel::kAmple);
+  EXPECT_EQ(room_.reserve_bytes(), 256 * kMiB);
+  EXPECT_EQ(See(10 * kMiB), DiskLevel::kAmple);
+  EXPECT_EQ(See(400 * kMiB), DiskLevel::kLow) << "the lesser of the two";
+  EXPECT_EQ(See(200 * kMiB, 2), DiskLevel::kShort);
+  EXPECT_EQ(See(20 * kMiB, 2), DiskLevel::kFull);
+}
+
+TEST_F(DiskSpaceMonitorTest, RoomCountsWhenItHasLastedAndIsMoreThanTheBound) {
+  See(50 * kGiB);
+  ASSERT_EQ(See(200 * kMiB, 2), DiskLevel::kShort);
+  EXPECT_EQ(See(260 * kMiB, 60), DiskLevel::kShort) << "hardly more than the reserve";
+  EXPECT_EQ(See(50 * kGiB, 8), DiskLevel::kShort);
+  EXPECT_EQ(See(200 * kMiB), DiskLevel::kShort);
+  EXPECT_EQ(See(50 * kGiB, 10), DiskLevel::kShort) << "it begins anew";
+  EXPECT_EQ(See(50 * kGiB), DiskLevel::kAmple);
+}
+
+TEST_F(DiskSpaceMonitorTest, TheReserveGrowsWithSnapshotsAndIsATenthOfTheDiskAtMost) {
+  snapshot_bytes_ = 300 * kMiB;
+  See(50 * kGiB);
+  EXPECT_EQ(room_.reserve_bytes(), 640 * kMiB);
+  size_ = kGiB;
+  See(kGiB / 2);
+  EXPECT_EQ(room_.reserve_bytes(), kGiB / 10);
+}
+
+TEST_F(DiskSpaceMonitorTest, ADiskThatWasNearlyFullAtTheStartGoesOn) {
+  EXPECT_EQ(See(100 * kMiB, 100), DiskLevel::kAmple);
+  EXPECT_EQ(See(60 * kMiB, 2), DiskLevel::kLow);
+  EXPECT_EQ(See(40 * kMiB, 2), DiskLevel::kShort);
+}
+
+TEST_F(DiskSpaceMonitorTest, OnlyAMajorityWithoutRoomForbidsGrowth) {
+  std::vector<raft::Voter> voters;
+  for (int32_t id = 1; id <= 3; ++id) {
+    voters.push_back({.key = {.node_id = NodeId(id)}, .address = {}});
+  }
+  const raft::VoterSet set(voters);
+  const ReplicaKey self = voters[0].key;
+  See(50 * kGiB);
+  EXPECT_TRUE(room_.CheckGrowth(self, set).ok());
+  room_.NoteVoter(voters[1].key, /*has_room=*/false);
+  EXPECT_TRUE(room_.CheckGrowth(self, set).ok());
+  See(0, 2);
+  EXPECT_EQ(GetErrorReason(room_.CheckGrowth(self, set)), ErrorReason::DISK_SPACE_LOW);
+  room_.NoteVoter(voters[1].key, /*has_room=*/true);
+  EXPECT_TRUE(room_.CheckGrowth(self, set).ok());
+}
+
+}  // namespace
+}  // namespace kvorum

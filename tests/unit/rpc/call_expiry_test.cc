@@ -1,0 +1,58 @@
+#include "server/rpc/api/call_expiry.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <vector>
+
+#include "server/base/mutex.h"
+
+namespace kvorum::rpc {
+namespace {
+
+using ::testing::ElementsAre;
+
+// Awaits so many calls that are old.
+class OldCalls {
+ public:
+  void Add(uint64_t call) {
+    MutexLock lock(mutex_);
+    calls_.push_back(call);
+    changed_.NotifyAll();
+  }
+  std::vector<uint64_t> Await(size_t count) {
+    MutexLock lock(mutex_);
+    while (calls_.size() < count) {
+      changed_.Wait(mutex_);
+    }
+    return calls_;
+  }
+
+ private:
+  Mutex mutex_;
+  CondVar changed_;
+  std::vector<uint64_t> calls_ GUARDED_BY(mutex_);
+};
+
+TEST(CallAgesTest, TellsOfEachCallInItsOrder) {
+  OldCalls old;
+  CallExpiry ages(std::chrono::milliseconds(10), [&old](uint64_t call) { old.Add(call); });
+  ages.Begin(7);
+  ages.Begin(3);
+  EXPECT_THAT(old.Await(2), ElementsAre(7, 3));
+  ages.Begin(5);
+  EXPECT_THAT(old.Await(3), ElementsAre(7, 3, 5));
+}
+
+TEST(CallAgesTest, EndsWhileCallsAreYoung) {
+  CallExpiry ages(std::chrono::hours(1), [](uint64_t call) { ADD_FAILURE() << call; });
+  ages.Begin(1);
+}
+
+TEST(CallAgesTest, WithoutALimitNobodyIsOld) {
+  CallExpiry ages(Duration::zero(), [](uint64_t call) { ADD_FAILURE() << call; });
+  ages.Begin(1);
+}
+
+}  // namespace
+}  // namespace kvorum::rpc
