@@ -49,12 +49,12 @@ absl::StatusOr<v1::BackupHead> ReadHead(std::string_view first_part) {
   v1::BackupHead head;
   if (!head.ParseFromArray(first_part.data(), static_cast<int>(first_part.size())) ||
       head.cluster_id().empty() || head.end().offset() < 0 || head.end().epoch() < 0) {
-    return InvalidRequest("the backup does not say what it is of");
+    return InvalidRequest("the backup has no valid header; use another backup");
   }
   if (!LevelRange().Contains(head.metadata_level())) {
     return MakeError(ErrorReason::UNSUPPORTED_VERSION,
-                     fmt::format("the backup is at {} {}, and this release knows {} to {}: use the "
-                                 "one that made it, or a newer one",
+                     fmt::format("the backup is at {} {}, but this release supports {} to {}; use "
+                                 "the release that created it, or a newer one",
                                  kMetadataVersionFeature, head.metadata_level(), kMinMetadataLevel,
                                  kMaxMetadataLevel));
   }
@@ -71,8 +71,8 @@ absl::Status BackupLoader::AddPart(std::string_view part) {
       part, [this, last](v1::MetadataRecord& record) { delta_.Replay(std::move(record), last); });
   return status.ok() || GetErrorReason(status) == ErrorReason::UNSUPPORTED_VERSION
              ? status
-             : InvalidRequest(fmt::format("the backup holds what no controller writes: {}",
-                                          MessageOf(status)));
+             : InvalidRequest(
+                   fmt::format("the backup contains invalid records: {}", MessageOf(status)));
 }
 
 absl::Status BackupLoader::Add(std::string_view bytes) {
@@ -82,7 +82,7 @@ absl::Status BackupLoader::Add(std::string_view bytes) {
 absl::StatusOr<Backup> BackupLoader::Finish() {
   KVORUM_RETURN_IF_ERROR(reader_.Finish());
   if (!head_.has_value()) {
-    return InvalidRequest("the backup has no beginning");
+    return InvalidRequest("the backup has no header; use another backup");
   }
   Backup backup{.head = *std::move(head_),
                 .digest = reader_.digest(),
@@ -92,9 +92,9 @@ absl::StatusOr<Backup> BackupLoader::Finish() {
   backup.image =
       delta_.Apply({Offset(end.offset()), Epoch(end.epoch()), backup.head.last_append_time_ms()});
   if (const uint64_t hash = backup.image->StateHash(); hash != backup.head.state_hash()) {
-    return InvalidRequest(
-        fmt::format("the backup gives a state of hash {:016x}, it was made from one of {:016x}",
-                    hash, backup.head.state_hash()));
+    return InvalidRequest(fmt::format(
+        "the backup replays to state hash {:016x}, but its header has {:016x}; use another backup",
+        hash, backup.head.state_hash()));
   }
   return backup;
 }

@@ -15,28 +15,29 @@
 
 namespace kvorum::backup {
 
-// A backup that was read to its end, and whose records make the state that it promises.
+// A backup that was read completely and whose records replay to the state hash in its header.
 struct Backup {
   v1::BackupHead head;
-  std::string digest;  // SHA-256, which names it
+  std::string digest;  // the SHA-256 that identifies the backup
   int64_t size_bytes = 0;
   std::shared_ptr<const MetadataImage> image;
 };
 
-// What is in it, for people.
+// Returns a human-readable summary of the contents.
 v1::BackupSummary Summarize(const Backup& backup);
 
-// What a file says of itself at its beginning. UNSUPPORTED_VERSION if this release cannot read on.
+// Parses the header of a backup file. Returns UNSUPPORTED_VERSION if this release cannot read the
+// rest.
 absl::StatusOr<v1::BackupHead> ReadHead(std::string_view first_part);
 
-// Replays a file while it comes. One thread, any. Errors are final; they are of INVALID_REQUEST for
-// what is no whole backup, and of UNSUPPORTED_VERSION for that of a newer release.
+// Replays a backup file as its bytes arrive. Errors are final: INVALID_REQUEST for an invalid or
+// incomplete backup, and UNSUPPORTED_VERSION for one from a newer release. Not thread-safe.
 class BackupLoader {
  public:
   BackupLoader() : delta_(*MetadataImage::Empty()) {}
 
   absl::Status Add(std::string_view bytes);
-  // Once, as the last call.
+  // Returns the loaded backup. Must be called once, as the last call.
   absl::StatusOr<Backup> Finish();
 
  private:

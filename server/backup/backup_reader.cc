@@ -66,8 +66,9 @@ absl::StatusOr<bool> BackupReader::TakeEnd(std::string_view& rest) {
   }
   std::string_view count = Take(kCountBytes, rest);
   if (TakeBigEndian<uint64_t>(count) != part_count_) {
-    return Damaged(size_bytes_,
-                   fmt::format("its end counts other parts than the {} before it", part_count_));
+    return Damaged(
+        size_bytes_,
+        fmt::format("the part count in the trailer does not match the {} parts read", part_count_));
   }
   found_digest_ = std::string(rest.substr(0, kDigestBytes));
   rest.remove_prefix(kDigestBytes);
@@ -99,7 +100,7 @@ absl::StatusOr<bool> BackupReader::Step(std::string_view& rest, PartVisitor visi
       break;
   }
   return rest.empty() ? absl::StatusOr<bool>(false)
-                      : Damaged(size_bytes_, "something follows its end");
+                      : Damaged(size_bytes_, "there is data after the trailer");
 }
 
 absl::Status BackupReader::Add(std::string_view bytes, PartVisitor visit) {
@@ -116,11 +117,11 @@ absl::Status BackupReader::Add(std::string_view bytes, PartVisitor visit) {
 }
 
 absl::Status BackupReader::Finish() const {
-  return place_ == Place::kBehind ? absl::OkStatus()
-                                  : InvalidRequest(fmt::format(
-                                        "the backup is cut off behind byte {}: its end is missing, "
-                                        "so nobody knows what else is; use another one",
-                                        size_bytes_ + static_cast<int64_t>(buffer_.size())));
+  return place_ == Place::kBehind
+             ? absl::OkStatus()
+             : InvalidRequest(fmt::format(
+                   "the backup is truncated after byte {}; use another copy, or another backup",
+                   size_bytes_ + static_cast<int64_t>(buffer_.size())));
 }
 
 }  // namespace kvorum::backup

@@ -12,20 +12,20 @@
 
 namespace kvorum::backup {
 
-// Lays out the file of one image. Pulled, so that a slow reader costs a cursor and not a copy. One
-// thread, any.
+// Serializes one image as a backup file. The caller pulls the bytes, so a slow reader holds only a
+// cursor instead of a copy. Not thread-safe.
 class BackupWriter {
  public:
   BackupWriter(const v1::BackupHead& head, std::shared_ptr<const MetadataImage> image);
 
-  // The next bytes, some hundred thousand at a time; empty: there are no more.
+  // Returns the next few hundred kilobytes, or an empty string at the end.
   std::string Next();
 
  private:
   void AddPart(std::string_view part, std::string& out);
 
   ImageChunker chunker_;
-  std::string pending_;  // what the file begins with, until it is taken
+  std::string pending_;  // the start of the file, until Next returns it
   uint32_t crc_ = 0;
   uint64_t part_count_ = 0;
   Sha256 digest_;

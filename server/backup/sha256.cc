@@ -20,7 +20,7 @@ std::string Sha256::Finish() {
   const bool is_done =
       EVP_DigestFinal_ex(context_.get(), reinterpret_cast<unsigned char*>(digest.data()),
                          /*s=*/nullptr) == 1;
-  KVORUM_CHECK(is_done, "SHA-256 has no end");
+  KVORUM_CHECK(is_done, "cannot finalize SHA-256");
   return digest;
 }
 

@@ -10,13 +10,13 @@ namespace kvorum::backup {
 
 inline constexpr size_t kDigestBytes = 32;
 
-// SHA-256 of what is added. One thread.
+// Computes a SHA-256 incrementally. Not thread-safe.
 class Sha256 {
  public:
   Sha256();
 
   void Add(std::string_view bytes);
-  // Once, as the last call.
+  // Returns the digest. Must be called once, as the last call.
   std::string Finish();
 
  private:

@@ -129,7 +129,8 @@ TEST(BackupTest, IsRefusedIfAPartOfItIsMissingTwiceOrElsewhere) {
   EXPECT_FALSE(Load(first + second + second + rest).ok());
   EXPECT_FALSE(Load(second + first + rest).ok());
   EXPECT_FALSE(Load(file + file).ok());
-  EXPECT_THAT(std::string(Load(file + "x").status().message()), HasSubstr("follows its end"));
+  EXPECT_THAT(std::string(Load(file + "x").status().message()),
+              HasSubstr("data after the trailer"));
 }
 
 // Parts fit nowhere but in their own file.
@@ -146,7 +147,7 @@ TEST(BackupTest, OtherFilesAndThoseOfNewerReleasesAreNamed) {
   EXPECT_THAT(std::string(Load("PK\x03\x04 ...").status().message()), HasSubstr("zip archive"));
   EXPECT_THAT(std::string(Load("\x28\xb5\x2f\xfd").status().message()), HasSubstr("zstd -dc"));
   EXPECT_THAT(std::string(Load("some text").status().message()), HasSubstr("not a Kvorum backup"));
-  EXPECT_THAT(std::string(Load("").status().message()), HasSubstr("cut off"));
+  EXPECT_THAT(std::string(Load("").status().message()), HasSubstr("truncated"));
   const auto image = ImageOf(6, 10);
   v1::BackupHead newer = HeadOf(*image);
   newer.set_metadata_level(kMaxMetadataLevel + 1);
