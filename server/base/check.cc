@@ -30,7 +30,7 @@ void CheckFailed(const char* file, int line, const char* condition, const std::s
 }
 
 void StopAtUnsupportedRecord(const std::string& message) {
-  Exit(fmt::format("cannot read on: {}\n", message), kExitUnsupportedRecord);
+  Exit(fmt::format("cannot continue reading: {}\n", message), kExitUnsupportedRecord);
 }
 
 void SetCheckFailureHook(std::function<void(const std::string&)> hook) { Hook() = std::move(hook); }

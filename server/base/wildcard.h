@@ -6,8 +6,8 @@
 
 namespace kvorum {
 
-// What the '*' of `pattern` stands for in `text`, which the pattern must cover whole; empty if it
-// has no '*'. nullopt: they do not match. Only the first '*' has a meaning.
+// Matches all of `text` against `pattern`, in which only the first '*' is a wildcard. Returns the
+// text that the '*' matched (empty if there is no '*'), or nullopt if there is no match.
 inline std::optional<std::string_view> MatchWildcard(std::string_view pattern,
                                                      std::string_view text) {
   const size_t star = pattern.find('*');
@@ -23,7 +23,7 @@ inline std::optional<std::string_view> MatchWildcard(std::string_view pattern,
   return text.substr(before.size(), text.size() - before.size() - after.size());
 }
 
-// `pattern` with `filling` in the place of its '*'.
+// Returns `pattern` with its first '*' replaced by `filling`.
 inline std::string FillWildcard(std::string_view pattern, std::string_view filling) {
   std::string text(pattern);
   if (const size_t star = text.find('*'); star != std::string::npos) {

@@ -79,7 +79,7 @@ TEST_F(CommitApplierDeathTest, StopsWithAnExitOfItsOwnAtARecordOfANewerRelease) 
       MakeBatch(Offset(0), 1, Epoch(1), false, 0,
                 std::make_shared<const std::string>(std::string("\x7a\x03\xfa\x07\x00", 5)), 0);
   EXPECT_EXIT(applier.Apply({newer}), testing::ExitedWithCode(kExitUnsupportedRecord),
-              "cannot read on: committed batch at 0: .*newer one");
+              "cannot continue reading: committed batch at 0: .*newer one");
 }
 
 TEST_F(CommitApplierDeathTest, DiesOnWhatItCannotDecode) {
