@@ -20,8 +20,8 @@
 namespace kvorum::controller {
 namespace {
 
-// Broker reports may wait in this many times the room of client writes, so that no flood of those
-// keeps a broker from hearing what became of it.
+// The limit on pending replies is this many times higher for broker reports than for client writes,
+// so that a flood of writes cannot block the replies to brokers.
 constexpr size_t kReportRoomFactor = 2;
 
 // Calls `visit` with each broker whose registration `request` may change.
@@ -47,7 +47,7 @@ void HideExplanations(Response& response) {
   }
 }
 
-// Whether the first attempt was refused the same items that are `refused` to its retry.
+// Returns true if every item in `refused` was refused with the same code in the first attempt.
 template <typename Response>
 bool WasRefusedBefore(const std::map<int, absl::Status>& refused, const Response& first) {
   if constexpr (requires { first.results(0).status().code(); }) {
@@ -58,7 +58,7 @@ bool WasRefusedBefore(const std::map<int, absl::Status>& refused, const Response
   return true;
 }
 
-// Sets `domain` to that of `image`; true if it was another.
+// Sets `domain` to that of `image`. Returns true if it changed.
 template <typename Image>
 bool Follow(const MetadataImage& image, SharedImage<Image>& domain) {
   const auto& newest = std::get<SharedImage<Image>>(image.images());
@@ -109,8 +109,8 @@ void ActiveController::MaybeUpdateKafkaQuorum(Now now) {
 }
 
 void ActiveController::MaybeBootstrap(Now now) {
-  // Only where nothing is: a log that says no level is at the first, and writing a newer one
-  // unasked would stop the older nodes of a cluster that is being upgraded.
+  // Bootstrap only an empty image. A log without a level is at the first level, and raising it
+  // automatically would stop the older nodes during a rolling upgrade.
   v1::MetadataRecord first;
   if (config_.bootstrap_metadata_level == 0 ||
       ImageCursor(plan_.latest(), Audience::kControllers).Next(first)) {
@@ -167,14 +167,15 @@ CommandContext ActiveController::MakeContext(Now now, const Caller* caller) {
 
 absl::Status ActiveController::CheckAdmits(Now now, TimePoint deadline) const {
   if (replies_.size() >= config_.max_pending_replies) {
-    return MakeError(ErrorReason::CLASS_SHED,
-                     fmt::format("{} writes are in flight, the most this controller takes",
-                                 config_.max_pending_replies));
+    return MakeError(
+        ErrorReason::CLASS_SHED,
+        fmt::format("{} writes are in flight, which is this controller's limit; try again later",
+                    config_.max_pending_replies));
   }
   if (deadline <= now.now) {
-    // Nobody waits for it any more; carrying it out would only add to the overload that held it up.
+    // The caller has stopped waiting, and executing the request would only add to the overload.
     absl::Status status = MakeError(ErrorReason::REQUEST_TIMED_OUT,
-                                    "the deadline passed before the request was looked at");
+                                    "the deadline passed before the request was processed");
     SetErrorFact(status, "outcome", OutcomeName(Outcome::kNotExecuted));
     return status;
   }
@@ -198,7 +199,7 @@ void ActiveController::Write(Now now, const Request& request, const RequestConte
                              Done<CommandReply> done) {
   const v1::WriteOptions& options = request.options();
   if (absl::Status status = CheckWriteOptions(options); !status.ok()) {
-    done(std::move(status));  // decided on the request alone
+    done(std::move(status));  // depends only on the request
     return;
   }
   const absl::StatusOr<AppliedWait> wait = ParseAppliedWait(options);
@@ -211,8 +212,8 @@ void ActiveController::Write(Now now, const Request& request, const RequestConte
     done(id.status());
     return;
   }
-  // On the plan, in whose order writes and changes of rights are: there is nothing between check
-  // and use.
+  // Authorize against the plan, which orders writes and permission changes, so that permissions
+  // cannot change between the check and the write.
   AuthorizationResult judgement =
       Authorize(config_.access, AuthorizationContext(*plan_.latest()), context.caller, request);
   KVORUM_MUTANT(JudgedByCommitted,
@@ -222,12 +223,12 @@ void ActiveController::Write(Now now, const Request& request, const RequestConte
   absl::StatusOr<Decided<Response>> decided =
       FindOrAppend<Response>(now, request, {context, judgement}, *id);
   if (GetErrorReason(decided.status()) == ErrorReason::DISK_SPACE_LOW) {
-    done(std::move(decided).status());  // true whatever becomes of the plan
+    done(std::move(decided).status());  // holds whether or not the plan commits
     return;
   }
   if (!decided.ok()) {
-    // Decided on what may not be committed: it must not be heard before that is (Kafka's
-    // ControllerWriteEvent.run).
+    // The error depends on state that may be uncommitted, so the reply waits for the commit
+    // (Kafka's ControllerWriteEvent.run).
     replies_.Send<CommandReply>(std::move(decided).status(), context.deadline, std::move(done));
     return;
   }
@@ -274,14 +275,14 @@ absl::StatusOr<ActiveController::Decided<Response>> ActiveController::FindOrAppe
     KVORUM_RETURN_IF_ERROR(found.status());
     return Append<Response>(now, request, admission, identity);
   }
-  // The first attempt may still be on its way to the disks: the retry then waits with it.
+  // If the first attempt is not committed yet, the retry waits for the same commit.
   Decided<Response> decided{{}, {Offset(completed->offset() + 1), Epoch(completed->epoch())}};
   KVORUM_CHECK(decided.response.ParseFromString(completed->reply()),
                "the reply stored for request {} is malformed", *id);
   if (!judgement.status.ok() || !WasRefusedBefore(judgement.items, decided.response)) {
     return MakeError(ErrorReason::OUTCOME_UNKNOWN,
-                     "the caller may no longer do what an earlier attempt of this request asked "
-                     "for, nor hear what became of it");
+                     "the caller's permissions have changed since an earlier attempt of this "
+                     "request, so the outcome of that attempt cannot be returned");
   }
   return decided;
 }
@@ -336,7 +337,7 @@ absl::StatusOr<CommandResult<Response>> ActiveController::Decide(Now now, const 
   return result;
 }
 
-// --- sessions of clients ---
+// --- client sessions ---
 
 void ActiveController::HandleRenewSession(Now now, const v1::RenewSessionRequest& request,
                                           const RequestContext& context,
@@ -344,7 +345,7 @@ void ActiveController::HandleRenewSession(Now now, const v1::RenewSessionRequest
   if (absl::Status status = sessions_.Renew(now, request, context.caller); !status.ok()) {
     ReplyToReport<v1::RenewSessionResponse>(now, std::move(status), std::move(done));
   } else {
-    done(v1::RenewSessionResponse());  // true whatever becomes of the plan
+    done(v1::RenewSessionResponse());  // holds whether or not the plan commits
   }
 }
 
@@ -382,7 +383,7 @@ void ActiveController::HandleBrokerReport(Now now, const BrokerReport& report,
     ReplyToReport<BrokerReportReply>(now, std::move(status), std::move(done));
     return;
   }
-  // Counts as a sign of life even if there is no room for the reply.
+  // The report counts as contact even if too many replies are pending.
   ReplyToReport(now, brokers_.HandleReport(now, report), std::move(done));
 }
 
@@ -391,7 +392,8 @@ void ActiveController::ReplyToReport(Now now, absl::StatusOr<T> reply, Done<T> d
   if (replies_.size() >= kReportRoomFactor * config_.max_pending_replies) {
     done(MakeError(
         ErrorReason::CLASS_SHED,
-        fmt::format("{} replies are waiting, the most this controller keeps", replies_.size())));
+        fmt::format("{} replies are waiting, which is this controller's limit; try again later",
+                    replies_.size())));
     return;
   }
   replies_.Send(std::move(reply), DeadlineOr(now, kNever), std::move(done));
@@ -476,7 +478,7 @@ void ActiveController::HandleTimer(Now now) {
   }
   ExpireWaits(now);
   if (now.now >= brokers_.NextDeadline()) {
-    replies_.OnBrokersChanged();  // who was on its way back may have fallen silent
+    replies_.OnBrokersChanged();  // a rejoining broker may have become unreachable
     brokers_.CheckSessions(now);
   }
   sessions_.ExpireSessions(now);

@@ -27,9 +27,9 @@
 
 namespace kvorum::controller {
 
-// What only the leader does: decides commands on the plan, appends what they decide, replies when
-// that is committed, and watches the brokers. Exists on every node, acts only between Activate and
-// Deactivate. Owned by Node; loop thread only. Deterministic.
+// Does the leader's work: executes commands against the plan, appends their records, replies once
+// they are committed, and supervises the brokers. It exists on every node but acts only between
+// Activate and Deactivate. Owned by Node; loop thread only. Deterministic.
 class ActiveController {
  public:
   template <typename T>
@@ -39,86 +39,86 @@ class ActiveController {
   ActiveController(const ControllerConfig& config, uint64_t generation, LogAppender& log,
                    Random random);
 
-  // Leadership of `epoch` is committed and `committed` holds everything before it (Kafka:
-  // maybeFireLeaderChange), so planning starts from it.
+  // Starts planning from `committed`. Called once the leadership of `epoch` is committed and
+  // `committed` holds all earlier records (Kafka: maybeFireLeaderChange).
   void Activate(Now now, Epoch epoch, ImagePtr committed);
-  // Leadership is lost: what was appended may or may not be committed (OUTCOME_UNKNOWN).
+  // Handles the loss of leadership. Pending writes fail with OUTCOME_UNKNOWN.
   void Deactivate();
-  // This node is stopping and refuses heartbeats: until the next activation no broker is fenced for
-  // its silence. Waits for brokers end, since no report would end them.
+  // Stops fencing brokers for missed heartbeats until the next activation, because this node is
+  // shutting down and refuses heartbeats. Also ends the waits for brokers, which no report would
+  // end.
   void StopFencing();
-  // The node refused `report`, since for now it appends nothing: its leadership goes elsewhere, or
-  // its disk is full. The report is a sign of life all the same. REQUIRES: is_active().
+  // Counts `report` as contact with its broker, although the node refused it because of a
+  // leadership transfer or a full disk. REQUIRES: is_active().
   void NoteRefusedReport(Now now, const BrokerReport& report, const RequestContext& context);
   bool is_active() const { return plan_.is_started(); }
-  Epoch epoch() const { return plan_.epoch(); }  // of the present or last activation
+  Epoch epoch() const { return plan_.epoch(); }  // of the current or last activation
 
-  // Called with the time from a commit until every broker had applied it: one commit at a time.
+  // Sets the observer of the time from a commit until all brokers have applied it. One commit is
+  // measured at a time.
   void SetPropagationObserver(std::function<void(Duration)> observer) {
     replies_.SetPropagationObserver(std::move(observer));
   }
 
-  // Called with a line for each committed change of access control, credentials and features.
+  // Sets the observer that gets a line for each committed change to ACLs, credentials or features.
   void SetAuditObserver(AuditTrail::Observer tell) { audit_.SetObserver(std::move(tell)); }
 
   // --- requests. REQUIRES: is_active() ---
-  // A broker keeps this call open: `done` comes when the controller ends it, or after the caller
-  // did.
+  // Handles a call that a broker keeps open. `done` runs when either side has ended the call.
   void HandleHoldSession(Now now, const v1::HoldSessionRequest& request, HoldId hold,
                          const RequestContext& context, Done<v1::HoldSessionResponse> done);
   void HandleCommand(Now now, const Command& command, RequestContext context,
                      Done<CommandReply> done);
   void HandleBrokerReport(Now now, const BrokerReport& report, const RequestContext& context,
                           Done<BrokerReportReply> done);
-  // REQUIRES also: the leadership was confirmed after the request arrived. Appends nothing.
+  // Appends nothing. Also REQUIRES: the leadership was confirmed after the request arrived.
   void HandleRenewSession(Now now, const v1::RenewSessionRequest& request,
                           const RequestContext& context, Done<v1::RenewSessionResponse> done);
   void HandleAcquireLock(Now now, const v1::AcquireLockRequest& request, RequestContext context,
                          Done<v1::AcquireLockResponse> done);
-  // The propagation of everything below `position`, which is a place in the log.
+  // Waits for brokers to apply all records below `position`, which must be in the log.
   void AwaitApplied(Now now, const v1::Position& position, const AppliedWait& wait,
                     TimePoint deadline, Done<v1::Propagation> done);
 
-  // --- what happens meanwhile ---
-  // The call of HandleHoldSession is over, from outside. Unknown ones are passed over.
+  // --- events ---
+  // Handles a HoldSession call that was ended externally. Ignores an unknown `hold`.
   void OnHoldEnded(Now now, HoldId hold, HoldEnd how);
   // See BrokerSupervisor::ExtendFirstSession. Does nothing on a standby.
   void ExtendFirstSession(Now now, BrokerId broker);
   void OnCommitted(Now now, ImagePtr committed);
-  // Lets go of the committed image, so that it is changed in place instead of copied. The next call
-  // must be OnCommitted.
+  // Releases the committed image, so that it can be updated in place instead of copied. The next
+  // call must be OnCommitted.
   void BeforeCommit() { plan_.ReleaseCommitted(); }
   void HandleTimer(Now now);
   TimePoint NextDeadline() const;
-  // The part of HandleTimer that appends nothing: whoever waited long enough is told.
+  // Answers the waits that have timed out. This is the part of HandleTimer that appends nothing.
   void ExpireWaits(Now now);
   TimePoint NextExpiry() const;
 
-  // Soft state for queries; null on standbys, which do not have it.
+  // Returns the brokers' soft state for queries, or null on a standby.
   const BrokerLiveness* liveness() const { return is_active() ? &brokers_.sessions() : nullptr; }
   const ImagePtr& latest() const { return plan_.latest(); }  // null on standbys
   size_t pending_replies() const { return replies_.size(); }
-  // What this controller did while it was the active one, since the process began.
+  // These counters cover all activations since the process started.
   int64_t expired_sessions() const { return brokers_.expired_sessions(); }
   int64_t unclean_elections() const;
 
  private:
-  // A decided mutation: its reply, and the end of the log that holds it.
+  // An executed mutation: its reply and the end of the log that contains its records.
   template <typename Response>
   struct Decided {
     Response response;
     OffsetAndEpoch end;
   };
 
-  // Who asks for a write, and what of it they may have.
+  // The caller of a write and the result of authorizing it.
   struct Admission {
     const RequestContext& context;
     const AuthorizationResult& judgement;
   };
 
-  // A write passes through these in turn: what it asks for beside its change is checked, and
-  // whether the caller may have it; its reply is found if this is a retry; its records are decided,
-  // by the command's Execute, and appended.
+  // A write is processed in this order: validate its options, authorize it, look up the stored
+  // reply if it is a retry, and otherwise run the command's Execute and append the records.
   template <typename Request>
   void Write(Now now, const Request& request, const RequestContext& context,
              Done<CommandReply> done);
@@ -134,14 +134,14 @@ class ActiveController {
   absl::StatusOr<CommandResult<Response>> Decide(Now now, const Request& request,
                                                  const Admission& admission);
 
-  // When everything that it was decided on is committed.
+  // Sends `reply` once the state that it depends on is committed.
   template <typename T>
   void ReplyToReport(Now now, absl::StatusOr<T> reply, Done<T> done);
 
-  // Whether the caller may say what `report` says.
+  // Returns OK if the caller is authorized to send `report`.
   absl::Status CheckReport(const BrokerReport& report, const RequestContext& context) const;
 
-  // Whether there is room and time for one more write.
+  // Returns OK if there is capacity for another write and its deadline has not passed.
   absl::Status CheckAdmits(Now now, TimePoint deadline) const;
 
   CommandContext MakeContext(Now now, const Caller* caller = nullptr);
@@ -157,7 +157,7 @@ class ActiveController {
   LogAppender& log_;
   Random random_;
   Plan plan_;
-  // As last committed, to tell whether a commit changed them.
+  // The last committed images, used to detect whether a commit changed them.
   SharedImage<BrokersImage> committed_brokers_;
   SharedImage<AclsImage> committed_acls_;
   BrokerSupervisor brokers_;
@@ -167,8 +167,8 @@ class ActiveController {
   AuditTrail audit_;
   PartitionSweep balancing_;
   PartitionSweep unclean_elections_;
-  int64_t other_unclean_elections_ = 0;  // of latest(), but not of this activation
-  int64_t past_unclean_elections_ = 0;   // of activations that are over
+  int64_t other_unclean_elections_ = 0;  // in latest(), but from before this activation
+  int64_t past_unclean_elections_ = 0;   // from earlier activations
 };
 
 }  // namespace kvorum::controller

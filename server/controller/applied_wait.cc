@@ -17,7 +17,7 @@ absl::Status CheckGoesWith(bool is_set, std::string_view field, v1::Wait wanted,
   if (is_set == (wait == wanted)) {
     return absl::OkStatus();
   }
-  return InvalidRequest(is_set ? fmt::format("{} goes with {} only, and wait is {}", field,
+  return InvalidRequest(is_set ? fmt::format("{} is valid only with {}, but wait is {}", field,
                                              v1::Wait_Name(wanted), v1::Wait_Name(wait))
                                : fmt::format("{} needs {}", v1::Wait_Name(wanted), field));
 }
@@ -57,7 +57,7 @@ absl::StatusOr<AppliedWait> Parse(const Message& message) {
   if (message.has_wait_timeout()) {
     if (!wait.is_for_brokers()) {
       return InvalidRequest(
-          "wait_timeout goes with a wait for brokers only, and wait is WAIT_COMMITTED");
+          "wait_timeout is valid only when waiting for brokers, but wait is WAIT_COMMITTED");
     }
     KVORUM_ASSIGN_OR_RETURN(wait.timeout, ParseDurationField("wait_timeout", message.wait_timeout(),
                                                              {}, kMaxWaitTimeout));

@@ -10,7 +10,7 @@
 namespace kvorum::controller {
 namespace {
 
-// Of one request. The log itself has all of them.
+// The limit for one request. The metadata log still has every change.
 constexpr size_t kMaxLines = 100;
 
 bool IsAudited(const v1::MetadataRecord& record) {
@@ -22,7 +22,7 @@ bool IsAudited(const v1::MetadataRecord& record) {
 std::string Describe(const v1::MetadataRecord& record, const MetadataImage& before) {
   v1::ThingChange change = DescribeChange(record, [](const std::string&) { return ""; });
   if (record.has_remove_access_control_entry()) {
-    // The record has the id only; what the entry said is the news.
+    // The record holds only the id, so look up the ACL that it removes.
     const std::optional<Uuid> id = Uuid::FromBytes(record.remove_access_control_entry().id());
     if (const auto* found = id.has_value() ? before.acls().by_id.Find(*id) : nullptr) {
       *change.mutable_acl() = (*found)->binding();

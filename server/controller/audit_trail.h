@@ -13,20 +13,20 @@
 
 namespace kvorum::controller {
 
-// Says who changed what decides who may do what: access control, credentials, features. Names only.
-// A line is told when its change is committed, or when nobody knows any more whether it will be.
-// Owned by ActiveController; loop thread only. Deterministic.
+// Reports who changed ACLs, credentials or features. Lines contain names, never secrets. A line is
+// emitted when its change commits or when its outcome becomes unknown. Owned by ActiveController;
+// loop thread only. Deterministic.
 class AuditTrail {
  public:
   using Observer = std::function<void(const std::string& line)>;
 
   void SetObserver(Observer tell) { tell_ = std::move(tell); }
 
-  // `records` are about to be planned on `before` and appended from `offset` on.
+  // Queues lines for `records`, which are about to be applied to `before` and appended at `offset`.
   void Note(const Caller* caller, const std::vector<v1::MetadataRecord>& records,
             const MetadataImage& before, Offset offset);
   void OnCommitted(Offset committed_end);
-  // Leadership is lost: the next leader decides what becomes of the rest.
+  // Emits the queued lines with an unknown outcome, because the next leader decides it.
   void OnDeactivated();
 
  private:

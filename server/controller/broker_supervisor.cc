@@ -37,8 +37,9 @@ void BrokerSupervisor::Start(TimePoint now) {
 }
 
 void BrokerSupervisor::Stop() {
-  held_sessions_.EndAll(MakeError(ErrorReason::NOT_CONTROLLER,
-                                  "this controller is not the active one any more; find that"));
+  held_sessions_.EndAll(
+      MakeError(ErrorReason::NOT_CONTROLLER,
+                "this controller is no longer active; reconnect to the active controller"));
   ForgetSessions();
   next_check_ = kNever;
 }
@@ -55,7 +56,7 @@ void BrokerSupervisor::StopFencing() {
       MakeError(ErrorReason::SHUTTING_DOWN, "this controller is stopping; use another one"));
 }
 
-// --- what brokers say ---
+// --- broker reports ---
 
 absl::Status BrokerSupervisor::CheckSender(int32_t broker_id, int64_t broker_epoch,
                                            int64_t applied_offset) const {
@@ -101,7 +102,7 @@ absl::StatusOr<v1::AcknowledgeMetadataResponse> BrokerSupervisor::Acknowledge(
   }
   const BrokerId id(request.broker_id());
   sessions_.Touch(id, BrokerEpoch(request.broker_epoch()), Offset(request.applied_offset()));
-  // Reports may overtake each other: who has said since that it has more got over it.
+  // Reports can be reordered. A rejection is obsolete if the broker has since applied more.
   bool is_newest = sessions_.AppliedOffset(id) == Offset(request.applied_offset());
   KVORUM_MUTANT(RejectionOvertakes, is_newest = true);
   if (request.has_rejected() && is_newest) {
@@ -126,27 +127,27 @@ absl::StatusOr<v1::HeartbeatResponse> BrokerSupervisor::Heartbeat(
 
   const BrokerState before = StateOf(Planned(id));
   if (before == BrokerState::kControlledShutdown) {
-    // What a failover cut off, if anything.
+    // Finish any leadership moves that a failover interrupted.
     plan_.AppendIfAny(now, BeginControlledShutdown(*plan_.latest(), id));
   }
   const HeartbeatFacts facts = GatherFacts(request, before);
   const BrokerState after = NextState(before, facts);
   EnterState(now, id, before, after);
   if (before == BrokerState::kFenced && (facts.wants_fence || facts.wants_shutdown)) {
-    sessions_.ClearUnfenceTarget(id);  // it is not on its way back
+    sessions_.ClearUnfenceTarget(id);  // it is not rejoining
   }
   on_report_(id);
 
   v1::HeartbeatResponse response;
-  // Its own registration, which does not move as the target of an unfencing does while it asks to
-  // stay fenced: a broker may wait for this before it asks to serve.
+  // Compare with the broker's own registration, because the unfence target moves while the broker
+  // asks to stay fenced. A broker may wait for this flag before it asks to be unfenced.
   response.set_is_caught_up(IsCaughtUp(Planned(id), Offset(request.applied_offset())));
   response.set_is_fenced(Planned(id).is_fenced);
   response.set_in_controlled_shutdown(after == BrokerState::kControlledShutdown);
   response.set_should_shutdown(after == BrokerState::kShutdownNow);
   response.set_wants_log_ends(IsHeldBack(id) && !sessions_.HasToldLogEnds(id));
   if (after == BrokerState::kShutdownNow) {
-    sessions_.Remove(id);  // its next incarnation need not wait for the session to run out
+    sessions_.Remove(id);  // its next incarnation need not wait for the session to expire
   }
   return response;
 }
@@ -159,12 +160,12 @@ absl::StatusOr<std::vector<Uuid>> BrokerSupervisor::CheckOfflineLogDirs(
     if (!id.has_value() ||
         std::find(broker.log_dirs.begin(), broker.log_dirs.end(), *id) == broker.log_dirs.end()) {
       return MakeError(ErrorReason::INVALID_REQUEST,
-                       fmt::format("offline_log_dirs names one of {} bytes that broker {} did not "
-                                   "register; name those of its registration",
+                       fmt::format("offline_log_dirs has an id of {} bytes that broker {} did not "
+                                   "register; use only registered directory ids",
                                    dir.size(), broker.id));
     }
   }
-  std::vector<Uuid> offline;  // in the order of the registration, each once
+  std::vector<Uuid> offline;  // in registration order, without duplicates
   for (const Uuid& dir : broker.log_dirs) {
     if (std::find(request.offline_log_dirs().begin(), request.offline_log_dirs().end(),
                   dir.ToBytes()) != request.offline_log_dirs().end()) {
@@ -197,7 +198,7 @@ void BrokerSupervisor::CompareLogEnds(Now now, BrokerId broker) {
     return PreferMostComplete(
         image, broker, from, max_changes,
         [&](const PartitionKey& key, BrokerId last) -> std::optional<BrokerId> {
-          // Who has not told yet may have more.
+          // The last leader may have a longer log if it has not reported yet.
           const bool is_awaited =
               image.brokers().Find(last) != nullptr && !sessions_.HasToldLogEnds(last);
           return is_awaited ? std::nullopt : log_ends_.MostComplete(key, last);
@@ -215,15 +216,15 @@ HeartbeatFacts BrokerSupervisor::GatherFacts(const v1::HeartbeatRequest& request
   const Broker& broker = Planned(BrokerId(request.broker_id()));
   const Offset applied(request.applied_offset());
   // A Kafka broker heartbeats only every 2 s, so a target that it narrowly misses delays its start.
-  // It needs only the writes that somebody waited for (guarantee W2).
+  // It needs only the writes that a client waited for (guarantee W2).
   const Offset needed = plan_.latest()->kafka().is_enabled()
                             ? std::min(awaited_end_, plan_.committed_end())
                             : plan_.committed_end();
-  // Asked for first, since the first heartbeat fixes it, caught up or not.
+  // Get the target first, because the first heartbeat sets it even if the broker is behind.
   const Offset target =
       state == BrokerState::kFenced ? sessions_.UnfenceTarget(broker.id, needed) : Offset(0);
   HeartbeatFacts facts;
-  // Without a directory that works it can't serve anybody.
+  // A broker without a working log directory cannot serve clients.
   const bool is_diskless =
       !broker.log_dirs.empty() && broker.offline_log_dirs.size() == broker.log_dirs.size();
   facts.wants_fence = request.want_fence() || is_diskless || IsHeldBack(broker.id);
@@ -260,18 +261,18 @@ void BrokerSupervisor::OnHoldEnded(HoldId hold, HoldEnd how) {
   }
 }
 
-// --- what becomes of them ---
+// --- broker state changes ---
 
 void BrokerSupervisor::OnRegistrationChanged(Now now, BrokerId broker) {
-  // What another incarnation said is not true of this one, and who is gone has no session.
+  // Discard the soft state of an earlier incarnation or of an unregistered broker.
   const Broker* current = plan_.latest()->brokers().Find(broker);
   held_sessions_.End(broker, current == nullptr ? std::nullopt : std::optional(current->epoch));
   if (current == nullptr || sessions_.EpochOf(broker) != current->epoch) {
     sessions_.Remove(broker);
     if (log_ends_.Knows(broker)) {
-      ForgetLogEnds();  // this one may have less: all tell again
+      ForgetLogEnds();  // the new incarnation may have shorter logs, so all report again
     } else if (current == nullptr && !log_ends_.empty()) {
-      CompareLogEnds(now, broker);  // nobody waits any longer for what it has
+      CompareLogEnds(now, broker);  // stop waiting for its report
     }
   }
 }
@@ -300,7 +301,7 @@ void BrokerSupervisor::EnterState(Now now, BrokerId broker, BrokerState from, Br
 }
 
 void BrokerSupervisor::Fence(Now now, BrokerId broker) {
-  // All its partitions change, which may be very many.
+  // Fencing changes all of the broker's partitions, so append the records in steps.
   plan_.AppendSteps(
       now, [broker](const MetadataImage& image, const PartitionKey& from, size_t max_changes) {
         return FenceBroker(image, broker, from, max_changes);
@@ -316,13 +317,13 @@ void BrokerSupervisor::Unfence(Now now, BrokerId broker) {
   sessions_.ClearUnfenceTarget(broker);
   sessions_.ClearControlledShutdownOffset(broker);
   if (!log_ends_.empty() && !AreBrokersHeldBack(plan_.latest()->configs())) {
-    ForgetLogEnds();  // nobody else is held back but by name
+    ForgetLogEnds();  // from now on, brokers are held back only individually
   }
 }
 
 void BrokerSupervisor::CheckSessions(Now now) {
-  // A controller that was held up for longer than this has heard nobody meanwhile: that is its own
-  // silence and not theirs (KAFKA-15019).
+  // A controller that stalled this long could not process heartbeats, so the delay must not count
+  // against the brokers (KAFKA-15019).
   if (const Duration late = now.now - next_check_; late > check_interval_) {
     sessions_.Excuse(late);
   }
@@ -336,7 +337,7 @@ void BrokerSupervisor::CheckSessions(Now now) {
   if (stale.has_value()) {
     Fence(now, *stale);
     ++expired_sessions_;
-    next_check_ = now.now;  // look for the next at once
+    next_check_ = now.now;  // check the next broker immediately
   } else {
     next_check_ = now.now + check_interval_;
   }

@@ -21,38 +21,38 @@ namespace kvorum::controller {
 // After a failover, a broker that is alive has this long to find the new controller.
 inline constexpr Duration kMaxFirstSession = std::chrono::seconds(30);
 
-// Watches the brokers: keeps their sessions, carries out what their heartbeats ask for, and fences
-// those that are silent. All fencing and unfencing is decided here. Owned by ActiveController; loop
-// thread only. Deterministic.
+// Tracks broker sessions, acts on heartbeats, and fences brokers whose sessions expire. All fencing
+// and unfencing is decided here. Owned by ActiveController; loop thread only. Deterministic.
 class BrokerSupervisor {
  public:
-  // `on_report`: what a broker has applied, or cannot apply, may have changed.
+  // `on_report` is called when a broker's applied or rejected offset may have changed.
   BrokerSupervisor(Duration session_timeout, Plan& plan, std::function<void(BrokerId)> on_report)
       : check_interval_(session_timeout / kChecksPerSession),
         plan_(plan),
         on_report_(std::move(on_report)),
         sessions_(session_timeout) {}
 
-  // Heartbeats went to somebody else so far: everybody who serves gets a full session of grace.
+  // Gives every unfenced broker a full session, because its heartbeats went to the previous leader.
   void Start(TimePoint now);
   void Stop();
-  // This node refuses heartbeats, so that silence proves nothing: nobody is fenced for it any more.
+  // Stops fencing brokers for missed heartbeats, because this node now refuses heartbeats.
   void StopFencing();
 
   void Advance(TimePoint now) { sessions_.Advance(now); }
   const BrokerSessions& sessions() const { return sessions_; }
 
-  // --- what brokers say. REQUIRES: the plan is started ---
+  // --- broker reports. REQUIRES: the plan is started ---
   absl::StatusOr<BrokerReportReply> HandleReport(Now now, const BrokerReport& report);
-  // It was refused, and is a sign of life all the same.
+  // Counts a refused report as contact with its broker.
   void NoteRefusedReport(const BrokerReport& report);
-  // INVALID_REQUEST, BROKER_ID_NOT_REGISTERED or STALE_BROKER_EPOCH unless a broker that is
-  // registered can say that.
+  // Returns INVALID_REQUEST, BROKER_ID_NOT_REGISTERED or STALE_BROKER_EPOCH unless the arguments
+  // are valid for a registered broker.
   absl::Status CheckSender(int32_t broker_id, int64_t broker_epoch, int64_t applied_offset) const;
-  // A call that stays open while the broker's process runs. REQUIRES: CheckSender is OK.
+  // Keeps a call open for as long as the broker's process runs. REQUIRES: CheckSender is OK.
   void Hold(const v1::HoldSessionRequest& request, HoldId hold, const CallerPtr& caller,
             HeldSessions::Done done);
-  // Ends the calls of those who may no longer be the broker that they hold the session of.
+  // Ends the held calls for which `is_over` is true, such as those of callers that may no longer
+  // act as their broker.
   void EndHoldsIf(const std::function<bool(BrokerId, const CallerPtr&)>& is_over) {
     held_sessions_.EndIf(is_over);
   }
@@ -66,17 +66,17 @@ class BrokerSupervisor {
   // A writer waits until the brokers have applied the log up to `end`.
   void NoteAwaitedWrite(Offset end) { awaited_end_ = std::max(awaited_end_, end); }
 
-  // --- what becomes of them ---
-  // `broker` was registered again, or unregistered, by the plan.
+  // --- broker state changes ---
+  // Called after the plan has re-registered or unregistered `broker`.
   void OnRegistrationChanged(Now now, BrokerId broker);
   void OnCommitted() { sessions_.ForgetUnfencings(plan_.committed_end()); }
-  // Fences the broker that is silent for longest, if any is for too long.
+  // Fences the broker whose session expired first, if there is one.
   void CheckSessions(Now now);
   TimePoint NextDeadline() const { return next_check_; }
-  int64_t expired_sessions() const { return expired_sessions_; }  // since the process began
+  int64_t expired_sessions() const { return expired_sessions_; }  // since process start
 
  private:
-  // Kafka: 8.
+  // Kafka uses the same number.
   static constexpr int kChecksPerSession = 8;
 
   void ForgetSessions();
@@ -85,15 +85,15 @@ class BrokerSupervisor {
       const v1::AcknowledgeMetadataRequest& request);
   const Broker& Planned(BrokerId broker) const { return *plan_.latest()->brokers().Find(broker); }
   absl::StatusOr<std::vector<Uuid>> CheckOfflineLogDirs(const v1::HeartbeatRequest& request) const;
-  // What `request` asks of a broker in `state`, and what is true as it comes.
+  // Collects the inputs of the state transition for a broker in `state` that sent `request`.
   HeartbeatFacts GatherFacts(const v1::HeartbeatRequest& request, BrokerState state);
-  // True if every active broker but `leaving` has applied what moved its leaderships.
+  // Returns true if every other active broker has applied the leadership moves of `leaving`.
   bool AreMovesApplied(BrokerId leaving);
-  // Fenced, and the config broker.unfence.enable keeps it so.
+  // Returns true if `broker` is fenced and the config broker.unfence.enable keeps it fenced.
   bool IsHeldBack(BrokerId broker) const;
-  // Notes how far the logs of such a broker go, and whom that makes the best to lead.
+  // Records the log ends of a held-back broker and updates the choice of first leaders.
   void NoteLogEnds(Now now, const v1::HeartbeatRequest& request);
-  // Of the partitions on `broker`: has who has most of each lead it first.
+  // For each partition on `broker`, chooses the replica with the most complete log to lead first.
   void CompareLogEnds(Now now, BrokerId broker);
   void ForgetLogEnds();
   void EnterState(Now now, BrokerId broker, BrokerState from, BrokerState to);
@@ -107,7 +107,7 @@ class BrokerSupervisor {
   HeldSessions held_sessions_;
   LogEnds log_ends_;
   TimePoint started_{};
-  Offset awaited_end_;  // no writer has waited for the brokers beyond it
+  Offset awaited_end_;  // the highest end offset that a writer has waited for
   TimePoint next_check_ = kNever;
   int64_t expired_sessions_ = 0;
 };

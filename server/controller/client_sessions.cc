@@ -16,13 +16,13 @@
 namespace kvorum::controller {
 namespace {
 
-// A wait ends so long before the call's deadline, for the answer to get there in time.
+// A wait ends this long before the call's deadline, so that the reply arrives in time.
 constexpr Duration kLockReplyMargin = std::chrono::milliseconds(100);
-// So that a turn stays short when very many sessions expire together.
+// Keeps one turn of the loop short when many sessions expire together.
 constexpr size_t kExpiryRecordsPerTurn = 500;
 
-// Where there is none, a parked call is answered at once with the number 0, and its client asks
-// again.
+// Returns true if another reply can be deferred. Otherwise a parked call is answered immediately
+// with lock number 0, and its client retries.
 bool HasRoomForReply(const ClientSessions::Ports& ports) {
   return ports.replies.size() < ports.config.max_pending_replies;
 }
@@ -118,7 +118,7 @@ void ClientSessions::AnswerOrPark(Now now, LockCall call) {
     return;
   }
   const std::string id = image().sessions().Find(call.request.session_id())->session_id();
-  EndWait(id);  // an earlier call, which its sender has given up
+  EndWait(id);  // an earlier call that the client has abandoned
   wait_ends_.Set(id, call.wait_end);
   parked_.emplace(id, std::move(call));
 }
@@ -134,7 +134,8 @@ absl::StatusOr<v1::AcquireLockResponse> ClientSessions::DecideAndAppend(Now now,
   if (!is_holder && call.is_willing_to_wait && parked_.size() >= ports_.config.max_lock_waits) {
     return MakeError(
         ErrorReason::CLASS_SHED,
-        fmt::format("{} calls wait for locks, the most this controller keeps", parked_.size()));
+        fmt::format("{} calls wait for locks, which is this controller's limit; try again later",
+                    parked_.size()));
   }
   if (result.records.empty()) {
     return result.response;

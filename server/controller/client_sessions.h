@@ -18,9 +18,9 @@
 
 namespace kvorum::controller {
 
-// When the sessions of clients expire, and the calls that wait for locks. Both are soft state; the
-// sessions and the order of waiters are in the metadata. Owned by ActiveController; loop thread
-// only. Every `done` fires exactly once.
+// Tracks the expiry of client sessions and the calls that wait for locks. Both are soft state; the
+// sessions and the lock queues are in the metadata. Owned by ActiveController; loop thread only.
+// Every `done` is called exactly once.
 class ClientSessions {
  public:
   template <typename T>
@@ -34,8 +34,8 @@ class ClientSessions {
   };
   explicit ClientSessions(Ports ports) : ports_(std::move(ports)) {}
 
-  // Gives every session its whole time: the last leader may just have renewed it (metadata rule
-  // K2).
+  // Gives every session its full time to live, because the previous leader may just have renewed it
+  // (metadata rule K2).
   void Start(TimePoint now);
   // REQUIRES: the plan is not yet stopped.
   void Stop();
@@ -46,14 +46,14 @@ class ClientSessions {
   void Acquire(Now now, const v1::AcquireLockRequest& request, const RequestContext& context,
                Done<v1::AcquireLockResponse> done);
 
-  // Notes the sessions that `records`, which are about to be appended, open and end.
+  // Tracks the sessions that `records` open and end. Called before they are appended.
   void BeforeAppend(TimePoint now, const std::vector<v1::MetadataRecord>& records);
-  // Decides anew on the waiting calls that the ends of sessions concern: one for each lock.
+  // Re-evaluates the waiting calls that ended sessions affect, one for each lock.
   void WakeWaiters(Now now);
 
   void ExpireSessions(Now now);
   TimePoint NextSessionExpiry() const { return expiries_.Next(); }
-  // Answers the calls that have waited long enough by `now`; kNever: all. Appends nothing.
+  // Answers the calls whose wait has ended by `now`, or all calls for kNever. Appends nothing.
   void EndWaits(TimePoint now);
   TimePoint NextWaitEnd() const { return wait_ends_.Next(); }
 
@@ -70,7 +70,7 @@ class ClientSessions {
   void OnEnding(const v1::SessionRecord& session);
   void AnswerOrPark(Now now, LockCall call);
   absl::StatusOr<v1::AcquireLockResponse> DecideAndAppend(Now now, const LockCall& call);
-  // Both pass over a session that has no call parked.
+  // Both do nothing if the session has no parked call.
   void Wake(Now now, const std::string& session_id);
   void EndWait(const std::string& session_id);
   const MetadataImage& image() const { return *ports_.plan.latest(); }
@@ -79,7 +79,8 @@ class ClientSessions {
   Deadlines expiries_;                      // of every session in the plan
   std::map<std::string, LockCall> parked_;  // by session
   Deadlines wait_ends_;                     // of `parked_`
-  // Since the last WakeWaiters: sessions, and namespace and key of what they held or waited for.
+  // The sessions that ended since the last WakeWaiters, and the namespace and key of each lock that
+  // they held or waited for.
   std::vector<std::string> ended_;
   std::vector<std::pair<std::string, std::string>> left_locks_;
 };

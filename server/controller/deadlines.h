@@ -28,7 +28,7 @@ class Deadlines {
 
   TimePoint Next() const { return by_time_.empty() ? kNever : by_time_.begin()->first; }
 
-  // The id with the earliest deadline, if that has come. It stays until it is removed.
+  // Returns the id with the earliest deadline if it is due. Does not remove it.
   std::optional<std::string> FirstDue(TimePoint now) const {
     return !by_time_.empty() && Next() <= now ? std::optional(by_time_.begin()->second)
                                               : std::nullopt;

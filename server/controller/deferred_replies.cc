@@ -10,9 +10,9 @@
 namespace kvorum::controller {
 namespace {
 
-// A wait for brokers ends so long before the call's deadline, for the answer to get there in time.
+// A wait for brokers ends this long before the call's deadline, so that the reply arrives in time.
 constexpr Duration kReplyMargin = std::chrono::milliseconds(100);
-// One commit is followed on its way to the brokers at a time, and for no longer than this.
+// Propagation is measured for one commit at a time, and for at most this long.
 constexpr Duration kMeasureTimeout = std::chrono::seconds(60);
 
 }  // namespace
@@ -26,11 +26,10 @@ absl::Status DeferredReplies::CheckRoom(const AppliedWait& wait) const {
   if (!wait.is_for_brokers() || waits_.size() < config_.max_applied_waits) {
     return absl::OkStatus();
   }
-  return MakeError(
-      ErrorReason::CLASS_SHED,
-      fmt::format("{} requests wait for brokers, the most this controller keeps; write "
-                  "with WAIT_COMMITTED, or try again later",
-                  waits_.size()));
+  return MakeError(ErrorReason::CLASS_SHED,
+                   fmt::format("{} requests wait for brokers, which is this controller's limit; "
+                               "write with WAIT_COMMITTED, or try again later",
+                               waits_.size()));
 }
 
 void DeferredReplies::WhenCommitted(TimePoint deadline, PendingReplies::Reply reply) {
@@ -64,9 +63,11 @@ void DeferredReplies::AwaitApplied(const v1::Position& position, const AppliedWa
   }
   const bool is_committed = Offset(position.offset()) <= plan_.committed_end();
   if (!is_committed && pending_.size() >= config_.max_pending_replies) {
-    done(MakeError(ErrorReason::CLASS_SHED,
-                   fmt::format("{} requests wait for a commit, the most this controller keeps",
-                               pending_.size())));
+    done(MakeError(
+        ErrorReason::CLASS_SHED,
+        fmt::format(
+            "{} requests wait for a commit, which is this controller's limit; try again later",
+            pending_.size())));
     return;
   }
   if (wait.is_for_brokers() && is_committed) {
@@ -153,10 +154,10 @@ v1::Position DeferredReplies::ToPosition(OffsetAndEpoch at) const {
 
 absl::Status DeferredReplies::OutcomeUnknown(ErrorReason reason, Offset end_offset) const {
   const Epoch epoch = plan_.epoch();
-  absl::Status status = MakeError(
-      reason, fmt::format("appended below offset {} in epoch {}, but not known to be committed: "
-                          "read again to see what became of it",
-                          end_offset, epoch));
+  absl::Status status =
+      MakeError(reason, fmt::format("appended below offset {} in epoch {}, but not known to be "
+                                    "committed; read again to find out whether it was",
+                                    end_offset, epoch));
   SetErrorFact(status, "position_generation", std::to_string(generation_));
   SetErrorFact(status, "position_epoch", std::to_string(epoch.value()));
   SetErrorFact(status, "position_offset", std::to_string(end_offset.value()));

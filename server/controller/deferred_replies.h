@@ -19,24 +19,24 @@
 
 namespace kvorum::controller {
 
-// Holds replies back until what they say is true for good: an answer was decided on the plan, so it
-// leaves when all of that is committed, and then, if its request asks for it, when brokers have
-// applied it. Owned by ActiveController; loop thread only. Every reply is sent exactly once.
+// Defers each reply until the planned state that it depends on is committed and, if the request
+// asks for it, applied by brokers. Owned by ActiveController; loop thread only. Every reply is sent
+// exactly once.
 class DeferredReplies {
  public:
   template <typename T>
   using Done = std::function<void(absl::StatusOr<T>)>;
 
-  // All but `generation` is borrowed.
+  // Borrows all arguments except `generation`.
   DeferredReplies(const ControllerConfig& config, uint64_t generation, const Plan& plan,
                   const BrokerSessions& sessions)
       : config_(config), generation_(generation), plan_(plan), sessions_(sessions) {}
 
-  // CLASS_SHED if `wait` is for brokers and too many are.
+  // Returns a CLASS_SHED error if `wait` is for brokers and too many such waits are pending.
   absl::Status CheckRoom(const AppliedWait& wait) const;
-  size_t size() const { return pending_.size(); }  // of those that wait for a commit
+  size_t size() const { return pending_.size(); }  // replies that wait for a commit
 
-  // `done` gets `reply` when everything appended so far is committed; at once if it is already.
+  // Passes `reply` to `done` once all records appended so far are committed, possibly immediately.
   template <typename T>
   void Send(absl::StatusOr<T> reply, TimePoint deadline, Done<T> done) {
     WhenCommitted(deadline, [reply = std::move(reply),
@@ -48,37 +48,40 @@ class DeferredReplies {
       }
     });
   }
-  // The same, and then once the brokers that `wait` names have applied everything below `position`.
+  // Waits like Send, and then until the brokers in `wait` have applied all records below
+  // `position`.
   void WhenApplied(const v1::Position& position, const AppliedWait& wait, TimePoint deadline,
                    Done<v1::Propagation> done);
-  // The propagation of everything below `position`, a place in the log.
+  // Waits for brokers to apply all records below `position`, which must be in the log.
   void AwaitApplied(const v1::Position& position, const AppliedWait& wait, TimePoint deadline,
                     Done<v1::Propagation> done);
 
-  // The place of `at` in this cluster's log.
+  // Converts `at` to a position in this cluster's generation.
   v1::Position ToPosition(OffsetAndEpoch at) const;
 
-  // What `broker` has applied, or cannot apply, may have changed.
+  // Called when the applied or rejected offset of `broker` may have changed.
   void OnReport(BrokerId broker) { waits_.OnReport(MakeView(), broker); }
-  // Brokers may have been fenced or unregistered, or have fallen silent on their way back.
+  // Called when brokers may have been fenced or unregistered, or become unreachable while
+  // rejoining.
   void OnBrokersChanged() { waits_.OnBrokersChanged(MakeView()); }
   void OnCommitted();
 
-  // Tells who waited long enough.
+  // Answers the waits that have timed out.
   void Expire(TimePoint now);
   TimePoint NextDeadline() const {
     return std::min(pending_.NextDeadline(), waits_.NextDeadline());
   }
 
   void Start();
-  // No report comes any more: waits for brokers end, and those that begin later end at once.
+  // Ends current and future waits for brokers immediately, because no more reports will arrive.
   void StopWaitingForBrokers();
-  // Leadership is lost. Waits for brokers end while there is a plan; then the replies of what may
-  // or may not be committed fail (OUTCOME_UNKNOWN).
+  // When leadership is lost, InterruptWaits ends the waits for brokers while the plan still exists.
+  // FailPending then fails the replies to uncommitted writes with OUTCOME_UNKNOWN.
   void InterruptWaits() { waits_.InterruptAll(MakeView()); }
   void FailPending();
 
-  // Called with the time from a commit until every broker had applied it: one commit at a time.
+  // Sets the observer of the time from a commit until all brokers have applied it. One commit is
+  // measured at a time.
   void SetPropagationObserver(std::function<void(Duration)> observer) {
     on_propagated_ = std::move(observer);
   }

@@ -13,18 +13,18 @@
 
 namespace kvorum::controller {
 
-// Where the active controller's records go: raft, through node. Loop thread only.
+// The active controller's interface to the Raft log, provided by the node. Loop thread only.
 class LogAppender {
  public:
   virtual ~LogAppender() = default;
   virtual Offset log_end_offset() const = 0;
-  // What each voter says it understands. None: nobody is asked.
+  // Returns the levels that each voter reports. If the result is empty, voters are not checked.
   virtual std::vector<VoterLevels> voter_levels() const { return {}; }
-  // OK if the log has a place of that generation, epoch and offset.
+  // Returns OK if the log contains a position with that generation, epoch and offset.
   virtual absl::Status CheckIsOnLog(const v1::Position& /*position*/) const {
     return absl::OkStatus();
   }
-  // RESOURCE_EXHAUSTED / DISK_SPACE_LOW while too few disks have room for more metadata.
+  // Returns RESOURCE_EXHAUSTED / DISK_SPACE_LOW while too few disks have space for more metadata.
   virtual absl::Status CheckGrowth() const { return absl::OkStatus(); }
   // Appends one batch of `epoch` at the log's end.
   virtual void Append(Now now, Epoch epoch, int32_t record_count,

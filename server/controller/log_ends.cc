@@ -11,7 +11,7 @@ namespace kvorum::controller {
 absl::Status LogEnds::Check(const v1::HeartbeatRequest& request) {
   if (request.log_ends_size() > kMaxInRequest) {
     return MakeError(ErrorReason::INVALID_REQUEST,
-                     fmt::format("log_ends: {} of them; at most {} go into a request",
+                     fmt::format("log_ends has {} items; send at most {} in one request",
                                  request.log_ends_size(), kMaxInRequest));
   }
   for (const v1::PartitionLogEnd& end : request.log_ends()) {
@@ -34,7 +34,7 @@ void LogEnds::Add(const v1::HeartbeatRequest& request, const MetadataImage& imag
     const Topic* topic = image.topics().Find(key.topic_id);
     const auto partition = topic == nullptr ? std::nullopt : topic->partitions.Find(key.index);
     if (!partition.has_value() || !Contains(partition->replicas, broker)) {
-      continue;  // of a topic that the backup does not know, or was moved since
+      continue;  // the topic is not in the backup, or the replica has moved since
     }
     Best& best = best_[key];
     const std::pair told(end.leader_epoch(), end.log_end_offset());

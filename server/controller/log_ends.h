@@ -12,23 +12,24 @@
 
 namespace kvorum::controller {
 
-// How far the logs of brokers go that are held back after a restore, by their own words: who has
-// most of each partition is to lead it first. Soft state, some 50 bytes a partition; another
-// controller asks anew. Owned by BrokerSupervisor; loop thread only. Deterministic.
+// Collects the log ends that held-back brokers report after a restore, so that the replica with the
+// most complete log leads each partition first. This is soft state of about 50 bytes per partition,
+// which a new leader collects again. Owned by BrokerSupervisor; loop thread only. Deterministic.
 class LogEnds {
  public:
   static constexpr int kMaxInRequest = 10'000;
 
-  // INVALID_REQUEST if what `request` says cannot be.
+  // Returns INVALID_REQUEST if the log ends in `request` are invalid.
   static absl::Status Check(const v1::HeartbeatRequest& request);
 
-  // Takes what a broker says of replicas that it has by `image`.
+  // Records the reported log ends of the replicas that `image` assigns to the broker.
   void Add(const v1::HeartbeatRequest& request, const MetadataImage& image);
-  // True if it has said anything.
+  // Returns true if `broker` has reported log ends.
   bool Knows(BrokerId broker) const { return speakers_.contains(broker); }
   bool empty() const { return speakers_.empty(); }
 
-  // Of those that have told; between equals who led last. nullopt: nobody has.
+  // Returns the broker that reported the most complete log, preferring `last_known_leader` in a
+  // tie. Returns nullopt if no broker has reported this partition.
   std::optional<BrokerId> MostComplete(const PartitionKey& key, BrokerId last_known_leader) const;
 
   void Clear();
@@ -37,7 +38,7 @@ class LogEnds {
   struct Best {
     int32_t leader_epoch = -1;
     int64_t log_end_offset = -1;
-    BrokerList holders;  // who has as much
+    BrokerList holders;  // the brokers that reported this log end
   };
 
   absl::btree_map<PartitionKey, Best> best_;

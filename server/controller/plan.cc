@@ -10,8 +10,8 @@
 namespace kvorum::controller {
 namespace {
 
-// Planned and appended so many at a time, the records of a broker that fails are still in the
-// processor's nearest cache, and each step has the memory of the one before.
+// With steps of this size, the records of a failed broker stay in the CPU cache between planning
+// and appending, and each step reuses the memory of the previous one.
 constexpr size_t kChangesPerStep = 200;
 constexpr Duration kIdleIntervalWithoutRoom = std::chrono::seconds(10);
 
@@ -36,7 +36,7 @@ void Plan::Stop() {
 }
 
 void Plan::AppendRecords(Now now, std::vector<v1::MetadataRecord> records, bool is_atomic) {
-  // What is atomic was held to its limit by its command, which knows the level.
+  // The command has already checked an atomic result against the limit of the metadata level.
   bool fits =
       CheckFitsOneBatch(records, is_atomic ? kMaxRecordsOfNewTopics : kMaxRecordsPerBatch).ok();
   KVORUM_MUTANT(R24, fits = true);
@@ -92,7 +92,7 @@ void Plan::Extend(Now now, std::vector<v1::MetadataRecord> records, OpenBatch& b
   for (size_t i = 0; i < records.size(); ++i) {
     changes_.Note(records[i], offset + static_cast<int64_t>(i), *latest_);
   }
-  // Released before the replay: nobody else holds the plan, so its nodes change in place.
+  // Release the image before the replay, so that its unshared nodes are updated in place.
   MetadataDelta delta(*std::exchange(latest_, nullptr));
   for (v1::MetadataRecord& record : records) {
     delta.Replay(std::move(record), offset);
@@ -107,7 +107,7 @@ void Plan::Append(Now now, OpenBatch batch) {
   }
   const Offset base = log_.log_end_offset();
   const Offset end = base + static_cast<int64_t>(batch.count);
-  // First, since the records may be committed as soon as they are appended.
+  // Store the hash first, because the records may commit as soon as they are appended.
   planned_hashes_.emplace_back(end, latest_->StateHash());
   log_.Append(now, epoch_, static_cast<int32_t>(batch.count),
               std::make_shared<const std::string>(std::move(batch.payload)));

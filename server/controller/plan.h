@@ -19,61 +19,61 @@
 
 namespace kvorum::controller {
 
-// The image as it will be once everything appended is committed, beside the committed one. The only
-// way of decided records into it and into the log. When an offset commits, the image planned for it
-// must be the committed one, or the process ends. Owned by ActiveController; loop thread only.
+// Holds the committed image and the planned image, which includes all appended records. Records
+// enter the planned image and the log only through this class. The process aborts if a committed
+// image differs from the one planned for its offset. Owned by ActiveController; loop thread only.
 // Deterministic.
 class Plan {
  public:
   using ImagePtr = std::shared_ptr<const MetadataImage>;
-  // What a step decides on `image`, which holds the steps before it: changes of about `max_changes`
-  // partitions, from `from` on.
+  // Computes one step of about `max_changes` partition changes, starting at `from`. `image`
+  // includes the earlier steps.
   using DecideStep =
       std::function<SweepStep(const MetadataImage& image, const PartitionKey& from, size_t)>;
 
-  // `max_idle_interval`: after so long without a record another is due; zero: never.
+  // An idle record is due after `max_idle_interval` without a record. Zero disables idle records.
   Plan(LogAppender& log, size_t max_recent_changes, Duration max_idle_interval)
       : log_(log), max_idle_interval_(max_idle_interval), changes_(max_recent_changes) {}
 
-  // From `committed` on, which holds everything before `epoch`.
+  // Starts from `committed`, which must hold all records before `epoch`.
   void Start(Now now, Epoch epoch, ImagePtr committed);
   void Stop();
   bool is_started() const { return latest_ != nullptr; }
 
   const LogAppender& log() const { return log_; }
-  Epoch epoch() const { return epoch_; }  // of the present or last start
+  Epoch epoch() const { return epoch_; }  // of the current or last start
   // Null while stopped.
   const ImagePtr& latest() const { return latest_; }
   const ImagePtr& committed() const { return committed_; }
   Offset committed_end() const { return committed_end_; }
-  // When what was last written to.
+  // Returns the offsets at which entities were last written.
   const RecentChanges& changes() const { return changes_; }
 
-  // One batch. REQUIRES: the records fit one.
+  // Appends the records as one batch. REQUIRES: they fit into one.
   void AppendBatch(Now now, std::vector<v1::MetadataRecord> records);
-  // Cuts what does not fit one batch, unless it must be atomic.
+  // Appends the records, splitting them into several batches if needed unless `is_atomic` is set.
   void AppendRecords(Now now, std::vector<v1::MetadataRecord> records, bool is_atomic);
   void AppendIfAny(Now now, std::vector<v1::MetadataRecord> records);
-  // Appends what may be very many records, in full batches, without ever holding all of them.
+  // Appends any number of records in full batches, without holding all of them in memory.
   void AppendSteps(Now now, const DecideStep& decide);
 
-  // Lets go of committed() until OnCommitted.
+  // Releases committed() until OnCommitted.
   void ReleaseCommitted() { committed_.reset(); }
   // REQUIRES: is_started().
   void OnCommitted(ImagePtr committed);
 
-  // When the log is to grow again if nobody writes, so that the committed end keeps moving.
+  // Returns when the next idle record is due. It keeps the committed end moving without writes.
   TimePoint next_idle_record() const { return next_idle_record_; }
 
  private:
-  // What is in the plan already and not yet in the log: within one call only.
+  // Records that are in the plan but not yet in the log. It exists only during one call.
   struct OpenBatch {
     std::string payload;
     size_t count = 0;
   };
 
-  // Takes records that fit one batch into the plan and into `batch`, which is appended before if it
-  // has no room.
+  // Adds `records`, which must fit into one batch, to the plan and to `batch`. Appends `batch`
+  // first if it cannot hold them.
   void Extend(Now now, std::vector<v1::MetadataRecord> records, OpenBatch& batch);
   void Append(Now now, OpenBatch batch);
   void ScheduleIdleRecord(Now now);

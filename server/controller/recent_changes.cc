@@ -45,20 +45,18 @@ absl::Status RecentChanges::CheckUnchanged(const std::vector<v1::MetadataRecord>
   }
   for (const EntityId entity : entities) {
     if (since < floor_) {
-      return MakeError(
-          ErrorReason::INVALID_UPDATE_VERSION,
-          fmt::format("if_unchanged_since is offset {}, but this controller knows only what was "
-                      "written since {}; read again and decide anew",
-                      since, floor_));
+      return MakeError(ErrorReason::INVALID_UPDATE_VERSION,
+                       fmt::format("if_unchanged_since is offset {}, but this controller knows "
+                                   "only what was written since {}; read again and retry",
+                                   since, floor_));
     }
     KVORUM_MUTANT(ChangeOverlooked, continue);
     const auto last = last_.find(entity);
     if (last != last_.end() && last->second >= since) {
-      return MakeError(
-          ErrorReason::INVALID_UPDATE_VERSION,
-          fmt::format("something that the request writes to was written to at offset {}, and "
-                      "if_unchanged_since is {}; read again and decide anew",
-                      last->second, since));
+      return MakeError(ErrorReason::INVALID_UPDATE_VERSION,
+                       fmt::format("an entity that the request writes to was modified at offset "
+                                   "{}, and if_unchanged_since is {}; read again and retry",
+                                   last->second, since));
     }
   }
   return absl::OkStatus();

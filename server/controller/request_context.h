@@ -5,10 +5,10 @@
 
 namespace kvorum {
 
-// What is known of a request beside its message (Kafka: ControllerRequestContext). Filled where the
-// request comes in, handed to whoever answers it.
+// The properties of a request that are not in its message (Kafka: ControllerRequestContext). It is
+// filled in on arrival and passed to the handler.
 struct RequestContext {
-  TimePoint deadline = kNever;  // when the caller stops waiting; kNever: as the settings say
+  TimePoint deadline = kNever;  // when the caller stops waiting; kNever selects the default
   CallerPtr caller = nullptr;
 };
 

@@ -14,8 +14,8 @@
 
 namespace kvorum::controller {
 
-// Lets a request that is sent again find its first reply, in the metadata itself (API promise W3),
-// and forgets it in time. Owned by ActiveController; loop thread only.
+// Stores replies in the metadata, so that a retry gets the reply to its first attempt (guarantee
+// W3), and expires them later. Owned by ActiveController; loop thread only.
 class RequestHistory {
  public:
   RequestHistory(const RequestRetention& retention, const Plan& plan)
@@ -25,16 +25,17 @@ class RequestHistory {
 
   void Start(TimePoint now) { ages_.Start(now, plan_.log().log_end_offset()); }
 
-  // What the first attempt left; null: there was none. REQUEST_ID_REUSED if it was another request.
+  // Returns the record of the first attempt, or null if there is none. Returns REQUEST_ID_REUSED if
+  // a different request used the id.
   absl::StatusOr<const v1::CompletedRequestRecord*> Find(const RequestIdentity& identity) const {
     return FindCompleted(plan_.latest()->requests(), identity.id, identity.body_hash);
   }
 
-  // Adds to `records`, which carry the request out, what a retry will find.
+  // Appends the record that a retry will find to the request's `records`.
   absl::Status Remember(Now now, const RequestIdentity& identity, std::string reply,
                         std::vector<v1::MetadataRecord>& records);
 
-  // For a log that is idle: forgets old requests, if there are any.
+  // Returns the record to append to an idle log. It expires old requests, if there are any.
   v1::MetadataRecord IdleRecord(Now now);
 
  private:

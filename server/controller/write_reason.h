@@ -11,13 +11,14 @@
 
 namespace kvorum::controller {
 
-// What a broker says of itself names it already.
+// True for requests that a broker sends about itself, whose records already identify it.
 template <typename Request>
 constexpr bool kIsOfBrokerItself = std::is_same_v<Request, v1::RegisterBrokerRequest> ||
                                    std::is_same_v<Request, v1::AlterPartitionRequest> ||
                                    std::is_same_v<Request, v1::AllocateProducerIdsRequest>;
 
-// Says behind `records` why they are written and who asked for them. `level`: of the log before.
+// Appends a record with the reason for the write and its caller. `level` is the metadata level
+// before the write.
 template <typename Request>
 void AddReason(const Request& request, const Caller* caller, int32_t level,
                std::vector<v1::MetadataRecord>& records) {
