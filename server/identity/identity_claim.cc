@@ -80,7 +80,7 @@ void IdentityClaim::OnStored() {
   Decide();
 }
 
-// Both have written each other down.
+// Returns true if this directory and `other` have recorded each other.
 bool IdentityClaim::KnowsThisDisk(const ReplicaKey& other) const {
   const auto answer = answers_.find(other);
   const auto disk = wanted_.disks.find(other);
@@ -89,8 +89,8 @@ bool IdentityClaim::KnowsThisDisk(const ReplicaKey& other) const {
 }
 
 bool IdentityClaim::CanConfirm() const {
-  size_t knowing = 0;  // of the others
-  size_t early = 0;    // of these, who can not have been born without this disk
+  size_t knowing = 0;  // other voters that have recorded this directory
+  size_t early = 0;    // those of them that cannot have been confirmed without it
   for (const ReplicaKey& other : others_) {
     if (KnowsThisDisk(other)) {
       const ClaimAnswer& answer = answers_.at(other);
@@ -103,8 +103,8 @@ bool IdentityClaim::CanConfirm() const {
       return false;
     }
   }
-  // Half of all voters and this one are a majority. Any two sets of the others, one of that half
-  // and one of the rest's size, have a voter in common.
+  // `half` other voters and this one form a majority. Any set of `half` other voters intersects any
+  // set of `others_.size() + 1 - half`.
   const size_t half = (others_.size() + 1) / 2;
   return knowing == others_.size() || early >= half || knowing >= others_.size() + 1 - half;
 }

@@ -8,12 +8,12 @@
 
 namespace kvorum {
 
-// What a voter answers another one that asks "which disk are you, and do you know me?"
+// A voter's reply to an identity claim: its own disk id, and whether it has recorded the sender's.
 struct ClaimAnswer {
   enum class Place {
-    kYours,      // the asking disk is the first that was seen in its place
-    kYoursLate,  // so it is, but the answering disk was born before it saw it
-    kAnothers,   // an earlier disk was there
+    kYours,      // the sender's disk is the first one seen for its identity
+    kYoursLate,  // the same, but the replying disk was confirmed before it saw it
+    kAnothers,   // another disk was seen first
   };
 
   Uuid birth_id;  // of the answering disk
@@ -24,37 +24,37 @@ struct ClaimAnswer {
   friend bool operator==(const ClaimAnswer&, const ClaimAnswer&) = default;
 };
 
-// Decides when a disk that was formatted from a list of voters may vote. Each voter writes down,
-// once, the first disk that it sees in each other's place; a disk is born when all others have
-// written it down. So a second disk under the same identity finds its place taken, whoever of the
-// others it asks, and is forgotten. Rules and reasons: README.md. Pure: no clock, no thread, no
-// I/O; used by one thread at a time.
+// Decides when a directory that was formatted from a voter list may vote. Each voter permanently
+// records the first disk id that it sees for every other voter, and a directory is confirmed when
+// all others have recorded it. A second disk with the same identity is therefore superseded,
+// whichever voter it asks. README.md has the rules and reasons. Uses no clock, thread or I/O. Not
+// thread-safe.
 class IdentityClaim {
  public:
-  // `others`: the voters of the list without this one.
+  // `others` is the voter list without this voter.
   IdentityClaim(std::set<ReplicaKey> others, ClaimRecord stored);
 
-  // A disk asks: another voter's, or one under an identity that no voter ever had. What is wanted
-  // must be stored before it is answered.
+  // Handles a claim from another voter, or from an identity that no voter ever had. wanted() must
+  // be stored before the claim is answered.
   void OnQuestion(const ReplicaKey& from, const Uuid& birth_id);
-  // To who was never written down: that an earlier disk was there.
+  // Returns the reply to a claim. Its place is kAnothers unless `birth_id` is recorded for `from`.
   ClaimAnswer AnswerTo(const ReplicaKey& from, const Uuid& birth_id) const;
 
   void OnAnswer(const ReplicaKey& from, const ClaimAnswer& answer);
-  // Nothing was heard of `other` for so long that it need not be waited for, until one more voter
-  // is heard: then those that are started late may follow.
+  // Stops waiting for `other`, which has been unreachable for too long. The wait resumes when
+  // another voter makes contact, because more late voters may follow.
   void OnSilence(const ReplicaKey& other);
 
-  // What must be on disk before anything follows from it.
+  // Returns the state that must be durable before it takes effect.
   const ClaimRecord& wanted() const { return wanted_; }
   bool must_store() const { return wanted_ != stored_; }
-  // wanted() is synced.
+  // Called once wanted() is synced to disk.
   void OnStored();
 
   const ClaimRecord& record() const { return stored_; }
   bool is_born() const { return told().state == ClaimState::kConfirmed; }
   bool is_forgotten() const { return told().state == ClaimState::kSuperseded; }
-  // The others who have not yet said that they have written this disk down.
+  // Returns the voters that have not yet confirmed that they recorded this directory.
   std::set<ReplicaKey> awaited() const;
 
  private:
@@ -67,7 +67,7 @@ class IdentityClaim {
   std::set<ReplicaKey> others_;
   ClaimRecord stored_;
   ClaimRecord wanted_;
-  std::map<ReplicaKey, ClaimAnswer> answers_;  // the last of each
+  std::map<ReplicaKey, ClaimAnswer> answers_;  // the latest from each voter
   std::set<ReplicaKey> silent_;
 };
 
