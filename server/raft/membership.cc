@@ -53,8 +53,8 @@ Objection CheckMembers(const RaftState& state, const VoterChange& change) {
   }
   if (!voters.Contains(key)) {
     return {ChangeError::kVoterNotFound,
-            holder == nullptr ? fmt::format("{} is no voter", key)
-                              : fmt::format("{} is no voter, {} is", key, holder->key)};
+            holder == nullptr ? fmt::format("{} is not a voter", key)
+                              : fmt::format("{} is not a voter, {} is", key, holder->key)};
   }
   if (change.kind == VoterChangeKind::kRemove && voters.size() == 1) {
     return {ChangeError::kLastVoter, fmt::format("{} is the only voter", key)};
@@ -70,8 +70,7 @@ Objection CheckIsHeard(const RaftState& state, const VoterSet& next) {
     return {};
   }
   return {ChangeError::kQuorumAtRisk,
-          fmt::format("of the {} voters that would remain, {} are heard "
-                      "and {} are needed",
+          fmt::format("of the {} voters that would remain, {} are reachable and {} are needed",
                       next.size(), heard, next.majority())};
 }
 
@@ -105,8 +104,8 @@ Objection CheckCommitted(const RaftState& state) {
 // Raft rules M2 and M3.
 Objection FindObjection(const RaftState& state, const VoterChange& change) {
   if (state.transfer.has_value()) {
-    return {ChangeError::kChangePending,
-            fmt::format("leadership goes to node {}", state.transfer->target.node_id)};
+    return {ChangeError::kChangePending, fmt::format("leadership is being transferred to node {}",
+                                                     state.transfer->target.node_id)};
   }
   if (Objection objection = CheckCommitted(state); objection.error != ChangeError::kNone) {
     return objection;

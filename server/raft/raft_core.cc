@@ -277,7 +277,8 @@ bool RaftCore::is_quarantined() const { return state_->is_quarantined; }
 bool RaftCore::is_shut_down() const { return IsShutDown(*state_); }
 
 SnapshotManifest RaftCore::MakeManifest(const SnapshotId& id, uint64_t chain_hash) const {
-  KVORUM_CHECK(state_->log.EpochBelow(id.offset) == id.epoch, "{} is no place in this log", id);
+  KVORUM_CHECK(state_->log.EpochBelow(id.offset) == id.epoch, "{} is not a position in this log",
+               id);
   SnapshotManifest manifest;
   manifest.id = id;
   manifest.chain_hash = chain_hash;

@@ -66,7 +66,7 @@ std::string WhyNotNext(const SnapshotCopy& copy, const FetchSnapshotResponse& re
     return "another manifest";
   }
   const bool is_end = copy.chunks >= response.manifest.chunk_count;
-  return is_end == response.chunk.empty() ? std::string() : "chunk does not go with the manifest";
+  return is_end == response.chunk.empty() ? std::string() : "chunk does not match the manifest";
 }
 
 }  // namespace
@@ -173,7 +173,7 @@ void OnFetchSnapshotRefused(RaftState& state, NodeId from, RaftError error) {
   const bool is_gone =
       error == RaftError::kSnapshotNotFound || error == RaftError::kPositionOutOfRange;
   if (follower != nullptr && follower->snapshot.has_value() && is_gone) {
-    DropCopy(state, from, "the leader has it no more");
+    DropCopy(state, from, "the leader no longer has it");
   }
 }
 
@@ -204,7 +204,7 @@ void OnSnapshotFrozen(RaftState& state, const SnapshotFrozen& event) {
   const SnapshotManifest manifest = *copy->manifest;
   auto& follower = std::get<Follower>(state.role);
   if (!event.is_good) {
-    DropCopy(state, follower.leader_id(), "it can't be kept");
+    DropCopy(state, follower.leader_id(), "it cannot be stored");
     return;
   }
   follower.snapshot.reset();
@@ -226,7 +226,7 @@ void OnSnapshotTaken(RaftState& state, const SnapshotTaken& event) {
   KVORUM_CHECK(manifest.id.offset <= state.high_watermark.value_or(Offset(0)),
                "snapshot at {} above the high watermark", manifest.id.offset);
   KVORUM_CHECK(state.log.EpochBelow(manifest.id.offset) == manifest.id.epoch,
-               "snapshot {} is none of this log", manifest.id);
+               "snapshot {} does not belong to this log", manifest.id);
   state.snapshots.push_back(manifest);
   Trace(state, RaftTraceKind::kSnapshotTaken, {.offset = manifest.id.offset});
 }

@@ -37,7 +37,7 @@ void PollTarget(RaftState& state) {
   const auto& leader = std::get<Leader>(state.role);
   const PendingTransfer& transfer = *state.transfer;
   if (!Voters(state).Contains(transfer.target)) {
-    Finish(state, ChangeError::kVoterNotFound, fmt::format("{} is no voter", transfer.target));
+    Finish(state, ChangeError::kVoterNotFound, fmt::format("{} is not a voter", transfer.target));
     return;
   }
   const auto it = leader.progress.find(transfer.target);
@@ -98,7 +98,7 @@ void OnTransferLeadership(RaftState& state, const TransferLeadership& event) {
   const Voter* target = Voters(state).Find(event.target);
   if (target == nullptr) {
     Answer(state, event.token, ChangeError::kVoterNotFound,
-           fmt::format("node {} is no voter", event.target));
+           fmt::format("node {} is not a voter", event.target));
   } else if (target->key == state.config.self) {
     Answer(state, event.token, ChangeError::kNone, "");
   } else if (state.transfer.has_value() || leader->change.has_value()) {
@@ -108,8 +108,9 @@ void OnTransferLeadership(RaftState& state, const TransferLeadership& event) {
     Answer(state, event.token, ChangeError::kNothingCommitted,
            fmt::format("epoch {} has committed nothing yet", state.epoch));
   } else if (!IsCaughtUpLately(state, target->key)) {
-    Answer(state, event.token, ChangeError::kNotCaughtUp,
-           fmt::format("{} is silent or behind the log's end {}", target->key, state.log.end()));
+    Answer(
+        state, event.token, ChangeError::kNotCaughtUp,
+        fmt::format("{} is unreachable or behind the log's end {}", target->key, state.log.end()));
   } else if (event.is_dry_run) {
     Answer(state, event.token, ChangeError::kNone, "");
   } else {

@@ -10,12 +10,13 @@
 namespace kvorum::raft {
 namespace {
 
-// Of one voter, remembered at a time.
+// The number of other processes that are remembered for one voter.
 constexpr size_t kMaxOtherProcesses = 16;
-// Operators look later than it happens.
+// A clone is reported for this long, so that an operator who looks later still sees it.
 constexpr Duration kCloneShown = std::chrono::minutes(10);
 
-// Of the voters in force, and of those of late: a truncation may bring them back.
+// Returns the process state of `voter`. Recently removed voters are kept too, because a truncation
+// can bring them back.
 VoterProcess& ProcessOf(RaftState& state, const ReplicaKey& voter) {
   if (state.processes.size() > 2 * kMaxVoters) {
     std::erase_if(state.processes,
@@ -29,12 +30,12 @@ const VoterProcess* FindProcess(const RaftState& state, const ReplicaKey& voter)
   return it == state.processes.end() ? nullptr : &it->second;
 }
 
-// One that says nothing may be any.
+// Returns true if `start` is a different process. Zero is unknown and matches any process.
 bool IsOther(const VoterProcess& known, uint64_t start) {
   return start != 0 && known.start != 0 && known.start != start;
 }
 
-// Whom this node sends to under that id.
+// Returns the voter that this node sends to under `id`, if any.
 std::optional<ReplicaKey> VoterAt(const RaftState& state, NodeId id) {
   const Voter* voter = Voters(state).Find(id);
   const auto* follower = std::get_if<Follower>(&state.role);
@@ -43,13 +44,13 @@ std::optional<ReplicaKey> VoterAt(const RaftState& state, NodeId id) {
   return voter == nullptr || is_another ? std::nullopt : std::optional(voter->key);
 }
 
-// The last request to `id` went to its address in the voter set.
+// Returns true if the last request to `id` went to its address in the voter set.
 bool IsAskedWhereListed(const RaftState& state, NodeId id) {
   const Voter* voter = Voters(state).Find(id);
   return voter != nullptr && state.peers.at(id).address == voter->address;
 }
 
-// Where the requester's log ends; nullopt: the request does not say.
+// Returns the requester's log end, or nullopt if the request does not contain it.
 std::optional<Offset> LogEndOf(const RaftRequest& request) {
   if (const auto* fetch = std::get_if<FetchRequest>(&request)) {
     return fetch->fetch_offset;
@@ -58,7 +59,7 @@ std::optional<Offset> LogEndOf(const RaftRequest& request) {
   return vote == nullptr ? std::nullopt : std::optional(vote->log_end.offset);
 }
 
-// What this node has counted for the voter, if it leads.
+// Returns the log end that this node has counted for `voter`, or nullopt if it is not the leader.
 std::optional<Offset> CountedEnd(const RaftState& state, const ReplicaKey& voter) {
   const auto* leader = std::get_if<Leader>(&state.role);
   if (leader == nullptr) {
@@ -68,7 +69,7 @@ std::optional<Offset> CountedEnd(const RaftState& state, const ReplicaKey& voter
   return it == leader->progress.end() ? std::nullopt : it->second.log_end_offset();
 }
 
-// From here on the first one can show that it lives beside this one.
+// Records a second process. From now on, a reply from the first one proves that both are running.
 SecondProcess& NoteOther(RaftState& state, VoterProcess& known, const RequestHeader& header) {
   const auto [it, is_new] = known.others.try_emplace(header.start);
   SecondProcess& other = it->second;
@@ -82,7 +83,8 @@ SecondProcess& NoteOther(RaftState& state, VoterProcess& known, const RequestHea
   other.last_before = state.last_correlation_id;
   if (const auto moved = state.moved_voters.find(header.sender.node_id);
       moved != state.moved_voters.end()) {
-    moved->second.is_in_doubt = true;  // the first has told that address, and may be the clone
+    // The first process reported that address and may be the clone.
+    moved->second.is_in_doubt = true;
   }
   if (auto* leader = std::get_if<Leader>(&state.role)) {
     leader->next_begin[header.sender.node_id] = state.now.now;
@@ -99,26 +101,26 @@ bool IsFormer(const VoterProcess& known, uint64_t start) {
 RaftError RefuseClone(RaftState& state, const ReplicaKey& voter, uint64_t start,
                       VoterProcess& known, SecondProcess& other) {
   if (IsFormer(known, start)) {
-    return RaftError::kCloned;  // most likely a late message, which nobody waits for
+    return RaftError::kCloned;  // probably a delayed message whose reply is not awaited
   }
   known.clone_refused = state.now.now;
   if (!std::exchange(other.is_told, true)) {
     Trace(state, RaftTraceKind::kCloneRefused,
           {.peer = voter.node_id,
-           .detail = "two processes run as this voter: the disk of the second is a clone, and it "
-                     "does not count"});
+           .detail = "two processes run as this voter; the data directory of the second is a "
+                     "clone, so it is rejected"});
   }
   return RaftError::kCloned;
 }
 
-// True: the process before this one has told a later epoch, or has acknowledged more to this
-// leader. What it told was on its disk.
+// Returns true if the directory was rolled back: the previous process reported a later epoch or
+// acknowledged more to this leader, and everything that it reported was durable.
 bool IsPutBack(const RaftState& state, const RaftRequest& request, Epoch epoch,
                const VoterProcess& known) {
   KVORUM_MUTANT(PutBackCounts, return false);
   const auto* fetch = std::get_if<FetchRequest>(&request);
   if (fetch != nullptr && fetch->is_quarantined) {
-    return false;  // it knows that its disk has forgotten something
+    return false;  // it already knows that it lost data
   }
   if (epoch < known.epoch || !std::holds_alternative<Leader>(state.role) || epoch != state.epoch) {
     return epoch < known.epoch;
@@ -127,7 +129,8 @@ bool IsPutBack(const RaftState& state, const RaftRequest& request, Epoch epoch,
   return counted != known.void_end && LogEndOf(request) < counted;
 }
 
-// Of another process than the one before. If `is_in_its_place`, it must hold what that one told.
+// Checks the directory of a new process. If `is_in_its_place`, it must hold everything that the
+// previous process reported.
 RaftError JudgeDisk(RaftState& state, const RaftRequest& request, Epoch epoch, VoterProcess& known,
                     bool is_in_its_place) {
   const RequestHeader& header = HeaderOf(request);
@@ -145,13 +148,13 @@ RaftError JudgeDisk(RaftState& state, const RaftRequest& request, Epoch epoch, V
     known.is_put_back = true;
     Trace(state, RaftTraceKind::kPutBackRefused,
           {.peer = header.sender.node_id,
-           .detail = "its disk was put back to an earlier state, and it does not count"});
+           .detail = "its data directory was rolled back to an earlier state, so it is rejected"});
   }
   return RaftError::kPutBack;
 }
 
-// Only who leads the first process, or is led by it, may call the other one a clone. Anybody else
-// may have met the clone first.
+// Returns true if this node leads or follows `voter`. Only such a node may declare the second
+// process a clone, because any other node may have met the clone first.
 bool WorksWith(const RaftState& state, const ReplicaKey& voter) {
   const auto* follower = std::get_if<Follower>(&state.role);
   return std::holds_alternative<Leader>(state.role) ||
@@ -174,7 +177,7 @@ RaftError AuthorizeOther(RaftState& state, const RaftRequest& request, Epoch epo
   return JudgeDisk(state, request, epoch, known, is_in_its_place);
 }
 
-// `start` counts as the voter from here on.
+// Accepts the process `start` as the voter from now on.
 void TakeOver(const RaftState& state, VoterProcess& known, uint64_t start) {
   known.others.clear();
   if (known.is_listed) {
@@ -201,7 +204,7 @@ void Retire(RaftState& state, Retirement why) {
   state.pending_writes.DropHeldRequests();
   WriteRetirement(state);
   Trace(state, RaftTraceKind::kRetired,
-        {.detail = why == Retirement::kCloned ? "a clone" : "put back to an earlier state"});
+        {.detail = why == Retirement::kCloned ? "a clone" : "rolled back to an earlier state"});
 }
 
 }  // namespace
@@ -255,7 +258,8 @@ void NoteAnswer(RaftState& state, NodeId from, CorrelationId id, const ResponseH
   const bool is_listed = IsAskedWhereListed(state, from);
   if (IsOther(known, header.start)) {
     if (!is_listed || id <= known.last_before) {
-      known.is_gone = known.is_gone || !is_listed;  // else it may be late, of the one before
+      // Otherwise it may be a late reply of the previous process.
+      known.is_gone = known.is_gone || !is_listed;
       return;
     }
     known.is_unjudged = known.is_listed;
@@ -268,8 +272,8 @@ void NoteAnswer(RaftState& state, NodeId from, CorrelationId id, const ResponseH
   known.start = header.start;
   known.answered_at = state.peers.at(from).address;
   known.is_listed = known.is_listed || is_listed;
-  // An earlier request of the same process may come after this answer: it is judged by what the
-  // one before has told.
+  // An earlier request of the same process can arrive after this reply, and must still be checked
+  // against the reports of the previous process.
   NoteAlive(state, known, known.is_unjudged ? known.epoch : header.leader_epoch);
   for (auto& [start, other] : known.others) {
     other.is_proven = other.is_proven || (is_listed && id > other.last_before);
@@ -278,7 +282,7 @@ void NoteAnswer(RaftState& state, NodeId from, CorrelationId id, const ResponseH
 }
 
 void NoteGone(RaftState& state, NodeId from) {
-  // It says to be elsewhere than listed.
+  // The voter has reported an address other than the listed one.
   const bool is_elsewhere = state.moved_voters.contains(from) && IsAskedWhereListed(state, from);
   const std::optional<ReplicaKey> voter = VoterAt(state, from);
   if (voter.has_value() && !is_elsewhere) {
@@ -324,12 +328,12 @@ bool IsAboutProcess(RaftError error) {
 void OnRefusedAsOther(RaftState& state, NodeId from, const ResponseHeader& header) {
   Trace(state, RaftTraceKind::kRequestRejected,
         {.peer = from, .detail = "another process counts as this replica"});
-  // A leader is one because a majority counts this process.
+  // A majority has already accepted the process of a leader.
   if (std::holds_alternative<Leader>(state.role)) {
     return;
   }
   state.barred_until = state.now.now + state.config.fetch_timeout;
-  // Without another leader its vote may be needed: most likely it has just been started again.
+  // Without another leader its vote may be needed, and it has probably just been restarted.
   if (header.leader_id.has_value() && *header.leader_id != state.config.self.node_id) {
     state.mute_until = state.now.now + state.config.fetch_timeout;
   }
@@ -342,10 +346,10 @@ void OnRefusedAsOther(RaftState& state, NodeId from, const ResponseHeader& heade
 
 void NoteCloneOfSelf(RaftState& state, NodeId from, bool is_cloned) {
   if (is_cloned && !state.is_cloned) {
-    Trace(
-        state, RaftTraceKind::kCloneOfSelf,
-        {.peer = from,
-         .detail = "another process ran on a clone of this disk: it was refused, this one counts"});
+    Trace(state, RaftTraceKind::kCloneOfSelf,
+          {.peer = from,
+           .detail = "another process ran on a clone of this data directory and was rejected; this "
+                     "process remains the voter"});
   }
   state.is_cloned = state.is_cloned || is_cloned;
 }

@@ -4,46 +4,49 @@
 
 namespace kvorum::raft {
 
-// One process per voter. A copy of a voter's disk has its key, its log and its votes: two processes
-// on them would vote twice, and each would acknowledge what the other lacks. Each start draws a
-// number that all messages carry. Everybody goes on with the process that it knows of a voter, and
-// refuses another one until the first is gone or has been silent for a fetch timeout: that was a
-// restart. Who answers where the voter is listed counts, even if it came second. If it shows that
-// it lives after the other came, the other is a clone and never counts again.
+// Enforces one process per voter. A copy of a voter's data directory has the same key, log and
+// votes, so two processes could vote twice and each acknowledge records that the other lacks.
+//
+// Each process generates a random start number, which all its messages carry. A node keeps the
+// process that it knows for a voter. It refuses another one until the first is gone or has been
+// unreachable for a fetch timeout, which indicates a restart. The process that answers at the
+// voter's listed address is accepted even if it came second. If the accepted process proves to be
+// alive after the other appeared, the other is a clone and is rejected permanently.
 
-// Judges who sent `request`, which is of `epoch`, and takes note of it. An error: the request must
+// Checks and records the process that sent `request` in `epoch`. After an error, the request must
 // have no other effect.
 RaftError CheckProcess(RaftState& state, const RaftRequest& request, Epoch epoch);
-// False: another process counts as the sender.
+// Returns false if a different process is accepted as the sender.
 bool IsOfKnownProcess(const RaftState& state, const RequestHeader& header);
 
-// `from` has answered request `id`: the process that counts, or another one at its address.
+// Records that `from` answered request `id`, from either the accepted process or another one at its
+// address.
 void NoteAnswer(RaftState& state, NodeId from, CorrelationId id, const ResponseHeader& header);
-// Nobody listens at the address of `from`.
+// Records that no process listens at the address of `from`.
 void NoteGone(RaftState& state, NodeId from);
 
-// The process that counts as `voter` has not answered yet where the voter is listed, or another one
-// says to be it, and it is not known yet whether the first one lives: whoever is at its address is
-// asked at once. Else a disk that is put back to an earlier state would count: what a process has
-// told binds the next one only if it was listed.
+// Returns true if the listed address of `voter` must be probed immediately: either the accepted
+// process has not answered there yet, or another process claims to be the voter and the first may
+// still be alive. Without the probe, a rolled-back directory would be accepted, because the reports
+// of a process bind its successor only if it answered at the listed address.
 bool IsInDoubt(const RaftState& state, const ReplicaKey& voter);
-// Two processes have said lately to be `voter`. Who has just been started knows the one that came
-// first, which may be the clone: neither gets a vote.
+// Returns true if two processes have recently claimed to be `voter`. Neither gets a vote, because a
+// node that has just started may have met the clone first.
 bool IsContested(const RaftState& state, const ReplicaKey& voter);
-// A clone of `voter` was refused here lately.
+// Returns true if this node has recently refused a clone of `voter`.
 bool HasRefusedClone(const RaftState& state, const ReplicaKey& voter);
-// What there is to say of the disks of `voter`, beside what it says itself: cloned, forgotten.
+// Returns the state (cloned or forgotten) of a directory of `voter` that this node refused, if any.
 std::optional<DiskState> RefusedDiskOf(const RaftState& state, const ReplicaKey& voter);
 
-// --- the side of who is refused ---
+// --- handling a refusal of this process ---
 
-// True: `error` says that this process does not count as its replica.
+// Returns true if `error` means that this process is not accepted as its replica.
 bool IsAboutProcess(RaftError error);
-// REQUIRES: the error is one of these.
+// Handles such a refusal. REQUIRES: IsAboutProcess(header.error).
 void OnRefusedAsOther(RaftState& state, NodeId from, const ResponseHeader& header);
-// `from` says whether it has refused a clone of this replica.
+// Records whether `from` has refused a clone of this replica.
 void NoteCloneOfSelf(RaftState& state, NodeId from, bool is_cloned);
-// A write is done: maybe the one that says that this replica never counts again.
+// Called after each write. Finishes retiring this replica once its retirement is durable.
 void MaybeFinishRetirement(RaftState& state);
 
 }  // namespace kvorum::raft

@@ -107,7 +107,7 @@ TEST(ClonedDiskTest, ADiskThatWasPutBackToAnEarlierStateNeverCounts) {
   std::filesystem::rename(cluster.data_dir(copy), cluster.data_dir(victim));
   cluster.Start(victim);
   EXPECT_EQ(cluster.process(victim).Wait(), kBadDirectory);
-  EXPECT_TRUE(Contains(cluster.ReadLog(victim), "put back to an earlier state"))
+  EXPECT_TRUE(Contains(cluster.ReadLog(victim), "rolled back to an earlier state"))
       << cluster.ReadLog(victim);
   EXPECT_TRUE(client->PutEntry(MakePut("k", "after")).ok());
 }
