@@ -12,29 +12,29 @@ namespace v1 {
 class ThingChange;
 }
 
-// What a domain is to the others: an image, which is all of its state. Immutable once shared (held
-// as shared_ptr<const Image>); any thread. It has a `Replay(record, offset)` for each kind of
-// record of its own; a record that can't apply means a corrupt log or a bug, and ends the process.
-// Only an ImageDelta has an image that is not const. Beside it stands a `ChangeOf(record)` for each
-// kind, which says for histories what the record did (thing_change.h).
+// A domain is an image that holds all state of one area of the metadata. It is immutable once
+// shared (as shared_ptr<const Image>) and usable on any thread; only an ImageDelta has a mutable
+// image. It has a `Replay(record, offset)` for each of its record types. A record that cannot be
+// applied indicates a corrupt log or a bug and aborts the process. Each record type also has a
+// `ChangeOf(record)` that describes it for histories (thing_change.h).
 template <typename Image>
 concept Domain = std::default_initializable<Image> && std::copyable<Image> &&
     requires(const Image image, typename Image::Cursor cursor, v1::MetadataRecord record) {
   // The sum of a hash of each entity (entity_hash.h).
   { image.state_hash } -> std::convertible_to<uint64_t>;
-  // The records that make the image of the empty one, in a fixed order: for snapshots and streams.
+  // Yields the records that rebuild the image, in a fixed order, for snapshots and streams.
   { image.Records() } -> std::same_as<typename Image::Cursor>;
   { cursor.Next(record) } -> std::same_as<bool>;
-  // A line for each entity, for people.
+  // Returns one human-readable line for each entity.
   { image.ToText() } -> std::same_as<std::string>;
 };
 
-// Names what records write to, as far as WriteOptions.if_unchanged_since tells it apart: coarse
-// enough to be what a caller reads before it decides. Two that share one make a needless refusal,
-// never a wrong acceptance. Each domain has an EntityOf for its kinds of records.
+// Identifies the entity that a record writes to, for WriteOptions.if_unchanged_since. An entity is
+// as coarse as the data that a caller reads before it writes. A collision can cause a needless
+// refusal but never a wrong acceptance. Each domain has an EntityOf for its record types.
 using EntityId = uint64_t;
 
-// Names the domains; Each<Part> is a tuple with a Part of every one.
+// A list of domains. Each<Part> is a tuple with one Part for each domain.
 template <Domain... Images>
 struct DomainList {
   template <template <typename> typename Part>
@@ -45,12 +45,12 @@ struct DomainList {
 template <typename Map>
 class MapCursor {
  public:
-  // Makes `record` the one that creates `entry`.
+  // Fills `record` with the record that creates `entry`.
   using Write = void (*)(const typename Map::Entry& entry, v1::MetadataRecord& record);
 
   MapCursor(const Map& map, Write write) : next_(map.begin()), write_(write) {}
 
-  // Sets `record` to the next one; false at the end.
+  // Sets `record` to the next record. Returns false at the end.
   bool Next(v1::MetadataRecord& record) {
     if (next_ == typename Map::const_iterator()) {
       return false;

@@ -64,7 +64,7 @@ void MetadataDelta::Replay(const v1::MetadataRecord& record, Offset offset) {
                   [](const v1::NoOpRecord&) {},
                   [](const v1::WriteReasonRecord&) {},
                   [&](const auto& inner) { ReplayInItsDomain(inner, offset); },
-                  // What concerns more than one.
+                  // These records affect more than one domain.
                   [&](const v1::RegisterBrokerRecord& inner) {
                     const Broker* before = Get<BrokersImage>().Find(BrokerId{inner.broker_id()});
                     const bool is_new_session =

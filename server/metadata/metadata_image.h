@@ -20,9 +20,9 @@
 
 namespace kvorum {
 
-// All domains, in the order of a snapshot: a record needs only what stands before it, and what is
-// private to controllers stands last. The only list of them: image, delta, snapshots, state hash
-// and text follow from it.
+// All domains in snapshot order: a record depends only on earlier ones, and the domains that are
+// private to controllers come last. The image, delta, snapshots, state hash and text form are all
+// derived from this list.
 using Domains = DomainList<FeaturesImage, BrokersImage, TopicsImage, ConfigsImage, QuotasImage,
                            ProducerIdsImage, AclsImage, CredentialsImage, EntriesImage,
                            SessionsImage, KafkaImage, RequestsImage>;
@@ -30,17 +30,17 @@ using Domains = DomainList<FeaturesImage, BrokersImage, TopicsImage, ConfigsImag
 template <typename Image>
 using SharedImage = std::shared_ptr<const Image>;
 
-// The whole metadata at one position of the log: its domains' images, shared with the metadata
-// before and after where nothing changed. Copies are cheap. Any thread.
+// The complete metadata at one log position. Unchanged domains are shared with earlier and later
+// images, so copies are cheap. Usable on any thread.
 class MetadataImage {
  public:
   using Images = Domains::Each<SharedImage>;
 
-  // The image of the empty log.
+  // Creates the image of the empty log.
   MetadataImage();
   MetadataImage(const Provenance& provenance, Images images);
 
-  // Shared, so that whoever holds an image holds it in the same way.
+  // Returns the empty image as a shared pointer, like every other image.
   static std::shared_ptr<const MetadataImage> Empty();
 
   const Provenance& provenance() const { return provenance_; }
@@ -63,8 +63,8 @@ class MetadataImage {
   const KafkaImage& kafka() const { return Get<KafkaImage>(); }
   const RequestsImage& requests() const { return Get<RequestsImage>(); }
 
-  // Sum over all entities of a hash of each, kept by the domains: O(1). Equal on all nodes that
-  // have applied the same log; says nothing of the provenance.
+  // Returns the sum of the hashes of all entities in O(1). It is equal on all nodes that have
+  // applied the same log, and does not cover the provenance.
   uint64_t StateHash() const;
 
  private:

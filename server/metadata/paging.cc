@@ -56,8 +56,8 @@ std::optional<std::string> DecodeToken(std::string_view scope, std::string_view 
 
 absl::Status NotOfThisList(size_t token_bytes) {
   return MakeError(ErrorReason::INVALID_REQUEST,
-                   fmt::format("page_token of {} bytes is not of this list; pass the "
-                               "next_page_token of the page before with the same filters",
+                   fmt::format("page_token of {} bytes does not belong to this list; pass the "
+                               "next_page_token of the previous page with the same filters",
                                token_bytes));
 }
 

@@ -205,7 +205,7 @@ bool ParseInto(std::string_view bytes, v1::MetadataRecord& record) {
 
 absl::Status NoRecordBatch(std::string_view payload) {
   return MakeError(ErrorReason::CORRUPT_LOG,
-                   fmt::format("payload of {} bytes is no record batch", payload.size()));
+                   fmt::format("payload of {} bytes is not a record batch", payload.size()));
 }
 
 }  // namespace

@@ -105,7 +105,7 @@ inline constexpr std::array kHeldFromLevel = {
     "configs, quotas, access control, credentials, producer ids, features, entries with a "
     "namespace or an owner",
     "",
-    "moves of replicas whose target was changed, configs that only brokers know, access control of "
+    "reassignments whose target was changed, configs that only brokers know, access control of "
     "entries",
     "sessions, the numbers of locks",
     "Kafka support, which cannot be turned off",

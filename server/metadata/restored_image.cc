@@ -23,7 +23,7 @@ bool CanAdd(Number value, Number more) {
 void Restore(v1::RegisterBrokerRecord& broker) {
   broker.set_fenced(true);
   broker.set_in_controlled_shutdown(false);
-  // Its process may still run, and must not go on as if nothing had happened.
+  // The broker's old process may still be running, so invalidate its epoch.
   broker.set_broker_epoch(broker.broker_epoch() + kOffsetsSkipped);
 }
 
@@ -41,7 +41,7 @@ absl::Status Restore(v1::PartitionRecord& record) {
   } else if (partition.last_known_leader == kNoLeader && !partition.elr.empty()) {
     partition.last_known_leader = partition.elr.front();
   }
-  // Who had everything then need not have it now.
+  // Replicas that were in sync at the time of the backup may not be now.
   partition.isr.clear();
   partition.elr.clear();
   partition.leader_epoch += kEpochsSkipped;
@@ -50,7 +50,8 @@ absl::Status Restore(v1::PartitionRecord& record) {
   return absl::OkStatus();
 }
 
-// What the backup says of all brokers, or lets one do, is decided anew.
+// Returns true if the config holds back a single broker. Only such settings survive a restore; the
+// cluster-wide value and individual releases are reset.
 bool IsOfOneHeldBack(const v1::ConfigRecord& config) {
   return !config.resource_name().empty() && config.value() == "false";
 }
@@ -64,7 +65,7 @@ v1::MetadataRecord HoldBrokersBack() {
   return record;
 }
 
-// The first blocks may have been given away after the backup.
+// Skips the first producer id blocks, which may have been allocated after the backup.
 v1::MetadataRecord FirstProducerIds() {
   v1::MetadataRecord record;
   record.mutable_producer_ids()->set_broker_id(-1);
@@ -73,7 +74,7 @@ v1::MetadataRecord FirstProducerIds() {
   return record;
 }
 
-// Changes a record of the backup into that of the restored image; false: it has none.
+// Converts a backup record for the restored image. Returns false if the record is dropped.
 absl::StatusOr<bool> RestoreRecord(v1::MetadataRecord& record) {
   switch (record.record_case()) {
     case v1::MetadataRecord::kRegisterBroker:
@@ -110,8 +111,8 @@ absl::StatusOr<std::shared_ptr<const MetadataImage>> RestoredImage(
   const bool has_settings = level >= kSettingsLevel;
   if (brokers == RestoredBrokers::kHeldBack && !has_settings) {
     return MakeError(ErrorReason::UNSUPPORTED_VERSION,
-                     fmt::format("the backup is at {} {}, which cannot hold brokers back: let them "
-                                 "serve as soon as they come",
+                     fmt::format("the backup is at {} {}, which cannot hold brokers back; restore "
+                                 "it with brokers allowed to serve immediately",
                                  kMetadataVersionFeature, level));
   }
   Provenance provenance = backup->provenance();

@@ -8,10 +8,10 @@
 
 namespace kvorum {
 
-// By how much a restored cluster is ahead of its backup: of what the lost one gave out meanwhile,
-// nothing may be given out again.
+// A restored cluster skips this far ahead of its backup, so that it never reuses a number that the
+// lost cluster issued after the backup.
 inline constexpr int64_t kOffsetsSkipped = int64_t{1}
-                                           << 40;  // and so broker epochs, entry versions
+                                           << 40;  // also broker epochs and entry versions
 inline constexpr int64_t kProducerIdsSkipped = int64_t{1} << 40;
 inline constexpr int32_t kEpochsSkipped = int32_t{1} << 20;  // of controllers and of partitions
 
@@ -25,11 +25,11 @@ enum class RestoredBrokers {
   kMayServe,  // as soon as they have registered
 };
 
-// What a cluster that is made again from `backup` begins with. No partition has a leader, since
-// that would make the others cut their logs to its own; who led by the backup may lead again, and
-// must recover then (KIP-704). Every broker is fenced and must register anew; what lived with
-// sessions is gone. UNSUPPORTED_VERSION if the metadata's level cannot hold brokers back,
-// LIMIT_EXCEEDED if epochs or offsets are used up.
+// Returns the initial image of a cluster that is restored from `backup`. No partition has a leader,
+// because the other replicas would truncate their logs to match it. The leader in the backup may be
+// elected again and must then recover (KIP-704). Every broker is fenced and must register again,
+// and ephemeral entries are dropped. Returns UNSUPPORTED_VERSION if the metadata level cannot hold
+// brokers back, and LIMIT_EXCEEDED if epochs or offsets are exhausted.
 absl::StatusOr<std::shared_ptr<const MetadataImage>> RestoredImage(
     const std::shared_ptr<const MetadataImage>& backup, RestoredBrokers brokers);
 

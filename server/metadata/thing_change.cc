@@ -24,7 +24,7 @@ void SayPartition(ThingChange& out, ThingChange::Effect effect, const Record& re
   out.set_partition_index(record.partition_index());
 }
 
-// "READ" for "ACL_OPERATION_READ"; `type` is "ACL_OPERATION_".
+// Strips the prefix `type`, for example from "ACL_OPERATION_READ" to "READ".
 std::string WithoutType(const std::string& value, std::string_view type) {
   return value.starts_with(type) ? value.substr(type.size()) : value;
 }
@@ -61,7 +61,7 @@ ThingChange DescribeChange(const v1::MetadataRecord& record, TopicNameOf topic_n
       [](const v1::LockNumberRecord&) {},
       [](const v1::KafkaClusterRecord&) {},
       [](const v1::KafkaQuorumRecord&) {},
-      // A partition is told by the name of its topic, which its record lacks.
+      // A partition is described by its topic's name, which its record does not contain.
       [&](const v1::TopicRecord& r) {
         out = MakeChange(v1::THING_KIND_TOPIC, ThingChange::EFFECT_MADE, r.name());
       },

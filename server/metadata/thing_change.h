@@ -10,21 +10,21 @@ namespace kvorum {
 
 struct Caller;
 
-// The name of the topic with this id, of 16 bytes.
+// Returns the name of the topic with this 16-byte id.
 using TopicNameOf = absl::FunctionRef<std::string(const std::string& topic_id)>;
 
-// What `record` does to which thing, for who reads the log: names only, no value, key or secret.
-// `kind` is unset if it changes nothing that people know.
+// Describes the effect of `record` for readers of the log. The result has only names, never values
+// or secrets. `kind` is unset if the record changes nothing that users see.
 v1::ThingChange DescribeChange(const v1::MetadataRecord& record, TopicNameOf topic_name);
 
-// Who asked for what, for lines of the process's log. Names are anybody's: each is quoted, so that
-// none ends the line or begins a word of it.
+// Formats a change for the process log. Names are untrusted, so they are quoted to keep them from
+// injecting lines or fields. For example:
 //   set credential name="bob" mechanism=SHA_256
 std::string ToLogText(const v1::ThingChange& change);
-//   principal="User:alice" address="10.0.0.7"; empty ones where nobody is known (nullptr).
+// Formats a caller as principal="User:alice" address="10.0.0.7". Both are empty for nullptr.
 std::string ToLogText(const Caller* caller);
 
-// For the ChangeOf of a domain.
+// Builds the result of a domain's ChangeOf.
 v1::ThingChange MakeChange(v1::ThingKind kind, v1::ThingChange::Effect effect, std::string name);
 
 }  // namespace kvorum

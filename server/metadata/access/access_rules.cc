@@ -27,7 +27,7 @@ void AddFilesOf(std::type_identity<std::variant<Requests...>> /*requests*/, Sche
   (files.emplace(Requests::descriptor()->file()->name(), Requests::descriptor()->file()), ...);
 }
 
-// Those that have services.
+// Returns the schema files that define services.
 SchemaFiles Files() {
   using OneOfEachOtherFile =
       std::variant<v1::InitializeRequest, v1::DiagnoseRequest, v1::TriggerSnapshotRequest,
@@ -83,7 +83,7 @@ absl::Status CheckAccessRules() {
     });
   }
   return missing.empty() ? absl::OkStatus()
-                         : InvalidRequest(fmt::format("no sound option (access):{}", missing));
+                         : InvalidRequest(fmt::format("no valid option (access):{}", missing));
 }
 
 MethodAccess FindMethodAccess(const google::protobuf::Descriptor& request) {
@@ -93,7 +93,7 @@ MethodAccess FindMethodAccess(const google::protobuf::Descriptor& request) {
   });
   KVORUM_CHECK(found != nullptr, "no method takes {}", request.full_name());
   MethodAccess access{NameOf(*found), found->options().GetExtension(v1::access)};
-  KVORUM_CHECK(IsSound(access.rule), "{} has no sound option (access)", access.method);
+  KVORUM_CHECK(IsSound(access.rule), "{} has no valid option (access)", access.method);
   return access;
 }
 

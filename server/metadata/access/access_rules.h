@@ -9,17 +9,17 @@
 
 namespace kvorum {
 
-// What the schema says of a method: the option `access` (protos/kvorum/v1/access.proto).
+// The `access` option of a method in the schema (protos/kvorum/v1/access.proto).
 struct MethodAccess {
   std::string method;  // "TopicService/CreateTopics"
   v1::AccessRule rule;
 };
 
-// OK if every method of the API says what its caller needs. Else it names those that do not: a
-// controller must not start with them.
+// Returns OK if every API method declares its required permissions, or an error that lists those
+// that do not. A controller must not start after an error.
 absl::Status CheckAccessRules();
 
-// Of the method that takes such requests. REQUIRES: there is one, and it says it.
+// Returns the rule of the method that takes `request`. REQUIRES: the method exists and has a rule.
 MethodAccess FindMethodAccess(const google::protobuf::Descriptor& request);
 
 template <typename Request>

@@ -11,7 +11,8 @@
 
 namespace kvorum {
 
-// The items of a request that are judged one by one, and how the result of a refused one names it.
+// Accessors for request items that are authorized individually, and for naming a refused item in
+// its result.
 inline auto& ItemsOf(v1::CreateTopicsRequest& request) { return *request.mutable_topics(); }
 inline auto& ItemsOf(v1::DeleteTopicsRequest& request) { return *request.mutable_topics(); }
 inline auto& ItemsOf(v1::CreatePartitionsRequest& request) { return *request.mutable_topics(); }
@@ -38,8 +39,7 @@ concept IsAuthorizedByItem = requires(Request& request) {
   ItemsOf(request);
 };
 
-// What `request` does without the items that are `refused`, with results for all of them, in its
-// order.
+// Executes `request` without the `refused` items. Returns results for all items in request order.
 template <IsAuthorizedByItem Request>
 auto ExecuteWithout(const std::map<int, absl::Status>& refused, const CommandContext& context,
                     const Request& request) -> decltype(Execute(context, request)) {
@@ -75,7 +75,7 @@ auto ExecuteWithout(const std::map<int, absl::Status>& refused, const CommandCon
   return result;
 }
 
-// The same for any request; the others have no such items.
+// Like ExecuteWithout, but also accepts requests that are not authorized by item.
 template <typename Request>
 auto ExecuteAllowed(const std::map<int, absl::Status>& refused, const CommandContext& context,
                     const Request& request) -> decltype(Execute(context, request)) {

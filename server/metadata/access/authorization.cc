@@ -17,8 +17,8 @@ namespace {
 
 using Level = v1::AccessRule;
 
-// The most that requests with results of their own for each item may have: kMaxTopicsPerRequest,
-// kMaxConfigResourcesPerRequest.
+// The item limit of requests with a result for each item (kMaxTopicsPerRequest,
+// kMaxConfigResourcesPerRequest).
 constexpr int kMaxItems = 1'000;
 
 const Caller& Nobody() {
@@ -67,7 +67,8 @@ std::string ShownResource(const Permission& need) {
                      need.or_on_cluster ? ", or on the cluster" : "");
 }
 
-// To register and to read: permitted by rights that may have been revoked, too.
+// Returns true for reads and broker actions, which are allowed even by permissions that may have
+// been revoked after a backup.
 bool IsHarmless(const Permission& need) {
   return need.level == Level::ANYBODY || need.level == Level::AS_BROKER ||
          need.of.part == PermissionSource::Part::kView ||
@@ -75,7 +76,7 @@ bool IsHarmless(const Permission& need) {
          need.operation == v1::ACL_OPERATION_DESCRIBE_CONFIGS;
 }
 
-// Judges one need after the other.
+// Checks the required permissions of one caller, one at a time.
 class Bench {
  public:
   Bench(const AccessPolicy& policy, const AuthorizationContext& grounds, const Caller& caller,
@@ -87,14 +88,14 @@ class Bench {
         authorizer_(grounds.acls, caller),
         is_unsure_(WasRestored(grounds.provenance) && AreBrokersHeldBack(grounds.configs)) {}
 
-  // OK, or why not.
+  // Returns OK if the caller has `need`, and the reason for the denial otherwise.
   absl::Status Check(const Permission& need) const {
     if (is_unsure_ && !IsHarmless(need)) {
       Tell(need);
-      return MakeError(ErrorReason::CLUSTER_AUTHORIZATION_FAILED,
-                       "the cluster was restored from a backup, which brings back rights that were "
-                       "revoked after it: super-users alone may do this until `kvorumctl cluster "
-                       "resume`");
+      return MakeError(
+          ErrorReason::CLUSTER_AUTHORIZATION_FAILED,
+          "the cluster was restored from a backup, which may contain permissions that were revoked "
+          "later; only super-users may do this until you run `kvorumctl cluster resume`");
     }
     if (need.only_if_restored && !WasRestored(grounds_.provenance)) {
       return absl::OkStatus();
@@ -126,15 +127,15 @@ class Bench {
                            : authorizer_.Allows(need.operation, need.type, need.name));
   }
 
-  // A session that has ended is refused for that. One that was opened before callers were known is
-  // anybody's, so that it outlives the change to TLS.
+  // An ended session passes here and is rejected later as expired. Any caller may use a session
+  // that was opened without authentication, so that it survives the switch to TLS.
   bool MayUseSession(const Permission& need) const {
     const v1::SessionRecord* session = grounds_.sessions.Find(need.name);
     return session == nullptr || session->principal().empty() ||
            session->principal() == caller_.principal || authorizer_.AllowsOnCluster(need.operation);
   }
 
-  // Who may not know the topic hears what is said of an id that never was.
+  // A caller that may not see the topic gets the same error as for an unknown id.
   absl::Status CheckTopicId(const Permission& need) const {
     Permission named = need;
     const Topic* topic = grounds_.topics.Find(*need.topic_id);
@@ -152,7 +153,7 @@ class Bench {
   }
 
   void Tell(const Permission& need) const {
-    // To be shown less is no refusal; before rights count it is good to know.
+    // Filtering a response is not a denial, but it is worth reporting before ACLs are enforced.
     if (need.of.part != PermissionSource::Part::kView ||
         policy_.authorization == Authorization::kLog) {
       Report(policy_, &caller_, method_, need);
@@ -169,7 +170,7 @@ class Bench {
   const Caller& caller_;
   const std::string& method_;
   const Authorizer authorizer_;
-  const bool is_unsure_;  // whether the rights are those of today
+  const bool is_unsure_;  // true if the ACLs may be outdated after a restore
 };
 
 void Hide(AnswerPart view, AuthorizationResult& judgement) {
@@ -191,7 +192,7 @@ void Hide(AnswerPart view, AuthorizationResult& judgement) {
 absl::Status RefusalOf(const Caller* caller, const Permission& need) {
   if (caller == nullptr) {
     return MakeError(ErrorReason::CLUSTER_AUTHORIZATION_FAILED,
-                     "it is not known who asks; connect with TLS and a client certificate");
+                     "the caller is not authenticated; connect with TLS and a client certificate");
   }
   const std::string& who = caller->principal;
   switch (need.level) {
@@ -203,10 +204,11 @@ absl::Status RefusalOf(const Caller* caller, const Permission& need) {
     case Level::ON_CLUSTER:
     case Level::ON_RESOURCE:
     case Level::ON_ANY_RESOURCE:
-      return MakeError(KindOf(need.type).reason,
-                       fmt::format("{} needs {} on {}; who administers the cluster can allow it "
-                                   "with `kvorumctl acl create`",
-                                   who, NameOf(need.operation), ShownResource(need)));
+      return MakeError(
+          KindOf(need.type).reason,
+          fmt::format(
+              "{} needs {} on {}; an administrator can allow it with `kvorumctl acl create`", who,
+              NameOf(need.operation), ShownResource(need)));
     case Level::AS_BROKER:
       return MakeError(ErrorReason::CLUSTER_AUTHORIZATION_FAILED,
                        fmt::format("{} is not broker {}, and needs CLUSTER_ACTION on the cluster "
@@ -215,7 +217,9 @@ absl::Status RefusalOf(const Caller* caller, const Permission& need) {
     default:
       return MakeError(
           ErrorReason::CLUSTER_AUTHORIZATION_FAILED,
-          fmt::format("{} is no super-user, whom this controller's settings name", who));
+          fmt::format(
+              "{} is not a super-user; use a principal that this controller's settings list as one",
+              who));
   }
 }
 
@@ -255,7 +259,7 @@ absl::Status AuthorizeSuperUser(const AccessPolicy& policy, const Caller* caller
 absl::Status RefuseForItem(int index, const absl::Status& fault) {
   absl::Status status =
       MakeError(GetErrorReason(fault),
-                fmt::format("item {}: {}; nothing was carried out", index, MessageOf(fault)));
+                fmt::format("item {}: {}; nothing was applied", index, MessageOf(fault)));
   SetErrorFact(status, "item_index", fmt::format("{}", index));
   return status;
 }
@@ -295,7 +299,7 @@ AuthorizationResult AuthorizePermissions(const AccessPolicy& policy,
   } else if (needs.is_too_much() && is_enforced) {
     judgement.status = MakeError(
         ErrorReason::POLICY_VIOLATION,
-        fmt::format("the request names more than {} things; split it", needs.all().size()));
+        fmt::format("the request names more than {} resources; split it", needs.all().size()));
   }
   return judgement;
 }

@@ -14,37 +14,36 @@
 namespace kvorum {
 
 enum class Authorization {
-  kOff,  // everybody may do everything
-  kLog,  // the same, and it is told what kOn would refuse
+  kOff,  // allows everything
+  kLog,  // allows everything, but reports what kOn would deny
   kOn,
 };
 
-// Something that a caller asked for and has no right to. Borrowed for the call.
+// An operation for which the caller lacks permission. Valid only during the observer's call.
 struct Denial {
   const Caller& caller;
   std::string_view method;     // "TopicService/CreateTopics"
   std::string_view operation;  // "CREATE"
   std::string resource;        // "topic:orders", "topic:ord*", "cluster", "broker:3"
-  bool is_permitted = false;   // all the same: kLog
+  bool is_permitted = false;   // true if it was allowed anyway because of kLog
 };
 
-// Hears of refusals. Any thread.
+// Receives denials. May be called on any thread.
 class DenialObserver {
  public:
   virtual ~DenialObserver() = default;
   virtual void OnRefused(const Denial& refusal) = 0;
 };
 
-// How a node judges its callers. Plain value; borrows the observer.
+// A node's authorization settings. Plain value; borrows the observer.
 struct AccessPolicy {
   Authorization authorization = Authorization::kOff;
-  DenialObserver* observer = nullptr;  // null: nobody hears of refusals
+  DenialObserver* observer = nullptr;  // if null, denials are not reported
 
   bool is_on() const { return authorization != Authorization::kOff; }
 };
 
-// What a request is judged by: the rights as they are now, and the topics that it is carried out
-// on.
+// The inputs of authorization: the current permissions, and the topics that the request runs on.
 struct AuthorizationContext {
   explicit AuthorizationContext(const MetadataImage& image)
       : AuthorizationContext(image, image.topics()) {}
@@ -62,25 +61,26 @@ struct AuthorizationContext {
   const Provenance& provenance;
 };
 
-// What a request may do of what it asks for. By itself: all.
+// The parts of a request that are denied. The default value allows everything.
 struct AuthorizationResult {
-  absl::Status status;                // of the request as a whole
-  PermissionSource refused;           // what `status` is about
+  absl::Status status;                // for the request as a whole
+  PermissionSource refused;           // the part that `status` refers to
   std::map<int, absl::Status> items;  // the refused ones, by index
-  // Left out of the answer.
-  bool hides_list = false;  // some of it
+  // The parts to omit from the response.
+  bool hides_list = false;  // some items of the list
   bool hides_explanations = false;
   bool hides_brokers = false;
 };
 
-// Tells the caller who needs what, never whether that exists. Null: nobody is known.
+// Returns an error that names the caller and the missing permission, but never reveals whether the
+// resource exists. `caller` is null if it is not authenticated.
 absl::Status RefusalOf(const Caller* caller, const Permission& need);
-// Tells the observer.
+// Reports a denial to the policy's observer.
 void Report(const AccessPolicy& policy, const Caller* caller, std::string_view method,
             const Permission& need);
 
-// For what no ACL gives, and what is asked of a controller instead of the cluster: OK for a
-// super-user, and for everybody where rights do not count.
+// Returns OK for a super-user, or for any caller if authorization is not enforced. Used for
+// operations that no ACL grants and for those that address one controller instead of the cluster.
 absl::Status AuthorizeSuperUser(const AccessPolicy& policy, const Caller* caller,
                                 std::string_view method);
 
@@ -88,11 +88,11 @@ AuthorizationResult AuthorizePermissions(const AccessPolicy& policy,
                                          const AuthorizationContext& grounds, const Caller* caller,
                                          const RequiredPermissions& needs);
 
-// Where one refused item refuses all.
+// Returns the error for a request that fails as a whole because one item was refused.
 absl::Status RefuseForItem(int index, const absl::Status& fault);
 
-// Whether `caller`, null if nobody is known, may have what `request` asks for. A branch where
-// authorization is off.
+// Authorizes `request` for `caller`, which is null if it is not authenticated. Costs only a branch
+// if authorization is off.
 template <typename Request>
 AuthorizationResult Authorize(const AccessPolicy& policy, const AuthorizationContext& grounds,
                               const CallerPtr& caller, const Request& request) {
@@ -114,7 +114,7 @@ AuthorizationResult Authorize(const AccessPolicy& policy, const AuthorizationCon
   }
   if constexpr (requires { request.all_or_nothing(); }) {
     for (const auto& [index, fault] : judgement.items) {
-      // An id that says nothing is no refusal: it is answered as one that never was.
+      // A hidden topic id is not a denial, because it is answered like an unknown id.
       if (request.all_or_nothing() && judgement.status.ok() && absl::IsPermissionDenied(fault)) {
         judgement.status = RefuseForItem(index, fault);
       }

@@ -9,7 +9,7 @@
 namespace kvorum {
 namespace {
 
-// A request of all items that it may have, each with a word of its own, is well below.
+// A valid request with the maximum number of distinct items stays well below this limit.
 constexpr size_t kMaxRequiredPermissions = 25'000;
 
 bool SetsUnfencingOfAllBrokers(const v1::AlterConfigsRequest::Item& item) {
@@ -23,7 +23,7 @@ bool SetsUnfencingOfAllBrokers(const v1::AlterConfigsRequest::Item& item) {
 
 }  // namespace
 
-// --- what is added ---
+// --- collecting permissions ---
 
 void RequiredPermissions::Begin(const MethodAccess& access,
                                 const std::optional<PermissionSource>& part) {
@@ -33,7 +33,7 @@ void RequiredPermissions::Begin(const MethodAccess& access,
     case v1::AccessRule::ON_RESOURCE:
     case v1::AccessRule::AS_BROKER:
     case v1::AccessRule::SESSION_OWNER:
-      return;  // which one is for AppendPermissions to say
+      return;  // AppendPermissions names the resource
     case v1::AccessRule::ON_ANY_RESOURCE:
       return Add({.level = rule_->level(),
                   .operation = rule_->operation(),
@@ -50,7 +50,7 @@ void RequiredPermissions::Add(Permission need) {
     return;
   }
   if (part_.has_value()) {
-    need.of = *part_;  // whatever is refused of it, all is
+    need.of = *part_;  // any denial refuses the whole part
   }
   all_.push_back(std::move(need));
 }
@@ -78,7 +78,7 @@ void RequiredPermissions::AddTopic(const v1::TopicRef& topic, std::optional<int>
   if (topic.has_topic_id()) {
     need.topic_id = Uuid::Parse(topic.topic_id());
     if (!need.topic_id.has_value()) {
-      return;  // it names nothing, and is refused for that
+      return;  // it names no topic and fails validation later
     }
   }
   Add(std::move(need));
@@ -265,7 +265,7 @@ void AppendPermissions(const v1::DigestMetadataRequest& request, RequiredPermiss
 
 namespace {
 
-// What it compares with tells what is there: as much as the read of it would need.
+// A precondition reveals the value that it compares, so it needs the same permission as a read.
 void AppendPermissionsOf(const v1::Precondition& precondition, int index,
                          RequiredPermissions& needs) {
   const PermissionSource part{.part = PermissionSource::Part::kPrecondition, .index = index};

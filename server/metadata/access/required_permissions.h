@@ -14,14 +14,14 @@
 
 namespace kvorum {
 
-// What of an answer is left out where the caller may not see it, instead of refusing the request.
+// A part of a response that is omitted if the caller may not see it. The request still succeeds.
 enum class AnswerPart {
-  kList,          // what a list has of it
-  kExplanations,  // of placements: they tell racks
-  kBrokers,       // which have applied a write
+  kList,          // items of a list
+  kExplanations,  // placement explanations, which reveal racks
+  kBrokers,       // the brokers that have applied a write
 };
 
-// Who is refused if a need is not met.
+// The part of a request that is refused if a permission is missing.
 struct PermissionSource {
   enum class Part { kRequest, kItem, kOperation, kPrecondition, kView };
   Part part = Part::kRequest;
@@ -29,23 +29,24 @@ struct PermissionSource {
   AnswerPart view = AnswerPart::kList;
 };
 
-// One thing that a request needs. `level` says which fields count.
+// One permission that a request needs. `level` determines which fields are used.
 struct Permission {
   v1::AccessRule::Level level = v1::AccessRule::ANYBODY;
   PermissionSource of{};
-  // ON_RESOURCE, ON_CLUSTER, ON_ANY_RESOURCE; of SESSION_OWNER `name` is the session's id
+  // Used by ON_RESOURCE, ON_CLUSTER and ON_ANY_RESOURCE. For SESSION_OWNER, `name` is the session
+  // id.
   v1::AclOperation operation = v1::ACL_OPERATION_UNSPECIFIED;
   v1::AclResourceType type = v1::ACL_RESOURCE_TYPE_CLUSTER;
   std::string name = kAclClusterName;
-  bool is_prefix = false;                       // all that begins with `name`
-  bool or_on_cluster = false;                   // the operation on the cluster is as good
-  std::optional<Uuid> topic_id = std::nullopt;  // a topic by its id, in the place of `name`
-  // AS_BROKER
+  bool is_prefix = false;                       // covers all names that begin with `name`
+  bool or_on_cluster = false;                   // the operation on the cluster also suffices
+  std::optional<Uuid> topic_id = std::nullopt;  // identifies a topic instead of `name`
+  // Used by AS_BROKER.
   BrokerId broker{};
   bool only_if_restored = false;  // it applies only to a cluster that was restored from a backup
 };
 
-// What a request needs, in the order in which it names things. Lives for one judgement.
+// The permissions that a request needs, in request order. It lives for one authorization.
 class RequiredPermissions {
  public:
   explicit RequiredPermissions(const MethodAccess& access) : access_(access) {
@@ -54,26 +55,27 @@ class RequiredPermissions {
 
   const std::string& method() const { return access_.method; }
   const std::vector<Permission>& all() const { return all_; }
-  // More than any sound request names: the rest was not looked at.
+  // Returns true if the request names more resources than a valid one can. The rest were skipped.
   bool is_too_much() const { return is_too_much_; }
 
-  // What is added next is that of an operation, or a precondition, of a transaction.
+  // Attributes the following permissions to one operation or precondition of a transaction.
   void BeginPart(const MethodAccess& access, PermissionSource part) { Begin(access, part); }
 
-  // What the method's rule asks for, on a thing that the request names; `item`: for that item only.
+  // Requires the permission of the method's rule on a named resource. If `item` is set, a denial
+  // refuses only that item.
   void AddName(std::string name, std::optional<int> item = {});
   void AddTopic(const v1::TopicRef& topic, std::optional<int> item = {});
   void AddConfigs(const v1::ConfigResource& resource, std::optional<int> item = {});
-  // To be that broker.
+  // Requires permission to act as that broker.
   void AddBroker(int32_t broker_id);
-  // To have opened that session.
+  // Requires ownership of that session.
   void AddSession(std::string session_id);
 
-  // DESCRIBE on the cluster, for something that the request names beside its subject.
+  // Requires DESCRIBE on the cluster, for a resource that the request names besides its subject.
   void AddClusterInfo();
-  // As in AddName, for all that begins with `prefix`: else the caller is shown less.
+  // Like AddName for all names that begin with `prefix`, but a denial only filters the list.
   void AddList(std::string prefix);
-  // DESCRIBE on the cluster: else the caller is not shown it.
+  // Omits `view` from the response unless the caller has DESCRIBE on the cluster.
   void AddView(AnswerPart view);
 
   void Add(Permission need);
@@ -89,9 +91,9 @@ class RequiredPermissions {
   bool is_too_much_ = false;
 };
 
-// Each kind of request has its own, which adds what it names: what the method itself needs is said
-// by its rule. Who adds a request adds one, here or beside its Execute or Query, or it does not
-// compile.
+// Each overload adds the resources that its request names; the method's rule supplies the
+// operation. A new request type does not compile without an overload, here or next to its Execute
+// or Query.
 void AppendPermissions(const v1::PutEntryRequest& request, RequiredPermissions& needs);
 void AppendPermissions(const v1::DeleteEntryRequest& request, RequiredPermissions& needs);
 void AppendPermissions(const v1::GetEntryRequest& request, RequiredPermissions& needs);
@@ -109,7 +111,7 @@ void AppendPermissions(const v1::CommitRequest& request, RequiredPermissions& ne
 void AppendPermissions(const v1::RenewSessionRequest& request, RequiredPermissions& needs);
 void AppendPermissions(const v1::CloseSessionRequest& request, RequiredPermissions& needs);
 void AppendPermissions(const v1::AcquireLockRequest& request, RequiredPermissions& needs);
-// As the broker that is named.
+// These require permission to act as the named broker.
 void AppendPermissions(const v1::RegisterBrokerRequest& request, RequiredPermissions& needs);
 void AppendPermissions(const v1::AlterPartitionRequest& request, RequiredPermissions& needs);
 void AppendPermissions(const v1::AllocateProducerIdsRequest& request, RequiredPermissions& needs);
@@ -117,7 +119,7 @@ void AppendPermissions(const v1::HeartbeatRequest& request, RequiredPermissions&
 void AppendPermissions(const v1::AcknowledgeMetadataRequest& request, RequiredPermissions& needs);
 void AppendPermissions(const v1::HoldSessionRequest& request, RequiredPermissions& needs);
 void AppendPermissions(const v1::DigestMetadataRequest& request, RequiredPermissions& needs);
-// Their rules say it all.
+// These need nothing beyond the rule of their method.
 inline void AppendPermissions(const v1::UnregisterBrokerRequest&, RequiredPermissions&) {}
 inline void AppendPermissions(const v1::DrainBrokerRequest&, RequiredPermissions&) {}
 inline void AppendPermissions(const v1::UndrainBrokerRequest&, RequiredPermissions&) {}
@@ -140,11 +142,11 @@ inline void AppendPermissions(const v1::AwaitAppliedRequest&, RequiredPermission
 inline void AppendPermissions(const v1::OpenSessionRequest&, RequiredPermissions&) {}
 inline void AppendPermissions(const v1::ListSessionsRequest&, RequiredPermissions&) {}
 
-// All that `request` needs.
+// Returns all permissions that `request` needs.
 template <typename Request>
 RequiredPermissions RequiredPermissionsOf(const Request& request) {
   RequiredPermissions needs(AccessOf<Request>());
-  // Who waits for brokers learns of them.
+  // Waiting for brokers reveals information about them.
   const auto add_wait = [&needs](const auto& wait) {
     if (!wait.wait_broker_ids().empty()) {
       needs.AddClusterInfo();

@@ -26,12 +26,12 @@ absl::Status ValidateText(std::string_view what, std::string_view text) {
 template <typename Enum>
 absl::Status ValidateEnum(std::string_view what, Enum value, bool is_valid, Enum first_concrete) {
   if (!is_valid || static_cast<int>(value) == 0) {
-    return InvalidRequest(
-        fmt::format("{} is {}, which is no value of it; say one", what, static_cast<int>(value)));
+    return InvalidRequest(fmt::format("{} is {}, which is not a valid value; specify one", what,
+                                      static_cast<int>(value)));
   }
   if (value < first_concrete) {
-    return InvalidRequest(
-        fmt::format("{} {} is for filters only; say a single one", what, static_cast<int>(value)));
+    return InvalidRequest(fmt::format("{} {} is for filters only; use a specific value", what,
+                                      static_cast<int>(value)));
   }
   return absl::OkStatus();
 }

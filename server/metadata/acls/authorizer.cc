@@ -11,7 +11,8 @@ constexpr char kEverybody[] = "User:*";
 constexpr char kEveryBroker[] = "Role:broker";
 constexpr char kEveryName[] = "*";
 
-// Only what is allowed implies more: who may not read may still be told that a thing exists.
+// Returns true if an ALLOW of `allowed` implies `asked`. A DENY implies nothing, so a caller that
+// may not read a resource can still be allowed to describe it.
 bool IsImpliedBy(v1::AclOperation asked, v1::AclOperation allowed) {
   switch (allowed) {
     case v1::ACL_OPERATION_READ:
@@ -31,8 +32,8 @@ bool IsImpliedBy(v1::AclOperation asked, v1::AclOperation allowed) {
 Authorizer::Authorizer(const AclsImage& acls, const Caller& caller)
     : acls_(acls), caller_(caller), host_(AclHost::Parse(caller.address)) {
   if (caller.broker_id.has_value()) {
-    // Only what names the certificate: a DENY for everybody, written against clients, must not
-    // fence every broker.
+    // Consider only ACLs that name this principal, because a wildcard DENY that is aimed at clients
+    // must not fence every broker.
     Answer answer;
     Ask({v1::ACL_OPERATION_CLUSTER_ACTION, v1::ACL_RESOURCE_TYPE_CLUSTER}, caller.principal,
         v1::ACL_PATTERN_TYPE_LITERAL, kAclClusterName, answer);
@@ -70,7 +71,7 @@ void Authorizer::Ask(const Question& question, std::string_view principal,
       const bool is_named =
           key.operation == question.operation || key.operation == v1::ACL_OPERATION_ALL;
       if (key.permission == v1::ACL_PERMISSION_DENY) {
-        // Who may not do one thing may not do all.
+        // A DENY of any operation also denies ALL.
         answer.is_denied =
             answer.is_denied || is_named || question.operation == v1::ACL_OPERATION_ALL;
       } else if (key.operation == question.operation ||
@@ -185,7 +186,7 @@ std::optional<std::string_view> Authorizer::NextCandidate(v1::AclOperation opera
       next = name;
       return;
     }
-    // What begins below `name` and does not cover it covers nothing behind it either.
+    // A pattern that sorts before `name` and does not cover it cannot cover a later name either.
     for (const auto pattern : {v1::ACL_PATTERN_TYPE_LITERAL, v1::ACL_PATTERN_TYPE_PREFIXED}) {
       const AclKey first{.principal = principal, .type = type, .pattern = pattern, .name = name};
       const auto it = acls_.by_binding.lower_bound(first);
@@ -203,7 +204,7 @@ bool Authorizer::AllowsToBe(BrokerId broker) const {
          AllowsOnCluster(v1::ACL_OPERATION_CLUSTER_ACTION);
 }
 
-// What a broker's stream tells it, it may as well ask for.
+// A broker may read everything, because its stream already delivers the same data.
 bool Authorizer::Permits(const Question& question, const Answer& answer) const {
   const bool is_read = question.operation == v1::ACL_OPERATION_READ ||
                        question.operation == v1::ACL_OPERATION_DESCRIBE ||

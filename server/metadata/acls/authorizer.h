@@ -9,38 +9,41 @@
 
 namespace kvorum {
 
-// What the access control entries of one image let one caller do (Kafka's StandardAuthorizer).
-// Super-users may do everything; then any DENY refuses; then any ALLOW permits; else it is refused.
-// Literal names, prefixes and "*" weigh the same. Pure: borrows both for its life; any thread.
+// Evaluates the ACLs of one image for one caller (Kafka's StandardAuthorizer). Super-users may do
+// everything. Otherwise a matching DENY refuses, a matching ALLOW permits, and the default is to
+// refuse. Literal names, prefixes and "*" have equal precedence. Borrows the image and the caller.
+// Usable on any thread.
 class Authorizer {
  public:
   Authorizer(const AclsImage& acls, const Caller& caller);
 
   bool Allows(v1::AclOperation operation, v1::AclResourceType type, std::string_view name) const;
   bool AllowsOnCluster(v1::AclOperation operation) const;
-  // The same for every name that begins with `prefix`; empty: all there are.
+  // Returns true if the operation is allowed on every name that begins with `prefix`. An empty
+  // prefix covers all names.
   bool AllowsPrefix(v1::AclOperation operation, v1::AclResourceType type,
                     std::string_view prefix) const;
-  // The same for at least one name that an ALLOW of the caller names.
+  // Returns true if the operation is allowed on at least one name in the caller's ALLOW entries.
   bool AllowsAny(v1::AclOperation operation, v1::AclResourceType type) const;
 
-  // The first name from `name` on that may be allowed; nullopt: none is. So that a list need not
-  // look at all that it leaves out.
+  // Returns the first name at or after `name` that may be allowed, or nullopt if there is none.
+  // This lets a list skip ranges of hidden names.
   std::optional<std::string_view> NextCandidate(v1::AclOperation operation,
                                                 v1::AclResourceType type,
                                                 std::string_view name) const;
 
-  // To be that broker: its certificate says so, or CLUSTER_ACTION lets the caller act for any.
+  // Returns true if the caller has this broker's certificate, or may act for any broker through
+  // CLUSTER_ACTION.
   bool AllowsToBe(BrokerId broker) const;
-  // To be some broker, and so to be told what brokers are: keys of users, too. So an administrator
-  // who may do everything is none.
+  // Returns true if the caller may act as some broker, and thus receive all metadata including
+  // SCRAM credentials. An administrator's ALLOW of ALL is therefore not enough.
   bool AllowsToBeABroker() const { return is_told_all_; }
 
  private:
   struct Question {
     v1::AclOperation operation;
     v1::AclResourceType type;
-    bool is_exact = false;  // only an ALLOW of this very operation counts
+    bool is_exact = false;  // only an ALLOW of exactly this operation counts
   };
   struct Answer {
     bool is_denied = false;
@@ -49,12 +52,12 @@ class Authorizer {
 
   bool Allows(const Question& question, std::string_view name) const;
 
-  // Calls `visit` with each principal that the caller is.
+  // Calls `visit` with each principal that matches the caller.
   template <typename Visitor>
   void VisitPrincipals(const Visitor& visit) const;
 
-  // Each adds to `answer` what is found of `principal`: for exactly this pattern; for all patterns
-  // that cover `name`; for those that begin with `prefix`.
+  // These add the ACLs of `principal` to `answer`: those with exactly this pattern, those that
+  // cover `name`, and those that begin with `prefix`, respectively.
   void Ask(const Question& question, std::string_view principal, v1::AclPatternType pattern,
            std::string_view name, Answer& answer) const;
   void AskWhatCovers(const Question& question, std::string_view principal, std::string_view name,
@@ -66,7 +69,7 @@ class Authorizer {
   const AclsImage& acls_;
   const Caller& caller_;
   const AclHost host_;
-  bool is_broker_ = false;  // by certificate, and nothing took that away
+  bool is_broker_ = false;  // has a broker certificate that no DENY overrides
   bool is_told_all_ = false;
 };
 

@@ -8,15 +8,15 @@
 
 namespace kvorum {
 
-// Who asks, as the connection tells. Plain value; immutable while it is shared.
+// The identity of a caller, taken from its connection. Plain value; immutable while it is shared.
 struct Caller {
   std::string principal;                             // "User:alice"
-  std::string address;                               // where it connects from, without the port
-  std::optional<BrokerId> broker_id = std::nullopt;  // its certificate is this broker's
+  std::string address;                               // the source address, without the port
+  std::optional<BrokerId> broker_id = std::nullopt;  // set for a broker certificate
   bool is_super_user = false;
 };
 
-// nullptr: nobody is known, as on an open node, or the node itself asks.
+// Null if the caller is not authenticated, as on an insecure node, or is the node itself.
 using CallerPtr = std::shared_ptr<const Caller>;
 
 }  // namespace kvorum

@@ -64,9 +64,10 @@ absl::Status ValidateEndpoints(const v1::RegisterBrokerRequest& request) {
     }
     if (!IsHost(endpoint.host())) {
       return InvalidRegistration(
-          id, fmt::format("endpoint '{}' has a host of {} bytes that is no name or address of 1 to "
-                          "{} bytes",
-                          endpoint.name(), endpoint.host().size(), kMaxHostBytes));
+          id,
+          fmt::format(
+              "endpoint '{}' has a host of {} bytes that is not a name or address of 1 to {} bytes",
+              endpoint.name(), endpoint.host().size(), kMaxHostBytes));
     }
     if (endpoint.port() < 1 || endpoint.port() > 65'535) {
       return InvalidRegistration(id, fmt::format("endpoint '{}' has port {}; use 1 to 65535",
@@ -86,10 +87,10 @@ absl::Status ValidateLogDirs(const v1::RegisterBrokerRequest& request) {
   for (const std::string& dir : request.log_dirs()) {
     const std::optional<Uuid> uuid = Uuid::FromBytes(dir);
     if (!uuid.has_value() || *uuid < kFirstFreeLogDir) {
-      return InvalidRegistration(
-          id, fmt::format("a log directory id of {} bytes that is none, or one of the {} reserved "
-                          "ones; give {} random bytes",
-                          dir.size(), kReservedLogDirs, Uuid::kBytes));
+      return InvalidRegistration(id,
+                                 fmt::format("a log directory id of {} bytes that is invalid or "
+                                             "one of the {} reserved ids; give {} random bytes",
+                                             dir.size(), kReservedLogDirs, Uuid::kBytes));
     }
     if (!seen.insert(dir).second) {
       return InvalidRegistration(
@@ -104,7 +105,7 @@ absl::StatusOr<Uuid> ValidateRegistration(const v1::RegisterBrokerRequest& reque
   KVORUM_RETURN_IF_ERROR(CheckBrokerId(request.broker_id()));
   if (request.incarnation_id().empty()) {
     return MakeError(ErrorReason::INVALID_REQUEST,
-                     "incarnation_id is missing; draw 16 random bytes when the process starts");
+                     "incarnation_id is missing; generate 16 random bytes when the process starts");
   }
   if (request.endpoints().empty()) {
     return MakeError(ErrorReason::INVALID_REQUEST,
@@ -134,11 +135,10 @@ absl::Status CheckLogDirOwners(const v1::RegisterBrokerRequest& request,
     const Uuid uuid = *Uuid::FromBytes(dir);
     const BrokerId* owner = brokers.by_log_dir.Find(uuid);
     if (owner != nullptr && *owner != BrokerId{request.broker_id()}) {
-      return InvalidRegistration(
-          request.broker_id(),
-          fmt::format("log directory {} is that of broker {}; start with that id, or format the "
-                      "directory anew",
-                      uuid, *owner));
+      return InvalidRegistration(request.broker_id(),
+                                 fmt::format("log directory {} belongs to broker {}; start with "
+                                             "that id, or format the directory again",
+                                             uuid, *owner));
     }
   }
   return absl::OkStatus();
@@ -193,13 +193,11 @@ CommandResult<v1::RegisterBrokerResponse> RegisterAgain(const v1::RegisterBroker
 }
 
 absl::Status DuplicateRegistration(const CommandContext& context, const Broker& current) {
-  return MakeError(
-      ErrorReason::DUPLICATE_BROKER_REGISTRATION,
-      fmt::format(
-          "broker {} is registered with incarnation {}, heard {} ms ago; stop that process, "
-          "or wait for its session to expire",
-          current.id, current.incarnation,
-          context.liveness.HeartbeatAgeMs(current.id).value_or(0)));
+  return MakeError(ErrorReason::DUPLICATE_BROKER_REGISTRATION,
+                   fmt::format("broker {} is registered with incarnation {}, last contact {} ms "
+                               "ago; stop that process, or wait for its session to expire",
+                               current.id, current.incarnation,
+                               context.liveness.HeartbeatAgeMs(current.id).value_or(0)));
 }
 
 }  // namespace

@@ -12,7 +12,7 @@
 namespace kvorum {
 namespace {
 
-// The rules, each about the values in effect; the first that is broken counts.
+// Checks the rules that relate the effective values of configs, and keeps the first violation.
 class Agreement {
  public:
   explicit Agreement(const PlannedConfigs& configs) : configs_(configs) {}
@@ -21,7 +21,7 @@ class Agreement {
 
   void CheckCompaction(std::string_view least, std::string_view most) {
     Require(configs_.NumberOf(least) <= configs_.NumberOf(most), {least, most},
-            "the least lag of compaction is not above the greatest");
+            "the minimum compaction lag must not exceed the maximum");
   }
 
   void CheckTiering() {
@@ -32,7 +32,7 @@ class Agreement {
     const std::vector<std::string_view> policy =
         SplitConfigList(configs_.ValueOf("cleanup.policy"));
     Require(std::all_of(policy.begin(), policy.end(), [](auto item) { return item == "delete"; }),
-            {kTiered, "cleanup.policy"}, "a tiered topic is not compacted");
+            {kTiered, "cleanup.policy"}, "a tiered topic cannot be compacted");
     CheckTieredRetention(kTiered, "retention.bytes", "local.retention.bytes",
                          "remote.copy.lag.bytes");
     CheckTieredRetention(kTiered, "retention.ms", "local.retention.ms", "remote.copy.lag.ms");
@@ -40,11 +40,11 @@ class Agreement {
 
   void CheckHeartbeats(std::string_view interval, std::string_view session) {
     Require(configs_.NumberOf(interval) < configs_.NumberOf(session), {interval, session},
-            "a session is longer than the interval of its heartbeats");
+            "the session timeout must exceed the heartbeat interval");
   }
 
  private:
-  // In bytes or in time; -1: without a limit.
+  // Checks retention by either size or time. A value of -1 means unlimited.
   void CheckTieredRetention(std::string_view tiered, std::string_view whole_name,
                             std::string_view local_name, std::string_view lag_name) {
     constexpr std::string_view kReadsOnly = "remote.log.copy.disable";
@@ -53,13 +53,13 @@ class Agreement {
     const int64_t local =
         configs_.NumberOf(local_name) == kAsWhole ? whole : configs_.NumberOf(local_name);
     Require(whole < 0 || (local >= 0 && local <= whole), {tiered, whole_name, local_name},
-            "local disks keep no more than the topic as a whole");
+            "local retention must not exceed total retention");
     Require(local < 0 || configs_.NumberOf(lag_name) <= local,
             {tiered, whole_name, local_name, lag_name},
-            "records are copied before they leave the local disks");
+            "the copy lag must not exceed local retention");
     Require(configs_.ValueOf(kReadsOnly) != "true" || local == whole,
             {tiered, kReadsOnly, whole_name, local_name},
-            "where nothing is copied any more, local disks keep as much as the topic as a whole");
+            "local retention must equal total retention when remote copying is disabled");
   }
 
   void Require(bool holds, std::initializer_list<std::string_view> names, std::string_view rule) {
@@ -73,7 +73,7 @@ class Agreement {
       values += fmt::format("{}{}={}", values.empty() ? "" : ", ", name, configs_.ValueOf(name));
     }
     status_ = MakeError(ErrorReason::INVALID_CONFIG,
-                        fmt::format("{} can't be together: {}; change one of them", values, rule));
+                        fmt::format("{} conflict: {}; change one of them", values, rule));
   }
 
   const PlannedConfigs& configs_;
@@ -141,7 +141,7 @@ absl::Status CheckConfigsAgree(const PlannedConfigs& configs) {
       agreement.CheckHeartbeats("share.heartbeat.interval.ms", "share.session.timeout.ms");
       agreement.CheckHeartbeats("streams.heartbeat.interval.ms", "streams.session.timeout.ms");
       break;
-    default:  // nothing to disagree on
+    default:  // no rule relates the configs of other resources
       break;
   }
   return agreement.status();

@@ -22,20 +22,20 @@ std::vector<const v1::ConfigRecord*> StoredConfigsOf(const ConfigsImage& image,
 struct PlannedConfigs {
   const ConfigsImage& image;
   const v1::ConfigResource& resource;
-  // What the request says of each key; nullopt: not set any more.
+  // The new value of each key in the request, or nullopt if it is deleted.
   std::map<std::string_view, std::optional<std::string>> changes;
   // If true, a rule is also checked when the request deletes one of its configs.
   bool checks_deletions = false;
 
-  // What is in effect: the resource's own, that of all brokers, the static default.
+  // Returns the effective value: the resource's own, else the cluster-wide one, else the default.
   std::string_view ValueOf(std::string_view name) const;
   int64_t NumberOf(std::string_view name) const;
   // Returns true if the rules about this key must be checked.
   bool Touches(std::string_view name) const;
 };
 
-// INVALID_CONFIG if two configs say what can't both be, and the request sets one of them: others
-// may be stored so since before this was checked.
+// Returns INVALID_CONFIG if two configs conflict and the request sets one of them. Other conflicts
+// are tolerated, because they may have been stored before this check existed.
 absl::Status CheckConfigsAgree(const PlannedConfigs& configs);
 
 }  // namespace kvorum

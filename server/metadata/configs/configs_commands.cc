@@ -45,8 +45,8 @@ absl::Status ValidateBrokerName(const BrokersImage& brokers, std::string_view na
   const auto [next, error] = std::from_chars(name.data(), end, id);
   if (error != std::errc() || next != end || id < 0 || fmt::format("{}", id) != name) {
     return MakeError(ErrorReason::INVALID_REQUEST,
-                     fmt::format("broker resource {} is no broker id; use a number, or nothing for "
-                                 "the default of all brokers",
+                     fmt::format("broker resource {} is not a broker id; use a number, or nothing "
+                                 "for the default of all brokers",
                                  ShownText(name)));
   }
   if (brokers.Find(BrokerId{id}) == nullptr) {

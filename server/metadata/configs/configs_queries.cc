@@ -137,10 +137,11 @@ absl::Status FillResult(const MetadataImage& image, const v1::DescribeConfigsReq
     }
     if (key == nullptr) {
       result.clear_configs();
-      return MakeError(ErrorReason::INVALID_CONFIG,
-                       fmt::format("config {} is not known for this kind of resource, or is a "
-                                   "secret that only brokers are told; name none to see all others",
-                                   ShownText(name)));
+      return MakeError(
+          ErrorReason::INVALID_CONFIG,
+          fmt::format("config {} is not known for this kind of resource, or is a secret that only "
+                      "brokers receive; omit the names to list all other configs",
+                      ShownText(name)));
     }
     *result.add_configs() = Describe(lookup, item.resource(), *key, request);
   }

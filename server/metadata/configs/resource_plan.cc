@@ -36,12 +36,12 @@ absl::StatusOr<std::string> AcceptValue(const MetadataImage& image, v1::ConfigRe
   return normal;
 }
 
-// `current` with items added or removed.
+// Returns `current` with the operation's items added or removed.
 absl::StatusOr<std::string> EditList(const ConfigKeyInfo& key, std::string_view current,
                                      const ConfigOperation& operation) {
   if (key.type != v1::CONFIG_TYPE_LIST) {
     return MakeError(ErrorReason::INVALID_CONFIG,
-                     fmt::format("config '{}' is no list; use SET", key.name));
+                     fmt::format("config '{}' is not a list; use SET", key.name));
   }
   std::vector<std::string_view> items = SplitConfigList(current);
   std::erase(items, "");
@@ -58,7 +58,7 @@ absl::StatusOr<std::string> EditList(const ConfigKeyInfo& key, std::string_view 
   return fmt::format("{}", fmt::join(items, ","));
 }
 
-// What the config is to be; nullopt: not set any more.
+// Returns the value after `operation`, or nullopt if the config is deleted.
 absl::StatusOr<std::optional<std::string>> NewValue(const MetadataImage& image,
                                                     v1::ConfigResourceType type,
                                                     const ConfigKeyInfo& key,
@@ -77,8 +77,8 @@ absl::StatusOr<std::optional<std::string>> NewValue(const MetadataImage& image,
       break;
     case v1::CONFIG_OPERATION_APPEND:
     case v1::CONFIG_OPERATION_SUBTRACT: {
-      // The operation's own items first, so that a bad one is named as it came. One that is taken
-      // out may be such: it was stored before it was refused.
+      // Validate appended items first, so that an error quotes them as they were sent. Subtracted
+      // items may be invalid, because they may have been stored before they were rejected.
       if (operation.operation() == v1::CONFIG_OPERATION_APPEND) {
         KVORUM_RETURN_IF_ERROR(AcceptValue(image, type, key, operation.value()).status());
       }
@@ -97,7 +97,8 @@ absl::StatusOr<std::optional<std::string>> NewValue(const MetadataImage& image,
   return std::optional(std::move(value));
 }
 
-// KIP-966: what keeps replicas eligible to lead must be the same whichever broker leads.
+// Rejects a per-broker min.insync.replicas, because the eligibility of replicas must not depend on
+// which broker leads (KIP-966).
 absl::Status CheckMayDiffer(const v1::ConfigResource& resource, const ConfigKeyInfo& key,
                             const ConfigOperation& operation) {
   if (resource.type() != v1::CONFIG_RESOURCE_TYPE_BROKER || resource.name().empty() ||
@@ -111,7 +112,7 @@ absl::Status CheckMayDiffer(const v1::ConfigResource& resource, const ConfigKeyI
                   key.name));
 }
 
-// Fills what both kinds of record name.
+// Sets the key fields that both record types share.
 template <typename Record>
 void SetKey(const v1::ConfigResource& resource, std::string_view name, Record& record) {
   record.set_resource_type(resource.type());
@@ -119,9 +120,9 @@ void SetKey(const v1::ConfigResource& resource, std::string_view name, Record& r
   record.set_name(std::string(name));
 }
 
-// A config that brokers alone know. It may be a password: no message says what it is, and it is
-// written again though it is the same, so that nobody can find it out by trying, and the broker
-// loads it anew as Kafka's do.
+// Plans a change to a config that only brokers know. It may be a password, so no message shows its
+// value. An unchanged value is written again, so that callers cannot test guesses and the broker
+// reloads it as in Kafka.
 absl::StatusOr<std::optional<v1::MetadataRecord>> PlanSecret(const v1::ConfigResource& resource,
                                                              const ConfigOperation& operation,
                                                              const ConfigsImage& configs) {
@@ -168,15 +169,15 @@ absl::Status ResourcePlan::Add(std::string_view name,
     KVORUM_RETURN_IF_ERROR(CheckKafkaOperation(image_, resource_, operation));
   }
   const ConfigKeyInfo* key = FindClusterConfigKey(image_, resource_.type(), name);
-  // What was stored as a secret stays one, also when a later release knows the key. A Kafka
-  // cluster validates it all the same.
+  // A config that was stored as a secret remains one even if a later release knows the key. A Kafka
+  // cluster still validates it.
   if (key == nullptr ? IsSecret(resource_.type(), name) : !is_kafka_ && HoldsSecret(name)) {
     KVORUM_ASSIGN_OR_RETURN(std::optional<v1::MetadataRecord> record,
                             PlanSecret(resource_, operation, image_.configs()));
     if (record.has_value()) {
       records_.push_back(*std::move(record));
     }
-    planned_.changes.emplace(name, std::nullopt);  // no rule is about it
+    planned_.changes.emplace(name, std::nullopt);  // no rule involves it
     return absl::OkStatus();
   }
   if (key == nullptr) {

@@ -237,8 +237,9 @@ absl::StatusOr<v1::DescribeUserScramCredentialsResponse> Query(
     KVORUM_RETURN_IF_ERROR(
         CheckItemCount("users", request.users_size(), kMaxCredentialsPerRequest));
     if (!request.page().page_token().empty()) {
-      return MakeError(ErrorReason::INVALID_REQUEST,
-                       "page.page_token is set beside users, which have no pages; leave it unset");
+      return MakeError(
+          ErrorReason::INVALID_REQUEST,
+          "page.page_token is set together with users, which is not paginated; leave it unset");
     }
     std::map<std::string_view, int> times;
     for (const std::string& user : request.users()) {

@@ -107,8 +107,8 @@ absl::Status ValidateOwner(const CommandContext& context, const v1::EntryOwner& 
       CheckBrokerEpoch(context.image.brokers(), id, BrokerEpoch{owner.broker_epoch()}));
   if (context.image.brokers().Find(id)->is_fenced) {
     return MakeError(ErrorReason::BROKER_NOT_AVAILABLE,
-                     fmt::format("broker {} is fenced, it has no session that an entry could live "
-                                 "with; heartbeat until it is unfenced",
+                     fmt::format("broker {} is fenced, so it cannot own ephemeral entries; send "
+                                 "heartbeats until it is unfenced",
                                  id));
   }
   const bool has_it_already = current != nullptr && current->has_owner() &&
@@ -126,7 +126,7 @@ absl::StatusOr<std::string> SessionWithRoom(const CommandContext& context,
                                             const v1::PutEntryRequest& request,
                                             const v1::EntryRecord* current) {
   if (request.has_owner()) {
-    return InvalidRequest("owner and session_id are both set; an entry lives with one session");
+    return InvalidRequest("owner and session_id are both set; set only one of them");
   }
   KVORUM_ASSIGN_OR_RETURN(const v1::SessionRecord* session,
                           FindLiveSession(context, request.session_id()));
@@ -144,8 +144,8 @@ absl::StatusOr<std::string> SessionWithRoom(const CommandContext& context,
 
 absl::Status EntryLocked(std::string_view key) {
   return MakeError(ErrorReason::ENTRY_LOCKED,
-                   fmt::format("key '{}' is a lock: only its holder changes it, and it goes when "
-                               "the holder's session is closed",
+                   fmt::format("key '{}' is a lock; only its holder can change it, and it is "
+                               "deleted when the holder's session ends",
                                key));
 }
 
@@ -176,14 +176,14 @@ absl::Status ValidateVersion(std::string_view key, int64_t expected, int64_t cur
     return absl::OkStatus();
   }
   if (current_version == 0) {
-    return MakeError(ErrorReason::INVALID_UPDATE_VERSION,
-                     fmt::format("key '{}' does not exist but version {} was expected; read again "
-                                 "and decide anew",
-                                 key, expected));
+    return MakeError(
+        ErrorReason::INVALID_UPDATE_VERSION,
+        fmt::format("key '{}' does not exist but version {} was expected; read again and retry",
+                    key, expected));
   }
   return MakeError(
       ErrorReason::INVALID_UPDATE_VERSION,
-      fmt::format("key '{}' is at version {} but {} was expected; read again and decide anew", key,
+      fmt::format("key '{}' is at version {} but {} was expected; read again and retry", key,
                   current_version, expected));
 }
 

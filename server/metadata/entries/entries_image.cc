@@ -112,7 +112,7 @@ void EntriesImage::Replay(const v1::RemoveEntryRecord& record, Offset offset) {
 
 void EntriesImage::CheckOwnsNothing(BrokerId broker, Offset offset) const {
   KVORUM_CHECK(CountOwnedEntries(*this, broker) == 0,
-               "offset {}: the session of broker {} ends before {} entries that live with it",
+               "offset {}: the session of broker {} ends before {} of its ephemeral entries",
                offset, broker, CountOwnedEntries(*this, broker));
 }
 

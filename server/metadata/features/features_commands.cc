@@ -70,8 +70,8 @@ absl::Status CheckVotersSupport(const std::vector<VoterLevels>& voters, const Fe
   for (const VoterLevels& voter : voters) {
     if (!voter.levels.has_value()) {
       return InvalidUpdate(
-          fmt::format("level {} of '{}': voter {} has not said what it supports; "
-                      "start it, or remove it from the quorum",
+          fmt::format("level {} of '{}': voter {} has not reported its supported levels; start it, "
+                      "or remove it from the quorum",
                       item.level(), item.name(), voter.node_id));
     }
     if (!voter.levels->Contains(item.level())) {
@@ -86,13 +86,12 @@ absl::Status CheckVotersSupport(const std::vector<VoterLevels>& voters, const Fe
 absl::Status CheckDirection(const FeatureItem& item, int32_t current) {
   const bool is_upgrade = item.upgrade_type() == v1::FEATURE_UPGRADE_TYPE_UPGRADE;
   if (item.level() < current && is_upgrade) {
-    return InvalidUpdate(
-        fmt::format("'{}' would go down from level {} to {}; say SAFE_DOWNGRADE "
-                    "or UNSAFE_DOWNGRADE",
-                    item.name(), current, item.level()));
+    return InvalidUpdate(fmt::format(
+        "'{}' would go down from level {} to {}; use SAFE_DOWNGRADE or UNSAFE_DOWNGRADE",
+        item.name(), current, item.level()));
   }
   if (item.level() > current && !is_upgrade) {
-    return InvalidUpdate(fmt::format("'{}' would go up from level {} to {}; say UPGRADE",
+    return InvalidUpdate(fmt::format("'{}' would go up from level {} to {}; use UPGRADE",
                                      item.name(), current, item.level()));
   }
   return absl::OkStatus();
@@ -108,10 +107,8 @@ absl::Status CheckMetadataLevel(const CommandContext& context, const FeatureItem
   }
   if (item.level() < context.image.features().metadata_level()) {
     if (item.upgrade_type() == v1::FEATURE_UPGRADE_TYPE_UNSAFE_DOWNGRADE) {
-      return InvalidUpdate(
-          fmt::format("'{}' has no unsafe downgrade, it would lose metadata; say "
-                      "SAFE_DOWNGRADE",
-                      item.name()));
+      return InvalidUpdate(fmt::format(
+          "'{}' has no unsafe downgrade, it would lose metadata; use SAFE_DOWNGRADE", item.name()));
     }
     int32_t in_use = MetadataLevelInUse(context.image);
     KVORUM_MUTANT(DowngradeLoses, in_use = item.level());
@@ -161,12 +158,13 @@ absl::Status ValidateItem(const CommandContext& context, const FeatureItem& item
 absl::Status ValidateType(const FeatureItem& item) {
   const bool is_known = v1::FeatureUpgradeType_IsValid(item.upgrade_type()) &&
                         item.upgrade_type() != v1::FEATURE_UPGRADE_TYPE_UNSPECIFIED;
-  return is_known ? absl::OkStatus()
-                  : MakeError(
-                        ErrorReason::INVALID_REQUEST,
-                        fmt::format("upgrade_type of {} is {}; say UPGRADE, SAFE_DOWNGRADE or "
-                                    "UNSAFE_DOWNGRADE",
-                                    ShownText(item.name()), static_cast<int>(item.upgrade_type())));
+  return is_known
+             ? absl::OkStatus()
+             : MakeError(
+                   ErrorReason::INVALID_REQUEST,
+                   fmt::format(
+                       "upgrade_type of {} is {}; use UPGRADE, SAFE_DOWNGRADE or UNSAFE_DOWNGRADE",
+                       ShownText(item.name()), static_cast<int>(item.upgrade_type())));
 }
 
 }  // namespace
@@ -297,7 +295,7 @@ absl::Status CheckSupportsFinalized(const FeaturesImage& image, const SupportedF
     }
     return MakeError(ErrorReason::UNSUPPORTED_VERSION,
                      fmt::format("'{}' is finalized at level {} but the broker supports {} to {}; "
-                                 "run a release of it that does",
+                                 "run a broker release that supports this level",
                                  name, level, range.min, range.max));
   };
   if (const auto range = RangeOf(features, kMetadataVersionFeature)) {

@@ -86,7 +86,8 @@ absl::Status ValidateName(v1::QuotaEntityType type, std::string_view name, bool 
   }
   if (type == v1::QUOTA_ENTITY_TYPE_IP && !LooksLikeAddress(name) &&
       !IsQuotaAddress(name, is_kafka)) {
-    return InvalidRequest(fmt::format("ip {} is no address; use a numeric one", ShownText(name)));
+    return InvalidRequest(
+        fmt::format("ip {} is not an address; use a numeric one", ShownText(name)));
   }
   return absl::OkStatus();
 }
@@ -139,7 +140,7 @@ absl::Status ValidateOperation(const v1::QuotaEntity& first, const QuotaOperatio
   }
   if (is_ip && first.has_name() && !IsQuotaAddress(first.name(), is_kafka)) {
     return InvalidRequest(
-        fmt::format("ip {} is no address; use a numeric one", ShownText(first.name())));
+        fmt::format("ip {} is not an address; use a numeric one", ShownText(first.name())));
   }
   const double value = operation.value();
   if (!std::isfinite(value) || value <= 0) {
@@ -216,8 +217,8 @@ absl::Status ValidateFilters(const v1::DescribeClientQuotasRequest& request, boo
     const bool is_said =
         filter.match_case() == v1::QuotaFilter::kName || filter.is_default() || filter.any();
     if (!is_said) {
-      return InvalidRequest(fmt::format(
-          "the filter for {} says nothing; set name, is_default or any", TypeName(filter.type())));
+      return InvalidRequest(fmt::format("the filter for {} is empty; set name, is_default or any",
+                                        TypeName(filter.type())));
     }
     if (filter.match_case() == v1::QuotaFilter::kName) {
       KVORUM_RETURN_IF_ERROR(ValidateName(filter.type(), filter.name(), is_kafka));

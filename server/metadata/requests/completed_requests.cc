@@ -22,8 +22,8 @@ absl::StatusOr<std::optional<Uuid>> ParseRequestId(const v1::WriteOptions& optio
   const std::optional<Uuid> id = Uuid::Parse(options.request_id());
   if (!id.has_value() || id->is_zero()) {
     return MakeError(ErrorReason::INVALID_REQUEST,
-                     fmt::format("options.request_id of {} bytes is no UUID; draw a random one, "
-                                 "like 6f6f3a1c-2f0d-4a53-9a55-0f0a4d1f2b01",
+                     fmt::format("options.request_id of {} bytes is not a UUID; generate a random "
+                                 "one, like 6f6f3a1c-2f0d-4a53-9a55-0f0a4d1f2b01",
                                  options.request_id().size()));
   }
   return id;
@@ -36,7 +36,7 @@ absl::StatusOr<const v1::CompletedRequestRecord*> FindCompleted(const RequestsIm
   if (completed != nullptr && completed->body_hash() != body_hash) {
     return MakeError(ErrorReason::REQUEST_ID_REUSED,
                      fmt::format("request_id {} was used for another request, completed at offset "
-                                 "{}; draw a new one for each request",
+                                 "{}; generate a new one for each request",
                                  id, completed->offset()));
   }
   return completed;

@@ -15,8 +15,8 @@
 namespace kvorum {
 namespace {
 
-// Metadata rule K5. A recovery or a restore forgets the last grants, and only the time of day knows
-// that they are past: so numbers keep up with Unix microseconds, which stay below 2^53.
+// Returns the next fencing token (metadata rule K5). A recovery or a restore can lose the latest
+// grants, so tokens keep pace with the wall clock in Unix microseconds, which stay below 2^53.
 int64_t NextLockNumber(const CommandContext& context) {
   constexpr int64_t kMoreThanWereLost = int64_t{1} << 40;
   const int64_t by_clock = std::max<int64_t>(context.wall_ms * 1'000, 1);
@@ -63,14 +63,14 @@ absl::StatusOr<CommandResult<v1::AcquireLockResponse>> AcquireLock(
     const CommandContext& context, const v1::AcquireLockRequest& request, bool is_willing_to_wait) {
   KVORUM_ASSIGN_OR_RETURN(const v1::SessionRecord* session,
                           FindLiveSession(context, request.session_id()));
-  // Also for who must wait: what would be refused at its turn is refused now.
+  // Validate the entry even if the caller must wait, so that an invalid request fails immediately.
   KVORUM_ASSIGN_OR_RETURN(v1::EntryRecord entry, PlanEntry(context, PutOfLock(request)));
   const EntryKey lock{request.namespace_(), request.key()};
   const v1::EntryRecord* held = context.image.entries().Find(lock.key, lock.name_space);
   if (held != nullptr && held->lock_number() == 0) {
     return MakeError(
         ErrorReason::NOT_A_LOCK,
-        fmt::format("key {} is an ordinary entry; delete it, or name the lock otherwise",
+        fmt::format("key {} is an ordinary entry; delete it, or use another key for the lock",
                     ShownText(lock.key)));
   }
   const v1::SessionRecord* first = context.image.sessions().FirstInQueue(lock);
@@ -107,7 +107,7 @@ absl::Status CheckLockHeld(const CommandContext& context, const v1::Precondition
     return absl::OkStatus();
   }
   return MakeError(ErrorReason::LOCK_NOT_HELD,
-                   fmt::format("lock {} is not held with number {}; acquire it anew",
+                   fmt::format("lock {} is not held with number {}; acquire it again",
                                ShownText(lock.key()), lock.lock_number()));
 }
 

@@ -7,13 +7,14 @@
 
 namespace kvorum {
 
-// Grants the lock if it is free and nobody is ahead in its queue. Else the number is 0, and the
-// session joins the queue if it `is_willing_to_wait`. No records if it holds or waits already.
-// SESSION_EXPIRED, NOT_A_LOCK, INVALID_REQUEST, and what the Put of such an entry is refused with.
+// Grants the lock if it is free and no session is ahead in its queue. Otherwise returns lock number
+// 0, and queues the session if `is_willing_to_wait`. Produces no records if the session already
+// holds or awaits the lock. Fails with SESSION_EXPIRED, NOT_A_LOCK, INVALID_REQUEST or any error of
+// putting the entry.
 absl::StatusOr<CommandResult<v1::AcquireLockResponse>> AcquireLock(
     const CommandContext& context, const v1::AcquireLockRequest& request, bool is_willing_to_wait);
 
-// LOCK_NOT_HELD; INVALID_REQUEST if `lock` says nothing that could hold.
+// Returns LOCK_NOT_HELD unless the lock is held as stated, or INVALID_REQUEST if `lock` is invalid.
 absl::Status CheckLockHeld(const CommandContext& context, const v1::Precondition::LockHeld& lock);
 
 }  // namespace kvorum

@@ -22,8 +22,8 @@ absl::Status ValidateSessionId(std::string_view session_id) {
   if (Uuid::Parse(session_id).has_value()) {
     return absl::OkStatus();
   }
-  return InvalidRequest(fmt::format("session_id {} is no UUID; give what OpenSession answered",
-                                    ShownText(session_id)));
+  return InvalidRequest(fmt::format(
+      "session_id {} is not a UUID; use the id that OpenSession returned", ShownText(session_id)));
 }
 
 absl::Status CheckSessionLimits(const CommandContext& context) {
@@ -35,9 +35,10 @@ absl::Status CheckSessionLimits(const CommandContext& context) {
   }
   const size_t count = image.CountOf(context.principal);
   if (!context.principal.empty() && count >= context.limits.max_sessions_per_principal) {
-    return MakeError(ErrorReason::LIMIT_EXCEEDED,
-                     fmt::format("{} has {} sessions open, the limit of one; close some first",
-                                 context.principal, count));
+    return MakeError(
+        ErrorReason::LIMIT_EXCEEDED,
+        fmt::format("{} has {} sessions open, the limit for one principal; close some first",
+                    context.principal, count));
   }
   return absl::OkStatus();
 }

@@ -10,26 +10,26 @@
 
 namespace kvorum {
 
-// INVALID_REQUEST, LIMIT_EXCEEDED.
+// Opens a session. Fails with INVALID_REQUEST or LIMIT_EXCEEDED.
 absl::StatusOr<CommandResult<v1::OpenSessionResponse>> Execute(
     const CommandContext& context, const v1::OpenSessionRequest& request);
 
-// INVALID_REQUEST. No records if the session has ended already.
+// Closes a session. Produces no records if it has already ended. Fails with INVALID_REQUEST.
 absl::StatusOr<CommandResult<v1::CloseSessionResponse>> Execute(
     const CommandContext& context, const v1::CloseSessionRequest& request);
 
-// By id. INVALID_REQUEST for a bad page.
+// Lists sessions in id order. Returns INVALID_REQUEST for an invalid page.
 absl::StatusOr<v1::ListSessionsResponse> Query(const QueryContext& context,
                                                const v1::ListSessionsRequest& request);
 
 inline bool MayGrow(const v1::OpenSessionRequest&, const MetadataImage&) { return true; }
 inline bool MayGrow(const v1::CloseSessionRequest&, const MetadataImage&) { return false; }
 
-// The session, if it may be used; never null. INVALID_REQUEST, SESSION_EXPIRED.
+// Returns the session (never null) if it is usable, or else INVALID_REQUEST or SESSION_EXPIRED.
 absl::StatusOr<const v1::SessionRecord*> FindLiveSession(const CommandContext& context,
                                                          std::string_view session_id);
 
-// The records that end `session` and remove what lives with it. They fit one batch.
+// Returns the records that end `session` and delete its ephemeral entries. They fit into one batch.
 std::vector<v1::MetadataRecord> EndSession(const MetadataImage& image,
                                            const v1::SessionRecord& session);
 

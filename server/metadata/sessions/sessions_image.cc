@@ -12,7 +12,7 @@
 namespace kvorum {
 namespace {
 
-// Takes a session out of the hash and the indexes.
+// Removes a session from the state hash and the indexes.
 void ForgetSession(const v1::SessionRecord& session, SessionsImage& image) {
   image.state_hash -= EntityHash(v1::MetadataRecord::kSession, session);
   if (const size_t count = image.CountOf(session.principal()); count > 1) {

@@ -16,7 +16,7 @@
 
 namespace kvorum {
 
-// Ordered so that the queue of one lock is a range, first come first.
+// Sorts so that the queue of one lock is a contiguous range in arrival order.
 struct QueuePlace {
   EntryKey lock;
   int64_t queued_offset = 0;
@@ -24,20 +24,20 @@ struct QueuePlace {
   friend constexpr auto operator<=>(const QueuePlace&, const QueuePlace&) = default;
 };
 
-// The sessions of clients, and the queues of locks. Private to controllers: subscribers see only
-// the entries that live with sessions, which locks are, too.
+// Client sessions and lock queues. They are private to controllers; subscribers see only the
+// ephemeral entries, which include locks.
 struct SessionsImage {
   using Record = std::shared_ptr<const v1::SessionRecord>;
 
   PersistentMap<Uuid, Record> sessions;
-  PersistentMap<QueuePlace, Record> queues;  // keys view the record's own texts
+  PersistentMap<QueuePlace, Record> queues;  // keys point into the record's strings
   PersistentMap<std::string, size_t> count_by_principal;
   std::shared_ptr<const v1::LockNumberRecord> last_grant;  // null: no lock was ever granted
   uint64_t state_hash = 0;
 
-  // Null if there is none, or if `session_id` is no UUID.
+  // Returns null if there is no such session or `session_id` is not a UUID.
   const v1::SessionRecord* Find(std::string_view session_id) const;
-  // Null if nobody waits for the lock.
+  // Returns null if no session waits for the lock.
   const v1::SessionRecord* FirstInQueue(const EntryKey& lock) const;
   size_t CountOf(std::string_view principal) const;
 
@@ -45,7 +45,7 @@ struct SessionsImage {
   void Replay(const v1::RemoveSessionRecord& record, Offset offset);
   void Replay(const v1::LockNumberRecord& record, Offset offset);
 
-  // The last grant, then the sessions by id. Borrows the image.
+  // Yields the last grant and then the sessions in id order. Borrows the image.
   struct Cursor {
     const v1::LockNumberRecord* grant;
     MapCursor<decltype(sessions)> rest;
@@ -61,7 +61,7 @@ inline EntryKey AwaitedLock(const v1::SessionRecord& session) {
   return {session.awaited_namespace(), session.awaited_key()};
 }
 
-// A session; the numbers of all locks.
+// Each session is one entity, and all lock numbers together are another.
 EntityId EntityOf(const v1::SessionRecord& record);
 EntityId EntityOf(const v1::RemoveSessionRecord& record);
 EntityId EntityOf(const v1::LockNumberRecord& record);

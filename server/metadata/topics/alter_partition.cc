@@ -45,8 +45,7 @@ absl::Status ValidateEpochs(const AlterationItem& item, const NamedPartition& na
   if (item.leader_epoch() < partition.leader_epoch) {
     return RefusePartition(
         ErrorReason::FENCED_LEADER_EPOCH, named.key,
-        fmt::format("leader epoch {} is over, it is {} now; apply the metadata up to "
-                    "there",
+        fmt::format("leader epoch {} is stale, the current one is {}; catch up with the metadata",
                     item.leader_epoch(), partition.leader_epoch));
   }
   if (partition.leader != sender) {
@@ -56,11 +55,10 @@ absl::Status ValidateEpochs(const AlterationItem& item, const NamedPartition& na
                     partition.leader));
   }
   if (item.partition_epoch() < partition.partition_epoch) {
-    return RefusePartition(
-        ErrorReason::INVALID_UPDATE_VERSION, named.key,
-        fmt::format("partition epoch {} is over, it is {} now; apply the metadata up to "
-                    "there and decide anew",
-                    item.partition_epoch(), partition.partition_epoch));
+    return RefusePartition(ErrorReason::INVALID_UPDATE_VERSION, named.key,
+                           fmt::format("partition epoch {} is stale, the current one is {}; catch "
+                                       "up with the metadata and retry",
+                                       item.partition_epoch(), partition.partition_epoch));
   }
   return absl::OkStatus();
 }
@@ -188,10 +186,10 @@ absl::StatusOr<v1::PartitionInfo> AlterOnePartition(const AlterationItem& item,
   if (after.leader != sender) {
     // The change is written all the same: it completed a reassignment that removes the sender, or
     // moved the leadership off a broker that is being drained.
-    return RefusePartition(ErrorReason::NEW_LEADER_ELECTED, named.key,
-                           fmt::format("the change is made and broker {} leads now with epoch {}; "
-                                       "follow it",
-                                       after.leader, after.leader_epoch));
+    return RefusePartition(
+        ErrorReason::NEW_LEADER_ELECTED, named.key,
+        fmt::format("the change was applied and broker {} now leads with epoch {}; follow it",
+                    after.leader, after.leader_epoch));
   }
   return ToPartitionInfo(item.partition_index(), after);
 }

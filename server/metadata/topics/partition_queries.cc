@@ -91,8 +91,9 @@ absl::StatusOr<PartitionKey> After(const Page& page) {
       return key;
     }
   }
-  return MakeError(ErrorReason::INVALID_REQUEST,
-                   "page_token is not of this list; pass the next_page_token of the page before");
+  return MakeError(
+      ErrorReason::INVALID_REQUEST,
+      "page_token does not belong to this list; pass the next_page_token of the previous page");
 }
 
 // Fills one page: `add(topic, entry)` adds what passes the filters, or says that the page is full.

@@ -35,7 +35,7 @@ std::string WhyPlaced(const Broker& broker, const Share& share, const Placement&
         "fenced, but needed: only {} unfenced brokers for {} replicas of a partition",
         placement.unfenced_count, placement.replication_factor);
   }
-  return fmt::format("its turn came {} times in the stripes over {} racks, {} times first",
+  return fmt::format("chosen {} times by striping over {} racks, {} times as the preferred leader",
                      share.replicas, placement.rack_count, share.leaders);
 }
 
@@ -51,13 +51,12 @@ std::string WhyNotPlaced(const Broker& broker, const Placement& placement) {
   }
   if (broker.is_fenced) {
     return fmt::format(
-        "fenced: taken only where unfenced brokers run out, and there are {} for {} "
-        "replicas of a partition",
+        "fenced: used only if there are too few unfenced brokers, and there are {} for {} replicas "
+        "of a partition",
         placement.unfenced_count, placement.replication_factor);
   }
   return fmt::format(
-      "its turn did not come: {} partitions of {} replicas, striped over {} unfenced "
-      "brokers",
+      "not reached by striping: {} partitions of {} replicas, striped over {} unfenced brokers",
       placement.partition_count, placement.replication_factor, placement.unfenced_count);
 }
 

@@ -84,8 +84,8 @@ absl::StatusOr<BrokerList> KeepInSync(const NamedPartition& named, const BrokerL
   if (isr.empty() && !keeps_eligible) {
     return InvalidTarget(
         named,
-        "cancelling would leave no replica that has everything acknowledged, which takes an "
-        "unclean election; wait until a replica that stays is in sync");
+        "cancelling would leave no replica with all acknowledged data, which requires an unclean "
+        "election; wait until a replica that stays is in sync");
   }
   return isr;
 }

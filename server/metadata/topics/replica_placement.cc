@@ -188,8 +188,8 @@ absl::StatusOr<std::vector<BrokerList>> PlaceReplicas(const PlacementSpec& spec,
   Placer placer(brokers, random);
   if (placer.unfenced_count() == 0) {
     return MakeError(ErrorReason::INVALID_REPLICATION_FACTOR,
-                     fmt::format("none of the {} registered brokers is unfenced, stays and is not "
-                                 "drained, so nothing can be placed; start or undrain a broker",
+                     fmt::format("no brokers are available: none of the {} registered brokers is "
+                                 "active and undrained; start or undrain a broker",
                                  brokers.brokers.size()));
   }
   const size_t limit = std::min(placer.broker_count(), kMaxReplicas);

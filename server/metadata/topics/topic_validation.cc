@@ -85,7 +85,7 @@ absl::Status ValidateTopicName(std::string_view name) {
 
 std::string ShownTopicName(std::string_view name) {
   return ValidateTopicName(name).ok() ? fmt::format("'{}'", name)
-                                      : fmt::format("({} bytes that are no name)", name.size());
+                                      : fmt::format("({} bytes, not a valid name)", name.size());
 }
 
 absl::Status UnknownTopicId(const Uuid& id) {
@@ -107,10 +107,10 @@ absl::StatusOr<const Topic*> ResolveTopic(const TopicsImage& topics, const v1::T
     case v1::TopicRef::kTopicId: {
       const std::optional<Uuid> id = Uuid::Parse(ref.topic_id());
       if (!id.has_value()) {
-        return MakeError(ErrorReason::INVALID_REQUEST,
-                         fmt::format("topic_id of {} characters is no UUID; use the 36-character "
-                                     "form",
-                                     ref.topic_id().size()));
+        return MakeError(
+            ErrorReason::INVALID_REQUEST,
+            fmt::format("topic_id of {} characters is not a UUID; use the 36-character form",
+                        ref.topic_id().size()));
       }
       const Topic* topic = topics.Find(*id);
       if (topic == nullptr) {
@@ -145,10 +145,10 @@ absl::StatusOr<std::vector<BrokerList>> ValidateAssignments(
     KVORUM_ASSIGN_OR_RETURN(BrokerList replicas, ValidateReplicas(*assignment, brokers));
     replica_count = replica_count == 0 ? replicas.size() : replica_count;
     if (replicas.size() != replica_count) {
-      return InvalidAssignment(index,
-                               fmt::format("it has {} replicas, not {}; give all partitions of a "
-                                           "topic as many",
-                                           replicas.size(), replica_count));
+      return InvalidAssignment(
+          index,
+          fmt::format("it has {} replicas, not {}; give all partitions of a topic the same number",
+                      replicas.size(), replica_count));
     }
     partitions.push_back(std::move(replicas));
   }

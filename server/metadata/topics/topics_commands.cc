@@ -32,7 +32,7 @@ absl::Status ValidatePartitionTotal(int64_t total) {
   if (total > kMaxPartitionsPerRequest) {
     return MakeError(
         ErrorReason::POLICY_VIOLATION,
-        fmt::format("the request makes {} partitions; the limit is {}, split the request", total,
+        fmt::format("the request creates {} partitions; the limit is {}, split the request", total,
                     kMaxPartitionsPerRequest));
   }
   return absl::OkStatus();

@@ -1,4 +1,4 @@
-// How records change the topics, with their counts and indexes.
+// Applies records to the topics image and maintains its counts and indexes.
 #include <algorithm>
 #include <optional>
 #include <string>
@@ -13,7 +13,7 @@
 namespace kvorum {
 namespace {
 
-// The least and most that a record's field may be.
+// The upper bound of a record's min_insync_replicas.
 constexpr int32_t kMaxMinInsyncReplicas = static_cast<int32_t>(kMaxReplicas);
 
 template <typename Record>
@@ -33,7 +33,7 @@ bool HasDuplicates(const BrokerList& list) {
   return false;
 }
 
-// True if `part` is `whole` without some of its members.
+// Returns true if `part` is a subsequence of `whole`.
 bool IsSubsequence(const BrokerList& part, const BrokerList& whole) {
   auto next = part.begin();
   for (const BrokerId id : whole) {
@@ -48,7 +48,7 @@ bool AreDisjoint(const BrokerList& a, const BrokerList& b) {
   return std::none_of(a.begin(), a.end(), [&b](BrokerId id) { return Contains(b, id); });
 }
 
-// What is wrong with `partition`; empty: nothing. Holds for every partition at every time.
+// Returns a description of the invariant that `partition` violates, or an empty string.
 std::string_view FaultOf(const Partition& partition) {
   const BrokerList& replicas = partition.replicas;
   if (replicas.empty() || replicas.size() > kMaxReplicas || HasDuplicates(replicas) ||
@@ -58,7 +58,7 @@ std::string_view FaultOf(const Partition& partition) {
   for (const BrokerList* part :
        {&partition.isr, &partition.elr, &partition.adding, &partition.removing}) {
     if (!part->empty() && !IsSubsequence(*part, replicas)) {
-      return "a list that is no part of its replicas";
+      return "a list that is not a subset of its replicas";
     }
   }
   if (!AreDisjoint(partition.elr, partition.isr)) {
@@ -98,7 +98,7 @@ uint64_t HashOf(const Topic& topic, int32_t index, std::string_view row) {
   return Hash64(row, topic.hash_seed + static_cast<uint64_t>(index));
 }
 
-// The topic that `record` speaks of.
+// Returns the topic that `record` refers to, which must exist.
 template <typename Record>
 Topic& CheckedFind(const Record& record, Offset offset, TopicsImage& image) {
   const Uuid id = CheckedTopicId(record, offset);
@@ -110,7 +110,7 @@ Topic& CheckedFind(const Record& record, Offset offset, TopicsImage& image) {
   return *image.last.topic;
 }
 
-// One partition that appears, changes or goes (before or after null).
+// A change to one partition. `before` is null for a creation and `after` for a deletion.
 struct PartitionStep {
   const Partition* before = nullptr;
   const Partition* after = nullptr;
@@ -130,7 +130,7 @@ void AddLoad(BrokerId broker, const BrokerLoad& more, TopicsImage& image) {
   }
 }
 
-// Adds what `partition` is to each of its replicas; with a `sign` of -1 takes it away.
+// Adds `partition` to the load of each of its replicas, or subtracts it if `sign` is -1.
 void AddLoads(const Partition& partition, int32_t sign, TopicsImage& image) {
   for (const BrokerId id : partition.replicas) {
     AddLoad(id,
@@ -141,7 +141,7 @@ void AddLoads(const Partition& partition, int32_t sign, TopicsImage& image) {
   }
 }
 
-// The same of a change that leaves the replicas as they are, as nearly all do.
+// Updates the loads for the common case of a change that keeps the replicas.
 void MoveLoads(const Partition& before, const Partition& after, TopicsImage& image) {
   const auto step = [](bool was, bool is) { return (is ? 1 : 0) - (was ? 1 : 0); };
   for (const BrokerId id : after.replicas) {
@@ -153,7 +153,7 @@ void MoveLoads(const Partition& before, const Partition& after, TopicsImage& ima
   }
 }
 
-// Counts `partition` for the brokers that host it; with a `sign` of -1 not any more.
+// Adds `partition` to the counts of the brokers that host it, or subtracts it if `sign` is -1.
 void AddHosts(const Topic& topic, const Partition& partition, int32_t sign, TopicsImage& image) {
   for (const BrokerId id : partition.replicas) {
     const HostedTopic key{id, topic.id};
@@ -166,7 +166,7 @@ void AddHosts(const Topic& topic, const Partition& partition, int32_t sign, Topi
   }
 }
 
-// Of one topic; the index and the sum over all topics follow.
+// Sets a topic's count for `trait`, and updates the index and the total over all topics.
 void SetCount(size_t trait, int32_t count, Topic& topic, TopicsImage& image) {
   const int32_t before = std::exchange(topic.counts[trait], count);
   image.counts[trait] += count - before;
@@ -188,15 +188,14 @@ void CountTraits(Topic& topic, const PartitionStep& change, TopicsImage& image) 
   }
 }
 
-// True if `after` has a leader that may lack what was acknowledged before it.
+// Returns true if the new leader in `after` may lack acknowledged data.
 bool IsUncleanElection(const Partition& before, const Partition& after) {
   return after.leader != kNoLeader && after.leader != before.leader &&
          after.leader_recovery_state == v1::LEADER_RECOVERY_STATE_RECOVERING &&
          !Contains(before.isr, after.leader) && !Contains(before.elr, after.leader);
 }
 
-// Follows the step in everything that is kept about partitions but their lists and the hash:
-// counts, loads and indexes.
+// Updates counts, loads and indexes for `change`, but not the partition lists or the hash.
 void Count(Topic& topic, const PartitionStep& change, TopicsImage& image) {
   CountTraits(topic, change, image);
   if (change.before != nullptr && change.after != nullptr &&
@@ -216,7 +215,7 @@ void Count(Topic& topic, const PartitionStep& change, TopicsImage& image) {
   }
 }
 
-// After what it follows from has changed: counts again who is at or below the minimum.
+// Recomputes the effective minimum ISR size and recounts the partitions at or below it.
 void UpdateMinInsync(Topic& topic, TopicsImage& image) {
   topic.min_insync_replicas = MinInsyncInEffect(topic, image.default_min_insync_replicas);
   for (const PartitionTrait trait : {PartitionTrait::kAtMinIsr, PartitionTrait::kUnderMinIsr}) {

@@ -10,8 +10,8 @@ namespace kvorum {
 inline constexpr std::string_view kOperation = "operation";
 inline constexpr std::string_view kPrecondition = "precondition";
 
-// What a whole transaction is told because of `fault` in its `part` number `index`: kOperation, or
-// kPrecondition.
+// Returns the error for a whole transaction that failed with `fault`. `part` is kOperation or
+// kPrecondition, and `index` is the index of that part.
 absl::Status RefuseTransaction(const v1::CommitRequest& request, std::string_view part, int index,
                                const absl::Status& fault);
 

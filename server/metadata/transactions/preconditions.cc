@@ -16,7 +16,7 @@ namespace kvorum {
 namespace {
 
 absl::Status Failed(const std::string& message) {
-  return MakeError(ErrorReason::INVALID_UPDATE_VERSION, message + "; read again and decide anew");
+  return MakeError(ErrorReason::INVALID_UPDATE_VERSION, message + "; read again and retry");
 }
 
 absl::Status Check(const MetadataImage& image, const v1::Precondition::EntryVersion& entry) {
@@ -42,10 +42,9 @@ absl::Status Check(const MetadataImage& image, const v1::Precondition::TopicIs& 
   }
   const std::optional<Uuid> id = Uuid::Parse(topic.topic_id());
   if (!topic.topic_id().empty() && !id.has_value()) {
-    return InvalidRequest(
-        fmt::format("topic_id of {} bytes is no UUID; give one, or nothing for a topic "
-                    "that must not exist",
-                    topic.topic_id().size()));
+    return InvalidRequest(fmt::format(
+        "topic_id of {} bytes is not a UUID; give one, or nothing for a topic that must not exist",
+        topic.topic_id().size()));
   }
   const Topic* current = image.topics().Find(std::string_view(topic.name()));
   if (current == nullptr) {

@@ -191,9 +191,9 @@ absl::Status RefuseTransaction(const v1::CommitRequest& request, std::string_vie
                                const absl::Status& fault) {
   const std::string kind =
       part == kOperation ? fmt::format(" ({})", KindOf(request.operations(index))) : "";
-  absl::Status status = MakeError(
-      GetErrorReason(fault), fmt::format("{} {}{}: {}; nothing of the transaction was carried out",
-                                         part, index, kind, MessageOf(fault)));
+  absl::Status status = MakeError(GetErrorReason(fault),
+                                  fmt::format("{} {}{}: {}; no part of the transaction was applied",
+                                              part, index, kind, MessageOf(fault)));
   SetErrorFact(status, fmt::format("{}_index", part), fmt::format("{}", index));
   return status;
 }

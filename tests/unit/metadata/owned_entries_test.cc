@@ -242,7 +242,7 @@ TEST(OwnedEntriesDeathTest, ASessionDoesNotEndBeforeWhatLivesWithIt) {
   std::vector<v1::MetadataRecord> records = FenceBroker(world.image(), BrokerId{1});
   records.erase(records.begin());  // the removal
   EXPECT_EXIT(world.Apply(records), testing::ExitedWithCode(70),
-              "the session of broker 1 ends before 1 entries that live with it");
+              "the session of broker 1 ends before 1 of its ephemeral entries");
   v1::MetadataRecord stranger;
   stranger.mutable_entry()->set_key("k");
   stranger.mutable_entry()->set_version(1);
