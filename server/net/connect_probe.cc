@@ -16,7 +16,7 @@
 
 namespace kvorum::rpc {
 
-// A connection being made; closed on every way out.
+// A non-blocking connection attempt. The destructor closes its socket.
 class ConnectProbe::Connecting {
  public:
   explicit Connecting(const SocketAddress& address)
@@ -36,10 +36,10 @@ class ConnectProbe::Connecting {
     }
   }
 
-  // -1: there is nothing to wait for.
+  // Returns the socket to wait for, or -1 if the attempt has ended.
   int pending_fd() const { return error_ == EINPROGRESS ? fd_ : -1; }
 
-  // The error it ended with, 0: connected; EINPROGRESS: not yet.
+  // Returns 0 if connected, EINPROGRESS while connecting, or else the error.
   int Look() {
     pollfd writable{.fd = fd_, .events = POLLOUT, .revents = 0};
     if (error_ == EINPROGRESS && ::poll(&writable, 1, 0) > 0) {
@@ -56,7 +56,7 @@ class ConnectProbe::Connecting {
   int error_;
 };
 
-// What is under way for one Probe call.
+// The state of one Probe call.
 class ConnectProbe::Attempt {
  public:
   Attempt(const SocketAddresses& addresses, Done done)
@@ -71,7 +71,7 @@ class ConnectProbe::Attempt {
 
   void End(ProbeResult result) { std::exchange(done_, nullptr)(result); }
 
-  // True if it could be answered.
+  // Reports the result and returns true if the probe has finished or timed out.
   bool TryEnd(TimePoint now) {
     const std::optional<ProbeResult> result = Look();
     if (result.has_value() || now >= deadline_) {
@@ -99,7 +99,7 @@ class ConnectProbe::Attempt {
     return all_refused ? ProbeResult::kRefused : ProbeResult::kSilent;
   }
 
-  Done done_;  // null: called
+  Done done_;  // null once it has been called
   TimePoint deadline_;
   std::vector<Connecting> connecting_;
 };

@@ -24,19 +24,19 @@ namespace {
 
 constexpr auto kBetweenReports = std::chrono::seconds(60);
 constexpr size_t kMaxEvents = 64;
-constexpr char kTlsHandshake = 0x16;  // the type of its first record (RFC 8446, section 5.1)
+constexpr char kTlsHandshake = 0x16;  // TLS record type (RFC 8446, section 5.1)
 
-// 0: `fd` is closed.
+// Returns 0 if `fd` is closed.
 ino_t InodeOf(int fd) {
   struct stat status {};
   return ::fstat(fd, &status) == 0 ? status.st_ino : 0;
 }
 
-// The system gives a new descriptor the lowest free number. So whoever takes none from here on
-// leaves `kept` of them to others, whatever these have open.
+// Returns the first reserved descriptor number. The kernel assigns the lowest free number, so
+// rejecting this one and all above it leaves `kept` descriptors for the rest of the process.
 int FirstKeptDescriptor(int kept) {
   rlimit limit{};
-  ::getrlimit(RLIMIT_NOFILE, &limit);  // each time: an operator may change it (prlimit)
+  ::getrlimit(RLIMIT_NOFILE, &limit);  // not cached, because prlimit can change it
   const int all = static_cast<int>(std::min<rlim_t>(limit.rlim_cur, INT32_MAX));
   constexpr int kFew = ConnectionAcceptor::kFewDescriptors;
   return all - kept * std::min(all, kFew) / kFew;
@@ -119,7 +119,7 @@ void ConnectionAcceptor::AcceptOne(int listener) {
       const SteadyTime until = std::chrono::steady_clock::now() + kFirstByteLimit;
       silent_[fd] = until;
       by_age_.emplace_back(fd, until);
-      Watch(fd);  // tells at once what is there already
+      Watch(fd);  // also reports data that has already arrived
     } else {
       handlers_.plaintext(fd);
     }
@@ -142,7 +142,7 @@ void ConnectionAcceptor::Sort(int fd) {
   ::epoll_ctl(poll_, EPOLL_CTL_DEL, fd, nullptr);
   silent_.erase(fd);
   if (count <= 0) {
-    ::close(fd);  // who only looks whether somebody listens hangs up
+    ::close(fd);  // for example, a port check that disconnects without sending
   } else if (first == kTlsHandshake) {
     handlers_.tls(fd);
   } else {
@@ -177,7 +177,7 @@ bool ConnectionAcceptor::HasRoomFor(int fd) {
 void ConnectionAcceptor::ForgetClosed() {
   const SteadyTime now = std::chrono::steady_clock::now();
   if (now < next_look_) {
-    return;  // a flood of connections must not cost a walk over all of them each
+    return;  // avoids a full scan for each connection of a flood
   }
   next_look_ = now + kPause;
   std::erase_if(open_, [](const Connection& connection) {
@@ -186,7 +186,7 @@ void ConnectionAcceptor::ForgetClosed() {
 }
 
 void ConnectionAcceptor::TurnAway(int fd) {
-  const linger at_once{.l_onoff = 1, .l_linger = 0};  // nothing of it stays in the kernel
+  const linger at_once{.l_onoff = 1, .l_linger = 0};  // resets, so the kernel keeps no state
   ::setsockopt(fd, SOL_SOCKET, SO_LINGER, &at_once, sizeof(at_once));
   ::close(fd);
   ++turned_away_;

@@ -16,41 +16,43 @@
 
 namespace kvorum::rpc {
 
-// What a listener may take of the process.
+// Limits the resources that one listener can use.
 struct ConnectionLimits {
-  size_t connections = 0;    // open at a time
-  int kept_descriptors = 0;  // left to others; where the process has fewer than kFewDescriptors, in
-                             // proportion
+  size_t connections = 0;  // maximum number of open connections
+  // Reserved for the rest of the process; scaled down if the process limit is below
+  // kFewDescriptors.
+  int kept_descriptors = 0;
 };
 
-// Accepts the connections of one listener and hands them over. In gRPC's place, whose own listener
-// (1.51) never accepts again once the process was out of descriptors. Who comes when the limits are
-// reached is turned away at once, so that a client tries elsewhere. Owned by a server; one thread.
+// Accepts the connections of one listener and passes them to a handler. It replaces the listener of
+// gRPC 1.51, which stops accepting permanently once the process has run out of descriptors.
+// Connections over the limits are closed at once, so that the client tries another node. Owned by a
+// server; runs one thread.
 class ConnectionAcceptor {
  public:
   static constexpr int kFewDescriptors = 512;
-  // Before accepting is tried again when the system had no descriptor or no memory for it, and
-  // before closed connections are looked for again.
+  // The delay before retrying an accept that failed for lack of descriptors or memory, and the
+  // minimum time between scans for closed connections.
   static constexpr auto kPause = std::chrono::milliseconds(100);
-  // For the first byte, where it decides.
+  // How long to wait for the first byte, if it selects the handler.
   static constexpr auto kFirstByteLimit = std::chrono::seconds(5);
 
-  // Owns the descriptor from then on. Called by the acceptor's thread.
+  // Takes ownership of the descriptor. Called on the acceptor's thread.
   using Handler = std::function<void(int fd)>;
 
-  // Where connections go by their first byte, which stays to be read. Without `tls` all are
-  // `plaintext`, at once.
+  // Handlers selected by a connection's first byte, which is not consumed. If `tls` is null, every
+  // connection goes to `plaintext` immediately.
   struct Sorted {
     Handler tls;
     Handler plaintext;
   };
 
-  // `name` is the listener's, for the log.
+  // `name` identifies the listener in the log.
   ConnectionAcceptor(std::string name, ListeningSockets sockets, ConnectionLimits limits,
                      Handler handler);
   ConnectionAcceptor(std::string name, ListeningSockets sockets, ConnectionLimits limits,
                      Sorted handlers);
-  // Nothing is accepted nor handed over any more.
+  // Stops accepting. No handler is called afterwards.
   ~ConnectionAcceptor();
   ConnectionAcceptor(const ConnectionAcceptor&) = delete;
   ConnectionAcceptor& operator=(const ConnectionAcceptor&) = delete;
@@ -60,8 +62,8 @@ class ConnectionAcceptor {
  private:
   using SteadyTime = std::chrono::steady_clock::time_point;
 
-  // The socket behind a descriptor: who owns it closes it without telling us, and its number is
-  // given to the next.
+  // Identifies a socket by its inode, because the handler closes it without notice and the
+  // descriptor number is then reused.
   struct Connection {
     int fd = -1;
     ino_t inode = 0;
@@ -71,13 +73,13 @@ class ConnectionAcceptor {
   void Watch(int fd) const;
   int WaitMs() const;
   void AcceptOne(int listener);
-  // Hands `fd` over, if it is known where to.
+  // Passes `fd` to the matching handler if its first byte has arrived.
   void Sort(int fd);
   void CloseSilent();
   bool HasRoomFor(int fd);
   void ForgetClosed();
   void TurnAway(int fd);
-  // Logs what keeps connections out, once a minute at most.
+  // Logs why connections are rejected, at most once a minute.
   void Report(std::string_view what);
 
   const std::string name_;
@@ -86,13 +88,13 @@ class ConnectionAcceptor {
   const Sorted handlers_;
   const bool is_sorting_;
   const int stop_event_;
-  const int poll_;  // an epoll: thousands may be silent
+  const int poll_;  // an epoll instance, because thousands of connections can be idle
 
-  // Of the thread.
+  // Used only by the acceptor's thread.
   std::vector<Connection> open_;
-  std::map<int, SteadyTime> silent_;  // those whose first byte is awaited, and until when
-  std::deque<std::pair<int, SteadyTime>> by_age_;  // the same, and some that have spoken
-  SteadyTime next_look_;                           // for closed connections
+  std::map<int, SteadyTime> silent_;  // deadlines of connections that have sent nothing yet
+  std::deque<std::pair<int, SteadyTime>> by_age_;  // silent_ by age, with stale entries
+  SteadyTime next_look_;                           // time of the next scan for closed connections
   SteadyTime next_report_;
   size_t turned_away_ = 0;  // since the last report
 

@@ -103,7 +103,7 @@ SocketAddresses ResolveWithin(const std::string& host, uint16_t port, Duration l
   }
   std::promise<SocketAddresses> promise;
   std::future<SocketAddresses> found = promise.get_future();
-  HostLookup lookup;  // ends before the promise does
+  HostLookup lookup;  // destroyed before the promise
   const bool is_started = lookup.Start(
       host, port, [&](SocketAddresses addresses) { promise.set_value(std::move(addresses)); });
   return is_started && found.wait_for(limit) == std::future_status::ready ? found.get()

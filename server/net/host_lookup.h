@@ -14,7 +14,7 @@
 
 namespace kvorum::rpc {
 
-// Where a connection can be made to: one numeric address and a port.
+// A numeric address and a port.
 struct SocketAddress {
   sockaddr_storage storage{};
   socklen_t size = 0;
@@ -23,31 +23,31 @@ struct SocketAddress {
 };
 using SocketAddresses = std::vector<SocketAddress>;  // of one host, in the order to try them
 
-// In whatever order: name servers shuffle them.
+// Compares the lists ignoring order, because name servers shuffle their answers.
 bool AreSame(const SocketAddresses& left, const SocketAddresses& right);
 
-// For a host that is an address already; nullopt: a name. Never asks anybody.
+// Parses a numeric host without a DNS query. Returns nullopt if `host` is a name.
 std::optional<SocketAddress> ParseNumeric(const std::string& host, uint16_t port);
 
-// Asks the system for the addresses of `host`; empty: none are known. Blocks, for many seconds
-// while no name server answers.
+// Returns the addresses of `host`, or an empty list if none is found. It can block for many seconds
+// if no name server responds.
 SocketAddresses ResolveHost(const std::string& host, uint16_t port);
 
-// Looks up hosts, each on a thread of its own that nobody waits for: one silent name server must
-// not hold up a loop, gRPC's threads, the other look-ups or the end of the process. Any thread.
+// Resolves each host on its own detached thread, so that an unresponsive name server cannot delay
+// an event loop, gRPC's threads, other lookups or process exit. Thread-safe.
 class HostLookup {
  public:
   using Resolver = std::function<SocketAddresses(const std::string& host, uint16_t port)>;
   using Done = std::function<void(SocketAddresses)>;
 
-  // `resolver` may still run after this is gone.
+  // `resolver` can still be running after this object is destroyed.
   explicit HostLookup(Resolver resolver = &ResolveHost);
   ~HostLookup();
   HostLookup(const HostLookup&) = delete;
   HostLookup& operator=(const HostLookup&) = delete;
 
-  // `done` is called once, on the look-up's thread, unless Stop comes before. False: the system has
-  // no thread left, and `done` is dropped.
+  // Calls `done` once on the lookup's thread, unless Stop is called first. Returns false and drops
+  // `done` if no thread can be started.
   bool Start(std::string host, uint16_t port, Done done);
 
   // Waits for a `done` that is running; later answers are dropped. Idempotent.
@@ -55,10 +55,10 @@ class HostLookup {
 
  private:
   struct State;
-  const std::shared_ptr<State> state_;  // with the threads, which may outlive this
+  const std::shared_ptr<State> state_;  // shared with the threads, which can outlive this object
 };
 
-// As ResolveHost, for `limit` at most. For threads that may wait.
+// Like ResolveHost, but blocks for at most `limit`.
 SocketAddresses ResolveWithin(const std::string& host, uint16_t port, Duration limit);
 
 }  // namespace kvorum::rpc

@@ -53,7 +53,7 @@ std::string Explain(int error) {
   }
 }
 
-// What `address`, host:port, stands for.
+// Resolves `address`, which is host:port.
 absl::StatusOr<std::vector<SocketAddress>> Resolve(const std::string& address) {
   const size_t colon = std::min(address.rfind(':'), address.size());
   std::string host = address.substr(0, colon);
@@ -78,7 +78,8 @@ absl::StatusOr<std::vector<SocketAddress>> Resolve(const std::string& address) {
   return addresses;
 }
 
-// A socket that listens on `address`, whose port is filled in; or the error, negative.
+// Returns a socket that listens on `address`, or a negated errno. Stores the bound port in
+// `address`.
 int ListenOn(SocketAddress& address) {
   const int fd = ::socket(address.bytes.ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
   if (fd < 0) {

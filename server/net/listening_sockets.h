@@ -9,13 +9,14 @@
 
 namespace kvorum {
 
-// The sockets of one listener: one for each address that its host stands for, all on one port.
-// Non-blocking, closed when destroyed. Owned by whoever accepts.
+// The non-blocking sockets of one listener: one for each address of its host, all on the same port.
+// The destructor closes them.
 class ListeningSockets {
  public:
-  // `address` is host:port, IPv6 in brackets. 0.0.0.0 and [::] are both every address of this
-  // machine, IPv6 ones too; port 0 is any. Unavailable, naming `listener` (the setting), the
-  // address and the reason, if there is none to listen on; one of several that fails is logged.
+  // Listens on `address`, which is host:port with IPv6 in brackets. Both 0.0.0.0 and [::] mean all
+  // IPv4 and IPv6 addresses, and port 0 picks a free port. If no address can be bound, returns
+  // Unavailable with `listener` (the setting's name), the address and the reason. If only some
+  // fail, logs them.
   static absl::StatusOr<ListeningSockets> Open(std::string_view listener,
                                                const std::string& address);
   ~ListeningSockets();

@@ -14,7 +14,7 @@
 namespace kvorum {
 namespace {
 
-// A read ends so long before the call's deadline, for the answer to get there in time.
+// A read times out this long before the call's deadline, so that the reply arrives in time.
 constexpr Duration kReplyMargin = std::chrono::milliseconds(50);
 
 }  // namespace
@@ -38,7 +38,7 @@ AuthorizationResult ClientRequests::AuthorizeLocally(const Request& request,
   if (ports_.standing.has_caught_up()) {
     return Authorize(ports_.access, grounds, context.caller, request);
   }
-  // What is not known yet refuses nobody for good.
+  // The ACLs may be incomplete, so a denial is not logged and the caller is told to retry.
   AccessPolicy unheard = ports_.access;
   unheard.observer = nullptr;
   AuthorizationResult judgement = Authorize(unheard, grounds, context.caller, request);
@@ -62,7 +62,7 @@ absl::Status ClientRequests::CheckMayAsk(const Request& request,
 template <typename T>
 ClientRequests::Done<T> ClientRequests::WithHeader(Done<T> done) const {
   return [this, done = std::move(done)](absl::StatusOr<T> reply) {
-    // Merged, since it may say already how far a write has come.
+    // Merges, because the header can already report the progress of a write.
     const auto add = [this](auto& response) {
       response.mutable_header()->MergeFrom(ports_.standing.MakeHeader());
     };
@@ -250,7 +250,7 @@ void ClientRequests::HandleQuorumChange(Now now, const QuorumCommand& command,
     return;
   }
   if (const std::string change = ToLogText(command); !change.empty()) {
-    // The log has the voters as raft's own records, which have no room for who asked for them.
+    // Raft's voter records have no field for the caller, so the change goes to the audit log.
     done = [this, done = std::move(done), line = ToLogText(context.caller.get()) + " " + change](
                absl::StatusOr<QuorumReply> reply) {
       const bool is_unknown = GetErrorReason(reply.status()) == ErrorReason::OUTCOME_UNKNOWN;
@@ -311,7 +311,7 @@ void ClientRequests::HandleDigestMetadata(Now, const v1::DigestMetadataRequest& 
 void ClientRequests::WhenNewEnough(Now now, const std::string& cluster_id,
                                    const v1::ReadOptions& options, const RequestContext& context,
                                    Done<controller::QueryReply> go_on) {
-  // What waits until this node is as new as is asked for is a read; any would do.
+  // Any read waits for the requested consistency, so this issues a cheap one.
   v1::DescribeFeaturesRequest read;
   read.set_cluster_id(cluster_id);
   *read.mutable_options() = options;
@@ -360,8 +360,8 @@ void ClientRequests::HandleDownloadBackup(Now now, const v1::DownloadBackupReque
       done(std::move(status));
     }
   };
-  // Without a leader a node that was started anew knows for certain what its snapshot has. That is
-  // old, and perhaps the best there is.
+  // A restarted node without a leader knows only its snapshot to be committed. That state is old,
+  // but it can be the best one available.
   const v1::ReadOptions& options = request.options();
   if (options.consistency() == v1::CONSISTENCY_LOCAL && !options.has_min_position() &&
       !ports_.standing.has_caught_up() && ports_.applier.applied_end() > Offset(0)) {

@@ -28,16 +28,16 @@
 
 namespace kvorum {
 
-// What a backup is made of. Any thread.
+// The data from which a backup is written. Usable on any thread.
 struct BackupSource {
   v1::BackupHead head;
   std::shared_ptr<const MetadataImage> image;
 };
 
-// Takes what brokers, clients and operators ask of a node: finds out whether this is the node to
-// answer, and hands it to who does. The header of every answer says where this node stands. All
-// Handle* are of one form: rpc names them, and the lane they wait in. Owned by Node; loop thread
-// only. Every `done` fires exactly once.
+// Checks whether this node can serve a client request, passes it to the responsible component and
+// adds the response header. All request handlers have the same signature, so that
+// runtime/dispatcher.h can list them with their lanes. Owned by Node; loop thread only. Every
+// `done` is called exactly once.
 class ClientRequests {
  public:
   template <typename T>
@@ -60,7 +60,7 @@ class ClientRequests {
     StepRaft step_raft;
     const AccessPolicy& access;
   };
-  // `default_timeout`: of requests without a deadline.
+  // `default_timeout` applies to requests without a deadline.
   ClientRequests(Ports ports, Duration default_timeout)
       : ports_(std::move(ports)),
         default_timeout_(default_timeout),
@@ -70,10 +70,10 @@ class ClientRequests {
 
   void HandleCommand(Now now, controller::Command command, const RequestContext& context,
                      Done<controller::CommandReply> done);
-  // As a command's wait would, for a position.
+  // Waits for a given position in the way that a command waits for its own write.
   void HandleAwaitApplied(Now now, const v1::AwaitAppliedRequest& request,
                           const RequestContext& context, Done<v1::AwaitAppliedResponse> done);
-  // On any node; see v1::ReadOptions. At the caller's deadline at the latest there is an answer.
+  // Answers a read on any node, no later than the caller's deadline. See v1::ReadOptions.
   void HandleQuery(Now now, controller::Query query, const RequestContext& context,
                    Done<controller::QueryReply> done);
   void HandleBrokerReport(Now now, controller::BrokerReport report, const RequestContext& context,
@@ -86,24 +86,24 @@ class ClientRequests {
                             const RequestContext& context, Done<v1::DescribeQuorumResponse> done);
   void HandleDescribeCluster(Now now, const v1::DescribeClusterRequest& request,
                              const RequestContext& context, Done<v1::DescribeClusterResponse> done);
-  // The voter set and who leads.
+  // Changes the voter set or transfers leadership.
   void HandleQuorumChange(Now now, const QuorumCommand& command, const RequestContext& context,
                           Done<QuorumReply> done);
-  // A snapshot of what this node has applied, now. Any node.
+  // Takes a snapshot of the applied state. Works on any node.
   void HandleTriggerSnapshot(Now now, const v1::TriggerSnapshotRequest& request,
                              const RequestContext& context, Done<v1::TriggerSnapshotResponse> done);
-  // What a subscriber's copy of what this node has applied adds up to. Any node.
+  // Computes the digest of the applied state as a subscriber sees it. Works on any node.
   void HandleDigestMetadata(Now now, const v1::DigestMetadataRequest& request,
                             const RequestContext& context, Done<v1::DigestMetadataResponse> done);
-  // Who wrote what, from this node's log. Any node.
+  // Lists commits and their authors from the local log. Works on any node.
   void HandleListCommits(Now now, const v1::ListCommitsRequest& request,
                          const RequestContext& context, Done<v1::ListCommitsResponse> done);
 
-  // What the whole metadata is to be read from, elsewhere than on this loop. Any node.
+  // Returns the source of a backup, which the caller encodes off this loop. Works on any node.
   void HandleDownloadBackup(Now now, const v1::DownloadBackupRequest& request,
                             const RequestContext& context, Done<BackupSource> done);
 
-  // Stays open: see v1::BrokerService.HoldSession. `hold` names it, for HandleHoldEnded.
+  // Holds a call open (see v1::BrokerService.HoldSession). `hold` identifies it in HandleHoldEnded.
   void HandleHoldSession(Now now, const v1::HoldSessionRequest& request, controller::HoldId hold,
                          const RequestContext& context, Done<v1::HoldSessionResponse> done);
   void HandleHoldEnded(Now now, controller::HoldId hold, controller::HoldEnd how);
@@ -118,17 +118,17 @@ class ClientRequests {
   absl::Status CheckKafkaVoter(NodeId node) const;
   TimePoint DeadlineOf(Now now, const RequestContext& context) const;
   v1::Position ToPosition(const OffsetAndEpoch& end) const;
-  // Of what is neither planned nor a read: by the rights that are committed here.
+  // Authorizes a request that is neither a command nor a read, using the locally committed ACLs.
   template <typename Request>
   AuthorizationResult AuthorizeLocally(const Request& request, const RequestContext& context) const;
-  // Whether this node serves, and the caller may have what it asks this node for.
+  // Checks that this node is serving and that the caller is authorized.
   template <typename Request>
   absl::Status CheckMayAsk(const Request& request, const RequestContext& context) const;
-  // Calls `go_on` once what is applied here is as new as `options` ask for.
+  // Calls `go_on` once the applied state is as recent as `options` require.
   void WhenNewEnough(Now now, const std::string& cluster_id, const v1::ReadOptions& options,
                      const RequestContext& context, Done<controller::QueryReply> go_on);
   v1::BackupHead HeadOfBackup(Now now) const;
-  // `done`, which is told in the reply's header where this node stands.
+  // Wraps `done` so that the reply gets this node's response header.
   template <typename T>
   Done<T> WithHeader(Done<T> done) const;
 

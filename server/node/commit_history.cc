@@ -13,9 +13,9 @@
 namespace kvorum {
 namespace {
 
-constexpr size_t kMaxListings = 4;         // at a time
-constexpr size_t kStepBytes = 1 << 20;     // of the log, in one task of the storage
-constexpr size_t kListingBytes = 8 << 20;  // and in one call
+constexpr size_t kMaxListings = 4;         // concurrent calls
+constexpr size_t kStepBytes = 1 << 20;     // log bytes read by one storage task
+constexpr size_t kListingBytes = 8 << 20;  // log bytes read by one call
 constexpr size_t kAllBytes = std::numeric_limits<size_t>::max();
 
 }  // namespace
@@ -25,7 +25,7 @@ struct CommitHistory::Listing {
   v1::ResponseHeader header;
   TimePoint deadline;
   Done done;
-  size_t bytes = 0;  // looked through
+  size_t bytes = 0;  // scanned so far
   int64_t log_start_ms = 0;
   absl::Status status = absl::OkStatus();
 
@@ -57,7 +57,7 @@ void CommitHistory::List(const v1::ListCommitsRequest& request, TimePoint deadli
                                                .done = std::move(done)}));
 }
 
-// It tells how far back the log reaches.
+// Reads the oldest batch, whose time shows how far back the log reaches.
 void CommitHistory::ReadOldest(const std::shared_ptr<Listing>& listing) {
   const LogRange oldest{ports_.core.log_start_offset(), ports_.core.durable_end_offset(), 1};
   ports_.storage.Read(oldest, [this, listing](absl::StatusOr<std::vector<RecordBatch>> batches) {
@@ -109,7 +109,7 @@ void CommitHistory::Step(Now now, const std::shared_ptr<Listing>& listing) {
 void CommitHistory::Finish(Listing& listing) {
   --listings_;
   const Offset start = ports_.core.log_start_offset();
-  // What was to be read next may have gone from the log meanwhile.
+  // NotFound is expected if the next batches were deleted from the log in the meantime.
   if (!listing.status.ok() &&
       !(absl::IsNotFound(listing.status) && listing.search.next() <= start)) {
     listing.done(listing.status);

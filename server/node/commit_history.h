@@ -19,9 +19,9 @@
 
 namespace kvorum {
 
-// Answers ListCommits from this node's log: reads it backwards in steps, on the storage's threads,
-// so that neither the loop nor the readers of others wait for long. Owned by Node; loop thread
-// only. Every `done` fires exactly once.
+// Answers ListCommits by reading the local log backwards. It reads in small steps on the storage
+// threads, so that it delays neither the loop nor other readers. Owned by Node; loop thread only.
+// Every `done` is called exactly once.
 class CommitHistory {
  public:
   using Done = std::function<void(absl::StatusOr<v1::ListCommitsResponse>)>;
@@ -37,20 +37,20 @@ class CommitHistory {
   };
   explicit CommitHistory(const Ports& ports) : ports_(ports) {}
 
-  // At `deadline` at the latest there is an answer, as far as it has come.
+  // Replies no later than `deadline`, with a partial result if necessary.
   void List(const v1::ListCommitsRequest& request, TimePoint deadline, Done done);
 
-  // Nobody waits for an answer.
+  // Returns true if no call is in progress.
   bool is_idle() const { return listings_ == 0; }
 
  private:
-  // A call under way. Of the loop and the storage's threads, one after the other.
+  // One call in progress. The loop and the storage threads use it in turns.
   struct Listing;
 
   void ReadOldest(const std::shared_ptr<Listing>& listing);
   void Step(Now now, const std::shared_ptr<Listing>& listing);
   void Finish(Listing& listing);
-  // Those below `end` that may not be on the disk yet.
+  // Returns the batches below `end` that may not be on disk yet.
   std::vector<RecordBatch> NotYetDurable(Offset end) const;
 
   const Ports ports_;

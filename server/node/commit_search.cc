@@ -23,9 +23,9 @@ namespace {
 
 constexpr int kMaxChangesPerCommit = 100;
 constexpr int kMaxThingKinds = 100;
-// Ids of one topic's name that a page hands on to the next: as many as its token has room for.
+// How many ids of one topic name fit into a page token.
 constexpr size_t kMaxIdsInToken = 60;
-// Leaders' clocks differ: only what is so much older tells that all below it is too old.
+// Leaders' clocks differ, so the search stops only at a commit that is too old by this margin.
 constexpr int64_t kClockSlackMs = 10 * 60 * 1'000;
 
 absl::Status InvalidFilter(std::string_view field, std::string_view why) {
@@ -54,7 +54,7 @@ absl::Status CheckFilters(const v1::ListCommitsRequest& request) {
   return absl::OkStatus();
 }
 
-// Names the list that a page is of.
+// Returns a key that identifies the list to which a page belongs.
 std::string ScopeOf(v1::ListCommitsRequest request) {
   request.clear_cluster_id();
   request.clear_options();
@@ -123,7 +123,7 @@ absl::StatusOr<CommitSearch> CommitSearch::Begin(const v1::ListCommitsRequest& r
   return search;
 }
 
-// "812" or "812/" and the ids of the topic that is asked for.
+// Returns the next offset and a slash, such as "812/", followed by the requested topic's ids.
 std::string CommitSearch::TokenKey() const {
   std::string key = fmt::format("{}/", next_);
   if (!request_.thing().has_topic()) {

@@ -17,24 +17,24 @@
 
 namespace kvorum {
 
-// One call of ListCommits on its way back through the log: is shown batches, the newest first, and
-// keeps what was asked for. Pure; used by one thread at a time.
+// The state of one ListCommits call. It receives batches, newest first, and collects the matching
+// commits. It does no I/O and is used by one thread at a time.
 class CommitSearch {
  public:
-  // Below the end of `image`, by which topics are named, or where the page before has ended.
-  // INVALID_REQUEST for filters that are none.
+  // Starts at the end of `image`, or where the previous page ended. `image` also supplies topic
+  // names. Returns INVALID_REQUEST for an invalid filter.
   static absl::StatusOr<CommitSearch> Begin(const v1::ListCommitsRequest& request,
                                             std::shared_ptr<const MetadataImage> image);
 
-  // What lies below is still to be looked through.
+  // Returns the offset below which the log has not been searched yet.
   Offset next() const { return next_; }
-  // The page is full, or nothing older is asked for.
+  // Returns true if the page is full or no older commit can match.
   bool is_done() const { return is_full_ || is_over_; }
 
-  // `batches`: in log order; the last one ends at next().
+  // Searches `batches`, which must be in log order and end at next().
   absl::Status Look(const std::vector<RecordBatch>& batches);
 
-  // The page, whose header is the node's to fill. `log_start`: of the answering node.
+  // Returns the page without its header. `log_start` is the start of the local log.
   v1::ListCommitsResponse Finish(Offset log_start);
 
  private:
@@ -53,7 +53,7 @@ class CommitSearch {
   v1::ListCommitsRequest request_;
   std::shared_ptr<const MetadataImage> image_;
   Page page_;
-  // Of topics that the log tells of, by id: what was removed is no longer in the image.
+  // Topic names found in the log, by id. Deleted topics are no longer in the image.
   std::map<std::string, std::string> topic_names_;
   Offset next_;
   bool is_full_ = false;

@@ -59,8 +59,8 @@ void CommittedReads::Read(OffsetAndEpoch from, size_t max_bytes,
       if (batches.ok()) {
         done(ToUpdates(*batches));
       } else if (absl::IsNotFound(batches.status())) {
-        done(Discarded(from, ports_.core.log_start_offset()));  // inside a batch: nobody who
-                                                                // followed this log stands there
+        // `from` is inside a batch, so it cannot be a position that came from this log.
+        done(Discarded(from, ports_.core.log_start_offset()));
       } else {
         ports_.executor.Fail(batches.status());
       }

@@ -13,8 +13,8 @@
 
 namespace kvorum {
 
-// Gives the publish loop committed batches that its ring no longer has, out of memory or off the
-// disk. Owned by Node; loop thread only.
+// Reads committed batches from memory or disk for the publish loop when they are no longer in its
+// ring. Owned by Node; loop thread only.
 class CommittedReads {
  public:
   struct Ports {

@@ -28,7 +28,7 @@ void ContentDigests::Begin() {
 
 void ContentDigests::Continue() {
   if (!making_.has_value()) {
-    return;  // given up
+    return;  // the digest was cancelled
   }
   v1::MetadataRecord record;
   for (int i = 0; i < kRecordsPerTurn; ++i) {

@@ -20,18 +20,19 @@ struct ContentDigest {
   uint64_t value = 0;
 };
 
-// Makes digests (client/content_digest.h) of the image at hand, some records a turn, so that nobody
-// waits for long behind one. Owned by Node; loop thread only.
+// Computes digests (client/content_digest.h) of the current image. It hashes a limited number of
+// records in each turn, so that it does not block the loop. Owned by Node; loop thread only.
 class ContentDigests {
  public:
   using Done = std::function<void(const absl::StatusOr<ContentDigest>&)>;
-  // `image`: tells the newest one.
+  // `image` returns the newest image.
   ContentDigests(NodeHost& host, std::function<std::shared_ptr<const MetadataImage>()> image)
       : host_(host), image_(std::move(image)) {}
 
-  // Of what is applied when the one that is being made is done. All who wait share the next one.
+  // Requests a digest. If one is in progress, all new requests share the next, which starts
+  // afterwards.
   void Make(Done done);
-  // The node stops: who waits for one is told so.
+  // Fails all pending requests with `status`. Called at shutdown.
   void FailWaiting(const absl::Status& status);
 
  private:
@@ -47,7 +48,7 @@ class ContentDigests {
   NodeHost& host_;
   const std::function<std::shared_ptr<const MetadataImage>()> image_;
   std::optional<Making> making_;
-  std::vector<Done> next_;  // wait for the one after it
+  std::vector<Done> next_;  // requests that wait for the next digest
 };
 
 }  // namespace kvorum

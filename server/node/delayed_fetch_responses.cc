@@ -12,7 +12,8 @@ bool DelayedFetchResponses::Take(TimePoint now, bool is_full, raft::ResponseRece
     return false;
   }
   if (is_full && !fetch->batches.empty()) {
-    // An election commits with the first record of its epoch, and until then nobody answers reads.
+    // Leading control batches are kept, because no reads are served until an epoch's first record
+    // commits.
     const auto first_left_out =
         std::find_if_not(fetch->batches.begin(), fetch->batches.end(),
                          [](const auto& batch) { return batch.is_control; });
@@ -25,8 +26,8 @@ bool DelayedFetchResponses::Take(TimePoint now, bool is_full, raft::ResponseRece
     return false;
   }
   if (fetch->snapshot_id.has_value()) {
-    // The leader could not compare its log with ours: what it committed may be other than what is
-    // here.
+    // The leader could not compare its log with ours, so its high watermark may not apply to our
+    // log.
     fetch->snapshot_id.reset();
     fetch->high_watermark.reset();
   }

@@ -8,23 +8,23 @@
 
 namespace kvorum {
 
-// Lets a node whose disk is full go on to follow and to vote: the answers to its fetches lose what
-// there is no room for. What is left says that the leader lives and has nothing new; it comes late,
-// or the next fetch would be answered alike at once. Raft waits for each: a peer that owes an
-// answer is asked nothing else. Owned by Node; loop thread only.
+// Lets a node with a full disk continue to follow and vote, by removing the data that it cannot
+// store from fetch responses. The remainder shows that the leader is alive. It is delayed, because
+// the node would otherwise fetch in a busy loop: Raft sends a peer nothing else while a response is
+// outstanding. Owned by Node; loop thread only.
 class DelayedFetchResponses {
  public:
-  // An answer comes `delay` late. A copy of a snapshot that was given up is tried again after
-  // `copy_interval`.
+  // Responses are delayed by `delay`. An abandoned snapshot copy is retried after `copy_interval`.
   DelayedFetchResponses(Duration delay, Duration copy_interval)
       : delay_(delay), copy_interval_(copy_interval) {}
 
-  // True: `answer` brings what there is no room for, and comes later, without it.
+  // Returns true if `answer` has data that cannot be stored. TakeDue later returns it without the
+  // data.
   bool Take(TimePoint now, bool is_full, raft::ResponseReceived& answer);
-  // The disk had no room for a snapshot of the leader's.
+  // Reports that a snapshot from the leader did not fit on the disk.
   void OnCopyGivenUp(TimePoint now) { next_copy_ = now + copy_interval_; }
 
-  // The next answer that is due, if one is.
+  // Returns the next response that is due, or nullopt.
   std::optional<raft::ResponseReceived> TakeDue(TimePoint now);
   TimePoint NextDeadline() const { return held_.empty() ? kNever : held_.front().due; }
 

@@ -12,7 +12,7 @@ namespace kvorum {
 namespace {
 
 constexpr int64_t kUsualReserveBytes = 256 << 20;
-constexpr int64_t kLargestShareOfDisk = 10;  // one part in so many
+constexpr int64_t kLargestShareOfDisk = 10;  // a divisor: at most one tenth
 constexpr int64_t kPercentToRecover = 120;
 
 }  // namespace
@@ -36,7 +36,7 @@ void DiskSpaceMonitor::SetReserve(int64_t snapshot_bytes, int64_t log_bytes) {
   if (reserve_bytes_ == 0) {
     reserve_bytes_ = std::min({std::max(kUsualReserveBytes, 2 * (snapshot_bytes + log_bytes)),
                                space_.size_bytes / kLargestShareOfDisk,
-                               // A disk that was so full already goes on working.
+                               // A disk that was already this full at startup must keep working.
                                *free_at_start_ / 2});
   }
   reserve_bytes_ = std::max(reserve_bytes_, space_.needed_bytes * 3 / 2);
@@ -60,7 +60,7 @@ bool DiskSpaceMonitor::OnMeasured(TimePoint now, const DiskSpace& space, int64_t
   const DiskLevel seen = LevelFor(space.free_bytes, 100);
   const DiskLevel calm = LevelFor(space.free_bytes, kPercentToRecover);
   if (seen > level_) {
-    // Twice in a row: what somebody copies and removes again is no trouble.
+    // The level worsens only after two measurements in a row, to ignore short-lived files.
     level_ = std::max(level_, std::min(seen, last_seen_));
   }
   last_seen_ = seen;

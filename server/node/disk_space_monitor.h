@@ -14,34 +14,35 @@
 namespace kvorum {
 
 struct DiskSpaceConfig {
-  // Kept free for what goes on when growing does not. 0: 256 MiB, or as much as two snapshots and
-  // the log between them, but at most a tenth of the disk.
+  // Free space reserved for the operations that continue when growth is rejected. 0 selects the
+  // larger of 256 MiB and two snapshots plus the log between them, up to a tenth of the disk.
   int64_t reserve_bytes = 0;
   Duration check_interval = std::chrono::milliseconds(1000);
-  // How long there must be more room before anybody counts on it.
+  // How long free space must stay higher before the level improves.
   Duration calm_interval = std::chrono::seconds(10);
 };
 
-// What the own disk has room for. Each level keeps to what those before it do.
+// The free space of the local disk. Each level includes the restrictions of the previous ones.
 enum class DiskLevel {
   kAmple,
-  kLow,    // less than twice the reserve: only the newest snapshot and the log behind it are kept
-  kShort,  // less than the reserve: others should lead, and decide whether the state may grow
-  kFull,   // less than the log's next files need: nothing is appended
+  kLow,    // below twice the reserve: keeps only the newest snapshot and the log after it
+  kShort,  // below the reserve: hands over leadership and does not count towards allowing growth
+  kFull,   // too little for the next log files: appends nothing
 };
 std::string_view DiskLevelName(DiskLevel level);
 
-// Who has room for more, here and at the voters. A state may grow while a majority of the disks has
-// room for it: soft state of the leader, made of what voters say with each Fetch, so that it ends
-// by itself when there is room again. Owned by Node; loop thread only.
+// Tracks free disk space on this node and on the voters. The metadata can grow while a majority has
+// enough space. The leader keeps this as soft state that voters report in every Fetch, so the
+// restriction ends automatically when space is freed. Owned by Node; loop thread only.
 class DiskSpaceMonitor {
  public:
   explicit DiskSpaceMonitor(const DiskSpaceConfig& config) : config_(config) {}
 
-  // Time to measure: then OnMeasured, or OnUnknown if that fails.
+  // Returns when to measure next. Report the result with OnMeasured, or a failure with OnUnknown.
   TimePoint NextCheck() const { return next_check_; }
   void BeginCheck() { next_check_ = kNever; }
-  // `snapshot_bytes`: of the newest; `log_bytes`: after which another is made. True: another level.
+  // Returns true if the level changed. `snapshot_bytes` is the size of the newest snapshot, and
+  // `log_bytes` is the amount of log that triggers the next one.
   bool OnMeasured(TimePoint now, const DiskSpace& space, int64_t snapshot_bytes, int64_t log_bytes);
   void OnUnknown(TimePoint now) { next_check_ = now + config_.check_interval; }
 
@@ -49,7 +50,7 @@ class DiskSpaceMonitor {
   const DiskSpace& space() const { return space_; }  // as last measured
   int64_t reserve_bytes() const { return reserve_bytes_; }
 
-  // What a voter says of its disk. Who has said nothing has room.
+  // Records a voter's report. A voter that has not reported is assumed to have free space.
   void NoteVoter(const ReplicaKey& voter, bool has_room);
   bool HasRoom(const ReplicaKey& self, const ReplicaKey& voter) const;
   // RESOURCE_EXHAUSTED / DISK_SPACE_LOW while fewer than a majority of `voters` have room.
@@ -57,7 +58,7 @@ class DiskSpaceMonitor {
 
  private:
   void SetReserve(int64_t snapshot_bytes, int64_t log_bytes);
-  // Of `free_bytes`, if every bound were `percent` of what it is.
+  // Returns the level for `free_bytes` with every threshold scaled to `percent`.
   DiskLevel LevelFor(int64_t free_bytes, int64_t percent) const;
 
   const DiskSpaceConfig config_;
@@ -69,7 +70,7 @@ class DiskSpaceMonitor {
   DiskLevel last_seen_ = DiskLevel::kFull;  // so that the first measurement counts at once
   std::optional<TimePoint> better_since_;   // every level seen since then was better than level_
   DiskLevel better_level_ = DiskLevel::kAmple;  // the worst of those
-  std::set<ReplicaKey> short_voters_;           // and those who were voters
+  std::set<ReplicaKey> short_voters_;           // can include former voters
 };
 
 }  // namespace kvorum

@@ -4,7 +4,7 @@ namespace kvorum {
 namespace {
 
 constexpr size_t kMaxEndpointBytes = 320;    // host of 255, port, brackets
-constexpr size_t kMaxKnownEndpoints = 1024;  // observers beyond it are not told to clients
+constexpr size_t kMaxKnownEndpoints = 1024;  // further observers are not reported to clients
 constexpr size_t kMaxKnownDisks = 1024;
 
 }  // namespace
@@ -28,7 +28,7 @@ void KnownPeers::LearnEndpoint(NodeId peer, const std::optional<ReplicaKey>& key
   }
   const raft::Voter* voter = voters.Find(peer);
   if (voter != nullptr && key.has_value() && *key != voter->key) {
-    return;  // an observer may have a voter's node id, but not its place in the hints
+    return;  // an observer with a voter's node id must not replace that voter's endpoint
   }
   if (voter == nullptr && endpoints_.size() >= kMaxKnownEndpoints && !endpoints_.contains(peer)) {
     return;

@@ -15,7 +15,7 @@
 
 namespace kvorum {
 
-// What was found out about a replica's disk otherwise than by a Fetch, until one comes.
+// A replica's disk state that was learned without a Fetch. It applies until a Fetch arrives.
 struct NotedDisk {
   raft::DiskState disk = raft::DiskState::kUnknown;
   TimePoint at;
@@ -30,35 +30,34 @@ struct AddressFailure {
 };
 using AddressFailures = std::map<NodeId, AddressFailure>;
 
-// Where the controllers are and what they can do: each says in every header where its clients go
-// and which levels of metadata it can work with. Beside it, what was found out about their disks.
-// Owned by Node; loop thread only.
+// Tracks the client endpoint and the supported metadata levels that each controller reports in its
+// Raft headers, and the known states of their disks. Owned by Node; loop thread only.
 class KnownPeers {
  public:
   KnownPeers(const ReplicaKey& self, const std::string& client_endpoint,
              std::optional<raft::PeerAddress> kafka_endpoint = std::nullopt);
 
-  // `header` came from node `peer`; `key` is its replica where the header names it, as a request's
-  // does.
+  // Records a header from node `peer`. `key` is the sender's replica key if the header has one, as
+  // request headers do.
   template <typename Header>
   void Learn(NodeId peer, const std::optional<ReplicaKey>& key, const Header& header,
              const raft::VoterSet& voters) {
     LearnEndpoint(peer, key, header.client_endpoint, header.kafka_endpoint, voters);
     if (voters.Find(peer) != nullptr) {
-      // A release that says nothing knows the first level.
+      // A release that reports no levels supports only the first.
       levels_[peer] = {std::max(header.min_metadata_level, kMinMetadataLevel),
                        std::max(header.max_metadata_level, kMinMetadataLevel)};
     }
   }
   void NoteDisk(TimePoint now, const ReplicaKey& replica, raft::DiskState disk);
-  // Of this node's own disk, as measured.
+  // Records whether the local disk has enough free space.
   void NoteOwnDisk(TimePoint now, bool has_room);
   // Replaces the results of the previous round of address checks.
   void SetAddressFailures(AddressFailures failures) { address_failures_ = std::move(failures); }
   const AddressFailures& address_failures() const { return address_failures_; }
 
   const ReplicaKey& self() const { return self_; }
-  // Where clients reach `node`, host:port; empty: not known.
+  // Returns the client endpoint (host:port) of `node`, or an empty string if it is unknown.
   std::string EndpointOf(NodeId node) const;
   // Returns the Kafka listener of `node`, or nullopt if it has reported none.
   std::optional<raft::PeerAddress> KafkaEndpointOf(NodeId node) const;
@@ -71,7 +70,7 @@ class KnownPeers {
                      const raft::VoterSet& voters);
 
   const ReplicaKey self_;
-  std::map<NodeId, std::string> endpoints_;  // of voters, and of observers as far as there is room
+  std::map<NodeId, std::string> endpoints_;  // of all voters and a limited number of observers
   std::map<NodeId, raft::PeerAddress> kafka_endpoints_;  // of nodes in endpoints_
   std::map<NodeId, LevelRange> levels_;                  // of voters
   std::map<ReplicaKey, NotedDisk> disks_;

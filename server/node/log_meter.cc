@@ -4,7 +4,7 @@ namespace kvorum {
 
 void LogMeter::OnEffects(TimePoint now, const raft::Effects& effects, Epoch led) {
   if (led == Epoch(0)) {
-    pending_.clear();  // another leader may commit them, or put others in their place
+    pending_.clear();  // another leader may commit or overwrite them
   }
   for (const StorageWrite& write : effects.writes) {
     for (const RecordBatch& batch : write.append) {

@@ -11,21 +11,21 @@
 
 namespace kvorum {
 
-// Measures what passes through this node's log: how many records, and, as the leader, how long each
-// batch waits for a majority. Owned by Node; loop thread only.
+// Counts the records written to the local log and, on the leader, measures the commit latency of
+// each batch. Owned by Node; loop thread only.
 class LogMeter {
  public:
-  // `on_committed` is told of each batch that this leader appended, from then until a majority has
+  // For each batch that this leader appends, `on_committed` receives the time until a majority had
   // it on disk.
   explicit LogMeter(std::function<void(Duration)> on_committed)
       : on_committed_(std::move(on_committed)) {}
 
-  // What a turn makes necessary, before it is carried out. `led`: the epoch that this node leads;
-  // 0: none.
+  // Call it with a turn's effects before they are executed. `led` is the epoch that this node
+  // leads, or 0.
   void OnEffects(TimePoint now, const raft::Effects& effects, Epoch led);
 
   int64_t appended_records() const { return appended_records_; }  // as the leader
-  int64_t fetched_records() const { return fetched_records_; }    // from one
+  int64_t fetched_records() const { return fetched_records_; }    // as a follower or observer
 
  private:
   struct Pending {

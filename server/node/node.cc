@@ -42,7 +42,7 @@ class Node::Appender : public controller::LogAppender {
     core_.Step(now, raft::AppendRecords{epoch, record_count, std::move(payload)});
   }
 
-  // Appended since the executor took over what was appended before.
+  // Returns the bytes appended since the last OnTakenOver.
   size_t bytes() const { return bytes_; }
   void OnTakenOver() { bytes_ = 0; }
 
@@ -173,7 +173,7 @@ void Node::HandleRaftRequest(Now now, raft::RaftRequest request,
     return;
   }
   const raft::RequestHeader& header = HeaderOf(request);
-  // As raft has it: what is not for this replica changes nothing.
+  // As in Raft, a request addressed to another replica changes nothing.
   bool is_for_us =
       header.generation == config_.raft.generation &&
       (header.receiver == config_.raft.self || header.receiver.node_id == raft::kAnyNode);
@@ -255,7 +255,7 @@ void Node::OnCommittedRead(Now now, const absl::StatusOr<std::vector<RecordBatch
   if (executor_.failed()) {
     return;
   }
-  // A snapshot may have been installed since: then these batches are no part of the log any more.
+  // If a snapshot was installed during the read, these batches are no longer part of the log.
   const bool is_next = batches.ok() && !batches->empty() && !snapshots_.is_loading() &&
                        batches->front().base_offset == applier_.applied_end();
   if (is_next) {
@@ -307,14 +307,14 @@ void Node::OnLeadership(Now now, const raft::LeadershipChange& change) {
 }
 
 void Node::MaybeActivate(Now now) {
-  // The own epoch's first record is applied, and with it every record before it. An event of this
-  // turn may have deposed raft again.
+  // Activation requires the first record of this epoch, and so all earlier ones, to be applied. An
+  // event in this turn may already have ended the leadership.
   if (!won_.has_value() || controller_.is_active() ||
       applier_.applied_end() <= won_->epoch_start_offset || !core_.is_leader() ||
       core_.epoch() != won_->epoch) {
     return;
   }
-  // Nobody plans before the activation; raft itself may have appended a voter set.
+  // The controller appends nothing before activation, but Raft may have appended a voter set.
   KVORUM_CHECK(applier_.applied_end() <= core_.log_end_offset(),
                "applied {} of {} at the activation of epoch {}", applier_.applied_end(),
                core_.log_end_offset(), won_->epoch);
@@ -346,7 +346,7 @@ TimePoint Node::NextDeadline() const {
   if (executor_.failed()) {
     return kNever;
   }
-  // While leadership goes elsewhere the controller rests: what is due waits for its successor.
+  // The controller is paused during a leadership transfer. The successor handles its timers.
   const TimePoint of_controller = core_.is_transferring()     ? kNever
                                   : serving_state_.MustRest() ? controller_.NextExpiry()
                                                               : controller_.NextDeadline();
@@ -414,7 +414,7 @@ void Node::PublishLeader() {
 }
 
 void Node::EndTurn(Now now) {
-  // Carrying out effects may cause new ones: an activation, a read that is answered.
+  // Executing effects can cause new ones, such as an activation or the answer to a read.
   while (!executor_.failed()) {
     MaybeFinishDraining(now);
     std::optional<raft::Effects> effects = core_.TakeEffects();
@@ -426,8 +426,8 @@ void Node::EndTurn(Now now) {
       log_meter_.OnEffects(now.now, *effects, core_.is_leader() ? core_.epoch() : Epoch(0));
       executor_.Run(now, *std::move(effects));
     }
-    // Only now: what raft appended and already counts as committed in this turn is on its way to
-    // the storage and in `recent_`; before, neither had it.
+    // Applying must wait until here, because batches that Raft appended and committed in this turn
+    // have only now reached the storage queue and `recent_`.
     if (std::exchange(is_apply_due_, false)) {
       ApplyCommitted(now);
     }

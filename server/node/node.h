@@ -52,17 +52,19 @@ struct NodeConfig {
   PinnedPagesLimits pinned_pages;
   DiskSpaceConfig disk_room;
   size_t recent_batches_max_bytes = 32 << 20;
-  size_t apply_max_bytes = 4 << 20;             // of batches applied in one go
-  size_t max_inflight_append_bytes = 32 << 20;  // not yet durable: above it no client writes
+  size_t apply_max_bytes = 4 << 20;  // batch bytes applied in one step
+  // Client writes wait while more than this is not durable.
+  size_t max_inflight_append_bytes = 32 << 20;
   Duration drain_timeout = std::chrono::milliseconds(1000);  // at shutdown, for pending replies
 };
 
-// START HERE. One controller: raft core, active controller, images, composed; events in, effects
-// out. Deterministic and single-threaded: production drives it from an EventLoop, the simulator
-// from a virtual clock. Owned by runtime/node_runner (or the simulator); loop thread only.
+// START HERE. One controller, composed of the Raft core, the active controller and the images. It
+// turns events into effects, deterministically and on one thread. Production drives it from an
+// EventLoop, and the simulator from a virtual clock. Owned by runtime/node_runner (or the
+// simulator); loop thread only.
 //
-// A turn: any number of Handle* calls, then one EndTurn. Replies (`done`) fire inside EndTurn or
-// later, exactly once each, also at shutdown.
+// A turn is any number of Handle* calls followed by one EndTurn. Each `done` is called exactly
+// once, inside EndTurn or later, even at shutdown.
 class Node {
  public:
   template <typename T>
@@ -88,11 +90,11 @@ class Node {
   void HandleRaftResponse(Now now, NodeId from, raft::CorrelationId id,
                           raft::RaftResponse response);
   void HandleSendFailure(Now now, NodeId to, raft::CorrelationId id, raft::SendFailure failure);
-  // Asked by a follower that has a linearizable read to answer.
+  // Answers a follower that is serving a linearizable read.
   void HandleReadBarrier(Now now, const v1::ReadBarrierRequest& request,
                          Done<v1::ReadBarrierResponse> done);
 
-  // What was found out about a replica's disk otherwise than by its fetches, for DescribeQuorum.
+  // Records, for DescribeQuorum, a replica's disk state that was learned without a Fetch.
   void NoteDisk(Now now, const ReplicaKey& replica, raft::DiskState disk);
 
   // --- from brokers, clients and operators ---
@@ -108,11 +110,12 @@ class Node {
   // --- from time and the operator ---
   void HandleTimer(Now now);
   TimePoint NextDeadline() const;
-  // Refuses new work, lets pending replies finish, hands leadership over. Then is_shut_down().
+  // Rejects new work, finishes pending replies and hands over leadership. is_shut_down() then
+  // returns true.
   void BeginShutdown(Now now);
   bool is_shut_down() const;
 
-  // Carries out everything the events since the last call made necessary.
+  // Executes the effects of all events since the last call.
   void EndTurn(Now now);
 
   // Client writes wait in their lane while this is false (too much is not yet durable).
@@ -120,17 +123,17 @@ class Node {
 
   const raft::RaftCore& core() const { return core_; }
   const ServingState& standing() const { return serving_state_; }
-  // How full this disk is, and, on the leader, who else has no room.
+  // Returns the free space of this disk and, on the leader, of the other voters.
   const DiskSpaceMonitor& disk_room() const { return room_; }
-  // This node leads, and refuses what makes the metadata larger.
+  // Returns true if this node is the leader and rejects writes that grow the metadata.
   bool is_read_only() const;
   const controller::ActiveController& active_controller() const { return controller_; }
   const std::shared_ptr<const MetadataImage>& committed_image() const { return applier_.image(); }
   const LogMeter& log_meter() const { return log_meter_; }
 
  private:
-  // The controller's way into the log, and the ways of the executor and the snapshots back into the
-  // node.
+  // Adapters through which the controller appends to the log, and through which the executor and
+  // the snapshots call back into the node.
   class Appender;
   class Target;
   class SnapshotTarget;
@@ -143,7 +146,7 @@ class Node {
   void MaybeLetOthersLead(Now now);
 
   // --- commits and roles ---
-  // Only while effects are carried out; from elsewhere set is_apply_due_.
+  // Call it only while effects are being executed. Elsewhere, set is_apply_due_.
   void ApplyCommitted(Now now);
   void OnCommittedRead(Now now, const absl::StatusOr<std::vector<RecordBatch>>& batches);
   void Apply(Now now, const std::vector<RecordBatch>& batches);
@@ -182,10 +185,11 @@ class Node {
 
   bool is_apply_due_ = false;  // at the end of the turn
   bool is_apply_read_outstanding_ = false;
-  std::optional<raft::LeadershipChange> won_;  // led, but not yet committed: activation waits
-  TimePoint next_hand_over_{};                 // to somebody whose disk has room
+  // Elected, but not active until the epoch's first record commits.
+  std::optional<raft::LeadershipChange> won_;
+  TimePoint next_hand_over_{};  // earliest time of the next transfer to a voter with free space
   publish::LeaderView published_leader_;
-  bool is_ready_ = false;  // as last told to the observer
+  bool is_ready_ = false;  // as last reported to the observer
   bool is_raft_stopping_ = false;
   TimePoint drain_deadline_ = kNever;
 };

@@ -95,7 +95,7 @@ void ReadOffsets::MaybeSendBarrier(Now now) {
   }
   is_barrier_in_flight_ =
       SendBarrier({}, [this](Now later, const auto& response) { OnBarrier(later, response); });
-  // What comes from now on waits for the next one: this one may be answered before it arrives.
+  // Later reads wait for the next barrier, because this one can be answered before they arrive.
   std::vector<Done> waiting = std::exchange(before_barrier_, {});
   if (is_barrier_in_flight_) {
     behind_barrier_ = std::move(waiting);

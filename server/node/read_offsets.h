@@ -17,17 +17,17 @@
 
 namespace kvorum {
 
-// Finds the offset that a linearizable read must reflect (Raft thesis, 6.4). The leader has a
-// majority confirm that it leads; a follower asks the leader to, by a barrier: one at a time, each
-// for all reads that came before it was sent. Owned by Node; loop thread only. Every `done` fires
-// exactly once.
+// Finds the offset that a linearizable read must reflect (Raft thesis, 6.4). The leader confirms
+// its leadership with a majority. A follower sends the leader a read barrier, one at a time, which
+// covers all reads that arrived before it was sent. Owned by Node; loop thread only. Every `done`
+// is called exactly once.
 class ReadOffsets {
  public:
   using Done = std::function<void(Now, absl::StatusOr<Offset>)>;
 
   struct Ports {
     const raft::RaftConfig& config;
-    const std::string& client_endpoint;  // as the headers to peers have it
+    const std::string& client_endpoint;  // as sent in headers to peers
     const raft::RaftCore& core;
     const ServingState& standing;
     PeerTransport& transport;
@@ -36,16 +36,16 @@ class ReadOffsets {
   };
   explicit ReadOffsets(Ports ports) : ports_(std::move(ports)) {}
 
-  // On any node.
+  // Finds the read offset. Works on any node.
   void Find(Now now, Done done);
-  // The committed end, if this node leads.
+  // Confirms that this node is the leader, and passes the committed end to `done`.
   void ConfirmLeadership(Now now, Done done);
   void OnConfirmed(Now now, const raft::ReadConfirmed& read);
-  // A follower asks this node.
+  // Answers a follower's read barrier.
   void AnswerBarrier(Now now, const v1::ReadBarrierRequest& request,
                      std::function<void(Now, v1::ReadBarrierResponse)> done);
 
-  // Who waits for a barrier gets `status`.
+  // Fails all reads that wait for a barrier with `status`.
   void FailBarriers(Now now, const absl::Status& status);
 
   bool is_confirming() const { return !confirming_.empty(); }
@@ -63,8 +63,8 @@ class ReadOffsets {
   const Ports ports_;
   raft::ReadToken last_token_{0};
   std::map<raft::ReadToken, Done> confirming_;
-  std::vector<Done> before_barrier_;  // wait for the next one
-  std::vector<Done> behind_barrier_;  // wait for the one in flight
+  std::vector<Done> before_barrier_;  // reads that wait for the next barrier
+  std::vector<Done> behind_barrier_;  // reads that wait for the barrier in flight
   bool is_barrier_in_flight_ = false;
 };
 

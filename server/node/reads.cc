@@ -18,7 +18,7 @@
 namespace kvorum {
 namespace {
 
-// Of reads that wait on this node, whatever for.
+// Limits the reads that wait on this node for any reason.
 constexpr size_t kMaxWaiting = 20'000;
 
 const v1::ReadOptions& OptionsOf(const controller::Query& query) {
@@ -26,7 +26,7 @@ const v1::ReadOptions& OptionsOf(const controller::Query& query) {
                     query);
 }
 
-// The place that an answer must not be older than; null: none is asked for.
+// Returns the oldest position that the answer may reflect, or null if the query sets none.
 const v1::Position* MinPositionOf(const controller::Query& query) {
   KVORUM_MUTANT(MinPositionIgnored, return nullptr);
   const v1::ReadOptions& options = OptionsOf(query);
@@ -38,7 +38,7 @@ concept IsList = requires(const Request& request) {
   request.page().page_token();
 };
 
-// Answered also with what only the active controller knows, however new the metadata is elsewhere.
+// Returns true if the answer includes soft state, which only the active controller has.
 bool NeedsSoftState(const controller::Query& query) {
   return std::holds_alternative<v1::ListBrokersRequest>(query) ||
          std::holds_alternative<v1::GetBrokerRequest>(query);
@@ -71,7 +71,7 @@ void Reads::Answer(Now now, controller::Query query, const RequestContext& conte
     if (ports_.standing.has_caught_up()) {
       AnswerAt(now, Offset(0), {std::move(query), context, std::move(done)});
     } else {
-      // After a restart nothing is known to be committed yet: an empty answer would be a lie.
+      // After a restart nothing is known to be committed yet, so an empty answer would be wrong.
       done(MakeError(ErrorReason::LEADER_NOT_AVAILABLE,
                      "this controller does not yet know what is committed; try again shortly"));
     }
@@ -107,7 +107,7 @@ void Reads::AnswerAt(Now now, Offset offset, Waiting waiting) {
 
 void Reads::AnswerNow(Now now, const Waiting& waiting) {
   const v1::Position* min = MinPositionOf(waiting.query);
-  // What lies below the log's start is in a snapshot, and committed beyond doubt.
+  // A position below the log start is covered by a snapshot, so it is certainly committed.
   if (min != nullptr && Offset(min->offset()) >= ports_.core.log_start_offset()) {
     absl::Status status = ports_.standing.CheckIsOnLog(*min);
     KVORUM_MUTANT(PositionUnchecked, status = absl::OkStatus());
@@ -121,7 +121,7 @@ void Reads::AnswerNow(Now now, const Waiting& waiting) {
       waiting.query));
 }
 
-// The first page of a list is of the image at hand, the next ones are of the same.
+// The first page of a list uses the current image, and later pages use that same image.
 template <typename Request>
 absl::StatusOr<controller::QueryReply> Reads::AnswerFromImage(Now now, const Request& request,
                                                               const CallerPtr& caller) {
@@ -143,7 +143,7 @@ absl::StatusOr<controller::QueryReply> Reads::AnswerFromImage(Now now, const Req
                                    at.offset, request.options().min_position().offset()));
     }
   }
-  // A later page, too, shows what the caller may see now.
+  // Later pages are also authorized with the current ACLs.
   AuthorizationResult judgement =
       Authorize(ports_.access, AuthorizationContext(*newest, image->topics()), caller, request);
   KVORUM_MUTANT(ReadsUnjudged, judgement = AuthorizationResult());

@@ -19,9 +19,9 @@
 
 namespace kvorum {
 
-// Answers reads of the metadata from the committed image, once that is as new as they ask (see
-// v1::ReadOptions). Owned by Node; loop thread only. Every `done` fires exactly once, at the read's
-// deadline at the latest.
+// Answers reads from the committed image once it is as recent as they require (see
+// v1::ReadOptions). Owned by Node; loop thread only. Every `done` is called exactly once, no later
+// than the read's deadline.
 class Reads {
  public:
   using Done = std::function<void(absl::StatusOr<controller::QueryReply>)>;
@@ -29,7 +29,7 @@ class Reads {
   struct Ports {
     const raft::RaftCore& core;
     const CommitApplier& applier;
-    const controller::ActiveController& controller;  // tells what only the leader knows
+    const controller::ActiveController& controller;  // supplies the leader's soft state
     const ServingState& standing;
     ReadOffsets& offsets;
     const AccessPolicy& access;
@@ -37,13 +37,13 @@ class Reads {
   Reads(const Ports& ports, PinnedPagesLimits limits, uint64_t generation)
       : ports_(ports), pages_(limits, generation) {}
 
-  // By the context's deadline.
+  // Answers `query` no later than the deadline in `context`.
   void Answer(Now now, controller::Query query, const RequestContext& context, Done done);
-  // More is applied.
+  // Answers the reads that were waiting for the newly applied records.
   void OnApplied(Now now);
   void Expire(Now now);
   TimePoint NextDeadline() const { return next_deadline_; }
-  // Nothing will be applied any more: whoever waits is told.
+  // Fails all waiting reads, because nothing more will be applied.
   void Stop(Now now);
 
  private:
@@ -54,7 +54,7 @@ class Reads {
   };
 
   absl::Status CheckQuery(const controller::Query& query) const;
-  // Once everything below `offset`, and what the query itself asks for, is applied.
+  // Answers once everything below `offset` and the query's minimum position are applied.
   void AnswerAt(Now now, Offset offset, Waiting waiting);
   void AnswerNow(Now now, const Waiting& waiting);
   template <typename Request>
@@ -64,7 +64,7 @@ class Reads {
   const Ports ports_;
   PinnedPages pages_;
   std::multimap<Offset, Waiting> waiting_;  // by the offset that must be applied
-  TimePoint next_deadline_ = kNever;        // of those; no later than the first
+  TimePoint next_deadline_ = kNever;        // no later than the first deadline in waiting_
   bool is_stopped_ = false;
 };
 

@@ -12,7 +12,7 @@
 namespace kvorum {
 
 void ServingState::OnApplied() {
-  // A snapshot of before the restart is committed but says nothing of what came after it.
+  // A snapshot from before the restart is committed, but it does not show that the node is current.
   has_caught_up_ = has_caught_up_ || (facts_.core.hears_leader() &&
                                       facts_.applier.applied_end() >= facts_.core.high_watermark());
 }
@@ -59,7 +59,8 @@ absl::Status ServingState::CheckNotSuperseded() const {
 
 bool ServingState::IsActiveController() const {
   const controller::ActiveController& controller = facts_.controller;
-  // An event of this turn may have deposed raft; the controller learns that at its end.
+  // An event in this turn may have ended the leadership. The controller learns that when the turn
+  // ends.
   KVORUM_MUTANT(R28b, return controller.is_active() && !MustRest());
   return controller.is_active() && !MustRest() && facts_.core.is_leader() &&
          facts_.core.epoch() == controller.epoch();

@@ -14,9 +14,8 @@
 
 namespace kvorum {
 
-// Where this node stands in its cluster, on its log and in its own life, as callers are told it: in
-// the header of every answer, and in the errors of who has come to the wrong node, or too late.
-// Owned by Node; loop thread only.
+// Builds response headers and checks whether this node can serve a request. Owned by Node; loop
+// thread only.
 class ServingState {
  public:
   struct Facts {
@@ -33,27 +32,29 @@ class ServingState {
 
   v1::ResponseHeader MakeHeader() const;
 
-  // INCONSISTENT_CLUSTER_ID if `cluster_id` is another's; empty: not checked.
+  // Returns INCONSISTENT_CLUSTER_ID if `cluster_id` is neither empty nor this cluster's id.
   absl::Status CheckCluster(const std::string& cluster_id) const;
-  // SHUTTING_DOWN once this node stops, or has failed.
+  // Returns SHUTTING_DOWN if this node is stopping or has failed.
   absl::Status CheckServes() const;
   static absl::Status ShuttingDown();
   // Returns an error if another generation has replaced the one that this node belongs to.
   absl::Status CheckNotSuperseded() const;
-  // OK only on the active controller of that cluster.
+  // Returns OK only on the active controller of that cluster.
   absl::Status CheckLeads(const std::string& cluster_id) const;
-  // For who needs the active controller, which this node is not: who is, or why nobody is.
+  // Returns the error for a request that needs the active controller. It names the leader, or says
+  // why there is none.
   absl::Status NotLeader() const;
-  // Raft still leads the controller's epoch, too, and gives it to nobody.
+  // Returns true if the controller is active and not paused, and Raft still leads the same epoch.
   bool IsActiveController() const;
-  // As the leader this node appends nothing: somebody else takes over, or there is no room.
+  // Returns true if this leader must not append, because it is handing over or its disk is full.
   bool MustRest() const;
 
-  // Whether `position` can be one of this log, and whether it is known to be.
+  // CheckIsPosition checks that `position` is well-formed and of this generation. CheckIsOnLog
+  // checks that it is part of this log.
   absl::Status CheckIsPosition(const v1::Position& position) const;
   absl::Status CheckIsOnLog(const v1::Position& position) const;
 
-  // Once this node has applied what was known to be committed it knows what it is asked for.
+  // Marks the node as caught up once it has a leader and has applied the high watermark.
   void OnApplied();
   bool has_caught_up() const { return has_caught_up_; }
   void BeginDraining() { is_draining_ = true; }

@@ -16,7 +16,7 @@ constexpr Duration kInterval = std::chrono::minutes(1);
 constexpr size_t kMaxSubjects = 1'000;
 constexpr size_t kMaxShownBytes = 256;
 
-// Names come from outside. Written with {:?}, none looks like another key, or like another line.
+// Names are untrusted. They are escaped with {:?}, so that they cannot forge a field or a line.
 std::string_view Shown(std::string_view name) { return CutText(name, kMaxShownBytes); }
 
 }  // namespace
@@ -45,7 +45,7 @@ int64_t DenialLog::CountOf(Subject subject, TimePoint now) {
   if (told_.size() >= kMaxSubjects && !told_.contains(subject)) {
     std::erase_if(told_, [now](const auto& item) { return now - item.second.at >= kInterval; });
     if (told_.size() >= kMaxSubjects) {
-      subject = {};  // all others together
+      subject = {};  // all further subjects share one entry
     }
   }
   const auto [entry, is_new] = told_.try_emplace(std::move(subject), Told{now});

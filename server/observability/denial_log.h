@@ -13,9 +13,9 @@
 
 namespace kvorum {
 
-// Tells operators who was refused what: a line at most once a minute for the same principal, method
-// and resource, then with how often it was. Owned by the composition root; any thread. Nobody fills
-// the log, nor the memory, by asking for much.
+// Logs authorization denials. For each principal, method and resource it writes at most one line a
+// minute, with a count. Callers cannot fill the log or the memory by sending many requests. Owned
+// by the composition root; thread-safe.
 class DenialLog : public DenialObserver {
  public:
   using Clock = std::function<TimePoint()>;
@@ -35,7 +35,7 @@ class DenialLog : public DenialObserver {
     int64_t times_since = 0;
   };
 
-  // How often it happened if that is to be told now, else 0.
+  // Returns the number of denials to log now, or 0 if no line is due.
   int64_t CountOf(Subject subject, TimePoint now) EXCLUDES_LOCK(mutex_);
 
   Metrics& metrics_;

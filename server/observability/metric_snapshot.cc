@@ -20,7 +20,7 @@ const MetricInfo& InfoOf(const prometheus::MetricFamily& family) {
   return *info;
 }
 
-// The same values as earlier releases would have shown them.
+// Returns `family` with the name and type that earlier releases used.
 prometheus::MetricFamily Renamed(prometheus::MetricFamily family, const MetricInfo& info) {
   family.name = info.old_name;
   family.help = fmt::format("Old name of {}", info.name);
@@ -45,7 +45,7 @@ void MetricSnapshot::Add(MetricId metric, double value, Labels labels) {
   prometheus::ClientMetric& added = families_.back().metric.emplace_back();
   added.label = std::move(labels);
   added.gauge.value = value;
-  added.counter.value = value;  // the type says which one counts
+  added.counter.value = value;  // the family's type selects which field is read
 }
 
 void MetricSnapshot::AddStates(MetricId metric, std::span<const std::string_view> states,

@@ -13,21 +13,20 @@
 
 namespace kvorum {
 
-// What one scrape is answered: values gathered from wherever they are, then their text. Used by one
-// thread.
+// Collects the values for one scrape and formats them as text. Not thread-safe.
 class MetricSnapshot {
  public:
   using Labels = std::vector<prometheus::ClientMetric::Label>;
 
   // REQUIRES: values of one metric are added one after the other.
   void Add(MetricId metric, double value, Labels labels = {});
-  // 1 for `current` and 0 for the others, under the label "state".
+  // Adds 1 for `current` and 0 for the other states, under the label "state".
   void AddStates(MetricId metric, std::span<const std::string_view> states,
                  std::string_view current);
-  // All that `registry` holds. Its metrics have the names of the table.
+  // Adds all metrics of `registry`. Their names must be in metric_table.h.
   void Add(const prometheus::Registry& registry);
 
-  // With the values once more under the names that earlier releases gave them, or without.
+  // Formats the values. `with_old_names` repeats them under the names of earlier releases.
   std::string ToText(bool with_old_names) const;
 
  private:

@@ -7,14 +7,14 @@
 
 namespace kvorum {
 
-// What /metrics says of one metric, beside its values.
+// The description of one metric in /metrics.
 struct MetricInfo {
   std::string_view name;
   prometheus::MetricType type;
   std::string_view labels;  // "method, code"
   std::string_view help;
-  std::string_view kafka;     // what Kafka calls the same, if it has it
-  std::string_view old_name;  // earlier releases called it that; empty: they did not have it
+  std::string_view kafka;     // the equivalent Kafka metric, if any
+  std::string_view old_name;  // the name in earlier releases, if any
   prometheus::MetricType old_type = type;
 };
 
@@ -36,7 +36,7 @@ inline constexpr auto kMetrics = std::to_array<MetricInfo>({
      "report",
      ""},
 
-    // --- who leads, and how safe the quorum is ---
+    // --- leadership and quorum ---
     {"kvorum_controller_active", kGauge, "", "1 on the active controller", "ActiveControllerCount",
      "controller_active"},
     {"kvorum_raft_failures_tolerated", kGauge, "",
@@ -126,7 +126,7 @@ inline constexpr auto kMetrics = std::to_array<MetricInfo>({
     {"kvorum_broker_sessions_expired_total", kCounter, "", "Brokers fenced for their silence",
      "TimedOutBrokerHeartbeatCount"},
 
-    // --- topics, on the active controller but for the first two ---
+    // --- topics; all except the first two only on the active controller ---
     {"kvorum_topics", kGauge, "", "Topics", "GlobalTopicCount"},
     {"kvorum_partitions", kGauge, "", "Their partitions", "GlobalPartitionCount"},
     {"kvorum_offline_partitions", kGauge, "", "Partitions without a leader",
@@ -182,7 +182,7 @@ inline constexpr auto kMetrics = std::to_array<MetricInfo>({
      "Connections that came without TLS; with tls-mode = \"require\" they were refused", "",
      "plaintext_connections_total"},
 
-    // --- the process; the last six are named as every client of Prometheus names them ---
+    // --- the process; the last six have the standard Prometheus names ---
     {"kvorum_build_info", kGauge, "version", "1; the release that runs", ""},
     {"kvorum_node_info", kGauge, "cluster_id, node_id, generation",
      "1; who this is, to be joined with the others", ""},
@@ -193,11 +193,11 @@ inline constexpr auto kMetrics = std::to_array<MetricInfo>({
     {"process_open_fds", kGauge, "", "Open descriptors", ""},
     {"process_max_fds", kGauge, "", "Most of them that are allowed", ""},
 
-    // --- earlier ones whose values are others than those of the new ones ---
-    // Names one role only, and gives an observer that of a voter.
+    // --- old metrics whose values differ from those of their replacements ---
+    // Reports only the current role, and gives an observer the role of a voter.
     {"raft_current_state", kGauge, "state", "Old form of kvorum_raft_state", "",
      "raft_current_state"},
-    // Has all brokers.
+    // Covers all brokers.
     {"broker_metadata_lag", kGauge, "broker", "Old form of kvorum_broker_lag_records", "",
      "broker_metadata_lag"},
 });
@@ -205,7 +205,7 @@ inline constexpr auto kMetrics = std::to_array<MetricInfo>({
 // Names a row of the table. A name that is not in it does not compile.
 class MetricId {
  public:
-  // Not explicit: a literal is how a metric is written.
+  // Implicit, so that callers can name a metric with a string literal.
   consteval MetricId(const char* name) : info_(&Find(name)) {}
   const MetricInfo& operator*() const { return *info_; }
   const MetricInfo* operator->() const { return info_; }

@@ -12,7 +12,7 @@ namespace {
 
 using Bounds = prometheus::Histogram::BucketBoundaries;
 
-// Seconds. The thresholds of our alerts are among them, so that quantiles are exact there.
+// Bucket bounds in seconds. They include our alert thresholds, so that quantiles are exact there.
 const Bounds& UsualBounds() {
   static const Bounds bounds{0.00025, 0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025,
                              0.05,    0.1,    0.25,  0.5,    1,     2.5,  10};

@@ -21,8 +21,8 @@
 
 namespace kvorum {
 
-// What is counted and timed as it happens. All that a write costs here is in tests/bench
-// (micro_bench). Owned by the composition root; any thread, if nothing else is said.
+// Counters and histograms that are updated as events happen. micro_bench in tests/bench measures
+// their cost for each write. Owned by the composition root; thread-safe unless noted otherwise.
 class Metrics : public RequestObserver {
  public:
   Metrics();
@@ -31,10 +31,10 @@ class Metrics : public RequestObserver {
   void OnDequeued(Duration waited) override;
   void OnBackupDownloaded(int64_t made_ms) override;
 
-  // A request, or an item of one, to which its caller has no right.
+  // Counts a request, or an item of one, for which the caller lacks permission.
   void CountRefusal(std::string_view method);
 
-  // Thread that commits.
+  // Called on the thread that syncs the log.
   void ObserveSync(Duration took);
 
   // --- node's loop only ---
@@ -46,10 +46,10 @@ class Metrics : public RequestObserver {
   void AddTo(MetricSnapshot& page) const { page.Add(registry_); }
 
  private:
-  static constexpr size_t kRaftTraceKinds = 32;  // more than there are
-  static constexpr size_t kClasses = 3;          // of requests, without those that wait on purpose
+  static constexpr size_t kRaftTraceKinds = 32;  // an upper bound
+  static constexpr size_t kClasses = 3;          // request classes, excluding kPatient
 
-  // Of one method and code; the time is that of the method.
+  // The counters of one method and status code. `seconds` is shared by all codes of the method.
   struct RequestCounters {
     prometheus::Counter* replies = nullptr;
     prometheus::Counter* seconds = nullptr;
@@ -71,11 +71,11 @@ class Metrics : public RequestObserver {
   prometheus::Histogram& propagation_;
   prometheus::Gauge& backup_time_;
 
-  std::optional<Epoch> led_epoch_;             // the newest that had a leader
-  std::optional<TimePoint> leaderless_since_;  // after one that had
+  std::optional<Epoch> led_epoch_;             // the newest epoch that had a leader
+  std::optional<TimePoint> leaderless_since_;  // set when a leader is lost
 
   Mutex mutex_;
-  // A method's name lives for ever, so its address names it.
+  // Method names are never freed, so their addresses can serve as keys.
   std::map<std::pair<const char*, absl::StatusCode>, RequestCounters> request_counters_
       GUARDED_BY(mutex_);
 };

@@ -30,10 +30,10 @@ constexpr std::array kBrokerStateLabels = {std::pair{ShownBroker::STATE_ACTIVE, 
                                            std::pair{ShownBroker::STATE_FENCED, "fenced"},
                                            std::pair{ShownBroker::STATE_STOPPING, "stopping"}};
 
-// What only the active controller knows.
+// Metrics that only the active controller has.
 struct ControllerMetrics {
   std::map<ShownBroker::State, int> brokers;
-  std::vector<std::pair<BrokerId, int64_t>> broker_lags;  // of those that have said something
+  std::vector<std::pair<BrokerId, int64_t>> broker_lags;  // of the brokers that have reported
   v1::DescribeQuorumResponse view;                        // the input of the health model
 };
 
@@ -273,7 +273,7 @@ void AddNode(NodeRunner& runner, MetricSnapshot& page) {
   if (const std::optional<PublisherMetrics> publisher = Await(std::move(publisher_answer), until)) {
     AddPublisher(*publisher, page);
   }
-  // These need no answer, and tell why there was none.
+  // These do not depend on a response from the loops, and help to explain a missing one.
   page.Add("kvorum_requests_waiting", ToDouble(runner.waiting_requests()));
   for (const auto& [loop, busy] :
        {std::pair{"node", runner.busy_time()}, {"publish", runner.publisher().busy_time()}}) {

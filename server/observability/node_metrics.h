@@ -7,12 +7,12 @@
 
 namespace kvorum {
 
-// What the disk of this node may do for the quorum.
+// The states of a data directory. docs/concepts/glossary.md explains them.
 inline constexpr std::string_view kDiskStates[] = {"sound", "waiting", "unborn", "quarantined",
                                                    "forgotten"};
 
-// What both loops of `runner` say of themselves now, by a task on each; what a loop does not answer
-// within a second is left out. Any thread.
+// Adds the metrics of both loops of `runner` by posting a task to each. The metrics of a loop that
+// does not respond within a second are omitted. Thread-safe.
 void AddNode(NodeRunner& runner, MetricSnapshot& page);
 
 }  // namespace kvorum

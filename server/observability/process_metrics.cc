@@ -16,7 +16,7 @@
 namespace kvorum {
 namespace {
 
-constexpr int kFieldsBeforeStartTime = 19;  // behind the name of the program, in /proc/self/stat
+constexpr int kFieldsBeforeStartTime = 19;  // after the program name in /proc/self/stat
 
 double ToSeconds(const timeval& time) {
   return static_cast<double>(time.tv_sec) + static_cast<double>(time.tv_usec) / 1e6;
@@ -78,7 +78,7 @@ void AddProcess(MetricSnapshot& page) {
     page.Add("process_cpu_seconds_total", ToSeconds(usage.ru_utime) + ToSeconds(usage.ru_stime));
   }
   AddMemory(page);
-  // Asked once: who looks for changes must see none when the clock is set.
+  // Read only once, so that a clock change does not look like a restart.
   static const std::optional<double> start_time = ReadStartTime();
   if (start_time.has_value()) {
     page.Add("process_start_time_seconds", *start_time);

@@ -4,8 +4,8 @@
 
 namespace kvorum {
 
-// What the system says of this process and its release, under the names that every client library
-// of Prometheus uses. What can't be read is left out. Any thread.
+// Adds the build version and the standard Prometheus process metrics. Values that cannot be read
+// are omitted. Thread-safe.
 void AddProcess(MetricSnapshot& page);
 
 }  // namespace kvorum

@@ -2,12 +2,12 @@
 
 namespace kvorum::publish {
 
-// Whether a subscriber is owed a bookmark. It becomes due at one tick, rides with whatever is
-// committed before the next, and goes alone at that: a message of its own for each of a thousand
-// subscribers would get into the way of a commit's.
+// Tracks whether a subscriber needs a bookmark. A bookmark becomes due at one tick and is sent with
+// the next commit, or alone at the following tick. This avoids separate messages to a thousand
+// subscribers, which would delay commits.
 class BookmarkDuty {
  public:
-  // So bookmarks are at most an interval apart.
+  // Two ticks keep bookmarks at most one interval apart.
   static constexpr int kTicksPerInterval = 2;
 
   void OnTick() { state_ = state_ == State::kSent ? State::kDue : State::kOverdue; }

@@ -25,7 +25,7 @@ CommitReader::Next CommitReader::FindNext(const CommittedTail& ring, bool is_fil
     case CommittedTail::Place::kBelow:
       return Next::kNotHere;
     case CommittedTail::Place::kAbove:
-      return Next::kNone;  // the log was read further than what has arrived here; it is on its way
+      return Next::kNone;  // the log read is ahead of the ring, which will catch up
     case CommittedTail::Place::kDiverged:
       if (is_filtered) {
         return Next::kNotHere;  // inside an entry that spans several batches

@@ -10,30 +10,30 @@
 
 namespace kvorum::publish {
 
-// The commits from a place on, one after the other, in the parts that messages take: first what was
-// read from the log, then what a ring has. Owned by StreamCursor; publish loop only.
+// Iterates over the commits after a position, in parts that fit into messages. It takes commits
+// read from the log first, and then those in a ring. Owned by StreamCursor; publish loop only.
 class CommitReader {
  public:
   explicit CommitReader(OffsetAndEpoch position) : position_(position) {}
 
-  // Everything below has been put into messages.
+  // Returns the position below which everything has been added to messages.
   OffsetAndEpoch position() const { return position_; }
-  // Whoever stands at the same position is at the same place, and not in the middle of a commit.
+  // Returns true if no commit is buffered, so that the position alone describes this reader.
   bool is_between_commits() const { return current_ == nullptr && backlog_.empty(); }
   bool is_inside_commit() const { return next_part_ > 0; }
 
   void MoveTo(OffsetAndEpoch position) { position_ = position; }
-  // What follows the position, out of the log.
+  // Appends the next commit that was read from the log.
   void AddFromLog(TailEntryPtr entry) { backlog_.push_back(std::move(entry)); }
 
   enum class Next {
-    kCommit,   // can be added
-    kNone,     // yet
+    kCommit,   // a commit can be added
+    kNone,     // no commit is available yet
     kNotHere,  // no entry of `ring` starts at the position
   };
   Next FindNext(const CommittedTail& ring, bool is_filtered);
 
-  // Adds the next part; false if it must wait for another message. REQUIRES: FindNext said kCommit.
+  // Adds the next part, or returns false if it does not fit. REQUIRES: FindNext returned kCommit.
   bool AddPart(MessageBuilder& message);
 
  private:

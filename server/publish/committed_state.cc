@@ -20,7 +20,7 @@ void CommittedState::OnImage(const std::shared_ptr<const MetadataImage>& image) 
   if (position_ == tail_.end()) {
     filtered_.OnImage(image);
   } else {
-    // It came from a snapshot, not from the commits that were told.
+    // The image came from a snapshot, not from the reported commits.
     tail_.ResetTo(position_);
     filtered_.ResetTo(image);
   }

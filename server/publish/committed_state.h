@@ -15,7 +15,7 @@
 
 namespace kvorum::publish {
 
-// What the leader's identity is right now, for bookmarks and hints.
+// The current leader, as reported in bookmarks and hints.
 struct LeaderView {
   std::optional<NodeId> leader_id;
   Epoch epoch;
@@ -27,9 +27,9 @@ struct LeaderView {
   friend bool operator==(const LeaderView&, const LeaderView&) = default;
 };
 
-// What this node knows to be committed, in the forms that streams are made of: the newest commits
-// for everybody and for each filter, the image after them, and who leads. Node tells, streams read.
-// Owned by UpdatePublisher; publish loop only.
+// The committed state from which streams are built: the newest commits (unfiltered and for each
+// filter), the image after them, and the leader. Node updates it and streams read it. Owned by
+// UpdatePublisher; publish loop only.
 class CommittedState {
  public:
   explicit CommittedState(const PublisherConfig& config);
@@ -40,16 +40,16 @@ class CommittedState {
 
   // False until the first image.
   bool is_known() const { return is_known_; }
-  // Where the newest image is. The ring's end is beyond it while that of newer commits is on its
-  // way.
+  // Returns the position of the newest image. The ring ends later while a newer image is in
+  // transit.
   OffsetAndEpoch position() const { return position_; }
   int64_t LagOf(OffsetAndEpoch at) const { return position_.offset - at.offset; }
-  // The newest image; null while the node makes the next from it, which then is on its way here.
+  // Returns the newest image, or null while the node is turning it into the next one.
   std::shared_ptr<const MetadataImage> Image() const { return image_.lock(); }
 
-  // The rights in the newest image; null before there is one, and where nobody is judged by them.
+  // Returns the ACLs of the newest image, or null if there is no image or ACLs are not checked.
   const std::shared_ptr<const AclsImage>& acls() const { return acls_; }
-  // What was committed later than those rights is on its way, or nothing was.
+  // Returns true if the image, and so acls(), covers every commit in the ring.
   bool is_between_commits() const { return is_known_ && position_ == tail_.end(); }
 
   const CommittedTail& tail() const { return tail_; }
@@ -63,10 +63,9 @@ class CommittedState {
   const PublisherConfig& config_;
   CommittedTail tail_;
   FilteredTails filtered_;
-  // Held only where it is needed: the node changes an image that nobody holds in place, instead of
-  // copying what changes.
+  // A weak pointer, because the node updates an unshared image in place instead of copying it.
   std::weak_ptr<const MetadataImage> image_;
-  // Held, so that another one is another object.
+  // A strong pointer, so that changed ACLs always have a different address.
   std::shared_ptr<const AclsImage> acls_;
   bool is_known_ = false;
   OffsetAndEpoch position_;

@@ -38,7 +38,7 @@ void FilteredTails::OnImage(std::shared_ptr<const MetadataImage> image) {
   const Provenance& provenance = image->provenance();
   for (const CommittedUpdate& update : run_) {
     const std::vector<v1::MetadataRecord> records = DecodeCommitted(update);
-    // The run's last commit ends in the image at hand; those before it need one of their own.
+    // The last commit ends at `image`. Each earlier one needs an intermediate image.
     std::shared_ptr<const MetadataImage> after =
         update.to == provenance.end_offset
             ? image

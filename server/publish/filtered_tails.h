@@ -16,28 +16,27 @@
 
 namespace kvorum::publish {
 
-// The rings of all filters in use, one per filter however many subscribers share it. While there
-// are none, commits cost nothing here and no image is held. Owned by CommittedState; publish loop
-// only.
+// Keeps one ring for each filter in use, shared by its subscribers. Without rings, it does no work
+// for a commit and holds no image. Owned by CommittedState; publish loop only.
 class FilteredTails {
  public:
   explicit FilteredTails(const PublisherConfig& config) : config_(config) {}
 
-  // From node, in order: commits, then the image after them, of which the rings are made.
+  // The node reports commits in order and then the image after them, which updates the rings.
   void OnCommit(const CommittedUpdate& update);
   void OnImage(std::shared_ptr<const MetadataImage> image);
-  // The image came from a snapshot: all rings begin anew there.
+  // Restarts all rings at `image`, which came from a snapshot.
   void ResetTo(std::shared_ptr<const MetadataImage> image);
 
-  // CLASS_SHED if `filter` would be one too many.
+  // Returns CLASS_SHED if `filter` would exceed the limit on distinct filters.
   absl::Status CheckRoom(const SubscriptionFilter& filter) const;
-  // The ring of `filter`, which begins at `image` if nobody uses that filter yet. Valid until
-  // Release. REQUIRES: `image` is the newest, and no commit was told since.
+  // Returns the ring of `filter`, which is valid until Release. A new ring starts at `image`.
+  // REQUIRES: `image` is the newest, and no commit has been reported since.
   const CommittedTail& Acquire(const std::shared_ptr<const SubscriptionFilter>& filter,
                                std::shared_ptr<const MetadataImage> image);
   void Release(TimePoint now, const SubscriptionFilter& filter);
 
-  // Who comes back soon finds the ring of its filter as it was.
+  // Drops the rings that have been unused for filter_linger. The delay lets subscribers reconnect.
   void DropUnused(TimePoint now);
   bool empty() const { return rings_.empty(); }
   // Returns the image at the end of the rings, or null if there are no rings.
@@ -51,17 +50,17 @@ class FilteredTails {
 
     FilteredTail tail;
     int subscribers = 0;
-    TimePoint unused_since = kNever;  // while there are none
+    TimePoint unused_since = kNever;  // set while there are no subscribers
   };
 
-  // Tells every ring of `update`, which leads from the image `before` to `after`.
+  // Adds `update`, which turns the image `before` into `after`, to every ring.
   void Feed(const CommittedUpdate& update, const std::vector<v1::MetadataRecord>& records,
             const MetadataImage& before, const MetadataImage& after);
 
   const PublisherConfig& config_;
   std::map<uint64_t, Ring> rings_;              // by filter id
   std::shared_ptr<const MetadataImage> image_;  // the newest; null while there are no rings
-  std::vector<CommittedUpdate> run_;            // committed since
+  std::vector<CommittedUpdate> run_;            // commits after image_
 };
 
 }  // namespace kvorum::publish

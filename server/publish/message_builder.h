@@ -7,7 +7,7 @@
 
 namespace kvorum::publish {
 
-// The updates that go into one message, up to a size. Shares their bytes. Lives for a call.
+// Collects the updates of one message up to a size limit. It shares their bytes instead of copying.
 class MessageBuilder {
  public:
   explicit MessageBuilder(size_t max_bytes) : max_bytes_(max_bytes) {}
@@ -16,7 +16,7 @@ class MessageBuilder {
   bool is_full() const { return bytes_ >= max_bytes_; }
   const Delivery& delivery() const { return delivery_; }
 
-  // For what is small, and must go now.
+  // Adds `update` regardless of the limit. Use it for small updates that cannot wait.
   void Add(const EncodedUpdate& update) {
     bytes_ += update.bytes();
     update.AppendTo(delivery_);

@@ -12,25 +12,25 @@
 namespace kvorum::publish {
 
 struct PublisherConfig {
-  AccessPolicy access;  // by which subscribers are judged
+  AccessPolicy access;  // authorizes subscribers
   std::string cluster_id;
   uint64_t generation = 0;
   NodeId node_id;
   Duration bookmark_interval = std::chrono::milliseconds(1000);
-  // A subscriber that is ahead of this node is told to go elsewhere after this long.
+  // A subscriber that is ahead of this node gets GoAway after this long.
   Duration ahead_timeout = std::chrono::milliseconds(3000);
-  // A delivery not taken for this long ends the stream; so does a lag of more committed offsets
-  // than this, if it is not 0. The subscriber is told when it takes what is on its way, and cut off
-  // if it has not after another stall_timeout.
+  // A stream ends if a delivery is not accepted within stall_timeout, or if it lags by more than
+  // max_lag committed offsets (0 disables that limit). The subscriber gets the error after the
+  // delivery in flight, or is disconnected after another stall_timeout.
   Duration stall_timeout = std::chrono::seconds(30);
   int64_t max_lag = 0;
   size_t tail_max_bytes = 64 << 20;
   size_t max_message_bytes = 128 << 10;
   size_t max_subscriptions = 10'000;
-  size_t log_read_bytes = 1 << 20;           // of one read of batches older than the ring
-  size_t max_filters = 1'000;                // different ones at a time
-  size_t filtered_tail_max_bytes = 1 << 20;  // of the ring of each
-  // The ring of a filter that nobody uses any more is kept for so long, for who comes back.
+  size_t log_read_bytes = 1 << 20;           // size of one read of batches older than the ring
+  size_t max_filters = 1'000;                // distinct filters in use at once
+  size_t filtered_tail_max_bytes = 1 << 20;  // size of each filter's ring
+  // How long the ring of an unused filter is kept for subscribers that reconnect.
   Duration filter_linger = std::chrono::seconds(30);
 };
 

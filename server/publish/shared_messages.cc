@@ -3,7 +3,7 @@
 namespace kvorum::publish {
 namespace {
 
-// With and without a bookmark, and for a few who lag.
+// Enough for a message with and without a bookmark, and for a few lagging subscribers.
 constexpr size_t kMaxSharedMessages = 4;
 
 }  // namespace

@@ -10,14 +10,14 @@
 
 namespace kvorum::publish {
 
-// Where a subscriber stands whose next message depends on nothing else.
+// The subscriber state that fully determines the next message of an unfiltered stream.
 struct PlainPlace {
   OffsetAndEpoch position;
   BookmarkDuty bookmark;
 };
 
-// The messages made since the last fact came, for whoever stands where they begin. Most subscribers
-// do: they are served without looking anything up. Owned by UpdatePublisher; publish loop only.
+// Caches the messages built since the last commit or leader change. Most subscribers are at the
+// same position, so they can share one message. Owned by UpdatePublisher; publish loop only.
 class SharedMessages {
  public:
   struct Message {
@@ -27,11 +27,11 @@ class SharedMessages {
     Delivery delivery;
   };
 
-  // What to send to who stands at `place`; null: must be made. Valid until the next call.
+  // Returns the message for a subscriber at `place`, or null. It is valid until the next call.
   const Message* Find(const PlainPlace& place) const;
-  // `delivery` was made for who stood at `place` and stands at `to` with it.
+  // Caches `delivery`, which advances a subscriber from `place` to `to`.
   void Add(const PlainPlace& place, OffsetAndEpoch to, const Delivery& delivery);
-  // More was committed, or another one leads, whom bookmarks name.
+  // Call it after a commit, and after a leader change because bookmarks name the leader.
   void Clear() { messages_.clear(); }
 
  private:

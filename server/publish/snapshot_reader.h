@@ -14,24 +14,24 @@
 
 namespace kvorum::publish {
 
-// One image on its way to one subscriber, message by message. Holds the image. Owned by
+// Streams one image to one subscriber, message by message, and keeps the image alive. Owned by
 // StreamCursor; publish loop only.
 class SnapshotReader {
  public:
-  // `filter` null: all of the image.
+  // A null `filter` selects the whole image.
   SnapshotReader(std::shared_ptr<const MetadataImage> image,
                  std::shared_ptr<const SubscriptionFilter> filter, const PublisherConfig& config);
 
-  // Adds what fits; true when that was the last, SnapshotEnd included.
+  // Adds as many chunks as fit. Returns true once SnapshotEnd has been added.
   bool AddTo(MessageBuilder& message);
-  // Where the subscriber stands then.
+  // Returns the subscriber's position after the snapshot.
   OffsetAndEpoch end() const { return end_; }
 
  private:
   uint64_t generation_;
   OffsetAndEpoch end_;
   ImageChunker chunker_;
-  std::optional<EncodedUpdate> chunk_;  // did not fit the message before
+  std::optional<EncodedUpdate> chunk_;  // did not fit into the previous message
 };
 
 }  // namespace kvorum::publish

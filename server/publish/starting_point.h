@@ -11,29 +11,30 @@
 
 namespace kvorum::publish {
 
-// What a subscriber brings along.
+// The state that a subscriber already has.
 struct ResumeState {
-  bool is_empty = false;        // nothing: it wants a snapshot
-  OffsetAndEpoch position;      // has everything below
-  bool filter_changed = false;  // made with another filter than is asked for
+  bool is_empty = false;        // it has no state and needs a snapshot
+  OffsetAndEpoch position;      // it has all records below this position
+  bool filter_changed = false;  // its state was built with a different filter
 };
 
-// What a stream begins with.
+// Describes how a stream starts.
 struct StartingPoint {
   enum class Kind {
-    kAhead,     // nothing yet: the subscriber has more than this node
-    kInRing,    // the commits from its position on
-    kInLog,     // the same, but the first of them must be read from the log
-    kSnapshot,  // the whole state
+    kAhead,     // waits, because the subscriber is ahead of this node
+    kInRing,    // sends the commits after the subscriber's position
+    kInLog,     // like kInRing, but reads the first commits from the log
+    kSnapshot,  // sends the complete state
   };
   Kind kind;
-  std::optional<v1::Reset> reset;  // kSnapshot: why what the subscriber has is of no use
+  std::optional<v1::Reset> reset;  // for kSnapshot: why the subscriber must discard its state
 };
 
 v1::Reset MakeReset(v1::Reset::Reason reason, std::string message);
 
-// `ring` is that of the subscriber's filter, null without one; at most `max_lag` offsets are read
-// from the log, any number if it is 0. REQUIRES: state.is_known().
+// Chooses how a stream starts. `ring` is the ring of the subscriber's filter, or null without a
+// filter. At most `max_lag` offsets are read from the log, unless it is 0. REQUIRES:
+// state.is_known().
 StartingPoint FindStartingPoint(const ResumeState& has, const CommittedState& state,
                                 const CommittedTail* ring, int64_t max_lag);
 

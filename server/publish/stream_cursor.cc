@@ -32,7 +32,7 @@ StreamCursor::StreamCursor(const PublisherConfig& config, CommittedState& state,
       commits_(has.position),
       filter_(std::move(filter)) {}
 
-// --- where it stands ---
+// --- locating the subscriber ---
 
 void StreamCursor::Locate() {
   if (!state_.is_known() || (filter_ != nullptr && !AcquireRing())) {
@@ -62,12 +62,12 @@ void StreamCursor::Locate() {
 
 bool StreamCursor::AcquireRing() {
   if (state_.position() != state_.tail().end()) {
-    return false;  // commits are ahead of their image; it is on its way
+    return false;  // the image of the newest commits has not arrived yet
   }
   if (ring_ == nullptr) {
     std::shared_ptr<const MetadataImage> image = state_.Image();
     if (image == nullptr) {
-      return false;  // the same
+      return false;  // the next image has not arrived yet
     }
     ring_ = &state_.filtered().Acquire(filter_, std::move(image));
   }
@@ -89,7 +89,7 @@ void StreamCursor::BeginSnapshot(const std::optional<v1::Reset>& reset) {
     preamble_.push_back(EncodeUpdate(update));
   }
   is_empty_ = false;
-  filter_changed_ = false;  // what it has is of this filter from here on
+  filter_changed_ = false;  // the snapshot replaces the state built with the old filter
   snapshot_ = std::make_unique<SnapshotReader>(std::move(image), filter_, config_);
   phase_ = Phase::kSnapshot;
 }
@@ -178,7 +178,7 @@ void StreamCursor::AddSnapshot(MessageBuilder& message) {
 
 void StreamCursor::AddBookmark(MessageBuilder& message) {
   const bool has_commit = HasNextCommit();
-  // Not between the parts of a commit, which belong together.
+  // A bookmark must not separate the parts of a commit.
   const bool inside_commit = has_commit && commits_.is_inside_commit();
   const bool is_wanted = bookmark_.is_overdue() || (bookmark_.is_due() && has_commit);
   if (!is_wanted || inside_commit || phase_ != Phase::kTail) {
@@ -219,7 +219,7 @@ bool StreamCursor::HasNextCommit() {
   return false;
 }
 
-// --- places at which messages are shared ---
+// --- shared messages ---
 
 std::optional<PlainPlace> StreamCursor::plain_place() const {
   if (phase_ != Phase::kTail || filter_ != nullptr || !preamble_.empty() ||
@@ -234,7 +234,7 @@ void StreamCursor::SkipTo(OffsetAndEpoch position) {
   bookmark_.OnSent();
 }
 
-// --- the end ---
+// --- ending the stream ---
 
 void StreamCursor::FinishWith(const EncodedUpdate& last) {
   preamble_.push_back(last);

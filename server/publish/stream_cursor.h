@@ -23,25 +23,25 @@
 
 namespace kvorum::publish {
 
-// One subscriber's place in the committed metadata, and so what its next message is made of: Hello,
-// then a snapshot or the commits after what it has. Knows nothing of who takes the messages, nor
-// when. Owned by Subscription; publish loop only.
+// Tracks one subscriber's position and builds its messages: Hello, followed by a snapshot or the
+// commits after that position. Delivery and timing are the caller's job. Owned by Subscription;
+// publish loop only.
 class StreamCursor {
  public:
-  // `filter` null: everything.
+  // A null `filter` selects everything.
   StreamCursor(const PublisherConfig& config, CommittedState& state, const ResumeState& has,
                std::shared_ptr<const SubscriptionFilter> filter);
 
-  // What the cursor waits for once a message is made, and somebody has to ask the log for.
+  // The request that the caller must send to the log after Fill.
   enum class Permission {
     kNothing,
-    kLog,           // OnLogRead, or OnDiscarded: commits from position() on
-    kCommittedEnd,  // OnCommittedEndTold: whether position() is beyond it
+    kLog,           // read the commits after position(), then call OnLogRead or OnDiscarded
+    kCommittedEnd,  // check position() against the committed end, then call OnCommittedEndTold
   };
-  // Puts what comes next into `message`, until that is full or there is no more for now.
+  // Adds updates to `message` until it is full or no more are available.
   Permission Fill(MessageBuilder& message);
 
-  // Another filter than it was made with, after all. REQUIRES: is_locating().
+  // Replaces the filter given to the constructor. REQUIRES: is_locating().
   void SetFilter(std::shared_ptr<const SubscriptionFilter> filter, bool filter_changed) {
     filter_ = std::move(filter);
     filter_changed_ = filter_changed;
@@ -53,21 +53,21 @@ class StreamCursor {
   void OnCommittedEndTold() { asked_for_end_ = false; }
   void OnBookmarkTick() { bookmark_.OnTick(); }
 
-  // Everything below has been put into messages.
+  // Returns the position below which everything has been added to messages.
   OffsetAndEpoch position() const { return commits_.position(); }
   bool is_locating() const { return phase_ == Phase::kLocating; }
   bool is_reading_log() const { return phase_ == Phase::kReadingLog; }
-  // Reads commits and has more of them before it than is allowed.
+  // Returns true if the cursor is reading commits and lags by more than the limit.
   bool is_too_far_behind() const;
 
-  // Set if whoever stands there gets the same message next.
+  // Returns a value if the next message can be shared with other subscribers at the same place.
   std::optional<PlainPlace> plain_place() const;
-  // The message made for others at the same place was taken for this subscriber.
+  // Advances to `position` after a shared message was sent to this subscriber.
   void SkipTo(OffsetAndEpoch position);
 
-  // `last` follows what is owed of Hello and Reset; after it the cursor is done.
+  // Ends the stream with `last`, after any pending Hello and Reset.
   void FinishWith(const EncodedUpdate& last);
-  // Lets go of everything, before the cursor goes too: done at once.
+  // Releases all resources and finishes immediately. Call it before destroying the cursor.
   void Abandon(TimePoint now);
   bool is_done() const { return phase_ == Phase::kDone && preamble_.empty(); }
 
@@ -76,15 +76,15 @@ class StreamCursor {
     kLocating,    // waits until this node has applied as much as the subscriber
     kSnapshot,    // chunks of one immutable image
     kReadingLog,  // waits for batches that are older than the ring
-    kTail,        // commits, from the log and then the ring (its own, with a filter)
-    kDone,        // but for the preamble
+    kTail,  // commits from the log and then from the ring (the filter's ring, if there is one)
+    kDone,  // only the preamble remains to be sent
   };
 
-  // Finds where the subscriber stands in this node's log, once the node has applied that far.
+  // Finds the subscriber's position in the local log, once the node has applied that far.
   void Locate();
   bool AcquireRing();
-  // Begins with Hello for who has had none. Without an image at hand, the subscriber is located
-  // anew when one comes.
+  // Starts a snapshot, after Hello if that has not been sent. If no image is available, the
+  // subscriber is located again when one arrives.
   void BeginSnapshot(const std::optional<v1::Reset>& reset);
   void BeginLogRead();
   void AddHello(OffsetAndEpoch start, bool snapshot_follows);
@@ -100,9 +100,9 @@ class StreamCursor {
   CommittedState& state_;
   Phase phase_ = Phase::kLocating;
   Permission need_ = Permission::kNothing;
-  bool is_greeted_ = false;  // Hello is out or in the preamble
+  bool is_greeted_ = false;  // Hello has been sent or is in the preamble
   bool is_empty_;            // the subscriber has nothing yet
-  bool filter_changed_;      // what it has was made with another one
+  bool filter_changed_;      // its state was built with a different filter
   bool asked_for_end_ = false;
   BookmarkDuty bookmark_;
   CommitReader commits_;

@@ -6,8 +6,8 @@
 
 namespace kvorum::publish {
 
-// Whether `request` is sound in itself and meant for this cluster; its filter is checked by
-// SubscriptionFilter::Parse.
+// Checks that `request` is valid and addressed to this cluster. SubscriptionFilter::Parse checks
+// its filter.
 absl::Status CheckSubscribeRequest(const v1::SubscribeRequest& request,
                                    const PublisherConfig& config);
 

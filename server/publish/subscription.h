@@ -19,22 +19,21 @@ namespace kvorum::publish {
 
 using SubscriptionId = StrongInt<struct SubscriptionIdTag, uint64_t>;
 
-// One subscriber: its sink with at most one delivery on the way, how long it is waited for, and how
-// the stream ends. What the stream consists of is its cursor's. Owned by Subscriptions; publish
-// loop only.
+// One subscriber's sink, timeouts and final status. At most one delivery is in flight. The cursor
+// provides the content. Owned by Subscriptions; publish loop only.
 class Subscription {
  public:
   struct Terms {
-    bool wants_leader = false;          // to be served by the leader only
-    TimePoint ahead_deadline = kNever;  // for this node to apply as much as the subscriber has
+    bool wants_leader = false;          // only the leader may serve this stream
+    TimePoint ahead_deadline = kNever;  // for this node to catch up with the subscriber
     TimePoint linger_until{};           // a stale node does not end the stream before this time
   };
 
-  // Who is judged by its rights, again whenever those change.
+  // The data needed to authorize the subscriber again whenever the ACLs change.
   struct Visitor {
     CallerPtr caller;
     v1::SubscribeRequest request;
-    std::shared_ptr<const AclsImage> judged_by;  // null: not yet
+    std::shared_ptr<const AclsImage> judged_by;  // null before the first check
   };
 
   Subscription(SubscriptionId id, SubscriberSink& sink, const Terms& terms, StreamCursor cursor)
@@ -47,23 +46,24 @@ class Subscription {
   bool wants_leader() const { return terms_.wants_leader; }
   TimePoint linger_until() const { return terms_.linger_until; }
   void SetVisitor(std::unique_ptr<Visitor> visitor) { visitor_ = std::move(visitor); }
-  Visitor* visitor() { return visitor_.get(); }  // null: nobody is judged
+  Visitor* visitor() { return visitor_.get(); }  // null if authorization is not checked
 
   StreamCursor::Permission Fill(MessageBuilder& message);
   bool is_left_behind(TimePoint now) const {
     return now >= terms_.ahead_deadline && cursor_.is_locating();
   }
 
-  // Whether the next delivery may go out: the last one was taken.
+  // Returns true if the previous delivery was accepted, so that the next can be sent.
   bool is_ready() const { return is_ready_; }
-  // Who has not taken the delivery at `deadline` is stalled. REQUIRES: is_ready().
+  // Sends `delivery`. The stream is stalled unless it is accepted by `deadline`. REQUIRES:
+  // is_ready().
   void Deliver(const Delivery& delivery, TimePoint deadline);
   void OnTaken();
-  void GiveUntil(TimePoint deadline) { stall_deadline_ = deadline; }  // more time for it
+  void GiveUntil(TimePoint deadline) { stall_deadline_ = deadline; }
   bool is_stalled(TimePoint now) const { return now >= stall_deadline_; }
 
-  // The stream closes with `status` when all that the cursor still has to say was taken; OK: it
-  // says GoAway.
+  // Closes the stream with `status` after the cursor's remaining updates are accepted. With OK, the
+  // last update is GoAway.
   void EndWith(absl::Status status) { end_ = std::move(status); }
   const std::optional<absl::Status>& end() const { return end_; }
   bool is_over() const { return end_.has_value() && is_ready_ && cursor_.is_done(); }

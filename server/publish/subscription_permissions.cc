@@ -28,7 +28,7 @@ void AddOnAll(v1::AclOperation operation, v1::AclResourceType type, std::string 
              .is_prefix = true});
 }
 
-// On every topic that `filter` can match.
+// Requires `operation` on every topic that `filter` can match.
 void AddOnTopics(v1::AclOperation operation, const v1::SubscribeFilter& filter,
                  const TopicsImage& topics, RequiredPermissions& needs) {
   constexpr auto kTopic = v1::ACL_RESOURCE_TYPE_TOPIC;
@@ -54,12 +54,12 @@ void AddOnTopics(v1::AclOperation operation, const v1::SubscribeFilter& filter,
     if (topic != nullptr) {
       add_name(*topic->name);
     } else {
-      AddOnAll(operation, kTopic, "", needs);  // it may be any that this node has yet to hear of
+      AddOnAll(operation, kTopic, "", needs);  // an unknown id can belong to any topic
     }
   }
 }
 
-// On every entry that `filter` can match.
+// Requires READ on every entry that `filter` can match.
 void AddOnEntries(const v1::SubscribeFilter& filter, RequiredPermissions& needs) {
   if (filter.entries().empty()) {
     AddOnAll(v1::ACL_OPERATION_READ, v1::ACL_RESOURCE_TYPE_ENTRY, "", needs);
@@ -73,28 +73,30 @@ void AddOnEntries(const v1::SubscribeFilter& filter, RequiredPermissions& needs)
   }
 }
 
-// Whether `filter` names some things of that kind.
+// Returns true if `filter` names specific entities of that kind.
 bool NamesSomeOf(std::string_view kind, const v1::SubscribeFilter& filter) {
   const int topics =
       filter.topic_names_size() + filter.topic_prefixes_size() + filter.topic_ids_size();
   return (kind == "topic" && topics > 0) || (kind == "entry" && !filter.entries().empty());
 }
 
-// Those of the record that has the kind's name.
+// Returns the traits of the record type named `kind`.
 RecordTraits TraitsOfKind(std::string_view kind) {
   const auto* field = v1::MetadataRecord::descriptor()->FindFieldByName(std::string(kind));
   return field == nullptr ? RecordTraits()
                           : TraitsOf(static_cast<v1::MetadataRecord::RecordCase>(field->number()));
 }
 
-// What it takes to see all of one kind that `filter` lets through. False: nothing is enough.
+// Adds the permissions needed to see everything of `kind` that passes `filter`. Returns false if no
+// permission is sufficient.
 bool AddPermissionsOfKind(std::string_view kind, const v1::SubscribeFilter& filter,
                           const TopicsImage& topics, RequiredPermissions& needs) {
   if (kind == "topic" || kind == "partition") {
     AddOnTopics(v1::ACL_OPERATION_DESCRIBE, filter, topics, needs);
   } else if (kind == "config") {
     AddOnTopics(v1::ACL_OPERATION_DESCRIBE_CONFIGS, filter, topics, needs);
-    AddOnCluster(v1::ACL_OPERATION_DESCRIBE_CONFIGS, needs);  // a filter by topic lets others pass
+    // A topic filter also passes non-topic configs.
+    AddOnCluster(v1::ACL_OPERATION_DESCRIBE_CONFIGS, needs);
   } else if (kind == "entry") {
     AddOnEntries(filter, needs);
   } else if (kind == "broker") {
@@ -115,7 +117,7 @@ absl::Status SecretsAreForBrokers(const Caller& caller, std::string_view kind) {
                                kind, caller.principal));
 }
 
-// Whether `caller` sees all of a kind.
+// Checks that `caller` may see everything of one kind that passes the filter.
 absl::Status CheckKind(const AccessPolicy& policy, const AuthorizationContext& grounds,
                        const Caller& caller,
                        const std::pair<std::string_view, const v1::SubscribeFilter&>& asked) {
@@ -126,7 +128,7 @@ absl::Status CheckKind(const AccessPolicy& policy, const AuthorizationContext& g
   return AuthorizePermissions(policy, grounds, &caller, needs).status;
 }
 
-// Without names of kinds: those that may be seen.
+// Narrows a filter that lists no kinds to the kinds that the caller may see.
 absl::StatusOr<Filter> NarrowedFilter(const AccessPolicy& policy,
                                       const AuthorizationContext& grounds, const Caller& caller,
                                       const v1::SubscribeRequest& request) {
@@ -139,7 +141,8 @@ absl::StatusOr<Filter> NarrowedFilter(const AccessPolicy& policy,
     if (status.ok()) {
       narrowed.mutable_filter()->add_kinds(kind);
     } else if (NamesSomeOf(kind, filter)) {
-      return CheckKind(policy, grounds, caller, {kind, filter});  // it was asked for by name
+      // The filter names entities of this kind.
+      return CheckKind(policy, grounds, caller, {kind, filter});
     }
   }
   return SubscriptionFilter::Parse(policy.authorization == Authorization::kLog ? request
@@ -160,8 +163,8 @@ absl::StatusOr<Filter> FilterFor(const AccessPolicy& policy, const Authorization
     return is_enforced ? RefusalOf(nullptr, Permission()) : SubscriptionFilter::Parse(request);
   }
   const Authorizer authorizer(grounds.acls, *caller);
-  // A broker whose role was taken away is refused, too: an empty view would tell it that all topics
-  // are gone.
+  // A broker that has lost its role is rejected, because an empty view would tell it that all
+  // topics were deleted.
   const bool is_to_be_one = request.has_broker_id() || caller->broker_id.has_value();
   const Permission to_be_it{.level = v1::AccessRule::AS_BROKER,
                             .broker = request.has_broker_id()
@@ -171,7 +174,8 @@ absl::StatusOr<Filter> FilterFor(const AccessPolicy& policy, const Authorization
     Report(policy, caller.get(), method, to_be_it);
     return is_enforced ? RefusalOf(caller.get(), to_be_it) : SubscriptionFilter::Parse(request);
   }
-  // So that no keys land on a screen by accident, a super-user is no broker unless it says so.
+  // A super-user counts as a broker only if it sets broker_id, so that it does not display
+  // credentials by accident.
   const bool is_broker =
       request.has_broker_id() || (!caller->is_super_user && authorizer.AllowsToBeABroker());
   if (is_broker) {

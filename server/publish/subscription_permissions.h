@@ -9,11 +9,12 @@
 
 namespace kvorum::publish {
 
-// The filter by which a subscriber is served; null: everything. Who may be the broker that it says
-// it is, or some broker if it says none, sees everything. Others need a right over all that each
-// kind of things can show them. A kind that is asked for by name is refused (PERMISSION_DENIED);
-// without such names, the filter has those kinds that the caller may see. Keys of users and configs
-// that may be secrets are for brokers alone.
+// Returns the filter to apply for a subscriber, or null if it receives everything. A caller that
+// may act as the broker it names (or as any broker, if it names none) can see everything. Other
+// callers need permission for all entities of a kind that the filter can match. If the request
+// lists a kind that the caller may not see, the result is PERMISSION_DENIED. If it lists no kinds,
+// the filter is narrowed to the permitted ones. Only brokers receive SCRAM credentials and configs
+// that can be secret.
 absl::StatusOr<std::shared_ptr<const SubscriptionFilter>> FilterFor(
     const AccessPolicy& policy, const AuthorizationContext& grounds, const CallerPtr& caller,
     const v1::SubscribeRequest& request);

@@ -9,8 +9,8 @@
 
 namespace kvorum::publish {
 
-// All subscriptions, by id, and whose turn it is. Whoever is visited may be removed meanwhile, and
-// nobody else. Owned by UpdatePublisher; publish loop only.
+// Holds all subscriptions by id. A visitor may remove the subscription that it is visiting, but no
+// other. Owned by UpdatePublisher; publish loop only.
 class Subscriptions {
  public:
   Subscription& Add(Subscription subscription) {
@@ -33,7 +33,7 @@ class Subscriptions {
     }
   }
 
-  // Begins with whom it ended with the last time: the last of a thousand waits for all the others.
+  // Alternates the direction, so that the same subscriber does not always wait for all the others.
   template <typename Visitor>
   void VisitInTurn(Visitor visit) {
     is_backwards_ = !is_backwards_;

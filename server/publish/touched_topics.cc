@@ -8,11 +8,12 @@
 namespace kvorum::publish {
 namespace {
 
-// The topic that each of `records`, written on `before`, belongs to; nullopt: none. A config names
-// its topic, and a name may pass from one topic to another within a commit.
+// Returns the topic of each record, or nullopt if it has none. `before` is the image before the
+// records. A config refers to its topic by name, and a name can move to another topic within a
+// commit.
 std::vector<std::optional<Uuid>> TopicsOf(const std::vector<v1::MetadataRecord>& records,
                                           const MetadataImage& before) {
-  std::map<std::string_view, std::optional<Uuid>> names;  // that came or went in these records
+  std::map<std::string_view, std::optional<Uuid>> names;  // created or deleted by these records
   std::vector<std::optional<Uuid>> topics;
   topics.reserve(records.size());
   for (const v1::MetadataRecord& record : records) {

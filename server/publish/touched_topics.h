@@ -12,12 +12,12 @@ namespace kvorum::publish {
 // Returns the replicas of a partition, or none if `topic` is null or has no such partition.
 BrokerList ReplicasOf(const Topic* topic, int32_t index);
 
-// The topics and partitions that the records of one commit speak of, before and after it. Looked up
-// once for all filters: a broker that fails touches tens of thousands, and every broker has a
+// The topics and partitions that one commit touches, before and after it. They are looked up once
+// for all filters, because a broker failure touches tens of thousands and every broker has a
 // filter. Borrows both images.
 class TouchedTopics {
  public:
-  // Of one partition; none where it does not exist.
+  // The replicas of one partition. A list is empty if the partition does not exist.
   struct Replicas {
     BrokerList before;
     BrokerList after;
@@ -27,9 +27,9 @@ class TouchedTopics {
     const Topic* after = nullptr;
     std::map<int32_t, Replicas> moved;  // the partitions whose replicas differ
   };
-  // What one record speaks of.
+  // The topic and partition that one record refers to.
   struct Subject {
-    const Change* topic = nullptr;  // null: of none
+    const Change* topic = nullptr;  // null if the record has no topic
     bool is_partition = false;
     Replicas replicas;
   };

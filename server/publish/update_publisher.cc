@@ -24,7 +24,7 @@ namespace {
 constexpr Duration kStaleLinger = std::chrono::milliseconds(500);
 constexpr Duration kStaleCheckInterval = std::chrono::milliseconds(100);
 
-// The log may be read further than what has arrived here, and rights with it.
+// Drops the updates after `end`. A log read can be ahead of the image whose ACLs were checked.
 std::vector<CommittedUpdate> UpTo(Offset end, std::vector<CommittedUpdate> updates) {
   std::erase_if(updates, [end](const CommittedUpdate& update) { return update.to > end; });
   return updates;
@@ -42,7 +42,7 @@ void UpdatePublisher::OnCommit(const CommittedUpdate& update) {
   state_.OnCommit(update);
 }
 
-// Holds `image` until all are served: who begins with a snapshot finds it.
+// Holds `image` while serving the streams, so that a stream can start a snapshot from it.
 void UpdatePublisher::OnImage(TimePoint now, std::shared_ptr<const MetadataImage> image) {
   shared_.Clear();
   state_.OnImage(image);
@@ -57,7 +57,7 @@ void UpdatePublisher::OnLeader(LeaderView leader) {
   }
   subscriptions_.VisitAll([this](Subscription& subscription) {
     if (subscription.wants_leader() && !subscription.end().has_value()) {
-      GoAway(subscription, "this controller leads no more");  // goes out with the next tick
+      GoAway(subscription, "this controller leads no more");  // sent at the next tick
     }
   });
 }
@@ -159,7 +159,7 @@ bool UpdatePublisher::MayGoOn(TimePoint now, Subscription& subscription) {
   KVORUM_MUTANT(CommitOvertakesRights,
                 if (visitor->judged_by != nullptr && !state_.is_between_commits()) return true);
   if (!state_.is_between_commits()) {
-    return false;  // the image that says who may see the newest commits is on its way
+    return false;  // the ACLs of the newest commits have not arrived yet
   }
   KVORUM_MUTANT(JudgedOnce, if (visitor->judged_by != nullptr) return true);
   if (visitor->judged_by == state_.acls()) {
@@ -167,7 +167,7 @@ bool UpdatePublisher::MayGoOn(TimePoint now, Subscription& subscription) {
   }
   const std::shared_ptr<const MetadataImage> image = state_.Image();
   if (image == nullptr) {
-    return false;  // the same
+    return false;  // the next image has not arrived yet
   }
   const auto filter =
       FilterFor(config_.access, AuthorizationContext(*image), visitor->caller, visitor->request);
@@ -183,7 +183,7 @@ bool UpdatePublisher::MayGoOn(TimePoint now, Subscription& subscription) {
   if (visitor->judged_by == nullptr) {
     subscription.cursor().SetFilter(*filter, visitor->request.resume_filter_id() != filter_id);
   } else if (filter_id != subscription.cursor().filter_id()) {
-    // Whoever comes back is told by Hello what it sees now, and begins with Reset.
+    // On reconnecting, the subscriber gets its new filter in Hello, followed by Reset.
     GoAway(subscription, "what the subscriber may see has changed; subscribe again");
   }
   visitor->judged_by = state_.acls();
@@ -393,7 +393,7 @@ void UpdatePublisher::EndWithError(TimePoint now, Subscription& subscription, ab
     Close(subscription, std::move(status));
     return;
   }
-  // What it held on to is let go at once; what remains is the word that is owed to it.
+  // Resources are released at once. Only the final status remains to be delivered.
   subscription.cursor().Abandon(now);
   subscription.EndWith(std::move(status));
   subscription.GiveUntil(now + config_.stall_timeout);
@@ -405,7 +405,7 @@ void UpdatePublisher::OnStalled(TimePoint now, Subscription& subscription) {
     EndSlow(now, subscription, fmt::format("nothing was taken for {} s", seconds.count()));
     return;
   }
-  // Of that kind, so that it is cut off instead of being waited for.
+  // CLASS_SHED makes the sink cancel the call instead of waiting for the subscriber.
   Close(subscription, GetErrorReason(*subscription.end()) == ErrorReason::CLASS_SHED
                           ? *subscription.end()
                           : MakeError(ErrorReason::CLASS_SHED, "the stream's end was not taken"));

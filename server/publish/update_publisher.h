@@ -25,9 +25,10 @@
 
 namespace kvorum::publish {
 
-// Serves committed metadata to any number of subscribers (KIP-595 has brokers fetch; we push). A
-// deterministic machine of its own: facts in, Deliver out. Owned by runtime/publish_runner (or the
-// simulator); publish loop only. Bytes are encoded once, on arrival; a subscriber is a cursor.
+// Pushes committed metadata to any number of subscribers (in KIP-595, brokers fetch it). It is a
+// deterministic state machine that turns events from the node into Deliver calls. Each commit is
+// encoded once, on arrival, and each subscriber is only a cursor. Owned by runtime/publish_runner
+// (or the simulator); publish loop only.
 class UpdatePublisher {
  public:
   UpdatePublisher(PublisherConfig config, CommittedLog& log);
@@ -44,9 +45,8 @@ class UpdatePublisher {
   void OnFreshness(Freshness freshness) { freshness_ = freshness; }
 
   // --- from subscribers ---
-  // The sink must outlive the subscription: until its Close is called, or OnClosed returns.
-  // A bad request closes the sink with an error. `caller`: who subscribes, as RequestContext has
-  // it.
+  // Starts a stream. The sink must stay valid until its Close is called or OnClosed returns. An
+  // invalid request closes the sink with an error. `caller` is as in RequestContext.
   SubscriptionId Subscribe(TimePoint now, const v1::SubscribeRequest& request, SubscriberSink& sink,
                            const CallerPtr& caller = nullptr);
   void OnReady(TimePoint now, SubscriptionId id);  // the last delivery was taken
@@ -55,25 +55,25 @@ class UpdatePublisher {
   void HandleTimer(TimePoint now);
   TimePoint NextDeadline() const;
 
-  // Says GoAway to everybody and closes as their last delivery is taken.
+  // Sends GoAway to every subscriber, and closes each stream once its last delivery is accepted.
   void BeginShutdown(TimePoint now);
 
   size_t subscription_count() const { return subscriptions_.size(); }
   size_t tail_bytes() const { return state_.tail().bytes(); }
-  // Committed offsets that the subscriber furthest behind has not been sent.
+  // Returns how many committed offsets have not been sent to the slowest subscriber.
   int64_t max_lag() const;
   // Streams that were ended because their subscriber was too slow.
   int64_t slow_endings() const { return slow_endings_; }
 
  private:
-  // The filter of one more subscriber, null for everything, or why it can't be served here.
+  // Returns the filter of a new subscriber (null for everything), or the reason for rejecting it.
   absl::StatusOr<std::shared_ptr<const SubscriptionFilter>> Admit(
       const v1::SubscribeRequest& request) const;
   absl::Status CheckIsLeader() const;
   absl::Status CheckFreshness(const v1::SubscribeRequest& request) const;
 
-  // Whether the next message may go out, by the rights as they are after everything that could be
-  // in it. Ends the stream if a right is gone.
+  // Returns true if the next message may be sent, according to ACLs that are at least as new as its
+  // content. Ends the stream if a permission was revoked.
   bool MayGoOn(TimePoint now, Subscription& subscription);
 
   void PumpAll(TimePoint now);
@@ -86,15 +86,15 @@ class UpdatePublisher {
   // Returns when the streams of a stale node are next checked, or kNever if there are no streams.
   TimePoint NextStaleCheck() const;
 
-  // For a cursor that waits for the log.
+  // Sends the log the request that a cursor is waiting for.
   void Ask(StreamCursor::Permission need, const Subscription& subscription);
   void OnLogRead(SubscriptionId id, const absl::StatusOr<std::vector<CommittedUpdate>>& updates);
   void OnCommittedEnd(SubscriptionId id, const absl::StatusOr<Offset>& end);
 
   void GoAway(Subscription& subscription, std::string message);
-  // Closes as soon as what is on its way was taken; nothing follows that.
+  // Closes the stream with `status` once the delivery in flight is accepted. Nothing else is sent.
   void EndWithError(TimePoint now, Subscription& subscription, absl::Status status);
-  // Ends the stream of one who is too slow, for `why`.
+  // Ends the stream of a slow subscriber. `why` goes into the error message.
   void EndSlow(TimePoint now, Subscription& subscription, const std::string& why);
   void OnStalled(TimePoint now, Subscription& subscription);
   void Close(Subscription& subscription, absl::Status status);
@@ -105,7 +105,7 @@ class UpdatePublisher {
   SharedMessages shared_;
   Subscriptions subscriptions_;
   SubscriptionId next_id_{1};
-  TimePoint now_{};  // of the event being handled, for answers of the log
+  TimePoint now_{};  // time of the current event, for callbacks from the log
   TimePoint next_tick_ = kNever;
   Freshness freshness_;
   TimePoint last_stale_check_{};

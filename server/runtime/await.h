@@ -6,7 +6,7 @@
 
 namespace kvorum {
 
-// The value that a loop promised; nullopt: not in time, or the loop has ended.
+// Returns the value that a loop promised, or nullopt on timeout or if the loop has stopped.
 template <typename T>
 std::optional<T> Await(std::future<T> future, std::chrono::steady_clock::time_point until) {
   if (future.wait_until(until) != std::future_status::ready) {
@@ -15,7 +15,7 @@ std::optional<T> Await(std::future<T> future, std::chrono::steady_clock::time_po
   try {
     return future.get();
   } catch (const std::future_error&) {
-    return std::nullopt;  // the question was destroyed
+    return std::nullopt;  // the task was dropped without running
   }
 }
 

@@ -8,34 +8,34 @@
 
 namespace kvorum {
 
-// Whose times are comparable.
+// Groups requests whose latencies are comparable.
 enum class RequestClass : uint8_t {
   kWrite,
   kRead,
-  kSession,  // what brokers say to keep theirs
-  kPatient,  // waits on purpose: for brokers, or for the end of something. Its time says nothing
+  kSession,  // heartbeats and session renewals
+  kPatient,  // waits by design, for example for brokers, so its latency is not meaningful
 };
 
-// What a client got, and after how long since the request was here.
+// The outcome of a request and the time from its arrival to its reply.
 struct Answered {
-  std::string_view method;  // "EntryService/Put" and the like, which lives for ever
+  std::string_view method;  // such as "EntryService/Put"; never freed
   absl::StatusCode code = absl::StatusCode::kOk;
   RequestClass request_class = RequestClass::kPatient;
   Duration took{};
 };
 
-// Counts what clients got. Implemented by observability; any thread.
+// Receives the outcomes of client requests. Implemented in observability; thread-safe.
 class RequestObserver {
  public:
   virtual ~RequestObserver() = default;
   virtual void OnAnswered(const Answered& answered) = 0;
-  // The same of a call that was open for as long as it was wanted.
+  // Reports the outcome of a long-lived call, whose duration is not measured.
   void OnReply(std::string_view method, absl::StatusCode code) {
     OnAnswered({.method = method, .code = code});
   }
-  // Told of a sample of the requests: how long they waited for the node's loop.
+  // Reports how long a request waited for the node loop. Only a sample of requests is reported.
   virtual void OnDequeued(Duration waited) = 0;
-  // Somebody has all of a backup of the metadata as it was at that time, Unix milliseconds.
+  // Reports a completed backup download, with the time of its metadata in Unix milliseconds.
   virtual void OnBackupDownloaded(int64_t /*made_ms*/) {}
 };
 

@@ -6,8 +6,8 @@
 
 namespace kvorum {
 
-// How a node with these settings judges its callers. `refusals` hears of those that it refuses, and
-// outlives what is made here.
+// Returns the authorization policy for `settings`. `refusals` is notified of denials and must
+// outlive the result.
 AccessPolicy AccessPolicyOf(const SecuritySettings& settings, DenialObserver& refusals);
 rpc::SuperUserCheck SuperUserCheckOf(const SecuritySettings& settings, DenialObserver& refusals);
 

@@ -26,7 +26,8 @@ int OpenMemory() {
   return fd;
 }
 
-// Why peers that trust the same CAs refuse it, as a server's or as a client's; empty: they do not.
+// Returns why peers that trust the same CAs would reject `identity` as a server or a client, or an
+// empty string.
 std::string FindFault(const tls::Identity& identity, const std::string& path, tls::Time now) {
   for (const tls::Role role : {tls::Role::kServer, tls::Role::kClient}) {
     if (const std::string why = tls::FindRefusal(identity.chain, identity.authorities, role, now);
@@ -57,7 +58,7 @@ void MemoryFile::Replace(std::string_view text) {
     KVORUM_CHECK(written > 0, "no memory for certificates: {}", std::strerror(errno));
     text.remove_prefix(static_cast<size_t>(written));
   }
-  // One second after another: readers compare no less.
+  // Each version adds a second, because readers compare modification times in whole seconds.
   const timespec time{.tv_sec = ++version_, .tv_nsec = 0};
   const timespec times[] = {time, time};
   KVORUM_CHECK(::futimens(draft, times) == 0, "no time for certificates: {}", std::strerror(errno));
@@ -80,7 +81,7 @@ void CertificateFolder::Look(tls::Time now) {
   if (found.value.has_value()) {
     problem = FindFault(*found.value, files_.certificate, now);
     const bool is_new = !identity_.has_value() || !IsSame(*found.value, *identity_);
-    // Better a bad one than none, but no bad one in the place of a good one.
+    // An invalid certificate is better than none, but it never replaces a valid one.
     if (is_new && (problem.empty() || !identity_.has_value() ||
                    !FindFault(*identity_, files_.certificate, now).empty())) {
       Publish(*std::move(found.value), now);

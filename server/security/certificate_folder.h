@@ -13,8 +13,7 @@
 
 namespace kvorum::rpc {
 
-// A text that others read by its path and that changes as a whole, and its time with it. It lies in
-// memory only.
+// An in-memory file that can be read by path. Its content and modification time change atomically.
 class MemoryFile {
  public:
   MemoryFile();  // empty
@@ -30,14 +29,13 @@ class MemoryFile {
   time_t version_ = 0;
 };
 
-// What certificates a listener has: the last ones of its files that were of use, so that one file
-// that is replaced before the others, or badly, costs no connection. gRPC reads them at
-// `published()`. Owned by Security; any thread.
+// Holds the last usable certificates of a listener, so that a partial or faulty replacement of the
+// files breaks no connection. gRPC reads them from `published()`. Owned by Security; thread-safe.
 class CertificateFolder {
  public:
-  // Why others refuse the owner of a certificate; empty: they do not.
+  // Returns why peers would reject the owner of a certificate, or an empty string.
   using OwnerCheck = std::function<std::string(const tls::Certificate&)>;
-  // `hosts`: what this node tells others to call it.
+  // `hosts` are the advertised host names of this node.
   CertificateFolder(tls::IdentityFiles files, std::vector<std::string> hosts,
                     OwnerCheck check_owner = nullptr);
 
@@ -45,10 +43,10 @@ class CertificateFolder {
   void Look(tls::Time now) EXCLUDES_LOCK(mutex_);
 
   struct State {
-    std::string problem;  // with the files as they are now; empty: none
-    // Of the certificates in use; absent: there never were any.
+    std::string problem;  // empty if the current files are valid
+    // The validity of the certificates in use, or nullopt if none was ever loaded.
     std::optional<Validity> own;
-    std::optional<Validity> authority;  // of the one that ends first
+    std::optional<Validity> authority;  // of the CA that expires first
   };
   State state() const EXCLUDES_LOCK(mutex_);
 
@@ -61,7 +59,8 @@ class CertificateFolder {
   const tls::IdentityFiles files_;
   const std::vector<std::string> hosts_;
   const OwnerCheck check_owner_;
-  // Key and certificates in one: gRPC reads it once for each, and anew if its time changed then.
+  // Key and certificates share one file. gRPC reads it once for each, and retries if the
+  // modification time changed in between.
   MemoryFile own_;
   MemoryFile authorities_;
 

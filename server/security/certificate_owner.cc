@@ -32,7 +32,7 @@ std::vector<std::string> FieldsOf(const tls::Certificate& certificate, Principal
 
 bool IsControl(char c) { return (c >= 0 && c < ' ') || c == '\x7f'; }
 
-// Why nobody can be called that; empty: somebody can.
+// Returns why `name` is not a valid principal name, or an empty string.
 std::string_view FaultOfName(std::string_view name) {
   if (name.empty()) {
     return "is empty";
@@ -41,13 +41,13 @@ std::string_view FaultOfName(std::string_view name) {
     return "is longer than 249 bytes";
   }
   if (!IsUtf8(name) || std::any_of(name.begin(), name.end(), IsControl) ||
-      name.find("\xc2\x85") != std::string_view::npos) {  // a line end, too
+      name.find("\xc2\x85") != std::string_view::npos) {  // U+0085 is also a line break
     return "has control characters";
   }
   return name == "*" || name == "ANONYMOUS" ? "has a meaning of its own in ACLs" : "";
 }
 
-// The decimal id that '*' of `pattern` stands for in `principal`.
+// Returns the decimal id that the '*' in `pattern` matches in `principal`, or nullopt.
 std::optional<int32_t> IdIn(std::string_view principal, std::string_view pattern) {
   const std::optional<std::string_view> text = MatchWildcard(pattern, principal);
   if (!text.has_value() || text->empty() || (text->size() > 1 && text->front() == '0') ||

@@ -11,18 +11,19 @@
 
 namespace kvorum::rpc {
 
-// Whose a certificate is. A value.
+// The identity and roles that a certificate grants.
 struct CertificateOwner {
   std::string principal;  // "User:alice"
   bool is_super_user = false;
-  std::optional<BrokerId> broker_id;  // it is this broker
+  std::optional<BrokerId> broker_id;  // set if the owner is a broker
   bool is_controller = false;
-  std::optional<NodeId> node_id;  // that controller; absent: all of them share one certificate
+  std::optional<NodeId> node_id;  // nullopt if all controllers share one certificate
   Validity validity;
 };
 
-// What the settings make of `certificate`, or why it names nobody. One field counts, whatever the
-// others say: who may choose some of them must not choose who he is.
+// Returns the owner of `certificate` under `settings`, or why it has no valid principal. Only the
+// configured field is used, so that a requester who controls other fields cannot choose an
+// identity.
 Reading<CertificateOwner> OwnerOf(const tls::Certificate& certificate,
                                   const SecuritySettings& settings);
 

@@ -8,8 +8,8 @@
 
 namespace kvorum::rpc {
 
-// Whether `caller`, null if nobody is known, may call `method` ("ClusterService/Join"), which is
-// for super-users. Any thread.
+// Checks that `caller` (null if unauthenticated) may call the super-user method `method`, such as
+// "ClusterService/Join". Thread-safe.
 using SuperUserCheck = std::function<absl::Status(const Caller* caller, std::string_view method)>;
 
 }  // namespace kvorum::rpc

@@ -56,7 +56,7 @@ void BackupDownload::SendNext(bool ok) {
     End(absl::OkStatus());
     return;
   }
-  message_.Clear();  // gRPC ends the process rather than write over the last one
+  message_.Clear();  // gRPC aborts if it serializes into a buffer that is not empty
   WriteResponse(response, &message_);
   StartWrite(&message_);
 }

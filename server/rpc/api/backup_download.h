@@ -26,7 +26,7 @@ class OpenBackups final : private LoopDriver {
   OpenBackups() { encoder_.Start(*this); }
   ~OpenBackups() override { encoder_.Stop(); }
 
-  // False if there is no room for another.
+  // Reserves a slot, or returns false if kMost backups are in progress.
   bool Begin();
   void End() { --count_; }
 
@@ -49,7 +49,7 @@ class BackupDownload final : public grpc::ServerWriteReactor<grpc::ByteBuffer> {
   BackupDownload(grpc::CallbackServerContext& context, RequestObserver& observer, OpenBackups& open)
       : context_(context), observer_(observer), open_(open) {}
 
-  // Once; on any thread.
+  // Starts the download. Call it once, on any thread.
   void Begin(const absl::StatusOr<BackupSource>& source);
 
   void OnSendInitialMetadataDone(bool ok) override { PostNext(ok); }
@@ -64,7 +64,7 @@ class BackupDownload final : public grpc::ServerWriteReactor<grpc::ByteBuffer> {
   grpc::CallbackServerContext& context_;
   RequestObserver& observer_;
   OpenBackups& open_;
-  bool is_counted_ = false;  // among the open ones
+  bool is_counted_ = false;  // holds a slot in open_
   bool is_whole_ = false;
   int64_t made_ms_ = 0;
   std::optional<backup::BackupWriter> writer_;

@@ -11,14 +11,14 @@
 
 namespace kvorum::rpc {
 
-// Tells when calls have been open for `limit`, so that they end before gRPC replaces their
-// connection and cuts what is left on it. Owned by UnaryCalls; any thread. It has one of its own,
-// unless there is no limit.
+// Reports calls that have been open for `limit`, so that they can end before gRPC replaces their
+// connection and cancels them. It runs its own thread unless there is no limit. Owned by
+// UnaryCalls; thread-safe.
 class CallExpiry {
  public:
-  using OnOld = std::function<void(uint64_t)>;  // of calls that are over, too
+  using OnOld = std::function<void(uint64_t)>;  // also called for calls that have already ended
 
-  CallExpiry(Duration limit, OnOld on_old);  // zero: without a limit
+  CallExpiry(Duration limit, OnOld on_old);  // a zero `limit` disables expiry
   ~CallExpiry();
   CallExpiry(const CallExpiry&) = delete;
   CallExpiry& operator=(const CallExpiry&) = delete;

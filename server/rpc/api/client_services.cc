@@ -13,7 +13,7 @@ namespace {
 // A method as gRPC's generated services register it.
 struct ServedMethod {
   grpc::internal::RpcMethod::RpcType type;
-  grpc::internal::MethodHandler* handler;  // for the service to own
+  grpc::internal::MethodHandler* handler;  // the service takes ownership
 };
 
 template <typename Function>

@@ -9,13 +9,14 @@
 
 namespace kvorum::rpc {
 
-// All services of the schema whose requests the node answers (protos/schema_lists.cmake). To gRPC
-// they are one: it finds a method by its path. Owned by GrpcServer; called by gRPC's threads.
+// Serves all services whose requests the node answers (protos/schema_lists.cmake). They are
+// registered as one service, because gRPC finds a method by its path. Owned by GrpcServer; called
+// on gRPC's threads.
 class ClientServices final : public grpc::Service {
  public:
   explicit ClientServices(UnaryCalls& calls);
 
-  // As reflection tells them.
+  // Returns the service names for reflection.
   static std::set<std::string> Names();
 };
 

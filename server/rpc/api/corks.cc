@@ -12,7 +12,8 @@
 namespace kvorum::rpc {
 namespace {
 
-// Names the other end as gRPC does: "ipv4:10.0.0.1:4711", "ipv6:%5B::1%5D:4711". Empty: it is gone.
+// Returns the peer in gRPC's format ("ipv4:10.0.0.1:4711" or "ipv6:%5B::1%5D:4711"), or an empty
+// string if it has disconnected.
 std::string PeerUriOf(Socket socket) {
   sockaddr_storage storage{};
   auto* address = reinterpret_cast<sockaddr*>(&storage);
@@ -33,7 +34,7 @@ std::string PeerUriOf(Socket socket) {
 
 void SetCork(Socket socket, bool is_on) {
   const int value = is_on ? 1 : 0;
-  // Fails only for what is no connection any more.
+  // This fails only if the socket is no longer a connection.
   ::setsockopt(static_cast<int>(socket), IPPROTO_TCP, TCP_CORK, &value, sizeof(value));
 }
 

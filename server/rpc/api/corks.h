@@ -10,12 +10,13 @@ namespace kvorum::rpc {
 enum class Socket : int {};
 inline constexpr Socket kNoSocket{-1};
 
-// Finds the socket of a call, which gRPC does not tell. Nor does it tell when one is closed: it is
-// forgotten when a new connection has its number. Owned by StreamServiceImpl; any thread.
+// Maps a call's peer to its socket, which gRPC does not expose. gRPC does not report closed sockets
+// either, so an entry is dropped when its descriptor is reused. Owned by StreamServiceImpl;
+// thread-safe.
 class ClientSockets {
  public:
   void Add(Socket socket) EXCLUDES_LOCK(mutex_);
-  // `peer`: as a call's context has it. kNoSocket if none was accepted from there.
+  // Returns the socket of `peer`, as named by a call's context, or kNoSocket if it is unknown.
   Socket Find(const std::string& peer) const EXCLUDES_LOCK(mutex_);
 
  private:
@@ -24,19 +25,19 @@ class ClientSockets {
   std::unordered_map<Socket, std::string> peers_ GUARDED_BY(mutex_);
 };
 
-// Lets the messages that one turn of a loop writes to one connection share packets (TCP_CORK). gRPC
-// sends each by itself, and a packet costs both ends more than the message in it. The first one
-// leaves at once, so a connection with one call pays nothing.
+// Uses TCP_CORK to combine the messages that one loop turn writes to a connection. gRPC sends each
+// message separately, and a packet costs both ends more than its message. The first message is sent
+// at once, so a connection with one call is not delayed.
 //
-// A socket may be closed meanwhile, and its number be another's. That one's packets wait for the
-// end of the turn then; no byte is changed or lost. One loop only.
+// If a socket is closed and its descriptor reused, the new socket's packets wait until the turn
+// ends, but no data is changed or lost. Used by one loop only.
 class Corks {
  public:
-  // So many wait at most, so that the other end reads while the turn goes on.
+  // Limits the held writes, so that the peer can read while the turn continues.
   static constexpr int kMaxHeldWrites = 32;
 
   void BeforeWrite(Socket socket);
-  // Sends what is held. At the end of the turn.
+  // Sends all held data. Call it at the end of the turn.
   void Pull();
 
  private:

@@ -12,8 +12,8 @@
 
 namespace kvorum::rpc {
 
-// What a controller says of itself to super-users: of one that takes part and of one that waits.
-// Owned by a server; called by gRPC's threads.
+// Serves a controller's diagnostics to super-users, whether or not it has joined a cluster. Owned
+// by a server; called on gRPC's threads.
 class DiagnosisServiceImpl final
     : public RawMethods<v1::DiagnosisService::Service,
                         v1::DiagnosisService::WithRawCallbackMethod_Diagnose> {

@@ -44,8 +44,8 @@ v1::PipelinedResult ToResult(controller::CommandReply reply) {
 
 }  // namespace
 
-// One call. Owns itself until OnDone, which comes only after each write that it took is answered.
-// Any thread.
+// One call. It owns itself until OnDone, which follows the replies to all accepted writes.
+// Thread-safe.
 class PipelineServiceImpl::Pipeline final
     : public grpc::ServerBidiReactor<grpc::ByteBuffer, grpc::ByteBuffer>,
       public std::enable_shared_from_this<Pipeline> {
@@ -71,7 +71,7 @@ class PipelineServiceImpl::Pipeline final
     const absl::Status status = ok ? TakeMessage() : absl::OkStatus();
     MutexLock lock(mutex_);
     is_reading_ = false;
-    // An old call ends before gRPC replaces its connection and cuts it.
+    // An old call is ended before gRPC replaces its connection and cancels it.
     if (!ok || !status.ok() || ReadSteadyTime() >= old_at_) {
       end_ = status;
     }
@@ -89,14 +89,14 @@ class PipelineServiceImpl::Pipeline final
   void OnDone() override { self_.reset(); }
 
  private:
-  // Results that leave in one message.
+  // Results that are sent in one message.
   struct Outgoing {
     v1::WriteResponse message;
     size_t bytes = 0;
     size_t request_bytes = 0;
   };
 
-  // Brings the result of one write.
+  // Receives the result of one write.
   struct Replier {
     Pipeline& pipeline;
     uint64_t tag = 0;
@@ -105,9 +105,9 @@ class PipelineServiceImpl::Pipeline final
     std::string_view method = kPipelineMethod;
     RequestClass request_class = RequestClass::kWrite;
 
-    // Refused while its message is taken, after which OnReadDone sends the result.
+    // Handles a write that is rejected while its message is read. OnReadDone sends the result.
     void operator()(const absl::Status& refusal) const { Add(refusal.code(), ToResult(refusal)); }
-    // On the loop.
+    // Called on the node loop.
     void operator()(absl::StatusOr<controller::CommandReply> reply) const {
       pipeline.GoOnAfterTurn();
       const absl::StatusCode code = reply.status().code();
@@ -149,7 +149,7 @@ class PipelineServiceImpl::Pipeline final
     const RequestContext known{
         .deadline = timeout.count() > 0 ? std::min(deadline_, reply.begin + timeout) : deadline_,
         .caller = caller_};
-    // Counted as the method that it stands for: a rate of writes must not depend on their way.
+    // A write counts under its unary method, so that write rates do not depend on the transport.
     const auto call = [&](std::string_view method, auto& request) {
       reply.method = method;
       reply.request_class =
@@ -203,7 +203,8 @@ class PipelineServiceImpl::Pipeline final
     outgoing_.pop_front();
   }
 
-  // Begins what can begin. gRPC runs no reaction inside these calls, so the lock may be held.
+  // Starts any read, write or finish that is possible. gRPC runs no reaction inside these calls, so
+  // holding the lock is safe.
   void Continue() REQUIRES_LOCK(mutex_) {
     while (is_broken_ && !outgoing_.empty()) {
       ForgetOldest();
@@ -240,9 +241,9 @@ class PipelineServiceImpl::Pipeline final
   Mutex mutex_;
   std::deque<Outgoing> outgoing_ GUARDED_BY(mutex_);  // the first may be in flight
   grpc::ByteBuffer written_ GUARDED_BY(mutex_);
-  size_t open_writes_ GUARDED_BY(mutex_) = 0;  // taken, and their results not yet sent
+  size_t open_writes_ GUARDED_BY(mutex_) = 0;  // accepted, but result not yet sent
   size_t open_bytes_ GUARDED_BY(mutex_) = 0;
-  std::optional<absl::Status> end_ GUARDED_BY(mutex_);  // set: nothing more is read
+  std::optional<absl::Status> end_ GUARDED_BY(mutex_);  // once set, nothing more is read
   bool is_reading_ GUARDED_BY(mutex_) = false;
   bool is_writing_ GUARDED_BY(mutex_) = false;
   bool is_broken_ GUARDED_BY(mutex_) = false;

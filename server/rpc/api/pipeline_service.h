@@ -12,15 +12,15 @@
 
 namespace kvorum::rpc {
 
-// Takes many writes on one call. Each goes through the door of the node's loop as a unary one does;
-// those of a message share a turn, and the results of a turn share a message. Owned by GrpcServer;
-// called by gRPC's threads, answers from the node's loop.
+// Accepts many writes on one call and dispatches each to the node loop like a unary request. The
+// writes of one message share a turn, and the results of one turn share a message. Owned by
+// GrpcServer; called on gRPC's threads and answered from the node loop.
 class PipelineServiceImpl final
     : public RawMethods<v1::PipelineService::Service,
                         v1::PipelineService::WithRawCallbackMethod_Write> {
  public:
   static constexpr int kMaxWritesPerMessage = 1'000;
-  // A call is not read while so much of it waits for its results to be sent.
+  // Reading from a call pauses while this many writes or bytes wait for their results to be sent.
   static constexpr size_t kMaxOpenWrites = 4'096;
   static constexpr size_t kMaxOpenBytes = 16 << 20;
 

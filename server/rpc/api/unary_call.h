@@ -27,9 +27,8 @@
 
 namespace kvorum::rpc {
 
-// The glue of every unary method of the client services: the request goes through the door into
-// node's loop, the reply back to the caller. Borrows its references for its life; any thread.
-// Replies are sent from node's loop.
+// Implements the unary methods of the client services. It dispatches each request to the node loop,
+// which sends the reply. The references must outlive this object. Thread-safe.
 class UnaryCalls {
  public:
   UnaryCalls(NodeRunner& runner, RequestObserver& observer, std::shared_ptr<Security> security)
@@ -43,7 +42,7 @@ class UnaryCalls {
   struct Method {
     Kind kind;
     std::string_view name;
-    // Makes a request of the kind an empty one of this method.
+    // Sets the kind's request to an empty request of this method.
     void (*choose)(typename Kind::Request&);
   };
 
@@ -93,7 +92,7 @@ class UnaryCalls {
     return reactor;
   }
 
-  // Not unary: many messages answer it.
+  // Starts a server stream. Unlike the other methods, it replies with many messages.
   grpc::ServerWriteReactor<grpc::ByteBuffer>* DownloadBackup(grpc::CallbackServerContext* context,
                                                              const grpc::ByteBuffer* request) {
     auto* reactor = new BackupDownload(*context, observer_, open_backups_);
@@ -111,7 +110,7 @@ class UnaryCalls {
   }
 
  private:
-  // What gRPC knows of a request beside its message.
+  // Returns the deadline and the caller of a request.
   absl::StatusOr<RequestContext> ContextOf(const grpc::CallbackServerContext& context) const {
     KVORUM_ASSIGN_OR_RETURN(CallerPtr caller, security_->FindCaller(context));
     return RequestContext{.deadline = DeadlineFromSystemTime(context.deadline()),
@@ -123,8 +122,8 @@ class UnaryCalls {
         [hold, how](Node& node, Now now) { node.requests().HandleHoldEnded(now, hold, how); });
   }
 
-  // A call that is open for long, whose end by the caller is news. Owns itself until OnDone, which
-  // comes after the reply.
+  // A long-lived call whose cancellation is reported to the node. It owns itself until OnDone,
+  // which follows the reply.
   class HoldReactor final : public grpc::ServerUnaryReactor {
    public:
     using Deadline = std::chrono::system_clock::time_point;
@@ -134,7 +133,8 @@ class UnaryCalls {
     bool is_cancelled() const { return is_cancelled_; }
     void OnCancel() override {
       is_cancelled_ = true;
-      // Counted from the call's arrival here, so it is over a little earlier for the caller.
+      // The local deadline counts from the call's arrival, so the caller's expires slightly
+      // earlier.
       const bool is_over = std::chrono::system_clock::now() + kDeadlineLag >= deadline_;
       calls_.EndHold(hold_,
                      is_over ? controller::HoldEnd::kExpired : controller::HoldEnd::kCallerGone);
@@ -150,7 +150,7 @@ class UnaryCalls {
     std::atomic<bool> is_cancelled_ = false;
   };
 
-  // `any` itself, or the message that this variant holds.
+  // Returns `any` if it is a message, or else the message in the variant.
   template <typename Any>
   static auto& MessageIn(Any& any) {
     using Message = std::conditional_t<std::is_const_v<Any>, const google::protobuf::Message,
@@ -162,7 +162,7 @@ class UnaryCalls {
     }
   }
 
-  // Sends the caller what became of the request.
+  // Sends the reply or the error to the caller.
   struct Replier {
     RequestMeter meter;
     grpc::ServerUnaryReactor* reactor;
@@ -181,7 +181,7 @@ class UnaryCalls {
     }
   };
 
-  // Adds to the node's answer how its connections are protected, which it does not know.
+  // Adds the security status, which the node does not know, to a DescribeQuorum response.
   struct SecurityTeller {
     Replier reply;
     const Security& security;
@@ -203,7 +203,8 @@ class UnaryCalls {
     }
   }
 
-  // A call that we end for its age, and not its caller, ends well: the caller begins another.
+  // Replies with OK if the server ended the call because of its age, so that the caller starts a
+  // new one.
   struct HoldReplier {
     Replier reply;
     const HoldReactor& reactor;
@@ -219,7 +220,7 @@ class UnaryCalls {
   const std::shared_ptr<Security> security_;
   std::atomic<controller::HoldId> next_hold_{1};
   OpenBackups open_backups_;
-  CallExpiry ages_;  // last: its thread uses the others
+  CallExpiry ages_;  // last, because its thread uses the other members
 };
 
 }  // namespace kvorum::rpc

@@ -39,7 +39,7 @@ void BackupUpload::OnReadDone(bool ok) {
 }
 
 void BackupUpload::Process(bool has_message) {
-  if (!has_message) {  // that was all
+  if (!has_message) {  // the upload is complete
     const absl::StatusOr<backup::Backup> backup = loader_.Finish();
     End(backup.ok() ? host_.Restore(*cluster_, *backup)
                     : absl::StatusOr<v1::InitializeResponse>(backup.status()));
@@ -50,7 +50,7 @@ void BackupUpload::Process(bool has_message) {
   if (!status.ok()) {
     End(status);
   } else if (host_.Describe().initialized()) {
-    End(host_.Initialize(*cluster_));  // it has exactly this, as was checked
+    End(host_.Initialize(*cluster_));  // the host was already restored from this backup
   } else {
     StartRead(&message_);
   }

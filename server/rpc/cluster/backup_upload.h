@@ -13,11 +13,11 @@
 
 namespace kvorum::rpc {
 
-// One call of Restore: replays the backup while it comes, then hands it to the host. Owns itself
-// until OnDone. Each message is processed on `pool` before the next one is read.
+// One Restore call. It replays the backup as it arrives and then passes it to the host. Each
+// message is processed on `pool` before the next is read. Owns itself until OnDone.
 class BackupUpload final : public grpc::ServerReadReactor<grpc::ByteBuffer> {
  public:
-  // `admitted`: whether the caller may. `response` lives until OnDone.
+  // `admitted` is the result of authorizing the caller. `response` must be valid until OnDone.
   BackupUpload(ClusterHost& host, WorkerPool& pool, const absl::Status& admitted,
                grpc::ByteBuffer* response);
 

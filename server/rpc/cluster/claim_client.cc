@@ -12,7 +12,7 @@
 namespace kvorum::rpc {
 namespace {
 
-// The other one syncs a file or two before it answers.
+// Allows for the peer to sync a file or two before it responds.
 constexpr Duration kBirthTimeout = std::chrono::seconds(2);
 
 absl::StatusOr<v1::BirthResponse> ToAnswer(const grpc::Status& status,
@@ -31,7 +31,7 @@ struct ClaimClient::Call {
   const CallbackThreads::Hold hold;
   PeerConnectionPointer connection;
   std::unique_ptr<v1::ClusterService::Stub> stub;
-  grpc::ClientContext context;  // refers to the connection's channel: dies first
+  grpc::ClientContext context;  // destroyed before the channel that it refers to
   v1::BirthRequest request;
   v1::BirthResponse response;
 };
@@ -51,7 +51,7 @@ void ClaimClient::Ask(const raft::Voter& voter, const v1::BirthRequest& request)
   }
   const PeerConnectionPointer connection = channels_.Find(voter.address, ReadClock().now);
   if (connection == nullptr) {
-    return;  // its host is being looked up; the question comes again
+    return;  // the host is being resolved, and the caller will retry
   }
   std::unique_ptr<Call>& call = calls_[voter.key];
   call = std::make_unique<Call>(threads_);

@@ -16,8 +16,8 @@
 
 namespace kvorum::rpc {
 
-// Asks other controllers which disks they have, before there is a node whose PeerClient could.
-// Owned by the composition root; any thread.
+// Sends Birth requests, which confirm directory ids, before a Node and its PeerClient exist. Owned
+// by the composition root; thread-safe.
 class ClaimClient {
  public:
   // Runs on the client's own thread, so it may write files. The status is Unimplemented if the
@@ -29,10 +29,10 @@ class ClaimClient {
   ClaimClient(const ClaimClient&) = delete;
   ClaimClient& operator=(const ClaimClient&) = delete;
 
-  // Does nothing while the last question to this voter is under way.
+  // Sends `request`, unless the previous request to this voter is still in flight.
   void Ask(const raft::Voter& voter, const v1::BirthRequest& request) EXCLUDES_LOCK(mutex_);
 
-  // Ends what is under way. After it nothing is answered. Idempotent.
+  // Cancels the calls in flight. No callback runs afterwards. Idempotent.
   void Stop() EXCLUDES_LOCK(mutex_);
 
  private:
@@ -43,14 +43,15 @@ class ClaimClient {
   void LookUp(const raft::PeerAddress& address) REQUIRES_LOCK(mutex_);
   void EndCalls() EXCLUDES_LOCK(mutex_);
 
-  CallbackThreads threads_;  // first: a channel may die wherever its last call does
+  // First, because a channel can be destroyed on the thread that ends its last call.
+  CallbackThreads threads_;
   const std::shared_ptr<Security> security_;
   const OnAnswer on_answer_;
   HostLookup lookup_;
   Mutex mutex_;
   CondVar ended_;
   PeerChannels channels_ GUARDED_BY(mutex_);
-  std::map<ReplicaKey, std::unique_ptr<Call>> calls_ GUARDED_BY(mutex_);  // under way
+  std::map<ReplicaKey, std::unique_ptr<Call>> calls_ GUARDED_BY(mutex_);  // in flight
   bool is_stopped_ GUARDED_BY(mutex_) = false;
   WorkerPool worker_{1};  // last, because its tasks use the other members
 };

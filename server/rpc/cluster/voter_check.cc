@@ -26,7 +26,7 @@ std::string NameOf(const v1::ClusterVoter& voter) {
                      voter.controller_endpoint().port());
 }
 
-// gRPC tells where it was and what it tried before it tells what was wrong.
+// Extracts the cause, which gRPC puts at the end of its error message.
 std::string CauseOf(const grpc::Status& status) {
   const std::string message = status.error_message();
   const size_t last = message.rfind(": ");
@@ -41,8 +41,8 @@ VoterCheck Identify(const v1::ClusterVoter& voter, const std::shared_ptr<grpc::C
   const grpc::Status status =
       v1::ClusterService::NewStub(channel)->DescribeNode(&context, {}, &response);
   if (!status.ok()) {
-    // Whoever refuses does so with details, as a release does that answers nobody while it waits;
-    // a connection that fails has none.
+    // An error from a controller has details, including that of a release that rejects all calls
+    // until it has joined. A connection failure has none.
     const bool refuses_us = status.error_code() == grpc::StatusCode::UNAUTHENTICATED ||
                             status.error_code() == grpc::StatusCode::PERMISSION_DENIED;
     return {.cause = refuses_us || status.error_details().empty() ? CauseOf(status) : ""};
@@ -110,7 +110,7 @@ VoterCheck CheckVoter(const v1::ClusterVoter& voter, Duration limit, Security& s
 void CheckVotersAreThere(const std::vector<v1::ClusterVoter>& voters, Duration limit,
                          std::shared_ptr<Security> security,
                          std::function<void(absl::Status)> done) {
-  // Names may take their time, and gRPC's threads must not wait for them.
+  // Name resolution can be slow and must not block gRPC's threads.
   try {
     std::thread([voters, limit, security = std::move(security), done] {
       done(CheckAll(voters, limit, *security));

@@ -24,10 +24,9 @@ struct VoterCheck {
 VoterCheck CheckVoter(const v1::ClusterVoter& voter, Duration limit, Security& security,
                       std::shared_ptr<grpc::Channel>& channel);
 
-// Looks for every one of `voters` where the list says that the other controllers reach it, all at
-// once and for `limit` at most. OK if each was found there; else VOTER_UNREACHABLE, which says of
-// each of the others what was found instead. `done` comes once, on a thread of its own. If no
-// thread can be started, it comes at once with ResourceExhausted.
+// Checks in parallel, for at most `limit`, that every voter answers at its controller endpoint. The
+// result is OK, or VOTER_UNREACHABLE with the cause for each failed voter. `done` is called once,
+// on a new thread. If no thread can be started, it is called at once with ResourceExhausted.
 void CheckVotersAreThere(const std::vector<v1::ClusterVoter>& voters, Duration limit,
                          std::shared_ptr<Security> security,
                          std::function<void(absl::Status)> done);

@@ -53,7 +53,7 @@ class FetchStream::Reactor final
   grpc::ClientContext& context() { return context_; }
 
  private:
-  // The answer waits for the end of the write too, since the next write may follow it at once.
+  // The response also waits for the write to complete, because the next write can follow at once.
   void OnStepDone(bool ok) {
     if (!ok) {
       has_failed_ = true;
@@ -63,7 +63,7 @@ class FetchStream::Reactor final
     }
     if (has_failed_) {
       is_held_ = false;
-      RemoveHold();  // OnDone says why
+      RemoveHold();  // OnDone reports the error
     } else {
       std::exchange(done_, nullptr)(grpc::Status::OK);
     }
@@ -71,7 +71,7 @@ class FetchStream::Reactor final
 
   const CallbackThreads::Hold threads_;
   const PeerConnectionPointer connection_;
-  grpc::ClientContext context_;  // refers to the connection's channel: dies first
+  grpc::ClientContext context_;  // destroyed before the channel that it refers to
   std::shared_ptr<Reactor> self_;
   Done done_;  // of the fetch in flight
   std::atomic<int> open_steps_ = 0;

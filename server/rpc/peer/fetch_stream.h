@@ -11,23 +11,23 @@
 
 namespace kvorum::rpc {
 
-// One call of RaftService.FetchStream, for fetches that follow each other closely: a message costs
-// less than a call does. It takes fetches for kLife only, so that the call's deadline serves as
-// that of each and no timer of ours is needed. Ends when it is destroyed; one fetch at a time.
+// One RaftService.FetchStream call, used for frequent fetches because a message costs less than a
+// call. It accepts fetches only for kLife, so that the call's deadline can serve for every fetch
+// and no timer is needed. It carries one fetch at a time. The destructor ends the call.
 class FetchStream {
  public:
   static constexpr Duration kLife = std::chrono::milliseconds(100);
 
   using Done = std::function<void(const grpc::Status&)>;
 
-  // `timeout`: of each fetch.
+  // `timeout` applies to each fetch.
   FetchStream(CallbackThreads& threads, PeerConnectionPointer connection, Duration timeout);
   ~FetchStream();
   FetchStream(const FetchStream&) = delete;
   FetchStream& operator=(const FetchStream&) = delete;
 
-  // As the unary call: `done` comes once, on a thread of gRPC, and keeps this and both messages
-  // alive. REQUIRES: the fetch before it ended with OK.
+  // Sends a fetch. As with a unary call, `done` is called once on a gRPC thread, and must keep this
+  // object and both messages alive. REQUIRES: the previous fetch ended with OK.
   void Fetch(const v1::FetchRequest& request, v1::FetchResponse& response, Done done);
 
   const PeerConnectionPointer& connection() const;
@@ -39,26 +39,26 @@ class FetchStream {
   const std::shared_ptr<Reactor> reactor_;
 };
 
-// Chooses for each fetch from one peer between a call of its own and a stream. Owned by PeerClient,
+// Chooses between a unary call and a stream for each fetch from one peer. Owned by PeerClient,
 // whose lock guards it.
 class FetchMode {
  public:
-  // A stream pays from so many fetches within its life on.
+  // A stream is cheaper if it carries at least this many fetches.
   static constexpr int kMinFetches = 4;
-  // A peer that does not know the method is asked again after so long: it may be upgraded.
+  // A peer that lacks FetchStream is tried again after this long, in case it was upgraded.
   static constexpr Duration kUnknownFor = std::chrono::minutes(1);
 
-  // Null: a call of its own.
+  // Returns the stream to use, or null for a unary call.
   std::shared_ptr<FetchStream> Choose(CallbackThreads& threads,
                                       const PeerConnectionPointer& connection, Duration timeout,
                                       TimePoint now);
-  // The last request failed or was given up.
+  // Call it after a request has failed or was abandoned.
   void Reset();
   void OnUnknownMethod(TimePoint now) { unknown_until_ = now + kUnknownFor; }
 
  private:
   std::shared_ptr<FetchStream> stream_;
-  TimePoint period_end_;  // of the stream's life, and of the count
+  TimePoint period_end_;  // when the stream expires and the count restarts
   int fetch_count_ = 0;
   TimePoint unknown_until_;
 };

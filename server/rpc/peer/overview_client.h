@@ -9,8 +9,8 @@
 
 namespace kvorum::rpc {
 
-// What controller `id`, whose controller-listener is at `address`, knows; `self` asks. Blocks, for
-// `limit` at most.
+// Fetches the overview of controller `id` from its controller listener at `address`, on behalf of
+// node `self`. Blocks for at most `limit`.
 absl::StatusOr<v1::GetOverviewResponse> FetchOverview(NodeId id, const raft::PeerAddress& address,
                                                       NodeId self, Duration limit,
                                                       Security& security);

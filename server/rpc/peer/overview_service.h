@@ -11,14 +11,14 @@
 
 namespace kvorum::rpc {
 
-// What this controller knows, for the pages of the others. Owned by a server; called by gRPC's
-// threads.
+// Serves this controller's overview to the web UI of other controllers. Owned by a server; called
+// on gRPC's threads.
 class OverviewServiceImpl final
     : public RawMethods<v1::OverviewService::Service,
                         v1::OverviewService::WithRawCallbackMethod_GetOverview> {
  public:
   using Done = std::function<void(const absl::StatusOr<v1::GetOverviewResponse>&)>;
-  // Does not block; `done` comes once, on any thread.
+  // Must not block. Calls `done` once, on any thread.
   using Source = std::function<void(Done done)>;
 
   OverviewServiceImpl(Source source, std::shared_ptr<Security> security)

@@ -12,7 +12,7 @@ PeerConnectionPointer PeerChannels::Find(const raft::PeerAddress& address, TimeP
     MakeRoom();
   }
   Place& place = places_[key];
-  // Never twice in a row: a caller that asks seldom and does not wait would never get through.
+  // A channel is never withheld twice in a row, or an infrequent caller would never get it.
   if (place.connection != nullptr && place.held_back_until == TimePoint() && !place.is_looked_up &&
       now >= place.next_look_up &&
       (place.failing_since.has_value() || now - place.asked_at >= kIdleAfter) &&

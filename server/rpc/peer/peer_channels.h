@@ -16,7 +16,7 @@
 
 namespace kvorum::rpc {
 
-// A channel to one controller. Shared by the calls on it: it must die after their contexts.
+// A channel to one controller. Its calls share ownership, because it must outlive their contexts.
 struct PeerConnection {
   SocketAddresses addresses;
   std::shared_ptr<grpc::Channel> channel;
@@ -24,33 +24,33 @@ struct PeerConnection {
 };
 using PeerConnectionPointer = std::shared_ptr<PeerConnection>;
 
-// The way to each place where a controller is said to listen, made of what its host's name last
-// led to. A place that goes on failing is looked up again and again, and gets a fresh channel if it
-// has moved. Owned by PeerClient, whose lock guards it.
+// Keeps a channel for each controller endpoint, built from the last resolved addresses. A failing
+// endpoint is resolved repeatedly and gets a new channel if its addresses change. Owned by
+// PeerClient, whose lock guards it.
 class PeerChannels {
  public:
   explicit PeerChannels(std::shared_ptr<Security> security) : security_(std::move(security)) {}
 
-  // Between two look-ups of a host that does not answer.
+  // The time between lookups of an unreachable host.
   static constexpr Duration kLookUpPause = std::chrono::milliseconds(500);
-  // A channel that fails for so long is replaced even if the host has not moved. Longer than one
-  // attempt to connect may take.
+  // A channel that fails for this long is replaced even if its addresses are unchanged. This
+  // exceeds the duration of one connection attempt.
   static constexpr Duration kStaleAfter = std::chrono::seconds(5);
-  // A host that nobody asked for during so long may have moved unnoticed.
+  // A host that was unused for this long may have changed its address unnoticed.
   static constexpr Duration kIdleAfter = std::chrono::seconds(1);
-  // How long a channel is held back for a look-up. Short: a silent name server must not cut a peer
-  // off.
+  // How long a channel is withheld during a lookup. It is short, so that an unresponsive name
+  // server cannot cut off a peer.
   static constexpr Duration kLookUpPatience = std::chrono::milliseconds(100);
-  // Addresses are what others say; the one not asked for longest gives way.
+  // Endpoints come from peers, so their number is limited. The least recently used is evicted.
   static constexpr size_t kMaxPlaces = 256;
 
-  // Null: its host must be looked up first. That is also so for a failing or idle place that is not
-  // connected: a container comes back at another address, and a call to the old one takes seconds
-  // to fail.
+  // Returns the connection, or null if the host must be resolved first. That includes a
+  // disconnected endpoint that is failing or idle, because a container can restart at a new address
+  // and a call to the old one takes seconds to fail.
   PeerConnectionPointer Find(const raft::PeerAddress& address, TimePoint now);
 
-  // Looks its host up, unless that was done just now. A host that is an address is found at once;
-  // else `done` is called on `lookup`'s thread, and must bring what it is given to OnLookedUp.
+  // Resolves the host, unless that was done recently. A numeric host is resolved at once. Otherwise
+  // `done` is called on a thread of `lookup` and must pass its result to OnLookedUp.
   void LookUp(const raft::PeerAddress& address, TimePoint now, HostLookup& lookup,
               HostLookup::Done done);
   void OnLookedUp(const raft::PeerAddress& address, SocketAddresses found, TimePoint now);
@@ -66,7 +66,7 @@ class PeerChannels {
     TimePoint asked_at;
     TimePoint next_look_up;
     TimePoint held_back_until;               // zero again once `connection` was handed out
-    bool is_looked_up = false;               // at this moment
+    bool is_looked_up = false;               // a lookup is in progress
     std::optional<TimePoint> failing_since;  // with this connection
   };
 

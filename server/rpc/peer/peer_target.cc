@@ -15,14 +15,14 @@
 namespace kvorum::rpc {
 namespace {
 
-// "1.2.3.4:7401"
+// Formats an address such as "1.2.3.4:7401".
 std::string TargetOf(const sockaddr_in& address) {
   char text[INET_ADDRSTRLEN] = {};
   ::inet_ntop(AF_INET, &address.sin_addr, text, sizeof(text));
   return fmt::format("{}:{}", text, ntohs(address.sin_port));
 }
 
-// "[fe80::1%2]:7401", with what has another meaning in a URI written in hexadecimal.
+// Formats an address such as "[fe80::1%2]:7401", percent-encoded for use in a URI.
 std::string TargetOf(const sockaddr_in6& address) {
   char text[INET6_ADDRSTRLEN] = {};
   ::inet_ntop(AF_INET6, &address.sin6_addr, text, sizeof(text));
@@ -45,7 +45,7 @@ std::string PeerTarget(const SocketAddresses& addresses) {
     }
     const std::string target = TargetOf(reinterpret_cast<const sockaddr_in&>(address.storage));
     const size_t colon = target.find(':');
-    // A list is of one family; gRPC takes an IPv4 address out of its IPv6 form again.
+    // A target list has one address family. gRPC converts IPv4-mapped addresses back to IPv4.
     targets.push_back(
         is_v4 ? target
               : fmt::format("%5B::ffff:{}%5D{}", target.substr(0, colon), target.substr(colon)));
@@ -57,13 +57,13 @@ std::shared_ptr<grpc::Channel> OpenPeerChannel(const raft::PeerAddress& address,
                                                const SocketAddresses& found,
                                                const Security& security) {
   grpc::ChannelArguments arguments = PeerChannelArguments();
-  // What the listener, or a proxy before it, is told that it is called.
+  // The authority is the host name that the listener, or a proxy in front of it, sees.
   arguments.SetString(GRPC_ARG_DEFAULT_AUTHORITY,
                       address.host.find(':') == std::string::npos
                           ? fmt::format("{}:{}", address.host, address.port)
                           : fmt::format("[{}]:{}", address.host, address.port));
   if (security.settings().connects_with_tls()) {
-    arguments.SetSslTargetNameOverride(address.host);  // the target has numbers only
+    arguments.SetSslTargetNameOverride(address.host);  // the target has only numeric addresses
   }
   return grpc::CreateCustomChannel(PeerTarget(found), security.ForPeers(), arguments);
 }

@@ -31,9 +31,9 @@ CallbackThreads::Hold::~Hold() {
   threads_.released_.NotifyAll();
 }
 
-// Without credentials a channel fails every call by itself.
+// A channel without credentials fails every call locally.
 CallbackThreads::CallbackThreads() : anchor_(grpc::CreateChannel("", nullptr)) {
-  // A channel shares in the threads from its first call with a callback on.
+  // A channel keeps the threads alive only after its first callback call.
   const auto call = std::make_shared<AnchorCall>(*this);
   grpc::GenericStub(anchor_).UnaryCall(&call->context, "/", grpc::StubOptions(), &call->request,
                                        &call->response, [call](const grpc::Status&) {});

@@ -8,14 +8,14 @@
 
 namespace kvorum::rpc {
 
-// Keeps gRPC's callback threads. gRPC 1.51 ends them with the last channel, from whichever thread
-// destroys it; if that is one of themselves, at the end of a callback, it joins itself and goes on
-// in freed memory. So whoever makes calls with callbacks owns one of these, as its first member,
-// and is destroyed by a thread of ours.
+// Keeps gRPC's callback threads alive. gRPC 1.51 stops them on the thread that destroys the last
+// channel. If that is a callback thread, it joins itself and then uses freed memory. Every class
+// that makes callback calls must therefore have this as its first member, and must not be destroyed
+// on a gRPC thread.
 class CallbackThreads {
  public:
-  // The first member of whatever holds a call's context: it is released when the context, and with
-  // that the channel, has been let go of.
+  // Make this the first member of any object that holds a call's context, so that it is released
+  // after the context and its channel.
   class Hold {
    public:
     explicit Hold(CallbackThreads& threads);
@@ -28,13 +28,13 @@ class CallbackThreads {
   };
 
   CallbackThreads();
-  // Waits until nothing holds it.
+  // Waits until every Hold is released.
   ~CallbackThreads();
   CallbackThreads(const CallbackThreads&) = delete;
   CallbackThreads& operator=(const CallbackThreads&) = delete;
 
  private:
-  const std::shared_ptr<grpc::Channel> anchor_;  // leads nowhere
+  const std::shared_ptr<grpc::Channel> anchor_;  // never connects
   Mutex mutex_;
   CondVar released_;
   size_t holds_ GUARDED_BY(mutex_) = 0;

@@ -15,7 +15,7 @@ namespace {
 
 constexpr char kAnonymous[] = "User:ANONYMOUS";
 
-// Of the other end; empty: it shows none. Lives as long as `context`.
+// Returns the peer's certificate, or an empty view if it has none. Valid as long as `context`.
 std::string_view CertificateOf(const grpc::AuthContext& context) {
   const std::vector<grpc::string_ref> values =
       context.FindPropertyValues(GRPC_X509_PEM_CERT_PROPERTY_NAME);

@@ -19,29 +19,30 @@
 
 namespace kvorum::rpc {
 
-// Tells by their certificates who the two ends of a connection are. Owned by Security and by what
-// checks handshakes; any thread.
+// Identifies both ends of a connection by their certificates. Shared by Security and the handshake
+// checks; thread-safe.
 class Callers {
  public:
-  static constexpr size_t kMaxKnown = 10'000;  // certificates; then it begins anew
+  // Cached certificates; the cache is cleared when full.
+  static constexpr size_t kMaxKnown = 10'000;
 
   explicit Callers(SecuritySettings settings) : settings_(std::move(settings)) {}
 
-  // Who called; User:ANONYMOUS in plaintext. UNACCEPTABLE_CERTIFICATE, if a certificate names
-  // nobody.
+  // Returns the caller, which is User:ANONYMOUS without TLS. Returns UNACCEPTABLE_CERTIFICATE if
+  // the certificate has no valid principal.
   absl::StatusOr<CallerPtr> Find(const grpc::CallbackServerContext& context) EXCLUDES_LOCK(mutex_);
 
-  // OK if the other end is a controller, and `id`, if that is known, may speak for itself there.
+  // Returns OK if the peer is a controller and, if `id` is set, may act as that node.
   absl::Status CheckController(const grpc::AuthContext& other_end, std::optional<NodeId> id)
       EXCLUDES_LOCK(mutex_);
 
-  // The same of a server whose certificate (PEM) is trusted and that was called as `host`: what is
-  // wrong; empty: nothing.
+  // Checks that a trusted server certificate (PEM) belongs to a controller and names `host`.
+  // Returns the problem, or an empty string.
   std::string FindServerFault(const std::string& host, const std::string& certificate)
       EXCLUDES_LOCK(mutex_);
 
-  // Why other controllers refuse a node with this certificate, `id` if that is known; empty: they
-  // do not.
+  // Returns why other controllers would reject this certificate for node `id` (if set), or an empty
+  // string.
   std::string FindOwnFault(const tls::Certificate& certificate, std::optional<NodeId> id) const;
 
   // Returns the validity of the certificate that expires first among those seen since `since`, or
@@ -50,12 +51,12 @@ class Callers {
 
  private:
   struct Known {
-    std::shared_ptr<const CertificateOwner> owner;  // null: see below
+    std::shared_ptr<const CertificateOwner> owner;  // null if `fault` is set
     std::string fault;
     tls::Time seen_at;
   };
 
-  // Why `owner` is not that controller, or none if that is not known; empty: it is.
+  // Returns why `owner` is not a controller or not node `id` (if set), or an empty string.
   std::string FindRoleFault(const CertificateOwner& owner, std::optional<NodeId> id) const;
   absl::StatusOr<std::shared_ptr<const CertificateOwner>> OwnerOfPem(std::string_view pem)
       EXCLUDES_LOCK(mutex_);
@@ -63,11 +64,11 @@ class Callers {
 
   const SecuritySettings settings_;
   mutable Mutex mutex_;
-  // By the whole certificate, never by the address, whose port is given to others.
+  // Keyed by the whole certificate, not by the address, because ports are reused.
   std::map<std::string, Known, std::less<>> known_ GUARDED_BY(mutex_);
 };
 
-// "10.0.0.1" of gRPC's "ipv4:10.0.0.1:1234", "::1" of "ipv6:%5B::1%5D:1234".
+// Returns "10.0.0.1" for gRPC's "ipv4:10.0.0.1:1234", and "::1" for "ipv6:%5B::1%5D:1234".
 std::string AddressOf(std::string_view peer);
 
 }  // namespace kvorum::rpc

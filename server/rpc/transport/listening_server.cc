@@ -16,7 +16,7 @@
 namespace kvorum::rpc {
 namespace {
 
-// What gRPC sets for the connections that it accepts itself.
+// Sets the options that gRPC sets on the connections that it accepts itself.
 void SetSocketOptions(int fd) {
   const int no_delay = 1;
   ::setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &no_delay, sizeof(no_delay));
@@ -41,7 +41,7 @@ ConnectionAcceptor::Handler HandOver(grpc::ServerBuilder& builder,
   };
 }
 
-// "10.0.0.1", of who is at the other end.
+// Returns the peer's IP address, such as "10.0.0.1".
 std::string PeerOf(int fd) {
   sockaddr_storage address{};
   socklen_t size = sizeof(address);

@@ -21,18 +21,18 @@ struct Listeners {
   size_t client_max_connections = 0;
 };
 
-// A gRPC server and the acceptor of its connections. Owned by who built it; the main thread.
+// A gRPC server and the acceptor of its connections. Main thread only.
 class ListeningServer {
  public:
   struct Options {
     ListenerKind kind{};
-    std::string address;  // host:port; 0: any
+    std::string address;  // host:port; port 0 picks a free port
     ConnectionLimits limits;
     std::shared_ptr<Security> security;
-    std::function<void(int fd)> on_accepted = [](int) {};  // before gRPC has it
+    std::function<void(int fd)> on_accepted = [](int) {};  // called before gRPC gets the socket
   };
-  // Starts what `builder` holds. Unavailable, naming the listener, the address and the reason, if
-  // that cannot be listened on.
+  // Starts the server in `builder`. If it cannot listen, returns Unavailable with the listener, the
+  // address and the reason.
   static absl::StatusOr<std::unique_ptr<ListeningServer>> Start(grpc::ServerBuilder& builder,
                                                                 const Options& options);
   ~ListeningServer();
@@ -42,7 +42,7 @@ class ListeningServer {
   int port() const { return port_; }
   grpc::Server& grpc() { return *server_; }
 
-  // Frees the address, takes no new calls, and cancels at `deadline` those that have not ended.
+  // Stops listening, rejects new calls, and cancels the calls that are still open at `deadline`.
   void Shutdown(std::chrono::system_clock::time_point deadline);
 
  private:
@@ -50,7 +50,7 @@ class ListeningServer {
 
   int port_ = 0;
   std::unique_ptr<grpc::Server> server_;
-  std::unique_ptr<ConnectionAcceptor> acceptor_;  // gone before the server is shut down
+  std::unique_ptr<ConnectionAcceptor> acceptor_;  // destroyed before the server is shut down
 };
 
 }  // namespace kvorum::rpc

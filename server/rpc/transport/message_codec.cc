@@ -11,7 +11,7 @@ namespace {
 
 using MessageTraits = grpc::SerializationTraits<google::protobuf::Message>;
 
-// `partial` has what was read until the fault.
+// Returns the error for a malformed request. `partial` has the fields parsed before the failure.
 absl::Status NoRequest(const google::protobuf::Message& partial) {
   const std::string field = FindBadText(partial);
   if (field.empty()) {

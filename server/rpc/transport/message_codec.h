@@ -8,7 +8,8 @@
 
 namespace kvorum::rpc {
 
-// A service whose named methods get bytes; it has no other way to say why it cannot read them.
+// A service whose listed methods receive raw bytes, so that it can explain why a request is
+// malformed.
 template <typename Service, template <typename> class... Methods>
 struct RawMethodsOf {
   using Type = Service;
@@ -20,9 +21,9 @@ struct RawMethodsOf<Service, First, Rest...> {
 template <typename Service, template <typename> class... Methods>
 using RawMethods = typename RawMethodsOf<Service, Methods...>::Type;
 
-// Reads a request of a raw method: gRPC itself would answer a malformed one with an empty status.
-// INVALID_REQUEST, with the field whose text is not UTF-8 if that is it. Empties `bytes`, which
-// gRPC keeps until the call is over, but nobody reads again.
+// Parses the request of a raw method, because gRPC rejects a malformed one without a message.
+// Returns INVALID_REQUEST on failure, naming the field if it has invalid UTF-8. Clears `bytes`,
+// which gRPC would otherwise keep until the call ends.
 absl::Status ParseRequest(const grpc::ByteBuffer* bytes, google::protobuf::Message& request);
 
 template <typename Request>

@@ -92,7 +92,7 @@ absl::Status Security::OpenFolders() {
   for (Side* side : {&clients, &controllers}) {
     side->folder->Look(std::chrono::system_clock::now());
     if (const CertificateFolder::State state = side->folder->state(); !state.own.has_value()) {
-      // Some issuers leave it empty.
+      // Some issuers leave the CA file empty.
       const bool lacks_authorities =
           settings().tls_ca_file.empty() && state.problem.starts_with(files.authorities);
       return InvalidRequest(state.problem + (lacks_authorities ? ", or set tls-ca-file" : ""));
@@ -220,7 +220,7 @@ Security::Numbers Security::numbers() const {
     numbers.certificates.push_back(NumbersOf(listener, "ca", *state.authority));
     numbers.plaintext_connections.emplace_back(listener, side(kind).plaintext_connections.load());
   }
-  // Whoever is connected was seen since: at the latest his long calls began anew.
+  // Every connected client was seen within this period, because its long calls had to restart.
   const tls::Time since = std::chrono::system_clock::now() -
                           std::chrono::duration_cast<tls::Time::duration>(2 * client_max_age());
   if (const std::optional<Validity> first = callers_->FirstToExpire(since)) {

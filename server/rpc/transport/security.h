@@ -26,22 +26,22 @@ constexpr std::string_view ListenerName(ListenerKind kind) {
   return kind == ListenerKind::kClients ? "client-listener" : "controller-listener";
 }
 
-// How the connections of this process are protected, both ways, and who is at their other ends.
-// Shared by all that listen or connect; any thread. With certificates it has a thread, which looks
-// at their files.
+// Provides the TLS credentials for incoming and outgoing connections and identifies peers. Shared
+// by all servers and clients; thread-safe. With TLS, it runs a thread that watches the certificate
+// files.
 class Security {
  public:
   struct Options {
     SecuritySettings settings;
-    Duration client_max_age{};  // of connections and long calls of clients, with certificates
-    // What others are told to call the listeners.
+    Duration client_max_age{};  // maximum age of client connections and long calls, with TLS
+    // The advertised host names of the listeners.
     std::string client_host;
     std::string controller_host;
     std::optional<NodeId> node_id = std::nullopt;  // of this node, if it is known already
   };
-  // An error names the file that is of no use.
+  // Loads the certificates. An error names the unusable file.
   static absl::StatusOr<std::shared_ptr<Security>> Open(Options options);
-  // Plaintext, and nobody is known.
+  // Returns an instance without TLS or authentication.
   static std::shared_ptr<Security> None();
 
   ~Security();
@@ -50,7 +50,7 @@ class Security {
 
   const SecuritySettings& settings() const { return options_.settings; }
   bool has_tls() const { return settings().has_tls(); }
-  // Zero: without a limit.
+  // Returns zero if there is no limit.
   Duration client_max_age() const { return has_tls() ? options_.client_max_age : Duration::zero(); }
 
   // Reads the certificate files now instead of at the next periodic check. Does not block.
@@ -58,19 +58,19 @@ class Security {
 
   // REQUIRES: has_tls().
   std::shared_ptr<grpc::ServerCredentials> ServerTls(ListenerKind listener) const;
-  // To other controllers; their names are checked.
+  // Returns the credentials for calling other controllers, which verify the peer's name.
   std::shared_ptr<grpc::ChannelCredentials> ForPeers() const;
 
-  // Who called the client-listener; nullptr: this node has no certificates.
+  // Returns the caller on the client listener, or nullptr if this node has no certificates.
   absl::StatusOr<CallerPtr> FindCaller(const grpc::CallbackServerContext& context);
-  // Whether a caller of the controller-listener may: where TLS is required, only controllers are,
-  // each as `sender` of its own requests.
+  // Authorizes a call on the controller listener. If TLS is required, the caller must be a
+  // controller that may act as `sender`.
   absl::Status CheckCaller(const grpc::CallbackServerContext& context,
                            std::optional<NodeId> sender);
-  // Whether who answered a call to another controller is `id`; negative: any will do.
+  // Checks that controller `id` answered a call. A negative `id` accepts any controller.
   absl::Status CheckAnswerer(const grpc::ClientContext& context, NodeId id);
 
-  // A connection came in plaintext although there are certificates.
+  // Records a plaintext connection to a listener that has certificates.
   void NotePlaintext(ListenerKind listener, std::string_view address) EXCLUDES_LOCK(mutex_);
 
   v1::NodeSecurity Describe(const CallerPtr& caller) const;
@@ -82,7 +82,7 @@ class Security {
     double lifetime_seconds = 0;
   };
   struct Numbers {
-    bool is_open = false;  // whoever reaches it may come in plaintext
+    bool is_open = false;  // plaintext connections are accepted
     bool are_files_valid = true;
     std::vector<CertificateMetrics> certificates;
     std::vector<std::pair<std::string_view, int64_t>> plaintext_connections;  // by listener
@@ -90,7 +90,7 @@ class Security {
   Numbers numbers() const;
 
  private:
-  // One listener's side.
+  // The TLS state of one listener.
   struct Side {
     std::shared_ptr<CertificateFolder> folder;
     std::shared_ptr<TlsCredentials> credentials;
@@ -111,7 +111,7 @@ class Security {
   CondVar wake_;
   bool is_stopping_ GUARDED_BY(mutex_) = false;
   bool is_reload_requested_ GUARDED_BY(mutex_) = false;
-  TimePoint next_report_ GUARDED_BY(mutex_);  // of plaintext that is refused
+  TimePoint next_report_ GUARDED_BY(mutex_);  // for rejected plaintext connections
   std::thread thread_;
 };
 

@@ -23,7 +23,7 @@ class ServerVerifier final : public grpc::experimental::ExternalCertificateVerif
         check_({host.data(), host.size()}, {certificate.data(), certificate.size()});
     *result =
         fault.empty() ? grpc::Status::OK : grpc::Status(grpc::StatusCode::UNAUTHENTICATED, fault);
-    return true;  // it is done
+    return true;  // the check completed synchronously
   }
   void Cancel(grpc::experimental::TlsCustomVerificationCheckRequest*) override {}
 
@@ -64,7 +64,7 @@ std::shared_ptr<grpc::ChannelCredentials> TlsCredentials::ForChannels(ServerChec
   UseProvider(options);
   options.set_certificate_verifier(
       grpc::experimental::ExternalCertificateVerifier::Create<ServerVerifier>(std::move(check)));
-  options.set_check_call_host(false);  // a channel of ours has one host, and the check knows it
+  options.set_check_call_host(false);  // each channel has one host, which `check` verifies
   return grpc::experimental::TlsCredentials(options);
 }
 

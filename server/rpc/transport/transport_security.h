@@ -15,22 +15,22 @@ class CertificateProviderInterface;
 
 namespace kvorum::rpc {
 
-// All credentials of the server are made here, and nowhere else is named what gRPC calls
-// experimental of them.
+// All of the server's gRPC credentials are created here, so that no other file uses gRPC's
+// experimental credentials API.
 
 std::shared_ptr<grpc::ServerCredentials> PlaintextServerCredentials();
 std::shared_ptr<grpc::ChannelCredentials> PlaintextChannelCredentials();
 
-// TLS, 1.2 at least, in which both sides show a certificate that the other one trusts. Each new
-// connection uses what `files` hold by then, a second ago at most. Owned by Security; any thread.
+// Credentials for mutual TLS, version 1.2 or later. A new connection uses the contents of `files`
+// from at most a second ago. Owned by Security; thread-safe.
 class TlsCredentials {
  public:
   explicit TlsCredentials(const tls::IdentityFiles& files);
 
   std::shared_ptr<grpc::ServerCredentials> ForServer() const;
 
-  // Asked in each handshake: why the owner of `certificate` (PEM), which is trusted, is not who is
-  // wanted at `host`; empty: it is. Any thread.
+  // Called in each handshake, on any thread. Returns why the trusted `certificate` (PEM) is not
+  // acceptable for `host`, or an empty string.
   using ServerCheck =
       std::function<std::string(const std::string& host, const std::string& certificate)>;
   std::shared_ptr<grpc::ChannelCredentials> ForChannels(ServerCheck check) const;
