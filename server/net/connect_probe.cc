@@ -106,7 +106,7 @@ class ConnectProbe::Attempt {
 
 ConnectProbe::ConnectProbe()
     : wake_(::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)), thread_([this] { Run(); }) {
-  KVORUM_CHECK(wake_ >= 0, "no descriptor is left, errno={}", errno);
+  KVORUM_CHECK(wake_ >= 0, "cannot create an eventfd, errno={}", errno);
 }
 
 ConnectProbe::~ConnectProbe() {

@@ -58,7 +58,7 @@ ConnectionAcceptor::ConnectionAcceptor(std::string name, ListeningSockets socket
       is_sorting_(handlers_.tls != nullptr),
       stop_event_(::eventfd(0, EFD_CLOEXEC)),
       poll_(::epoll_create1(EPOLL_CLOEXEC)) {
-  KVORUM_CHECK(stop_event_ >= 0 && poll_ >= 0, "no descriptor for {}: {}", name_,
+  KVORUM_CHECK(stop_event_ >= 0 && poll_ >= 0, "cannot create a file descriptor for {}: {}", name_,
                std::strerror(errno));
   Watch(stop_event_);
   for (const int fd : sockets_.fds()) {
@@ -190,14 +190,14 @@ void ConnectionAcceptor::TurnAway(int fd) {
   ::setsockopt(fd, SOL_SOCKET, SO_LINGER, &at_once, sizeof(at_once));
   ::close(fd);
   ++turned_away_;
-  Report("it is full; see client-max-connections, and the limit of descriptors (ulimit -n)");
+  Report("the connection limit is reached; raise client-max-connections or ulimit -n");
 }
 
 void ConnectionAcceptor::Report(std::string_view what) {
   const SteadyTime now = std::chrono::steady_clock::now();
   if (now >= next_report_) {
     next_report_ = now + kBetweenReports;
-    LogWarning("rpc", "{} accepts no connection: {}. Turned away since the last report: {}", name_,
+    LogWarning("rpc", "{} cannot accept connections: {}. Rejected since the last report: {}", name_,
                what, std::exchange(turned_away_, 0));
   }
 }

@@ -47,7 +47,7 @@ std::string Explain(int error) {
     case EADDRINUSE:
       return "another process uses the port";
     case EADDRNOTAVAIL:
-      return "the host is no address of this machine";
+      return "the host is not an address of this machine";
     default:
       return std::strerror(error);
   }
@@ -137,7 +137,7 @@ absl::StatusOr<ListeningSockets> ListeningSockets::Open(std::string_view listene
     return failed(Explain(first_error));
   }
   if (first_error != 0 && first_error != EAFNOSUPPORT && first_error != EADDRNOTAVAIL) {
-    LogWarning("node", "{} {}: one of its addresses cannot be listened on: {}", listener, address,
+    LogWarning("node", "{} {}: cannot listen on one of its addresses: {}", listener, address,
                Explain(first_error));
   }
   return sockets;

@@ -43,9 +43,9 @@ AuthorizationResult ClientRequests::AuthorizeLocally(const Request& request,
   unheard.observer = nullptr;
   AuthorizationResult judgement = Authorize(unheard, grounds, context.caller, request);
   if (!judgement.status.ok()) {
-    judgement.status = MakeError(ErrorReason::LEADER_NOT_AVAILABLE,
-                                 "this controller does not yet know who may do what; try again "
-                                 "shortly");
+    judgement.status =
+        MakeError(ErrorReason::LEADER_NOT_AVAILABLE,
+                  "this controller has not loaded the current ACLs yet; try again shortly");
   }
   return judgement;
 }

@@ -40,8 +40,8 @@ struct CommitHistory::Listing {
 void CommitHistory::List(const v1::ListCommitsRequest& request, TimePoint deadline, Done done) {
   if (listings_ == kMaxListings) {
     done(MakeError(ErrorReason::CLASS_SHED,
-                   fmt::format("{} histories are being read, the most this controller reads at a "
-                               "time; try again shortly",
+                   fmt::format("this controller has reached its limit of {} concurrent history "
+                               "requests; try again shortly",
                                kMaxListings)));
     return;
   }

@@ -42,14 +42,14 @@ absl::Status CheckFilters(const v1::ListCommitsRequest& request) {
   }
   for (const int kind : request.kinds()) {
     if (!v1::ThingKind_IsValid(kind) || kind == v1::THING_KIND_UNSPECIFIED) {
-      return InvalidFilter("kinds", fmt::format("{} is none", kind));
+      return InvalidFilter("kinds", fmt::format("{} is not a valid kind", kind));
     }
   }
   if (request.has_thing() && request.thing().thing_case() == v1::Thing::THING_NOT_SET) {
-    return InvalidFilter("thing", "it names nothing; leave it out for all");
+    return InvalidFilter("thing", "it is empty; omit it to list all commits");
   }
   if (request.thing().has_acl_id() && !Uuid::Parse(request.thing().acl_id()).has_value()) {
-    return InvalidFilter("thing.acl_id", "it is no UUID; `kvorumctl acl list` shows it");
+    return InvalidFilter("thing.acl_id", "it is not a UUID; `kvorumctl acl list` shows the ids");
   }
   return absl::OkStatus();
 }
@@ -151,7 +151,7 @@ absl::Status CommitSearch::ReadToken() {
   const char* slash = std::from_chars(key.data(), end, next).ptr;
   const auto id_bytes = static_cast<size_t>(end - slash) - (slash == end ? 0 : 1);
   if (next < 0 || slash == end || *slash != '/' || id_bytes % Uuid::kBytes != 0) {
-    return InvalidFilter("page.page_token", "it is not of this list");
+    return InvalidFilter("page.page_token", "it belongs to a different list");
   }
   for (const char* id = slash + 1; id != end; id += Uuid::kBytes) {
     topic_names_[std::string(id, Uuid::kBytes)] = request_.thing().topic();

@@ -16,7 +16,7 @@ namespace {
 absl::Status Discarded(OffsetAndEpoch from, Offset log_start) {
   absl::Status status =
       MakeError(ErrorReason::POSITION_DISCARDED,
-                fmt::format("{} (offset/epoch) is no place in this node's log", from));
+                fmt::format("{} (offset/epoch) is not a position in this node's log", from));
   if (from.offset < log_start) {
     SetErrorFact(status, publish::kLogStartFact, std::to_string(log_start.value()));
   }

@@ -57,7 +57,7 @@ absl::StatusOr<std::optional<raft::VoterSet>> ReadVoterSet(std::string_view payl
       KVORUM_ASSIGN_OR_RETURN(raft::Voter next, ReadVoter(voter));
       if (found->Find(next.key.node_id) != nullptr) {
         return MakeError(ErrorReason::CORRUPT_LOG,
-                         fmt::format("voter {} is there twice", voter.node_id()));
+                         fmt::format("voter {} is listed twice", voter.node_id()));
       }
       found = found->With(std::move(next));
     }

@@ -106,9 +106,10 @@ absl::Status DiskSpaceMonitor::CheckGrowth(const ReplicaKey& self,
   }
   return MakeError(
       ErrorReason::DISK_SPACE_LOW,
-      fmt::format("the disks are nearly full on controllers {}, and nothing may grow unless {} of "
-                  "{} have room: free some there, or enlarge them. Deletions go on",
-                  without, voters.majority(), voters.size()));
+      fmt::format(
+          "the disks are nearly full on controllers {}, and the metadata cannot grow unless {} of "
+          "{} have free space; free up space or enlarge the disks. Deletions still work",
+          without, voters.majority(), voters.size()));
 }
 
 }  // namespace kvorum

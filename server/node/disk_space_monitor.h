@@ -53,7 +53,7 @@ class DiskSpaceMonitor {
   // Records a voter's report. A voter that has not reported is assumed to have free space.
   void NoteVoter(const ReplicaKey& voter, bool has_room);
   bool HasRoom(const ReplicaKey& self, const ReplicaKey& voter) const;
-  // RESOURCE_EXHAUSTED / DISK_SPACE_LOW while fewer than a majority of `voters` have room.
+  // RESOURCE_EXHAUSTED / DISK_SPACE_LOW while fewer than a majority of `voters` have free space.
   absl::Status CheckGrowth(const ReplicaKey& self, const raft::VoterSet& voters) const;
 
  private:

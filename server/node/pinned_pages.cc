@@ -33,8 +33,8 @@ absl::StatusOr<std::shared_ptr<const MetadataImage>> PinnedPages::Open(
   if (!is_long_enough || error != std::errc() || last != end ||
       token.compare(kDigits, kDigits, TagOf(offset, inner)) != 0) {
     return MakeError(ErrorReason::INVALID_REQUEST,
-                     fmt::format("page_token of {} bytes is not of this list; pass the "
-                                 "next_page_token of the page before with the same filters",
+                     fmt::format("page_token of {} bytes does not belong to this list; pass the "
+                                 "next_page_token of the previous page with the same filters",
                                  token.size()));
   }
   token = inner;
@@ -47,9 +47,9 @@ absl::StatusOr<std::shared_ptr<const MetadataImage>> PinnedPages::Open(
   }
   return MakeError(
       ErrorReason::PAGE_TOKEN_EXPIRED,
-      fmt::format("the metadata at offset {}, which the first page was of, is no longer at hand "
-                  "here: kept are {} states, each for {} s after its last page, by the node that "
-                  "answered it; begin the list anew",
+      fmt::format("the first page used the metadata at offset {}, which is not available on this "
+                  "node; the node that served it keeps {} versions, each for {} s after its last "
+                  "page; restart the list",
                   offset, limits_.max_images,
                   std::chrono::duration_cast<std::chrono::seconds>(limits_.max_age).count()));
 }

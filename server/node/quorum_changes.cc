@@ -34,10 +34,9 @@ absl::StatusOr<ReplicaKey> DecodeKey(int32_t node_id, const std::string& directo
   KVORUM_ASSIGN_OR_RETURN(key.node_id, DecodeNodeId(node_id));
   const std::optional<Uuid> directory = Uuid::Parse(directory_id);
   if (!directory.has_value() || directory->is_zero()) {
-    return Invalid("directory_id",
-                   fmt::format("\"{}\" is no UUID; `kvorumd format` printed it, and `kvorumctl "
-                               "quorum describe` shows it",
-                               CutText(directory_id, 64)));
+    return Invalid("directory_id", fmt::format("\"{}\" is not a UUID; use the id that `kvorumd "
+                                               "format` or `kvorumctl quorum describe` prints",
+                                               CutText(directory_id, 64)));
   }
   key.directory_id = *directory;
   return key;
@@ -56,7 +55,8 @@ absl::StatusOr<raft::Voter> DecodeVoter(const v1::QuorumVoter& wire) {
                                                            endpoint.host().size(), kMaxHostBytes));
   }
   if (endpoint.port() == 0 || endpoint.port() > kMaxPort) {
-    return Invalid("controller_endpoint.port", fmt::format("{} is no port", endpoint.port()));
+    return Invalid("controller_endpoint.port",
+                   fmt::format("{} is not a valid port", endpoint.port()));
   }
   voter.address = {endpoint.host(), static_cast<uint16_t>(endpoint.port())};
   return voter;
@@ -191,8 +191,9 @@ absl::Status ToStatus(raft::ChangeError error, const std::string& detail) {
     case raft::ChangeError::kTooManyVoters:
       return make(ErrorReason::POLICY_VIOLATION, "remove one first");
     case raft::ChangeError::kQuorumAtRisk:
-      return make(ErrorReason::QUORUM_AT_RISK,
-                  "bring the silent voters back, or remove those of them that are lost, first");
+      return make(
+          ErrorReason::QUORUM_AT_RISK,
+          "first restart the unreachable voters, or remove those that are permanently lost");
     case raft::ChangeError::kNotCaughtUp:
       return make(ErrorReason::VOTER_NOT_CAUGHT_UP,
                   "is it running, with this quorum's servers in its settings? Try again when it "
@@ -209,8 +210,8 @@ absl::Status ToStatus(raft::ChangeError error, const std::string& detail) {
                                    detail));
     case raft::ChangeError::kObserverOnly:
       return MakeError(ErrorReason::OBSERVER_ONLY,
-                       fmt::format("the replica at {} serves streams and reads only and is never "
-                                   "to be a voter; start it without `observer` first",
+                       fmt::format("the replica at {} is configured as an observer and cannot "
+                                   "become a voter; start it without `observer` first",
                                    detail));
     case raft::ChangeError::kTimedOut: {
       absl::Status status = make(ErrorReason::REQUEST_TIMED_OUT, "nothing was changed");
@@ -219,9 +220,10 @@ absl::Status ToStatus(raft::ChangeError error, const std::string& detail) {
     }
     case raft::ChangeError::kUnknown:
       return make(ErrorReason::OUTCOME_UNKNOWN,
-                  "see `kvorumctl quorum describe` for what became of it");
+                  "check the outcome with `kvorumctl quorum describe`");
     case raft::ChangeError::kOtherLeader:
-      return make(ErrorReason::OTHER_LEADER_ELECTED, "ask again if it must be the other one");
+      return make(ErrorReason::OTHER_LEADER_ELECTED,
+                  "retry if the requested node must be the leader");
   }
   KVORUM_CHECK(false, "no status for change error {}", static_cast<int>(error));
 }

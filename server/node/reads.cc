@@ -57,7 +57,8 @@ absl::Status Reads::CheckQuery(const controller::Query& query) const {
   if (waiting_.size() + ports_.offsets.at_barriers() >= kMaxWaiting) {
     return MakeError(
         ErrorReason::CLASS_SHED,
-        fmt::format("{} reads wait on this controller, the most it keeps", kMaxWaiting));
+        fmt::format("this controller has reached its limit of {} waiting reads; try again later",
+                    kMaxWaiting));
   }
   return absl::OkStatus();
 }
@@ -138,8 +139,8 @@ absl::StatusOr<controller::QueryReply> Reads::AnswerFromImage(Now now, const Req
         request.options().has_min_position() &&
         request.options().min_position().offset() > at.offset.value()) {
       return MakeError(ErrorReason::INVALID_REQUEST,
-                       fmt::format("options.min_position: the page_token is of a list as of offset "
-                                   "{}, which cannot reflect {}; begin it anew",
+                       fmt::format("options.min_position: the page_token belongs to a list at "
+                                   "offset {}, which cannot reflect {}; restart the list",
                                    at.offset, request.options().min_position().offset()));
     }
   }
@@ -194,11 +195,10 @@ void Reads::Expire(Now now) {
       ++it;
       continue;
     }
-    absl::Status status =
-        MakeError(ErrorReason::POSITION_NOT_REACHED,
-                  fmt::format("offset {} is to be applied here and {} is; ask again, or another "
-                              "controller",
-                              it->first, applied));
+    absl::Status status = MakeError(ErrorReason::POSITION_NOT_REACHED,
+                                    fmt::format("the read needs offset {}, but this controller has "
+                                                "applied only {}; retry, or use another controller",
+                                                it->first, applied));
     SetErrorFact(status, "current_offset", std::to_string(applied.value()));
     const Waiting waiting = std::move(it->second);
     it = waiting_.erase(it);

@@ -86,8 +86,8 @@ absl::Status ServingState::NotLeader() const {
   }
   if (core.is_leader() && MustRest()) {
     return MakeError(ErrorReason::LEADER_NOT_AVAILABLE,
-                     "the disk of this controller is full, and no other with room can lead: free "
-                     "some there, or enlarge it; reads go on");
+                     "the disk of this controller is full, and no controller with free space can "
+                     "take over; free up space or enlarge the disk. Reads still work");
   }
   if (!leader.has_value() || leader == facts_.config.self.node_id) {
     return MakeError(
@@ -116,8 +116,8 @@ absl::Status ServingState::CheckIsPosition(const v1::Position& position) const {
   }
   if (position.generation() != facts_.config.generation) {
     return MakeError(ErrorReason::GENERATION_MISMATCH,
-                     fmt::format("position is of generation {}, this cluster is of {}: it was "
-                                 "recovered since, and what was written there may be lost",
+                     fmt::format("position has generation {}, but this cluster has generation {}; "
+                                 "the cluster was recovered or restored, so that write may be lost",
                                  position.generation(), facts_.config.generation));
   }
   return absl::OkStatus();
@@ -130,8 +130,8 @@ absl::Status ServingState::CheckIsOnLog(const v1::Position& position) const {
     return absl::OkStatus();
   }
   return MakeError(ErrorReason::POSITION_DISCARDED,
-                   fmt::format("offset {} of epoch {} is no place in the log, which is known from "
-                               "{} to {}: what was written there is lost, or too long ago",
+                   fmt::format("offset {} of epoch {} is not a position in the log, which covers "
+                               "{} to {}; that write was lost or is too old to verify",
                                position.offset(), position.epoch(), core.log_start_offset(),
                                core.log_end_offset()));
 }

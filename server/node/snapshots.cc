@@ -103,8 +103,9 @@ void Snapshots::FinishLoading(Now now, const std::shared_ptr<Loading>& loading) 
   if (image->StateHash() != manifest.state_hash) {
     ports_.owner.OnStorageError(MakeError(
         ErrorReason::CORRUPT_LOG,
-        fmt::format("snapshot {} gives a state of hash {:016x}, it was made from one of {:016x}",
-                    manifest.id, image->StateHash(), manifest.state_hash)));
+        fmt::format(
+            "snapshot {} loads with state hash {:016x}, but was created with state hash {:016x}",
+            manifest.id, image->StateHash(), manifest.state_hash)));
     return;
   }
   last_made_ = now.now;
@@ -169,8 +170,8 @@ void Snapshots::Make(Now now, const std::shared_ptr<const MetadataImage>& image,
   }
   if (snapshots.size() + 1 >= kMaxFrozenSnapshots) {
     done(MakeError(ErrorReason::CLASS_SHED,
-                   fmt::format("this controller keeps {} snapshots because a replica copies {}; "
-                               "try again when it has it",
+                   fmt::format("this controller keeps {} snapshots because a replica is copying "
+                               "{}; try again when the copy has finished",
                                snapshots.size(), snapshots.front().id)));
     return;
   }

@@ -97,7 +97,7 @@ std::string HttpEndpoint::Respond(const Pages& pages, std::string_view head) {
   const std::string method = TakeWord(line);
   std::string path = TakeWord(line);
   if (!line.starts_with("HTTP/1.")) {
-    return Serialize({.status = 400, .body = "this is no HTTP/1 request\n"}, true);
+    return Serialize({.status = 400, .body = "not an HTTP/1 request\n"}, true);
   }
   if (method != "GET" && method != "HEAD") {
     return Serialize({.status = 405, .body = "only GET and HEAD\n"}, true);
@@ -126,8 +126,8 @@ HttpEndpoint::HttpEndpoint(ListeningSockets sockets, Pages pages)
       sockets_(std::move(sockets)),
       stop_event_(::eventfd(0, EFD_CLOEXEC)),
       response_event_(::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)) {
-  KVORUM_CHECK(stop_event_ >= 0 && response_event_ >= 0, "no descriptor for the http-listener: {}",
-               std::strerror(errno));
+  KVORUM_CHECK(stop_event_ >= 0 && response_event_ >= 0,
+               "cannot create a file descriptor for the http-listener: {}", std::strerror(errno));
   for (const auto& [path, threads] : kPools) {
     pools_.try_emplace(std::string(path), threads);
   }

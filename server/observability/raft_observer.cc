@@ -106,7 +106,7 @@ void RaftObserver::OnSnapshotDamaged(const SnapshotId& id, const absl::Status& s
 }
 
 void RaftObserver::OnSnapshotGivenUp(const absl::Status& status) {
-  LogWarning("snapshots", "node={} {}; another is tried soon", self_, MessageOf(status));
+  LogWarning("snapshots", "node={} {}; retrying soon", self_, MessageOf(status));
 }
 
 void RaftObserver::OnDiskLevel(const DiskSpaceMonitor& room) {

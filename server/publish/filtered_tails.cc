@@ -77,9 +77,11 @@ absl::Status FilteredTails::CheckRoom(const SubscriptionFilter& filter) const {
   if (rings_.size() < config_.max_filters || rings_.contains(filter.id())) {
     return absl::OkStatus();
   }
-  return MakeError(ErrorReason::CLASS_SHED,
-                   fmt::format("{} different filters are in use, the most this controller takes",
-                               config_.max_filters));
+  return MakeError(
+      ErrorReason::CLASS_SHED,
+      fmt::format(
+          "this controller has reached its limit of {} different filters; use another controller",
+          config_.max_filters));
 }
 
 const CommittedTail& FilteredTails::Acquire(const std::shared_ptr<const SubscriptionFilter>& filter,

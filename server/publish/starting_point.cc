@@ -26,14 +26,13 @@ StartingPoint FindInLog(const ResumeState& has, const CommittedState& state,
   }
   if (max_lag > 0 && state.LagOf(has.position) > max_lag) {
     return Anew(v1::Reset::REASON_COMPACTED,
-                fmt::format("{} is more than {} committed offsets behind: a snapshot is sooner "
-                            "there",
+                fmt::format("{} is more than {} committed offsets behind, so a snapshot is faster",
                             has.position, max_lag));
   }
   const Place place = state.tail().Locate(has.position);
   if (place == Place::kDiverged) {
     return Anew(v1::Reset::REASON_DIVERGED,
-                fmt::format("{} is no place in this log", has.position));
+                fmt::format("{} is not a position in this log", has.position));
   }
   return {place == Place::kBelow || ring != nullptr ? Kind::kInLog : Kind::kInRing, {}};
 }

@@ -35,8 +35,8 @@ absl::Status CheckResumeFrom(const v1::Position& from, uint64_t generation) {
   }
   if (from.generation() != generation) {
     return MakeError(ErrorReason::GENERATION_MISMATCH,
-                     fmt::format("resume_from is of generation {}, this cluster is of {}; begin "
-                                 "anew with a snapshot",
+                     fmt::format("resume_from has generation {}, but this cluster has generation "
+                                 "{}; subscribe again without resume_from to get a snapshot",
                                  from.generation(), generation));
   }
   return absl::OkStatus();

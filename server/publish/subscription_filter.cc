@@ -138,7 +138,7 @@ absl::StatusOr<std::shared_ptr<const SubscriptionFilter>> SubscriptionFilter::Pa
     const std::optional<Uuid> id = Uuid::Parse(text);
     if (!id.has_value()) {
       return InvalidRequest(
-          fmt::format("filter.topic_ids has \"{}\", which is no topic id", CutText(text, 64)));
+          fmt::format("filter.topic_ids has \"{}\", which is not a topic id", CutText(text, 64)));
     }
     filter->ids_.insert(*id);
   }

@@ -112,8 +112,8 @@ bool AddPermissionsOfKind(std::string_view kind, const v1::SubscribeFilter& filt
 
 absl::Status SecretsAreForBrokers(const Caller& caller, std::string_view kind) {
   return MakeError(ErrorReason::CLUSTER_AUTHORIZATION_FAILED,
-                   fmt::format("filter.kinds has \"{}\", which only brokers are told, and {} is "
-                               "none; a super-user says the broker_id to act for",
+                   fmt::format("filter.kinds has \"{}\", which only brokers may receive, and {} is "
+                               "not a broker; a super-user can set broker_id to act as one",
                                kind, caller.principal));
 }
 

@@ -57,7 +57,7 @@ void UpdatePublisher::OnLeader(LeaderView leader) {
   }
   subscriptions_.VisitAll([this](Subscription& subscription) {
     if (subscription.wants_leader() && !subscription.end().has_value()) {
-      GoAway(subscription, "this controller leads no more");  // sent at the next tick
+      GoAway(subscription, "this controller is no longer the leader");  // sent at the next tick
     }
   });
 }
@@ -75,9 +75,11 @@ absl::StatusOr<std::shared_ptr<const SubscriptionFilter>> UpdatePublisher::Admit
     KVORUM_RETURN_IF_ERROR(CheckIsLeader());
   }
   if (subscriptions_.size() >= config_.max_subscriptions) {
-    return MakeError(ErrorReason::CLASS_SHED,
-                     fmt::format("{} subscriptions are open, the most this controller takes",
-                                 config_.max_subscriptions));
+    return MakeError(
+        ErrorReason::CLASS_SHED,
+        fmt::format(
+            "this controller has reached its limit of {} subscriptions; use another controller",
+            config_.max_subscriptions));
   }
   KVORUM_ASSIGN_OR_RETURN(std::shared_ptr<const SubscriptionFilter> filter,
                           SubscriptionFilter::Parse(request));
@@ -98,8 +100,8 @@ absl::Status UpdatePublisher::CheckFreshness(const v1::SubscribeRequest& request
   if (IsStale(now_) && is_this_cluster && request.has_resume_from() &&
       request.resume_from().generation() != config_.generation) {
     return MakeError(ErrorReason::LEADER_NOT_AVAILABLE,
-                     "resume_from is of another generation, and this controller is not in sync "
-                     "with a quorum; use another controller");
+                     "resume_from belongs to another generation, and this controller is not in "
+                     "sync with a quorum; use another controller");
   }
   return absl::OkStatus();
 }
@@ -111,10 +113,11 @@ absl::Status UpdatePublisher::CheckIsLeader() const {
   KVORUM_MUTANT(SourceIgnored, return absl::OkStatus());
   const LeaderView& leader = state_.leader();
   const NodeId leader_id = leader.leader_id.value_or(NodeId(-1));
-  absl::Status status =
-      MakeError(ErrorReason::NOT_CONTROLLER,
-                fmt::format("the leader is {} at {}, and the stream was asked of the leader",
-                            leader_id, leader.leader_endpoint));
+  absl::Status status = MakeError(
+      ErrorReason::NOT_CONTROLLER,
+      fmt::format(
+          "the leader is {} at {}; subscribe there, because the request requires the leader",
+          leader_id, leader.leader_endpoint));
   SetErrorFact(status, "node_id", std::to_string(config_.node_id.value()));
   SetErrorFact(status, "leader_id", std::to_string(leader_id.value()));
   SetErrorFact(status, "leader_endpoint", leader.leader_endpoint);
@@ -184,7 +187,7 @@ bool UpdatePublisher::MayGoOn(TimePoint now, Subscription& subscription) {
     subscription.cursor().SetFilter(*filter, visitor->request.resume_filter_id() != filter_id);
   } else if (filter_id != subscription.cursor().filter_id()) {
     // On reconnecting, the subscriber gets its new filter in Hello, followed by Reset.
-    GoAway(subscription, "what the subscriber may see has changed; subscribe again");
+    GoAway(subscription, "the subscriber's permissions have changed; subscribe again");
   }
   visitor->judged_by = state_.acls();
   return true;
@@ -348,7 +351,7 @@ void UpdatePublisher::OnTick(TimePoint now, Subscription& subscription) {
     return;
   }
   if (subscription.is_left_behind(now)) {
-    GoAway(subscription, "this controller has not applied that much yet");
+    GoAway(subscription, "this controller is behind the resume position");
   } else if (!IsStale(now)) {
     subscription.cursor().OnBookmarkTick();
   }
@@ -402,13 +405,14 @@ void UpdatePublisher::EndWithError(TimePoint now, Subscription& subscription, ab
 void UpdatePublisher::OnStalled(TimePoint now, Subscription& subscription) {
   if (!subscription.end().has_value()) {
     const auto seconds = std::chrono::duration_cast<std::chrono::seconds>(config_.stall_timeout);
-    EndSlow(now, subscription, fmt::format("nothing was taken for {} s", seconds.count()));
+    EndSlow(now, subscription, fmt::format("no message was read for {} s", seconds.count()));
     return;
   }
   // CLASS_SHED makes the sink cancel the call instead of waiting for the subscriber.
   Close(subscription, GetErrorReason(*subscription.end()) == ErrorReason::CLASS_SHED
                           ? *subscription.end()
-                          : MakeError(ErrorReason::CLASS_SHED, "the stream's end was not taken"));
+                          : MakeError(ErrorReason::CLASS_SHED,
+                                      "the subscriber did not read the end of the stream"));
 }
 
 void UpdatePublisher::BeginShutdown(TimePoint now) {

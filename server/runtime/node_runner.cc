@@ -115,10 +115,10 @@ void NodeRunner::Post(std::function<void(Now)> task) { loop_.Post(std::move(task
 void NodeRunner::RunOrPost(std::function<void(Now)> task) { loop_.RunOrPost(std::move(task)); }
 
 void NodeRunner::OnStorageFailure(const absl::Status& status) {
-  LogError("node",
-           "the storage failed and nothing may be built on it any more; see the disk, then "
-           "start again: {}",
-           status.ToString());
+  LogError(
+      "node",
+      "the storage failed, so this controller cannot continue; check the disk, then restart: {}",
+      status.ToString());
   // No destructors, no retry: after a failed fsync the page cache may claim what the disk lacks.
   std::_Exit(kExitStorageFailed);
 }

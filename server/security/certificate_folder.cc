@@ -32,7 +32,7 @@ std::string FindFault(const tls::Identity& identity, const std::string& path, tl
   for (const tls::Role role : {tls::Role::kServer, tls::Role::kClient}) {
     if (const std::string why = tls::FindRefusal(identity.chain, identity.authorities, role, now);
         !why.empty()) {
-      return fmt::format("{}: others refuse this certificate: {}", path, why);
+      return fmt::format("{}: peers will refuse this certificate: {}", path, why);
     }
   }
   return "";
@@ -61,7 +61,8 @@ void MemoryFile::Replace(std::string_view text) {
   // Each version adds a second, because readers compare modification times in whole seconds.
   const timespec time{.tv_sec = ++version_, .tv_nsec = 0};
   const timespec times[] = {time, time};
-  KVORUM_CHECK(::futimens(draft, times) == 0, "no time for certificates: {}", std::strerror(errno));
+  KVORUM_CHECK(::futimens(draft, times) == 0, "cannot set the time of the certificate file: {}",
+               std::strerror(errno));
   ::dup3(draft, fd_, O_CLOEXEC);
   ::close(draft);
 }
@@ -89,10 +90,10 @@ void CertificateFolder::Look(tls::Time now) {
   }
   if (problem != problem_) {
     if (problem.empty()) {
-      LogInfo("tls", "{}: the files are in order again", files_.certificate);
+      LogInfo("tls", "{}: the files are valid again", files_.certificate);
     } else {
       LogError("tls", "{}{}", problem,
-               identity_.has_value() ? "; the certificates before are used on" : "");
+               identity_.has_value() ? "; the previous certificates stay in use" : "");
     }
     problem_ = std::move(problem);
   }
@@ -107,8 +108,8 @@ void CertificateFolder::Publish(tls::Identity identity, tls::Time now) {
   for (const std::string& host : hosts_) {
     if (!tls::CoversHost(identity.leaf(), host)) {
       LogWarning("tls",
-                 "{} does not name {}, which others are told to call: they will refuse this node. "
-                 "Have it in the certificate, or set client-advertised and controller-advertised",
+                 "{} does not name {}, the advertised host, so peers will refuse this node. Add "
+                 "the host to the certificate, or set client-advertised and controller-advertised",
                  files_.certificate, host);
     }
   }
@@ -116,10 +117,11 @@ void CertificateFolder::Publish(tls::Identity identity, tls::Time now) {
     LogWarning("tls", "{}: {}: other controllers will refuse this node", files_.certificate, fault);
   }
   if (identity.is_key_open) {
-    LogWarning("tls", "{} may be read by everybody on this machine: chmod 600", files_.key);
+    LogWarning("tls", "{} is readable by all users of this machine; run chmod 600 on it",
+               files_.key);
   }
   if (identity.leaf().issuer.find(tls::kDevelopmentAuthority) != std::string::npos) {
-    LogWarning("tls", "{} is of a CA for development, whose key lies in a file",
+    LogWarning("tls", "{} was issued by a development CA, whose key is stored in a file",
                files_.certificate);
   }
   identity_ = std::move(identity);
@@ -133,7 +135,7 @@ void CertificateFolder::RemindOfEnd(tls::Time now) {
   next_reminder_ = now + kBetweenReminders;
   const auto remind = [now](const std::string& path, const tls::Certificate& certificate) {
     if (tls::EndsSoon(certificate, now)) {
-      LogWarning("tls", "{}: a certificate ends at {}; renew it", path,
+      LogWarning("tls", "{}: a certificate expires at {}; renew it", path,
                  tls::TimeText(certificate.not_after));
     }
   };

@@ -39,7 +39,7 @@ class CertificateFolder {
   CertificateFolder(tls::IdentityFiles files, std::vector<std::string> hosts,
                     OwnerCheck check_owner = nullptr);
 
-  // Reads the files, and logs what has changed and what is wrong with them.
+  // Reads the files, and logs any changes and problems.
   void Look(tls::Time now) EXCLUDES_LOCK(mutex_);
 
   struct State {

@@ -44,7 +44,7 @@ std::string_view FaultOfName(std::string_view name) {
       name.find("\xc2\x85") != std::string_view::npos) {  // U+0085 is also a line break
     return "has control characters";
   }
-  return name == "*" || name == "ANONYMOUS" ? "has a meaning of its own in ACLs" : "";
+  return name == "*" || name == "ANONYMOUS" ? "is a reserved name in ACLs" : "";
 }
 
 // Returns the decimal id that the '*' in `pattern` matches in `principal`, or nullopt.
@@ -86,7 +86,7 @@ Reading<CertificateOwner> OwnerOf(const tls::Certificate& certificate,
   if (const std::string_view fault =
           FaultOfName(std::string_view(owner.principal).substr(kUser.size()));
       !fault.empty()) {
-    return {{}, fmt::format("what principal-map makes of the {} {}", source, fault)};
+    return {{}, fmt::format("the result of principal-map for the {} {}", source, fault)};
   }
   owner.is_super_user = std::find(settings.super_users.begin(), settings.super_users.end(),
                                   owner.principal) != settings.super_users.end();

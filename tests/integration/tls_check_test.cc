@@ -43,8 +43,8 @@ class TlsCheckTest : public ::testing::Test {
 
 TEST_F(TlsCheckTest, NamesThatAreNobodys) {
   ExpectRefused({.common_names = {"ann", "admin"}}, "one common-name, and has 2");
-  ExpectRefused({.common_names = {"*"}}, "has a meaning of its own");
-  ExpectRefused({.common_names = {"ANONYMOUS"}}, "has a meaning of its own");
+  ExpectRefused({.common_names = {"*"}}, "is a reserved name");
+  ExpectRefused({.common_names = {"ANONYMOUS"}}, "is a reserved name");
   ExpectRefused({.common_names = {"a\nadmin"}}, "has control characters");
   ExpectRefused({.common_names = {std::string(300, 'x')}}, "longer than 249 bytes");
 }

@@ -29,8 +29,8 @@ void BackupDownload::Begin(const absl::StatusOr<BackupSource>& source) {
   is_counted_ = open_.Begin();
   if (!is_counted_) {
     End(MakeError(ErrorReason::CLASS_SHED,
-                  fmt::format("{} backups are being read from this controller, the most it serves "
-                              "at a time; use another one, or try again later",
+                  fmt::format("this controller has reached its limit of {} concurrent backups; use "
+                              "another one, or try again later",
                               OpenBackups::kMost)));
     return;
   }

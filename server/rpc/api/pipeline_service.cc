@@ -168,7 +168,7 @@ class PipelineServiceImpl::Pipeline final
       case v1::PipelinedWrite::kDeleteEntry:
         return call("EntryService/Delete", *write.mutable_delete_entry());
       case v1::PipelinedWrite::REQUEST_NOT_SET:
-        return reply(InvalidRequest("the write is none of commit, put_entry and delete_entry"));
+        return reply(InvalidRequest("the write must set commit, put_entry or delete_entry"));
     }
   }
 

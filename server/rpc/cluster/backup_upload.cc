@@ -20,7 +20,7 @@ BackupUpload::BackupUpload(ClusterHost& host, WorkerPool& pool, const absl::Stat
 absl::Status BackupUpload::Take(const v1::RestoreRequest& request) {
   if (!cluster_.has_value()) {
     if (!request.cluster().has_origin()) {
-      return InvalidRequest("cluster.origin: the first message names the backup");
+      return InvalidRequest("cluster.origin: the first message must identify the backup");
     }
     cluster_ = request.cluster();
     KVORUM_RETURN_IF_ERROR(host_.CheckInitialize(*cluster_));

@@ -35,7 +35,7 @@ absl::StatusOr<Epoch> DecodeEpoch(std::string_view field, int32_t value, int32_t
 
 absl::StatusOr<Offset> DecodeOffset(std::string_view field, int64_t value) {
   if (value < 0 || value > kMaxOffset) {
-    return Refuse(field, fmt::format("{} is no offset", value));
+    return Refuse(field, fmt::format("{} is not a valid offset", value));
   }
   return Offset(value);
 }
@@ -79,9 +79,9 @@ absl::Status CheckLength(std::string_view field, const std::string& text, size_t
 template <typename Wire, typename Header>
 absl::Status DecodeLevels(const Wire& wire, Header& header) {
   if (wire.min_metadata_level() < 0 || wire.max_metadata_level() < wire.min_metadata_level()) {
-    return Refuse(
-        "header.min_metadata_level",
-        fmt::format("{} to {} is no range", wire.min_metadata_level(), wire.max_metadata_level()));
+    return Refuse("header.min_metadata_level",
+                  fmt::format("{} to {} is not a valid range", wire.min_metadata_level(),
+                              wire.max_metadata_level()));
   }
   header.min_metadata_level = wire.min_metadata_level();
   header.max_metadata_level = wire.max_metadata_level();
@@ -95,7 +95,7 @@ absl::StatusOr<raft::PeerAddress> DecodeAddress(std::string_view field, const st
   }
   KVORUM_RETURN_IF_ERROR(CheckLength(field, host, kMaxPeerHostBytes));
   if (port == 0 || port > UINT16_MAX) {
-    return Refuse(field, fmt::format("{} is no port", port));
+    return Refuse(field, fmt::format("{} is not a valid port", port));
   }
   return raft::PeerAddress{host, static_cast<uint16_t>(port)};
 }
@@ -253,7 +253,7 @@ absl::StatusOr<raft::ResponseHeader> DecodeHeader(const v1::RaftResponseHeader& 
   KVORUM_ASSIGN_OR_RETURN(header.leader_epoch,
                           DecodeEpoch("header.leader_epoch", wire.leader_epoch()));
   if (wire.leader_id() < kUnknownNode) {
-    return Refuse("header.leader_id", fmt::format("{} is no node id", wire.leader_id()));
+    return Refuse("header.leader_id", fmt::format("{} is not a valid node id", wire.leader_id()));
   }
   if (wire.leader_id() != kUnknownNode) {
     header.leader_id = NodeId(wire.leader_id());
@@ -273,7 +273,7 @@ absl::StatusOr<raft::ResponseHeader> DecodeHeader(const v1::RaftResponseHeader& 
     KVORUM_ASSIGN_OR_RETURN(voter.address,
                             DecodeAddress("header.leader_address", leader.host(), leader.port()));
     if (header.leader_id != voter.key.node_id) {
-      return Refuse("header.leader_address", fmt::format("is of node {}, the leader is {}",
+      return Refuse("header.leader_address", fmt::format("belongs to node {}, but the leader is {}",
                                                          voter.key.node_id, wire.leader_id()));
     }
     header.leader_voter = std::move(voter);
@@ -354,7 +354,7 @@ absl::StatusOr<raft::VoteRequest> Decode(const v1::VoteRequest& wire) {
                                             wire.last_epoch(), wire.epoch()));
   }
   if ((wire.last_epoch() == 0) != (wire.log_end_offset() == 0)) {
-    return Refuse("last_epoch", fmt::format("{} does not go with log_end_offset {}",
+    return Refuse("last_epoch", fmt::format("{} is inconsistent with log_end_offset {}",
                                             wire.last_epoch(), wire.log_end_offset()));
   }
   request.pre_vote = wire.pre_vote();
@@ -491,7 +491,7 @@ absl::StatusOr<raft::FetchResponse> Decode(const v1::FetchResponse& wire) {
                                                          wire.diverging_epoch().end_offset()));
     response.diverging_epoch = end;
     if (!wire.batches().empty()) {
-      return Refuse("batches", "must be empty beside diverging_epoch");
+      return Refuse("batches", "must be empty if diverging_epoch is set");
     }
   }
   KVORUM_ASSIGN_OR_RETURN(response.log_end_offset,

@@ -69,11 +69,11 @@ absl::Status Callers::CheckController(const grpc::AuthContext& other_end,
 
 std::string Callers::FindRoleFault(const CertificateOwner& owner, std::optional<NodeId> id) const {
   if (!owner.is_controller) {
-    return fmt::format("{} is no controller (controller-principal is {})", owner.principal,
+    return fmt::format("{} is not a controller (controller-principal is {})", owner.principal,
                        settings_.controller_principal);
   }
   return id.has_value() && owner.node_id.has_value() && id != owner.node_id
-             ? fmt::format("{} does not speak for node {}", owner.principal, *id)
+             ? fmt::format("{} may not act as node {}", owner.principal, *id)
              : "";
 }
 

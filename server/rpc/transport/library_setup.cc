@@ -44,8 +44,8 @@ bool NoteHandshake(std::string_view message) {
                           std::chrono::steady_clock::now().time_since_epoch())
                           .count();
   if (minute.exchange(now, std::memory_order_relaxed) != now) {
-    LogWarning("tls", "{} ({} since the start). `kvorumctl tls check` says why either side refuses",
-               message, count);
+    LogWarning("tls", "{} ({} since startup). Run `kvorumctl tls check` to find the cause", message,
+               count);
   }
   return true;
 }

@@ -83,7 +83,7 @@ absl::StatusOr<std::unique_ptr<ListeningServer>> ListeningServer::Start(
   server->port_ = sockets.port();
   server->server_ = builder.BuildAndStart();
   if (server->server_ == nullptr) {
-    return absl::UnavailableError(fmt::format("{}: gRPC does not start", name));
+    return absl::UnavailableError(fmt::format("{}: cannot start the gRPC server", name));
   }
   server->acceptor_ = std::make_unique<ConnectionAcceptor>(name, std::move(sockets), options.limits,
                                                            std::move(handlers));

@@ -16,7 +16,7 @@ absl::Status NoRequest(const google::protobuf::Message& partial) {
   const std::string field = FindBadText(partial);
   if (field.empty()) {
     return InvalidRequest(
-        fmt::format("the request is no {}", partial.GetDescriptor()->full_name()));
+        fmt::format("the request is not a valid {}", partial.GetDescriptor()->full_name()));
   }
   absl::Status status = InvalidRequest(fmt::format("{} is not UTF-8", field));
   SetErrorFact(status, "field", field);

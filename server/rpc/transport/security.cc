@@ -181,7 +181,7 @@ void Security::NotePlaintext(ListenerKind listener, std::string_view address) {
   MutexLock lock(mutex_);
   if (now >= next_report_) {
     next_report_ = now + kBetweenRefusals;
-    LogWarning("tls", "{}: {} came in plaintext and was refused (tls-mode is {})",
+    LogWarning("tls", "{}: refused a plaintext connection from {} (tls-mode is {})",
                ListenerName(listener), address, TlsModeName(settings().tls_mode));
   }
 }

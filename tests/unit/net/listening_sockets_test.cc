@@ -72,7 +72,7 @@ TEST(ListeningSocketsTest, SaysWhatIsWrongWithAnAddress) {
   EXPECT_THAT(std::string(taken.status().message()),
               AllOf(HasSubstr(kListener), HasSubstr(address), HasSubstr("another process")));
   const auto foreign = ListeningSockets::Open(kListener, "192.0.2.1:0");
-  EXPECT_THAT(std::string(foreign.status().message()), HasSubstr("no address of this machine"));
+  EXPECT_THAT(std::string(foreign.status().message()), HasSubstr("not an address of this"));
   const auto unknown = ListeningSockets::Open(kListener, "name.invalid:0");
   EXPECT_THAT(std::string(unknown.status().message()), HasSubstr("name.invalid"));
 }

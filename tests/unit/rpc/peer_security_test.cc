@@ -57,7 +57,7 @@ TEST_F(PeerSecurityTest, WhoListensMustBeAControllerOfThatHost) {
   Listen(SettingsOf(authority_.Give("alice")));
   const grpc::Status stranger = AskAs("controller-2");
   EXPECT_EQ(stranger.error_code(), grpc::StatusCode::UNAVAILABLE);
-  EXPECT_THAT(stranger.error_message(), HasSubstr("User:alice is no controller"));
+  EXPECT_THAT(stranger.error_message(), HasSubstr("User:alice is not a controller"));
   Listen(SettingsOf(authority_.Give("controller-1")));
   const grpc::Status elsewhere = Ask(SettingsOf(authority_.Give("controller-2")), "c1.example.com");
   EXPECT_EQ(elsewhere.error_code(), grpc::StatusCode::UNAVAILABLE);

@@ -119,8 +119,8 @@ TEST(CallersTest, ANodeLearnsWhyOthersWillRefuseIt) {
   };
   EXPECT_EQ(fault_of("controller-1", NodeId(1)), "");
   EXPECT_EQ(fault_of("controller-1", std::nullopt), "");
-  EXPECT_THAT(fault_of("controller-1", NodeId(2)), HasSubstr("does not speak for node 2"));
-  EXPECT_THAT(fault_of("broker-1", NodeId(1)), HasSubstr("User:broker-1 is no controller"));
+  EXPECT_THAT(fault_of("controller-1", NodeId(2)), HasSubstr("may not act as node 2"));
+  EXPECT_THAT(fault_of("broker-1", NodeId(1)), HasSubstr("User:broker-1 is not a controller"));
 }
 
 TEST(CallersTest, AddressesAreThoseOfHosts) {
