@@ -5,7 +5,7 @@
 
 namespace kvorum {
 
-// How many characters must be put in, left out or replaced to make `b` of `a` (Levenshtein).
+// Returns the Levenshtein distance between `a` and `b`.
 size_t EditDistance(std::string_view a, std::string_view b);
 
 }  // namespace kvorum

@@ -10,8 +10,9 @@
 
 namespace kvorum {
 
-// The path of the first text in `message` that is not UTF-8, as "operations.put_entry.key"; empty:
-// there is none. Of a message whose parsing failed for such a text, that text is there.
+// Returns the path of the first string in `message` that is not UTF-8, such as
+// "operations.put_entry.key", or an empty string if there is none. This also works on a message
+// that failed to parse because of such a string.
 inline std::string FindBadText(const google::protobuf::Message& message) {
   using google::protobuf::FieldDescriptor;
   const google::protobuf::Reflection& reflection = *message.GetReflection();

@@ -5,8 +5,8 @@
 
 namespace kvorum {
 
-// The kind that filters know a record by, from the name of its field in MetadataRecord:
-// "remove_entry" and "entry_change" are of the kind "entry". Empty: it has none.
+// Returns the filter kind of a MetadataRecord field, or an empty string if it has none. For
+// example, "remove_entry" and "entry_change" both have the kind "entry".
 inline std::string KindOfField(std::string name) {
   if (name == "no_op") {
     return "";

@@ -14,7 +14,7 @@ constexpr std::string_view kUtf32Mark("\xff\xfe\0\0", 4);
 
 enum class Utf16 { kNo, kLittleEndian, kBigEndian };
 
-// By the mark, or by the zero beside an ASCII character, which no other text has.
+// Detects UTF-16 by its byte-order mark, or by the zero byte next to an ASCII character.
 Utf16 Utf16Of(std::string_view bytes) {
   if (bytes.size() < 2) {
     return Utf16::kNo;

@@ -7,17 +7,17 @@
 
 namespace kvorum {
 
-// True if `bytes` say by a mark at their beginning that they are text, and in which encoding.
+// Returns true if `bytes` starts with a byte-order mark.
 bool HasByteOrderMark(std::string_view bytes);
 
-// The text of a file as UTF-8, without a byte-order mark: UTF-16 is converted, with or without a
-// mark. Line ends stay as they are. What is neither is refused, with the encoding it may have.
+// Converts UTF-8 or UTF-16 text, with or without a byte-order mark, to UTF-8 without one. Line
+// endings are preserved. Other input is rejected with a guess at its encoding.
 Reading<std::string> DecodeText(std::string_view bytes);
 
-// Up to the first line end, be it of Unix, Windows or an old Macintosh.
+// Returns the text before the first LF, CRLF or CR.
 std::string_view FirstLine(std::string_view text);
 
-// With '\n' for every line end.
+// Returns `text` with every line ending replaced by '\n'.
 std::string WithUnixLineEnds(std::string_view text);
 
 }  // namespace kvorum

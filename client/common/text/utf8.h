@@ -8,8 +8,8 @@
 
 namespace kvorum {
 
-// Bytes of the well-formed UTF-8 character that `text` begins with (no overlong form, no
-// surrogate); 0: it begins with none.
+// Returns the length of the first UTF-8 character of `text`, or 0 if there is no well-formed one.
+// Overlong forms and surrogates are not well-formed.
 inline size_t CharacterBytes(std::string_view text) {
   const auto byte = [text](size_t i) { return static_cast<uint8_t>(text[i]); };
   if (text.empty() || byte(0) < 0x80) {
@@ -41,7 +41,7 @@ inline bool IsUtf8(std::string_view text) {
   return true;
 }
 
-// The beginning of `text`, of at most `max_bytes`, never cut inside a character.
+// Truncates `text` to at most `max_bytes` without splitting a character.
 inline std::string_view CutText(std::string_view text, size_t max_bytes) {
   if (text.size() <= max_bytes) {
     return text;
@@ -53,7 +53,7 @@ inline std::string_view CutText(std::string_view text, size_t max_bytes) {
   return text.substr(0, end);
 }
 
-// `text` with '?' for every byte that belongs to no character.
+// Returns `text` with each invalid UTF-8 byte replaced by '?'.
 inline std::string ValidText(std::string_view text) {
   std::string valid;
   valid.reserve(text.size());

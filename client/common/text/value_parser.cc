@@ -12,7 +12,7 @@ namespace {
 constexpr std::string_view kNoBreakSpace = "\xc2\xa0";
 constexpr std::string_view kSpaces = " \t\r\n\v\f";
 constexpr std::string_view kQuotes = "\"'`";
-// Of word processors and chats: ‘ ’ ‚ “ ” „ « ».
+// The quotes that word processors and chat programs insert: ‘ ’ ‚ “ ” „ « ».
 constexpr auto kTypographicQuotes =
     std::to_array<std::string_view>({"\xe2\x80\x98", "\xe2\x80\x99", "\xe2\x80\x9a", "\xe2\x80\x9c",
                                      "\xe2\x80\x9d", "\xe2\x80\x9e", "\xc2\xab", "\xc2\xbb"});
@@ -22,7 +22,7 @@ bool IsLetter(char c) { return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z');
 char ToLower(char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c; }
 
 struct Unit {
-  std::string_view name;  // in any case
+  std::string_view name;  // case-insensitive
   int64_t factor;
 };
 
@@ -57,7 +57,7 @@ constexpr auto kSizes = std::to_array<Unit>({{"b", 1},
                                              {"tib", kKiB* kKiB* kKiB* kKiB},
                                              {"ti", kKiB* kKiB* kKiB* kKiB}});
 
-// Takes the digits that `text` begins with, and single underscores between them.
+// Consumes and returns the leading digits of `text`, skipping single underscores between them.
 std::string TakeDigits(std::string_view& text) {
   std::string digits;
   while (!text.empty() && (IsDigit(text[0]) || (text[0] == '_' && !digits.empty() &&
@@ -81,7 +81,7 @@ std::optional<int64_t> Scale(std::string_view digits, int64_t factor) {
   return __builtin_mul_overflow(value, factor, &value) ? std::nullopt : std::optional(value);
 }
 
-// `factor` times 0.digits; nullopt: not a whole number.
+// Returns `factor` times 0.digits, or nullopt if the result is not an integer.
 std::optional<int64_t> ScaleFraction(std::string_view digits, int64_t factor) {
   const std::optional<int64_t> scaled = Scale(digits, factor);
   const std::optional<int64_t> divisor = Scale("1" + std::string(digits.size(), '0'), 1);
@@ -90,7 +90,7 @@ std::optional<int64_t> ScaleFraction(std::string_view digits, int64_t factor) {
              : std::nullopt;
 }
 
-// "1,000", "1.000" and the like: a number to some, a fraction to others.
+// Returns true for text such as "1,000" or "1.000", whose meaning depends on the locale.
 bool IsGrouped(std::string_view text) {
   const size_t end = std::min(text.find_first_not_of("0123456789., '"), text.size());
   return end > 0 && IsDigit(text[0]) &&
@@ -105,7 +105,7 @@ std::string WhyNoAmount(std::string_view text) {
                          : "";
 }
 
-// One number with its unit, or several, whose sum it is.
+// Parses a number with a unit, or a sum of several such as "1h30m".
 class AmountReader {
  public:
   AmountReader(std::string_view text, std::span<const Unit> units, bool may_lack_unit)
@@ -183,8 +183,8 @@ class AmountReader {
   std::string why_;
 };
 
-// What stands between the brackets of ["a", "b"]; `text` itself if it is no array. An IPv6 address
-// has brackets too.
+// Returns the contents of an array such as ["a", "b"], or `text` itself if it is not an array. A
+// bracketed IPv6 address is not an array.
 std::string_view InsideArray(std::string_view text) {
   if (text.size() < 2 || text.front() != '[' || text.back() != ']') {
     return text;

@@ -8,40 +8,41 @@
 
 namespace kvorum {
 
-// A value, or why the text has none: for the end of a message. An empty `why`: it is nothing like
-// one.
+// A parsed value, or a reason that can be appended to an error message. `why` can be empty on
+// failure if there is no specific reason.
 template <typename T>
 struct Reading {
   std::optional<T> value;
   std::string why;
 };
 
-// Without spaces, tabs, line ends and no-break spaces around it.
+// Removes surrounding spaces, tabs, line endings and no-break spaces.
 std::string_view Trim(std::string_view text);
 
-// Trimmed, and without the pair of quotes that an env file or a second shell leaves around a value.
+// Trims `text` and removes a pair of quotes, such as an env file or a nested shell leaves behind.
 std::string_view Unquote(std::string_view text);
 
-// True if a quote stands at one end only, or is a typographic one: nobody can say what was meant.
+// Returns true if `text` has an unmatched or typographic quote, which makes it ambiguous.
 bool HasOpenQuote(std::string_view text);
 
-// The same letters, whatever their case (ASCII).
+// Returns true if `a` and `b` are equal, ignoring ASCII case.
 bool IsSameWord(std::string_view a, std::string_view b);
 
-// Items between commas, trimmed and without quotes; empty ones are left out. Also an array:
-// ["a", "b"].
+// Splits a comma-separated list or an array such as ["a", "b"]. Items are trimmed and unquoted, and
+// empty items are dropped.
 std::vector<std::string> SplitList(std::string_view text);
 
-// true, yes, on, 1; false, no, off, 0.
+// Parses true, yes, on or 1 as true, and false, no, off or 0 as false.
 std::optional<bool> ParseSwitch(std::string_view text);
 
-// A decimal number: 010 is ten, 1_000 a thousand.
+// Parses a decimal integer. For example, 010 is ten and 1_000 is one thousand.
 Reading<int64_t> ParseWhole(std::string_view text);
 
-// Milliseconds of "9s", "1.5h" or "1h30m". A number alone is of milliseconds, if `may_lack_unit`.
+// Parses a duration such as "9s", "1.5h" or "1h30m" into milliseconds. If `may_lack_unit` is true,
+// a plain number means milliseconds.
 Reading<int64_t> ParseMillis(std::string_view text, bool may_lack_unit);
 
-// Bytes of "20MiB", or of a number alone.
+// Parses a size such as "20MiB", or a plain number of bytes.
 Reading<int64_t> ParseBytes(std::string_view text);
 
 }  // namespace kvorum

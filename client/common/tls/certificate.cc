@@ -14,8 +14,8 @@
 namespace kvorum::tls {
 namespace {
 
-// OpenSSL frees its state at exit, when a thread of gRPC may still be setting up a connection
-// (grpc/grpc#38539). Only its first user can tell it not to, so this runs before main.
+// OpenSSL frees its state at exit, when a gRPC thread may still be setting up a connection
+// (grpc/grpc#38539). Only the first initialization can disable that, so this runs before main.
 [[gnu::constructor]] void KeepOpenSslAtExit() {
   OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, nullptr);
 }
@@ -47,7 +47,8 @@ std::string AddressText(const ASN1_OCTET_STRING* address) {
   return text;
 }
 
-// Or the last second that `Time` can count: what has no end says that it ends in the year 9999.
+// Converts `time`, capped at the maximum of `Time`. Certificates that never expire use the year
+// 9999, which is out of range.
 Time TimeOf(const ASN1_TIME* time) {
   constexpr std::time_t kLast =
       std::chrono::duration_cast<std::chrono::seconds>(Time::max().time_since_epoch()).count();
@@ -60,7 +61,7 @@ Time TimeOf(const ASN1_TIME* time) {
 void ReadAlternativeNames(const X509* x509, Certificate& certificate) {
   const NamesHandle names(static_cast<GENERAL_NAMES*>(
       X509_get_ext_d2i(x509, NID_subject_alt_name, /*crit=*/nullptr, /*idx=*/nullptr)));
-  for (int i = 0; i < sk_GENERAL_NAME_num(names.get()); ++i) {  // -1 of a null
+  for (int i = 0; i < sk_GENERAL_NAME_num(names.get()); ++i) {  // the count is -1 for null
     const GENERAL_NAME* name = sk_GENERAL_NAME_value(names.get(), i);
     if (name->type == GEN_DNS) {
       certificate.dns_names.push_back(TextOf(name->d.dNSName));
@@ -91,7 +92,7 @@ Certificate ReadFacts(X509Handle x509) {
   return certificate;
 }
 
-// Whether somebody in `authorities` has the name of who issued `certificate`.
+// Returns true if a CA in `authorities` has the same name as the issuer of `certificate`.
 bool IsNamesake(const X509* certificate, const std::vector<Certificate>& authorities) {
   const X509_NAME* issuer = X509_get_issuer_name(certificate);
   return std::any_of(authorities.begin(), authorities.end(), [&](const Certificate& authority) {
@@ -99,7 +100,7 @@ bool IsNamesake(const X509* certificate, const std::vector<Certificate>& authori
   });
 }
 
-// In our words where OpenSSL's leave one guessing.
+// Describes a verification error, replacing the OpenSSL messages that are unclear.
 std::string RefusalText(X509_STORE_CTX* context, const Certificate& leaf,
                         const std::vector<Certificate>& authorities, Role role) {
   const bool is_leaf = X509_STORE_CTX_get_error_depth(context) == 0;
@@ -115,7 +116,7 @@ std::string RefusalText(X509_STORE_CTX* context, const Certificate& leaf,
       return fmt::format("its usages do not include \"{} auth\"",
                          role == Role::kServer ? "server" : "client");
     case X509_V_ERR_DEPTH_ZERO_SELF_SIGNED_CERT:
-      return "it has signed itself, and is not among the CAs that are trusted";
+      return "it is self-signed and is not a trusted CA";
     case X509_V_ERR_SELF_SIGNED_CERT_IN_CHAIN:
     case X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT:
     case X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY:
@@ -126,7 +127,7 @@ std::string RefusalText(X509_STORE_CTX* context, const Certificate& leaf,
                  : "no trusted CA has issued it, or a certificate between the two is missing in "
                    "its file";
     case X509_V_ERR_INVALID_CA:
-      return "who issued it is not a CA";
+      return "its issuer is not a CA";
     default:
       return X509_verify_cert_error_string(error);
   }
@@ -164,7 +165,7 @@ bool CoversHost(const Certificate& certificate, const std::string& host) {
   if (X509_check_ip_asc(certificate.parsed.get(), bare.c_str(), /*flags=*/0) == 1) {
     return true;
   }
-  // As gRPC does it: the common name is a host's only where nothing else is said.
+  // Like gRPC, use the common name only if there are no subject alternative names.
   const bool has_names =
       !certificate.dns_names.empty() || !certificate.addresses.empty() || !certificate.uris.empty();
   const unsigned int flags = X509_CHECK_FLAG_NO_PARTIAL_WILDCARDS |
@@ -178,7 +179,7 @@ std::string FindRefusal(const std::vector<Certificate>& chain,
   for (const Certificate& authority : authorities) {
     X509_STORE_add_cert(store.get(), authority.parsed.get());
   }
-  // As gRPC has it: a CA need not be the topmost one to be trusted.
+  // Like gRPC, allow a trusted CA that is not a root.
   X509_STORE_set_flags(store.get(), X509_V_FLAG_PARTIAL_CHAIN | X509_V_FLAG_TRUSTED_FIRST);
   const auto free_stack = [](STACK_OF(X509) * stack) { sk_X509_free(stack); };
   const std::unique_ptr<STACK_OF(X509), decltype(free_stack)> others(sk_X509_new_null());

@@ -14,7 +14,7 @@ namespace kvorum::tls {
 
 using Time = std::chrono::system_clock::time_point;
 
-// What a certificate says. Its texts are its issuer's: none is fit to be shown as it is. A value.
+// A parsed certificate. Its strings are untrusted and must be sanitized before they are displayed.
 struct Certificate {
   std::string subject;  // the whole name as in RFC 2253: "CN=broker-7,O=Example"
   std::string issuer;
@@ -25,31 +25,31 @@ struct Certificate {
   Time not_before;
   Time not_after;
   bool is_authority = false;
-  // One that says nothing of its usages is for all.
+  // Both are true if the certificate does not restrict its usages.
   bool for_servers = false;
   bool for_clients = false;
 
   std::shared_ptr<x509_st> parsed;
 };
 
-// The certificates of a PEM text in its order, one at least. Whatever stands between them is left
-// out.
+// Parses the certificates of a PEM text in order, ignoring other content. Fails if there are none.
 Reading<std::vector<Certificate>> ParseCertificates(std::string_view pem);
 
-// Whether clients that call `host`, a name or an address, accept `certificate` as that server's.
+// Returns true if `certificate` is valid for `host`, which is a DNS name or an IP address.
 bool CoversHost(const Certificate& certificate, const std::string& host);
 
 enum class Role { kServer, kClient };
 
-// Why somebody who trusts `authorities` refuses `chain`, the leaf first, from a peer in `role` at
-// `now`; empty: it is accepted. REQUIRES: chain is not empty.
+// Verifies `chain` (leaf first) against `authorities` for a peer in `role` at `now`. Returns the
+// reason for a rejection, or an empty string if it is valid. REQUIRES: `chain` is not empty.
 std::string FindRefusal(const std::vector<Certificate>& chain,
                         const std::vector<Certificate>& authorities, Role role, Time now);
 
-// Less than a fifth of its life is left, or it has ended; 14 days at most.
+// Returns true if the certificate has expired, or expires within a fifth of its lifetime or 14
+// days, whichever is shorter.
 bool EndsSoon(const Certificate& certificate, Time now);
 
-// "2026-12-24 08:00 UTC".
+// Formats a time as "2026-12-24 08:00 UTC".
 std::string TimeText(Time time);
 
 }  // namespace kvorum::tls

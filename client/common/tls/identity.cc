@@ -24,7 +24,7 @@ Reading<std::string> ReadPem(const std::string& path) {
   std::ifstream file(path, std::ios::binary);
   std::string text(kMaxFileBytes, '\0');
   if (!file.is_open() || std::filesystem::is_directory(path)) {
-    return {{}, errno == 0 ? "it is a folder" : std::generic_category().message(errno)};
+    return {{}, errno == 0 ? "it is a directory" : std::generic_category().message(errno)};
   }
   file.read(text.data(), kMaxFileBytes);
   text.resize(static_cast<size_t>(file.gcount()));
@@ -45,7 +45,7 @@ bool Belongs(const KeyHandle& key, const Certificate& certificate) {
 
 std::string FindKeyFault(const Identity& identity, const std::string& certificate_path) {
   if (identity.key_pem.find("ENCRYPTED") != std::string::npos) {
-    return "it needs a passphrase, for which nobody is asked; write it without: openssl pkey";
+    return "it needs a passphrase, which is not supported; decrypt it with openssl pkey";
   }
   const KeyHandle key = ReadKey(identity.key_pem);
   if (key == nullptr) {
@@ -60,7 +60,7 @@ std::string FindKeyFault(const Identity& identity, const std::string& certificat
                   : fmt::format("it does not belong to the certificate in {}", certificate_path);
 }
 
-// Each returns what is wrong, with the path; empty: nothing.
+// Each loader returns an error message with the path, or an empty string on success.
 std::string LoadCertificates(const std::string& path, std::string& pem,
                              std::vector<Certificate>& certificates) {
   Reading<std::string> text = ReadPem(path);

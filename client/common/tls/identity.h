@@ -8,17 +8,18 @@
 
 namespace kvorum::tls {
 
-// Where an identity lies.
+// The paths of an identity's files.
 struct IdentityFiles {
-  std::string certificate;  // the leaf first, then those between it and its CA
+  std::string certificate;  // the leaf first, then the intermediate certificates
   std::string key;
-  std::string authorities;  // who is trusted
+  std::string authorities;  // the trusted CAs
 };
 
-// tls.crt, tls.key and ca.crt of `directory`: the names of Kubernetes and cert-manager.
+// Returns the paths of tls.crt, tls.key and ca.crt in `directory`. Kubernetes and cert-manager use
+// these names.
 IdentityFiles FilesIn(const std::string& directory);
 
-// What a process shows to others, and whom it trusts: texts that fit together. A value.
+// A process's certificate chain, the matching private key, and the CAs that it trusts.
 struct Identity {
   std::string certificate_pem;
   std::string key_pem;
@@ -26,17 +27,16 @@ struct Identity {
 
   std::vector<Certificate> chain;        // never empty
   std::vector<Certificate> authorities;  // never empty
-  bool is_key_open = false;              // the key's file may be read by everybody
+  bool is_key_open = false;              // the key file is world-readable
 
   const Certificate& leaf() const { return chain.front(); }
 };
 
-// Another text whenever one of the files was changed or replaced.
+// Returns a string that changes whenever one of the files is modified or replaced.
 std::string StampOf(const IdentityFiles& files);
 
-// The files as they are now; or the path of the one that is of no use, and why: it cannot be read,
-// is not what it should be, trusts nobody, or the key belongs to another certificate. Whether the
-// certificates are valid today is another question: FindRefusal.
+// Reads the files. Fails, naming the path, if a file is unreadable or malformed, there is no CA, or
+// the key does not match the certificate. It does not check validity periods; use FindRefusal.
 Reading<Identity> ReadIdentity(const IdentityFiles& files);
 
 }  // namespace kvorum::tls

@@ -58,7 +58,7 @@ AddressHandle ParseAddress(const std::string& text) {
   return address;
 }
 
-// `string` becomes part of `names`.
+// `names` takes ownership of `string`.
 void AddName(GENERAL_NAMES* names, int type, ASN1_STRING* string) {
   GENERAL_NAME* name = GENERAL_NAME_new();
   GENERAL_NAME_set0_value(name, type, string);
@@ -71,26 +71,27 @@ void AddText(GENERAL_NAMES* names, int type, const std::string& text) {
   AddName(names, type, string);
 }
 
-// Returns what of `order` cannot be a name; empty: all is well. The names are put together as
-// objects: in the texts that OpenSSL reads extensions from, "a,URI:b" would be two.
+// Adds the subject alternative names. Returns an error message for an invalid name, or an empty
+// string. The names are built as objects, because OpenSSL's text syntax would read "a,URI:b" as two
+// names.
 std::string AddAlternativeNames(const CertificateOrder& order, X509* x509) {
   const NamesHandle names(GENERAL_NAMES_new());
   for (const std::string& name : order.dns_names) {
     if (!IsHostName(name) || ParseAddress(name) != nullptr) {
-      return fmt::format("\"{}\" is no host name", name);
+      return fmt::format("\"{}\" is not a host name", name);
     }
     AddText(names.get(), GEN_DNS, name);
   }
   for (const std::string& text : order.addresses) {
     AddressHandle address = ParseAddress(text);
     if (address == nullptr) {
-      return fmt::format("\"{}\" is no address", text);
+      return fmt::format("\"{}\" is not an IP address", text);
     }
     AddName(names.get(), GEN_IPADD, address.release());
   }
   for (const std::string& uri : order.uris) {
     if (!IsUri(uri)) {
-      return fmt::format("\"{}\" is no URI", uri);
+      return fmt::format("\"{}\" is not a URI", uri);
     }
     AddText(names.get(), GEN_URI, uri);
   }
@@ -132,7 +133,7 @@ void SetSerial(X509* x509) {
 void SetSubject(const CertificateOrder& order, X509* x509) {
   X509_NAME* subject = X509_get_subject_name(x509);
   for (const std::string& name : order.common_names) {
-    // By this type, and not by MBSTRING_UTF8, any length and character is taken.
+    // Unlike MBSTRING_UTF8, this type accepts any length and any character.
     X509_NAME_add_entry_by_NID(subject, NID_commonName, V_ASN1_UTF8STRING,
                                reinterpret_cast<const unsigned char*>(name.data()),
                                static_cast<int>(name.size()), /*loc=*/-1, /*set=*/0);
@@ -153,7 +154,7 @@ Reading<IssuedCertificate> Issue(const CertificateOrder& order, const IssuedCert
   const KeyHandle key(EVP_EC_gen("P-256"));
   const X509Handle x509(X509_new());
   if (key == nullptr || x509 == nullptr) {
-    return {{}, "OpenSSL has no key for it"};
+    return {{}, "OpenSSL cannot generate a key"};
   }
   KeyHandle issuer_key;
   std::shared_ptr<X509> issuer_x509;
@@ -161,7 +162,7 @@ Reading<IssuedCertificate> Issue(const CertificateOrder& order, const IssuedCert
     issuer_key = ReadKey(issuer->key_pem);
     const Reading<std::vector<Certificate>> parsed = ParseCertificates(issuer->certificate_pem);
     if (issuer_key == nullptr || !parsed.value.has_value()) {
-      return {{}, "its issuer is no pair of key and certificate"};
+      return {{}, "the issuer's key or certificate is invalid"};
     }
     issuer_x509 = parsed.value->front().parsed;
   }
@@ -181,7 +182,7 @@ Reading<IssuedCertificate> Issue(const CertificateOrder& order, const IssuedCert
   }
   if (X509_sign(x509.get(), issuer == nullptr ? key.get() : issuer_key.get(), EVP_sha256()) == 0) {
     ERR_clear_error();
-    return {{}, "OpenSSL does not sign it"};
+    return {{}, "OpenSSL cannot sign the certificate"};
   }
   return {ToPem(x509.get(), key.get()), ""};
 }

@@ -29,15 +29,15 @@ inline BioHandle ReaderOf(std::string_view text) {
   return BioHandle(BIO_new_mem_buf(text.data(), static_cast<int>(text.size())));
 }
 
-// What was written to `bio`, a BIO_s_mem().
+// Returns the contents of `bio`, which must be a BIO_s_mem().
 inline std::string TextOf(const BioHandle& bio) {
   char* data = nullptr;
   const long size = BIO_get_mem_data(bio.get(), &data);
   return size > 0 ? std::string(data, static_cast<size_t>(size)) : std::string();
 }
 
-// The private key of a PEM text; null: there is none, or it needs a passphrase, for which nobody is
-// asked.
+// Returns the private key in a PEM text, or null if there is none or it is encrypted. Never prompts
+// for a passphrase.
 KeyHandle ReadKey(std::string_view pem);
 
 }  // namespace kvorum::tls

@@ -114,7 +114,7 @@ TEST_F(IdentityTest, SaysWhatAFileHoldsInstead) {
   EXPECT_THAT(Why(), HasSubstr("certificate 2 in it is damaged"));
   std::filesystem::remove(files_.authorities);
   std::filesystem::create_directory(files_.authorities);
-  EXPECT_EQ(Why(), files_.authorities + ": it is a folder");
+  EXPECT_EQ(Why(), files_.authorities + ": it is a directory");
 }
 
 TEST(CertificateTest, SaysItsNamesUsagesAndValidity) {
@@ -149,8 +149,8 @@ TEST(CertificateTest, IsNotIssuedForWhatIsNoName) {
   for (const char* name : {"", "a,URI:b", "a b", "a..b", "-a", "*", "a.*.b", "a\n", "127.0.0.1"}) {
     EXPECT_FALSE(Issue({.dns_names = {name}}, nullptr).value.has_value()) << name;
   }
-  EXPECT_EQ(Issue({.addresses = {"1.2.3"}}, nullptr).why, "\"1.2.3\" is no address");
-  EXPECT_EQ(Issue({.uris = {"a b"}}, nullptr).why, "\"a b\" is no URI");
+  EXPECT_EQ(Issue({.addresses = {"1.2.3"}}, nullptr).why, "\"1.2.3\" is not an IP address");
+  EXPECT_EQ(Issue({.uris = {"a b"}}, nullptr).why, "\"a b\" is not a URI");
 }
 
 TEST(CertificateTest, CoversTheHostsThatItNames) {
@@ -223,14 +223,14 @@ TEST_F(RefusalTest, NamesTheUsageThatIsMissing) {
 }
 
 TEST_F(RefusalTest, NamesTheIssuersFault) {
-  EXPECT_THAT(Refusal(MustIssue({}, nullptr).certificate_pem), HasSubstr("it has signed itself"));
+  EXPECT_THAT(Refusal(MustIssue({}, nullptr).certificate_pem), HasSubstr("it is self-signed"));
   EXPECT_THAT(Refusal(MustIssue({}, &between_).certificate_pem), HasSubstr("missing in its file"));
   const IssuedCertificate namesake = MakeAuthority();
   EXPECT_EQ(Refusal(MustIssue({}, &namesake).certificate_pem),
             "its CA has the name of a trusted one, but another key");
   const IssuedCertificate leaf = MustIssue({.common_names = {"leaf"}}, &authority_);
   EXPECT_EQ(Refusal(MustIssue({}, &leaf).certificate_pem + leaf.certificate_pem),
-            "who issued it is not a CA");
+            "its issuer is not a CA");
 }
 
 }  // namespace
