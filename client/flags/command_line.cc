@@ -22,10 +22,10 @@ namespace {
 
 using Words = std::vector<std::string>;
 
-constexpr std::string_view kTerminator = "++";  // CLI11's
-constexpr char kMark = '\0';                    // behind it; no argument of a process has any
+constexpr std::string_view kTerminator = "++";  // ends a subcommand in CLI11
+constexpr char kMark = '\0';                    // escapes it; cannot occur in argv
 
-// What people call what has another name here.
+// Maps command names from other tools to the names used here, for suggestions.
 const std::multimap<std::string_view, std::string_view> kOtherNames = {
     {"ls", "list"},           {"show", "get"},    {"show", "describe"}, {"describe", "get"},
     {"get", "describe"},      {"rm", "delete"},   {"rm", "unregister"}, {"remove", "delete"},
@@ -36,7 +36,7 @@ std::vector<const CLI::App*> CommandsOf(const CLI::App& app) {
   return app.get_subcommands([](const CLI::App*) { return true; });
 }
 
-// Of any command below `app`; nullptr: there is none.
+// Returns the option `name` of `app` or any subcommand, or null if there is none.
 CLI::Option* FindOption(CLI::App& app, const std::string& name) {
   if (CLI::Option* option = app.get_option_no_throw(name)) {
     return option;
@@ -49,12 +49,12 @@ CLI::Option* FindOption(CLI::App& app, const std::string& name) {
   return nullptr;
 }
 
-// Whether `word` can be one more value of an option that takes one at a time, and checks them.
+// Returns true if `word` is another valid value for a repeatable option that has a validator.
 bool IsNextValue(CLI::Option& option, std::string word) {
   if (option.get_expected_max() <= 1 || option.get_allow_extra_args() || word.starts_with('-')) {
     return false;
   }
-  bool is_checked = false;  // else a name would fit, too
+  bool is_checked = false;  // without a validator, a positional name would match too
   try {
     for (int i = 0;; ++i) {
       const CLI::Validator& validator = *option.get_validator(i);
@@ -64,11 +64,11 @@ bool IsNextValue(CLI::Option& option, std::string word) {
       }
     }
   } catch (const CLI::OptionNotFound&) {
-    return is_checked;  // that was all of them
+    return is_checked;  // there are no more validators
   }
 }
 
-// `args` in words that CLI11 understands; see ParseWords.
+// Rewrites `args` so that CLI11 parses them as intended. See ParseWords.
 Words Reword(CLI::App& app, const Words& args) {
   Words words;
   for (size_t i = 0; i < args.size(); ++i) {
@@ -97,7 +97,7 @@ Words Reword(CLI::App& app, const Words& args) {
   return words;
 }
 
-// Takes the mark away wherever a name or value may stand.
+// Makes every positional option strip kMark from its values.
 void ExpectMarks(CLI::App& app) {
   for (CLI::Option* option : app.get_options([](CLI::Option* o) { return o->get_positional(); })) {
     option->transform(CLI::Validator(
@@ -114,7 +114,7 @@ void ExpectMarks(CLI::App& app) {
   }
 }
 
-// Empty: none is anywhere near.
+// Returns the known word that is closest to `word`, or an empty string if none is close.
 std::string Nearest(const std::string& word, const Words& known) {
   const auto [first, last] = kOtherNames.equal_range(word);
   for (auto other = first; other != last; ++other) {
@@ -135,7 +135,8 @@ std::string Nearest(const std::string& word, const Words& known) {
   return nearest;
 }
 
-// The last command that was understood: `topic create` of `kvorumctl topic create --nmae x`.
+// Returns the innermost parsed command, such as `topic create` for `kvorumctl topic create --nmae
+// x`.
 const CLI::App& Deepest(const CLI::App& app) {
   const std::vector<CLI::App*> parsed = app.get_subcommands();
   const auto named = std::find_if(parsed.begin(), parsed.end(), [](const CLI::App* command) {
@@ -179,7 +180,7 @@ std::string ExplainFlag(const CLI::App& root, const CLI::App& command, const std
   const std::string nearest =
       meant != commands.end() && !is_beginning ? (*meant)->get_name() : Nearest(name, flags);
   return Format("unknown flag: {}{}", name,
-                nearest.empty() ? "; a name or value that begins with '-' stands behind \"--\""
+                nearest.empty() ? "; put a name or value that begins with '-' after \"--\""
                                 : "; did you mean " + nearest + "?");
 }
 
@@ -198,8 +199,8 @@ std::string ExplainCommand(const CLI::App& above, const std::string& word) {
              : Format("unknown command: {}{}; did you mean {}{}?", path, word, path, nearest);
 }
 
-// Of a word that nothing takes, which may be why something else seems to be missing; nullopt: there
-// is none, or something else is wrong, too.
+// Explains an unrecognized argument, which may be the real cause of a missing-argument error.
+// Returns nullopt if there is none, or if a value is invalid too.
 std::optional<std::string> ExplainStray(const CLI::App& app, const CLI::Error& error) {
   const Words strays = app.remaining(/*recurse=*/true);
   const auto stray =
@@ -223,7 +224,7 @@ std::optional<std::string> ExplainStray(const CLI::App& app, const CLI::Error& e
 void ParseWords(CLI::App& app, const std::vector<std::string>& args) {
   Words words = Reword(app, args);
   ExpectMarks(app);
-  std::reverse(words.begin(), words.end());  // as CLI11 takes them
+  std::reverse(words.begin(), words.end());  // CLI11 expects reverse order
   app.parse(std::move(words));
 }
 
@@ -240,7 +241,7 @@ CLI::Validator AtLeast(int64_t min, int64_t max) {
         const auto [next, error] = std::from_chars(text.data(), end, number);
         return error == std::errc() && next == end && number >= min && number <= max
                    ? std::string()
-                   : Format("{} is not a whole number of {} to {}", text, min, max);
+                   : Format("{} is not a whole number from {} to {}", text, min, max);
       },
       "");
 }
@@ -249,7 +250,7 @@ void PrepareOutput() {
   std::signal(SIGPIPE, SIG_IGN);
   for (const int fd : {STDIN_FILENO, STDOUT_FILENO, STDERR_FILENO}) {
     if (::fcntl(fd, F_GETFD) < 0) {
-      // Gets the lowest number that is free, which is this one. Writing to stdout then fails.
+      // open returns the lowest free descriptor, which is `fd`. Writing to stdout then fails.
       ::open("/dev/null", fd == STDOUT_FILENO ? O_RDONLY : O_RDWR);
     }
   }

@@ -8,20 +8,21 @@
 
 namespace kvorum::client::cli {
 
-// Parses `args`, which lack the program's name, as people mean them. By itself CLI11 takes "++" for
-// the end of a command, the word after "--name=" for the value of that, and a name after an option
-// that may come several times for one more value of it. Throws CLI::ParseError, for app.exit().
+// Parses `args`, which exclude the program name, and works around three CLI11 behaviors. CLI11
+// treats "++" as the end of a command, takes the word after "--name=" as its value, and takes a
+// positional argument after a repeatable option as another value. Throws CLI::ParseError, which is
+// meant for app.exit().
 void ParseWords(CLI::App& app, const std::vector<std::string>& args);
 
-// For CLI::App::failure_message: what is wrong, on one line, with the nearest known command or flag
-// where one is not known.
+// Formats an error for CLI::App::failure_message. For an unknown command or flag, it suggests the
+// closest known one.
 std::string ExplainError(const CLI::App* app, const CLI::Error& error);
 
-// A whole number from `min` on, for CLI::Option::check: says so, whatever is given instead.
+// Returns a validator for integers from `min` to `max`. Its error message always states the range.
 CLI::Validator AtLeast(int64_t min, int64_t max = std::numeric_limits<int32_t>::max());
 
-// For the beginning of main(). A stdout that is closed stays so, instead of becoming the next file
-// or connection that is opened; one that nobody reads fails, instead of ending the process.
+// Call this first in main(). It prevents a closed stdout from being reused by the next file or
+// socket, and makes writes to a broken pipe fail instead of terminating the process.
 void PrepareOutput();
 
 }  // namespace kvorum::client::cli

@@ -8,11 +8,11 @@
 
 namespace kvorum {
 
-// Among the validators of an option; it rejects nothing.
+// The name of the validator that normalizes numbers. It never rejects a value.
 inline constexpr char kAsWritten[] = "as written";
 
-// Makes every whole number of the command line a decimal one: to CLI11, 010 is eight. Call when all
-// options are there.
+// Makes all options parse integers as decimal, because CLI11 reads 010 as eight. Call it after all
+// options have been added.
 inline void ReadNumbersAsWritten(CLI::App& app) {
   const CLI::Validator rewrite(
       [](std::string& text) {

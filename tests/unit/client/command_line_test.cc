@@ -41,7 +41,7 @@ TEST(CommandLineTest, NamesWhatItDoesNotKnowAndTheNearestThatItDoes) {
 TEST(CommandLineTest, NamesTheNumbersThatItTakes) {
   for (const char* number : {"0", "-1", "1.5", "three", "99999999999", ""}) {
     EXPECT_THAT(Complaint({"topic", "create", "t", "--partitions", number}),
-                HasSubstr("is not a whole number of 1 to 2147483647"));
+                HasSubstr("is not a whole number from 1 to 2147483647"));
   }
 }
 
@@ -93,8 +93,8 @@ TEST(CommandLineTest, KeepsValuesAsTheyAreTyped) {
   EXPECT_THAT(put({"k", "--", "++"}), ElementsAre("k", "++", ""));
   EXPECT_THAT(put({"--namespace=", "k", "v"}), ElementsAre("k", "v", ""));
   EXPECT_THAT(put({"--namespace", "++", "k", "v"}), ElementsAre("k", "v", "++"));
-  EXPECT_THAT(Complaint({"entry", "put", "k", "--"}), HasSubstr("none follows"));
-  EXPECT_THAT(Complaint({"entry", "put", "k", "--x"}), HasSubstr("stands behind \"--\""));
+  EXPECT_THAT(Complaint({"entry", "put", "k", "--"}), HasSubstr("no value follows"));
+  EXPECT_THAT(Complaint({"entry", "put", "k", "--x"}), HasSubstr("after \"--\""));
 }
 
 }  // namespace
