@@ -42,7 +42,7 @@ std::optional<CallError> AwaitAgreement(const CommandContext& context,
       return error;
     }
     if (next >= deadline) {
-      error->code = grpc::StatusCode::FAILED_PRECONDITION;  // the controllers themselves answer
+      error->code = grpc::StatusCode::FAILED_PRECONDITION;  // the controllers did answer
       error->message +=
           "\nNothing was changed. Start each controller with a controller-advertised that the "
           "others can reach, then run this again";

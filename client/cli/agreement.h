@@ -9,15 +9,16 @@
 
 namespace kvorum::client::cli {
 
-// Asks the controller at an endpoint; nullopt: it agrees.
+// Sends a request to the controller at an endpoint. Returns nullopt if the controller agrees.
 using AskEndpoint = std::function<std::optional<CallError>(const std::string& endpoint)>;
 
-// Asks all of them at once. The first refusal, with those of the others in its message.
+// Asks all endpoints in parallel. Returns the first error, with the other errors in its message.
 std::optional<CallError> AskAll(const std::vector<std::string>& endpoints, const AskEndpoint& ask);
 
-// Nothing is initialized before all members agree to it and find each other, which `ask` asks: it
-// cannot be undone, and controllers that never meet elect nobody. Names may appear a little later
-// than the machines do, so that half of the command's time is given to them.
+// Waits until `ask` confirms that all members accept the initialization and can reach each other.
+// This comes first because initialization cannot be undone, and controllers that cannot connect
+// elect no leader. It retries for half of the command's timeout, since DNS names can appear later
+// than their hosts.
 std::optional<CallError> AwaitAgreement(const CommandContext& context,
                                         const std::vector<std::string>& endpoints,
                                         const AskEndpoint& ask);

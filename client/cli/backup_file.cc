@@ -16,7 +16,7 @@ namespace {
 
 constexpr size_t kReadBytes = size_t{256} << 10;
 
-// As a controller would say it.
+// Converts `status` to the error that a controller would return.
 CallError ErrorOf(const std::string& path, const absl::Status& status) {
   return LocalError(static_cast<grpc::StatusCode>(status.code()),
                     Format("{}: {}", path, std::string(status.message())));

@@ -13,7 +13,7 @@ namespace kvorum::client::cli {
 Result<InspectedBackup> ReadBackup(const BackupInspector& inspector, const std::string& path,
                                    std::vector<std::string>* pieces = nullptr);
 
-// Some lines for people.
+// Formats the summary as human-readable lines.
 std::string SummaryText(const v1::BackupSummary& summary);
 
 }  // namespace kvorum::client::cli

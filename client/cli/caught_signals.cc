@@ -9,7 +9,8 @@
 namespace kvorum::client::cli {
 namespace {
 
-// A handler reaches nothing but globals. The descriptor is never closed: one may still be running.
+// These are global because a signal handler can access nothing else. The descriptor is never
+// closed, because a handler may still be running.
 std::atomic<int> last_caught_signal = 0;
 std::atomic<int> signal_bell = -1;
 

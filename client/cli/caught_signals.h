@@ -6,8 +6,9 @@
 
 namespace kvorum::client::cli {
 
-// While it exists, SIGINT, SIGTERM, SIGHUP and SIGQUIT are noted and do not end the process, on
-// whichever thread they arrive. Those that were ignored, as under nohup, stay so. One at a time.
+// Catches SIGINT, SIGTERM, SIGHUP and SIGQUIT on any thread for its lifetime, so that they do not
+// terminate the process. Signals that were ignored, as under nohup, stay ignored. Only one instance
+// may exist at a time.
 class CaughtSignals {
  public:
   CaughtSignals();
@@ -15,10 +16,10 @@ class CaughtSignals {
   CaughtSignals(const CaughtSignals&) = delete;
   CaughtSignals& operator=(const CaughtSignals&) = delete;
 
-  // Takes the last signal that came. 0: none within `timeout`, or a child has changed its state, or
-  // Interrupt was called.
+  // Returns and clears the last caught signal. Returns 0 if `timeout` expires, a child process
+  // changes state, or Interrupt is called.
   int Wait(std::chrono::milliseconds timeout);
-  // Any thread.
+  // Wakes up Wait. Can be called from any thread.
   void Interrupt();
 
  private:

@@ -38,30 +38,31 @@ void AddGlobalOptions(CLI::App& app, CommandContext& context) {
   app.fallthrough();
   app.failure_message(ExplainError);
   app.footer(kFooter);
-  app.add_option("--endpoints", context.endpoints_text, "Controllers, host:port,host:port")
+  app.add_option("--endpoints", context.endpoints_text,
+                 "Connect to these controllers: host:port,host:port")
       ->envname("KVORUM_ENDPOINTS")
       ->capture_default_str();
   app.add_option("--context", context.context_name,
-                 "Endpoints and TLS that 'kvorumctl context set' has saved")
+                 "Use the endpoints and TLS settings saved by 'kvorumctl context set'")
       ->envname("KVORUM_CONTEXT");
   const std::map<std::string, OutputFormat> formats{{"table", OutputFormat::kTable},
                                                     {"json", OutputFormat::kJson},
                                                     {"yaml", OutputFormat::kYaml}};
-  app.add_option("--output,-o", context.format, "How the answer is printed")
+  app.add_option("--output,-o", context.format, "Select the output format")
       ->type_name("{table,json,yaml}")
       ->transform(CLI::CheckedTransformer(formats, CLI::ignore_case).description(""))
       ->envname("KVORUM_OUTPUT");
   const std::map<std::string, bool> waits{{"committed", false}, {"applied", true}};
   app.add_option("--wait", context.waits_for_brokers,
-                 "Of a write: until it is committed, or applied by every broker that serves")
+                 "Wait until a write is committed, or applied by every active broker")
       ->type_name("{committed,applied}")
       ->transform(CLI::CheckedTransformer(waits, CLI::ignore_case).description(""))
       ->envname("KVORUM_WAIT")
       ->default_str("committed");
-  app.add_option("--reason", context.reason, "Of a write: why, kept in the log")
+  app.add_option("--reason", context.reason, "Record this reason for a write in the log")
       ->envname("KVORUM_REASON");
   app.add_option("--timeout", context.timeout_text,
-                 "Of the whole command, with a unit: 500ms, 10s, 1h30m")
+                 "Limit the duration of the command, for example 500ms, 10s or 1h30m")
       ->envname("KVORUM_TIMEOUT")
       ->capture_default_str();
 }
@@ -73,15 +74,16 @@ void AddTlsOptions(CLI::App& app, TlsOptions& tls) {
     app.add_option(flag, value, help)
         ->type_name(&value == &tls.server_name ? "TEXT" : "PATH")
         ->envname(variable)
-        ->group("TLS, spoken if any is given");
+        ->group("TLS (enabled by any of these flags)");
   };
   add("--tls-directory", "KVORUM_TLS_DIRECTORY", tls.directory,
-      "Folder with tls.crt, tls.key and ca.crt");
-  add("--tls-ca", "KVORUM_TLS_CA_FILE", tls.authorities_file, "Trusted CAs, instead of its ca.crt");
-  add("--tls-cert", "", tls.certificate_file, "Your certificate, instead of its tls.crt");
-  add("--tls-key", "", tls.key_file, "Your key, instead of its tls.key");
+      "Read tls.crt, tls.key and ca.crt from this directory");
+  add("--tls-ca", "KVORUM_TLS_CA_FILE", tls.authorities_file,
+      "Trust the CAs in this file instead of ca.crt");
+  add("--tls-cert", "", tls.certificate_file, "Use this client certificate instead of tls.crt");
+  add("--tls-key", "", tls.key_file, "Use this private key instead of tls.key");
   add("--tls-server-name", "", tls.server_name,
-      "For tunnels: the name in the controllers' certificates");
+      "Expect this name in the controllers' certificates, for example through a tunnel");
 }
 
 // Variables come with the quotes and carriage returns that an env file left; a flag is as it was
@@ -137,10 +139,9 @@ ExitCode RunAction(CommandContext& context) {
   context.timeout = ParseDuration(context.timeout_text);
   if (context.timeout == milliseconds(0)) {
     const std::string why = ParseMillis(context.timeout_text, /*may_lack_unit=*/false).why;
-    return context.Refuse(
-        fmt::format("--timeout {}: say a number with its unit, 1ms to 24h, for "
-                    "example 500ms or 10s{}{}",
-                    context.timeout_text, why.empty() ? "" : "; ", why));
+    return context.Refuse(fmt::format(
+        "--timeout {}: use a number with its unit, 1ms to 24h, for example 500ms or 10s{}{}",
+        context.timeout_text, why.empty() ? "" : "; ", why));
   }
   const Result<std::vector<std::string>> endpoints =
       ParseEndpoints(fmt::format("{}", fmt::join(SplitList(context.endpoints_text), ",")));
@@ -245,7 +246,8 @@ ExitCode CommandContext::ReportPropagation(const v1::ResponseHeader& header) con
   if (is_reached) {
     return ExitCode::kOk;
   }
-  err << "it is committed, whatever the brokers do; see `kvorumctl broker lag`\n";
+  err << "the write is committed, even if brokers have not applied it; see `kvorumctl broker "
+         "lag`\n";
   return propagation.outcome() == v1::Propagation::OUTCOME_NOT_REACHABLE ? ExitCode::kFailed
                                                                          : ExitCode::kTimedOut;
 }
@@ -257,7 +259,7 @@ ExitCode CommandContext::PrintJson(const google::protobuf::Message& message) con
 
 void CommandContext::SayIfCut(const v1::PageResponse& page) const {
   if (!page.next_page_token().empty()) {
-    err << "note: there is more than this; a higher --limit shows it\n";
+    err << "note: the list is truncated; use a higher --limit to see more\n";
   }
 }
 
@@ -267,7 +269,7 @@ bool CommandContext::Confirm(const std::string& what, bool is_sure) const {
       ::isatty(STDERR_FILENO) == 0) {
     return true;
   }
-  err << "Go on? [y/N] " << std::flush;
+  err << "Continue? [y/N] " << std::flush;
   std::string answer;
   std::getline(std::cin, answer);
   if (answer.starts_with('y') || answer.starts_with('Y')) {
@@ -297,7 +299,7 @@ std::string ValidatePair(const std::string& text) {
 ExitCode RunCli(const std::vector<std::string>& args, std::ostream& out, std::ostream& err,
                 const BackupInspector* backups) {
   CommandContext context{out, err, backups};
-  CLI::App app("Talks to a Kvorum metadata quorum.", "kvorumctl");
+  CLI::App app("Manage a Kvorum cluster.", "kvorumctl");
   app.formatter(std::make_shared<HelpWithCommonFlags>(app));
   AddGlobalOptions(app, context);
   AddTlsOptions(app, context.tls);

@@ -18,7 +18,7 @@ namespace {
 constexpr std::chrono::milliseconds kTimeLimit{1000};
 constexpr int kConnectLimitMs = 500;
 
-// A connection to `address`; -1: errno says why there is none.
+// Returns a socket connected to `address`, or -1 with errno set.
 int ConnectTo(const addrinfo& address) {
   const int fd =
       ::socket(address.ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, /*protocol=*/0);
@@ -79,7 +79,7 @@ Connection::Connection(const std::string& endpoint) {
 }
 
 std::shared_ptr<const Connection> ConnectInTime(const std::string& endpoint) {
-  // A name server that hangs must not hold the command up: nobody waits for that thread.
+  // The thread is detached, so that an unresponsive DNS server cannot block the command.
   std::packaged_task<std::shared_ptr<const Connection>()> task(
       [endpoint] { return std::make_shared<const Connection>(endpoint); });
   std::future<std::shared_ptr<const Connection>> connection = task.get_future();

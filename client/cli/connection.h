@@ -5,17 +5,17 @@
 
 namespace kvorum::client::cli {
 
-// A connection of TCP, closed with this object; or why there is none, in a word or two: "refused",
-// "no route", "name unknown", "silent".
+// Owns a TCP connection. If connecting fails, why() is a short reason such as "refused", "no
+// route", "name unknown" or "silent".
 class Connection {
  public:
-  // Blocks for half a second for each address, and for as long as name servers are silent.
+  // Blocks for up to half a second per address. DNS resolution has no time limit.
   explicit Connection(const std::string& endpoint);
   ~Connection();
   Connection(const Connection&) = delete;
   Connection& operator=(const Connection&) = delete;
 
-  int fd() const { return fd_; }  // -1: there is none
+  int fd() const { return fd_; }  // -1 if not connected
   const std::string& why() const { return why_; }
 
  private:
@@ -23,16 +23,16 @@ class Connection {
   std::string why_;
 };
 
-// "host:port" without the port and the brackets of an address.
+// Returns the host of "host:port", without the brackets of an IPv6 address.
 std::string HostOf(const std::string& endpoint);
 
-// The same within a second, whatever name servers do; null: it takes longer.
+// Connects within one second, including DNS resolution. Returns null on a timeout.
 std::shared_ptr<const Connection> ConnectInTime(const std::string& endpoint);
 
 inline constexpr char kHangs[] = "hangs";
 
-// Why nothing is heard of `endpoint`, in the words of Connection; or kHangs: it is there and does
-// not answer. Blocks for a second at most.
+// Returns why `endpoint` does not answer: a reason from Connection, or kHangs if it accepts
+// connections. Blocks for at most one second.
 std::string ConnectReason(const std::string& endpoint);
 
 }  // namespace kvorum::client::cli

@@ -21,11 +21,12 @@ namespace {
 
 using std::chrono::milliseconds;
 
-// An HTTP/2 client's first words and its empty SETTINGS: whoever accepts a certificate answers.
+// The HTTP/2 client preface and an empty SETTINGS frame. A server responds to it only if it has
+// accepted the client's certificate.
 constexpr std::string_view kGreeting{"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\x04\0\0\0\0\0", 33};
-constexpr char kSilentText[] = "it takes connections and says nothing; does it hang?";
+constexpr char kSilentText[] = "it accepts connections but does not respond";
 constexpr unsigned char kHttp2[] = {2, 'h', '2'};
-// Reasons from here on are alerts that came from the other side.
+// OpenSSL reason codes from this value up are alerts from the peer.
 constexpr int kFirstAlert = SSL_AD_REASON_OFFSET;
 
 using AddressHandle = std::unique_ptr<ASN1_OCTET_STRING, tls::Freer<&ASN1_OCTET_STRING_free>>;
@@ -43,7 +44,7 @@ std::string NamesText(const tls::Certificate& certificate) {
   return names.empty() ? "no host" : fmt::format("{}", fmt::join(names, ", "));
 }
 
-// One connection; what is found out goes to `handshake`. Lives on one thread.
+// One connection attempt, which records its result in `handshake`. Use from one thread.
 class Attempt {
  public:
   Attempt(const tls::Identity* identity, Handshake& handshake)
@@ -62,7 +63,7 @@ class Attempt {
 
   void Run(int fd, const std::string& host) {
     SSL_set_fd(ssl_.get(), fd);
-    // RFC 6066 wants no addresses there.
+    // RFC 6066 does not allow IP addresses as server names.
     if (const AddressHandle address(a2i_IPADDRESS(host.c_str())); address == nullptr) {
       SSL_set_tlsext_host_name(ssl_.get(), host.c_str());
     }
@@ -79,7 +80,7 @@ class Attempt {
       SetResult(Handshake::Result::kServerRefused, std::move(fault));
       return;
     }
-    // By TLS 1.3 the server judges the client after this has taken the handshake for done.
+    // In TLS 1.3, the server verifies the client after the client's handshake has completed.
     if (is_connected && IsAnswered()) {
       SetResult(Handshake::Result::kAccepted, "");
     } else if (is_silent_) {
@@ -95,7 +96,7 @@ class Attempt {
     handshake_.why = std::move(why);
   }
 
-  // Remembers the error of a call of OpenSSL that returned `code`.
+  // Returns true if the OpenSSL call that returned `code` succeeded, and records its error.
   bool Succeeded(int code) {
     is_silent_ = SSL_get_error(ssl_.get(), code) == SSL_ERROR_WANT_READ;
     error_ = ERR_peek_error();
@@ -107,7 +108,7 @@ class Attempt {
   void ReadServersChain() {
     const STACK_OF(X509)* chain = SSL_get_peer_cert_chain(ssl_.get());
     const tls::BioHandle pem(BIO_new(BIO_s_mem()));
-    for (int i = 0; i < sk_X509_num(chain); ++i) {  // -1 of a null
+    for (int i = 0; i < sk_X509_num(chain); ++i) {  // the count is -1 for null
       PEM_write_bio_X509(pem.get(), sk_X509_value(chain, i));
     }
     handshake_.chain = tls::ParseCertificates(tls::TextOf(pem)).value.value_or(handshake_.chain);
@@ -137,14 +138,16 @@ class Attempt {
 
   std::string WhyNoTls() const {
     return IsAlert() || ERR_GET_REASON(error_) == SSL_R_UNSUPPORTED_PROTOCOL
-               ? fmt::format("it speaks no TLS that is safe: {}", ERR_reason_error_string(error_))
-               : "it speaks no TLS";
+               ? fmt::format("it supports no secure TLS version or cipher: {}",
+                             ERR_reason_error_string(error_))
+               : "it does not use TLS";
   }
 
-  // gRPC's servers close the connection without a word; then the certificate itself tells.
+  // Explains why the server rejected the client. gRPC servers close the connection without an
+  // alert, so this also verifies the client's certificate locally.
   std::string WhyRefused() const {
     if (identity_ == nullptr) {
-      return "it wants TLS with a certificate; name yours with --tls-directory";
+      return "it requires TLS with a client certificate; pass yours with --tls-directory";
     }
     const std::string fault =
         tls::FindRefusal(identity_->chain, identity_->authorities, tls::Role::kClient,
@@ -157,10 +160,10 @@ class Attempt {
                          identity_->chain.back().issuer, trusted);
     }
     return fmt::format("it refuses your certificate: {}",
-                       IsAlert() ? ERR_reason_error_string(error_) : "its log says why");
+                       IsAlert() ? ERR_reason_error_string(error_) : "see its log for the reason");
   }
 
-  // Whom the server trusts, if it says so and the client's CA is not among them.
+  // Returns the CAs that the server advertises, or an empty string if they include the client's CA.
   std::string OtherAuthorities() const {
     const STACK_OF(X509_NAME)* names = SSL_get0_peer_CA_list(ssl_.get());
     std::vector<std::string> trusted;
@@ -182,8 +185,8 @@ class Attempt {
   Handshake& handshake_;
   const std::unique_ptr<SSL_CTX, tls::Freer<&SSL_CTX_free>> context_;
   std::unique_ptr<SSL, tls::Freer<&SSL_free>> ssl_;
-  unsigned long error_ = 0;  // of the last call
-  bool is_silent_ = false;   // nothing came in time
+  unsigned long error_ = 0;  // from the last call
+  bool is_silent_ = false;   // the last call timed out
 };
 
 }  // namespace

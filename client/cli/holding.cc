@@ -11,14 +11,14 @@
 namespace kvorum::client::cli {
 namespace {
 
-constexpr std::chrono::milliseconds kHoldTurn{50};  // between two looks at the session
-// As shells have them.
+constexpr std::chrono::milliseconds kHoldTurn{50};  // the session polling interval
+// The exit codes that shells use.
 constexpr ExitCode kCommandNotRunnable{126};
 constexpr ExitCode kCommandNotFound{127};
 
 ExitCode ReportLoss(const CommandContext& context, const Holding& holding, const char* sequel) {
   context.err << Format(
-      "error: {} is lost{}: no controller renewed it in time, or somebody closed the session\n",
+      "error: {} is lost{}: the session was not renewed in time, or another client closed it\n",
       holding.what, sequel);
   return ExitCode::kTimedOut;
 }
@@ -45,7 +45,8 @@ ExitCode RunWhileValid(const CommandContext& context, const HoldArgs& args, cons
 }  // namespace
 
 void AddTtlOption(CLI::App& verb, HoldArgs& args) {
-  verb.add_option("--ttl", args.ttl, "How long the session outlives this process, 1s to 1h")
+  verb.add_option("--ttl", args.ttl,
+                  "Keep the session for this long after its last renewal, 1s to 1h")
       ->check([](const std::string& text) {
         const std::chrono::milliseconds ttl = ParseDuration(text);
         return ttl >= std::chrono::seconds(1) && ttl <= std::chrono::hours(1)
@@ -56,10 +57,11 @@ void AddTtlOption(CLI::App& verb, HoldArgs& args) {
 }
 
 CLI::Option* AddCommandWords(CLI::App& verb, HoldArgs& args) {
-  // CLI11 takes a word like "[a,b]" apart if its option allows extra ones. So this one expects more
-  // words than there can be, and takes those that come.
+  // CLI11 splits an argument such as "[a,b]" if the option allows extra arguments. To avoid that,
+  // this option expects more arguments than there can be, and accepts fewer.
   constexpr int kMoreThanAny = 1 << 24;
-  return verb.add_option("COMMAND", args.command, "A program and its arguments, behind --")
+  return verb
+      .add_option("COMMAND", args.command, "Run this program and its arguments, given after --")
       ->multi_option_policy(CLI::MultiOptionPolicy::TakeAll)
       ->expected(kMoreThanAny, -1)
       ->allow_extra_args(false);

@@ -8,30 +8,31 @@
 #include "client/cli/cli.h"
 #include "client/session.h"
 
-// What the commands share that keep a session while they run.
+// The arguments shared by commands that keep a session open while they run.
 namespace kvorum::client::cli {
 
 struct HoldArgs {
   std::string ttl = "10s";
-  std::vector<std::string> command;  // empty: until a signal
+  std::vector<std::string> command;  // if empty, hold until a signal arrives
 };
 
 void AddTtlOption(CLI::App& verb, HoldArgs& args);
-// Takes all words behind "--", as they are.
+// Adds the COMMAND argument, which takes everything after "--" unchanged.
 CLI::Option* AddCommandWords(CLI::App& verb, HoldArgs& args);
 
-// "host:pid".
+// Returns "host:pid".
 std::string ThisProcessName();
 SessionOptions SessionOptionsOf(const HoldArgs& args, const std::string& verb);
 
 struct Holding {
   const Session& session;
-  std::string what;                              // for messages: "the lock"
-  std::map<std::string, std::string> variables;  // for the command, beside KVORUM_SESSION_ID
+  std::string what;                              // the name used in messages, such as "the lock"
+  std::map<std::string, std::string> variables;  // set in addition to KVORUM_SESSION_ID
 };
 
-// Runs the command while the session is valid, and returns its exit code; without one, waits for a
-// signal. kTimedOut if the session is lost first. Nothing of the command is left afterwards.
+// Runs the command while the session is valid, and returns its exit code. Without a command, waits
+// for a signal. Returns kTimedOut if the session is lost first. The command's process group is
+// killed before this returns.
 ExitCode Hold(const CommandContext& context, const HoldArgs& args, Holding holding,
               CaughtSignals& signals);
 

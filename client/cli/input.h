@@ -12,23 +12,23 @@ namespace kvorum::client::cli {
 
 inline constexpr size_t kMaxInputBytes = size_t{256} << 20;
 
-// The bytes of a file, at most kMaxInputBytes; "-": of standard input.
+// Reads a file of at most kMaxInputBytes, or standard input if `path` is "-".
 Reading<std::string> ReadBytes(const std::string& path);
 
-// A file that people edit, as UTF-8 without a byte-order mark. `why` names the file.
+// Reads a text file and returns it as UTF-8 without a byte-order mark. Errors name the file.
 Reading<std::string> ReadText(const std::string& path);
 
-// The first line of such a file; an empty one is refused.
+// Returns the first line of a text file. Fails if that line is empty.
 Reading<std::string> ReadFirstLine(const std::string& path);
 
-// The value of a config or quota whose name ends in ".ms" or has "byte" in it, without its unit:
-// 7d, 1GiB. Others, and what is no such amount, stay as they are.
+// Converts a value such as 7d or 1GiB to a plain number if the config or quota name ends in ".ms"
+// or contains "byte". Returns all other values unchanged.
 std::string WithoutUnit(std::string_view name, const std::string& value);
 
-// A number from 0: of a broker, a partition.
+// Parses a non-negative broker id or partition index.
 std::optional<int32_t> ParseId(std::string_view text);
 
-// "1,2,3"; nullopt: malformed, or nothing.
+// Parses a list such as "1,2,3". Returns nullopt if it is malformed or empty.
 std::optional<std::vector<int32_t>> ParseIds(std::string_view text);
 
 }  // namespace kvorum::client::cli

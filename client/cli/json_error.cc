@@ -11,15 +11,14 @@
 namespace kvorum::client::cli {
 namespace {
 
-// Both libraries quote the file, and a value may be megabytes long.
+// Truncates an error message. Both JSON libraries quote the input, which can be megabytes long.
 std::string ShortCause(std::string_view cause) {
   constexpr size_t kMaxCauseBytes = 200;
   const std::string_view beginning = CutText(cause, kMaxCauseBytes);
   return fmt::format("{}{}", beginning, beginning.size() < cause.size() ? "..." : "");
 }
 
-// The first place where `json` departs from the standard. No value is kept, as the file may be
-// large.
+// Returns the first syntax error in `json`. Parsed values are discarded, as the file may be large.
 std::optional<std::string> FindJsonSyntaxError(std::string_view json) {
   try {
     std::ignore = nlohmann::json::parse(json, [](auto&&...) { return false; });
@@ -44,8 +43,9 @@ std::string ExplainJsonError(const std::exception& error) {
 
 std::string ExplainJsonError(const google::protobuf::util::Status& refusal, std::string_view json) {
   const std::string cause = refusal.message().ToString();
-  // Protobuf shows wrong syntax as an excerpt above a caret, and counts no lines. It takes more
-  // than the standard does (single quotes, a comma at the end), so the standard is asked only then.
+  // Protobuf reports a syntax error as an excerpt with a caret and no line number. It also accepts
+  // non-standard JSON (single quotes, trailing commas), so the strict parser runs only after
+  // protobuf has found a syntax error.
   if (cause.ends_with('^')) {
     return FindJsonSyntaxError(json).value_or(ShortCause(cause.substr(0, cause.find('\n'))));
   }

@@ -8,10 +8,10 @@
 
 namespace kvorum::client::cli {
 
-// What nlohmann::json threw, in a few words: with line and column if it is about syntax.
+// Returns a short form of a nlohmann::json exception, with the line and column of a syntax error.
 std::string ExplainJsonError(const std::exception& error);
 
-// Why protobuf refused `json`, in a few words: with line and column, or with the field.
+// Returns a short explanation of why protobuf rejected `json`, with the position or the field.
 std::string ExplainJsonError(const google::protobuf::util::Status& refusal, std::string_view json);
 
 }  // namespace kvorum::client::cli

@@ -12,8 +12,8 @@
 
 namespace kvorum::client::cli {
 
-// Asks the controller at `endpoint`, and no other, a method that each answers for itself, for
-// `timeout` at most. Errors name the endpoint.
+// Calls a node-local method on the controller at `endpoint`, with `timeout` and without failover.
+// Errors name the endpoint.
 template <typename Stub, typename Request, typename Response>
 Result<Response> AskNode(const CommandContext& context, const std::string& endpoint,
                          grpc::Status (Stub::*method)(grpc::ClientContext*, const Request&,

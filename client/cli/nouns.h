@@ -13,15 +13,15 @@ struct Noun {
   v1::ThingKind shows = v1::THING_KIND_UNSPECIFIED;
 };
 
-// Declares and calls the function by which the file of a noun adds its verbs.
+// Declares and calls the function that registers a noun's verbs.
 #define KVORUM_VERBS(add)                      \
   [](CLI::App& app, CommandContext& context) { \
     void add(CLI::App&, CommandContext&);      \
     add(app, context);                         \
   }
 
-// The only list of kvorumctl's commands, in the order of its help. A file that adds verbs to the
-// noun of another file stands behind that one.
+// The only list of kvorumctl's commands, in help order. An entry that adds verbs to another entry's
+// noun must come after it.
 constexpr Noun kNouns[] = {
     {KVORUM_VERBS(AddStatusCommand), v1::THING_KIND_LEADER},
     {KVORUM_VERBS(AddQuorumCommands), v1::THING_KIND_VOTERS},

@@ -21,7 +21,7 @@ namespace {
 std::string_view Advice(const CallError& error) {
   if (error.outcome == Outcome::kUnknown &&
       (error.reason == v1::OUTCOME_UNKNOWN || error.reason == v1::REQUEST_TIMED_OUT)) {
-    return "the write may or may not have been carried out; read before you repeat it";
+    return "the write may or may not have been applied; read the current state before you retry";
   }
   if (error.outcome == Outcome::kCommitted) {
     return "the write is committed";
@@ -29,16 +29,18 @@ std::string_view Advice(const CallError& error) {
   switch (error.reason) {
     case v1::NOT_CONTROLLER:
     case v1::LEADER_NOT_AVAILABLE:
-      return "nothing was carried out; see 'kvorumctl status', is a majority of the voters up?";
+      return "the request was not executed; check with 'kvorumctl status' that a majority of the "
+             "voters is up";
     case v1::CLASS_SHED:
-      return "nothing was carried out; the controller is overloaded, try again later";
+      return "the request was not executed; the controller is overloaded, try again later";
     case v1::SHUTTING_DOWN:
-      return "nothing was carried out; the controller is stopping, try another with --endpoints";
+      return "the request was not executed; the controller is stopping, try another with "
+             "--endpoints";
     case v1::CLUSTER_NOT_INITIALIZED:
       return "for a new cluster run 'kvorumctl cluster init' once, with all its controllers in "
              "--endpoints";
     case v1::INVALID_UPDATE_VERSION:
-      return "somebody else wrote it; read it again and decide anew";
+      return "somebody else wrote it; read it again before you retry";
     case v1::INCONSISTENT_CLUSTER_ID:
       return "these endpoints belong to another cluster";
     default:
@@ -48,15 +50,16 @@ std::string_view Advice(const CallError& error) {
     return "check --endpoints (or KVORUM_ENDPOINTS) and that the controllers run";
   }
   if (error.code == grpc::StatusCode::PERMISSION_DENIED) {
-    return "nothing was carried out; 'kvorumctl whoami' says who you are";
+    return "the request was not executed; 'kvorumctl whoami' shows your principal";
   }
   if (error.code == grpc::StatusCode::UNAUTHENTICATED) {
-    return "nothing was carried out; 'kvorumctl tls check' shows your certificate, of which "
-           "principal-source in the controllers' settings names a field";
+    return "the request was not executed; check with 'kvorumctl tls check' that your certificate "
+           "has the field named by the controllers' principal-source setting";
   }
   if (error.code == grpc::StatusCode::UNIMPLEMENTED && !error.from_server()) {
-    return "what listens there has no such call: --endpoints names client listeners, not "
-           "controller listeners, and an earlier release lacks newer commands";
+    return "the server does not implement this call; check that --endpoints names client "
+           "listeners, not controller listeners, and that the controllers' release has this "
+           "command";
   }
   if (error.code == grpc::StatusCode::DEADLINE_EXCEEDED) {
     return "raise --timeout, or see 'kvorumctl status'";
@@ -115,7 +118,7 @@ void PrintError(std::ostream& err, const CallError& error, const std::string& hi
   // Only what this program put together has lines.
   const std::string text = ToText(error);
   std::istringstream lines(
-      text.empty() ? fmt::format("gRPC status {}, without a word", int{error.code}) : text);
+      text.empty() ? fmt::format("gRPC status {}, without a message", int{error.code}) : text);
   const char* before = "error: ";
   for (std::string line; std::getline(lines, line); before = "") {
     err << before << PlainText(line) << "\n";

@@ -6,7 +6,7 @@
 
 namespace kvorum::client::cli {
 
-// While it lives, a signal asks the command to stop in order. Any thread may ask, again and again.
+// Turns signals into a request to stop gracefully. Any thread may call raised() repeatedly.
 class StopSignals {
  public:
   bool raised() const {

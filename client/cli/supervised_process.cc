@@ -21,16 +21,16 @@ namespace {
 using std::chrono::milliseconds;
 using std::chrono::nanoseconds;
 
-// In short steps, since the time-out of poll stands still while the machine sleeps.
+// Returns a short poll timeout, because poll does not count time while the machine is suspended.
 int PollStepMs(nanoseconds until) {
   const auto left = std::chrono::ceil<milliseconds>(until - TimeSinceBoot());
   return static_cast<int>(std::clamp<int64_t>(left.count(), 0, 50));
 }
 
-// The child of a fork in a process with threads: nothing here allocates or takes a lock.
+// Runs in the forked child of a multithreaded process, so it must not allocate or take locks.
 [[noreturn]] void RunWatchdog(int socket, nanoseconds deadline, nanoseconds grace) {
   ::setpgid(0, 0);
-  ::prctl(PR_SET_NAME, "lock-watchdog");  // `killall kvorumctl` must leave it to do its work
+  ::prctl(PR_SET_NAME, "lock-watchdog");  // so that it survives `killall kvorumctl`
   ::dup2(socket, STDIN_FILENO);
   ::closefrom(STDOUT_FILENO);
   pollfd parent{.fd = STDIN_FILENO, .events = POLLIN};
@@ -78,7 +78,7 @@ std::vector<char*> NullTerminated(std::vector<std::string>& texts) {
 SupervisedProcess::~SupervisedProcess() {
   if (terminal_ >= 0) {
     if (::tcgetpgrp(terminal_) == watchdog_) {
-      const auto before = std::signal(SIGTTOU, SIG_IGN);  // which would stop who takes it back
+      const auto before = std::signal(SIGTTOU, SIG_IGN);  // else tcsetpgrp would stop this process
       ::tcsetpgrp(terminal_, ::getpgrp());
       std::signal(SIGTTOU, before);
     }
@@ -99,7 +99,7 @@ std::error_code SupervisedProcess::StartWatchdog() {
     return {errno, std::generic_category()};
   }
   socket_ = ends[0];
-  // The watchdog keeps them blocked: what is sent to the group is for the command.
+  // The watchdog keeps all signals blocked, because signals to the group are meant for the command.
   sigset_t all;
   sigset_t before;
   sigfillset(&all);
@@ -161,8 +161,8 @@ std::optional<int> SupervisedProcess::Poll() {
   return WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status);
 }
 
-// The command gets the terminal only when it asks for it: others in a pipeline may need it. Ctrl-Z
-// is undone then, since no shell would know of it.
+// Handles a stopped command. It gets the terminal only on demand, because other processes in a
+// pipeline may need it. A later Ctrl-Z is undone, since the shell would not notice it.
 void SupervisedProcess::OnStopped(int signal) {
   if (signal == SIGSTOP) {
     return;
@@ -170,7 +170,7 @@ void SupervisedProcess::OnStopped(int signal) {
   if (terminal_ < 0) {
     terminal_ = ::open("/dev/tty", O_RDWR | O_CLOEXEC);
   }
-  // In the background this stops us, too, until the shell's `fg`.
+  // In a background job, this stops our process too, until the user runs `fg`.
   if (::tcgetpgrp(terminal_) == watchdog_ || ::tcsetpgrp(terminal_, watchdog_) == 0) {
     Signal(SIGCONT);
   }

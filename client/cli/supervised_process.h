@@ -11,14 +11,14 @@
 
 namespace kvorum::client::cli {
 
-// A command that never runs beyond a deadline, even if this process is stopped or killed. It runs
-// in a process group of its own, led by a watchdog process. That sends the group SIGTERM `grace`
-// before the deadline, or when this process is gone, and SIGKILL `grace` later, at the deadline at
-// the latest. Deadlines are of TimeSinceBoot. One thread.
+// Runs a command that cannot outlive a deadline, even if this process is stopped or killed. The
+// command runs in its own process group, led by a watchdog process. The watchdog sends the group
+// SIGTERM `grace` before the deadline, or when this process exits. SIGKILL follows after `grace`,
+// and no later than the deadline. Deadlines use TimeSinceBoot. Use from one thread.
 class SupervisedProcess {
  public:
   explicit SupervisedProcess(std::chrono::nanoseconds grace) : grace_(grace) {}
-  ~SupervisedProcess();  // kills what is left of the group
+  ~SupervisedProcess();  // kills the remaining processes of the group
   SupervisedProcess(const SupervisedProcess&) = delete;
   SupervisedProcess& operator=(const SupervisedProcess&) = delete;
 
@@ -30,9 +30,9 @@ class SupervisedProcess {
   // These REQUIRE that Start has succeeded.
   void SetDeadline(std::chrono::nanoseconds deadline);
   void Signal(int signal) const;
-  // The exit code as a shell tells it; absent: it still runs. Does not block.
+  // Returns the shell-style exit code, or nullopt if the command is still running. Does not block.
   std::optional<int> Poll();
-  // Whether it was sent a signal because of the deadline.
+  // Returns true if the command was signaled because of the deadline.
   bool WasCutShort() const;
 
  private:
@@ -41,10 +41,10 @@ class SupervisedProcess {
 
   const std::chrono::nanoseconds grace_;
   std::chrono::nanoseconds deadline_{};
-  pid_t watchdog_ = -1;  // and so the id of the group
+  pid_t watchdog_ = -1;  // also the process group id
   pid_t command_ = -1;
-  int socket_ = -1;    // deadlines to the watchdog; a byte from it before its first signal
-  int terminal_ = -1;  // opened when the command wants it
+  int socket_ = -1;    // sends deadlines; receives a byte before the watchdog's first signal
+  int terminal_ = -1;  // opened when the command needs it
 };
 
 }  // namespace kvorum::client::cli

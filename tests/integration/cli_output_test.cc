@@ -140,7 +140,7 @@ TEST_F(CliOutputTest, ARemovalThatHurtsIsToldAndAskedForOnATerminal) {
 
   const CommandResult refused = RunOnTerminal(remove, "n\n");
   EXPECT_EQ(refused.exit_code, 1);
-  EXPECT_THAT(refused.output, HasSubstr("runs and serves"));
+  EXPECT_THAT(refused.output, HasSubstr("is active and"));
   EXPECT_THAT(refused.output, HasSubstr("replicas of 2 partitions"));
   EXPECT_EQ(Shell("ctl broker get 1").exit_code, 0) << "it is still there";
 

@@ -58,7 +58,7 @@ TEST_F(HistoryTest, TellsOfOneThingWhatWasDoneToItAndWhy) {
 
   EXPECT_THAT(Run({"history", "topic"}, kUsage), HasSubstr("say which topic"));
   EXPECT_THAT(Run({"history", "topics", "orders"}, kUsage), HasSubstr("topics"));
-  EXPECT_THAT(Run({"history", "broker", "three"}, kUsage), HasSubstr("no broker id"));
+  EXPECT_THAT(Run({"history", "broker", "three"}, kUsage), HasSubstr("not a broker id"));
   EXPECT_THAT(Run({"history", "--kind", "topics"}, kUsage), HasSubstr("credential"));
   EXPECT_THAT(Run({"history", "--since", "yesterday"}, kUsage), HasSubstr("7d"));
   EXPECT_THAT(Run({"history", "topic", "t", "--namespace", "n"}, kUsage), HasSubstr("entries"));

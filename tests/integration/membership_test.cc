@@ -171,7 +171,7 @@ TEST_F(MembershipTest, DryRunsShowWhatWouldBeAndChangeNothing) {
   ASSERT_NO_FATAL_FAILURE(Begin(3));
   const CommandResult removal = Quorum({"remove-voter", "--node-id", "3", "--dry-run"});
   EXPECT_EQ(removal.exit_code, 0) << removal.output;
-  EXPECT_NE(removal.output.find("2 voters, 2 needed, 0 may be lost"), std::string::npos)
+  EXPECT_NE(removal.output.find("2 voters, 2 needed, fault tolerance 0"), std::string::npos)
       << removal.output;
   const CommandResult unsure = Quorum({"remove-voter", "--node-id", "3"});
   EXPECT_EQ(unsure.exit_code, 2) << "not without --yes: " << unsure.output;
@@ -180,7 +180,7 @@ TEST_F(MembershipTest, DryRunsShowWhatWouldBeAndChangeNothing) {
   const CommandResult addition = Quorum({"add-voter", "--node-id", "4", "--controller-endpoint",
                                          cluster_->controller_endpoint(index), "--dry-run"});
   EXPECT_EQ(addition.exit_code, 0) << addition.output;
-  EXPECT_NE(addition.output.find("4 voters, 3 needed, 1 may be lost"), std::string::npos)
+  EXPECT_NE(addition.output.find("4 voters, 3 needed, fault tolerance 1"), std::string::npos)
       << addition.output;
   EXPECT_EQ(Voters(), (std::vector<int>{1, 2, 3}));
 }

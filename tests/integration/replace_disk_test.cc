@@ -117,7 +117,7 @@ TEST_F(ReplaceDiskTest, OneCommandReplacesALostDiskUnderWrites) {
 
   const CommandResult replaced = Quorum("replace-disk", lost, {"--yes"});
   ASSERT_EQ(replaced.exit_code, 0) << replaced.output << cluster_.ReadLog(lost);
-  EXPECT_THAT(replaced.output, HasSubstr("3 voters, 2 needed, 1 may be lost"));
+  EXPECT_THAT(replaced.output, HasSubstr("3 voters, 2 needed, fault tolerance 1"));
   EXPECT_THAT(replaced.output, Not(HasSubstr(old_disk)));
   const CommandResult again = Quorum("replace-disk", lost);
   EXPECT_EQ(again.exit_code, 0) << again.output;
@@ -159,7 +159,7 @@ TEST_F(ReplaceDiskTest, TheSameCommandGoesOnAfterEachStep) {
   ASSERT_EQ(removed.exit_code, 0) << removed.output;
   const CommandResult finished = Quorum("replace-disk", lost);
   ASSERT_EQ(finished.exit_code, 0) << finished.output << cluster_.ReadLog(lost);
-  EXPECT_THAT(finished.output, HasSubstr("3 voters, 2 needed, 1 may be lost"));
+  EXPECT_THAT(finished.output, HasSubstr("3 voters, 2 needed, fault tolerance 1"));
   ASSERT_NO_FATAL_FAILURE(ExpectSound(load, "steps/", lost));
 }
 

@@ -38,7 +38,7 @@ TEST_F(RestoreTest, ABackupHasEveryWriteThatWasAcknowledgedBeforeItBegan) {
   ASSERT_EQ(::stat(file_.c_str(), &file), 0);
   EXPECT_EQ(file.st_mode & 0777, 0600U) << "it has keys of users in it";
   EXPECT_FALSE(std::filesystem::exists(file_ + ".part"));
-  EXPECT_THAT(Kvorumctl("nobody:1", {"backup", "check", file_}).output, HasSubstr("is whole"));
+  EXPECT_THAT(Kvorumctl("nobody:1", {"backup", "check", file_}).output, HasSubstr("is valid"));
 
   Cluster restored(OnEmptyDisks());
   ASSERT_NO_FATAL_FAILURE(StartWaiting(restored));
@@ -185,7 +185,7 @@ TEST_F(RestoreTest, WithoutALeaderAControllerGivesWhatItKnows) {
   EXPECT_FALSE(std::filesystem::exists(file_ + ".part"));
   const CommandResult stale = Kvorumctl(survivor, {"backup", "save", file_, "--stale"});
   EXPECT_EQ(stale.exit_code, 0) << stale.output;
-  EXPECT_THAT(stale.output, HasSubstr("its last commit is of"));
+  EXPECT_THAT(stale.output, HasSubstr("its last commit was at"));
   EXPECT_THAT(Kvorumctl(survivor, {"backup", "check", file_}).output, HasSubstr("1 entries"));
 }
 

@@ -82,7 +82,7 @@ TEST_F(RestoredBrokersTest, BrokersServeAfterTheOperatorsWordOnly) {
 
   const CommandResult unsure = Kvorumctl(cluster.endpoints(), {"cluster", "resume"});
   EXPECT_EQ(unsure.exit_code, kConflict) << unsure.output;
-  EXPECT_THAT(unsure.output, HasSubstr("how far their logs go"));
+  EXPECT_THAT(unsure.output, HasSubstr("reported their log ends"));
   EXPECT_TRUE(held->wants_log_ends());
   v1::HeartbeatRequest told;
   told.set_broker_id(1);

@@ -12,7 +12,7 @@
 namespace kvorum::client::cli {
 namespace {
 
-// The steps of Balance, which owns it. Borrows the layout.
+// Implements the steps of Balance. The layout must outlive it.
 class Balancer {
  public:
   Balancer(ReplicaLayout& layout, int max_changed)
@@ -26,7 +26,7 @@ class Balancer {
     for (const PlacedPartition& partition : layout.partitions) {
       ++sizes[partition.topic];
     }
-    // Interleaves the topics, so that a new broker gets some of each and not all of one.
+    // Interleave the topics, so that a new broker gets partitions from every topic.
     std::multimap<double, PlacedPartition*> interleaved;
     for (PlacedPartition& partition : layout.partitions) {
       interleaved.emplace((partition.index + 0.5) / sizes[partition.topic], &partition);
@@ -67,7 +67,8 @@ class Balancer {
     }
   }
 
-  // Moves first only from above the mean to below it: any other move may need a second one.
+  // Evens out the replica counts. Moves from above the mean to below it come first, because any
+  // other move may need a second one.
   void EvenOutReplicas() {
     int sum = 0;
     int count = 0;
@@ -82,7 +83,8 @@ class Balancer {
     }
   }
 
-  // Closes the widest gaps first, and with partitions that change anyway.
+  // Evens out the preferred leaders. It closes the widest gaps first, and prefers partitions that
+  // already change.
   void EvenOutLeaders() {
     std::stable_partition(partitions_.begin(), partitions_.end(),
                           [](const PlacedPartition* p) { return !p->reasons.empty(); });
@@ -96,7 +98,7 @@ class Balancer {
   }
 
  private:
-  using ByLoad = std::set<std::pair<int, int32_t>>;  // replicas and id of brokers
+  using ByLoad = std::set<std::pair<int, int32_t>>;  // (replica count, broker id)
 
   bool IsBalanced(int32_t id) const { return brokers_.at(id).part == BrokerShare::Part::kBalanced; }
   int LoadOf(int32_t id) const { return brokers_.at(id).replicas; }
@@ -116,7 +118,7 @@ class Balancer {
         }));
   }
 
-  // The emptiest broker of the racks that have least of `partition`.
+  // Returns the least loaded broker in the racks with the fewest replicas of `partition`.
   std::optional<int32_t> BestTarget(const PlacedPartition& partition, int32_t from) const {
     if (!MayChange(partition)) {
       return std::nullopt;
@@ -139,8 +141,8 @@ class Balancer {
     return best;
   }
 
-  // Tries each replica once, always of the fullest broker, while that has more than `floor`, for a
-  // broker with fewer than `ceiling`. Returns whether any has moved.
+  // Moves replicas from the most loaded broker, while it has more than `floor`, to brokers with
+  // fewer than `ceiling`. Each replica is tried once. Returns true if any replica moved.
   bool RelieveFullest(int floor, int ceiling) {
     std::map<int32_t, std::deque<PlacedPartition*>> untried;
     ByLoad givers;
@@ -171,7 +173,8 @@ class Balancer {
     return has_moved;
   }
 
-  // Puts the replica first whose broker is preferred least often, if by `gap` or more.
+  // Prefers the replica whose broker has the fewest preferred leaderships, if it has at least `gap`
+  // fewer than the current one. Returns true if the partition changed.
   bool PreferAnother(PlacedPartition& partition, int gap) {
     int32_t& first = partition.replicas.front();
     if (!MayChange(partition) || !IsBalanced(first)) {

@@ -9,15 +9,15 @@ namespace kvorum::client::cli {
 
 struct BrokerShare {
   enum class Part {
-    kBalanced,  // gives and takes replicas
-    kResting,   // keeps what it has and gets no more
-    kEmptied,   // gives all away
+    kBalanced,  // can gain and lose replicas
+    kResting,   // keeps its replicas and gains none
+    kEmptied,   // loses all of its replicas
   };
   Part part = Part::kEmptied;
-  std::string state = "not registered";  // why it has that part, for people
+  std::string state = "not registered";  // human-readable reason for `part`
   std::string rack;
   int replicas = 0;
-  int leaders = 0;  // partitions whose first replica it has
+  int leaders = 0;  // partitions of which it is the preferred leader
 };
 
 struct PlacedPartition {
@@ -25,23 +25,24 @@ struct PlacedPartition {
   int32_t index = 0;
   std::vector<int32_t> replicas;  // preferred leader first; never empty
   bool is_movable = true;
-  std::vector<std::string> reasons;  // one for each change, for people
+  std::vector<std::string> reasons;  // one human-readable reason for each change
 };
 
-// Where the replicas are, or shall be. Plain value.
+// The current or proposed placement of replicas.
 struct ReplicaLayout {
   std::map<int32_t, BrokerShare> brokers;
   std::vector<PlacedPartition> partitions;
 
   // Adds `partition` and counts it for its brokers.
   void Add(PlacedPartition partition);
-  // Racks count only if every balanced broker names one.
+  // Returns true if every balanced broker has a rack. Racks are ignored otherwise.
   bool HasRacks() const;
 };
 
-// Changes at most `max_changed` partitions, with these aims in this order: emptied brokers have
-// nothing; each partition is spread over the racks; brokers have equally many replicas; and equally
-// many preferred leaders. Greedy: it ends when no single change helps. Pure.
+// Returns a layout in which at most `max_changed` partitions differ. The goals, in order of
+// priority, are to clear the emptied brokers, to spread each partition over the racks, to even out
+// the replica counts, and to even out the preferred leaders. The algorithm is greedy and stops when
+// no single change helps.
 ReplicaLayout Balance(ReplicaLayout layout, int max_changed);
 
 }  // namespace kvorum::client::cli

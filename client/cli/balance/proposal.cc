@@ -22,7 +22,8 @@ BrokerShare ShareOf(const v1::BrokerInfo& broker) {
           .rack = broker.rack()};
 }
 
-// A partition on the move counts where it is going. One without a leader has nobody to copy from.
+// Returns the placement of a partition, using the target replicas if it is being reassigned. A
+// partition without a leader cannot move, because there is no source to copy from.
 PlacedPartition PlacementOf(const v1::PartitionDescription& item) {
   const v1::PartitionInfo& info = item.partition();
   PlacedPartition placed{.topic = item.topic_name(), .index = info.partition_index()};
@@ -71,7 +72,7 @@ Result<ReplicaLayout> ReadLayout(const CommandContext& context, const ProposalAr
   return layout;
 }
 
-// What the proposal does not achieve, and why.
+// Returns a note for each goal that the proposal misses, with the reason.
 std::vector<std::string> FindShortfalls(const ReplicaLayout& after, int max_partitions) {
   int changed = 0;
   int fixed = 0;
@@ -82,10 +83,12 @@ std::vector<std::string> FindShortfalls(const ReplicaLayout& after, int max_part
   std::vector<std::string> notes;
   const bool is_cut = changed == max_partitions;
   if (is_cut) {
-    notes.emplace_back("it ends at --max-partitions; propose again when these have moved");
+    notes.emplace_back(
+        "the proposal was limited by --max-partitions; propose again after these moves finish");
   }
   if (fixed > 0) {
-    notes.push_back(fmt::format("{} partitions stay: they are moving, or have no leader", fixed));
+    notes.push_back(
+        fmt::format("{} partitions were skipped because they are moving or have no leader", fixed));
   }
   const bool is_free = !is_cut && fixed == 0;
   int least = INT_MAX;
@@ -98,18 +101,19 @@ std::vector<std::string> FindShortfalls(const ReplicaLayout& after, int max_part
       names_rack = names_rack || !broker.rack.empty();
     } else if (broker.part == BrokerShare::Part::kResting) {
       notes.push_back(fmt::format(
-          "broker {0} is {1}: it keeps what it has; --without {0} empties it", id, broker.state));
+          "broker {0} is {1} and keeps its replicas; --without {0} empties it", id, broker.state));
     } else if (broker.replicas > 0) {
       notes.push_back(fmt::format("broker {} still has {} replicas{}", id, broker.replicas,
                                   is_free ? ": too few other brokers are active" : ""));
     }
   }
   if (names_rack && !after.HasRacks()) {
-    notes.emplace_back("racks are not heeded: some active brokers name none");
+    notes.emplace_back("racks are ignored because some active brokers have no rack");
   }
   if (is_free && most - least > 1) {
     notes.emplace_back(
-        "the numbers stay uneven: spreading each partition over the racks goes first");
+        "the replica counts stay uneven because spreading each partition over the racks has "
+        "priority");
   }
   return notes;
 }
@@ -203,7 +207,8 @@ Reading<std::vector<std::string>> ReadProposedMoves(const std::string& path) {
     std::vector<std::string> moves;
     const auto json = nlohmann::json::parse(*text.value);
     for (const nlohmann::json& item : json.at("partitions")) {
-      // As doubles, so that what is no id is refused by the caller instead of rounded here.
+      // Read the numbers as doubles, so that the caller rejects fractions instead of seeing rounded
+      // ids.
       moves.push_back(fmt::format("{}:{}={}", item.at("topic").get<std::string>(),
                                   item.at("partition").get<double>(),
                                   fmt::join(item.at("replicas").get<std::vector<double>>(), ",")));

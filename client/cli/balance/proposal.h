@@ -9,10 +9,10 @@
 
 namespace kvorum::client::cli {
 
-inline constexpr int kMaxProposedPartitions = 10'000;  // what one request moves
+inline constexpr int kMaxProposedPartitions = 10'000;  // the limit of one request
 
 struct ProposalArgs {
-  std::string topic;             // empty: all
+  std::string topic;             // empty for all topics
   std::vector<int32_t> without;  // brokers to empty
   int max_partitions = 1'000;
 };
@@ -20,8 +20,8 @@ struct ProposalArgs {
 // Prints the moves that would balance the cluster, and why. Changes nothing.
 ExitCode ProposeMoves(const CommandContext& context, const ProposalArgs& args);
 
-// The moves of a proposal's JSON, or of a file for Kafka's kafka-reassign-partitions, as people
-// type them: "orders:0=4,5,6".
+// Reads a JSON proposal, or a file for Kafka's kafka-reassign-partitions. Returns the moves in
+// command-line form, such as "orders:0=4,5,6".
 Reading<std::vector<std::string>> ReadProposedMoves(const std::string& path);
 
 }  // namespace kvorum::client::cli

@@ -27,7 +27,7 @@ struct BenchArgs {
   bool yes = false;
 };
 
-// Calls of one kind from `clients` threads, each of which waits for its answer.
+// One benchmark phase, in which `clients` threads make blocking calls of one kind.
 struct BenchLoad {
   std::string calls;  // "writes" or "reads"
   int clients = 1;
@@ -111,12 +111,12 @@ void RemoveBenchEntries(const CommandContext& context, int clients) {
   }
 }
 
-// Empty: the controller does not tell them.
+// Returns the controller's metrics, or an empty string if the request fails.
 std::string AskForMetrics(const CommandContext& context, const std::string& endpoint) {
   const auto answer = AskNode(context, endpoint, &v1::DiagnosisService::Stub::Diagnose,
                               v1::DiagnoseRequest(), context.timeout);
   if (!answer.ok()) {
-    context.err << Format("note: a disk is not judged: {}\n", ToText(answer.error()));
+    context.err << Format("note: cannot assess a disk: {}\n", ToText(answer.error()));
   }
   return answer.ok() ? answer->metrics() : "";
 }
@@ -165,7 +165,7 @@ void PrintBench(const std::vector<BenchLoad>& loads, const std::vector<BenchDisk
 }
 
 Result<std::vector<BenchLoad>> RunLoads(const CommandContext& context, const BenchArgs& args) {
-  std::string value;  // random, so that nothing compresses it
+  std::string value;  // random, so that it cannot be compressed
   while (std::ssize(value) < args.value_bytes) {
     value += RandomUuidBytes();
   }
@@ -189,7 +189,7 @@ Result<std::vector<BenchLoad>> RunLoads(const CommandContext& context, const Ben
 ExitCode Bench(const CommandContext& context, const BenchArgs& args) {
   if (const auto time = ParseDuration(args.duration); time.count() == 0 || time > kLongestBench) {
     return context.Refuse(
-        fmt::format("--for {}: say a number with its unit, up to 10min", args.duration));
+        fmt::format("--for {}: use a number with its unit, up to 10min", args.duration));
   }
   const QuorumReport report = AskControllers(context);
   if (report.leader() == nullptr) {
@@ -229,17 +229,18 @@ ExitCode Bench(const CommandContext& context, const BenchArgs& args) {
 void AddBenchCommand(CLI::App& app, CommandContext& context) {
   const auto args = std::make_shared<BenchArgs>();
   CLI::App* bench = AddVerb(app, context, "bench",
-                            "Load the cluster with writes and reads, and judge each controller's "
-                            "disk; 7 when one is too slow",
+                            "Benchmark writes and reads, and assess each controller's disk. Exits "
+                            "with code 7 if a disk is too slow",
                             Bench, args);
-  bench->add_option("--for", args->duration, "How long in all, up to 10min")->capture_default_str();
-  bench->add_option("--clients", args->clients, "Calls in flight, up to 256")
+  bench->add_option("--for", args->duration, "Run for this total time, up to 10min")
+      ->capture_default_str();
+  bench->add_option("--clients", args->clients, "Keep this many requests in flight, up to 256")
       ->check(AtLeast(1, kMaxBenchClients))
       ->capture_default_str();
-  bench->add_option("--value-bytes", args->value_bytes, "Size of each value")
+  bench->add_option("--value-bytes", args->value_bytes, "Set the size of each value in bytes")
       ->check(AtLeast(0, kMaxEntryValueSize))
       ->capture_default_str();
-  bench->add_flag("--yes", args->yes, "Do it without asking");
+  bench->add_flag("--yes", args->yes, "Skip the confirmation");
 }
 
 }  // namespace kvorum::client::cli

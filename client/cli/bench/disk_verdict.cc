@@ -9,11 +9,11 @@ namespace kvorum::client::cli {
 namespace {
 
 constexpr double kGoodSyncMs = 10;
-constexpr double kBearableSyncMs = 100;  // where the alert of deploy/prometheus begins
-constexpr int64_t kFewestSyncs = 20;     // to call a disk good
+constexpr double kBearableSyncMs = 100;  // the threshold of the alert in deploy/prometheus
+constexpr int64_t kFewestSyncs = 20;     // needed for the grade "good"
 
 struct SyncHistogram {
-  std::map<double, double> counts;  // of syncs that took at most so many seconds
+  std::map<double, double> counts;  // cumulative sync counts by upper bound in seconds
   double seconds = 0;
 };
 
@@ -43,7 +43,7 @@ DiskVerdict JudgeDisk(const std::string& before, const std::string& after) {
   }
   const double syncs = last.counts.rbegin()->second - first.counts.rbegin()->second;
   if (syncs < 1 || last.seconds < first.seconds) {
-    return {};  // it wrote nothing, or was restarted
+    return {};  // the controller wrote nothing or restarted
   }
   DiskVerdict verdict{.syncs = static_cast<int64_t>(syncs),
                       .mean_ms = 1000 * (last.seconds - first.seconds) / syncs};
@@ -68,7 +68,7 @@ const char* GradeName(DiskGrade grade) {
 const char* GradeMeaning(DiskGrade grade) {
   return std::array{
       "every disk does 99 % of its syncs within 10 ms",
-      "a controller did not tell of its syncs, or made fewer than 20",
+      "a controller did not report its syncs, or performed fewer than 20",
       "a disk takes over 10 ms for more than 1 % of its syncs; it works, and writes wait for it",
       "a disk takes over 100 ms for more than 1 % of its syncs; give the controller an SSD of its "
       "own",

@@ -5,23 +5,23 @@
 
 namespace kvorum::client::cli {
 
-// From best to worst; a cluster is as good as its worst disk.
+// Ordered from best to worst. A cluster gets the grade of its worst disk.
 enum class DiskGrade { kGood, kUnknown, kSlow, kTooSlow };
 
-// How a controller's log was synced during a load.
+// The sync latency of a controller's log during a benchmark.
 struct DiskVerdict {
   DiskGrade grade = DiskGrade::kUnknown;
   int64_t syncs = 0;
   double mean_ms = 0;
-  double p99_bound_ms = 0;  // the bound of a histogram's bucket; may be infinite
+  double p99_bound_ms = 0;  // the upper bound of a histogram bucket; may be infinite
 };
 
-// Judges by what the controller's /metrics said before and after the load.
+// Grades a disk from the controller's /metrics output before and after the benchmark.
 DiskVerdict JudgeDisk(const std::string& before, const std::string& after);
 
-// "good", "unknown", "slow", "too slow".
+// Returns "good", "unknown", "slow" or "too slow".
 const char* GradeName(DiskGrade grade);
-// What the grade of the worst disk means for the cluster.
+// Returns an explanation of the cluster's worst grade.
 const char* GradeMeaning(DiskGrade grade);
 
 }  // namespace kvorum::client::cli

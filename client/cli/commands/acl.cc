@@ -121,7 +121,8 @@ ExitCode Block(const CommandContext& context, const AclArgs& args) {
 
 ExitCode Delete(const CommandContext& context, const AclArgs& args) {
   if (!args.is_sure) {
-    context.err << "error: this deletes all that match; look with 'acl list', then say --yes\n";
+    context.err
+        << "error: this deletes all matching ACLs; review them with 'acl list', then add --yes\n";
     return ExitCode::kUsage;
   }
   v1::DeleteAclsRequest request;
@@ -178,13 +179,14 @@ void AddBinding(CLI::App& command, const SharedAclArgs& args, int first) {
   CLI::Option* type =
       AddEnum(command, "--resource-type", args->resource_type,
               ValuesByName<v1::AclResourceType>(*v1::AclResourceType_descriptor(), first));
-  CLI::Option* name = command.add_option("--name", args->resource_name, "The resource's name");
+  CLI::Option* name =
+      command.add_option("--name", args->resource_name, "Specify the resource name");
   const int first_pattern = is_filter ? first : int{v1::ACL_PATTERN_TYPE_LITERAL};
   AddEnum(command, "--pattern", args->pattern_type,
           ValuesByName<v1::AclPatternType>(*v1::AclPatternType_descriptor(), first_pattern));
-  CLI::Option* principal =
-      command.add_option("--principal", args->principal, "Type:name, as User:alice");
-  command.add_option("--host", args->host, "An address, * for any");
+  CLI::Option* principal = command.add_option(
+      "--principal", args->principal, "Specify the principal as Type:name, for example User:alice");
+  command.add_option("--host", args->host, "Specify the client address, or * for any");
   CLI::Option* operation =
       AddEnum(command, "--operation", args->operation,
               ValuesByName<v1::AclOperation>(*v1::AclOperation_descriptor(), first));
@@ -201,30 +203,33 @@ void AddBinding(CLI::App& command, const SharedAclArgs& args, int first) {
 }  // namespace
 
 void AddAclCommands(CLI::App& app, CommandContext& context) {
-  CLI::App* acl = app.add_subcommand("acl", "Who may do what");
+  CLI::App* acl = app.add_subcommand("acl", "Manage access control lists (ACLs)");
   acl->require_subcommand(1);
   const auto args = std::make_shared<AclArgs>();
 
-  CLI::App* create = AddVerb(*acl, context, "create", "Allow or deny something", Create, args);
+  CLI::App* create = AddVerb(*acl, context, "create",
+                             "Create an ACL that allows or denies an operation", Create, args);
   AddBinding(*create, args, v1::ACL_RESOURCE_TYPE_TOPIC);
-  create->add_flag("--deny", args->is_denied, "Deny; default: allow");
+  create->add_flag("--deny", args->is_denied, "Deny the operation instead of allowing it");
 
-  CLI::App* block = AddVerb(
-      *acl, context, "block",
-      "Deny a principal everything at once, as when its certificate was stolen. To undo it: "
-      "acl delete --permission deny",
-      Block, args);
-  block->add_option("PRINCIPAL", args->principal, "Type:name, as User:broker-7")->required();
+  CLI::App* block = AddVerb(*acl, context, "block",
+                            "Deny a principal all operations, for example after its certificate "
+                            "was stolen. To undo this, use acl delete --permission deny",
+                            Block, args);
+  block
+      ->add_option("PRINCIPAL", args->principal,
+                   "Specify the principal as Type:name, for example User:broker-7")
+      ->required();
 
-  CLI::App* list = AddVerb(*acl, context, "list", "List entries", List, args);
+  CLI::App* list = AddVerb(*acl, context, "list", "List ACLs", List, args);
   AddBinding(*list, args, v1::ACL_RESOURCE_TYPE_ANY);
-  list->add_option("--limit", args->limit, "Items at most")
+  list->add_option("--limit", args->limit, "Show at most this many items")
       ->check(CLI::Range(1, kMaxListLimit))
       ->capture_default_str();
 
-  CLI::App* remove = AddVerb(*acl, context, "delete", "Delete all that match", Delete, args);
+  CLI::App* remove = AddVerb(*acl, context, "delete", "Delete all matching ACLs", Delete, args);
   AddBinding(*remove, args, v1::ACL_RESOURCE_TYPE_ANY);
-  remove->add_flag("--yes", args->is_sure, "Without it nothing is deleted");
+  remove->add_flag("--yes", args->is_sure, "Confirm the deletion (required)");
 }
 
 }  // namespace kvorum::client::cli

@@ -41,7 +41,7 @@ class Download {
   const v1::BackupHead& head() const { return head_; }
   int64_t size_bytes() const { return size_bytes_; }
 
-  // Asks one controller. As long as more comes it may take as long as it likes.
+  // Downloads from one controller. The timeout restarts whenever data arrives.
   grpc::Status Run(const std::shared_ptr<grpc::Channel>& channel) {
     absl::Status taken = Restart();
     if (!taken.ok()) {
@@ -71,7 +71,7 @@ class Download {
     }
     if (is_late) {
       return {grpc::StatusCode::DEADLINE_EXCEEDED,
-              fmt::format("nothing came for {}", context_.timeout_text)};
+              fmt::format("no data received for {}", context_.timeout_text)};
     }
     return status.ok() ? Check() : status;
   }
@@ -133,7 +133,7 @@ class Download {
   AtomicFile* const file_;
   std::vector<std::string> held_;  // only for a stream
   v1::DownloadBackupRequest request_;
-  std::unique_ptr<BackupScan> scan_;  // of the present attempt
+  std::unique_ptr<BackupScan> scan_;  // for the current attempt
   int64_t size_bytes_ = 0;
   v1::BackupHead head_;
 };
@@ -149,7 +149,7 @@ ExitCode ReportSaved(const CommandContext& context, const SaveArgs& args, bool i
   out << Format("{}: cluster {} up to offset {}, {} bytes", is_printed ? "saved" : args.file,
                 head.cluster_id(), head.end().offset(), download.size_bytes());
   if (args.is_stale) {
-    out << Format("; its last commit is of {}, {} before it was saved",
+    out << Format("; its last commit was at {}, {} before it was saved",
                   TimeText(head.last_append_time_ms()),
                   AgeText(head.made_ms() - head.last_append_time_ms()));
   }
@@ -198,7 +198,7 @@ ExitCode CheckBackup(const CommandContext& context, const std::string& file) {
   if (context.json()) {
     return context.PrintJson(summary);
   }
-  context.out << Format("{} is whole\n", file == kStandardStream ? "the backup" : file)
+  context.out << Format("{} is valid\n", file == kStandardStream ? "the backup" : file)
               << SummaryText(summary);
   return ExitCode::kOk;
 }
@@ -207,20 +207,21 @@ ExitCode CheckBackup(const CommandContext& context, const std::string& file) {
 
 void AddBackupCommands(CLI::App& app, CommandContext& context) {
   CLI::App* noun = app.add_subcommand(
-      "backup", "The whole metadata in a file. It has the keys of users: keep it as safe as them");
+      "backup",
+      "Save and verify backups. Backups contain SCRAM credentials, so store them securely");
   noun->require_subcommand(1);
   const auto args = std::make_shared<SaveArgs>();
-  CLI::App* save = AddVerb(*noun, context, "save",
-                           "Save what is committed now; --timeout is for how long nothing may come",
-                           &SaveBackup, args);
-  save->add_option("file", args->file, "Where to; -: standard output")->required();
-  save->add_flag(
-      "--stale", args->is_stale,
-      "Also without a leader: what one controller knows, which may lack the last writes");
+  CLI::App* save =
+      AddVerb(*noun, context, "save",
+              "Save all committed metadata to a file. --timeout limits the time without progress",
+              &SaveBackup, args);
+  save->add_option("file", args->file, "Write to this file, or - for standard output")->required();
+  save->add_flag("--stale", args->is_stale,
+                 "Save one controller's state, even without a leader. It may lack recent writes");
   const auto file = std::make_shared<std::string>();
   CLI::App* check =
-      noun->add_subcommand("check", "Replay a backup, and show what it holds; asks no controller");
-  check->add_option("file", *file, "The backup; -: standard input")->required();
+      noun->add_subcommand("check", "Verify a backup offline and summarize its contents");
+  check->add_option("file", *file, "Read this backup, or - for standard input")->required();
   check->callback([&context, file] {
     context.is_offline = true;
     context.action = [&context, file] { return CheckBackup(context, *file); };

@@ -132,7 +132,9 @@ ExitCode Drain(const CommandContext& context, int32_t broker_id) {
                         answer->moved_leader_count(), answer->remaining_leader_count());
   if (answer->remaining_leader_count() > 0) {
     context.out << Format(
-        "nobody else can lead those now; see: kvorumctl partition list --broker {}\n", broker_id);
+        "no other replica can lead the remaining partitions; see: kvorumctl partition list "
+        "--broker {}\n",
+        broker_id);
   }
   return context.ReportPropagation(answer->header());
 }
@@ -150,7 +152,7 @@ ExitCode Undrain(const CommandContext& context, int32_t broker_id) {
     context.PrintJson(*answer);
     return context.ReportPropagation(answer->header());
   }
-  context.out << Format("undrained broker {}; its leaderships come back with the balancing\n",
+  context.out << Format("undrained broker {}; leader balancing will return its leaderships\n",
                         broker_id);
   return context.ReportPropagation(answer->header());
 }
@@ -166,13 +168,14 @@ std::string LossWithout(const CommandContext& context, int32_t broker_id) {
   const v1::BrokerInfo& broker = answer->broker();
   std::string loss;
   if (!broker.fenced()) {
-    loss = fmt::format("broker {} runs and serves: it is cut off, until it registers again",
+    loss = fmt::format("broker {} is active and will be disconnected until it registers again",
                        broker_id);
   }
   if (broker.replica_count() > 0) {
     loss += fmt::format(
-        "{}broker {} still has replicas of {} partitions, which stay short of them: 'kvorumctl "
-        "partition list --broker {}' shows them, 'kvorumctl partition reassign' moves them before",
+        "{}broker {} still has replicas of {} partitions, which will be under-replicated. List "
+        "them with 'kvorumctl partition list --broker {}', and move them first with 'kvorumctl "
+        "partition reassign'",
         loss.empty() ? "" : "; ", broker_id, broker.replica_count(), broker_id);
   }
   return loss;
@@ -232,20 +235,21 @@ Result<v1::ListBrokersResponse> ListBrokers(const CommandContext& context, int l
 }
 
 void AddBrokerCommands(CLI::App& app, CommandContext& context) {
-  CLI::App* broker = app.add_subcommand("broker", "The brokers");
+  CLI::App* broker = app.add_subcommand("broker", "Inspect, drain and unregister brokers");
   broker->require_subcommand(1);
 
-  CLI::App* list = broker->add_subcommand("list", "Registered brokers, their state and lag");
+  CLI::App* list =
+      broker->add_subcommand("list", "List registered brokers with their state and lag");
   const auto limit = std::make_shared<int>(kDefaultListLimit);
-  list->add_option("--limit", *limit, "Items at most")
+  list->add_option("--limit", *limit, "Show at most this many items")
       ->check(CLI::Range(1, kMaxListLimit))
       ->capture_default_str();
   list->callback(
       [&context, limit] { context.action = [&context, limit] { return List(context, *limit); }; });
 
   CLI::App* lag = broker->add_subcommand(
-      "lag", "How far each broker is behind the committed metadata, and what it last rejected");
-  lag->add_option("--limit", *limit, "Items at most")
+      "lag", "Show each broker's metadata lag and the last record that it rejected");
+  lag->add_option("--limit", *limit, "Show at most this many items")
       ->check(CLI::Range(1, kMaxListLimit))
       ->capture_default_str();
   lag->callback(
@@ -258,22 +262,28 @@ void AddBrokerCommands(CLI::App& app, CommandContext& context) {
   };
   for (const Verb& verb :
        {Verb{"get", "Show a broker", Get},
-        Verb{"drain", "Move leaderships away from a broker, and keep them and replicas away",
+        Verb{"drain",
+             "Move leaderships off a broker, and stop giving it new leaderships and replicas",
              Drain},
         Verb{"undrain", "Let a broker lead and get replicas again", Undrain}}) {
     CLI::App* command = broker->add_subcommand(verb.name, verb.help);
     const auto id = std::make_shared<int32_t>(0);
-    command->add_option("ID,--id,--broker-id", *id, "Broker id")->required()->check(AtLeast(0));
+    command->add_option("ID,--id,--broker-id", *id, "Specify the broker id")
+        ->required()
+        ->check(AtLeast(0));
     command->callback([&context, id, action = verb.action] {
       context.action = [&context, id, action] { return action(context, *id); };
     });
   }
 
-  CLI::App* unregister = broker->add_subcommand("unregister", "Remove a broker for good");
+  CLI::App* unregister = broker->add_subcommand("unregister", "Remove a broker permanently");
   const auto id = std::make_shared<int32_t>(0);
   const auto is_sure = std::make_shared<bool>(false);
-  unregister->add_option("ID,--id,--broker-id", *id, "Broker id")->required()->check(AtLeast(0));
-  unregister->add_flag("--yes", *is_sure, "Without asking, also if it serves or has replicas");
+  unregister->add_option("ID,--id,--broker-id", *id, "Specify the broker id")
+      ->required()
+      ->check(AtLeast(0));
+  unregister->add_flag("--yes", *is_sure,
+                       "Skip the confirmation, even if the broker is active or has replicas");
   unregister->callback([&context, id, is_sure] {
     context.action = [&context, id, is_sure] { return Unregister(context, *id, *is_sure); };
   });

@@ -1,5 +1,5 @@
-// `kvorumctl broker check`: what `kvorumd dev --trouble` has seen of a broker.
-// See docs/development/fault-injection.md.
+// `kvorumctl broker check` reports how a broker behaved under `kvorumd dev --trouble`. See
+// docs/development/fault-injection.md.
 
 #include <fcntl.h>
 #include <fmt/format.h>
@@ -34,7 +34,7 @@ size_t CountVerdicts(const CheckBrokerResponse& report, CheckedPoint::Verdict ve
                        [verdict](const CheckedPoint& point) { return point.verdict() == verdict; });
 }
 
-// Those that every broker must pass, and this one has had no occasion to.
+// Returns the names of the required checks that have not been exercised.
 std::vector<std::string> OpenPoints(const CheckBrokerResponse& report) {
   std::vector<std::string> names;
   for (const CheckedPoint& point : report.points()) {
@@ -81,13 +81,13 @@ ExitCode PrintPoints(const CommandContext& context, const CheckBrokerResponse& r
   }
   context.err << Format("note: no verdict on {}; {}\n", fmt::format("{}", fmt::join(open, ", ")),
                         HasOnlyToLeave(report) && !report.has_ended()
-                            ? "stop the broker in good order, and ask again"
-                            : "a broker must name itself in its subscription, run through a whole "
-                              "round of trouble (see --for), and leave");
+                            ? "stop the broker gracefully and run this command again"
+                            : "the broker must identify itself in its subscription, run through a "
+                              "full round of fault injection (see --for), and shut down");
   return ExitCode::kTimedOut;
 }
 
-// One run of the command. Lives on its stack; one thread.
+// One run of `broker check`. Use from one thread.
 class BrokerCheckRun {
  public:
   using Report = Result<CheckBrokerResponse>;
@@ -95,7 +95,7 @@ class BrokerCheckRun {
   BrokerCheckRun(const CommandContext& context, const BrokerCheckArgs& args)
       : context_(context), args_(args) {}
 
-  // Of a broker that somebody else runs.
+  // Returns the report for a broker that was started separately.
   Report Observe() {
     bool has_told = false;
     return AskUntil(CheckBrokerRequest::NOTICE_UNSPECIFIED, ParseDuration(args_.limit),
@@ -104,13 +104,14 @@ class BrokerCheckRun {
                         return true;
                       }
                       if (HasOnlyToLeave(report) && !std::exchange(has_told, true)) {
-                        context_.err << "all else has passed; now stop the broker in good order\n";
+                        context_.err
+                            << "all other checks have passed; now stop the broker gracefully\n";
                       }
                       return false;
                     });
   }
 
-  // Starts the broker, lets it meet the trouble, and stops it at a calm moment.
+  // Starts the broker, runs it through fault injection, and stops it while no fault is active.
   Report Conduct() {
     if (Report report = Ask(CheckBrokerRequest::NOTICE_STARTING); !report.ok()) {
       return report;
@@ -120,8 +121,8 @@ class BrokerCheckRun {
       return LocalError(grpc::StatusCode::INVALID_ARGUMENT,
                         Format("cannot run {}: {}", args_.command.front(), error.message()));
     }
-    context_.err << Format("broker {} is started; a round of trouble takes about half a minute\n",
-                           args_.id);
+    context_.err << Format(
+        "broker {} is started; a round of fault injection takes about half a minute\n", args_.id);
     Report report = AskUntil(CheckBrokerRequest::NOTICE_UNSPECIFIED,
                              args_.limit.empty() ? kDefaultLimit : ParseDuration(args_.limit),
                              [this](const auto& seen) {
@@ -163,7 +164,8 @@ class BrokerCheckRun {
                             "`kvorumd dev --controllers 3 --trouble 1`");
   }
 
-  // Asks once at least. A signal ends this wait and all later ones.
+  // Polls until `is_enough` returns true or `limit` expires, and asks at least once. A signal ends
+  // this wait and all later ones.
   Report AskUntil(CheckBrokerRequest::Notice notice, std::chrono::milliseconds limit,
                   const std::function<bool(const CheckBrokerResponse&)>& is_enough) {
     const Steady::time_point end = Steady::now() + limit;
@@ -178,7 +180,7 @@ class BrokerCheckRun {
     }
   }
 
-  // What the broker prints goes to stderr: stdout is for the report.
+  // Starts the broker with its output redirected to stderr, because stdout carries the report.
   std::error_code StartBroker() {
     const std::string endpoints =
         fmt::format("{}", fmt::join(context_.endpoints->configured(), ","));
@@ -198,13 +200,13 @@ class BrokerCheckRun {
 
   void StopBroker() {
     if (HasExited()) {
-      context_.err << Format("the broker has ended by itself, with exit code {}\n", *exit_code_);
+      context_.err << Format("the broker exited unexpectedly with exit code {}\n", *exit_code_);
       return;
     }
     broker_.Signal(SIGTERM);
     for (const Steady::time_point end = Steady::now() + kStopLimit; !HasExited();) {
       if (Steady::now() >= end || signals_.Wait(kBetweenQuestions) != 0) {
-        context_.err << "the broker has not ended at SIGTERM, and is killed\n";
+        context_.err << "the broker did not exit after SIGTERM and is being killed\n";
         return broker_.Signal(SIGKILL);
       }
     }
@@ -230,18 +232,18 @@ void AddBrokerCheckCommand(CLI::App& app, CommandContext& context) {
   const auto args = std::make_shared<BrokerCheckArgs>();
   CLI::App* check =
       AddVerb(*app.get_subcommand("broker"), context, "check",
-              "Judge a broker, point by point, that runs against `kvorumd dev --trouble`",
+              "Check the behavior of a broker that runs against `kvorumd dev --trouble`",
               CheckBroker, args);
-  check->add_option("--id", args->id, "Broker id")->required()->check(AtLeast(0));
+  check->add_option("--id", args->id, "Specify the broker id")->required()->check(AtLeast(0));
   check
       ->add_option("--for", args->limit,
-                   "Wait so long at most for all verdicts [not at all; with COMMAND 3m]")
+                   "Wait at most this long for all results (default: no wait, or 3m with COMMAND)")
       ->check([](const std::string& text) {
-        return ParseDuration(text).count() > 0 ? "" : "say a number with its unit, 1ms to 24h";
+        return ParseDuration(text).count() > 0 ? "" : "use a number with its unit, 1ms to 24h";
       });
-  check->add_option(
-      "COMMAND", args->command,
-      "Behind --: the broker, to be started with KVORUM_ENDPOINTS and stopped by SIGTERM");
+  check->add_option("COMMAND", args->command,
+                    "Run this broker command, given after --, with KVORUM_ENDPOINTS set, and stop "
+                    "it with SIGTERM");
 }
 
 }  // namespace kvorum::client::cli

@@ -21,7 +21,7 @@ namespace {
 
 constexpr std::chrono::milliseconds kDiagnosisTimeout{5000};
 
-// What people ask first, in that order.
+// Returns the commands whose output the bundle includes, the most useful first.
 const std::vector<std::vector<std::string>>& Questions() {
   static const auto& questions = *new std::vector<std::vector<std::string>>{
       {"status"},
@@ -36,7 +36,7 @@ const std::vector<std::vector<std::string>>& Questions() {
   return questions;
 }
 
-// The flags that reach the same controllers in the same way.
+// Returns the flags that give a nested command the same connection settings.
 std::vector<std::string> ConnectionFlags(const CommandContext& context) {
   std::vector<std::string> words = {"--output=table", "--timeout=" + context.timeout_text};
   auto flags = ConnectionValues(context);
@@ -49,7 +49,7 @@ std::vector<std::string> ConnectionFlags(const CommandContext& context) {
   return words;
 }
 
-// Lines that a controller sent, none of which gives a terminal orders.
+// Returns `text` with terminal control characters neutralized in each line.
 std::string PlainLines(const std::string& text) {
   std::string plain;
   std::istringstream lines(text);
@@ -64,7 +64,7 @@ std::string Section(const std::string& title, const std::string& text) {
   return fmt::format("==== {}\n{}{}\n", title, text, end);
 }
 
-// What that command of kvorumctl prints, errors included.
+// Runs a kvorumctl command and returns its output, including errors.
 std::string Answer(const CommandContext& context, const std::vector<std::string>& question) {
   std::vector<std::string> words = ConnectionFlags(context);
   std::string title = "kvorumctl";
@@ -80,7 +80,8 @@ std::string Answer(const CommandContext& context, const std::vector<std::string>
   return Section(title, text.str());
 }
 
-// Those that answer, also without a cluster of their own yet.
+// Returns the endpoints of the controllers that answer, including those with empty data
+// directories.
 std::set<std::string> FindControllers(const CommandContext& context) {
   std::set<std::string> endpoints;
   const QuorumReport report = AskControllers(context);
@@ -123,8 +124,8 @@ ExitCode MakeBundle(const CommandContext& context, const std::string& path) {
     return context.Fail(LocalError(grpc::StatusCode::INTERNAL, std::string(status.message())));
   }
   (is_printed ? context.err : context.out) << Format(
-      "{}: {} controller{}, {} bytes. It has names of topics, keys and users, and no "
-      "values or credentials\n",
+      "{}: {} controller{}, {} bytes. It contains names of topics, keys and users, but no values "
+      "or credentials\n",
       is_printed ? "bundle" : path, count, count == 1 ? "" : "s", text.size());
   return count > 0 ? ExitCode::kOk : ExitCode::kUnavailable;
 }
@@ -132,12 +133,12 @@ ExitCode MakeBundle(const CommandContext& context, const std::string& path) {
 }  // namespace
 
 void AddBundleCommand(CLI::App& app, CommandContext& context) {
-  CLI::App* bundle = app.add_subcommand(
-      "bundle",
-      "Collect what is needed to find a fault, in one text file: the state of the cluster, and "
-      "settings, metrics and last log lines of every controller that answers");
+  CLI::App* bundle =
+      app.add_subcommand("bundle",
+                         "Collect the cluster state and each reachable controller's settings, "
+                         "metrics and recent log lines in one text file for troubleshooting");
   const auto path = std::make_shared<std::string>();
-  bundle->add_option("file", *path, "Where to; -: standard output")->required();
+  bundle->add_option("file", *path, "Write to this file, or - for standard output")->required();
   bundle->callback([&context, path] {
     context.action = [&context, path] { return MakeBundle(context, *path); };
   });

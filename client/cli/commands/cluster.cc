@@ -70,10 +70,10 @@ Result<std::vector<Member>> FindMembers(const CommandContext& context, bool is_p
   for (const Member& member : members) {
     const auto [other, is_new] = endpoints.emplace(member.node_id(), member.endpoint);
     if (!is_new) {
-      return Refuse(Format(
-          "{} and {} both say that they are node {}: give each controller a --node-id of its own, "
-          "and name each once",
-          other->second, member.endpoint, member.node_id()));
+      return Refuse(
+          Format("{} and {} both say that they are node {}. Give each controller a unique "
+                 "--node-id, and list each one once",
+                 other->second, member.endpoint, member.node_id()));
     }
   }
   return members;
@@ -118,9 +118,9 @@ std::optional<CallError> CheckBelongs(const Member& member, const Member& initia
   }
   if (known->directory_id() != member.state.self().directory_id()) {
     return Refuse(Format(
-        "cluster {} knows node {} by directory {}, but {} has an empty disk, directory {}: what it "
-        "had promised is forgotten, and it may not come back under the same name. Mount its old "
-        "disk again; if that is lost: `kvorumctl quorum replace-disk --node-id {}`",
+        "cluster {} knows node {} by directory {}, but {} has an empty disk, directory {}. It has "
+        "lost its votes and its log, so it cannot rejoin with the same identity. Mount its old "
+        "disk again, or if that is lost, run `kvorumctl quorum replace-disk --node-id {}`",
         initialized.state.cluster_id(), member.node_id(), known->directory_id(), member.endpoint,
         member.state.self().directory_id(), member.node_id()));
   }
@@ -144,9 +144,8 @@ Result<v1::InitializeRequest> ResumeCluster(const std::vector<Member>& members,
     } else if (member.state.generation() != cluster.generation() ||
                member.state.cluster_id() != cluster.cluster_id()) {
       return Refuse(
-          Format("{} belongs to generation {:016x} of cluster {}, {} to generation {:016x} of "
-                 "{}: they are "
-                 "two clusters. Name the controllers of one",
+          Format("{} belongs to generation {:016x} of cluster {}, {} to generation {:016x} of {}: "
+                 "they are two clusters. List the controllers of only one in --endpoints",
                  initialized.endpoint, cluster.generation(), cluster.cluster_id(), member.endpoint,
                  member.state.generation(), member.state.cluster_id()));
     }
@@ -180,7 +179,8 @@ std::optional<CallError> CheckMember(const CommandContext& context, const std::s
 ExitCode ReportNoLeader(const CommandContext& context, const std::string& cluster_id) {
   const QuorumReport report = AskControllers(context);
   context.err << Format(
-      "error: cluster {} is initialized, but nobody leads it yet: do not initialize it again\n{}\n",
+      "error: cluster {} is initialized, but has no leader yet. Do not initialize it again\n"
+      "{}\n",
       cluster_id, Verdict(report));
   return ExitCode::kUnhealthy;
 }
@@ -189,10 +189,10 @@ ExitCode ReportNoLeader(const CommandContext& context, const std::string& cluste
 ExitCode ReportExisting(const CommandContext& context, const v1::DescribeNodeResponse& cluster,
                         const InitArgs& args) {
   if (!args.is_if_needed) {
-    return context.Fail(Refuse(Format(
-        "cluster {} is initialized already, on all of these controllers: there is nothing to do. "
-        "`kvorumctl status` shows how it is",
-        cluster.cluster_id())));
+    return context.Fail(
+        Refuse(Format("cluster {} is initialized already on all of these controllers. Run "
+                      "`kvorumctl status` to check its health",
+                      cluster.cluster_id())));
   }
   if (context.json()) {
     v1::InitializeResponse existing;
@@ -232,7 +232,7 @@ ExitCode Init(const CommandContext& context, const InitArgs& args) {
         AskNode(context, member.endpoint, &Stub::Initialize, *request, context.timeout);
     if (!answer.ok()) {
       CallError error = answer.error();
-      error.message += ". Run the same command again: it goes on where it stopped";
+      error.message += ". Run the same command again to resume";
       return context.Fail(error);
     }
     accepted = *answer;
@@ -293,20 +293,21 @@ ExitCode Describe(const CommandContext& context) {
 }  // namespace
 
 void AddClusterCommands(CLI::App& app, CommandContext& context) {
-  CLI::App* cluster = app.add_subcommand("cluster", "The birth of a cluster");
+  CLI::App* cluster = app.add_subcommand("cluster", "Create, restore and describe a cluster");
   cluster->require_subcommand(1);
-  CLI::App* init = cluster->add_subcommand(
-      "init", "Make one cluster of the controllers of --endpoints, which run on empty directories");
+  CLI::App* init = cluster->add_subcommand("init",
+                                           "Create a cluster from the controllers in --endpoints, "
+                                           "which must have empty data directories");
   const auto args = std::make_shared<InitArgs>();
   init->add_option("--cluster-id", args->cluster_id,
-                   "Its name: [A-Za-z0-9_-]{1,64}; absent: drawn");
+                   "Set the cluster id: [A-Za-z0-9_-]{1,64} (default: random)");
   init->add_flag("--if-needed,--if-not-exists", args->is_if_needed,
-                 "For scripts: wait for controllers that do not listen yet, for half of --timeout, "
-                 "and succeed if they are that cluster already");
+                 "Succeed if the cluster already exists, and wait up to half of --timeout for "
+                 "controllers to start");
   init->callback(
       [&context, args] { context.action = [&context, args] { return Init(context, *args); }; });
   CLI::App* describe =
-      cluster->add_subcommand("describe", "Who each controller of --endpoints says it is");
+      cluster->add_subcommand("describe", "Show the identity of each controller in --endpoints");
   describe->callback([&context] { context.action = [&context] { return Describe(context); }; });
 }
 

@@ -33,7 +33,7 @@ ExitCode Commit(const CommandContext& context, const CommitArgs& args) {
   options.case_insensitive_enum_parsing = true;
   const auto parsed = google::protobuf::util::JsonStringToMessage(*text.value, &request, options);
   if (!parsed.ok()) {
-    context.err << Format("error: {} is no CommitRequest in protobuf JSON: {}\n", args.file,
+    context.err << Format("error: {} is not a CommitRequest in protobuf JSON: {}\n", args.file,
                           ExplainJsonError(parsed, *text.value));
     return ExitCode::kUsage;
   }
@@ -64,11 +64,12 @@ void AddCommitCommand(CLI::App& app, CommandContext& context) {
   const auto args = std::make_shared<CommitArgs>();
   CLI::App* commit = AddVerb(
       app, context, "commit",
-      "Carry out a list of operations in one commit, or none of them: CommitRequest as JSON",
-      Commit, args);
-  commit->add_option("--file", args->file, "What to carry out; - is stdin")->required();
+      "Apply a list of operations atomically, given as a CommitRequest in JSON", Commit, args);
+  commit
+      ->add_option("--file", args->file, "Read the request from this file, or - for standard input")
+      ->required();
   commit->add_flag("--validate-only,--dry-run", args->validate_only,
-                   "Say what would happen and change nothing");
+                   "Validate the request without changing anything");
 }
 
 }  // namespace kvorum::client::cli

@@ -132,33 +132,39 @@ using SharedConfigArgs = std::shared_ptr<ConfigArgs>;
 
 void AddResource(CLI::App& command, const SharedConfigArgs& args) {
   CLI::Option_group* resource = command.add_option_group("resource");
-  resource->add_option("--topic", args->topic, "A topic's name");
-  resource->add_option("--broker,--broker-id", args->broker, "A broker's id");
-  resource->add_flag("--broker-default", args->broker_default, "The default of all brokers");
-  resource->add_option("--client-metrics", args->client_metrics, "A subscription's name");
-  resource->add_option("--group", args->group, "A group's name");
+  resource->add_option("--topic", args->topic, "Select a topic by name");
+  resource->add_option("--broker,--broker-id", args->broker, "Select a broker by id");
+  resource->add_flag("--broker-default", args->broker_default,
+                     "Select the defaults for all brokers");
+  resource->add_option("--client-metrics", args->client_metrics,
+                       "Select a client metrics subscription by name");
+  resource->add_option("--group", args->group, "Select a group by name");
   resource->require_option(1);
 }
 
 void AddValidateOnly(CLI::App& command, const SharedConfigArgs& args) {
-  command.add_flag("--validate-only,--dry-run", args->validate_only, "Check, and change nothing");
+  command.add_flag("--validate-only,--dry-run", args->validate_only,
+                   "Validate the request without changing anything");
 }
 
 }  // namespace
 
 void AddConfigCommands(CLI::App& app, CommandContext& context) {
-  CLI::App* config = app.add_subcommand("config", "Configs of topics, brokers and groups");
+  CLI::App* config =
+      app.add_subcommand("config", "Manage the configs of topics, brokers and groups");
   config->require_subcommand(1);
   const auto args = std::make_shared<ConfigArgs>();
   const CLI::Validator is_pair(ValidatePair, "");
 
-  CLI::App* get = AddVerb(*config, context, "get", "Show what is in effect and why", Get, args);
+  CLI::App* get =
+      AddVerb(*config, context, "get", "Show the effective configs and their sources", Get, args);
   AddResource(*get, args);
-  get->add_option("KEYS", args->names, "Only these; default: what is set");
-  get->add_flag("--all", args->all, "Static defaults, too");
-  get->add_flag("--synonyms", args->synonyms, "Everything that a value falls back to");
-  get->add_flag("--documentation", args->documentation, "What each config means");
-  get->add_option("--on-broker", args->on_broker, "Whose configs a topic falls back to");
+  get->add_option("KEYS", args->names, "Show only these configs (default: all that are set)");
+  get->add_flag("--all", args->all, "Include static defaults");
+  get->add_flag("--synonyms", args->synonyms, "Show the fallback values of each config");
+  get->add_flag("--documentation", args->documentation, "Show the description of each config");
+  get->add_option("--on-broker", args->on_broker,
+                  "Use this broker's configs as the fallback for a topic");
 
   CLI::App* set = AddVerb(*config, context, "set", "Set configs", Alter, args);
   AddResource(*set, args);
@@ -171,7 +177,8 @@ void AddConfigCommands(CLI::App& app, CommandContext& context) {
       ->check(is_pair);
   AddValidateOnly(*set, args);
 
-  CLI::App* unset = AddVerb(*config, context, "unset", "Back to the default", Alter, args);
+  CLI::App* unset =
+      AddVerb(*config, context, "unset", "Reset configs to their defaults", Alter, args);
   AddResource(*unset, args);
   unset->add_option("KEYS", args->names)->required();
   AddValidateOnly(*unset, args);

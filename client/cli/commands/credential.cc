@@ -36,12 +36,14 @@ ExitCode Set(const CommandContext& context, const CredentialArgs& args) {
   const Reading<std::string> password = ReadFirstLine(args.password_file);
   const std::string salt = DrawSalt();
   if (!password.value.has_value() || salt.empty()) {
-    context.err << Format("error: {}\n", salt.empty() ? "no randomness" : password.why);
+    context.err << Format("error: {}\n",
+                          salt.empty() ? "cannot generate a random salt" : password.why);
     return ExitCode::kUsage;
   }
   if (Trim(*password.value) != *password.value ||
       password.value->find("\xc2\xa0") != std::string::npos) {
-    context.err << "the password has a no-break space, or white space at an end, and keeps it\n";
+    context.err
+        << "the password has a no-break space, or leading or trailing white space, which is kept\n";
   }
   v1::AlterUserScramCredentialsRequest request;
   *request.mutable_options() = context.MakeWriteOptions();
@@ -109,30 +111,34 @@ using SharedCredentialArgs = std::shared_ptr<CredentialArgs>;
 void AddMechanism(CLI::App& command, const SharedCredentialArgs& args) {
   const std::map<std::string, v1::ScramMechanism> mechanisms{
       {"SHA-256", v1::SCRAM_MECHANISM_SHA_256}, {"SHA-512", v1::SCRAM_MECHANISM_SHA_512}};
-  command.add_option("--mechanism", args->mechanism, "SHA-256 (default) or SHA-512")
+  command.add_option("--mechanism", args->mechanism, "Select SHA-256 (default) or SHA-512")
       ->transform(CLI::CheckedTransformer(mechanisms, CLI::ignore_case).description(""));
 }
 
 }  // namespace
 
 void AddCredentialCommands(CLI::App& app, CommandContext& context) {
-  CLI::App* credential = app.add_subcommand("credential", "SCRAM credentials of users");
+  CLI::App* credential = app.add_subcommand("credential", "Manage the SCRAM credentials of users");
   credential->require_subcommand(1);
   const auto args = std::make_shared<CredentialArgs>();
 
   CLI::App* set = AddVerb(*credential, context, "set", "Set a user's credential", Set, args);
   set->add_option("USER", args->user)->required();
-  set->add_option("--password-file", args->password_file, "Its first line; - is stdin")->required();
+  set->add_option("--password-file", args->password_file,
+                  "Read the password from the first line of this file, or - for standard input")
+      ->required();
   AddMechanism(*set, args);
-  set->add_option("--iterations", args->iterations, "4096 to 16384")->capture_default_str();
+  set->add_option("--iterations", args->iterations, "Set the iteration count, 4096 to 16384")
+      ->capture_default_str();
 
   CLI::App* remove = AddVerb(*credential, context, "delete", "Delete a credential", Delete, args);
   remove->add_option("USER", args->user)->required();
   AddMechanism(*remove, args);
 
-  CLI::App* list = AddVerb(*credential, context, "list", "List mechanisms of users", List, args);
-  list->add_option("USERS", args->users, "Only these");
-  list->add_option("--limit", args->limit, "Users at most")
+  CLI::App* list =
+      AddVerb(*credential, context, "list", "List users and their SCRAM mechanisms", List, args);
+  list->add_option("USERS", args->users, "Show only these users");
+  list->add_option("--limit", args->limit, "Show at most this many users")
       ->check(CLI::Range(1, kMaxListLimit))
       ->capture_default_str();
 }

@@ -74,7 +74,7 @@ ExitCode Put(const CommandContext& context, const EntryArgs& args) {
   if (!answer.ok()) {
     CallError error = answer.error();
     if (args.may_be_done && error.reason == v1::INVALID_UPDATE_VERSION) {
-      return context.LeaveUnchanged(args.key + " exists already, and stays as it is");
+      return context.LeaveUnchanged(args.key + " exists already and was not changed");
     }
     if (size > kMaxRequestBytes) {  // so large that no controller was asked
       error.message += fmt::format("; a value has {} at most", kMaxEntryValueSize);
@@ -171,11 +171,12 @@ ExitCode Namespaces(const CommandContext& context, const EntryArgs& args) {
 using SharedEntryArgs = std::shared_ptr<EntryArgs>;
 
 void AddNamespace(CLI::App& command, const SharedEntryArgs& args) {
-  command.add_option("--namespace", args->name_space, "Where the key is; default: the default one");
+  command.add_option("--namespace", args->name_space,
+                     "Use this namespace instead of the default one");
 }
 
 void AddLimit(CLI::App& command, const SharedEntryArgs& args) {
-  command.add_option("--limit", args->limit, "Items at most")
+  command.add_option("--limit", args->limit, "Show at most this many items")
       ->check(CLI::Range(1, kMaxListLimit))
       ->capture_default_str();
 }
@@ -197,7 +198,7 @@ Result<v1::ListEntriesResponse> ListEntries(const CommandContext& context,
 }
 
 void AddEntryCommands(CLI::App& app, CommandContext& context) {
-  CLI::App* entry = app.add_subcommand("entry", "Small keys and values of your own");
+  CLI::App* entry = app.add_subcommand("entry", "Read and write key-value entries");
   entry->require_subcommand(1);
   const auto args = std::make_shared<EntryArgs>();
 
@@ -206,22 +207,24 @@ void AddEntryCommands(CLI::App& app, CommandContext& context) {
   CLI::Option* value = put->add_option("VALUE", args->value);
   put->parse_complete_callback([put, value] {
     if (value->count() == 0 && !put->remaining().empty()) {
-      throw CLI::ValidationError("VALUE", "none follows \"--\", which is itself written -- --");
+      throw CLI::ValidationError("VALUE",
+                                 "no value follows \"--\"; to store \"--\" itself, write -- --");
     }
   });
   put->add_option("--value-file", args->value_file, "Read the value from a file; - is stdin")
       ->excludes(value);
-  put->add_flag("--raw", args->raw, "The file's bytes, even if it is text with a byte-order mark");
+  put->add_flag("--raw", args->raw,
+                "Store the file's exact bytes, even if it starts with a byte-order mark");
   put->add_option("--expected-version", args->expected_version,
-                  "Write only over this version; 0: only if there is none");
-  put->add_flag("--if-not-exists", args->may_be_done,
-                "A key that exists is no error, and keeps its value")
+                  "Write only if the entry has this version; 0 requires that it does not exist");
+  put->add_flag("--if-not-exists", args->may_be_done, "Succeed without a change if the key exists")
       ->excludes("--expected-version");
   CLI::Option* owner = put->add_option("--owner-broker", args->owner_broker,
-                                       "The entry goes when this broker's session ends");
+                                       "Delete the entry when this broker's session ends");
   CLI::Option* epoch =
-      put->add_option("--owner-epoch", args->owner_epoch, "The broker's epoch, see broker list");
-  put->add_option("--session", args->session, "The entry goes when this client's session ends")
+      put->add_option("--owner-epoch", args->owner_epoch,
+                      "Specify the epoch of --owner-broker, as shown by broker list");
+  put->add_option("--session", args->session, "Delete the entry when this client session ends")
       ->excludes(owner)
       ->check([](const std::string& id) { return id.empty() ? "the id is empty" : ""; });
   owner->needs(epoch);
@@ -229,20 +232,20 @@ void AddEntryCommands(CLI::App& app, CommandContext& context) {
 
   CLI::App* get = AddVerb(*entry, context, "get", "Read a key", Get, args);
   get->add_option("KEY", args->key)->required();
-  get->add_flag("--raw", args->raw, "The value's bytes and nothing else");
+  get->add_flag("--raw", args->raw, "Print only the bytes of the value");
 
   CLI::App* remove = AddVerb(*entry, context, "delete", "Delete a key", Delete, args);
   remove->add_option("KEY", args->key)->required();
   remove->add_option("--expected-version", args->expected_version, "Delete only this version");
-  remove->add_flag("--if-exists", args->may_be_done, "A key that is not there is no error");
+  remove->add_flag("--if-exists", args->may_be_done, "Succeed if the key does not exist");
 
   CLI::App* list = AddVerb(*entry, context, "list", "List keys in order", List, args);
-  list->add_option("--prefix", args->prefix, "Only keys that start with this");
-  list->add_flag("--keys-only", args->keys_only, "Without the values");
+  list->add_option("--prefix", args->prefix, "List only keys with this prefix");
+  list->add_flag("--keys-only", args->keys_only, "Omit the values");
   AddLimit(*list, args);
 
-  CLI::App* namespaces = AddVerb(*entry, context, "namespaces",
-                                 "List namespaces and what they hold", Namespaces, args);
+  CLI::App* namespaces =
+      AddVerb(*entry, context, "namespaces", "List namespaces and their sizes", Namespaces, args);
   AddLimit(*namespaces, args);
 
   for (CLI::App* command : {put, get, remove, list}) {

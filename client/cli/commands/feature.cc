@@ -62,10 +62,10 @@ ExitCode Upgrade(const CommandContext& context, const FeatureArgs& args) {
 
 ExitCode Downgrade(const CommandContext& context, const FeatureArgs& args) {
   const std::string what = fmt::format(
-      "{} goes down for the whole cluster: what came with the higher level is refused from then "
-      "on{}",
+      "this downgrades {} for the whole cluster, and requests that need the higher level will be "
+      "rejected{}",
       fmt::join(args.levels, ", "),
-      args.is_unsafe ? ", and what is stored in its ways may be lost" : "");
+      args.is_unsafe ? ". Metadata that needs the higher level may be lost" : "");
   if (!args.validate_only && !context.Confirm(what, args.is_sure)) {
     return ExitCode::kFailed;
   }
@@ -95,20 +95,22 @@ ExitCode List(const CommandContext& context, const FeatureArgs&) {
 }  // namespace
 
 void AddFeatureCommands(CLI::App& app, CommandContext& context) {
-  CLI::App* feature = app.add_subcommand("feature", "Levels the whole cluster works at");
+  CLI::App* feature = app.add_subcommand("feature", "Show and change cluster-wide feature levels");
   feature->require_subcommand(1);
   const auto args = std::make_shared<FeatureArgs>();
-  AddVerb(*feature, context, "list", "Finalized levels and what all brokers support", List, args);
-  CLI::App* upgrade = AddVerb(*feature, context, "upgrade", "Raise levels", Upgrade, args);
-  CLI::App* downgrade = AddVerb(*feature, context, "downgrade", "Lower levels", Downgrade, args);
-  downgrade->add_flag("--unsafe", args->is_unsafe, "Also what may lose what is stored");
-  downgrade->add_flag("--yes", args->is_sure, "Without asking");
+  AddVerb(*feature, context, "list",
+          "List the finalized levels and the levels that all brokers support", List, args);
+  CLI::App* upgrade = AddVerb(*feature, context, "upgrade", "Raise feature levels", Upgrade, args);
+  CLI::App* downgrade =
+      AddVerb(*feature, context, "downgrade", "Lower feature levels", Downgrade, args);
+  downgrade->add_flag("--unsafe", args->is_unsafe, "Allow a downgrade that can lose metadata");
+  downgrade->add_flag("--yes", args->is_sure, "Skip the confirmation");
   for (CLI::App* command : {upgrade, downgrade}) {
-    command->add_option("LEVELS", args->levels, "NAME=LEVEL, all or nothing")
+    command->add_option("LEVELS", args->levels, "Set these levels atomically: NAME=LEVEL")
         ->required()
         ->check(CLI::Validator(ValidateLevel, ""));
     command->add_flag("--validate-only,--dry-run", args->validate_only,
-                      "Check, and change nothing");
+                      "Validate the request without changing anything");
   }
 }
 

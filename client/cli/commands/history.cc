@@ -21,14 +21,14 @@ namespace kvorum::client::cli {
 namespace {
 
 constexpr int kDefaultCommits = 100;
-constexpr int kMaxShownChanges = 5;  // of a commit, in a table
+constexpr int kMaxShownChanges = 5;  // per commit in table output
 
 struct KindName {
   std::string name;
   v1::ThingKind kind;
 };
 
-// "producer-ids" for THING_KIND_PRODUCER_IDS, and so on.
+// Returns the command-line name of each kind, such as "producer-ids" for THING_KIND_PRODUCER_IDS.
 std::vector<KindName> KindNames() {
   std::vector<KindName> names;
   for (int i = 1; i < v1::ThingKind_descriptor()->value_count(); ++i) {
@@ -41,17 +41,17 @@ std::vector<KindName> KindNames() {
 }
 
 struct HistoryArgs {
-  std::string since;  // with a unit; empty: all there is
+  std::string since;  // a duration with a unit; empty for no limit
   std::string principal;
-  std::string kinds;  // between commas; empty: all
-  std::string thing;  // topic, broker …; empty: all
+  std::string kinds;  // comma-separated; empty for all kinds
+  std::string thing;  // the entity type, such as "topic"; empty for all
   std::string name;
   std::string name_space;
   bool is_local = false;
   int limit = kDefaultCommits;
 };
 
-// nullopt: one of them is none.
+// Parses a list of kinds. Returns nullopt if any is unknown.
 std::optional<std::vector<v1::ThingKind>> ParseKinds(const std::string& text) {
   const std::vector<KindName> names = KindNames();
   std::vector<v1::ThingKind> kinds;
@@ -66,7 +66,7 @@ std::optional<std::vector<v1::ThingKind>> ParseKinds(const std::string& text) {
   return kinds;
 }
 
-// For CLI11, which reports what these return.
+// A CLI11 validator. Returns an error message, or an empty string if `text` is valid.
 std::string ValidateKinds(const std::string& text) {
   if (ParseKinds(text).has_value()) {
     return "";
@@ -75,18 +75,19 @@ std::string ValidateKinds(const std::string& text) {
   for (const KindName& known : KindNames()) {
     names.push_back(known.name);
   }
-  return fmt::format("{} is not of {}", text, fmt::join(names, ", "));
+  return fmt::format("{} is not one of {}", text, fmt::join(names, ", "));
 }
 
 std::string ValidateAge(const std::string& text) {
   const Reading<int64_t> age = ParseMillis(text, /*may_lack_unit=*/false);
   return age.value.value_or(0) > 0
              ? ""
-             : fmt::format("{} is not a time with its unit, as 30min, 1h or 7d{}{}", text,
+             : fmt::format("{} is not a time with its unit, such as 30min, 1h or 7d{}{}", text,
                            age.why.empty() ? "" : "; ", age.why);
 }
 
-// What NAME names. False: it can't be the name of that.
+// Sets `thing` to the entity that the arguments name. Returns false if NAME is invalid for its
+// type.
 bool SetThing(const HistoryArgs& args, v1::Thing& thing) {
   if (args.thing == "topic") {
     thing.set_topic(args.name);
@@ -122,7 +123,7 @@ std::string_view EffectText(v1::ThingChange::Effect effect) {
   }
 }
 
-// What was changed; of `count` partitions in a row, `change` is the first.
+// Describes the changed entity. For `count` consecutive partitions, `change` is the first one.
 std::string ThingText(const v1::ThingChange& change, int count) {
   const std::string name = ValueText(change.name());
   switch (change.kind()) {
@@ -206,7 +207,7 @@ ExitCode History(const CommandContext& context, const HistoryArgs& args) {
   using Response = v1::ListCommitsResponse;
   v1::ListCommitsRequest request = MakeRequest(args);
   if (!args.thing.empty() && !SetThing(args, *request.mutable_thing())) {
-    context.err << Format("error: {} is no broker id\n", args.name);
+    context.err << Format("error: {} is not a broker id\n", args.name);
     return ExitCode::kUsage;
   }
   const Result<Response> answer = CollectPages<Response>(
@@ -244,33 +245,38 @@ ExitCode History(const CommandContext& context, const HistoryArgs& args) {
 void AddHistoryCommand(CLI::App& app, CommandContext& context) {
   CLI::App* history = app.add_subcommand(
       "history",
-      "Show who wrote what, when and why, the newest first: all of it, or that of one thing, as "
-      "`history topic orders`, `history broker 3` or `history entry KEY --namespace N`");
+      "Show the change history, newest first, of the cluster or of one entity, as in `history "
+      "topic orders`, `history broker 3` or `history entry KEY --namespace N`");
   const auto args = std::make_shared<HistoryArgs>();
-  CLI::Option* thing = history->add_option("THING", args->thing, "What kind of thing")
+  CLI::Option* thing = history->add_option("THING", args->thing, "Select the entity type")
                            ->transform(CLI::IsMember({"topic", "broker", "entry", "user", "group",
                                                       "client-metrics", "feature", "acl"},
                                                      CLI::ignore_case));
-  CLI::Option* name = history->add_option("NAME", args->name, "Its name, key or id");
-  history->add_option("--namespace", args->name_space, "Of an entry; default: the default one");
-  history->add_option("--since", args->since, "Not older than this, as 30min, 1h or 7d")
+  CLI::Option* name =
+      history->add_option("NAME", args->name, "Specify the entity's name, key or id");
+  history->add_option("--namespace", args->name_space,
+                      "Look for the entry in this namespace instead of the default one");
+  history
+      ->add_option("--since", args->since,
+                   "Show only changes within this time, for example 30min, 1h or 7d")
       ->check(CLI::Validator(ValidateAge, ""));
-  history->add_option("--principal", args->principal, "Only what this one wrote, as User:alice");
+  history->add_option("--principal", args->principal,
+                      "Show only changes by this principal, for example User:alice");
   history
       ->add_option("--kind", args->kinds,
-                   "Only changes of these, as topic,config; see the column CHANGES")
+                   "Show only changes of these kinds, for example topic,config")
       ->check(CLI::Validator(ValidateKinds, ""));
-  history->add_option("--limit", args->limit, "Commits at most")
+  history->add_option("--limit", args->limit, "Show at most this many commits")
       ->check(CLI::Range(1, kMaxListLimit))
       ->capture_default_str();
   history->add_flag("--local", args->is_local,
-                    "What the answering controller has, even while there is no leader");
+                    "Read the answering controller's own log, even without a leader");
   history->parse_complete_callback([thing, name, args] {
     if (thing->count() != name->count()) {
-      throw CLI::ValidationError("NAME", "say which " + args->thing);
+      throw CLI::ValidationError("NAME", "specify which " + args->thing);
     }
     if (!args->name_space.empty() && args->thing != "entry") {
-      throw CLI::ValidationError("--namespace", "only entries have one");
+      throw CLI::ValidationError("--namespace", "only entries have a namespace");
     }
   });
   history->callback(

@@ -136,15 +136,15 @@ void AddKafkaCommands(CLI::App& app, CommandContext& context) {
   enable
       ->add_option(
           "--release", args->release,
-          "The Kafka release whose features to turn on: 4.0, 4.1 or 4.2. Newer brokers work too")
+          "Enable the features of this Kafka release: 4.0, 4.1 or 4.2. Newer brokers work too")
       ->required();
   enable
       ->add_option("--min-insync-replicas", args->min_insync_replicas,
-                   "The cluster-wide min.insync.replicas, which overrides the brokers' files. "
+                   "Set the cluster-wide min.insync.replicas, which overrides the brokers' files. "
                    "Release 4.0 also accepts none")
       ->required();
   enable->add_option("--listener-name", args->listener_name,
-                     "The brokers' controller.listener.names (default: CONTROLLER)");
+                     "Match the brokers' controller.listener.names (default: CONTROLLER)");
   enable->add_flag("--validate-only,--dry-run", args->validate_only,
                    "Check the cluster and change nothing");
   CLI::App* config =

@@ -1,4 +1,4 @@
-// kvorumctl lock, and kvorumctl elect.
+// Implements `kvorumctl lock` and `kvorumctl elect`.
 #include "client/lock.h"
 
 #include <atomic>
@@ -19,7 +19,7 @@ struct LockArgs {
   std::string name;
   std::string name_space;
   std::string value = ThisProcessName();
-  std::string max_wait;  // empty: for ever
+  std::string max_wait;  // empty for no limit
   bool is_try = false;
   bool listens = false;
   bool shows = false;
@@ -31,7 +31,7 @@ void PrintHolder(const CommandContext& context, const LockArgs& args, const Elec
     context.out << fmt::format("{{\"key\": {}, \"value\": {}, \"lock_number\": \"{}\"}}\n",
                                JsonString(args.name), JsonString(holder.value), holder.lock_number);
   } else if (holder.lock_number == 0) {
-    context.out << Format("{} is held by nobody\n", args.name);
+    context.out << Format("{} is not held\n", args.name);
   } else {
     context.out << Format("{} is held by {} with number {}\n", args.name, ValueText(holder.value),
                           holder.lock_number);
@@ -50,7 +50,7 @@ LockOptions LockOptionsOf(const LockArgs& args) {
   return options;
 }
 
-// Leaves the queue when a signal comes, which is then in `signal`.
+// Acquires the lock. If a signal arrives first, leaves the queue and stores the signal in `signal`.
 Result<std::unique_ptr<Lock>> AcquireUntilSignal(const CommandContext& context, LockOptions options,
                                                  CaughtSignals& signals, int& signal) {
   std::stop_source stop;
@@ -81,7 +81,7 @@ ExitCode HoldLock(const CommandContext& context, const LockArgs& args) {
   }
   if (*acquired == nullptr) {
     context.err << Format(
-        "error: {} is held by somebody else; `kvorumctl entry get` says by whom\n", args.name);
+        "error: {} is held by another client; `kvorumctl entry get` shows the holder\n", args.name);
     return ExitCode::kConflict;
   }
   Lock& lock = **acquired;
@@ -92,7 +92,9 @@ ExitCode HoldLock(const CommandContext& context, const LockArgs& args) {
       lock.session(), "the lock", {{"KVORUM_LOCK_NUMBER", std::to_string(lock.number())}}};
   const ExitCode code = Hold(context, args.hold, holding, signals);
   if (const std::optional<CallError> error = lock.Release()) {
-    context.err << Format("note: the lock is free when its time is over: {}\n", ToText(*error));
+    context.err << Format(
+        "note: the lock could not be released and will be free when its session expires: {}\n",
+        ToText(*error));
   }
   return code;
 }
@@ -119,7 +121,7 @@ ExitCode RunElection(const CommandContext& context, const LockArgs& args) {
   if (!args.shows && !args.listens) {
     return HoldLock(context, args);
   }
-  // Also before listening: it says at once what is wrong with the name or the caller's rights.
+  // Read before --listen too, so that an invalid name or a missing permission fails immediately.
   const auto leader = FindElectedLeader(*context.client, args.name_space, args.name);
   if (!leader.ok()) {
     return context.Fail(leader.error());
@@ -132,11 +134,13 @@ ExitCode RunElection(const CommandContext& context, const LockArgs& args) {
 }
 
 void AddLockOptions(CLI::App& verb, LockArgs& args) {
-  verb.add_option("NAME", args.name, "The key of its entry")->required();
-  verb.add_option("--namespace", args.name_space, "Where the key is; default: the default one");
+  verb.add_option("NAME", args.name, "Specify the key of the lock's entry")->required();
+  verb.add_option("--namespace", args.name_space, "Use this namespace instead of the default one");
   AddTtlOption(verb, args.hold);
-  CLI::Option* is_try = verb.add_flag("--try", args.is_try, "Exit with 4 at once if it is held");
-  verb.add_option("--max-wait", args.max_wait, "Exit with 4 after this time; default: never")
+  CLI::Option* is_try =
+      verb.add_flag("--try", args.is_try, "Exit with code 4 immediately if the lock is held");
+  verb.add_option("--max-wait", args.max_wait,
+                  "Exit with code 4 after waiting this long (default: no limit)")
       ->excludes(is_try)
       ->check([](const std::string& text) {
         return ParseDuration(text).count() > 0
@@ -149,24 +153,30 @@ void AddLockOptions(CLI::App& verb, LockArgs& args) {
 
 void AddLockCommands(CLI::App& app, CommandContext& context) {
   const auto args = std::make_shared<LockArgs>();
-  CLI::App* lock =
-      AddVerb(app, context, "lock",
-              "Wait for a lock, and hold it while COMMAND runs, or until Ctrl-C. COMMAND gets "
-              "KVORUM_LOCK_NUMBER, and is ended before the lock runs out: exit 6",
-              HoldLock, args);
+  CLI::App* lock = AddVerb(app, context, "lock",
+                           "Acquire a lock and hold it while COMMAND runs, or until Ctrl-C. "
+                           "COMMAND gets the fencing token in KVORUM_LOCK_NUMBER. If the lock is "
+                           "about to expire, COMMAND is stopped and the exit code is 6",
+                           HoldLock, args);
   AddLockOptions(*lock, *args);
-  lock->add_option("--value", args->value, "What others read while it is held; default: host:pid");
+  lock->add_option("--value", args->value,
+                   "Publish this value while the lock is held (default: host:pid)");
   AddCommandWords(*lock, args->hold);
 
-  CLI::App* elect =
-      AddVerb(app, context, "elect",
-              "Stand in an election of your own and lead until Ctrl-C, or see who leads",
-              RunElection, args);
+  CLI::App* elect = AddVerb(
+      app, context, "elect",
+      "Campaign in an application's leader election and lead until Ctrl-C, or show the leader",
+      RunElection, args);
   AddLockOptions(*elect, *args);
-  CLI::Option* value = elect->add_option("VALUE", args->value, "Who stands; default: host:pid");
-  CLI::Option* shows = elect->add_flag("--show", args->shows, "Only say who leads; exit 3: nobody");
+  CLI::Option* value =
+      elect->add_option("VALUE", args->value, "Campaign under this name (default: host:pid)");
+  CLI::Option* shows =
+      elect->add_flag("--show", args->shows,
+                      "Print the leader without campaigning. Exits with code 3 if there is none");
   shows->excludes(value);
-  elect->add_flag("--listen", args->listens, "Only say who leads, and every change")
+  elect
+      ->add_flag("--listen", args->listens,
+                 "Print the leader and every change of leader without campaigning")
       ->excludes(value)
       ->excludes(shows);
 }

@@ -162,8 +162,8 @@ ExitCode Reassign(const CommandContext& context, const PartitionArgs& args) {
     }
     if (args.cancel != move.replicas.empty()) {
       context.err << Format("error: {}: {}\n", text,
-                            args.cancel ? "with --cancel name the partition only"
-                                        : "say where to, for example orders:0=4,5,6");
+                            args.cancel ? "with --cancel, name only the partition"
+                                        : "specify the target brokers, for example orders:0=4,5,6");
       return ExitCode::kUsage;
     }
     v1::AlterPartitionReassignmentsRequest::Item& item = *request.add_partitions();
@@ -220,7 +220,7 @@ ExitCode ListReassignments(const CommandContext& context, const PartitionArgs& a
 using SharedPartitionArgs = std::shared_ptr<PartitionArgs>;
 
 void AddLimit(CLI::App& command, const SharedPartitionArgs& args) {
-  command.add_option("--limit", args->limit, "Items at most")
+  command.add_option("--limit", args->limit, "Show at most this many items")
       ->check(CLI::Range(1, kMaxListLimit))
       ->capture_default_str();
 }
@@ -228,19 +228,24 @@ void AddLimit(CLI::App& command, const SharedPartitionArgs& args) {
 void AddProposalFlags(CLI::App& reassign, PartitionArgs& args) {
   reassign
       .add_option("--file", args.file,
-                  "The moves as JSON, of --propose or for kafka-reassign-partitions; - is stdin")
+                  "Read the moves from a JSON file in the format of --propose or "
+                  "kafka-reassign-partitions, or - for standard input")
       ->excludes("MOVES");
   CLI::Option* propose = reassign.add_flag(
       "--propose", args.proposes,
-      "Show the moves that balance replicas, racks and leaders, and why; change nothing");
+      "Propose moves that balance replicas, racks and leaders, without changing anything");
   propose->excludes("MOVES", "--file", "--cancel");
   ProposalArgs& proposal = args.proposal;
-  reassign.add_option("--topic", proposal.topic, "Balance this topic by itself")->needs(propose);
-  reassign.add_option("--without", proposal.without, "Empty these brokers: 4,5")
+  reassign.add_option("--topic", proposal.topic, "Balance only this topic")->needs(propose);
+  reassign
+      .add_option("--without", proposal.without,
+                  "Move all replicas off these brokers, for example 4,5")
       ->delimiter(',')
       ->check(AtLeast(0))
       ->needs(propose);
-  reassign.add_option("--max-partitions", proposal.max_partitions, "Change so many at most")
+  reassign
+      .add_option("--max-partitions", proposal.max_partitions,
+                  "Change at most this many partitions")
       ->check(AtLeast(1, kMaxProposedPartitions))
       ->capture_default_str()
       ->needs(propose);
@@ -264,54 +269,57 @@ Result<v1::DescribePartitionsResponse> ListPartitions(const CommandContext& cont
 }
 
 void AddPartitionCommands(CLI::App& app, CommandContext& context) {
-  CLI::App* partition = app.add_subcommand("partition", "Partitions of all topics");
+  CLI::App* partition =
+      app.add_subcommand("partition", "List and reassign partitions, and elect their leaders");
   partition->require_subcommand(1);
   const auto args = std::make_shared<PartitionArgs>();
 
-  CLI::App* list =
-      AddVerb(*partition, context, "list", "List partitions that pass all the filters", List, args);
-  list->add_option("TOPIC,--topic", args->topic, "Of this topic only");
-  list->add_option("--broker,--broker-id", args->broker, "With a replica on this broker")
+  CLI::App* list = AddVerb(*partition, context, "list",
+                           "List the partitions that match all filters", List, args);
+  list->add_option("TOPIC,--topic", args->topic, "Show only this topic");
+  list->add_option("--broker,--broker-id", args->broker,
+                   "Show only partitions with a replica on this broker")
       ->check(AtLeast(0));
   list->add_flag("--under-replicated", args->under_replicated,
-                 "With fewer in-sync replicas than replicas");
-  list->add_flag("--offline", args->offline, "Without a leader");
+                 "Show only partitions with fewer in-sync replicas than replicas");
+  list->add_flag("--offline", args->offline, "Show only partitions without a leader");
   list->add_flag("--at-min-isr", args->at_min_isr,
-                 "With no more in-sync replicas than min-insync-replicas");
+                 "Show only partitions with at most min-insync-replicas in-sync replicas");
   AddLimit(*list, args);
 
-  CLI::App* elect =
-      AddVerb(*partition, context, "elect",
-              "Give partitions their preferred leader back, or any at all", Elect, args);
-  elect->add_option("TOPIC,--topic", args->topic, "Name of the topic")->required();
+  CLI::App* elect = AddVerb(*partition, context, "elect",
+                            "Elect preferred leaders, or run an unclean election", Elect, args);
+  elect->add_option("TOPIC,--topic", args->topic, "Specify the topic name")->required();
   elect
-      ->add_option("--partition", args->indexes,
-                   "Partitions, 0,1,2; default: all of the topic that need it")
+      ->add_option(
+          "--partition", args->indexes,
+          "Select partitions, for example 0,1,2 (default: all of the topic that need an election)")
       ->delimiter(',')
       ->check(AtLeast(0));
   elect->add_flag("--unclean", args->unclean,
-                  "Where nobody leads: any replica that is alive, with loss of what it lacks");
-  elect->add_flag("--yes", args->yes, "Do it without asking");
+                  "Elect any live replica for partitions without a leader. This can lose records");
+  elect->add_flag("--yes", args->yes, "Skip the confirmation");
   elect->add_flag("--validate-only,--dry-run", args->validate_only,
                   "Show the leaders that would be elected, and change nothing");
 
   CLI::App* reassign = AddVerb(*partition, context, "reassign",
-                               "Move replicas to other brokers, or go back", Reassign, args);
+                               "Move replicas to other brokers, or cancel a move", Reassign, args);
   reassign
       ->add_option("MOVES", args->moves,
-                   "TOPIC:PARTITION=BROKER,BROKER: the replicas it shall have, preferred leader "
-                   "first; with --cancel TOPIC:PARTITION")
+                   "Specify each move as TOPIC:PARTITION=BROKER,BROKER with the preferred leader "
+                   "first, or as TOPIC:PARTITION with --cancel")
       ->check(CLI::Validator(ValidateMove, ""));
-  reassign->add_flag("--cancel", args->cancel, "Go back to the replicas before the move");
+  reassign->add_flag("--cancel", args->cancel, "Cancel the move and restore the previous replicas");
   reassign->add_flag("--keep-replication-factor", args->keep_factor,
-                     "Refuse moves to more or fewer replicas");
+                     "Reject moves that change the replication factor");
   reassign->add_flag("--validate-only,--dry-run", args->validate_only,
-                     "Say what would happen, change nothing");
+                     "Validate the request without changing anything");
   AddProposalFlags(*reassign, *args);
 
-  CLI::App* moves = AddVerb(*partition, context, "reassignments",
-                            "List moves under way, and how far they are", ListReassignments, args);
-  moves->add_option("TOPIC,--topic", args->topic, "Of this topic only");
+  CLI::App* moves =
+      AddVerb(*partition, context, "reassignments",
+              "List the running reassignments and their progress", ListReassignments, args);
+  moves->add_option("TOPIC,--topic", args->topic, "Show only this topic");
   AddLimit(*moves, args);
 }
 

@@ -35,13 +35,16 @@ ExitCode Allocate(const CommandContext& context, const ProducerIdArgs& args) {
 }  // namespace
 
 void AddProducerIdCommands(CLI::App& app, CommandContext& context) {
-  CLI::App* noun = app.add_subcommand("producer-id", "Ids for producers");
+  CLI::App* noun = app.add_subcommand("producer-id", "Allocate producer ids");
   noun->require_subcommand(1);
   const auto args = std::make_shared<ProducerIdArgs>();
   CLI::App* allocate =
-      AddVerb(*noun, context, "allocate", "Give a broker the next block", Allocate, args);
-  allocate->add_option("--broker,--broker-id", args->broker, "The broker's id")->required();
-  allocate->add_option("--broker-epoch", args->broker_epoch, "Its epoch, see broker list")
+      AddVerb(*noun, context, "allocate", "Allocate the next block of producer ids to a broker",
+              Allocate, args);
+  allocate->add_option("--broker,--broker-id", args->broker, "Specify the broker id")->required();
+  allocate
+      ->add_option("--broker-epoch", args->broker_epoch,
+                   "Specify the broker epoch, as shown by broker list")
       ->required();
 }
 

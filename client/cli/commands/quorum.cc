@@ -126,10 +126,10 @@ ExitCode ShowQuorum(const CommandContext& context) {
 }  // namespace
 
 void AddQuorumCommands(CLI::App& app, CommandContext& context) {
-  CLI::App* quorum = app.add_subcommand("quorum", "The controllers");
+  CLI::App* quorum = app.add_subcommand("quorum", "Inspect and change the controller quorum");
   quorum->require_subcommand(1);
-  CLI::App* describe =
-      quorum->add_subcommand("describe", "Leader, epoch, high watermark and each replica's lag");
+  CLI::App* describe = quorum->add_subcommand(
+      "describe", "Show the leader, the epoch, the high watermark and each replica's lag");
   describe->callback([&context] { context.action = [&context] { return ShowQuorum(context); }; });
   AddQuorumChangeCommands(*quorum, context);
 }

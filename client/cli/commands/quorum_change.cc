@@ -14,8 +14,8 @@ namespace kvorum::client::cli {
 
 void PrintQuorum(const CommandContext& context, const std::string& what,
                  const v1::QuorumView& quorum) {
-  context.out << Format("{}: {} voters, {} needed, {} may be lost\n", what, quorum.voters_size(),
-                        quorum.majority(), quorum.fault_tolerance());
+  context.out << Format("{}: {} voters, {} needed, fault tolerance {}\n", what,
+                        quorum.voters_size(), quorum.majority(), quorum.fault_tolerance());
   Table table({"NODE", "CONTROLLER", "DIRECTORY"});
   for (const v1::QuorumVoter& voter : quorum.voters()) {
     table.Add(
@@ -29,12 +29,12 @@ void PrintQuorum(const CommandContext& context, const std::string& what,
 Result<v1::DescribeQuorumResponse> AskLeader(const CommandContext& context) {
   Result<v1::DescribeQuorumResponse> quorum = context.client->DescribeQuorumOfLeader();
   if (quorum.ok() && quorum->header().node_id() != quorum->header().leader_id()) {
-    CallError error = LocalError(
-        grpc::StatusCode::UNAVAILABLE,
-        Format("no leader answers: of {} voters a majority must run before the quorum can be "
-               "changed. If the disks of a majority are gone for good, `kvorumd recover inspect` "
-               "shows what the others hold",
-               quorum->voters_size()));
+    CallError error =
+        LocalError(grpc::StatusCode::UNAVAILABLE,
+                   Format("no leader answers. A majority of the {} voters must run before the "
+                          "quorum can be changed. If a majority of the disks is permanently lost, "
+                          "run `kvorumd recover inspect` on the others",
+                          quorum->voters_size()));
     error.reason = v1::LEADER_NOT_AVAILABLE;
     return error;
   }
@@ -138,7 +138,7 @@ std::string CatchUpText(const VoterArgs& args, const v1::DescribeQuorumResponse&
     return WaitingText(quorum, error);
   }
   if (replica == nullptr) {
-    return Format("waiting: node {} has not come to the leader yet", args.node_id);
+    return Format("waiting: node {} has not contacted the leader yet", args.node_id);
   }
   return Format("waiting: node {} holds {} of {}", args.node_id,
                 CountText(std::max<int64_t>(0, replica->log_end_offset())),
@@ -167,14 +167,15 @@ std::optional<v1::Endpoint> ParseEndpoint(const std::string& text) {
 }
 
 ExitCode BadEndpoint(const CommandContext& context, const VoterArgs& args) {
-  return UsageFailure(context, Format("--controller-endpoint {}: say host:port of the node's "
-                                      "controller-listener",
-                                      args.endpoint));
+  return UsageFailure(
+      context,
+      Format("--controller-endpoint {}: use the host:port of the node's controller-listener",
+             args.endpoint));
 }
 
 CallError NoVoter(const VoterArgs& args) {
   CallError error =
-      LocalError(grpc::StatusCode::NOT_FOUND, Format("node {} is no voter", args.node_id));
+      LocalError(grpc::StatusCode::NOT_FOUND, Format("node {} is not a voter", args.node_id));
   error.reason = v1::VOTER_NOT_FOUND;
   return error;
 }
@@ -182,9 +183,9 @@ CallError NoVoter(const VoterArgs& args) {
 CallError NotHeard(const VoterArgs& args) {
   CallError error = LocalError(
       grpc::StatusCode::FAILED_PRECONDITION,
-      Format("the leader hears no observer of node {}; is it running, with this quorum's "
-             "controllers in quorum-bootstrap-servers? One on an empty directory is told them "
-             "with --at. Or name its disk with --directory-id",
+      Format("the leader has no contact with an observer with node id {}. Check that it is running "
+             "and has this quorum's controllers in quorum-bootstrap-servers. Use --at if its data "
+             "directory is empty, or identify the directory with --directory-id",
              args.node_id));
   error.reason = v1::VOTER_NOT_CAUGHT_UP;
   return error;
@@ -200,7 +201,7 @@ ExitCode RunAddVoter(const CommandContext& context, const AddArgs& args) {
   if (args.voter.endpoint.empty()) {
     return UsageFailure(context,
                         "add-voter needs --at with the client-listener of a controller on an empty "
-                        "directory, or --controller-endpoint of one that follows already");
+                        "directory, or --controller-endpoint of an observer");
   }
   const Result<v1::AddVoterResponse> answer = AddVoter(context, args.voter);
   return answer.ok() ? Report(context, args.voter, Format("node {} is a voter", args.voter.node_id),
@@ -216,8 +217,8 @@ ExitCode RunRemoveVoter(const CommandContext& context, VoterArgs args) {
     return context.Fail(answer.error());
   }
   const ExitCode code =
-      Report(context, args, Format("node {} is no voter any more", args.node_id), *answer);
-  return is_asking ? UsageFailure(context, "a voter is removed with --yes only") : code;
+      Report(context, args, Format("node {} is no longer a voter", args.node_id), *answer);
+  return is_asking ? UsageFailure(context, "add --yes to remove the voter") : code;
 }
 
 ExitCode UpdateVoter(const CommandContext& context, const VoterArgs& args) {
@@ -265,9 +266,10 @@ ExitCode TransferLeadership(const CommandContext& context, const VoterArgs& args
 CLI::App* AddVerb(CLI::App& quorum, const std::string& name, const std::string& help,
                   VoterArgs* args) {
   CLI::App* verb = quorum.add_subcommand(name, help);
-  verb->add_option("ID,--node-id,--id", args->node_id, "Of the controller")->required();
+  verb->add_option("ID,--node-id,--id", args->node_id, "Specify the controller's node id")
+      ->required();
   verb->add_flag("--dry-run,--validate-only", args->dry_run,
-                 "Make every check, show the quorum that would be, change nothing");
+                 "Run all checks and show the resulting quorum without changing anything");
   return verb;
 }
 
@@ -318,40 +320,45 @@ Result<v1::RemoveVoterResponse> RemoveVoter(const CommandContext& context, const
 
 void AddQuorumChangeCommands(CLI::App& quorum, CommandContext& context) {
   const auto added = std::make_shared<AddArgs>();
-  CLI::App* add =
-      AddVerb(quorum, "add-voter",
-              "Make a controller a voter that waits on an empty directory, or follows as an "
-              "observer; waits until it has caught up",
-              &added->voter);
-  add->add_option("--at", added->at,
-                  "host:port of its client-listener, if it waits on an empty directory");
+  CLI::App* add = AddVerb(quorum, "add-voter",
+                          "Add an observer, or a controller with an empty data directory, as a "
+                          "voter once it has caught up",
+                          &added->voter);
+  add->add_option(
+      "--at", added->at,
+      "Contact a controller with an empty data directory at this client-listener (host:port)");
   add->add_option("--controller-endpoint", added->voter.endpoint,
-                  "host:port where the other controllers reach it; with --at else as it says");
+                  "Set the host:port at which other controllers reach it (default with --at: the "
+                  "address it advertises)");
   add->add_option("--directory-id", added->voter.directory_id,
-                  "Of its disk; else that of the observer with this node id");
+                  "Specify the directory id (default: that of the observer with this node id)");
   add->callback([&context, added] {
     context.action = [&context, added] { return RunAddVoter(context, *added); };
   });
   const auto args = std::make_shared<VoterArgs>();
-  CLI::App* remove = AddVerb(quorum, "remove-voter",
-                             "Take a voter out of the quorum, also the leader", args.get());
-  remove->add_option("--directory-id", args->directory_id, "Of its disk; else the voter's own");
-  remove->add_flag("--yes", args->yes, "Without it, this is a dry run");
+  CLI::App* remove =
+      AddVerb(quorum, "remove-voter", "Remove a voter, which can be the leader, from the quorum",
+              args.get());
+  remove->add_option("--directory-id", args->directory_id,
+                     "Specify the directory id (default: the voter's current one)");
+  remove->add_flag("--yes", args->yes,
+                   "Confirm the removal; without this flag the command is a dry run");
   remove->callback([&context, args] {
     context.action = [&context, args] { return RunRemoveVoter(context, *args); };
   });
-  CLI::App* update = AddVerb(
-      quorum, "update-voter",
-      "Say where the other controllers reach a voter; voters with controller-advertised do so "
-      "by themselves",
-      args.get());
-  update->add_option("--controller-endpoint", args->endpoint, "host:port, from now on")->required();
-  update->add_option("--directory-id", args->directory_id, "Of its disk; else the voter's own");
+  CLI::App* update = AddVerb(quorum, "update-voter",
+                             "Change the address at which other controllers reach a voter. Voters "
+                             "with controller-advertised update it automatically",
+                             args.get());
+  update->add_option("--controller-endpoint", args->endpoint, "Set the new address: host:port")
+      ->required();
+  update->add_option("--directory-id", args->directory_id,
+                     "Specify the directory id (default: the voter's current one)");
   update->callback([&context, args] {
     context.action = [&context, args] { return UpdateVoter(context, *args); };
   });
   CLI::App* transfer =
-      AddVerb(quorum, "transfer-leadership", "Make another voter the leader", args.get());
+      AddVerb(quorum, "transfer-leadership", "Transfer leadership to another voter", args.get());
   transfer->callback([&context, args] {
     context.action = [&context, args] { return TransferLeadership(context, *args); };
   });

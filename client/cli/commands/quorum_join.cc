@@ -16,25 +16,25 @@ namespace {
 using std::chrono::milliseconds;
 using SteadyClock = std::chrono::steady_clock;
 
-// A disk that its leader has heard so lately is not lost.
+// A disk is not considered lost if it was in contact with the leader within this time.
 constexpr milliseconds kHeardLately{10'000};
-// A replica that had everything so lately keeps up.
+// A replica counts as in sync if it was caught up within this time.
 constexpr milliseconds kCaughtUpLately{2'000};
-// Between two looks at a replica that catches up.
+// The polling interval while a replica catches up.
 constexpr milliseconds kLookPause{200};
-// For one controller to say who it is, where several may be the one.
+// The timeout for identifying one of several candidate controllers.
 constexpr milliseconds kWhoTimeout{2'000};
-// For a controller to listen that has just been started, or told its cluster.
+// The time that a controller gets to start listening after it starts or joins a cluster.
 constexpr milliseconds kStartPatience{5'000};
 
-constexpr char kGoesOn[] = ". Run the same command again: it goes on where it stopped";
+constexpr char kGoesOn[] = ". Run the same command again to resume";
 constexpr char kStartOthers[] =
-    ". Start the others first; if their disks are gone for good, `kvorumd recover inspect` shows "
-    "what is left";
+    ". Start the other controllers first. If their disks are permanently lost, run `kvorumd "
+    "recover inspect` on the remaining ones";
 
 struct JoinArgs {
   VoterArgs voter;
-  std::string at;  // client endpoint of the controller; empty: looked for
+  std::string at;  // the controller's client endpoint; searched for if empty
 };
 
 // A controller that is to become a voter.
@@ -68,7 +68,7 @@ const v1::ReplicaStatus* FindDisk(const Replicas& replicas, const std::string& d
   return found == replicas.end() ? nullptr : &*found;
 }
 
-// Where the controller may be that calls itself `node_id`.
+// Returns the endpoints at which the controller with `node_id` may be listening.
 std::vector<std::string> PlacesOf(const CommandContext& context,
                                   const v1::DescribeQuorumResponse& quorum, int32_t node_id) {
   std::vector<std::string> places;
@@ -88,12 +88,13 @@ std::vector<std::string> PlacesOf(const CommandContext& context,
   return places;
 }
 
-// A listener that closes cancels the calls that it has.
+// Returns true if the controller did not answer. CANCELLED counts, because a closing listener
+// cancels its calls.
 bool IsSilence(const CallError& error) {
   return error.code == grpc::StatusCode::UNAVAILABLE || error.code == grpc::StatusCode::CANCELLED;
 }
 
-// Asks each place once. Sets `is_somebody_silent` when one of them does not answer.
+// Asks each candidate endpoint once. Sets `is_somebody_silent` if one of them does not answer.
 Result<Newcomer> LookForNewcomer(const CommandContext& context,
                                  const v1::DescribeQuorumResponse& quorum, const JoinArgs& args,
                                  bool& is_somebody_silent) {
@@ -119,14 +120,14 @@ Result<Newcomer> LookForNewcomer(const CommandContext& context,
     }
     is_somebody_silent = is_somebody_silent || (!state.ok() && IsSilence(state.error()));
   }
-  return Objection(Format(
-      "no controller is found that says it is node {0}: start it on its empty disk (`kvorumd run "
-      "--node-id {0} …`; it waits there), and say where with --at host:port of its client-listener",
-      node_id));
+  return Objection(
+      Format("cannot find a controller with node id {0}. Start it on its empty disk (`kvorumd run "
+             "--node-id {0} …`), and pass the host:port of its client-listener with --at",
+             node_id));
 }
 
-// Looks again while a place is silent: a controller does not listen between its start and its wait
-// for a cluster, nor between that wait and its service.
+// Finds the new controller, and retries while an endpoint does not answer. A controller does not
+// listen while it starts, or while it switches from waiting for a cluster to serving.
 Result<Newcomer> FindNewcomer(const CommandContext& context,
                               const v1::DescribeQuorumResponse& quorum, const JoinArgs& args) {
   const auto deadline = SteadyClock::now() + std::min(context.timeout / 2, kStartPatience);
@@ -144,7 +145,7 @@ Result<Newcomer> FindNewcomer(const CommandContext& context,
   }
 }
 
-// Tells a controller that waits on an empty directory what it belongs to.
+// Joins a controller with an empty data directory to the cluster.
 std::optional<CallError> TellCluster(const CommandContext& context,
                                      const v1::DescribeQuorumResponse& quorum,
                                      const Newcomer& newcomer) {
@@ -172,8 +173,8 @@ std::optional<CallError> TellCluster(const CommandContext& context,
   return joined.error();
 }
 
-// Waits until the leader hears the replica as one that has everything: among `replicas`, as an
-// observer or as a voter.
+// Waits until the leader reports the replica as caught up. `replicas` selects the observers or the
+// voters.
 template <typename Replicas>
 std::optional<CallError> AwaitCaughtUp(const CommandContext& context, const Newcomer& newcomer,
                                        const Replicas& (v1::DescribeQuorumResponse::*replicas)()
@@ -194,8 +195,9 @@ std::optional<CallError> AwaitCaughtUp(const CommandContext& context, const Newc
                     quorum->log_end_offset());
     }
     if (SteadyClock::now() + kLookPause >= deadline) {
-      return LocalError(grpc::StatusCode::DEADLINE_EXCEEDED,
-                        text + "; it goes on by itself, and --timeout 10m waits for longer");
+      return LocalError(
+          grpc::StatusCode::DEADLINE_EXCEEDED,
+          text + "; it continues to catch up in the background. Use --timeout 10m to wait longer");
     }
     if (text != shown) {
       context.err << "waiting: " << text << "\n";
@@ -205,8 +207,8 @@ std::optional<CallError> AwaitCaughtUp(const CommandContext& context, const Newc
   }
 }
 
-// Has the leader prove a majority now, by a linearizable read: its check of a removal counts a
-// voter that died a moment ago as heard.
+// Makes the leader confirm its majority with a linearizable read. The leader's own check of a
+// removal is not enough, because it still counts a voter that crashed a moment ago.
 std::optional<CallError> ConfirmMajority(const CommandContext& context) {
   const auto read = context.client->DescribeFeatures(
       {}, CallOptions{context.timeout, context.endpoints->Preferred()});
@@ -219,15 +221,15 @@ std::optional<CallError> ConfirmMajority(const CommandContext& context) {
   return error;
 }
 
-// The disk that is given up: heard lately it is none that is lost, and without it the others must
-// be enough.
+// Checks that the old disk can be removed. It must have had no recent contact with the leader,
+// unless --yes is given, and the remaining voters must be able to form a majority.
 std::optional<CallError> CheckLost(const CommandContext& context, const v1::ReplicaStatus& lost,
                                    const VoterArgs& args) {
   const int64_t age = lost.last_fetch_age_ms();
   if (age >= 0 && age < kHeardLately.count() && !args.yes && !args.dry_run) {
     return Objection(
-        Format("the disk {} of node {} was heard {} ago: it is not lost, or only just. If it "
-               "is to be given up, say --yes",
+        Format("the disk {} of node {} was in contact with the leader {} ago, so it may not be "
+               "lost. To replace it anyway, add --yes",
                lost.directory_id(), args.node_id, AgeText(age)));
   }
   VoterArgs check = args;
@@ -249,7 +251,7 @@ ExitCode FailMidway(const CommandContext& context, CallError error) {
   return context.Fail(error);
 }
 
-// The last steps of both commands: from a controller that runs to a voter.
+// Adds a running controller as a voter. This is the last step of add-voter and replace-disk.
 ExitCode MakeVoter(const CommandContext& context, const Newcomer& newcomer, VoterArgs args) {
   args.directory_id = newcomer.directory_id();
   if (args.endpoint.empty()) {
@@ -274,7 +276,7 @@ ExitCode MakeVoter(const CommandContext& context, const Newcomer& newcomer, Vote
   return ExitCode::kOk;
 }
 
-// The quorum of which the newcomer is a voter with its disk, and the others as they are.
+// Returns the quorum with the new controller's directory as a voter and the other voters unchanged.
 v1::AddVoterResponse WithNewcomer(const v1::DescribeQuorumResponse& quorum,
                                   const Newcomer& newcomer) {
   const v1::ClusterVoter& self = newcomer.state.self();
@@ -308,7 +310,7 @@ ExitCode SayIsVoter(const CommandContext& context, const v1::DescribeQuorumRespo
   return ExitCode::kOk;
 }
 
-// What the command would do. `lost`: the voter whose place is taken; nullptr: none.
+// Prints the steps of a dry run. `lost` is the voter to replace, or null if there is none.
 ExitCode ShowSteps(const CommandContext& context, const v1::DescribeQuorumResponse& quorum,
                    const Newcomer& newcomer, const v1::ReplicaStatus* lost) {
   const v1::AddVoterResponse result = WithNewcomer(quorum, newcomer);
@@ -316,12 +318,12 @@ ExitCode ShowSteps(const CommandContext& context, const v1::DescribeQuorumRespon
     return context.PrintJson(result);
   }
   const int32_t node_id = newcomer.state.self().node_id();
-  context.out << Format("- node {} at {} follows with disk {}\n", node_id, newcomer.endpoint,
-                        newcomer.directory_id());
+  context.out << Format("- node {} at {} joins as an observer with disk {}\n", node_id,
+                        newcomer.endpoint, newcomer.directory_id());
   if (lost != nullptr) {
     const int left = quorum.voters_size() - 1;
     context.out << Format(
-        "- its disk {} is no voter any more: {} remain, and {} of them are needed\n",
+        "- its disk {} is removed from the quorum: {} remain, and {} of them are needed\n",
         lost->directory_id(), left, left / 2 + 1);
   }
   context.out << Format("- node {} becomes a voter with disk {}\n", node_id,
@@ -331,9 +333,9 @@ ExitCode ShowSteps(const CommandContext& context, const v1::DescribeQuorumRespon
   return ExitCode::kOk;
 }
 
-// Each step follows from what the cluster says, so that the command goes on wherever it was
-// interrupted. Never both changes at once: the old set and the new one could each have a majority
-// that knows nothing of the other.
+// Replaces a voter's directory. Each step is derived from the cluster's state, so the command can
+// resume after an interruption. The removal and the addition are separate changes, because
+// otherwise the old and new voter sets could have disjoint majorities.
 ExitCode ReplaceDisk(const CommandContext& context, const JoinArgs& args) {
   const Result<v1::DescribeQuorumResponse> quorum = AskLeader(context);
   if (!quorum.ok()) {
@@ -369,7 +371,7 @@ ExitCode ReplaceDisk(const CommandContext& context, const JoinArgs& args) {
     if (!removed.ok() && removed.error().reason != v1::VOTER_NOT_FOUND) {
       return FailMidway(context, removed.error());
     }
-    context.err << Format("node {} is no voter with its lost disk any more\n", args.voter.node_id);
+    context.err << Format("removed the lost disk of node {} from the quorum\n", args.voter.node_id);
   }
   return MakeVoter(context, *newcomer, args.voter);
 }
@@ -405,17 +407,20 @@ ExitCode AddWaitingVoter(const CommandContext& context, const VoterArgs& voter,
 
 void AddQuorumJoinCommands(CLI::App& quorum, CommandContext& context) {
   const auto args = std::make_shared<JoinArgs>();
-  CLI::App* replace = quorum.add_subcommand(
-      "replace-disk",
-      "Make a voter that lost its disk, and waits on an empty one, a voter again; after an "
-      "interruption the same command goes on");
-  replace->add_option("ID,--node-id,--id", args->voter.node_id, "Of the controller")->required();
+  CLI::App* replace =
+      quorum.add_subcommand("replace-disk",
+                            "Replace a voter's lost data directory with the empty one that it now "
+                            "runs on. Run it again to resume after an interruption");
+  replace->add_option("ID,--node-id,--id", args->voter.node_id, "Specify the controller's node id")
+      ->required();
   replace->add_option("--at", args->at,
-                      "host:port of its client-listener; absent: where it was, or of --endpoints");
+                      "Contact the controller at this client-listener (default: its previous "
+                      "address, or one in --endpoints)");
   replace->add_flag("--dry-run,--validate-only", args->voter.dry_run,
-                    "Make every check, show the steps");
-  replace->add_flag("--yes", args->voter.yes,
-                    "Also if the old disk was heard within the last 10 seconds");
+                    "Run all checks and show the steps without changing anything");
+  replace->add_flag(
+      "--yes", args->voter.yes,
+      "Proceed even if the old disk was in contact with the leader in the last 10 seconds");
   replace->callback([&context, args] {
     context.action = [&context, args] { return ReplaceDisk(context, *args); };
   });

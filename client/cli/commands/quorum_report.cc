@@ -15,7 +15,7 @@
 namespace kvorum::client::cli {
 namespace {
 
-// A controller that hangs holds the command up for so long at most.
+// The longest time that an unresponsive controller can delay the command.
 constexpr std::chrono::milliseconds kNodeTimeout{2000};
 constexpr int kMaxRounds = 4;
 // A leader counts a voter for 1.5 fetch timeouts; this is that time with the default timeout.
@@ -64,8 +64,7 @@ std::vector<ControllerReply> AskAtOnce(const CommandContext& context,
   return words;
 }
 
-// Voters that somebody names and that are not among `words`, by where clients are told to find
-// them.
+// Returns the client endpoints of the voters that an answer mentions but `words` does not cover.
 std::vector<std::string> NamedButNotAsked(const std::vector<ControllerReply>& words) {
   std::set<int32_t> answered;
   std::set<std::string> asked;
@@ -95,8 +94,8 @@ std::string ControllerEndpointOf(const v1::ReplicaStatus& voter) {
                      voter.controller_endpoint().port());
 }
 
-// Voters of whom nobody says where clients find them, because they have been gone for long: whether
-// they are there shows where the other controllers find them.
+// Probes the controller listeners of voters whose client endpoints are unknown, as happens when
+// they have been down for a long time.
 std::vector<ControllerReply> LookForTheRest(const QuorumReport& report) {
   std::vector<std::future<ControllerReply>> looks;
   if (report.newest() != nullptr) {
@@ -106,8 +105,7 @@ std::vector<ControllerReply> LookForTheRest(const QuorumReport& report) {
           const std::string reason = ConnectReason(endpoint);
           return ControllerReply{
               .endpoint = endpoint,
-              .problem =
-                  "no controller says where clients find it; its controller-listener: " + reason,
+              .problem = "its client address is unknown; its controller-listener: " + reason,
               .silence = reason == kHangs ? "runs, client address unknown" : reason};
         }));
       }
@@ -120,7 +118,7 @@ std::vector<ControllerReply> LookForTheRest(const QuorumReport& report) {
   return words;
 }
 
-// A node that was reached under two names has one word.
+// Removes duplicate answers from a node that was reached under two names.
 void RemoveRepeated(std::vector<ControllerReply>& words) {
   std::set<int32_t> seen;
   std::erase_if(words, [&seen](const ControllerReply& word) {
@@ -128,15 +126,15 @@ void RemoveRepeated(std::vector<ControllerReply>& words) {
   });
 }
 
-// The later the epoch and the longer the log, the more an answer knows; the node id makes the
-// choice the same for everybody.
+// Returns a key that orders answers by epoch and then by log length. The node id breaks ties, so
+// that every caller picks the same answer.
 auto Knowledge(const v1::DescribeQuorumResponse& answer) {
   return std::tuple(answer.header().leader_epoch(), answer.log_end_offset(),
                     -answer.header().node_id());
 }
 
-// A leader of an early release tells when each voter last fetched, but not how many may fail. A
-// rolling upgrade needs that number while such a controller leads.
+// Computes the fault tolerance from the voters' fetch times if the leader runs an early release
+// that does not report it. A rolling upgrade needs the number while such a controller leads.
 void CountToleranceIfUntold(v1::DescribeQuorumResponse& answer) {
   if (!answer.active_controller() || answer.has_failures_tolerated_now() ||
       answer.voters().empty()) {
@@ -264,7 +262,7 @@ QuorumReport AskControllers(const CommandContext& context) {
   const auto began = std::chrono::steady_clock::now();
   std::vector<ControllerReply> words;
   std::vector<std::string> next = context.endpoints->configured();
-  // A follower names the leader, and the leader the others.
+  // A follower reveals the leader, and the leader reveals the other voters.
   for (int round = 0; round < kMaxRounds && !next.empty(); ++round) {
     for (ControllerReply& word : AskAtOnce(context, next)) {
       words.push_back(std::move(word));

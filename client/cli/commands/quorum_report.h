@@ -9,20 +9,20 @@
 
 namespace kvorum::client::cli {
 
-// The silence of a controller that is there, but not for a caller with this TLS, or with none.
+// The value of `silence` for a controller that is reachable but fails the TLS handshake.
 inline constexpr char kTlsFails[] = "TLS fails";
 
-// One controller's own word, or why it gave none.
+// One controller's answer, or the reason why there is none.
 struct ControllerReply {
   std::string endpoint;
   std::optional<v1::DescribeQuorumResponse> answer;
   std::string problem;    // why there is no answer
-  std::string silence;    // the same in a word or two: "refused", "no route"
+  std::string silence;    // a short form of `problem`, such as "refused" or "no route"
   bool is_empty = false;  // it runs, but belongs to no cluster yet
 };
 
-// What every controller that can be asked says of the quorum, and whom to believe: the active
-// controller of the highest epoch and nobody else, so that it does not matter who is asked.
+// The answers of all reachable controllers. Only the active controller with the highest epoch is
+// authoritative, so the result does not depend on which endpoints were given.
 class QuorumReport {
  public:
   explicit QuorumReport(std::vector<ControllerReply> controllers);
@@ -34,12 +34,11 @@ class QuorumReport {
 
   const std::vector<ControllerReply>& controllers() const { return controllers_; }
   int answer_count() const;
-  // The active controller's answer; nullptr: none has answered.
+  // Returns the active controller's answer, or null if there is none.
   const v1::DescribeQuorumResponse* leader() const { return leader_; }
-  // The answer that knows most: the leader's if there is one. nullptr: nobody has answered.
+  // Returns the most up-to-date answer, preferably the leader's, or null if no controller answered.
   const v1::DescribeQuorumResponse* newest() const { return newest_; }
-  // The word of that voter, by its id or else by where it is looked for; nullptr: it was
-  // not asked.
+  // Returns the reply of `voter`, matched by id or else by endpoint, or null if it was not asked.
   const ControllerReply* Find(const v1::ReplicaStatus& voter) const;
 
   // Returns the result of the health model.
@@ -51,12 +50,12 @@ class QuorumReport {
 
  private:
   std::vector<ControllerReply> controllers_;
-  const v1::DescribeQuorumResponse* leader_ = nullptr;  // both in controllers_
+  const v1::DescribeQuorumResponse* leader_ = nullptr;  // both point into controllers_
   const v1::DescribeQuorumResponse* newest_ = nullptr;
 };
 
-// Asks the endpoints given, then the voters that somebody names and that have not answered. All of
-// a round at once: one that hangs must not hide the others.
+// Asks the given endpoints, and then any other voters that the answers mention. The requests of
+// each round run in parallel, so that an unresponsive controller cannot hide the others.
 QuorumReport AskControllers(const CommandContext& context);
 
 // Returns the states, the fault tolerance, and each problem with its fix, on one line.

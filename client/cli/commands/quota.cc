@@ -124,8 +124,11 @@ using SharedQuotaArgs = std::shared_ptr<QuotaArgs>;
 CLI::Option_group* AddEntity(CLI::App& command, const SharedQuotaArgs& args) {
   CLI::Option_group* entity = command.add_option_group("entity");
   const auto add = [&](const std::string& name, PartArgs& part) {
-    CLI::Option* named = entity->add_option("--" + name, part.name, "By name; * in list: any");
-    entity->add_flag("--" + name + "-default", part.is_default, "The default of all that have none")
+    CLI::Option* named =
+        entity->add_option("--" + name, part.name, "Select by name; in list, * matches any name");
+    entity
+        ->add_flag("--" + name + "-default", part.is_default,
+                   "Select the default, which applies to names without their own quota")
         ->excludes(named);
   };
   add("user", args->user);
@@ -137,20 +140,23 @@ CLI::Option_group* AddEntity(CLI::App& command, const SharedQuotaArgs& args) {
 }  // namespace
 
 void AddQuotaCommands(CLI::App& app, CommandContext& context) {
-  CLI::App* quota = app.add_subcommand("quota", "Limits of users, client ids and addresses");
+  CLI::App* quota =
+      app.add_subcommand("quota", "Manage the quotas of users, client ids and IP addresses");
   quota->require_subcommand(1);
   const auto args = std::make_shared<QuotaArgs>();
 
   CLI::App* list = AddVerb(*quota, context, "list", "List quotas", List, args);
   AddEntity(*list, args);
-  list->add_flag("--strict", args->strict, "Only entities without other parts");
-  list->add_option("--limit", args->limit, "Items at most")
+  list->add_flag("--strict", args->strict,
+                 "Exclude entities that have other components than those given");
+  list->add_option("--limit", args->limit, "Show at most this many items")
       ->check(CLI::Range(1, kMaxListLimit))
       ->capture_default_str();
 
   CLI::App* set = AddVerb(*quota, context, "set", "Set quotas of one entity", Alter, args);
   AddEntity(*set, args)->require_option(1, 0);
-  set->add_option("PAIRS", args->pairs, "KEY=NUMBER, for example producer_byte_rate=1048576")
+  set->add_option("PAIRS", args->pairs,
+                  "Set these quotas: KEY=NUMBER, for example producer_byte_rate=1048576")
       ->required()
       ->check(CLI::Validator(ValidateLimit, ""));
 

@@ -1,4 +1,4 @@
-// `cluster init --from-backup`, and `cluster resume` behind it.
+// Implements `cluster init --from-backup` and `cluster resume`.
 #include <fmt/core.h>
 #include <fmt/ranges.h>
 
@@ -23,7 +23,7 @@ namespace {
 using Stub = v1::ClusterService::Stub;
 using std::chrono::steady_clock;
 
-// When it has everything a controller writes its own snapshot, and says nothing meanwhile.
+// After the upload, a controller writes its snapshot and sends nothing until it has finished.
 constexpr std::chrono::minutes kStorePatience{5};
 constexpr char kUnfenceEnable[] = "broker.unfence.enable";
 
@@ -32,7 +32,7 @@ struct RestoreArgs {
   bool trusts_backup = false;
 };
 
-// The controllers of --endpoints, and what each of them is to be sent.
+// The controllers in --endpoints, and the request that each of them receives.
 struct Target {
   std::vector<std::string> endpoints;
   v1::InitializeRequest cluster;
@@ -57,7 +57,8 @@ Result<Target> FindTarget(const CommandContext& context, const RestoreArgs& args
       return error;
     }
     target.endpoints.push_back(endpoint);
-    // One that is of this restore already was sent the same list; of another it says so itself.
+    // A controller that this restore has already initialized received the same list. One that
+    // belongs to another cluster rejects the request itself.
     *cluster.add_voters() = node->self();
   }
   std::sort(cluster.mutable_voters()->begin(), cluster.mutable_voters()->end(),
@@ -65,7 +66,7 @@ Result<Target> FindTarget(const CommandContext& context, const RestoreArgs& args
   return target;
 }
 
-// Sends the backup on an open call. A controller that has it already answers before its end.
+// Sends the backup on an open call. A controller that already has it responds early.
 grpc::Status SendFile(const CommandContext& context, const Pieces& file, grpc::ClientContext& call,
                       grpc::ClientWriter<v1::RestoreRequest>& stream,
                       const v1::InitializeRequest& cluster) {
@@ -87,7 +88,8 @@ grpc::Status SendFile(const CommandContext& context, const Pieces& file, grpc::C
   stream.WritesDone();
   const grpc::Status status = stream.Finish();
   return is_late || (!status.ok() && limit.is_over())
-             ? grpc::Status(grpc::StatusCode::DEADLINE_EXCEEDED, "it took nothing for too long")
+             ? grpc::Status(grpc::StatusCode::DEADLINE_EXCEEDED,
+                            "the controller stopped accepting data")
              : status;
 }
 
@@ -124,7 +126,7 @@ ExitCode Restore(const CommandContext& context, const RestoreArgs& args) {
   if (!target.ok()) {
     return context.Fail(target.error());
   }
-  // Older releases know no such question, and no backups either.
+  // Releases that lack this RPC cannot restore backups either.
   std::optional<CallError> error =
       AwaitAgreement(context, target->endpoints, [&](const std::string& endpoint) {
         const auto answer =
@@ -136,7 +138,9 @@ ExitCode Restore(const CommandContext& context, const RestoreArgs& args) {
       return RestoreOne(context, endpoint, file, target->cluster);
     });
     if (error.has_value()) {
-      error->message += "\nRun the same command again: it goes on where it stopped";
+      error->message +=
+          "\n"
+          "Run the same command again to resume";
     }
   }
   if (error.has_value()) {
@@ -144,26 +148,29 @@ ExitCode Restore(const CommandContext& context, const RestoreArgs& args) {
   }
   const auto leads = context.client->ListBrokers({});
   if (!leads.ok()) {
-    context.err << Format("error: cluster {} is restored, but nobody leads it yet\n{}\n",
-                          backup->head.cluster_id(), Verdict(AskControllers(context)));
+    context.err << Format(
+        "error: cluster {} is restored, but has no leader yet\n"
+        "{}\n",
+        backup->head.cluster_id(), Verdict(AskControllers(context)));
     return ExitCode::kUnhealthy;
   }
   const v1::BackupSummary summary = backup->summary;
   if (context.json()) {
     return context.PrintJson(summary);
   }
-  context.out
-      << Format("cluster {} is restored on {} controllers; node {} leads\n",
-                backup->head.cluster_id(), target->endpoints.size(), leads->header().leader_id())
-      << SummaryText(summary)
-      << "What was written later is lost. What was revoked later is permitted again: revoke "
-         "it anew.\n"
-      << (args.trusts_backup ? "Brokers serve as soon as they have registered.\n"
-                             : "Brokers stay fenced until `kvorumctl cluster resume`.\n");
+  context.out << Format("cluster {} is restored on {} controllers; node {} leads\n",
+                        backup->head.cluster_id(), target->endpoints.size(),
+                        leads->header().leader_id())
+              << SummaryText(summary)
+              << "Writes made after the backup are lost. Permissions revoked after the backup are "
+                 "valid again, so revoke them again.\n"
+              << (args.trusts_backup
+                      ? "Brokers can become active as soon as they have registered.\n"
+                      : "Brokers stay fenced until `kvorumctl cluster resume`.\n");
   return ExitCode::kOk;
 }
 
-// Registered brokers that have not said how far their logs go.
+// Returns the registered brokers that have not reported their log ends.
 Result<std::vector<int32_t>> FindSilent(const CommandContext& context) {
   const Result<v1::ListBrokersResponse> brokers = ListBrokers(context, kMaxListLimit);
   if (!brokers.ok()) {
@@ -187,12 +194,11 @@ ExitCode Resume(const CommandContext& context, const RestoreArgs& args) {
     if (!silent->empty()) {
       return context.Fail(LocalError(
           grpc::StatusCode::FAILED_PRECONDITION,
-          Format(
-              "these brokers have not told how far their logs go, so nobody knows whether they "
-              "have most of a partition: {}. Start them; `kvorumctl broker unregister` those that "
-              "are gone for good. With --trust-backup they are not waited for: where somebody has "
-              "not told, who led by the backup leads again",
-              std::string(fmt::format("{}", fmt::join(*silent, ", "))))));
+          Format("these brokers have not reported their log ends, so the replicas with the longest "
+                 "logs are unknown: {}. Start them, or run `kvorumctl broker unregister` for those "
+                 "that are permanently lost. With --trust-backup, partitions with a missing report "
+                 "get the leader recorded in the backup",
+                 std::string(fmt::format("{}", fmt::join(*silent, ", "))))));
     }
   }
   v1::AlterConfigsRequest request;
@@ -203,7 +209,7 @@ ExitCode Resume(const CommandContext& context, const RestoreArgs& args) {
   item.mutable_operations(0)->set_operation(v1::CONFIG_OPERATION_DELETE);
   return Finish(context, context.client->AlterConfigs(std::move(request)),
                 [](const v1::AlterConfigsResponse::Result&) {
-                  return std::string("brokers may serve, as soon as they have caught up");
+                  return std::string("brokers can become active as soon as they have caught up");
                 });
 }
 
@@ -214,11 +220,11 @@ void AddRestoreCommands(CLI::App& app, CommandContext& context) {
   CLI::App* init = cluster->get_subcommand("init");
   const auto args = std::make_shared<RestoreArgs>();
   init->add_option("--from-backup", args->file,
-                   "Restore this backup, under its cluster id; -: standard input")
+                   "Restore this backup with its cluster id, or - for standard input")
       ->excludes(init->get_option("--cluster-id"));
   init->add_flag("--trust-backup", args->trusts_backup,
-                 "With --from-backup: let brokers serve at once, without `cluster resume`");
-  // Behind that of the subcommand, which has chosen a plain initialization.
+                 "Let brokers become active after --from-backup without `cluster resume`");
+  // This runs after the subcommand's callback, and overrides its plain initialization.
   cluster->callback([&context, args, init] {
     if (!args->file.empty()) {
       context.action = [&context, args] { return Restore(context, *args); };
@@ -230,12 +236,11 @@ void AddRestoreCommands(CLI::App& app, CommandContext& context) {
     }
   });
   const auto of_resume = std::make_shared<RestoreArgs>();
-  CLI::App* resume =
-      AddVerb(*cluster, context, "resume", "Let brokers serve that stay fenced since a restore",
-              &Resume, of_resume);
-  resume->add_flag(
-      "--trust-backup", of_resume->trusts_backup,
-      "Also if brokers have not told how far their logs go: who led by the backup leads");
+  CLI::App* resume = AddVerb(*cluster, context, "resume",
+                             "Allow brokers to become active after a restore", &Resume, of_resume);
+  resume->add_flag("--trust-backup", of_resume->trusts_backup,
+                   "Resume even if brokers have not reported their log ends, using the leaders "
+                   "recorded in the backup");
 }
 
 }  // namespace kvorum::client::cli

@@ -77,25 +77,26 @@ ExitCode CloseOneSession(const CommandContext& context, const SessionArgs& args)
 }  // namespace
 
 void AddSessionCommands(CLI::App& app, CommandContext& context) {
-  CLI::App* session =
-      app.add_subcommand("session", "Sessions of clients, which entries and locks live with");
+  CLI::App* session = app.add_subcommand(
+      "session", "Manage client sessions, which own ephemeral entries and locks");
   session->require_subcommand(1);
   const auto args = std::make_shared<SessionArgs>();
 
   CLI::App* keep = AddVerb(*session, context, "keep",
-                           "Open one, and keep it while COMMAND runs, which gets "
-                           "KVORUM_SESSION_ID; or print its id and keep it until Ctrl-C",
+                           "Open a session and renew it while COMMAND runs with KVORUM_SESSION_ID "
+                           "set. Without COMMAND, print its id and renew it until Ctrl-C",
                            KeepSession, args);
   AddTtlOption(*keep, args->hold);
   AddCommandWords(*keep, args->hold);
 
-  AddVerb(*session, context, "list", "List those that are open", ShowSessions, args)
-      ->add_option("--limit", args->limit, "Items at most")
+  AddVerb(*session, context, "list", "List open sessions", ShowSessions, args)
+      ->add_option("--limit", args->limit, "Show at most this many items")
       ->check(CLI::Range(1, kMaxListLimit))
       ->capture_default_str();
 
   AddVerb(*session, context, "close",
-          "End one, with its entries and locks. Its keeper learns of it only at its next renewal",
+          "Close a session and delete its entries and locks. Its owner notices only at the next "
+          "renewal",
           CloseOneSession, args)
       ->add_option("ID", args->id)
       ->required();

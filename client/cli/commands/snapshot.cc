@@ -35,10 +35,12 @@ ExitCode Make(const CommandContext& context) {
 }  // namespace
 
 void AddSnapshotCommands(CLI::App& app, CommandContext& context) {
-  CLI::App* snapshot = app.add_subcommand("snapshot", "Snapshots of the controllers' state");
+  CLI::App* snapshot = app.add_subcommand("snapshot", "Create snapshots of the controllers' state");
   snapshot->require_subcommand(1);
-  CLI::App* make = snapshot->add_subcommand(
-      "make", "Make one now on every controller of --endpoints; the log before it may then go");
+  CLI::App* make =
+      snapshot->add_subcommand("make",
+                               "Create a snapshot on every controller in --endpoints, so that "
+                               "older log records can be deleted. This is not a backup");
   make->callback([&context] { context.action = [&context] { return Make(context); }; });
 }
 

@@ -15,13 +15,13 @@ namespace {
 constexpr int kMaxFailures = 100;
 constexpr std::chrono::milliseconds kStatusInterval{250};
 
-// Anybody who reaches the node may do everything. Who says nothing of it is of a release that knew
-// no TLS.
+// Returns true if the node accepts connections without TLS. A node that reports no mode runs a
+// release without TLS support.
 bool IsOpen(const v1::NodeSecurity& security) { return security.tls_mode() != "require"; }
 
 std::string SecurityText(const v1::NodeSecurity& security) {
   if (IsOpen(security)) {
-    return security.tls_mode().empty() ? "open" : "open, tls " + security.tls_mode();
+    return security.tls_mode().empty() ? "insecure" : "insecure, tls " + security.tls_mode();
   }
   if (security.authorization() == "on") {
     return "tls, acls";
@@ -29,7 +29,7 @@ std::string SecurityText(const v1::NodeSecurity& security) {
   return security.authorization() == "log" ? "tls, log only" : "tls";
 }
 
-// A cluster is as open as its most open node.
+// Prints security warnings. One insecure node makes the whole cluster insecure.
 void PrintWarnings(const CommandContext& context, const QuorumReport& report) {
   int open_count = 0;
   for (const ControllerReply& word : report.controllers()) {
@@ -45,8 +45,9 @@ void PrintWarnings(const CommandContext& context, const QuorumReport& report) {
   }
   if (open_count > 0) {
     context.out << fmt::format(
-        "WARNING: {} of {} controllers {} open: whoever reaches one can change everything; see "
-        "tls-directory in its settings\n",
+        "WARNING: {} of {} controllers {} insecure: any client that can connect can change "
+        "everything. "
+        "Set tls-directory to secure them",
         open_count, report.answer_count(), open_count == 1 ? "is" : "are");
   }
 }
@@ -57,7 +58,8 @@ std::string GenerationProblem(const QuorumReport& report, const v1::ResponseHead
   return report.leader() == nullptr || own == 0 ||
                  own == report.leader()->header().applied().generation()
              ? "-"
-             : "not of the leader's generation; stop it, and add it on an empty directory";
+             : "not of the leader's generation; stop it, and add it again with an empty data "
+               "directory";
 }
 
 void PrintTable(const CommandContext& context, const QuorumReport& report) {
@@ -156,11 +158,12 @@ ExitCode PrintOnceItTolerates(const CommandContext& context, int failures) {
       return ExitCode::kTimedOut;
     }
     context.endpoints->Pause(std::chrono::steady_clock::now() +
-                             kStatusInterval);  // nothing tells it
+                             kStatusInterval);  // there is no event to wait for
   }
 }
 
-// `until`: "leader", "healthy", or a time in the place of --timeout.
+// Waits and then prints the status. `until` is "leader", "healthy", or a duration that replaces
+// --timeout.
 ExitCode PrintOnceItWorks(const CommandContext& context, const std::string& until) {
   const bool is_time = ParseDuration(until).count() > 0;
   const bool wants_all = IsSameWord(until, "healthy");
@@ -180,7 +183,8 @@ ExitCode PrintOnceItWorks(const CommandContext& context, const std::string& unti
   }
 }
 
-// Scripts give the common --wait to every command, which means nothing for this one.
+// Returns true for a value of the common --wait flag. Scripts pass that flag to every command, and
+// `status` ignores it.
 bool IsWaitOfWrites(const std::string& text) {
   return IsSameWord(text, "committed") || IsSameWord(text, "applied") || text == "0" || text == "1";
 }

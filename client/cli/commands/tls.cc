@@ -35,12 +35,12 @@ struct CertificateArgs {
   std::string users;
 };
 
-// What `tls check` has found out about one controller.
+// The result of `tls check` for one controller.
 struct CheckedController {
   std::string endpoint;
   Handshake handshake;
-  std::string principal;  // the caller's, as the controller says
-  std::string refusal;    // of a call, behind a handshake that is all right
+  std::string principal;  // the caller's principal, as the controller reports it
+  std::string refusal;    // the error of a call after a successful handshake
   ExitCode exit_code = ExitCode::kOk;
 };
 
@@ -115,7 +115,7 @@ ExitCode Check(const CommandContext& context, const CheckArgs& args) {
   }
   std::optional<tls::Identity> identity;
   if (context.tls != TlsOptions()) {
-    identity = tls::ReadIdentity(FilesOf(context.tls)).value;  // it was read a moment ago
+    identity = tls::ReadIdentity(FilesOf(context.tls)).value;  // already validated at startup
   }
   if (identity.has_value() && !context.json()) {
     const tls::Certificate& own = identity->leaf();
@@ -140,7 +140,7 @@ ExitCode Check(const CommandContext& context, const CheckArgs& args) {
   return exit_code;
 }
 
-// A CA for development and the identities that it gives out, a folder each. Lives for one command.
+// Creates a development CA and issues identities, each in its own directory.
 class DevelopmentCertificates {
  public:
   explicit DevelopmentCertificates(const CertificateArgs& args)
@@ -168,7 +168,7 @@ class DevelopmentCertificates {
     Save("ca.crt", authority_.certificate_pem, /*is_secret=*/false);
   }
 
-  // `order` says all but the name.
+  // Issues and saves an identity with the common name `name` and the other fields of `order`.
   void Give(const std::string& name, tls::CertificateOrder order) {
     order.common_names = {name};
     const Reading<tls::IssuedCertificate> issued = tls::Issue(order, &authority_);
@@ -190,13 +190,13 @@ class DevelopmentCertificates {
   const std::filesystem::path directory_;
   tls::IssuedCertificate authority_;
   std::vector<std::string> names_;
-  std::string fault_;  // the first; empty: none
+  std::string fault_;  // the first error, or empty
 };
 
 void PrintSettings(const CommandContext& context, const DevelopmentCertificates& made,
                    const CertificateArgs& args) {
   const std::string folder = made.directory();
-  context.out << Format("made {} identities in {}, good for 90 days: for development only\n",
+  context.out << Format("created {} identities in {}, valid for 90 days and for development only\n",
                         made.names().size(), folder);
   context.out << Format(
       "\nin the settings of each controller, N being its node id:\n"
@@ -208,19 +208,20 @@ void PrintSettings(const CommandContext& context, const DevelopmentCertificates&
   }
 }
 
-// What is wrong with the command line; empty: nothing. Fills in what it says.
+// Parses the arguments into `with_hosts` and `users`. Returns an error message, or an empty string
+// on success.
 std::string ReadArguments(const CertificateArgs& args, tls::CertificateOrder& with_hosts,
                           std::vector<std::string>& users) {
   constexpr char kLetters[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-@";
   for (const std::string& host : SplitList(args.hosts)) {
     if (!tls::AddHost(host, with_hosts)) {
-      return fmt::format("--hosts: \"{}\" is neither a host's name nor an address", host);
+      return fmt::format("--hosts: \"{}\" is neither a host name nor an IP address", host);
     }
   }
   users = SplitList(args.users);
   for (const std::string& user : users) {
     if (user.starts_with('.') || user.find_first_not_of(kLetters) != std::string::npos) {
-      return fmt::format("--users: \"{}\" cannot be the name of a folder", user);
+      return fmt::format("--users: \"{}\" is not a valid directory name", user);
     }
   }
   users.emplace_back(kAdmin);
@@ -240,7 +241,7 @@ ExitCode MakeCertificates(const CommandContext& context, const CertificateArgs& 
   std::error_code error;
   if (std::filesystem::exists(args.directory, error) &&
       !std::filesystem::is_empty(args.directory, error)) {
-    return fail(args.directory + " is not empty; name a new folder, or delete it first",
+    return fail(args.directory + " is not empty; name a new directory, or delete it first",
                 ExitCode::kConflict);
   }
   DevelopmentCertificates made(args);
@@ -273,33 +274,40 @@ ExitCode MakeCertificates(const CommandContext& context, const CertificateArgs& 
 }  // namespace
 
 void AddTlsCommands(CLI::App& app, CommandContext& context) {
-  CLI::App* tls = app.add_subcommand("tls", "Certificates: why one is refused, and some to try");
+  CLI::App* tls =
+      app.add_subcommand("tls", "Diagnose TLS connections and create development certificates");
   tls->require_subcommand(1);
 
   const auto check = std::make_shared<CheckArgs>();
   CLI::App* checking = AddVerb(*tls, context, "check",
-                               "Connect to each controller, and say why it or you refuse; 0 when "
-                               "all is well, 8 when somebody refuses",
+                               "Test the TLS connection to each controller and explain failures. "
+                               "Exits with code 8 if either side rejects the other",
                                Check, check);
-  checking->add_option("ENDPOINTS", check->endpoints, "Default: those of --endpoints");
+  checking->add_option("ENDPOINTS", check->endpoints,
+                       "Check these controllers (default: --endpoints)");
 
   const auto make = std::make_shared<CertificateArgs>();
   CLI::App* making = tls->add_subcommand(
-      "dev-certificates", "Make a CA and certificates for development, a folder each");
+      "dev-certificates",
+      "Create a CA and certificates for development, with one directory per identity");
   making->callback([&context, make] {
     context.is_offline = true;
     context.action = [&context, make] { return MakeCertificates(context, *make); };
   });
-  making->add_option("DIR", make->directory, "A folder that is new or empty")->required();
-  making->add_option("--controllers", make->controllers, "How many")
+  making->add_option("DIR", make->directory, "Write to this directory, which must be new or empty")
+      ->required();
+  making->add_option("--controllers", make->controllers, "Create this many controller certificates")
       ->check(AtLeast(0, kMaxIdentities))
       ->capture_default_str();
-  making->add_option("--brokers", make->brokers, "How many")
+  making->add_option("--brokers", make->brokers, "Create this many broker certificates")
       ->check(AtLeast(0, kMaxIdentities))
       ->capture_default_str();
-  making->add_option("--hosts", make->hosts, "Names and addresses at which they are called")
+  making
+      ->add_option("--hosts", make->hosts,
+                   "Include these host names and IP addresses in the certificates")
       ->capture_default_str();
-  making->add_option("--users", make->users, "Further names, beside admin");
+  making->add_option("--users", make->users,
+                     "Create certificates for these users in addition to admin");
 }
 
 }  // namespace kvorum::client::cli

@@ -108,7 +108,7 @@ ExitCode Create(const CommandContext& context, const TopicArgs& args) {
       context, answer,
       [&](const v1::CreateTopicsResponse::Result& result) {
         if (result.status().code() != 0) {
-          return fmt::format("topic {} exists already, and stays as it is", result.name());
+          return fmt::format("topic {} exists already and was not changed", result.name());
         }
         return fmt::format("{} topic {} id={} partitions={} replication-factor={} in {}",
                            args.validate_only ? "would create" : "created", result.name(),
@@ -243,12 +243,13 @@ CLI::App* AddVerb(CLI::App& topic, CommandContext& context, const std::string& n
 }
 
 void AddName(CLI::App& command, const SharedTopicArgs& args) {
-  command.add_option("NAME", args->names, "Name of the topic")->required()->expected(1);
+  command.add_option("NAME", args->names, "Specify the topic name")->required()->expected(1);
 }
 
 // An id is a valid name as well, so only a flag can tell them apart.
 CLI::Option* AddIdsInsteadOf(CLI::Option* names, CLI::App& command, const SharedTopicArgs& args) {
-  CLI::Option* ids = command.add_option("--id", args->ids, "Id of the topic, instead of its name");
+  CLI::Option* ids =
+      command.add_option("--id", args->ids, "Select the topic by id instead of by name");
   command.parse_complete_callback([names, ids] {
     if (names->empty() && ids->empty()) {
       throw CLI::RequiredError(names->get_name());
@@ -260,13 +261,13 @@ CLI::Option* AddIdsInsteadOf(CLI::Option* names, CLI::App& command, const Shared
 void AddAssignment(CLI::App& command, const SharedTopicArgs& args) {
   command
       .add_option("--assignment", args->assignments,
-                  "Replicas of one partition, preferred leader first: 0:1,2,3")
+                  "Assign the replicas of one partition, preferred leader first: 0:1,2,3")
       ->allow_extra_args(false)
       ->check(CLI::Validator(ValidateAssignment, ""));
 }
 
 void AddLimit(CLI::App& command, const SharedTopicArgs& args) {
-  command.add_option("--limit", args->limit, "Items at most")
+  command.add_option("--limit", args->limit, "Show at most this many items")
       ->check(CLI::Range(1, kMaxListLimit))
       ->capture_default_str();
 }
@@ -274,50 +275,53 @@ void AddLimit(CLI::App& command, const SharedTopicArgs& args) {
 }  // namespace
 
 void AddTopicCommands(CLI::App& app, CommandContext& context) {
-  CLI::App* topic = app.add_subcommand("topic", "Topics and their partitions");
+  CLI::App* topic = app.add_subcommand("topic", "Create, inspect and delete topics");
   topic->require_subcommand(1);
   const auto args = std::make_shared<TopicArgs>();
 
   CLI::App* create = AddVerb(*topic, context, "create", "Create a topic", {args, Create});
   AddName(*create, args);
-  create->add_option("--partitions", args->partitions, "Number of partitions; default 1")
+  create->add_option("--partitions", args->partitions, "Set the number of partitions (default: 1)")
       ->check(AtLeast(1));
   create
-      ->add_option("--replication-factor", args->replication_factor,
-                   "Replicas of each; default min(3, unfenced brokers)")
+      ->add_option(
+          "--replication-factor", args->replication_factor,
+          "Set the replicas per partition (default: the number of unfenced brokers, at most 3)")
       ->check(AtLeast(1));
   AddAssignment(*create, args);
-  create->add_option("--config", args->configs, "Set with the topic: KEY=VALUE")
+  create->add_option("--config", args->configs, "Set a topic config: KEY=VALUE")
       ->allow_extra_args(false)
       ->check(CLI::Validator(ValidatePair, ""));
   create
       ->add_option("--min-insync-replicas", args->min_insync_replicas,
-                   "In-sync replicas below which others become eligible to lead; default 1")
+                   "Set the ISR size below which replicas that leave the ISR stay eligible to lead "
+                   "(default: 1)")
       ->check(AtLeast(1));
   create->add_flag("--if-not-exists", args->may_be_done,
-                   "A topic of this name is no error, and stays as it is");
+                   "Succeed without a change if the topic exists");
   create->add_flag("--explain", args->explain,
-                   "Say why each broker gets replicas or not; with --validate-only: would get");
+                   "Explain why each broker does or does not get replicas");
   create->add_flag("--validate-only,--dry-run", args->validate_only,
-                   "Say what would happen, change nothing");
+                   "Validate the request without changing anything");
 
   CLI::App* list = AddVerb(*topic, context, "list", "List topics by name", {args, List});
-  list->add_option("--prefix", args->prefix, "Only names that start with this");
+  list->add_option("--prefix", args->prefix, "List only names with this prefix");
   AddLimit(*list, args);
 
   CLI::App* get = AddVerb(*topic, context, "get", "Show a topic's partitions", {args, Get});
-  AddIdsInsteadOf(get->add_option("NAME", args->names, "Name of the topic")->expected(1), *get,
+  AddIdsInsteadOf(get->add_option("NAME", args->names, "Specify the topic name")->expected(1), *get,
                   args)
       ->expected(1);
   AddLimit(*get, args);
 
   CLI::App* remove = AddVerb(*topic, context, "delete", "Delete topics", {args, Delete});
-  AddIdsInsteadOf(remove->add_option("NAMES", args->names, "Names of the topics"), *remove, args);
-  remove->add_flag("--if-exists", args->may_be_done, "A topic that is not there is no error");
+  AddIdsInsteadOf(remove->add_option("NAMES", args->names, "Specify the topic names"), *remove,
+                  args);
+  remove->add_flag("--if-exists", args->may_be_done, "Succeed if a topic does not exist");
 
   CLI::App* grow = AddVerb(*topic, context, "grow", "Add partitions to a topic", {args, Grow});
   AddName(*grow, args);
-  grow->add_option("--partitions", args->partitions, "Number of partitions in all")
+  grow->add_option("--partitions", args->partitions, "Set the new total number of partitions")
       ->required()
       ->check(AtLeast(1));
   AddAssignment(*grow, args);

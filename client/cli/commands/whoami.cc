@@ -26,7 +26,8 @@ ExitCode WhoAmI(const CommandContext& context) {
 }  // namespace
 
 void AddWhoAmICommand(CLI::App& app, CommandContext& context) {
-  CLI::App* who = app.add_subcommand("whoami", "Whom the controllers take you for");
+  CLI::App* who =
+      app.add_subcommand("whoami", "Show the principal that the controllers authenticate you as");
   who->callback([&context] { context.action = [&context] { return WhoAmI(context); }; });
 }
 

@@ -13,7 +13,7 @@
 namespace kvorum::client::cli {
 
 CommandOutput::CommandOutput(const std::string& command) {
-  // No shell stays in between, so that the signal reaches the command; env takes NAME=VALUE.
+  // exec replaces the shell, so that signals reach the command. env handles NAME=VALUE prefixes.
   const std::string script = "exec env " + command;
   std::array<int, 2> ends{};
   if (::pipe2(ends.data(), O_CLOEXEC) != 0) {

@@ -9,8 +9,8 @@
 
 namespace kvorum::client::cli {
 
-// The lines that a command prints. It is run by /bin/sh and killed with this object; its stderr is
-// ours. One thread.
+// Runs a command with /bin/sh and reads its output by line. The command inherits stderr and is
+// killed by the destructor. Use from one thread.
 class CommandOutput {
  public:
   explicit CommandOutput(const std::string& command);
@@ -18,10 +18,10 @@ class CommandOutput {
   CommandOutput(const CommandOutput&) = delete;
   CommandOutput& operator=(const CommandOutput&) = delete;
 
-  // Waits for the next whole line. nullopt: `stop` is raised, the command has ended or never began,
-  // or the line is longer than kMaxInputBytes.
+  // Waits for the next complete line. Returns nullopt if `stop` is raised, the command has exited
+  // or failed to start, or the line is longer than kMaxInputBytes.
   std::optional<std::string> NextLine(const StopSignals& stop);
-  // Whether NextLine has one at hand.
+  // Returns true if a complete line is buffered.
   bool HasLine() const { return unread_.find('\n') != std::string::npos; }
 
  private:

@@ -14,7 +14,7 @@
 namespace kvorum::client::cli {
 namespace {
 
-// The readers throw, as the JSON library does; TryReading turns both into a Reading.
+// The parsers throw, as the JSON library does. TryReading converts both kinds of exception.
 void RefuseDumpIf(bool is_wrong, const char* why) {
   if (is_wrong) {
     throw std::invalid_argument(why);
@@ -47,7 +47,7 @@ ForeignKey ReadEtcdKey(const nlohmann::json& pair) {
 
 ForeignDump ReadEtcdHeader(const nlohmann::json& header) {
   const auto revision = header.at("revision").get<int64_t>();
-  RefuseDumpIf(revision < 1 || revision == INT64_MAX, "its revision is none of etcd's");
+  RefuseDumpIf(revision < 1 || revision == INT64_MAX, "its revision is not a valid etcd revision");
   return {.source = fmt::format("etcd at revision {}", revision),
           .etcd_cluster = header.value("cluster_id", uint64_t{0}),
           .etcd_revision = revision};
@@ -77,10 +77,10 @@ ForeignDump ReadEtcdEvents(std::string_view line) {
   return dump;
 }
 
-// Each node is its path on a line, then indented lines "name = value". Lines of a logger may stand
-// anywhere.
+// Parses a ZooKeeper dump. Each node is a line with its path, followed by indented "name = value"
+// lines. Log lines can appear anywhere.
 ForeignDump ReadZooKeeperNodes(std::string_view text) {
-  constexpr uint64_t kContainerOwner = uint64_t{1} << 63;  // no session's
+  constexpr uint64_t kContainerOwner = uint64_t{1} << 63;  // not a session id
   ForeignDump dump{.source = "ZooKeeper"};
   std::istringstream lines{std::string(text)};
   size_t value_count = 0;
@@ -99,7 +99,7 @@ ForeignDump ReadZooKeeperNodes(std::string_view text) {
     }
   }
   RefuseDumpIf(!lines, "it is cut off: no \"Session Details\" follow the nodes");
-  RefuseDumpIf(value_count != dump.keys.size(), "it lacks the nodes' data; make it with -d");
+  RefuseDumpIf(value_count != dump.keys.size(), "it lacks the nodes' data; create it with -d");
   while (std::getline(lines, line)) {
     if (line.starts_with("Last zxid:")) {
       dump.source += fmt::format(" at zxid {}", Trim(line.substr(line.find(':') + 1)));
@@ -124,7 +124,7 @@ Reading<ForeignDump> ParseDump(std::string_view text) {
                                     "'zkSnapShotToolkit.sh -d SNAPSHOT' prints",
                                     text.starts_with("SessionTracker dump")
                                         ? "ZooKeeper's command 'dump' lists sessions, and no data"
-                                        : "it is no dump")};
+                                        : "it is not a dump")};
 }
 
 Reading<ForeignDump> ParseEtcdEvents(std::string_view line) {

@@ -13,21 +13,21 @@ namespace kvorum::client::cli {
 struct ForeignKey {
   std::string key;
   std::string value;
-  bool is_ephemeral = false;  // it lives with a lease, a session or a time to live
+  bool is_ephemeral = false;  // owned by a lease or a session, or has a TTL
   bool is_deleted = false;
-  int64_t revision = 0;  // etcd's, of the change
+  int64_t revision = 0;  // the etcd revision of the change
 };
 
-// What another store's tool has printed. Plain value.
+// The parsed output of another store's dump tool.
 struct ForeignDump {
-  std::string source;  // for people: "etcd at revision 12"
+  std::string source;  // a description such as "etcd at revision 12"
   std::vector<ForeignKey> keys;
   uint64_t etcd_cluster = 0;
-  int64_t etcd_revision = 0;  // 0: it is not etcd's
+  int64_t etcd_revision = 0;  // 0 if the source is not etcd
 };
 
-// Reads the output of `etcdctl get -w json` or of ZooKeeper's SnapshotFormatter with -d. Refuses
-// one that is cut off: what it lacks would pass for deleted.
+// Parses the output of `etcdctl get -w json` or of ZooKeeper's SnapshotFormatter with -d. A
+// truncated dump is rejected, because its missing keys would look deleted.
 Reading<ForeignDump> ParseDump(std::string_view text);
 
 // Reads a line of `etcdctl watch -w json`.

@@ -9,25 +9,26 @@
 
 namespace kvorum::client::cli {
 
-// Values by key; nullopt: the entry is deleted.
+// Maps each key to its new value, or to nullopt for a deletion.
 using EntryChanges = std::map<std::string, std::optional<std::string>>;
 
-// Writes the entries of an import, each only over the version that it knows, so that nobody else's
-// write is lost. Owned by the command; one thread.
+// Writes the entries of an import. Each write is conditional on the last known version, so that no
+// concurrent write is lost. Use from one thread.
 class EntryWriter {
  public:
-  // A commit is full with so many operations, or once it has so many bytes.
+  // A commit is full when it reaches either limit.
   static constexpr int kMaxOperations = 1'000;
   static constexpr size_t kMaxBytes = size_t{3} << 20;
 
   EntryWriter(const CommandContext& context, std::string name_space)
       : context_(context), namespace_(std::move(name_space)) {}
 
-  // Allows it to replace or delete this version of `entry`.
+  // Allows the writer to replace or delete this version of `entry`.
   void Adopt(const v1::Entry& entry) { versions_[entry.key()] = entry.version(); }
   bool Has(const std::string& key) const { return versions_.contains(key); }
 
-  // Writes in as few commits as hold them; deletions go first and make room. Prints why it fails.
+  // Writes the changes in as few commits as possible, and prints any error. Deletions go first to
+  // free up space in the namespace.
   ExitCode Write(const EntryChanges& changes);
 
   int64_t written() const { return written_; }

@@ -10,8 +10,8 @@
 namespace kvorum::client::cli {
 namespace {
 
-// Gathers etcd's changes into commits that end where a revision does, so that readers see only
-// states that etcd had. Owned by FollowEtcd; its thread.
+// Batches etcd's changes into commits that end on revision boundaries, so that readers see only
+// states that existed in etcd. Use from one thread.
 class EtcdFollower {
  public:
   EtcdFollower(const CommandContext& context, const ImportArgs& args, const ForeignDump& dump,
@@ -35,9 +35,9 @@ class EtcdFollower {
         if (!stop.raised()) {
           return context_.Refuse("the command of --follow has ended", ExitCode::kFailed);
         }
-        return args_.until.empty()
-                   ? Flush()
-                   : context_.Refuse("stopped before the key of --until came", ExitCode::kFailed);
+        return args_.until.empty() ? Flush()
+                                   : context_.Refuse("stopped before the --until key was written",
+                                                     ExitCode::kFailed);
       }
       code = TakeLine(*line);
       if (code == ExitCode::kOk && (is_switched_ || !watch.HasLine())) {
@@ -59,7 +59,7 @@ class EtcdFollower {
       return context_.Refuse("--follow: " + events.why, ExitCode::kFailed);
     }
     if (events.value->etcd_cluster != cluster_) {
-      return context_.Refuse("--follow watches another etcd than the dump is of",
+      return context_.Refuse("--follow watches another etcd cluster than the one that was dumped",
                              ExitCode::kConflict);
     }
     for (const ForeignKey& change : events.value->keys) {
@@ -67,7 +67,8 @@ class EtcdFollower {
       if (begins_revision && is_switched_) {
         break;
       }
-      // Leaves room for a transaction within etcd's default limits: 128 operations, 1.5 MiB.
+      // Leave space for one more transaction at etcd's default limits of 128 operations and 1.5
+      // MiB.
       const bool is_full = std::ssize(pending_) >= EntryWriter::kMaxOperations / 2 ||
                            pending_bytes_ >= EntryWriter::kMaxBytes / 3;
       ExitCode code = begins_revision && is_full ? Flush() : ExitCode::kOk;
@@ -115,7 +116,7 @@ class EtcdFollower {
   int64_t written_revision_;
   EntryChanges pending_;
   size_t pending_bytes_ = 0;
-  bool is_switched_ = false;  // the key of --until has come
+  bool is_switched_ = false;  // the --until key has been written
 };
 
 }  // namespace
@@ -132,7 +133,7 @@ ExitCode FollowEtcd(const CommandContext& context, const ImportArgs& args, const
                       : fmt::format("followed etcd to revision {}: {} changes written\n", revision,
                                     count));
   if (code != ExitCode::kOk) {
-    context.err << "hint: to go on, import a new dump with --overwrite --prune\n";
+    context.err << "hint: to resume, import a new dump with --overwrite --prune\n";
   }
   return code;
 }

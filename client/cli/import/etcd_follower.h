@@ -5,7 +5,7 @@
 namespace kvorum::client::cli {
 
 // Runs `args.follow` from the revision after `dump` and writes each change that it prints, until
-// `args.until` is put or a signal comes. Prints how far it came.
+// the key `args.until` is written or a signal arrives. Prints the revision that was reached.
 ExitCode FollowEtcd(const CommandContext& context, const ImportArgs& args, const ForeignDump& dump,
                     EntryWriter& writer);
 

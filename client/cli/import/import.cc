@@ -16,7 +16,8 @@ namespace {
 constexpr std::array kImportActionNames = {"create", "update",   "delete", "same",
                                            "skip",   "conflict", "unfit"};
 
-// Counts all steps. Lists every key that is left out, and in a dry run those that would change.
+// Prints the count of each action and lists the skipped keys. A dry run also lists the keys that
+// would change.
 void PrintImportPlan(const CommandContext& context, const ImportArgs& args, const ForeignDump& dump,
                      const ImportPlan& plan) {
   Table table({"ACTION", "KEY", "WHY"});
@@ -47,7 +48,7 @@ void PrintImportPlan(const CommandContext& context, const ImportArgs& args, cons
   context.out << std::endl;
 }
 
-// Says what may be a slip in making the dump, which the dump itself cannot show.
+// Warns about likely mistakes in creating the dump that cannot be detected for certain.
 void NoteDoubts(const CommandContext& context, const ForeignDump& dump) {
   const auto any = [&](auto holds) {
     return std::any_of(dump.keys.begin(), dump.keys.end(), holds);
@@ -67,12 +68,14 @@ void NoteDoubts(const CommandContext& context, const ForeignDump& dump) {
 ExitCode CheckImportPlan(const CommandContext& context, const ImportPlan& plan) {
   if (plan.Count(ImportAction::kUnfit) > 0) {
     return context.Refuse(
-        "some keys fit no entry, so nothing was written; --skip-unfit leaves them out",
+        "some keys or values are not valid for entries, so nothing was written; use --skip-unfit "
+        "to skip them",
         ExitCode::kFailed);
   }
   if (plan.Count(ImportAction::kConflict) > 0) {
     return context.Refuse(
-        "some entries are in the way, so nothing was written; --overwrite replaces other values",
+        "some keys conflict with existing entries, so nothing was written; use --overwrite to "
+        "replace different values",
         ExitCode::kConflict);
   }
   return plan.excess.empty()
@@ -94,7 +97,8 @@ Reading<ForeignDump> ReadDumpFile(const ImportArgs& args) {
   }
   if (!args.follow.empty() && dump.value->etcd_revision == 0) {
     return {std::nullopt,
-            "--follow is for etcd; of ZooKeeper import a newer snapshot with --overwrite --prune"};
+            "--follow works only with etcd; for ZooKeeper, import a newer snapshot with "
+            "--overwrite --prune"};
   }
   return dump;
 }
@@ -131,7 +135,7 @@ ExitCode ImportEntries(const CommandContext& context, const ImportArgs& args) {
   }
   const ExitCode code = writer.Write(plan.changes);
   context.err << fmt::format("{} of {} changes written{}\n", writer.written(), plan.changes.size(),
-                             code == ExitCode::kOk ? "" : "; the same command goes on from there");
+                             code == ExitCode::kOk ? "" : "; run the same command again to resume");
   if (code != ExitCode::kOk || args.follow.empty()) {
     return code;
   }
@@ -149,33 +153,35 @@ void AddImportCommand(CLI::App& app, CommandContext& context) {
   const auto args = std::make_shared<ImportArgs>();
   CLI::App* verb =
       AddVerb(*app.get_subcommand("entry"), context, "import",
-              "Copy the keys of an etcd or a ZooKeeper; after a stop the same command goes on",
+              "Import keys from etcd or ZooKeeper. Run it again to resume after an interruption",
               ImportEntries, args);
   verb->add_option("FILE", args->file,
-                   "What 'etcdctl get --prefix PREFIX -w json' or 'zkSnapShotToolkit.sh -d "
-                   "SNAPSHOT' printed; - is stdin")
+                   "Read the output of 'etcdctl get --prefix PREFIX -w json' or "
+                   "'zkSnapShotToolkit.sh -d SNAPSHOT' from this file, or - for standard input")
       ->required();
-  verb->add_option("--namespace", args->name_space, "Where to; default: the default one");
+  verb->add_option("--namespace", args->name_space,
+                   "Import into this namespace instead of the default one");
   CLI::Option* prefix =
-      verb->add_option("--prefix", args->prefix, "Only keys that start with this");
-  verb->add_flag("--strip-prefix", args->strips_prefix, "Name the entries without it")
+      verb->add_option("--prefix", args->prefix, "Import only keys with this prefix");
+  verb->add_flag("--strip-prefix", args->strips_prefix, "Remove the prefix from the imported keys")
       ->needs(prefix);
   verb->add_flag("--dry-run,--validate-only", args->is_dry_run,
-                 "List what would happen, change nothing");
+                 "List the changes without applying them");
   verb->add_flag("--overwrite", args->overwrites, "Replace entries that have another value");
   verb->add_flag("--prune", args->prunes,
-                 "Delete the namespace's entries that the dump lacks; with --prefix only those "
-                 "that could have come by it");
+                 "Delete entries of the namespace that are not in the dump; with --prefix, only "
+                 "those that the prefix covers");
   verb->add_flag("--skip-unfit", args->skips_unfit,
-                 "Leave out keys and values that no entry can have");
+                 "Skip keys and values that are not valid for entries");
   verb->add_flag("--yes", args->yes, "Prune without asking");
   CLI::Option* follow =
-      verb->add_option("--follow", args->follow,
-                       "Then copy the changes that this prints, until Ctrl-C: 'etcdctl watch "
-                       "--prefix PREFIX'; revision and format are added")
+      verb->add_option(
+              "--follow", args->follow,
+              "Keep importing the changes that this command prints until Ctrl-C, for example "
+              "'etcdctl watch --prefix PREFIX'. The revision and format flags are appended")
           ->type_name("COMMAND");
   verb->add_option("--until", args->until,
-                   "End when this key is put in etcd, with all before it copied")
+                   "Stop when this key is written in etcd and all earlier changes are imported")
       ->type_name("KEY")
       ->needs(follow);
 }

@@ -9,12 +9,13 @@
 namespace kvorum::client::cli {
 namespace {
 
-// As entry.proto states them. The controllers would refuse only in the middle of an import.
+// The limits from entry.proto. They are checked here because the controllers would reject an import
+// only after part of it was written.
 constexpr size_t kMaxEntryKeySize = 512;
 constexpr size_t kMaxNamespaceEntries = 100'000;
 constexpr size_t kMaxNamespaceSize = size_t{64} << 20;
 
-// C0, DEL, or C1, which UTF-8 writes as 0xc2 and a byte below 0xa0.
+// Returns true if `key` contains C0, DEL or C1. UTF-8 encodes C1 as 0xc2 and a byte below 0xa0.
 bool HasControlCharacter(const std::string& key) {
   return std::any_of(key.begin(), key.end(), [](uint8_t c) { return c < 0x20 || c == 0x7f; }) ||
          std::adjacent_find(key.begin(), key.end(), [](uint8_t a, uint8_t b) {
@@ -27,7 +28,7 @@ void PlanForeignKey(const ImportArgs& args, const std::string& key, const Foreig
   const auto [at, is_first] = plan.steps.try_emplace(key);
   const std::string unfit = is_first ? WhyUnfit(key, foreign.value) : "the dump has it twice";
   if (foreign.is_ephemeral && is_first) {
-    at->second = {ImportAction::kSkip, "it is ephemeral: its owner writes it anew"};
+    at->second = {ImportAction::kSkip, "it is ephemeral, so its owner must write it again"};
   } else if (!unfit.empty()) {
     at->second = {args.skips_unfit ? ImportAction::kSkip : ImportAction::kUnfit, unfit};
     plan.changes.erase(key);
@@ -49,7 +50,7 @@ void PlanPresentEntry(const ImportArgs& args, const v1::Entry& entry, ImportPlan
   }
   ImportStep& step = plan.steps[key];
   if (LivesWithSession(entry)) {
-    step = {ImportAction::kConflict, "the entry lives with a session"};
+    step = {ImportAction::kConflict, "the entry is ephemeral"};
   } else if (change->second == entry.value()) {
     step = {ImportAction::kSame, ""};
   } else {
@@ -78,8 +79,10 @@ std::string FindExcess(const EntryChanges& changes, const v1::ListEntriesRespons
   }
   return count <= kMaxNamespaceEntries && bytes <= kMaxNamespaceSize
              ? ""
-             : fmt::format("the namespace would have {} entries of {} bytes, and holds {} of {}",
-                           count, bytes, kMaxNamespaceEntries, kMaxNamespaceSize);
+             : fmt::format(
+                   "the namespace would have {} entries of {} bytes, but the limit is {} entries "
+                   "of {} bytes",
+                   count, bytes, kMaxNamespaceEntries, kMaxNamespaceSize);
 }
 
 }  // namespace

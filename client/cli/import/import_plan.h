@@ -19,14 +19,14 @@ struct ImportArgs {
   bool skips_unfit = false;
   bool is_dry_run = false;
   bool yes = false;
-  std::string follow;  // a command; empty: the dump is all
-  std::string until;   // a key of etcd
+  std::string follow;  // the watch command; empty to import only the dump
+  std::string until;   // an etcd key
 
-  // The key of the entry for a key of the other store; nullopt: it is not imported.
+  // Returns the entry key for a key of the other store, or nullopt if it is not imported.
   std::optional<std::string> EntryKeyOf(const std::string& foreign) const;
 };
 
-// Why no entry can have this key and value; empty: one can.
+// Returns why the key or value is invalid for an entry, or an empty string if both are valid.
 std::string WhyUnfit(const std::string& key, const std::string& value);
 
 enum class ImportAction { kCreate, kUpdate, kDelete, kSame, kSkip, kConflict, kUnfit };
@@ -36,21 +36,21 @@ struct ImportStep {
   std::string why;
 };
 
-// What it takes to make the entries equal to a dump. It is made anew from what is there, so an
-// import that was stopped goes on without a state of its own. Plain value.
+// The changes that make the entries match a dump. The plan is computed from the current entries on
+// each run, so an interrupted import can resume without saved state.
 struct ImportPlan {
   std::map<std::string, ImportStep> steps;  // by key
   EntryChanges changes;
-  std::string excess;  // which limit of a namespace the result is beyond; empty: none
+  std::string excess;  // the namespace limit that would be exceeded, or empty
 
   int64_t Count(ImportAction action) const;
 };
 
-// `present`: all entries of the namespace. Pure.
+// Computes the plan without side effects. `present` must hold all entries of the namespace.
 ImportPlan PlanImport(const ImportArgs& args, const ForeignDump& dump,
                       const v1::ListEntriesResponse& present);
 
-// Whether `entry` goes with a broker's or a client's session; an import leaves those alone.
+// Returns true if a broker or client session owns `entry`. An import never changes such entries.
 bool LivesWithSession(const v1::Entry& entry);
 
 }  // namespace kvorum::client::cli

@@ -22,7 +22,7 @@ struct ShellWords {
   char open_quote = '\0';
 };
 
-// Splits at spaces and takes quotes and backslashes away. Expands nothing but "~/".
+// Splits `line` at spaces and removes quotes and backslashes. Only "~/" is expanded.
 ShellWords SplitShellWords(const std::string& line) {
   ShellWords split;
   const char* home = std::getenv("HOME");
@@ -51,7 +51,7 @@ std::vector<const CLI::App*> AllBelow(const CLI::App& command) {
   return command.get_subcommands([](const CLI::App*) { return true; });
 }
 
-// Those of `command`, of its groups and of the commands above it; its own first.
+// Returns the options of `command`, followed by those of its groups and parent commands.
 std::vector<const CLI::Option*> OptionsInReach(const CLI::App* command) {
   std::vector<const CLI::Option*> options;
   const auto add = [&options](const CLI::App& owner) {
@@ -69,7 +69,7 @@ std::vector<const CLI::Option*> OptionsInReach(const CLI::App* command) {
   return options;
 }
 
-// What the words before the cursor say. Borrows the commands; one thread.
+// The parsed words before the cursor. The commands must outlive it. Use from one thread.
 struct TypedLine {
   const CLI::App* command = nullptr;
   std::string noun;
@@ -115,7 +115,7 @@ struct TypedLine {
     }
   }
 
-  // Whose value the next word is, unless it is a flag; nullptr: nobody's.
+  // Returns the option that would receive the next non-flag word, or null if there is none.
   const CLI::Option* NextOption() const {
     if (open_flag != nullptr) {
       return open_flag;
@@ -137,7 +137,7 @@ bool TakesPath(const CLI::Option& option) {
          option.get_type_name().starts_with("PATH");
 }
 
-// What the help shows between braces: "{snapshot,now}", "{group->3,topic->2}".
+// Adds the choices that the help shows in braces, as in "{snapshot,now}" or "{group->3,topic->2}".
 void AddChoices(const CLI::Option& option, Completions& found) {
   const std::string type = option.get_type_name();
   if (const size_t open = type.find('{'); open != std::string::npos) {
@@ -147,11 +147,11 @@ void AddChoices(const CLI::Option& option, Completions& found) {
   }
 }
 
-// The command that lists things of one kind, and where its JSON has their names.
+// The command that lists one kind of entity, and the location of the names in its JSON output.
 struct NameSource {
   std::vector<std::string> command;
   std::string list;
-  std::string field;  // empty: the list is an object, by name
+  std::string field;  // empty if the list is an object keyed by name
 };
 
 std::optional<NameSource> FindNameSource(TypedLine typed, const CLI::Option& option,
@@ -178,7 +178,7 @@ std::optional<NameSource> FindNameSource(TypedLine typed, const CLI::Option& opt
   return source == sources.end() ? std::nullopt : std::optional(source->second);
 }
 
-// Asks the cluster that the line would reach. Whatever fails gives no names.
+// Adds names from the cluster that the typed command would connect to. Errors are ignored.
 void AddNamesOf(NameSource source, const TypedLine& typed, Completions& found) {
   for (const auto& [flag, value] : typed.flags) {
     if (flag == "endpoints" || flag == "context" || flag.starts_with("tls-")) {
@@ -199,7 +199,8 @@ void AddNamesOf(NameSource source, const TypedLine& typed, Completions& found) {
   }
 }
 
-// `option`: whose value `word` is; nullptr: it is a command or a flag.
+// Returns the completions of `word`, which is a value of `option`, or a command or flag if `option`
+// is null.
 Completions FindCompletions(const TypedLine& typed, const CLI::Option* option,
                             const std::string& word) {
   Completions found;
@@ -260,7 +261,7 @@ void PrintCompletions(const CLI::App& app, const std::string& line,
   }
   out << (is_quoted ? "quoted words\n" : "words\n");
   for (const auto& [name, help] : FindCompletions(typed, option, word)) {
-    // Names are anybody's, and within quotes bash inserts them as they are.
+    // Names are untrusted, and bash inserts them unescaped inside quotes.
     const bool is_safe = PlainText(name) == name &&
                          !(is_quoted && name.find_first_of("'\"\\$`!") != std::string::npos);
     if (!name.empty() && name.starts_with(word) && is_safe) {

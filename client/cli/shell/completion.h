@@ -7,12 +7,13 @@
 
 namespace kvorum::client::cli {
 
-// What the scripts of this folder run at each Tab: `kvorumctl __complete LINE [TAIL]`.
+// The completion scripts run `kvorumctl __complete LINE [TAIL]` on each Tab.
 inline constexpr char kCompleteCommand[] = "__complete";
 
-// Prints "files" if a path ends `line`, else "words" or "quoted words", and a line "WORD<tab>HELP"
-// for each word that may. `line` is the command as typed, up to the cursor. bash replaces only the
-// `tail` of a word that has a ':' or '=', and gets only that part.
+// Prints the completions of `line`, which is the command up to the cursor. The first output line is
+// "files" if a path is expected, and otherwise "words" or "quoted words". A "WORD<tab>HELP" line
+// follows for each candidate. bash replaces only the `tail` of a word that contains ':' or '=', so
+// it receives only that part.
 void PrintCompletions(const CLI::App& app, const std::string& line,
                       const std::optional<std::string>& tail, std::ostream& out);
 

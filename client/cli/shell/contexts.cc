@@ -17,11 +17,11 @@
 namespace kvorum::client::cli {
 namespace {
 
-// Values by the name of their flag, without the dashes.
+// Maps flag names, without dashes, to their values.
 using NamedContext = std::map<std::string, std::string>;
 
 struct ContextsFile {
-  std::string current;  // empty: none
+  std::string current;  // empty if no context is selected
   std::map<std::string, NamedContext> contexts;
 };
 
@@ -30,7 +30,7 @@ struct ContextArgs {
   std::string name;
 };
 
-// Empty: the user has no home.
+// Returns the path of the contexts file, or an empty path if the user has no home directory.
 std::filesystem::path ContextsPath() {
   for (const auto& [variable, below] : {std::pair("XDG_CONFIG_HOME", ""), {"HOME", ".config"}}) {
     if (const char* folder = std::getenv(variable); folder != nullptr && *folder != '\0') {
@@ -40,12 +40,13 @@ std::filesystem::path ContextsPath() {
   return {};
 }
 
-// A misspelt name must not turn TLS off, or lead to the default endpoint.
+// Returns an error message if the context is invalid. A misspelled key must not disable TLS or
+// select the default endpoint.
 std::string FindContextFault(const std::string& name, const NamedContext& values,
                              const CommandContext& context) {
   for (const auto& [flag, value] : values) {
     if (!ConnectionValues(context).contains(flag)) {
-      return fmt::format("context {} has {}, which is neither endpoints nor a flag of TLS", name,
+      return fmt::format("context {} has {}, which is neither endpoints nor a TLS flag", name,
                          flag);
     }
     if (!IsUtf8(value)) {
@@ -89,13 +90,14 @@ std::string NoSuchContext(const std::string& name) {
   return Format("there is no context {}; see 'kvorumctl context list'", name);
 }
 
-// On the command line, and not by its variable.
+// Returns true if `flag` was given on the command line, not through its environment variable.
 bool IsTyped(const CLI::App& app, const std::string& flag) {
   const std::vector<CLI::Option*>& typed = app.parse_order();
   return std::find(typed.begin(), typed.end(), app.get_option("--" + flag)) != typed.end();
 }
 
-// Reads the file under the lock of its next version, so that no other process's change is lost.
+// Applies `change` to the contexts file. The file is read while its replacement is locked, so that
+// no concurrent change is lost.
 ExitCode ChangeContexts(const CommandContext& context, const std::string& done,
                         const std::function<ExitCode(ContextsFile&)>& change) {
   const std::filesystem::path path = ContextsPath();
@@ -152,7 +154,7 @@ ExitCode SetContext(const CommandContext& context, const ContextArgs& args) {
 
 ExitCode UseContext(const CommandContext& context, const ContextArgs& args) {
   if (args.app->count("--endpoints") + args.app->count("--context") > 0) {
-    context.err << "note: KVORUM_ENDPOINTS and KVORUM_CONTEXT go before the current context\n";
+    context.err << "note: KVORUM_ENDPOINTS and KVORUM_CONTEXT override the current context\n";
   }
   const std::string done = args.name.empty() ? "using no context" : "using context " + args.name;
   return ChangeContexts(context, done, [&](ContextsFile& file) {
@@ -208,7 +210,7 @@ std::string ApplyNamedContext(const CLI::App& app, CommandContext& context) {
     return file.why;
   }
   if (name.empty() && app.count("--context") > 0) {
-    return "--context is empty";  // a script's unset variable must not mean another cluster
+    return "--context is empty";  // an unset variable must not select another cluster
   }
   name = name.empty() ? file.value->current : name;
   const auto named = file.value->contexts.find(name);
@@ -224,7 +226,7 @@ std::string ApplyNamedContext(const CLI::App& app, CommandContext& context) {
 }
 
 void AddContextCommands(CLI::App& app, CommandContext& context) {
-  CLI::App* noun = app.add_subcommand("context", "Names for clusters: their endpoints and TLS");
+  CLI::App* noun = app.add_subcommand("context", "Manage named connection settings for clusters");
   noun->require_subcommand(1);
   noun->callback([&context] { context.is_offline = true; });
   const auto args = std::make_shared<ContextArgs>();
@@ -232,12 +234,13 @@ void AddContextCommands(CLI::App& app, CommandContext& context) {
   for (CLI::App* verb :
        {AddVerb(*noun, context, "set", "Save the --endpoints and --tls-* flags given, under a name",
                 SetContext, args),
-        AddVerb(*noun, context, "use", "Make one the current context; \"\": none", UseContext,
+        AddVerb(*noun, context, "use", "Select the current context, or none with \"\"", UseContext,
                 args),
-        AddVerb(*noun, context, "delete", "Forget a context", DeleteContext, args)}) {
-    verb->add_option("NAME", args->name, "Name of the context")->required();
+        AddVerb(*noun, context, "delete", "Delete a context", DeleteContext, args)}) {
+    verb->add_option("NAME", args->name, "Specify the context name")->required();
   }
-  AddVerb(*noun, context, "list", "List them; * marks the current one", ListContexts, args);
+  AddVerb(*noun, context, "list", "List contexts and mark the current one with *", ListContexts,
+          args);
 }
 
 }  // namespace kvorum::client::cli

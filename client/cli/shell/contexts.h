@@ -6,8 +6,8 @@
 
 namespace kvorum::client::cli {
 
-// Takes endpoints and TLS from the named context that counts for the parsed `app`, if one does.
-// Flags that were typed stay. Returns what is wrong; empty: nothing.
+// Applies the endpoints and TLS settings of the selected context, if there is one. Flags on the
+// command line take precedence. Returns an error message, or an empty string on success.
 std::string ApplyNamedContext(const CLI::App& app, CommandContext& context);
 
 }  // namespace kvorum::client::cli

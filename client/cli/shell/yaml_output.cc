@@ -13,8 +13,9 @@
 namespace kvorum::client::cli {
 namespace {
 
-// Quotes all but plain words, so that no reader takes a text for a number, a date or a truth value,
-// and escapes what a terminal would obey. An emitter's library leaves both decisions to its caller.
+// Returns `text` as a YAML scalar. Anything but a plain word is quoted, so that it cannot be read
+// as a number, date or boolean, and terminal control characters are escaped. YAML libraries leave
+// both decisions to the caller.
 std::string YamlString(const std::string& text) {
   constexpr std::array kKeywords = {"true", "false", "yes", "no", "y", "n", "on", "off", "null"};
   const auto is_plain = [](char c) {
@@ -57,7 +58,7 @@ void AppendYaml(const nlohmann::ordered_json& value, size_t indent, std::string&
 }  // namespace
 
 YamlOutput::~YamlOutput() {
-  const std::ios::iostate state = out_.rdstate();  // rdbuf() forgets a failed write
+  const std::ios::iostate state = out_.rdstate();  // rdbuf() clears the error state
   out_.rdbuf(sink_);
   out_.setstate(state);
 }

@@ -6,9 +6,9 @@
 
 namespace kvorum::client::cli {
 
-// While it lives, each JSON object written to `out` leaves as a YAML document, as soon as it is
-// whole. So commands know only JSON. Output that begins with anything else, as a backup does,
-// passes unchanged. Owned by RunCli; one writer at a time.
+// Converts each JSON object written to `out` into a YAML document as soon as it is complete, so
+// that commands need to produce only JSON. Other output, such as a backup, passes through
+// unchanged. RunCli owns it. Only one thread may write at a time.
 class YamlOutput : private std::streambuf {
  public:
   explicit YamlOutput(std::ostream& out) : out_(out), sink_(out.rdbuf(this)) {}
@@ -21,7 +21,7 @@ class YamlOutput : private std::streambuf {
 
   int_type overflow(int_type next) override;
   int sync() override { return sink_->pubsync(); }
-  // Both return false if the sink has no room.
+  // Both return false if writing to the sink fails.
   bool Take(char c);
   bool WriteDocument();
 

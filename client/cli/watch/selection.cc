@@ -14,7 +14,8 @@
 namespace kvorum::client::cli {
 namespace {
 
-// Takes the nouns of kvorumctl, too, and the words that a watch prints.
+// Returns the filter kind for `word`, which can also be a kvorumctl noun or a record name that
+// `watch` prints.
 std::string FilterKindOf(const std::string& word) {
   static const auto& nouns =
       *new std::map<std::string, std::string>{{"acl", "access_control_entry"},
@@ -45,23 +46,27 @@ std::set<std::string> StreamedKinds() {
 void AddSelectionFlags(CLI::App& watch, SelectionArgs& args) {
   const std::string kinds =
       absl::StrReplaceAll(fmt::format("{}", fmt::join(StreamedKinds(), ",")), {{"_", "-"}});
-  watch.add_option("--kind", args.kinds, "Only things of these kinds, as topic,broker")
+  watch
+      .add_option("--kind", args.kinds,
+                  "Show only these kinds of entities, for example topic,broker")
       ->delimiter(',')
       ->type_name(fmt::format("{{{}}}", kinds))
       ->check([kinds](const std::string& word) {
         return StreamedKinds().contains(FilterKindOf(word))
                    ? ""
-                   : Format("{} is not of {}", word, kinds);
+                   : Format("{} is not one of {}", word, kinds);
       });
-  watch.add_option("--topic", args.topics, "Only these topics, with their partitions and configs")
+  watch
+      .add_option("--topic", args.topics,
+                  "Show only these topics, with their partitions and configs")
       ->delimiter(',');
-  // By a function: CLI11 takes an empty value of an optional for none.
+  // Use a callback, because CLI11 treats an empty value of an optional as absent.
   watch.add_option_function<std::string>(
       "--prefix", [&args](const std::string& text) { args.prefix = text; },
-      "Only entries whose keys start with this");
+      "Show only entries whose keys have this prefix");
   watch.add_option_function<std::string>(
       "--namespace", [&args](const std::string& text) { args.name_space = text; },
-      "Only entries of this namespace; with --prefix alone: of the default one");
+      "Show only entries in this namespace (default with --prefix: the default namespace)");
 }
 
 WatchSelection::WatchSelection(const SelectionArgs& args)

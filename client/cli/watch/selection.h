@@ -19,23 +19,24 @@ struct SelectionArgs {
 
 void AddSelectionFlags(CLI::App& watch, SelectionArgs& args);
 
-// Which records a watch shows. The controller filters where it can, which it cannot for commits of
-// the past; so each record is judged here as well. Owned by the watch; one thread at a time.
+// Selects the records that `watch` shows. The controller cannot filter past commits, so every
+// record is also checked here. Use from one thread at a time.
 class WatchSelection {
  public:
   explicit WatchSelection(const SelectionArgs& args);
 
   bool is_all() const { return kinds_.empty(); }
   v1::SubscribeFilter ToFilter() const;
-  // For a stream without that filter: partitions name their topic by its id alone.
+  // Resolves the topic ids for an unfiltered stream, because partition records have no topic name.
   std::optional<CallError> LookUpTopics(const CommandContext& context);
-  // Must see the records in order: it learns the ids of new topics from them.
+  // Returns true if `record` is selected. Records must be passed in order, because the ids of new
+  // topics are learned from them.
   bool Takes(const v1::MetadataRecord& record);
 
  private:
-  std::set<std::string> kinds_;  // as filters spell them
+  std::set<std::string> kinds_;  // in the spelling of SubscribeFilter
   const std::set<std::string> topics_;
-  std::optional<std::set<std::string>> topic_ids_;  // absent: the controller selects partitions
+  std::optional<std::set<std::string>> topic_ids_;  // absent if the controller filters
   const bool is_by_key_;
   const std::string prefix_;
   const std::string namespace_;

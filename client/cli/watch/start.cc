@@ -22,7 +22,7 @@ Result<v1::Position> FindWatchStart(const CommandContext& context, int64_t offse
     }
     start = start.value_or(end);
     for (const v1::CommitSummary& commit : page->commits()) {  // newest first
-      // A commit of the quorum itself has no records, and the epoch before it may be another.
+      // A control commit has no metadata records, and may follow a different epoch.
       const auto kind = commit.changes().empty() ? v1::THING_KIND_LEADER : commit.changes(0).kind();
       if (kind != v1::THING_KIND_LEADER && kind != v1::THING_KIND_VOTERS) {
         start->set_offset(commit.offset());

@@ -6,8 +6,8 @@
 
 namespace kvorum::client::cli {
 
-// A position from which a stream brings every change at `offset` and later. A stream resumes only
-// between two commits and with the epoch there, so the history is asked for both.
+// Returns a position from which a stream delivers every change at or after `offset`. A stream can
+// resume only at a commit boundary and needs the epoch there, so both are read from the history.
 Result<v1::Position> FindWatchStart(const CommandContext& context, int64_t offset);
 
 }  // namespace kvorum::client::cli

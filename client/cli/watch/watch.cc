@@ -144,7 +144,7 @@ class StreamCheck {
     if (status.is_open) {
       last_open_ = now;
       if (is_missed_) {
-        context_.err << Format("the stream goes on, from {}\n", status.endpoint);
+        context_.err << Format("the stream resumed from {}\n", status.endpoint);
       }
       is_missed_ = false;
       is_new_ = false;
@@ -155,7 +155,7 @@ class StreamCheck {
     }
     if (!is_missed_ && now - last_open_ >= kPatience) {
       is_missed_ = true;
-      context_.err << Format("no stream is open, trying on for {}: {}\n", context_.timeout_text,
+      context_.err << Format("no stream is open, retrying for {}: {}\n", context_.timeout_text,
                              status.last_error);
     }
     return std::nullopt;
@@ -266,15 +266,14 @@ ExitCode Watch(const CommandContext& context, const WatchArgs& args) {
 }  // namespace
 
 void AddWatchCommand(CLI::App& app, CommandContext& context) {
-  CLI::App* watch = app.add_subcommand(
-      "watch",
-      "Show committed changes as they come: offset, epoch, record. Ends with Ctrl-C, and when no "
-      "controller has streamed them for --timeout");
+  CLI::App* watch =
+      app.add_subcommand("watch",
+                         "Stream committed changes as offset, epoch and record. Stops on Ctrl-C, "
+                         "or if no controller provides a stream for --timeout");
   const auto args = std::make_shared<WatchArgs>();
   watch
-      ->add_option(
-          "--from", args->from,
-          "snapshot (all there is, then changes), now, or the offset of the first change to show")
+      ->add_option("--from", args->from,
+                   "Start from a snapshot of the current state, from now, or from an offset")
       ->type_name("{snapshot,now}|OFFSET")
       ->transform([](const std::string& text) {
         if (!IsSameWord(text, "snapshot") && !IsSameWord(text, "now") &&
@@ -285,15 +284,18 @@ void AddWatchCommand(CLI::App& app, CommandContext& context) {
       })
       ->capture_default_str();
   AddSelectionFlags(*watch, args->selection);
-  watch->add_option("--count", args->count, "Stop after this many commits; 0: never")
+  watch->add_option("--count", args->count, "Stop after this many commits; 0 means no limit")
       ->check(AtLeast(0, std::numeric_limits<int64_t>::max()));
-  watch->add_flag("--all", args->all, "Show no-op records, too");
-  watch->add_option("--for", args->duration, "Stop after this time, as 10s; default: never")
+  watch->add_flag("--all", args->all, "Include no-op records");
+  watch
+      ->add_option("--for", args->duration,
+                   "Stop after this time, for example 10s (default: never)")
       ->check(CLI::Validator(
           [](const std::string& text) {
             return ParseDuration(text).count() > 0
                        ? std::string()
-                       : Format("{} is not a number with its unit, 1ms to 24h, as 10s", text);
+                       : Format("{} is not a number with its unit, 1ms to 24h, for example 10s",
+                                text);
           },
           ""));
   watch->callback(

@@ -157,7 +157,7 @@ TEST(CliOutputTest, SaysThatAListGoesOn) {
   for (const char* format : {"table", "json"}) {
     const Said said = Say(server.endpoint(), {"-o", format, "topic", "list", "--limit", "3"});
     EXPECT_EQ(said.exit_code, ExitCode::kOk);
-    EXPECT_THAT(said.err, HasSubstr("there is more")) << format;
+    EXPECT_THAT(said.err, HasSubstr("is truncated")) << format;
   }
 }
 
@@ -197,7 +197,7 @@ TEST(WatchTest, SaysThatNobodyStreamsAndGivesUp) {
       RunCli({"--endpoints", server.endpoint(), "--timeout", "1500ms", "watch"}, out, err);
   killer.join();
   EXPECT_EQ(exit_code, ExitCode::kUnavailable);
-  EXPECT_THAT(err.str(), HasSubstr("no stream is open, trying on for 1500ms: "));
+  EXPECT_THAT(err.str(), HasSubstr("no stream is open, retrying for 1500ms: "));
   EXPECT_THAT(err.str(), HasSubstr("error: no stream within the timeout: "));
 }
 

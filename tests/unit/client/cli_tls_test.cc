@@ -100,12 +100,12 @@ TEST_F(CliTlsTest, CheckSaysWhatIsWrongWithTheServersIssuer) {
   const auto between =
       tls::Issue({.common_names = {"between"}, .is_authority = true}, &authority_.authority());
   const auto leaf = tls::Issue({.common_names = {"leaf"}}, &authority_.authority());
-  EXPECT_THAT(Check(ServerOf(nullptr), client_).out, HasSubstr("it has signed itself"));
+  EXPECT_THAT(Check(ServerOf(nullptr), client_).out, HasSubstr("it is self-signed"));
   EXPECT_THAT(Check(ServerOf(&namesake.authority()), client_).out,
               HasSubstr("the name of a trusted one, but another key"));
   EXPECT_THAT(Check(ServerOf(&*between.value), client_).out, HasSubstr("missing in its file"));
   EXPECT_THAT(Check(ServerOf(&*leaf.value, leaf.value->certificate_pem), client_).out,
-              HasSubstr("who issued it is not a CA"));
+              HasSubstr("its issuer is not a CA"));
   EXPECT_THAT(Check(ServerOf(&*between.value, between.value->certificate_pem), client_).out,
               HasSubstr("ok"));
 }
@@ -139,18 +139,18 @@ TEST_F(CliTlsTest, WhoForgetsTlsIsTold) {
   FakeController secure(kLoopback, ServerCredentialsOf(server_));
   const Heard check = Type({"tls", "check", secure.endpoint()});
   EXPECT_EQ(check.exit_code, ExitCode::kNotAllowed);
-  EXPECT_THAT(check.out, HasSubstr("it wants TLS with a certificate; name yours"));
+  EXPECT_THAT(check.out, HasSubstr("it requires TLS with a client certificate"));
   EXPECT_THAT(Type({"--endpoints", secure.endpoint(), "--timeout", "1s", "status"}).out,
-              HasSubstr("wants TLS"));
+              HasSubstr("requires TLS"));
   EXPECT_THAT(Type({"--endpoints", secure.endpoint(), "--timeout", "1s", "topic", "list"}).err,
-              HasSubstr("hint: " + secure.endpoint() + ": it wants TLS with a certificate"));
+              HasSubstr("hint: " + secure.endpoint() + ": it requires TLS with a client"));
   FakeController open;
   EXPECT_THAT(Type({"--tls-directory", client_, "tls", "check", open.endpoint()}).out,
-              HasSubstr("it speaks no TLS"));
+              HasSubstr("it does not use TLS"));
   EXPECT_THAT(Type({"--tls-directory", client_, "--endpoints", open.endpoint(), "--timeout", "1s",
                     "status"})
                   .out,
-              HasSubstr("speaks no TLS"));
+              HasSubstr("does not use TLS"));
 }
 
 TEST_F(CliTlsTest, FilesOfNoUseAreAnErrorOfTheCommandLine) {
@@ -166,7 +166,7 @@ TEST_F(CliTlsTest, DevelopmentCertificatesWorkWithEachOther) {
   const Heard made = Type({"tls", "dev-certificates", folder, "--brokers", "1", "--controllers",
                            "1", "--users", "reader"});
   ASSERT_EQ(made.exit_code, ExitCode::kOk) << made.err;
-  EXPECT_THAT(made.out, HasSubstr("made 4 identities in " + folder));
+  EXPECT_THAT(made.out, HasSubstr("created 4 identities in " + folder));
   EXPECT_THAT(made.out, HasSubstr("tls-directory = \"" + folder + "/controller-N\""));
   EXPECT_THAT(made.out, HasSubstr("export KVORUM_TLS_DIRECTORY='" + folder + "/admin'"));
   for (const char* client : {"/admin", "/broker-1", "/reader"}) {
@@ -206,9 +206,9 @@ TEST(CliSecurityTest, StatusSaysHowOpenEachControllerIs) {
   const std::string endpoints = controllers[0].endpoint() + "," + controllers[1].endpoint();
   const std::string out = Type({"--endpoints", endpoints, "status"}).out;
   EXPECT_THAT(out, HasSubstr("tls, log only  -\n"));
-  EXPECT_THAT(out, HasSubstr("open           -\n"));
+  EXPECT_THAT(out, HasSubstr("insecure       -\n"));
   EXPECT_THAT(out, HasSubstr("WARNING: node 1: tls.crt ends soon\n"));
-  EXPECT_THAT(out, HasSubstr("WARNING: 1 of 2 controllers is open: "));
+  EXPECT_THAT(out, HasSubstr("WARNING: 1 of 2 controllers is insecure: "));
 }
 
 TEST(CliSecurityTest, WhoAmITellsWhatTheControllersSay) {
@@ -234,7 +234,7 @@ TEST(CliSecurityTest, WhatIsNotAllowedHasAnExitCodeAndAHintOfItsOwn) {
   const Heard heard = Type({"--endpoints", controller.endpoint(), "topic", "list"});
   EXPECT_EQ(heard.exit_code, ExitCode::kNotAllowed);
   EXPECT_THAT(heard.err, HasSubstr("error: TOPIC_AUTHORIZATION_FAILED: "));
-  EXPECT_THAT(heard.err, HasSubstr("hint: nothing was carried out; 'kvorumctl whoami'"));
+  EXPECT_THAT(heard.err, HasSubstr("hint: the request was not executed; 'kvorumctl whoami'"));
 }
 
 }  // namespace
