@@ -44,7 +44,7 @@ void StreamCursor::Locate() {
     case StartingPoint::Kind::kAhead:
       if (state_.is_leader() && !asked_for_end_) {
         asked_for_end_ = true;
-        need_ = Permission::kCommittedEnd;
+        need_ = Need::kCommittedEnd;
       }
       return;
     case StartingPoint::Kind::kInRing:
@@ -96,7 +96,7 @@ void StreamCursor::BeginSnapshot(const std::optional<v1::Reset>& reset) {
 
 void StreamCursor::BeginLogRead() {
   phase_ = Phase::kReadingLog;
-  need_ = Permission::kLog;
+  need_ = Need::kLog;
   if (ring_ != nullptr) {
     image_before_read_ = state_.filtered().image();
   }
@@ -151,7 +151,7 @@ void StreamCursor::AddHello(OffsetAndEpoch start, bool snapshot_follows) {
 
 // --- the next message ---
 
-StreamCursor::Permission StreamCursor::Fill(MessageBuilder& message) {
+StreamCursor::Need StreamCursor::Fill(MessageBuilder& message) {
   if (phase_ == Phase::kLocating) {
     Locate();
   }
@@ -165,7 +165,7 @@ StreamCursor::Permission StreamCursor::Fill(MessageBuilder& message) {
     AddBookmark(message);
     AddCommits(message);
   }
-  return std::exchange(need_, Permission::kNothing);
+  return std::exchange(need_, Need::kNothing);
 }
 
 void StreamCursor::AddSnapshot(MessageBuilder& message) {

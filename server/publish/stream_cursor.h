@@ -33,13 +33,13 @@ class StreamCursor {
                std::shared_ptr<const SubscriptionFilter> filter);
 
   // The request that the caller must send to the log after Fill.
-  enum class Permission {
+  enum class Need {
     kNothing,
     kLog,           // read the commits after position(), then call OnLogRead or OnDiscarded
     kCommittedEnd,  // check position() against the committed end, then call OnCommittedEndTold
   };
   // Adds updates to `message` until it is full or no more are available.
-  Permission Fill(MessageBuilder& message);
+  Need Fill(MessageBuilder& message);
 
   // Replaces the filter given to the constructor. REQUIRES: is_locating().
   void SetFilter(std::shared_ptr<const SubscriptionFilter> filter, bool filter_changed) {
@@ -99,7 +99,7 @@ class StreamCursor {
   const PublisherConfig& config_;
   CommittedState& state_;
   Phase phase_ = Phase::kLocating;
-  Permission need_ = Permission::kNothing;
+  Need need_ = Need::kNothing;
   bool is_greeted_ = false;  // Hello has been sent or is in the preamble
   bool is_empty_;            // the subscriber has nothing yet
   bool filter_changed_;      // its state was built with a different filter

@@ -4,8 +4,8 @@
 
 namespace kvorum::publish {
 
-StreamCursor::Permission Subscription::Fill(MessageBuilder& message) {
-  const StreamCursor::Permission need = cursor_.Fill(message);
+StreamCursor::Need Subscription::Fill(MessageBuilder& message) {
+  const StreamCursor::Need need = cursor_.Fill(message);
   if (!cursor_.is_locating()) {
     terms_.ahead_deadline = kNever;
   }

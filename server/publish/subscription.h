@@ -48,7 +48,7 @@ class Subscription {
   void SetVisitor(std::unique_ptr<Visitor> visitor) { visitor_ = std::move(visitor); }
   Visitor* visitor() { return visitor_.get(); }  // null if authorization is not checked
 
-  StreamCursor::Permission Fill(MessageBuilder& message);
+  StreamCursor::Need Fill(MessageBuilder& message);
   bool is_left_behind(TimePoint now) const {
     return now >= terms_.ahead_deadline && cursor_.is_locating();
   }

@@ -258,18 +258,18 @@ void UpdatePublisher::Pump(TimePoint now, Subscription& subscription) {
   subscription.Deliver(message.delivery(), deadline);
 }
 
-void UpdatePublisher::Ask(StreamCursor::Permission need, const Subscription& subscription) {
+void UpdatePublisher::Ask(StreamCursor::Need need, const Subscription& subscription) {
   const SubscriptionId id = subscription.id();
   switch (need) {
-    case StreamCursor::Permission::kNothing:
+    case StreamCursor::Need::kNothing:
       return;
-    case StreamCursor::Permission::kLog:
+    case StreamCursor::Need::kLog:
       log_.ReadCommitted(subscription.cursor().position(), config_.log_read_bytes,
                          [this, id](const absl::StatusOr<std::vector<CommittedUpdate>>& updates) {
                            OnLogRead(id, updates);
                          });
       return;
-    case StreamCursor::Permission::kCommittedEnd:
+    case StreamCursor::Need::kCommittedEnd:
       log_.ConfirmCommittedEnd(
           [this, id](const absl::StatusOr<Offset>& end) { OnCommittedEnd(id, end); });
       return;

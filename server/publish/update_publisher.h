@@ -87,7 +87,7 @@ class UpdatePublisher {
   TimePoint NextStaleCheck() const;
 
   // Sends the log the request that a cursor is waiting for.
-  void Ask(StreamCursor::Permission need, const Subscription& subscription);
+  void Ask(StreamCursor::Need need, const Subscription& subscription);
   void OnLogRead(SubscriptionId id, const absl::StatusOr<std::vector<CommittedUpdate>>& updates);
   void OnCommittedEnd(SubscriptionId id, const absl::StatusOr<Offset>& end);
 

@@ -12,7 +12,7 @@
 namespace kvorum::publish {
 namespace {
 
-using Permission = StreamCursor::Permission;
+using Need = StreamCursor::Need;
 
 class StreamCursorTest : public testing::Test {
  protected:
@@ -54,7 +54,7 @@ class StreamCursorTest : public testing::Test {
 
   PublisherConfig config;
   CommittedHistory history;
-  Permission need = Permission::kNothing;
+  Need need = Need::kNothing;
 
  private:
   std::unique_ptr<CommittedState> state_;
@@ -90,13 +90,13 @@ TEST_F(StreamCursorTest, AsksForCommitsThatTheRingNoLongerHas) {
   CommitOneByOne(30);
   StreamCursor cursor = BeginAt(3);
   EXPECT_EQ(Next(cursor), "");
-  EXPECT_EQ(need, Permission::kLog);
+  EXPECT_EQ(need, Need::kLog);
   EXPECT_EQ(Next(cursor), "") << "it waits";
-  EXPECT_EQ(need, Permission::kNothing);
+  EXPECT_EQ(need, Need::kNothing);
   cursor.OnLogRead({history.batches()[3], history.batches()[4]});
   EXPECT_EQ(Next(cursor), "HCC");
   EXPECT_EQ(cursor.position().offset, Offset(5));
-  EXPECT_EQ(need, Permission::kLog) << "the ring begins further on";
+  EXPECT_EQ(need, Need::kLog) << "the ring begins further on";
   cursor.OnDiscarded("gone");
   EXPECT_EQ(Next(cursor), "RSE");
   EXPECT_EQ(cursor.position(), history.end());
@@ -106,15 +106,15 @@ TEST_F(StreamCursorTest, ALeaderAsksOnceWhetherSoMuchIsCommitted) {
   CommitOneByOne(2);
   StreamCursor cursor = BeginAt(5);
   EXPECT_EQ(Next(cursor), "");
-  EXPECT_EQ(need, Permission::kNothing) << "only the leader can tell";
+  EXPECT_EQ(need, Need::kNothing) << "only the leader can tell";
   state().OnLeader({config.node_id, Epoch(1), Offset(2), ""});
   EXPECT_EQ(Next(cursor), "");
-  EXPECT_EQ(need, Permission::kCommittedEnd);
+  EXPECT_EQ(need, Need::kCommittedEnd);
   EXPECT_EQ(Next(cursor), "");
-  EXPECT_EQ(need, Permission::kNothing);
+  EXPECT_EQ(need, Need::kNothing);
   cursor.OnCommittedEndTold();
   EXPECT_EQ(Next(cursor), "");
-  EXPECT_EQ(need, Permission::kCommittedEnd);
+  EXPECT_EQ(need, Need::kCommittedEnd);
 }
 
 TEST_F(StreamCursorTest, ABookmarkRidesWithCommitsOrGoesAloneAtTheSecondTick) {
