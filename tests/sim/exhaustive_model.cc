@@ -267,10 +267,11 @@ void ExhaustiveModel::CheckLeader(size_t index) {
     return;
   }
   ++reached_.elections;
-  for (const auto& [end, chain] : committed_) {
+  for (const auto& committed : committed_) {
+    const auto end = committed.first;
     const auto& log = replicas_[index].log;
     const bool holds = std::any_of(log.begin(), log.end(), [&](const RecordBatch& batch) {
-      return batch.end_offset() == end && batch.chain_hash == chain;
+      return batch.end_offset() == end && batch.chain_hash == committed.second;
     });
     KVORUM_CHECK(holds,
                  "invariant 9 LeaderCompleteness: {} leads epoch {} without the batch that "

@@ -296,7 +296,7 @@ TEST_F(SnapshotsTest, OneIsNotKeptForAReplicaThatDoesNotGetOn) {
   Put(leader, 30);
   EXPECT_EQ(core(leader).log_start_offset(), start);
   cluster.Kill(late);
-  cluster.RunUntil([&] { return core(leader).log_start_offset() > start; });
+  cluster.RunUntil([&, id = leader] { return core(id).log_start_offset() > start; });
   EXPECT_LE(core(leader).snapshots().size(), 2u);
 }
 
