@@ -3,6 +3,7 @@
 #include <cstddef>
 #include <cstdint>
 
+#include "server/base/budget.h"
 #include "server/base/time.h"
 #include "server/metadata/access/authorization.h"
 #include "server/metadata/command.h"
@@ -14,6 +15,7 @@ namespace kvorum::controller {
 struct ControllerConfig {
   AccessPolicy access;  // by which requests are judged
   CommandPolicy policy;
+  BudgetRegistry* budgets = nullptr;  // optional; set by NodeRunner
   Duration broker_session_timeout = std::chrono::milliseconds(9000);
   // A NoOp record after this long without any; zero: never. Keeps the committed end moving.
   Duration max_idle_interval = std::chrono::milliseconds(500);

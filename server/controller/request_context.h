@@ -1,6 +1,12 @@
 #pragma once
 
+#include <memory>
+#include <string>
+
+#include "server/base/budget.h"
 #include "server/base/time.h"
+#include "server/controller/cancellation.h"
+#include "server/metadata/acls/budget_owner.h"
 #include "server/metadata/acls/caller.h"
 
 namespace kvorum {
@@ -10,6 +16,13 @@ namespace kvorum {
 struct RequestContext {
   TimePoint deadline = kNever;  // when the caller stops waiting; kNever selects the default
   CallerPtr caller = nullptr;
+  std::string address = std::string();  // the client's, without the port; needed if caller is null
+  std::shared_ptr<Cancellation> cancellation = nullptr;  // null if nothing cancels the request
+
+  // Returns the owner of the resources that the request holds. It borrows from this context.
+  BudgetOwner owner() const { return BudgetOwnerOf(caller.get(), address); }
+  // Loop thread only.
+  bool is_cancelled() const { return cancellation != nullptr && cancellation->is_cancelled(); }
 };
 
 }  // namespace kvorum

@@ -14,6 +14,7 @@
 
 #include "client/common/health/health.h"
 #include "server/node/describe_quorum.h"
+#include "server/observability/budget_metrics.h"
 #include "server/observability/shown_broker_state.h"
 #include "server/runtime/await.h"
 
@@ -274,6 +275,7 @@ void AddNode(NodeRunner& runner, MetricSnapshot& page) {
     AddPublisher(*publisher, page);
   }
   // These do not depend on a response from the loops, and help to explain a missing one.
+  AddBudgets(runner.budgets().Report(), page);
   page.Add("kvorum_requests_waiting", ToDouble(runner.waiting_requests()));
   for (const auto& [loop, busy] :
        {std::pair{"node", runner.busy_time()}, {"publish", runner.publisher().busy_time()}}) {

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <string>
 
+#include "server/base/budget.h"
 #include "server/base/ids.h"
 #include "server/base/time.h"
 #include "server/metadata/access/authorization.h"
@@ -12,7 +13,8 @@
 namespace kvorum::publish {
 
 struct PublisherConfig {
-  AccessPolicy access;  // authorizes subscribers
+  AccessPolicy access;                // authorizes subscribers
+  BudgetRegistry* budgets = nullptr;  // optional; set by NodeRunner
   std::string cluster_id;
   uint64_t generation = 0;
   NodeId node_id;

@@ -44,6 +44,8 @@ NodeRunner::~NodeRunner() { Stop(); }
 
 void NodeRunner::Start(Parts parts) {
   KVORUM_CHECK(node_ == nullptr, "started twice");
+  parts.publisher.budgets = &budgets_;
+  parts.node.controller.budgets = &budgets_;
   publisher_ = std::make_unique<PublishRunner>(std::move(parts.publisher),
                                                static_cast<publish::CommittedLog&>(*this));
   listener_ = parts.listener;

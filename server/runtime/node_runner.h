@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "absl/status/status.h"
+#include "server/base/budget.h"
 #include "server/base/mutex.h"
 #include "server/node/node.h"
 #include "server/publish/update_publisher.h"
@@ -103,6 +104,9 @@ class NodeRunner : public PeerResponses,
   Duration busy_time() const { return loop_.busy_time(); }
   size_t waiting_requests() { return loop_.waiting_client_tasks(); }
 
+  // Lists the shared resources of this controller for its metrics.
+  BudgetRegistry& budgets() { return budgets_; }
+
   // Subscriptions live there.
   PublishRunner& publisher() { return *publisher_; }
 
@@ -134,6 +138,7 @@ class NodeRunner : public PeerResponses,
 
   static absl::Status RefusedError(PostResult result);
 
+  BudgetRegistry budgets_;
   std::unique_ptr<PublishRunner> publisher_;
   CommitListener* listener_ = nullptr;
   std::unique_ptr<CommitFeed> shared_feed_;         // null without a listener

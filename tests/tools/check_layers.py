@@ -73,6 +73,7 @@ ARROWS = {
     "server/rpc": (["server/base", "server/runtime", "server/node/ports.h", "server/node/control_codec.h",
                     "server/publish/subscriber_sink.h", "server/controller/commands.h", "server/raft",
                     "server/config/security_settings.h", "server/metadata/acls/caller.h", "server/backup",
+                    "server/metadata/acls/budget_owner.h",
                     "server/security", "server/net", "storage/types", "kvorum/v1", "google/rpc", "grpc/health/v1",
                     "grpc/reflection/v1alpha", TEXT, TLS], NO_ROCKSDB + NO_SPDLOG),
     "server/kafka/wire": (["server/base", f"{TEXT}/utf8.h"], PURE + NO_PROTOBUF + NO_ASIO),
