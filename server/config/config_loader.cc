@@ -23,7 +23,7 @@ constexpr char kFileVariable[] = "KVORUM_CONFIG";
 
 std::string DidYouMean(std::string_view name) {
   if (const size_t dot = name.rfind('.'); dot != std::string_view::npos) {
-    return fmt::format("; settings stand in no section: leave [{}] out", name.substr(0, dot));
+    return fmt::format("; sections are not supported: remove [{}]", name.substr(0, dot));
   }
   const std::string_view nearest = NearestSetting(name);
   return nearest.empty() ? "; `kvorumd config` lists all keys"
@@ -109,7 +109,7 @@ class Merger {
         KVORUM_RETURN_IF_ERROR(ApplyVariable(variable, value, *found->second));
       } else if (variable != kFileVariable) {
         loaded_.warnings.push_back(
-            fmt::format("the environment variable {} means nothing here", variable));
+            fmt::format("the environment variable {} is not a known setting", variable));
       }
     }
     return absl::OkStatus();
@@ -212,7 +212,8 @@ std::string DescribeConfig(const LoadedConfig& loaded) {
 }
 
 void ConfigFlags::AddTo(CLI::App& app) {
-  app.add_option("--config", file_, "TOML file with `key = value` lines (or KVORUM_CONFIG)");
+  app.add_option("--config", file_,
+                 "Read settings from this TOML file of `key = value` lines (or KVORUM_CONFIG)");
   for (const Setting& setting : Settings()) {
     const std::string name(setting.name);
     const std::string help = fmt::format("{} [{}]", setting.help, setting.get(ServerConfig{}));

@@ -15,8 +15,8 @@ DataDirText ReadDataDir(std::string where, std::string_view text) {
   const bool is_open = HasOpenQuote(text);
   return {.where = std::move(where),
           .path = std::string(Unquote(text)),
-          .fault = is_open ? fmt::format("data-dir: {} has a quote that is not closed, or is a "
-                                         "typographic one",
+          .fault = is_open ? fmt::format("data-dir: {} has a quote that is not closed, or a "
+                                         "typographic quote; use plain quotes",
                                          Trim(text))
                            : "",
           .former = std::string(text)};
@@ -36,15 +36,16 @@ absl::StatusOr<std::string> ChooseDataDir(const DataDirText& text, const IsForma
     if (std::filesystem::equivalent(text.path, text.former, error)) {
       return text.path;
     }
-    return InvalidRequest(fmt::format(
-        "{}: data-dir is \"{}\"; earlier releases took it for \"{}\", and both hold a node's data. "
-        "Move the one away that is not this node's",
-        text.where, text.path, text.former));
+    return InvalidRequest(
+        fmt::format("{}: data-dir is \"{}\"; earlier releases read it as \"{}\", and both hold a "
+                    "node's data. Move away the one that does not belong to this node",
+                    text.where, text.path, text.former));
   }
-  warnings.push_back(fmt::format(
-      "{}: this node's data is in \"{}\", as earlier releases read data-dir, and it goes on there. "
-      "Stop it, move that directory to where it shall be, and write its path in plain quotes",
-      text.where, text.former));
+  warnings.push_back(
+      fmt::format("{}: this node's data is in \"{}\", which is how earlier releases read data-dir, "
+                  "and the node continues to use it. Stop the node, move that directory to the "
+                  "intended place, and write its path in plain quotes",
+                  text.where, text.former));
   return text.former;
 }
 

@@ -9,23 +9,23 @@
 
 namespace kvorum {
 
-// True if a node's data lies in the directory.
+// Returns true if the directory holds a node's data.
 using IsFormatted = std::function<bool(const std::string& path)>;
 
-// What somebody wrote for the data directory. Plain value.
+// The configured text of data-dir and its interpretations. Plain value.
 struct DataDirText {
   std::string where;   // the variable, the line or the flag
-  std::string path;    // as it is read today
-  std::string fault;   // why it cannot be read; empty: it can
+  std::string path;    // as this release reads it
+  std::string fault;   // the parse error; empty: none
   std::string former;  // as earlier releases read it
 };
 
-// Of a variable or a flag, which quotes and a carriage return may have come with.
+// Parses the value of a variable or flag, which can include quotes and a carriage return.
 DataDirText ReadDataDir(std::string where, std::string_view text);
 
-// The path. Earlier releases took some texts for another one, and a cluster's data lies there then:
-// if only that directory is formatted, it is the one, with a warning. If both are, an error names
-// both. `is_formatted` may be null: none is.
+// Returns the path to use. Earlier releases read some texts as a different path. If only that
+// former path is formatted, it is returned with a warning. If both are, returns an error that names
+// both. A null `is_formatted` means that neither is.
 absl::StatusOr<std::string> ChooseDataDir(const DataDirText& text, const IsFormatted& is_formatted,
                                           std::vector<std::string>& warnings);
 

@@ -34,7 +34,7 @@ bool HostPort::is_wildcard() const { return host == "0.0.0.0" || host == "::"; }
 absl::StatusOr<HostPort> ParseHostPort(std::string_view text) {
   const auto invalid = [text](std::string_view why) {
     return MakeError(ErrorReason::INVALID_REQUEST,
-                     fmt::format("\"{}\" is no host:port: {}", text, why));
+                     fmt::format("\"{}\" is not a valid host:port: {}", text, why));
   };
   if (const size_t scheme = text.find("://"); scheme != std::string_view::npos) {
     return invalid(fmt::format("leave {} out", text.substr(0, scheme + 3)));

@@ -37,7 +37,7 @@ constexpr Setting PathSetting(std::string_view name, std::string_view help) {
           }};
 }
 
-// One of a few words, which `kName` spells.
+// Returns a setting that accepts one of `kValues`, as spelled by `kName`.
 template <auto kMember, auto kName, auto... kValues>
 constexpr Setting ChoiceSetting(std::string_view name, std::string_view help) {
   return {name, help,
@@ -57,7 +57,7 @@ constexpr Setting ChoiceSetting(std::string_view name, std::string_view help) {
           }};
 }
 
-// "User:admin" of that, of "user:admin" and of "admin".
+// Returns "User:admin" for "User:admin", "user:admin" and "admin".
 absl::StatusOr<std::string> ParsePrincipal(const Setting& setting, std::string_view text) {
   const std::string_view type = text.substr(0, text.find(':'));
   std::string_view name = text;
@@ -67,12 +67,13 @@ absl::StatusOr<std::string> ParsePrincipal(const Setting& setting, std::string_v
   if (name.empty() || name.size() > kMaxPrincipalBytes) {
     return RefuseValue(
         setting, text,
-        fmt::format("User: with a name of 1 to {} bytes behind it", kMaxPrincipalBytes));
+        fmt::format("User: followed by a name of 1 to {} bytes", kMaxPrincipalBytes));
   }
   return fmt::format("{}{}", kUser, name);
 }
 
-// Items between semicolons, trimmed and without quotes: names may hold commas.
+// Returns the trimmed and unquoted items. The separator is a semicolon because names can contain
+// commas.
 absl::StatusOr<std::vector<std::string_view>> SplitItems(const Setting& setting,
                                                          std::string_view text) {
   std::vector<std::string_view> items;
@@ -85,7 +86,7 @@ absl::StatusOr<std::vector<std::string_view>> SplitItems(const Setting& setting,
     rest.remove_prefix(std::min(end + 1, rest.size()));
   }
   if (items.size() > kMaxItems) {
-    return RefuseValue(setting, text, fmt::format("at most {} of them", kMaxItems));
+    return RefuseValue(setting, text, fmt::format("a list of at most {} items", kMaxItems));
   }
   return items;
 }
@@ -96,7 +97,9 @@ absl::Status SetSuperUsers(const Setting& setting, std::string_view text, Server
   for (const std::string_view item : items) {
     KVORUM_ASSIGN_OR_RETURN(std::string user, ParsePrincipal(setting, item));
     if (user.find(",User:") != std::string::npos) {
-      return RefuseValue(setting, item, "one user: semicolons part them, as names may hold commas");
+      return RefuseValue(
+          setting, item,
+          "one user: separate users with semicolons, because names can contain commas");
     }
     users.push_back(std::move(user));
   }
@@ -109,7 +112,7 @@ std::string GetSuperUsers(const ServerConfig& config) {
 }
 
 absl::StatusOr<PrincipalRule> ParseRule(const Setting& setting, std::string_view item) {
-  const size_t end = item.rfind("=User:");  // names hold '=' too
+  const size_t end = item.rfind("=User:");  // names can contain '=' too
   if (end == std::string_view::npos || end == 0) {
     return RefuseValue(setting, item, "PATTERN=User:NAME");
   }
@@ -158,27 +161,25 @@ constexpr Setting PrincipalSetting(std::string_view name, std::string_view help)
 }
 
 constexpr auto kRows = std::to_array<Setting>({
-    PathSetting<&S::tls_directory>(
-        "tls-directory",
-        "Folder with tls.crt, tls.key and ca.crt for both listeners; empty: all is open"),
-    PathSetting<&S::tls_ca_file>("tls-ca-file",
-                                 "CA certificates that are trusted instead of those of ca.crt in "
-                                 "tls-directory"),
+    PathSetting<&S::tls_directory>("tls-directory",
+                                   "Secure both listeners with tls.crt, tls.key and ca.crt from "
+                                   "this directory; empty: no TLS"),
+    PathSetting<&S::tls_ca_file>(
+        "tls-ca-file", "Trust the CA certificates in this file instead of ca.crt in tls-directory"),
     PathSetting<&S::tls_controller_directory>(
         "tls-controller-directory",
-        "Another such folder for controller-listener and the way to the other controllers; empty: "
-        "tls-directory"),
+        "Use this TLS directory for connections between controllers; empty: tls-directory"),
     ChoiceSetting<&S::tls_mode, TlsModeName, TlsMode::kAllow, TlsMode::kPrefer, TlsMode::kRequire>(
         "tls-mode",
-        "With a tls-directory. require: TLS only; allow and prefer: both are accepted, and prefer "
-        "reaches the other controllers with TLS"),
+        "Choose how tls-directory is used. require: TLS only; allow: also accept plaintext; "
+        "prefer: also accept plaintext, but connect to other controllers with TLS"),
     ChoiceSetting<&S::authorization, AuthorizationModeName, AuthorizationMode::kOff,
                   AuthorizationMode::kLog, AuthorizationMode::kOn>(
         "authorization",
-        "Whether ACLs decide what callers may do here; log: everything is permitted, and the log "
-        "says what would not be"),
+        "Enforce ACLs: off, log or on. log allows all requests and logs those that would be "
+        "denied"),
     {.name = "super-users",
-     .help = "Who may do everything, whatever the ACLs say: User:admin;User:ops",
+     .help = "Let these principals bypass ACLs, for example User:admin;User:ops",
      .get = GetSuperUsers,
      .set = SetSuperUsers,
      .is_list = true,
@@ -186,19 +187,22 @@ constexpr auto kRows = std::to_array<Setting>({
     ChoiceSetting<&S::principal_source, PrincipalSourceName, PrincipalSource::kCommonName,
                   PrincipalSource::kUri, PrincipalSource::kDns, PrincipalSource::kSubject>(
         "principal-source",
-        "What names the owner of a certificate: common-name, uri, dns or subject, the whole name"),
+        "Identify callers by this certificate field: common-name, uri, dns or subject (the whole "
+        "distinguished name)"),
     {.name = "principal-map",
-     .help = "Who that is, PATTERN=User:NAME;…, with one * a side; the first that matches counts. "
-             "Without any: User: and the name",
+     .help = "Map that field to a principal with rules PATTERN=User:NAME;… that have at most one * "
+             "on each side. The first match applies; without one, the principal is User: followed "
+             "by the field",
      .get = GetPrincipalMap,
      .set = SetPrincipalMap,
      .is_list = true,
      .separator = kItemSeparator},
-    PrincipalSetting<&S::broker_principal>("broker-principal",
-                                           "Who is a broker; * is the broker id"),
+    PrincipalSetting<&S::broker_principal>(
+        "broker-principal", "Recognize brokers by this principal, where * is the broker id"),
     PrincipalSetting<&S::controller_principal>(
         "controller-principal",
-        "Who is a controller; * is the node id. Without *: all controllers share one certificate"),
+        "Recognize controllers by this principal, where * is the node id. Without *, all "
+        "controllers share one certificate"),
 });
 
 }  // namespace

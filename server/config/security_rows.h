@@ -6,7 +6,7 @@
 
 namespace kvorum {
 
-// The settings of SecuritySettings: a part of Settings().
+// Returns the rows of Settings() that belong to SecuritySettings.
 std::span<const Setting> SecurityRows();
 
 }  // namespace kvorum

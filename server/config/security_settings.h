@@ -6,8 +6,8 @@
 
 namespace kvorum {
 
-// What a node with certificates accepts and how it reaches other controllers: the steps from open
-// to closed.
+// Controls which connections a node with certificates accepts and makes. The values are in the
+// order of a migration to TLS.
 enum class TlsMode {
   kAllow,    // accepts both, connects in plaintext
   kPrefer,   // accepts both, connects with TLS
@@ -16,15 +16,15 @@ enum class TlsMode {
 
 enum class AuthorizationMode {
   kOff,
-  kLog,  // permits everything, and tells what it would refuse
+  kLog,  // allows all requests, and logs those that would be denied
   kOn,
 };
 
 // The field of a certificate that names its owner.
 enum class PrincipalSource { kCommonName, kUri, kDns, kSubject };
 
-// Owners of certificates whose name matches `pattern` are `principal`; what '*' stands for in the
-// one stands in the other (server/base/wildcard.h).
+// Maps certificate names that match `pattern` to `principal`. The text matched by '*' replaces the
+// '*' in the principal (server/base/wildcard.h).
 struct PrincipalRule {
   std::string pattern;
   std::string principal;  // "User:…"
@@ -32,7 +32,8 @@ struct PrincipalRule {
   friend bool operator==(const PrincipalRule&, const PrincipalRule&) = default;
 };
 
-// Who may connect, and who a caller is. Plain value; each key explained: deploy/kvorumd.toml.
+// The settings for TLS, authentication and authorization, as explained in deploy/kvorumd.toml.
+// Plain value.
 struct SecuritySettings {
   std::string tls_directory;             // empty: plaintext only
   std::string tls_ca_file;               // empty: ca.crt of tls_directory
@@ -43,17 +44,17 @@ struct SecuritySettings {
   std::vector<std::string> super_users;  // "User:admin"
 
   PrincipalSource principal_source = PrincipalSource::kCommonName;
-  std::vector<PrincipalRule> principal_map;  // the first that matches counts
+  std::vector<PrincipalRule> principal_map;  // the first match applies
   std::string broker_principal = "User:broker-*";
   std::string controller_principal = "User:controller-*";  // without '*': all of them share one
 
   bool has_tls() const { return !tls_directory.empty(); }
   bool accepts_plaintext() const { return !has_tls() || tls_mode != TlsMode::kRequire; }
-  // To other controllers.
+  // Returns true if connections to other controllers use TLS.
   bool connects_with_tls() const { return has_tls() && tls_mode != TlsMode::kAllow; }
 };
 
-// As the settings spell them.
+// These functions return the spelling that the settings use.
 constexpr std::string_view TlsModeName(TlsMode mode) {
   switch (mode) {
     case TlsMode::kAllow:

@@ -66,7 +66,7 @@ absl::Status CheckTls(const SecuritySettings& security) {
     return !is_set || security.has_tls()
                ? absl::OkStatus()
                : InvalidRequest(fmt::format(
-                     "{} needs a tls-directory: without one every connection is open", key));
+                     "{} needs a tls-directory; without one, all connections are plaintext", key));
   };
   KVORUM_RETURN_IF_ERROR(needs_directory("tls-ca-file", !security.tls_ca_file.empty()));
   return needs_directory("tls-controller-directory", !security.tls_controller_directory.empty());
@@ -86,10 +86,10 @@ absl::Status CheckRoles(const SecuritySettings& security) {
   }
   const auto id = MatchWildcard(broker, controller);
   if (id.has_value() && id->find_first_not_of("0123456789*") == std::string_view::npos) {
-    return InvalidRequest(fmt::format(
-        "controller-principal \"{}\" may be a broker's, too (broker-principal \"{}\"): brokers "
-        "would speak for controllers",
-        controller, broker));
+    return InvalidRequest(
+        fmt::format("controller-principal \"{}\" overlaps with broker-principal \"{}\", so a "
+                    "broker could impersonate a controller; use distinct patterns",
+                    controller, broker));
   }
   return absl::OkStatus();
 }
@@ -98,7 +98,7 @@ absl::Status CheckAuthorization(const SecuritySettings& security) {
   for (const std::string& user : security.super_users) {
     if (user == "User:*" || user == "User:ANONYMOUS") {
       return InvalidRequest(fmt::format(
-          "super-users: {} is nobody's name; whoever is to be one must be named", user));
+          "super-users: {} does not identify a user; name each super-user explicitly", user));
     }
   }
   const std::string_view mode = AuthorizationModeName(security.authorization);
@@ -106,18 +106,22 @@ absl::Status CheckAuthorization(const SecuritySettings& security) {
     return absl::OkStatus();
   }
   if (!security.has_tls()) {
-    return InvalidRequest(fmt::format(
-        "authorization = \"{}\" needs a tls-directory: certificates tell who asks", mode));
+    return InvalidRequest(
+        fmt::format("authorization = \"{}\" needs a tls-directory, because callers are identified "
+                    "by their certificates",
+                    mode));
   }
   if (security.authorization == AuthorizationMode::kOn && security.accepts_plaintext()) {
-    return InvalidRequest(
-        fmt::format("authorization = \"{}\" needs tls-mode = \"require\" (it is \"{}\"): whoever "
-                    "reached the controller-listener in plaintext could read and change everything",
-                    mode, TlsModeName(security.tls_mode)));
+    return InvalidRequest(fmt::format(
+        "authorization = \"{}\" needs tls-mode = \"require\" (it is \"{}\"), because any plaintext "
+        "client of the controller-listener could read and change everything",
+        mode, TlsModeName(security.tls_mode)));
   }
   if (security.authorization == AuthorizationMode::kOn && security.super_users.empty()) {
-    return InvalidRequest(fmt::format(
-        "authorization = \"{}\" needs super-users: nobody else could make the first ACL", mode));
+    return InvalidRequest(
+        fmt::format("authorization = \"{}\" needs super-users, because only a super-user can "
+                    "create the first ACL",
+                    mode));
   }
   return absl::OkStatus();
 }

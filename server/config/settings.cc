@@ -147,7 +147,8 @@ absl::Status SetBootstrapServers(const Setting& setting, std::string_view text,
     }
     servers.push_back(std::move(server));
     if (servers.size() > kMaxBootstrapServers) {
-      return RefuseValue(setting, text, fmt::format("at most {} of them", kMaxBootstrapServers));
+      return RefuseValue(setting, text,
+                         fmt::format("a list of at most {} addresses", kMaxBootstrapServers));
     }
   }
   config.quorum_bootstrap_servers = std::move(servers);
@@ -247,65 +248,67 @@ constexpr int64_t kMiB = 1 << 20;
 
 using C = ServerConfig;
 constexpr auto kSettings = std::to_array<Setting>({
-    {kDataDir, "Directory of this node alone; required to run",
+    {kDataDir,
+     "Store this node's data in this directory, which must not be shared; required to run",
      [](const ServerConfig& config) { return config.data_dir; }, SetDataDir},
-    {"cluster-id", "Refuse a data directory of another cluster; empty: any",
+    {"cluster-id", "Refuse a data directory of another cluster; empty: accept any",
      [](const ServerConfig& config) { return config.cluster_id; }, SetClusterId},
     {"node-id",
-     "Refuse a data directory of another node, and on an empty one wait for `kvorumctl cluster "
-     "init`; empty: any, formatted",
+     "Refuse a data directory of another node, and wait for `kvorumctl cluster init` on an empty "
+     "one; empty: accept any formatted directory",
      [](const ServerConfig& config) {
        return config.node_id.has_value() ? fmt::format("{}", *config.node_id) : std::string();
      },
      SetNodeId, 0, INT32_MAX},
     SwitchSetting<&C::observer>(
         "observer",
-        "Follow the quorum of quorum-bootstrap-servers and serve streams and reads, never as a "
-        "voter; an empty directory is prepared by itself"),
+        "Follow the quorum at quorum-bootstrap-servers and serve streams and reads without voting; "
+        "an empty directory is formatted automatically"),
     AddressSetting<&C::client_listener>("client-listener",
-                                        "host:port to listen on for brokers and clients"),
+                                        "Listen for brokers and clients on this host:port"),
     OptionalAddressSetting<&C::client_advertised>(
-        "client-advertised", "host:port that clients are told; off: derived from client-listener"),
+        "client-advertised",
+        "Advertise this host:port to clients; off: derived from client-listener"),
     NumberSetting<&C::client_max_connections>(
         "client-max-connections",
-        "Connections to client-listener at a time; more are closed at once. At most what the limit "
-        "of descriptors (ulimit -n) leaves",
+        "Limit the connections to client-listener; further ones are closed immediately. The file "
+        "descriptor limit (ulimit -n) can lower this value",
         1, 1'000'000),
     MillisSetting<&C::client_max_age>("tls-connection-max-age-ms",
-                                      "Connections to client-listener are replaced after so long, "
-                                      "if it has certificates, so that "
-                                      "a removed CA counts",
+                                      "Replace TLS connections to client-listener after this time, "
+                                      "so that removing a CA takes effect",
                                       1000, kDayMs),
     AddressSetting<&C::controller_listener>("controller-listener",
-                                            "host:port to listen on for the other controllers"),
+                                            "Listen for other controllers on this host:port"),
     OptionalAddressSetting<&C::controller_advertised>(
         "controller-advertised",
-        "host:port that the other controllers are told; this node's entry in the voter set follows "
-        "it; off: derived from controller-listener, and an entry stays as it is"),
+        "Advertise this host:port to other controllers and update the voter set to match; off: "
+        "derived from controller-listener, and the voter set is not updated"),
     OptionalAddressSetting<&C::http_listener>(
-        "http-listener", "host:port of /metrics, /livez, /readyz and the page at /; off: none"),
+        "http-listener",
+        "Serve /metrics, /livez, /readyz and the web UI on this host:port; off: disabled"),
     {"http-page",
-     "http-listener shows the cluster to people; auto: unless authorization is on, since whoever "
-     "reaches it may look",
+     "Serve the web UI on http-listener; auto: unless authorization is on, because the UI has no "
+     "authentication",
      GetHttpPage, SetHttpPage},
-    SwitchSetting<&C::metrics_old_names>(
-        "metrics-old-names", "/metrics has the names that earlier releases gave its values, too"),
+    SwitchSetting<&C::metrics_old_names>("metrics-old-names",
+                                         "Also export the metric names of earlier releases"),
     OptionalAddressSetting<&C::kafka_listener>(
-        "kafka-listener", "host:port on which to serve Apache Kafka brokers; off: none"),
+        "kafka-listener", "Serve Apache Kafka brokers on this host:port; off: disabled"),
     OptionalAddressSetting<&C::kafka_advertised>(
         "kafka-advertised",
-        "host:port at which Kafka brokers reach this controller; off: derived from kafka-listener"),
+        "Advertise this host:port to Kafka brokers; off: derived from kafka-listener"),
     NumberSetting<&C::kafka_max_connections>(
         "kafka-max-connections",
-        "Maximum connections to the Kafka listener; a broker needs up to ten", 1, 1'000'000),
+        "Limit the connections to the Kafka listener; a broker needs up to ten", 1, 1'000'000),
     NumberSetting<&C::kafka_default_partitions>(
         "kafka-default-partitions",
-        "Partitions of a topic whose Kafka client asks for the default (num.partitions)", 1,
+        "Create this many partitions if a Kafka client asks for the default (num.partitions)", 1,
         10'000),
     NumberSetting<&C::kafka_default_replication_factor>(
         "kafka-default-replication-factor",
-        "Replicas of a topic whose Kafka client asks for the default; 0: three, or the number of "
-        "brokers if that is lower",
+        "Create this many replicas if a Kafka client asks for the default; 0: three, or the number "
+        "of brokers if that is lower",
         0, 64),
     SwitchSetting<&C::kafka_remote_storage>("kafka-remote-storage",
                                             "Allow remote.storage.enable on topics; set it only if "
@@ -314,100 +317,105 @@ constexpr auto kSettings = std::to_array<Setting>({
         "topic-deletion",
         "Allow clients to delete topics, on every listener (delete.topic.enable)"),
     MillisSetting<&C::quorum_election_timeout>("quorum-election-timeout-ms",
-                                               "Time to win an election; every draw is T to 2T", 10,
-                                               600'000),
+                                               "Allow this much time for an election; each attempt "
+                                               "uses a random value between one and two times this",
+                                               10, 600'000),
     MillisSetting<&C::quorum_fetch_timeout>(
         "quorum-fetch-timeout-ms",
-        "A follower without a good fetch for so long, or a leader without a majority of fetches, "
-        "gives up on the leadership",
+        "Start an election after this time without a successful fetch; also determines when a "
+        "leader without fetches from a majority steps down",
         20, 600'000),
-    MillisSetting<&C::quorum_fetch_max_wait>("quorum-fetch-max-wait-ms",
-                                             "Longest a leader holds a fetch that has nothing new",
-                                             5, 300'000),
+    MillisSetting<&C::quorum_fetch_max_wait>(
+        "quorum-fetch-max-wait-ms",
+        "Hold a fetch on the leader for up to this time if there are no new records", 5, 300'000),
     MillisSetting<&C::quorum_request_timeout>(
-        "quorum-request-timeout-ms", "Limit of one request between controllers", 10, 600'000),
+        "quorum-request-timeout-ms", "Time out a request between controllers after this time", 10,
+        600'000),
     MillisSetting<&C::quorum_retry_backoff>(
-        "quorum-retry-backoff-ms", "Wait before a failed request to a controller is repeated", 1,
-        60'000),
-    NumberSetting<&C::quorum_fetch_max_bytes>(
-        "quorum-fetch-max-bytes", "Most bytes of batches in one answer to a fetch", 1024, 8 * kMiB),
+        "quorum-retry-backoff-ms",
+        "Wait this long before retrying a failed request to another controller", 1, 60'000),
+    NumberSetting<&C::quorum_fetch_max_bytes>("quorum-fetch-max-bytes",
+                                              "Limit the size of the batches in one fetch response",
+                                              1024, 8 * kMiB),
     {"quorum-bootstrap-servers",
-     "Controller listeners, host:port,host:port, to ask for the leader where the voter set does "
-     "not help: for a node that is to join",
+     "Ask these controller listeners (host:port,host:port) for the leader if the voter set does "
+     "not lead to it; a joining node needs them",
      GetBootstrapServers, SetBootstrapServers, 0, 0, /*is_switch=*/false, /*is_list=*/true},
     MillisSetting<&C::quorum_disk_stall_timeout>(
         "quorum-disk-stall-timeout-ms",
-        "A leader whose write takes so long gives its leadership away; 0: never", 0, 600'000),
+        "Hand over leadership if a disk write takes this long; 0: never", 0, 600'000),
     MillisSetting<&C::quorum_loop_stall_timeout>(
         "quorum-loop-stall-timeout-ms",
-        "A leader that did not run for so long gives its leadership away; 0: never", 0, 600'000),
+        "Hand over leadership if the leader was paused for this long; 0: never", 0, 600'000),
     MillisSetting<&C::broker_session_timeout>("broker-session-timeout-ms",
-                                              "A broker without a heartbeat for so long is fenced",
+                                              "Fence a broker after this time without a heartbeat",
                                               100, kDayMs),
     MillisSetting<&C::metadata_max_idle_interval>(
-        "metadata-max-idle-interval-ms",
-        "A no-op record is written after so long without any; 0: never", 0, kDayMs),
-    MillisSetting<&C::leader_balance_interval>(
-        "leader-balance-interval-ms",
-        "Partitions get their preferred leader back so often, where it may lead; 0: never", 0,
-        kDayMs),
+        "metadata-max-idle-interval-ms", "Write a no-op record after this much idle time; 0: never",
+        0, kDayMs),
+    MillisSetting<&C::leader_balance_interval>("leader-balance-interval-ms",
+                                               "Move partitions back to their preferred leader at "
+                                               "this interval, where it is eligible; 0: never",
+                                               0, kDayMs),
     NumberSetting<&C::leader_balance_max_changes>(
-        "leader-balance-max-changes", "Leaders that one step of the balancing moves at most", 1,
-        10'000),
+        "leader-balance-max-changes", "Limit the leader changes in one balancing step", 1, 10'000),
     MillisSetting<&C::unclean_leader_election_interval>(
         "unclean-leader-election-interval-ms",
-        "Leaders that lack acknowledged records are elected so often, where nobody else can lead "
-        "and unclean.leader.election.enable is set; 0: never",
+        "Hold unclean elections at this interval for leaderless partitions with "
+        "unclean.leader.election.enable, which can lose acknowledged records; 0: never",
         0, kDayMs),
-    MillisSetting<&C::request_timeout>("request-timeout-ms",
-                                       "Deadline of a write whose caller gave none", 10, kDayMs),
+    MillisSetting<&C::request_timeout>(
+        "request-timeout-ms", "Use this deadline for a write if the caller sets none", 10, kDayMs),
     NumberSetting<&C::request_id_max_count>(
-        "request-id-max-count", "Completed requests remembered for their retries", 1, 10'000'000),
-    MillisSetting<&C::request_id_retention>("request-id-retention-ms",
-                                            "A completed request is forgotten after so long", 1000,
-                                            7 * kDayMs),
+        "request-id-max-count",
+        "Keep this many completed requests, so that retries are not applied twice", 1, 10'000'000),
+    MillisSetting<&C::request_id_retention>(
+        "request-id-retention-ms", "Keep a completed request for this long", 1000, 7 * kDayMs),
     NumberSetting<&C::request_queue_max>(
-        "request-queue-max", "Client requests that may wait; more are answered CLASS_SHED", 1,
-        1'000'000),
-    MillisSetting<&C::stream_bookmark_interval>("stream-bookmark-interval-ms",
-                                                "A subscriber hears something at least so often",
-                                                10, 3'600'000),
+        "request-queue-max", "Limit the queued client requests; further ones fail with CLASS_SHED",
+        1, 1'000'000),
+    MillisSetting<&C::stream_bookmark_interval>(
+        "stream-bookmark-interval-ms", "Send each subscriber a message at least this often", 10,
+        3'600'000),
     MillisSetting<&C::stream_stall_timeout>(
-        "stream-stall-timeout-ms", "A subscriber that takes nothing for so long is dropped", 100,
+        "stream-stall-timeout-ms", "Disconnect a subscriber that reads nothing for this long", 100,
         kDayMs),
     NumberSetting<&C::stream_max_lag>(
         "stream-max-lag",
-        "A subscriber that is further behind, in committed offsets, is dropped; 0: none is", 0,
-        1'000'000'000'000),
-    NumberSetting<&C::stream_tail_max_bytes>("stream-tail-max-bytes",
-                                             "Committed updates kept in memory for subscribers",
-                                             64 * 1024, 4096 * kMiB),
-    NumberSetting<&C::stream_max_subscriptions>("stream-max-subscriptions",
-                                                "Open subscriptions; more are refused", 1, 100'000),
+        "Disconnect a subscriber that is more than this many committed offsets behind; 0: no limit",
+        0, 1'000'000'000'000),
+    NumberSetting<&C::stream_tail_max_bytes>(
+        "stream-tail-max-bytes",
+        "Keep this many bytes of committed updates in memory for subscribers", 64 * 1024,
+        4096 * kMiB),
+    NumberSetting<&C::stream_max_subscriptions>(
+        "stream-max-subscriptions", "Limit the open subscriptions; further ones are rejected", 1,
+        100'000),
     NumberSetting<&C::snapshot_max_log_bytes>("snapshot-max-log-bytes",
-                                              "A snapshot is made after so many bytes of log",
+                                              "Create a snapshot after this many bytes of log",
                                               4 * 1024, 65536 * kMiB),
     MillisSetting<&C::snapshot_max_interval>(
-        "snapshot-max-interval-ms", "A snapshot is made after so long, if anything was written",
+        "snapshot-max-interval-ms", "Create a snapshot after this time, if anything was written",
         100, 30 * kDayMs),
     NumberSetting<&C::log_retention_bytes>(
         "log-retention-bytes",
-        "Log and snapshots kept; over it the oldest go, never the newest snapshot and the log "
-        "behind "
-        "it. On disk it is up to half as much more, and 10 MB at least",
+        "Limit the total size of the log and snapshots. The oldest are deleted first, but never "
+        "the newest snapshot or the log after it. The disk needs up to 50% more, and at least 10 "
+        "MB",
         4 * 1024, 1048576 * kMiB),
-    MillisSetting<&C::log_retention_age>("log-retention-ms",
-                                         "Snapshots older than this go, and the log below them",
-                                         1000, 3650 * kDayMs),
+    MillisSetting<&C::log_retention_age>(
+        "log-retention-ms", "Delete snapshots older than this, and the log before them", 1000,
+        3650 * kDayMs),
     NumberSetting<&C::disk_reserve_bytes>(
         "disk-reserve-bytes",
-        "With less free on the disks of a majority, nothing that makes the metadata larger is "
-        "accepted; 0: 256 MiB or two snapshots and their log, at most a tenth of the disk",
+        "Reject writes that grow the metadata while a majority has less free disk space than this; "
+        "0: 256 MiB or two snapshots and their log, at most a tenth of the disk",
         0, 1048576 * kMiB),
     MillisSetting<&C::shutdown_timeout>(
-        "shutdown-timeout-ms", "Longest an orderly stop waits for the hand-over of the leadership",
-        10, 600'000),
-    {"log-level", "trace, debug, info, warning or error", GetLogLevelSetting, SetLogLevelSetting},
+        "shutdown-timeout-ms",
+        "Wait up to this long to hand over leadership during a graceful shutdown", 10, 600'000),
+    {"log-level", "Set the log level: trace, debug, info, warning or error", GetLogLevelSetting,
+     SetLogLevelSetting},
 });
 
 }  // namespace

@@ -6,12 +6,12 @@
 
 namespace kvorum {
 
-// What one line of a settings file says. Plain value.
+// One setting from a settings file. Plain value.
 struct FileSetting {
   std::string name;
   std::vector<std::string> values;  // one, or those of an array
   int line = 0;
-  std::string fault;  // why the line cannot be read; empty: it can
+  std::string fault;  // the parse error; empty: none
 };
 
 struct SettingsFile {
@@ -19,12 +19,12 @@ struct SettingsFile {
   std::vector<std::string> warnings;  // without the file's name
 };
 
-// Reads TOML, with '\n' as line ends. What earlier releases took besides is read as they did, with
-// a warning: values without quotes, a comma after a value, and comments that begin with ';'.
+// Parses TOML with '\n' line ends. Syntax that earlier releases also accepted is read as before,
+// with a warning: unquoted values, a comma after a value, and comments that begin with ';'.
 SettingsFile ParseSettingsFile(std::string_view text);
 
-// The value of `name` as the reader of earlier releases had it, which cut texts at '#' and knew no
-// escapes. Empty: none.
+// Returns the value of `name` as earlier releases parsed it, or an empty string if there is none.
+// They truncated strings at '#' and did not support escapes.
 std::string FormerReading(const std::string& bytes, std::string_view name);
 
 }  // namespace kvorum

@@ -305,8 +305,8 @@ TEST(ConfigTest, SettingsThatWouldLeaveADoorOpenAreRefused) {
                                            {"broker-principal", "User:broker", "one *"},
                                            {"broker-principal", "User:*-*", "one *"},
                                            {"controller-principal", "User:*-*", "one *"},
-                                           {"controller-principal", "User:broker-*", "a broker's"},
-                                           {"controller-principal", "broker-5", "a broker's"}}) {
+                                           {"controller-principal", "User:broker-*", "overlaps"},
+                                           {"controller-principal", "broker-5", "overlaps"}}) {
     auto flags = good;
     flags[bad.key] = bad.value;
     EXPECT_THAT(MessageOf(MergeFlags(flags)), HasSubstr(bad.told)) << bad.key << bad.value;
