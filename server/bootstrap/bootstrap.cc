@@ -43,7 +43,7 @@ absl::StatusOr<InitialVoter> FromProto(const v1::ClusterVoter& voter) {
 absl::StatusOr<std::vector<InitialVoter>> VotersFrom(const v1::InitializeRequest& request) {
   KVORUM_RETURN_IF_ERROR(CheckClusterId(request.cluster_id()));
   if (request.voters().empty() || request.voters_size() > static_cast<int>(kMaxInitialVoters)) {
-    return InvalidRequest(fmt::format("voters: {} of them; 1 to {} are possible",
+    return InvalidRequest(fmt::format("voters: got {}, but 1 to {} are allowed",
                                       request.voters_size(), kMaxInitialVoters));
   }
   std::vector<InitialVoter> voters;
@@ -80,20 +80,18 @@ absl::StatusOr<v1::InitializeResponse> CompareWith(const MetaProperties& propert
     if (GenerationFrom(request, voters) == properties.generation) {
       return Accepted(properties);
     }
-    return MakeError(
-        ErrorReason::CLUSTER_ALREADY_INITIALIZED,
-        fmt::format("node {} belongs to generation {:016x} of cluster {} already, which did not "
-                    "begin with {}",
-                    properties.node_id, properties.generation, properties.cluster_id,
-                    request.has_origin() ? "this backup" : "an empty log"));
+    return MakeError(ErrorReason::CLUSTER_ALREADY_INITIALIZED,
+                     fmt::format("node {} belongs to generation {:016x} of cluster {} already, "
+                                 "which was not created from {}",
+                                 properties.node_id, properties.generation, properties.cluster_id,
+                                 request.has_origin() ? "this backup" : "an empty log"));
   }
   return MakeError(
       ErrorReason::CLUSTER_ALREADY_INITIALIZED,
-      fmt::format(
-          "node {} belongs to cluster {} of {} initial voters already; it joins no other. A "
-          "new cluster needs controllers on empty directories; a controller joins this one "
-          "by `kvorumctl quorum add-voter`",
-          properties.node_id, properties.cluster_id, properties.initial_voters.size()));
+      fmt::format("node {} belongs to cluster {} of {} initial voters already; it cannot join "
+                  "another. Create a new cluster from empty data directories, or add a controller "
+                  "to this one with `kvorumctl quorum add-voter`",
+                  properties.node_id, properties.cluster_id, properties.initial_voters.size()));
 }
 
 }  // namespace
@@ -193,10 +191,11 @@ absl::Status Bootstrap::CheckSelf(const std::vector<InitialVoter>& voters) const
   const bool is_listed = std::any_of(voters.begin(), voters.end(),
                                      [&self](const InitialVoter& v) { return v.key == self; });
   if (!is_listed) {
-    return MakeError(ErrorReason::INVALID_VOTER_KEY,
-                     fmt::format("this controller is {}, and the voters do not name it: either the "
-                                 "list was made before its disk was emptied, or for others",
-                                 self));
+    return MakeError(
+        ErrorReason::INVALID_VOTER_KEY,
+        fmt::format("this controller is {}, and the voters do not name it: the voter list predates "
+                    "a wipe of its data directory, or is for other controllers",
+                    self));
   }
   return absl::OkStatus();
 }
@@ -229,7 +228,8 @@ absl::StatusOr<v1::InitializeResponse> Bootstrap::BecomeVoter(
     return *done;
   }
   if (request.has_origin() && fill == nullptr) {
-    return InvalidRequest("origin: the backup itself is needed, and Restore takes it");
+    return InvalidRequest(
+        "origin: Initialize cannot restore a backup; send the backup with Restore");
   }
   KVORUM_RETURN_IF_ERROR(RemoveUnfinishedRestore(config_.data_dir));
   KVORUM_ASSIGN_OR_RETURN(const MetaProperties properties,

@@ -81,8 +81,8 @@ void ClaimStore::Join(Quorum quorum) {
   quorum_ = std::move(quorum);
 }
 
-// Whoever joined the quorum otherwise than by the list has an identity that its disk drew, or was
-// first seen as no voter yet.
+// A replica that is not in the initial voter list generated its own directory id, or was first seen
+// before it became a voter.
 bool ClaimStore::MayBeFirst(const ReplicaKey& replica) const {
   if (others_.contains(replica)) {
     return true;
@@ -104,7 +104,7 @@ absl::Status ClaimStore::Store() {
   }
   KVORUM_RETURN_IF_ERROR(StoreClaimRecord(data_dir_, birth_.wanted()));
   birth_.OnStored();
-  // A birth may follow from what is written down now.
+  // The recorded claim may confirm this directory's identity.
   return Store();
 }
 
@@ -121,7 +121,7 @@ absl::Status ClaimStore::CheckAsker(const v1::BirthRequest& request) const {
   if (request.node_id() < 0 || NodeId(request.node_id()) == properties_.node_id ||
       !Uuid::Parse(request.directory_id()).has_value() ||
       !Uuid::Parse(request.birth_id()).has_value()) {
-    return InvalidRequest(fmt::format("\"{}\": another node's id and two UUIDs are needed",
+    return InvalidRequest(fmt::format("\"{}\": the id of another node and two UUIDs are required",
                                       request.ShortDebugString()));
   }
   return absl::OkStatus();
@@ -141,7 +141,7 @@ absl::StatusOr<v1::BirthResponse> ClaimStore::Answer(const v1::BirthRequest& req
     }
     if (const absl::Status status = Store(); !status.ok()) {
       return absl::InternalError(
-          MessageOf(status));  // not UNAVAILABLE, which says "nobody is here"
+          MessageOf(status));  // not UNAVAILABLE, which would mean that this node is down
     }
     answer = birth_.AnswerTo(from, birth_id);
   }
@@ -164,12 +164,11 @@ void ClaimStore::TellOfForgotten(const ReplicaKey& replica, const std::string& b
     on_forgotten(replica);
   }
   if (is_first) {
-    LogError(
-        "node",
-        "node {} came with an empty disk under the identity of an earlier one ({}): it neither "
-        "votes nor counts. If the earlier disk is lost, run `kvorumctl quorum replace-disk "
-        "--node-id {}`",
-        replica.node_id, replica, replica.node_id);
+    LogError("node",
+             "node {} has an empty data directory with the identity of an earlier one ({}), so it "
+             "cannot vote or count towards a majority. If the earlier directory is lost, run "
+             "`kvorumctl quorum replace-disk --node-id {}`",
+             replica.node_id, replica, replica.node_id);
   }
 }
 
@@ -193,7 +192,8 @@ void ClaimStore::OnAnswer(const ReplicaKey& from, const v1::BirthResponse& respo
   MutexLock lock(mutex_);
   birth_.OnAnswer(from, *answer);
   if (const absl::Status status = Store(); !status.ok()) {
-    LogError("storage", "the birth of this disk can't be written down: {}", MessageOf(status));
+    LogError("storage", "cannot store the identity claim of this data directory: {}",
+             MessageOf(status));
   }
 }
 
@@ -203,7 +203,8 @@ void ClaimStore::OnSilence(const std::set<ReplicaKey>& others) {
     birth_.OnSilence(other);
   }
   if (const absl::Status status = Store(); !status.ok()) {
-    LogError("storage", "the birth of this disk can't be written down: {}", MessageOf(status));
+    LogError("storage", "cannot store the identity claim of this data directory: {}",
+             MessageOf(status));
   }
 }
 

@@ -13,25 +13,25 @@
 
 namespace kvorum {
 
-// The birth of this node's disk with its file, and what the other voters ask about it: while it is
-// unborn, and as long as it lives. What the birth wants is synced before anybody is told of it.
-// Owned by the composition root; any thread.
+// Persists this directory's identity claim and answers the claims of other voters, both before and
+// after confirmation. Every change is synced before it is reported. Owned by the composition root.
+// Thread-safe.
 class ClaimStore {
  public:
-  // Of a formatted directory. DataLoss if which disk it is can't be told.
+  // Opens the claim of a formatted directory. Returns DataLoss if the claim is missing or damaged.
   static absl::StatusOr<std::unique_ptr<ClaimStore>> Open(const std::string& data_dir,
                                                           const MetaProperties& properties);
 
-  // The quorum that this node takes part in. Called on any thread.
+  // Callbacks into the quorum that this node has joined. They are called on any thread.
   struct Quorum {
-    std::function<bool(const ReplicaKey&)> is_voter;  // or may be
-    // An empty disk came under an identity that an earlier one had.
+    std::function<bool(const ReplicaKey&)> is_voter;  // also true if it might be one
+    // Called when an empty directory claims the identity of an earlier one.
     std::function<void(const ReplicaKey&)> on_forgotten;
   };
   void Join(Quorum quorum) EXCLUDES_LOCK(mutex_);
 
-  // INCONSISTENT_CLUSTER_ID for who was formatted for another cluster. An error, too, if what it
-  // must not forget can't be written.
+  // Answers another voter's claim. Returns INCONSISTENT_CLUSTER_ID if the caller was formatted for
+  // another cluster, and an error if the claim cannot be stored.
   absl::StatusOr<v1::BirthResponse> Answer(const v1::BirthRequest& request) EXCLUDES_LOCK(mutex_);
 
   v1::BirthRequest Question() const EXCLUDES_LOCK(mutex_);
@@ -46,18 +46,18 @@ class ClaimStore {
 
   absl::Status Store() REQUIRES_LOCK(mutex_);
   absl::Status CheckAsker(const v1::BirthRequest& request) const;
-  // True if a disk under the identity `replica` may be the first one of it.
+  // Returns true if a directory that claims `replica` can be the first with that identity.
   bool MayBeFirst(const ReplicaKey& replica) const EXCLUDES_LOCK(mutex_);
   void TellOfForgotten(const ReplicaKey& replica, const std::string& birth_id)
       EXCLUDES_LOCK(mutex_);
 
   const std::string data_dir_;
   const MetaProperties properties_;
-  const std::set<ReplicaKey> others_;  // of the list
-  mutable Mutex mutex_;  // held while the file is written: nobody is told what is not synced
+  const std::set<ReplicaKey> others_;  // the other initial voters
+  mutable Mutex mutex_;  // held while the file is written, so unsynced state is never reported
   IdentityClaim birth_ GUARDED_BY(mutex_);
   std::set<std::string> logged_ GUARDED_BY(mutex_);  // birth ids of forgotten disks
-  Quorum quorum_ GUARDED_BY(mutex_);                 // empty before the disk is born
+  Quorum quorum_ GUARDED_BY(mutex_);                 // empty until the identity is confirmed
 };
 
 v1::BirthState ToProto(ClaimState state);

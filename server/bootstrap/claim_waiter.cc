@@ -23,11 +23,11 @@ namespace kvorum {
 namespace {
 
 constexpr Duration kAskPause = std::chrono::milliseconds(50);
-// A forgotten disk only says that it is there.
+// A superseded directory only announces its presence, so it can ask less often.
 constexpr Duration kTellPause = std::chrono::seconds(2);
-// Who is not heard for so long need not be waited for.
+// A voter that is unreachable for this long is no longer waited for.
 constexpr Duration kPatience = std::chrono::seconds(10);
-// Voters that are started together are not worth a word.
+// Nothing is logged at first, because voters that start together confirm each other quickly.
 constexpr Duration kSilentStart = std::chrono::seconds(2);
 
 raft::Voter ToVoter(const InitialVoter& voter) { return {voter.key, {voter.host, voter.port}}; }
@@ -121,8 +121,10 @@ void ClaimWaiter::LosePatience(const std::set<ReplicaKey>& awaited, TimePoint no
   waiting_since_ = now;
   births_->OnSilence(silent);
   if (is_born()) {
-    LogWarning("node", "born without the controllers {}, which were not heard: no more may fail",
-               NodesOf(silent));
+    LogWarning(
+        "node",
+        "identity confirmed without the unreachable controllers {}; one more failure stops writes",
+        NodesOf(silent));
     on_born_();
   }
 }
@@ -151,8 +153,7 @@ void ClaimWaiter::OnAnswer(const ReplicaKey& from,
     } else {
       mute_.erase(from);
     }
-    // Of another cluster, or of one that was recovered since; or without a controller's
-    // certificate.
+    // These codes mean another cluster, a later generation, or a missing controller certificate.
     const bool is_refusal = code == absl::StatusCode::kFailedPrecondition ||
                             code == absl::StatusCode::kPermissionDenied ||
                             code == absl::StatusCode::kUnauthenticated;
@@ -192,22 +193,22 @@ std::string ClaimWaiter::Advice() const {
   switch (births_->state()) {
     case ClaimState::kSuperseded:
       return fmt::format(
-          "node {} has an empty disk, and an earlier one had its identity: what that had promised "
-          "is forgotten, so this one neither votes nor counts. Mount the earlier disk again; if it "
-          "is lost, run `kvorumctl quorum replace-disk --node-id {}`",
+          "node {} has an empty disk with the identity of an earlier one. The earlier votes and "
+          "log are forgotten, so this node cannot vote or count towards a majority. Mount the "
+          "earlier disk again; if it is lost, run `kvorumctl quorum replace-disk --node-id {}`",
           properties_.node_id, properties_.node_id);
     case ClaimState::kPending:
       return fmt::format(
-          "node {} does not vote before the other controllers know its disk; these have not "
-          "answered that they do: {}. Start them; after 10 s without them a majority is enough "
-          "for a cluster that begins{}",
+          "node {} does not vote until the other controllers confirm its identity; still waiting "
+          "for: {}. Start them. For a new cluster, a majority is enough after 10 s{}",
           properties_.node_id, NodesOf(births_->awaited()),
-          mute.empty() ? ""
-                       : fmt::format(". {} can't say it: upgrade or stop them", NodesOf(mute)));
+          mute.empty()
+              ? ""
+              : fmt::format(". {} cannot confirm identities: upgrade or stop them", NodesOf(mute)));
     case ClaimState::kConfirmed:
       break;
   }
-  return "this controller is about to take part";
+  return "this controller is about to join the quorum; try again";
 }
 
 // --- rpc::WaitingHost ---
@@ -253,7 +254,7 @@ absl::StatusOr<v1::JoinResponse> ClaimWaiter::Join(const v1::JoinRequest& reques
   MutexLock lock(join_mutex_);
   if (!joined_.has_value()) {
     KVORUM_ASSIGN_OR_RETURN(joined_, FormatForgottenToFollow(config_, *next, request));
-    LogInfo("node", "node={} gives its forgotten disk up and joins as directory={}",
+    LogInfo("node", "node={} discards its forgotten identity and joins as directory={}",
             joined_->node_id, joined_->directory_id);
     on_born_();
   }
@@ -263,7 +264,7 @@ absl::StatusOr<v1::JoinResponse> ClaimWaiter::Join(const v1::JoinRequest& reques
 absl::StatusOr<v1::BirthResponse> ClaimWaiter::Birth(const v1::BirthRequest& request) {
   MutexLock lock(join_mutex_);
   if (joined_.has_value()) {
-    return Refusal();  // the directory is another replica's
+    return Refusal();  // the directory now belongs to another replica
   }
   absl::StatusOr<v1::BirthResponse> response = births_->Answer(request);
   if (is_born()) {
@@ -273,7 +274,7 @@ absl::StatusOr<v1::BirthResponse> ClaimWaiter::Birth(const v1::BirthRequest& req
 }
 
 absl::Status ClaimWaiter::Refusal() const {
-  // Others may lead, and a client finds them by itself.
+  // Another node may be the leader, and clients find it automatically.
   return MakeError(births_->state() == ClaimState::kSuperseded ? ErrorReason::NOT_CONTROLLER
                                                                : ErrorReason::LEADER_NOT_AVAILABLE,
                    Advice());

@@ -18,17 +18,18 @@
 
 namespace kvorum {
 
-// True for `run` on a directory that was formatted from a list of voters and may not vote yet, or
-// never (server/identity). What is wrong with a directory is told by the start itself.
+// Returns true if the directory was formatted from a voter list and its identity is pending or
+// superseded (server/identity). Errors in the directory are left for the normal start to report.
 bool MustWaitForBirth(const ServerConfig& config, const MetaProperties& properties);
 
-// A controller on such a directory: it answers the other voters and asks them which disks they
-// have, until it is born. One whose disk has forgotten what its identity promised stays here. Owned
-// by `run`, whose main thread calls it; its answers come on other threads.
+// Runs a controller whose identity is not confirmed. It exchanges claims with the other voters
+// until they confirm it. A controller with a superseded directory stays in this state. Owned by
+// `run` and called on its main thread; RPCs arrive on other threads.
 class ClaimWaiter final : public rpc::WaitingHost {
  public:
-  // `on_born` is called once or more, on any thread. REQUIRES: no port of `config` is 0.
-  // Unavailable, naming the address, if one can't be listened on.
+  // Starts the listeners. `on_born` is called at least once after confirmation, on any thread.
+  // Returns Unavailable, naming the address, if a listener cannot be opened. REQUIRES: no port of
+  // `config` is 0.
   static absl::StatusOr<std::unique_ptr<ClaimWaiter>> Start(const ServerConfig& config,
                                                             const MetaProperties& properties,
                                                             std::shared_ptr<rpc::Security> security,
@@ -36,11 +37,10 @@ class ClaimWaiter final : public rpc::WaitingHost {
   ~ClaimWaiter() override { Stop(); }
 
   bool is_born() const { return births_->state() == ClaimState::kConfirmed; }
-  // It was told to join a cluster under another identity: the directory is no longer that of
-  // `properties`.
+  // Returns true if Join gave the directory a new identity, so `properties` is out of date.
   bool has_joined() const EXCLUDES_LOCK(join_mutex_);
 
-  // Asks all others once more, if it is time; returns when to come again.
+  // Sends the claim to the other voters again if it is due. Returns the delay until the next call.
   Duration AskAgain() EXCLUDES_LOCK(mutex_);
 
   // Frees the listeners and the directory. Idempotent.
@@ -77,7 +77,7 @@ class ClaimWaiter final : public rpc::WaitingHost {
   const std::function<void()> on_born_;
 
   // Main thread.
-  TimePoint waiting_since_;  // since one more voter was heard
+  TimePoint waiting_since_;  // when the set of awaited voters last changed
   std::set<ReplicaKey> awaited_;
   std::string logged_;
 
@@ -85,9 +85,9 @@ class ClaimWaiter final : public rpc::WaitingHost {
   std::optional<MetaProperties> joined_ GUARDED_BY(join_mutex_);
 
   mutable Mutex mutex_;
-  std::set<ReplicaKey> mute_ GUARDED_BY(mutex_);      // they are there and can't tell
-  std::set<ReplicaKey> refusals_ GUARDED_BY(mutex_);  // that were logged
-  // Of a forgotten disk: who it will be when it is told to join, as one on an empty directory.
+  std::set<ReplicaKey> mute_ GUARDED_BY(mutex_);      // reachable voters that cannot answer claims
+  std::set<ReplicaKey> refusals_ GUARDED_BY(mutex_);  // voters whose refusal was logged
+  // The identity that a superseded directory takes when it receives Join.
   std::optional<ReplicaKey> next_ GUARDED_BY(mutex_);
 
   WaitingListeners listeners_;

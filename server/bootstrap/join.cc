@@ -21,24 +21,24 @@ std::string ServersPath(const std::string& data_dir) {
   return fmt::format("{}/{}", data_dir, kServersFile);
 }
 
-// After every check of the request.
+// Validates the request and returns the controller addresses in it.
 absl::StatusOr<std::vector<HostPort>> ServersOf(const v1::JoinRequest& request) {
   KVORUM_RETURN_IF_ERROR(CheckClusterId(request.cluster_id()));
   if (request.generation() == 0) {
-    return InvalidRequest("generation: that of the cluster is needed; DescribeQuorum tells it");
+    return InvalidRequest("generation: required; DescribeQuorum returns the cluster's generation");
   }
   if (request.controllers().empty() ||
       request.controllers_size() > static_cast<int>(kMaxInitialVoters)) {
-    return InvalidRequest(fmt::format("controllers: {} of them; 1 to {} are possible",
+    return InvalidRequest(fmt::format("controllers: got {}, but 1 to {} are allowed",
                                       request.controllers_size(), kMaxInitialVoters));
   }
   std::vector<HostPort> servers;
   for (const v1::Endpoint& endpoint : request.controllers()) {
     const HostPort server{endpoint.host(), static_cast<uint16_t>(endpoint.port())};
-    // As it will be read again: a host is a word, and nothing that another line could hide in.
+    // Parse the address as it will be read back, so that a host cannot inject another line.
     const absl::StatusOr<HostPort> parsed = ParseHostPort(server.ToString());
     if (endpoint.port() > UINT16_MAX || server.port == 0 || !parsed.ok() || *parsed != server) {
-      return InvalidRequest(fmt::format("controllers: \"{}\" needs a host, and a port from 1",
+      return InvalidRequest(fmt::format("controllers: \"{}\" needs a host and a port above 0",
                                         endpoint.ShortDebugString()));
     }
     servers.push_back(server);
@@ -67,7 +67,7 @@ absl::StatusOr<MetaProperties> FormatToFollow(const ServerConfig& config, const 
 absl::StatusOr<MetaProperties> FormatForgottenToFollow(const ServerConfig& config,
                                                        const ReplicaKey& next,
                                                        const v1::JoinRequest& request) {
-  KVORUM_RETURN_IF_ERROR(ServersOf(request).status());  // before anything is given up
+  KVORUM_RETURN_IF_ERROR(ServersOf(request).status());  // validate before anything is deleted
   if (!absl::IsNotFound(ReadMetaProperties(config.data_dir).status())) {
     KVORUM_RETURN_IF_ERROR(RemoveFormat(config.data_dir));
   }
@@ -80,7 +80,7 @@ absl::StatusOr<v1::JoinResponse> AnswerAsMember(const v1::DescribeNodeResponse& 
     return MakeError(
         ErrorReason::CLUSTER_ALREADY_INITIALIZED,
         fmt::format("node {} belongs to generation {:016x} of cluster {} already; only a "
-                    "controller on an empty directory joins another",
+                    "controller on an empty directory can join another cluster",
                     member.self().node_id(), member.generation(), member.cluster_id()));
   }
   v1::JoinResponse response;
@@ -101,8 +101,8 @@ std::vector<HostPort> ReadToldServers(const std::string& data_dir) {
     if (const absl::StatusOr<HostPort> server = ParseHostPort(line); server.ok()) {
       servers.push_back(*server);
     } else {
-      LogWarning("node", "{}: \"{}\" is no host:port and is passed over", ServersPath(data_dir),
-                 line);
+      LogWarning("node", "{}: ignoring \"{}\", which is not a valid host:port",
+                 ServersPath(data_dir), line);
     }
   }
   return servers;

@@ -11,27 +11,27 @@
 
 namespace kvorum {
 
-// What a controller does that is told a cluster to join (ClusterService/Join). It becomes an
-// observer, under an identity that its disk has drawn: it has no votes that an empty disk could
-// have forgotten.
+// Implements ClusterService/Join. The controller becomes an observer under a randomly generated
+// directory id, so it cannot have lost any earlier votes.
 
-// Prepares the directory, which is empty but for `self`'s waiting identity. InvalidRequest if the
+// Formats a directory that holds only the waiting identity `self`. Returns InvalidRequest if the
 // request is malformed. Blocking.
 absl::StatusOr<MetaProperties> FormatToFollow(const ServerConfig& config, const ReplicaKey& self,
                                               const v1::JoinRequest& request);
 
-// As FormatToFollow, on a disk that has forgotten what its identity promised: it gives that up for
-// `next`, which is drawn already. The caller holds the directory.
+// Works like FormatToFollow on a superseded directory, replacing its identity with `next`. The
+// caller must hold the directory lock.
 absl::StatusOr<MetaProperties> FormatForgottenToFollow(const ServerConfig& config,
                                                        const ReplicaKey& next,
                                                        const v1::JoinRequest& request);
 
-// The answer of one that belongs to a cluster, as `member` says: OK if that is the one.
+// Answers Join on a controller that already belongs to a cluster. Returns OK if the request names
+// the cluster in `member`.
 absl::StatusOr<v1::JoinResponse> AnswerAsMember(const v1::DescribeNodeResponse& member,
                                                 const v1::JoinRequest& request);
 
-// The other controllers that a joiner was told, kept beside meta.properties: it finds the leader
-// through them whenever it has no log yet. Empty: none were.
+// Returns the controller addresses that Join stored beside meta.properties, or an empty list. The
+// node uses them to find the leader while it has no log.
 std::vector<HostPort> ReadToldServers(const std::string& data_dir);
 
 }  // namespace kvorum

@@ -25,12 +25,11 @@ absl::Status CheckNodeId(NodeId node_id, const v1::DescribeNodeResponse& member)
                                     [&](const v1::ClusterVoter& voter) {
                                       return voter.node_id() == node_id.value();
                                     });
-  return is_taken
-             ? MakeError(ErrorReason::INVALID_REQUEST,
-                         fmt::format("node-id {} is a controller's of cluster {} already; give "
-                                     "the observer an id of its own",
-                                     node_id, member.cluster_id()))
-             : absl::OkStatus();
+  return is_taken ? MakeError(ErrorReason::INVALID_REQUEST,
+                              fmt::format("node-id {} is already used by a controller of cluster "
+                                          "{}; give the observer an id of its own",
+                                          node_id, member.cluster_id()))
+                  : absl::OkStatus();
 }
 
 }  // namespace
@@ -42,10 +41,11 @@ bool MustJoinAsObserver(const ServerConfig& config) {
 absl::StatusOr<std::unique_ptr<ObserverJoin>> ObserverJoin::Start(
     const ServerConfig& config, std::shared_ptr<rpc::Security> security) {
   if (!config.node_id.has_value()) {
-    return MakeError(ErrorReason::INVALID_REQUEST,
-                     fmt::format("{} is empty: an observer that begins needs a node-id that no "
-                                 "other node of the cluster has",
-                                 config.data_dir));
+    return MakeError(
+        ErrorReason::INVALID_REQUEST,
+        fmt::format(
+            "{} is empty: a new observer needs a node-id that no other node of the cluster has",
+            config.data_dir));
   }
   KVORUM_ASSIGN_OR_RETURN(
       std::unique_ptr<WaitingIdentity> identity,

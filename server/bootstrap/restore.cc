@@ -26,7 +26,7 @@ namespace {
 
 constexpr size_t kChunkBytes = size_t{256} << 10;
 
-// Stands beside what is written before meta.properties, which alone makes a directory count.
+// Returns the path of the marker for restore data that was written before meta.properties.
 std::string UnfinishedPath(const std::string& data_dir) { return data_dir + "/restore.unfinished"; }
 
 std::string EncodeVoters(const std::vector<InitialVoter>& initial_voters) {
@@ -41,7 +41,7 @@ SnapshotManifest ManifestOf(const MetaProperties& properties, const MetadataImag
   const Provenance& provenance = image.provenance();
   SnapshotManifest manifest;
   manifest.id = provenance.position();
-  // There is no log below that could be hashed: any number that all voters have.
+  // There is no earlier log to hash, so any value works if all voters compute the same one.
   manifest.chain_hash = Hash64(fmt::format("{}", manifest.id), properties.generation);
   manifest.last_append_time_ms = provenance.append_time_ms;
   manifest.state_hash = image.StateHash();
@@ -65,8 +65,9 @@ absl::StatusOr<SnapshotManifest> WriteSnapshotNow(
 absl::Status CheckOrigin(const v1::Origin& origin) {
   return origin.digest().size() == backup::kDigestBytes
              ? absl::OkStatus()
-             : InvalidRequest(fmt::format("origin.digest: {} bytes, not {} of SHA-256",
-                                          origin.digest().size(), backup::kDigestBytes));
+             : InvalidRequest(
+                   fmt::format("origin.digest: got {} bytes, but a SHA-256 digest has {}",
+                               origin.digest().size(), backup::kDigestBytes));
 }
 
 uint64_t GenerationOfRestored(uint64_t empty, const v1::Origin& origin) {
@@ -77,7 +78,7 @@ uint64_t GenerationOfRestored(uint64_t empty, const v1::Origin& origin) {
 absl::StatusOr<std::shared_ptr<const MetadataImage>> ImageFor(const v1::Origin& origin,
                                                               const backup::Backup& backup) {
   if (backup.digest != origin.digest()) {
-    return InvalidRequest("origin.digest: it names another backup than the one that came");
+    return InvalidRequest("origin.digest: does not match the backup that was sent");
   }
   return RestoredImage(backup.image, origin.lets_brokers_serve() ? RestoredBrokers::kMayServe
                                                                  : RestoredBrokers::kHeldBack);
@@ -100,7 +101,7 @@ absl::Status RemoveUnfinishedRestore(const std::string& data_dir) {
 }
 
 void EndRestore(const std::string& data_dir) {
-  std::error_code error;  // a mark that stays means nothing any more
+  std::error_code error;  // a leftover marker is harmless
   std::filesystem::remove(UnfinishedPath(data_dir), error);
 }
 

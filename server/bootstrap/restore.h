@@ -13,29 +13,31 @@
 
 namespace kvorum {
 
-// What a controller does whose cluster begins with a backup (ClusterService/Restore). All voters
-// make the same snapshot of it, so that there is never only one copy.
+// Implements ClusterService/Restore. Every voter creates the same snapshot from the backup, so
+// there is never only one copy.
 
-// INVALID_REQUEST unless it can name a backup.
+// Returns INVALID_REQUEST unless `origin` has a well-formed digest.
 absl::Status CheckOrigin(const v1::Origin& origin);
 
-// The generation of the cluster that begins so; of an empty one it would be `empty`. An interrupted
-// restore goes on with the same; controllers and positions of the lost cluster are strangers.
+// Returns the generation of a restored cluster, given the generation `empty` that it would have
+// without a backup. An interrupted restore resumes with the same value, and controllers and
+// positions of the lost cluster do not match it.
 uint64_t GenerationOfRestored(uint64_t empty, const v1::Origin& origin);
 
-// What the cluster begins with. INVALID_REQUEST if `backup` is another than `origin` names.
+// Returns the cluster's initial image, or INVALID_REQUEST if `backup` does not match `origin`.
 absl::StatusOr<std::shared_ptr<const MetadataImage>> ImageFor(const v1::Origin& origin,
                                                               const backup::Backup& backup);
 
-// Removes what a restore has left in an unformatted directory that did not end: nobody has counted
-// on it. Anything else stays. The caller holds the directory. Blocking, as the next.
+// Deletes the files of an interrupted restore from an unformatted directory, and nothing else. This
+// is safe because the restore was never acknowledged. The caller must hold the directory lock.
+// Blocking.
 absl::Status RemoveUnfinishedRestore(const std::string& data_dir);
 
-// The directory is formatted: there is nothing unfinished.
+// Removes the marker of an unfinished restore once the directory is formatted. Blocking.
 void EndRestore(const std::string& data_dir);
 
-// Makes `image` what lies below the log of a storage that was formatted for `properties`, and holds
-// nothing yet. Until the directory is formatted, too, that is an unfinished restore.
+// Stores `image` as the first snapshot of an empty storage that was formatted for `properties`. The
+// restore counts as unfinished until the directory is formatted too.
 absl::Status StoreFirstSnapshot(const MetaProperties& properties, const std::string& data_dir,
                                 const std::shared_ptr<const MetadataImage>& image);
 

@@ -13,9 +13,9 @@
 
 namespace kvorum {
 
-// What a controller that does not take part listens on: the two gRPC listeners, and HTTP, where
-// probes are told that it lives and why it is not ready, and scrapes why it waits. Owned by its
-// host; main thread.
+// The listeners of a controller that has not joined a quorum: both gRPC listeners and HTTP. Probes
+// report it as live but not ready, and metrics report why it waits. Owned by its host and used on
+// the main thread.
 class WaitingListeners {
  public:
   WaitingListeners(rpc::WaitingHost& host, std::shared_ptr<rpc::Security> security)
@@ -24,7 +24,7 @@ class WaitingListeners {
   // REQUIRES: no port of `config` is 0.
   absl::Status Start(const ServerConfig& config);
 
-  // Frees the addresses, once the answers that are due have left.
+  // Closes the listeners after pending responses are sent.
   void Stop();
 
  private:

@@ -56,7 +56,7 @@ TEST_F(LostDiskTest, WhoForgotNeitherVotesNorCountsAndSaysSo) {
   cluster_.Start(2);
   ASSERT_TRUE(AwaitBirth(2, v1::BIRTH_STATE_FORGOTTEN)) << cluster_.ReadLog(2);
   EXPECT_TRUE(Eventually([&] {
-    return Contains(cluster_.ReadLog(1), "node 3 came with an empty");
+    return Contains(cluster_.ReadLog(1), "node 3 has an empty");
   })) << cluster_.ReadLog(1);
   EXPECT_EQ(cluster_.WaitForLeader(milliseconds(3000)), -1) << "nobody may lead";
   EXPECT_TRUE(cluster_.process(2).is_running());
