@@ -76,11 +76,11 @@ CLI::App* AddConfigured(CLI::App& app, const std::string& name, const std::strin
 
 void AddCheck(CLI::App& app, ConfigFlags& flags, std::string& question, int& exit_code) {
   const auto probe = [&question](const LoadedConfig& loaded) { return Probe(loaded, question); };
-  AddConfigured(app, "check", "Ask the controller that runs here, on its http-listener", flags,
+  AddConfigured(app, "check", "Check the local controller through its http-listener", flags,
                 exit_code, probe)
-      ->add_option(
-          "question", question,
-          "live: does it run? ready: does it lead or hear its leader, and has it caught up?")
+      ->add_option("question", question,
+                   "live: check that it is running; ready: check that it leads or reaches a leader "
+                   "and has caught up")
       ->required()
       ->check(CLI::IsMember({"live", "ready"}));
 }
@@ -101,19 +101,20 @@ void AddDev(CLI::App& app, DevFlags& flags, int& exit_code) {
     const int32_t count = flags.controller_count.value_or(flags.trouble_seed.has_value() ? 3 : 1);
     return RunDev(loaded, {count, flags.trouble_seed, *kinds});
   };
-  CLI::App* dev =
-      AddConfigured(app, "dev", "One controller or several on loopback, without any preparation",
-                    flags.config, exit_code, run);
-  dev->option_defaults()->group("A cluster in one process, to test brokers");
+  CLI::App* dev = AddConfigured(
+      app, "dev", "Run one or more development controllers on loopback, with no setup",
+      flags.config, exit_code, run);
+  dev->option_defaults()->group("Options for testing brokers against a cluster in one process");
   dev->add_option("--controllers", flags.controller_count,
-                  "How many, 10 ports apart [1; with --trouble 3]")
+                  "Run this many controllers, 10 ports apart [1; with --trouble 3]")
       ->check(client::cli::AtLeast(1, kMaxDevControllers));
   CLI::Option* seed = dev->add_option("--trouble", flags.trouble_seed,
-                                      "Misbehave on purpose, in the order of this seed, and watch "
+                                      "Inject faults in the order given by this seed, and observe "
                                       "brokers for `kvorumctl broker check`")
                           ->check(client::cli::AtLeast(0, INT64_MAX));
-  dev->add_option("--trouble-without", flags.trouble_without,
-                  fmt::format("Kinds to leave out: {}", fmt::join(trouble::kKindNames, ", ")))
+  dev->add_option(
+         "--trouble-without", flags.trouble_without,
+         fmt::format("Skip these kinds of fault: {}", fmt::join(trouble::kKindNames, ", ")))
       ->needs(seed)
       ->join(',');
 }
@@ -163,10 +164,10 @@ int RunFormat(const FormatFlags& flags) {
                : DirectoryExitCode(properties.status());
   }
   if (request->initial_voters.empty() && !flags.directory_id.empty()) {
-    PrintError(
-        fmt::format("--directory-id {} must never have been another disk's: this one knows "
-                    "nothing of what that has voted. Without the flag an id is drawn",
-                    flags.directory_id));
+    PrintError(fmt::format(
+        "--directory-id {} must never have been used by another data directory, because this one "
+        "has no record of its votes. Omit the flag to generate a new id",
+        flags.directory_id));
   }
   Print("formatted {} for node {} of cluster {} (generation {:016x}, directory {})\n",
         flags.data_dir, properties->node_id, properties->cluster_id, properties->generation,
@@ -175,30 +176,28 @@ int RunFormat(const FormatFlags& flags) {
 }
 
 void AddFormat(CLI::App& app, FormatFlags& flags, int& exit_code) {
-  CLI::App* command = app.add_subcommand("format", "Prepare a data directory; once per node");
-  AddDataDir(*command, flags.data_dir, "Directory to prepare");
-  command->add_option("--cluster-id", flags.cluster_id, "Name of the cluster: [A-Za-z0-9_-]{1,64}")
+  CLI::App* command = app.add_subcommand("format", "Prepare a data directory (once per node)");
+  AddDataDir(*command, flags.data_dir, "Format this directory");
+  command->add_option("--cluster-id", flags.cluster_id, "Set the cluster id: [A-Za-z0-9_-]{1,64}")
       ->required();
-  command->add_option("--node-id", flags.node_id, "Id of this node, from 0")->required();
+  command->add_option("--node-id", flags.node_id, "Set the node id (0 or greater)")->required();
   CLI::Option* voters = command->add_option(
       "--initial-voters", flags.initial_voters,
-      "<node id>@<host>:<controller port>:<directory id>,… the same list on every node of a new "
-      "quorum; `kvorumd random-id` draws a directory id");
-  CLI::Option* generation =
-      command->add_option("--generation", flags.generation,
-                          "Of a cluster that was recovered, or that the node joins: 16 hexadecimal "
-                          "digits, as `kvorumd recover apply`, `kvorumctl status` and `kvorumctl "
-                          "quorum describe` print it");
-  CLI::Option* none =
-      command
-          ->add_flag("--no-initial-voters", flags.no_initial_voters,
-                     "For a node that joins a quorum: it begins as an observer; then see "
-                     "`kvorumctl quorum add-voter`")
-          ->excludes(voters)
-          ->needs(generation);
+      "List the voters of a new quorum, identically on every node: <node id>@<host>:<controller "
+      "port>:<directory id>,… `kvorumd random-id` generates a directory id");
+  CLI::Option* generation = command->add_option(
+      "--generation", flags.generation,
+      "Set the generation of a recovered or existing cluster: 16 hexadecimal digits, as printed by "
+      "`kvorumd recover apply`, `kvorumctl status` and `kvorumctl quorum describe`");
+  CLI::Option* none = command
+                          ->add_flag("--no-initial-voters", flags.no_initial_voters,
+                                     "Join an existing quorum as an observer; `kvorumctl quorum "
+                                     "add-voter` then makes the node a voter")
+                          ->excludes(voters)
+                          ->needs(generation);
   command
       ->add_option("--directory-id", flags.directory_id,
-                   "Of the node that joins; else one is drawn")
+                   "Set the directory id of a joining node [random]")
       ->needs(none);
   command->callback([&flags, &exit_code] { exit_code = RunFormat(flags); });
 }
@@ -208,29 +207,30 @@ void AddOutput(CLI::App& command, bool& json) {
   command
       .add_option_function<std::string>(
           "--output", [&json](const std::string& format) { json = format == "json"; },
-          "text, or json: one object per line, of protos/kvorum/v1/offline.proto [text]")
+          "Print text, or json with one message of protos/kvorum/v1/offline.proto per line [text]")
       ->transform(CLI::IsMember({"text", "json"}, CLI::ignore_case));
 }
 
 void AddDumps(CLI::App& app, DumpOptions& options, int& exit_code) {
   CLI::App* log = app.add_subcommand("dump-log", "Print the log of a stopped node");
-  log->add_flag("--batches-only", options.without_records, "Leave the records out");
+  log->add_flag("--batches-only", options.without_records, "Omit the records");
   log->callback([&options, &exit_code] { exit_code = DumpLog(options); });
-  CLI::App* snapshot =
-      app.add_subcommand("dump-snapshot", "Print a snapshot of a stopped node, the newest");
-  snapshot->add_option("--end", options.snapshot_end, "The one that ends at this offset");
-  snapshot->add_flag("--summary", options.without_records, "Leave the records out");
+  CLI::App* snapshot = app.add_subcommand(
+      "dump-snapshot", "Print a snapshot of a stopped node (by default the newest)");
+  snapshot->add_option("--end", options.snapshot_end,
+                       "Select the snapshot that ends at this offset");
+  snapshot->add_flag("--summary", options.without_records, "Omit the records");
   snapshot->callback([&options, &exit_code] { exit_code = DumpSnapshot(options); });
   for (CLI::App* command : {log, snapshot}) {
-    AddDataDir(*command, options.data_dir, "Directory of the node, or a copy of it");
+    AddDataDir(*command, options.data_dir, "Read this data directory, or a copy of one");
     AddOutput(*command, options.json);
   }
 }
 
 void AddVerify(CLI::App& app, VerifyOptions& options, int& exit_code) {
   CLI::App* command = app.add_subcommand(
-      "verify", "Check everything that a stopped node has on disk, without changing it");
-  AddDataDir(*command, options.data_dir, "Directory of the node, or a copy of it");
+      "verify", "Check the data directory of a stopped node without changing it");
+  AddDataDir(*command, options.data_dir, "Check this data directory, or a copy of one");
   AddOutput(*command, options.json);
   command->callback([&options, &exit_code] { exit_code = Verify(options); });
 }
@@ -241,22 +241,25 @@ struct RecoverFlags {
 };
 
 void AddRecover(CLI::App& app, RecoverFlags& flags, int& exit_code) {
-  CLI::App* recover =
-      app.add_subcommand("recover", "After a majority of the controllers is lost for good");
+  CLI::App* recover = app.add_subcommand(
+      "recover", "Recover a cluster that has permanently lost a majority of its voters");
   recover->require_subcommand(1);
   CLI::App* inspect = recover->add_subcommand(
-      "inspect", "Compare the surviving directories: which is best, and what may be lost");
-  AddDataDir(*inspect, flags.inspect.data_dirs,
-             "Directory of a stopped node, or a copy of it; once for each that survives");
+      "inspect",
+      "Compare the surviving directories to find the best log and any possible data loss");
+  AddDataDir(
+      *inspect, flags.inspect.data_dirs,
+      "Inspect this data directory of a stopped node, or a copy; repeat for each surviving node");
   AddOutput(*inspect, flags.inspect.json);
   inspect->callback([&flags, &exit_code] { exit_code = RecoverInspect(flags.inspect); });
   CLI::App* apply = recover->add_subcommand(
-      "apply", "Make the node of a directory the only voter, in a new generation of the cluster");
-  AddDataDir(*apply, flags.apply.data_dir, "Directory of the stopped node");
+      "apply", "Make one node the only voter of a new generation of the cluster");
+  AddDataDir(*apply, flags.apply.data_dir, "Recover from this data directory of a stopped node");
   apply->add_flag("--yes-lose-data", flags.apply.yes_lose_data,
-                  "What only the other voters had is lost; they can never come back");
+                  "Accept that records held only by the other voters are lost, and that those "
+                  "voters cannot rejoin");
   apply->add_flag("--accept-quarantine", flags.apply.accept_quarantine,
-                  "Even though this directory is known to have lost something itself");
+                  "Continue even if this directory is quarantined because it lost data");
   apply->callback([&flags, &exit_code] { exit_code = RecoverApply(flags.apply); });
 }
 
@@ -280,7 +283,7 @@ int RunCommandLine(int argc, char** argv) {
   DumpOptions dump_options;
   VerifyOptions verify_options;
   RecoverFlags recover_flags;
-  AddConfigured(app, "run", "Serve from a data directory; with --observer, streams and reads alone",
+  AddConfigured(app, "run", "Run a controller; with --observer, serve only streams and reads",
                 run_flags, exit_code, Run);
   AddFormat(app, format_flags, exit_code);
   app.add_subcommand("random-id", "Print a random UUID")->callback([] {

@@ -43,16 +43,17 @@ absl::Status ValidateDevDirectory(const std::string& data_dir, size_t controller
     found = 1;
   } else if (const auto first = ReadMetaProperties(NodeDirectory(data_dir, 1)); first.ok()) {
     if (first->cluster_id != kDevClusterId && controller_count > 1) {
-      return InvalidRequest(fmt::format("{} holds the cluster {}, which `dev` did not make",
-                                        data_dir, first->cluster_id));
+      return InvalidRequest(fmt::format(
+          "{} holds the cluster {}, which `dev` did not create; name another --data-dir", data_dir,
+          first->cluster_id));
     }
     found = first->cluster_id == kDevClusterId ? first->initial_voters.size() : found;
   }
   return found == controller_count
              ? absl::OkStatus()
-             : InvalidRequest(fmt::format("{} was made for --controllers {}, not {}; name another "
-                                          "--data-dir",
-                                          data_dir, found, controller_count));
+             : InvalidRequest(fmt::format(
+                   "{} was created for --controllers {}, not {}; name another --data-dir", data_dir,
+                   found, controller_count));
 }
 
 int RefuseStart(const absl::Status& status, int exit_code) {
@@ -65,7 +66,8 @@ int RefuseStart(const absl::Status& status, int exit_code) {
 absl::Status ValidateDevOptions(const DevOptions& options, const ServerConfig& config) {
   const int32_t count = options.controller_count;
   if (options.trouble_seed.has_value() && count < 3) {
-    return InvalidRequest("--trouble needs --controllers 3 or more: a majority must outlive one");
+    return InvalidRequest(
+        "--trouble needs --controllers 3 or more, so that a majority survives one failure");
   }
   if (!config.data_dir.empty()) {
     KVORUM_RETURN_IF_ERROR(ValidateDevDirectory(config.data_dir, count));
@@ -75,7 +77,7 @@ absl::Status ValidateDevOptions(const DevOptions& options, const ServerConfig& c
   }
   if (config.security.has_tls()) {
     return InvalidRequest(
-        "several controllers in one process speak no TLS; unset tls-directory, or use "
+        "TLS is not supported with several controllers in one process; unset tls-directory, or use "
         "deploy/quickstart.sh --secure");
   }
   if (config.node_id.has_value() ||
@@ -87,8 +89,9 @@ absl::Status ValidateDevOptions(const DevOptions& options, const ServerConfig& c
   ServerConfig first = config;
   for (const HostPort* address : AddressesOf(first)) {
     if (address->port + kPortsPerNode * (count - 1) > UINT16_MAX) {
-      return InvalidRequest(fmt::format("{} leaves no room for {} controllers, {} ports apart",
-                                        address->ToString(), count, kPortsPerNode));
+      return InvalidRequest(fmt::format(
+          "{} leaves too few ports for {} controllers, {} ports apart; choose a lower port",
+          address->ToString(), count, kPortsPerNode));
     }
   }
   return absl::OkStatus();
@@ -110,8 +113,8 @@ DevCluster::~DevCluster() {
   }
 }
 
-// Linux gives a bound port to nobody who asks for any, but lets a listener that names it share it
-// with a socket that does not listen.
+// Linux never assigns a bound port to a request for port 0, but a listener that names the port can
+// share it with a socket that is not listening.
 uint16_t DevCluster::ReservePort() {
   const int fd = ::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
   if (fd < 0) {
@@ -131,7 +134,8 @@ ServerConfig DevCluster::ConfigOf(int32_t node_id) {
   ServerConfig config = loaded_.config;
   config.node_id = node_id;
   if (!loaded_.sources.contains("shutdown-timeout-ms")) {
-    config.shutdown_timeout = std::chrono::milliseconds(200);  // all stop: no successor will come
+    // All nodes stop together, so there is no successor.
+    config.shutdown_timeout = std::chrono::milliseconds(200);
   }
   config.data_dir = NodeDirectory(config.data_dir, node_id);
   for (HostPort* address : AddressesOf(config)) {
@@ -149,7 +153,7 @@ ServerConfig DevCluster::ConfigOf(int32_t node_id) {
 absl::Status DevCluster::FormatNodes() {
   const absl::StatusOr<MetaProperties> first = ReadMetaProperties(nodes_.front().data_dir);
   if (first.ok()) {
-    // The controllers look for each other where they were.
+    // Reuse the ports that are recorded in the voter set.
     for (size_t i = 0; i < nodes_.size(); ++i) {
       const InitialVoter& voter = first->initial_voters[i];
       nodes_[i].controller_listener.port = voter.port;
@@ -160,7 +164,7 @@ absl::Status DevCluster::FormatNodes() {
   std::vector<InitialVoter> voters;
   for (const ServerConfig& node : nodes_) {
     if (!absl::IsNotFound(ReadMetaProperties(node.data_dir).status())) {
-      return first.status();  // a part of a cluster: nothing is made beside it
+      return first.status();  // part of a cluster already exists, so format nothing
     }
     voters.push_back({{NodeId(*node.node_id), *Uuid::Parse(RandomId())},
                       node.controller_advertised->host,
@@ -252,7 +256,7 @@ bool DevCluster::Shutdown() {
   if (fault_injector_ != nullptr) {
     fault_injector_->Stop();
   }
-  // All at once: one after the other, each might be elected and wait for a successor.
+  // Stop the nodes concurrently. Otherwise each might be elected in turn and wait for a successor.
   std::vector<std::future<bool>> stops;
   for (const std::unique_ptr<Daemon>& daemon : daemons_) {
     // With `deferred`, the node stops in get() if no thread can be started.

@@ -131,7 +131,7 @@ absl::StatusOr<SnapshotManifest> ChooseSnapshot(const OfflineReplica& replica,
   }
   return MakeError(ErrorReason::SNAPSHOT_NOT_FOUND,
                    fmt::format("{} has {}", replica.data_dir(),
-                               ends.empty() ? "no snapshot yet: everything is in its log"
+                               ends.empty() ? "no snapshot yet: all records are in its log"
                                             : "snapshots that end at " + ends));
 }
 

@@ -17,7 +17,7 @@ namespace {
 
 using google::protobuf::TextFormat;
 
-// What is UTF-8 without control characters stays readable; ids and other bytes are in octal.
+// Prints UTF-8 without control characters as text, and ids and other bytes in octal.
 class TextPrinter : public TextFormat::FastFieldValuePrinter {
  public:
   void PrintString(const std::string& value,
@@ -36,7 +36,7 @@ class TextPrinter : public TextFormat::FastFieldValuePrinter {
 };
 
 [[noreturn]] void EndWithoutOutput() {
-  if (errno != EPIPE) {  // who closed the pipe knows
+  if (errno != EPIPE) {  // a reader that closed the pipe needs no message
     PrintError("the output cannot be written: " + std::generic_category().message(errno));
   }
   std::_Exit(kExitOutputLost);
@@ -65,7 +65,7 @@ std::string OneLine(const google::protobuf::Message& message) {
   TextFormat::Printer printer;
   printer.SetSingleLineMode(true);
   printer.SetExpandAny(true);
-  printer.SetDefaultFieldValuePrinter(new TextPrinter);  // which it owns
+  printer.SetDefaultFieldValuePrinter(new TextPrinter);  // the printer takes ownership
   std::string text;
   printer.PrintToString(message, &text);
   if (text.ends_with(' ')) {
@@ -79,7 +79,8 @@ void PrintJsonLine(const google::protobuf::Message& message) {
   options.always_print_primitive_fields = true;
   options.preserve_proto_field_names = true;
   std::string json;
-  // Cannot fail: no Any is in it, and every string is ours or was checked as UTF-8 when parsed.
+  // This cannot fail, because the message has no Any and every string is generated here or was
+  // validated as UTF-8 when parsed.
   google::protobuf::util::MessageToJsonString(message, &json, options).ok();
   Write(json + "\n");
 }

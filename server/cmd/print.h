@@ -9,26 +9,26 @@
 
 namespace kvorum {
 
-// Writes on stdout what a command was asked for. If that finds no room, or nobody who reads it, the
-// process says so and ends with kExitOutputLost: for commands that leave nothing half done then.
+// Writes a command's output to stdout. If the disk is full or the pipe is closed, the process exits
+// with kExitOutputLost, so use it only where exiting leaves nothing half done.
 void Write(const std::string& text);
 
-// The same at the end of a command: `exit_code`, if all that was written has arrived.
+// Flushes stdout and returns `exit_code`. Exits like Write() if the output was lost.
 int FinishOutput(int exit_code);
 
-// Texts among `args` may be anybody's, and are shown as one line.
+// Formats and writes output. Strings in `args` are untrusted, so each is escaped to one line.
 template <typename... Args>
 void Print(fmt::format_string<client::Shown<Args>...> format, const Args&... args) {
   Write(client::Format<Args...>(format, args...));
 }
 
-// One line on stderr, behind the program's name. Whether it can be written changes nothing.
+// Prints one line to stderr after the program's name. Write errors are ignored.
 void PrintError(const std::string& message);
 
-// As ShortDebugString, but text is shown as text.
+// Works like ShortDebugString, but does not escape UTF-8 text.
 std::string OneLine(const google::protobuf::Message& message);
 
-// One line of protobuf JSON on stdout, with the field names of the .proto files.
+// Prints one line of protobuf JSON to stdout, with the field names of the .proto files.
 void PrintJsonLine(const google::protobuf::Message& message);
 
 // Prints `status` on stderr and returns the exit code for it; kExitOk for OK.

@@ -12,7 +12,7 @@
 namespace kvorum {
 namespace {
 
-// Longer than a busy machine needs, shorter than any prober waits for this process.
+// Long enough for a busy machine, and shorter than the timeout of the probe that runs this process.
 constexpr std::chrono::seconds kAnswerTimeout{4};
 
 constexpr int kHttpOk = 200;
@@ -26,11 +26,11 @@ int Fail(const std::string& message) {
 
 int Probe(const LoadedConfig& loaded, const std::string& question) {
   if (!loaded.config.http_listener.has_value()) {
-    return Fail("http-listener is off: nobody can be asked");
+    return Fail("http-listener is off, so the controller cannot be checked; set http-listener");
   }
   HostPort listener = *loaded.config.http_listener;
   if (listener.is_wildcard()) {
-    listener.host = "127.0.0.1";  // among them, whichever family is written
+    listener.host = "127.0.0.1";  // a wildcard includes loopback, in either address family
   }
   httplib::Client client(listener.host, listener.port);
   client.set_connection_timeout(kAnswerTimeout);

@@ -6,10 +6,9 @@
 
 namespace kvorum {
 
-// `kvorumd check live|ready`: asks the controller that runs here with these settings, on its
-// http-listener, and prints what it says. For images and service managers that have no other HTTP
-// client. Returns the exit code: 0 if all is well, else 1, the only other one that container
-// engines know.
+// Implements `kvorumd check live|ready` for images and service managers without an HTTP client.
+// Queries the local controller's http-listener and prints the response. Returns 0 on success and
+// otherwise 1, the only failure code that container engines accept.
 int Probe(const LoadedConfig& loaded, const std::string& question);
 
 }  // namespace kvorum

@@ -39,7 +39,7 @@ absl::Status CheckMayApply(const RecoverApplyOptions& options, const RecoveredSt
   if (state.quarantine.has_value() && !options.accept_quarantine) {
     return Refuse(fmt::format(
         "{} is quarantined: {}. It may lack records that were acknowledged. Use another surviving "
-        "directory (`kvorumd recover inspect`), or add --accept-quarantine if this is all there is",
+        "directory (`kvorumd recover inspect`), or add --accept-quarantine if there is no other",
         options.data_dir, state.quarantine->reason));
   }
   return absl::OkStatus();
@@ -50,10 +50,10 @@ absl::StatusOr<InitialVoter> SelfOf(const MetaProperties& properties, const Reco
   const raft::VoterSet voters = VotersOf(properties, state);
   const raft::Voter* self = voters.Find(properties.node_id);
   if (self == nullptr || self->key.directory_id != properties.directory_id) {
-    return Refuse(fmt::format(
-        "node {} is not among the voters at the end of its log: an observer's address is not known "
-        "to the cluster. Recover from the directory of a voter",
-        properties.node_id));
+    return Refuse(
+        fmt::format("node {} is not among the voters at the end of its log, and the cluster does "
+                    "not record the addresses of observers. Recover from the directory of a voter",
+                    properties.node_id));
   }
   return InitialVoter{self->key, self->address.host, self->address.port};
 }
@@ -91,11 +91,11 @@ bool IsAlone(const raft::VoterSet& voters, const ReplicaKey& self) {
 
 absl::StatusOr<MetaProperties> ApplyRecovery(const RecoverApplyOptions& options) {
   if (!options.yes_lose_data) {
-    return Refuse(fmt::format(
-        "nothing was changed. This makes {} the only voter of its cluster: whatever only the other "
-        "voters had is lost, and they can never come back. Look first with `kvorumd recover "
-        "inspect`, copy the directory, then add --yes-lose-data",
-        options.data_dir));
+    return Refuse(
+        fmt::format("nothing was changed. This makes {} the only voter of its cluster: records "
+                    "held only by the other voters are lost, and those voters cannot rejoin. First "
+                    "run `kvorumd recover inspect`, copy the directory, then add --yes-lose-data",
+                    options.data_dir));
   }
   KVORUM_ASSIGN_OR_RETURN(MetaProperties properties, ReadMetaProperties(options.data_dir));
   if (properties.format_version == kUnbornPropertiesVersion) {
@@ -136,10 +136,10 @@ int RecoverApply(const RecoverApplyOptions& options) {
   }
   Print(
       "node {} is now the only voter of cluster {}, in generation {}\n"
-      "Start it. Nodes of the old generation are refused for ever: start the others on empty\n"
+      "Start it. Nodes of the old generation are rejected permanently. Start the others on empty\n"
       "disks and add them, one at a time:\n"
       "  kvorumctl quorum add-voter --node-id N --at HOST:PORT\n"
-      "Clients that resume a stream are told GENERATION_MISMATCH and begin anew.\n",
+      "Clients that resume a stream receive GENERATION_MISMATCH and start from scratch.\n",
       properties->node_id, properties->cluster_id, HexText(properties->generation));
   return kExitOk;
 }

@@ -77,12 +77,12 @@ class Inspection {
   void FindForeign(v1::RecoveryReport& report) const {
     for (const OfflineReplica& replica : replicas_) {
       if (!IsOfBestCluster(replica)) {
-        report.add_findings(fmt::format(
-            "{} belongs to generation {} of cluster {}, the best log to generation {} of {}: it "
-            "cannot be compared; leave it out",
-            NameOf(replica), HexText(replica.properties().generation),
-            replica.properties().cluster_id, HexText(best().properties().generation),
-            best().properties().cluster_id));
+        report.add_findings(
+            fmt::format("{} belongs to generation {} of cluster {}, but the best log belongs to "
+                        "generation {} of {}, so it cannot be compared; leave it out",
+                        NameOf(replica), HexText(replica.properties().generation),
+                        replica.properties().cluster_id, HexText(best().properties().generation),
+                        best().properties().cluster_id));
       }
     }
   }
@@ -108,20 +108,19 @@ class Inspection {
     report.set_may_lose_committed(missing_count >= voters.majority());
     if (report.has_quorum()) {
       report.add_findings(
-          fmt::format("{} of {} voters are here: that is a majority. Start them; nothing needs to "
-                      "be recovered, "
-                      "and nothing is lost",
+          fmt::format("{} of {} voters are available: that is a majority. Start them; nothing "
+                      "needs to be recovered, and nothing is lost",
                       voters.size() - missing_count, voters.size()));
     } else if (report.may_lose_committed()) {
-      report.add_findings(fmt::format(
-          "the missing voters ({}) are a majority by themselves: they alone may have committed and "
-          "acknowledged records at and above offset {}, and these are lost with them",
-          missing, EndOf(best().state()).end_offset));
+      report.add_findings(
+          fmt::format("the missing voters ({}) form a majority, so they may have committed and "
+                      "acknowledged records at and above offset {}. Recovery loses those records",
+                      missing, EndOf(best().state()).end_offset));
     } else {
-      report.add_findings(fmt::format(
-          "the missing voters ({}) are no majority by themselves: every committed record is in the "
-          "best log, but without them nobody can be elected",
-          missing));
+      report.add_findings(
+          fmt::format("the missing voters ({}) do not form a majority, so every committed record "
+                      "is in the best log. However, no leader can be elected without them",
+                      missing));
     }
   }
 
@@ -131,8 +130,8 @@ class Inspection {
     const Offset end = EndOf(best().state()).end_offset;
     if (committed < end) {
       report.add_findings(
-          fmt::format("of the best log everything below offset {} was committed for certain; what "
-                      "follows, up to {}, may or may not have been, and will be",
+          fmt::format("in the best log, all records below offset {} are committed. Records up to "
+                      "offset {} may be uncommitted; recovery will commit them",
                       committed, end));
     }
     for (const OfflineReplica& replica : replicas_) {
@@ -158,14 +157,14 @@ class Inspection {
                                         replica.state().quarantine->reason));
       }
       if (replica.properties().recovering_from.has_value()) {
-        report.add_findings(fmt::format("{}: `recover apply` began and did not end; run it again",
-                                        NameOf(replica)));
+        report.add_findings(
+            fmt::format("{}: `recover apply` was interrupted; run it again", NameOf(replica)));
       }
     }
     if (!best().Voters().Contains(
             {best().properties().node_id, best().properties().directory_id})) {
       report.add_findings(
-          fmt::format("{} was no voter at the end of its log, but an observer", NameOf(best())));
+          fmt::format("{} was an observer, not a voter, at the end of its log", NameOf(best())));
     }
   }
 
@@ -188,7 +187,7 @@ void PrintText(const v1::RecoveryReport& report) {
           state.directory_id(), state.cluster_id(), state.generation());
     Print("  log {} to {}, last epoch {}; quorum epoch {}\n", state.log_start_offset(),
           state.log_end_offset(), state.log_end_epoch(), state.epoch());
-    Print("  committed for certain below {}; snapshots that end at{}; voters {}{}\n",
+    Print("  known to be committed below {}; snapshots that end at{}; voters {}{}\n",
           state.committed_at_least(), snapshots.empty() ? " none" : snapshots, voters,
           state.quarantine().empty() ? "" : "; QUARANTINED");
   }
@@ -200,8 +199,10 @@ void PrintText(const v1::RecoveryReport& report) {
   }
   if (!report.best_data_dir().empty() && !report.has_quorum()) {
     Print(
-        "\nBefore anything else: copy every surviving directory. If the missing voters can come "
-        "back, bring them back instead.\nTo go on without them:\n"
+        "\n"
+        "First, copy every surviving directory. If the missing voters can come back, bring them "
+        "back instead.\n"
+        "To continue without them:\n"
         "  kvorumd recover apply --data-dir {} --yes-lose-data\n",
         report.best_data_dir());
   }

@@ -83,9 +83,9 @@ std::optional<int> WaitForCluster(const ServerConfig& config,
   Announce("kvorumd waiting " + (*bootstrap)->Text());
   LogWarning(
       "node",
-      "{} is empty: this node belongs to no cluster and serves nothing. For a new cluster "
-      "run `kvorumctl cluster init`; to join one, `kvorumctl quorum add-voter`. If there was "
-      "data, its disk is not mounted; if that is lost, `kvorumctl quorum replace-disk`",
+      "{} is empty, so this node belongs to no cluster and cannot serve requests. For a new "
+      "cluster run `kvorumctl cluster init`; to join one, `kvorumctl quorum add-voter`. If the "
+      "node had data, mount its disk; if the disk is lost, run `kvorumctl quorum replace-disk`",
       config.data_dir);
   while (!(*bootstrap)->is_initialized()) {
     const int signal = signals.Wait();
@@ -127,7 +127,7 @@ std::optional<int> WaitForBirth(const ServerConfig& config, const MetaProperties
     return kExitOk;
   }
   if ((*wait)->is_born()) {
-    LogInfo("node", "node={} is born: the other controllers know its disk", properties.node_id);
+    LogInfo("node", "node={} identity confirmed by the other controllers", properties.node_id);
   }
   return std::nullopt;
 }
@@ -197,7 +197,7 @@ int ServeUntilStopped(Served& daemon, const ServerConfig& config, const SignalWa
   LogInfo("node", "stopping; a second signal stops at once");
   SignalWaiter::Release();
   if (!daemon.Shutdown()) {
-    LogWarning("node", "the orderly stop took too long; ending without it");
+    LogWarning("node", "the graceful shutdown took too long; exiting now");
     std::_Exit(kExitOk);  // as safe as a crash: everything acknowledged is on disk
   }
   LogInfo("node", "stopped");
@@ -346,7 +346,7 @@ int ServeDevCluster(const LoadedConfig& loaded, const DevOptions& options, bool 
   PrintLine(fmt::format(
       "\n{} controllers{}:\n{}Try in another terminal:\n  export KVORUM_ENDPOINTS={}\n  {}\n{}",
       options.controller_count,
-      seed ? fmt::format(" that misbehave on purpose, by seed {}", *seed) : ", for development",
+      seed ? fmt::format(" with fault injection, seed {}", *seed) : ", for development",
       cluster.Describe(), cluster.Endpoints(),
       seed ? "kvorumctl broker check --id 7 -- demo_broker --id 7" : "kvorumctl status",
       DevDataText(loaded.config, is_temporary)));
@@ -375,7 +375,7 @@ int RunDev(const LoadedConfig& asked, const DevOptions& options) {
   LoadedConfig loaded = asked;
   ServerConfig& config = loaded.config;
   if (config.observer) {
-    PrintError("`dev` is a quorum of its own and observes none");
+    PrintError("`dev` runs its own quorum and cannot be an observer; unset observer");
     return kExitUsage;
   }
   if (const absl::Status status = ValidateDevOptions(options, config); !status.ok()) {
@@ -398,7 +398,7 @@ int RunDev(const LoadedConfig& asked, const DevOptions& options) {
     config.data_dir = temporary->path();
   }
   if (config.data_dir.empty()) {
-    PrintError("no temporary directory can be made; name one with --data-dir");
+    PrintError("cannot create a temporary directory; name one with --data-dir");
     return kExitBadDirectory;
   }
   if (options.controller_count > 1) {

@@ -48,7 +48,7 @@ absl::StatusOr<ImagePtr> LoadSnapshot(const OfflineReplica& replica,
   ImagePtr image =
       delta.Apply({snapshot.id.offset, snapshot.id.epoch, snapshot.last_append_time_ms});
   if (image->StateHash() != snapshot.state_hash) {
-    return Corrupt(fmt::format("it gives a state of hash {}, it was made from one of {}",
+    return Corrupt(fmt::format("it produces state hash {}, but records state hash {}",
                                HexText(image->StateHash()), HexText(snapshot.state_hash)));
   }
   return image;
@@ -90,9 +90,9 @@ class LogReplay {
   absl::Status Apply(const RecordBatch& batch) {
     const auto records = DecodeRecords(*batch.payload);
     if (!records.ok() || records->size() != static_cast<size_t>(batch.record_count)) {
-      return Corrupt(fmt::format(
-          "the batch at {} cannot be read: {}", batch.base_offset,
-          records.ok() ? "its count of records is wrong" : MessageOf(records.status())));
+      return Corrupt(
+          fmt::format("the batch at {} cannot be read: {}", batch.base_offset,
+                      records.ok() ? "its record count is wrong" : MessageOf(records.status())));
     }
     if (image_ == nullptr) {
       return absl::OkStatus();
@@ -114,13 +114,13 @@ class LogReplay {
       }
       if (snapshot.chain_hash != chain_hash) {
         report_.add_problems(
-            fmt::format("snapshot {} was made of another log: chain hash {}, the log has {}",
+            fmt::format("snapshot {} was created from another log: chain hash {}, the log has {}",
                         snapshot.id, HexText(snapshot.chain_hash), HexText(chain_hash)));
       }
       if (image_ != nullptr && snapshot.state_hash != image_->StateHash()) {
         report_.add_problems(
-            fmt::format("snapshot {} holds a state of hash {}, the log gives {} there", snapshot.id,
-                        HexText(snapshot.state_hash), HexText(image_->StateHash())));
+            fmt::format("snapshot {} has state hash {}, but the log produces {} at that offset",
+                        snapshot.id, HexText(snapshot.state_hash), HexText(image_->StateHash())));
       }
     }
   }
@@ -176,7 +176,7 @@ v1::VerifyReport VerifyDirectory(const std::string& data_dir) {
       report.add_problems("quarantined: " + replica->state().quarantine->reason);
     }
     if (replica->properties().recovering_from.has_value()) {
-      report.add_problems("`kvorumd recover apply` began and did not end: run it again");
+      report.add_problems("`kvorumd recover apply` was interrupted: run it again");
     }
     if (const absl::Status files = replica->storage().VerifyFiles(); !files.ok()) {
       report.add_problems(MessageOf(files));

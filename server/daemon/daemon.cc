@@ -136,7 +136,7 @@ absl::StatusOr<MetaProperties> ReadIdentity(const ServerConfig& config) {
   bool is_group_writable = false;
   KVORUM_RETURN_IF_ERROR(CheckDirectorySafety(config.data_dir, is_group_writable));
   if (is_group_writable) {
-    LogWarning("storage", "{} may be written to by its group", config.data_dir);
+    LogWarning("storage", "{} is writable by its group", config.data_dir);
   }
   ExpectedIdentity expected;
   if (!config.cluster_id.empty()) {
@@ -148,7 +148,7 @@ absl::StatusOr<MetaProperties> ReadIdentity(const ServerConfig& config) {
   KVORUM_RETURN_IF_ERROR(CheckMetaProperties(properties, expected));
   if (properties.recovering_from.has_value()) {
     return absl::FailedPreconditionError(fmt::format(
-        "`kvorumd recover apply` on {} began and did not end; run it again", config.data_dir));
+        "`kvorumd recover apply` on {} was interrupted; run it again", config.data_dir));
   }
   if (properties.initial_voters.empty() && config.quorum_bootstrap_servers.empty()) {
     return MakeError(ErrorReason::INVALID_REQUEST,
@@ -242,20 +242,21 @@ Daemon::StartResult Daemon::Start(const ServerConfig& config, const MetaProperti
 
 absl::Status Daemon::OpenStorage() {
   KVORUM_ASSIGN_OR_RETURN(
-      storage_, RocksDbStorage::Open(
-                    {.data_dir = config_.data_dir,
-                     .cluster_id = properties_.cluster_id,
-                     .replica = {properties_.node_id, properties_.directory_id},
-                     .on_fatal =
-                         [this](const absl::Status& status) {
-                           if (!is_started_.load()) {
-                             EndStart(status);
-                           }
-                           LogError("storage", "the disk cannot be trusted: {}", status.ToString());
-                           std::_Exit(kExitStorageFailed);
-                         },
-                     .on_synced = [this](Duration took) { metrics_.ObserveSync(took); },
-                     .memtable_bytes = MemtableBytes(config_)}));
+      storage_,
+      RocksDbStorage::Open({.data_dir = config_.data_dir,
+                            .cluster_id = properties_.cluster_id,
+                            .replica = {properties_.node_id, properties_.directory_id},
+                            .on_fatal =
+                                [this](const absl::Status& status) {
+                                  if (!is_started_.load()) {
+                                    EndStart(status);
+                                  }
+                                  LogError("storage", "the data directory failed verification: {}",
+                                           status.ToString());
+                                  std::_Exit(kExitStorageFailed);
+                                },
+                            .on_synced = [this](Duration took) { metrics_.ObserveSync(took); },
+                            .memtable_bytes = MemtableBytes(config_)}));
   KVORUM_ASSIGN_OR_RETURN(recovered_, storage_->Recover());
   const Offset end = recovered_.batch_ends.empty() ? recovered_.log_start_offset
                                                    : recovered_.batch_ends.back().end_offset;
@@ -276,14 +277,14 @@ absl::Status Daemon::CheckRole() const {
   }
   const ReplicaKey self{properties_.node_id, properties_.directory_id};
   if (!config_.observer || !VotersOf(properties_, recovered_).Contains(self)) {
-    KVORUM_CHECK(births_->state() == ClaimState::kConfirmed, "{} is not born and takes part", self);
+    KVORUM_CHECK(births_->state() == ClaimState::kConfirmed,
+                 "{} is in the quorum although its identity is not confirmed", self);
     return absl::OkStatus();
   }
-  return absl::FailedPreconditionError(
-      fmt::format("{} is a voter's: node {} of cluster {} cannot run as an observer. Start it "
-                  "without `observer`, or take it out of the quorum with `kvorumctl quorum "
-                  "remove-voter` while it runs",
-                  config_.data_dir, properties_.node_id, properties_.cluster_id));
+  return absl::FailedPreconditionError(fmt::format(
+      "{} belongs to a voter: node {} of cluster {} cannot run as an observer. Start it without "
+      "`observer`, or take it out of the quorum with `kvorumctl quorum remove-voter` while it runs",
+      config_.data_dir, properties_.node_id, properties_.cluster_id));
 }
 
 void Daemon::StartNode() {

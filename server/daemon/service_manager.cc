@@ -14,9 +14,9 @@ namespace kvorum {
 namespace {
 
 constexpr char kSocketVariable[] = "NOTIFY_SOCKET";
-constexpr char kAbstract = '@';  // how the variable writes the NUL of an abstract name
+constexpr char kAbstract = '@';  // stands for the leading NUL of an abstract socket name
 
-// Of what is granted, so much is used up when it is asked for again.
+// Each timeout extension covers this many intervals, so it is renewed well before it expires.
 constexpr int kGrantedIntervals = 4;
 
 std::string_view SocketName() {

@@ -8,12 +8,12 @@
 
 namespace kvorum {
 
-// Tells the process's service manager `state`, lines of NAME=value (sd_notify(3)): for a systemd
-// unit of Type=notify. Does nothing where no manager has named a socket. Any thread.
+// Sends `state`, lines of NAME=value, to the service manager of a Type=notify systemd unit
+// (sd_notify(3)). Does nothing if no notification socket is set. Thread-safe.
 void TellServiceManager(const std::string& state);
 
-// While it lives, the service manager does not take a long start for one that hangs: a log is
-// verified whole before anything listens. Any thread.
+// Extends the service manager's start timeout while this object exists, because the whole log is
+// verified before the listeners open. Thread-safe.
 class LongStart {
  public:
   explicit LongStart(std::chrono::milliseconds interval = std::chrono::seconds(15));
@@ -28,7 +28,7 @@ class LongStart {
   Mutex mutex_;
   CondVar ended_;
   bool is_over_ GUARDED_BY(mutex_) = false;
-  std::thread thread_;  // not joinable: nobody listens
+  std::thread thread_;  // not joinable if there is no service manager
 };
 
 }  // namespace kvorum

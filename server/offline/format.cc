@@ -42,9 +42,8 @@ absl::StatusOr<std::optional<MetaProperties>> FindSameFormat(const FormatRequest
     return std::optional(*std::move(existing));
   }
   const std::string message = fmt::format(
-      "{} is already formatted for node {} of cluster \"{}\", by another request; a second "
-      "identity "
-      "for the same log would break its votes. Name another directory, or delete this one if "
+      "{} is already formatted for node {} of cluster \"{}\", with different options; a second "
+      "identity for the same log could vote twice. Name another directory, or delete this one if "
       "nothing in it is needed",
       request.data_dir, existing->node_id, existing->cluster_id);
   return absl::AlreadyExistsError(message);
@@ -86,7 +85,7 @@ absl::StatusOr<MetaProperties> WriteFormat(const FormatRequest& request,
 // For a node that begins as an observer (cf. `kafka-storage format --no-initial-controllers`).
 absl::StatusOr<MetaProperties> FormatToJoin(const FormatRequest& request) {
   if (request.node_id < 0) {
-    return InvalidRequest(fmt::format("--node-id {} must be a number from 0", request.node_id));
+    return InvalidRequest(fmt::format("--node-id {} must be 0 or greater", request.node_id));
   }
   if (!request.generation.has_value()) {
     return InvalidRequest(
@@ -96,8 +95,9 @@ absl::StatusOr<MetaProperties> FormatToJoin(const FormatRequest& request) {
   const std::string text = request.directory_id.empty() ? RandomId() : request.directory_id;
   const std::optional<Uuid> directory = Uuid::Parse(text);
   if (!directory.has_value() || directory->is_zero()) {
-    return InvalidRequest(fmt::format(
-        "--directory-id \"{}\" must be a UUID; `kvorumd random-id` draws one", CutText(text, 64)));
+    return InvalidRequest(
+        fmt::format("--directory-id \"{}\" must be a UUID; `kvorumd random-id` generates one",
+                    CutText(text, 64)));
   }
   return WriteFormat(request, {.cluster_id = request.cluster_id,
                                .generation = *request.generation,

@@ -31,18 +31,18 @@ absl::StatusOr<InitialVoter> ParseVoter(std::string_view text) {
   int32_t node_id = 0;
   const auto [end, error] = std::from_chars(text.data(), text.data() + at, node_id);
   if (error != std::errc() || end != text.data() + at || node_id < 0) {
-    return invalid("the node id must be a number from 0");
+    return invalid("the node id must be a number, 0 or greater");
   }
   const std::optional<Uuid> directory = Uuid::Parse(text.substr(colon + 1));
   if (!directory.has_value() || directory->is_zero()) {
-    return invalid("the directory id must be a UUID; `kvorumd random-id` draws one");
+    return invalid("the directory id must be a UUID; `kvorumd random-id` generates one");
   }
   const absl::StatusOr<HostPort> address = ParseHostPort(text.substr(at + 1, colon - at - 1));
   if (!address.ok()) {
     return invalid(std::string(address.status().message()));
   }
   if (address->port == 0 || address->is_wildcard()) {
-    return invalid("the others must be able to connect to this address");
+    return invalid("the other controllers must be able to connect to this address");
   }
   return InitialVoter{{NodeId(node_id), *directory}, address->host, address->port};
 }
@@ -54,11 +54,11 @@ absl::Status CheckAndSortVoters(std::string_view what, std::vector<InitialVoter>
   std::set<Uuid> directories;
   for (const InitialVoter& voter : voters) {
     if (!nodes.insert(voter.key.node_id).second) {
-      return InvalidRequest(fmt::format("{}: node {} is there twice", what, voter.key.node_id));
+      return InvalidRequest(fmt::format("{}: node {} is listed twice", what, voter.key.node_id));
     }
     if (!directories.insert(voter.key.directory_id).second) {
       return InvalidRequest(
-          fmt::format("{}: directory id {} is there twice; every node needs its own", what,
+          fmt::format("{}: directory id {} is listed twice; every node needs its own", what,
                       voter.key.directory_id));
     }
   }
@@ -74,7 +74,8 @@ absl::StatusOr<std::vector<InitialVoter>> ParseInitialVoters(std::string_view te
     KVORUM_ASSIGN_OR_RETURN(InitialVoter voter, ParseVoter(item));
     voters.push_back(std::move(voter));
     if (voters.size() > kMaxInitialVoters) {
-      return InvalidRequest(fmt::format("--initial-voters: more than {}", kMaxInitialVoters));
+      return InvalidRequest(
+          fmt::format("--initial-voters: more than {} voters are not allowed", kMaxInitialVoters));
     }
   }
   if (voters.empty()) {

@@ -273,7 +273,7 @@ TEST_F(ObserverTest, WaitsForItsClusterAndRefusesWhatCannotBe) {
   cluster.Kill(2);
   const CommandResult voter = run(cluster.data_dir(2), servers);
   EXPECT_EQ(voter.exit_code, 72);
-  EXPECT_THAT(voter.output, HasSubstr("is a voter's"));
+  EXPECT_THAT(voter.output, HasSubstr("belongs to a voter"));
 }
 
 }  // namespace

@@ -57,7 +57,7 @@ class DevClusterTest(unittest.TestCase):
                 self.expect(cluster.ctl("broker", "check", "--id=7"), 4, "--trouble")
             for count in "15":
                 self.expect(run("kvorumd", "dev", *FREE_PORTS, "--controllers", count, "--data-dir", data), 1,
-                            "was made for --controllers 3")
+                            "was created for --controllers 3")
             with dev_cluster("--trouble=1", "--data-dir", data) as cluster:
                 self.expect(cluster.ctl("entry", "get", "greeting"), 0, "hello")
 
@@ -69,8 +69,8 @@ class DevClusterTest(unittest.TestCase):
                             "dev --trouble 1 --trouble-without rest": "cut-commit",
                             "dev " + " ".join(only()): "no kind of trouble is left",
                             "dev --controllers 3 --node-id 2": "node-id",
-                            "dev --controllers 3 --tls-directory none": "no TLS",
-                            "dev --controllers 3 --client-advertised localhost:65530": "no room"}.items():
+                            "dev --controllers 3 --tls-directory none": "TLS is not supported",
+                            "dev --controllers 3 --client-advertised localhost:65530": "too few ports"}.items():
             with self.subTest(words):
                 self.expect(run("kvorumd", *words.split(), *FREE_PORTS), 1, text)
 
