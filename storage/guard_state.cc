@@ -87,10 +87,8 @@ std::optional<std::string> FindLoss(const RecoveredState& recovered, const Guard
     const std::optional<uint64_t> chain = ChainAt(recovered, guard.log_end);
     if (chain != guard.chain_hash) {
       return fmt::format(
-          "the log below offset {} is another one than it was (chain hash {}, was "
-          "{:016x})",
-          guard.log_end, chain.has_value() ? fmt::format("{:016x}", *chain) : "of no batch",
-          guard.chain_hash);
+          "the log below offset {} has changed (chain hash {}, was {:016x})", guard.log_end,
+          chain.has_value() ? fmt::format("{:016x}", *chain) : "of no batch", guard.chain_hash);
     }
   }
   const bool has_snapshot =
@@ -113,7 +111,7 @@ std::optional<std::string> FindLostVote(const QuorumState& state, const GuardSta
   if (!is_behind) {
     return std::nullopt;
   }
-  return fmt::format("the database knows {}, but this replica had reached {}",
+  return fmt::format("the database has {}, but this replica had reached {}",
                      VoteText(state.epoch, state.voted_key),
                      VoteText(guard.epoch, guard.voted_key));
 }
@@ -180,7 +178,7 @@ absl::StatusOr<GuardState> DecodeGuard(std::string_view bytes) {
     guard.retirement = static_cast<Retirement>(in.Take<uint8_t>());
   }
   if (!in.is_done() || format < kFormat) {
-    return absl::DataLossError("guard file: not whole");
+    return absl::DataLossError("guard file: incomplete or damaged");
   }
   guard.voted_key = has_vote ? std::optional(vote) : std::nullopt;
   guard.latest_snapshot = has_snapshot ? std::optional(snapshot) : std::nullopt;

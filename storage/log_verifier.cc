@@ -15,8 +15,8 @@ namespace kvorum {
 namespace {
 
 constexpr std::string_view kRemedy =
-    "This replica may have forgotten records it promised to keep: do not edit the directory. Keep "
-    "it for analysis, remove this voter from the quorum, format a new directory (it gets a new "
+    "This replica may have lost records that it acknowledged. Do not edit the directory. Keep it "
+    "for analysis, remove this voter from the quorum, format a new directory (it gets a new "
     "directory id) and add that one as a voter";
 
 absl::Status Corrupt(std::string_view what) { return MakeError(ErrorReason::CORRUPT_LOG, what); }
@@ -169,7 +169,7 @@ absl::StatusOr<RecoveredState> LogVerifier::Finish(const std::optional<QuorumSta
   }
   if (!CoversLogStart(snapshots, state_.log_start_offset)) {
     return WithRemedy(Corrupt(fmt::format(
-        "the log starts at offset {}, but of the {} snapshots here none holds what is below it",
+        "the log starts at offset {}, but none of the {} snapshots covers the records before it",
         state_.log_start_offset, snapshots.size())));
   }
   state_.snapshots = std::move(snapshots);

@@ -21,7 +21,7 @@ absl::Status NotFrozenYet(const SnapshotId& id) {
 }
 
 absl::Status GivenUp(const SnapshotId& id, const absl::Status& why) {
-  const std::string message = fmt::format("snapshot {} is given up: {}", id, MessageOf(why));
+  const std::string message = fmt::format("snapshot {} was abandoned: {}", id, MessageOf(why));
   return absl::IsResourceExhausted(why) ? MakeError(ErrorReason::DISK_SPACE_LOW, message)
                                         : absl::AbortedError(message);
 }
@@ -38,7 +38,7 @@ absl::Status TooManySnapshots(const SnapshotId& id) {
 absl::Status CheckLogStart(const std::vector<SnapshotManifest>& frozen, Offset log_start) {
   if (!CoversLogStart(frozen, log_start)) {
     return absl::FailedPreconditionError(fmt::format(
-        "the log can't start at {}: no frozen snapshot holds what is below it", log_start));
+        "the log can't start at {}: no frozen snapshot covers the records before it", log_start));
   }
   return absl::OkStatus();
 }
@@ -51,9 +51,10 @@ absl::Status CheckDeletion(const std::vector<SnapshotManifest>& frozen, const Sn
     return NoSuchSnapshot(id);
   }
   if (!CoversLogStart(left, log_start)) {
-    return absl::FailedPreconditionError(fmt::format(
-        "snapshot {} can't be removed: the log starts at {} and only it holds what is below", id,
-        log_start));
+    return absl::FailedPreconditionError(
+        fmt::format("snapshot {} can't be removed: the log starts at {} and no other snapshot "
+                    "covers the records before that",
+                    id, log_start));
   }
   return absl::OkStatus();
 }
@@ -63,9 +64,9 @@ absl::Status CheckReceivedChunk(const ReceivedSoFar& received, const SnapshotId&
   if (chunk.size() > kMaxSnapshotChunkBytes || index < 0 || index >= kMaxSnapshotChunks) {
     return MakeError(
         ErrorReason::INVALID_REQUEST,
-        fmt::format("chunk {} of snapshot {} has {} bytes: at most {} chunks of {} "
-                    "bytes are taken",
-                    index, id, chunk.size(), kMaxSnapshotChunks, kMaxSnapshotChunkBytes));
+        fmt::format(
+            "chunk {} of snapshot {} has {} bytes: at most {} chunks of {} bytes are allowed",
+            index, id, chunk.size(), kMaxSnapshotChunks, kMaxSnapshotChunkBytes));
   }
   if (index != 0 && (received.id != id || received.chunk_count != index)) {
     const std::string why =

@@ -78,12 +78,12 @@ std::optional<ClaimRecord> DecodeBirth(std::string_view text) {
       return std::nullopt;
     }
   }
-  // Whatever was not understood, and the checksum, show here.
+  // Encoding the record again detects unknown content and a wrong checksum.
   return EncodeBirth(record) == text ? std::optional(std::move(record)) : std::nullopt;
 }
 
-// True if the replica has promised anything, an epoch or a log, or if that can't be told: then
-// opening its storage says what is wrong.
+// Returns true if the replica has recorded an epoch or a log. Also returns true if that cannot be
+// determined, so that opening the storage reports the error.
 bool WasUsed(const std::string& data_dir, const MetaProperties& properties) {
   const ReplicaKey replica{properties.node_id, properties.directory_id};
   const auto guard = GuardFile::Open(MakeGuardSlots(data_dir), properties.cluster_id, replica);
@@ -100,8 +100,8 @@ absl::StatusOr<ClaimRecord> ReadBirthFile(const std::string& data_dir) {
   std::optional<ClaimRecord> record = DecodeBirth(text);
   if (!record.has_value()) {
     return absl::DataLossError(fmt::format(
-        "{} was edited or is damaged: which disk this is can't be told any more. Restore the file "
-        "from a backup of this same directory, or replace this voter's disk",
+        "{} was edited or is damaged, so the identity of this data directory cannot be verified. "
+        "Restore the file from a backup of this same directory, or replace this voter's disk",
         path));
   }
   return *std::move(record);
@@ -132,10 +132,10 @@ absl::StatusOr<ClaimRecord> OpenClaimRecord(const std::string& data_dir,
     return record;
   }
   if (properties.format_version == kUnbornPropertiesVersion) {
-    return absl::DataLossError(fmt::format(
-        "{} is missing: which disk this is can't be told any more. Restore the file, or replace "
-        "this voter's disk",
-        BirthFilePath(data_dir)));
+    return absl::DataLossError(
+        fmt::format("{} is missing, so the identity of this data directory cannot be verified. "
+                    "Restore the file, or replace this voter's disk",
+                    BirthFilePath(data_dir)));
   }
   if (properties.initial_voters.size() <= 1 || WasUsed(data_dir, properties)) {
     return BornWithDrawnIds(properties);

@@ -9,33 +9,34 @@
 
 namespace kvorum {
 
-// <data-dir>/birth.properties, beside meta.properties: a file of its own, so that an older release
-// still opens the directory of a disk that is born. That of one that is not has a format version
-// that it refuses. All blocking.
+// Returns <data-dir>/birth.properties. It is separate from meta.properties so that an older release
+// can still open a confirmed directory. An unconfirmed directory has a format version that older
+// releases reject. All file operations in this header block.
 std::string BirthFilePath(const std::string& data_dir);
 
-// NotFound if there is none, DataLoss if it is damaged.
+// Reads the claim. Returns NotFound if there is no file, and DataLoss if it is damaged.
 absl::StatusOr<ClaimRecord> ReadBirthFile(const std::string& data_dir);
 
 // Creates or replaces the file, synced with its directory.
 absl::Status WriteBirthFile(const std::string& data_dir, const ClaimRecord& record);
 
-// The format version of meta.properties beside such a record.
+// Returns the format version of meta.properties that goes with `record`.
 int32_t FormatVersionFor(const ClaimRecord& record);
 
-// What a disk remembers whose voters' directory ids were drawn by their disks: each id names its
-// disk, and nobody else can come in its place.
+// Returns a confirmed claim for a cluster whose voters generated their own directory ids. Such an
+// id is unique, so no other directory can claim it.
 ClaimRecord BornWithDrawnIds(const MetaProperties& properties);
 
-// Of a formatted directory. One without the file was formatted by an older release, or to join a
-// quorum: it is born if it was ever used or has no list; else it begins to be, as `fresh`.
+// Returns the claim of a formatted directory. The file is absent if the directory was formatted by
+// an older release or to join a quorum. In that case the claim is confirmed if the directory was
+// ever used or has no voter list; otherwise a new claim starts with the id `fresh`.
 absl::StatusOr<ClaimRecord> OpenClaimRecord(const std::string& data_dir,
                                             const MetaProperties& properties, const Uuid& fresh);
 
 // Replaces the file, then the format version if it changes.
 absl::Status StoreClaimRecord(const std::string& data_dir, const ClaimRecord& record);
 
-// The second half of that, if it was interrupted.
+// Updates the format version if StoreClaimRecord() was interrupted before that step.
 absl::Status MatchFormatVersion(const std::string& data_dir, const ClaimRecord& record);
 
 }  // namespace kvorum

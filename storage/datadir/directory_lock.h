@@ -7,11 +7,11 @@
 
 namespace kvorum {
 
-// A data directory that has no open database yet, held by one process. Released when destroyed, and
-// with the process.
+// An exclusive lock on a data directory whose database is not open yet. It is released on
+// destruction or when the process exits.
 class DirectoryLock {
  public:
-  // FailedPrecondition if another process has it.
+  // Acquires the lock. Returns FailedPrecondition if another process holds it.
   static absl::StatusOr<std::unique_ptr<DirectoryLock>> Take(const std::string& data_dir);
   ~DirectoryLock();
   DirectoryLock(const DirectoryLock&) = delete;

@@ -10,7 +10,7 @@
 namespace kvorum {
 namespace {
 
-// Of a disk, or in bytes: so much must be free before any of it is put aside.
+// Space is reserved only if this fraction of the disk, or this many bytes, is free.
 constexpr int64_t kPlentyShare = 3;
 constexpr int64_t kPlentyBytes = int64_t{1} << 30;
 
@@ -22,7 +22,7 @@ absl::StatusOr<DiskSpace> MeasureDisk(const std::string& directory) {
     return ErrnoStatus("measure the disk of", directory);
   }
   const auto block = static_cast<int64_t>(info.f_frsize);
-  // ext4 keeps a part for root alone.
+  // ext4 reserves some blocks for root.
   const auto free_blocks = ::geteuid() == 0 ? info.f_bfree : info.f_bavail;
   return DiskSpace{.size_bytes = static_cast<int64_t>(info.f_blocks) * block,
                    .free_bytes = static_cast<int64_t>(free_blocks) * block};
@@ -47,7 +47,7 @@ bool Ballast::Release() { return ::unlink(path_.c_str()) == 0; }
 bool Ballast::Take() {
   const int fd = ::open(path_.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
   if (fd < 0) {
-    return false;  // it is there, or can't be: then there is none
+    return false;  // the file already exists or cannot be created
   }
   const bool is_taken = ::posix_fallocate(fd, 0, size_bytes_) == 0;
   ::close(fd);

@@ -9,23 +9,22 @@
 
 namespace kvorum {
 
-// Of the file system that `directory` is on; `needed_bytes` is left to the caller.
+// Measures the file system that holds `directory`. The caller sets `needed_bytes`.
 absl::StatusOr<DiskSpace> MeasureDisk(const std::string& directory);
 
-// So much is free that some of it can be put aside.
+// Returns true if enough space is free to reserve some of it.
 bool IsPlenty(const DiskSpace& space);
 
-// A file that takes up room of a data directory, to be given back when there is none left: a disk
-// that somebody else has filled then still has enough for the log to go on, and for a start. One
-// thread at a time.
+// A file that reserves disk space and is deleted when the disk fills up, so that the log can still
+// be written and the node can still start. Not thread-safe.
 class Ballast {
  public:
   Ballast(const std::string& data_dir, int64_t size_bytes);
 
-  // Gives it back if `space` is less than what the log needs, and takes it where there is plenty.
-  // True: the space is another now.
+  // Deletes the file if `space` is less than the log needs, and creates it if there is plenty.
+  // Returns true if the free space changed.
   bool Adjust(const DiskSpace& space);
-  // Gives it back. False: it was not there.
+  // Deletes the file. Returns false if it did not exist.
   bool Release();
 
  private:

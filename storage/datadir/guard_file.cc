@@ -121,7 +121,7 @@ absl::StatusOr<Slot> DecodeSlot(std::string_view bytes) {
   slot.sequence = TakeBigEndian<uint64_t>(in);
   const auto crc = TakeBigEndian<uint32_t>(in);
   if (magic != kMagic || size > in.size() || crc != Crc32c(in.substr(0, size), Crc32c(covered))) {
-    return absl::DataLossError("guard slot: its checksum fails");
+    return absl::DataLossError("guard slot: checksum mismatch");
   }
   KVORUM_ASSIGN_OR_RETURN(slot.guard, DecodeGuard(in.substr(0, size)));
   return slot;
@@ -162,10 +162,10 @@ std::unique_ptr<GuardSlots> MakeGuardSlots(const std::string& data_dir) {
 absl::Status GuardFile::Create(GuardSlots& slots, const GuardState& guard) {
   if (const auto existing = ReadNewest(slots);
       existing.ok() && (existing->guard.epoch > Epoch(0) || existing->guard.log_end > Offset(0))) {
-    return absl::AlreadyExistsError(fmt::format(
-        "the guard file of an earlier replica is there (epoch {}, log end {}): its promises would "
-        "be forgotten. Format another, empty directory",
-        existing->guard.epoch, existing->guard.log_end));
+    return absl::AlreadyExistsError(
+        fmt::format("the guard file of an earlier replica exists (epoch {}, log end {}), and "
+                    "formatting would discard its votes. Format another, empty directory",
+                    existing->guard.epoch, existing->guard.log_end));
   }
   for (int i = 0; i < kGuardSlots; ++i) {
     KVORUM_RETURN_IF_ERROR(slots.Write(i, EncodeSlot(static_cast<uint64_t>(i), guard)));
@@ -178,18 +178,19 @@ absl::StatusOr<std::unique_ptr<GuardFile>> GuardFile::Open(std::unique_ptr<Guard
                                                            const ReplicaKey& replica) {
   auto newest = ReadNewest(*slots);
   if (absl::IsNotFound(newest.status())) {
-    return absl::FailedPreconditionError(fmt::format(
-        "the guard file is lost ({}), and with it what this replica has voted: it could vote "
-        "twice. Wipe the directory, format it again (it gets a new directory id), remove the old "
-        "voter from the quorum and add the new one",
-        MessageOf(newest.status())));
+    return absl::FailedPreconditionError(
+        fmt::format("the guard file is lost ({}), so this replica has no record of its votes and "
+                    "could vote twice. Wipe the directory, format it again (it gets a new "
+                    "directory id), remove the old voter from the quorum and add the new one",
+                    MessageOf(newest.status())));
   }
   KVORUM_RETURN_IF_ERROR(newest.status());
   if (newest->guard.cluster_id != cluster_id || newest->guard.replica != replica) {
-    return absl::FailedPreconditionError(fmt::format(
-        "the guard file belongs to replica {} of cluster {}, the directory to {} of {}: files of "
-        "two directories were mixed. Put back what belongs here, or format a new directory",
-        newest->guard.replica, newest->guard.cluster_id, replica, cluster_id));
+    return absl::FailedPreconditionError(
+        fmt::format("the guard file belongs to replica {} of cluster {}, but the directory belongs "
+                    "to {} of {}: files of two directories were mixed. Restore the original files, "
+                    "or format a new directory",
+                    newest->guard.replica, newest->guard.cluster_id, replica, cluster_id));
   }
   std::unique_ptr<GuardFile> file(new GuardFile(std::move(slots)));
   file->state_ = std::move(newest->guard);

@@ -54,21 +54,19 @@ absl::Status CheckDirectorySafety(const std::string& data_dir, bool& is_group_wr
   }
   is_group_writable = (info.st_mode & S_IWGRP) != 0;
   if ((info.st_mode & S_IWOTH) != 0) {
-    return absl::FailedPreconditionError(fmt::format(
-        "{} may be written to by every user of this machine (mode {:o}): nothing in it can be "
-        "trusted. If it is empty, as a new volume is, name a directory below it that does not "
-        "exist "
-        "yet (data-dir {}/kvorum): it is made for this node alone. Else check who wrote to it, "
-        "then "
-        "chmod 0700",
-        data_dir, info.st_mode & 07777, data_dir));
+    return absl::FailedPreconditionError(
+        fmt::format("{} is writable by every user of this machine (mode {:o}), so its contents "
+                    "cannot be trusted. If it is empty, as a new volume is, name a directory below "
+                    "it that does not exist yet (data-dir {}/kvorum), which is then created with "
+                    "private permissions. Otherwise check who wrote to it, then chmod 0700",
+                    data_dir, info.st_mode & 07777, data_dir));
   }
   for (const std::string& part :
        {LogDirectory(data_dir), SnapshotDirectory(data_dir), MetaPropertiesPath(data_dir)}) {
     if (::lstat(part.c_str(), &info) == 0 && S_ISLNK(info.st_mode)) {
       return absl::FailedPreconditionError(
-          fmt::format("{} is a symbolic link: a node's data directory is whole, on one disk. Put "
-                      "data-dir itself where the space is",
+          fmt::format("{} is a symbolic link, but a data directory must be entirely on one disk. "
+                      "Move the whole data-dir instead",
                       part));
     }
   }
@@ -117,7 +115,8 @@ absl::Status ReplaceMetaProperties(const std::string& data_dir, const MetaProper
   if (existing.cluster_id != properties.cluster_id || existing.node_id != properties.node_id ||
       existing.directory_id != properties.directory_id) {
     return absl::FailedPreconditionError(
-        fmt::format("{} belongs to replica {}@{} of cluster {}: an identity is never exchanged",
+        fmt::format("{} belongs to replica {}@{} of cluster {}; the identity of a data directory "
+                    "cannot be changed",
                     data_dir, existing.node_id, existing.directory_id, existing.cluster_id));
   }
   KVORUM_ASSIGN_OR_RETURN(const std::string text, EncodeMetaProperties(properties));
@@ -129,13 +128,13 @@ absl::Status CheckMetaProperties(const MetaProperties& properties,
   if (expected.cluster_id.has_value() && *expected.cluster_id != properties.cluster_id) {
     return MakeError(ErrorReason::INCONSISTENT_CLUSTER_ID,
                      fmt::format("the data directory belongs to cluster {}, the configuration "
-                                 "names {}: one of them is the wrong one",
+                                 "names {}; correct cluster-id or data-dir",
                                  properties.cluster_id, *expected.cluster_id));
   }
   if (expected.node_id.has_value() && *expected.node_id != properties.node_id) {
     return absl::FailedPreconditionError(
-        fmt::format("the data directory belongs to node {}, the configuration says node {}: one of "
-                    "them is the wrong one",
+        fmt::format("the data directory belongs to node {}, the configuration says node {}; "
+                    "correct node-id or data-dir",
                     properties.node_id, *expected.node_id));
   }
   return absl::OkStatus();

@@ -60,8 +60,8 @@ absl::Status CheckIsEmpty(const std::string& data_dir) {
     const std::string name = it->path().filename().string();
     if (name != "lost+found" && name != std::string(kFileName) + ".tmp") {
       return absl::FailedPreconditionError(fmt::format(
-          "{} holds {} but no meta.properties: it is no formatted data directory, and no empty one "
-          "to begin with. If it was one, restore meta.properties; else name an empty directory",
+          "{} holds {} but no meta.properties, so it is neither formatted nor empty. If it was a "
+          "data directory, restore meta.properties; otherwise name an empty directory",
           data_dir, name));
     }
   }
@@ -80,7 +80,7 @@ absl::StatusOr<ReplicaKey> ReadIdentityOf(const std::string& data_dir, NodeId no
   }
   if (replica->node_id != node_id) {
     return absl::FailedPreconditionError(fmt::format(
-        "node {} waits on {}, the configuration says node {}: one of them is the wrong one",
+        "node {} waits on {}, the configuration says node {}; correct node-id or data-dir",
         replica->node_id, data_dir, node_id));
   }
   return *replica;

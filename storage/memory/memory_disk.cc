@@ -89,7 +89,7 @@ absl::Status MemoryDisk::Apply(const StorageWrite& write) {
   KVORUM_RETURN_IF_ERROR(CheckSnapshots(write));
   if (write.quorum_state.has_value()) {
     KVORUM_CHECK(!quorum_state_.has_value() || quorum_state_->epoch <= write.quorum_state->epoch,
-                 "epoch would go back from {} to {}", quorum_state_->epoch,
+                 "epoch would decrease from {} to {}", quorum_state_->epoch,
                  write.quorum_state->epoch);
     quorum_state_ = write.quorum_state;
   }

@@ -18,7 +18,7 @@ namespace kvorum {
 absl::StatusOr<RecoveredState> MemoryStorage::Recover() {
   if (!disk_.guard().has_value()) {
     return absl::FailedPreconditionError(
-        "the guard is lost, and with it what this replica has voted");
+        "the guard is lost, and with it the record of this replica's votes");
   }
   LogVerifier verifier(disk_.start());
   for (const auto& [offset, batch] : disk_.batches()) {

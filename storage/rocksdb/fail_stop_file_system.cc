@@ -15,7 +15,8 @@ using rocksdb::IOOptions;
 using rocksdb::IOStatus;
 using rocksdb::Slice;
 
-// Tables are written anew if it goes wrong; the settings are there for people.
+// Returns true for write-ahead logs and the files that list the database's files. A failed table is
+// written again, and the options files are only informational.
 bool IsDependedOn(std::string_view path) {
   const std::string_view name = path.substr(path.rfind('/') + 1);
   return name.ends_with(".log") || name.starts_with("MANIFEST") || name.ends_with(".dbtmp");

@@ -10,12 +10,11 @@
 
 namespace kvorum {
 
-// A file system that tells of the first write that fails in a file on which a database depends, its
-// write-ahead logs and what names its files, before RocksDB hears of it: Debian's is built with
-// assertions and may abort on the next use of such a file.
-//
-// It calls `make_room` before a file is created, and before such a file's first write, at which
-// RocksDB allocates its room: the disk may have filled up since it was last measured. Any thread.
+// Reports the first failed write to a critical file (a write-ahead log or a file that lists the
+// database's files) before RocksDB sees it. Debian builds RocksDB with assertions, so it can abort
+// on the next use of such a file. `make_room` is called before a file is created and before the
+// first write to a critical file, when RocksDB preallocates it, because the disk may have filled up
+// since it was measured. Thread-safe.
 class FailStopFileSystem : public rocksdb::FileSystemWrapper {
  public:
   using OnFailure = std::function<void(const absl::Status&)>;

@@ -11,12 +11,12 @@
 namespace kvorum {
 namespace {
 
-// A memtable takes at most one part in so many of the disk, and of what is free where that is
-// little.
+// A memtable takes at most these fractions of the disk size and, if the disk is nearly full, of the
+// free space.
 constexpr int64_t kMemtablesPerDisk = 64;
 constexpr int64_t kMemtablesPerFreeRoom = 8;
 constexpr int64_t kSmallestMemtableBytes = 64 << 10;
-// Memtables that the log's next files take: a table of one, and a write-ahead log for another.
+// The space for the log's next files, in memtables: one for a table and one for a write-ahead log.
 constexpr int64_t kMemtablesNeeded = 2;
 constexpr int64_t kMemtablesOfBallast = 3;
 

@@ -10,23 +10,23 @@
 
 namespace kvorum {
 
-// The room that the log's own files take, by the disk they are on, and what is put aside for them.
-// Part of RocksDbStorage; any thread, but for Adjust() and SetWhole(): one.
+// Sizes the log's files to fit the disk and reserves space for them. Part of RocksDbStorage.
+// Thread-safe, except that only one thread may call Adjust() and SetWhole().
 class LogSpaceBudget {
  public:
-  // `memtable_bytes`: the most that a memtable may take, on any disk.
+  // `memtable_bytes` is the upper limit of the memtable size on any disk.
   LogSpaceBudget(std::string data_dir, size_t memtable_bytes);
 
-  // Less than the most on a small disk, and much less on one that was nearly full at the start:
-  // there the log goes on with little.
+  // Returns the memtable size. It is lower on a small disk, and much lower on a disk that was
+  // nearly full at startup, so that the log can continue with little space.
   size_t memtable_bytes() const { return memtable_bytes_.load(); }
   size_t whole_memtable_bytes() const { return whole_bytes_; }
   void SetWhole() { memtable_bytes_ = whole_bytes_; }
 
   absl::StatusOr<DiskSpace> Measure() const;
-  // ResourceExhausted if what is free is for the log alone.
+  // Returns ResourceExhausted if the remaining free space is needed for the log.
   absl::Status Check() const;
-  // As Measure(), after the ballast was given back or taken.
+  // Deletes or creates the ballast as needed, and then returns Measure().
   absl::StatusOr<DiskSpace> Adjust();
   void ReleaseBallast() { ballast_.Release(); }
 

@@ -89,7 +89,7 @@ absl::StatusOr<std::optional<QuorumState>> QuorumStateTable::Load() {
 }
 
 void QuorumStateTable::Add(const QuorumState& state, rocksdb::WriteBatch& batch) {
-  KVORUM_CHECK(state.epoch >= epoch_, "epoch would go back from {} to {}", epoch_, state.epoch);
+  KVORUM_CHECK(state.epoch >= epoch_, "epoch would decrease from {} to {}", epoch_, state.epoch);
   epoch_ = state.epoch;
   const rocksdb::Status put =
       batch.Put(family_, ToSlice(kQuorumStateKey), EncodeQuorumState(state));

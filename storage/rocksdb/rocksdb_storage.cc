@@ -37,7 +37,7 @@ absl::Status CheckFormatVersion(const Database& database, const std::string& dir
   if (status.IsNotFound() || (status.ok() && value.size() != sizeof(uint32_t))) {
     return absl::DataLossError(
         fmt::format("{} has no format version: `kvorumd format` did not finish, or the database "
-                    "lost its beginning. It can't be used",
+                    "lost its earliest data. It can't be used",
                     directory));
   }
   KVORUM_RETURN_IF_ERROR(FromRocksDb(status, "read the format version"));

@@ -29,12 +29,12 @@ Duration SnapshotRests::After(const Step& step) {
   return rest;
 }
 
-// Lowers the priority of the calling thread, which makes snapshots. Not to the least: on a machine
-// that is never idle the log would grow for ever.
+// Lowers the priority of the calling snapshot thread. It avoids the lowest priority, because the
+// log would then grow without bound on a machine that is never idle.
 void SnapshotPace::LowerPriority() {
-  constexpr int kNiceness = 10;  // a tenth of what another busy thread gets
+  constexpr int kNiceness = 10;  // about a tenth of the CPU share of a normal thread
   pthread_setname_np(pthread_self(), "kv-snapshot");
-  setpriority(PRIO_PROCESS, 0, getpriority(PRIO_PROCESS, 0) + kNiceness);  // on Linux, of a thread
+  setpriority(PRIO_PROCESS, 0, getpriority(PRIO_PROCESS, 0) + kNiceness);  // per thread on Linux
 }
 
 Storage::ChunkSource SnapshotPace::Slowed(Storage::ChunkSource chunks) {

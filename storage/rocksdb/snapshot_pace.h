@@ -10,37 +10,38 @@
 
 namespace kvorum {
 
-// Says how long the making of one snapshot rests after a chunk. Plain value.
+// Computes the pauses between the chunks of one snapshot. Plain value.
 class SnapshotRests {
  public:
-  static constexpr int kRestPerWork = 39;                         // it takes a fortieth of a core
-  static constexpr Duration kMaxInAll = std::chrono::seconds(4);  // somebody may wait for it
+  // Limits a snapshot to about a fortieth of a core.
+  static constexpr int kRestPerWork = 39;
+  static constexpr Duration kMaxInAll = std::chrono::seconds(4);  // a caller may be waiting
 
   struct Step {
-    Duration work{};  // of the processor
+    Duration work{};  // CPU time
     int64_t chunk_bytes = 0;
-    int64_t log_bytes = 0;  // written since the step before
+    int64_t log_bytes = 0;  // written since the previous step
   };
-  // None while nobody writes. None either once the log has grown by more than the snapshot: it is
-  // the snapshot that lets the log be cut.
+  // Returns the pause after `step`. It is zero if nothing was written, or once the log has grown by
+  // more than the snapshot, because the log cannot be trimmed until the snapshot is done.
   Duration After(const Step& step);
 
  private:
   Duration left_ = kMaxInAll;
-  int64_t lead_bytes_ = 0;  // of the snapshot over the log
+  int64_t lead_bytes_ = 0;  // snapshot bytes minus new log bytes
 };
 
-// Makes snapshots give way to writes. Owned by RocksDbStorage; any thread.
+// Throttles snapshots in favor of writes. Owned by RocksDbStorage. Thread-safe.
 class SnapshotPace {
  public:
-  // For the thread that makes snapshots: it runs when others have had their turn.
+  // Lowers the scheduling priority of the calling thread, which creates snapshots.
   static void LowerPriority();
 
   void OnLogWritten(size_t bytes) { log_bytes_ += static_cast<int64_t>(bytes); }
-  // `chunks`, with rests in between. A low priority alone is not enough: a write passes through
-  // many threads, and each finds its core taken and its caches cold.
+  // Returns `chunks` with pauses in between. A low priority is not enough, because a write passes
+  // through many threads, and each would find its core busy and its caches cold.
   Storage::ChunkSource Slowed(Storage::ChunkSource chunks);
-  // Ends all rests, for good.
+  // Ends the current pause and disables all later ones.
   void Stop() EXCLUDES_LOCK(mutex_);
 
  private:

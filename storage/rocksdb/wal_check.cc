@@ -88,7 +88,7 @@ absl::Status CheckWal(std::string_view bytes) {
     if (fragment.has_value() && BeginsRecord(*fragment)) {
       return MakeError(ErrorReason::CORRUPT_LOG,
                        fmt::format("unreadable at byte {}, but a later record begins at byte {}: "
-                                   "what is damaged had been synced",
+                                   "the damaged data had been synced",
                                    at, behind));
     }
   }

@@ -5,25 +5,24 @@
 
 namespace kvorum {
 
-// Why the replica of a data directory must never vote nor be counted again. Final: the quorum gets
-// another replica in its place.
+// Why a replica must never vote or count towards a majority again. This is permanent, so the
+// replica must be replaced.
 enum class Retirement : uint8_t {
-  kCloned = 1,   // another process runs on a copy of the directory, and that one counts
-  kPutBack = 2,  // the disk lacks what this replica had promised, its guard included
+  kCloned = 1,   // the quorum uses another process that runs on a copy of the directory
+  kPutBack = 2,  // the directory, including its guard, lacks data that it had acknowledged
 };
 
-// What happened and what to do about it, for the operator.
+// Returns a message that tells the operator what happened and what to do.
 constexpr std::string_view Explain(Retirement why) {
   switch (why) {
     case Retirement::kCloned:
       return "this data directory is a clone: another process runs with the same node id and "
-             "directory id, and the quorum counts that one. This directory never votes again. "
-             "Delete it, not the other one; for one more controller, start it with a node id of "
-             "its "
-             "own on an empty directory and add it with `kvorumctl quorum add-voter`";
+             "directory id, and the quorum uses that one. This directory never votes again. Delete "
+             "it, not the other one; to add a controller, start it with a node id of its own on an "
+             "empty directory and add it with `kvorumctl quorum add-voter`";
     case Retirement::kPutBack:
-      return "this data directory was put back to an earlier state: it lacks records or votes that "
-             "the quorum counts on, so it never votes again. Start this controller on an "
+      return "this data directory was rolled back to an earlier state: it lacks records or votes "
+             "that the quorum depends on, so it never votes again. Start this controller on an "
              "empty directory and run `kvorumctl quorum replace-disk`";
   }
   return "this data directory never votes again";

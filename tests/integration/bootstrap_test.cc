@@ -250,7 +250,7 @@ TEST_F(BootstrapTest, AVolumeThatEverybodyMayWriteToIsRefusedAtTheStart) {
   std::filesystem::permissions(cluster_.data_dir(0), std::filesystem::perms::all);
   cluster_.Start(0);
   EXPECT_EQ(cluster_.process(0).Wait(), kBadDirectory);
-  EXPECT_THAT(cluster_.ReadLog(0), HasSubstr("may be written to by every user"));
+  EXPECT_THAT(cluster_.ReadLog(0), HasSubstr("is writable by every user"));
 }
 
 TEST_F(BootstrapTest, AnEmptyDiskMayNotComeBackAsAVoterThatIsKnown) {

@@ -388,7 +388,7 @@ TEST_F(RocksDbStorageTest, RefusesALogWithoutItsBeginningAndNoSnapshotOfIt) {
     const std::string key = FrozenSnapshotKey(testing::SnapshotAt(3, 2).id);
     ASSERT_TRUE(database.db()->Delete(SyncedWrite(), database.family(0), key).ok());
   });
-  ExpectCorrupt("the log starts at offset 3, but of the 0 snapshots");
+  ExpectCorrupt("the log starts at offset 3, but none of the 0 snapshots");
 }
 
 TEST_F(RocksDbStorageTest, RefusesADamagedLogStart) {

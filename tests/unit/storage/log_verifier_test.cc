@@ -136,8 +136,8 @@ TEST(LogVerifierTest, AcceptsALogWithoutItsBeginningBesideItsSnapshot) {
 
 // KAFKA-14240
 TEST(LogVerifierTest, RefusesALogWithoutItsBeginningAndNoSnapshotOfIt) {
-  ExpectRefused(VerifyTail({}), "starts at offset 3, but of the 0 snapshots");
-  ExpectRefused(VerifyTail({SnapshotAt(2)}), "starts at offset 3, but of the 1 snapshots");
+  ExpectRefused(VerifyTail({}), "starts at offset 3, but none of the 0 snapshots");
+  ExpectRefused(VerifyTail({SnapshotAt(2)}), "starts at offset 3, but none of the 1 snapshots");
 }
 
 TEST(LogVerifierTest, RefusesARowUnderAnothersKey) {
