@@ -13,6 +13,7 @@
 #include <utility>
 
 #include "client/cli/handshake.h"
+#include "client/cli/manual.h"
 #include "client/cli/nouns.h"
 #include "client/cli/shell/completion.h"
 #include "client/cli/shell/contexts.h"
@@ -28,16 +29,9 @@ using std::chrono::milliseconds;
 // The longest wait that a controller accepts.
 constexpr int64_t kMaxWaitSeconds = 300;
 
-constexpr char kFooter[] =
-    "Exit codes: 0 ok, 1 failed or output not written, 2 usage, 3 not found, 4 conflict or "
-    "precondition,\n5 unavailable or no leader, 6 timed out or outcome unknown, 7 unhealthy, 8 not "
-    "allowed.";
-
 void AddGlobalOptions(CLI::App& app, CommandContext& context) {
   app.require_subcommand(1);
   app.fallthrough();
-  app.failure_message(ExplainError);
-  app.footer(kFooter);
   app.add_option("--endpoints", context.endpoints_text,
                  "Connect to these controllers: host:port,host:port")
       ->envname("KVORUM_ENDPOINTS")
@@ -49,14 +43,12 @@ void AddGlobalOptions(CLI::App& app, CommandContext& context) {
                                                     {"json", OutputFormat::kJson},
                                                     {"yaml", OutputFormat::kYaml}};
   app.add_option("--output,-o", context.format, "Select the output format")
-      ->type_name("{table,json,yaml}")
-      ->transform(CLI::CheckedTransformer(formats, CLI::ignore_case).description(""))
+      ->transform(CLI::CheckedTransformer(formats, CLI::ignore_case))
       ->envname("KVORUM_OUTPUT");
   const std::map<std::string, bool> waits{{"committed", false}, {"applied", true}};
   app.add_option("--wait", context.waits_for_brokers,
                  "Wait until a write is committed, or applied by every active broker")
-      ->type_name("{committed,applied}")
-      ->transform(CLI::CheckedTransformer(waits, CLI::ignore_case).description(""))
+      ->transform(CLI::CheckedTransformer(waits, CLI::ignore_case))
       ->envname("KVORUM_WAIT")
       ->default_str("committed");
   app.add_option("--reason", context.reason, "Record this reason for a write in the log")
@@ -74,7 +66,7 @@ void AddTlsOptions(CLI::App& app, TlsOptions& tls) {
     app.add_option(flag, value, help)
         ->type_name(&value == &tls.server_name ? "TEXT" : "PATH")
         ->envname(variable)
-        ->group("TLS (enabled by any of these flags)");
+        ->group("TLS options (any of them enables TLS)");
   };
   add("--tls-directory", "KVORUM_TLS_DIRECTORY", tls.directory,
       "Read tls.crt, tls.key and ca.crt from this directory");
@@ -113,27 +105,6 @@ void AddVersion(CLI::App& app, CommandContext& context) {
     };
   });
 }
-
-// CLI11 shows a flag only in the help of the command that has it, though these stand anywhere.
-class HelpWithCommonFlags : public CLI::Formatter {
- public:
-  explicit HelpWithCommonFlags(const CLI::App& app) : app_(app) {}
-
-  std::string make_subcommands(const CLI::App* command, CLI::AppFormatMode mode) const override {
-    std::string text = CLI::Formatter::make_subcommands(command, mode);  // groups of flags, too
-    if (command == &app_ || mode != CLI::AppFormatMode::Normal) {
-      return text;
-    }
-    const auto common = app_.get_options([this](const CLI::Option* option) {
-      return option != app_.get_help_ptr() && option != app_.get_version_ptr();
-    });
-    return text.insert(std::min(text.find("\nSubcommands:"), text.size()),
-                       make_group("Common options", /*is_positional=*/false, common));
-  }
-
- private:
-  const CLI::App& app_;
-};
 
 ExitCode RunAction(CommandContext& context) {
   context.timeout = ParseDuration(context.timeout_text);
@@ -296,17 +267,23 @@ std::string ValidatePair(const std::string& text) {
                                            : fmt::format("{} is not KEY=VALUE", text);
 }
 
-ExitCode RunCli(const std::vector<std::string>& args, std::ostream& out, std::ostream& err,
-                const BackupInspector* backups) {
-  CommandContext context{out, err, backups};
-  CLI::App app("Manage a Kvorum cluster.", "kvorumctl");
-  app.formatter(std::make_shared<HelpWithCommonFlags>(app));
+void DefineCommands(CLI::App& app, CommandContext& context) {
+  app.name("kvorumctl");
+  app.description("Manage a Kvorum cluster");
   AddGlobalOptions(app, context);
   AddTlsOptions(app, context.tls);
   for (const Noun& noun : kNouns) {
     noun.add_verbs(app, context);
   }
   AddVersion(app, context);
+  InstallHelp(app, KvorumctlManual());
+}
+
+ExitCode RunCli(const std::vector<std::string>& args, std::ostream& out, std::ostream& err,
+                const BackupInspector* backups) {
+  CommandContext context{out, err, backups};
+  CLI::App app;
+  DefineCommands(app, context);
   if (args.size() >= 2 && args[0] == kCompleteCommand) {
     PrintCompletions(app, args[1], args.size() > 2 ? std::optional(args[2]) : std::nullopt, out);
     return ExitCode::kOk;
@@ -316,8 +293,8 @@ ExitCode RunCli(const std::vector<std::string>& args, std::ostream& out, std::os
   try {
     ParseWords(app, args);
   } catch (const CLI::ParseError& error) {
-    return app.exit(error, out, err) == 0 ? CheckWritten(out, err, ExitCode::kOk)
-                                          : ExitCode::kUsage;
+    return PrintParseResult(app, error, out, err) ? CheckWritten(out, err, ExitCode::kOk)
+                                                  : ExitCode::kUsage;
   }
   if (const std::string fault = ApplyNamedContext(app, context); !fault.empty()) {
     return context.Refuse(fault);

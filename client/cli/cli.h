@@ -89,6 +89,9 @@ int64_t LagOf(const v1::BrokerInfo& broker, const v1::ResponseHeader& header);
 // "active", "fenced", "drained" and so on.
 std::string_view BrokerStateText(const v1::BrokerInfo& broker);
 
+// Adds all commands and options of kvorumctl to `app`. Parsing then fills `context`.
+void DefineCommands(CLI::App& app, CommandContext& context);
+
 // The whole of kvorumctl, without the process around it. `args` without the program's name.
 // REQUIRES: `backups` is set if the command reads or saves a backup.
 ExitCode RunCli(const std::vector<std::string>& args, std::ostream& out, std::ostream& err,

@@ -11,12 +11,8 @@ namespace kvorum::client::cli {
 // Parses `args`, which exclude the program name, and works around three CLI11 behaviors. CLI11
 // treats "++" as the end of a command, takes the word after "--name=" as its value, and takes a
 // positional argument after a repeatable option as another value. Throws CLI::ParseError, which is
-// meant for app.exit().
+// meant for PrintParseResult.
 void ParseWords(CLI::App& app, const std::vector<std::string>& args);
-
-// Formats an error for CLI::App::failure_message. For an unknown command or flag, it suggests the
-// closest known one.
-std::string ExplainError(const CLI::App* app, const CLI::Error& error);
 
 // Returns a validator for integers from `min` to `max`. Its error message always states the range.
 CLI::Validator AtLeast(int64_t min, int64_t max = std::numeric_limits<int32_t>::max());

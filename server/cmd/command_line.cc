@@ -5,6 +5,7 @@
 #include <CLI/CLI.hpp>
 #include <filesystem>
 #include <functional>
+#include <iostream>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -17,6 +18,7 @@
 #include "server/base/exit_codes.h"
 #include "server/base/status_macros.h"
 #include "server/cmd/dump_log.h"
+#include "server/cmd/manual.h"
 #include "server/cmd/print.h"
 #include "server/cmd/probe.h"
 #include "server/cmd/recover.h"
@@ -265,13 +267,8 @@ void AddRecover(CLI::App& app, RecoverFlags& flags, int& exit_code) {
 
 }  // namespace
 
-int RunCommandLine(int argc, char** argv) {
-  if (argc > 1 && (argv[1] == std::string_view("run") || argv[1] == std::string_view("dev"))) {
-    SignalWaiter::BlockHangup();  // before the settings are read
-  }
-  client::cli::PrepareOutput();
-  CLI::App app("kvorumd: a controller of a Kvorum metadata quorum", "kvorumd");
-  app.failure_message(client::cli::ExplainError);
+int WithCommands(const std::function<void(CLI::App& app, int& exit_code)>& parse) {
+  CLI::App app("Run and maintain a Kvorum controller", "kvorumd");
   app.require_subcommand(1);
   int exit_code = kExitOk;
   ConfigFlags run_flags;
@@ -283,7 +280,7 @@ int RunCommandLine(int argc, char** argv) {
   DumpOptions dump_options;
   VerifyOptions verify_options;
   RecoverFlags recover_flags;
-  AddConfigured(app, "run", "Run a controller; with --observer, serve only streams and reads",
+  AddConfigured(app, "run", "Run a controller. With --observer, it serves only streams and reads",
                 run_flags, exit_code, Run);
   AddFormat(app, format_flags, exit_code);
   app.add_subcommand("random-id", "Print a random UUID")->callback([] {
@@ -300,13 +297,25 @@ int RunCommandLine(int argc, char** argv) {
   app.add_subcommand("version", "Print the version")->callback([] {
     Print("kvorumd {}\n", KVORUM_VERSION);
   });
+  client::cli::InstallHelp(app, KvorumdManual());
   ReadNumbersAsWritten(app);
-  try {
-    client::cli::ParseWords(app, std::vector<std::string>(argv + 1, argv + argc));
-  } catch (const CLI::ParseError& error) {
-    exit_code = app.exit(error) == 0 ? kExitOk : kExitUsage;  // prints help too
+  parse(app, exit_code);
+  return exit_code;
+}
+
+int RunCommandLine(int argc, char** argv) {
+  if (argc > 1 && (argv[1] == std::string_view("run") || argv[1] == std::string_view("dev"))) {
+    SignalWaiter::BlockHangup();  // before the settings are read
   }
-  return FinishOutput(exit_code);
+  client::cli::PrepareOutput();
+  return FinishOutput(WithCommands([&](CLI::App& app, int& exit_code) {
+    try {
+      client::cli::ParseWords(app, std::vector<std::string>(argv + 1, argv + argc));
+    } catch (const CLI::ParseError& error) {
+      const bool is_ok = client::cli::PrintParseResult(app, error, std::cout, std::cerr);
+      exit_code = is_ok ? kExitOk : kExitUsage;
+    }
+  }));
 }
 
 }  // namespace kvorum

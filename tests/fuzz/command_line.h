@@ -8,6 +8,7 @@
 
 #include "client/flags/command_line.h"
 #include "client/flags/number_options.h"
+#include "client/flags/suggestions.h"
 
 namespace kvorum::fuzz {
 
@@ -38,7 +39,7 @@ inline std::string CommandLineFault(std::string_view bytes) {
   try {
     client::cli::ParseWords(app, words);
   } catch (const CLI::ParseError& error) {
-    return client::cli::ExplainError(&app, error).empty() ? "refused without a cause" : "";
+    return client::cli::ExplainError(app, error, {}).empty() ? "refused without a cause" : "";
   }
   return count < 0 ? "accepted out of its range" : "";
 }

@@ -10,16 +10,18 @@ from typing import Iterator
 PROGRAMS = ("kvorumd", "kvorumctl", "demo_broker")
 
 
-def flags_of(command: list[str], words: list[str]) -> Iterator[str]:
-    """Every command and flag below `command`, read from its help texts: "kvorumctl topic --limit"."""
+def flags_of(command: list[str], words: list[str], common: tuple[str, ...] = ()) -> Iterator[str]:
+    """Yields every command and flag below `command` from its help texts, as in "kvorumctl topic --limit"."""
     text = subprocess.run([*command, "--help"], capture_output=True, text=True, check=True).stdout
-    options, _, subcommands = text.partition("\nSubcommands:\n")
-    for spelled in re.findall(r"^\s+((?:-\w,)?--[\w-]+)", options, re.MULTILINE):
-        for flag in spelled.split(","):
-            yield " ".join([*words, flag])
-    for name in re.findall(r"^  (\S+)", subcommands, re.MULTILINE):
-        yield " ".join([*words, name])
-        yield from flags_of([*command, name], [*words, name])
+    flags = [flag for spelled in re.findall(r"^ {2,4}(-[\w-]+(?:, ?-[\w-]+)*)", text, re.MULTILINE)
+             for flag in re.split(", ?", spelled)]
+    if "Every command accepts the options above" in text:  # HelpTest checks that this is true
+        common = tuple(flag for flag in flags if flag != "--version")
+    yield from (" ".join([*words, flag]) for flag in (*flags, *common))
+    for section in re.findall(r"^.*[Cc]ommands:\n((?:.+\n)+)", text, re.MULTILINE):
+        for name in re.findall(r"^  ([\w-]+)", section, re.MULTILINE):
+            yield " ".join([*words, name])
+            yield from flags_of([*command, name], [*words, name], common)
 
 
 def all_flags(bin_dir: Path) -> set[str]:

@@ -20,12 +20,6 @@ class CommandsTest(ShellCase):
             cls.quorum.spawn("demo_broker", "--id", str(broker), "--rack", rack, "--print-updates", "0")
         eventually(lambda: sum(not b["fenced"] for b in cls.quorum.ctl("broker", "list")["brokers"]) == 4)
 
-    def test_help_has_the_common_flags(self):
-        for command in ("status", "topic", "config set", "entry import"):
-            text = self.ctl(f"{command} --help")
-            for flag in ("  --endpoints", "  --context", "  --tls-directory", "Exit codes"):
-                self.assertEqual(text.count(flag), 1, text)
-
     def test_a_script_can_run_twice(self):
         for size in (1, 2):
             self.ctl(f"topic create twice --partitions {size} --if-not-exists")

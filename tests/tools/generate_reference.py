@@ -78,16 +78,16 @@ def help_pages(bin_dir: Path, words: list[str]) -> Iterator[tuple[list[str], str
     """Yields the help of a command and of all its subcommands, depth first."""
     text = run(bin_dir, [*words, "--help"])
     yield words, text
-    if " SUBCOMMAND" in text or "[SUBCOMMAND]" in text:
-        for name in re.findall(r"^  ([a-z][\w-]*)", text, re.MULTILINE):
+    for section in re.findall(r"^.*[Cc]ommands:\n((?:.+\n)+)", text, re.MULTILINE):
+        for name in re.findall(r"^  ([a-z][\w-]*)", section, re.MULTILINE):
             yield from help_pages(bin_dir, [*words, name])
 
 
 def without_repetitions(words: list[str], text: str, settings: list[str]) -> str:
     """Removes the parts that the program's first page or the configuration page already shows."""
     if len(words) > 1:
-        text = re.sub(r"^  -h,--help .*\n", "", text, flags=re.MULTILINE)
-        text = re.sub(r"^(?:Common options|Exit codes):.*\n(?:.+\n)*", "", text, flags=re.MULTILINE)
+        text = re.sub(r"^  -h, --help .*\n", "", text, flags=re.MULTILINE)
+        text = re.sub(r"^Run 'kvorumctl --help' .*\n", "", text, flags=re.MULTILINE)
     if words[0] == "kvorumd" and all(option_pattern(name).search(text) for name in settings):
         for name in settings:
             text = option_pattern(name).sub("", text)

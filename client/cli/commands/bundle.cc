@@ -135,8 +135,8 @@ ExitCode MakeBundle(const CommandContext& context, const std::string& path) {
 void AddBundleCommand(CLI::App& app, CommandContext& context) {
   CLI::App* bundle =
       app.add_subcommand("bundle",
-                         "Collect the cluster state and each reachable controller's settings, "
-                         "metrics and recent log lines in one text file for troubleshooting");
+                         "Collect diagnostics in one text file. It contains the cluster state, and "
+                         "each reachable controller's settings, metrics and recent log lines");
   const auto path = std::make_shared<std::string>();
   bundle->add_option("file", *path, "Write to this file, or - for standard output")->required();
   bundle->callback([&context, path] {

@@ -168,11 +168,11 @@ void AddConfigCommands(CLI::App& app, CommandContext& context) {
 
   CLI::App* set = AddVerb(*config, context, "set", "Set configs", Alter, args);
   AddResource(*set, args);
-  set->add_option("PAIRS", args->set, "KEY=VALUE")->check(is_pair);
+  set->add_option("PAIRS", args->set, "Set these configs: KEY=VALUE")->check(is_pair);
   set->add_option("--append", args->append, "Add items to a list: KEY=ITEM,ITEM")
       ->allow_extra_args(false)
       ->check(is_pair);
-  set->add_option("--subtract", args->subtract, "Remove items: KEY=ITEM,ITEM")
+  set->add_option("--subtract", args->subtract, "Remove items from a list: KEY=ITEM,ITEM")
       ->allow_extra_args(false)
       ->check(is_pair);
   AddValidateOnly(*set, args);
@@ -180,7 +180,7 @@ void AddConfigCommands(CLI::App& app, CommandContext& context) {
   CLI::App* unset =
       AddVerb(*config, context, "unset", "Reset configs to their defaults", Alter, args);
   AddResource(*unset, args);
-  unset->add_option("KEYS", args->names)->required();
+  unset->add_option("KEYS", args->names, "Reset these configs")->required();
   AddValidateOnly(*unset, args);
 }
 

@@ -111,8 +111,9 @@ using SharedCredentialArgs = std::shared_ptr<CredentialArgs>;
 void AddMechanism(CLI::App& command, const SharedCredentialArgs& args) {
   const std::map<std::string, v1::ScramMechanism> mechanisms{
       {"SHA-256", v1::SCRAM_MECHANISM_SHA_256}, {"SHA-512", v1::SCRAM_MECHANISM_SHA_512}};
-  command.add_option("--mechanism", args->mechanism, "Select SHA-256 (default) or SHA-512")
-      ->transform(CLI::CheckedTransformer(mechanisms, CLI::ignore_case).description(""));
+  command.add_option("--mechanism", args->mechanism, "Select the hash function")
+      ->default_str("SHA-256")
+      ->transform(CLI::CheckedTransformer(mechanisms, CLI::ignore_case));
 }
 
 }  // namespace
@@ -123,7 +124,7 @@ void AddCredentialCommands(CLI::App& app, CommandContext& context) {
   const auto args = std::make_shared<CredentialArgs>();
 
   CLI::App* set = AddVerb(*credential, context, "set", "Set a user's credential", Set, args);
-  set->add_option("USER", args->user)->required();
+  set->add_option("USER", args->user, "Specify the user name")->required();
   set->add_option("--password-file", args->password_file,
                   "Read the password from the first line of this file, or - for standard input")
       ->required();
@@ -132,7 +133,7 @@ void AddCredentialCommands(CLI::App& app, CommandContext& context) {
       ->capture_default_str();
 
   CLI::App* remove = AddVerb(*credential, context, "delete", "Delete a credential", Delete, args);
-  remove->add_option("USER", args->user)->required();
+  remove->add_option("USER", args->user, "Specify the user name")->required();
   AddMechanism(*remove, args);
 
   CLI::App* list =

@@ -203,8 +203,8 @@ void AddEntryCommands(CLI::App& app, CommandContext& context) {
   const auto args = std::make_shared<EntryArgs>();
 
   CLI::App* put = AddVerb(*entry, context, "put", "Write a key", Put, args);
-  put->add_option("KEY", args->key)->required();
-  CLI::Option* value = put->add_option("VALUE", args->value);
+  put->add_option("KEY", args->key, "Specify the key")->required();
+  CLI::Option* value = put->add_option("VALUE", args->value, "Store this value (default: empty)");
   put->parse_complete_callback([put, value] {
     if (value->count() == 0 && !put->remaining().empty()) {
       throw CLI::ValidationError("VALUE",
@@ -231,11 +231,11 @@ void AddEntryCommands(CLI::App& app, CommandContext& context) {
   epoch->needs(owner);
 
   CLI::App* get = AddVerb(*entry, context, "get", "Read a key", Get, args);
-  get->add_option("KEY", args->key)->required();
+  get->add_option("KEY", args->key, "Specify the key")->required();
   get->add_flag("--raw", args->raw, "Print only the bytes of the value");
 
   CLI::App* remove = AddVerb(*entry, context, "delete", "Delete a key", Delete, args);
-  remove->add_option("KEY", args->key)->required();
+  remove->add_option("KEY", args->key, "Specify the key")->required();
   remove->add_option("--expected-version", args->expected_version, "Delete only this version");
   remove->add_flag("--if-exists", args->may_be_done, "Succeed if the key does not exist");
 

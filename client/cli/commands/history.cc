@@ -245,10 +245,9 @@ ExitCode History(const CommandContext& context, const HistoryArgs& args) {
 void AddHistoryCommand(CLI::App& app, CommandContext& context) {
   CLI::App* history = app.add_subcommand(
       "history",
-      "Show the change history, newest first, of the cluster or of one entity, as in `history "
-      "topic orders`, `history broker 3` or `history entry KEY --namespace N`");
+      "Show who changed what and when, newest first. Name an entity to see only its changes");
   const auto args = std::make_shared<HistoryArgs>();
-  CLI::Option* thing = history->add_option("THING", args->thing, "Select the entity type")
+  CLI::Option* thing = history->add_option("TYPE", args->thing, "Select the entity type")
                            ->transform(CLI::IsMember({"topic", "broker", "entry", "user", "group",
                                                       "client-metrics", "feature", "acl"},
                                                      CLI::ignore_case));

@@ -163,10 +163,10 @@ void AddLockCommands(CLI::App& app, CommandContext& context) {
                    "Publish this value while the lock is held (default: host:pid)");
   AddCommandWords(*lock, args->hold);
 
-  CLI::App* elect = AddVerb(
-      app, context, "elect",
-      "Campaign in an application's leader election and lead until Ctrl-C, or show the leader",
-      RunElection, args);
+  CLI::App* elect =
+      AddVerb(app, context, "elect",
+              "Join or observe an application's leader election. A winner leads until Ctrl-C",
+              RunElection, args);
   AddLockOptions(*elect, *args);
   CLI::Option* value =
       elect->add_option("VALUE", args->value, "Campaign under this name (default: host:pid)");

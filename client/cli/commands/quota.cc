@@ -162,7 +162,7 @@ void AddQuotaCommands(CLI::App& app, CommandContext& context) {
 
   CLI::App* unset = AddVerb(*quota, context, "unset", "Remove quotas of one entity", Alter, args);
   AddEntity(*unset, args)->require_option(1, 0);
-  unset->add_option("KEYS", args->keys)->required();
+  unset->add_option("KEYS", args->keys, "Remove these quotas")->required();
 }
 
 }  // namespace kvorum::client::cli

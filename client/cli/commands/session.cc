@@ -82,10 +82,11 @@ void AddSessionCommands(CLI::App& app, CommandContext& context) {
   session->require_subcommand(1);
   const auto args = std::make_shared<SessionArgs>();
 
-  CLI::App* keep = AddVerb(*session, context, "keep",
-                           "Open a session and renew it while COMMAND runs with KVORUM_SESSION_ID "
-                           "set. Without COMMAND, print its id and renew it until Ctrl-C",
-                           KeepSession, args);
+  CLI::App* keep =
+      AddVerb(*session, context, "keep",
+              "Keep a session open while COMMAND runs. COMMAND gets KVORUM_SESSION_ID. "
+              "Without COMMAND, print the id and keep the session until Ctrl-C",
+              KeepSession, args);
   AddTtlOption(*keep, args->hold);
   AddCommandWords(*keep, args->hold);
 
@@ -98,7 +99,7 @@ void AddSessionCommands(CLI::App& app, CommandContext& context) {
           "Close a session and delete its entries and locks. Its owner notices only at the next "
           "renewal",
           CloseOneSession, args)
-      ->add_option("ID", args->id)
+      ->add_option("ID", args->id, "Specify the session id, as shown by session list")
       ->required();
 }
 

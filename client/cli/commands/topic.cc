@@ -281,11 +281,12 @@ void AddTopicCommands(CLI::App& app, CommandContext& context) {
 
   CLI::App* create = AddVerb(*topic, context, "create", "Create a topic", {args, Create});
   AddName(*create, args);
-  create->add_option("--partitions", args->partitions, "Set the number of partitions (default: 1)")
+  create
+      ->add_option("-p,--partitions", args->partitions, "Set the number of partitions (default: 1)")
       ->check(AtLeast(1));
   create
       ->add_option(
-          "--replication-factor", args->replication_factor,
+          "-r,--replication-factor,--replicas", args->replication_factor,
           "Set the replicas per partition (default: the number of unfenced brokers, at most 3)")
       ->check(AtLeast(1));
   AddAssignment(*create, args);
@@ -321,7 +322,7 @@ void AddTopicCommands(CLI::App& app, CommandContext& context) {
 
   CLI::App* grow = AddVerb(*topic, context, "grow", "Add partitions to a topic", {args, Grow});
   AddName(*grow, args);
-  grow->add_option("--partitions", args->partitions, "Set the new total number of partitions")
+  grow->add_option("-p,--partitions", args->partitions, "Set the new total number of partitions")
       ->required()
       ->check(AtLeast(1));
   AddAssignment(*grow, args);

@@ -92,6 +92,9 @@ struct TypedLine {
       flags[std::exchange(open_flag, nullptr)->get_single_name()] = word;
       return;
     }
+    if (command->get_parent() == nullptr && word == "help") {
+      return;  // its arguments are commands
+    }
     for (const CLI::App* below : AllBelow(*command)) {
       if (!word.empty() && below->check_name(word)) {
         command = below;
@@ -137,12 +140,12 @@ bool TakesPath(const CLI::Option& option) {
          option.get_type_name().starts_with("PATH");
 }
 
-// Adds the choices that the help shows in braces, as in "{snapshot,now}" or "{group->3,topic->2}".
+// Adds the choices that the help shows in braces, as in "{snapshot,now}".
 void AddChoices(const CLI::Option& option, Completions& found) {
   const std::string type = option.get_type_name();
   if (const size_t open = type.find('{'); open != std::string::npos) {
     for (const std::string& choice : SplitList(type.substr(open + 1, type.find('}') - open - 1))) {
-      found.emplace(choice.substr(0, choice.find("->")), "");
+      found.emplace(choice, "");
     }
   }
 }
@@ -272,11 +275,11 @@ void PrintCompletions(const CLI::App& app, const std::string& line,
 
 void AddCompletionCommand(CLI::App& app, CommandContext& context) {
   const auto shell = std::make_shared<std::string>();
-  CLI::App* command = AddVerb(app, context, "completion",
-                              "Print the script that completes commands, flags and names: source "
-                              "<(kvorumctl completion bash)",
-                              PrintScript, shell);
-  command->add_option("SHELL", *shell)
+  CLI::App* command =
+      AddVerb(app, context, "completion",
+              "Print a shell completion script. It completes commands, flags and names",
+              PrintScript, shell);
+  command->add_option("SHELL", *shell, "Select the shell")
       ->required()
       ->transform(CLI::IsMember({"bash", "zsh", "fish"}, CLI::ignore_case));
   command->preparse_callback([&context](size_t) { context.is_offline = true; });

@@ -1,0 +1,271 @@
+#include "client/cli/manual.h"
+
+namespace kvorum::client::cli {
+namespace {
+
+// Every command needs an example, and a test parses them all. Put common options after the command.
+// The top-level page shows the first example of the first four commands.
+constexpr char kExamples[] = R"(
+# Check the health of a cluster
+kvorumctl status --endpoints c1:7400,c2:7400,c3:7400
+# Wait until it is safe to restart the next controller
+kvorumctl status --until-tolerates 1 --timeout 2m
+
+# Create a topic with 6 partitions of 3 replicas each
+kvorumctl topic create orders -p 6 -r 3
+# Create a compacted topic unless it exists
+kvorumctl topic create users --config cleanup.policy=compact --if-not-exists
+# List the topics whose names begin with "orders"
+kvorumctl topic list --prefix orders
+# Show the leader and replicas of each partition
+kvorumctl topic describe orders
+# Delete two topics
+kvorumctl topic delete orders users
+# Increase the number of partitions to 12
+kvorumctl topic grow orders --partitions 12
+
+# Write a key
+kvorumctl entry put config/mode fast --namespace app
+# Replace a value only if it is still at version 42
+kvorumctl entry put config/rules --value-file rules.json --expected-version 42
+# Print only the value
+kvorumctl entry get config/mode --namespace app --raw
+# List the keys under a prefix
+kvorumctl entry list --namespace app --prefix config/ --keys-only
+# Delete a key
+kvorumctl entry delete config/mode --namespace app
+# Show the size of each namespace
+kvorumctl entry namespaces
+# Preview the import of a dump from 'etcdctl get --prefix /app/ -w json'
+kvorumctl entry import dump.json --namespace app --dry-run
+# Import the dump, then copy changes until /app/switched is written in etcd
+kvorumctl entry import dump.json --namespace app \
+    --follow 'etcdctl watch --prefix /app/' --until /app/switched
+
+# Back up all metadata
+kvorumctl backup save prod.backup
+# Verify a backup without a cluster
+kvorumctl backup check prod.backup
+
+# Create a cluster from three new controllers
+kvorumctl cluster init --cluster-id prod --endpoints c1:7400,c2:7400,c3:7400
+# Restore a backup on three new controllers
+kvorumctl cluster init --from-backup prod.backup --endpoints c1:7400,c2:7400,c3:7400 --timeout 5m
+# Check which cluster each controller belongs to
+kvorumctl cluster describe --endpoints c1:7400,c2:7400,c3:7400
+# Let brokers become active after a restore
+kvorumctl cluster resume
+
+# Show the leader and the lag of each controller
+kvorumctl quorum describe
+# Add controller 4, which was started with an empty data directory
+kvorumctl quorum add-voter 4 --at c4:7400
+# Preview the removal of controller 3
+kvorumctl quorum remove-voter 3
+# Remove it
+kvorumctl quorum remove-voter 3 --yes
+# Record the new address of controller 2
+kvorumctl quorum update-voter 2 --controller-endpoint c2.example.com:7401
+# Make controller 2 the leader
+kvorumctl quorum transfer-leadership 2
+# Make controller 3 a voter again after restarting it with an empty data directory
+kvorumctl quorum replace-disk 3 --at c3:7400
+
+# Create a snapshot on each of three controllers
+kvorumctl snapshot make --endpoints c1:7400,c2:7400,c3:7400
+
+# Show the current and supported levels
+kvorumctl feature list
+# Enable a new metadata level after upgrading all controllers
+kvorumctl feature upgrade metadata.version=6
+# Check whether the cluster can return to an earlier level
+kvorumctl feature downgrade metadata.version=5 --dry-run
+
+# Prepare a cluster for Kafka 4.1 brokers
+kvorumctl kafka enable --release 4.1 --min-insync-replicas 2
+# Print the settings for a broker's server.properties
+kvorumctl kafka broker-config
+
+# List all brokers
+kvorumctl broker list
+# Find brokers that are behind on metadata
+kvorumctl broker lag
+# Show broker 3
+kvorumctl broker describe 3
+# Move leaderships off broker 3 before maintenance
+kvorumctl broker drain 3
+# Return broker 3 to service
+kvorumctl broker undrain 3
+# Remove broker 3 after moving its replicas
+kvorumctl broker unregister 3
+# Run your own broker against 'kvorumd dev --trouble 1' and check its behavior
+kvorumctl broker check --id 1 -- ./my-broker --id 1
+
+# List the partitions that lack in-sync replicas
+kvorumctl partition list --under-replicated
+# Return the leaderships of a topic to its preferred replicas
+kvorumctl partition elect orders
+# Move partition 0 of a topic to brokers 4, 5 and 6
+kvorumctl partition reassign orders:0=4,5,6
+# Plan moves that empty broker 3
+kvorumctl partition reassign --propose --without 3 -o json > moves.json
+# Cancel a move
+kvorumctl partition reassign orders:0 --cancel
+# Show the progress of running moves
+kvorumctl partition reassignments
+
+# Show the configs that are set for a topic
+kvorumctl config get --topic orders
+# Keep a topic's records for seven days
+kvorumctl config set --topic orders retention.ms=7d
+# Return to the default retention
+kvorumctl config unset --topic orders retention.ms
+
+# List the quotas of all users
+kvorumctl quota list --user '*'
+# Limit a user to producing 1 MiB per second
+kvorumctl quota set --user alice producer_byte_rate=1MiB
+# Remove that limit
+kvorumctl quota unset --user alice producer_byte_rate
+
+# Allocate a block of ids to broker 1, whose epoch is 42
+kvorumctl producer-id allocate --broker 1 --broker-epoch 42
+
+# Run a job on at most one machine at a time
+kvorumctl lock nightly-report -- ./report.sh
+# Skip the job if it is already running
+kvorumctl lock nightly-report --try -- ./report.sh
+
+# Campaign as "host-a" and lead until Ctrl-C
+kvorumctl elect scheduler host-a
+# Print the current leader
+kvorumctl elect scheduler --show
+
+# Keep a session open while a program runs
+kvorumctl session keep --ttl 30s -- ./worker.sh
+# List the open sessions
+kvorumctl session list
+# Close a session, using an id from 'session list'
+kvorumctl session close 3f2b8c1e-7a54-4d09-9e61-0c5d2a7b4f18
+
+# Check a list of operations without applying it
+kvorumctl commit --file ops.json --dry-run
+# Apply it
+kvorumctl commit --file ops.json
+
+# Stream the changes of one topic from now on
+kvorumctl watch --topic orders --from now
+# Stream the entries under a prefix as JSON
+kvorumctl watch --namespace app --prefix config/ -o json
+
+# Allow a user to read a topic
+kvorumctl acl create --principal User:alice --operation read --resource-type topic --name orders
+# Allow a user to read the entries under config/ in the namespace app
+kvorumctl acl create --principal User:alice --operation read --resource-type entry \
+    --name app/config/ --pattern prefixed
+# List the ACLs of a user
+kvorumctl acl list --principal User:alice
+# Delete the ACLs of a user
+kvorumctl acl delete --principal User:alice --yes
+# Lock out a principal whose certificate was stolen
+kvorumctl acl block User:broker-7
+
+# Set a user's password from a file
+kvorumctl credential set alice --password-file alice.txt --mechanism SHA-512
+# List all users
+kvorumctl credential list
+# Delete a user's credential
+kvorumctl credential delete alice --mechanism SHA-512
+
+# Find out why a TLS connection fails
+kvorumctl tls check --endpoints c1:7400 --tls-directory certs/admin
+# Create certificates for a test cluster
+kvorumctl tls dev-certificates certs --brokers 3 --users alice
+
+# Show the principal of a certificate
+kvorumctl whoami --tls-directory certs/admin
+
+# Show who changed a topic
+kvorumctl history topic orders
+# Show what a user changed in the last day
+kvorumctl history --principal User:alice --since 1d
+
+# Collect diagnostics for a bug report
+kvorumctl bundle diagnostics.txt
+
+# Measure a cluster for 30 seconds
+kvorumctl bench --for 30s --clients 16
+
+# Save the connection settings of a cluster
+kvorumctl context set prod --endpoints c1:7400,c2:7400,c3:7400 --tls-directory certs/admin
+# Use them for all later commands
+kvorumctl context use prod
+# List the saved contexts
+kvorumctl context list
+# Delete a saved context
+kvorumctl context delete staging
+
+# Install completion for bash
+kvorumctl completion bash > ~/.local/share/bash-completion/completions/kvorumctl
+
+# Print the version as JSON
+kvorumctl version -o json
+
+# Print the help of a subcommand
+kvorumctl help topic create
+)";
+
+constexpr char kFooter[] = R"(Exit codes:
+  0  success                            5  unavailable or no leader
+  1  failure, or output not written     6  timeout, or outcome unknown
+  2  usage error                        7  unhealthy
+  3  not found                          8  permission denied
+  4  conflict or failed precondition
+
+Every command accepts the options above. Run 'kvorumctl help COMMAND' for its own options.)";
+
+}  // namespace
+
+const Manual& KvorumctlManual() {
+  static const Manual kManual{
+      .groups = {{"Cluster commands",
+                  {"status", "cluster", "quorum", "backup", "snapshot", "feature", "kafka"}},
+                 {"Broker and topic commands",
+                  {"topic", "partition", "broker", "config", "quota", "producer-id"}},
+                 {"Key-value and coordination commands",
+                  {"entry", "lock", "elect", "session", "commit", "watch"}},
+                 {"Security commands", {"acl", "credential", "tls", "whoami"}},
+                 {"Troubleshooting commands", {"history", "bundle", "bench"}}},
+      .examples = kExamples,
+      .footer = kFooter,
+      .command_footer =
+          "Run 'kvorumctl --help' for common options, such as --endpoints and -o, and exit codes.",
+      // Commands of etcdctl, rpk and kubectl.
+      .equivalents = {{"snapshot save", "backup save"},
+                      {"snapshot status", "backup check"},
+                      {"snapshot restore", "cluster init --from-backup"},
+                      {"backup restore", "cluster init --from-backup"},
+                      {"cluster restore", "cluster init --from-backup"},
+                      {"restore", "cluster init --from-backup"},
+                      {"cluster health", "status"},
+                      {"cluster status", "status"},
+                      {"health", "status"},
+                      {"endpoint", "status"},
+                      {"member", "quorum"},
+                      {"move-leader", "quorum transfer-leadership"},
+                      {"put", "entry put"},
+                      {"del", "entry delete"},
+                      {"txn", "commit"},
+                      {"lease", "session"},
+                      {"user", "credential"},
+                      {"topic alter-config", "config set --topic"},
+                      {"broker cordon", "broker drain"},
+                      {"broker uncordon", "broker undrain"},
+                      {"partition move", "partition reassign"},
+                      {"config use-context", "context use"},
+                      {"config get-contexts", "context list"},
+                      {"profile", "context"}}};
+  return kManual;
+}
+
+}  // namespace kvorum::client::cli
