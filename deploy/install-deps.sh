@@ -10,14 +10,14 @@ set -euo pipefail
 
 runtime=(
     libgrpc++1.51 libprotobuf32 librocksdb7.8 libspdlog1.10 libfmt9 libxxhash0 libjemalloc2
-    libprometheus-cpp-core1.0 libssl3 libcpp-httplib0.11
+    libprometheus-cpp-core1.0 libssl3 libcpp-httplib0.11 libre2-9
 )
 build=(
     g++ cmake ninja-build ccache lld pkg-config git python3 dpkg-dev
     libgrpc++-dev protobuf-compiler-grpc libprotobuf-dev protobuf-compiler
     libabsl-dev librocksdb-dev libspdlog-dev libfmt-dev libcli11-dev prometheus-cpp-dev libxxhash-dev
     libjemalloc-dev libtomlplusplus-dev libssl-dev libcpp-httplib-dev nlohmann-json3-dev
-    libasio-dev
+    libasio-dev libre2-dev
 )
 # libgrpc-java does not depend on the libraries that it needs.
 java=(

@@ -75,7 +75,8 @@ rpc::Security::Options SecurityOptionsOf(const ServerConfig& config) {
           .client_max_age = config.client_max_age,
           .client_host = ClientEndpoint(config).host,
           .controller_host = ControllerEndpoint(config).host,
-          .node_id = NodeIdOf(config)};
+          .node_id = NodeIdOf(config),
+          .kafka_host = KafkaEndpoint(config).value_or(HostPort()).host};
 }
 
 }  // namespace kvorum

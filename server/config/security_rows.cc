@@ -7,10 +7,12 @@
 #include <array>
 #include <optional>
 #include <string>
+#include <type_traits>
 #include <utility>
 #include <vector>
 
 #include "client/common/text/value_parser.h"
+#include "server/base/errors.h"
 #include "server/base/status_macros.h"
 
 namespace kvorum {
@@ -23,16 +25,28 @@ constexpr size_t kMaxPathBytes = 4096;
 constexpr size_t kMaxPrincipalBytes = 249;
 constexpr size_t kMaxItems = 1000;
 
-template <std::string S::*kMember>
+using K = KafkaSecuritySettings;
+
+// Returns a member of SecuritySettings or of KafkaSecuritySettings.
+template <auto kMember>
+auto& FieldOf(auto& config) {
+  if constexpr (std::is_invocable_v<decltype(kMember), K&>) {
+    return config.security.kafka.*kMember;
+  } else {
+    return config.security.*kMember;
+  }
+}
+
+template <auto kMember>
 constexpr Setting PathSetting(std::string_view name, std::string_view help) {
-  return {name, help, [](const ServerConfig& config) { return config.security.*kMember; },
+  return {name, help, [](const ServerConfig& config) { return FieldOf<kMember>(config); },
           [](const Setting& setting, std::string_view text, ServerConfig& config) {
             text = Unquote(text);
             if (text.size() > kMaxPathBytes || text.find('\0') != std::string_view::npos) {
               return RefuseValue(setting, text,
                                  fmt::format("a path of up to {} bytes", kMaxPathBytes));
             }
-            config.security.*kMember = std::string(text);
+            FieldOf<kMember>(config) = std::string(text);
             return absl::OkStatus();
           }};
 }
@@ -91,6 +105,7 @@ absl::StatusOr<std::vector<std::string_view>> SplitItems(const Setting& setting,
   return items;
 }
 
+template <auto kMember>
 absl::Status SetSuperUsers(const Setting& setting, std::string_view text, ServerConfig& config) {
   KVORUM_ASSIGN_OR_RETURN(const std::vector<std::string_view> items, SplitItems(setting, text));
   std::vector<std::string> users;
@@ -103,12 +118,13 @@ absl::Status SetSuperUsers(const Setting& setting, std::string_view text, Server
     }
     users.push_back(std::move(user));
   }
-  config.security.super_users = std::move(users);
+  FieldOf<kMember>(config) = std::move(users);
   return absl::OkStatus();
 }
 
+template <auto kMember>
 std::string GetSuperUsers(const ServerConfig& config) {
-  return fmt::format("{}", fmt::join(config.security.super_users, ";"));
+  return fmt::format("{}", fmt::join(FieldOf<kMember>(config), ";"));
 }
 
 absl::StatusOr<PrincipalRule> ParseRule(const Setting& setting, std::string_view item) {
@@ -160,6 +176,58 @@ constexpr Setting PrincipalSetting(std::string_view name, std::string_view help)
           }};
 }
 
+absl::Status SetAuthentication(const Setting& setting, std::string_view text,
+                               ServerConfig& config) {
+  constexpr std::array<std::string_view, 4> kMethods = {"mtls", "PLAIN", "SCRAM-SHA-256",
+                                                        "SCRAM-SHA-512"};
+  std::vector<std::string> methods;
+  const std::string list = std::string(Unquote(text)) + ",";
+  for (std::string_view rest = list; !rest.empty(); rest.remove_prefix(rest.find(',') + 1)) {
+    const std::string_view item = Unquote(rest.substr(0, rest.find(',')));
+    const auto* const known =
+        std::find_if(kMethods.begin(), kMethods.end(),
+                     [item](std::string_view name) { return IsSameWord(item, name); });
+    if (known == kMethods.end()) {
+      return RefuseValue(setting, text,
+                         fmt::format("one or more of {}", fmt::join(kMethods, ", ")));
+    }
+    if (std::find(methods.begin(), methods.end(), *known) == methods.end()) {
+      methods.emplace_back(*known);
+    }
+  }
+  config.security.kafka.accepts_certificates = std::erase(methods, "mtls") > 0;
+  config.security.kafka.sasl_mechanisms = std::move(methods);
+  return absl::OkStatus();
+}
+
+std::string GetAuthentication(const ServerConfig& config) {
+  std::vector<std::string> methods = config.security.kafka.sasl_mechanisms;
+  if (config.security.kafka.accepts_certificates) {
+    methods.insert(methods.begin(), "mtls");
+  }
+  return fmt::format("{}", fmt::join(methods, ","));
+}
+
+absl::Status SetSubjectRules(const Setting& setting, std::string_view text, ServerConfig& config) {
+  absl::StatusOr<SubjectRules> rules = SubjectRules::Parse(Unquote(text));
+  if (!rules.ok()) {
+    return RefuseValue(
+        setting, text,
+        fmt::format("Kafka's ssl.principal.mapping.rules ({})", MessageOf(rules.status())));
+  }
+  config.security.kafka.subject_rules = *std::move(rules);
+  return absl::OkStatus();
+}
+
+absl::Status SetAllowEveryone(const Setting& setting, std::string_view text, ServerConfig& config) {
+  const std::optional<bool> value = ParseSwitch(text);
+  if (!value.has_value()) {
+    return RefuseValue(setting, text, "true or false");
+  }
+  config.security.kafka.allows_everyone_if_no_acl = *value;
+  return absl::OkStatus();
+}
+
 constexpr auto kRows = std::to_array<Setting>({
     PathSetting<&S::tls_directory>("tls-directory",
                                    "Secure both listeners with tls.crt, tls.key and ca.crt from "
@@ -180,8 +248,8 @@ constexpr auto kRows = std::to_array<Setting>({
         "denied"),
     {.name = "super-users",
      .help = "Let these principals bypass ACLs, for example User:admin;User:ops",
-     .get = GetSuperUsers,
-     .set = SetSuperUsers,
+     .get = GetSuperUsers<&S::super_users>,
+     .set = SetSuperUsers<&S::super_users>,
      .is_list = true,
      .separator = kItemSeparator},
     ChoiceSetting<&S::principal_source, PrincipalSourceName, PrincipalSource::kCommonName,
@@ -203,6 +271,34 @@ constexpr auto kRows = std::to_array<Setting>({
         "controller-principal",
         "Recognize controllers by this principal, where * is the node id. Without *, all "
         "controllers share one certificate"),
+    PathSetting<&K::tls_directory>(
+        "kafka-tls-directory",
+        "A separate TLS directory for kafka-listener, whose ca.crt admits the brokers; empty: "
+        "tls-directory"),
+    {.name = "kafka-authentication",
+     .help = "How clients of kafka-listener authenticate, given a tls-directory: any of mtls, "
+             "PLAIN, SCRAM-SHA-256 and SCRAM-SHA-512",
+     .get = GetAuthentication,
+     .set = SetAuthentication,
+     .is_list = true},
+    {.name = "kafka-principal-mapping-rules",
+     .help = "Kafka's ssl.principal.mapping.rules for certificates on kafka-listener; empty: "
+             "principal-source, principal-map and broker-principal apply",
+     .get = [](const ServerConfig& config) { return config.security.kafka.subject_rules.text(); },
+     .set = SetSubjectRules},
+    {.name = "kafka-super-users",
+     .help = "Principals that bypass ACLs in Kafka requests (super.users): User:kafka;User:admin",
+     .get = GetSuperUsers<&K::super_users>,
+     .set = SetSuperUsers<&K::super_users>,
+     .is_list = true,
+     .separator = kItemSeparator},
+    {.name = "kafka-allow-everyone-if-no-acl",
+     .help = "Allow Kafka requests on resources that have no ACL (allow.everyone.if.no.acl.found)",
+     .get = [](const ServerConfig& config) -> std::string {
+       return config.security.kafka.allows_everyone_if_no_acl ? "true" : "false";
+     },
+     .set = SetAllowEveryone,
+     .is_switch = true},
 });
 
 }  // namespace

@@ -4,6 +4,8 @@
 #include <string_view>
 #include <vector>
 
+#include "server/config/subject_rules.h"
+
 namespace kvorum {
 
 // Controls which connections a node with certificates accepts and makes. The values are in the
@@ -32,6 +34,16 @@ struct PrincipalRule {
   friend bool operator==(const PrincipalRule&, const PrincipalRule&) = default;
 };
 
+// The settings of the Kafka listener. They apply only if the controller has a TLS directory.
+struct KafkaSecuritySettings {
+  std::string tls_directory;  // empty: the same as for gRPC clients
+  bool accepts_certificates = true;
+  std::vector<std::string> sasl_mechanisms;  // with Kafka's names, such as "SCRAM-SHA-512"
+  SubjectRules subject_rules;                // empty: principals are named as for gRPC clients
+  std::vector<std::string> super_users;
+  bool allows_everyone_if_no_acl = false;
+};
+
 // The settings for TLS, authentication and authorization, as explained in deploy/kvorumd.toml.
 // Plain value.
 struct SecuritySettings {
@@ -47,6 +59,8 @@ struct SecuritySettings {
   std::vector<PrincipalRule> principal_map;  // the first match applies
   std::string broker_principal = "User:broker-*";
   std::string controller_principal = "User:controller-*";  // without '*': all of them share one
+
+  KafkaSecuritySettings kafka;
 
   bool has_tls() const { return !tls_directory.empty(); }
   bool accepts_plaintext() const { return !has_tls() || tls_mode != TlsMode::kRequire; }

@@ -40,10 +40,21 @@ absl::Status CheckKafka(const ServerConfig& config) {
                ? InvalidRequest("kafka-advertised needs kafka-listener")
                : absl::OkStatus();
   }
-  if (config.security.has_tls() || config.security.authorization != AuthorizationMode::kOff) {
-    return InvalidRequest(
-        "kafka-listener cannot be combined with tls-directory or authorization yet: it has no "
-        "authentication, so anyone who reached it could read and change all metadata");
+  const KafkaSecuritySettings& kafka = config.security.kafka;
+  const std::string_view needs_tls = !kafka.tls_directory.empty()     ? "kafka-tls-directory"
+                                     : !kafka.sasl_mechanisms.empty() ? "kafka-authentication"
+                                     : !kafka.subject_rules.empty()
+                                         ? "kafka-principal-mapping-rules"
+                                     : !kafka.super_users.empty() ? "kafka-super-users"
+                                                                  : "";
+  if (!needs_tls.empty() && !config.security.has_tls()) {
+    return InvalidRequest(fmt::format(
+        "{} needs tls-directory, because without it no listener authenticates its clients",
+        needs_tls));
+  }
+  if (std::find(kafka.super_users.begin(), kafka.super_users.end(), "User:*") !=
+      kafka.super_users.end()) {
+    return InvalidRequest("kafka-super-users has no wildcard; name each user");
   }
   return absl::OkStatus();
 }

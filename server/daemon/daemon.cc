@@ -120,13 +120,20 @@ publish::PublisherConfig MakePublisherConfig(const ServerConfig& config,
   return publisher;
 }
 
-kafka::FrontConfig MakeKafkaConfig(const ServerConfig& config, const MetaProperties& properties) {
+kafka::FrontConfig MakeKafkaConfig(const ServerConfig& config, const MetaProperties& properties,
+                                   const AccessPolicy& access) {
+  const KafkaSecuritySettings& security = config.security.kafka;
   return {
       .cluster_id = properties.cluster_id,
       .generation = properties.generation,
       .node_id = properties.node_id,
       .default_partitions = static_cast<int32_t>(config.kafka_default_partitions),
-      .default_replication_factor = static_cast<int32_t>(config.kafka_default_replication_factor)};
+      .default_replication_factor = static_cast<int32_t>(config.kafka_default_replication_factor),
+      .access = {.is_secured = config.security.has_tls(),
+                 .policy = access,
+                 .sasl_mechanisms = security.sasl_mechanisms,
+                 .super_users = security.super_users,
+                 .allows_everyone_if_no_acl = security.allows_everyone_if_no_acl}};
 }
 
 }  // namespace
@@ -300,7 +307,9 @@ void Daemon::StartNode() {
   publisher.access = access;
   if (config_.kafka_listener.has_value()) {
     kafka_ = std::make_unique<kafka::KafkaListener>(
-        MakeKafkaConfig(config_, properties_), static_cast<size_t>(config_.kafka_max_connections),
+        MakeKafkaConfig(config_, properties_, access),
+        kafka::KafkaListener::Options{static_cast<size_t>(config_.kafka_max_connections),
+                                      config_.security, security_->kafka_folder()},
         runner_, metrics_);
   }
   runner_.Start({.node = std::move(node),
@@ -369,6 +378,8 @@ HttpEndpoint::Answer Daemon::Scrape() {
   const auto kafka = kafka_ == nullptr ? kafka::KafkaListener::Numbers() : kafka_->numbers();
   page.Add("kvorum_kafka_connections", static_cast<double>(kafka.connections));
   page.Add("kvorum_kafka_connection_errors_total", static_cast<double>(kafka.rejections));
+  page.Add("kvorum_kafka_tls_handshake_failures_total",
+           static_cast<double>(kafka.handshake_failures));
   page.Add("kvorum_log_bytes", BytesOfFiles(LogDirectory(config_.data_dir)));
   return AnswerScrape(config_, *security_, cluster_member_.Describe(), std::move(page));
 }

@@ -5,5 +5,6 @@ kvorum_library(kvorum_kafka_front SOURCES ${front_sources} DEPS kvorum_kafka_vie
 
 find_path(ASIO_INCLUDE_DIR asio.hpp REQUIRED)
 file(GLOB net_sources CONFIGURE_DEPENDS net/*.cc)
-kvorum_library(kvorum_kafka SOURCES ${net_sources} DEPS kvorum_kafka_front kvorum_runtime kvorum_net)
+kvorum_library(kvorum_kafka SOURCES ${net_sources} DEPS kvorum_kafka_front kvorum_runtime kvorum_net
+                                                      kvorum_security OpenSSL::SSL)
 target_include_directories(kvorum_kafka SYSTEM PRIVATE ${ASIO_INCLUDE_DIR})

@@ -115,6 +115,8 @@ inline constexpr auto kMetrics = std::to_array<MetricInfo>({
     {"kvorum_loop_busy_seconds_total", kCounter, "loop", "Time that an event loop was busy",
      "EventQueueProcessingTimeMs"},
     {"kvorum_kafka_connections", kGauge, "", "Open connections to the Kafka listener", ""},
+    {"kvorum_kafka_tls_handshake_failures_total", kCounter, "",
+     "Connections to the Kafka listener whose TLS handshake or certificate was refused", ""},
     {"kvorum_kafka_connection_errors_total", kCounter, "",
      "Connections to the Kafka listener that were refused, closed or warned about; the log has the "
      "reasons",

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "client/common/text/utf8.h"
+#include "server/base/errors.h"
 #include "server/base/wildcard.h"
 
 namespace kvorum::rpc {
@@ -99,6 +100,26 @@ Reading<CertificateOwner> OwnerOf(const tls::Certificate& certificate,
   const bool share_one = settings.controller_principal.find('*') == std::string::npos;
   owner.is_controller =
       share_one ? owner.principal == settings.controller_principal : owner.node_id.has_value();
+  owner.validity = ValidityOf(certificate);
+  return {std::move(owner), ""};
+}
+
+Reading<CertificateOwner> KafkaOwnerOf(const tls::Certificate& certificate,
+                                       const SecuritySettings& settings) {
+  if (settings.kafka.subject_rules.empty()) {
+    return OwnerOf(certificate, settings);
+  }
+  const absl::StatusOr<std::string> name = settings.kafka.subject_rules.Apply(certificate.subject);
+  if (!name.ok()) {
+    return {{},
+            fmt::format("kafka-principal-mapping-rules cannot map the subject {:?}: {}",
+                        CutText(certificate.subject, kMaxNameBytes), MessageOf(name.status()))};
+  }
+  if (const std::string_view fault = FaultOfName(*name); !fault.empty()) {
+    return {{}, fmt::format("the name from kafka-principal-mapping-rules {}", fault)};
+  }
+  CertificateOwner owner;
+  owner.principal = fmt::format("{}{}", kUser, *name);
   owner.validity = ValidityOf(certificate);
   return {std::move(owner), ""};
 }

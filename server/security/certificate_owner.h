@@ -27,4 +27,9 @@ struct CertificateOwner {
 Reading<CertificateOwner> OwnerOf(const tls::Certificate& certificate,
                                   const SecuritySettings& settings);
 
+// The same for a client of the Kafka listener. With kafka-principal-mapping-rules, the principal is
+// the one that Kafka derives, and it has no role.
+Reading<CertificateOwner> KafkaOwnerOf(const tls::Certificate& certificate,
+                                       const SecuritySettings& settings);
+
 }  // namespace kvorum::rpc

@@ -1,5 +1,6 @@
 #include "client/common/scram/scram.h"
 
+#include <openssl/crypto.h>
 #include <openssl/evp.h>
 #include <openssl/hmac.h>
 #include <openssl/rand.h>
@@ -28,6 +29,16 @@ std::string Hmac(const EVP_MD* hash, const std::string& key, std::string_view te
   return result;
 }
 
+std::string Digest(const EVP_MD* hash, std::string_view text) {
+  std::string result(static_cast<size_t>(EVP_MD_size(hash)), '\0');
+  EVP_Digest(text.data(), text.size(), Bytes(result), nullptr, hash, nullptr);
+  return result;
+}
+
+bool AreEqual(std::string_view a, std::string_view b) {
+  return a.size() == b.size() && CRYPTO_memcmp(a.data(), b.data(), a.size()) == 0;
+}
+
 }  // namespace
 
 ScramKeys DeriveScramKeys(v1::ScramMechanism mechanism, const std::string& password,
@@ -43,12 +54,31 @@ ScramKeys DeriveScramKeys(v1::ScramMechanism mechanism, const std::string& passw
 
 ScramKeys KeysOfSaltedPassword(v1::ScramMechanism mechanism, const std::string& salted) {
   const EVP_MD* hash = HashOf(mechanism);
-  const std::string client_key = Hmac(hash, salted, "Client Key");
-  ScramKeys keys;
-  keys.stored_key.resize(client_key.size());
-  EVP_Digest(client_key.data(), client_key.size(), Bytes(keys.stored_key), nullptr, hash, nullptr);
-  keys.server_key = Hmac(hash, salted, "Server Key");
-  return keys;
+  return {Digest(hash, Hmac(hash, salted, "Client Key")), Hmac(hash, salted, "Server Key")};
+}
+
+bool IsScramPassword(const v1::UserScramCredentialRecord& stored, const std::string& password) {
+  return AreEqual(
+      DeriveScramKeys(stored.mechanism(), password, stored.salt(), stored.iterations()).stored_key,
+      stored.stored_key());
+}
+
+bool IsScramProof(const v1::UserScramCredentialRecord& stored, const std::string& transcript,
+                  const std::string& proof) {
+  const EVP_MD* hash = HashOf(stored.mechanism());
+  std::string client_key = Hmac(hash, stored.stored_key(), transcript);
+  if (proof.size() != client_key.size()) {
+    return false;
+  }
+  for (size_t i = 0; i < proof.size(); ++i) {
+    client_key[i] = static_cast<char>(client_key[i] ^ proof[i]);
+  }
+  return AreEqual(Digest(hash, client_key), stored.stored_key());
+}
+
+std::string ScramServerSignature(const v1::UserScramCredentialRecord& stored,
+                                 const std::string& transcript) {
+  return Hmac(HashOf(stored.mechanism()), stored.server_key(), transcript);
 }
 
 std::string DrawSalt() {

@@ -20,6 +20,14 @@ ScramKeys DeriveScramKeys(v1::ScramMechanism mechanism, const std::string& passw
 // The same from the salted password, which is what Kafka's admin clients send.
 ScramKeys KeysOfSaltedPassword(v1::ScramMechanism mechanism, const std::string& salted);
 
+// The server's checks of a login. They compare in constant time. `transcript` is the AuthMessage of
+// RFC 5802.
+bool IsScramPassword(const v1::UserScramCredentialRecord& stored, const std::string& password);
+bool IsScramProof(const v1::UserScramCredentialRecord& stored, const std::string& transcript,
+                  const std::string& proof);
+std::string ScramServerSignature(const v1::UserScramCredentialRecord& stored,
+                                 const std::string& transcript);
+
 // 16 bytes from the system's generator; empty: it has none to give.
 std::string DrawSalt();
 

@@ -108,7 +108,7 @@ void Handle(const ExchangePtr<BrokerHeartbeatRequest>& call) {
   for (const Uuid& dir : request.offline_log_dirs.value_or(std::vector<Uuid>())) {
     report.add_offline_log_dirs(dir.ToBytes());
   }
-  call->backend.Report(call->api, std::move(report),
+  call->backend.Report(call->api, std::move(report), call->Context(),
                        [call](const absl::StatusOr<controller::BrokerReportReply>& reply) {
                          AsSenderError(call->ErrorOf(reply.status())).CopyTo(call->response);
                          if (reply.ok()) {

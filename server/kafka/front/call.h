@@ -53,6 +53,11 @@ struct Call {
   // Set if the request must be sent to another controller. An Envelope then reports NOT_CONTROLLER
   // itself, which makes the broker retry.
   bool needs_other_controller = false;
+  // The connection's principal, or the one that an Envelope names. Null on an insecure listener.
+  CallerPtr caller = nullptr;
+  int refusals = 0;  // by the authorizer
+
+  RequestContext Context() const { return {.deadline = deadline, .caller = caller}; }
 
   // Convert our errors. Both note if the error means that another controller must be asked.
   Error ErrorOf(const absl::Status& status);
@@ -84,7 +89,7 @@ using ReplyTo =
 // Executes a command on the node and calls `done(absl::StatusOr<ReplyTo<Command>>)`.
 template <typename Command, typename Callback>
 void Submit(Call& call, Command command, Callback done) {
-  call.backend.Execute(call.api, std::move(command), call.deadline,
+  call.backend.Execute(call.api, std::move(command), call.Context(),
                        [done = std::move(done)](absl::StatusOr<controller::CommandReply> reply) {
                          using Result = absl::StatusOr<ReplyTo<Command>>;
                          done(reply.ok() ? Result(std::get<ReplyTo<Command>>(*std::move(reply)))

@@ -3,6 +3,7 @@
 #include <map>
 #include <utility>
 
+#include "server/kafka/front/access.h"
 #include "server/kafka/front/handlers.h"
 #include "server/metadata/item_status.h"
 #include "server/metadata/kafka/kafka_features.h"
@@ -100,6 +101,18 @@ Error FirstFeatureError(const v1::UpdateFeaturesResponse& reply) {
   return {};
 }
 
+// Returns a bit for each operation that the caller may perform on the cluster.
+int32_t AuthorizedOperations(const Call& call) {
+  int32_t bits = 0;
+  for (const v1::AclOperation operation :
+       {v1::ACL_OPERATION_CREATE, v1::ACL_OPERATION_ALTER, v1::ACL_OPERATION_DESCRIBE,
+        v1::ACL_OPERATION_CLUSTER_ACTION, v1::ACL_OPERATION_DESCRIBE_CONFIGS,
+        v1::ACL_OPERATION_ALTER_CONFIGS, v1::ACL_OPERATION_IDEMPOTENT_WRITE}) {
+    bits |= Allows(call, operation) ? 1 << operation : 0;
+  }
+  return Allows(call, v1::ACL_OPERATION_DESCRIBE) ? bits : 0;
+}
+
 }  // namespace
 
 void Handle(const ExchangePtr<ApiVersionsRequest>& call) {
@@ -114,9 +127,6 @@ void Handle(const ExchangePtr<ApiVersionsRequest>& call) {
 void Handle(const ExchangePtr<DescribeClusterRequest>& call) {
   constexpr int8_t kBrokerEndpoints = 1;
   constexpr int8_t kControllerEndpoints = 2;
-  // The bits of CREATE, ALTER, DESCRIBE, CLUSTER_ACTION, DESCRIBE_CONFIGS, ALTER_CONFIGS and
-  // IDEMPOTENT_WRITE.
-  constexpr int32_t kAllClusterOperations = 0b1'1111'1010'0000;
   DescribeClusterResponse& response = call->response;
   if (const int8_t type = call->request.endpoint_type; type != kControllerEndpoints) {
     const std::string why =
@@ -142,7 +152,7 @@ void Handle(const ExchangePtr<DescribeClusterRequest>& call) {
     }
   }
   if (call->request.include_authorized_operations) {
-    response.authorized_operations = kAllClusterOperations;
+    response.authorized_operations = AuthorizedOperations(*call);
   }
   call->Finish();
 }

@@ -9,10 +9,21 @@
 #include <vector>
 
 #include "server/kafka/front/ports.h"
+#include "server/metadata/access/authorization.h"
 #include "server/publish/committed_state.h"
 #include "server/publish/committed_update.h"
+#include "server/publish/freshness.h"
 
 namespace kvorum::kafka {
+
+// How the Kafka listener authenticates and authorizes.
+struct AccessConfig {
+  bool is_secured = false;  // every connection must authenticate
+  AccessPolicy policy{};
+  std::vector<std::string> sasl_mechanisms{};  // with Kafka's names
+  std::vector<std::string> super_users{};
+  bool allows_everyone_if_no_acl = false;
+};
 
 // The settings of the Kafka listener.
 struct FrontConfig {
@@ -21,6 +32,7 @@ struct FrontConfig {
   NodeId node_id;
   int32_t default_partitions = 1;
   int32_t default_replication_factor = 0;  // 0: Kvorum's own rule
+  AccessConfig access{};
 };
 
 // The parts of a committed image that Front keeps. It leaves out those that change often, because
@@ -32,28 +44,39 @@ struct ImageSummary {
         features(std::get<SharedImage<FeaturesImage>>(image.images())),
         brokers(std::get<SharedImage<BrokersImage>>(image.images())),
         configs(std::get<SharedImage<ConfigsImage>>(image.images())),
+        acls(std::get<SharedImage<AclsImage>>(image.images())),
+        credentials(std::get<SharedImage<CredentialsImage>>(image.images())),
         kafka(image.kafka()) {}
 
   OffsetAndEpoch end;
   SharedImage<FeaturesImage> features;
   SharedImage<BrokersImage> brokers;
   SharedImage<ConfigsImage> configs;
+  SharedImage<AclsImage> acls;
+  SharedImage<CredentialsImage> credentials;
   KafkaImage kafka;
 };
 
 // What the node's commit feed reports, in its order.
-using Fact = std::variant<publish::CommittedUpdate, ImageSummary, publish::LeaderView>;
+using Fact =
+    std::variant<publish::CommittedUpdate, ImageSummary, publish::LeaderView, publish::Freshness>;
 
 // This node's view of the cluster, as far as the Kafka loop has received it.
 struct ClusterState {
   FrontConfig config;
   ImageSummary image;
   publish::LeaderView leader;
+  publish::Freshness freshness{};
 
   bool is_leader() const { return leader.leader_id == config.node_id; }
   // Returns true once this leader has committed a record of its epoch. Only then is its committed
   // end known to be at least that of every earlier leader.
   bool is_active() const { return is_leader() && image.end.epoch == leader.epoch; }
+  // Returns true if the image has caught up with a leader that is still working.
+  bool is_current(TimePoint now) const {
+    return leader.leader_id.has_value() && image.end.epoch == leader.epoch &&
+           !freshness.is_stale(now);
+  }
   // Returns true if Kafka is enabled, and the cluster was not restored or recovered since.
   bool is_open() const {
     return image.kafka.is_enabled() && image.kafka.cluster->generation() == config.generation;

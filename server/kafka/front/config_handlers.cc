@@ -5,6 +5,7 @@
 #include <set>
 #include <utility>
 
+#include "server/kafka/front/access.h"
 #include "server/kafka/front/handlers.h"
 #include "server/kafka/front/item_batch.h"
 #include "server/kafka/view/names.h"
@@ -27,9 +28,26 @@ Error CheckResourceType(int8_t type) {
   return {};
 }
 
+Error AuthorizeResource(Call& call, v1::AclOperation operation, int8_t type,
+                        std::string_view name) {
+  switch (type) {
+    case kTopicResource:
+      return Authorize(call, operation, v1::ACL_RESOURCE_TYPE_TOPIC, name);
+    case kGroupResource:
+      return Authorize(call, operation, v1::ACL_RESOURCE_TYPE_GROUP, name);
+    default:
+      return Authorize(call, operation);
+  }
+}
+
 // Returns the fault that keeps the changes to a resource from being translated, if there is one.
 template <typename Resource>
-Error CheckChanges(const Resource& resource) {
+Error CheckChanges(Call& call, const Resource& resource) {
+  if (Error refusal =
+          AuthorizeResource(call, v1::ACL_OPERATION_ALTER_CONFIGS, resource.type, resource.name);
+      !refusal.ok()) {
+    return refusal;
+  }
   if constexpr (requires { resource.configs[0].operation; }) {
     for (const auto& config : resource.configs) {
       const v1::ConfigOperation kind = FromKafka(kConfigOperations, config.operation);
@@ -83,7 +101,7 @@ void AlterResources(const ExchangePtr<Request>& call, bool replace) {
         ResourceError{.type = resource.type, .name = resource.name});
     const Error error = count > 1 ? Error(ErrorReason::INVALID_REQUEST,
                                           "the request names this resource more than once")
-                                  : CheckChanges(resource);
+                                  : CheckChanges(*call, resource);
     if (!error.ok()) {
       error.CopyTo(out);
       continue;
@@ -127,6 +145,11 @@ DescribeConfigsResponse::Config ToKafkaConfig(const v1::ConfigEntry& entry) {
 Error DescribeResource(Exchange<DescribeConfigsRequest>& call, const MetadataImage& image,
                        const DescribeConfigsRequest::Resource& resource,
                        DescribeConfigsResponse::Resource& out) {
+  if (Error refusal =
+          AuthorizeResource(call, v1::ACL_OPERATION_DESCRIBE_CONFIGS, resource.type, resource.name);
+      !refusal.ok()) {
+    return refusal;
+  }
   if (Error error = CheckResourceType(resource.type); !error.ok()) {
     return {ErrorReason::INVALID_REQUEST, *error.message};
   }

@@ -85,9 +85,10 @@ LeaderAndEpoch FetchServer::CurrentLeader() const {
 std::optional<FetchServer::Redirect> FetchServer::FindRedirect(const Peer& peer,
                                                                Epoch epoch) const {
   const publish::LeaderView& leader = state_.leader;
-  // A broker dies if it is told of a leader without an address.
+  // A broker dies if it is told of a leader without an address. The lease expires if the node loop
+  // hangs, so that brokers look for the next leader.
   if (epoch > leader.epoch || !state_.is_open() || !leader.leader_id.has_value() ||
-      leader.leader_kafka_host.empty()) {
+      leader.leader_kafka_host.empty() || state_.freshness.is_stale(host_.now().now)) {
     // This error makes the broker try its bootstrap servers. After NOT_LEADER_OR_FOLLOWER or
     // UNKNOWN_LEADER_EPOCH, it would keep asking a former leader that is cut off from the quorum.
     ErrorReason reason = ErrorReason::BROKER_NOT_AVAILABLE;

@@ -6,21 +6,19 @@
 #include <utility>
 
 #include "server/base/overloaded.h"
+#include "server/base/status_macros.h"
+#include "server/kafka/front/access.h"
 #include "server/kafka/front/handlers.h"
 #include "server/kafka/wire/requests.h"
+#include "server/metadata/acls/budget_owner.h"
 
 namespace kvorum::kafka {
 namespace {
 
 constexpr int16_t kMetadataKey = 3;
-constexpr int16_t kSaslHandshakeKey = 17;
+constexpr size_t kMaxLoginRequestBytes = size_t{64} << 10;
 
 absl::Status UnknownApi(int16_t key) {
-  if (key == kSaslHandshakeKey) {
-    return InvalidRequest(
-        "the peer started a SASL handshake, but the Kafka listener has no authentication; map the "
-        "controller listener to PLAINTEXT in listener.security.protocol.map");
-  }
   if (key == kMetadataKey) {
     return InvalidRequest(
         "the peer takes this controller for a broker; give it a broker's address, or use "
@@ -31,22 +29,58 @@ absl::Status UnknownApi(int16_t key) {
 
 }  // namespace
 
-Front::Front(FrontConfig config, Backend& backend, Host& host)
+Front::Front(FrontConfig config, Backend& backend, Host& host, LoginHost* login_host)
     : backend_(backend),
       host_(host),
+      login_host_(login_host),
       state_{.config = std::move(config)},
+      logins_(state_, login_host),
       fetches_(state_, backend, host),
       grace_(state_, backend, host) {}
 
 void Front::OnFacts(std::vector<Fact> facts) {
+  const auto acls = state_.image.acls;
+  const auto credentials = state_.image.credentials;
   for (Fact& fact : facts) {
     std::visit(
         Overloaded{[this](const publish::CommittedUpdate& update) { fetches_.OnCommit(update); },
                    [this](ImageSummary& image) { state_.image = std::move(image); },
-                   [this](publish::LeaderView& leader) { state_.leader = std::move(leader); }},
+                   [this](publish::LeaderView& leader) { state_.leader = std::move(leader); },
+                   [this](publish::Freshness freshness) { state_.freshness = freshness; }},
         fact);
   }
+  // This comes first, so that a parked fetch never receives the commit that revokes its access.
+  if (acls != state_.image.acls || credentials != state_.image.credentials) {
+    for (const ConnectionId connection : logins_.connections()) {
+      if (const std::string why = logins_.WhyRevoked(connection); !why.empty()) {
+        host_.Close(connection, why);
+      }
+    }
+  }
   OnTimer();
+}
+
+void Front::OnConnected(ConnectionId connection, const Origin& origin) {
+  logins_.OnConnected(connection, origin);
+  fetches_.OnConnected(connection);
+}
+
+void Front::OnClosed(ConnectionId connection) {
+  logins_.OnClosed(connection);
+  fetches_.OnClosed(connection);
+}
+
+Front::Standing Front::StandingOf(ConnectionId connection) const {
+  const Logins::Peer& peer = logins_.PeerOf(connection);
+  BudgetOwner owner = BudgetOwnerOf(peer.caller.get(), peer.address);
+  if (!state_.config.access.is_secured) {
+    return {true, {owner.name, peer.acts_as_broker}, kMaxFrameBytes};
+  }
+  if (peer.caller == nullptr) {
+    return {false, owner, kMaxLoginRequestBytes};
+  }
+  owner.has_reserve = MayActAsBroker(state_, *peer.caller);
+  return {true, owner, MaxRequestBytes(state_, *peer.caller)};
 }
 
 void Front::OnTimer() {
@@ -55,18 +89,18 @@ void Front::OnTimer() {
 }
 
 void Front::OnRequest(ConnectionId connection, std::string_view frame) {
+  const auto respond = [](const Call& call, std::string response) {
+    call.host.Send(call.connection, std::move(response));
+  };
   const absl::Status status =
-      Dispatch<AllRequests>(connection, frame, [](const Call& call, std::string response) {
-        call.host.Send(call.connection, std::move(response));
-      });
+      Dispatch<AllRequests>(frame, {connection, logins_.PeerOf(connection).caller, respond});
   if (!status.ok()) {
     host_.Close(connection, MessageOf(status));
   }
 }
 
 template <typename List>
-absl::Status Front::Dispatch(ConnectionId connection, std::string_view frame,
-                             const Respond& respond) {
+absl::Status Front::Dispatch(std::string_view frame, const Sender& sender) {
   Reader reader(frame, {});
   const RequestHeader header = ReadRequestHeader(reader);
   if (!reader.error().empty()) {
@@ -74,29 +108,53 @@ absl::Status Front::Dispatch(ConnectionId connection, std::string_view frame,
   }
   absl::Status status;
   const bool is_known = List::Visit(header.api_key, [&]<typename Request>(RequestType<Request>) {
-    status = Start<Request>(connection, header, reader, respond);
+    status = Start<Request>(header, reader, sender);
   });
   return is_known ? status : UnknownApi(header.api_key);
 }
 
 template <typename Request>
-absl::Status Front::Start(ConnectionId connection, const RequestHeader& header, Reader& reader,
-                          const Respond& respond) {
+absl::Status Front::CheckLogin(const Sender& sender) {
+  const bool is_secured = state_.config.access.is_secured;
+  if constexpr (kIsOneOf<Request, SaslHandshakeRequest, SaslAuthenticateRequest>) {
+    if (!is_secured) {
+      return InvalidRequest(
+          "the peer started a SASL handshake, but the Kafka listener has no authentication; map "
+          "the controller listener to PLAINTEXT in listener.security.protocol.map");
+    }
+  } else if constexpr (!std::is_same_v<Request, ApiVersionsRequest>) {
+    if (is_secured && sender.caller == nullptr) {
+      return InvalidRequest(fmt::format(
+          "the peer sent {} without authenticating; map the controller listener to SASL_SSL in "
+          "listener.security.protocol.map, or use a certificate and add mtls to "
+          "kafka-authentication",
+          Request::kApi.name));
+    }
+    logins_.Settle(sender.connection);
+  }
+  return absl::OkStatus();
+}
+
+template <typename Request>
+absl::Status Front::Start(const RequestHeader& header, Reader& reader, const Sender& sender) {
+  KVORUM_RETURN_IF_ERROR(CheckLogin<Request>(sender));
   constexpr Api kApi = Request::kApi;
   Call call{state_,
             backend_,
             host_,
-            connection,
+            sender.connection,
             kApi.name,
             header.api_version,
             header.client_id.value_or("")};
+  call.caller = sender.caller;
   if (!kApi.Supports(header.api_version)) {
     if constexpr (std::is_same_v<Request, ApiVersionsRequest>) {
       // Every client can read version 0, and then retries with a version in this range.
-      respond(call, EncodeResponse<Request>(
-                        header.correlation_id, 0,
-                        {.error_code = GetErrorInfo(ErrorReason::UNSUPPORTED_VERSION).kafka_code,
-                         .apis = {{kApi.key, kApi.min_version, kApi.max_version}}}));
+      sender.respond(call,
+                     EncodeResponse<Request>(
+                         header.correlation_id, 0,
+                         {.error_code = GetErrorInfo(ErrorReason::UNSUPPORTED_VERSION).kafka_code,
+                          .apis = {{kApi.key, kApi.min_version, kApi.max_version}}}));
       return absl::OkStatus();
     }
     return InvalidRequest(
@@ -108,9 +166,9 @@ absl::Status Front::Start(ConnectionId connection, const RequestHeader& header, 
     return InvalidRequest(fmt::format("malformed {} request: {}", kApi.name, reader.error()));
   }
   // The fetch requests have answers for a closed listener that a broker survives.
-  constexpr bool kIsAlwaysServed = std::is_same_v<Request, ApiVersionsRequest> ||
-                                   std::is_same_v<Request, FetchRequest> ||
-                                   std::is_same_v<Request, FetchSnapshotRequest>;
+  constexpr bool kIsAlwaysServed =
+      kIsOneOf<Request, ApiVersionsRequest, SaslHandshakeRequest, SaslAuthenticateRequest,
+               FetchRequest, FetchSnapshotRequest>;
   if (!kIsAlwaysServed && !state_.is_open()) {
     return InvalidRequest(state_.why_closed());  // without a reason, nothing is logged
   }
@@ -119,12 +177,42 @@ absl::Status Front::Start(ConnectionId connection, const RequestHeader& header, 
       call.deadline = host_.now().now + std::chrono::milliseconds(request.timeout_ms);
     }
   }
-  const auto send = [respond, id = header.correlation_id](const Exchange<Request>& done) {
+  const auto send = [respond = sender.respond,
+                     id = header.correlation_id](const Exchange<Request>& done) {
     respond(done, EncodeResponse<Request>(id, done.version, done.response));
   };
-  Route(std::make_shared<Exchange<Request>>(
-      Exchange<Request>{std::move(call), std::move(request), {}, send}));
+  const auto exchange = std::make_shared<Exchange<Request>>(
+      Exchange<Request>{std::move(call), std::move(request), {}, send});
+  if (Admit(*exchange)) {
+    Route(exchange);
+  }
   return absl::OkStatus();
+}
+
+template <typename Request>
+bool Front::Admit(Exchange<Request>& call) {
+  Error refusal = AuthorizeRequest(call, call.request);
+  if (refusal.ok()) {
+    if constexpr (kIsOneOf<Request, FetchRequest, FetchSnapshotRequest, BrokerHeartbeatRequest,
+                           AlterPartitionRequest>) {
+      logins_.PeerOf(call.connection).acts_as_broker = true;
+    }
+    return true;
+  }
+  if constexpr (kIsOneOf<Request, FetchRequest, FetchSnapshotRequest>) {
+    // CLUSTER_AUTHORIZATION_FAILED ends a broker's process, so one wrong ACL would stop them all.
+    refusal.code = kUnknownServerError;
+    login_host_->CloseAfterResponse(
+        call.connection,
+        call.needs_other_controller
+            ? ""
+            : fmt::format("{} may not fetch the log under this broker id; add it to "
+                          "kafka-super-users, or allow it CLUSTER_ACTION on the cluster",
+                          call.caller->principal));
+  }
+  FillRefusal(call.request, refusal, call.response);
+  call.Finish();
+  return false;
 }
 
 template <typename Request>
@@ -141,6 +229,8 @@ void Front::Route(const ExchangePtr<Request>& call) {
   } else if constexpr (std::is_same_v<Request, FetchSnapshotRequest>) {
     call->response = fetches_.FetchSnapshot(call->connection, request);
     call->Finish();
+  } else if constexpr (kIsOneOf<Request, SaslHandshakeRequest, SaslAuthenticateRequest>) {
+    logins_.Handle(call);
   } else if constexpr (std::is_same_v<Request, EnvelopeRequest>) {
     Forward(call);
   } else if constexpr (std::is_same_v<Request, DescribeQuorumRequest>) {
@@ -155,26 +245,40 @@ void Front::Route(const ExchangePtr<Request>& call) {
 }
 
 void Front::Forward(const ExchangePtr<EnvelopeRequest>& call) {
-  const auto refuse = [call](ErrorReason reason) {
-    call->response.error_code = GetErrorInfo(reason).kafka_code;
+  const auto refuse = [call](int16_t code) {
+    call->response.error_code = code;
     call->Finish();
   };
-  if (!state_.is_leader()) {
-    return refuse(ErrorReason::NOT_CONTROLLER);
+  const int16_t not_controller = GetErrorInfo(ErrorReason::NOT_CONTROLLER).kafka_code;
+  if (!state_.is_leader() || state_.freshness.is_stale(host_.now().now)) {
+    return refuse(not_controller);
   }
-  const absl::Status status =
-      Dispatch<ForwardedRequests>(call->connection, call->request.request.data,
-                                  [call, refuse](const Call& inner, std::string response) {
-                                    if (inner.needs_other_controller) {
-                                      return refuse(ErrorReason::NOT_CONTROLLER);
-                                    }
-                                    call->response.response = Bytes{std::move(response)};
-                                    call->Finish();
-                                  });
   // The fault is a client's, so the broker's connection stays open.
+  const auto reject = [this, call, refuse](int16_t code, const absl::Status& fault) {
+    host_.Warn(call->connection, "refused a forwarded request: " + MessageOf(fault));
+    refuse(code);
+  };
+  // Anyone can name any principal on an insecure listener, so the history does not record it.
+  const absl::StatusOr<CallerPtr> client =
+      call->caller == nullptr ? CallerPtr() : ForwardedCaller(state_.config.access, call->request);
+  if (!client.ok()) {
+    return reject(kPrincipalDeserializationFailure, client.status());
+  }
+  const auto respond = [call, refuse, not_controller](const Call& inner, std::string response) {
+    if (inner.needs_other_controller) {
+      return refuse(not_controller);
+    }
+    call->response.response = Bytes{std::move(response)};
+    call->Finish();
+  };
+  const std::string& frame = call->request.request.data;
+  const absl::Status status =
+      *client != nullptr && frame.size() > MaxRequestBytes(state_, **client)
+          ? InvalidRequest(fmt::format("{} sent {} bytes, and its limit is {}",
+                                       (*client)->principal, frame.size(), kMaxUserRequestBytes))
+          : Dispatch<ForwardedRequests>(frame, {call->connection, *client, respond});
   if (!status.ok()) {
-    host_.Warn(call->connection, "refused a forwarded request: " + MessageOf(status));
-    refuse(ErrorReason::INVALID_REQUEST);
+    reject(GetErrorInfo(ErrorReason::INVALID_REQUEST).kafka_code, status);
   }
 }
 

@@ -5,10 +5,12 @@
 #include <string_view>
 #include <vector>
 
+#include "server/base/budget.h"
 #include "server/kafka/front/call.h"
 #include "server/kafka/front/cluster_state.h"
 #include "server/kafka/front/failover_grace.h"
 #include "server/kafka/front/fetch_server.h"
+#include "server/kafka/front/logins.h"
 #include "server/kafka/front/ports.h"
 #include "server/kafka/wire/broker_messages.h"
 
@@ -19,19 +21,29 @@ namespace kvorum::kafka {
 // loop only.
 class Front {
  public:
-  // `backend` and `host` are borrowed, and run no callback after this is destroyed.
-  Front(FrontConfig config, Backend& backend, Host& host);
+  // What a connection may hold at the moment.
+  struct Standing {
+    bool is_authenticated = false;  // always true on an insecure listener
+    BudgetOwner owner;              // valid until the next call of Front
+    size_t max_request_bytes = 0;
+  };
+
+  // The arguments are borrowed, and run no callback after this is destroyed. `login_host` is needed
+  // only if the listener is secured.
+  Front(FrontConfig config, Backend& backend, Host& host, LoginHost* login_host = nullptr);
   Front(const Front&) = delete;
   Front& operator=(const Front&) = delete;
 
   // Takes what the node's commit feed reported in one turn.
   void OnFacts(std::vector<Fact> facts);
 
-  void OnConnected(ConnectionId connection) { fetches_.OnConnected(connection); }
+  void OnConnected(ConnectionId connection, const Origin& origin = {});
+  // REQUIRES: the connection is open.
+  Standing StandingOf(ConnectionId connection) const;
   // Leads to one Host::Send or Host::Close. `frame` is a request without its size.
   // REQUIRES: the connection's previous request has been answered.
   void OnRequest(ConnectionId connection, std::string_view frame);
-  void OnClosed(ConnectionId connection) { fetches_.OnClosed(connection); }
+  void OnClosed(ConnectionId connection);
 
   void OnTimer();
   TimePoint NextDeadline() const {
@@ -42,20 +54,34 @@ class Front {
   // Receives the encoded response with its header.
   using Respond = std::function<void(const Call& call, std::string response)>;
 
+  // Who sent a request, and how it is answered.
+  struct Sender {
+    ConnectionId connection = 0;
+    CallerPtr caller;
+    Respond respond;
+  };
+
   // Decodes and starts a request of one of the types in `List`. Returns the reason if it is
-  // invalid, and then never calls `respond`.
+  // invalid, and then never responds.
   template <typename List>
-  absl::Status Dispatch(ConnectionId connection, std::string_view frame, const Respond& respond);
+  absl::Status Dispatch(std::string_view frame, const Sender& sender);
   template <typename Request>
-  absl::Status Start(ConnectionId connection, const RequestHeader& header, Reader& reader,
-                     const Respond& respond);
+  absl::Status Start(const RequestHeader& header, Reader& reader, const Sender& sender);
+  // Returns why the connection cannot send this type of request in its state of authentication.
+  template <typename Request>
+  absl::Status CheckLogin(const Sender& sender);
+  // Authorizes the request as a whole. Returns false if it has sent a refusal.
+  template <typename Request>
+  bool Admit(Exchange<Request>& call);
   template <typename Request>
   void Route(const ExchangePtr<Request>& call);
   void Forward(const ExchangePtr<EnvelopeRequest>& call);
 
   Backend& backend_;
   Host& host_;
+  LoginHost* const login_host_;
   ClusterState state_;
+  Logins logins_;
   FetchServer fetches_;
   FailoverGrace grace_;
 };

@@ -34,6 +34,8 @@ void Handle(const ExchangePtr<DescribeConfigsRequest>& call);
 // user_handlers.cc
 void Handle(const ExchangePtr<AlterClientQuotasRequest>& call);
 void Handle(const ExchangePtr<AlterUserScramCredentialsRequest>& call);
+
+// acl_handlers.cc
 void Handle(const ExchangePtr<CreateAclsRequest>& call);
 void Handle(const ExchangePtr<DeleteAclsRequest>& call);
 void Handle(const ExchangePtr<DescribeAclsRequest>& call);

@@ -3,6 +3,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -11,6 +12,7 @@
 #include "kvorum/v1/quorum.pb.h"
 #include "server/base/time.h"
 #include "server/controller/commands.h"
+#include "server/controller/request_context.h"
 #include "server/metadata/metadata_image.h"
 #include "server/publish/committed_log.h"
 
@@ -19,6 +21,13 @@ namespace kvorum::kafka {
 // Identifies a connection. A later connection has a greater id.
 using ConnectionId = uint64_t;
 using ImagePtr = std::shared_ptr<const MetadataImage>;
+
+// What the transport knows about the other end of a connection.
+struct Origin {
+  std::string address = std::string();    // without the port
+  std::string principal = std::string();  // of the client's certificate; empty if it sent none
+  std::optional<BrokerId> broker = std::nullopt;  // set if that is a broker's certificate
+};
 
 template <typename T>
 using Done = std::function<void(absl::StatusOr<T>)>;
@@ -29,10 +38,11 @@ class Backend {
  public:
   virtual ~Backend() = default;
 
-  virtual void Execute(std::string_view api, controller::Command command, TimePoint deadline,
+  virtual void Execute(std::string_view api, controller::Command command, RequestContext context,
                        Done<controller::CommandReply> done) = 0;
-  virtual void Report(std::string_view api, controller::BrokerReport report,
+  virtual void Report(std::string_view api, controller::BrokerReport report, RequestContext context,
                       Done<controller::BrokerReportReply> done) = 0;
+  // The reads are not authorized, because Front has authorized the requests that need them.
   virtual void DescribeQuorum(std::string_view api, Done<v1::DescribeQuorumResponse> done) = 0;
   // Returns the committed image, as a linearizable read. Do not keep it, because the node must copy
   // whatever it changes while the image is held.
@@ -61,6 +71,19 @@ class Host {
   virtual void Encode(std::function<std::string()> work, std::function<void(std::string)> done) = 0;
   // Calls `accepted` if the address accepts a TCP connection. Sends no bytes.
   virtual void Probe(const std::string& host, uint16_t port, std::function<void()> accepted) = 0;
+};
+
+// What only a secured listener needs from its surroundings.
+class LoginHost {
+ public:
+  virtual ~LoginHost() = default;
+
+  // Delays the connection's next response briefly, and then closes it as Host::Close does.
+  virtual void CloseAfterResponse(ConnectionId connection, std::string reason) = 0;
+  // Runs `work` on a thread that only hashes passwords.
+  virtual void Hash(std::function<bool()> work, std::function<void(bool)> done) = 0;
+  // Returns 16 unpredictable bytes.
+  virtual std::string RandomBytes() = 0;
 };
 
 }  // namespace kvorum::kafka

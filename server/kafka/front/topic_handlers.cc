@@ -5,6 +5,7 @@
 #include <string>
 #include <utility>
 
+#include "server/kafka/front/access.h"
 #include "server/kafka/front/handlers.h"
 #include "server/kafka/front/item_batch.h"
 #include "server/kafka/view/names.h"
@@ -43,6 +44,12 @@ void ForEachUniqueTopic(const Topics& topics, Results& results, Add add) {
           .CopyTo(result);
     }
   }
+}
+
+// Returns the refusal unless the caller may perform the operation on the topic or on the cluster.
+Error AuthorizeTopicOrCluster(Call& call, v1::AclOperation operation, std::string_view topic) {
+  return Allows(call, operation) ? Error()
+                                 : Authorize(call, operation, v1::ACL_RESOURCE_TYPE_TOPIC, topic);
 }
 
 // --- CreateTopics ---
@@ -119,6 +126,10 @@ void FillCreated(Exchange<CreateTopicsRequest>& call, const CreateTopicsRequest:
                  const v1::CreateTopicsResponse::Result& result, CreateTopicsResponse::Topic& out) {
   constexpr int16_t kFirstVersionWithConfigs = 5;
   out.id = Uuid::Parse(result.topic_id()).value_or(Uuid());
+  if (!Allows(call, v1::ACL_OPERATION_DESCRIBE_CONFIGS, v1::ACL_RESOURCE_TYPE_TOPIC, topic.name)) {
+    out.config_error_code = GetErrorInfo(ErrorReason::TOPIC_AUTHORIZATION_FAILED).kafka_code;
+    return;
+  }
   out.partition_count = result.partition_count();
   out.replication_factor = static_cast<int16_t>(result.replication_factor());
   if (call.version >= kFirstVersionWithConfigs) {
@@ -127,7 +138,12 @@ void FillCreated(Exchange<CreateTopicsRequest>& call, const CreateTopicsRequest:
 }
 
 // Returns the fault that keeps a topic from being translated, if it has one.
-Error CheckCreatable(const CreateTopicsRequest::Topic& topic, int64_t total_partitions) {
+Error CheckCreatable(Call& call, const CreateTopicsRequest::Topic& topic,
+                     int64_t total_partitions) {
+  if (Error refusal = AuthorizeTopicOrCluster(call, v1::ACL_OPERATION_CREATE, topic.name);
+      !refusal.ok()) {
+    return refusal;
+  }
   if (total_partitions > kMaxPartitionsPerRequest) {
     return {ErrorReason::POLICY_VIOLATION,
             fmt::format("the request creates {} partitions; the limit is {}", total_partitions,
@@ -168,6 +184,59 @@ std::vector<DeleteTopicsResponse::Topic> TopicsToDelete(const DeleteTopicsReques
   return topics;
 }
 
+// Authorizes a caller who lacks DELETE on the cluster. Only a caller who may describe the topic
+// learns whether its name exists, or which name an id has.
+Error AuthorizeDeletion(Call& call, const TopicsImage& topics, DeleteTopicsResponse::Topic& out) {
+  constexpr v1::AclResourceType kTopic = v1::ACL_RESOURCE_TYPE_TOPIC;
+  if (out.name.has_value()) {
+    Error hidden = Authorize(call, v1::ACL_OPERATION_DESCRIBE, kTopic, *out.name);
+    if (!hidden.ok()) {
+      return hidden;
+    }
+    return topics.Find(*out.name) == nullptr
+               ? Error(ErrorReason::UNKNOWN_TOPIC_OR_PARTITION, "the topic does not exist")
+               : Authorize(call, v1::ACL_OPERATION_DELETE, kTopic, *out.name);
+  }
+  const Topic* topic = topics.Find(out.id);
+  if (topic == nullptr) {
+    return {ErrorReason::UNKNOWN_TOPIC_ID, "no topic has this id"};
+  }
+  Error refusal = Authorize(call, v1::ACL_OPERATION_DELETE, kTopic, *topic->name);
+  if (!refusal.ok() && Allows(call, v1::ACL_OPERATION_DESCRIBE, kTopic, *topic->name)) {
+    out.name = *topic->name;
+  } else if (!refusal.ok()) {
+    refusal.message = "not authorized to delete the topic with this id";
+  }
+  return refusal;
+}
+
+void DeleteUnrefused(const ExchangePtr<DeleteTopicsRequest>& call) {
+  constexpr int16_t kFirstVersionWithDisabledError = 3;
+  ItemBatch batch(call, AdminCommand<v1::DeleteTopicsRequest>(*call), kTopicsPerCommand);
+  for (DeleteTopicsResponse::Topic& out : call->response.topics) {
+    if (out.error_code != 0) {
+      continue;
+    }
+    const auto on_result = [&out, version = call->version](
+                               const Error& error, const v1::DeleteTopicsResponse::Result& result) {
+      const bool is_too_new = error.Is(ErrorReason::TOPIC_DELETION_DISABLED) &&
+                              version < kFirstVersionWithDisabledError;
+      (is_too_new ? Error(ErrorReason::INVALID_REQUEST, *error.message) : error).CopyTo(out);
+      if (error.ok()) {
+        out.name = result.name();
+        out.id = Uuid::Parse(result.topic_id()).value_or(Uuid());
+      }
+    };
+    v1::TopicRef& topic = *batch.Add(on_result).add_topics();
+    if (out.name.has_value()) {
+      topic.set_name(*out.name);
+    } else {
+      topic.set_topic_id(out.id.ToString());
+    }
+  }
+  RunAndFinish(batch, call);
+}
+
 // --- CreatePartitions ---
 
 void AddPartitions(const ExchangePtr<CreatePartitionsRequest>& call, const TopicsImage& topics) {
@@ -176,6 +245,11 @@ void AddPartitions(const ExchangePtr<CreatePartitionsRequest>& call, const Topic
                   kMaxPartitionsPerRequest);
   ForEachUniqueTopic(
       call->request.topics, call->response.topics, [&](const auto& topic, auto& out) {
+        if (const Error refusal =
+                Authorize(*call, v1::ACL_OPERATION_ALTER, v1::ACL_RESOURCE_TYPE_TOPIC, topic.name);
+            !refusal.ok()) {
+          return refusal.CopyTo(out);
+        }
         const Topic* current = topics.Find(topic.name);
         const int32_t first = current == nullptr ? 0 : current->partition_count();
         if (topic.assignments.has_value() && topic.assignments->empty() && current != nullptr &&
@@ -212,7 +286,7 @@ void Handle(const ExchangePtr<CreateTopicsRequest>& call) {
                   kTopicsPerCommand);
   ForEachUniqueTopic(
       call->request.topics, call->response.topics, [&](const auto& topic, auto& out) {
-        if (const Error error = CheckCreatable(topic, total_partitions); !error.ok()) {
+        if (const Error error = CheckCreatable(*call, topic, total_partitions); !error.ok()) {
           error.CopyTo(out);
           return;
         }
@@ -230,31 +304,20 @@ void Handle(const ExchangePtr<CreateTopicsRequest>& call) {
 }
 
 void Handle(const ExchangePtr<DeleteTopicsRequest>& call) {
-  constexpr int16_t kFirstVersionWithDisabledError = 3;
-  ItemBatch batch(call, AdminCommand<v1::DeleteTopicsRequest>(*call), kTopicsPerCommand);
   call->response.topics = TopicsToDelete(call->request);
-  for (DeleteTopicsResponse::Topic& out : call->response.topics) {
-    if (out.error_code != 0) {
-      continue;
-    }
-    const auto on_result = [&out, version = call->version](
-                               const Error& error, const v1::DeleteTopicsResponse::Result& result) {
-      const bool is_too_new = error.Is(ErrorReason::TOPIC_DELETION_DISABLED) &&
-                              version < kFirstVersionWithDisabledError;
-      (is_too_new ? Error(ErrorReason::INVALID_REQUEST, *error.message) : error).CopyTo(out);
-      if (error.ok()) {
-        out.name = result.name();
-        out.id = Uuid::Parse(result.topic_id()).value_or(Uuid());
-      }
-    };
-    v1::TopicRef& topic = *batch.Add(on_result).add_topics();
-    if (out.name.has_value()) {
-      topic.set_name(*out.name);
-    } else {
-      topic.set_topic_id(out.id.ToString());
-    }
+  if (Allows(*call, v1::ACL_OPERATION_DELETE)) {
+    return DeleteUnrefused(call);
   }
-  RunAndFinish(batch, call);
+  call->backend.ReadImage(call->api, [call](const absl::StatusOr<ImagePtr>& image) {
+    for (DeleteTopicsResponse::Topic& out : call->response.topics) {
+      if (out.error_code == 0) {
+        (image.ok() ? AuthorizeDeletion(*call, (*image)->topics(), out)
+                    : call->ErrorOf(image.status()))
+            .CopyTo(out);
+      }
+    }
+    DeleteUnrefused(call);
+  });
 }
 
 // Kafka's assignments have no partition numbers, so the topics' sizes are read first.

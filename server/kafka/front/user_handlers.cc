@@ -10,9 +10,6 @@
 namespace kvorum::kafka {
 namespace {
 
-// Without an authorizer, Kafka's controllers refuse the ACL requests too.
-Error SecurityDisabled() { return {kSecurityDisabled, "authorization is off on the controllers"}; }
-
 void FillQuotaItem(const AlterClientQuotasRequest::Entry& entry,
                    v1::AlterClientQuotasRequest::Item& item) {
   for (const QuotaEntityPart& part : entry.entity) {
@@ -100,27 +97,6 @@ void Handle(const ExchangePtr<AlterUserScramCredentialsRequest>& call) {
     }
   }
   RunAndFinish(batch, call);
-}
-
-void Handle(const ExchangePtr<CreateAclsRequest>& call) {
-  call->response.results.resize(call->request.acls.size());
-  for (CreateAclsResponse::Result& result : call->response.results) {
-    SecurityDisabled().CopyTo(result);
-  }
-  call->Finish();
-}
-
-void Handle(const ExchangePtr<DeleteAclsRequest>& call) {
-  call->response.results.resize(call->request.filters.size());
-  for (DeleteAclsResponse::Result& result : call->response.results) {
-    SecurityDisabled().CopyTo(result);
-  }
-  call->Finish();
-}
-
-void Handle(const ExchangePtr<DescribeAclsRequest>& call) {
-  SecurityDisabled().CopyTo(call->response);
-  call->Finish();
 }
 
 }  // namespace kvorum::kafka

@@ -1,11 +1,8 @@
 #include "server/kafka/net/connection.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <asio/post.hpp>
-#include <asio/read.hpp>
-#include <asio/write.hpp>
+#include <asio/steady_timer.hpp>
 #include <utility>
 
 #include "server/base/errors.h"
@@ -17,77 +14,105 @@ namespace {
 
 // The buffer grows by at least this much as bytes arrive, so a size alone allocates little.
 constexpr size_t kReadStepBytes = size_t{64} << 10;
+constexpr char kCutOff[] = "the connection ended in the middle of a frame";
 
 }  // namespace
 
-Connection::Connection(asio::ip::tcp::socket socket, Callbacks callbacks)
-    : socket_(std::move(socket)), callbacks_(std::move(callbacks)), last_use_(ReadSteadyTime()) {
-  asio::error_code ignored;
-  socket_.set_option(asio::ip::tcp::no_delay(true), ignored);
-  socket_.set_option(asio::socket_base::keep_alive(true), ignored);
-  const asio::ip::tcp::endpoint remote = socket_.remote_endpoint(ignored);
-  peer_ = fmt::format("{}:{}", remote.address().to_string(), remote.port());
+void Connection::Start() {
+  const auto ready = [this, self = shared_from_this()](bool ok) {
+    if (!ok) {
+      return Close(stream_.tls_error());
+    }
+    callbacks_.on_ready();
+    ReadSize();
+  };
+  stream_.tls() == nullptr ? ready(true) : stream_.Handshake(ready);
 }
 
 void Connection::ReadSize() {
-  asio::async_read(
-      socket_, asio::buffer(size_),
-      [this, self = shared_from_this()](const asio::error_code& error, size_t read) {
-        if (error) {
-          return Close(read > 0 ? "the connection ended in the middle of a frame" : "");
-        }
-        const absl::StatusOr<size_t> size = ParseFrameSize({size_.data(), size_.size()});
-        if (!size.ok()) {
-          return Close(MessageOf(size.status()));
-        }
-        last_use_ = ReadSteadyTime();
-        ReadBody(*size);
-      });
+  SetTimeout(/*is_transfer=*/false);
+  stream_.Read(size_, [this, self = shared_from_this()](bool ok) {
+    if (!ok) {
+      return Close(stream_.bytes_read() > 0 ? kCutOff : stream_.tls_error());
+    }
+    const absl::StatusOr<size_t> size = ParseFrameSize({size_.data(), size_.size()});
+    if (Check(size.status()) && Check(callbacks_.check_size(*size))) {
+      SetTimeout(/*is_transfer=*/true);
+      ReadBody(*size);
+    }
+  });
 }
 
 void Connection::ReadBody(size_t size) {
   const size_t have = frame_.size();
   if (have == size) {
+    SetTimeout(/*is_transfer=*/false);
     callbacks_.on_request(std::exchange(frame_, std::string()));
     return;
   }
+  const size_t next = std::min(size, have + std::max(have, kReadStepBytes));
+  if (!Check(callbacks_.reserve(next))) {
+    return;
+  }
   // A new string, because resize() may reserve twice the old capacity and exceed the frame limit.
-  std::string grown(std::min(size, have + std::max(have, kReadStepBytes)), '\0');
+  std::string grown(next, '\0');
   std::copy(frame_.begin(), frame_.end(), grown.begin());
   frame_ = std::move(grown);
-  asio::async_read(socket_, asio::buffer(frame_) + have,
-                   [this, self = shared_from_this(), size](const asio::error_code& error, size_t) {
-                     if (error || !socket_.is_open()) {
-                       return Close("the connection ended in the middle of a frame");
-                     }
-                     ReadBody(size);
-                   });
+  stream_.Read(std::span(frame_).subspan(have), [this, self = shared_from_this(), size](bool ok) {
+    ok ? ReadBody(size) : Close(kCutOff);
+  });
 }
 
 void Connection::Send(std::string response) {
-  const auto bytes = std::make_shared<std::array<std::string, 2>>();
-  Writer((*bytes)[0], {}).Field(static_cast<int32_t>(response.size()));
-  (*bytes)[1] = std::move(response);
-  last_use_ = ReadSteadyTime();
-  asio::async_write(socket_, std::array{asio::buffer((*bytes)[0]), asio::buffer((*bytes)[1])},
-                    [this, self = shared_from_this(), bytes](
-                        const asio::error_code& error, size_t) { error ? Close("") : ReadSize(); });
+  if (!stream_.is_open() || !Check(callbacks_.reserve(response.size()))) {
+    return;
+  }
+  frame_.reserve(kFrameSizeBytes + response.size());
+  Writer(frame_, {}).Field(static_cast<int32_t>(response.size()));
+  frame_ += response;
+  SetTimeout(/*is_transfer=*/true);
+  if (!refusal_.has_value()) {
+    return Write();
+  }
+  const auto pause = std::make_shared<asio::steady_timer>(stream_.executor(), kRefusalDelay);
+  pause->async_wait([self = shared_from_this(), pause](const asio::error_code&) { self->Write(); });
+}
+
+void Connection::Write() {
+  stream_.Write(frame_, [this, self = shared_from_this()](bool ok) {
+    std::string().swap(frame_);
+    if (!ok || refusal_.has_value()) {
+      Close(refusal_.value_or(""));
+    } else if (Check(callbacks_.reserve(0))) {
+      ReadSize();
+    }
+  });
+}
+
+bool Connection::Check(const absl::Status& status) {
+  if (!status.ok()) {
+    Close(MessageOf(status));
+  }
+  return status.ok();
 }
 
 void Connection::Close(std::string reason) {
-  if (!socket_.is_open()) {
+  if (!stream_.is_open()) {
     return;
   }
-  asio::error_code ignored;
-  socket_.close(ignored);
-  asio::post(socket_.get_executor(), [self = shared_from_this(), reason = std::move(reason)] {
+  stream_.Close();
+  asio::post(stream_.executor(), [self = shared_from_this(), reason = std::move(reason)] {
     self->callbacks_.on_closed(reason);
   });
 }
 
-void Connection::CloseIfIdle(TimePoint now) {
-  if (now - last_use_ >= kIdleTimeout) {
-    Close(frame_.empty() ? "" : "a frame stayed incomplete for 10 minutes");
+void Connection::SetTimeout(bool is_transfer) {
+  deadline_ = ReadSteadyTime() + (is_transfer ? kTransferTimeout : kIdleTimeout);
+}
+
+void Connection::CloseIfTimedOut(TimePoint now) {
+  if (now >= deadline_) {
+    Close(frame_.empty() ? "" : "the transfer of one frame took more than a minute");
   }
 }
 

@@ -15,9 +15,12 @@
 #include <utility>
 #include <vector>
 
+#include "client/common/scram/scram.h"
+#include "server/base/check.h"
 #include "server/base/log.h"
 #include "server/base/status_macros.h"
 #include "server/kafka/front/front.h"
+#include "server/kafka/net/admission.h"
 #include "server/kafka/net/connection.h"
 #include "server/kafka/net/node_backend.h"
 #include "server/net/connect_probe.h"
@@ -29,23 +32,31 @@ namespace kvorum::kafka {
 namespace {
 
 constexpr Duration kAcceptRetry = std::chrono::milliseconds(100);
-constexpr Duration kUpkeepInterval = std::chrono::seconds(10);
-// More problems within one upkeep interval are counted in a single line.
+constexpr Duration kUpkeepInterval = std::chrono::seconds(2);
+constexpr Duration kLogInterval = std::chrono::seconds(10);
+// More problems within one log interval are counted in a single line.
 constexpr int64_t kMaxLogLines = 200;
+
+// An IPv4 client of an IPv6 socket gets its IPv4 form, as on a broker.
+std::string AddressOf(const asio::ip::address& address) {
+  return address.is_v6() && address.to_v6().is_v4_mapped()
+             ? asio::ip::make_address_v4(asio::ip::v4_mapped, address.to_v6()).to_string()
+             : address.to_string();
+}
 
 }  // namespace
 
-class KafkaListener::Loop final : private Host {
+class KafkaListener::Loop final : private Host, private LoginHost {
  public:
-  Loop(FrontConfig config, size_t max_connections, NodeRunner& runner, RequestObserver& observer)
-      : max_connections_(max_connections),
+  Loop(FrontConfig config, const Options& options, NodeRunner& runner, RequestObserver& observer)
+      : admission_(options, nullptr),
         backend_(
             runner, observer, [this](std::function<void()> task) { Post(std::move(task)); },
             [this](std::vector<Fact> facts) { front_.OnFacts(std::move(facts)); }),
-        front_(std::move(config), backend_, *this) {}
+        front_(std::move(config), backend_, *this, this) {}
 
   CommitListener& feed() { return backend_; }
-  Numbers numbers() const { return {connection_count_, rejections_}; }
+  Numbers numbers() const { return {connection_count_, rejections_, handshake_failures_}; }
 
   absl::Status Listen(const std::string& address) {
     KVORUM_ASSIGN_OR_RETURN(const ListeningSockets sockets,
@@ -82,6 +93,8 @@ class KafkaListener::Loop final : private Host {
     }
     lookup_.Stop();
     probe_.Stop();
+    hasher_.stop();
+    hasher_.join();
     encoder_.join();
     acceptors_.clear();
     for (const auto& [id, peer] : std::exchange(peers_, {})) {
@@ -92,6 +105,9 @@ class KafkaListener::Loop final : private Host {
  private:
   struct Peer {
     std::shared_ptr<Connection> connection;
+    std::string name;  // host:port
+    Admission::Ticket ticket;
+    bool is_ready = false;  // the TLS handshake is complete
     bool was_reported = false;
   };
 
@@ -112,27 +128,69 @@ class KafkaListener::Loop final : private Host {
   }
 
   void Admit(asio::ip::tcp::socket socket) {
-    if (peers_.size() >= max_connections_) {
-      Report(fmt::format("refused a connection because {} are open; raise kafka-max-connections",
-                         peers_.size()));
-      return;
+    asio::error_code ignored;
+    const asio::ip::tcp::endpoint remote = socket.remote_endpoint(ignored);
+    const std::string address = AddressOf(remote.address());
+    Peer peer;
+    peer.name = fmt::format("{}:{}", address, remote.port());
+    absl::StatusOr<SslHandle> tls = admission_.Accept(address, ReadSteadyTime(), peer.ticket);
+    if (!tls.ok()) {
+      return Report(
+          fmt::format("refused the connection from {}: {}", peer.name, MessageOf(tls.status())));
     }
     const ConnectionId id = ++last_connection_;
-    const auto connection = std::make_shared<Connection>(
-        std::move(socket),
+    peer.connection = std::make_shared<Connection>(
+        std::move(socket), *std::move(tls),
         Connection::Callbacks{
+            .on_ready = [this, id, address] { OnReady(id, {.address = address}); },
+            .check_size = [this, id](size_t size) { return CheckSize(id, size); },
+            .reserve = [this, id](size_t bytes) { return Reserve(id, bytes); },
             .on_request = [this, id](std::string_view frame) { front_.OnRequest(id, frame); },
             .on_closed = [this, id](std::string_view reason) { OnClosed(id, reason); }});
-    peers_[id].connection = connection;
+    const auto connection = peers_.emplace(id, std::move(peer)).first->second.connection;
     connection_count_ = static_cast<int64_t>(peers_.size());
-    front_.OnConnected(id);
     connection->Start();
   }
 
+  void OnReady(ConnectionId id, Origin origin) {
+    Peer& peer = peers_.at(id);
+    const SSL* tls = peer.connection->stream().tls();
+    absl::Status status =
+        tls == nullptr ? absl::OkStatus() : admission_.Identify(*tls, peer.ticket, origin);
+    if (status.ok()) {
+      peer.is_ready = true;
+      front_.OnConnected(id, origin);
+      status = Reserve(id, 0);
+    }
+    if (!status.ok()) {
+      peer.connection->Close(MessageOf(status));
+    }
+  }
+
+  absl::Status CheckSize(ConnectionId id, size_t size) const {
+    const Front::Standing standing = front_.StandingOf(id);
+    return size <= standing.max_request_bytes
+               ? absl::OkStatus()
+               : InvalidRequest(fmt::format(
+                     "the request has {} bytes, and the limit {} is {}", size,
+                     standing.is_authenticated ? "for this principal" : "before authentication",
+                     standing.max_request_bytes));
+  }
+
+  // The response that completes a SASL exchange passes here, and so ends the login.
+  absl::Status Reserve(ConnectionId id, size_t bytes) {
+    const Front::Standing standing = front_.StandingOf(id);
+    Admission::Ticket& ticket = peers_.at(id).ticket;
+    if (standing.is_authenticated) {
+      KVORUM_RETURN_IF_ERROR(admission_.EndLogin(standing.owner, ticket));
+    }
+    return admission_.Buffer(standing.owner, bytes, ticket);
+  }
+
   void OnClosed(ConnectionId id, std::string_view reason) {
-    if (!reason.empty()) {
-      Report(fmt::format("closed the connection from {}: {}", peers_.at(id).connection->peer(),
-                         reason));
+    if (const Peer& peer = peers_.at(id); !reason.empty()) {
+      handshake_failures_ += peer.is_ready ? 0 : 1;
+      Report(fmt::format("closed the connection from {}: {}", peer.name, reason));
     }
     peers_.erase(id);
     connection_count_ = static_cast<int64_t>(peers_.size());
@@ -147,13 +205,20 @@ class KafkaListener::Loop final : private Host {
   }
 
   void Upkeep() {
-    if (const int64_t problems = std::exchange(recent_problems_, 0); problems > kMaxLogLines) {
-      LogWarning("kafka", "{} more problems with connections were not logged",
-                 problems - kMaxLogLines);
-    }
     const TimePoint time = ReadSteadyTime();
-    for (const auto& [id, peer] : peers_) {
-      peer.connection->CloseIfIdle(time);
+    if (time >= log_interval_end_) {
+      log_interval_end_ = time + kLogInterval;
+      if (const int64_t problems = std::exchange(recent_problems_, 0); problems > kMaxLogLines) {
+        LogWarning("kafka", "{} more problems with connections were not logged",
+                   problems - kMaxLogLines);
+      }
+    }
+    admission_.Refresh();
+    for (auto& [id, peer] : peers_) {
+      if (std::string why = admission_.WhyExpired(time, peer.ticket); !why.empty()) {
+        peer.connection->Close(std::move(why));
+      }
+      peer.connection->CloseIfTimedOut(time);
     }
     upkeep_timer_.expires_after(kUpkeepInterval);
     upkeep_timer_.async_wait([this](const asio::error_code&) { Upkeep(); });
@@ -190,7 +255,7 @@ class KafkaListener::Loop final : private Host {
   void Warn(ConnectionId id, std::string_view problem) override {
     if (const auto peer = peers_.find(id);
         peer != peers_.end() && !std::exchange(peer->second.was_reported, true)) {
-      Report(fmt::format("connection from {}: {}", peer->second.connection->peer(), problem));
+      Report(fmt::format("connection from {}: {}", peer->second.name, problem));
     }
   }
   void Encode(std::function<std::string()> work, std::function<void(std::string)> done) override {
@@ -208,16 +273,38 @@ class KafkaListener::Loop final : private Host {
     };
     if (const std::optional<rpc::SocketAddress> address = rpc::ParseNumeric(host, port)) {
       connect({*address});
-    } else {
-      lookup_.Start(host, port, connect);
+    } else if (!lookup_.Start(host, port, connect)) {
+      // The next probe tries again. Until then, only a Fetch shows that the broker is alive.
+      Report(
+          fmt::format("cannot probe the broker at {}:{}, because no thread is available for the "
+                      "DNS lookup; raise the process's task limit",
+                      host, port));
     }
   }
 
-  const size_t max_connections_;
+  // LoginHost
+  void CloseAfterResponse(ConnectionId id, std::string reason) override {
+    if (const auto peer = peers_.find(id); peer != peers_.end()) {
+      peer->second.connection->CloseAfterResponse(std::move(reason));
+    }
+  }
+  void Hash(std::function<bool()> work, std::function<void(bool)> done) override {
+    asio::post(hasher_, [this, work = std::move(work), done = std::move(done)] {
+      Post([done, is_correct = work()] { done(is_correct); });
+    });
+  }
+  std::string RandomBytes() override {
+    std::string bytes = DrawSalt();
+    KVORUM_CHECK(!bytes.empty(), "OpenSSL's random generator failed");
+    return bytes;
+  }
+
+  Admission admission_;
   asio::io_context io_{1};
   asio::steady_timer front_timer_{io_};
   asio::steady_timer upkeep_timer_{io_};
   asio::thread_pool encoder_{1};
+  asio::thread_pool hasher_{1};
   rpc::ConnectProbe probe_;
   rpc::HostLookup lookup_;
   NodeBackend backend_;
@@ -226,15 +313,17 @@ class KafkaListener::Loop final : private Host {
   std::map<ConnectionId, Peer> peers_;
   ConnectionId last_connection_ = 0;
   TimePoint armed_for_ = kNever;
+  TimePoint log_interval_end_{};
   int64_t recent_problems_ = 0;
   std::atomic<int64_t> connection_count_ = 0;
   std::atomic<int64_t> rejections_ = 0;
+  std::atomic<int64_t> handshake_failures_ = 0;
   std::thread thread_;
 };
 
-KafkaListener::KafkaListener(FrontConfig config, size_t max_connections, NodeRunner& runner,
+KafkaListener::KafkaListener(FrontConfig config, const Options& options, NodeRunner& runner,
                              RequestObserver& observer)
-    : loop_(std::make_unique<Loop>(std::move(config), max_connections, runner, observer)) {}
+    : loop_(std::make_unique<Loop>(std::move(config), options, runner, observer)) {}
 
 KafkaListener::~KafkaListener() { Stop(); }
 

@@ -5,9 +5,11 @@
 #include <string>
 
 #include "absl/status/status.h"
+#include "server/config/security_settings.h"
 #include "server/kafka/front/cluster_state.h"
 #include "server/runtime/node_runner.h"
 #include "server/runtime/request_observer.h"
+#include "server/security/certificate_folder.h"
 
 namespace kvorum::kafka {
 
@@ -15,12 +17,18 @@ namespace kvorum::kafka {
 // Life: construct, pass feed() to NodeRunner::Start, Listen, Stop, stop the node, destroy.
 class KafkaListener {
  public:
+  struct Options {
+    size_t max_connections = 0;
+    SecuritySettings security;
+    std::shared_ptr<const rpc::CertificateFolder> certificates;  // null on an insecure listener
+  };
   struct Numbers {
     int64_t connections = 0;
     int64_t rejections = 0;  // connections that were closed or warned about, since the start
+    int64_t handshake_failures = 0;
   };
 
-  KafkaListener(FrontConfig config, size_t max_connections, NodeRunner& runner,
+  KafkaListener(FrontConfig config, const Options& options, NodeRunner& runner,
                 RequestObserver& observer);
   ~KafkaListener();
   KafkaListener(const KafkaListener&) = delete;

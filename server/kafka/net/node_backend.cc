@@ -22,6 +22,13 @@ std::string_view MethodLabel(std::string_view api) {
   return by_api->at(api);
 }
 
+// Returns the context of the listener's own reads.
+RequestContext OwnContext() {
+  static const auto* const listener = new CallerPtr(std::make_shared<const Caller>(
+      Caller{.principal = "Kafka listener", .address = "", .is_super_user = true}));
+  return {.caller = *listener};
+}
+
 }  // namespace
 
 NodeBackend::NodeBackend(NodeRunner& runner, RequestObserver& observer, Post post,
@@ -32,35 +39,35 @@ NodeBackend::NodeBackend(NodeRunner& runner, RequestObserver& observer, Post pos
       on_facts_(std::move(on_facts)) {}
 
 template <typename Request, typename Reply>
-void NodeBackend::Send(std::string_view api, Request request, TimePoint deadline,
+void NodeBackend::Send(std::string_view api, Request request, RequestContext context,
                        Done<Reply> done) {
   constexpr auto kKind = KindOf<Request>();
   const RequestMeter meter{observer_, MethodLabel(api), kKind.request_class, ReadSteadyTime()};
-  Dispatch(runner_, kKind, meter, std::move(request), {.deadline = deadline},
+  Dispatch(runner_, kKind, meter, std::move(request), std::move(context),
            [this, meter, done = std::move(done)](absl::StatusOr<Reply> reply) {
              meter.Count(reply.status());
              post_([done, reply = std::move(reply)]() mutable { done(std::move(reply)); });
            });
 }
 
-void NodeBackend::Execute(std::string_view api, controller::Command command, TimePoint deadline,
+void NodeBackend::Execute(std::string_view api, controller::Command command, RequestContext context,
                           Done<controller::CommandReply> done) {
-  Send(api, std::move(command), deadline, std::move(done));
+  Send(api, std::move(command), std::move(context), std::move(done));
 }
 
 void NodeBackend::Report(std::string_view api, controller::BrokerReport report,
-                         Done<controller::BrokerReportReply> done) {
-  Send(api, std::move(report), kNever, std::move(done));
+                         RequestContext context, Done<controller::BrokerReportReply> done) {
+  Send(api, std::move(report), std::move(context), std::move(done));
 }
 
 void NodeBackend::DescribeQuorum(std::string_view api, Done<v1::DescribeQuorumResponse> done) {
-  Send(api, v1::DescribeQuorumRequest(), kNever, std::move(done));
+  Send(api, v1::DescribeQuorumRequest(), OwnContext(), std::move(done));
 }
 
 // A backup is the node's authorized way to hand out its image.
 void NodeBackend::ReadImage(std::string_view api, Done<ImagePtr> done) {
   Send<v1::DownloadBackupRequest, BackupSource>(
-      api, {}, kNever, [done = std::move(done)](const absl::StatusOr<BackupSource>& source) {
+      api, {}, OwnContext(), [done = std::move(done)](const absl::StatusOr<BackupSource>& source) {
         done(source.ok() ? absl::StatusOr<ImagePtr>(source->image) : source.status());
       });
 }

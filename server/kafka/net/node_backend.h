@@ -21,9 +21,9 @@ class NodeBackend final : public Backend, public CommitListener {
               std::function<void(std::vector<Fact>)> on_facts);
 
   // Backend, on the Kafka loop.
-  void Execute(std::string_view api, controller::Command command, TimePoint deadline,
+  void Execute(std::string_view api, controller::Command command, RequestContext context,
                Done<controller::CommandReply> done) override;
-  void Report(std::string_view api, controller::BrokerReport report,
+  void Report(std::string_view api, controller::BrokerReport report, RequestContext context,
               Done<controller::BrokerReportReply> done) override;
   void DescribeQuorum(std::string_view api, Done<v1::DescribeQuorumResponse> done) override;
   void ReadImage(std::string_view api, Done<ImagePtr> done) override;
@@ -37,11 +37,12 @@ class NodeBackend final : public Backend, public CommitListener {
   }
   void OnImage(ImagePtr image) override { facts_.emplace_back(ImageSummary(*image)); }
   void OnLeader(publish::LeaderView leader) override { facts_.emplace_back(std::move(leader)); }
+  void OnFreshness(publish::Freshness freshness) override { facts_.emplace_back(freshness); }
   void Flush() override;
 
  private:
   template <typename Request, typename Reply>
-  void Send(std::string_view api, Request request, TimePoint deadline, Done<Reply> done);
+  void Send(std::string_view api, Request request, RequestContext context, Done<Reply> done);
 
   NodeRunner& runner_;
   RequestObserver& observer_;

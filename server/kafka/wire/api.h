@@ -82,7 +82,10 @@ std::string EncodeResponse(int32_t correlation_id, int16_t version,
 // The error codes that the listener sends although Kvorum's API has no such error. The others are
 // in the table of server/base/errors.cc.
 inline constexpr int16_t kUnknownServerError = -1;
+inline constexpr int16_t kIllegalSaslState = 34;
 inline constexpr int16_t kSecurityDisabled = 54;
+inline constexpr int16_t kSaslAuthenticationFailed = 58;
+inline constexpr int16_t kPrincipalDeserializationFailure = 97;
 inline constexpr int16_t kMismatchedEndpointType = 114;
 inline constexpr int16_t kUnsupportedEndpointType = 115;
 

@@ -7,6 +7,7 @@
 #include "server/kafka/wire/cluster_messages.h"
 #include "server/kafka/wire/config_messages.h"
 #include "server/kafka/wire/log_messages.h"
+#include "server/kafka/wire/sasl_messages.h"
 #include "server/kafka/wire/topic_messages.h"
 
 namespace kvorum::kafka {
@@ -30,7 +31,8 @@ struct RequestList {
 // Every request that the listener serves. Brokers hide a forwarded API from their clients if it is
 // missing here.
 using AllRequests =
-    RequestList<FetchRequest, ApiVersionsRequest, CreateTopicsRequest, DeleteTopicsRequest,
+    RequestList<SaslHandshakeRequest, SaslAuthenticateRequest,  // only on a secured listener
+                FetchRequest, ApiVersionsRequest, CreateTopicsRequest, DeleteTopicsRequest,
                 DescribeAclsRequest, CreateAclsRequest, DeleteAclsRequest, DescribeConfigsRequest,
                 AlterConfigsRequest, CreatePartitionsRequest, ElectLeadersRequest,
                 IncrementalAlterConfigsRequest, AlterPartitionReassignmentsRequest,

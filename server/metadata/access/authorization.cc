@@ -269,6 +269,9 @@ AuthorizationResult AuthorizePermissions(const AccessPolicy& policy,
                                          const RequiredPermissions& needs) {
   const bool is_enforced = policy.authorization == Authorization::kOn;
   AuthorizationResult judgement;
+  if (!is_enforced && caller != nullptr && caller->is_kafka) {
+    return judgement;  // the Kafka listener has already logged what would be refused
+  }
   if (caller == nullptr) {
     Report(policy, caller, needs.method(), Permission());
     judgement.status = is_enforced ? RefusalOf(caller, Permission()) : absl::OkStatus();

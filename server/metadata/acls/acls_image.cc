@@ -23,6 +23,10 @@ AclPrefixLength PrefixLengthOf(const v1::AclBinding& binding) {
   return {binding.principal(), binding.resource_type(), binding.resource_name().size()};
 }
 
+AclsImage::ResourceKey ResourceKeyOf(const v1::AclBinding& binding, const Uuid& id) {
+  return {binding.resource_type(), binding.pattern_type(), binding.resource_name(), id};
+}
+
 template <typename Record>
 Uuid CheckedId(const Record& record, Offset offset) {
   const std::optional<Uuid> id = Uuid::FromBytes(record.id());
@@ -87,6 +91,7 @@ void AclsImage::Replay(const v1::AccessControlEntryRecord& record, Offset offset
     AddPrefix(kept);
   }
   by_id.Insert(id, kept);
+  by_resource.Insert(ResourceKeyOf(kept->binding(), id), kept);
   state_hash += HashOf(record);
 }
 
@@ -97,6 +102,7 @@ void AclsImage::Replay(const v1::RemoveAccessControlEntryRecord& record, Offset 
   const RecordPtr removed = *found;
   state_hash -= HashOf(*removed);
   by_id.Erase(id);
+  by_resource.Erase(ResourceKeyOf(removed->binding(), id));
   by_binding.Erase(AclKey::Of(removed->binding()));
   if (removed->binding().pattern_type() == v1::ACL_PATTERN_TYPE_PREFIXED) {
     RemovePrefix(removed->binding());
@@ -117,6 +123,35 @@ void AclsImage::RemovePrefix(const v1::AclBinding& binding) {
   if (--prefix_lengths.FindMutable(length)->count == 0) {
     prefix_lengths.Erase(length);
   }
+}
+
+bool AclsImage::HasAclFor(v1::AclResourceType type, std::string_view name) const {
+  // Returns the first name of an ACL that is not less than `from`.
+  const auto next = [&](v1::AclPatternType pattern, std::string_view from) {
+    const auto it = by_resource.lower_bound(ResourceKey(type, pattern, from, Uuid()));
+    return it != by_resource.end() && std::get<0>(it->key) == type &&
+                   std::get<1>(it->key) == pattern
+               ? std::optional(std::get<2>(it->key))
+               : std::nullopt;
+  };
+  if (next(v1::ACL_PATTERN_TYPE_LITERAL, name) == name ||
+      next(v1::ACL_PATTERN_TYPE_LITERAL, "*") == "*") {
+    return true;
+  }
+  for (size_t length = 1; length <= name.size();) {
+    const std::string_view start = name.substr(0, length);
+    const std::optional<std::string_view> prefix = next(v1::ACL_PATTERN_TYPE_PREFIXED, start);
+    if (!prefix.has_value() || !prefix->starts_with(start)) {
+      return false;
+    }
+    // A matching prefix is either this one, or longer than the part that it shares with the name.
+    const auto shared = std::mismatch(prefix->begin(), prefix->end(), name.begin(), name.end());
+    if (shared.first == prefix->end()) {
+      return true;
+    }
+    length = static_cast<size_t>(shared.first - prefix->begin()) + 1;
+  }
+  return false;
 }
 
 AclsImage::Cursor AclsImage::Records() const {

@@ -7,6 +7,7 @@
 #include <memory>
 #include <string>
 #include <string_view>
+#include <tuple>
 
 #include "kvorum/v1/record.pb.h"
 #include "server/base/ids.h"
@@ -65,10 +66,16 @@ struct AclsImage {
   // The index of the Authorizer; an identical binding is found again by it, too.
   PersistentMap<AclKey, RecordPtr> by_binding;
   PersistentMap<AclPrefixLength, Prefixes> prefix_lengths;
+  // Finds the ACLs of a resource, whatever their principals. The key views the record.
+  using ResourceKey = std::tuple<v1::AclResourceType, v1::AclPatternType, std::string_view, Uuid>;
+  PersistentMap<ResourceKey, RecordPtr> by_resource;
   uint64_t state_hash = 0;
 
   void Replay(const v1::AccessControlEntryRecord& record, Offset offset);
   void Replay(const v1::RemoveAccessControlEntryRecord& record, Offset offset);
+
+  // Returns true if any ACL applies to the resource, by its name, a prefix or the wildcard.
+  bool HasAclFor(v1::AclResourceType type, std::string_view name) const;
 
   using Cursor = MapCursor<decltype(by_id)>;
   Cursor Records() const;

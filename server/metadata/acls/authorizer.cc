@@ -121,7 +121,21 @@ void Authorizer::AskWhatIsBelow(const Question& question, std::string_view princ
 
 bool Authorizer::Allows(v1::AclOperation operation, v1::AclResourceType type,
                         std::string_view name) const {
-  return caller_.is_super_user || Allows({operation, type}, name);
+  return caller_.is_super_user || Allows({operation, type}, name) ||
+         (caller_.is_kafka && AllowsWithoutAcl({operation, type}, name));
+}
+
+bool Authorizer::AllowsWithoutAcl(const Question& question, std::string_view name) const {
+  // A Kafka broker creates its internal topics in its own name.
+  if (is_broker_ && question.operation == v1::ACL_OPERATION_CREATE &&
+      question.type == v1::ACL_RESOURCE_TYPE_TOPIC &&
+      (name == "__consumer_offsets" || name == "__transaction_state" ||
+       name == "__share_group_state")) {
+    return true;
+  }
+  // Unlike in Kafka, the setting does not let everyone act as a broker.
+  return caller_.is_allowed_without_acl && question.operation != v1::ACL_OPERATION_CLUSTER_ACTION &&
+         !acls_.HasAclFor(question.type, name);
 }
 
 bool Authorizer::Allows(const Question& question, std::string_view name) const {
@@ -209,7 +223,7 @@ bool Authorizer::Permits(const Question& question, const Answer& answer) const {
   const bool is_read = question.operation == v1::ACL_OPERATION_READ ||
                        question.operation == v1::ACL_OPERATION_DESCRIBE ||
                        question.operation == v1::ACL_OPERATION_DESCRIBE_CONFIGS;
-  return (answer.is_allowed && !answer.is_denied) || (is_read && is_told_all_);
+  return (answer.is_allowed && !answer.is_denied) || (is_read && is_told_all_ && !caller_.is_kafka);
 }
 
 }  // namespace kvorum

@@ -51,6 +51,8 @@ class Authorizer {
   };
 
   bool Allows(const Question& question, std::string_view name) const;
+  // Returns true if a caller of the Kafka listener needs no ACL for this.
+  bool AllowsWithoutAcl(const Question& question, std::string_view name) const;
 
   // Calls `visit` with each principal that matches the caller.
   template <typename Visitor>

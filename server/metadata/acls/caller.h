@@ -14,6 +14,9 @@ struct Caller {
   std::string address;                               // the source address, without the port
   std::optional<BrokerId> broker_id = std::nullopt;  // set for a broker certificate
   bool is_super_user = false;
+  // Set on the Kafka listener, whose callers get exactly the permissions that Kafka would give.
+  bool is_kafka = false;
+  bool is_allowed_without_acl = false;  // Kafka's allow.everyone.if.no.acl.found
 };
 
 // Null if the caller is not authenticated, as on an insecure node, or is the node itself.

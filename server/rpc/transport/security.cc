@@ -41,6 +41,7 @@ absl::StatusOr<std::shared_ptr<Security>> Security::Open(Options options) {
   std::shared_ptr<Security> security(new Security(std::move(options)));
   if (security->has_tls()) {
     KVORUM_RETURN_IF_ERROR(security->OpenFolders());
+    KVORUM_RETURN_IF_ERROR(security->OpenKafkaFolder());
     security->thread_ = std::thread([raw = security.get()] { raw->Run(); });
   }
   return security;
@@ -75,6 +76,10 @@ absl::Status Security::OpenFolders() {
   std::vector<std::string> client_hosts = {options_.client_host};
   if (share_one && options_.controller_host != options_.client_host) {
     client_hosts.push_back(options_.controller_host);
+  }
+  if (!options_.kafka_host.empty() && settings().kafka.tls_directory.empty() &&
+      options_.kafka_host != options_.client_host) {
+    client_hosts.push_back(options_.kafka_host);
   }
   Side& clients = sides_[static_cast<size_t>(ListenerKind::kClients)];
   Side& controllers = sides_[static_cast<size_t>(ListenerKind::kControllers)];
@@ -111,6 +116,21 @@ absl::Status Security::OpenFolders() {
   return absl::OkStatus();
 }
 
+absl::Status Security::OpenKafkaFolder() {
+  if (options_.kafka_host.empty()) {
+    return absl::OkStatus();
+  }
+  if (settings().kafka.tls_directory.empty()) {
+    kafka_folder_ = side(ListenerKind::kClients).folder;
+    return absl::OkStatus();
+  }
+  kafka_folder_ = std::make_shared<CertificateFolder>(
+      tls::FilesIn(settings().kafka.tls_directory), std::vector<std::string>{options_.kafka_host});
+  kafka_folder_->Look(std::chrono::system_clock::now());
+  const CertificateFolder::State state = kafka_folder_->state();
+  return state.own.has_value() ? absl::OkStatus() : InvalidRequest(state.problem);
+}
+
 void Security::Run() {
   pthread_setname_np(pthread_self(), "kv-certificates");
   const Side& clients = side(ListenerKind::kClients);
@@ -131,6 +151,9 @@ void Security::Run() {
     clients.folder->Look(now);
     if (controllers.folder != clients.folder) {
       controllers.folder->Look(now);
+    }
+    if (kafka_folder_ != nullptr && kafka_folder_ != clients.folder) {
+      kafka_folder_->Look(now);
     }
     if (is_requested) {
       LogReload(Describe(nullptr).problem());
@@ -203,6 +226,9 @@ v1::NodeSecurity Security::Describe(const CallerPtr& caller) const {
                                     clients.own->not_after.time_since_epoch())
                                     .count());
   out.set_problem(clients.problem.empty() ? controllers.problem : clients.problem);
+  if (out.problem().empty() && kafka_folder_ != nullptr) {
+    out.set_problem(kafka_folder_->state().problem);
+  }
   return out;
 }
 
@@ -219,6 +245,12 @@ Security::Numbers Security::numbers() const {
     numbers.certificates.push_back(NumbersOf(listener, "own", *state.own));
     numbers.certificates.push_back(NumbersOf(listener, "ca", *state.authority));
     numbers.plaintext_connections.emplace_back(listener, side(kind).plaintext_connections.load());
+  }
+  if (kafka_folder_ != nullptr) {
+    const CertificateFolder::State state = kafka_folder_->state();
+    numbers.are_files_valid = numbers.are_files_valid && state.problem.empty();
+    numbers.certificates.push_back(NumbersOf("kafka", "own", *state.own));
+    numbers.certificates.push_back(NumbersOf("kafka", "ca", *state.authority));
   }
   // Every connected client was seen within this period, because its long calls had to restart.
   const tls::Time since = std::chrono::system_clock::now() -

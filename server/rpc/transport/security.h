@@ -38,6 +38,7 @@ class Security {
     std::string client_host;
     std::string controller_host;
     std::optional<NodeId> node_id = std::nullopt;  // of this node, if it is known already
+    std::string kafka_host = std::string();        // empty without a Kafka listener
   };
   // Loads the certificates. An error names the unusable file.
   static absl::StatusOr<std::shared_ptr<Security>> Open(Options options);
@@ -73,6 +74,9 @@ class Security {
   // Records a plaintext connection to a listener that has certificates.
   void NotePlaintext(ListenerKind listener, std::string_view address) EXCLUDES_LOCK(mutex_);
 
+  // Returns the certificates of the Kafka listener, or null without TLS or without that listener.
+  std::shared_ptr<const CertificateFolder> kafka_folder() const { return kafka_folder_; }
+
   v1::NodeSecurity Describe(const CallerPtr& caller) const;
 
   struct CertificateMetrics {
@@ -99,12 +103,14 @@ class Security {
 
   explicit Security(Options options);
   absl::Status OpenFolders();
+  absl::Status OpenKafkaFolder();
   void Run() EXCLUDES_LOCK(mutex_);
   const Side& side(ListenerKind kind) const { return sides_[static_cast<size_t>(kind)]; }
 
   const Options options_;
   const std::shared_ptr<Callers> callers_;
-  std::array<Side, 2> sides_;  // by ListenerKind; they may share their folder
+  std::array<Side, 2> sides_;                        // by ListenerKind; they may share their folder
+  std::shared_ptr<CertificateFolder> kafka_folder_;  // may be that of the clients
   std::shared_ptr<grpc::ChannelCredentials> peer_credentials_;
 
   Mutex mutex_;

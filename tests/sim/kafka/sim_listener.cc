@@ -35,6 +35,7 @@ void SimListener::OnLeader(publish::LeaderView leader) {
 }
 
 void SimListener::OnFreshness(publish::Freshness freshness) {
+  facts_.emplace_back(freshness);
   process_.publisher().OnFreshness(freshness);
 }
 
@@ -87,27 +88,28 @@ kafka::Done<T> SimListener::OnThisLoop(kafka::Done<T> done) {
   });
 }
 
-void SimListener::Execute(std::string_view /*api*/, controller::Command command, TimePoint deadline,
-                          kafka::Done<controller::CommandReply> done) {
+void SimListener::Execute(std::string_view /*api*/, controller::Command command,
+                          RequestContext context, kafka::Done<controller::CommandReply> done) {
   process_.PostCommand(
-      [this, command = std::move(command), deadline, done = OnThisLoop(std::move(done))](Now now) {
-        process_.node().requests().HandleCommand(now, command, {deadline}, done);
+      [this, command = std::move(command), context, done = OnThisLoop(std::move(done))](Now now) {
+        process_.node().requests().HandleCommand(now, command, context, done);
       });
 }
 
 void SimListener::Report(std::string_view /*api*/, controller::BrokerReport report,
-                         kafka::Done<controller::BrokerReportReply> done) {
-  process_.Post([this, report = std::move(report), done = OnThisLoop(std::move(done))](Now now) {
-    const auto& heartbeat = std::get<v1::HeartbeatRequest>(report);
-    const auto& latest = process_.node().active_controller().latest();
-    const Broker* known =
-        latest == nullptr ? nullptr : latest->brokers().Find(BrokerId(heartbeat.broker_id()));
-    if (known != nullptr && known->epoch.value() == heartbeat.broker_epoch()) {
-      world_.checks->OnBrokerContact(process_, heartbeat.broker_id(),
-                                     heartbeat.want_fence() || heartbeat.want_shutdown());
-    }
-    process_.node().requests().HandleBrokerReport(now, report, {}, done);
-  });
+                         RequestContext context, kafka::Done<controller::BrokerReportReply> done) {
+  process_.Post(
+      [this, report = std::move(report), context, done = OnThisLoop(std::move(done))](Now now) {
+        const auto& heartbeat = std::get<v1::HeartbeatRequest>(report);
+        const auto& latest = process_.node().active_controller().latest();
+        const Broker* known =
+            latest == nullptr ? nullptr : latest->brokers().Find(BrokerId(heartbeat.broker_id()));
+        if (known != nullptr && known->epoch.value() == heartbeat.broker_epoch()) {
+          world_.checks->OnBrokerContact(process_, heartbeat.broker_id(),
+                                         heartbeat.want_fence() || heartbeat.want_shutdown());
+        }
+        process_.node().requests().HandleBrokerReport(now, report, context, done);
+      });
 }
 
 void SimListener::DescribeQuorum(std::string_view /*api*/,

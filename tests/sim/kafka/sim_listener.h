@@ -45,9 +45,9 @@ class SimListener final : public CommitFeed, private kafka::Backend, private kaf
 
  private:
   // Backend.
-  void Execute(std::string_view api, controller::Command command, TimePoint deadline,
+  void Execute(std::string_view api, controller::Command command, RequestContext context,
                kafka::Done<controller::CommandReply> done) override;
-  void Report(std::string_view api, controller::BrokerReport report,
+  void Report(std::string_view api, controller::BrokerReport report, RequestContext context,
               kafka::Done<controller::BrokerReportReply> done) override;
   void DescribeQuorum(std::string_view api, kafka::Done<v1::DescribeQuorumResponse> done) override;
   void ReadImage(std::string_view api, kafka::Done<kafka::ImagePtr> done) override;

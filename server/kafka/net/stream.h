@@ -1,0 +1,52 @@
+#pragma once
+
+#include <openssl/ssl.h>
+
+#include <asio/ip/tcp.hpp>
+#include <functional>
+#include <span>
+#include <string>
+#include <string_view>
+
+#include "server/kafka/net/tls_context.h"
+
+namespace kvorum::kafka {
+
+// A socket, with or without TLS, that runs one operation at a time. It calls OpenSSL directly,
+// because Asio's TLS stream keeps about 70 kB of buffers for every idle connection. Kafka loop
+// only.
+class Stream {
+ public:
+  // Called once, and never inside a call of this class. It must keep the stream alive.
+  using Done = std::function<void(bool ok)>;
+
+  // `tls` is null for plaintext.
+  Stream(asio::ip::tcp::socket socket, SslHandle tls);
+
+  // REQUIRES: the stream has TLS.
+  void Handshake(Done done);
+  // These transfer all the bytes, which they borrow until `done` is called.
+  void Read(std::span<char> bytes, Done done);
+  void Write(std::string_view bytes, Done done);
+  void Close();
+
+  bool is_open() const { return socket_.is_open(); }
+  asio::any_io_executor executor() { return socket_.get_executor(); }
+  const SSL* tls() const { return tls_.get(); }
+  // Returns why TLS failed. It is empty if the peer only closed the connection.
+  const std::string& tls_error() const { return tls_error_; }
+  // Returns how many bytes the last Read received, even if it failed.
+  size_t bytes_read() const { return transferred_; }
+
+ private:
+  // Repeats `step` whenever the socket is ready, until it returns 1 or fails. Its result is that of
+  // an OpenSSL function.
+  void Drive(std::function<int()> step, Done done);
+
+  asio::ip::tcp::socket socket_;
+  const SslHandle tls_;
+  std::string tls_error_;
+  size_t transferred_ = 0;
+};
+
+}  // namespace kvorum::kafka
