@@ -8,6 +8,7 @@ from pathlib import Path
 from typing import Any, Sequence
 
 from processes import NEWEST, Sandbox, kafka_bin, run
+from security import password_of
 
 FIRST_ID = 9001
 CLUSTER_ID = "a3ZvcnVtLWthZmthLXRlcw"
@@ -43,7 +44,8 @@ class Kraft(Controllers):
             "listeners": f"CONTROLLER://{self.kafka_addresses[node]}", "controller.listener.names": "CONTROLLER",
             "controller.quorum.bootstrap.servers": ",".join(self.kafka_addresses.values()),
             "controller.quorum.append.linger.ms": 1, "auto.leader.rebalance.enable": "false",
-            "min.insync.replicas": min_insync_replicas})
+            "min.insync.replicas": min_insync_replicas,
+            **(self.box.security.kraft_controller(node) if self.box.security else {})})
 
     def start(self, node: int) -> None:
         name = f"controller-{node}"
@@ -53,7 +55,8 @@ class Kraft(Controllers):
         voters = ",".join(f"{node}@{address}:{kafka_uuid(node)}" for node, address in self.kafka_addresses.items())
         for node in self.kafka_addresses:
             run(kafka_bin() / "kafka-storage", "format", "--config", self._properties(node, min_insync_replicas),
-                "--cluster-id", CLUSTER_ID, "--release-version", release, "--initial-controllers", voters)
+                "--cluster-id", CLUSTER_ID, "--release-version", release, "--initial-controllers", voters,
+                *(self.box.security.kraft_format_flags() if self.box.security else ()))
         for node in self.kafka_addresses:
             self.start(node)
 
@@ -81,9 +84,12 @@ class Kvorum(Controllers):
         if node not in self.addresses:
             self.addresses[node] = {kind: self.box.free_address() for kind in ("client", "controller", "http")}
         listeners = {**self.addresses[node], "kafka": self.kafka_addresses[node]}
+        secured = self.box.security.kvorumd_flags(self.bin_dir, node) if self.box.security else {}
+        overridden = {str(flag).split("=")[0] for flag in self._flags}
         self.nodes[node] = self.box.spawn(
             f"controller-{node}", self.bin_dir / "kvorumd", "run", "--node-id", str(node),
             "--data-dir", self.data_dir(node), *self._flags,
+            *(f"--{name}={value}" for name, value in secured.items() if f"--{name}" not in overridden),
             *(f"--{kind}-listener={address}" for kind, address in listeners.items()))
         self.nodes[node].expect("kvorumd (ready|waiting)")
 
@@ -99,13 +105,23 @@ class Kvorum(Controllers):
     def bootstrap(self, release: str, min_insync_replicas: int) -> None:
         self.init("--cluster-id", CLUSTER_ID)
         self.ctl("kafka", "enable", "--release", release, "--min-insync-replicas", str(min_insync_replicas))
+        for user in self.box.security.users if self.box.security else ():
+            self.set_password(user, password_of(user))
+
+    def set_password(self, user: str, password: str, mechanisms: Sequence[str] = ("SHA-256", "SHA-512")) -> None:
+        file = self.box.folder / "password"
+        file.write_text(password)
+        for mechanism in mechanisms:
+            self.ctl("credential", "set", user, "--password-file", file, "--mechanism", mechanism)
 
     def broker_config(self, static_voters: bool) -> str:
         return self.ctl_text("kafka", "broker-config", *(["--static-voters"] if static_voters else []))
 
     def ctl_text(self, *words: str | Path) -> str:
         endpoints = ",".join(addresses["client"] for addresses in self.addresses.values())
-        return str(run(self.bin_dir / "kvorumctl", "--endpoints", endpoints, "--timeout", "60s", *words))
+        security = self.box.security
+        tls = ["--tls-directory", security.kvorum_directory(self.bin_dir, "admin")] if security else []
+        return str(run(self.bin_dir / "kvorumctl", "--endpoints", endpoints, "--timeout", "60s", *tls, *words))
 
     def ctl(self, *words: str | Path) -> Any:
         return json.loads(self.ctl_text("-o", "json", *words))

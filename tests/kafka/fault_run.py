@@ -12,6 +12,7 @@ import harness
 import messages
 from harness import Broker, Cluster
 from processes import say, wait_for
+from security import MECHANISMS
 from traffic import COPY, PARTITIONS, SOURCE, Traffic
 
 
@@ -80,9 +81,10 @@ def main() -> None:
     parser = harness.argument_parser(__doc__)
     parser.add_argument("seconds", type=float, nargs="?", default=600, help="how long to inject faults (600)")
     parser.add_argument("--seed", type=int, default=random.randrange(10**6), help="repeat the order of an earlier run")
+    parser.add_argument("--security", choices=MECHANISMS, default="", help="use TLS, this mechanism and ACLs")
     arguments = parser.parse_args()
     say(f"seed {arguments.seed}")
-    with harness.cluster("fault", arguments.target) as cluster:
+    with harness.cluster("fault", arguments.target, security=arguments.security) as cluster:
         cluster.add_brokers(1, 2, 3, static_voters=[3])
         traffic, faults = Traffic(cluster, records_per_second=200), Faults(cluster, arguments.seed)
         names = [name for name in vars(Faults) if not name.startswith("_")]

@@ -5,13 +5,14 @@ import itertools
 import re
 import signal
 from pathlib import Path
-from typing import Any, Iterator, Sequence
+from typing import Any, Callable, Iterator, Sequence
 
 import messages
 from controllers import CLUSTER_ID, Controllers, Kraft, Kvorum, kafka_uuid
 from driver import Driver
 from messages import Json, Request, error_codes
 from processes import VERSIONS, Sandbox, say, sandbox, wait_for
+from security import Security
 
 # The newest release that Kvorum and all brokers of this run support.
 RELEASE = min("4.2", *(version[:3] for version in VERSIONS))
@@ -23,6 +24,7 @@ class Broker:
         self._cluster, self.id, self._static_voters = cluster, node, static_voters
         self.version = VERSIONS[(node - 1) % len(VERSIONS)]
         self.address = cluster.box.free_address()
+        self.users_address = cluster.box.free_address()  # takes SASL in a secured cluster
         self.log_dir = cluster.box.folder / f"broker-{node}"
         self.process: Any = None
         # This is all that a broker needs from `kafka-storage format`, and it saves a JVM start.
@@ -37,6 +39,7 @@ class Broker:
             "auto.create.topics.enable": "false", "group.initial.rebalance.delay.ms": 0,
             "offsets.topic.num.partitions": 3, "transaction.state.log.num.partitions": 3,
             "log.cleaner.dedupe.buffer.size": 4 << 20, "num.network.threads": 1, "num.io.threads": 2,
+            **(box.security.broker(self.id, self.address, self.users_address) if box.security else {}),
         }, self._cluster.controllers.broker_config(self._static_voters))
         self.process = box.start_kafka(name, self.version, properties)
 
@@ -132,12 +135,17 @@ class Cluster:
 
 @contextlib.contextmanager
 def cluster(name: str, target: str, controllers: int = 3, release: str = RELEASE, min_insync_replicas: int = 2,
-            flags: Sequence[str] = ()) -> Iterator[Cluster]:
+            flags: Sequence[str] = (), *, security: str = "",
+            configure: Callable[[Security], object] = lambda _: None) -> Iterator[Cluster]:
     """Starts controllers, and checks the brokers' metadata error counts at the end.
 
-    `target` is "kraft" or the directory of Kvorum's programs. `flags` go to kvorumd.
+    `target` is "kraft" or the directory of Kvorum's programs. `flags` go to kvorumd. `security` is one of
+    security.MECHANISMS, or empty for plaintext. `configure` can change its settings before anything starts.
     """
     with sandbox(name) as box:
+        if security:
+            box.security = Security(box.folder, security)
+            configure(box.security)
         quorum = Kraft(box, controllers) if target == "kraft" else Kvorum(box, controllers, Path(target), flags)
         started = Cluster(box, quorum)
         quorum.bootstrap(release, min_insync_replicas)

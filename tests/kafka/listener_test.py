@@ -9,7 +9,6 @@ import shutil
 import socket
 import ssl
 import struct
-import subprocess
 import sys
 import unittest
 from pathlib import Path
@@ -131,22 +130,6 @@ class ListenerTest(unittest.TestCase):
         self.kvorum.init("--cluster-id", CLUSTER_ID)
         self.assertEqual(self.fetch_error(), -1)
         self.kvorum.nodes[FIRST_ID].expect(" kafka .*kafka enable")
-
-    def test_listener_is_refused_with_security(self):
-        certificates = self.box.folder / "certificates"
-        run(BIN_DIR / "kvorumctl", "tls", "dev-certificates", certificates)
-        tls = ["--tls-directory", certificates / "controller-1"]
-        authorization = ["--authorization", "on", "--super-users", "User:admin"]
-        for flags in (tls, tls + authorization):
-            with self.subTest(flags):
-                listeners = [f"--{kind}-listener={self.box.free_address()}"
-                             for kind in ("client", "controller", "http", "kafka")]
-                done = subprocess.run([BIN_DIR / "kvorumd", "run", "--node-id", "1", "--data-dir",
-                                       self.box.folder / "data", *listeners, *flags],
-                                      capture_output=True, text=True, timeout=60, check=False)
-                self.assertNotEqual(done.returncode, 0)
-                self.assertRegex(done.stderr, "(?is)(?=.*kafka.listener)(?=.*(tls|authorization))")
-                self.assertFalse((self.box.folder / "data").exists())
 
     def assert_closed_to_brokers(self):
         self.kvorum.ctl("status", "--wait")

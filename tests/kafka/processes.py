@@ -65,6 +65,7 @@ class Sandbox:
         self.stack = stack
         self.folder = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="kvorum-kafka-")))
         self.processes: list[tuple[str, Any]] = []
+        self.security: Any = None  # a security.Security, which applies to everything that starts in this sandbox
 
     def free_address(self) -> str:
         """The socket stays bound without listening, so that no other test gets the port of a stopped node."""

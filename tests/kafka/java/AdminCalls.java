@@ -58,9 +58,11 @@ import org.apache.kafka.common.requests.CreateAclsRequest;
 final class AdminCalls {
   private final Admin admin;
 
-  AdminCalls(String bootstrapSetting, String address) {
-    admin = Admin.create(Map.of(bootstrapSetting, address,
+  AdminCalls(String bootstrapSetting, String address, Map<String, Object> client) {
+    var settings = new HashMap<>(client);
+    settings.putAll(Map.of(bootstrapSetting, address,
         "request.timeout.ms", "30000", "default.api.timeout.ms", "30000"));
+    admin = Admin.create(settings);
   }
 
   Object call(String api, JsonNode body) throws Exception {

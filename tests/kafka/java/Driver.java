@@ -22,7 +22,7 @@ public final class Driver {
   static final ObjectMapper JSON =
       JsonMapper.builder().enable(JsonReadFeature.ALLOW_NON_NUMERIC_NUMBERS).build();
 
-  private final Wire wire = new Wire();
+  private final Map<Map<String, Object>, Wire> wires = new HashMap<>();
   private final Map<String, AdminCalls> admins = new HashMap<>();
   private final Map<String, MBeanServerConnection> brokers = new HashMap<>();
   private Traffic traffic;
@@ -46,14 +46,24 @@ public final class Driver {
   private Object execute(JsonNode command) throws Exception {
     String address = command.path("address").asText();
     String api = command.path("api").asText();
+    var client = new HashMap<String, Object>();
+    command.path("client").properties().forEach(
+        property -> client.put(property.getKey(), property.getValue().asText()));
+    Wire wire = wires.computeIfAbsent(client, Wire::new);
     return switch (command.get("op").asText()) {
-      case "wire" -> wire.call(address, api, command.get("version").asInt(), command.get("body"));
+      case "wire" -> wire.call(address, api, command.get("version").asInt(), command.get("body"),
+          command.get("forwarded"));
+      case "disconnect" -> {
+        wire.disconnect(address);
+        yield true;
+      }
       case "admin" -> admins
-          .computeIfAbsent(address, key -> new AdminCalls(command.get("bootstrap").asText(), key))
+          .computeIfAbsent(address + client,
+              key -> new AdminCalls(command.get("bootstrap").asText(), address, client))
           .call(api, command.get("body"));
       case "metric" -> metric(command.get("pid").asText(), command.get("name").asText());
       case "start_traffic" -> {
-        traffic = new Traffic(address, command.get("source").asText(),
+        traffic = new Traffic(address, client, command.get("source").asText(),
             command.get("copy").asText(), command.get("rate").asInt());
         yield true;
       }

@@ -31,6 +31,7 @@ final class Traffic {
   private static final Duration FINISH_TIMEOUT = Duration.ofMinutes(3);
 
   private final String servers;
+  private final Map<String, Object> client;
   private final String source;
   private final String copy;
   private final Set<String> acknowledged = ConcurrentHashMap.newKeySet();
@@ -43,8 +44,9 @@ final class Traffic {
   private final Thread copier = new Thread(this::copyUntilStopped);
   private volatile boolean stopped;
 
-  Traffic(String servers, String source, String copy, int recordsPerSecond) {
+  Traffic(String servers, Map<String, Object> client, String source, String copy, int recordsPerSecond) {
     this.servers = servers;
+    this.client = client;
     this.source = source;
     this.copy = copy;
     producer = newProducer(Map.of());
@@ -161,6 +163,7 @@ final class Traffic {
   private KafkaProducer<String, String> newProducer(Map<String, Object> extra) {
     var settings = new HashMap<String, Object>(Map.of("bootstrap.servers", servers,
         "acks", "all", "enable.idempotence", true, "linger.ms", 50, "request.timeout.ms", 10_000));
+    settings.putAll(client);
     settings.putAll(extra);
     return new KafkaProducer<>(settings, new StringSerializer(), new StringSerializer());
   }
@@ -169,6 +172,7 @@ final class Traffic {
     var settings = new HashMap<String, Object>(Map.of("bootstrap.servers", servers,
         "isolation.level", "read_committed", "auto.offset.reset", "earliest",
         "enable.auto.commit", false, "request.timeout.ms", 10_000));
+    settings.putAll(client);
     settings.putAll(extra);
     return new KafkaConsumer<>(settings, new StringDeserializer(), new StringDeserializer());
   }

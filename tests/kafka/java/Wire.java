@@ -1,35 +1,67 @@
 import com.fasterxml.jackson.databind.JsonNode;
 import java.io.DataInputStream;
 import java.io.IOException;
+import java.net.InetAddress;
 import java.net.Socket;
 import java.nio.ByteBuffer;
 import java.util.Arrays;
 import java.util.HashMap;
 import java.util.Map;
+import org.apache.kafka.common.config.ConfigDef;
+import org.apache.kafka.common.errors.AuthenticationException;
+import org.apache.kafka.common.message.EnvelopeRequestData;
+import org.apache.kafka.common.message.EnvelopeResponseData;
 import org.apache.kafka.common.protocol.ApiKeys;
 import org.apache.kafka.common.protocol.ApiMessage;
+import org.apache.kafka.common.protocol.Errors;
 import org.apache.kafka.common.requests.AbstractResponse;
 import org.apache.kafka.common.requests.RequestHeader;
 import org.apache.kafka.common.requests.RequestUtils;
+import org.apache.kafka.common.security.authenticator.DefaultKafkaPrincipalBuilder;
+import org.apache.kafka.common.security.ssl.DefaultSslEngineFactory;
+import org.apache.kafka.common.utils.SecurityUtils;
 import org.apache.kafka.common.utils.Utils;
 
 /** Sends single requests of any version. Kafka's generated classes encode and decode them. */
 final class Wire {
   private final Map<String, Socket> connections = new HashMap<>();
+  private final Map<String, Object> client;
   private int correlationId;
 
-  /** Uses the newest version if `version` is -1. Reports a lost connection as "disconnected". */
-  Object call(String address, String api, int version, JsonNode body) throws Exception {
+  /** `client` holds the security properties of a Kafka client, and is empty for plaintext. */
+  Wire(Map<String, Object> client) {
+    this.client = client;
+  }
+
+  /**
+   * Uses the newest version if `version` is -1. Reports a lost connection as "disconnected". Unless
+   * `forwarded` is null, the request goes in an Envelope with that principal and client address.
+   */
+  Object call(String address, String api, int version, JsonNode body, JsonNode forwarded)
+      throws Exception {
     ApiKeys key = key(api);
     short chosen = version < 0 ? key.latestVersion(false) : (short) version;
     var header = new RequestHeader(key, chosen, "tests", ++correlationId);
-    ByteBuffer request = RequestUtils.serialize(
-        header.data(), header.headerVersion(), parse(api, chosen, body), chosen);
+    ByteBuffer request = serialize(header, parse(api, chosen, body));
     ByteBuffer response;
     try {
-      response = exchange(address, request);
+      if (!connections.containsKey(address)) {
+        connect(address);
+      }
+      if (forwarded.isNull()) {
+        response = exchange(address, request);
+      } else {
+        var envelope = (EnvelopeResponseData) send(address, envelope(request, forwarded));
+        if (envelope.errorCode() != 0) {
+          return Map.of("errorCode", envelope.errorCode(), "ofEnvelope", true);
+        }
+        response = envelope.responseData();
+      }
+    } catch (AuthenticationException e) {
+      disconnect(address);
+      return Map.of("errorCode", Errors.forException(e).code(), "ofLogin", true);
     } catch (IOException e) {
-      Utils.closeQuietly(connections.remove(address), address);
+      disconnect(address);
       return Map.of("disconnected", true, "errorMessage", e.toString());
     }
     ApiMessage data = AbstractResponse.parseResponse(response, header).data();
@@ -38,6 +70,10 @@ final class Wire {
     }
     return converter(data).getMethod("write", data.getClass(), short.class)
         .invoke(null, data, chosen);
+  }
+
+  void disconnect(String address) {
+    Utils.closeQuietly(connections.remove(address), address);
   }
 
   static ApiKeys key(String api) {
@@ -53,14 +89,43 @@ final class Wire {
     return Class.forName(message.getClass().getName() + "JsonConverter");
   }
 
+  private static ByteBuffer serialize(RequestHeader header, ApiMessage body) {
+    return RequestUtils.serialize(header.data(), header.headerVersion(), body, header.apiVersion());
+  }
+
+  private static ApiMessage envelope(ByteBuffer request, JsonNode forwarded) throws IOException {
+    var principal = SecurityUtils.parseKafkaPrincipal(forwarded.get(0).asText());
+    return new EnvelopeRequestData().setRequestData(request)
+        .setRequestPrincipal(new DefaultKafkaPrincipalBuilder(null, null).serialize(principal))
+        .setClientHostAddress(InetAddress.getByName(forwarded.get(1).asText()).getAddress());
+  }
+
+  private void connect(String address) throws Exception {
+    Socket socket = new Socket(Utils.getHost(address), Utils.getPort(address));
+    socket.setSoTimeout(40_000);
+    socket.setTcpNoDelay(true);
+    if (!client.isEmpty()) {
+      try (var tls = new DefaultSslEngineFactory()) {
+        tls.configure(new ConfigDef().withClientSslSupport().parse(client));
+        socket = tls.sslContext().getSocketFactory()
+            .createSocket(socket, Utils.getHost(address), Utils.getPort(address), true);
+      }
+    }
+    connections.put(address, socket);
+    if (client.containsKey("sasl.mechanism")) {
+      Sasl.logIn(client, request -> send(address, request));
+    }
+  }
+
+  private ApiMessage send(String address, ApiMessage request) throws IOException {
+    var header = new RequestHeader(ApiKeys.forId(request.apiKey()),
+        request.highestSupportedVersion(), "tests", ++correlationId);
+    return AbstractResponse.parseResponse(exchange(address, serialize(header, request)), header)
+        .data();
+  }
+
   private ByteBuffer exchange(String address, ByteBuffer request) throws IOException {
     Socket socket = connections.get(address);
-    if (socket == null) {
-      socket = new Socket(Utils.getHost(address), Utils.getPort(address));
-      socket.setSoTimeout(40_000);
-      socket.setTcpNoDelay(true);
-      connections.put(address, socket);
-    }
     int size = request.remaining();
     socket.getOutputStream().write(ByteBuffer.allocate(4 + size).putInt(size).put(request).array());
     var input = new DataInputStream(socket.getInputStream());
