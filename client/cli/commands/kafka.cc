@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "absl/strings/ascii.h"
 #include "client/cli/cli.h"
 #include "client/common/text/value_parser.h"
 
@@ -17,6 +18,7 @@ struct KafkaArgs {
   std::string release;
   std::string min_insync_replicas;
   std::string listener_name;
+  std::string sasl_mechanism;
   bool validate_only = false;
   bool static_voters = false;
 };
@@ -72,8 +74,34 @@ std::string KafkaAddress(const v1::DescribeKafkaResponse::Controller& controller
                  : Format("{}:{}", controller.host(), controller.port());
 }
 
-void PrintBrokerProperties(const v1::DescribeKafkaResponse& kafka, bool static_voters,
-                           std::ostream& out) {
+void PrintSecurityProperties(const std::string& listener, const std::string& mechanism,
+                             std::ostream& out) {
+  const std::string prefix = "listener.name." + absl::AsciiStrToLower(listener);
+  out << "# The truststore holds the controllers' CA.\n"
+      << Format("{}.ssl.truststore.type=PEM\n", prefix)
+      << Format("{}.ssl.truststore.location=/etc/kafka/controller-ca.crt\n", prefix);
+  if (mechanism.empty()) {
+    out << "# The keystore holds the broker's key and certificate. For SASL, use "
+           "--sasl-mechanism.\n"
+        << Format("{}.ssl.keystore.type=PEM\n", prefix)
+        << Format("{}.ssl.keystore.location=/etc/kafka/controller-keystore.pem\n", prefix);
+    return;
+  }
+  out << "# Fill in the password from `kvorumctl credential set`.\n"
+      << Format("sasl.mechanism.controller.protocol={}\n", mechanism)
+      << Format(
+             "{}.{}.sasl.jaas.config=org.apache.kafka.common.security.{} required "
+             "username=\"kafka\" password=\"PASSWORD\";\n",
+             prefix, absl::AsciiStrToLower(mechanism),
+             mechanism == "PLAIN" ? "plain.PlainLoginModule" : "scram.ScramLoginModule");
+}
+
+void PrintBrokerProperties(const v1::DescribeKafkaResponse& kafka, const KafkaArgs& args,
+                           bool has_tls, std::ostream& out) {
+  const bool static_voters = args.static_voters;
+  const std::string protocol = !args.sasl_mechanism.empty() ? "SASL_SSL"
+                               : has_tls                    ? "SSL"
+                                                            : "PLAINTEXT";
   std::vector<int32_t> ids;
   std::vector<std::string> addresses;
   for (const v1::DescribeKafkaResponse::Controller& controller : kafka.controllers()) {
@@ -91,10 +119,13 @@ void PrintBrokerProperties(const v1::DescribeKafkaResponse& kafka, bool static_v
                      fmt::join(addresses, ","))
       << "# Add the broker's own listeners to this map if they have other names.\n"
       << Format(
-             "listener.security.protocol.map={}:PLAINTEXT,PLAINTEXT:PLAINTEXT,SSL:SSL,SASL_"
+             "listener.security.protocol.map={}:{},PLAINTEXT:PLAINTEXT,SSL:SSL,SASL_"
              "PLAINTEXT:SASL_PLAINTEXT,SASL_SSL:SASL_SSL\n",
-             kafka.listener_name())
-      << "# Format each broker once, before its first start:\n"
+             kafka.listener_name(), protocol);
+  if (protocol != "PLAINTEXT") {
+    PrintSecurityProperties(kafka.listener_name(), args.sasl_mechanism, out);
+  }
+  out << "# Format each broker once, before its first start:\n"
       << Format("#   kafka-storage.sh format --config server.properties --cluster-id={}\n",
                 kafka.header().cluster_id());
 }
@@ -119,7 +150,12 @@ ExitCode PrintBrokerConfig(const CommandContext& context, const KafkaArgs& args)
   if (context.json()) {
     return context.PrintJson(*answer);
   }
-  PrintBrokerProperties(*answer, args.static_voters, context.out);
+  // A controller with certificates demands TLS of brokers even if this client came in plaintext.
+  const Result<v1::DescribeQuorumResponse> quorum = context.client->DescribeQuorum({});
+  if (!quorum.ok()) {
+    return context.Fail(quorum.error());
+  }
+  PrintBrokerProperties(*answer, args, !quorum->security().tls_mode().empty(), context.out);
   return ExitCode::kOk;
 }
 
@@ -150,6 +186,10 @@ void AddKafkaCommands(CLI::App& app, CommandContext& context) {
   CLI::App* config =
       AddVerb(*kafka, context, "broker-config",
               "Print the properties and the format command for a broker", PrintBrokerConfig, args);
+  config
+      ->add_option("--sasl-mechanism", args->sasl_mechanism,
+                   "Print the properties for logging in to the controllers with this mechanism")
+      ->check(CLI::IsMember({"PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512"}));
   config->add_flag("--static-voters", args->static_voters,
                    "Print controller.quorum.voters instead of controller.quorum.bootstrap.servers");
 }
