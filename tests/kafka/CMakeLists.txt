@@ -6,10 +6,19 @@ function(kafka_test name label timeout)
 endfunction()
 
 kafka_test(listener_test kafka 300)
+kafka_test(login_test kafka 300)
+kafka_test(permissions_test kafka 600)
+kafka_test(security_test kafka 600)
 kafka_test(admin_test kafka 900)
 kafka_test(cluster_test kafka 900)
 kafka_test(fault_run slow 1500)
 kafka_test(pause_run slow 900)
 kafka_test(join_run slow 900)
+
+add_test(NAME kafka_permissions_on_kraft COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/permissions_test.py kraft)
+add_test(NAME kafka_secured_fault_run
+         COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/fault_run.py ${CMAKE_RUNTIME_OUTPUT_DIRECTORY} --security SSL)
+set_tests_properties(kafka_permissions_on_kraft kafka_secured_fault_run
+                     PROPERTIES LABELS slow TIMEOUT 1500 PROCESSORS 2)
 
 add_subdirectory(codec)

@@ -115,7 +115,11 @@ class Kvorum(Controllers):
             self.ctl("credential", "set", user, "--password-file", file, "--mechanism", mechanism)
 
     def broker_config(self, static_voters: bool) -> str:
-        return self.ctl_text("kafka", "broker-config", *(["--static-voters"] if static_voters else []))
+        security = self.box.security
+        lines = self.ctl_text("kafka", "broker-config", *(["--static-voters"] if static_voters else []),
+                              *(["--sasl-mechanism", security.mechanism] if security and security.is_sasl else []))
+        assert f"CONTROLLER:{security.protocol if security else 'PLAINTEXT'}," in lines, lines
+        return lines.replace("PASSWORD", password_of("kafka"))
 
     def ctl_text(self, *words: str | Path) -> str:
         endpoints = ",".join(addresses["client"] for addresses in self.addresses.values())

@@ -11,6 +11,12 @@ SET, DELETE, APPEND, SUBTRACT = range(4)
 PREFERRED, UNCLEAN = range(2)
 UPGRADE, SAFE_DOWNGRADE, UNSAFE_DOWNGRADE = 1, 2, 3
 SHA_256, SHA_512 = 1, 2
+# The position of each name is its number in Kafka's protocol.
+ACL_RESOURCES = ("unknown", "any", "topic", "group", "cluster", "transactional_id")
+ACL_PATTERNS = ("unknown", "any", "match", "literal", "prefixed")
+ACL_OPERATIONS = ("unknown", "any", "all", "read", "write", "create", "delete", "alter", "describe", "cluster_action",
+                  "describe_configs", "alter_configs", "idempotent_write", "create_tokens", "describe_tokens",
+                  "two_phase_commit")
 ZERO_UUID = "A" * 22
 TIMEOUT = {"timeoutMs": 30000}
 
@@ -101,6 +107,20 @@ def credential(name: str, mechanism: int = SHA_256, iterations: int = 4096, salt
 def alter_credentials(*upsertions: Json, delete: Iterable[tuple[str, int]] = ()) -> Request:
     return "AlterUserScramCredentials", {
         "upsertions": upsertions, "deletions": [{"name": name, "mechanism": mechanism} for name, mechanism in delete]}
+
+
+def acl(principal: str, operation: str, kind: str, name: str = "kafka-cluster", pattern: str = "literal",
+        permission: str = "allow", host: str = "*") -> Json:
+    return {"resourceType": ACL_RESOURCES.index(kind), "resourceName": name, "principal": principal, "host": host,
+            "resourcePatternType": ACL_PATTERNS.index(pattern), "operation": ACL_OPERATIONS.index(operation),
+            "permissionType": 3 if permission == "allow" else 2}
+
+
+def acl_filter(principal: str | None = None, operation: str = "any", kind: str = "any", name: str | None = None,
+               pattern: str = "any") -> Json:
+    return {"resourceTypeFilter": ACL_RESOURCES.index(kind), "resourceNameFilter": name, "principalFilter": principal,
+            "patternTypeFilter": ACL_PATTERNS.index(pattern), "operation": ACL_OPERATIONS.index(operation),
+            "hostFilter": None, "permissionType": 1}
 
 
 def update_features(*updates: tuple[str, int, int], validate: bool = False) -> Request:

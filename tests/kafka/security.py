@@ -102,6 +102,7 @@ class Security:
     def broker(self, node: int, address: str, users_address: str) -> Properties:
         """The listener at `users_address` takes SASL, whatever the cluster's mechanism is."""
         properties = {
+            **{f"listener.name.controller.{key}": value for key, value in self._stores(f"kafka-{node}").items()},
             **self._node(node), **self._sasl_listener("internal"), **self._sasl_listener("users"),
             "listeners": f"INTERNAL://{address},USERS://{users_address}", "inter.broker.listener.name": "INTERNAL",
             "listener.security.protocol.map": f"CONTROLLER:{self.protocol},INTERNAL:{self.protocol},USERS:SASL_SSL"}

@@ -44,7 +44,8 @@ final class Traffic {
   private final Thread copier = new Thread(this::copyUntilStopped);
   private volatile boolean stopped;
 
-  Traffic(String servers, Map<String, Object> client, String source, String copy, int recordsPerSecond) {
+  Traffic(String servers, Map<String, Object> client, String source, String copy,
+      int recordsPerSecond) {
     this.servers = servers;
     this.client = client;
     this.source = source;

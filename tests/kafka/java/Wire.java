@@ -17,9 +17,9 @@ import org.apache.kafka.common.protocol.Errors;
 import org.apache.kafka.common.requests.AbstractResponse;
 import org.apache.kafka.common.requests.RequestHeader;
 import org.apache.kafka.common.requests.RequestUtils;
+import org.apache.kafka.common.security.auth.KafkaPrincipal;
 import org.apache.kafka.common.security.authenticator.DefaultKafkaPrincipalBuilder;
 import org.apache.kafka.common.security.ssl.DefaultSslEngineFactory;
-import org.apache.kafka.common.utils.SecurityUtils;
 import org.apache.kafka.common.utils.Utils;
 
 /** Sends single requests of any version. Kafka's generated classes encode and decode them. */
@@ -94,7 +94,8 @@ final class Wire {
   }
 
   private static ApiMessage envelope(ByteBuffer request, JsonNode forwarded) throws IOException {
-    var principal = SecurityUtils.parseKafkaPrincipal(forwarded.get(0).asText());
+    String[] parts = forwarded.get(0).asText().split(":", 2);
+    var principal = new KafkaPrincipal(parts[0], parts[1]);
     return new EnvelopeRequestData().setRequestData(request)
         .setRequestPrincipal(new DefaultKafkaPrincipalBuilder(null, null).serialize(principal))
         .setClientHostAddress(InetAddress.getByName(forwarded.get(1).asText()).getAddress());

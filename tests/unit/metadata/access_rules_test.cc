@@ -36,6 +36,27 @@ runs `kvorumctl cluster resume`.
 |---|---|
 )";
 
+// tests/kafka/permissions_test.py checks this table.
+constexpr char kTail[] = R"(
+## Kafka requests
+
+These apply to requests on the [Kafka listener](../kafka/security.md), and to the client behind a forwarded request.
+Principals in `kafka-super-users` can send all of them.
+
+| Request | The caller needs |
+|---|---|
+| ApiVersions, SaslHandshake, SaslAuthenticate | nothing; all other requests need authentication |
+| Fetch, FetchSnapshot, Envelope, BrokerRegistration, BrokerHeartbeat, AlterPartition, AllocateProducerIds, AssignReplicasToDirs | that broker's certificate, or CLUSTER_ACTION on the cluster, even with `authorization = "off"` |
+| DescribeQuorum, DescribeAcls, ListPartitionReassignments | DESCRIBE on the cluster |
+| CreateAcls, DeleteAcls, AlterUserScramCredentials, AlterPartitionReassignments, ElectLeaders, UpdateFeatures, UnregisterBroker, UnregisterController, DescribeCluster | ALTER on the cluster |
+| AlterClientQuotas | ALTER_CONFIGS on the cluster |
+| CreateTopics | CREATE on each topic, or on the cluster; the response has a topic's details only with DESCRIBE_CONFIGS on it |
+| DeleteTopics | DELETE on each topic, and DESCRIBE if it is given by name; or DELETE on the cluster |
+| CreatePartitions | ALTER on each topic |
+| AlterConfigs, IncrementalAlterConfigs | ALTER_CONFIGS on each topic or group, or on the cluster for all else |
+| DescribeConfigs | DESCRIBE_CONFIGS on each topic or group, or on the cluster for all else |
+)";
+
 std::string ReadAll(const fs::path& path) {
   std::ifstream file(path);
   std::ostringstream text;
@@ -103,6 +124,7 @@ TEST(AccessRulesTest, EveryMethodSaysWhatItsCallerNeeds) {
   for (const auto& [method, needs] : rows) {
     page += fmt::format("| {} | {} |\n", method, needs);
   }
+  page += kTail;
   if (std::getenv("KVORUM_REWRITE_GOLDEN") != nullptr) {
     std::ofstream(kRoot / "docs/reference/permissions.md") << page;
   }
