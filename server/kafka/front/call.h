@@ -55,9 +55,12 @@ struct Call {
   bool needs_other_controller = false;
   // The connection's principal, or the one that an Envelope names. Null on an insecure listener.
   CallerPtr caller = nullptr;
-  int refusals = 0;  // by the authorizer
+  std::string address = std::string();  // of the connection
+  int refusals = 0;                     // by the authorizer
 
-  RequestContext Context() const { return {.deadline = deadline, .caller = caller}; }
+  RequestContext Context() const {
+    return {.deadline = deadline, .caller = caller, .address = address};
+  }
 
   // Convert our errors. Both note if the error means that another controller must be asked.
   Error ErrorOf(const absl::Status& status);

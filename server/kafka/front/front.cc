@@ -147,6 +147,7 @@ absl::Status Front::Start(const RequestHeader& header, Reader& reader, const Sen
             header.api_version,
             header.client_id.value_or("")};
   call.caller = sender.caller;
+  call.address = logins_.PeerOf(sender.connection).address;
   if (!kApi.Supports(header.api_version)) {
     if constexpr (std::is_same_v<Request, ApiVersionsRequest>) {
       // Every client can read version 0, and then retries with a version in this range.

@@ -49,7 +49,7 @@ std::string AddressOf(const asio::ip::address& address) {
 class KafkaListener::Loop final : private Host, private LoginHost {
  public:
   Loop(FrontConfig config, const Options& options, NodeRunner& runner, RequestObserver& observer)
-      : admission_(options, nullptr),
+      : admission_(options, &runner.budgets()),
         backend_(
             runner, observer, [this](std::function<void()> task) { Post(std::move(task)); },
             [this](std::vector<Fact> facts) { front_.OnFacts(std::move(facts)); }),
