@@ -203,13 +203,9 @@ void ActiveController::Write(Now now, const Request& request, const RequestConte
     return;
   }
   const absl::StatusOr<AppliedWait> wait = ParseAppliedWait(options);
-  if (absl::Status status = wait.ok() ? replies_.CheckRoom(*wait) : wait.status(); !status.ok()) {
-    done(std::move(status));
-    return;
-  }
   const absl::StatusOr<std::optional<Uuid>> id = ParseRequestId(options);
-  if (!id.ok()) {
-    done(id.status());
+  if (!wait.ok() || !id.ok()) {
+    done(wait.ok() ? id.status() : wait.status());
     return;
   }
   // Authorize against the plan, which orders writes and permission changes, so that permissions
@@ -219,6 +215,13 @@ void ActiveController::Write(Now now, const Request& request, const RequestConte
   KVORUM_MUTANT(JudgedByCommitted,
                 judgement = Authorize(config_.access, AuthorizationContext(*plan_.committed()),
                                       context.caller, request));
+  const bool may_wait = judgement.status.ok() && !options.validate_only();
+  const auto reserved =
+      may_wait ? replies_.Reserve(*wait, context) : DeferredReplies::BrokerWaitPtr();
+  if (!reserved.ok()) {
+    done(reserved.status());
+    return;
+  }
   using Response = decltype(kvorum::Execute(MakeContext(now), request)->response);
   absl::StatusOr<Decided<Response>> decided =
       FindOrAppend<Response>(now, request, {context, judgement}, *id);
@@ -235,13 +238,13 @@ void ActiveController::Write(Now now, const Request& request, const RequestConte
   if (judgement.hides_explanations) {
     HideExplanations(decided->response);
   }
-  if (!wait->is_for_brokers() || options.validate_only()) {
+  if (*reserved == nullptr) {
     replies_.Send<CommandReply>(CommandReply(std::move(decided->response)), context.deadline,
                                 std::move(done));
     return;
   }
   brokers_.NoteAwaitedWrite(decided->end.offset);
-  replies_.WhenApplied(replies_.ToPosition(decided->end), *wait, context.deadline,
+  replies_.WhenApplied(replies_.ToPosition(decided->end), *reserved,
                        [response = std::move(decided->response), done = std::move(done),
                         hides_brokers = judgement.hides_brokers](
                            absl::StatusOr<v1::Propagation> propagation) mutable {
@@ -436,10 +439,11 @@ void ActiveController::OnHoldEnded(Now now, HoldId hold, HoldEnd how) {
 }
 
 void ActiveController::AwaitApplied(Now now, const v1::Position& position, const AppliedWait& wait,
-                                    TimePoint deadline, Done<v1::Propagation> done) {
+                                    RequestContext context, Done<v1::Propagation> done) {
+  context.deadline = DeadlineOr(now, context.deadline);
   brokers_.Advance(now.now);
   brokers_.NoteAwaitedWrite(Offset(position.offset()));
-  replies_.AwaitApplied(position, wait, DeadlineOr(now, deadline), std::move(done));
+  replies_.AwaitApplied(position, wait, context, std::move(done));
 }
 
 // --- commits and time ---

@@ -78,7 +78,7 @@ class ActiveController {
                          Done<v1::AcquireLockResponse> done);
   // Waits for brokers to apply all records below `position`, which must be in the log.
   void AwaitApplied(Now now, const v1::Position& position, const AppliedWait& wait,
-                    TimePoint deadline, Done<v1::Propagation> done);
+                    RequestContext context, Done<v1::Propagation> done);
 
   // --- events ---
   // Handles a HoldSession call that was ended externally. Ignores an unknown `hold`.

@@ -6,7 +6,12 @@
 #include <memory>
 #include <utility>
 
+#include "absl/status/status.h"
+
 namespace kvorum {
+
+// Returns the status that ends a cancelled call. No client receives it.
+inline absl::Status CallCancelled() { return absl::CancelledError("the call was cancelled"); }
 
 // Tells the waits of a call that its caller has gone, so that they release what they hold. The
 // listener creates it and posts Cancel to the node loop. Loop thread only. Deterministic.

@@ -113,29 +113,27 @@ void ClientSessions::Acquire(Now now, const v1::AcquireLockRequest& request,
 
 void ClientSessions::AnswerOrPark(Now now, LockCall call) {
   absl::StatusOr<v1::AcquireLockResponse> reply = DecideAndAppend(now, call);
-  if (!reply.ok() || reply->lock_number() != 0 || call.wait_end <= now.now) {
+  if (!reply.ok() || reply->lock_number() != 0 || call.wait_end <= now.now ||
+      call.context.is_cancelled()) {
     ports_.replies.Send(std::move(reply), call.context.deadline, std::move(call.done));
     return;
   }
   const std::string id = image().sessions().Find(call.request.session_id())->session_id();
   EndWait(id);  // an earlier call that the client has abandoned
   wait_ends_.Set(id, call.wait_end);
+  call.watch = Cancellation::Watch(call.context.cancellation, [this, id] { EndWait(id); });
   parked_.emplace(id, std::move(call));
 }
 
-absl::StatusOr<v1::AcquireLockResponse> ClientSessions::DecideAndAppend(Now now,
-                                                                        const LockCall& call) {
+absl::StatusOr<v1::AcquireLockResponse> ClientSessions::DecideAndAppend(Now now, LockCall& call) {
   const CallerPtr& caller = call.context.caller;
   KVORUM_RETURN_IF_ERROR(
       Authorize(ports_.config.access, AuthorizationContext(image()), caller, call.request).status);
   KVORUM_ASSIGN_OR_RETURN(
       auto result, AcquireLock(ports_.make_context(now), call.request, call.is_willing_to_wait));
   const bool is_holder = result.response.lock_number() != 0;
-  if (!is_holder && call.is_willing_to_wait && parked_.size() >= ports_.config.max_lock_waits) {
-    return MakeError(
-        ErrorReason::CLASS_SHED,
-        fmt::format("{} calls wait for locks, which is this controller's limit; try again later",
-                    parked_.size()));
+  if (!is_holder && call.is_willing_to_wait && !call.lease) {
+    KVORUM_ASSIGN_OR_RETURN(call.lease, wait_budget_.Acquire(call.context.owner()));
   }
   if (result.records.empty()) {
     return result.response;

@@ -8,6 +8,7 @@
 
 #include "absl/status/statusor.h"
 #include "kvorum/v1/session.pb.h"
+#include "server/base/budget.h"
 #include "server/base/time.h"
 #include "server/controller/controller_config.h"
 #include "server/controller/deadlines.h"
@@ -32,7 +33,10 @@ class ClientSessions {
     DeferredReplies& replies;
     std::function<CommandContext(Now)> make_context;
   };
-  explicit ClientSessions(Ports ports) : ports_(std::move(ports)) {}
+  explicit ClientSessions(Ports ports)
+      : ports_(std::move(ports)),
+        wait_budget_({"lock_waits", "calls that wait for locks", ports_.config.max_lock_waits},
+                     ports_.config.budgets) {}
 
   // Gives every session its full time to live, because the previous leader may just have renewed it
   // (metadata rule K2).
@@ -64,18 +68,21 @@ class ClientSessions {
     bool is_willing_to_wait = false;
     TimePoint wait_end;
     Done<v1::AcquireLockResponse> done;
+    Budget::Lease lease{};
+    Cancellation::Watch watch{};
   };
 
   void GiveWholeTime(TimePoint now, const v1::SessionRecord& session);
   void OnEnding(const v1::SessionRecord& session);
   void AnswerOrPark(Now now, LockCall call);
-  absl::StatusOr<v1::AcquireLockResponse> DecideAndAppend(Now now, const LockCall& call);
+  absl::StatusOr<v1::AcquireLockResponse> DecideAndAppend(Now now, LockCall& call);
   // Both do nothing if the session has no parked call.
   void Wake(Now now, const std::string& session_id);
   void EndWait(const std::string& session_id);
   const MetadataImage& image() const { return *ports_.plan.latest(); }
 
   const Ports ports_;
+  Budget wait_budget_;
   Deadlines expiries_;                      // of every session in the plan
   std::map<std::string, LockCall> parked_;  // by session
   Deadlines wait_ends_;                     // of `parked_`

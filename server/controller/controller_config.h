@@ -28,7 +28,9 @@ struct ControllerConfig {
   // What an empty log begins with, so that a new cluster has everything this release has; 0:
   // nothing, it begins at the first level (metadata/metadata_level.h).
   int32_t bootstrap_metadata_level = 0;
-  size_t max_pending_replies = 20'000;  // more writes in flight are shed; broker reports: twice it
+  // More pending replies are refused, or twice as many for broker reports. The listeners' budgets
+  // are fair among owners, so this default is above their sum.
+  size_t max_pending_replies = 100'000;
   RequestRetention requests;
   size_t max_recent_changes = 100'000;  // known to if_unchanged_since; some 100 bytes each
   size_t max_applied_waits = 5'000;     // writes that wait for brokers; more of these are shed

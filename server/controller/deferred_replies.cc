@@ -6,6 +6,7 @@
 
 #include "server/base/check.h"
 #include "server/base/mutants.h"
+#include "server/base/status_macros.h"
 
 namespace kvorum::controller {
 namespace {
@@ -14,22 +15,39 @@ namespace {
 constexpr Duration kReplyMargin = std::chrono::milliseconds(100);
 // Propagation is measured for one commit at a time, and for at most this long.
 constexpr Duration kMeasureTimeout = std::chrono::seconds(60);
+// A wait tracks each broker separately.
+constexpr size_t kWaitBytesPerBroker = 128;
+constexpr size_t kMaxWaitBytes = size_t{128} << 20;
 
 }  // namespace
+
+DeferredReplies::DeferredReplies(const ControllerConfig& config, uint64_t generation,
+                                 const Plan& plan, const BrokerSessions& sessions)
+    : config_(config),
+      generation_(generation),
+      plan_(plan),
+      sessions_(sessions),
+      wait_budget_({"broker_waits", "requests that wait for brokers", config.max_applied_waits,
+                    kMaxWaitBytes},
+                   config.budgets) {}
 
 void DeferredReplies::Start() {
   KVORUM_CHECK(pending_.empty(), "{} replies are pending at activation", pending_.size());
   is_stopping_ = false;
 }
 
-absl::Status DeferredReplies::CheckRoom(const AppliedWait& wait) const {
-  if (!wait.is_for_brokers() || waits_.size() < config_.max_applied_waits) {
-    return absl::OkStatus();
+absl::StatusOr<DeferredReplies::BrokerWaitPtr> DeferredReplies::Reserve(
+    const AppliedWait& wait, const RequestContext& context) {
+  if (!wait.is_for_brokers()) {
+    return BrokerWaitPtr();
   }
-  return MakeError(ErrorReason::CLASS_SHED,
-                   fmt::format("{} requests wait for brokers, which is this controller's limit; "
-                               "write with WAIT_COMMITTED, or try again later",
-                               waits_.size()));
+  const size_t brokers = wait.kind == v1::WAIT_APPLIED_BY
+                             ? wait.brokers.size()
+                             : plan_.latest()->brokers().brokers.size();
+  KVORUM_ASSIGN_OR_RETURN(
+      Budget::Lease lease,
+      wait_budget_.Acquire(context.owner(), {1, brokers * kWaitBytesPerBroker}));
+  return std::make_shared<BrokerWait>(BrokerWait{wait, context, std::move(lease), {}});
 }
 
 void DeferredReplies::WhenCommitted(TimePoint deadline, PendingReplies::Reply reply) {
@@ -43,12 +61,13 @@ void DeferredReplies::WhenCommitted(TimePoint deadline, PendingReplies::Reply re
   }
 }
 
-void DeferredReplies::WhenApplied(const v1::Position& position, const AppliedWait& wait,
-                                  TimePoint deadline, Done<v1::Propagation> done) {
-  WhenCommitted(deadline, [this, position, wait, deadline,
+void DeferredReplies::WhenApplied(const v1::Position& position, BrokerWaitPtr wait,
+                                  Done<v1::Propagation> done) {
+  const TimePoint deadline = wait->context.deadline;
+  WhenCommitted(deadline, [this, position, wait = std::move(wait),
                            done = std::move(done)](const absl::Status& outcome) {
     if (outcome.ok()) {
-      BeginWait(position, wait, deadline - kReplyMargin, done);
+      BeginWait(position, wait, done);
     } else {
       done(outcome);
     }
@@ -56,9 +75,10 @@ void DeferredReplies::WhenApplied(const v1::Position& position, const AppliedWai
 }
 
 void DeferredReplies::AwaitApplied(const v1::Position& position, const AppliedWait& wait,
-                                   TimePoint deadline, Done<v1::Propagation> done) {
-  if (absl::Status status = CheckRoom(wait); !status.ok()) {
-    done(std::move(status));
+                                   const RequestContext& context, Done<v1::Propagation> done) {
+  const absl::StatusOr<BrokerWaitPtr> reserved = Reserve(wait, context);
+  if (!reserved.ok()) {
+    done(reserved.status());
     return;
   }
   const bool is_committed = Offset(position.offset()) <= plan_.committed_end();
@@ -71,11 +91,11 @@ void DeferredReplies::AwaitApplied(const v1::Position& position, const AppliedWa
     return;
   }
   if (wait.is_for_brokers() && is_committed) {
-    BeginWait(position, wait, deadline - kReplyMargin, std::move(done));
+    BeginWait(position, *reserved, std::move(done));
     return;
   }
   if (wait.is_for_brokers()) {
-    WhenApplied(position, wait, deadline, std::move(done));
+    WhenApplied(position, *reserved, std::move(done));
     return;
   }
   v1::Propagation propagation;
@@ -84,15 +104,23 @@ void DeferredReplies::AwaitApplied(const v1::Position& position, const AppliedWa
   if (is_committed) {
     done(std::move(propagation));
   } else {
-    Send<v1::Propagation>(std::move(propagation), deadline, std::move(done));
+    Send<v1::Propagation>(std::move(propagation), context.deadline, std::move(done));
   }
 }
 
-void DeferredReplies::BeginWait(const v1::Position& position, const AppliedWait& wait,
-                                TimePoint deadline, PropagationWaits::Done done) {
+void DeferredReplies::BeginWait(const v1::Position& position, const BrokerWaitPtr& reserved,
+                                PropagationWaits::Done done) {
   const TimePoint now = sessions_.now();
-  deadline = std::min(deadline, now + wait.timeout);
-  waits_.Add(MakeView(), wait, position, deadline, std::move(done));
+  const RequestContext& context = reserved->context;
+  const TimePoint deadline = context.is_cancelled() ? now
+                                                    : std::min(context.deadline - kReplyMargin,
+                                                               now + reserved->wait.timeout);
+  // The callback keeps the lease and the watch until the wait ends.
+  const PropagationWaits::WaitId id = waits_.Add(
+      MakeView(), reserved->wait, position, deadline,
+      [reserved, done = std::move(done)](v1::Propagation result) { done(std::move(result)); });
+  reserved->watch =
+      Cancellation::Watch(context.cancellation, [this, id] { waits_.Cancel(MakeView(), id); });
   if (is_stopping_) {
     waits_.InterruptAll(MakeView());
   } else if (deadline <= now) {

@@ -3,11 +3,13 @@
 #include <algorithm>
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <utility>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "kvorum/v1/common.pb.h"
+#include "server/base/budget.h"
 #include "server/base/errors.h"
 #include "server/base/time.h"
 #include "server/controller/applied_wait.h"
@@ -16,6 +18,7 @@
 #include "server/controller/pending_replies.h"
 #include "server/controller/plan.h"
 #include "server/controller/propagation_waits.h"
+#include "server/controller/request_context.h"
 
 namespace kvorum::controller {
 
@@ -27,13 +30,22 @@ class DeferredReplies {
   template <typename T>
   using Done = std::function<void(absl::StatusOr<T>)>;
 
+  // A wait for brokers, with its place in the budget.
+  struct BrokerWait {
+    AppliedWait wait;
+    RequestContext context;
+    Budget::Lease lease;
+    Cancellation::Watch watch;
+  };
+  using BrokerWaitPtr = std::shared_ptr<BrokerWait>;
+
   // Borrows all arguments except `generation`.
   DeferredReplies(const ControllerConfig& config, uint64_t generation, const Plan& plan,
-                  const BrokerSessions& sessions)
-      : config_(config), generation_(generation), plan_(plan), sessions_(sessions) {}
+                  const BrokerSessions& sessions);
 
-  // Returns a CLASS_SHED error if `wait` is for brokers and too many such waits are pending.
-  absl::Status CheckRoom(const AppliedWait& wait) const;
+  // Charges a wait to its owner, before anything is appended. Returns null if `wait` is not for
+  // brokers, or CLASS_SHED. REQUIRES: `context` has a deadline.
+  absl::StatusOr<BrokerWaitPtr> Reserve(const AppliedWait& wait, const RequestContext& context);
   size_t size() const { return pending_.size(); }  // replies that wait for a commit
 
   // Passes `reply` to `done` once all records appended so far are committed, possibly immediately.
@@ -50,11 +62,10 @@ class DeferredReplies {
   }
   // Waits like Send, and then until the brokers in `wait` have applied all records below
   // `position`.
-  void WhenApplied(const v1::Position& position, const AppliedWait& wait, TimePoint deadline,
-                   Done<v1::Propagation> done);
+  void WhenApplied(const v1::Position& position, BrokerWaitPtr wait, Done<v1::Propagation> done);
   // Waits for brokers to apply all records below `position`, which must be in the log.
-  void AwaitApplied(const v1::Position& position, const AppliedWait& wait, TimePoint deadline,
-                    Done<v1::Propagation> done);
+  void AwaitApplied(const v1::Position& position, const AppliedWait& wait,
+                    const RequestContext& context, Done<v1::Propagation> done);
 
   // Converts `at` to a position in this cluster's generation.
   v1::Position ToPosition(OffsetAndEpoch at) const;
@@ -88,7 +99,7 @@ class DeferredReplies {
 
  private:
   void WhenCommitted(TimePoint deadline, PendingReplies::Reply reply);
-  void BeginWait(const v1::Position& position, const AppliedWait& wait, TimePoint deadline,
+  void BeginWait(const v1::Position& position, const BrokerWaitPtr& reserved,
                  PropagationWaits::Done done);
   void MeasurePropagation();
   PropagationWaits::View MakeView() const {
@@ -100,6 +111,7 @@ class DeferredReplies {
   const uint64_t generation_;
   const Plan& plan_;
   const BrokerSessions& sessions_;
+  Budget wait_budget_;
   PendingReplies pending_;
   PropagationWaits waits_;
   bool is_stopping_ = false;

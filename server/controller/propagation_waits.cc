@@ -51,8 +51,9 @@ std::vector<BrokerId> PropagationWaits::EverybodyWaitedFor(const View& view) {
   return found;
 }
 
-void PropagationWaits::Add(const View& view, const AppliedWait& wait, const v1::Position& position,
-                           TimePoint deadline, Done done) {
+PropagationWaits::WaitId PropagationWaits::Add(const View& view, const AppliedWait& wait,
+                                               const v1::Position& position, TimePoint deadline,
+                                               Done done) {
   const WaitId id = next_id_++;
   Waiting& waiting = waits_[id];
   waiting.wait = wait;
@@ -65,6 +66,13 @@ void PropagationWaits::Add(const View& view, const AppliedWait& wait, const v1::
     Join(view, id, broker);
   }
   MaybeFinish(view, id);
+  return id;
+}
+
+void PropagationWaits::Cancel(const View& view, WaitId id) {
+  if (waits_.contains(id)) {
+    Finish(view, id, v1::Propagation::OUTCOME_TIMED_OUT);
+  }
 }
 
 void PropagationWaits::Join(const View& view, WaitId id, BrokerId broker) {

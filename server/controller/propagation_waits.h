@@ -25,6 +25,7 @@ namespace kvorum::controller {
 class PropagationWaits {
  public:
   using Done = std::function<void(v1::Propagation)>;
+  using WaitId = uint64_t;
 
   // What is known of the brokers right now. Borrowed for a call.
   struct View {
@@ -34,8 +35,10 @@ class PropagationWaits {
   };
 
   // `position` is committed. May answer inside the call.
-  void Add(const View& view, const AppliedWait& wait, const v1::Position& position,
-           TimePoint deadline, Done done);
+  WaitId Add(const View& view, const AppliedWait& wait, const v1::Position& position,
+             TimePoint deadline, Done done);
+  // Ends a wait as if it had timed out. Does nothing if it has ended.
+  void Cancel(const View& view, WaitId id);
 
   // What `broker` has applied, or cannot apply, may have changed.
   void OnReport(const View& view, BrokerId broker);
@@ -53,7 +56,6 @@ class PropagationWaits {
 
  private:
   using State = v1::Propagation::BrokerStatus::State;
-  using WaitId = uint64_t;
 
   struct Member {
     State state = v1::Propagation::BrokerStatus::STATE_PENDING;

@@ -215,7 +215,7 @@ Daemon::Daemon(ServerConfig config, MetaProperties properties, std::unique_ptr<C
       refusal_log_(metrics_),
       raft_observer_(properties_.node_id, metrics_),
       observers_(raft_observer_, health_),
-      runner_({.client_max = static_cast<size_t>(config_.request_queue_max)}),
+      runner_(static_cast<size_t>(config_.request_queue_max)),
       peers_(runner_, &rpc::ResolveHost, security_),
       overview_(runner_, properties_.node_id, security_) {}
 
@@ -343,7 +343,8 @@ absl::Status Daemon::Listen() {
       runner_, metrics_, health_, cluster_member_, security_,
       SuperUserCheckOf(config_.security, refusal_log_),
       [this] { return Diagnose(config_, cluster_member_.Describe(), Scrape().body); },
-      [this](OverviewMaker::Done done) { overview_.AskOwn(std::move(done)); });
+      [this](OverviewMaker::Done done) { overview_.AskOwn(std::move(done)); },
+      config_.stream_stall_timeout);
   KVORUM_RETURN_IF_ERROR(server_->Start(ListenersOf(config_)));
   address_monitor_.Start();
   if (kafka_ != nullptr) {

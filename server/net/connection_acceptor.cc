@@ -1,5 +1,6 @@
 #include "server/net/connection_acceptor.h"
 
+#include <netdb.h>
 #include <poll.h>
 #include <pthread.h>
 #include <sys/epoll.h>
@@ -23,6 +24,9 @@ namespace kvorum::rpc {
 namespace {
 
 constexpr auto kBetweenReports = std::chrono::seconds(60);
+// Closed connections are looked for at least this often, so that the metrics stay current.
+constexpr auto kScanInterval = std::chrono::milliseconds(5000);
+constexpr size_t kFewConnections = 8;
 constexpr size_t kMaxEvents = 64;
 constexpr char kTlsHandshake = 0x16;  // TLS record type (RFC 8446, section 5.1)
 
@@ -44,6 +48,17 @@ int FirstKeptDescriptor(int kept) {
 
 }  // namespace
 
+std::string PeerAddressOf(int fd) {
+  sockaddr_storage address{};
+  socklen_t size = sizeof(address);
+  char host[NI_MAXHOST] = "?";
+  if (::getpeername(fd, reinterpret_cast<sockaddr*>(&address), &size) == 0) {
+    ::getnameinfo(reinterpret_cast<sockaddr*>(&address), size, host, sizeof(host), nullptr, 0,
+                  NI_NUMERICHOST);
+  }
+  return host;
+}
+
 ConnectionAcceptor::ConnectionAcceptor(std::string name, ListeningSockets sockets,
                                        ConnectionLimits limits, Handler handler)
     : ConnectionAcceptor(std::move(name), std::move(sockets), limits,
@@ -57,7 +72,8 @@ ConnectionAcceptor::ConnectionAcceptor(std::string name, ListeningSockets socket
       handlers_(std::move(handlers)),
       is_sorting_(handlers_.tls != nullptr),
       stop_event_(::eventfd(0, EFD_CLOEXEC)),
-      poll_(::epoll_create1(EPOLL_CLOEXEC)) {
+      poll_(::epoll_create1(EPOLL_CLOEXEC)),
+      budget_({"connections", "connections", limits.connections}, limits.budgets) {
   KVORUM_CHECK(stop_event_ >= 0 && poll_ >= 0, "cannot create a file descriptor for {}: {}", name_,
                std::strerror(errno));
   Watch(stop_event_);
@@ -99,12 +115,15 @@ void ConnectionAcceptor::Run() {
       }
     }
     CloseSilent();
+    if (std::chrono::steady_clock::now() >= next_look_ + kScanInterval - kPause) {
+      ForgetClosed();
+    }
   }
 }
 
 int ConnectionAcceptor::WaitMs() const {
   if (silent_.empty()) {
-    return -1;
+    return open_.empty() ? -1 : static_cast<int>(kScanInterval.count());
   }
   const auto left = by_age_.front().second - std::chrono::steady_clock::now();
   const auto left_ms = std::chrono::ceil<std::chrono::milliseconds>(left).count();
@@ -113,8 +132,7 @@ int ConnectionAcceptor::WaitMs() const {
 
 void ConnectionAcceptor::AcceptOne(int listener) {
   const int fd = ::accept4(listener, nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC);
-  if (fd >= 0 && HasRoomFor(fd)) {
-    open_.push_back({fd, InodeOf(fd)});
+  if (fd >= 0 && Admit(fd)) {
     if (is_sorting_) {
       const SteadyTime until = std::chrono::steady_clock::now() + kFirstByteLimit;
       silent_[fd] = until;
@@ -167,11 +185,24 @@ void ConnectionAcceptor::CloseSilent() {
   }
 }
 
-bool ConnectionAcceptor::HasRoomFor(int fd) {
-  if (open_.size() >= limits_.connections) {
+bool ConnectionAcceptor::Admit(int fd) {
+  open_.erase(fd);  // the earlier connection with this number has been closed
+  const bool lacks_descriptors = fd >= FirstKeptDescriptor(limits_.kept_descriptors);
+  if (lacks_descriptors || open_.size() >= limits_.connections) {
     ForgetClosed();
   }
-  return open_.size() < limits_.connections && fd < FirstKeptDescriptor(limits_.kept_descriptors);
+  const std::string address = PeerAddressOf(fd);
+  if (lacks_descriptors &&
+      (fd >= FirstKeptDescriptor(limits_.kept_descriptors - limits_.lent_descriptors) ||
+       budget_.UsedBy({address}).count >= kFewConnections)) {
+    return false;
+  }
+  absl::StatusOr<Budget::Lease> lease = budget_.Acquire({address});
+  if (lease.ok()) {
+    open_.emplace(fd, Connection{InodeOf(fd), *std::move(lease)});
+    return true;
+  }
+  return false;
 }
 
 void ConnectionAcceptor::ForgetClosed() {
@@ -180,9 +211,8 @@ void ConnectionAcceptor::ForgetClosed() {
     return;  // avoids a full scan for each connection of a flood
   }
   next_look_ = now + kPause;
-  std::erase_if(open_, [](const Connection& connection) {
-    return InodeOf(connection.fd) != connection.inode;
-  });
+  std::erase_if(open_,
+                [](const auto& entry) { return InodeOf(entry.first) != entry.second.inode; });
 }
 
 void ConnectionAcceptor::TurnAway(int fd) {

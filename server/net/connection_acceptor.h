@@ -10,19 +10,25 @@
 #include <string_view>
 #include <thread>
 #include <utility>
-#include <vector>
 
+#include "server/base/budget.h"
 #include "server/net/listening_sockets.h"
 
 namespace kvorum::rpc {
 
 // Limits the resources that one listener can use.
 struct ConnectionLimits {
-  size_t connections = 0;  // maximum number of open connections
+  size_t connections = 0;  // the limit of a Budget whose owners are the client addresses
   // Reserved for the rest of the process; scaled down if the process limit is below
   // kFewDescriptors.
   int kept_descriptors = 0;
+  // The part of kept_descriptors that addresses with few connections may use.
+  int lent_descriptors = 0;
+  BudgetRegistry* budgets = nullptr;  // optional
 };
+
+// Returns the numeric address of the other end of `fd`, such as "10.0.0.1", or "?" if unknown.
+std::string PeerAddressOf(int fd);
 
 // Accepts the connections of one listener and passes them to a handler. It replaces the listener of
 // gRPC 1.51, which stops accepting permanently once the process has run out of descriptors.
@@ -65,8 +71,8 @@ class ConnectionAcceptor {
   // Identifies a socket by its inode, because the handler closes it without notice and the
   // descriptor number is then reused.
   struct Connection {
-    int fd = -1;
     ino_t inode = 0;
+    Budget::Lease lease;
   };
 
   void Run();
@@ -76,7 +82,8 @@ class ConnectionAcceptor {
   // Passes `fd` to the matching handler if its first byte has arrived.
   void Sort(int fd);
   void CloseSilent();
-  bool HasRoomFor(int fd);
+  // Charges `fd` to its address and returns true, or returns false if it must be rejected.
+  bool Admit(int fd);
   void ForgetClosed();
   void TurnAway(int fd);
   // Logs why connections are rejected, at most once a minute.
@@ -91,7 +98,8 @@ class ConnectionAcceptor {
   const int poll_;  // an epoll instance, because thousands of connections can be idle
 
   // Used only by the acceptor's thread.
-  std::vector<Connection> open_;
+  Budget budget_;
+  std::map<int, Connection> open_;    // by descriptor; may include closed connections
   std::map<int, SteadyTime> silent_;  // deadlines of connections that have sent nothing yet
   std::deque<std::pair<int, SteadyTime>> by_age_;  // silent_ by age, with stale entries
   SteadyTime next_look_;                           // time of the next scan for closed connections

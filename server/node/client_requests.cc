@@ -103,7 +103,7 @@ void ClientRequests::HandleAwaitApplied(Now now, const v1::AwaitAppliedRequest& 
     return;
   }
   ports_.controller.AwaitApplied(
-      now, request.position(), *wait, context.deadline,
+      now, request.position(), *wait, context,
       [done = WithHeader(std::move(done)),
        hides_brokers = judgement.hides_brokers](absl::StatusOr<v1::Propagation> propagation) {
         if (!propagation.ok()) {
@@ -321,7 +321,8 @@ void ClientRequests::WhenNewEnough(Now now, const std::string& cluster_id,
 void ClientRequests::HandleListCommits(Now now, const v1::ListCommitsRequest& request,
                                        const RequestContext& context,
                                        Done<v1::ListCommitsResponse> done) {
-  const RequestContext until{DeadlineOf(now, context) - kReplyMargin, context.caller};
+  RequestContext until = context;
+  until.deadline = DeadlineOf(now, context) - kReplyMargin;
   WhenNewEnough(now, request.cluster_id(), request.options(), until,
                 [this, request, until,
                  done = std::move(done)](const absl::StatusOr<controller::QueryReply>& reply) {
@@ -330,7 +331,7 @@ void ClientRequests::HandleListCommits(Now now, const v1::ListCommitsRequest& re
                     status = AuthorizeLocally(request, until).status;
                   }
                   if (status.ok()) {
-                    ports_.history.List(request, until.deadline, done);
+                    ports_.history.List(request, until, done);
                   } else {
                     done(std::move(status));
                   }
@@ -368,7 +369,8 @@ void ClientRequests::HandleDownloadBackup(Now now, const v1::DownloadBackupReque
     give(absl::OkStatus());
     return;
   }
-  const RequestContext until{DeadlineOf(now, context) - kReplyMargin, context.caller};
+  RequestContext until = context;
+  until.deadline = DeadlineOf(now, context) - kReplyMargin;
   WhenNewEnough(
       now, request.cluster_id(), request.options(), until,
       [give](const absl::StatusOr<controller::QueryReply>& reply) { give(reply.status()); });

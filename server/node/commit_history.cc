@@ -1,14 +1,11 @@
 #include "server/node/commit_history.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <limits>
 #include <optional>
 #include <utility>
 
 #include "absl/status/status.h"
-#include "server/base/errors.h"
 
 namespace kvorum {
 namespace {
@@ -25,6 +22,7 @@ struct CommitHistory::Listing {
   v1::ResponseHeader header;
   TimePoint deadline;
   Done done;
+  Budget::Lease lease;
   size_t bytes = 0;  // scanned so far
   int64_t log_start_ms = 0;
   absl::Status status = absl::OkStatus();
@@ -37,24 +35,27 @@ struct CommitHistory::Listing {
   }
 };
 
-void CommitHistory::List(const v1::ListCommitsRequest& request, TimePoint deadline, Done done) {
-  if (listings_ == kMaxListings) {
-    done(MakeError(ErrorReason::CLASS_SHED,
-                   fmt::format("this controller has reached its limit of {} concurrent history "
-                               "requests; try again shortly",
-                               kMaxListings)));
-    return;
-  }
+CommitHistory::CommitHistory(const Ports& ports, BudgetRegistry* budgets)
+    : ports_(ports),
+      listings_({"history_reads", "concurrent history requests", kMaxListings}, budgets) {}
+
+void CommitHistory::List(const v1::ListCommitsRequest& request, const RequestContext& context,
+                         Done done) {
   absl::StatusOr<CommitSearch> search = CommitSearch::Begin(request, ports_.applier.image());
   if (!search.ok()) {
     done(search.status());
     return;
   }
-  ++listings_;
+  absl::StatusOr<Budget::Lease> lease = listings_.Acquire(context.owner());
+  if (!lease.ok()) {
+    done(lease.status());
+    return;
+  }
   ReadOldest(std::make_shared<Listing>(Listing{.search = *std::move(search),
                                                .header = ports_.standing.MakeHeader(),
-                                               .deadline = deadline,
-                                               .done = std::move(done)}));
+                                               .deadline = context.deadline,
+                                               .done = std::move(done),
+                                               .lease = *std::move(lease)}));
 }
 
 // Reads the oldest batch, whose time shows how far back the log reaches.
@@ -107,7 +108,7 @@ void CommitHistory::Step(Now now, const std::shared_ptr<Listing>& listing) {
 }
 
 void CommitHistory::Finish(Listing& listing) {
-  --listings_;
+  listing.lease.Release();
   const Offset start = ports_.core.log_start_offset();
   // NotFound is expected if the next batches were deleted from the log in the meantime.
   if (!listing.status.ok() &&

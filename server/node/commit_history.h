@@ -7,7 +7,9 @@
 
 #include "absl/status/statusor.h"
 #include "kvorum/v1/maintenance.pb.h"
+#include "server/base/budget.h"
 #include "server/base/time.h"
+#include "server/controller/request_context.h"
 #include "server/node/commit_applier.h"
 #include "server/node/commit_search.h"
 #include "server/node/effect_executor.h"
@@ -35,13 +37,13 @@ class CommitHistory {
     const ServingState& standing;
     const EffectExecutor& executor;
   };
-  explicit CommitHistory(const Ports& ports) : ports_(ports) {}
+  CommitHistory(const Ports& ports, BudgetRegistry* budgets);
 
-  // Replies no later than `deadline`, with a partial result if necessary.
-  void List(const v1::ListCommitsRequest& request, TimePoint deadline, Done done);
+  // Replies no later than the deadline, with a partial result if necessary.
+  void List(const v1::ListCommitsRequest& request, const RequestContext& context, Done done);
 
   // Returns true if no call is in progress.
-  bool is_idle() const { return listings_ == 0; }
+  bool is_idle() const { return listings_.used().count == 0; }
 
  private:
   // One call in progress. The loop and the storage threads use it in turns.
@@ -54,7 +56,7 @@ class CommitHistory {
   std::vector<RecordBatch> NotYetDurable(Offset end) const;
 
   const Ports ports_;
-  size_t listings_ = 0;
+  Budget listings_;
 };
 
 }  // namespace kvorum

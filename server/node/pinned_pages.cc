@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <charconv>
+#include <string_view>
 #include <utility>
 
 #include "server/base/crc32c.h"
@@ -13,7 +14,8 @@ namespace kvorum {
 namespace {
 
 constexpr size_t kDigits = 16;
-constexpr size_t kPrefix = 2 * kDigits;  // offset, tag
+constexpr size_t kPrefix = 2 * kDigits;    // offset, tag
+constexpr size_t kMaxOwnersPerImage = 16;  // bounds the cost of an eviction
 
 }  // namespace
 
@@ -55,15 +57,42 @@ absl::StatusOr<std::shared_ptr<const MetadataImage>> PinnedPages::Open(
 }
 
 std::string PinnedPages::Pin(TimePoint now, std::shared_ptr<const MetadataImage> image,
-                             const std::string& token) {
+                             const std::string& token, BudgetOwner owner) {
   const Offset offset = image->provenance().end_offset;
   if (!images_.contains(offset) && images_.size() >= limits_.max_images) {
-    images_.erase(std::min_element(
-        images_.begin(), images_.end(),
-        [](const auto& a, const auto& b) { return a.second.last_page < b.second.last_page; }));
+    EvictOne();
   }
-  images_.insert_or_assign(offset, Pinned{std::move(image), now});
+  Pinned& pinned = images_[offset];
+  pinned.image = std::move(image);
+  pinned.last_page = now;
+  if (pinned.owners.size() < kMaxOwnersPerImage) {
+    pinned.owners.emplace(owner.name);
+  }
+  if (!pinned.lease) {
+    pinned.lease = *budget_.Acquire(owner, {});
+    pinned.lease.Resize({.count = 1});
+  }
   return fmt::format("{:016x}{}{}", offset.value(), TagOf(offset, token), token);
+}
+
+void PinnedPages::EvictOne() {
+  std::map<std::string_view, size_t> held;
+  for (const auto& [offset, pinned] : images_) {
+    for (const std::string& owner : pinned.owners) {
+      ++held[owner];
+    }
+  }
+  // A shared image is as safe as the images of its smallest owner.
+  const auto rank = [&held](const Pinned& pinned) {
+    size_t least = SIZE_MAX;
+    for (const std::string& owner : pinned.owners) {
+      least = std::min(least, held[owner]);
+    }
+    return std::pair(SIZE_MAX - least, pinned.last_page);
+  };
+  images_.erase(std::min_element(
+      images_.begin(), images_.end(),
+      [&rank](const auto& a, const auto& b) { return rank(a.second) < rank(b.second); }));
 }
 
 void PinnedPages::Expire(TimePoint now) {

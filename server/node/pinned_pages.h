@@ -3,9 +3,11 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 
 #include "absl/status/statusor.h"
+#include "server/base/budget.h"
 #include "server/base/time.h"
 #include "server/metadata/metadata_image.h"
 
@@ -21,8 +23,10 @@ struct PinnedPagesLimits {
 // they have in common, so one costs what changed since. Owned by Reads; loop thread only.
 class PinnedPages {
  public:
-  PinnedPages(PinnedPagesLimits limits, uint64_t generation)
-      : limits_(limits), generation_(generation) {}
+  PinnedPages(PinnedPagesLimits limits, uint64_t generation, BudgetRegistry* budgets)
+      : limits_(limits),
+        generation_(generation),
+        budget_({"page_tokens", "states kept for page tokens", limits.max_images}, budgets) {}
 
   // The image that the page of `token` is of; `token` becomes what the list itself wrote. REQUIRES:
   // not empty. INVALID_REQUEST if it is none of ours, PAGE_TOKEN_EXPIRED if the image is no longer
@@ -32,7 +36,7 @@ class PinnedPages {
 
   // Keeps `image` for the next page and returns the token for it. REQUIRES: `token` is not empty.
   std::string Pin(TimePoint now, std::shared_ptr<const MetadataImage> image,
-                  const std::string& token);
+                  const std::string& token, BudgetOwner owner);
 
   // Lets go of what nobody has listed for long.
   void Expire(TimePoint now);
@@ -43,12 +47,17 @@ class PinnedPages {
   struct Pinned {
     std::shared_ptr<const MetadataImage> image;
     TimePoint last_page;
+    std::set<std::string> owners;
+    Budget::Lease lease;  // of the first owner
   };
 
+  // Drops the least recently used image of the owner that holds the most.
+  void EvictOne();
   std::string TagOf(Offset offset, const std::string& token) const;
 
   const PinnedPagesLimits limits_;
   const uint64_t generation_;
+  Budget budget_;  // only reports usage, because a full table evicts instead of refusing
   std::map<Offset, Pinned> images_;  // by their end
 };
 

@@ -8,6 +8,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "kvorum/v1/raft.pb.h"
+#include "server/base/budget.h"
 #include "server/base/time.h"
 #include "server/metadata/metadata_image.h"
 #include "server/publish/committed_update.h"
@@ -52,6 +53,9 @@ class NodeHost {
   // The same, but the calling thread may run the turn instead of waking the loop's. For one that
   // holds no lock and has nothing else to do.
   virtual void RunOrPost(std::function<void(Now)> task) { Post(std::move(task)); }
+  // Continues a client request that has been waiting. A host with queues runs `task` when it is the
+  // turn of `owner`, so that many requests that become ready together cannot occupy the loop.
+  virtual void Resume(Now now, BudgetOwner /*owner*/, std::function<void(Now)> task) { task(now); }
 
   // A write or a read of the log failed: the node does nothing any more. Production exits with
   // kExitStorageFailed.

@@ -49,7 +49,6 @@ class ReadOffsets {
   void FailBarriers(Now now, const absl::Status& status);
 
   bool is_confirming() const { return !confirming_.empty(); }
-  size_t at_barriers() const { return before_barrier_.size() + behind_barrier_.size(); }
 
   // Fills the header of `request` and sends it to the leader. `done` runs later on the loop.
   // Returns false, and drops `done`, if no leader can be asked.

@@ -18,8 +18,8 @@
 namespace kvorum {
 namespace {
 
-// Limits the reads that wait on this node for any reason.
-constexpr size_t kMaxWaiting = 20'000;
+// So many cheap reads are answered in the turn that makes them ready. The rest are queued.
+constexpr size_t kMaxResumedPerTurn = 256;
 
 const v1::ReadOptions& OptionsOf(const controller::Query& query) {
   return std::visit([](const auto& request) -> const v1::ReadOptions& { return request.options(); },
@@ -44,6 +44,11 @@ bool NeedsSoftState(const controller::Query& query) {
          std::holds_alternative<v1::GetBrokerRequest>(query);
 }
 
+bool IsCheap(const controller::Query& query) {
+  return std::holds_alternative<v1::GetEntryRequest>(query) ||
+         std::holds_alternative<v1::DescribeFeaturesRequest>(query);
+}
+
 }  // namespace
 
 absl::Status Reads::CheckQuery(const controller::Query& query) const {
@@ -54,13 +59,24 @@ absl::Status Reads::CheckQuery(const controller::Query& query) const {
   if (options.has_min_position()) {
     KVORUM_RETURN_IF_ERROR(ports_.standing.CheckIsPosition(options.min_position()));
   }
-  if (waiting_.size() + ports_.offsets.at_barriers() >= kMaxWaiting) {
-    return MakeError(
-        ErrorReason::CLASS_SHED,
-        fmt::format("this controller has reached its limit of {} waiting reads; try again later",
-                    kMaxWaiting));
-  }
   return absl::OkStatus();
+}
+
+bool Reads::IsAhead(const controller::Query& query) const {
+  const v1::Position* min = MinPositionOf(query);
+  return min != nullptr && Offset(min->offset()) > ports_.applier.applied_end();
+}
+
+absl::Status Reads::CheckPermission(const AccessPolicy& policy, const Waiting& waiting) const {
+  if (policy.authorization != Authorization::kOn) {
+    return absl::OkStatus();
+  }
+  const AuthorizationContext state(*ports_.applier.image());
+  return std::visit(
+      [&](const auto& request) {
+        return Authorize(policy, state, waiting.context.caller, request).status;
+      },
+      waiting.query);
 }
 
 void Reads::Answer(Now now, controller::Query query, const RequestContext& context, Done done) {
@@ -68,42 +84,85 @@ void Reads::Answer(Now now, controller::Query query, const RequestContext& conte
     done(std::move(status));
     return;
   }
-  if (OptionsOf(query).consistency() == v1::CONSISTENCY_LOCAL) {
-    if (ports_.standing.has_caught_up()) {
-      AnswerAt(now, Offset(0), {std::move(query), context, std::move(done)});
-    } else {
+  Waiting waiting{std::move(query), context, std::move(done)};
+  if (OptionsOf(waiting.query).consistency() == v1::CONSISTENCY_LOCAL) {
+    if (!ports_.standing.has_caught_up()) {
       // After a restart nothing is known to be committed yet, so an empty answer would be wrong.
-      done(MakeError(ErrorReason::LEADER_NOT_AVAILABLE,
-                     "this controller does not yet know what is committed; try again shortly"));
+      waiting.done(
+          MakeError(ErrorReason::LEADER_NOT_AVAILABLE,
+                    "this controller does not yet know what is committed; try again shortly"));
+      return;
     }
+    AccessPolicy unlogged = ports_.access;
+    unlogged.observer = nullptr;
+    if (!IsAhead(waiting.query) || CheckPermission(unlogged, waiting).ok()) {
+      AnswerAt(now, Offset(0), std::move(waiting));
+      return;
+    }
+    // The permission may be in a commit that is not applied here yet, so catch up before refusing.
+  } else if (!ports_.core.is_leader() && NeedsSoftState(waiting.query)) {
+    waiting.done(ports_.standing.NotLeader());
     return;
   }
-  if (!ports_.core.is_leader() && NeedsSoftState(query)) {
-    done(ports_.standing.NotLeader());
+  ports_.offsets.Find(
+      now, [this, read = std::move(waiting)](Now found, absl::StatusOr<Offset> offset) mutable {
+        if (offset.ok()) {
+          Resume(found, *offset, std::move(read));
+        } else {
+          read.done(offset.status());
+        }
+      });
+}
+
+void Reads::Resume(Now now, Offset offset, Waiting waiting) {
+  if (std::exchange(turn_, now.now) != now.now) {
+    resumed_in_turn_ = 0;
+  }
+  if (offset > ports_.applier.applied_end() ||
+      (IsCheap(waiting.query) && ++resumed_in_turn_ <= kMaxResumedPerTurn)) {
+    AnswerAt(now, offset, std::move(waiting));
     return;
   }
-  ports_.offsets.Find(now, [this, waiting = Waiting{std::move(query), context, std::move(done)}](
-                               Now found, absl::StatusOr<Offset> offset) mutable {
-    if (offset.ok()) {
-      AnswerAt(found, *offset, std::move(waiting));
-    } else {
-      waiting.done(offset.status());
-    }
-  });
+  const RequestContext context = waiting.context;
+  ports_.host.Resume(now, context.owner(),
+                     [this, offset, read = std::move(waiting)](Now later) mutable {
+                       AnswerAt(later, offset, std::move(read));
+                     });
 }
 
 void Reads::AnswerAt(Now now, Offset offset, Waiting waiting) {
-  if (const v1::Position* min = MinPositionOf(waiting.query)) {
-    offset = std::max(offset, Offset(min->offset()));
-  }
-  if (offset <= ports_.applier.applied_end()) {
+  if (waiting.context.is_cancelled()) {
+    waiting.done(CallCancelled());
+  } else if (offset > ports_.applier.applied_end()) {
+    Park(now, offset, std::move(waiting));
+  } else if (!IsAhead(waiting.query)) {
     AnswerNow(now, waiting);
-  } else if (is_stopped_) {
-    waiting.done(ServingState::ShuttingDown());
+  } else if (absl::Status status = CheckPermission(ports_.access, waiting); !status.ok()) {
+    waiting.done(std::move(status));  // the position may never come, so waiting needs permission
   } else {
-    next_deadline_ = std::min(next_deadline_, std::max(waiting.context.deadline, now.now));
-    waiting_.emplace(offset, std::move(waiting));
+    const Offset position(OptionsOf(waiting.query).min_position().offset());
+    Park(now, position, std::move(waiting));
   }
+}
+
+void Reads::Park(Now now, Offset offset, Waiting waiting) {
+  if (is_stopped_) {
+    waiting.done(ServingState::ShuttingDown());
+    return;
+  }
+  TimePoint& deadline = waiting.context.deadline;
+  deadline = std::clamp<TimePoint>(deadline, now.now, now.now + controller::kMaxWaitTimeout);
+  const Key key(offset, next_key_++);
+  deadlines_.emplace(deadline, key);
+  Cancellation::Watch watch(waiting.context.cancellation,
+                            [this, key] { Unpark(key).done(CallCancelled()); });
+  waiting_.emplace(key, Parked{std::move(waiting), std::move(watch)});
+}
+
+Reads::Waiting Reads::Unpark(Key key) {
+  Waiting waiting = std::move(waiting_.extract(key).mapped().waiting);
+  deadlines_.erase({waiting.context.deadline, key});
+  return waiting;
 }
 
 void Reads::AnswerNow(Now now, const Waiting& waiting) {
@@ -118,14 +177,15 @@ void Reads::AnswerNow(Now now, const Waiting& waiting) {
     }
   }
   waiting.done(std::visit(
-      [&](const auto& request) { return AnswerFromImage(now, request, waiting.context.caller); },
+      [&](const auto& request) { return AnswerFromImage(now, request, waiting.context); },
       waiting.query));
 }
 
 // The first page of a list uses the current image, and later pages use that same image.
 template <typename Request>
 absl::StatusOr<controller::QueryReply> Reads::AnswerFromImage(Now now, const Request& request,
-                                                              const CallerPtr& caller) {
+                                                              const RequestContext& call) {
+  const CallerPtr& caller = call.caller;
   const std::shared_ptr<const MetadataImage> newest = ports_.applier.image();
   std::shared_ptr<const MetadataImage> image = newest;
   std::optional<Request> unpinned;
@@ -164,53 +224,38 @@ absl::StatusOr<controller::QueryReply> Reads::AnswerFromImage(Now now, const Req
     response.mutable_header()->mutable_applied()->set_offset(at.offset.value());
     if (const std::string& next = response.page().next_page_token(); !next.empty()) {
       response.mutable_page()->set_next_page_token(
-          pages_.Pin(now.now, std::move(image), std::string(next)));
+          pages_.Pin(now.now, std::move(image), std::string(next), call.owner()));
     }
   }
   return controller::QueryReply(std::move(response));
 }
 
 void Reads::OnApplied(Now now) {
-  while (!waiting_.empty() && waiting_.begin()->first <= ports_.applier.applied_end()) {
+  while (!waiting_.empty() && waiting_.begin()->first.first <= ports_.applier.applied_end()) {
     KVORUM_MUTANT(WaitUnanswered, break);
-    const Waiting waiting = std::move(waiting_.begin()->second);
-    waiting_.erase(waiting_.begin());
-    AnswerNow(now, waiting);
-  }
-  if (waiting_.empty()) {
-    next_deadline_ = kNever;
+    const Key key = waiting_.begin()->first;
+    Resume(now, key.first, Unpark(key));
   }
   pages_.Expire(now.now);
 }
 
 void Reads::Expire(Now now) {
-  if (now.now < next_deadline_) {
-    return;
-  }
-  next_deadline_ = kNever;
   const Offset applied = ports_.applier.applied_end();
-  for (auto it = waiting_.begin(); it != waiting_.end();) {
-    if (it->second.context.deadline > now.now) {
-      next_deadline_ = std::min(next_deadline_, it->second.context.deadline);
-      ++it;
-      continue;
-    }
+  while (!deadlines_.empty() && deadlines_.begin()->first <= now.now) {
+    const Key key = deadlines_.begin()->second;
     absl::Status status = MakeError(ErrorReason::POSITION_NOT_REACHED,
                                     fmt::format("the read needs offset {}, but this controller has "
                                                 "applied only {}; retry, or use another controller",
-                                                it->first, applied));
+                                                key.first, applied));
     SetErrorFact(status, "current_offset", std::to_string(applied.value()));
-    const Waiting waiting = std::move(it->second);
-    it = waiting_.erase(it);
-    waiting.done(std::move(status));
+    Unpark(key).done(std::move(status));
   }
 }
 
 void Reads::Stop(Now now) {
   is_stopped_ = true;
-  next_deadline_ = kNever;
-  for (auto& [offset, waiting] : std::exchange(waiting_, {})) {
-    waiting.done(ServingState::ShuttingDown());
+  while (!waiting_.empty()) {
+    Unpark(waiting_.begin()->first).done(ServingState::ShuttingDown());
   }
   ports_.offsets.FailBarriers(now, ServingState::ShuttingDown());
 }

@@ -1,8 +1,11 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <functional>
 #include <map>
+#include <set>
+#include <utility>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
@@ -13,6 +16,7 @@
 #include "server/metadata/access/authorization.h"
 #include "server/node/commit_applier.h"
 #include "server/node/pinned_pages.h"
+#include "server/node/ports.h"
 #include "server/node/read_offsets.h"
 #include "server/node/serving_state.h"
 #include "server/raft/raft_core.h"
@@ -33,16 +37,17 @@ class Reads {
     const ServingState& standing;
     ReadOffsets& offsets;
     const AccessPolicy& access;
+    NodeHost& host;
   };
-  Reads(const Ports& ports, PinnedPagesLimits limits, uint64_t generation)
-      : ports_(ports), pages_(limits, generation) {}
+  Reads(const Ports& ports, PinnedPagesLimits limits, uint64_t generation, BudgetRegistry* budgets)
+      : ports_(ports), pages_(limits, generation, budgets) {}
 
   // Answers `query` no later than the deadline in `context`.
   void Answer(Now now, controller::Query query, const RequestContext& context, Done done);
   // Answers the reads that were waiting for the newly applied records.
   void OnApplied(Now now);
   void Expire(Now now);
-  TimePoint NextDeadline() const { return next_deadline_; }
+  TimePoint NextDeadline() const { return deadlines_.empty() ? kNever : deadlines_.begin()->first; }
   // Fails all waiting reads, because nothing more will be applied.
   void Stop(Now now);
 
@@ -52,19 +57,34 @@ class Reads {
     RequestContext context;
     Done done;
   };
+  struct Parked {
+    Waiting waiting;
+    Cancellation::Watch watch;
+  };
+  using Key = std::pair<Offset, uint64_t>;  // the offset that must be applied, and a unique number
 
   absl::Status CheckQuery(const controller::Query& query) const;
   // Answers once everything below `offset` and the query's minimum position are applied.
   void AnswerAt(Now now, Offset offset, Waiting waiting);
+  // Calls AnswerAt for a read that has been waiting, either now or in its owner's turn.
+  void Resume(Now now, Offset offset, Waiting waiting);
+  void Park(Now now, Offset offset, Waiting waiting);
+  Waiting Unpark(Key key);
+  // Returns true if the query's minimum position is not applied yet.
+  bool IsAhead(const controller::Query& query) const;
+  absl::Status CheckPermission(const AccessPolicy& policy, const Waiting& waiting) const;
   void AnswerNow(Now now, const Waiting& waiting);
   template <typename Request>
   absl::StatusOr<controller::QueryReply> AnswerFromImage(Now now, const Request& request,
-                                                         const CallerPtr& caller);
+                                                         const RequestContext& call);
 
   const Ports ports_;
   PinnedPages pages_;
-  std::multimap<Offset, Waiting> waiting_;  // by the offset that must be applied
-  TimePoint next_deadline_ = kNever;        // no later than the first deadline in waiting_
+  std::map<Key, Parked> waiting_;  // limited by the listeners' budget for reads
+  std::set<std::pair<TimePoint, Key>> deadlines_;
+  uint64_t next_key_ = 0;
+  TimePoint turn_;  // the last turn that resumed a read
+  size_t resumed_in_turn_ = 0;
   bool is_stopped_ = false;
 };
 

@@ -39,13 +39,16 @@ std::vector<std::string> ServiceNames() {
 GrpcServer::GrpcServer(NodeRunner& runner, RequestObserver& observer, Health& health,
                        ClusterHost& cluster, std::shared_ptr<Security> security,
                        const SuperUserCheck& check_super_user,
-                       DiagnosisServiceImpl::Source diagnosis, OverviewServiceImpl::Source overview)
+                       DiagnosisServiceImpl::Source diagnosis, OverviewServiceImpl::Source overview,
+                       Duration stall_timeout)
     : security_(std::move(security)),
-      calls_(runner, observer, security_),
+      budgets_(runner.budgets()),
+      stalls_(stall_timeout),
+      calls_(runner, observer, security_, stalls_),
       cluster_(cluster, ListenerKind::kClients, security_, check_super_user),
       diagnosis_(std::move(diagnosis), security_, check_super_user),
       unary_(calls_),
-      pipeline_(runner, observer, security_),
+      pipeline_(runner, observer, security_, stalls_),
       streams_(runner.publisher(), observer, security_),
       raft_(runner, security_),
       peer_cluster_(cluster, ListenerKind::kControllers, security_, check_super_user),
@@ -61,6 +64,7 @@ absl::Status GrpcServer::Start(const Listeners& listeners) {
   KVORUM_ASSIGN_OR_RETURN(controller_server_, Listen(ControllerListener(listeners, security_),
                                                      {&raft_, &peer_cluster_, &overview_}));
   ListeningServer::Options for_clients = ClientListener(listeners, security_);
+  for_clients.limits.budgets = &budgets_;
   for_clients.on_accepted = [this](int fd) { streams_.sockets().Add(Socket(fd)); };
   KVORUM_ASSIGN_OR_RETURN(
       client_server_, Listen(for_clients, {&unary_, &cluster_, &diagnosis_, &pipeline_, &streams_,

@@ -7,6 +7,7 @@
 #include "server/rpc/api/client_services.h"
 #include "server/rpc/api/diagnosis_service.h"
 #include "server/rpc/api/pipeline_service.h"
+#include "server/rpc/api/stall_watch.h"
 #include "server/rpc/api/stream_service.h"
 #include "server/rpc/cluster/cluster_service.h"
 #include "server/rpc/peer/overview_service.h"
@@ -28,7 +29,8 @@ class GrpcServer {
  public:
   GrpcServer(NodeRunner& runner, RequestObserver& observer, Health& health, ClusterHost& cluster,
              std::shared_ptr<Security> security, const SuperUserCheck& check_super_user,
-             DiagnosisServiceImpl::Source diagnosis, OverviewServiceImpl::Source overview);
+             DiagnosisServiceImpl::Source diagnosis, OverviewServiceImpl::Source overview,
+             Duration stall_timeout);
   ~GrpcServer();
   GrpcServer(const GrpcServer&) = delete;
   GrpcServer& operator=(const GrpcServer&) = delete;
@@ -42,6 +44,8 @@ class GrpcServer {
 
  private:
   const std::shared_ptr<Security> security_;
+  BudgetRegistry& budgets_;
+  StallWatch stalls_;
   UnaryCalls calls_;
   ClusterServiceImpl cluster_;
   DiagnosisServiceImpl diagnosis_;

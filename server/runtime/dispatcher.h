@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <string_view>
 #include <tuple>
 #include <type_traits>
@@ -8,9 +9,14 @@
 #include <variant>
 
 #include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "server/base/budget.h"
+#include "server/base/status_macros.h"
+#include "server/controller/request_size.h"
 #include "server/node/client_requests.h"
 #include "server/runtime/clock.h"
 #include "server/runtime/node_runner.h"
+#include "server/runtime/request_budgets.h"
 #include "server/runtime/request_observer.h"
 
 namespace kvorum {
@@ -19,34 +25,49 @@ template <typename Argument, typename Reply>
 using RequestHandler = void (ClientRequests::*)(Now, Argument, const RequestContext&,
                                                 ClientRequests::Done<Reply>);
 
-// A kind of request: its lane, the method of ClientRequests that answers it, and its latency class.
+// A kind of request: its lane and budget, the method of ClientRequests that answers it, and its
+// latency class.
 template <typename Argument, typename Answer>
 struct CallKind {
   using Request = std::remove_cvref_t<Argument>;  // a message, or a variant of several
   using Reply = Answer;
 
   Lane lane;
+  RequestPool pool;
   RequestHandler<Argument, Reply> handle;
   RequestClass request_class;
 };
 template <typename Argument, typename Reply>
-CallKind(Lane, RequestHandler<Argument, Reply>, RequestClass) -> CallKind<Argument, Reply>;
+CallKind(Lane, RequestPool, RequestHandler<Argument, Reply>, RequestClass)
+    -> CallKind<Argument, Reply>;
 
 // Heartbeats and the requests that an operator needs during an incident do not wait behind clients.
 inline constexpr std::tuple kCallKinds = {
-    CallKind{Lane::kClient, &ClientRequests::HandleCommand, RequestClass::kWrite},
-    CallKind{Lane::kClient, &ClientRequests::HandleQuery, RequestClass::kRead},
-    CallKind{Lane::kClient, &ClientRequests::HandleAwaitApplied, RequestClass::kPatient},
-    CallKind{Lane::kUrgent, &ClientRequests::HandleBrokerReport, RequestClass::kSession},
-    CallKind{Lane::kUrgent, &ClientRequests::HandleRenewSession, RequestClass::kSession},
-    CallKind{Lane::kClient, &ClientRequests::HandleAcquireLock, RequestClass::kPatient},
-    CallKind{Lane::kUrgent, &ClientRequests::HandleDescribeQuorum, RequestClass::kRead},
-    CallKind{Lane::kUrgent, &ClientRequests::HandleDescribeCluster, RequestClass::kRead},
-    CallKind{Lane::kUrgent, &ClientRequests::HandleQuorumChange, RequestClass::kPatient},
-    CallKind{Lane::kUrgent, &ClientRequests::HandleTriggerSnapshot, RequestClass::kPatient},
-    CallKind{Lane::kClient, &ClientRequests::HandleDigestMetadata, RequestClass::kPatient},
-    CallKind{Lane::kClient, &ClientRequests::HandleListCommits, RequestClass::kPatient},
-    CallKind{Lane::kUrgent, &ClientRequests::HandleDownloadBackup, RequestClass::kPatient},
+    CallKind{Lane::kClient, RequestPool::kWrites, &ClientRequests::HandleCommand,
+             RequestClass::kWrite},
+    CallKind{Lane::kClient, RequestPool::kReads, &ClientRequests::HandleQuery, RequestClass::kRead},
+    CallKind{Lane::kClient, RequestPool::kWaits, &ClientRequests::HandleAwaitApplied,
+             RequestClass::kPatient},
+    CallKind{Lane::kUrgent, RequestPool::kBrokers, &ClientRequests::HandleBrokerReport,
+             RequestClass::kSession},
+    CallKind{Lane::kControl, RequestPool::kControl, &ClientRequests::HandleRenewSession,
+             RequestClass::kSession},
+    CallKind{Lane::kClient, RequestPool::kWaits, &ClientRequests::HandleAcquireLock,
+             RequestClass::kPatient},
+    CallKind{Lane::kControl, RequestPool::kControl, &ClientRequests::HandleDescribeQuorum,
+             RequestClass::kRead},
+    CallKind{Lane::kControl, RequestPool::kControl, &ClientRequests::HandleDescribeCluster,
+             RequestClass::kRead},
+    CallKind{Lane::kControl, RequestPool::kControl, &ClientRequests::HandleQuorumChange,
+             RequestClass::kPatient},
+    CallKind{Lane::kControl, RequestPool::kControl, &ClientRequests::HandleTriggerSnapshot,
+             RequestClass::kPatient},
+    CallKind{Lane::kClient, RequestPool::kReads, &ClientRequests::HandleDigestMetadata,
+             RequestClass::kPatient},
+    CallKind{Lane::kClient, RequestPool::kReads, &ClientRequests::HandleListCommits,
+             RequestClass::kPatient},
+    CallKind{Lane::kControl, RequestPool::kReads, &ClientRequests::HandleDownloadBackup,
+             RequestClass::kPatient},
 };
 
 // Returns the kind whose handler takes `Request`, directly or in a variant.
@@ -63,6 +84,16 @@ constexpr auto KindOf() {
   }
 }
 
+// Calls `visit` with `request`, or with the message in it if it is a variant.
+template <typename Request, typename Visitor>
+auto VisitMessage(const Request& request, const Visitor& visit) {
+  if constexpr (std::is_base_of_v<google::protobuf::Message, Request>) {
+    return visit(request);
+  } else {
+    return std::visit(visit, request);
+  }
+}
+
 // Returns true if the caller wants the reply only after brokers have applied the write.
 template <typename Request>
 bool WaitsForBrokers(const Request& request) {
@@ -71,9 +102,51 @@ bool WaitsForBrokers(const Request& request) {
   }
   return false;
 }
-template <typename... Requests>
-bool WaitsForBrokers(const std::variant<Requests...>& request) {
-  return std::visit([](const auto& inner) { return WaitsForBrokers(inner); }, request);
+
+// Returns true if `request` is a write that only asks to be validated.
+template <typename Request>
+bool IsDryRun(const Request& request) {
+  if constexpr (requires { request.options().validate_only(); }) {
+    return request.options().validate_only();
+  }
+  return false;
+}
+
+// A command that a broker sends about itself.
+template <typename Request>
+concept IsBrokerCommand =
+    std::is_constructible_v<controller::Command, std::in_place_type_t<Request>> &&
+    (std::is_same_v<Request, v1::RegisterBrokerRequest> ||
+     requires(const Request& request) { request.broker_epoch(); });
+
+// The result of admitting a request.
+struct Admission {
+  Lane lane = Lane::kClient;
+  RequestPool pool = RequestPool::kWrites;
+  bool changes_nothing = false;  // the request can still be refused after it was executed
+  Budget::Lease lease{};         // to be held until the response has been sent
+};
+
+// Checks the size of a request, selects its lane and charges it to its owner. Any thread.
+template <typename Kind>
+absl::StatusOr<Admission> Admit(NodeRunner& runner, const Kind& kind,
+                                const typename Kind::Request& request,
+                                const RequestContext& context) {
+  Admission admission{.lane = kind.lane, .pool = kind.pool};
+  const auto inspect = [&admission]<typename Message>(const Message& message) {
+    admission.changes_nothing = admission.pool == RequestPool::kReads || IsDryRun(message);
+    if constexpr (IsBrokerCommand<Message>) {
+      admission.lane = Lane::kBroker;
+      admission.pool = RequestPool::kBrokers;
+    } else if (WaitsForBrokers(message)) {
+      admission.pool = RequestPool::kWaits;
+    }
+    return controller::CheckSize(message);
+  };
+  KVORUM_ASSIGN_OR_RETURN(const size_t memory, VisitMessage(request, inspect));
+  KVORUM_ASSIGN_OR_RETURN(admission.lease,
+                          runner.requests(admission.pool).Acquire(context.owner(), {1, memory}));
+  return admission;
 }
 
 // Counts the reply to one request in the metrics.
@@ -91,22 +164,47 @@ struct RequestMeter {
   }
 };
 
-// Sends a request from any listener to the node loop. `done` is called once with the reply, on that
-// loop, or inside this call if the lane is full. Any thread.
+// Queues an admitted request for the node loop. `done` is called once with the reply, on that loop,
+// or inside this call if the request is refused. Any thread.
 template <typename Kind, typename Done>
-void Dispatch(NodeRunner& runner, const Kind& kind, const RequestMeter& meter,
-              typename Kind::Request request, RequestContext context, Done done) {
+void Enqueue(NodeRunner& runner, const Kind& kind, Lane lane, const RequestMeter& meter,
+             typename Kind::Request request, RequestContext context, Done done) {
   // The time in the queue is measured for one request in 16.
   thread_local uint32_t calls = 0;
   const TimePoint queued = calls++ % 16 == 0 ? meter.begin : TimePoint();
-  runner.Call(kind.lane, std::move(done),
-              [handle = kind.handle, request = std::move(request), context = std::move(context),
-               queued, &observer = meter.observer](Node& node, Now now, auto reply) mutable {
-                if (queued != TimePoint()) {
-                  observer.OnDequeued(ReadSteadyTime() - queued);
-                }
-                (node.requests().*handle)(now, std::move(request), context, std::move(reply));
-              });
+  const uint64_t owner = NodeRunner::KeyOf(context.owner());
+  runner.Call(
+      lane, std::move(done),
+      [handle = kind.handle, request = std::move(request), context = std::move(context), queued,
+       &observer = meter.observer](Node& node, Now now, auto reply) mutable {
+        if (queued != TimePoint()) {
+          observer.OnDequeued(ReadSteadyTime() - queued);
+        }
+        if (context.is_cancelled()) {
+          reply(CallCancelled());
+          return;
+        }
+        (node.requests().*handle)(now, std::move(request), context, std::move(reply));
+      },
+      owner);
+}
+
+// Admits a request from any listener and queues it. It is charged to its owner until `done` is
+// called. Any thread.
+template <typename Kind, typename Done>
+void Dispatch(NodeRunner& runner, const Kind& kind, const RequestMeter& meter,
+              typename Kind::Request request, RequestContext context, Done done) {
+  absl::StatusOr<Admission> admission = Admit(runner, kind, request, context);
+  if (!admission.ok()) {
+    done(admission.status());
+    return;
+  }
+  Enqueue(runner, kind, admission->lane, meter, std::move(request), std::move(context),
+          [lease = std::make_shared<Budget::Lease>(std::move(admission->lease)),
+           done = std::move(done)](absl::StatusOr<typename Kind::Reply> reply) mutable {
+            lease->Release();
+            done(std::move(reply));
+          });
 }
 
 }  // namespace kvorum

@@ -47,8 +47,10 @@ EventLoop::Turn::~Turn() {
   }
 }
 
-PostResult EventLoop::Turn::RunOrTryPost(Lane lane, Task task) {
-  return TryRun(task) ? PostResult::kAccepted : loop_.TryPost(lane, std::move(task));
+PostResult EventLoop::Turn::RunOrTryPost(Lane lane, Task task, uint64_t owner) {
+  // The loop can be asleep while an owner is paused, and that owner must not overtake itself.
+  may_run_ = may_run_ && (lane == Lane::kUrgent || loop_.queued_tasks() == 0);
+  return TryRun(task) ? PostResult::kAccepted : loop_.TryPost(lane, std::move(task), owner);
 }
 
 bool EventLoop::Turn::RunOrPost(Task task) { return TryRun(task) || loop_.Post(std::move(task)); }
@@ -79,17 +81,24 @@ void EventLoop::EndTurn(Now now) {
 void EventLoop::Run() {
   bool open = true;
   for (bool took = true; open || took;) {
-    const size_t client_left = client_.size() - next_client_;
     const bool takes_client = driver_->TakesClientTasks();
-    const bool busy = takes_client && client_left > 0;
-    open = mailbox_.Take({.client_lane = takes_client && client_left == 0,
-                          .client_left = client_left,
-                          .deadline = busy ? Mailbox::kDoNotWait : driver_->NextDeadline()},
-                         urgent_, client_);
-    took = !urgent_.empty() || !client_.empty();
+    TimePoint deadline = std::min(driver_->NextDeadline(), control_.NextReady());
+    if (takes_client) {
+      deadline = std::min({deadline, broker_.NextReady(), client_.NextReady()});
+    }
+    open = mailbox_.Take(
+        {.client_lane = takes_client, .client_left = queued_tasks(), .deadline = deadline}, urgent_,
+        arrived_);
     const Now now = ReadClock();
+    for (OwnedTask& next : arrived_) {
+      QueueOf(next.lane).Push(now.now, next.owner, std::move(next.task));
+    }
+    arrived_.clear();
+    took = !urgent_.empty() || queued_tasks() > 0;
     RunUrgent(now);
-    RunClient(now);
+    for (const Lane lane : {Lane::kControl, Lane::kBroker, Lane::kClient}) {
+      RunLane(lane, now);
+    }
     EndTurn(now);
   }
 }
@@ -101,18 +110,28 @@ void EventLoop::RunUrgent(Now now) {
   urgent_.clear();
 }
 
-void EventLoop::RunClient(Now now) {
-  const size_t end = std::min(client_.size(), next_client_ + kMaxClientTasksPerTurn);
-  const TimePoint give_way_at = now.now + kMaxClientTime;
-  for (; next_client_ < end && driver_->TakesClientTasks() && ReadSteadyTime() < give_way_at;
-       ++next_client_) {
-    // Moved out, so that what the task holds is freed with it and not at the end of the lane.
-    Task task = std::move(client_[next_client_]);
-    task(now);
+FairQueue& EventLoop::QueueOf(Lane lane) {
+  return lane == Lane::kControl ? control_ : lane == Lane::kBroker ? broker_ : client_;
+}
+
+void EventLoop::RunLane(Lane lane, Now now) {
+  FairQueue& queue = QueueOf(lane);
+  if (queue.size() == 0) {
+    return;
   }
-  if (next_client_ == client_.size()) {
-    client_.clear();
-    next_client_ = 0;
+  TimePoint time = ReadSteadyTime();
+  const TimePoint yield_at = time + (queue.IsContended(time) ? kMaxContendedTime : kMaxClientTime);
+  for (size_t count = 0; count < kMaxClientTasksPerTurn && time < yield_at &&
+                         (lane == Lane::kControl || driver_->TakesClientTasks());
+       ++count) {
+    Task task = queue.Pop(time);
+    if (task == nullptr) {
+      return;
+    }
+    task(now);
+    task = nullptr;  // freeing the request is part of its cost
+    const TimePoint begin = std::exchange(time, ReadSteadyTime());
+    queue.Charge(time, time - begin);
   }
 }
 

@@ -1,11 +1,13 @@
 #pragma once
 
 #include <atomic>
+#include <cstdint>
 #include <string>
 #include <thread>
 #include <vector>
 
 #include "server/base/time.h"
+#include "server/runtime/fair_queue.h"
 #include "server/runtime/mailbox.h"
 
 namespace kvorum {
@@ -22,7 +24,7 @@ class LoopDriver {
   // After all tasks of a turn: carry out together what they made necessary.
   virtual void OnTurnEnd(Now now) = 0;
 
-  // While false, client tasks wait in their lane. Asked before each of them. Must become true once
+  // While false, broker and client tasks wait. Asked before each of them. Must become true once
   // the loop is being stopped, or their callers would never be answered.
   virtual bool TakesClientTasks() const { return true; }
 };
@@ -33,11 +35,14 @@ class LoopDriver {
 // turn". Owned by a runner; Post functions may be called by any thread, also before Start.
 class EventLoop {
  public:
-  // Client tasks of one turn; urgent ones that arrive meanwhile wait no longer than these take.
+  // Tasks of one lane in one turn; urgent ones that arrive meanwhile wait no longer than these
+  // take.
   static constexpr size_t kMaxClientTasksPerTurn = 512;
   // And the time after which no further one begins: peers and heartbeats wait no longer than this
   // and one task.
   static constexpr Duration kMaxClientTime = std::chrono::milliseconds(10);
+  // The same time for a lane that several owners are using.
+  static constexpr Duration kMaxContendedTime = std::chrono::milliseconds(2);
 
   // One turn for several tasks of one caller. If the loop is asleep they run on the calling thread,
   // and the turn ends with this object; otherwise they are posted. Their order is kept either way.
@@ -49,7 +54,7 @@ class EventLoop {
     Turn(const Turn&) = delete;
     Turn& operator=(const Turn&) = delete;
 
-    PostResult RunOrTryPost(Lane lane, Task task);
+    PostResult RunOrTryPost(Lane lane, Task task, uint64_t owner = 0);
     bool RunOrPost(Task task);
 
    private:
@@ -70,7 +75,9 @@ class EventLoop {
   // Starts the thread. `driver` must outlive it.
   void Start(LoopDriver& driver);
 
-  PostResult TryPost(Lane lane, Task task) { return mailbox_.TryPost(lane, std::move(task)); }
+  PostResult TryPost(Lane lane, Task task, uint64_t owner = 0) {
+    return mailbox_.TryPost(lane, std::move(task), owner);
+  }
 
   // A Turn of one task.
   bool RunOrPost(Task task) { return Turn(*this).RunOrPost(std::move(task)); }
@@ -89,7 +96,9 @@ class EventLoop {
   // `now`: when the turn began.
   void EndTurn(Now now);
   void RunUrgent(Now now);
-  void RunClient(Now now);
+  void RunLane(Lane lane, Now now);
+  FairQueue& QueueOf(Lane lane);
+  size_t queued_tasks() const { return control_.size() + broker_.size() + client_.size(); }
 
   const std::string name_;
   Mailbox mailbox_;
@@ -99,8 +108,10 @@ class EventLoop {
 
   // Loop thread only.
   std::vector<Task> urgent_;
-  std::vector<Task> client_;
-  size_t next_client_ = 0;  // of client_; those before it have run
+  std::vector<OwnedTask> arrived_;
+  FairQueue control_{/*pauses=*/false};
+  FairQueue broker_{/*pauses=*/false};
+  FairQueue client_{/*pauses=*/true};
 };
 
 }  // namespace kvorum

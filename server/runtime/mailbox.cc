@@ -7,7 +7,7 @@
 
 namespace kvorum {
 
-PostResult Mailbox::TryPost(Lane lane, Task task) {
+PostResult Mailbox::TryPost(Lane lane, Task task, uint64_t owner) {
   bool wake = false;
   {
     MutexLock lock(mutex_);
@@ -21,11 +21,9 @@ PostResult Mailbox::TryPost(Lane lane, Task task) {
       urgent_.push_back(std::move(task));
       wake = std::exchange(sleeping_, false);
     } else {
-      if (client_.size() + client_taken_ >= limits_.client_max) {
-        return PostResult::kFull;
-      }
-      client_.push_back(std::move(task));
-      wake = sleeper_wants_client_ && std::exchange(sleeping_, false);
+      client_.push_back({lane, owner, std::move(task)});
+      has_control_task_ = has_control_task_ || lane == Lane::kControl;
+      wake = (sleeper_wants_client_ || has_control_task_) && std::exchange(sleeping_, false);
     }
   }
   if (wake) {
@@ -76,13 +74,15 @@ void Mailbox::Return(TimePoint deadline, bool takes_client_tasks) {
   }
 }
 
-bool Mailbox::Take(const Wanted& wanted, std::vector<Task>& urgent, std::vector<Task>& client) {
+bool Mailbox::Take(const Wanted& wanted, std::vector<Task>& urgent,
+                   std::vector<OwnedTask>& client) {
   KVORUM_CHECK(urgent.empty(), "{} urgent tasks were left", urgent.size());
-  KVORUM_CHECK(!wanted.client_lane || client.empty(), "{} client tasks were left", client.size());
+  KVORUM_CHECK(client.empty(), "{} client tasks were left", client.size());
   MutexLock lock(mutex_);
   client_taken_ = wanted.client_left;
   const auto has_work = [&]() REQUIRES_LOCK(mutex_) {
-    return closed_ || !urgent_.empty() || (wanted.client_lane && !client_.empty());
+    return closed_ || !urgent_.empty() || has_control_task_ ||
+           (wanted.client_lane && !client_.empty());
   };
   if (!has_work() && wanted.deadline != kDoNotWait) {
     sleeping_ = true;
@@ -99,10 +99,9 @@ bool Mailbox::Take(const Wanted& wanted, std::vector<Task>& urgent, std::vector<
   }
   sleeping_ = false;
   urgent.swap(urgent_);
-  if (wanted.client_lane) {
-    client.swap(client_);
-    client_taken_ += client.size();
-  }
+  client.swap(client_);
+  client_taken_ += client.size();
+  has_control_task_ = false;
   return !closed_;
 }
 

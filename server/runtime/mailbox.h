@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <vector>
 
 #include "absl/functional/any_invocable.h"
@@ -12,28 +13,41 @@ namespace kvorum {
 // One thing to do on a loop; `now` is that of the loop's turn. Runs exactly once, or is destroyed.
 using Task = absl::AnyInvocable<void(Now)>;
 
-// Peers, storage completions and heartbeats come before clients, so that no flood of requests can
-// fence a healthy broker or cost a leader its leadership (KAFKA-15019).
-enum class Lane { kUrgent, kClient };
+// The lanes in the order in which a turn runs them. Peers, storage completions and heartbeats come
+// first, so that no flood of requests can fence a healthy broker or cost a leader its leadership
+// (KAFKA-15019). In each of the other lanes, owners are served fairly.
+enum class Lane {
+  kUrgent,
+  kControl,  // session renewals and quorum operations, which never wait for the disk
+  kBroker,   // writes that brokers send about themselves
+  kClient,
+};
+
+// A task of any lane but the urgent one.
+struct OwnedTask {
+  Lane lane = Lane::kClient;
+  uint64_t owner = 0;  // a hash of its name
+  Task task;
+};
 
 enum class PostResult { kAccepted, kFull, kClosed };
 
-// The way into a loop: two bounded lanes under one mutex. Many producers, one consumer that takes
+// The way into a loop: two queues under one mutex. Many producers, one consumer that takes
 // everything in one swap per turn; a producer pays for a wake-up only if the consumer sleeps. Owned
 // by an EventLoop; Post functions may be called by any thread, Take by the loop only.
 class Mailbox {
  public:
   struct Limits {
     size_t urgent_max = 100'000;
-    size_t client_max = 20'000;
   };
 
   explicit Mailbox(Limits limits) : limits_(limits) {}
   Mailbox(const Mailbox&) = delete;
   Mailbox& operator=(const Mailbox&) = delete;
 
-  // Adds a task that somebody outside asked for; a refused one is destroyed.
-  PostResult TryPost(Lane lane, Task task) EXCLUDES_LOCK(mutex_);
+  // Adds a task that somebody outside asked for; a refused one is destroyed. Only the urgent
+  // lane can be full here, because RequestBudgets limits the others.
+  PostResult TryPost(Lane lane, Task task, uint64_t owner = 0) EXCLUDES_LOCK(mutex_);
 
   // Adds an urgent task above the limit too: for completions of what the loop itself began, which
   // is bounded where it begins. False if closed.
@@ -42,8 +56,8 @@ class Mailbox {
   static constexpr TimePoint kDoNotWait = TimePoint::min();
 
   struct Wanted {
-    bool client_lane = true;  // false: client tasks stay where they are
-    size_t client_left = 0;   // taken earlier and not yet run; they count against the limit
+    bool client_lane = true;  // false: broker and client tasks do not end the wait
+    size_t client_left = 0;   // taken earlier and not yet run
     TimePoint deadline = kNever;
   };
 
@@ -54,12 +68,12 @@ class Mailbox {
   // What the driver says after the turn: its deadline, and whether it still takes client tasks.
   void Return(TimePoint deadline, bool takes_client_tasks) EXCLUDES_LOCK(mutex_);
 
-  // Swaps the wanted lanes into the empty vectors `urgent` and `client`, after waiting until there
-  // is something in them, the deadline passed, or the mailbox was closed. False once it is closed.
-  bool Take(const Wanted& wanted, std::vector<Task>& urgent, std::vector<Task>& client)
+  // Swaps all tasks into the empty vectors `urgent` and `client`, after waiting until a wanted
+  // one is there, the deadline passed, or the mailbox was closed. False once it is closed.
+  bool Take(const Wanted& wanted, std::vector<Task>& urgent, std::vector<OwnedTask>& client)
       EXCLUDES_LOCK(mutex_);
 
-  // Those of the client lane that have not begun, give or take a turn.
+  // Those outside the urgent lane that have not begun, give or take a turn.
   size_t waiting_client_tasks() EXCLUDES_LOCK(mutex_);
 
   // Nothing is accepted any more; what was can still be taken.
@@ -70,7 +84,8 @@ class Mailbox {
   Mutex mutex_;
   CondVar wake_;
   std::vector<Task> urgent_ GUARDED_BY(mutex_);
-  std::vector<Task> client_ GUARDED_BY(mutex_);
+  std::vector<OwnedTask> client_ GUARDED_BY(mutex_);
+  bool has_control_task_ GUARDED_BY(mutex_) = false;
   size_t client_taken_ GUARDED_BY(mutex_) = 0;
   bool sleeping_ GUARDED_BY(mutex_) = false;
   bool sleeper_wants_client_ GUARDED_BY(mutex_) = false;

@@ -38,7 +38,8 @@ class NodeRunner::SharedFeed final : public CommitFeed {
   CommitFeed& second_;
 };
 
-NodeRunner::NodeRunner(Mailbox::Limits limits) : loop_("kv-node", limits) {}
+NodeRunner::NodeRunner(size_t max_requests)
+    : requests_(max_requests, budgets_), loop_("kv-node", {}) {}
 
 NodeRunner::~NodeRunner() { Stop(); }
 
@@ -115,6 +116,16 @@ void NodeRunner::Stop() {
 void NodeRunner::Post(std::function<void(Now)> task) { loop_.Post(std::move(task)); }
 
 void NodeRunner::RunOrPost(std::function<void(Now)> task) { loop_.RunOrPost(std::move(task)); }
+
+void NodeRunner::Resume(Now now, BudgetOwner owner, std::function<void(Now)> task) {
+  // A closed loop destroys the task that it refuses, but the request still needs its answer.
+  const auto shared = std::make_shared<std::function<void(Now)>>(std::move(task));
+  if (loop_.TryPost(
+          Lane::kClient, [shared](Now later) { (*shared)(later); }, KeyOf(owner)) !=
+      PostResult::kAccepted) {
+    (*shared)(now);
+  }
+}
 
 void NodeRunner::OnStorageFailure(const absl::Status& status) {
   LogError(

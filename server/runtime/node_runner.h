@@ -3,6 +3,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -13,6 +14,7 @@
 #include "server/publish/update_publisher.h"
 #include "server/runtime/event_loop.h"
 #include "server/runtime/publish_runner.h"
+#include "server/runtime/request_budgets.h"
 #include "storage/storage.h"
 
 namespace kvorum {
@@ -53,7 +55,8 @@ class NodeRunner : public PeerResponses,
     CommitListener* listener = nullptr;  // optional
   };
 
-  explicit NodeRunner(Mailbox::Limits limits);
+  // `max_requests` limits the writes in flight, and separately the reads.
+  explicit NodeRunner(size_t max_requests);
   ~NodeRunner() override;
   NodeRunner(const NodeRunner&) = delete;
   NodeRunner& operator=(const NodeRunner&) = delete;
@@ -63,22 +66,26 @@ class NodeRunner : public PeerResponses,
 
   // The door into node's loop: every request comes through it. `handle(node, now, done)` answers
   // on the loop, after what waits in `lane` already; `done` gets an absl::Status instead if the
-  // lane is full or the loop has ended.
+  // lane is full or the loop has ended. `owner` is the result of KeyOf.
   template <typename Done, typename Handler>
-  void Call(Lane lane, Done done, Handler handle) {
+  void Call(Lane lane, Done done, Handler handle, uint64_t owner = 0) {
     EventLoop::Turn turn(loop_);
-    Call(turn, lane, std::move(done), std::move(handle));
+    Call(turn, lane, std::move(done), std::move(handle), owner);
   }
+
+  static uint64_t KeyOf(BudgetOwner owner) { return std::hash<std::string_view>()(owner.name); }
 
   // The same for requests that arrived together: they share a turn, and so a sync and a fetch.
   EventLoop::Turn ShareTurn() { return EventLoop::Turn(loop_); }
   template <typename Done, typename Handler>
-  void Call(EventLoop::Turn& turn, Lane lane, Done done, Handler handle) {
+  void Call(EventLoop::Turn& turn, Lane lane, Done done, Handler handle, uint64_t owner = 0) {
     // The task holds a copy, so that a refused request can still be answered.
-    const PostResult result =
-        turn.RunOrTryPost(lane, [this, done, handle = std::move(handle)](Now now) mutable {
+    const PostResult result = turn.RunOrTryPost(
+        lane,
+        [this, done, handle = std::move(handle)](Now now) mutable {
           handle(*node_, now, std::move(done));
-        });
+        },
+        owner);
     if (result != PostResult::kAccepted) {
       done(RefusedError(result));
     }
@@ -106,6 +113,7 @@ class NodeRunner : public PeerResponses,
 
   // Lists the shared resources of this controller for its metrics.
   BudgetRegistry& budgets() { return budgets_; }
+  Budget& requests(RequestPool pool) { return requests_[pool]; }
 
   // Subscriptions live there.
   PublishRunner& publisher() { return *publisher_; }
@@ -123,6 +131,7 @@ class NodeRunner : public PeerResponses,
   // NodeHost
   void Post(std::function<void(Now)> task) override;
   void RunOrPost(std::function<void(Now)> task) override;
+  void Resume(Now now, BudgetOwner owner, std::function<void(Now)> task) override;
   void OnStorageFailure(const absl::Status& status) override;
   void OnRetired(Retirement why) override;
 
@@ -139,6 +148,7 @@ class NodeRunner : public PeerResponses,
   static absl::Status RefusedError(PostResult result);
 
   BudgetRegistry budgets_;
+  RequestBudgets requests_;
   std::unique_ptr<PublishRunner> publisher_;
   CommitListener* listener_ = nullptr;
   std::unique_ptr<CommitFeed> shared_feed_;         // null without a listener

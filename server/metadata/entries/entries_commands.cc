@@ -228,16 +228,23 @@ absl::Status ValidateEntryPrefix(std::string_view name_space, std::string_view p
   return ValidateKeyText("prefix", prefix);
 }
 
+absl::Status ValidateEntry(std::string_view name_space, std::string_view key,
+                           std::string_view value) {
+  KVORUM_RETURN_IF_ERROR(ValidateNamespace(name_space));
+  KVORUM_RETURN_IF_ERROR(ValidateKey(key));
+  if (value.size() > kMaxEntryValueBytes) {
+    return MakeError(ErrorReason::VALUE_TOO_LARGE,
+                     fmt::format("value of key '{}' is {} bytes long; the limit is {}", key,
+                                 value.size(), kMaxEntryValueBytes));
+  }
+  return absl::OkStatus();
+}
+
 absl::StatusOr<v1::EntryRecord> PlanEntry(const CommandContext& context,
                                           const v1::PutEntryRequest& request) {
   // A version of 0 means "absent"; offset 0 is the first leader's control record.
   KVORUM_CHECK(context.next_offset > Offset{0}, "next offset {}", context.next_offset);
-  KVORUM_RETURN_IF_ERROR(ValidateName(request));
-  if (request.value().size() > kMaxEntryValueBytes) {
-    return MakeError(ErrorReason::VALUE_TOO_LARGE,
-                     fmt::format("value of key '{}' is {} bytes long; the limit is {}",
-                                 request.key(), request.value().size(), kMaxEntryValueBytes));
-  }
+  KVORUM_RETURN_IF_ERROR(ValidateEntry(request.namespace_(), request.key(), request.value()));
   const v1::EntryRecord* current =
       context.image.entries().Find(request.key(), request.namespace_());
   if (request.has_expected_version()) {

@@ -19,6 +19,9 @@ std::string EntryResourceName(std::string_view name_space, std::string_view key)
 
 // INVALID_KEY unless keys of `name_space` could begin with `prefix`.
 absl::Status ValidateEntryPrefix(std::string_view name_space, std::string_view prefix);
+// Returns INVALID_KEY or VALUE_TOO_LARGE unless an entry can have this name and value.
+absl::Status ValidateEntry(std::string_view name_space, std::string_view key,
+                           std::string_view value);
 
 // The record that `request` would write if locks did not count.
 // INVALID_KEY, VALUE_TOO_LARGE; INVALID_UPDATE_VERSION if the key is not at `expected_version`;

@@ -55,24 +55,6 @@ absl::Status CheckCount(std::string_view what, int count, int limit) {
       fmt::format("the transaction has {} {}; the limit is {}, split it", count, what, limit));
 }
 
-absl::Status ValidateRequest(const v1::CommitRequest& request) {
-  if (request.operations().empty()) {
-    return MakeError(
-        ErrorReason::INVALID_REQUEST,
-        fmt::format("operations are missing; give 1 to {}", kMaxOperationsPerTransaction));
-  }
-  KVORUM_RETURN_IF_ERROR(
-      CheckCount("operations", request.operations_size(), kMaxOperationsPerTransaction));
-  KVORUM_RETURN_IF_ERROR(
-      CheckCount("preconditions", request.preconditions_size(), kMaxPreconditionsPerTransaction));
-  int walking = 0;
-  for (const v1::Operation& operation : request.operations()) {
-    walking += WalksMuch(operation) ? 1 : 0;
-  }
-  return CheckCount("operations of delete_acls, elect_leaders, drain_broker and unregister_broker",
-                    walking, kMaxWalkingOperationsPerTransaction);
-}
-
 // What belongs to the transaction, or to a request of its own.
 template <typename Request>
 absl::Status ValidateOperation(const Request& request) {
@@ -187,6 +169,24 @@ class TransactionPlan {
 
 }  // namespace
 
+absl::Status ValidateTransaction(const v1::CommitRequest& request) {
+  if (request.operations().empty()) {
+    return MakeError(
+        ErrorReason::INVALID_REQUEST,
+        fmt::format("operations are missing; give 1 to {}", kMaxOperationsPerTransaction));
+  }
+  KVORUM_RETURN_IF_ERROR(
+      CheckCount("operations", request.operations_size(), kMaxOperationsPerTransaction));
+  KVORUM_RETURN_IF_ERROR(
+      CheckCount("preconditions", request.preconditions_size(), kMaxPreconditionsPerTransaction));
+  int walking = 0;
+  for (const v1::Operation& operation : request.operations()) {
+    walking += WalksMuch(operation) ? 1 : 0;
+  }
+  return CheckCount("operations of delete_acls, elect_leaders, drain_broker and unregister_broker",
+                    walking, kMaxWalkingOperationsPerTransaction);
+}
+
 absl::Status RefuseTransaction(const v1::CommitRequest& request, std::string_view part, int index,
                                const absl::Status& fault) {
   const std::string kind =
@@ -200,7 +200,7 @@ absl::Status RefuseTransaction(const v1::CommitRequest& request, std::string_vie
 
 absl::StatusOr<CommandResult<v1::CommitResponse>> Execute(const CommandContext& context,
                                                           const v1::CommitRequest& request) {
-  KVORUM_RETURN_IF_ERROR(ValidateRequest(request));
+  KVORUM_RETURN_IF_ERROR(ValidateTransaction(request));
   for (int i = 0; i < request.preconditions_size(); ++i) {
     const absl::Status status = CheckPrecondition(context, request.preconditions(i));
     if (!status.ok()) {

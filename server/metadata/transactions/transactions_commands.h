@@ -14,6 +14,9 @@ inline constexpr int kMaxPreconditionsPerTransaction = 1'000;
 // change: the loop must not be held up by a transaction of a thousand of them.
 inline constexpr int kMaxWalkingOperationsPerTransaction = 10;
 
+// Checks the numbers of operations and preconditions against the limits above.
+absl::Status ValidateTransaction(const v1::CommitRequest& request);
+
 // A flat transaction: the commands of its operations one after the other, each on what those before
 // it left, and all their records as one commit. The first refusal, of an operation or of an item of
 // it, is that of the whole, with its reason and the fact operation_index (or precondition_index).

@@ -1,45 +1,35 @@
 #include "server/rpc/api/backup_download.h"
 
-#include <fmt/format.h>
 #include <grpcpp/server_context.h>
 
 #include <string>
 #include <utility>
 
 #include "kvorum/v1/maintenance.pb.h"
-#include "server/base/errors.h"
+#include "server/rpc/api/call_context.h"
 #include "server/rpc/transport/message_codec.h"
 #include "server/rpc/transport/status_codec.h"
 
 namespace kvorum::rpc {
-
-bool OpenBackups::Begin() {
-  if (++count_ <= kMost) {
-    return true;
-  }
-  --count_;
-  return false;
-}
 
 void BackupDownload::Begin(const absl::StatusOr<BackupSource>& source) {
   if (!source.ok()) {
     End(source.status());
     return;
   }
-  is_counted_ = open_.Begin();
-  if (!is_counted_) {
-    End(MakeError(ErrorReason::CLASS_SHED,
-                  fmt::format("this controller has reached its limit of {} concurrent backups; use "
-                              "another one, or try again later",
-                              OpenBackups::kMost)));
+  absl::StatusOr<Budget::Lease> lease = open_.budget().Acquire(request_.owner());
+  if (!lease.ok()) {
+    End(lease.status());
     return;
   }
+  lease_ = *std::move(lease);
   made_ms_ = source->head.made_ms();
   writer_.emplace(source->head, source->image);
   StartSendInitialMetadata();
 }
 
 void BackupDownload::PostNext(bool ok) {
+  stall_.OnWriteDone();
   // The reactor outlives the task, because OnDone comes only after Finish.
   open_.Post([this, ok](Now /*now*/) { SendNext(ok); });
 }
@@ -58,21 +48,22 @@ void BackupDownload::SendNext(bool ok) {
   }
   message_.Clear();  // gRPC aborts if it serializes into a buffer that is not empty
   WriteResponse(response, &message_);
+  stall_.OnWriteStarted();
   StartWrite(&message_);
 }
 
 void BackupDownload::End(const absl::Status& status) {
   writer_.reset();  // frees the image here instead of in OnDone, which runs on a gRPC thread
+  lease_.Release();
   observer_.OnReply("MaintenanceService/DownloadBackup", status.code());
   Finish(ToGrpcStatus(status));
 }
 
+void BackupDownload::OnCancel() { PostCancel(open_.runner(), request_.cancellation); }
+
 void BackupDownload::OnDone() {
   if (is_whole_ && !context_.IsCancelled()) {
     observer_.OnBackupDownloaded(made_ms_);
-  }
-  if (is_counted_) {
-    open_.End();
   }
   delete this;
 }

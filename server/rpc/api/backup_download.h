@@ -3,13 +3,14 @@
 #include <grpcpp/support/byte_buffer.h>
 #include <grpcpp/support/server_callback.h>
 
-#include <atomic>
 #include <cstdint>
 #include <optional>
 #include <utility>
 
 #include "absl/status/statusor.h"
 #include "server/backup/backup_writer.h"
+#include "server/base/budget.h"
+#include "server/rpc/api/stall_watch.h"
 #include "server/runtime/event_loop.h"
 #include "server/runtime/node_runner.h"
 #include "server/runtime/request_observer.h"
@@ -21,14 +22,19 @@ namespace kvorum::rpc {
 // Must outlive every BackupDownload.
 class OpenBackups final : private LoopDriver {
  public:
-  static constexpr int kMost = 4;
+  static constexpr size_t kMost = 4;
 
-  OpenBackups() { encoder_.Start(*this); }
+  OpenBackups(NodeRunner& runner, StallWatch& stalls)
+      : runner_(runner),
+        stalls_(stalls),
+        budget_({"backup_downloads", "concurrent backup downloads", kMost}, &runner.budgets()) {
+    encoder_.Start(*this);
+  }
   ~OpenBackups() override { encoder_.Stop(); }
 
-  // Reserves a slot, or returns false if kMost backups are in progress.
-  bool Begin();
-  void End() { --count_; }
+  NodeRunner& runner() { return runner_; }
+  StallWatch& stalls() { return stalls_; }
+  Budget& budget() { return budget_; }
 
   // Runs `task` on the encoder thread.
   void Post(Task task) { encoder_.Post(std::move(task)); }
@@ -38,7 +44,9 @@ class OpenBackups final : private LoopDriver {
   void OnTimer(Now /*now*/) override {}
   void OnTurnEnd(Now /*now*/) override {}
 
-  std::atomic<int> count_{0};
+  NodeRunner& runner_;
+  StallWatch& stalls_;
+  Budget budget_;
   EventLoop encoder_{"backup", Mailbox::Limits()};
 };
 
@@ -47,13 +55,17 @@ class OpenBackups final : private LoopDriver {
 class BackupDownload final : public grpc::ServerWriteReactor<grpc::ByteBuffer> {
  public:
   BackupDownload(grpc::CallbackServerContext& context, RequestObserver& observer, OpenBackups& open)
-      : context_(context), observer_(observer), open_(open) {}
+      : context_(context), observer_(observer), open_(open), stall_(open.stalls(), context) {}
+
+  // Sets the owner and the cancellation of the call, before its request is dispatched.
+  void SetRequest(const RequestContext& request) { request_ = request; }
 
   // Starts the download. Call it once, on any thread.
   void Begin(const absl::StatusOr<BackupSource>& source);
 
   void OnSendInitialMetadataDone(bool ok) override { PostNext(ok); }
   void OnWriteDone(bool ok) override { PostNext(ok); }
+  void OnCancel() override;
   void OnDone() override;
 
  private:
@@ -64,7 +76,9 @@ class BackupDownload final : public grpc::ServerWriteReactor<grpc::ByteBuffer> {
   grpc::CallbackServerContext& context_;
   RequestObserver& observer_;
   OpenBackups& open_;
-  bool is_counted_ = false;  // holds a slot in open_
+  StallWatch::Call stall_;
+  RequestContext request_;
+  Budget::Lease lease_;
   bool is_whole_ = false;
   int64_t made_ms_ = 0;
   std::optional<backup::BackupWriter> writer_;

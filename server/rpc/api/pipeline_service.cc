@@ -10,9 +10,11 @@
 
 #include "server/base/errors.h"
 #include "server/base/mutex.h"
-#include "server/rpc/api/unary_call.h"
+#include "server/base/status_macros.h"
+#include "server/rpc/api/call_context.h"
 #include "server/rpc/transport/status_codec.h"
 #include "server/runtime/clock.h"
+#include "server/runtime/dispatcher.h"
 
 namespace kvorum::rpc {
 namespace {
@@ -20,6 +22,19 @@ namespace {
 constexpr std::string_view kPipelineMethod = "PipelineService/Write";
 // Well below the 4 MiB that gRPC's clients take by default.
 constexpr size_t kResultBytesPerMessage = 1 << 20;
+// The memory of a decoded result beyond its encoded size. It is charged when the write is accepted.
+constexpr size_t kResultOverheadBytes = 512;
+// Results are charged in these units, so that most writes do not touch the budget.
+constexpr size_t kChargeUnitBytes = 4096;
+
+// Estimates the memory of `message`, whose encoded size is `bytes`.
+size_t MemoryOf(const v1::WriteRequest& message, size_t bytes) {
+  size_t commits = 0;
+  for (const v1::PipelinedWrite& write : message.writes()) {
+    commits += write.has_commit() ? controller::MemoryOf(write.commit()) : 0;
+  }
+  return std::max(bytes, commits);
+}
 
 v1::PipelinedResult ToResult(const absl::Status& status) {
   const grpc::Status told = ToGrpcStatus(status);
@@ -52,17 +67,14 @@ class PipelineServiceImpl::Pipeline final
  public:
   explicit Pipeline(PipelineServiceImpl& service) : service_(service) {}
 
-  void Start(const grpc::CallbackServerContext& context) {
+  void Start(grpc::CallbackServerContext& context) {
     self_ = shared_from_this();
-    deadline_ = DeadlineFromSystemTime(context.deadline());
+    stall_.emplace(service_.stalls_, context);
     const Duration max_age = service_.security_->client_max_age();
     old_at_ = max_age > Duration::zero() ? ReadSteadyTime() + max_age : kNever;
-    absl::StatusOr<CallerPtr> caller = service_.security_->FindCaller(context);
     MutexLock lock(mutex_);
-    if (caller.ok()) {
-      caller_ = *std::move(caller);
-    } else {
-      end_ = caller.status();
+    if (absl::Status status = Open(context); !status.ok()) {
+      end_ = std::move(status);
     }
     Continue();
   }
@@ -79,6 +91,7 @@ class PipelineServiceImpl::Pipeline final
   }
 
   void OnWriteDone(bool ok) override {
+    stall_->OnWriteDone();
     MutexLock lock(mutex_);
     is_writing_ = false;
     is_broken_ = !ok;
@@ -86,7 +99,12 @@ class PipelineServiceImpl::Pipeline final
     Continue();
   }
 
-  void OnDone() override { self_.reset(); }
+  void OnCancel() override { PostCancel(service_.runner_, request_.cancellation); }
+
+  void OnDone() override {
+    stall_.reset();
+    self_.reset();
+  }
 
  private:
   // Results that are sent in one message.
@@ -102,6 +120,8 @@ class PipelineServiceImpl::Pipeline final
     uint64_t tag = 0;
     size_t request_bytes = 0;
     TimePoint begin;
+    bool is_admitted = false;  // the write counts in unanswered_
+    bool is_dry_run = false;
     std::string_view method = kPipelineMethod;
     RequestClass request_class = RequestClass::kWrite;
 
@@ -118,9 +138,38 @@ class PipelineServiceImpl::Pipeline final
       pipeline.service_.observer_.OnAnswered(
           {method, code, request_class, ReadSteadyTime() - begin});
       result.set_tag(tag);
-      pipeline.AddResult(std::move(result), request_bytes);
+      pipeline.AddResult(std::move(result), *this);
     }
   };
+
+  absl::Status Open(const grpc::CallbackServerContext& context) REQUIRES_LOCK(mutex_) {
+    KVORUM_ASSIGN_OR_RETURN(request_, ContextOf(*service_.security_, context));
+    request_.cancellation = std::make_shared<Cancellation>();
+    owner_key_ = NodeRunner::KeyOf(request_.owner());
+    KVORUM_ASSIGN_OR_RETURN(results_lease_, service_.budget_.Acquire(request_.owner()));
+    KVORUM_ASSIGN_OR_RETURN(writes_lease_, write_budget().Acquire(request_.owner(), {}));
+    return absl::OkStatus();
+  }
+
+  Budget& write_budget() { return service_.runner_.requests(RequestPool::kWrites); }
+
+  // Returns the amount to charge for the results of all open writes and `more` bytes.
+  Amount ResultCharge(size_t more = 0) const REQUIRES_LOCK(mutex_) {
+    const size_t bytes = result_bytes_ + open_writes_ * kResultOverheadBytes + more;
+    return {.count = 1, .bytes = bytes - bytes % kChargeUnitBytes};
+  }
+
+  absl::Status ReserveResults(size_t bytes) REQUIRES_LOCK(mutex_) {
+    const Amount wanted = ResultCharge(bytes);
+    return wanted == results_lease_.amount() ? absl::OkStatus() : results_lease_.TryResize(wanted);
+  }
+
+  absl::Status AdmitWrites(size_t count, size_t bytes_each) REQUIRES_LOCK(mutex_) {
+    const Amount wanted{unanswered_.count + count, unanswered_.bytes + count * bytes_each};
+    KVORUM_RETURN_IF_ERROR(writes_lease_.TryResize(wanted));
+    unanswered_ = wanted;
+    return absl::OkStatus();
+  }
 
   absl::Status TakeMessage() EXCLUDES_LOCK(mutex_) {
     const size_t bytes = incoming_.Length();
@@ -130,35 +179,56 @@ class PipelineServiceImpl::Pipeline final
       return InvalidRequest(fmt::format("a message has {} writes; the limit is {}, split it", count,
                                         kMaxWritesPerMessage));
     }
-    const size_t share = bytes / std::max<size_t>(count, 1);
+    const size_t share = MemoryOf(message, bytes) / std::max<size_t>(count, 1);
+    bool is_admitted = false;
     {
       MutexLock lock(mutex_);
+      // Refusals are results too, so the call must end if there is no space for results.
+      KVORUM_RETURN_IF_ERROR(ReserveResults(count * kResultOverheadBytes));
       open_writes_ += count;
       open_bytes_ += count * share;
+      is_admitted = AdmitWrites(count, share).ok();
     }
     const TimePoint begin = ReadSteadyTime();
     EventLoop::Turn turn = service_.runner_.ShareTurn();
     for (v1::PipelinedWrite& write : *message.mutable_writes()) {
-      Take(turn, write, Replier{*this, write.tag(), share, begin});
+      Take(turn, write, Replier{*this, write.tag(), share, begin, is_admitted});
     }
     return absl::OkStatus();
   }
 
   void Take(EventLoop::Turn& turn, v1::PipelinedWrite& write, Replier reply) {
-    const std::chrono::milliseconds timeout(write.timeout_ms());
-    const RequestContext known{
-        .deadline = timeout.count() > 0 ? std::min(deadline_, reply.begin + timeout) : deadline_,
-        .caller = caller_};
+    RequestContext known = request_;
+    if (const std::chrono::milliseconds timeout(write.timeout_ms()); timeout.count() > 0) {
+      known.deadline = std::min(known.deadline, reply.begin + timeout);
+    }
     // A write counts under its unary method, so that write rates do not depend on the transport.
     const auto call = [&](std::string_view method, auto& request) {
       reply.method = method;
       reply.request_class =
           WaitsForBrokers(request) ? RequestClass::kPatient : RequestClass::kWrite;
+      reply.is_dry_run = IsDryRun(request);
+      absl::Status status = controller::CheckItems(request);
+      if (status.ok() && !reply.is_admitted) {  // the whole message did not fit, but a part may
+        MutexLock lock(mutex_);
+        status = AdmitWrites(1, reply.request_bytes);
+        reply.is_admitted = status.ok();
+      }
+      if (!status.ok()) {
+        reply(status);
+        return;
+      }
       service_.runner_.Call(
           turn, Lane::kClient, reply,
-          [known, message = std::move(request)](Node& node, Now now, auto done) mutable {
-            node.requests().HandleCommand(now, std::move(message), known, std::move(done));
-          });
+          [context = std::move(known), message = std::move(request)](Node& node, Now now,
+                                                                     auto done) mutable {
+            if (context.is_cancelled()) {
+              done(absl::StatusOr<controller::CommandReply>(CallCancelled()));
+            } else {
+              node.requests().HandleCommand(now, std::move(message), context, std::move(done));
+            }
+          },
+          owner_key_);
     };
     switch (write.request_case()) {
       case v1::PipelinedWrite::kCommit:
@@ -172,9 +242,20 @@ class PipelineServiceImpl::Pipeline final
     }
   }
 
-  void AddResult(v1::PipelinedResult result, size_t request_bytes) EXCLUDES_LOCK(mutex_) {
-    const size_t bytes = result.ByteSizeLong();
+  void AddResult(v1::PipelinedResult result, const Replier& write) EXCLUDES_LOCK(mutex_) {
+    size_t bytes = result.ByteSizeLong();
     MutexLock lock(mutex_);
+    if (write.is_admitted) {
+      unanswered_ = {unanswered_.count - 1, unanswered_.bytes - write.request_bytes};
+    }
+    // A small dry run can have a large result, which is safe to replace because nothing changed.
+    if (write.is_dry_run && bytes >= kChargeUnitBytes) {
+      if (const absl::Status status = ReserveResults(bytes); !status.ok()) {
+        result = ToResult(status);
+        result.set_tag(write.tag);
+        bytes = result.ByteSizeLong();
+      }
+    }
     if (outgoing_.size() == (is_writing_ ? 1U : 0U) ||
         outgoing_.back().bytes + bytes > kResultBytesPerMessage) {
       outgoing_.emplace_back();
@@ -182,7 +263,8 @@ class PipelineServiceImpl::Pipeline final
     Outgoing& last = outgoing_.back();
     last.message.mutable_results()->Add(std::move(result));
     last.bytes += bytes;
-    last.request_bytes += request_bytes;
+    last.request_bytes += write.request_bytes;
+    result_bytes_ += bytes;
     open_bytes_ += bytes;
   }
 
@@ -200,7 +282,24 @@ class PipelineServiceImpl::Pipeline final
     const Outgoing& oldest = outgoing_.front();
     open_writes_ -= oldest.message.results().size();
     open_bytes_ -= oldest.bytes + oldest.request_bytes;
+    result_bytes_ -= oldest.bytes;
     outgoing_.pop_front();
+  }
+
+  void UpdateLeases() REQUIRES_LOCK(mutex_) {
+    if (writes_lease_.amount() != unanswered_) {
+      writes_lease_.Resize(unanswered_);
+    }
+    if (results_lease_.amount() != ResultCharge()) {
+      results_lease_.Resize(ResultCharge());
+    }
+  }
+
+  // A call with many open writes also pauses if its next message could be refused.
+  bool HasSpaceForMessage() REQUIRES_LOCK(mutex_) {
+    constexpr auto kWrites = static_cast<size_t>(kMaxWritesPerMessage);
+    return open_writes_ < kMaxOpenWrites && open_bytes_ < kMaxOpenBytes &&
+           (open_writes_ < kWrites || write_budget().Check(request_.owner(), {kWrites, 1}).ok());
   }
 
   // Starts any read, write or finish that is possible. gRPC runs no reaction inside these calls, so
@@ -209,22 +308,25 @@ class PipelineServiceImpl::Pipeline final
     while (is_broken_ && !outgoing_.empty()) {
       ForgetOldest();
     }
+    UpdateLeases();
     if (!is_writing_ && !outgoing_.empty()) {
       is_writing_ = true;
       written_.Clear();
       WriteResponse(outgoing_.front().message, &written_);
+      stall_->OnWriteStarted();
       StartWrite(&written_);
     }
     if (is_reading_) {
       return;
     }
     if (!end_.has_value() && !is_broken_) {
-      is_reading_ = open_writes_ < kMaxOpenWrites && open_bytes_ < kMaxOpenBytes;
+      is_reading_ = HasSpaceForMessage();
       if (is_reading_) {
         StartRead(&incoming_);
       }
     } else if (open_writes_ == 0 && !std::exchange(is_finished_, true)) {
       const absl::Status status = is_broken_ ? absl::CancelledError() : *end_;
+      results_lease_.Release();
       service_.observer_.OnReply(kPipelineMethod, status.code());
       Finish(ToGrpcStatus(status));
     }
@@ -232,8 +334,9 @@ class PipelineServiceImpl::Pipeline final
 
   PipelineServiceImpl& service_;
   std::shared_ptr<Pipeline> self_;
-  CallerPtr caller_;
-  TimePoint deadline_ = kNever;
+  std::optional<StallWatch::Call> stall_;  // until OnDone
+  RequestContext request_;                 // the part that all writes share
+  uint64_t owner_key_ = 0;
   TimePoint old_at_ = kNever;
   grpc::ByteBuffer incoming_;        // of the read in flight
   bool waits_for_turn_end_ = false;  // node's loop only
@@ -243,6 +346,10 @@ class PipelineServiceImpl::Pipeline final
   grpc::ByteBuffer written_ GUARDED_BY(mutex_);
   size_t open_writes_ GUARDED_BY(mutex_) = 0;  // accepted, but result not yet sent
   size_t open_bytes_ GUARDED_BY(mutex_) = 0;
+  size_t result_bytes_ GUARDED_BY(mutex_) = 0;  // in outgoing_
+  Amount unanswered_ GUARDED_BY(mutex_);        // admitted writes without a result
+  Budget::Lease writes_lease_ GUARDED_BY(mutex_);
+  Budget::Lease results_lease_ GUARDED_BY(mutex_);
   std::optional<absl::Status> end_ GUARDED_BY(mutex_);  // once set, nothing more is read
   bool is_reading_ GUARDED_BY(mutex_) = false;
   bool is_writing_ GUARDED_BY(mutex_) = false;

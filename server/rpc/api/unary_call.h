@@ -13,10 +13,13 @@
 #include <variant>
 
 #include "absl/status/statusor.h"
-#include "server/base/status_macros.h"
+#include "server/base/budget.h"
 #include "server/controller/commands.h"
 #include "server/rpc/api/backup_download.h"
+#include "server/rpc/api/call_context.h"
 #include "server/rpc/api/call_expiry.h"
+#include "server/rpc/api/stall_watch.h"
+#include "server/rpc/api/unary_reactor.h"
 #include "server/rpc/transport/message_codec.h"
 #include "server/rpc/transport/security.h"
 #include "server/rpc/transport/status_codec.h"
@@ -31,10 +34,12 @@ namespace kvorum::rpc {
 // which sends the reply. The references must outlive this object. Thread-safe.
 class UnaryCalls {
  public:
-  UnaryCalls(NodeRunner& runner, RequestObserver& observer, std::shared_ptr<Security> security)
+  UnaryCalls(NodeRunner& runner, RequestObserver& observer, std::shared_ptr<Security> security,
+             StallWatch& stalls)
       : runner_(runner),
         observer_(observer),
         security_(std::move(security)),
+        open_backups_(runner, stalls),
         ages_(security_->client_max_age(),
               [this](uint64_t hold) { EndHold(hold, controller::HoldEnd::kExpired); }) {}
 
@@ -50,22 +55,35 @@ class UnaryCalls {
   grpc::ServerUnaryReactor* Call(const Method<Kind>& method, grpc::CallbackServerContext* context,
                                  const grpc::ByteBuffer* bytes, grpc::ByteBuffer* response) {
     const Kind& kind = method.kind;
-    grpc::ServerUnaryReactor* reactor = context->DefaultReactor();
+    UnaryReactor* reactor = UnaryReactor::Create(*context, runner_);
     Replier reply{
         {observer_, method.name, kind.request_class, ReadSteadyTime()}, reactor, response};
     typename Kind::Request request;
     method.choose(request);
     const absl::Status parsed = ParseRequest(bytes, MessageIn(request));
-    absl::StatusOr<RequestContext> known = ContextOf(*context);
+    absl::StatusOr<RequestContext> known = ContextOf(*security_, *context);
     if (!known.ok() || !parsed.ok()) {
       reply(known.ok() ? parsed : known.status());
       return reactor;
     }
-    if (WaitsForBrokers(request)) {
+    absl::StatusOr<Admission> admission = Admit(runner_, kind, request, *known);
+    if (!admission.ok()) {
+      reply(admission.status());
+      return reactor;
+    }
+    if (admission->pool == RequestPool::kWaits) {
       reply.meter.request_class = RequestClass::kPatient;
     }
+    // Other requests end soon without help, so they do not pay for a cancellation.
+    if (admission->pool == RequestPool::kWaits || admission->changes_nothing) {
+      known->cancellation = std::make_shared<Cancellation>();
+    }
+    reactor->Hold(std::move(admission->lease), known->cancellation);
+    reply.lease = &reactor->lease();
+    reply.may_refuse = admission->changes_nothing;
     auto replier = WithSecurity<typename Kind::Reply>(reply, known->caller);
-    Dispatch(runner_, kind, reply.meter, std::move(request), *std::move(known), std::move(replier));
+    Enqueue(runner_, kind, admission->lane, reply.meter, std::move(request), *std::move(known),
+            std::move(replier));
     return reactor;
   }
 
@@ -74,7 +92,7 @@ class UnaryCalls {
                                         const grpc::ByteBuffer* request,
                                         grpc::ByteBuffer* response) {
     absl::StatusOr<v1::HoldSessionRequest> parsed = ParseRequest<v1::HoldSessionRequest>(request);
-    absl::StatusOr<RequestContext> known = ContextOf(*context);
+    absl::StatusOr<RequestContext> known = ContextOf(*security_, *context);
     if (!known.ok() || !parsed.ok()) {
       grpc::ServerUnaryReactor* refusal = context->DefaultReactor();
       Replier{
@@ -98,11 +116,13 @@ class UnaryCalls {
     auto* reactor = new BackupDownload(*context, observer_, open_backups_);
     absl::StatusOr<v1::DownloadBackupRequest> parsed =
         ParseRequest<v1::DownloadBackupRequest>(request);
-    absl::StatusOr<RequestContext> known = ContextOf(*context);
+    absl::StatusOr<RequestContext> known = ContextOf(*security_, *context);
     if (!known.ok() || !parsed.ok()) {
       reactor->Begin(known.ok() ? parsed.status() : known.status());
       return reactor;
     }
+    known->cancellation = std::make_shared<Cancellation>();
+    reactor->SetRequest(*known);
     Dispatch(runner_, KindOf<v1::DownloadBackupRequest>(), {observer_}, *std::move(parsed),
              *std::move(known),
              [reactor](const absl::StatusOr<BackupSource>& source) { reactor->Begin(source); });
@@ -110,12 +130,8 @@ class UnaryCalls {
   }
 
  private:
-  // Returns the deadline and the caller of a request.
-  absl::StatusOr<RequestContext> ContextOf(const grpc::CallbackServerContext& context) const {
-    KVORUM_ASSIGN_OR_RETURN(CallerPtr caller, security_->FindCaller(context));
-    return RequestContext{.deadline = DeadlineFromSystemTime(context.deadline()),
-                          .caller = std::move(caller)};
-  }
+  // Smaller responses are covered by the limit on the number of requests.
+  static constexpr size_t kMinChargedResponseBytes = 4096;
 
   void EndHold(controller::HoldId hold, controller::HoldEnd how) {
     runner_.Tell(
@@ -167,13 +183,31 @@ class UnaryCalls {
     RequestMeter meter;
     grpc::ServerUnaryReactor* reactor;
     grpc::ByteBuffer* response;
+    Budget::Lease* lease = nullptr;
+    bool may_refuse = false;  // the request changed nothing
 
     template <typename Reply>
     void operator()(const absl::StatusOr<Reply>& reply) const {
       if (reply.ok()) {
         WriteResponse(MessageIn(*reply), response);
       }
-      (*this)(reply.status());
+      (*this)(reply.ok() ? ChargeResponse() : reply.status());
+    }
+    // gRPC keeps the response until the client reads it, so it counts against the budget.
+    absl::Status ChargeResponse() const {
+      const Amount amount{.count = 1, .bytes = response->Length()};
+      if (lease == nullptr || amount.bytes < kMinChargedResponseBytes) {
+        return absl::OkStatus();
+      }
+      if (!may_refuse) {
+        lease->Resize(amount);
+        return absl::OkStatus();
+      }
+      absl::Status status = lease->TryResize(amount);
+      if (!status.ok()) {
+        response->Clear();
+      }
+      return status;
     }
     void operator()(const absl::Status& status) const {
       meter.Count(status);

@@ -1,7 +1,6 @@
 #include "server/rpc/transport/listening_server.h"
 
 #include <fmt/format.h>
-#include <netdb.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <sys/socket.h>
@@ -41,18 +40,6 @@ ConnectionAcceptor::Handler HandOver(grpc::ServerBuilder& builder,
   };
 }
 
-// Returns the peer's IP address, such as "10.0.0.1".
-std::string PeerOf(int fd) {
-  sockaddr_storage address{};
-  socklen_t size = sizeof(address);
-  char host[NI_MAXHOST] = "?";
-  if (::getpeername(fd, reinterpret_cast<sockaddr*>(&address), &size) == 0) {
-    ::getnameinfo(reinterpret_cast<sockaddr*>(&address), size, host, sizeof(host), nullptr, 0,
-                  NI_NUMERICHOST);
-  }
-  return host;
-}
-
 ConnectionAcceptor::Sorted SortedHandlers(grpc::ServerBuilder& builder,
                                           const ListeningServer::Options& options) {
   ConnectionAcceptor::Handler plaintext = [](int fd) { ::close(fd); };
@@ -62,7 +49,7 @@ ConnectionAcceptor::Sorted SortedHandlers(grpc::ServerBuilder& builder,
   return {.tls = HandOver(builder, options, options.security->ServerTls(options.kind)),
           .plaintext = [security = options.security, kind = options.kind,
                         plaintext = std::move(plaintext)](int fd) {
-            security->NotePlaintext(kind, PeerOf(fd));
+            security->NotePlaintext(kind, PeerAddressOf(fd));
             plaintext(fd);
           }};
 }

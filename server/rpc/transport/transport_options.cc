@@ -51,7 +51,9 @@ ListeningServer::Options ClientListener(const Listeners& listeners,
                                         std::shared_ptr<Security> security) {
   return {.kind = ListenerKind::kClients,
           .address = listeners.client,
-          .limits = {.connections = listeners.client_max_connections, .kept_descriptors = 256},
+          .limits = {.connections = listeners.client_max_connections,
+                     .kept_descriptors = 256,
+                     .lent_descriptors = 64},
           .security = std::move(security)};
 }
 

@@ -51,7 +51,8 @@ class ClientSessionsTest : public ControllerFixture {
     request.set_key("lock");
     request.mutable_wait_timeout()->set_seconds(wait_seconds);
     auto heard = std::make_shared<Heard<v1::AcquireLockResponse>>();
-    controller().HandleAcquireLock(now, request, {.caller = caller}, Into(heard));
+    controller().HandleAcquireLock(now, request, {.caller = caller, .cancellation = cancellation},
+                                   Into(heard));
     CommitAll();
     return heard;
   }
@@ -130,6 +131,25 @@ TEST_F(ClientSessionsTest, TooManyWaitersAreShedAndTakeNoPlace) {
   EXPECT_EQ(Acquire(Open())->reason(), ErrorReason::CLASS_SHED);
   EXPECT_EQ(Acquire(Open(), 301)->reason(), ErrorReason::INVALID_REQUEST);
   EXPECT_EQ(committed->sessions().queues.size(), 1U);
+}
+
+TEST_F(ClientSessionsTest, OneOwnersWaitsLeaveSpaceForAnotherAndEndWhenCancelled) {
+  config.max_lock_waits = 1;
+  Activate();
+  Acquire(Open());
+  const auto alice = std::make_shared<const Caller>(Caller{"User:alice", ""});
+  const auto gone = std::make_shared<Cancellation>();
+  caller = alice;
+  cancellation = gone;
+  const LockHeard first = Acquire(Open());
+  cancellation = nullptr;
+  EXPECT_EQ(Acquire(Open())->reason(), ErrorReason::CLASS_SHED);
+  caller = std::make_shared<const Caller>(Caller{"User:bob", ""});
+  EXPECT_TRUE(Acquire(Open())->is_waiting());
+  gone->Cancel();
+  EXPECT_EQ(NumberOf(first), 0);
+  caller = alice;
+  EXPECT_TRUE(Acquire(Open())->is_waiting());
 }
 
 TEST_F(ClientSessionsTest, NoneIsOpenedBelowItsLevel) {

@@ -114,7 +114,7 @@ class ControllerFixture : public testing::Test {
 
   CommandHeard Submit(const Command& command, TimePoint deadline = kNever) {
     auto heard = std::make_shared<Heard<CommandReply>>();
-    controller().HandleCommand(now, command, {deadline, caller}, Into(heard));
+    controller().HandleCommand(now, command, {deadline, caller, "", cancellation}, Into(heard));
     return heard;
   }
   ReportHeard Report(const BrokerReport& report) {
@@ -196,6 +196,7 @@ class ControllerFixture : public testing::Test {
 
   ControllerConfig config;
   CallerPtr caller;  // of all requests
+  std::shared_ptr<Cancellation> cancellation;
   FakeLogAppender log;
   Now now{TimePoint(std::chrono::seconds(1000)), 5'000'000};
   std::shared_ptr<const MetadataImage> committed =

@@ -363,7 +363,7 @@ TEST_F(PropagationTest, ALostLeadershipCutsTheWaitShortAndNotTheWrite) {
   bool is_answered = false;
   AppliedWait wait;
   wait.kind = v1::WAIT_APPLIED_BY_ALL;
-  controller().AwaitApplied(now, PropagationOf(committed_put).position(), wait, kNever,
+  controller().AwaitApplied(now, PropagationOf(committed_put).position(), wait, {},
                             [&](absl::StatusOr<v1::Propagation> heard) {
                               ASSERT_TRUE(heard.ok()) << heard.status();
                               answer = *std::move(heard);
@@ -405,9 +405,9 @@ TEST_F(PropagationTest, AwaitAppliedWaitsForTheCommitToo) {
     };
   };
   AppliedWait wait;
-  controller().AwaitApplied(now, position, wait, kNever, note("committed"));
+  controller().AwaitApplied(now, position, wait, {}, note("committed"));
   wait.kind = v1::WAIT_APPLIED_BY_ALL;
-  controller().AwaitApplied(now, position, wait, kNever, note("applied"));
+  controller().AwaitApplied(now, position, wait, {}, note("applied"));
   EXPECT_EQ(heard, Texts{});
   CommitAll();
   EXPECT_EQ(heard, Texts{"committed"});
@@ -465,6 +465,33 @@ TEST_F(PropagationTest, ShedsWaitsAboveTheLimitAndNoOtherWrites) {
   EXPECT_EQ(end(), before);
   Submit(Put("other"));
   EXPECT_EQ(end(), before + 1);
+}
+
+TEST_F(PropagationTest, ACancelledWaitFreesItsPlaceBeforeAndAfterTheCommit) {
+  config.max_applied_waits = 1;
+  Activate();
+  RegisterUnfenced(1);
+  for (const bool is_committed : {false, true, false}) {
+    cancellation = std::make_shared<Cancellation>();
+    const CommandHeard heard = Submit(PutForAll());
+    if (is_committed) {
+      CommitAll();
+    }
+    EXPECT_TRUE(heard->is_waiting());
+    cancellation->Cancel();
+    CommitAll();
+    EXPECT_EQ(heard->times, 1);
+  }
+}
+
+TEST_F(PropagationTest, OneOwnersWaitsLeaveSpaceForAnother) {
+  config.max_applied_waits = 1;
+  Activate();
+  RegisterUnfenced(1);
+  Submit(PutForAll());
+  EXPECT_EQ(Submit(PutForAll())->reason(), ErrorReason::CLASS_SHED);
+  caller = std::make_shared<const Caller>(Caller{"User:bob", ""});
+  EXPECT_TRUE(Submit(PutForAll())->is_waiting());
 }
 
 TEST_F(PropagationTest, MeasuresHowLongACommitTakesToEveryBroker) {

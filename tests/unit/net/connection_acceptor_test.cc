@@ -28,6 +28,13 @@ class ClientSocket {
   ClientSocket(const ClientSocket&) = delete;
   ClientSocket& operator=(const ClientSocket&) = delete;
 
+  // Selects another loopback address as the source.
+  void BindTo(const char* host) {
+    sockaddr_in address{};
+    address.sin_family = AF_INET;
+    address.sin_addr.s_addr = ::inet_addr(host);
+    EXPECT_EQ(::bind(fd_, reinterpret_cast<sockaddr*>(&address), sizeof(address)), 0);
+  }
   void Connect(int port) {
     sockaddr_in address{};
     address.sin_family = AF_INET;
@@ -125,6 +132,19 @@ TEST(ConnectionAcceptorTest, TurnsAwayWhoComesWhenItIsFullAndTakesOthersAfterwar
     welcome = ClientSocket(host.port()).IsWelcome();
   }
   EXPECT_TRUE(welcome);
+}
+
+TEST(ConnectionAcceptorTest, OneAddressDoesNotKeepOutAnother) {
+  BudgetRegistry budgets;
+  Host host({.connections = 1, .budgets = &budgets});
+  ClientSocket first(host.port());
+  EXPECT_TRUE(first.IsWelcome());
+  EXPECT_FALSE(ClientSocket(host.port()).IsWelcome());
+  ClientSocket other;
+  other.BindTo("127.0.0.2");
+  other.Connect(host.port());
+  EXPECT_TRUE(other.IsWelcome());
+  EXPECT_EQ(budgets.Report().at(0).largest.at(1).owner, "127.0.0.2");
 }
 
 TEST(ConnectionAcceptorTest, AcceptsAgainOnceThereAreDescriptors) {

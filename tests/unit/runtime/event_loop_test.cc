@@ -167,6 +167,76 @@ TEST(EventLoopTest, StopsTakingClientTasksInTheMiddleOfATurn) {
   EXPECT_EQ(ran, (std::vector<int>{0, 1, 2}));
 }
 
+TEST(EventLoopTest, BrokersAndOtherOwnersDoNotWaitForABacklog) {
+  FakeDriver driver;
+  EventLoop loop("test", {});
+  int backlog_done = 0;
+  int before_other = -1;
+  int before_broker = -1;
+  for (int i = 0; i < 5'000; ++i) {
+    loop.TryPost(
+        Lane::kClient, [&](Now) { ++backlog_done; }, 1);
+  }
+  loop.TryPost(
+      Lane::kClient, [&](Now) { before_other = backlog_done; }, 2);
+  loop.TryPost(
+      Lane::kBroker, [&](Now) { before_broker = backlog_done; }, 1);
+  loop.Start(driver);
+  loop.Stop();
+  EXPECT_EQ(before_broker, 0);
+  EXPECT_EQ(before_other, 1);
+  EXPECT_EQ(backlog_done, 5'000);
+}
+
+TEST(EventLoopTest, ControlTasksRunWhileTheDriverTakesNoClientTasks) {
+  FakeDriver driver;
+  driver.takes_client_tasks = false;
+  EventLoop loop("test", {});
+  loop.Start(driver);
+  std::vector<int> ran;
+  loop.TryPost(Lane::kBroker, [&](Now) { ran.push_back(2); });
+  loop.TryPost(Lane::kControl, [&](Now) {
+    ran.push_back(1);
+    driver.takes_client_tasks = true;
+  });
+  loop.Stop();
+  EXPECT_EQ(ran, (std::vector<int>{1, 2}));
+}
+
+TEST(EventLoopTest, APausedOwnerDoesNotOvertakeItselfInACallersTurn) {
+  FakeDriver driver;
+  EventLoop loop("test", {});
+  std::vector<int> ran;
+  std::promise<void> paused;
+  loop.TryPost(
+      Lane::kClient,
+      [&](Now now) {
+        while (ReadSteadyTime() < now.now + 20 * FairQueue::kExpensiveTask) {
+        }
+        paused.set_value();
+      },
+      1);
+  loop.TryPost(
+      Lane::kClient, [](Now) {}, 2);
+  std::atomic<bool> resumed = false;
+  loop.TryPost(
+      Lane::kClient,
+      [&](Now) {
+        ran.push_back(0);
+        resumed = true;
+      },
+      1);
+  loop.Start(driver);
+  paused.get_future().wait();
+  while (!resumed) {
+    EventLoop::Turn(loop).RunOrTryPost(
+        Lane::kClient, [&](Now) { ran.push_back(1); }, 1);
+    std::this_thread::yield();
+  }
+  loop.Stop();
+  EXPECT_EQ(ran.front(), 0);
+}
+
 TEST(EventLoopTest, TasksOfOneTurnSeeOneTime) {
   FakeDriver driver;
   EventLoop loop("test", {});

@@ -19,16 +19,16 @@ class MailboxTest : public ::testing::Test {
     for (Task& task : urgent_) {
       task(Now{});
     }
-    for (Task& task : client_) {
-      task(Now{});
+    for (OwnedTask& owned : client_) {
+      owned.task(Now{});
     }
     urgent_.clear();
     client_.clear();
   }
 
-  Mailbox mailbox_{{.urgent_max = 3, .client_max = 2}};
+  Mailbox mailbox_{{.urgent_max = 3}};
   std::vector<Task> urgent_;
-  std::vector<Task> client_;
+  std::vector<OwnedTask> client_;
   std::vector<int> ran_;
 };
 
@@ -42,24 +42,14 @@ TEST_F(MailboxTest, GivesEachLaneInTheOrderOfPosting) {
   EXPECT_EQ(ran_, (std::vector<int>{1, 2, 10, 11}));
 }
 
-TEST_F(MailboxTest, RefusesWhatExceedsALane) {
-  EXPECT_EQ(mailbox_.TryPost(Lane::kClient, Append(1)), PostResult::kAccepted);
-  EXPECT_EQ(mailbox_.TryPost(Lane::kClient, Append(2)), PostResult::kAccepted);
-  EXPECT_EQ(mailbox_.TryPost(Lane::kClient, Append(3)), PostResult::kFull);
-  EXPECT_EQ(mailbox_.TryPost(Lane::kUrgent, Append(4)), PostResult::kAccepted);
-}
-
-TEST_F(MailboxTest, TasksTakenButNotRunCountAgainstTheLimit) {
+TEST_F(MailboxTest, TasksTakenButNotRunCountAsWaiting) {
   mailbox_.TryPost(Lane::kClient, Append(1));
-  mailbox_.TryPost(Lane::kClient, Append(2));
+  mailbox_.TryPost(Lane::kBroker, Append(2));
   mailbox_.Take({}, urgent_, client_);
-  EXPECT_EQ(mailbox_.TryPost(Lane::kClient, Append(3)), PostResult::kFull);
   EXPECT_EQ(mailbox_.waiting_client_tasks(), 2u);
-  mailbox_.Take({.client_lane = false, .client_left = 1, .deadline = Mailbox::kDoNotWait}, urgent_,
-                client_);
+  client_.clear();
+  mailbox_.Take({.client_left = 1, .deadline = Mailbox::kDoNotWait}, urgent_, client_);
   EXPECT_EQ(mailbox_.waiting_client_tasks(), 1u);
-  EXPECT_EQ(mailbox_.TryPost(Lane::kClient, Append(3)), PostResult::kAccepted);
-  EXPECT_EQ(mailbox_.TryPost(Lane::kClient, Append(4)), PostResult::kFull);
 }
 
 TEST_F(MailboxTest, CompletionsAreAcceptedAboveTheLimit) {
@@ -69,14 +59,16 @@ TEST_F(MailboxTest, CompletionsAreAcceptedAboveTheLimit) {
   EXPECT_EQ(mailbox_.TryPost(Lane::kUrgent, Append(5)), PostResult::kFull);
 }
 
-TEST_F(MailboxTest, LeavesTheClientLaneAloneWhenItIsNotWanted) {
+TEST_F(MailboxTest, OnlyAControlTaskEndsTheWaitWhenClientTasksAreNotWanted) {
   mailbox_.TryPost(Lane::kClient, Append(1));
   const TimePoint soon = ReadClock().now + std::chrono::milliseconds(1);
   EXPECT_TRUE(mailbox_.Take({.client_lane = false, .deadline = soon}, urgent_, client_));
-  EXPECT_TRUE(urgent_.empty());
-  EXPECT_TRUE(client_.empty());
-  mailbox_.Take({}, urgent_, client_);
+  EXPECT_GE(ReadClock().now, soon);
+  client_.clear();
+  std::thread producer([&] { mailbox_.TryPost(Lane::kControl, Append(2)); });
+  mailbox_.Take({.client_lane = false}, urgent_, client_);
   EXPECT_EQ(client_.size(), 1u);
+  producer.join();
 }
 
 TEST_F(MailboxTest, ClosedMailboxAcceptsNothingAndStillGivesWhatItHolds) {
@@ -129,7 +121,7 @@ TEST_F(MailboxTest, AnEarlierDeadlineOfABorrowedTurnIsKept) {
 TEST_F(MailboxTest, LosesNothingUnderManyProducers) {
   constexpr int kProducers = 4;
   constexpr int kTasks = 2000;
-  Mailbox mailbox({.urgent_max = kProducers * kTasks, .client_max = kProducers * kTasks});
+  Mailbox mailbox({.urgent_max = kProducers * kTasks});
   int ran = 0;  // consumer only
   std::vector<std::thread> producers;
   for (int i = 0; i < kProducers; ++i) {

@@ -1,0 +1,78 @@
+#include "server/runtime/fair_queue.h"
+
+#include <gtest/gtest.h>
+
+#include <algorithm>
+#include <string>
+
+namespace kvorum {
+namespace {
+
+using std::chrono::microseconds;
+using std::chrono::milliseconds;
+
+// Runs tasks in virtual time. Each task appends its owner's letter to `ran_`.
+class FairQueueTest : public ::testing::Test {
+ protected:
+  void Push(char owner, int count, Duration cost) {
+    for (int i = 0; i < count; ++i) {
+      queue_.Push(now_, static_cast<uint64_t>(owner), [this, owner, cost](Now) {
+        ran_ += owner;
+        now_ += cost;
+      });
+    }
+  }
+  // Runs up to `count` tasks, and stops early if none is ready.
+  void Run(int count) {
+    for (int i = 0; i < count; ++i) {
+      Task task = queue_.Pop(now_);
+      if (task == nullptr) {
+        return;
+      }
+      const TimePoint begin = now_;
+      task(Now{});
+      queue_.Charge(now_, now_ - begin);
+    }
+  }
+
+  FairQueue queue_{/*pauses=*/true};
+  TimePoint now_;
+  std::string ran_;
+};
+
+TEST_F(FairQueueTest, OwnersGetEqualTimeAndNotEqualCounts) {
+  Push('a', 100, microseconds(500));
+  Push('b', 1'000, microseconds(5));
+  Run(505);
+  EXPECT_EQ(std::count(ran_.begin(), ran_.end(), 'a'), 5);
+}
+
+TEST_F(FairQueueTest, ANewOwnerRunsNextButGetsNoCreditForItsIdleTime) {
+  Push('a', 1'000, microseconds(10));
+  Run(500);
+  ran_.clear();
+  Push('b', 100, microseconds(10));
+  Run(6);
+  EXPECT_EQ(ran_, "bababa");
+}
+
+TEST_F(FairQueueTest, ExpensiveTasksPauseTheirOwnerOnlyWhileOthersUseTheLane) {
+  Push('a', 100, milliseconds(5));
+  Run(3);
+  EXPECT_EQ(ran_, "aaa");
+  Push('b', 1, microseconds(10));
+  Run(10);
+  EXPECT_EQ(ran_, "aaaba");
+  EXPECT_EQ(queue_.NextReady(), now_ + milliseconds(10));
+  Push('b', 1, microseconds(10));
+  Push('a', 1, milliseconds(5));
+  Run(10);
+  EXPECT_EQ(ran_, "aaabab");
+  now_ += FairQueue::kContentionTime;
+  Run(1'000);
+  EXPECT_EQ(queue_.size(), 0);
+  EXPECT_EQ(queue_.NextReady(), kNever);
+}
+
+}  // namespace
+}  // namespace kvorum
