@@ -82,6 +82,9 @@ class Quorum(contextlib.ExitStack):
         self.endpoints = ",".join(self.addresses.values())
         self.nodes: dict[int, Process] = {}
         self._life = 0
+        self.certificate_flags: list[str] = []
+        self.http_addresses: dict[int, str] = {}
+        self.launcher: list[str] = []  # a command that runs each controller, such as prlimit
 
     def _free_address(self) -> str:
         """The socket stays bound and never listens, so that no other test is given the port of a dead node."""
@@ -93,7 +96,7 @@ class Quorum(contextlib.ExitStack):
     def __enter__(self) -> "Quorum":
         try:
             if self._secure:
-                run(self._bin / "kvorumctl", "tls", "dev-certificates", self.certificates)
+                run(self._bin / "kvorumctl", "tls", "dev-certificates", self.certificates, *self.certificate_flags)
             self._found("--cluster-id", "brokers")
         except BaseException:
             self.close()
@@ -123,9 +126,11 @@ class Quorum(contextlib.ExitStack):
     def start(self, node: int) -> None:
         rights = ["--authorization", "on", "--super-users", "User:admin"] if self._secure else []
         self.nodes[node] = self.spawn(
-            self._bin / "kvorumd", "run", "--node-id", str(node), "--data-dir", self.folder / f"{self._life}-{node}",
-            "--client-listener", self.addresses[node], "--controller-listener", self._peer_addresses[node],
-            "--http-listener", "off", *self.tls_flags(f"controller-{node}"), *rights, *self._flags)
+            *self.launcher, self._bin / "kvorumd", "run", "--node-id", str(node),
+            "--data-dir", self.folder / f"{self._life}-{node}", "--client-listener", self.addresses[node],
+            "--controller-listener", self._peer_addresses[node],
+            "--http-listener", self.http_addresses.get(node, "off"), *self.tls_flags(f"controller-{node}"), *rights,
+            *self._flags)
         self.nodes[node].expect("kvorumd (ready|waiting)")
 
     def ctl(self, *words: str | Path, stdin: str = "") -> Any:
