@@ -372,7 +372,8 @@ constexpr auto kSettings = std::to_array<Setting>({
     MillisSetting<&C::request_id_retention>(
         "request-id-retention-ms", "Keep a completed request for this long", 1000, 7 * kDayMs),
     NumberSetting<&C::request_queue_max>(
-        "request-queue-max", "Limit the writes in flight, and separately the reads; further ones fail with CLASS_SHED",
+        "request-queue-max",
+        "Limit the writes in flight, and separately the reads; further ones fail with CLASS_SHED",
         1, 1'000'000),
     MillisSetting<&C::stream_bookmark_interval>(
         "stream-bookmark-interval-ms", "Send each subscriber a message at least this often", 10,

@@ -244,21 +244,9 @@ void ActiveController::Write(Now now, const Request& request, const RequestConte
     return;
   }
   brokers_.NoteAwaitedWrite(decided->end.offset);
-  replies_.WhenApplied(replies_.ToPosition(decided->end), *reserved,
-                       [response = std::move(decided->response), done = std::move(done),
-                        hides_brokers = judgement.hides_brokers](
-                           absl::StatusOr<v1::Propagation> propagation) mutable {
-                         if (!propagation.ok()) {
-                           done(propagation.status());
-                           return;
-                         }
-                         if (hides_brokers) {
-                           propagation->clear_brokers();
-                         }
-                         *response.mutable_header()->mutable_propagation() =
-                             *std::move(propagation);
-                         done(CommandReply(std::move(response)));
-                       });
+  replies_.WhenApplied(
+      replies_.ToPosition(decided->end), *reserved,
+      WithPropagation(std::move(decided->response), judgement.hides_brokers, std::move(done)));
 }
 
 template <typename Response, typename Request>

@@ -119,4 +119,22 @@ class DeferredReplies {
   bool is_measuring_ = false;
 };
 
+// Returns a callback that adds the result of a wait to `response` and passes it to `done`.
+template <typename Response, typename Reply>
+DeferredReplies::Done<v1::Propagation> WithPropagation(
+    Response response, bool hides_brokers, std::function<void(absl::StatusOr<Reply>)> done) {
+  return [response = std::move(response), hides_brokers,
+          done = std::move(done)](absl::StatusOr<v1::Propagation> propagation) mutable {
+    if (!propagation.ok()) {
+      done(propagation.status());
+      return;
+    }
+    if (hides_brokers) {
+      propagation->clear_brokers();
+    }
+    *response.mutable_header()->mutable_propagation() = *std::move(propagation);
+    done(Reply(std::move(response)));
+  };
+}
+
 }  // namespace kvorum::controller

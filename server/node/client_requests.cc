@@ -104,19 +104,8 @@ void ClientRequests::HandleAwaitApplied(Now now, const v1::AwaitAppliedRequest& 
   }
   ports_.controller.AwaitApplied(
       now, request.position(), *wait, context,
-      [done = WithHeader(std::move(done)),
-       hides_brokers = judgement.hides_brokers](absl::StatusOr<v1::Propagation> propagation) {
-        if (!propagation.ok()) {
-          done(propagation.status());
-          return;
-        }
-        if (hides_brokers) {
-          propagation->clear_brokers();
-        }
-        v1::AwaitAppliedResponse response;
-        *response.mutable_header()->mutable_propagation() = *std::move(propagation);
-        done(std::move(response));
-      });
+      controller::WithPropagation(v1::AwaitAppliedResponse(), judgement.hides_brokers,
+                                  WithHeader(std::move(done))));
 }
 
 void ClientRequests::HandleQuery(Now now, controller::Query query, const RequestContext& context,

@@ -48,13 +48,13 @@ def drain(call: Any) -> Iterator[object]:
 
 @client
 def waiting_reads(tenant: Tenant, scale: float) -> Iterator[object]:
-    read = {"namespace": tenant.user, "key": "k", "options": {"min_position": tenant.far_future()}}
+    read: dict[str, Any] = {"namespace": tenant.user, "key": "k", "options": {"min_position": tenant.far_future()}}
     yield from hold([tenant.start("Get", **read) for _ in times(20_500, scale)])
 
 
 @client
 def cancelled_reads(tenant: Tenant, scale: float) -> Iterator[object]:
-    read = {"namespace": tenant.user, "key": "k", "options": {"min_position": tenant.far_future()}}
+    read: dict[str, Any] = {"namespace": tenant.user, "key": "k", "options": {"min_position": tenant.far_future()}}
     while True:
         calls = [tenant.start("Get", **read) for _ in times(500, scale)]
         tenant.ask("DescribeQuorum")

@@ -94,7 +94,7 @@ class Tenant:
         return [call.result().session_id for call in calls]
 
 
-class Cluster(Quorum):
+class Cluster(Quorum):  # type: ignore[misc]
     """Each of `users` owns the namespace and the topic prefix of its name. "nobody" has no permissions."""
 
     def __init__(self, size: int, users: Sequence[str], flags: Sequence[str] = (), memory_cap: int = 0) -> None:

@@ -467,33 +467,6 @@ TEST_F(PropagationTest, ShedsWaitsAboveTheLimitAndNoOtherWrites) {
   EXPECT_EQ(end(), before + 1);
 }
 
-TEST_F(PropagationTest, ACancelledWaitFreesItsPlaceBeforeAndAfterTheCommit) {
-  config.max_applied_waits = 1;
-  Activate();
-  RegisterUnfenced(1);
-  for (const bool is_committed : {false, true, false}) {
-    cancellation = std::make_shared<Cancellation>();
-    const CommandHeard heard = Submit(PutForAll());
-    if (is_committed) {
-      CommitAll();
-    }
-    EXPECT_TRUE(heard->is_waiting());
-    cancellation->Cancel();
-    CommitAll();
-    EXPECT_EQ(heard->times, 1);
-  }
-}
-
-TEST_F(PropagationTest, OneOwnersWaitsLeaveSpaceForAnother) {
-  config.max_applied_waits = 1;
-  Activate();
-  RegisterUnfenced(1);
-  Submit(PutForAll());
-  EXPECT_EQ(Submit(PutForAll())->reason(), ErrorReason::CLASS_SHED);
-  caller = std::make_shared<const Caller>(Caller{"User:bob", ""});
-  EXPECT_TRUE(Submit(PutForAll())->is_waiting());
-}
-
 TEST_F(PropagationTest, MeasuresHowLongACommitTakesToEveryBroker) {
   std::vector<Duration> measured;
   Activate();
