@@ -51,7 +51,10 @@ struct ServerConfig {
   Duration quorum_disk_stall_timeout = std::chrono::milliseconds(1000);
   Duration quorum_loop_stall_timeout = std::chrono::milliseconds(750);
 
+  int64_t max_topics = 2'000'000;
+  int64_t max_partitions = 10'000'000;
   int64_t request_id_max_count = 100'000;
+  int64_t request_id_max_bytes = int64_t{64} << 20;
   Duration request_id_retention = std::chrono::minutes(15);
   Duration broker_session_timeout = std::chrono::milliseconds(9000);
   Duration metadata_max_idle_interval = std::chrono::milliseconds(500);
@@ -66,6 +69,8 @@ struct ServerConfig {
   int64_t stream_max_lag = 10'000'000;
   int64_t stream_tail_max_bytes = 64 << 20;
   int64_t stream_max_subscriptions = 10'000;
+  int64_t stream_max_filters = 1'000;
+  int64_t stream_buffer_max_bytes = int64_t{96} << 20;
 
   int64_t snapshot_max_log_bytes = 20 << 20;
   Duration snapshot_max_interval = std::chrono::hours(1);

@@ -316,6 +316,9 @@ constexpr auto kSettings = std::to_array<Setting>({
     SwitchSetting<&C::topic_deletion>(
         "topic-deletion",
         "Allow clients to delete topics, on every listener (delete.topic.enable)"),
+    NumberSetting<&C::max_topics>("max-topics", "Limit the topics of the cluster", 1, 100'000'000),
+    NumberSetting<&C::max_partitions>("max-partitions", "Limit the partitions of the cluster", 1,
+                                      1'000'000'000),
     MillisSetting<&C::quorum_election_timeout>("quorum-election-timeout-ms",
                                                "Allow this much time for an election; each attempt "
                                                "uses a random value between one and two times this",
@@ -369,6 +372,8 @@ constexpr auto kSettings = std::to_array<Setting>({
     NumberSetting<&C::request_id_max_count>(
         "request-id-max-count",
         "Keep this many completed requests, so that retries are not applied twice", 1, 10'000'000),
+    NumberSetting<&C::request_id_max_bytes>(
+        "request-id-max-bytes", "Keep this many bytes of responses for retries", 4 << 20, 1 << 30),
     MillisSetting<&C::request_id_retention>(
         "request-id-retention-ms", "Keep a completed request for this long", 1000, 7 * kDayMs),
     NumberSetting<&C::request_queue_max>(
@@ -392,6 +397,10 @@ constexpr auto kSettings = std::to_array<Setting>({
     NumberSetting<&C::stream_max_subscriptions>(
         "stream-max-subscriptions", "Limit the open subscriptions; further ones are rejected", 1,
         100'000),
+    NumberSetting<&C::stream_max_filters>(
+        "stream-max-filters", "Limit the distinct filters of open subscriptions", 1, 100'000),
+    NumberSetting<&C::stream_buffer_max_bytes>(
+        "stream-buffer-max-bytes", "Limit the memory for unread stream data", 8 << 20, 1 << 30),
     NumberSetting<&C::snapshot_max_log_bytes>("snapshot-max-log-bytes",
                                               "Create a snapshot after this many bytes of log",
                                               4 * 1024, 65536 * kMiB),

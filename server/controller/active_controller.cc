@@ -9,6 +9,7 @@
 #include "server/base/errors.h"
 #include "server/base/mutants.h"
 #include "server/base/status_macros.h"
+#include "server/controller/stored_reply.h"
 #include "server/controller/write_reason.h"
 #include "server/metadata/access/allowed_items.h"
 #include "server/metadata/commands.h"
@@ -45,17 +46,6 @@ void HideExplanations(Response& response) {
       result.clear_explanation();
     }
   }
-}
-
-// Returns true if every item in `refused` was refused with the same code in the first attempt.
-template <typename Response>
-bool WasRefusedBefore(const std::map<int, absl::Status>& refused, const Response& first) {
-  if constexpr (requires { first.results(0).status().code(); }) {
-    return std::all_of(refused.begin(), refused.end(), [&first](const auto& item) {
-      return first.results(item.first).status().code() == item.second.raw_code();
-    });
-  }
-  return true;
 }
 
 // Sets `domain` to that of `image`. Returns true if it changed.
@@ -160,6 +150,7 @@ CommandContext ActiveController::MakeContext(Now now, const Caller* caller) {
           .random = random_,
           .liveness = brokers_.sessions(),
           .voters = [this] { return log_.voter_levels(); },
+          .limits = config_.limits,
           .generation = generation_,
           .principal = caller == nullptr ? std::string_view() : std::string_view(caller->principal),
           .policy = config_.policy};
@@ -257,11 +248,12 @@ absl::StatusOr<ActiveController::Decided<Response>> ActiveController::FindOrAppe
     KVORUM_RETURN_IF_ERROR(judgement.status);
     return Append<Response>(now, request, admission, std::nullopt);
   }
-  const RequestIdentity identity{*id, BodyHash(request)};
+  const RequestIdentity identity = IdentityOf(*id, BodyHash(request), admission.context);
   const auto found = requests_.Find(identity);
   const v1::CompletedRequestRecord* completed = found.ok() ? *found : nullptr;
   KVORUM_MUTANT(RetryTwice, completed = nullptr);
   if (completed == nullptr) {
+    KVORUM_RETURN_IF_ERROR(requests_.CheckWithinWindow(now, identity, request.options()));
     KVORUM_RETURN_IF_ERROR(judgement.status);
     KVORUM_RETURN_IF_ERROR(found.status());
     return Append<Response>(now, request, admission, identity);
@@ -275,6 +267,7 @@ absl::StatusOr<ActiveController::Decided<Response>> ActiveController::FindOrAppe
                      "the caller's permissions have changed since an earlier attempt of this "
                      "request, so the outcome of that attempt cannot be returned");
   }
+  RestoreRefusedItems(request, judgement.items, decided.response);
   return decided;
 }
 
@@ -286,8 +279,11 @@ absl::StatusOr<ActiveController::Decided<Response>> ActiveController::Append(
                           Decide<Response>(now, request, admission));
   if (!result.records.empty() && !request.options().validate_only()) {
     if (identity.has_value()) {
-      KVORUM_RETURN_IF_ERROR(
-          requests_.Remember(now, *identity, result.response.SerializeAsString(), result.records));
+      std::string reply =
+          requests_.has_owners()  // older controllers cannot restore refused items
+              ? EncodeStoredReply<Request>(result.response, admission.judgement.items)
+              : result.response.SerializeAsString();
+      KVORUM_RETURN_IF_ERROR(requests_.Remember(now, *identity, std::move(reply), result.records));
     }
     audit_.Note(admission.context.caller.get(), result.records, *plan_.latest(),
                 log_.log_end_offset());

@@ -7,7 +7,7 @@
 #include "server/base/time.h"
 #include "server/metadata/access/authorization.h"
 #include "server/metadata/command.h"
-#include "server/metadata/requests/completed_requests.h"
+#include "server/metadata/requests/request_expiry.h"
 
 namespace kvorum::controller {
 
@@ -15,6 +15,7 @@ namespace kvorum::controller {
 struct ControllerConfig {
   AccessPolicy access;  // by which requests are judged
   CommandPolicy policy;
+  MetadataLimits limits;
   BudgetRegistry* budgets = nullptr;  // optional; set by NodeRunner
   Duration broker_session_timeout = std::chrono::milliseconds(9000);
   // A NoOp record after this long without any; zero: never. Keeps the committed end moving.

@@ -1,30 +1,104 @@
 #include "server/controller/request_history.h"
 
+#include <fmt/format.h>
+
 #include <utility>
 
+#include "server/base/errors.h"
 #include "server/base/status_macros.h"
+#include "server/metadata/metadata_level.h"
 
 namespace kvorum::controller {
 
-absl::Status RequestHistory::Remember(Now now, const RequestIdentity& identity, std::string reply,
+RequestIdentity IdentityOf(const Uuid& id, uint64_t body_hash, const RequestContext& context) {
+  RequestIdentity identity{id, body_hash};
+  if (context.caller != nullptr) {
+    identity.principal = context.caller->principal;
+  }
+  if (const std::string_view owner = context.owner().name; owner != identity.principal) {
+    identity.address = owner;
+  }
+  return identity;
+}
+
+void RequestHistory::Start(TimePoint now) {
+  ages_.Start(now, plan_.log().log_end_offset());
+  expired_below_ = Offset(0);
+}
+
+bool RequestHistory::has_owners() const {
+  return plan_.latest()->features().metadata_level() >= kRequestOwnersLevel;
+}
+
+absl::Status RequestHistory::CheckWithinWindow(Now now, const RequestIdentity& identity,
+                                               const v1::WriteOptions& options) const {
+  if (!options.has_first_attempt_age_ms() ||
+      !MayBeForgotten(plan_.latest()->requests(), retention_,
+                      {.holder = HolderOf(identity.principal, identity.address),
+                       .age_ms = options.first_attempt_age_ms(),
+                       .wall_ms = now.wall_ms,
+                       .has_owners = has_owners()})) {
+    return absl::OkStatus();
+  }
+  absl::Status status = MakeError(
+      ErrorReason::OUTCOME_UNKNOWN,
+      fmt::format("the first attempt of this request was sent {} ms ago, and the cluster no longer "
+                  "keeps all of your request ids from that time; read the current state before "
+                  "you write again",
+                  options.first_attempt_age_ms()));
+  SetErrorFact(status, "retry", RetryName(Retry::kNo));  // a later retry would be older still
+  return status;
+}
+
+absl::Status RequestHistory::Remember(Now now, RequestIdentity identity, std::string reply,
                                       std::vector<v1::MetadataRecord>& records) {
-  if (std::optional<v1::MetadataRecord> expired = Forget(now, /*added=*/1)) {
-    records.push_back(*std::move(expired));
+  int32_t level = plan_.latest()->features().metadata_level();
+  for (const v1::MetadataRecord& record : records) {
+    level = LevelFrom(record, level);
+  }
+  const bool with_owners = level >= kRequestOwnersLevel;
+  if (!with_owners) {
+    identity.principal = {};
+    identity.address = {};
+    // After this request's downgrade, its id would collide with that of another principal.
+    if (has_owners() && plan_.latest()->requests().Find(identity.id) != nullptr) {
+      return MakeError(ErrorReason::REQUEST_ID_REUSED,
+                       fmt::format("request_id {} is in use; generate a new one", identity.id));
+    }
   }
   const Offset offset = plan_.log().log_end_offset() + static_cast<int64_t>(records.size());
   KVORUM_ASSIGN_OR_RETURN(
       v1::MetadataRecord completed,
       CompleteRequest(identity, std::move(reply), {offset, plan_.epoch()}, now.wall_ms));
+  if (auto expired = Forget(now, &completed.completed_request(), with_owners)) {
+    records.push_back(*std::move(expired));
+    completed.mutable_completed_request()->set_offset(offset.value() + 1);
+  }
   records.push_back(std::move(completed));
   return absl::OkStatus();
 }
 
 v1::MetadataRecord RequestHistory::IdleRecord(Now now) {
-  if (std::optional<v1::MetadataRecord> expired = Forget(now, /*added=*/0)) {
+  if (std::optional<v1::MetadataRecord> expired = Forget(now, nullptr, has_owners())) {
     return *std::move(expired);
   }
   v1::MetadataRecord record;
   record.mutable_no_op();
+  return record;
+}
+
+std::optional<v1::MetadataRecord> RequestHistory::Forget(Now now,
+                                                         const v1::CompletedRequestRecord* added,
+                                                         bool with_owners) {
+  const Offset aged_below = ages_.AgedBelow(now.now, plan_.log().log_end_offset());
+  std::optional<v1::MetadataRecord> record =
+      ExpireRequests(plan_.latest()->requests(), retention_,
+                     {.added = added,
+                      .aged_below = aged_below > expired_below_ ? aged_below : Offset(0),
+                      .has_owners = with_owners});
+  if (!record.has_value() || record->expire_requests().below_offset() == 0) {
+    expired_below_ = aged_below;
+  }
   return record;
 }
 

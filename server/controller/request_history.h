@@ -1,18 +1,26 @@
 #pragma once
 
+#include <chrono>
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <vector>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "kvorum/v1/common.pb.h"
 #include "kvorum/v1/record.pb.h"
 #include "server/base/time.h"
 #include "server/controller/plan.h"
 #include "server/controller/request_ages.h"
+#include "server/controller/request_context.h"
 #include "server/metadata/requests/completed_requests.h"
+#include "server/metadata/requests/request_expiry.h"
 
 namespace kvorum::controller {
+
+// Returns the identity of a request that arrived with `context`. The result borrows from `context`.
+RequestIdentity IdentityOf(const Uuid& id, uint64_t body_hash, const RequestContext& context);
 
 // Stores replies in the metadata, so that a retry gets the reply to its first attempt (guarantee
 // W3), and expires them later. Owned by ActiveController; loop thread only.
@@ -23,30 +31,37 @@ class RequestHistory {
         plan_(plan),
         ages_(std::chrono::milliseconds(retention.max_age_ms)) {}
 
-  void Start(TimePoint now) { ages_.Start(now, plan_.log().log_end_offset()); }
+  void Start(TimePoint now);
+
+  // Returns true if the metadata level has request ids that belong to principals.
+  bool has_owners() const;
 
   // Returns the record of the first attempt, or null if there is none. Returns REQUEST_ID_REUSED if
   // a different request used the id.
   absl::StatusOr<const v1::CompletedRequestRecord*> Find(const RequestIdentity& identity) const {
-    return FindCompleted(plan_.latest()->requests(), identity.id, identity.body_hash);
+    return FindCompleted(plan_.latest()->requests(), identity);
   }
 
+  // Returns OUTCOME_UNKNOWN if a request that was not found is a retry whose first attempt may have
+  // been forgotten.
+  absl::Status CheckWithinWindow(Now now, const RequestIdentity& identity,
+                                 const v1::WriteOptions& options) const;
+
   // Appends the record that a retry will find to the request's `records`.
-  absl::Status Remember(Now now, const RequestIdentity& identity, std::string reply,
+  absl::Status Remember(Now now, RequestIdentity identity, std::string reply,
                         std::vector<v1::MetadataRecord>& records);
 
   // Returns the record to append to an idle log. It expires old requests, if there are any.
   v1::MetadataRecord IdleRecord(Now now);
 
  private:
-  std::optional<v1::MetadataRecord> Forget(Now now, size_t added) {
-    return ExpireRequests(plan_.latest()->requests(), retention_, added,
-                          ages_.AgedBelow(now.now, plan_.log().log_end_offset()));
-  }
+  std::optional<v1::MetadataRecord> Forget(Now now, const v1::CompletedRequestRecord* added,
+                                           bool with_owners);
 
   const RequestRetention retention_;
   const Plan& plan_;
   RequestAges ages_;
+  Offset expired_below_{0};  // the table is known to have no request below this offset
 };
 
 }  // namespace kvorum::controller

@@ -72,6 +72,9 @@ NodeConfig MakeNodeConfig(const ServerConfig& config, const MetaProperties& prop
   node.disk_room.reserve_bytes = config.disk_reserve_bytes;
   node.controller.broker_session_timeout = config.broker_session_timeout;
   node.controller.requests.max_count = static_cast<size_t>(config.request_id_max_count);
+  node.controller.requests.max_bytes = static_cast<size_t>(config.request_id_max_bytes);
+  node.controller.limits.max_topics = static_cast<size_t>(config.max_topics);
+  node.controller.limits.max_partitions = static_cast<size_t>(config.max_partitions);
   node.controller.requests.max_age_ms =
       std::chrono::duration_cast<std::chrono::milliseconds>(config.request_id_retention).count();
   node.controller.max_idle_interval = config.metadata_max_idle_interval;
@@ -117,6 +120,8 @@ publish::PublisherConfig MakePublisherConfig(const ServerConfig& config,
   publisher.max_lag = config.stream_max_lag;
   publisher.tail_max_bytes = static_cast<size_t>(config.stream_tail_max_bytes);
   publisher.max_subscriptions = static_cast<size_t>(config.stream_max_subscriptions);
+  publisher.max_filters = static_cast<size_t>(config.stream_max_filters);
+  publisher.buffer_max_bytes = static_cast<size_t>(config.stream_buffer_max_bytes);
   return publisher;
 }
 

@@ -9,6 +9,8 @@ namespace kvorum {
 // commands plan, never on replay, so that a limit may change. Plain value, with the limits as they
 // are; tests lower them.
 struct MetadataLimits {
+  size_t max_topics = 2'000'000;
+  size_t max_partitions = 10'000'000;
   size_t max_configs = 1'000'000;       // values that are set
   size_t max_quota_entities = 100'000;  // that have limits
   size_t max_acls = 100'000;

@@ -58,6 +58,14 @@ void MetadataDelta::FollowMinInsync(const Record& record, const std::string* val
   }
 }
 
+void MetadataDelta::ReplayFeatureLevel(const v1::FeatureLevelRecord& record, Offset offset) {
+  ReplayInItsDomain(record, offset);
+  if (Get<FeaturesImage>().metadata_level() < kRequestOwnersLevel &&
+      Get<RequestsImage>().HasOwners()) {
+    Change<RequestsImage>().DropOwners();
+  }
+}
+
 void MetadataDelta::Replay(const v1::MetadataRecord& record, Offset offset) {
   VisitRecord(record,
               Overloaded{
@@ -90,6 +98,7 @@ void MetadataDelta::Replay(const v1::MetadataRecord& record, Offset offset) {
                                  "offset {}: session {} ends before its entries", offset,
                                  inner.session_id());
                   },
+                  [&](const v1::FeatureLevelRecord& inner) { ReplayFeatureLevel(inner, offset); },
                   [&](const v1::RemoveTopicRecord& inner) {
                     ReplayInItsDomain(inner, offset);
                     Change<ConfigsImage>().ForgetTopic(inner, offset, Get<TopicsImage>());

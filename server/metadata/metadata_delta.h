@@ -77,6 +77,8 @@ class MetadataDelta {
   // is not set any more.
   template <typename Record>
   void FollowMinInsync(const Record& record, const std::string* value, Offset offset);
+  // A downgrade also drops the owners of request ids, which would otherwise block it.
+  void ReplayFeatureLevel(const v1::FeatureLevelRecord& record, Offset offset);
 
   Domains::Each<ImageDelta> domains_;
 };

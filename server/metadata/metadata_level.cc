@@ -118,6 +118,13 @@ int32_t MinMetadataLevel(const v1::MetadataRecord& record) {
       // The level itself can always be told, or it could never be raised.
       return record.feature_level().name() == kMetadataVersionFeature ? kFirstLevel
                                                                       : kSettingsLevel;
+    case v1::MetadataRecord::kCompletedRequest:
+      return record.completed_request().principal().empty() &&
+                     record.completed_request().address().empty()
+                 ? kFirstLevel
+                 : kRequestOwnersLevel;
+    case v1::MetadataRecord::kExpireRequests:
+      return record.expire_requests().evictions().empty() ? kFirstLevel : kRequestOwnersLevel;
     case v1::MetadataRecord::kWriteReason:
       return record.write_reason().principal().empty() && record.write_reason().address().empty()
                  ? kReasonsLevel
@@ -152,6 +159,7 @@ int32_t MetadataLevelInUse(const MetadataImage& image) {
   const auto add = [&level](int32_t in_use) { level = std::max(level, in_use); };
   const Overloaded visit{
       [&](const auto& domain) { add(LevelOfFirst(domain)); },
+      [](const RequestsImage&) {},  // a downgrade drops their owners
       [&](const FeaturesImage& features) { add(LevelOfAll(features)); },
       [&](const BrokersImage& brokers) { add(LevelOfAll(brokers)); },
       [&](const TopicsImage& topics) { add(LevelOfMoves(topics)); },

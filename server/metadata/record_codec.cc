@@ -105,7 +105,7 @@ inline constexpr bool kIsFlat =
     std::is_same_v<Inner, v1::TopicRecord> || std::is_same_v<Inner, v1::PartitionRecord> ||
     std::is_same_v<Inner, v1::PartitionChangeRecord> ||
     std::is_same_v<Inner, v1::CompletedRequestRecord> ||
-    std::is_same_v<Inner, v1::ExpireRequestsRecord> || std::is_same_v<Inner, v1::WriteReasonRecord>;
+    std::is_same_v<Inner, v1::WriteReasonRecord>;
 
 template <typename Inner>
 bool HasUnknownContent(const Inner& inner) {

@@ -89,12 +89,13 @@ enum MetadataLevel : int32_t {
   kReasonsLevel = 3,  // the reasons that mutations are sent with
   // Replicas that a move has added and, with another target, removes again.
   kMovesLevel = 4,
-  kNewTopicsLevel = 4,  // kMaxRecordsOfNewTopics in a batch
-  kSecretsLevel = 4,    // configs that may be secrets
-  kEntryAclsLevel = 4,  // access control of entries
-  kCallersLevel = 4,    // who asked for a mutation
-  kSessionsLevel = 5,   // sessions of clients, their entries, locks
-  kKafkaLevel = 6,      // the Kafka records, and the fields that Kafka brokers need
+  kNewTopicsLevel = 4,      // kMaxRecordsOfNewTopics in a batch
+  kSecretsLevel = 4,        // configs that may be secrets
+  kEntryAclsLevel = 4,      // access control of entries
+  kCallersLevel = 4,        // who asked for a mutation
+  kSessionsLevel = 5,       // sessions of clients, their entries, locks
+  kRequestOwnersLevel = 6,  // request ids that belong to a principal
+  kKafkaLevel = 6,          // the Kafka records, and the fields that Kafka brokers need
 };
 inline constexpr int32_t kMinMetadataLevel = kFirstLevel;
 inline constexpr int32_t kMaxMetadataLevel = 6;

@@ -20,6 +20,10 @@ absl::Status CheckWriteOptions(const v1::WriteOptions& options) {
                                  "position that a read came with",
                                  since.offset(), since.epoch()));
   }
+  if (options.first_attempt_age_ms() < 0) {
+    return InvalidRequest(fmt::format("options.first_attempt_age_ms is {}; use 0 or more",
+                                      options.first_attempt_age_ms()));
+  }
   if (options.reason().size() > kMaxWriteReasonBytes || !IsPrintableUtf8(options.reason())) {
     return MakeError(ErrorReason::INVALID_REQUEST,
                      fmt::format("options.reason of {} bytes; use at most {} of printable UTF-8",

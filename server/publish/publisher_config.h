@@ -28,6 +28,7 @@ struct PublisherConfig {
   int64_t max_lag = 0;
   size_t tail_max_bytes = 64 << 20;
   size_t max_message_bytes = 128 << 10;
+  size_t buffer_max_bytes = 96 << 20;
   size_t max_subscriptions = 10'000;
   size_t log_read_bytes = 1 << 20;           // size of one read of batches older than the ring
   size_t max_filters = 1'000;                // distinct filters in use at once

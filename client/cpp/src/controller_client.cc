@@ -46,6 +46,23 @@ concept IsRead = requires(Request& request) {
   request.mutable_options()->mutable_min_position();
 };
 
+// Lets the retry loop keep the age in `options` current. `options` must outlive the call.
+void PlanRetryAge(v1::WriteOptions& options, CallPlan& plan) {
+  constexpr int64_t kLongestAgeMs = int64_t{365} * 24 * 3600 * 1000;  // beyond any retention
+  if (options.has_first_attempt_age_ms() && options.first_attempt_age_ms() >= 0) {
+    plan.first_attempt =
+        TimePoint::Steady::now() -
+        std::chrono::milliseconds(std::min(options.first_attempt_age_ms(), kLongestAgeMs));
+  }
+  plan.set_first_attempt_age = [&options](std::optional<std::chrono::milliseconds> age) {
+    if (age.has_value()) {
+      options.set_first_attempt_age_ms(age->count());
+    } else {
+      options.clear_first_attempt_age_ms();
+    }
+  };
+}
+
 bool IsCutShort(const v1::Propagation& propagation) {
   return propagation.outcome() == v1::Propagation::OUTCOME_LEADER_CHANGED;
 }
@@ -163,6 +180,7 @@ Result<Response> ControllerClient::Call(grpc::Status (Stub::*method)(grpc::Clien
       if (request.options().request_id().empty()) {
         request.mutable_options()->set_request_id(IdText(RandomUuidBytes()));
       }
+      PlanRetryAge(*request.mutable_options(), plan);
     }
     if (request.options().wait() > v1::WAIT_COMMITTED) {
       plan.attempt_timeout = call.timeout.value_or(options_.timeout);  // brokers take their time

@@ -359,6 +359,9 @@ std::string RecordText(const v1::MetadataRecord& record) {
       break;
     case v1::MetadataRecord::kExpireRequests:
       fields = fmt::format("below={}", record.expire_requests().below_offset());
+      if (const int holders = record.expire_requests().evictions_size(); holders > 0) {
+        fields += fmt::format(" evicted_holders={}", holders);
+      }
       break;
     case v1::MetadataRecord::kWriteReason:
       fields = Fields(record.write_reason());

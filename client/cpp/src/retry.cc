@@ -47,7 +47,8 @@ class CallLoop {
         plan_(plan),
         attempt_(attempt),
         backoff_(kInitialBackoff, kMaxBackoff, RandomSeed()),
-        free_moves_(MaxFreeMoves()) {}
+        free_moves_(MaxFreeMoves()),
+        first_lost_(plan.first_attempt) {}
 
   Result<std::string> Run() {
     while (true) {
@@ -92,17 +93,35 @@ class CallLoop {
       return endpoints_.NotConnected(endpoint);
     }
     const TimePoint start = Clock::now();
-    const grpc::Status status = Send(channel, AttemptEnd(start));
+    const grpc::Status status = SendWithAge(channel, start);
     if (status.ok()) {
       return std::nullopt;
     }
     CallError error = ParseStatus(status);
+    if (error.outcome == Outcome::kUnknown && !first_lost_.has_value()) {
+      first_lost_ = start;
+    }
     if (error.from_server()) {
       endpoints_.OnAnswer(endpoint, error.node_id);
     } else if (error.code == grpc::StatusCode::DEADLINE_EXCEEDED) {
       endpoints_.channels().OnSilence(channel, start);
     }
     return error;
+  }
+
+  grpc::Status SendWithAge(const std::shared_ptr<grpc::Channel>& channel, TimePoint start) {
+    if (!first_lost_.has_value() || !plan_.set_first_attempt_age) {
+      return Send(channel, AttemptEnd(start));
+    }
+    ++ages_sent_;
+    plan_.set_first_attempt_age(std::chrono::ceil<milliseconds>(start - *first_lost_));
+    grpc::Status status = Send(channel, AttemptEnd(start));
+    if (status.ok() || ParseStatus(status).reason != v1::REQUEST_ID_REUSED) {
+      return status;
+    }
+    // An older controller knows the id, but treats the age as part of the body.
+    plan_.set_first_attempt_age(std::nullopt);
+    return Send(channel, AttemptEnd(Clock::now()));
   }
 
   TimePoint AttemptEnd(TimePoint start) const {
@@ -124,8 +143,11 @@ class CallLoop {
 
   CallError Final(CallError error) const {
     // Nobody who could know the request was reached since it got lost.
-    if (got_lost_ && error.outcome == Outcome::kNotExecuted &&
-        (error.retry == RetryAdvice::kOtherNode || error.retry == RetryAdvice::kSameNode)) {
+    const bool is_unreached =
+        got_lost_ && error.outcome == Outcome::kNotExecuted &&
+        (error.retry == RetryAdvice::kOtherNode || error.retry == RetryAdvice::kSameNode);
+    // An older controller may have executed a previous retry, with its age as part of the body.
+    if (is_unreached || (error.reason == v1::REQUEST_ID_REUSED && ages_sent_ > 1)) {
       error.outcome = Outcome::kUnknown;
       error.reason = v1::UNKNOWN;
       error.reason_name.clear();
@@ -170,6 +192,8 @@ class CallLoop {
   const Attempt& attempt_;
   Backoff backoff_;
   size_t free_moves_;
+  std::optional<TimePoint> first_lost_;  // the start of the first attempt with an unknown outcome
+  int ages_sent_ = 0;
   int attempt_count_ = 0;
   bool got_lost_ = false;  // an attempt may have been carried out
 };

@@ -65,7 +65,7 @@ class BaseClient(Methods):
             attempt_s += max(request.wait_timeout.ToMilliseconds() / 1000, 0)
         pinned = endpoint and parse_endpoints([endpoint])[0]
         response = await self._send(method, Plan(method.path, sent.SerializeToString(), method.kind, deadline,
-                                                 attempt_s, pinned))
+                                                 attempt_s, pinned, sent if method.kind is Kind.ONCE else None))
         propagation = _header(response).propagation
         while propagation.outcome == v1.Propagation.OUTCOME_LEADER_CHANGED and not pinned:
             ask = v1.AwaitAppliedRequest(cluster_id=sent.cluster_id, position=propagation.position, wait=wait.wait,

@@ -2,9 +2,10 @@
 import asyncio
 import dataclasses
 import enum
+import math
 import random
 import time
-from typing import Iterator
+from typing import Any, Iterator
 
 from .endpoints import MAX_CONNECT_S, Endpoints
 from .errors import CallError
@@ -29,7 +30,36 @@ class Plan:
     kind: Kind
     deadline: float
     attempt_s: float
-    pinned: str  # set: this endpoint only, one attempt
+    pinned: str  # if set, there is one attempt, at this endpoint
+    message: Any = None  # the parsed request, if its kind is ONCE
+
+
+class RetryAge:
+    """Keeps WriteOptions.first_attempt_age_ms current in the attempts of one call."""
+
+    def __init__(self, plan: Plan) -> None:
+        self.times_sent = 0
+        self._message = plan.message
+        self._first_lost: float | None = None
+        if self._message is not None and self._message.options.HasField("first_attempt_age_ms"):
+            self._first_lost = time.monotonic() - self._message.options.first_attempt_age_ms / 1000
+
+    def is_needed(self) -> bool:
+        return self._message is not None and self._first_lost is not None
+
+    def note_lost(self, start: float) -> None:
+        if self._first_lost is None:
+            self._first_lost = start
+
+    def request_with_age(self) -> bytes:
+        assert self._first_lost is not None
+        self.times_sent += 1
+        self._message.options.first_attempt_age_ms = math.ceil((time.monotonic() - self._first_lost) * 1000)
+        return bytes(self._message.SerializeToString())
+
+    def request_without_age(self) -> bytes:
+        self._message.options.ClearField("first_attempt_age_ms")
+        return bytes(self._message.SerializeToString())
 
 
 def backoff(first: float, longest: float) -> Iterator[float]:
@@ -52,12 +82,15 @@ async def run_call(endpoints: Endpoints, plan: Plan) -> tuple[str, bytes]:
     pauses = backoff(0.02, 0.25)
     moves = 0
     got_lost = False  # an attempt of a write may have been carried out
+    age = RetryAge(plan)
     while True:
-        endpoint = plan.pinned or endpoints.preferred()
+        endpoint, start = plan.pinned or endpoints.preferred(), time.monotonic()
         try:
-            return endpoint, await _attempt(endpoints, endpoint, plan)
+            return endpoint, await _attempt(endpoints, endpoint, plan, age)
         except CallError as failure:
             error = failure
+        if error.outcome == "unknown":
+            age.note_lost(start)
         got_lost |= error.outcome == "unknown" and plan.kind in (Kind.ONCE, Kind.WRITE)
         goes_on = may_retry(error, plan.kind) and not plan.pinned
         if goes_on or not error.reason:
@@ -72,6 +105,9 @@ async def run_call(endpoints: Endpoints, plan: Plan) -> tuple[str, bytes]:
         if time.monotonic() + pause >= plan.deadline:
             break
         await asyncio.sleep(pause)
+    if error.reason == "REQUEST_ID_REUSED" and age.times_sent > 1:
+        # An older controller may have executed a previous retry, with its age as part of the body.
+        raise CallError("UNKNOWN", error.message, "OUTCOME_UNKNOWN", "unknown", "read_again_first")
     if got_lost and (not error.reason or error.retry in ("other_node", "same_node")):
         # Nobody who could know the request was reached since. Never UNAVAILABLE (API promise E2).
         code = "DEADLINE_EXCEEDED" if error.code == "DEADLINE_EXCEEDED" else "UNKNOWN"
@@ -81,9 +117,21 @@ async def run_call(endpoints: Endpoints, plan: Plan) -> tuple[str, bytes]:
     raise error
 
 
-async def _attempt(endpoints: Endpoints, endpoint: str, plan: Plan) -> bytes:
+async def _attempt(endpoints: Endpoints, endpoint: str, plan: Plan, age: RetryAge) -> bytes:
     connection = await endpoints.connect(endpoint, plan.deadline, is_only_choice=bool(plan.pinned))
     if plan.kind is Kind.WRITE:  # it has one attempt, which a connection that has died must not use up
         await connection.probe(min(plan.deadline, time.monotonic() + MAX_CONNECT_S))
         return await connection.call(plan.path, plan.request, plan.deadline)
-    return await connection.call(plan.path, plan.request, min(plan.deadline, time.monotonic() + plan.attempt_s))
+    request = plan.request
+    if age.is_needed():
+        try:
+            return await connection.call(plan.path, age.request_with_age(), _attempt_end(plan))
+        except CallError as error:
+            if error.reason != "REQUEST_ID_REUSED":
+                raise
+        request = age.request_without_age()  # an older controller treats the age as part of the body
+    return await connection.call(plan.path, request, _attempt_end(plan))
+
+
+def _attempt_end(plan: Plan) -> float:
+    return min(plan.deadline, time.monotonic() + plan.attempt_s)

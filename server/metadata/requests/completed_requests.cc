@@ -30,10 +30,10 @@ absl::StatusOr<std::optional<Uuid>> ParseRequestId(const v1::WriteOptions& optio
 }
 
 absl::StatusOr<const v1::CompletedRequestRecord*> FindCompleted(const RequestsImage& image,
-                                                                const Uuid& id,
-                                                                uint64_t body_hash) {
-  const v1::CompletedRequestRecord* completed = image.Find(id);
-  if (completed != nullptr && completed->body_hash() != body_hash) {
+                                                                const RequestIdentity& identity) {
+  const Uuid& id = identity.id;
+  const v1::CompletedRequestRecord* completed = image.Find(id, identity.principal);
+  if (completed != nullptr && completed->body_hash() != identity.body_hash) {
     return MakeError(ErrorReason::REQUEST_ID_REUSED,
                      fmt::format("request_id {} was used for another request, completed at offset "
                                  "{}; generate a new one for each request",
@@ -45,7 +45,7 @@ absl::StatusOr<const v1::CompletedRequestRecord*> FindCompleted(const RequestsIm
 absl::StatusOr<v1::MetadataRecord> CompleteRequest(const RequestIdentity& identity,
                                                    std::string reply, const OffsetAndEpoch& own,
                                                    int64_t wall_ms) {
-  if (reply.size() > kMaxStoredReplyBytes) {
+  if (reply.size() + identity.principal.size() > kMaxStoredReplyBytes) {
     return MakeError(ErrorReason::POLICY_VIOLATION,
                      fmt::format("the reply of {} bytes is too large to be kept for a retry, at "
                                  "most {} are; split the request or send it without request_id",
@@ -59,30 +59,12 @@ absl::StatusOr<v1::MetadataRecord> CompleteRequest(const RequestIdentity& identi
   completed.set_offset(own.offset.value());
   completed.set_epoch(own.epoch.value());
   completed.set_completed_ms(wall_ms);
-  return record;
-}
-
-std::optional<v1::MetadataRecord> ExpireRequests(const RequestsImage& image,
-                                                 const RequestRetention& retention, size_t added,
-                                                 Offset aged_below) {
-  const size_t count = image.by_offset.size() + added;
-  size_t surplus = count > retention.max_count ? count - retention.max_count : 0;
-  std::optional<int64_t> last;
-  size_t expired = 0;
-  for (const auto& entry : image.by_offset) {
-    const bool is_old = entry.key < aged_below;
-    if ((surplus == 0 && !is_old) || expired == kMaxExpiredPerRecord) {
-      break;
-    }
-    last = entry.value->offset();
-    surplus -= surplus > 0 ? 1 : 0;
-    ++expired;
+  if (!identity.principal.empty()) {
+    completed.set_principal(std::string(identity.principal));
   }
-  if (!last.has_value()) {
-    return std::nullopt;
+  if (!identity.address.empty()) {
+    completed.set_address(std::string(identity.address));
   }
-  v1::MetadataRecord record;
-  record.mutable_expire_requests()->set_below_offset(*last + 1);
   return record;
 }
 

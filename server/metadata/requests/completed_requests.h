@@ -3,7 +3,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
-#include <vector>
+#include <string_view>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
@@ -16,29 +16,25 @@
 
 namespace kvorum {
 
-// How many completed requests are remembered, and for how long.
-struct RequestRetention {
-  size_t max_count = 100'000;
-  int64_t max_age_ms = 15 * 60 * 1000;  // at least, by the clock of who forgets them
-};
-// One request among all that were ever sent: equal identity, the same request.
+// Identifies one request. Attempts with equal identities are the same request. Borrows its texts.
 struct RequestIdentity {
   Uuid id;
   uint64_t body_hash = 0;
+  std::string_view principal = {};  // empty if it is unknown
+  std::string_view address = {};    // set only if the caller is not authenticated
 };
-// Forgotten in one record at most, so that no single record takes long to apply.
-inline constexpr size_t kMaxExpiredPerRecord = 512;
 
 // The id of a mutation that wants to be carried out once, however often it is sent; nullopt: it has
 // none. INVALID_REQUEST unless it is a UUID in its text form.
 absl::StatusOr<std::optional<Uuid>> ParseRequestId(const v1::WriteOptions& options);
 
 // What a retry must have in common with the first attempt: the kind of request and everything in it
-// but its id and what it waits for.
+// but its id, its age and what it waits for.
 template <typename Request>
 uint64_t BodyHash(Request request) {
   v1::WriteOptions& options = *request.mutable_options();
   options.clear_request_id();
+  options.clear_first_attempt_age_ms();
   options.clear_wait();
   options.clear_wait_timeout();
   options.clear_wait_count();
@@ -47,21 +43,15 @@ uint64_t BodyHash(Request request) {
   return Hash64(request.SerializeAsString(), Hash64(name, 0));
 }
 
-// The request completed under `id`, or nullptr if there is none. REQUEST_ID_REUSED if
-// it was another request.
+// Returns the completed request with this identity, or nullptr if there is none. Returns
+// REQUEST_ID_REUSED if the principal used the id for a different request.
 absl::StatusOr<const v1::CompletedRequestRecord*> FindCompleted(const RequestsImage& image,
-                                                                const Uuid& id, uint64_t body_hash);
+                                                                const RequestIdentity& identity);
 
 // What remembers the request, for its own batch behind all other records. `own` is its own offset
 // and epoch. POLICY_VIOLATION if the reply is too large to be kept: then nothing may be appended.
 absl::StatusOr<v1::MetadataRecord> CompleteRequest(const RequestIdentity& identity,
                                                    std::string reply, const OffsetAndEpoch& own,
                                                    int64_t wall_ms);
-
-// What forgets the oldest requests that are beyond `retention.max_count` with `added` more, or
-// whose record is below `aged_below`, if there are any.
-std::optional<v1::MetadataRecord> ExpireRequests(const RequestsImage& image,
-                                                 const RequestRetention& retention, size_t added,
-                                                 Offset aged_below);
 
 }  // namespace kvorum

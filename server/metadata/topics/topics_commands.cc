@@ -23,6 +23,7 @@
 #include "server/metadata/record_visit.h"
 #include "server/metadata/topics/placement_explanation.h"
 #include "server/metadata/topics/replica_placement.h"
+#include "server/metadata/topics/topic_limits.h"
 #include "server/metadata/topics/topic_validation.h"
 
 namespace kvorum {
@@ -194,13 +195,15 @@ absl::StatusOr<Topic> PlanTopic(const CommandContext& context, const v1::NewTopi
 // Plans one topic of a request: its records and its result.
 // `new_configs` counts those of the whole request.
 absl::Status CreateOne(const CommandContext& context, const v1::NewTopic& request, bool explain,
-                       size_t& new_configs, std::vector<v1::MetadataRecord>& records,
+                       TopicLimits& limits, size_t& new_configs,
+                       std::vector<v1::MetadataRecord>& records,
                        v1::CreateTopicsResponse::Result& result) {
   KVORUM_ASSIGN_OR_RETURN(const std::vector<BrokerList> partitions,
                           PlanPartitions(context, request));
   KVORUM_ASSIGN_OR_RETURN(std::vector<v1::MetadataRecord> configs,
                           PlanTopicConfigs(context, request, new_configs));
   KVORUM_ASSIGN_OR_RETURN(const Topic topic, PlanTopic(context, request));
+  KVORUM_RETURN_IF_ERROR(limits.AddTopic(partitions.size()));
   *records.emplace_back().mutable_topic() = topic.ToRecord();
   AppendPartitions(context, topic.id, 0, partitions, records);
   new_configs += configs.size();
@@ -261,6 +264,7 @@ absl::StatusOr<CommandResult<v1::CreateTopicsResponse>> Execute(
   const std::set<std::string_view> repeated = RepeatedNames(request.topics());
   std::map<std::string, std::string> planned;  // metric name to name
   size_t new_configs = 0;
+  TopicLimits limits(context);
   for (const v1::NewTopic& topic : request.topics()) {
     v1::CreateTopicsResponse::Result& item = *result.response.add_results();
     item.set_name(topic.name());
@@ -268,10 +272,11 @@ absl::StatusOr<CommandResult<v1::CreateTopicsResponse>> Execute(
                               ? NamedTwice(topic.name())
                               : ValidateNewName(topic.name(), context.image, planned);
     if (status.ok() && context.image.kafka().is_enabled()) {
-      status = CreateOne(context, WithMinInsyncAsConfig(topic), request.explain(), new_configs,
-                         result.records, item);
+      status = CreateOne(context, WithMinInsyncAsConfig(topic), request.explain(), limits,
+                         new_configs, result.records, item);
     } else if (status.ok()) {
-      status = CreateOne(context, topic, request.explain(), new_configs, result.records, item);
+      status =
+          CreateOne(context, topic, request.explain(), limits, new_configs, result.records, item);
     }
     if (status.ok()) {
       planned[MetricNameOf(topic.name()).value_or(topic.name())] = topic.name();
@@ -359,6 +364,7 @@ absl::StatusOr<CommandResult<v1::CreatePartitionsResponse>> Execute(
   }
 
   CommandResult<v1::CreatePartitionsResponse> result;
+  TopicLimits limits(context);
   const std::set<std::string_view> repeated = RepeatedNames(request.topics());
   for (const v1::CreatePartitionsRequest::Item& item : request.topics()) {
     v1::CreatePartitionsResponse::Result& item_result = *result.response.add_results();
@@ -369,7 +375,7 @@ absl::StatusOr<CommandResult<v1::CreatePartitionsResponse>> Execute(
     absl::Status status = repeated.contains(item.name()) ? NamedTwice(item.name()) : topic.status();
     if (status.ok()) {
       absl::StatusOr<std::vector<BrokerList>> partitions = PlanGrowth(context, item, **topic);
-      status = partitions.status();
+      status = partitions.ok() ? limits.AddPartitions(partitions->size()) : partitions.status();
       if (status.ok()) {
         const int32_t first_index = (*topic)->partition_count();
         AppendPartitions(context, (*topic)->id, first_index, *partitions, result.records);

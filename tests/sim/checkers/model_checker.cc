@@ -75,6 +75,10 @@ void ModelChecker::Take(const GhostBatch& batch) {
   }
   for (const v1::MetadataRecord& record : batch.records) {
     if (record.has_expire_requests()) {
+      KVORUM_CHECK(record.expire_requests().evictions().empty(),
+                   "invariant 24 ExactlyOnce: requests are evicted at {}, from a table that is not "
+                   "full",
+                   batch.batch.base_offset);
       world_.log.Hit(Mark::kRequestsForgotten);
       std::erase_if(remembered_, [&](const Uuid& id) {
         return operations_.at(id).completed_at.rbegin()->value() <

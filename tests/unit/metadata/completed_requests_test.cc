@@ -6,6 +6,7 @@
 #include "gtest/gtest.h"
 #include "server/metadata/image_writer.h"
 #include "server/metadata/record_codec.h"
+#include "server/metadata/requests/request_expiry.h"
 #include "tests/unit/metadata/metadata_world.h"
 
 namespace kvorum {
@@ -46,6 +47,7 @@ TEST_F(CompletedRequestsTest, TheBodyIsAllButTheIdAndWhatIsWaitedFor) {
   const uint64_t hash = BodyHash(request);
   request.mutable_options()->set_request_id(kId);
   request.mutable_options()->set_wait(v1::WAIT_COMMITTED);
+  request.mutable_options()->set_first_attempt_age_ms(5);
   request.mutable_options()->mutable_wait_timeout()->set_seconds(1);
   EXPECT_EQ(BodyHash(request), hash);
   request.set_value("b");
@@ -59,12 +61,12 @@ TEST_F(CompletedRequestsTest, TheBodyIsAllButTheIdAndWhatIsWaitedFor) {
 
 TEST_F(CompletedRequestsTest, ARetryFindsTheFirstReplyAndAnotherBodyIsRefused) {
   const Uuid id = Complete(/*body_hash=*/7, "first");
-  const auto found = FindCompleted(requests(), id, 7);
+  const auto found = FindCompleted(requests(), {id, 7});
   ASSERT_TRUE(found.ok() && *found != nullptr);
   EXPECT_EQ((*found)->reply(), "first");
   EXPECT_EQ((*found)->offset(), world_.next_offset().value() - 1);
-  EXPECT_THAT(FindCompleted(requests(), id, 8), HasReason(ErrorReason::REQUEST_ID_REUSED));
-  EXPECT_EQ(*FindCompleted(requests(), *Uuid::Parse(kId), 7), nullptr);
+  EXPECT_THAT(FindCompleted(requests(), {id, 8}), HasReason(ErrorReason::REQUEST_ID_REUSED));
+  EXPECT_EQ(*FindCompleted(requests(), {*Uuid::Parse(kId), 7}), nullptr);
 }
 
 TEST_F(CompletedRequestsTest, AReplyTooLargeToKeepIsRefusedBeforeAnythingIsAppended) {
@@ -77,22 +79,23 @@ TEST_F(CompletedRequestsTest, TheOldestBeyondTheCountAreForgotten) {
   const Uuid first = Complete();
   const Uuid second = Complete();
   const Uuid third = Complete();
-  EXPECT_EQ(ExpireRequests(requests(), {.max_count = 3}, 0, Offset(0)), std::nullopt);
-  const auto expired = ExpireRequests(requests(), {.max_count = 3}, 1, Offset(0));
+  EXPECT_EQ(ExpireRequests(requests(), {.max_count = 3}, {}), std::nullopt);
+  const v1::CompletedRequestRecord added;
+  const auto expired = ExpireRequests(requests(), {.max_count = 3}, {.added = &added});
   ASSERT_TRUE(expired.has_value());
   world_.Apply({*expired});
   EXPECT_EQ(requests().Find(first), nullptr);
   EXPECT_NE(requests().Find(second), nullptr);
   EXPECT_NE(requests().Find(third), nullptr);
-  EXPECT_EQ(requests().by_offset.size(), 2u);
+  EXPECT_EQ(requests().by_id.size(), 2u);
 }
 
 TEST_F(CompletedRequestsTest, ThoseBeyondTheAgeAreForgotten) {
   const Offset first = world_.next_offset();
   const Uuid old = Complete();
   const Uuid young = Complete();
-  EXPECT_EQ(ExpireRequests(requests(), {}, 0, first), std::nullopt);
-  const auto expired = ExpireRequests(requests(), {}, 0, first + 1);
+  EXPECT_EQ(ExpireRequests(requests(), {}, {.aged_below = first}), std::nullopt);
+  const auto expired = ExpireRequests(requests(), {}, {.aged_below = first + 1});
   ASSERT_TRUE(expired.has_value());
   world_.Apply({*expired});
   EXPECT_EQ(requests().Find(old), nullptr);
@@ -103,9 +106,9 @@ TEST_F(CompletedRequestsTest, OneRecordForgetsABoundedNumber) {
   for (size_t i = 0; i < kMaxExpiredPerRecord + 2; ++i) {
     Complete();
   }
-  world_.Apply({*ExpireRequests(requests(), {.max_count = 1}, 0, Offset(0))});
+  world_.Apply({*ExpireRequests(requests(), {.max_count = 1}, {})});
   EXPECT_EQ(requests().by_id.size(), 2u);
-  world_.Apply({*ExpireRequests(requests(), {.max_count = 1}, 0, Offset(0))});
+  world_.Apply({*ExpireRequests(requests(), {.max_count = 1}, {})});
   EXPECT_EQ(requests().by_id.size(), 1u);
 }
 

@@ -4,6 +4,7 @@
 
 #include "server/metadata/commands.h"
 #include "server/metadata/requests/completed_requests.h"
+#include "server/metadata/requests/request_expiry.h"
 #include "server/metadata/sessions/locks.h"
 #include "tests/support/requests.h"
 #include "tests/unit/metadata/metadata_world.h"
@@ -189,7 +190,7 @@ class RandomCommands {
                         std::string(random_.Below(50), 'r'), {world_.next_offset(), Epoch(1)}, 0);
     ASSERT_TRUE(completed.ok()) << completed.status();
     world_.Apply({*completed});
-    const auto expired = ExpireRequests(world_.image().requests(), {.max_count = 4}, 0, Offset(0));
+    const auto expired = ExpireRequests(world_.image().requests(), {.max_count = 4}, {});
     if (expired.has_value()) {
       world_.Apply({*expired});
     }

@@ -15,6 +15,7 @@
 #include "gtest/gtest.h"
 #include "server/metadata/record_codec.h"
 #include "server/metadata/record_visit.h"
+#include "server/metadata/requests/requests_image.h"
 
 namespace kvorum {
 namespace {
@@ -178,6 +179,14 @@ std::map<std::string, v1::MetadataRecord> SampleRecords() {
   completed.set_completed_ms(1'700'000'000'000);
   completed.set_epoch(5);
   samples["expire_requests"].mutable_expire_requests()->set_below_offset(300);
+  samples["completed_request_of_caller"] = samples["completed_request"];
+  auto& owned = *samples["completed_request_of_caller"].mutable_completed_request();
+  owned.set_principal("User:ANONYMOUS");
+  owned.set_address("10.0.0.7");
+  auto& eviction = *samples["evict_requests"].mutable_expire_requests()->add_evictions();
+  eviction.set_holder(HolderOf("User:alice", ""));
+  eviction.set_below_offset(300);
+  eviction.set_completed_ms(1'700'000'000'000);
   samples["write_reason"].mutable_write_reason()->set_reason("ticket 4711");
   samples["write_reason_of_caller"] = samples["write_reason"];
   v1::WriteReasonRecord& reason = *samples["write_reason_of_caller"].mutable_write_reason();

@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <random>
 #include <string>
 
@@ -61,6 +62,11 @@ struct CallPlan {
   std::chrono::milliseconds attempt_timeout{3000};
   // Set: this endpoint only, one attempt.
   std::string pinned_endpoint;
+  // If set, it is called before each attempt with the value of WriteOptions.first_attempt_age_ms,
+  // or with nullopt to omit that field.
+  std::function<void(std::optional<std::chrono::milliseconds>)> set_first_attempt_age = nullptr;
+  // When the application itself sent an earlier attempt, if it did.
+  std::optional<TimePoint> first_attempt = std::nullopt;
 };
 
 using Attempt =

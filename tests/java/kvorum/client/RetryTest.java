@@ -5,6 +5,7 @@ import static kvorum.client.Fixtures.parse;
 import static kvorum.client.Fixtures.putOf;
 import static kvorum.client.Fixtures.refusal;
 import static org.junit.Assert.assertEquals;
+import static org.junit.Assert.assertFalse;
 import static org.junit.Assert.assertNotEquals;
 import static org.junit.Assert.assertThrows;
 import static org.junit.Assert.assertTrue;
@@ -14,6 +15,7 @@ import io.grpc.Status.Code;
 import java.time.Duration;
 import java.util.List;
 import kvorum.client.KvorumException.Outcome;
+import kvorum.v1.Common.WriteOptions;
 import kvorum.v1.EntryOuterClass.GetEntryRequest;
 import kvorum.v1.EntryOuterClass.GetEntryResponse;
 import kvorum.v1.EntryOuterClass.PutEntryRequest;
@@ -43,8 +45,32 @@ public class RetryTest {
     node.answer(LOST, PUT);
     node.client.putEntry(putOf("k"));
     node.client.putEntry(putOf("k"));
-    assertEquals(node.requests.get(0), node.requests.get(1));
-    assertNotEquals(node.requests.get(1), node.requests.get(2));
+    assertEquals(optionsSent(0).getRequestId(), optionsSent(1).getRequestId());
+    assertNotEquals(optionsSent(1).getRequestId(), optionsSent(2).getRequestId());
+  }
+
+  private WriteOptions optionsSent(int attempt) {
+    return ((PutEntryRequest) node.requests.get(attempt)).getOptions();
+  }
+
+  private static Object reused() {
+    return ScriptedController.error(
+        Status.INVALID_ARGUMENT, "REQUEST_ID_REUSED", "not_executed", "no");
+  }
+
+  @Test
+  public void retryCarriesItsAgeUnlessAnOlderControllerRejectsIt() {
+    node.answer(LOST, reused(), PUT);
+    node.client.putEntry(putOf("k"));
+    assertFalse(optionsSent(0).hasFirstAttemptAgeMs());
+    assertTrue(optionsSent(1).hasFirstAttemptAgeMs());
+    assertEquals(node.requests.get(0), node.requests.get(2));
+  }
+
+  @Test
+  public void retryThatAnOlderControllerMayHaveExecutedIsUnknown() {
+    node.answer(LOST, LOST, reused());
+    assertEquals(Outcome.UNKNOWN, refusal(() -> node.client.putEntry(putOf("k"))).outcome());
   }
 
   @Test

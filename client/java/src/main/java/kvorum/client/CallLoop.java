@@ -10,9 +10,12 @@ import io.grpc.Status.Code;
 import io.grpc.StatusRuntimeException;
 import io.grpc.stub.ClientCalls;
 import java.time.Duration;
+import java.util.concurrent.TimeUnit;
 import kvorum.client.KvorumException.Outcome;
 import kvorum.client.KvorumException.Retry;
 import kvorum.v1.Common.ResponseHeader;
+import kvorum.v1.Common.WriteOptions;
+import kvorum.v1.Error.ErrorReason;
 
 /** The attempts of one call. Made and run by the calling thread. */
 final class CallLoop {
@@ -29,35 +32,47 @@ final class CallLoop {
   private final Backoff backoff = new Backoff(20, 250);
   private int movesSincePause;
   private boolean mayBeExecuted;
+  private Long firstLostMillis; // when the first attempt with an unknown outcome began
+  private int agesSent;
 
   CallLoop(Endpoints endpoints, Plan plan) {
     this.endpoints = endpoints;
     this.plan = plan;
   }
 
-  <Q, R extends Message> R run(MethodDescriptor<Q, R> method, Q request) {
+  <Q extends Message, R extends Message> R run(MethodDescriptor<Q, R> method, Q request) {
+    if (plan.kind() == CallKind.ONCE && optionsOf(request).hasFirstAttemptAgeMs()) {
+      firstLostMillis = nowMillis() - optionsOf(request).getFirstAttemptAgeMs();
+    }
     try {
       return repeat(method, request);
     } catch (KvorumException error) {
       // Only a controller's final word tells what became of an attempt that got lost.
       boolean isSettled = error.isFromController() && !error.isTransient();
+      // An older controller may have executed a previous retry, with its age as part of the body.
+      isSettled &= error.reason() != ErrorReason.REQUEST_ID_REUSED || agesSent <= 1;
       throw mayBeExecuted && !isSettled ? error.asUnknownOutcome() : error;
     }
   }
 
-  private <Q, R extends Message> R repeat(MethodDescriptor<Q, R> method, Q request) {
+  private <Q extends Message, R extends Message> R repeat(
+      MethodDescriptor<Q, R> method, Q request) {
     boolean isPinned = !plan.pinned().isEmpty();
     while (!isCancelled()) {
       String endpoint = isPinned ? plan.pinned() : endpoints.preferred();
       ManagedChannel channel = null;
+      long start = nowMillis();
       try {
         // Connecting first means that a controller which is down costs a write nothing.
         channel = isPinned
             ? endpoints.channels.connect(endpoint, plan.deadline())
             : endpoints.connectInTurn(endpoint, plan.deadline());
-        return noteAnswer(endpoint, send(channel, method, request));
+        return noteAnswer(endpoint, sendWithAge(channel, method, request));
       } catch (KvorumException error) {
         mayBeExecuted |= plan.kind() != CallKind.REPEATABLE && error.outcome() == Outcome.UNKNOWN;
+        if (mayBeExecuted && firstLostMillis == null) {
+          firstLostMillis = start;
+        }
         if (!error.isTransient() || isCancelled()) {
           throw error;
         }
@@ -72,6 +87,34 @@ final class CallLoop {
 
   private static boolean isCancelled() {
     return Thread.currentThread().isInterrupted() || Context.current().isCancelled();
+  }
+
+  private static long nowMillis() {
+    return TimeUnit.NANOSECONDS.toMillis(System.nanoTime());
+  }
+
+  private static WriteOptions optionsOf(Message request) {
+    return (WriteOptions) Messages.get(request, "options");
+  }
+
+  private <Q extends Message, R> R sendWithAge(
+      ManagedChannel channel, MethodDescriptor<Q, R> method, Q request) {
+    if (plan.kind() != CallKind.ONCE || firstLostMillis == null) {
+      return send(channel, method, request);
+    }
+    agesSent++;
+    var options = optionsOf(request).toBuilder();
+    options.setFirstAttemptAgeMs(nowMillis() - firstLostMillis);
+    try {
+      return send(channel, method, Messages.with(request, "options", options.build()));
+    } catch (KvorumException error) {
+      if (error.reason() != ErrorReason.REQUEST_ID_REUSED) {
+        throw error;
+      }
+    }
+    // An older controller knows the id, but treats the age as part of the body.
+    options.clearFirstAttemptAgeMs();
+    return send(channel, method, Messages.with(request, "options", options.build()));
   }
 
   private <Q, R> R send(ManagedChannel channel, MethodDescriptor<Q, R> method, Q request) {

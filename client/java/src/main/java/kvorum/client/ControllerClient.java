@@ -151,7 +151,7 @@ public final class ControllerClient extends ControllerCalls {
     return mayGoOn ? goOnWaiting(response, wait, start, deadline) : response;
   }
 
-  private <Q, R extends Message> R run(
+  private <Q extends Message, R extends Message> R run(
       MethodDescriptor<Q, R> method, Q request, CallLoop.Plan plan) {
     R response = new CallLoop(endpoints, plan).run(method, request);
     Position applied = Messages.header(response).getApplied();
