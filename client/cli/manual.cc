@@ -165,10 +165,16 @@ kvorumctl acl create --principal User:alice --operation read --resource-type ent
     --name app/config/ --pattern prefixed
 # List the ACLs of a user
 kvorumctl acl list --principal User:alice
+# Show what a deletion would remove
+kvorumctl acl delete --principal User:alice --dry-run
 # Delete the ACLs of a user
 kvorumctl acl delete --principal User:alice --yes
 # Lock out a principal whose certificate was stolen
 kvorumctl acl block User:broker-7
+# Undo a block
+kvorumctl acl unblock User:broker-7
+# List the blocked principals
+kvorumctl acl blocked
 
 # Set a user's password from a file
 kvorumctl credential set alice --password-file alice.txt --mechanism SHA-512

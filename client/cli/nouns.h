@@ -41,6 +41,7 @@ constexpr Noun kNouns[] = {
     {KVORUM_VERBS(AddConfigCommands), v1::THING_KIND_CONFIG},
     {KVORUM_VERBS(AddQuotaCommands), v1::THING_KIND_QUOTA},
     {KVORUM_VERBS(AddAclCommands), v1::THING_KIND_ACL},
+    {KVORUM_VERBS(AddAclBlockCommands), v1::THING_KIND_BLOCK},
     {KVORUM_VERBS(AddCredentialCommands), v1::THING_KIND_CREDENTIAL},
     {KVORUM_VERBS(AddFeatureCommands), v1::THING_KIND_FEATURE},
     {KVORUM_VERBS(AddProducerIdCommands), v1::THING_KIND_PRODUCER_IDS},

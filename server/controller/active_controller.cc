@@ -153,7 +153,9 @@ CommandContext ActiveController::MakeContext(Now now, const Caller* caller) {
           .limits = config_.limits,
           .generation = generation_,
           .principal = caller == nullptr ? std::string_view() : std::string_view(caller->principal),
-          .policy = config_.policy};
+          .policy = config_.policy,
+          .access = &config_.access,
+          .caller = caller};
 }
 
 absl::Status ActiveController::CheckAdmits(Now now, TimePoint deadline) const {

@@ -16,7 +16,7 @@ constexpr size_t kMaxLines = 100;
 bool IsAudited(const v1::MetadataRecord& record) {
   return record.has_access_control_entry() || record.has_remove_access_control_entry() ||
          record.has_user_scram_credential() || record.has_remove_user_scram_credential() ||
-         record.has_feature_level();
+         record.has_feature_level() || record.has_block() || record.has_remove_block();
 }
 
 std::string Describe(const v1::MetadataRecord& record, const MetadataImage& before) {

@@ -5,6 +5,8 @@
 #include <algorithm>
 #include <chrono>
 #include <optional>
+#include <set>
+#include <string_view>
 
 #include "server/base/errors.h"
 #include "server/base/mutants.h"
@@ -34,6 +36,7 @@ void ClientSessions::Start(TimePoint now) {
     GiveWholeTime(now, *session);
     KVORUM_MUTANT(SessionTimeNotRegranted, expiries_.Set(session->session_id(), now));
   }
+  EndSessionsOfBlocked(now);
 }
 
 void ClientSessions::Stop() {
@@ -47,10 +50,13 @@ void ClientSessions::GiveWholeTime(TimePoint now, const v1::SessionRecord& sessi
 
 absl::Status ClientSessions::Renew(Now now, const v1::RenewSessionRequest& request,
                                    const CallerPtr& caller) {
-  KVORUM_RETURN_IF_ERROR(
-      Authorize(ports_.config.access, AuthorizationContext(image()), caller, request).status);
-  KVORUM_ASSIGN_OR_RETURN(const v1::SessionRecord* session,
-                          FindLiveSession(ports_.make_context(now), request.session_id()));
+  const auto found = FindLiveSession(ports_.make_context(now), request.session_id());
+  // A blocked caller also learns that its session has ended, so that it stops using its locks.
+  if (caller == nullptr || GetErrorReason(found.status()) != ErrorReason::SESSION_EXPIRED) {
+    KVORUM_RETURN_IF_ERROR(
+        Authorize(ports_.config.access, AuthorizationContext(image()), caller, request).status);
+  }
+  KVORUM_ASSIGN_OR_RETURN(const v1::SessionRecord* session, found);
   KVORUM_MUTANT(RenewalForgotten, return absl::OkStatus());
   GiveWholeTime(now.now, *session);
   return absl::OkStatus();
@@ -62,6 +68,9 @@ void ClientSessions::BeforeAppend(TimePoint now, const std::vector<v1::MetadataR
       GiveWholeTime(now, record.session());
     } else if (record.has_remove_session()) {
       OnEnding(*image().sessions().Find(record.remove_session().session_id()));
+    } else if (record.has_block() || (record.has_access_control_entry() &&
+                                      IsBlockBinding(record.access_control_entry().binding()))) {
+      may_have_new_block_ = true;
     }
   }
 }
@@ -75,6 +84,29 @@ void ClientSessions::OnEnding(const v1::SessionRecord& session) {
   for (const v1::EntryRecord* entry : image().entries().OfSession(session.session_id())) {
     if (entry->lock_number() != 0) {
       left_locks_.emplace_back(entry->namespace_(), entry->key());
+    }
+  }
+}
+
+void ClientSessions::EndSessionsOfBlocked(TimePoint now) {
+  const AccessPolicy& access = ports_.config.access;
+  const AclsImage& acls = image().acls();
+  if (access.authorization != Authorization::kOn || acls.block_states.empty()) {
+    return;
+  }
+  std::set<std::string_view> blocked;
+  for (const auto& owner : image().sessions().count_by_principal) {
+    if (acls.block_states.Contains(owner.key) &&
+        acls.IsBlocked(owner.key, access.RoleOf(owner.key) == PrincipalRole::kSuperUser)) {
+      blocked.insert(owner.key);
+    }
+  }
+  if (blocked.empty()) {
+    return;
+  }
+  for (const auto& [id, session] : image().sessions().sessions) {
+    if (blocked.contains(session->principal())) {
+      expiries_.Set(session->session_id(), now);
     }
   }
 }
@@ -149,6 +181,9 @@ absl::StatusOr<v1::AcquireLockResponse> ClientSessions::DecideAndAppend(Now now,
 }
 
 void ClientSessions::WakeWaiters(Now now) {
+  if (std::exchange(may_have_new_block_, false)) {
+    EndSessionsOfBlocked(now.now);
+  }
   for (const std::string& id : std::exchange(ended_, {})) {
     Wake(now, id);
   }

@@ -52,7 +52,8 @@ class ClientSessions {
 
   // Tracks the sessions that `records` open and end. Called before they are appended.
   void BeforeAppend(TimePoint now, const std::vector<v1::MetadataRecord>& records);
-  // Re-evaluates the waiting calls that ended sessions affect, one for each lock.
+  // Re-evaluates the waiting calls that ended sessions affect, one for each lock. Also schedules
+  // the end of sessions whose principal was just blocked.
   void WakeWaiters(Now now);
 
   void ExpireSessions(Now now);
@@ -74,6 +75,8 @@ class ClientSessions {
 
   void GiveWholeTime(TimePoint now, const v1::SessionRecord& session);
   void OnEnding(const v1::SessionRecord& session);
+  // Makes the sessions of blocked principals expire now (metadata rule A8).
+  void EndSessionsOfBlocked(TimePoint now);
   void AnswerOrPark(Now now, LockCall call);
   absl::StatusOr<v1::AcquireLockResponse> DecideAndAppend(Now now, LockCall& call);
   // Both do nothing if the session has no parked call.
@@ -90,6 +93,7 @@ class ClientSessions {
   // they held or waited for.
   std::vector<std::string> ended_;
   std::vector<std::pair<std::string, std::string>> left_locks_;
+  bool may_have_new_block_ = false;  // since the last WakeWaiters
 };
 
 }  // namespace kvorum::controller

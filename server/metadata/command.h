@@ -20,6 +20,7 @@
 namespace kvorum {
 
 class RequiredPermissions;
+struct AccessPolicy;
 
 // Soft state of the active controller about brokers, never in records (KIP-631). Implemented by the
 // controller; loop thread only.
@@ -63,6 +64,8 @@ struct CommandContext {
   uint64_t generation = 0;          // of the cluster
   std::string_view principal = {};  // who asks; empty: not known
   CommandPolicy policy = {};
+  const AccessPolicy* access = nullptr;  // null means that authorization is off
+  const Caller* caller = nullptr;        // null if the caller is not authenticated
 };
 
 // Decided facts and the reply, whose header is the node's to fill. Without records the reply waits

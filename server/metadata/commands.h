@@ -6,6 +6,7 @@
 
 #include "server/base/errors.h"
 #include "server/metadata/acls/acls_commands.h"
+#include "server/metadata/acls/blocks_commands.h"
 #include "server/metadata/brokers/brokers_commands.h"
 #include "server/metadata/configs/configs_commands.h"
 #include "server/metadata/credentials/credentials_commands.h"
@@ -26,18 +27,21 @@ using CommandRequest =
                  v1::UnregisterBrokerRequest, v1::CreateTopicsRequest, v1::DeleteTopicsRequest,
                  v1::CreatePartitionsRequest, v1::AlterPartitionRequest, v1::AlterConfigsRequest,
                  v1::AlterClientQuotasRequest, v1::CreateAclsRequest, v1::DeleteAclsRequest,
+                 v1::BlockPrincipalRequest, v1::UnblockPrincipalRequest,
                  v1::AlterUserScramCredentialsRequest, v1::UpdateFeaturesRequest,
                  v1::AllocateProducerIdsRequest, v1::DrainBrokerRequest, v1::UndrainBrokerRequest,
                  v1::ElectLeadersRequest, v1::AlterPartitionReassignmentsRequest, v1::CommitRequest,
                  v1::OpenSessionRequest, v1::CloseSessionRequest, v1::EnableKafkaRequest>;
 
 // Every request that reads it: those with a Query.
-using QueryRequest = std::variant<
-    v1::GetEntryRequest, v1::ListEntriesRequest, v1::ListBrokersRequest, v1::ListTopicsRequest,
-    v1::GetTopicRequest, v1::DescribeConfigsRequest, v1::DescribeClientQuotasRequest,
-    v1::DescribeAclsRequest, v1::DescribeUserScramCredentialsRequest, v1::DescribeFeaturesRequest,
-    v1::ListEntryNamespacesRequest, v1::GetBrokerRequest, v1::DescribePartitionsRequest,
-    v1::ListPartitionReassignmentsRequest, v1::ListSessionsRequest, v1::DescribeKafkaRequest>;
+using QueryRequest =
+    std::variant<v1::GetEntryRequest, v1::ListEntriesRequest, v1::ListBrokersRequest,
+                 v1::ListTopicsRequest, v1::GetTopicRequest, v1::DescribeConfigsRequest,
+                 v1::DescribeClientQuotasRequest, v1::DescribeAclsRequest, v1::ListBlocksRequest,
+                 v1::DescribeUserScramCredentialsRequest, v1::DescribeFeaturesRequest,
+                 v1::ListEntryNamespacesRequest, v1::GetBrokerRequest,
+                 v1::DescribePartitionsRequest, v1::ListPartitionReassignmentsRequest,
+                 v1::ListSessionsRequest, v1::DescribeKafkaRequest>;
 
 // Their answers, in the same order. These are declared for their types only.
 template <typename... Requests>

@@ -64,6 +64,10 @@ void MetadataDelta::ReplayFeatureLevel(const v1::FeatureLevelRecord& record, Off
       Get<RequestsImage>().HasOwners()) {
     Change<RequestsImage>().DropOwners();
   }
+  const bool matches_ranges = Get<FeaturesImage>().metadata_level() >= kAclRangesLevel;
+  if (Get<AclsImage>().matches_ranges != matches_ranges) {
+    Change<AclsImage>().matches_ranges = matches_ranges;
+  }
 }
 
 void MetadataDelta::Replay(const v1::MetadataRecord& record, Offset offset) {
@@ -102,6 +106,14 @@ void MetadataDelta::Replay(const v1::MetadataRecord& record, Offset offset) {
                   [&](const v1::RemoveTopicRecord& inner) {
                     ReplayInItsDomain(inner, offset);
                     Change<ConfigsImage>().ForgetTopic(inner, offset, Get<TopicsImage>());
+                  },
+                  [&](const v1::BlockRecord& inner) {
+                    ReplayInItsDomain(inner, offset);
+                    Change<AclsImage>().SetHasBlockRecord(inner.principal(), true);
+                  },
+                  [&](const v1::RemoveBlockRecord& inner) {
+                    ReplayInItsDomain(inner, offset);
+                    Change<AclsImage>().SetHasBlockRecord(inner.principal(), false);
                   },
                   [&](const v1::EntryRecord& inner) {
                     Change<EntriesImage>().Replay(inner, offset, Get<BrokersImage>());

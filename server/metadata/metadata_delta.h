@@ -77,6 +77,7 @@ class MetadataDelta {
   // is not set any more.
   template <typename Record>
   void FollowMinInsync(const Record& record, const std::string* value, Offset offset);
+  // Also tells the ACLs whether CIDR ranges match at the new level.
   // A downgrade also drops the owners of request ids, which would otherwise block it.
   void ReplayFeatureLevel(const v1::FeatureLevelRecord& record, Offset offset);
 

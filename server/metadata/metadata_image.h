@@ -4,6 +4,7 @@
 #include <memory>
 
 #include "server/metadata/acls/acls_image.h"
+#include "server/metadata/acls/blocks_image.h"
 #include "server/metadata/brokers/brokers_image.h"
 #include "server/metadata/configs/configs_image.h"
 #include "server/metadata/credentials/credentials_image.h"
@@ -25,7 +26,7 @@ namespace kvorum {
 // derived from this list.
 using Domains = DomainList<FeaturesImage, BrokersImage, TopicsImage, ConfigsImage, QuotasImage,
                            ProducerIdsImage, AclsImage, CredentialsImage, EntriesImage,
-                           SessionsImage, KafkaImage, RequestsImage>;
+                           SessionsImage, BlocksImage, KafkaImage, RequestsImage>;
 
 template <typename Image>
 using SharedImage = std::shared_ptr<const Image>;
@@ -60,6 +61,7 @@ class MetadataImage {
   const CredentialsImage& credentials() const { return Get<CredentialsImage>(); }
   const EntriesImage& entries() const { return Get<EntriesImage>(); }
   const SessionsImage& sessions() const { return Get<SessionsImage>(); }
+  const BlocksImage& blocks() const { return Get<BlocksImage>(); }
   const KafkaImage& kafka() const { return Get<KafkaImage>(); }
   const RequestsImage& requests() const { return Get<RequestsImage>(); }
 

@@ -65,6 +65,9 @@ int32_t LevelOfBinding(const v1::AclBinding& binding) {
 }
 
 int32_t LevelOfAcls(const AclsImage& acls) {
+  if (acls.matches_ranges && acls.range_count > 0) {
+    return kAclRangesLevel;  // a lower level could store them, but they would stop matching
+  }
   int32_t level = kFirstLevel;
   for (const auto& [id, record] : acls.by_id) {
     level = std::max(level, LevelOfBinding(record->binding()));

@@ -73,6 +73,10 @@ decltype(auto) VisitRecord(const v1::MetadataRecord& record, Visitor&& visitor) 
       return visitor(record.kafka_cluster());
     case v1::MetadataRecord::kKafkaQuorum:
       return visitor(record.kafka_quorum());
+    case v1::MetadataRecord::kBlock:
+      return visitor(record.block());
+    case v1::MetadataRecord::kRemoveBlock:
+      return visitor(record.remove_block());
     case v1::MetadataRecord::RECORD_NOT_SET:
       break;
   }
@@ -96,6 +100,8 @@ enum MetadataLevel : int32_t {
   kSessionsLevel = 5,       // sessions of clients, their entries, locks
   kRequestOwnersLevel = 6,  // request ids that belong to a principal
   kKafkaLevel = 6,          // the Kafka records, and the fields that Kafka brokers need
+  kBlocksLevel = 6,         // blocked principals
+  kAclRangesLevel = 6,      // CIDR ranges as the hosts of ACLs
 };
 inline constexpr int32_t kMinMetadataLevel = kFirstLevel;
 inline constexpr int32_t kMaxMetadataLevel = 6;
@@ -109,7 +115,7 @@ inline constexpr std::array kHeldFromLevel = {
     "reassignments whose target was changed, configs that only brokers know, access control of "
     "entries",
     "sessions, the numbers of locks",
-    "Kafka support, which cannot be turned off",
+    "blocked principals, ACLs for CIDR ranges, or Kafka support, which cannot be turned off",
 };
 static_assert(kHeldFromLevel.size() == kMaxMetadataLevel);
 
@@ -163,6 +169,9 @@ constexpr RecordTraits TraitsOf(v1::MetadataRecord::RecordCase kind) {
     case v1::MetadataRecord::kKafkaCluster:
     case v1::MetadataRecord::kKafkaQuorum:
       return {.since = kKafkaLevel, .is_private = true};
+    case v1::MetadataRecord::kBlock:
+    case v1::MetadataRecord::kRemoveBlock:
+      return {.since = kBlocksLevel, .is_private = true};
   }
   return {};
 }

@@ -345,7 +345,7 @@ void ClientRequests::HandleDownloadBackup(Now now, const v1::DownloadBackupReque
   const auto give = [this, now, request, context, done = std::move(done)](absl::Status status) {
     status.Update(CheckMayAsk(request, context));
     if (status.ok()) {
-      done(BackupSource{HeadOfBackup(now), ports_.applier.image()});
+      done(BackupSource{HeadOfBackup(now), ports_.applier.image(), downloads_.Add(context.caller)});
     } else {
       done(std::move(status));
     }

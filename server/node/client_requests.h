@@ -18,6 +18,7 @@
 #include "server/node/commit_history.h"
 #include "server/node/content_digests.h"
 #include "server/node/known_peers.h"
+#include "server/node/open_downloads.h"
 #include "server/node/ports.h"
 #include "server/node/quorum_changes.h"
 #include "server/node/reads.h"
@@ -32,6 +33,7 @@ namespace kvorum {
 struct BackupSource {
   v1::BackupHead head;
   std::shared_ptr<const MetadataImage> image;
+  OpenDownloads::RevokedFlag is_revoked = nullptr;
 };
 
 // Checks whether this node can serve a client request, passes it to the responsible component and
@@ -67,6 +69,7 @@ class ClientRequests {
         renewals_({ports_.core, ports_.standing, ports_.controller, ports_.read_offsets}) {}
 
   Renewals& renewals() { return renewals_; }
+  void OnApplied() { downloads_.Reauthorize(ports_.access, *ports_.applier.image()); }
 
   void HandleCommand(Now now, controller::Command command, const RequestContext& context,
                      Done<controller::CommandReply> done);
@@ -135,6 +138,7 @@ class ClientRequests {
   const Ports ports_;
   const Duration default_timeout_;
   Renewals renewals_;
+  OpenDownloads downloads_;
 };
 
 }  // namespace kvorum

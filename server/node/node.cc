@@ -285,6 +285,7 @@ void Node::OnApplied(Now now) {
   serving_state_.OnApplied();
   controller_.OnCommitted(now, applier_.image());
   reads_.OnApplied(now);
+  requests().OnApplied();
   MaybeActivate(now);
 }
 

@@ -52,7 +52,9 @@ void Renewals::AnswerBarrier(Now now, const v1::ReadBarrierRequest& request, Bar
         RequestContext context;
         if (!renewal.principal().empty()) {
           context.caller =
-              std::make_shared<const Caller>(Caller{renewal.principal(), renewal.address()});
+              std::make_shared<const Caller>(Caller{.principal = renewal.principal(),
+                                                    .address = renewal.address(),
+                                                    .principal_alias = renewal.principal_alias()});
         }
         RenewConfirmed(confirmed, renew, context,
                        [answer = std::move(response), done](const auto& renewed) mutable {
@@ -74,6 +76,7 @@ bool Renewals::Forward(const v1::RenewSessionRequest& request, const RequestCont
   if (context.caller != nullptr) {
     barrier.mutable_renewal()->set_principal(context.caller->principal);
     barrier.mutable_renewal()->set_address(context.caller->address);
+    barrier.mutable_renewal()->set_principal_alias(context.caller->principal_alias);
   }
   const uint64_t id = ++last_id_;
   if (!ports_.read_offsets.SendBarrier(std::move(barrier), [this, id](Now, const auto& response) {

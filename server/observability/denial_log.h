@@ -4,7 +4,7 @@
 #include <functional>
 #include <map>
 #include <string>
-#include <tuple>
+#include <utility>
 
 #include "server/base/mutex.h"
 #include "server/base/time.h"
@@ -14,8 +14,9 @@
 namespace kvorum {
 
 // Logs authorization denials. For each principal, method and resource it writes at most one line a
-// minute, with a count. Callers cannot fill the log or the memory by sending many requests. Owned
-// by the composition root; thread-safe.
+// minute, with a count. Each principal has its own quota of resources, beyond which it gets one
+// line for each method. A caller therefore cannot fill the log or the memory, or hide the denials
+// of others. Owned by the composition root; thread-safe.
 class DenialLog : public DenialObserver {
  public:
   using Clock = std::function<TimePoint()>;
@@ -29,20 +30,25 @@ class DenialLog : public DenialObserver {
   void OnRefused(const Denial& refusal) override EXCLUDES_LOCK(mutex_);
 
  private:
-  using Subject = std::tuple<std::string, std::string, std::string>;
   struct Told {
     TimePoint at;
     int64_t times_since = 0;
   };
+  struct PrincipalDenials {
+    std::map<uint64_t, Told>
+        by_subject;  // by a hash, because names are unvalidated and can be long
+    TimePoint last_denial;
+    TimePoint next_cleanup;
+  };
 
   // Returns the number of denials to log now, or 0 if no line is due.
-  int64_t CountOf(Subject subject, TimePoint now) EXCLUDES_LOCK(mutex_);
+  int64_t CountOf(const Denial& denial, TimePoint now) EXCLUDES_LOCK(mutex_);
 
   Metrics& metrics_;
   const Clock clock_;
   const Writer write_;
   Mutex mutex_;
-  std::map<Subject, Told> told_ GUARDED_BY(mutex_);
+  std::map<std::string, PrincipalDenials> by_principal_ GUARDED_BY(mutex_);
 };
 
 }  // namespace kvorum

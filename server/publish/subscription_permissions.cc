@@ -162,6 +162,9 @@ absl::StatusOr<Filter> FilterFor(const AccessPolicy& policy, const Authorization
     Report(policy, nullptr, method, Permission());
     return is_enforced ? RefusalOf(nullptr, Permission()) : SubscriptionFilter::Parse(request);
   }
+  if (absl::Status status = CheckNotBlocked(policy, grounds.acls, *caller, method); !status.ok()) {
+    return status;
+  }
   const Authorizer authorizer(grounds.acls, *caller);
   // A broker that has lost its role is rejected, because an empty view would tell it that all
   // topics were deleted.

@@ -1,6 +1,9 @@
 #include "server/security/access_policy.h"
 
+#include <memory>
 #include <string_view>
+
+#include "server/security/certificate_owner.h"
 
 namespace kvorum {
 namespace {
@@ -17,10 +20,25 @@ Authorization AuthorizationOf(AuthorizationMode mode) {
   return Authorization::kOn;
 }
 
+PrincipalRole RoleOfOwner(const rpc::CertificateOwner& owner) {
+  if (owner.is_super_user) {
+    return PrincipalRole::kSuperUser;
+  }
+  if (owner.is_controller) {
+    return PrincipalRole::kController;
+  }
+  return owner.broker_id.has_value() ? PrincipalRole::kBroker : PrincipalRole::kUser;
+}
+
 }  // namespace
 
 AccessPolicy AccessPolicyOf(const SecuritySettings& settings, DenialObserver& refusals) {
-  return {.authorization = AuthorizationOf(settings.authorization), .observer = &refusals};
+  return {.authorization = AuthorizationOf(settings.authorization),
+          .observer = &refusals,
+          .find_role = [shared = std::make_shared<const SecuritySettings>(settings)](
+                           std::string_view principal) {
+            return RoleOfOwner(rpc::OwnerOfPrincipal(principal, *shared));
+          }};
 }
 
 rpc::SuperUserCheck SuperUserCheckOf(const SecuritySettings& settings, DenialObserver& refusals) {

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "client/common/text/utf8.h"
+#include "client/common/tls/subject.h"
 #include "server/base/errors.h"
 #include "server/base/wildcard.h"
 
@@ -61,16 +62,46 @@ std::optional<int32_t> IdIn(std::string_view principal, std::string_view pattern
                                                                     : std::nullopt;
 }
 
-std::string PrincipalOf(std::string_view name, const std::vector<PrincipalRule>& rules) {
+// Applies the first rule that matches `name` or its other spelling, which may be the same.
+std::string PrincipalOf(std::string_view name, std::string_view other_spelling,
+                        const std::vector<PrincipalRule>& rules) {
   for (const PrincipalRule& rule : rules) {
-    if (const auto filling = MatchWildcard(rule.pattern, name)) {
-      return FillWildcard(rule.principal, *filling);
+    for (const std::string_view spelling : {name, other_spelling}) {
+      if (const auto filling = MatchWildcard(rule.pattern, spelling)) {
+        return FillWildcard(rule.principal, *filling);
+      }
     }
   }
   return fmt::format("{}{}", kUser, name);
 }
 
+// Adds the roles that the settings give to `principal`.
+void AddRoles(std::string_view principal, const SecuritySettings& settings,
+              CertificateOwner& owner) {
+  if (std::ranges::find(settings.super_users, principal) != settings.super_users.end()) {
+    owner.is_super_user = true;
+  }
+  if (const std::optional<int32_t> id = IdIn(principal, settings.broker_principal)) {
+    owner.broker_id = BrokerId(*id);
+  }
+  if (const std::optional<int32_t> id = IdIn(principal, settings.controller_principal)) {
+    owner.node_id = NodeId(*id);
+    owner.is_controller = true;
+  }
+  const bool share_one = settings.controller_principal.find('*') == std::string::npos;
+  if (share_one && principal == settings.controller_principal) {
+    owner.is_controller = true;
+  }
+}
+
 }  // namespace
+
+CertificateOwner OwnerOfPrincipal(std::string_view principal, const SecuritySettings& settings) {
+  CertificateOwner owner;
+  owner.principal = principal;
+  AddRoles(principal, settings, owner);
+  return owner;
+}
 
 Reading<CertificateOwner> OwnerOf(const tls::Certificate& certificate,
                                   const SecuritySettings& settings) {
@@ -79,27 +110,31 @@ Reading<CertificateOwner> OwnerOf(const tls::Certificate& certificate,
   if (fields.size() != 1) {
     return {{}, fmt::format("the certificate must have one {}, and has {}", source, fields.size())};
   }
-  if (const std::string_view fault = FaultOfName(fields.front()); !fault.empty()) {
+  // Earlier releases wrote a subject in OpenSSL's format. It remains valid in ACLs and settings,
+  // and it is the principal if Kafka's format is not a valid name.
+  const std::string& earlier = fields.front();
+  std::string name = earlier;
+  if (settings.principal_source == PrincipalSource::kSubject && certificate.parsed != nullptr) {
+    if (std::string subject = tls::KafkaSubjectOf(certificate); FaultOfName(subject).empty()) {
+      name = std::move(subject);
+    }
+  }
+  if (const std::string_view fault = FaultOfName(name); !fault.empty()) {
     return {{}, fmt::format("the {} of the certificate {}", source, fault)};
   }
-  CertificateOwner owner;
-  owner.principal = PrincipalOf(fields.front(), settings.principal_map);
-  if (const std::string_view fault =
-          FaultOfName(std::string_view(owner.principal).substr(kUser.size()));
-      !fault.empty()) {
+  const auto fault_of = [](std::string_view principal) {
+    return FaultOfName(principal.substr(kUser.size()));
+  };
+  const std::string alias = PrincipalOf(earlier, earlier, settings.principal_map);
+  const std::string mapped = PrincipalOf(name, earlier, settings.principal_map);
+  CertificateOwner owner = OwnerOfPrincipal(fault_of(mapped).empty() ? mapped : alias, settings);
+  if (const std::string_view fault = fault_of(owner.principal); !fault.empty()) {
     return {{}, fmt::format("the result of principal-map for the {} {}", source, fault)};
   }
-  owner.is_super_user = std::find(settings.super_users.begin(), settings.super_users.end(),
-                                  owner.principal) != settings.super_users.end();
-  if (const std::optional<int32_t> id = IdIn(owner.principal, settings.broker_principal)) {
-    owner.broker_id = BrokerId(*id);
+  if (alias != owner.principal && fault_of(alias).empty()) {
+    owner.principal_alias = alias;
+    AddRoles(alias, settings, owner);
   }
-  if (const std::optional<int32_t> id = IdIn(owner.principal, settings.controller_principal)) {
-    owner.node_id = NodeId(*id);
-  }
-  const bool share_one = settings.controller_principal.find('*') == std::string::npos;
-  owner.is_controller =
-      share_one ? owner.principal == settings.controller_principal : owner.node_id.has_value();
   owner.validity = ValidityOf(certificate);
   return {std::move(owner), ""};
 }
@@ -109,11 +144,12 @@ Reading<CertificateOwner> KafkaOwnerOf(const tls::Certificate& certificate,
   if (settings.kafka.subject_rules.empty()) {
     return OwnerOf(certificate, settings);
   }
-  const absl::StatusOr<std::string> name = settings.kafka.subject_rules.Apply(certificate.subject);
+  const std::string subject = tls::KafkaSubjectOf(certificate);
+  const absl::StatusOr<std::string> name = settings.kafka.subject_rules.Apply(subject);
   if (!name.ok()) {
     return {{},
             fmt::format("kafka-principal-mapping-rules cannot map the subject {:?}: {}",
-                        CutText(certificate.subject, kMaxNameBytes), MessageOf(name.status()))};
+                        CutText(subject, kMaxNameBytes), MessageOf(name.status()))};
   }
   if (const std::string_view fault = FaultOfName(*name); !fault.empty()) {
     return {{}, fmt::format("the name from kafka-principal-mapping-rules {}", fault)};

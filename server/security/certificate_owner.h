@@ -13,7 +13,8 @@ namespace kvorum::rpc {
 
 // The identity and roles that a certificate grants.
 struct CertificateOwner {
-  std::string principal;  // "User:alice"
+  std::string principal;        // "User:alice"
+  std::string principal_alias;  // see Caller::principal_alias
   bool is_super_user = false;
   std::optional<BrokerId> broker_id;  // set if the owner is a broker
   bool is_controller = false;
@@ -31,5 +32,8 @@ Reading<CertificateOwner> OwnerOf(const tls::Certificate& certificate,
 // the one that Kafka derives, and it has no role.
 Reading<CertificateOwner> KafkaOwnerOf(const tls::Certificate& certificate,
                                        const SecuritySettings& settings);
+
+// Returns the roles that `settings` give to a certificate with this principal.
+CertificateOwner OwnerOfPrincipal(std::string_view principal, const SecuritySettings& settings);
 
 }  // namespace kvorum::rpc

@@ -119,6 +119,8 @@ const std::vector<std::string>& CommandMethods() {
                                     "kvorum.v1.QuotaService/AlterClientQuotas",
                                     "kvorum.v1.AclService/CreateAcls",
                                     "kvorum.v1.AclService/DeleteAcls",
+                                    "kvorum.v1.AclService/BlockPrincipal",
+                                    "kvorum.v1.AclService/UnblockPrincipal",
                                     "kvorum.v1.CredentialService/AlterUserScramCredentials",
                                     "kvorum.v1.FeatureService/UpdateFeatures",
                                     "kvorum.v1.KafkaService/EnableKafka",
@@ -140,6 +142,7 @@ const std::vector<std::string>& QueryMethods() {
                                     "kvorum.v1.ConfigService/DescribeConfigs",
                                     "kvorum.v1.QuotaService/DescribeClientQuotas",
                                     "kvorum.v1.AclService/DescribeAcls",
+                                    "kvorum.v1.AclService/ListBlocks",
                                     "kvorum.v1.CredentialService/DescribeUserScramCredentials",
                                     "kvorum.v1.FeatureService/DescribeFeatures",
                                     "kvorum.v1.KafkaService/DescribeKafka",
@@ -158,6 +161,7 @@ const std::vector<std::string>& ListMethods() {
                                     "kvorum.v1.ConfigService/DescribeConfigs",
                                     "kvorum.v1.QuotaService/DescribeClientQuotas",
                                     "kvorum.v1.AclService/DescribeAcls",
+                                    "kvorum.v1.AclService/ListBlocks",
                                     "kvorum.v1.CredentialService/DescribeUserScramCredentials",
                                     "kvorum.v1.MaintenanceService/ListCommits"};
   return methods;

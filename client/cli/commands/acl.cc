@@ -5,10 +5,12 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 
 #include "client/cli/cli.h"
+#include "client/cli/commands/acl_block.h"
 #include "client/record_text.h"
 
 namespace kvorum::client::cli {
@@ -24,6 +26,7 @@ struct AclArgs {
   v1::AclPermission permission = v1::ACL_PERMISSION_ANY;
   bool is_denied = false;
   bool is_sure = false;
+  bool validate_only = false;
   int limit = kDefaultListLimit;
 };
 
@@ -76,67 +79,18 @@ ExitCode Create(const CommandContext& context, const AclArgs& args) {
   binding.set_operation(args.operation);
   binding.set_permission(args.is_denied ? v1::ACL_PERMISSION_DENY : v1::ACL_PERMISSION_ALLOW);
   const std::string text = AclText(binding);
-  return Finish(context, context.client->CreateAcls(std::move(request)),
-                [&](const v1::CreateAclsResponse::Result& result) {
-                  return fmt::format("created {} {}", result.id(), text);
-                });
-}
-
-// What denies `principal` everything, whatever else allows it.
-v1::CreateAclsRequest MakeBlock(const CommandContext& context, const std::string& principal,
-                                bool with_entries) {
-  v1::CreateAclsRequest request;
-  *request.mutable_options() = context.MakeWriteOptions();
-  request.set_all_or_nothing(true);
-  for (const auto& [name, type] : ValuesByName<v1::AclResourceType>(
-           *v1::AclResourceType_descriptor(), v1::ACL_RESOURCE_TYPE_TOPIC)) {
-    if (type == v1::ACL_RESOURCE_TYPE_ENTRY && !with_entries) {
-      continue;
-    }
-    v1::AclBinding& binding = *request.add_acls();
-    binding.set_resource_type(type);
-    binding.set_resource_name(type == v1::ACL_RESOURCE_TYPE_CLUSTER ? "kafka-cluster" : "*");
-    binding.set_pattern_type(v1::ACL_PATTERN_TYPE_LITERAL);
-    binding.set_principal(principal);
-    binding.set_host("*");
-    binding.set_operation(v1::ACL_OPERATION_ALL);
-    binding.set_permission(v1::ACL_PERMISSION_DENY);
+  const Result<v1::CreateAclsResponse> answer = context.client->CreateAcls(std::move(request));
+  if (answer.ok() && answer->results_size() == 1 && !answer->results(0).warning().empty()) {
+    context.err << "warning: " << PlainText(answer->results(0).warning()) << "\n";
   }
-  return request;
-}
-
-ExitCode Block(const CommandContext& context, const AclArgs& args) {
-  v1::CreateAclsRequest request = MakeBlock(context, *args.principal, /*with_entries=*/true);
-  Result<v1::CreateAclsResponse> answer = context.client->CreateAcls(request);
-  if (!answer.ok() && answer.error().reason == v1::UNSUPPORTED_VERSION) {
-    // At that level nobody can be allowed any entries.
-    request = MakeBlock(context, *args.principal, /*with_entries=*/false);
-    answer = context.client->CreateAcls(request);
-  }
-  int next = 0;
   return Finish(context, answer, [&](const v1::CreateAclsResponse::Result& result) {
-    return fmt::format("created {} {}", result.id(), AclText(request.acls(next++)));
+    return fmt::format("created {} {}", result.id(), text);
   });
 }
 
-ExitCode Delete(const CommandContext& context, const AclArgs& args) {
-  if (!args.is_sure) {
-    context.err
-        << "error: this deletes all matching ACLs; review them with 'acl list', then add --yes\n";
-    return ExitCode::kUsage;
-  }
-  v1::DeleteAclsRequest request;
-  *request.mutable_options() = context.MakeWriteOptions();
-  *request.add_filters() = ToFilter(args);
-  return Finish(context, context.client->DeleteAcls(std::move(request)),
-                [](const v1::DeleteAclsResponse::Result& result) {
-                  return fmt::format("deleted {} entries", result.ids_size());
-                });
-}
-
-ExitCode List(const CommandContext& context, const AclArgs& args) {
+Result<v1::DescribeAclsResponse> FindAcls(const CommandContext& context, const AclArgs& args) {
   using Response = v1::DescribeAclsResponse;
-  const Result<Response> answer = CollectPages<Response>(
+  return CollectPages<Response>(
       args.limit,
       [&](const v1::PageRequest& page) {
         v1::DescribeAclsRequest request;
@@ -148,6 +102,88 @@ ExitCode List(const CommandContext& context, const AclArgs& args) {
         all.mutable_acls()->MergeFrom(page.acls());
         return all.acls_size();
       });
+}
+
+// Returns true if the filter selects all DENY ACLs of one principal. Scripts that were written
+// before `acl unblock` existed undo a block in this way.
+bool SelectsAllDenialsOfOne(const AclArgs& args) {
+  return args.principal.has_value() && args.permission != v1::ACL_PERMISSION_ALLOW &&
+         args.resource_type == v1::ACL_RESOURCE_TYPE_ANY && !args.resource_name.has_value() &&
+         args.pattern_type == v1::ACL_PATTERN_TYPE_ANY && !args.host.has_value() &&
+         args.operation == v1::ACL_OPERATION_ANY;
+}
+
+// Handles the block records that remain after the `deleted` ACLs are gone.
+ExitCode HandleBlocks(const CommandContext& context, const AclArgs& args,
+                      const std::map<std::string, v1::AclBinding>& deleted) {
+  std::set<std::string> denied;
+  for (const auto& [id, binding] : deleted) {
+    if (binding.permission() == v1::ACL_PERMISSION_DENY &&
+        binding.operation() == v1::ACL_OPERATION_ALL &&
+        binding.resource_type() == v1::ACL_RESOURCE_TYPE_CLUSTER) {
+      denied.insert(binding.principal());
+    }
+  }
+  if (!denied.empty() && SelectsAllDenialsOfOne(args)) {
+    return FinishUndoOfBlock(context, *args.principal, args.validate_only);
+  }
+  if (args.principal.has_value()) {
+    denied.insert(*args.principal);
+  }
+  if (!args.validate_only) {
+    WarnOfRemainingBlocks(context, denied);
+  }
+  return ExitCode::kOk;
+}
+
+// Shows the matching ACLs and asks for --yes.
+ExitCode RefuseUnconfirmed(const CommandContext& context,
+                           const Result<v1::DescribeAclsResponse>& matching) {
+  if (!matching.ok()) {
+    context.Fail(matching.error());
+    return context.Refuse("this deletes all matching ACLs; add --yes to confirm");
+  }
+  for (const v1::Acl& acl : matching->acls()) {
+    context.err << PlainText(fmt::format("would delete {} {}", acl.id(), AclText(acl.binding())))
+                << "\n";
+  }
+  context.SayIfCut(matching->page());
+  return context.Refuse(
+      fmt::format("this deletes {} matching ACLs; add --yes to confirm", matching->acls_size()));
+}
+
+ExitCode Delete(const CommandContext& context, const AclArgs& args) {
+  const Result<v1::DescribeAclsResponse> matching = FindAcls(context, args);
+  if (!args.is_sure && !args.validate_only) {
+    return RefuseUnconfirmed(context, matching);
+  }
+  // The response has only ids. A caller that may not list ACLs can still delete them.
+  std::map<std::string, v1::AclBinding> bindings;
+  for (int i = 0; matching.ok() && i < matching->acls_size(); ++i) {
+    bindings[matching->acls(i).id()] = matching->acls(i).binding();
+  }
+  v1::DeleteAclsRequest request;
+  *request.mutable_options() = context.MakeWriteOptions();
+  request.mutable_options()->set_validate_only(args.validate_only);
+  *request.add_filters() = ToFilter(args);
+  const char* verb = args.validate_only ? "would delete" : "deleted";
+  const Result<v1::DeleteAclsResponse> answer = context.client->DeleteAcls(std::move(request));
+  const ExitCode code = Finish(context, answer, [&](const v1::DeleteAclsResponse::Result& result) {
+    for (const std::string& id : result.ids()) {
+      const std::string text = bindings.contains(id) ? " " + AclText(bindings.at(id)) : "";
+      context.out << PlainText(fmt::format("{} {}{}", verb, id, text)) << "\n";
+    }
+    return fmt::format("{} {} entries", verb, result.ids_size());
+  });
+  if (!answer.ok() || answer->results(0).status().code() != 0) {
+    return code;
+  }
+  const ExitCode of_blocks = HandleBlocks(context, args, bindings);
+  return code == ExitCode::kOk ? of_blocks : code;
+}
+
+ExitCode List(const CommandContext& context, const AclArgs& args) {
+  const Result<v1::DescribeAclsResponse> answer = FindAcls(context, args);
   return PrintList(
       context, answer,
       Table({"ID", "PERMISSION", "PRINCIPAL", "HOST", "OPERATION", "RESOURCE", "PATTERN", "NAME"}),
@@ -186,7 +222,8 @@ void AddBinding(CLI::App& command, const SharedAclArgs& args, int first) {
           ValuesByName<v1::AclPatternType>(*v1::AclPatternType_descriptor(), first_pattern));
   CLI::Option* principal = command.add_option(
       "--principal", args->principal, "Specify the principal as Type:name, for example User:alice");
-  command.add_option("--host", args->host, "Specify the client address, or * for any");
+  command.add_option("--host", args->host,
+                     "Specify the client address, a CIDR range, or * for any");
   CLI::Option* operation =
       AddEnum(command, "--operation", args->operation,
               ValuesByName<v1::AclOperation>(*v1::AclOperation_descriptor(), first));
@@ -212,15 +249,6 @@ void AddAclCommands(CLI::App& app, CommandContext& context) {
   AddBinding(*create, args, v1::ACL_RESOURCE_TYPE_TOPIC);
   create->add_flag("--deny", args->is_denied, "Deny the operation instead of allowing it");
 
-  CLI::App* block = AddVerb(*acl, context, "block",
-                            "Deny a principal all operations, for example after its certificate "
-                            "was stolen. To undo this, use acl delete --permission deny",
-                            Block, args);
-  block
-      ->add_option("PRINCIPAL", args->principal,
-                   "Specify the principal as Type:name, for example User:broker-7")
-      ->required();
-
   CLI::App* list = AddVerb(*acl, context, "list", "List ACLs", List, args);
   AddBinding(*list, args, v1::ACL_RESOURCE_TYPE_ANY);
   list->add_option("--limit", args->limit, "Show at most this many items")
@@ -229,7 +257,11 @@ void AddAclCommands(CLI::App& app, CommandContext& context) {
 
   CLI::App* remove = AddVerb(*acl, context, "delete", "Delete all matching ACLs", Delete, args);
   AddBinding(*remove, args, v1::ACL_RESOURCE_TYPE_ANY);
-  remove->add_flag("--yes", args->is_sure, "Confirm the deletion (required)");
+  remove->add_flag(
+      "--yes", args->is_sure,
+      "Confirm the deletion. Without it, the command lists the matching ACLs and fails");
+  remove->add_flag("--validate-only,--dry-run", args->validate_only,
+                   "List the ACLs that would be deleted without changing anything");
 }
 
 }  // namespace kvorum::client::cli

@@ -18,6 +18,7 @@ struct FeatureArgs {
   bool is_unsafe = false;
   bool is_sure = false;
   bool validate_only = false;
+  bool accepts_acl_ranges = false;
 };
 
 bool ParseLevel(const std::string& text, std::string& name, int32_t& level) {
@@ -49,6 +50,7 @@ ExitCode Update(const CommandContext& context, const FeatureArgs& args,
     item.set_upgrade_type(type);
   }
   request.mutable_options()->set_validate_only(args.validate_only);
+  request.set_accept_acl_ranges(args.accepts_acl_ranges);
   return Finish(context, context.client->UpdateFeatures(std::move(request)),
                 [&](const v1::UpdateFeaturesResponse::Result& result) {
                   return fmt::format("{} {}", args.validate_only ? "would change" : "changed",
@@ -103,6 +105,8 @@ void AddFeatureCommands(CLI::App& app, CommandContext& context) {
   CLI::App* upgrade = AddVerb(*feature, context, "upgrade", "Raise feature levels", Upgrade, args);
   CLI::App* downgrade =
       AddVerb(*feature, context, "downgrade", "Lower feature levels", Downgrade, args);
+  upgrade->add_flag("--accept-acl-ranges", args->accepts_acl_ranges,
+                    "Let stored ACLs with a CIDR range take effect at metadata.version 6");
   downgrade->add_flag("--unsafe", args->is_unsafe, "Allow a downgrade that can lose metadata");
   downgrade->add_flag("--yes", args->is_sure, "Skip the confirmation");
   for (CLI::App* command : {upgrade, downgrade}) {

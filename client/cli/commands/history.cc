@@ -146,6 +146,8 @@ std::string ThingText(const v1::ThingChange& change, int count) {
     case v1::THING_KIND_ACL:
       return fmt::format("acl {}{}{}", change.name(), change.has_acl() ? " " : "",
                          change.has_acl() ? AclText(change.acl()) : "");
+    case v1::THING_KIND_BLOCK:
+      return "block of " + name;
     case v1::THING_KIND_CREDENTIAL:
       return fmt::format("credential {} of {}",
                          EnumText(v1::ScramMechanism_Name(change.mechanism())), name);

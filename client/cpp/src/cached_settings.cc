@@ -56,6 +56,8 @@ SettingsState::Problem SettingsState::Apply(const v1::MetadataRecord& record) {
     case v1::MetadataRecord::kLockNumber:
     case v1::MetadataRecord::kKafkaCluster:
     case v1::MetadataRecord::kKafkaQuorum:
+    case v1::MetadataRecord::kBlock:
+    case v1::MetadataRecord::kRemoveBlock:
       return "record that is private to controllers";
     // MetadataCache's own.
     case v1::MetadataRecord::kNoOp:

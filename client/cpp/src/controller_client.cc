@@ -440,6 +440,21 @@ Result<v1::DescribeAclsResponse> ControllerClient::DescribeAcls(v1::DescribeAcls
   return Call(&v1::AclService::Stub::DescribeAcls, CallKind::kRead, std::move(request), call);
 }
 
+Result<v1::BlockPrincipalResponse> ControllerClient::BlockPrincipal(
+    v1::BlockPrincipalRequest request, const CallOptions& call) {
+  return Call(&v1::AclService::Stub::BlockPrincipal, CallKind::kWrite, std::move(request), call);
+}
+
+Result<v1::UnblockPrincipalResponse> ControllerClient::UnblockPrincipal(
+    v1::UnblockPrincipalRequest request, const CallOptions& call) {
+  return Call(&v1::AclService::Stub::UnblockPrincipal, CallKind::kWrite, std::move(request), call);
+}
+
+Result<v1::ListBlocksResponse> ControllerClient::ListBlocks(v1::ListBlocksRequest request,
+                                                            const CallOptions& call) {
+  return Call(&v1::AclService::Stub::ListBlocks, CallKind::kRead, std::move(request), call);
+}
+
 Result<v1::AlterUserScramCredentialsResponse> ControllerClient::AlterUserScramCredentials(
     v1::AlterUserScramCredentialsRequest request, const CallOptions& call) {
   return Call(&v1::CredentialService::Stub::AlterUserScramCredentials, CallKind::kWrite,

@@ -79,6 +79,9 @@ class Methods:
     create_acls = Method(v1.CreateAclsRequest, v1.CreateAclsResponse, Kind.IDEMPOTENT)
     delete_acls = Method(v1.DeleteAclsRequest, v1.DeleteAclsResponse, Kind.ONCE)
     describe_acls = Method(v1.DescribeAclsRequest, v1.DescribeAclsResponse, Kind.READ)
+    block_principal = Method(v1.BlockPrincipalRequest, v1.BlockPrincipalResponse, Kind.IDEMPOTENT)
+    unblock_principal = Method(v1.UnblockPrincipalRequest, v1.UnblockPrincipalResponse, Kind.ONCE)
+    list_blocks = Method(v1.ListBlocksRequest, v1.ListBlocksResponse, Kind.READ)
 
     alter_user_scram_credentials = Method(
         v1.AlterUserScramCredentialsRequest, v1.AlterUserScramCredentialsResponse, Kind.ONCE)

@@ -6,6 +6,7 @@
 #include <optional>
 #include <utility>
 
+#include "client/common/text/utf8.h"
 #include "server/base/errors.h"
 #include "server/metadata/brokers/broker_fencing.h"
 #include "server/metadata/request_checks.h"
@@ -20,6 +21,9 @@ using Level = v1::AccessRule;
 // The item limit of requests with a result for each item (kMaxTopicsPerRequest,
 // kMaxConfigResourcesPerRequest).
 constexpr int kMaxItems = 1'000;
+
+// Names are reported before they are validated. Every valid name is shorter than this.
+constexpr size_t kMaxReportedNameBytes = 2'048;
 
 const Caller& Nobody() {
   static const Caller& nobody = *new Caller{.principal = "User:ANONYMOUS", .address = ""};
@@ -100,6 +104,9 @@ class Bench {
     if (need.only_if_restored && !WasRestored(grounds_.provenance)) {
       return absl::OkStatus();
     }
+    if (need.only_if_taking_over && !IsTakingOver(need.name)) {
+      return absl::OkStatus();
+    }
     switch (need.level) {
       case Level::ANYBODY:
         return absl::OkStatus();
@@ -127,29 +134,61 @@ class Bench {
                            : authorizer_.Allows(need.operation, need.type, need.name));
   }
 
-  // An ended session passes here and is rejected later as expired. Any caller may use a session
-  // that was opened without authentication, so that it survives the switch to TLS.
-  bool MayUseSession(const Permission& need) const {
-    const v1::SessionRecord* session = grounds_.sessions.Find(need.name);
-    return session == nullptr || session->principal().empty() ||
-           session->principal() == caller_.principal || authorizer_.AllowsOnCluster(need.operation);
+  // Returns true if the named entry exists and would outlive the caller's own sessions.
+  bool IsTakingOver(std::string_view name) const {
+    const size_t slash = name.find('/');
+    const v1::EntryRecord* entry =
+        grounds_.entries.Find(name.substr(slash + 1), name.substr(0, slash));
+    if (entry == nullptr) {
+      return false;
+    }
+    if (entry->has_owner()) {
+      return !authorizer_.AllowsToBe(BrokerId(entry->owner().broker_id()));
+    }
+    const v1::SessionRecord* session = grounds_.sessions.Find(entry->session_id());
+    // A lock cannot be taken over, and the write fails with ENTRY_LOCKED.
+    return session == nullptr || (entry->lock_number() == 0 && !IsOwnSession(*session));
   }
 
-  // A caller that may not see the topic gets the same error as for an unknown id.
+  // A session that was opened without authentication has no known owner. So that it survives the
+  // switch to TLS, it belongs to any caller that could have written its entries.
+  bool IsOwnSession(const v1::SessionRecord& session) const {
+    if (!session.principal().empty()) {
+      return caller_.HasPrincipal(session.principal());
+    }
+    const auto [known, is_new] = owns_anonymous_.try_emplace(&session, false);
+    if (is_new) {
+      const auto entries = grounds_.entries.OfSession(session.session_id());
+      known->second = std::all_of(entries.begin(), entries.end(), [this](const auto* entry) {
+        return authorizer_.Allows(v1::ACL_OPERATION_WRITE, v1::ACL_RESOURCE_TYPE_ENTRY,
+                                  EntryResourceName(entry->namespace_(), entry->key()));
+      });
+    }
+    return known->second;
+  }
+
+  // An ended session passes here and is rejected later as expired.
+  bool MayUseSession(const Permission& need) const {
+    const v1::SessionRecord* session = grounds_.sessions.Find(need.name);
+    return session == nullptr || IsOwnSession(*session) ||
+           authorizer_.AllowsOnCluster(need.operation);
+  }
+
+  // A caller that may not describe the topic gets the same error as for an unknown id, because any
+  // other response could contain the topic's name.
   absl::Status CheckTopicId(const Permission& need) const {
     Permission named = need;
     const Topic* topic = grounds_.topics.Find(*need.topic_id);
     named.name = topic == nullptr ? "" : *topic->name;
-    if (IsAllowed(named)) {
+    const bool is_visible = authorizer_.Allows(v1::ACL_OPERATION_DESCRIBE, named.type, named.name);
+    if (is_visible && IsAllowed(named)) {
       return absl::OkStatus();
     }
     if (topic == nullptr) {
       return UnknownTopicId(*need.topic_id);
     }
     const absl::Status refusal = Refuse(named);
-    return authorizer_.Allows(v1::ACL_OPERATION_DESCRIBE, named.type, named.name)
-               ? refusal
-               : UnknownTopicId(*need.topic_id);
+    return is_visible ? refusal : UnknownTopicId(*need.topic_id);
   }
 
   void Tell(const Permission& need) const {
@@ -171,6 +210,8 @@ class Bench {
   const std::string& method_;
   const Authorizer authorizer_;
   const bool is_unsure_;  // true if the ACLs may be outdated after a restore
+  // The results of IsOwnSession, because a transaction can name one session many times.
+  mutable std::map<const v1::SessionRecord*, bool> owns_anonymous_;
 };
 
 void Hide(AnswerPart view, AuthorizationResult& judgement) {
@@ -207,8 +248,9 @@ absl::Status RefusalOf(const Caller* caller, const Permission& need) {
       return MakeError(
           KindOf(need.type).reason,
           fmt::format(
-              "{} needs {} on {}; an administrator can allow it with `kvorumctl acl create`", who,
-              NameOf(need.operation), ShownResource(need)));
+              "{} needs {} on {}{}; an administrator can allow it with `kvorumctl acl create`", who,
+              NameOf(need.operation), ShownResource(need),
+              need.only_if_taking_over ? " to replace it with an ephemeral entry" : ""));
     case Level::AS_BROKER:
       return MakeError(ErrorReason::CLUSTER_AUTHORIZATION_FAILED,
                        fmt::format("{} is not broker {}, and needs CLUSTER_ACTION on the cluster "
@@ -240,7 +282,8 @@ void Report(const AccessPolicy& policy, const Caller* caller, std::string_view m
     refusal.operation = NameOf(need.operation);
     if (need.type != v1::ACL_RESOURCE_TYPE_CLUSTER) {
       refusal.resource =
-          fmt::format("{}:{}{}", KindOf(need.type).name, need.name, need.is_prefix ? "*" : "");
+          fmt::format("{}:{}{}", KindOf(need.type).name, CutText(need.name, kMaxReportedNameBytes),
+                      need.is_prefix ? "*" : "");
     }
   }
   policy.observer->OnRefused(refusal);
@@ -254,6 +297,30 @@ absl::Status AuthorizeSuperUser(const AccessPolicy& policy, const Caller* caller
   Report(policy, caller, method, Permission());
   return policy.authorization == Authorization::kLog ? absl::OkStatus()
                                                      : RefusalOf(caller, Permission());
+}
+
+absl::Status CheckNotBlocked(const AccessPolicy& policy, const AclsImage& acls,
+                             const Caller& caller, std::string_view method,
+                             const Permission& need) {
+  if (!policy.is_on() || !acls.IsBlocked(caller)) {
+    return absl::OkStatus();
+  }
+  Report(policy, &caller, method, need);
+  if (policy.authorization == Authorization::kLog) {
+    return absl::OkStatus();
+  }
+  return MakeError(
+      KindOf(need.type).reason,
+      fmt::format("{} is blocked; an administrator can undo that with `kvorumctl acl unblock`",
+                  caller.principal));
+}
+
+bool MayDescribe(const CommandContext& context, v1::AclResourceType type, std::string_view name) {
+  if (context.access == nullptr || context.access->authorization != Authorization::kOn) {
+    return true;
+  }
+  return context.caller != nullptr && Authorizer(context.image.acls(), *context.caller)
+                                          .Allows(v1::ACL_OPERATION_DESCRIBE, type, name);
 }
 
 absl::Status RefuseForItem(int index, const absl::Status& fault) {
@@ -275,6 +342,11 @@ AuthorizationResult AuthorizePermissions(const AccessPolicy& policy,
   if (caller == nullptr) {
     Report(policy, caller, needs.method(), Permission());
     judgement.status = is_enforced ? RefusalOf(caller, Permission()) : absl::OkStatus();
+    return judgement;
+  }
+  if (grounds.acls.IsBlocked(*caller)) {
+    judgement.status = CheckNotBlocked(policy, grounds.acls, *caller, needs.method(),
+                                       needs.all().empty() ? Permission() : needs.all().front());
     return judgement;
   }
   const Bench bench(policy, grounds, *caller, needs.method());

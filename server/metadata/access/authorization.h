@@ -1,5 +1,6 @@
 #pragma once
 
+#include <functional>
 #include <map>
 #include <string>
 #include <string_view>
@@ -35,12 +36,19 @@ class DenialObserver {
   virtual void OnRefused(const Denial& refusal) = 0;
 };
 
+// The role that a node's settings give to a principal.
+enum class PrincipalRole { kUser, kBroker, kController, kSuperUser };
+
 // A node's authorization settings. Plain value; borrows the observer.
 struct AccessPolicy {
   Authorization authorization = Authorization::kOff;
   DenialObserver* observer = nullptr;  // if null, denials are not reported
+  std::function<PrincipalRole(std::string_view principal)> find_role = nullptr;
 
   bool is_on() const { return authorization != Authorization::kOff; }
+  PrincipalRole RoleOf(std::string_view principal) const {
+    return find_role ? find_role(principal) : PrincipalRole::kUser;
+  }
 };
 
 // The inputs of authorization: the current permissions, and the topics that the request runs on.
@@ -51,12 +59,14 @@ struct AuthorizationContext {
       : acls(now.acls()),
         configs(now.configs()),
         sessions(now.sessions()),
+        entries(now.entries()),
         topics(of_answer),
         provenance(now.provenance()) {}
 
   const AclsImage& acls;
   const ConfigsImage& configs;
   const SessionsImage& sessions;
+  const EntriesImage& entries;
   const TopicsImage& topics;
   const Provenance& provenance;
 };
@@ -84,6 +94,15 @@ void Report(const AccessPolicy& policy, const Caller* caller, std::string_view m
 absl::Status AuthorizeSuperUser(const AccessPolicy& policy, const Caller* caller,
                                 std::string_view method);
 
+// Reports a blocked caller, and refuses it if authorization is enforced. The error has the reason
+// that a denial of `need` would have. Authorize and AuthorizePermissions include this check.
+absl::Status CheckNotBlocked(const AccessPolicy& policy, const AclsImage& acls,
+                             const Caller& caller, std::string_view method,
+                             const Permission& need = {});
+
+// Returns true if the result of a command may name this resource to its caller.
+bool MayDescribe(const CommandContext& context, v1::AclResourceType type, std::string_view name);
+
 AuthorizationResult AuthorizePermissions(const AccessPolicy& policy,
                                          const AuthorizationContext& grounds, const Caller* caller,
                                          const RequiredPermissions& needs);
@@ -96,7 +115,8 @@ absl::Status RefuseForItem(int index, const absl::Status& fault);
 template <typename Request>
 AuthorizationResult Authorize(const AccessPolicy& policy, const AuthorizationContext& grounds,
                               const CallerPtr& caller, const Request& request) {
-  if (!policy.is_on() || (caller != nullptr && caller->is_super_user)) {
+  if (!policy.is_on() ||
+      (caller != nullptr && caller->is_super_user && !grounds.acls.IsBlocked(*caller))) {
     return {};
   }
   AuthorizationResult judgement =

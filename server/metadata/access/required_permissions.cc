@@ -135,6 +135,14 @@ void AppendPermissions(const v1::PutEntryRequest& request, RequiredPermissions& 
   if (!request.session_id().empty()) {
     needs.AddSession(request.session_id());
   }
+  // The entry is deleted when the session ends, which the caller controls.
+  if (request.has_owner() || !request.session_id().empty()) {
+    needs.Add({.level = v1::AccessRule::ON_RESOURCE,
+               .operation = v1::ACL_OPERATION_DELETE,
+               .type = v1::ACL_RESOURCE_TYPE_ENTRY,
+               .name = EntryResourceName(request.namespace_(), request.key()),
+               .only_if_taking_over = true});
+  }
 }
 
 void AppendPermissions(const v1::DeleteEntryRequest& request, RequiredPermissions& needs) {

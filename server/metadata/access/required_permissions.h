@@ -44,6 +44,9 @@ struct Permission {
   // Used by AS_BROKER.
   BrokerId broker{};
   bool only_if_restored = false;  // it applies only to a cluster that was restored from a backup
+  // If true, it applies only if the entry `name` exists and is not already ephemeral and the
+  // caller's.
+  bool only_if_taking_over = false;
 };
 
 // The permissions that a request needs, in request order. It lives for one authorization.

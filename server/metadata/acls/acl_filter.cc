@@ -62,6 +62,16 @@ absl::Status ValidateEntries(const v1::AclBinding& binding) {
 
 }  // namespace
 
+absl::Status ValidateAclPrincipal(std::string_view principal) {
+  KVORUM_RETURN_IF_ERROR(ValidateText("principal", principal));
+  const size_t colon = principal.find(':');
+  if (colon == std::string_view::npos || colon == 0 || colon + 1 == principal.size()) {
+    return InvalidRequest(fmt::format("principal {} has no type; write it Type:name, as User:alice",
+                                      ShownText(principal)));
+  }
+  return absl::OkStatus();
+}
+
 absl::Status ValidateAclBinding(const v1::AclBinding& binding) {
   KVORUM_RETURN_IF_ERROR(ValidateEnum("resource_type", binding.resource_type(),
                                       v1::AclResourceType_IsValid(binding.resource_type()),
@@ -76,13 +86,8 @@ absl::Status ValidateAclBinding(const v1::AclBinding& binding) {
                                       v1::AclPermission_IsValid(binding.permission()),
                                       v1::ACL_PERMISSION_DENY));
   KVORUM_RETURN_IF_ERROR(ValidateText("resource_name", binding.resource_name()));
-  KVORUM_RETURN_IF_ERROR(ValidateText("principal", binding.principal()));
+  KVORUM_RETURN_IF_ERROR(ValidateAclPrincipal(binding.principal()));
   KVORUM_RETURN_IF_ERROR(ValidateText("host", binding.host()));
-  const size_t colon = binding.principal().find(':');
-  if (colon == std::string::npos || colon == 0 || colon + 1 == binding.principal().size()) {
-    return InvalidRequest(fmt::format("principal {} has no type; write it Type:name, as User:alice",
-                                      ShownText(binding.principal())));
-  }
   switch (binding.resource_type()) {
     case v1::ACL_RESOURCE_TYPE_CLUSTER:
       return ValidateCluster(binding);

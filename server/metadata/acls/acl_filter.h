@@ -1,9 +1,14 @@
 #pragma once
 
+#include <string_view>
+
 #include "absl/status/status.h"
 #include "kvorum/v1/acl.pb.h"
 
 namespace kvorum {
+
+// Returns INVALID_REQUEST unless `principal` has the form Type:name.
+absl::Status ValidateAclPrincipal(std::string_view principal);
 
 // OK if `binding` may be created: nothing in it is unknown, unsaid or ANY. Else INVALID_REQUEST.
 absl::Status ValidateAclBinding(const v1::AclBinding& binding);

@@ -8,25 +8,19 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "server/base/crc32c.h"
 #include "server/base/errors.h"
 #include "server/base/status_macros.h"
 #include "server/metadata/acls/acl_filter.h"
+#include "server/metadata/acls/acl_ranges.h"
 #include "server/metadata/item_status.h"
 #include "server/metadata/paging.h"
 #include "server/metadata/record_codec.h"
 
 namespace kvorum {
 namespace {
-
-Uuid DrawAclId(const CommandContext& context) {
-  Uuid id = Uuid::FromRandom(context.random);
-  while (context.image.acls().by_id.Contains(id)) {
-    id = Uuid::FromRandom(context.random);
-  }
-  return id;
-}
 
 absl::Status TooManyAcls(size_t limit) {
   return MakeError(ErrorReason::LIMIT_EXCEEDED,
@@ -35,7 +29,49 @@ absl::Status TooManyAcls(size_t limit) {
                                limit));
 }
 
+// Returns the id of the ACL, and adds its record unless it exists or is already `planned`.
+absl::StatusOr<Uuid> FindOrPlanAcl(const CommandContext& context, const v1::AclBinding& binding,
+                                   std::map<AclKey, Uuid>& planned,
+                                   std::vector<v1::MetadataRecord>& records) {
+  KVORUM_RETURN_IF_ERROR(ValidateAclBinding(binding));
+  const AclsImage& acls = context.image.acls();
+  const AclKey key = AclKey::Of(binding);
+  if (const AclsImage::RecordPtr* existing = acls.by_binding.Find(key)) {
+    return *Uuid::FromBytes((*existing)->id());
+  }
+  if (!planned.contains(key)) {
+    KVORUM_RETURN_IF_ERROR(CheckNewAclHost(context.image, binding.host()));
+    if (acls.by_id.size() + planned.size() >= context.limits.max_acls) {
+      return TooManyAcls(context.limits.max_acls);
+    }
+    records.push_back(MakeAclRecord(context, binding));
+    planned.emplace(key, *Uuid::FromBytes(records.back().access_control_entry().id()));
+  }
+  return planned.at(key);
+}
+
 }  // namespace
+
+v1::MetadataRecord MakeAclRecord(const CommandContext& context, const v1::AclBinding& binding) {
+  Uuid id = Uuid::FromRandom(context.random);
+  while (context.image.acls().by_id.Contains(id)) {
+    id = Uuid::FromRandom(context.random);
+  }
+  v1::MetadataRecord record;
+  record.mutable_access_control_entry()->set_id(id.ToBytes());
+  *record.mutable_access_control_entry()->mutable_binding() = binding;
+  return record;
+}
+
+v1::MetadataRecord MakeAclRemoval(const MetadataImage& image,
+                                  const v1::AccessControlEntryRecord& acl) {
+  v1::MetadataRecord record;
+  v1::RemoveAccessControlEntryRecord& removal = *record.mutable_remove_access_control_entry();
+  removal.set_id(acl.id());
+  removal.set_was_of_entries(image.kafka().is_enabled() &&
+                             acl.binding().resource_type() == v1::ACL_RESOURCE_TYPE_ENTRY);
+  return record;
+}
 
 absl::StatusOr<CommandResult<v1::CreateAclsResponse>> Execute(
     const CommandContext& context, const v1::CreateAclsRequest& request) {
@@ -44,28 +80,12 @@ absl::StatusOr<CommandResult<v1::CreateAclsResponse>> Execute(
   std::map<AclKey, Uuid> planned;
   for (const v1::AclBinding& binding : request.acls()) {
     v1::CreateAclsResponse::Result& item = *result.response.add_results();
-    absl::Status status = ValidateAclBinding(binding);
-    if (status.ok()) {
-      const AclKey key = AclKey::Of(binding);
-      const AclsImage::RecordPtr* existing = context.image.acls().by_binding.Find(key);
-      if (existing == nullptr && !planned.contains(key)) {
-        if (context.image.acls().by_id.size() + planned.size() >= context.limits.max_acls) {
-          status = TooManyAcls(context.limits.max_acls);
-        } else {
-          const Uuid id = DrawAclId(context);
-          planned.emplace(key, id);
-          v1::AccessControlEntryRecord& record =
-              *result.records.emplace_back().mutable_access_control_entry();
-          record.set_id(id.ToBytes());
-          *record.mutable_binding() = binding;
-        }
-      }
-      if (status.ok()) {
-        item.set_id((existing != nullptr ? *Uuid::FromBytes((*existing)->id()) : planned.at(key))
-                        .ToString());
-      }
+    const absl::StatusOr<Uuid> id = FindOrPlanAcl(context, binding, planned, result.records);
+    if (id.ok()) {
+      item.set_id(id->ToString());
+      item.set_warning(AclHostWarning(context.image.acls(), binding.host()));
     }
-    *item.mutable_status() = ToItemStatus(status);
+    *item.mutable_status() = ToItemStatus(id.status());
   }
   if (request.all_or_nothing()) {
     RefuseAllIfAny(result);
@@ -102,10 +122,7 @@ absl::StatusOr<CommandResult<v1::DeleteAclsResponse>> Execute(
                                      "request; use narrower ones",
                                      kMaxAclsDeletedPerRequest));
       }
-      auto& removal = *result.records.emplace_back().mutable_remove_access_control_entry();
-      removal.set_id(id.ToBytes());
-      removal.set_was_of_entries(context.image.kafka().is_enabled() &&
-                                 record->binding().resource_type() == v1::ACL_RESOURCE_TYPE_ENTRY);
+      result.records.push_back(MakeAclRemoval(context.image, *record));
       item.add_ids(id.ToString());
     }
   }

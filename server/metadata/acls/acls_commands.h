@@ -27,6 +27,12 @@ absl::StatusOr<CommandResult<v1::DeleteAclsResponse>> Execute(const CommandConte
 absl::StatusOr<v1::DescribeAclsResponse> Query(const QueryContext& context,
                                                const v1::DescribeAclsRequest& request);
 
+// Returns the record that creates `binding` under a new id.
+v1::MetadataRecord MakeAclRecord(const CommandContext& context, const v1::AclBinding& binding);
+// Returns the record that deletes `acl`.
+v1::MetadataRecord MakeAclRemoval(const MetadataImage& image,
+                                  const v1::AccessControlEntryRecord& acl);
+
 inline bool MayGrow(const v1::CreateAclsRequest&, const MetadataImage&) { return true; }
 inline bool MayGrow(const v1::DeleteAclsRequest&, const MetadataImage&) { return false; }
 

@@ -1,19 +1,30 @@
 #include "server/metadata/acls/acls_image.h"
 
-#include <arpa/inet.h>
 #include <fmt/format.h>
 
-#include <algorithm>
+#include <array>
 #include <optional>
 #include <utility>
 
 #include "server/base/check.h"
 #include "server/base/crc32c.h"
+#include "server/metadata/acls/acls_commands.h"
 #include "server/metadata/entity_hash.h"
 #include "server/metadata/thing_change.h"
 
 namespace kvorum {
 namespace {
+
+constexpr std::array kBlockedTypes = {
+    v1::ACL_RESOURCE_TYPE_CLUSTER, v1::ACL_RESOURCE_TYPE_DELEGATION_TOKEN,
+    v1::ACL_RESOURCE_TYPE_ENTRY,   v1::ACL_RESOURCE_TYPE_GROUP,
+    v1::ACL_RESOURCE_TYPE_TOPIC,   v1::ACL_RESOURCE_TYPE_TRANSACTIONAL_ID,
+    v1::ACL_RESOURCE_TYPE_USER};
+
+// Returns the literal name that covers every resource of `type`.
+const char* NameOfAll(v1::AclResourceType type) {
+  return type == v1::ACL_RESOURCE_TYPE_CLUSTER ? kAclClusterName : "*";
+}
 
 uint64_t HashOf(const v1::AccessControlEntryRecord& record) {
   return EntityHash(v1::MetadataRecord::kAccessControlEntry, record);
@@ -51,22 +62,30 @@ v1::ThingChange ChangeOfAcl(const Record& record, v1::ThingChange::Effect effect
 
 }  // namespace
 
-AclHost AclHost::Parse(std::string_view text) {
-  if (text == "*") {
-    return {};
+std::vector<v1::AclBinding> BlockBindings(std::string_view principal) {
+  std::vector<v1::AclBinding> bindings;
+  for (const v1::AclResourceType type : kBlockedTypes) {
+    v1::AclBinding& binding = bindings.emplace_back();
+    binding.set_resource_type(type);
+    binding.set_resource_name(NameOfAll(type));
+    binding.set_pattern_type(v1::ACL_PATTERN_TYPE_LITERAL);
+    binding.set_principal(std::string(principal));
+    binding.set_host("*");
+    binding.set_operation(v1::ACL_OPERATION_ALL);
+    binding.set_permission(v1::ACL_PERMISSION_DENY);
   }
-  // A zone ("%eth0") says by which interface an address is reached, not whose it is.
-  const std::string address(text.substr(0, text.find('%')));
-  AclHost host{.kind = Kind::kAddress};
-  if (inet_pton(AF_INET6, address.c_str(), host.address.data()) == 1) {
-    return host;
-  }
-  constexpr std::array<uint8_t, 12> kOfIpv4{0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0xff, 0xff};
-  std::copy(kOfIpv4.begin(), kOfIpv4.end(), host.address.begin());
-  if (inet_pton(AF_INET, address.c_str(), host.address.data() + kOfIpv4.size()) == 1) {
-    return host;
-  }
-  return {.kind = Kind::kNowhere};
+  return bindings;
+}
+
+bool IsBlockBinding(const v1::AclBinding& binding) {
+  return binding.permission() == v1::ACL_PERMISSION_DENY &&
+         binding.operation() == v1::ACL_OPERATION_ALL && binding.host() == "*" &&
+         binding.pattern_type() == v1::ACL_PATTERN_TYPE_LITERAL &&
+         binding.resource_name() == NameOfAll(binding.resource_type());
+}
+
+bool BlockState::is_denied_on_brokers() const {
+  return kafka_denials == static_cast<int>(kBlockedTypes.size()) - 1;
 }
 
 AclKey AclKey::Of(const v1::AclBinding& binding) {
@@ -92,6 +111,7 @@ void AclsImage::Replay(const v1::AccessControlEntryRecord& record, Offset offset
   }
   by_id.Insert(id, kept);
   by_resource.Insert(ResourceKeyOf(kept->binding(), id), kept);
+  Count(kept->binding(), /*is_added=*/true);
   state_hash += HashOf(record);
 }
 
@@ -103,10 +123,64 @@ void AclsImage::Replay(const v1::RemoveAccessControlEntryRecord& record, Offset 
   state_hash -= HashOf(*removed);
   by_id.Erase(id);
   by_resource.Erase(ResourceKeyOf(removed->binding(), id));
+  Count(removed->binding(), /*is_added=*/false);
   by_binding.Erase(AclKey::Of(removed->binding()));
   if (removed->binding().pattern_type() == v1::ACL_PATTERN_TYPE_PREFIXED) {
     RemovePrefix(removed->binding());
   }
+}
+
+void AclsImage::Count(const v1::AclBinding& binding, bool is_added) {
+  if (AclHost::Parse(binding.host()).kind == AclHost::Kind::kRange) {
+    range_count = is_added ? range_count + 1 : range_count - 1;
+  }
+  if (!IsBlockBinding(binding)) {
+    return;
+  }
+  BlockState state = BlockStateOf(binding.principal());
+  if (binding.resource_type() == v1::ACL_RESOURCE_TYPE_ENTRY) {
+    state.has_entry_denial = is_added;
+  } else {
+    state.kafka_denials += is_added ? 1 : -1;
+  }
+  SetBlockState(binding.principal(), state);
+}
+
+void AclsImage::SetHasBlockRecord(std::string_view principal, bool has_record) {
+  BlockState state = BlockStateOf(principal);
+  if (std::exchange(state.has_record, has_record) != has_record) {
+    const uint64_t hash = Hash64(principal, v1::MetadataRecord::kRemoveBlock);
+    state_hash = has_record ? state_hash + hash : state_hash - hash;
+  }
+  SetBlockState(principal, state);
+}
+
+void AclsImage::SetBlockState(std::string_view principal, const BlockState& state) {
+  if (state == BlockState()) {
+    block_states.Erase(std::string(principal));
+  } else {
+    block_states.Insert(std::string(principal), state);
+  }
+}
+
+BlockState AclsImage::BlockStateOf(std::string_view principal) const {
+  const BlockState* state = block_states.Find(principal);
+  return state == nullptr ? BlockState() : *state;
+}
+
+bool AclsImage::IsBlocked(std::string_view principal, bool is_super_user) const {
+  const BlockState state = BlockStateOf(principal);
+  return state.has_record || (!is_super_user && state.is_denied_everything());
+}
+
+bool AclsImage::IsBlocked(const Caller& caller) const {
+  if (block_states.empty()) {
+    return false;
+  }
+  const bool is_ordinary = !caller.is_super_user && !caller.broker_id.has_value();
+  return IsBlocked(caller.principal, caller.is_super_user) ||
+         IsBlocked(caller.principal_alias, caller.is_super_user) ||
+         (is_ordinary && IsBlocked(kEveryPrincipal, /*is_super_user=*/false));
 }
 
 void AclsImage::AddPrefix(const RecordPtr& record) {

@@ -1,6 +1,5 @@
 #pragma once
 
-#include <array>
 #include <compare>
 #include <cstddef>
 #include <cstdint>
@@ -8,26 +7,17 @@
 #include <string>
 #include <string_view>
 #include <tuple>
+#include <vector>
 
 #include "kvorum/v1/record.pb.h"
 #include "server/base/ids.h"
 #include "server/base/persistent_map.h"
 #include "server/base/uuid.h"
+#include "server/metadata/acls/acl_host.h"
+#include "server/metadata/acls/caller.h"
 #include "server/metadata/domain.h"
 
 namespace kvorum {
-
-// From where a binding is for: anywhere, or one address, which is the same however it is written.
-// Plain value.
-struct AclHost {
-  enum class Kind : uint8_t { kAny, kAddress, kNowhere };  // kNowhere: the text is no address
-  Kind kind = Kind::kAny;
-  std::array<uint8_t, 16> address{};  // IPv6; those of IPv4 as ::ffff:a.b.c.d
-
-  static AclHost Parse(std::string_view text);
-
-  friend constexpr auto operator<=>(const AclHost&, const AclHost&) = default;
-};
 
 // All of a binding, in an order that has together what applies to a resource. Views of a binding.
 struct AclKey {
@@ -54,6 +44,28 @@ struct AclPrefixLength {
   friend constexpr auto operator<=>(const AclPrefixLength&, const AclPrefixLength&) = default;
 };
 
+// Matches every principal in an ACL or a block.
+inline constexpr char kEveryPrincipal[] = "User:*";
+// Matches every broker certificate in an ACL.
+inline constexpr char kBrokerRole[] = "Role:broker";
+
+// Returns the ACLs that deny everything to `principal`, one for each resource type.
+std::vector<v1::AclBinding> BlockBindings(std::string_view principal);
+// Returns true if `binding` is one of the BlockBindings of its principal.
+bool IsBlockBinding(const v1::AclBinding& binding);
+
+// The evidence that a principal is blocked (metadata rule A8). Plain value.
+struct BlockState {
+  bool has_record = false;
+  int kafka_denials = 0;  // the number of its BlockBindings that exist, without the one for entries
+  bool has_entry_denial = false;
+
+  bool is_denied_on_brokers() const;
+  bool is_denied_everything() const { return is_denied_on_brokers() && has_entry_denial; }
+
+  friend bool operator==(const BlockState&, const BlockState&) = default;
+};
+
 // All access control entries.
 struct AclsImage {
   using RecordPtr = std::shared_ptr<const v1::AccessControlEntryRecord>;
@@ -69,7 +81,20 @@ struct AclsImage {
   // Finds the ACLs of a resource, whatever their principals. The key views the record.
   using ResourceKey = std::tuple<v1::AclResourceType, v1::AclPatternType, std::string_view, Uuid>;
   PersistentMap<ResourceKey, RecordPtr> by_resource;
+  // By principal. MetadataDelta mirrors the BlocksImage here, so that this image alone decides
+  // every permission and changes whenever one does.
+  PersistentMap<std::string, BlockState> block_states;
+  size_t range_count = 0;       // ACLs whose host is a CIDR range
+  bool matches_ranges = false;  // true from kAclRangesLevel
   uint64_t state_hash = 0;
+
+  BlockState BlockStateOf(std::string_view principal) const;
+  // Returns true if a block names `principal`. DENY ACLs do not block a super-user.
+  bool IsBlocked(std::string_view principal, bool is_super_user) const;
+  // Also considers the caller's alias, and a block of kEveryPrincipal, which spares super-users and
+  // broker certificates.
+  bool IsBlocked(const Caller& caller) const;
+  void SetHasBlockRecord(std::string_view principal, bool has_record);
 
   void Replay(const v1::AccessControlEntryRecord& record, Offset offset);
   void Replay(const v1::RemoveAccessControlEntryRecord& record, Offset offset);
@@ -84,6 +109,9 @@ struct AclsImage {
  private:
   void AddPrefix(const RecordPtr& record);
   void RemovePrefix(const v1::AclBinding& binding);
+  // Updates `range_count` and `block_states` for an ACL that is added or removed.
+  void Count(const v1::AclBinding& binding, bool is_added);
+  void SetBlockState(std::string_view principal, const BlockState& state);
 };
 
 // The access control of a resource pattern.

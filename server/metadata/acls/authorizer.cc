@@ -1,14 +1,13 @@
 #include "server/metadata/acls/authorizer.h"
 
 #include <algorithm>
+#include <string>
 
 #include "server/metadata/acls/acls_commands.h"
 
 namespace kvorum {
 namespace {
 
-constexpr char kEverybody[] = "User:*";
-constexpr char kEveryBroker[] = "Role:broker";
 constexpr char kEveryName[] = "*";
 
 // Returns true if an ALLOW of `allowed` implies `asked`. A DENY implies nothing, so a caller that
@@ -30,13 +29,19 @@ bool IsImpliedBy(v1::AclOperation asked, v1::AclOperation allowed) {
 }  // namespace
 
 Authorizer::Authorizer(const AclsImage& acls, const Caller& caller)
-    : acls_(acls), caller_(caller), host_(AclHost::Parse(caller.address)) {
-  if (caller.broker_id.has_value()) {
+    : acls_(acls),
+      caller_(caller),
+      host_(AclHost::Parse(caller.address)),
+      is_blocked_(acls.IsBlocked(caller)),
+      is_super_user_(caller.is_super_user && !is_blocked_) {
+  if (caller.broker_id.has_value() && !is_blocked_) {
     // Consider only ACLs that name this principal, because a wildcard DENY that is aimed at clients
     // must not fence every broker.
     Answer answer;
-    Ask({v1::ACL_OPERATION_CLUSTER_ACTION, v1::ACL_RESOURCE_TYPE_CLUSTER}, caller.principal,
-        v1::ACL_PATTERN_TYPE_LITERAL, kAclClusterName, answer);
+    for (const std::string* principal : {&caller.principal, &caller.principal_alias}) {
+      Ask({v1::ACL_OPERATION_CLUSTER_ACTION, v1::ACL_RESOURCE_TYPE_CLUSTER}, *principal,
+          v1::ACL_PATTERN_TYPE_LITERAL, kAclClusterName, answer);
+    }
     is_broker_ = !answer.is_denied;
   }
   is_told_all_ = is_broker_ || Allows({.operation = v1::ACL_OPERATION_CLUSTER_ACTION,
@@ -48,9 +53,12 @@ Authorizer::Authorizer(const AclsImage& acls, const Caller& caller)
 template <typename Visitor>
 void Authorizer::VisitPrincipals(const Visitor& visit) const {
   visit(caller_.principal);
-  visit(kEverybody);
+  if (!caller_.principal_alias.empty()) {
+    visit(caller_.principal_alias);
+  }
+  visit(kEveryPrincipal);
   if (is_broker_) {
-    visit(kEveryBroker);
+    visit(kBrokerRole);
   }
 }
 
@@ -64,9 +72,13 @@ void Authorizer::Ask(const Question& question, std::string_view principal,
                        .host = host};
     for (auto it = acls_.by_binding.lower_bound(first); it != acls_.by_binding.end(); ++it) {
       const AclKey& key = it->key;
-      if (key.name != name || key.host != host || key.pattern != pattern ||
+      const bool is_range = host.kind == AclHost::Kind::kRange && key.host.kind == host.kind;
+      if (key.name != name || (key.host != host && !is_range) || key.pattern != pattern ||
           key.type != question.type || key.principal != principal) {
         return;
+      }
+      if (is_range && !key.host.Covers(host_)) {
+        continue;
       }
       const bool is_named =
           key.operation == question.operation || key.operation == v1::ACL_OPERATION_ALL;
@@ -84,6 +96,9 @@ void Authorizer::Ask(const Question& question, std::string_view principal,
   ask_for(AclHost());
   if (host_.kind == AclHost::Kind::kAddress) {
     ask_for(host_);
+    if (acls_.matches_ranges && acls_.range_count > 0) {
+      ask_for({.kind = AclHost::Kind::kRange});  // visits all ranges of this resource
+    }
   }
 }
 
@@ -114,15 +129,14 @@ void Authorizer::AskWhatIsBelow(const Question& question, std::string_view princ
     answer.is_denied =
         key.permission == v1::ACL_PERMISSION_DENY &&
         (key.operation == question.operation || key.operation == v1::ACL_OPERATION_ALL) &&
-        (key.host.kind == AclHost::Kind::kAny ||
-         (key.host.kind == AclHost::Kind::kAddress && key.host == host_));
+        (key.host.kind != AclHost::Kind::kRange || acls_.matches_ranges) && key.host.Covers(host_);
   }
 }
 
 bool Authorizer::Allows(v1::AclOperation operation, v1::AclResourceType type,
                         std::string_view name) const {
-  return caller_.is_super_user || Allows({operation, type}, name) ||
-         (caller_.is_kafka && AllowsWithoutAcl({operation, type}, name));
+  return is_super_user_ || Allows({operation, type}, name) ||
+         (caller_.is_kafka && !is_blocked_ && AllowsWithoutAcl({operation, type}, name));
 }
 
 bool Authorizer::AllowsWithoutAcl(const Question& question, std::string_view name) const {
@@ -153,7 +167,7 @@ bool Authorizer::AllowsOnCluster(v1::AclOperation operation) const {
 
 bool Authorizer::AllowsPrefix(v1::AclOperation operation, v1::AclResourceType type,
                               std::string_view prefix) const {
-  if (caller_.is_super_user) {
+  if (is_super_user_) {
     return true;
   }
   const Question question{operation, type};
@@ -167,7 +181,7 @@ bool Authorizer::AllowsPrefix(v1::AclOperation operation, v1::AclResourceType ty
 }
 
 bool Authorizer::AllowsAny(v1::AclOperation operation, v1::AclResourceType type) const {
-  bool is_allowed = caller_.is_super_user;
+  bool is_allowed = is_super_user_;
   VisitPrincipals([&](std::string_view principal) {
     const AclKey first{.principal = principal,
                        .type = type,
@@ -220,6 +234,9 @@ bool Authorizer::AllowsToBe(BrokerId broker) const {
 
 // A broker may read everything, because its stream already delivers the same data.
 bool Authorizer::Permits(const Question& question, const Answer& answer) const {
+  if (is_blocked_) {
+    return false;
+  }
   const bool is_read = question.operation == v1::ACL_OPERATION_READ ||
                        question.operation == v1::ACL_OPERATION_DESCRIBE ||
                        question.operation == v1::ACL_OPERATION_DESCRIBE_CONFIGS;

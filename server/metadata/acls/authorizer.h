@@ -11,8 +11,8 @@ namespace kvorum {
 
 // Evaluates the ACLs of one image for one caller (Kafka's StandardAuthorizer). Super-users may do
 // everything. Otherwise a matching DENY refuses, a matching ALLOW permits, and the default is to
-// refuse. Literal names, prefixes and "*" have equal precedence. Borrows the image and the caller.
-// Usable on any thread.
+// refuse. Literal names, prefixes and "*" have equal precedence. A blocked caller may do nothing.
+// Borrows the image and the caller. Usable on any thread.
 class Authorizer {
  public:
   Authorizer(const AclsImage& acls, const Caller& caller);
@@ -71,6 +71,8 @@ class Authorizer {
   const AclsImage& acls_;
   const Caller& caller_;
   const AclHost host_;
+  const bool is_blocked_;
+  const bool is_super_user_;
   bool is_broker_ = false;  // has a broker certificate that no DENY overrides
   bool is_told_all_ = false;
 };

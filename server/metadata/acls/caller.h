@@ -3,6 +3,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 
 #include "server/base/ids.h"
 
@@ -17,6 +18,13 @@ struct Caller {
   // Set on the Kafka listener, whose callers get exactly the permissions that Kafka would give.
   bool is_kafka = false;
   bool is_allowed_without_acl = false;  // Kafka's allow.everyone.if.no.acl.found
+  // The principal that earlier releases derived from the same certificate, or empty if it is the
+  // same. Stored ACLs, blocks and sessions may use either spelling.
+  std::string principal_alias = {};
+
+  bool HasPrincipal(std::string_view name) const {
+    return name == principal || (!name.empty() && name == principal_alias);
+  }
 };
 
 // Null if the caller is not authenticated, as on an insecure node, or is the node itself.

@@ -12,6 +12,7 @@
 #include "server/base/errors.h"
 #include "server/base/mutants.h"
 #include "server/base/status_macros.h"
+#include "server/metadata/acls/acl_ranges.h"
 #include "server/metadata/item_status.h"
 #include "server/metadata/kafka/kafka_features.h"
 #include "server/metadata/request_checks.h"
@@ -194,6 +195,9 @@ absl::StatusOr<CommandResult<v1::UpdateFeaturesResponse>> Execute(
     }
     if (status.ok()) {
       status = ValidateItem(context, item, metadata_level);
+    }
+    if (status.ok() && item.name() == kMetadataVersionFeature && !request.accept_acl_ranges()) {
+      status = CheckActivatesNoRanges(context.image.acls(), item.level());
     }
     // The first level is what a log without any is at: it need not be told to be kept.
     const bool is_change = item.name() == kMetadataVersionFeature

@@ -10,6 +10,7 @@
 
 #include "server/base/errors.h"
 #include "server/base/status_macros.h"
+#include "server/metadata/acls/acl_ranges.h"
 #include "server/metadata/configs/config_keys.h"
 #include "server/metadata/configs/configs_commands.h"
 #include "server/metadata/features/features_commands.h"
@@ -234,6 +235,8 @@ absl::StatusOr<CommandResult<v1::EnableKafkaResponse>> Execute(
   KVORUM_RETURN_IF_ERROR(CheckVotersForKafka(voters, image.brokers()));
   KVORUM_RETURN_IF_ERROR(CheckBrokersForKafka(image.brokers(), setup));
   KVORUM_RETURN_IF_ERROR(CheckTopicsForKafka(image.topics()));
+  KVORUM_RETURN_IF_ERROR(
+      CheckRangesForKafka(image.acls(), kKafkaFeatures.front().level_by_release[setup.release]));
   KVORUM_RETURN_IF_ERROR(CheckConfigsForKafka(context));
   KVORUM_RETURN_IF_ERROR(PlanKafkaSetup(context, setup, result));
   return result;

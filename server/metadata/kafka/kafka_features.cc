@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "server/base/errors.h"
+#include "server/metadata/acls/acl_ranges.h"
 #include "server/metadata/configs/config_keys.h"
 #include "server/metadata/metadata_level.h"
 #include "server/metadata/request_checks.h"
@@ -47,6 +48,11 @@ absl::Status CheckKafkaFeatureLevel(const MetadataImage& image, std::string_view
         ErrorReason::INVALID_UPDATE_VERSION,
         fmt::format("level {} of '{}' is not supported; the controllers support {} to {}", level,
                     name, feature->min_level, feature->max_level()));
+  }
+  if (name == kKafkaVersionFeature) {
+    if (absl::Status status = CheckRangesForKafka(image.acls(), level); !status.ok()) {
+      return status;
+    }
   }
   if (name == kKafkaElrFeature && level > 0 &&
       image.configs().Find({v1::CONFIG_RESOURCE_TYPE_BROKER, {}, kMinInsyncReplicas}) == nullptr) {

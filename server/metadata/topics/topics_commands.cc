@@ -14,6 +14,7 @@
 
 #include "server/base/errors.h"
 #include "server/base/status_macros.h"
+#include "server/metadata/access/authorization.h"
 #include "server/metadata/configs/config_keys.h"
 #include "server/metadata/configs/configs_commands.h"
 #include "server/metadata/item_status.h"
@@ -60,8 +61,9 @@ std::set<std::string_view> RepeatedNames(const Items& items) {
 
 // What a topic will be called in metrics must be free: in the image, and among the topics that the
 // same request makes.
-absl::Status ValidateNewName(std::string_view name, const MetadataImage& image,
+absl::Status ValidateNewName(std::string_view name, const CommandContext& context,
                              const std::map<std::string, std::string>& planned) {
+  const MetadataImage& image = context.image;
   const TopicsImage& topics = image.topics();
   if (name == kKafkaMetadataTopic && image.kafka().is_enabled()) {
     return InvalidRequest(fmt::format("Kafka reserves the topic name '{}'; use another", name));
@@ -82,10 +84,11 @@ absl::Status ValidateNewName(std::string_view name, const MetadataImage& image,
     other = found->second;
   }
   if (!other.empty()) {
+    const bool is_visible = MayDescribe(context, v1::ACL_RESOURCE_TYPE_TOPIC, other);
     return MakeError(ErrorReason::INVALID_TOPIC_EXCEPTION,
-                     fmt::format("topic '{}' collides with '{}', since '.' and '_' are the same in "
+                     fmt::format("topic '{}' collides with {}, since '.' and '_' are the same in "
                                  "metric names; use another name",
-                                 name, other));
+                                 name, is_visible ? "'" + other + "'" : "another topic"));
   }
   return absl::OkStatus();
 }
@@ -270,7 +273,7 @@ absl::StatusOr<CommandResult<v1::CreateTopicsResponse>> Execute(
     item.set_name(topic.name());
     absl::Status status = repeated.contains(topic.name())
                               ? NamedTwice(topic.name())
-                              : ValidateNewName(topic.name(), context.image, planned);
+                              : ValidateNewName(topic.name(), context, planned);
     if (status.ok() && context.image.kafka().is_enabled()) {
       status = CreateOne(context, WithMinInsyncAsConfig(topic), request.explain(), limits,
                          new_configs, result.records, item);

@@ -27,9 +27,9 @@ namespace {
 
 // What brokers and sessions say of themselves, and a transaction itself.
 using NoOperation =
-    std::variant<v1::RegisterBrokerRequest, v1::AlterPartitionRequest,
-                 v1::AllocateProducerIdsRequest, v1::OpenSessionRequest, v1::CloseSessionRequest,
-                 v1::EnableKafkaRequest, v1::CommitRequest>;
+    std::variant<v1::BlockPrincipalRequest, v1::UnblockPrincipalRequest, v1::RegisterBrokerRequest,
+                 v1::AlterPartitionRequest, v1::AllocateProducerIdsRequest, v1::OpenSessionRequest,
+                 v1::CloseSessionRequest, v1::EnableKafkaRequest, v1::CommitRequest>;
 static_assert(std::variant_size_v<CommandRequest> ==
                   std::variant_size_v<std::variant<KVORUM_OPERATIONS>> +
                       std::variant_size_v<NoOperation>,
@@ -124,7 +124,10 @@ class TransactionPlan {
                           context_.voters,
                           context_.limits,
                           context_.generation,
-                          context_.principal};
+                          context_.principal,
+                          context_.policy,
+                          context_.access,
+                          context_.caller};
   }
 
   Offset next_offset() const {

@@ -24,6 +24,7 @@ void BackupDownload::Begin(const absl::StatusOr<BackupSource>& source) {
   }
   lease_ = *std::move(lease);
   made_ms_ = source->head.made_ms();
+  is_revoked_ = source->is_revoked;
   writer_.emplace(source->head, source->image);
   StartSendInitialMetadata();
 }
@@ -37,6 +38,11 @@ void BackupDownload::PostNext(bool ok) {
 void BackupDownload::SendNext(bool ok) {
   if (!ok) {
     End(absl::CancelledError("the caller is gone"));
+    return;
+  }
+  if (is_revoked_ != nullptr && *is_revoked_) {
+    End(MakeError(ErrorReason::CLUSTER_AUTHORIZATION_FAILED,
+                  "the caller was blocked or lost its permission during the download"));
     return;
   }
   v1::DownloadBackupResponse response;

@@ -81,6 +81,7 @@ class BackupDownload final : public grpc::ServerWriteReactor<grpc::ByteBuffer> {
   Budget::Lease lease_;
   bool is_whole_ = false;
   int64_t made_ms_ = 0;
+  OpenDownloads::RevokedFlag is_revoked_;
   std::optional<backup::BackupWriter> writer_;
   grpc::ByteBuffer message_;  // of the write in flight
 };

@@ -51,7 +51,7 @@ absl::Status ClusterServiceImpl::Admit(const Context& context, std::optional<Nod
 absl::Status ClusterServiceImpl::AdmitSuperUser(const Context& context,
                                                 std::string_view method) const {
   if (listener_ == ListenerKind::kControllers) {
-    return security_->CheckCaller(context, std::nullopt);
+    KVORUM_RETURN_IF_ERROR(security_->CheckCaller(context, std::nullopt));
   }
   KVORUM_ASSIGN_OR_RETURN(const CallerPtr caller, security_->FindCaller(context));
   return check_super_user_(caller.get(), method);

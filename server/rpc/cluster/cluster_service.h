@@ -67,7 +67,7 @@ class ClusterServiceImpl final
   // Whether the caller may: anybody whom the listener knows, as `sender` of the request on that of
   // the controllers.
   absl::Status Admit(const Context& context, std::optional<NodeId> sender = std::nullopt) const;
-  // On the client-listener: whether he may change the cluster.
+  // Requires a super-user on both listeners, and also a controller on the controller listener.
   absl::Status AdmitSuperUser(const Context& context, std::string_view method) const;
 
   ClusterHost& host_;

@@ -53,6 +53,7 @@ absl::StatusOr<CallerPtr> Callers::Find(const grpc::CallbackServerContext& conte
   }
   KVORUM_ASSIGN_OR_RETURN(const std::shared_ptr<const CertificateOwner> owner, OwnerOfPem(pem));
   caller->principal = owner->principal;
+  caller->principal_alias = owner->principal_alias;
   caller->broker_id = owner->broker_id;
   caller->is_super_user = owner->is_super_user;
   return CallerPtr(std::move(caller));

@@ -38,8 +38,8 @@ std::string EntryText(const std::string& value, int64_t version, int32_t owner,
 // The level of metadata.version that knows `record`.
 int32_t LevelOf(const v1::MetadataRecord& record) {
   const auto& endpoints = record.register_broker().endpoints();
-  if (record.has_kafka_cluster() || record.has_kafka_quorum() ||
-      record.partition_change().leader_epoch_raised() ||
+  if (record.has_kafka_cluster() || record.has_kafka_quorum() || record.has_block() ||
+      record.has_remove_block() || record.partition_change().leader_epoch_raised() ||
       record.remove_access_control_entry().was_of_entries() ||
       std::any_of(endpoints.begin(), endpoints.end(),
                   [](const v1::Endpoint& endpoint) { return endpoint.has_security_protocol(); })) {

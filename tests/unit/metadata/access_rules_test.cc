@@ -32,6 +32,10 @@ client method. [Secure a cluster](../operations/security.md#acls) explains how t
 After a restore, callers other than super-users can only read and act as brokers until an operator
 runs `kvorumctl cluster resume`.
 
+A [blocked](../operations/security.md#respond-to-a-stolen-key) principal can call none of these methods
+except `DescribeNode`. A `Put` that makes an existing entry ephemeral also needs DELETE, unless the
+entry is already one of the caller's ephemeral entries. Naming a topic by its id also needs DESCRIBE.
+
 | Method | The caller needs |
 |---|---|
 )";

@@ -94,7 +94,7 @@ class RandomCommands {
         ChangeQuotas();
         break;
       case 12:
-        ChangeAcls();
+        random_.OneIn(1, 2) ? ChangeAcls() : ChangeBlocks();
         break;
       case 13:
         ChangeCredentials();
@@ -377,6 +377,14 @@ class RandomCommands {
       item.mutable_operations(0)->set_value(1.0 + static_cast<double>(random_.Below(9)));
     }
     Do(request);
+  }
+
+  void ChangeBlocks() {
+    v1::BlockPrincipalRequest block;
+    block.set_principal("User:u" + std::to_string(random_.Below(2)));
+    v1::UnblockPrincipalRequest unblock;
+    unblock.set_principal(block.principal());
+    EXPECT_TRUE(random_.OneIn(2, 3) ? world_.Run(block).ok() : world_.Run(unblock).ok());
   }
 
   void ChangeAcls() {

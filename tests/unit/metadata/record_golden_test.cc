@@ -204,6 +204,9 @@ std::map<std::string, v1::MetadataRecord> SampleRecords() {
   samples["remove_session"].mutable_remove_session()->set_session_id(session.session_id());
   samples["lock_number"].mutable_lock_number()->set_lock_number(1'700'000'000'000'000);
   samples["lock_number"].mutable_lock_number()->set_generation(99);
+  samples["block"].mutable_block()->set_principal("User:alice");
+  samples["block"].mutable_block()->add_acl_ids("0123456789abcdef");
+  samples["remove_block"].mutable_remove_block()->set_principal("User:alice");
   v1::KafkaClusterRecord& kafka = *samples["kafka_cluster"].mutable_kafka_cluster();
   kafka.set_generation(99);
   kafka.set_offset(330);

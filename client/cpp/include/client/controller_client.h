@@ -117,6 +117,12 @@ class ControllerClient {
                                             const CallOptions& call = {});
   Result<v1::DescribeAclsResponse> DescribeAcls(v1::DescribeAclsRequest request,
                                                 const CallOptions& call = {});
+  Result<v1::BlockPrincipalResponse> BlockPrincipal(v1::BlockPrincipalRequest request,
+                                                    const CallOptions& call = {});
+  Result<v1::UnblockPrincipalResponse> UnblockPrincipal(v1::UnblockPrincipalRequest request,
+                                                        const CallOptions& call = {});
+  Result<v1::ListBlocksResponse> ListBlocks(v1::ListBlocksRequest request,
+                                            const CallOptions& call = {});
   Result<v1::AlterUserScramCredentialsResponse> AlterUserScramCredentials(
       v1::AlterUserScramCredentialsRequest request, const CallOptions& call = {});
   Result<v1::DescribeUserScramCredentialsResponse> DescribeUserScramCredentials(

@@ -2,12 +2,18 @@ package kvorum.client;
 
 import com.google.protobuf.Message;
 import io.grpc.MethodDescriptor;
+import kvorum.v1.AclOuterClass.BlockPrincipalRequest;
+import kvorum.v1.AclOuterClass.BlockPrincipalResponse;
 import kvorum.v1.AclOuterClass.CreateAclsRequest;
 import kvorum.v1.AclOuterClass.CreateAclsResponse;
 import kvorum.v1.AclOuterClass.DeleteAclsRequest;
 import kvorum.v1.AclOuterClass.DeleteAclsResponse;
 import kvorum.v1.AclOuterClass.DescribeAclsRequest;
 import kvorum.v1.AclOuterClass.DescribeAclsResponse;
+import kvorum.v1.AclOuterClass.ListBlocksRequest;
+import kvorum.v1.AclOuterClass.ListBlocksResponse;
+import kvorum.v1.AclOuterClass.UnblockPrincipalRequest;
+import kvorum.v1.AclOuterClass.UnblockPrincipalResponse;
 import kvorum.v1.AclServiceGrpc;
 import kvorum.v1.Broker.AcknowledgeMetadataRequest;
 import kvorum.v1.Broker.AcknowledgeMetadataResponse;
@@ -143,6 +149,18 @@ public abstract class ControllerCalls {
 
   public DescribeAclsResponse describeAcls(DescribeAclsRequest request) {
     return call(AclServiceGrpc.getDescribeAclsMethod(), CallKind.REPEATABLE, request);
+  }
+
+  public BlockPrincipalResponse blockPrincipal(BlockPrincipalRequest request) {
+    return call(AclServiceGrpc.getBlockPrincipalMethod(), CallKind.REPEATABLE, request);
+  }
+
+  public UnblockPrincipalResponse unblockPrincipal(UnblockPrincipalRequest request) {
+    return call(AclServiceGrpc.getUnblockPrincipalMethod(), CallKind.WRITE, request);
+  }
+
+  public ListBlocksResponse listBlocks(ListBlocksRequest request) {
+    return call(AclServiceGrpc.getListBlocksMethod(), CallKind.REPEATABLE, request);
   }
 
   public DrainBrokerResponse drainBroker(DrainBrokerRequest request) {

@@ -1,0 +1,32 @@
+#include "server/node/open_downloads.h"
+
+#include <utility>
+
+#include "kvorum/v1/maintenance.pb.h"
+
+namespace kvorum {
+
+OpenDownloads::RevokedFlag OpenDownloads::Add(CallerPtr caller) {
+  std::erase_if(downloads_, [](const Download& download) { return download.is_revoked.expired(); });
+  auto is_revoked = std::make_shared<std::atomic<bool>>(false);
+  downloads_.push_back({std::move(caller), is_revoked});
+  return is_revoked;
+}
+
+void OpenDownloads::Reauthorize(const AccessPolicy& policy, const MetadataImage& image) {
+  if (policy.authorization != Authorization::kOn) {
+    return;
+  }
+  std::erase_if(downloads_, [&](const Download& download) {
+    const std::shared_ptr<std::atomic<bool>> is_revoked = download.is_revoked.lock();
+    if (is_revoked == nullptr) {
+      return true;
+    }
+    *is_revoked = !Authorize(policy, AuthorizationContext(image), download.caller,
+                             v1::DownloadBackupRequest())
+                       .status.ok();
+    return is_revoked->load();
+  });
+}
+
+}  // namespace kvorum

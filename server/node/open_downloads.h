@@ -1,0 +1,33 @@
+#pragma once
+
+#include <atomic>
+#include <memory>
+#include <vector>
+
+#include "server/metadata/access/authorization.h"
+#include "server/metadata/acls/caller.h"
+#include "server/metadata/metadata_image.h"
+
+namespace kvorum {
+
+// Authorizes the backup downloads in progress again after each commit, so that a block or a revoked
+// permission ends them. Owned by ClientRequests; loop thread only.
+class OpenDownloads {
+ public:
+  // Becomes true when the caller loses its permission. Readable on any thread.
+  using RevokedFlag = std::shared_ptr<const std::atomic<bool>>;
+
+  // Tracks a download for as long as a copy of the result exists.
+  RevokedFlag Add(CallerPtr caller);
+  void Reauthorize(const AccessPolicy& policy, const MetadataImage& image);
+
+ private:
+  struct Download {
+    CallerPtr caller;
+    std::weak_ptr<std::atomic<bool>> is_revoked;
+  };
+
+  std::vector<Download> downloads_;
+};
+
+}  // namespace kvorum
