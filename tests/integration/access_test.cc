@@ -163,6 +163,28 @@ TEST_F(AccessTest, EveryMethodIsForWhomTheTableSays) {
   }
 }
 
+TEST_F(AccessTest, ABlockedPrincipalCanCallNoMethod) {
+  const auto admin = ConnectAs("admin", cluster_.endpoint(0));
+  const auto call = [](const auto& channel, const std::string& method, const std::string& text) {
+    const std::string name = "kvorum.v1." + method;
+    return Call(channel, {.method = name, .bytes = RequestFromText(name, text), .metadata = {}});
+  };
+  for (const std::string caller : {"alice", "broker-1"}) {
+    const std::string principal = fmt::format("principal: 'User:{}'", caller);
+    ASSERT_TRUE(call(admin, "AclService/BlockPrincipal", principal).status.ok());
+    // Without its DENY ACLs, only the block record stops the caller.
+    ASSERT_TRUE(call(admin, "AclService/DeleteAcls",
+                     "filters { resource_type: 1 pattern_type: 1 operation: 1 permission: 1 }")
+                    .status.ok());
+    const auto channel = ConnectAs(caller, cluster_.endpoint(0));
+    for (const auto& [method, row] : kAccessTable) {
+      const RawAnswer answer = call(channel, method, row.request);
+      EXPECT_TRUE(IsRefused("kvorum.v1." + method, answer))
+          << method << " as " << caller << ": " << answer.status.error_message();
+    }
+  }
+}
+
 // A stolen broker's certificate does not open the log, and no controller speaks for another.
 TEST_F(AccessTest, ControllersTalkToControllersAlone) {
   const pb::ServiceDescriptor& raft =

@@ -69,6 +69,17 @@ inline v1::CreateAclsRequest Block(const std::string& principal) {
   return CreateAcls(bindings);
 }
 
+inline v1::BlockPrincipalRequest BlockRequest(const std::string& principal) {
+  v1::BlockPrincipalRequest request;
+  request.set_principal(principal);
+  return request;
+}
+inline v1::UnblockPrincipalRequest UnblockRequest(const std::string& principal) {
+  v1::UnblockPrincipalRequest request;
+  request.set_principal(principal);
+  return request;
+}
+
 class HeardRefusals : public DenialObserver {
  public:
   void OnRefused(const Denial& refusal) override {

@@ -83,6 +83,17 @@ TEST(BackupTest, GivesBackWhatItWasMadeFromHoweverItsBytesCome) {
   }
 }
 
+TEST(BackupTest, KeepsBlocks) {
+  World world;
+  world.Apply(BootstrapRecords(kBlocksLevel));
+  v1::BlockPrincipalRequest block;
+  block.set_principal("User:bob");
+  ASSERT_TRUE(world.Run(block).ok());
+  const absl::StatusOr<Backup> loaded = Load(FileOf(world.shared_image()));
+  ASSERT_TRUE(loaded.ok()) << loaded.status();
+  EXPECT_TRUE(loaded->image->acls().BlockStateOf("User:bob").has_record);
+}
+
 TEST(BackupTest, SaysWhatIsInIt) {
   World world;
   world.Apply(BootstrapRecords(kMaxMetadataLevel));

@@ -190,5 +190,46 @@ TEST_F(ClientSessionsTest, ASessionIsItsOpenersAndRightsCountAtTheGrant) {
   EXPECT_EQ(waiting->reason(), ErrorReason::ENTRY_AUTHORIZATION_FAILED);
 }
 
+TEST_F(ClientSessionsTest, ABlockEndsTheSessionsOfItsPrincipalAtEveryLevel) {
+  constexpr auto kEntries = v1::ACL_RESOURCE_TYPE_ENTRY;
+  config.access.authorization = Authorization::kOn;
+  config.bootstrap_metadata_level = kSessionsLevel;
+  Activate();
+  caller = SuperUser();
+  Do(CreateAcls({AllowUser("*", v1::ACL_OPERATION_ALL, kEntries, "*")}));
+  caller = UserCaller("alice");
+  const std::string hers = Open(3'600);
+  ASSERT_GT(NumberOf(Acquire(hers)), 0);
+  caller = UserCaller("bob");
+  const LockHeard of_bob = Acquire(Open(3'600));
+  caller = UserCaller("carol");
+  const LockHeard of_carol = Acquire(Open(3'600));
+
+  caller = SuperUser();
+  ASSERT_TRUE(Do(BlockRequest("User:alice"))->is_ok());
+  caller = UserCaller("alice");
+  EXPECT_TRUE(absl::IsPermissionDenied(Renew(hers)));
+  Pass(milliseconds(1));
+  EXPECT_FALSE(IsOpen(hers));
+  EXPECT_EQ(GetErrorReason(Renew(hers)), ErrorReason::SESSION_EXPIRED);
+  EXPECT_GT(NumberOf(of_bob), 0);
+  EXPECT_EQ(NumberOf(of_carol), -1);
+
+  // The leader changes before it has ended the session.
+  caller = SuperUser();
+  v1::UpdateFeaturesRequest upgrade;
+  upgrade.add_updates()->set_name(kMetadataVersionFeature);
+  upgrade.mutable_updates(0)->set_level(kBlocksLevel);
+  upgrade.mutable_updates(0)->set_upgrade_type(v1::FEATURE_UPGRADE_TYPE_UPGRADE);
+  Do(upgrade);
+  Do(BlockRequest("User:bob"));
+  ASSERT_NE(committed->blocks().Find("User:bob"), nullptr);
+  controller().Deactivate();
+  Activate();
+  Pass(milliseconds(1));
+  EXPECT_EQ(committed->sessions().CountOf("User:bob"), 0U);
+  EXPECT_EQ(committed->sessions().CountOf("User:carol"), 1U);
+}
+
 }  // namespace
 }  // namespace kvorum::controller

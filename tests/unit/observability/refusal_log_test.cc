@@ -1,5 +1,6 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
+#include <malloc.h>
 
 #include <string>
 #include <vector>
@@ -18,12 +19,13 @@ class RefusalLogTest : public testing::Test {
  protected:
   void Refuse(const std::string& resource, const CallerPtr& caller = UserCaller("alice")) {
     log_.OnRefused({.caller = *caller,
-                    .method = "EntryService/Put",
+                    .method = method,
                     .operation = "WRITE",
                     .resource = resource,
                     .is_permitted = is_permitted});
   }
 
+  std::string method = "EntryService/Put";
   bool is_permitted = false;
   TimePoint now{std::chrono::seconds(100)};
   std::vector<std::string> lines;
@@ -66,7 +68,35 @@ TEST_F(RefusalLogTest, WhoAsksForMuchFillsNeitherLogNorMemory) {
   for (int i = 0; i < 5'000; ++i) {
     Refuse("entry:/" + std::to_string(i));
   }
-  EXPECT_EQ(lines.size(), 1'001u);
+  EXPECT_EQ(lines.size(), 101u);
+  now += std::chrono::minutes(1);
+  Refuse("entry:/later");
+  EXPECT_THAT(lines.back(), HasSubstr("entry:/later"));
+}
+
+TEST_F(RefusalLogTest, AFloodHidesNeitherOtherPrincipalsNorOtherMethods) {
+  for (int i = 0; i < 1'200; ++i) {
+    Refuse("entry:/a", UserCaller("user-" + std::to_string(i)));
+    Refuse("entry:/" + std::to_string(i));
+    now += std::chrono::milliseconds(1);
+  }
+  EXPECT_EQ(lines.size(), 1'200u + 101u);
+  lines.clear();
+  Refuse("entry:/a", UserCaller("bob"));
+  method = "AclService/CreateAcls";
+  Refuse("cluster");
+  EXPECT_THAT(lines, ElementsAre(HasSubstr("User:bob"), HasSubstr("CreateAcls")));
+}
+
+TEST_F(RefusalLogTest, KeepsNoCopyOfALongName) {
+  const std::string name(size_t{1} << 20, 'k');
+  const auto allocated = [] { return mallinfo2().uordblks + mallinfo2().hblkhd; };
+  const size_t before = allocated();
+  for (int i = 0; i < 20; ++i) {
+    Refuse(std::to_string(i) + name);
+  }
+  EXPECT_EQ(lines.size(), 20u);
+  EXPECT_LT(allocated(), before + name.size());
 }
 
 }  // namespace

@@ -3,6 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <array>
 #include <chrono>
 #include <string>
 
@@ -113,6 +114,27 @@ TEST_F(PeerSecurityTest, OnlySuperUsersMakeAClusterWhereAuthorizationIsOn) {
     EXPECT_EQ(status.ok(), name == "admin") << status.error_message();
   }
   EXPECT_EQ(host_.questions, 1);
+}
+
+TEST_F(PeerSecurityTest, AControllerCannotInitializeOrJoinANodeOnTheControllerListener) {
+  SecuritySettings settings = SettingsOf(authority_.Give("controller-1"));
+  settings.authorization = AuthorizationMode::kOn;
+  settings.super_users = {"User:admin"};
+  Listen(settings);
+  for (const std::string name : {"controller-2", "admin"}) {
+    const auto stub = Connect(Open(SettingsOf(authority_.Give(name))));
+    std::array<grpc::ClientContext, 4> contexts;
+    v1::InitializeResponse initialized;
+    v1::CheckInitializeResponse checked;
+    v1::JoinResponse joined;
+    for (const grpc::Status& status :
+         {stub->Initialize(&contexts[0], {}, &initialized),
+          stub->CheckInitialize(&contexts[1], {}, &checked), stub->Join(&contexts[2], {}, &joined),
+          stub->Restore(&contexts[3], &initialized)->Finish()}) {
+      EXPECT_EQ(status.error_code(), grpc::StatusCode::PERMISSION_DENIED) << name;
+    }
+  }
+  EXPECT_EQ(host_.questions, 0);
 }
 
 }  // namespace

@@ -2,12 +2,15 @@
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
+#include <openssl/x509.h>
 
 #include <optional>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "client/common/tls/issue.h"
+#include "client/common/tls/subject.h"
 #include "server/rpc/transport/callers.h"
 
 namespace kvorum::rpc {
@@ -128,6 +131,61 @@ TEST(CallersTest, AddressesAreThoseOfHosts) {
   EXPECT_EQ(AddressOf("ipv6:%5B::1%5D:1234"), "::1");
   EXPECT_EQ(AddressOf("ipv6:[fe80::1%252]:1234"), "fe80::1%2");
   EXPECT_EQ(AddressOf(""), "");
+}
+
+// Returns a certificate that has only a subject. A type that starts with '+' joins the relative
+// name before it.
+tls::Certificate WithSubject(const std::vector<std::pair<std::string, std::string>>& attributes) {
+  tls::Certificate certificate;
+  certificate.parsed.reset(X509_new(), X509_free);
+  for (const auto& [type, value] : attributes) {
+    const bool joins = type.starts_with('+');
+    EXPECT_EQ(X509_NAME_add_entry_by_txt(X509_get_subject_name(certificate.parsed.get()),
+                                         type.substr(joins ? 1 : 0).c_str(), MBSTRING_UTF8,
+                                         reinterpret_cast<const unsigned char*>(value.c_str()), -1,
+                                         -1, joins ? -1 : 0),
+              1);
+  }
+  return certificate;
+}
+
+// The expected strings are the output of X500Principal.getName() in OpenJDK 17.
+TEST(CertificateOwnerTest, ASubjectIsFormattedAsInKafka) {
+  const auto format = [](const std::vector<std::pair<std::string, std::string>>& attributes) {
+    return tls::KafkaSubjectOf(WithSubject(attributes));
+  };
+  EXPECT_EQ(format({{"O", "Müller GmbH"}, {"CN", "Jürgen"}}), "CN=Jürgen,O=Müller GmbH");
+  EXPECT_EQ(format({{"C", "DE"},
+                    {"ST", "s"},
+                    {"L", "l"},
+                    {"street", "Main 1"},
+                    {"DC", "example"},
+                    {"UID", "u"},
+                    {"OU", "ops"},
+                    {"CN", "a"}}),
+            "CN=a,OU=ops,UID=u,DC=example,STREET=Main 1,L=l,ST=s,C=DE");
+  EXPECT_EQ(format({{"CN", "a"}, {"emailAddress", "a@b.c"}, {"serialNumber", "42"}}),
+            "2.5.4.5=#13023432,1.2.840.113549.1.9.1=#16056140622e63,CN=a");
+  EXPECT_EQ(format({{"O", "a, b+c"}, {"CN", R"(#x=y#<z>;"q"\)"}}),
+            R"(CN=\#x\=y\#\<z\>\;\"q\"\\,O=a\, b\+c)");
+  EXPECT_EQ(format({{"CN", "  pad ded  "}}), R"(CN=\ \ pad ded\ \ )");
+  EXPECT_EQ(format({{"O", "o"}, {"CN", "a"}, {"+OU", "b"}, {"+UID", "c"}}), "CN=a+OU=b+UID=c,O=o");
+}
+
+TEST(CertificateOwnerTest, SettingsMayUseEitherSpellingOfASubject) {
+  SecuritySettings settings;
+  settings.principal_source = PrincipalSource::kSubject;
+  EXPECT_EQ(OwnerOfName("alice", settings).principal_alias, "");
+  const CertificateOwner owner = OwnerOfName("Jürgen", settings);
+  EXPECT_EQ(owner.principal, "User:CN=Jürgen");
+  EXPECT_EQ(owner.principal_alias, R"(User:CN=J\C3\BCrgen)");
+  for (const std::string& spelling : {owner.principal, owner.principal_alias}) {
+    settings.super_users = {spelling};
+    settings.principal_map = {};
+    EXPECT_TRUE(OwnerOfName("Jürgen", settings).is_super_user) << spelling;
+    settings.principal_map = {{spelling.substr(5), "User:j"}, {"*", "User:other"}};
+    EXPECT_EQ(OwnerOfName("Jürgen", settings).principal, "User:j") << spelling;
+  }
 }
 
 }  // namespace
