@@ -53,16 +53,18 @@ Error Refuse(Call& call, const AccessPolicy& policy, const Permission& need) {
 }  // namespace
 
 CallerPtr MakeCaller(const AccessConfig& config, std::string principal, std::string address,
-                     std::optional<BrokerId> broker) {
-  const bool is_super_user = std::find(config.super_users.begin(), config.super_users.end(),
-                                       principal) != config.super_users.end();
+                     std::optional<BrokerId> broker, std::string alias) {
+  const bool is_super_user =
+      std::any_of(config.super_users.begin(), config.super_users.end(),
+                  [&](const std::string& name) { return name == principal || name == alias; });
   return std::make_shared<const Caller>(
       Caller{.principal = std::move(principal),
              .address = std::move(address),
              .broker_id = broker,
              .is_super_user = is_super_user,
              .is_kafka = true,
-             .is_allowed_without_acl = config.allows_everyone_if_no_acl});
+             .is_allowed_without_acl = config.allows_everyone_if_no_acl,
+             .principal_alias = std::move(alias)});
 }
 
 absl::StatusOr<CallerPtr> ForwardedCaller(const AccessConfig& config,

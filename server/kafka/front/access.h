@@ -22,7 +22,7 @@ inline constexpr size_t kMaxPrincipalBytes = 1'024;
 
 // Returns the caller with the Kafka listener's settings applied.
 CallerPtr MakeCaller(const AccessConfig& config, std::string principal, std::string address,
-                     std::optional<BrokerId> broker = std::nullopt);
+                     std::optional<BrokerId> broker = std::nullopt, std::string alias = {});
 // Returns the client on whose behalf a broker sent the Envelope. It is never a broker itself.
 absl::StatusOr<CallerPtr> ForwardedCaller(const AccessConfig& config,
                                           const EnvelopeRequest& envelope);

@@ -31,7 +31,8 @@ void Logins::OnConnected(ConnectionId connection, const Origin& origin) {
   Peer& peer = logins_[connection].peer;
   peer.address = origin.address;
   if (!origin.principal.empty()) {
-    peer.caller = MakeCaller(state_.config.access, origin.principal, origin.address, origin.broker);
+    peer.caller = MakeCaller(state_.config.access, origin.principal, origin.address, origin.broker,
+                             origin.principal_alias);
   }
 }
 

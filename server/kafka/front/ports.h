@@ -27,6 +27,7 @@ struct Origin {
   std::string address = std::string();    // without the port
   std::string principal = std::string();  // of the client's certificate; empty if it sent none
   std::optional<BrokerId> broker = std::nullopt;  // set if that is a broker's certificate
+  std::string principal_alias = std::string();    // see Caller::principal_alias
 };
 
 template <typename T>

@@ -63,6 +63,7 @@ absl::Status Admission::Identify(const SSL& session, Ticket& ticket, Origin& ori
     return InvalidRequest(owner.why);
   }
   origin.principal = owner.value->principal;
+  origin.principal_alias = owner.value->principal_alias;
   origin.broker = owner.value->broker_id;
   return absl::OkStatus();
 }
