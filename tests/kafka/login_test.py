@@ -229,6 +229,27 @@ class LoginTest(unittest.TestCase):
         self.node.expect("User:CN=replica,O=Acme may no longer act as a broker")
         self.assertFalse(bob.is_open() or replica.is_open())
 
+    def test_a_block_applies_to_open_connections_logins_and_forwarded_requests(self):
+        self.security.allows_everyone = True
+        self.start(ALL_METHODS)
+        self.kvorum.set_password("bob", password_of("bob"))
+        bob, other, admin, broker = (self.connect(user) for user in (None, "Jürgen", "admin", "kafka-1"))
+        self.assertEqual(bob.log_in("PLAIN", "bob", password_of("bob")), 0)
+        self.assertEqual((bob.describe_acls(), other.describe_acls(), broker.fetch()), (0, 0, 0))
+        self.assertIn("only the controllers", str(self.kvorum.ctl("acl", "block", "User:bob")["warnings"]))
+        wait_for("the block", lambda: bob.describe_acls() == NOT_AUTHORIZED)
+        self.assertEqual(other.describe_acls(), 0)
+        self.assertEqual(admin.forward(SET_QUOTA, principal("bob")), 0)
+        self.node.expect('refused principal="User:bob" method=Kafka/AlterClientQuotas')
+
+        self.kvorum.ctl("acl", "block", self.security.principal("Jürgen"))
+        wait_for("the block", lambda: other.describe_acls() == NOT_AUTHORIZED)
+        self.kvorum.ctl("acl", "block", self.security.principal("kafka-1"))  # in kafka-super-users
+        self.node.expect("may no longer act as a broker")
+        self.assertFalse(broker.is_open())
+        self.kvorum.ctl("acl", "unblock", "User:bob")
+        wait_for("the end of the block", lambda: bob.describe_acls() == 0)
+
     def reload(self):
         count = len(self.node.find(" tls reload"))
         self.node.popen.send_signal(signal.SIGHUP)

@@ -181,7 +181,8 @@ class Bench {
     const Topic* topic = grounds_.topics.Find(*need.topic_id);
     named.name = topic == nullptr ? "" : *topic->name;
     const bool is_visible = authorizer_.Allows(v1::ACL_OPERATION_DESCRIBE, named.type, named.name);
-    if (is_visible && IsAllowed(named)) {
+    // Kafka lets a caller delete a hidden topic by its id.
+    if ((is_visible || caller_.is_kafka) && IsAllowed(named)) {
       return absl::OkStatus();
     }
     if (topic == nullptr) {
