@@ -8,7 +8,7 @@ namespace kvorum {
 
 OpenDownloads::RevokedFlag OpenDownloads::Add(CallerPtr caller) {
   std::erase_if(downloads_, [](const Download& download) { return download.is_revoked.expired(); });
-  auto is_revoked = std::make_shared<std::atomic<bool>>(false);
+  auto is_revoked = std::make_shared<OneWayFlag>();
   downloads_.push_back({std::move(caller), is_revoked});
   return is_revoked;
 }
@@ -18,14 +18,16 @@ void OpenDownloads::Reauthorize(const AccessPolicy& policy, const MetadataImage&
     return;
   }
   std::erase_if(downloads_, [&](const Download& download) {
-    const std::shared_ptr<std::atomic<bool>> is_revoked = download.is_revoked.lock();
+    const std::shared_ptr<OneWayFlag> is_revoked = download.is_revoked.lock();
     if (is_revoked == nullptr) {
       return true;
     }
-    *is_revoked = !Authorize(policy, AuthorizationContext(image), download.caller,
-                             v1::DownloadBackupRequest())
-                       .status.ok();
-    return is_revoked->load();
+    if (!Authorize(policy, AuthorizationContext(image), download.caller,
+                   v1::DownloadBackupRequest())
+             .status.ok()) {
+      is_revoked->Set();
+    }
+    return is_revoked->is_set();
   });
 }
 

@@ -1,9 +1,9 @@
 #pragma once
 
-#include <atomic>
 #include <memory>
 #include <vector>
 
+#include "server/base/one_way_flag.h"
 #include "server/metadata/access/authorization.h"
 #include "server/metadata/acls/caller.h"
 #include "server/metadata/metadata_image.h"
@@ -14,8 +14,8 @@ namespace kvorum {
 // permission ends them. Owned by ClientRequests; loop thread only.
 class OpenDownloads {
  public:
-  // Becomes true when the caller loses its permission. Readable on any thread.
-  using RevokedFlag = std::shared_ptr<const std::atomic<bool>>;
+  // Is set when the caller loses its permission. Readable on any thread.
+  using RevokedFlag = std::shared_ptr<const OneWayFlag>;
 
   // Tracks a download for as long as a copy of the result exists.
   RevokedFlag Add(CallerPtr caller);
@@ -24,7 +24,7 @@ class OpenDownloads {
  private:
   struct Download {
     CallerPtr caller;
-    std::weak_ptr<std::atomic<bool>> is_revoked;
+    std::weak_ptr<OneWayFlag> is_revoked;
   };
 
   std::vector<Download> downloads_;

@@ -40,7 +40,7 @@ void BackupDownload::SendNext(bool ok) {
     End(absl::CancelledError("the caller is gone"));
     return;
   }
-  if (is_revoked_ != nullptr && *is_revoked_) {
+  if (is_revoked_ != nullptr && is_revoked_->is_set()) {
     End(MakeError(ErrorReason::CLUSTER_AUTHORIZATION_FAILED,
                   "the caller was blocked or lost its permission during the download"));
     return;

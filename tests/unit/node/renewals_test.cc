@@ -32,10 +32,11 @@ class RenewalsTest : public ::testing::Test, private DenialObserver {
   }
 
   // Sends the renewal to a follower.
-  RenewAnswer Renew(const std::string& principal = "User:alice") {
+  RenewAnswer Renew(const std::string& principal = "User:alice", const std::string& alias = "") {
     auto answer = std::make_shared<Answer<v1::RenewSessionResponse>>();
-    const RequestContext context{.caller =
-                                     std::make_shared<const Caller>(Caller{principal, "10.0.0.1"})};
+    const RequestContext context{
+        .caller = std::make_shared<const Caller>(
+            Caller{.principal = principal, .address = "10.0.0.1", .principal_alias = alias})};
     cluster_.at(follower_).node().requests().HandleRenewSession(cluster_.now, request_, context,
                                                                 Into(answer));
     return answer;
@@ -67,6 +68,15 @@ TEST_F(RenewalsTest, ASessionLivesOnRenewalsThroughAFollowerAndThenExpires) {
 TEST_F(RenewalsTest, TheLeaderAuthorizesTheClientsPrincipal) {
   EXPECT_EQ(GetErrorReason(Outcome(Renew("User:mallory"))), ErrorReason::NOT_CONTROLLER);
   EXPECT_EQ(refusals_, 1);
+}
+
+TEST_F(RenewalsTest, TheLeaderAlsoChecksTheEarlierSpellingOfThePrincipal) {
+  v1::BlockPrincipalRequest block;
+  block.set_principal("User:earlier");
+  cluster_.Submit(cluster_.Elect(), block);
+  cluster_.Settle();
+  EXPECT_TRUE(Outcome(Renew()).ok());
+  EXPECT_FALSE(Outcome(Renew("User:alice", "User:earlier")).ok());
 }
 
 TEST_F(RenewalsTest, ALeaderOfAnEarlierReleaseRenewsNothing) {
