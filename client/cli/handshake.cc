@@ -52,11 +52,13 @@ class Attempt {
     SSL_CTX_set_min_proto_version(context_.get(), TLS1_2_VERSION);
     SSL_CTX_set_alpn_protos(context_.get(), kHttp2, sizeof(kHttp2));
     if (identity != nullptr) {
+      ERR_clear_error();
       SSL_CTX_use_certificate(context_.get(), identity->leaf().parsed.get());
       SSL_CTX_use_PrivateKey(context_.get(), tls::ReadKey(identity->key_pem).get());
       for (size_t i = 1; i < identity->chain.size(); ++i) {
         SSL_CTX_add1_chain_cert(context_.get(), identity->chain[i].parsed.get());
       }
+      identity_error_ = ERR_reason_error_string(ERR_peek_error());
     }
     ssl_.reset(SSL_new(context_.get()));
   }
@@ -65,7 +67,7 @@ class Attempt {
     SSL_set_fd(ssl_.get(), fd);
     // RFC 6066 does not allow IP addresses as server names.
     if (const AddressHandle address(a2i_IPADDRESS(host.c_str())); address == nullptr) {
-      SSL_set_tlsext_host_name(ssl_.get(), host.c_str());
+      SSL_set_tlsext_host_name(ssl_.get(), tls::WithoutFinalDot(host).c_str());
     }
     ERR_clear_error();
     const bool is_connected = Succeeded(SSL_connect(ssl_.get()));
@@ -118,9 +120,9 @@ class Attempt {
     if (identity_ == nullptr) {
       return "";
     }
-    const std::string refusal =
-        tls::FindRefusal(handshake_.chain, identity_->authorities, tls::Role::kServer,
-                         std::chrono::system_clock::now());
+    const std::string refusal = tls::VerifyPeer(*identity_, handshake_.chain, tls::Role::kServer,
+                                                std::chrono::system_clock::now())
+                                    .refusal;
     if (!refusal.empty()) {
       return "its certificate is refused here: " + refusal;
     }
@@ -149,9 +151,12 @@ class Attempt {
     if (identity_ == nullptr) {
       return "it requires TLS with a client certificate; pass yours with --tls-directory";
     }
-    const std::string fault =
-        tls::FindRefusal(identity_->chain, identity_->authorities, tls::Role::kClient,
-                         std::chrono::system_clock::now());
+    if (identity_error_ != nullptr) {
+      return fmt::format("TLS cannot use your certificate: {}", identity_error_);
+    }
+    const std::string fault = tls::VerifyPeer(*identity_, identity_->chain, tls::Role::kClient,
+                                              std::chrono::system_clock::now())
+                                  .refusal;
     if (!fault.empty()) {
       return "it refuses your certificate: " + fault;
     }
@@ -160,7 +165,8 @@ class Attempt {
                          identity_->chain.back().issuer, trusted);
     }
     return fmt::format("it refuses your certificate: {}",
-                       IsAlert() ? ERR_reason_error_string(error_) : "see its log for the reason");
+                       IsAlert() ? ERR_reason_error_string(error_)
+                                 : "it may be revoked; see its log for the reason");
   }
 
   // Returns the CAs that the server advertises, or an empty string if they include the client's CA.
@@ -185,8 +191,9 @@ class Attempt {
   Handshake& handshake_;
   const std::unique_ptr<SSL_CTX, tls::Freer<&SSL_CTX_free>> context_;
   std::unique_ptr<SSL, tls::Freer<&SSL_free>> ssl_;
-  unsigned long error_ = 0;  // from the last call
-  bool is_silent_ = false;   // the last call timed out
+  const char* identity_error_ = nullptr;  // why OpenSSL did not load `identity_`
+  unsigned long error_ = 0;               // from the last call
+  bool is_silent_ = false;                // the last call timed out
 };
 
 }  // namespace

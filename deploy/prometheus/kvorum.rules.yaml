@@ -266,5 +266,6 @@ groups:
             {{ $labels.instance }}: {{ if $labels.of }}a certificate ({{ $labels.of }}, {{ $labels.listener }} listener)
             expires in {{ $value | humanizeDuration }}{{ else }}the TLS files are invalid{{ end }}
           description: >-
-            Replace the certificate files; no restart is needed. `own` is the controller's certificate, `ca` is a trusted
-            CA's, and `client` is a connected client's. If the files are invalid, the log gives the reason.
+            Replace the certificate files; no restart is needed. `own` and `intermediate` are in the controller's chain, `ca`
+            is a trusted CA, `crl` is a revocation list, and `client` is in a connected client's chain. Connections close when
+            their certificate expires. If the files are invalid, the log gives the reason.

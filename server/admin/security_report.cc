@@ -63,7 +63,8 @@ void AddSecurity(const rpc::Security& security, MetricSnapshot& page) {
         "kvorum_tls_certificate_lifetime_seconds", certificate.lifetime_seconds,
         {{"listener", std::string(certificate.listener)}, {"of", std::string(certificate.of)}});
   }
-  page.Add("kvorum_tls_handshake_failures_total", static_cast<double>(rpc::TlsHandshakeFailures()));
+  page.Add("kvorum_tls_handshake_failures_total",
+           static_cast<double>(rpc::TlsHandshakeFailures() + numbers.refused_handshakes));
   for (const auto& [listener, count] : numbers.plaintext_connections) {
     page.Add("kvorum_plaintext_connections_total", static_cast<double>(count),
              {{"listener", std::string(listener)}});

@@ -178,8 +178,9 @@ inline constexpr auto kMetrics = std::to_array<MetricInfo>({
     {"kvorum_tls_files_valid", kGauge, "",
      "0 if the certificate files are invalid; the log has the reason", "", "tls_files_valid"},
     {"kvorum_tls_certificate_expiry_seconds", kGauge, "listener, of",
-     "Time until expiry of the node's own certificate, the first trusted CA to expire, and the "
-     "first connected client's certificate to expire",
+     "Time until the first expiry among the node's certificate (of=own), its intermediate "
+     "certificates (intermediate), the trusted CAs (ca), the revocation lists (crl), and the "
+     "chains of connected clients (client)",
      "", "tls_certificate_expiry_seconds"},
     {"kvorum_tls_certificate_lifetime_seconds", kGauge, "listener, of",
      "Total validity period (notAfter minus notBefore) of the certificate whose expiry is reported "

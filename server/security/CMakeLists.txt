@@ -1,1 +1,1 @@
-kvorum_library(kvorum_security DEPS kvorum_config kvorum_metadata kvorum_certificates)
+kvorum_library(kvorum_security DEPS kvorum_config kvorum_metadata kvorum_certificates OpenSSL::SSL)

@@ -6,14 +6,15 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include <algorithm>
 #include <cerrno>
 #include <cstring>
+#include <span>
 #include <utility>
 
 #include "client/common/tls/issue.h"
 #include "server/base/check.h"
 #include "server/base/log.h"
+#include "server/security/tls_context.h"
 
 namespace kvorum::rpc {
 namespace {
@@ -24,18 +25,6 @@ int OpenMemory() {
   const int fd = ::memfd_create("kvorum-tls", MFD_CLOEXEC);
   KVORUM_CHECK(fd >= 0, "no memory for certificates: {}", std::strerror(errno));
   return fd;
-}
-
-// Returns why peers that trust the same CAs would reject `identity` as a server or a client, or an
-// empty string.
-std::string FindFault(const tls::Identity& identity, const std::string& path, tls::Time now) {
-  for (const tls::Role role : {tls::Role::kServer, tls::Role::kClient}) {
-    if (const std::string why = tls::FindRefusal(identity.chain, identity.authorities, role, now);
-        !why.empty()) {
-      return fmt::format("{}: peers will refuse this certificate: {}", path, why);
-    }
-  }
-  return "";
 }
 
 bool IsSame(const tls::Identity& a, const tls::Identity& b) {
@@ -68,93 +57,178 @@ void MemoryFile::Replace(std::string_view text) {
 }
 
 CertificateFolder::CertificateFolder(tls::IdentityFiles files, std::vector<std::string> hosts,
-                                     OwnerCheck check_owner)
-    : files_(std::move(files)), hosts_(std::move(hosts)), check_owner_(std::move(check_owner)) {}
+                                     OwnerCheck check_owner, Use use)
+    : files_(std::move(files)),
+      hosts_(std::move(hosts)),
+      check_owner_(std::move(check_owner)),
+      use_(use) {}
 
 tls::IdentityFiles CertificateFolder::published() const {
   return {own_.path(), own_.path(), authorities_.path()};
 }
 
-void CertificateFolder::Look(tls::Time now) {
-  Reading<tls::Identity> found = tls::ReadIdentity(files_);
-  std::string problem = found.why;
+std::shared_ptr<const tls::Identity> CertificateFolder::identity() const {
   MutexLock lock(mutex_);
-  if (found.value.has_value()) {
-    problem = FindFault(*found.value, files_.certificate, now);
-    const bool is_new = !identity_.has_value() || !IsSame(*found.value, *identity_);
-    // An invalid certificate is better than none, but it never replaces a valid one.
-    if (is_new && (problem.empty() || !identity_.has_value() ||
-                   !FindFault(*identity_, files_.certificate, now).empty())) {
-      Publish(*std::move(found.value), now);
+  return identity_;
+}
+
+CertificateFolder::Fault CertificateFolder::FindFault(const tls::Identity& found,
+                                                      const tls::Identity* current,
+                                                      tls::Time now) const {
+  const bool is_proven = current != nullptr && IsSame(found, *current);
+  if (const std::string why = is_proven ? "" : FindHandshakeFault(found); !why.empty()) {
+    return {Severity::kUnusable,
+            fmt::format("{}: TLS cannot use this certificate ({}); its chain needs P-256, P-384 or "
+                        "RSA keys of at least 2048 bits, and signatures with SHA-256 or better",
+                        files_.certificate, why)};
+  }
+  for (const tls::Role role : {tls::Role::kServer, tls::Role::kClient}) {
+    const std::string why = role == tls::Role::kClient && use_ == Use::kServerOnly
+                                ? ""
+                                : tls::VerifyPeer(found, found.chain, role, now).refusal;
+    if (!why.empty()) {
+      return {Severity::kRefused,
+              fmt::format("{}: peers will refuse this certificate: {}", files_.certificate, why)};
     }
   }
-  if (problem != problem_) {
-    if (problem.empty()) {
-      LogInfo("tls", "{}: the files are valid again", files_.certificate);
-    } else {
-      LogError("tls", "{}{}", problem,
-               identity_.has_value() ? "; the previous certificates stay in use" : "");
+  if (const std::string why = current == nullptr ? "" : FindLostName(found.leaf(), current->leaf());
+      !why.empty()) {
+    return {Severity::kLosesName,
+            fmt::format("{}: peers will refuse this certificate: {}", files_.certificate, why)};
+  }
+  if (!found.revocations.fault.empty()) {
+    return {Severity::kRevocationsIncomplete,
+            fmt::format("{}: {}", files_.authorities, found.revocations.fault)};
+  }
+  return {};
+}
+
+// A name that both certificates lack causes only a warning, because the node may work without it,
+// for example if all clients connect through another name.
+std::string CertificateFolder::FindLostName(const tls::Certificate& found,
+                                            const tls::Certificate& current) const {
+  for (const std::string& host : hosts_) {
+    if (tls::CoversHost(current, host) && !tls::CoversHost(found, host)) {
+      return fmt::format("it does not name the advertised host {}", host);
     }
-    problem_ = std::move(problem);
+  }
+  return check_owner_ && check_owner_(current).empty() ? check_owner_(found) : "";
+}
+
+void CertificateFolder::Look(tls::Time now) {
+  MutexLock looking(look_mutex_);
+  const std::shared_ptr<const tls::Identity> current = identity();
+  Reading<tls::Identity> found = tls::ReadIdentity(files_);
+  Fault fault{Severity::kUnusable, found.why};
+  bool is_in_use = false;
+  if (found.value.has_value()) {
+    fault = FindFault(*found.value, current.get(), now);
+    is_in_use = current != nullptr && IsSame(*found.value, *current);
+  }
+  // Faulty files are better than none or worse ones. For example, a certificate that is not valid
+  // yet replaces an expired one.
+  if (!is_in_use && fault.severity != Severity::kUnusable &&
+      (current == nullptr || fault.severity <= FindFault(*current, current.get(), now).severity)) {
+    Publish(*std::move(found.value));
+    is_in_use = true;
+  }
+  std::string before;
+  {
+    MutexLock lock(mutex_);
+    before = std::exchange(problem_, fault.text);
+  }
+  if (fault.text != before && fault.text.empty()) {
+    LogInfo("tls", "{}: the files are valid again", files_.certificate);
+  } else if (fault.text != before) {
+    LogError("tls", "{}{}", fault.text,
+             current != nullptr && !is_in_use ? "; the previous certificates stay in use" : "");
   }
   RemindOfEnd(now);
 }
 
-void CertificateFolder::Publish(tls::Identity identity, tls::Time now) {
-  own_.Replace(identity.certificate_pem + "\n" + identity.key_pem);
-  authorities_.Replace(identity.authorities_pem);
+void CertificateFolder::Publish(tls::Identity found) {
+  const auto taken = std::make_shared<const tls::Identity>(std::move(found));
+  own_.Replace(taken->certificate_pem + taken->key_pem);
+  authorities_.Replace(taken->authorities_pem);
+  {
+    MutexLock lock(mutex_);
+    identity_ = taken;
+  }
+  next_reminder_ = {};
   LogInfo("tls", "{}: in use, until {}", files_.certificate,
-          tls::TimeText(identity.leaf().not_after));
+          tls::TimeText(taken->leaf().not_after));
+  for (const tls::RevocationList& list : taken->revocations.lists) {
+    LogInfo("tls", "{}: enforcing the revocation list that {} issued at {}", files_.authorities,
+            list.issuer.subject, tls::TimeText(list.this_update));
+  }
+  LogWarnings(*taken);
+}
+
+void CertificateFolder::LogWarnings(const tls::Identity& found) const {
   for (const std::string& host : hosts_) {
-    if (!tls::CoversHost(identity.leaf(), host)) {
+    if (!tls::CoversHost(found.leaf(), host)) {
       LogWarning("tls",
                  "{} does not name {}, the advertised host, so peers will refuse this node. Add "
                  "the host to the certificate, or set client-advertised and controller-advertised",
                  files_.certificate, host);
     }
   }
-  if (const std::string fault = check_owner_ ? check_owner_(identity.leaf()) : ""; !fault.empty()) {
+  if (const std::string fault = check_owner_ ? check_owner_(found.leaf()) : ""; !fault.empty()) {
     LogWarning("tls", "{}: {}: other controllers will refuse this node", files_.certificate, fault);
   }
-  if (identity.is_key_open) {
+  if (const std::string warning = tls::FindKeyWarning(found.leaf()); !warning.empty()) {
+    LogWarning("tls", "{}: {}", files_.certificate, warning);
+  }
+  if (found.is_key_open) {
     LogWarning("tls", "{} is readable by all users of this machine; run chmod 600 on it",
                files_.key);
   }
-  if (identity.leaf().issuer.find(tls::kDevelopmentAuthority) != std::string::npos) {
+  if (found.leaf().issuer.find(tls::kDevelopmentAuthority) != std::string::npos) {
     LogWarning("tls", "{} was issued by a development CA, whose key is stored in a file",
                files_.certificate);
   }
-  identity_ = std::move(identity);
-  next_reminder_ = now;
 }
 
 void CertificateFolder::RemindOfEnd(tls::Time now) {
-  if (!identity_.has_value() || now < next_reminder_) {
+  const std::shared_ptr<const tls::Identity> current = identity();
+  if (current == nullptr || now < next_reminder_) {
     return;
   }
   next_reminder_ = now + kBetweenReminders;
-  const auto remind = [now](const std::string& path, const tls::Certificate& certificate) {
-    if (tls::EndsSoon(certificate, now)) {
-      LogWarning("tls", "{}: a certificate expires at {}; renew it", path,
-                 tls::TimeText(certificate.not_after));
+  const auto remind = [now](const std::string& path, const std::vector<tls::Certificate>& all) {
+    for (const tls::Certificate& certificate : all) {
+      if (tls::EndsSoon(certificate, now)) {
+        LogWarning("tls", "{}: a certificate expires at {}; renew it ({})", path,
+                   tls::TimeText(certificate.not_after), certificate.subject);
+      }
     }
   };
-  remind(files_.certificate, identity_->leaf());
-  for (const tls::Certificate& authority : identity_->authorities) {
-    remind(files_.authorities, authority);
+  remind(files_.certificate, current->chain);
+  remind(files_.authorities, current->authorities);
+  for (const tls::RevocationList& list : current->revocations.lists) {
+    if (list.next_update.has_value() && *list.next_update <= now) {
+      LogWarning("tls", "{}: the revocation list of {} has been outdated since {}; replace it",
+                 files_.authorities, list.issuer.subject, tls::TimeText(*list.next_update));
+    }
   }
 }
 
 CertificateFolder::State CertificateFolder::state() const {
+  State result;
   MutexLock lock(mutex_);
-  State state{.problem = problem_, .own = {}, .authority = {}};
-  if (identity_.has_value()) {
-    state.own = ValidityOf(identity_->leaf());
-    state.authority = ValidityOf(
-        *std::min_element(identity_->authorities.begin(), identity_->authorities.end(),
-                          [](const auto& a, const auto& b) { return a.not_after < b.not_after; }));
+  result.problem = problem_;
+  if (identity_ != nullptr) {
+    result.own = ValidityOf(identity_->leaf());
+    result.intermediate = FirstToExpireOf(std::span(identity_->chain).subspan(1));
+    result.authority = FirstToExpireOf(identity_->authorities);
+    for (const tls::RevocationList& list : identity_->revocations.lists) {
+      if (list.next_update.has_value()) {
+        result.revocation_list =
+            Earlier(result.revocation_list, Validity{list.this_update, *list.next_update});
+      }
+    }
   }
-  return state;
+  return result;
 }
 
 }  // namespace kvorum::rpc

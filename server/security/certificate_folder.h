@@ -2,6 +2,7 @@
 
 #include <ctime>
 #include <functional>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -35,39 +36,69 @@ class CertificateFolder {
  public:
   // Returns why peers would reject the owner of a certificate, or an empty string.
   using OwnerCheck = std::function<std::string(const tls::Certificate&)>;
+  enum class Use { kServerAndClient, kServerOnly };
   // `hosts` are the advertised host names of this node.
   CertificateFolder(tls::IdentityFiles files, std::vector<std::string> hosts,
-                    OwnerCheck check_owner = nullptr);
+                    OwnerCheck check_owner = nullptr, Use use = Use::kServerAndClient);
 
-  // Reads the files, and logs any changes and problems.
-  void Look(tls::Time now) EXCLUDES_LOCK(mutex_);
+  // Reads the files and switches to them, unless they are worse than those in use. Logs any changes
+  // and problems.
+  void Look(tls::Time now) EXCLUDES_LOCK(look_mutex_) EXCLUDES_LOCK(mutex_);
+
+  // Returns the identity in use, which is a new object after every change, or null if none was
+  // ever loaded.
+  std::shared_ptr<const tls::Identity> identity() const EXCLUDES_LOCK(mutex_);
 
   struct State {
     std::string problem;  // empty if the current files are valid
-    // The validity of the certificates in use, or nullopt if none was ever loaded.
+    // For each kind in use, the validity of the one that expires first, or nullopt if there is
+    // none.
     std::optional<Validity> own;
-    std::optional<Validity> authority;  // of the CA that expires first
+    std::optional<Validity> intermediate;
+    std::optional<Validity> authority;
+    std::optional<Validity> revocation_list;
   };
   State state() const EXCLUDES_LOCK(mutex_);
 
   tls::IdentityFiles published() const;
 
  private:
-  void Publish(tls::Identity identity, tls::Time now) REQUIRES_LOCK(mutex_);
-  void RemindOfEnd(tls::Time now) REQUIRES_LOCK(mutex_);
+  // How bad a set of files is, in increasing order.
+  enum class Severity {
+    kNone,
+    kRevocationsIncomplete,
+    kLosesName,  // it lacks a host or a role that the certificate in use has
+    kRefused,    // it is expired, revoked, untrusted or lacks a usage
+    kUnusable,   // no handshake can succeed
+  };
+  struct Fault {
+    Severity severity = Severity::kNone;
+    std::string text;
+  };
+
+  // Returns the worst fault of `found` as a replacement for `current`, which may be null.
+  Fault FindFault(const tls::Identity& found, const tls::Identity* current, tls::Time now) const;
+  std::string FindLostName(const tls::Certificate& found, const tls::Certificate& current) const;
+  void Publish(tls::Identity found) REQUIRES_LOCK(look_mutex_) EXCLUDES_LOCK(mutex_);
+  void LogWarnings(const tls::Identity& found) const;
+  void RemindOfEnd(tls::Time now) REQUIRES_LOCK(look_mutex_) EXCLUDES_LOCK(mutex_);
 
   const tls::IdentityFiles files_;
   const std::vector<std::string> hosts_;
   const OwnerCheck check_owner_;
+  const Use use_;
   // Key and certificates share one file. gRPC reads it once for each, and retries if the
   // modification time changed in between.
   MemoryFile own_;
   MemoryFile authorities_;
 
+  // Held during Look, so that `mutex_`, which every request takes, is held only briefly.
+  Mutex look_mutex_;
+  tls::Time next_reminder_ GUARDED_BY(look_mutex_);
+
   mutable Mutex mutex_;
-  std::optional<tls::Identity> identity_ GUARDED_BY(mutex_);  // in use
+  std::shared_ptr<const tls::Identity> identity_ GUARDED_BY(mutex_);  // in use
   std::string problem_ GUARDED_BY(mutex_);
-  tls::Time next_reminder_ GUARDED_BY(mutex_);
 };
 
 }  // namespace kvorum::rpc

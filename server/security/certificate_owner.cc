@@ -135,7 +135,6 @@ Reading<CertificateOwner> OwnerOf(const tls::Certificate& certificate,
     owner.principal_alias = alias;
     AddRoles(alias, settings, owner);
   }
-  owner.validity = ValidityOf(certificate);
   return {std::move(owner), ""};
 }
 
@@ -156,7 +155,6 @@ Reading<CertificateOwner> KafkaOwnerOf(const tls::Certificate& certificate,
   }
   CertificateOwner owner;
   owner.principal = fmt::format("{}{}", kUser, *name);
-  owner.validity = ValidityOf(certificate);
   return {std::move(owner), ""};
 }
 

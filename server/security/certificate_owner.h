@@ -7,7 +7,6 @@
 #include "client/common/tls/certificate.h"
 #include "server/base/ids.h"
 #include "server/config/security_settings.h"
-#include "server/security/validity.h"
 
 namespace kvorum::rpc {
 
@@ -19,7 +18,6 @@ struct CertificateOwner {
   std::optional<BrokerId> broker_id;  // set if the owner is a broker
   bool is_controller = false;
   std::optional<NodeId> node_id;  // nullopt if all controllers share one certificate
-  Validity validity;
 };
 
 // Returns the owner of `certificate` under `settings`, or why it has no valid principal. Only the

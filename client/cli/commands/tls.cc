@@ -41,6 +41,7 @@ struct CheckedController {
   Handshake handshake;
   std::string principal;  // the caller's principal, as the controller reports it
   std::string refusal;    // the error of a call after a successful handshake
+  std::string warning;    // about the controller's certificate; does not affect the exit code
   ExitCode exit_code = ExitCode::kOk;
 };
 
@@ -66,6 +67,9 @@ CheckedController CheckController(const CommandContext& context, const tls::Iden
   CheckedController checked{.endpoint = endpoint};
   checked.handshake = TryHandshake(endpoint, identity, context.tls.server_name, timeout);
   checked.exit_code = ExitCodeOf(checked.handshake);
+  if (!checked.handshake.chain.empty()) {
+    checked.warning = tls::FindKeyWarning(checked.handshake.chain.front());
+  }
   if (checked.exit_code != ExitCode::kOk) {
     return checked;
   }
@@ -83,11 +87,12 @@ std::string JsonLine(const CheckedController& checked) {
   const std::vector<tls::Certificate>& chain = checked.handshake.chain;
   return fmt::format(
       "{{\"endpoint\": {}, \"accepted\": {}, \"tls_version\": {}, \"certificate\": {}, "
-      "\"not_after\": {}, \"principal\": {}, \"problem\": {}}}\n",
+      "\"not_after\": {}, \"principal\": {}, \"problem\": {}, \"warning\": {}}}\n",
       JsonString(checked.endpoint), checked.exit_code == ExitCode::kOk,
       JsonString(checked.handshake.version), JsonString(chain.empty() ? "" : chain[0].subject),
       JsonString(chain.empty() ? "" : tls::TimeText(chain[0].not_after)),
-      JsonString(checked.principal), JsonString(checked.handshake.why + checked.refusal));
+      JsonString(checked.principal), JsonString(checked.handshake.why + checked.refusal),
+      JsonString(checked.warning));
 }
 
 std::vector<std::string> Row(const CheckedController& checked) {
@@ -124,6 +129,7 @@ ExitCode Check(const CommandContext& context, const CheckArgs& args) {
   }
   Table table({"ENDPOINT", "TLS", "CERTIFICATE", "UNTIL", "YOU ARE", "RESULT"});
   ExitCode exit_code = ExitCode::kOk;
+  std::string warnings;
   for (const std::string& endpoint : endpoints) {
     const CheckedController checked =
         CheckController(context, identity.has_value() ? &*identity : nullptr, endpoint);
@@ -132,10 +138,13 @@ ExitCode Check(const CommandContext& context, const CheckArgs& args) {
       context.out << JsonLine(checked);
     } else {
       table.Add(Row(checked));
+      warnings +=
+          checked.warning.empty() ? "" : Format("warning: {}: {}\n", endpoint, checked.warning);
     }
   }
   if (!context.json()) {
     table.Print(context.out);
+    context.err << warnings;
   }
   return exit_code;
 }

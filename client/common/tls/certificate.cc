@@ -3,10 +3,13 @@
 #include <arpa/inet.h>
 #include <fmt/chrono.h>
 #include <openssl/crypto.h>
+#include <openssl/ec.h>
 #include <openssl/err.h>
+#include <openssl/objects.h>
 #include <openssl/pem.h>
 
 #include <algorithm>
+#include <array>
 #include <utility>
 
 #include "client/common/tls/openssl_handles.h"
@@ -45,17 +48,6 @@ std::string AddressText(const ASN1_OCTET_STRING* address) {
                 sizeof(text));
   }
   return text;
-}
-
-// Converts `time`, capped at the maximum of `Time`. Certificates that never expire use the year
-// 9999, which is out of range.
-Time TimeOf(const ASN1_TIME* time) {
-  constexpr std::time_t kLast =
-      std::chrono::duration_cast<std::chrono::seconds>(Time::max().time_since_epoch()).count();
-  std::tm parts{};
-  ASN1_TIME_to_tm(time, &parts);
-  return std::chrono::system_clock::from_time_t(
-      std::clamp<std::time_t>(::timegm(&parts), 0, kLast));
 }
 
 void ReadAlternativeNames(const X509* x509, Certificate& certificate) {
@@ -133,13 +125,38 @@ std::string RefusalText(X509_STORE_CTX* context, const Certificate& leaf,
   }
 }
 
+// Returns the certificates of the path that `context` has verified.
+std::vector<Certificate> PathOf(X509_STORE_CTX* context, const std::vector<Certificate>& chain,
+                                const std::vector<Certificate>& authorities) {
+  std::vector<Certificate> path;
+  const STACK_OF(X509)* verified = X509_STORE_CTX_get0_chain(context);
+  for (int i = 0; i < sk_X509_num(verified); ++i) {
+    const auto is_it = [x509 = sk_X509_value(verified, i)](const Certificate& certificate) {
+      return X509_cmp(certificate.parsed.get(), x509) == 0;
+    };
+    const auto sent = std::find_if(chain.begin(), chain.end(), is_it);
+    path.push_back(
+        sent != chain.end() ? *sent : *std::find_if(authorities.begin(), authorities.end(), is_it));
+  }
+  return path;
+}
+
 }  // namespace
+
+Time TimeOf(const ASN1_TIME* time) {
+  constexpr std::time_t kLast =
+      std::chrono::duration_cast<std::chrono::seconds>(Time::max().time_since_epoch()).count();
+  std::tm parts{};
+  ASN1_TIME_to_tm(time, &parts);
+  return std::chrono::system_clock::from_time_t(
+      std::clamp<std::time_t>(::timegm(&parts), 0, kLast));
+}
 
 Reading<std::vector<Certificate>> ParseCertificates(std::string_view pem) {
   std::vector<Certificate> certificates;
   const BioHandle bio = ReaderOf(pem);
   ERR_clear_error();
-  while (X509Handle x509{PEM_read_bio_X509(bio.get(), nullptr, nullptr, nullptr)}) {
+  while (X509Handle x509{PEM_read_bio_X509_AUX(bio.get(), nullptr, nullptr, nullptr)}) {
     certificates.push_back(ReadFacts(std::move(x509)));
   }
   const bool is_at_end = ERR_GET_REASON(ERR_peek_last_error()) == PEM_R_NO_START_LINE;
@@ -170,11 +187,43 @@ bool CoversHost(const Certificate& certificate, const std::string& host) {
       !certificate.dns_names.empty() || !certificate.addresses.empty() || !certificate.uris.empty();
   const unsigned int flags = X509_CHECK_FLAG_NO_PARTIAL_WILDCARDS |
                              (has_names ? unsigned{X509_CHECK_FLAG_NEVER_CHECK_SUBJECT} : 0U);
-  return X509_check_host(certificate.parsed.get(), bare.data(), bare.size(), flags, nullptr) == 1;
+  const auto covers = [&](const std::string& name) {
+    return X509_check_host(certificate.parsed.get(), name.data(), name.size(), flags, nullptr) == 1;
+  };
+  // Like gRPC, ignore a final dot in the host and in the certificate.
+  const std::string name = WithoutFinalDot(bare);
+  return !name.empty() && (covers(name) || covers(name + "."));
 }
 
-std::string FindRefusal(const std::vector<Certificate>& chain,
-                        const std::vector<Certificate>& authorities, Role role, Time now) {
+std::string WithoutFinalDot(const std::string& host) {
+  return host.ends_with('.') ? host.substr(0, host.size() - 1) : host;
+}
+
+bool AreSame(const Certificate& a, const Certificate& b) {
+  return X509_cmp(a.parsed.get(), b.parsed.get()) == 0;
+}
+
+std::string FindKeyWarning(const Certificate& certificate) {
+  const EVP_PKEY* key = X509_get0_pubkey(certificate.parsed.get());
+  const char* type = key == nullptr ? nullptr : EVP_PKEY_get0_type_name(key);
+  std::string name = type == nullptr ? "unknown" : type;
+  if (std::array<char, 64> group{};
+      name == "EC" && EVP_PKEY_get_group_name(key, group.data(), group.size(), nullptr) == 1) {
+    const char* nist = EC_curve_nid2nist(OBJ_txt2nid(group.data()));
+    name = nist == nullptr ? group.data() : nist;
+  }
+  ERR_clear_error();
+  if (name == "RSA" || name == "P-256" || name == "P-384") {
+    return "";
+  }
+  return fmt::format(
+      "its key type is {}, which gRPC clients built with BoringSSL, such as Python's grpcio, "
+      "cannot connect to; use P-256, P-384 or RSA",
+      name);
+}
+
+Verification Verify(const std::vector<Certificate>& chain,
+                    const std::vector<Certificate>& authorities, Role role, Time now) {
   const std::unique_ptr<X509_STORE, Freer<&X509_STORE_free>> store(X509_STORE_new());
   for (const Certificate& authority : authorities) {
     X509_STORE_add_cert(store.get(), authority.parsed.get());
@@ -192,7 +241,15 @@ std::string FindRefusal(const std::vector<Certificate>& chain,
   X509_STORE_CTX_set_time(context.get(), /*flags=*/0, std::chrono::system_clock::to_time_t(now));
   const bool is_accepted = X509_verify_cert(context.get()) == 1;
   ERR_clear_error();
-  return is_accepted ? "" : RefusalText(context.get(), chain.front(), authorities, role);
+  if (!is_accepted) {
+    return {.refusal = RefusalText(context.get(), chain.front(), authorities, role), .path = {}};
+  }
+  return {.refusal = "", .path = PathOf(context.get(), chain, authorities)};
+}
+
+std::string FindRefusal(const std::vector<Certificate>& chain,
+                        const std::vector<Certificate>& authorities, Role role, Time now) {
+  return Verify(chain, authorities, role, now).refusal;
 }
 
 bool EndsSoon(const Certificate& certificate, Time now) {

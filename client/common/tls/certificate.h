@@ -38,10 +38,27 @@ Reading<std::vector<Certificate>> ParseCertificates(std::string_view pem);
 // Returns true if `certificate` is valid for `host`, which is a DNS name or an IP address.
 bool CoversHost(const Certificate& certificate, const std::string& host);
 
+// Returns "a.example" for the absolute name "a.example.", and any other host unchanged.
+std::string WithoutFinalDot(const std::string& host);
+
+bool AreSame(const Certificate& a, const Certificate& b);
+
+// Returns a warning if common gRPC clients cannot connect to a server with this certificate's type
+// of key, or an empty string.
+std::string FindKeyWarning(const Certificate& certificate);
+
 enum class Role { kServer, kClient };
 
-// Verifies `chain` (leaf first) against `authorities` for a peer in `role` at `now`. Returns the
-// reason for a rejection, or an empty string if it is valid. REQUIRES: `chain` is not empty.
+struct Verification {
+  std::string refusal;            // empty if the chain is valid
+  std::vector<Certificate> path;  // from the leaf to a trusted CA; empty if there is no valid one
+};
+
+// Verifies `chain` (leaf first) against `authorities` for a peer in `role` at `now`. REQUIRES:
+// `chain` is not empty.
+Verification Verify(const std::vector<Certificate>& chain,
+                    const std::vector<Certificate>& authorities, Role role, Time now);
+// Returns only the refusal of Verify.
 std::string FindRefusal(const std::vector<Certificate>& chain,
                         const std::vector<Certificate>& authorities, Role role, Time now);
 

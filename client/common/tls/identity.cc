@@ -9,6 +9,7 @@
 #include <cerrno>
 #include <filesystem>
 #include <fstream>
+#include <string_view>
 #include <system_error>
 #include <utility>
 
@@ -33,6 +34,11 @@ Reading<std::string> ReadPem(const std::string& path) {
   }
   if (std::ssize(text) == kMaxFileBytes) {
     return {{}, "it is too large for certificates"};
+  }
+  // OpenSSL silently skips a block that follows a byte-order mark in a concatenated file.
+  constexpr std::string_view kMarkedBlock = "\xef\xbb\xbf-----BEGIN";
+  for (size_t at = 0; (at = text.find(kMarkedBlock, at)) != std::string::npos;) {
+    text.erase(at, kMarkedBlock.find('-'));
   }
   return {std::move(text), ""};
 }
@@ -88,6 +94,18 @@ std::string LoadKey(const IdentityFiles& files, Identity& identity) {
   return fault.empty() ? "" : fmt::format("{}: {}", files.key, fault);
 }
 
+void EncodeAgain(Identity& identity) {
+  const BioHandle certificates(BIO_new(BIO_s_mem()));
+  for (const Certificate& certificate : identity.chain) {
+    PEM_write_bio_X509(certificates.get(), certificate.parsed.get());
+  }
+  const BioHandle key(BIO_new(BIO_s_mem()));
+  PEM_write_bio_PKCS8PrivateKey(key.get(), ReadKey(identity.key_pem).get(), nullptr, nullptr, 0,
+                                nullptr, nullptr);
+  identity.certificate_pem = TextOf(certificates);
+  identity.key_pem = TextOf(key);
+}
+
 }  // namespace
 
 KeyHandle ReadKey(std::string_view pem) {
@@ -131,7 +149,20 @@ Reading<Identity> ReadIdentity(const IdentityFiles& files) {
   if (!fault.empty()) {
     return {{}, std::move(fault)};
   }
+  EncodeAgain(identity);
+  std::vector<Certificate> issuers = identity.authorities;
+  issuers.insert(issuers.end(), identity.chain.begin() + 1, identity.chain.end());
+  identity.revocations = ParseRevocations(identity.authorities_pem, issuers);
   return {std::move(identity), ""};
+}
+
+Verification VerifyPeer(const Identity& own, const std::vector<Certificate>& chain, Role role,
+                        Time now) {
+  Verification result = Verify(chain, own.authorities, role, now);
+  if (result.refusal.empty()) {
+    result.refusal = FindRevoked(result.path, own.revocations);
+  }
+  return result;
 }
 
 }  // namespace kvorum::tls

@@ -5,6 +5,7 @@
 
 #include "client/common/text/value_parser.h"
 #include "client/common/tls/certificate.h"
+#include "client/common/tls/revocation.h"
 
 namespace kvorum::tls {
 
@@ -12,7 +13,7 @@ namespace kvorum::tls {
 struct IdentityFiles {
   std::string certificate;  // the leaf first, then the intermediate certificates
   std::string key;
-  std::string authorities;  // the trusted CAs
+  std::string authorities;  // the trusted CAs and their revocation lists
 };
 
 // Returns the paths of tls.crt, tls.key and ca.crt in `directory`. Kubernetes and cert-manager use
@@ -21,13 +22,16 @@ IdentityFiles FilesIn(const std::string& directory);
 
 // A process's certificate chain, the matching private key, and the CAs that it trusts.
 struct Identity {
+  // The first two are encoded again, so that TLS libraries read exactly what was checked, whatever
+  // else the files contain.
   std::string certificate_pem;
   std::string key_pem;
   std::string authorities_pem;
 
   std::vector<Certificate> chain;        // never empty
   std::vector<Certificate> authorities;  // never empty
-  bool is_key_open = false;              // the key file is world-readable
+  Revocations revocations;
+  bool is_key_open = false;  // the key file is world-readable
 
   const Certificate& leaf() const { return chain.front(); }
 };
@@ -36,7 +40,11 @@ struct Identity {
 std::string StampOf(const IdentityFiles& files);
 
 // Reads the files. Fails, naming the path, if a file is unreadable or malformed, there is no CA, or
-// the key does not match the certificate. It does not check validity periods; use FindRefusal.
+// the key does not match the certificate. It does not check validity periods; use VerifyPeer.
 Reading<Identity> ReadIdentity(const IdentityFiles& files);
+
+// Verifies `chain` as Verify does, against the CAs and the revocation lists of `own`.
+Verification VerifyPeer(const Identity& own, const std::vector<Certificate>& chain, Role role,
+                        Time now);
 
 }  // namespace kvorum::tls

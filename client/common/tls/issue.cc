@@ -192,10 +192,11 @@ bool AddHost(const std::string& host, CertificateOrder& order) {
     order.addresses.push_back(host);
     return true;
   }
-  if (!IsHostName(host)) {
+  std::string name = WithoutFinalDot(host);
+  if (!IsHostName(name)) {
     return false;
   }
-  order.dns_names.push_back(host);
+  order.dns_names.push_back(std::move(name));
   return true;
 }
 

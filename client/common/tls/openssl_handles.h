@@ -9,6 +9,8 @@
 #include <string>
 #include <string_view>
 
+#include "client/common/tls/certificate.h"
+
 namespace kvorum::tls {
 
 template <auto Free>
@@ -39,5 +41,9 @@ inline std::string TextOf(const BioHandle& bio) {
 // Returns the private key in a PEM text, or null if there is none or it is encrypted. Never prompts
 // for a passphrase.
 KeyHandle ReadKey(std::string_view pem);
+
+// Converts `time`, capped at the maximum of `Time`. Certificates that never expire use the year
+// 9999, which is out of range.
+Time TimeOf(const ASN1_TIME* time);
 
 }  // namespace kvorum::tls

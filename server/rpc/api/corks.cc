@@ -1,36 +1,15 @@
 #include "server/rpc/api/corks.h"
 
-#include <fmt/format.h>
-#include <netdb.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <sys/socket.h>
 
-#include <string_view>
 #include <utility>
+
+#include "server/rpc/transport/callers.h"
 
 namespace kvorum::rpc {
 namespace {
-
-// Returns the peer in gRPC's format ("ipv4:10.0.0.1:4711" or "ipv6:%5B::1%5D:4711"), or an empty
-// string if it has disconnected.
-std::string PeerUriOf(Socket socket) {
-  sockaddr_storage storage{};
-  auto* address = reinterpret_cast<sockaddr*>(&storage);
-  socklen_t size = sizeof(storage);
-  char text[NI_MAXHOST];
-  char port[NI_MAXSERV];
-  if (::getpeername(static_cast<int>(socket), address, &size) != 0 ||
-      ::getnameinfo(address, size, text, sizeof(text), port, sizeof(port),
-                    NI_NUMERICHOST | NI_NUMERICSERV) != 0) {
-    return "";
-  }
-  const std::string_view host = text;
-  // On a listener for both families an IPv4 address is "::ffff:10.0.0.1".
-  return host.find('.') == std::string_view::npos
-             ? fmt::format("ipv6:%5B{}%5D:{}", host, port)
-             : fmt::format("ipv4:{}:{}", host.substr(host.rfind(':') + 1), port);
-}
 
 void SetCork(Socket socket, bool is_on) {
   const int value = is_on ? 1 : 0;
@@ -41,7 +20,7 @@ void SetCork(Socket socket, bool is_on) {
 }  // namespace
 
 void ClientSockets::Add(Socket socket) {
-  const std::string peer = PeerUriOf(socket);
+  const std::string peer = PeerUriOf(static_cast<int>(socket));
   MutexLock lock(mutex_);
   const auto before = by_peer_.find(std::exchange(peers_[socket], peer));
   if (before != by_peer_.end() && before->second == socket) {

@@ -83,6 +83,14 @@ void PeerChannels::OnFailed(const raft::PeerAddress& address, TimePoint now) {
   }
 }
 
+void PeerChannels::Reconnect(const raft::PeerAddress& address,
+                             const PeerConnectionPointer& connection) {
+  const auto place = places_.find({address.host, address.port});
+  if (place != places_.end() && place->second.connection == connection) {
+    place->second.connection = Connect(address, connection->addresses);
+  }
+}
+
 PeerConnectionPointer PeerChannels::Connect(const raft::PeerAddress& address,
                                             SocketAddresses addresses) {
   auto connection = std::make_shared<PeerConnection>();

@@ -58,6 +58,9 @@ class PeerChannels {
   void OnAnswered(const raft::PeerAddress& address);
   void OnFailed(const raft::PeerAddress& address, TimePoint now);
 
+  // Replaces `connection` with a new one to the same addresses, unless it was already replaced.
+  void Reconnect(const raft::PeerAddress& address, const PeerConnectionPointer& connection);
+
   void Clear() { places_.clear(); }
 
  private:

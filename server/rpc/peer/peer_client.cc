@@ -312,6 +312,11 @@ void PeerClient::Report(const CallPointer& call, const grpc::Status& status,
   }
   if (const absl::Status stranger = security_->CheckAnswerer(call->used_context(), call->to);
       !stranger.ok()) {
+    if (absl::IsUnauthenticated(stranger)) {
+      // The peer may have renewed its certificate since this connection was opened.
+      MutexLock lock(mutex_);
+      channels_.Reconnect(call->address, call->connection);
+    }
     Fail(*call, raft::SendFailure::kOther, MessageOf(stranger));
     return;
   }

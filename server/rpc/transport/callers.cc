@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 #include <grpc/grpc_security_constants.h>
+#include <netdb.h>
+#include <sys/socket.h>
 
 #include <algorithm>
 #include <utility>
@@ -15,14 +17,6 @@ namespace {
 
 constexpr char kAnonymous[] = "User:ANONYMOUS";
 
-// Returns the peer's certificate, or an empty view if it has none. Valid as long as `context`.
-std::string_view CertificateOf(const grpc::AuthContext& context) {
-  const std::vector<grpc::string_ref> values =
-      context.FindPropertyValues(GRPC_X509_PEM_CERT_PROPERTY_NAME);
-  return values.empty() ? std::string_view()
-                        : std::string_view(values.front().data(), values.front().size());
-}
-
 void ReplaceAll(std::string& text, std::string_view from, std::string_view to) {
   for (size_t at = text.find(from); at != std::string::npos; at = text.find(from, at + to.size())) {
     text.replace(at, from.size(), to);
@@ -30,6 +24,31 @@ void ReplaceAll(std::string& text, std::string_view from, std::string_view to) {
 }
 
 }  // namespace
+
+std::string_view CertificateOf(const grpc::AuthContext& context) {
+  const std::vector<grpc::string_ref> values =
+      context.FindPropertyValues(GRPC_X509_PEM_CERT_PROPERTY_NAME);
+  return values.empty() ? std::string_view()
+                        : std::string_view(values.front().data(), values.front().size());
+}
+
+std::string PeerUriOf(int fd) {
+  sockaddr_storage storage{};
+  auto* address = reinterpret_cast<sockaddr*>(&storage);
+  socklen_t size = sizeof(storage);
+  char text[NI_MAXHOST];
+  char port[NI_MAXSERV];
+  if (::getpeername(fd, address, &size) != 0 ||
+      ::getnameinfo(address, size, text, sizeof(text), port, sizeof(port),
+                    NI_NUMERICHOST | NI_NUMERICSERV) != 0) {
+    return "";
+  }
+  const std::string_view host = text;
+  // On a listener for both families an IPv4 address is "::ffff:10.0.0.1".
+  return host.find('.') == std::string_view::npos
+             ? fmt::format("ipv6:%5B{}%5D:{}", host, port)
+             : fmt::format("ipv4:{}:{}", host.substr(host.rfind(':') + 1), port);
+}
 
 std::string AddressOf(std::string_view peer) {
   std::string text(peer.substr(std::min(peer.find(':') + 1, peer.size())));
@@ -105,8 +124,7 @@ absl::StatusOr<std::shared_ptr<const CertificateOwner>> Callers::OwnerOfPem(std:
     }
     found = known_.emplace(pem, Read(pem)).first;
   }
-  Known& known = found->second;
-  known.seen_at = std::chrono::system_clock::now();
+  const Known& known = found->second;
   if (known.owner == nullptr) {
     return MakeError(ErrorReason::UNACCEPTABLE_CERTIFICATE, known.fault);
   }
@@ -116,27 +134,13 @@ absl::StatusOr<std::shared_ptr<const CertificateOwner>> Callers::OwnerOfPem(std:
 Callers::Known Callers::Read(std::string_view pem) const {
   const Reading<std::vector<tls::Certificate>> parsed = tls::ParseCertificates(pem);
   if (!parsed.value.has_value()) {
-    return {
-        .owner = nullptr, .fault = "the certificate cannot be read: " + parsed.why, .seen_at = {}};
+    return {.owner = nullptr, .fault = "the certificate cannot be read: " + parsed.why};
   }
   Reading<CertificateOwner> owner = OwnerOf(parsed.value->front(), settings_);
   return {.owner = owner.value.has_value()
                        ? std::make_shared<const CertificateOwner>(*std::move(owner.value))
                        : nullptr,
-          .fault = owner.why,
-          .seen_at = {}};
-}
-
-std::optional<Validity> Callers::FirstToExpire(tls::Time since) const {
-  std::optional<Validity> first;
-  MutexLock lock(mutex_);
-  for (const auto& [pem, known] : known_) {
-    if (known.owner != nullptr && known.seen_at >= since &&
-        (!first.has_value() || known.owner->validity.not_after < first->not_after)) {
-      first = known.owner->validity;
-    }
-  }
-  return first;
+          .fault = owner.why};
 }
 
 }  // namespace kvorum::rpc

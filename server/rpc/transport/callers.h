@@ -45,15 +45,10 @@ class Callers {
   // string.
   std::string FindOwnFault(const tls::Certificate& certificate, std::optional<NodeId> id) const;
 
-  // Returns the validity of the certificate that expires first among those seen since `since`, or
-  // nullopt if none was seen.
-  std::optional<Validity> FirstToExpire(tls::Time since) const EXCLUDES_LOCK(mutex_);
-
  private:
   struct Known {
     std::shared_ptr<const CertificateOwner> owner;  // null if `fault` is set
     std::string fault;
-    tls::Time seen_at;
   };
 
   // Returns why `owner` is not a controller or not node `id` (if set), or an empty string.
@@ -67,6 +62,13 @@ class Callers {
   // Keyed by the whole certificate, not by the address, because ports are reused.
   std::map<std::string, Known, std::less<>> known_ GUARDED_BY(mutex_);
 };
+
+// Returns the peer's certificate, or an empty view if it has none. Valid as long as `context`.
+std::string_view CertificateOf(const grpc::AuthContext& context);
+
+// Returns the peer of a socket in gRPC's format ("ipv4:10.0.0.1:4711" or "ipv6:%5B::1%5D:4711"), or
+// an empty string if it has disconnected.
+std::string PeerUriOf(int fd);
 
 // Returns "10.0.0.1" for gRPC's "ipv4:10.0.0.1:1234", and "::1" for "ipv6:%5B::1%5D:1234".
 std::string AddressOf(std::string_view peer);

@@ -46,12 +46,20 @@ ConnectionAcceptor::Sorted SortedHandlers(grpc::ServerBuilder& builder,
   if (options.security->settings().accepts_plaintext()) {
     plaintext = HandOver(builder, options, PlaintextServerCredentials());
   }
-  return {.tls = HandOver(builder, options, options.security->ServerTls(options.kind)),
-          .plaintext = [security = options.security, kind = options.kind,
-                        plaintext = std::move(plaintext)](int fd) {
-            security->NotePlaintext(kind, PeerAddressOf(fd));
-            plaintext(fd);
-          }};
+  ConnectionAcceptor::Handler with_tls =
+      HandOver(builder, options, options.security->ServerTls(options.kind));
+  return {.tls =
+              [security = options.security, kind = options.kind,
+               with_tls = std::move(with_tls)](int fd) {
+                security->NoteTls(kind, fd);
+                with_tls(fd);
+              },
+          .plaintext =
+              [security = options.security, kind = options.kind,
+               plaintext = std::move(plaintext)](int fd) {
+                security->NotePlaintext(kind, PeerAddressOf(fd));
+                plaintext(fd);
+              }};
 }
 
 }  // namespace

@@ -27,6 +27,17 @@ Security::CertificateMetrics NumbersOf(std::string_view listener, std::string_vi
           .lifetime_seconds = Seconds(validity.not_after - validity.not_before).count()};
 }
 
+void AddCertificates(std::string_view listener, const CertificateFolder::State& state,
+                     std::vector<Security::CertificateMetrics>& metrics) {
+  for (const auto& [of, validity] :
+       {std::pair("own", state.own), std::pair("intermediate", state.intermediate),
+        std::pair("ca", state.authority), std::pair("crl", state.revocation_list)}) {
+    if (validity.has_value()) {
+      metrics.push_back(NumbersOf(listener, of, *validity));
+    }
+  }
+}
+
 void LogReload(const std::string& problem) {
   if (problem.empty()) {
     LogInfo("tls", "reloaded the certificates");
@@ -42,6 +53,7 @@ absl::StatusOr<std::shared_ptr<Security>> Security::Open(Options options) {
   if (security->has_tls()) {
     KVORUM_RETURN_IF_ERROR(security->OpenFolders());
     KVORUM_RETURN_IF_ERROR(security->OpenKafkaFolder());
+    security->CreateCredentials();
     security->thread_ = std::thread([raw = security.get()] { raw->Run(); });
   }
   return security;
@@ -103,17 +115,29 @@ absl::Status Security::OpenFolders() {
       return InvalidRequest(state.problem + (lacks_authorities ? ", or set tls-ca-file" : ""));
     }
   }
+  return absl::OkStatus();
+}
+
+void Security::CreateCredentials() {
+  Side& clients = sides_[static_cast<size_t>(ListenerKind::kClients)];
+  Side& controllers = sides_[static_cast<size_t>(ListenerKind::kControllers)];
   clients.credentials = std::make_shared<TlsCredentials>(clients.folder->published());
-  controllers.credentials = share_one
+  controllers.credentials = controllers.folder == clients.folder
                                 ? clients.credentials
                                 : std::make_shared<TlsCredentials>(controllers.folder->published());
+  clients.connections =
+      std::make_shared<TlsConnections>(ListenerName(ListenerKind::kClients), clients.folder);
+  controllers.connections = std::make_shared<TlsConnections>(
+      ListenerName(ListenerKind::kControllers), controllers.folder);
   if (settings().connects_with_tls()) {
+    answerers_ = std::make_shared<PeerChains>(controllers.folder, tls::Role::kServer);
     peer_credentials_ = controllers.credentials->ForChannels(
-        [callers = callers_](const std::string& host, const std::string& certificate) {
-          return callers->FindServerFault(host, certificate);
+        [callers = callers_, answerers = answerers_](const TlsCredentials::Peer& peer) {
+          const std::string fault =
+              answerers->Admit(peer.leaf_pem, peer.issuers_pem, std::chrono::system_clock::now());
+          return fault.empty() ? callers->FindServerFault(peer.host, peer.leaf_pem) : fault;
         });
   }
-  return absl::OkStatus();
 }
 
 absl::Status Security::OpenKafkaFolder() {
@@ -124,8 +148,9 @@ absl::Status Security::OpenKafkaFolder() {
     kafka_folder_ = side(ListenerKind::kClients).folder;
     return absl::OkStatus();
   }
-  kafka_folder_ = std::make_shared<CertificateFolder>(
-      tls::FilesIn(settings().kafka.tls_directory), std::vector<std::string>{options_.kafka_host});
+  kafka_folder_ = std::make_shared<CertificateFolder>(tls::FilesIn(settings().kafka.tls_directory),
+                                                      std::vector<std::string>{options_.kafka_host},
+                                                      nullptr, CertificateFolder::Use::kServerOnly);
   kafka_folder_->Look(std::chrono::system_clock::now());
   const CertificateFolder::State state = kafka_folder_->state();
   return state.own.has_value() ? absl::OkStatus() : InvalidRequest(state.problem);
@@ -155,6 +180,8 @@ void Security::Run() {
     if (kafka_folder_ != nullptr && kafka_folder_ != clients.folder) {
       kafka_folder_->Look(now);
     }
+    clients.connections->CloseInvalid(now);
+    controllers.connections->CloseInvalid(now);
     if (is_requested) {
       LogReload(Describe(nullptr).problem());
     }
@@ -172,28 +199,46 @@ void Security::Reload() {
 }
 
 std::shared_ptr<grpc::ServerCredentials> Security::ServerTls(ListenerKind listener) const {
-  return side(listener).credentials->ForServer();
+  return side(listener).credentials->ForServer(
+      [connections = side(listener).connections](const TlsCredentials::Peer& peer) {
+        return connections->Admit(peer.leaf_pem, peer.issuers_pem);
+      });
 }
 
 std::shared_ptr<grpc::ChannelCredentials> Security::ForPeers() const { return peer_credentials_; }
 
 absl::StatusOr<CallerPtr> Security::FindCaller(const grpc::CallbackServerContext& context) {
-  return has_tls() ? callers_->Find(context) : CallerPtr();
+  if (!has_tls()) {
+    return CallerPtr();
+  }
+  KVORUM_RETURN_IF_ERROR(side(ListenerKind::kClients).connections->CheckCall(context));
+  return callers_->Find(context);
 }
 
 absl::Status Security::CheckCaller(const grpc::CallbackServerContext& context,
                                    std::optional<NodeId> sender) {
+  if (has_tls()) {
+    KVORUM_RETURN_IF_ERROR(side(ListenerKind::kControllers).connections->CheckCall(context));
+  }
   return settings().accepts_plaintext()
              ? absl::OkStatus()
              : callers_->CheckController(*context.auth_context(), sender);
 }
 
 absl::Status Security::CheckAnswerer(const grpc::ClientContext& context, NodeId id) {
-  return settings().connects_with_tls()
-             ? callers_->CheckController(*context.auth_context(),
-                                         id < NodeId(0) ? std::nullopt : std::optional(id))
-             : absl::OkStatus();
+  if (!settings().connects_with_tls()) {
+    return absl::OkStatus();
+  }
+  const std::shared_ptr<const grpc::AuthContext> auth = context.auth_context();
+  const tls::Time now = std::chrono::system_clock::now();
+  if (const std::string fault = answerers_->Find(CertificateOf(*auth), now)->FindFault(now);
+      !fault.empty()) {
+    return MakeError(ErrorReason::UNACCEPTABLE_CERTIFICATE, fault);
+  }
+  return callers_->CheckController(*auth, id < NodeId(0) ? std::nullopt : std::optional(id));
 }
+
+void Security::NoteTls(ListenerKind listener, int fd) { side(listener).connections->Add(fd); }
 
 void Security::NotePlaintext(ListenerKind listener, std::string_view address) {
   ++sides_[static_cast<size_t>(listener)].plaintext_connections;
@@ -222,9 +267,10 @@ v1::NodeSecurity Security::Describe(const CallerPtr& caller) const {
   out.set_tls_mode(std::string(TlsModeName(settings().tls_mode)));
   const CertificateFolder::State clients = side(ListenerKind::kClients).folder->state();
   const CertificateFolder::State controllers = side(ListenerKind::kControllers).folder->state();
-  out.set_certificate_expiry_ms(std::chrono::duration_cast<std::chrono::milliseconds>(
-                                    clients.own->not_after.time_since_epoch())
-                                    .count());
+  out.set_certificate_expiry_ms(
+      std::chrono::duration_cast<std::chrono::milliseconds>(
+          Earlier(clients.own, clients.intermediate)->not_after.time_since_epoch())
+          .count());
   out.set_problem(clients.problem.empty() ? controllers.problem : clients.problem);
   if (out.problem().empty() && kafka_folder_ != nullptr) {
     out.set_problem(kafka_folder_->state().problem);
@@ -242,20 +288,20 @@ Security::Numbers Security::numbers() const {
     const std::string_view listener = kind == ListenerKind::kClients ? "client" : "controller";
     const CertificateFolder::State state = side(kind).folder->state();
     numbers.are_files_valid = numbers.are_files_valid && state.problem.empty();
-    numbers.certificates.push_back(NumbersOf(listener, "own", *state.own));
-    numbers.certificates.push_back(NumbersOf(listener, "ca", *state.authority));
+    AddCertificates(listener, state, numbers.certificates);
+    numbers.refused_handshakes += side(kind).connections->refused_handshakes();
     numbers.plaintext_connections.emplace_back(listener, side(kind).plaintext_connections.load());
   }
   if (kafka_folder_ != nullptr) {
     const CertificateFolder::State state = kafka_folder_->state();
     numbers.are_files_valid = numbers.are_files_valid && state.problem.empty();
-    numbers.certificates.push_back(NumbersOf("kafka", "own", *state.own));
-    numbers.certificates.push_back(NumbersOf("kafka", "ca", *state.authority));
+    AddCertificates("kafka", state, numbers.certificates);
   }
   // Every connected client was seen within this period, because its long calls had to restart.
   const tls::Time since = std::chrono::system_clock::now() -
                           std::chrono::duration_cast<tls::Time::duration>(2 * client_max_age());
-  if (const std::optional<Validity> first = callers_->FirstToExpire(since)) {
+  if (const std::optional<Validity> first =
+          side(ListenerKind::kClients).connections->peers().FirstToExpire(since)) {
     numbers.certificates.push_back(NumbersOf("client", "client", *first));
   }
   return numbers;

@@ -16,6 +16,7 @@
 #include "server/config/security_settings.h"
 #include "server/metadata/acls/caller.h"
 #include "server/rpc/transport/callers.h"
+#include "server/rpc/transport/tls_connections.h"
 #include "server/rpc/transport/transport_security.h"
 #include "server/security/certificate_folder.h"
 
@@ -28,7 +29,7 @@ constexpr std::string_view ListenerName(ListenerKind kind) {
 
 // Provides the TLS credentials for incoming and outgoing connections and identifies peers. Shared
 // by all servers and clients; thread-safe. With TLS, it runs a thread that watches the certificate
-// files.
+// files and closes connections whose certificate has become invalid.
 class Security {
  public:
   struct Options {
@@ -68,9 +69,13 @@ class Security {
   // controller that may act as `sender`.
   absl::Status CheckCaller(const grpc::CallbackServerContext& context,
                            std::optional<NodeId> sender);
-  // Checks that controller `id` answered a call. A negative `id` accepts any controller.
+  // Checks that controller `id` answered a call. A negative `id` accepts any controller. Returns
+  // UNACCEPTABLE_CERTIFICATE if the connection's certificate has become invalid, in which case the
+  // caller must reconnect.
   absl::Status CheckAnswerer(const grpc::ClientContext& context, NodeId id);
 
+  // Records the socket of a TLS connection, before gRPC gets it.
+  void NoteTls(ListenerKind listener, int fd);
   // Records a plaintext connection to a listener that has certificates.
   void NotePlaintext(ListenerKind listener, std::string_view address) EXCLUDES_LOCK(mutex_);
 
@@ -81,13 +86,14 @@ class Security {
 
   struct CertificateMetrics {
     std::string_view listener;
-    std::string_view of;  // "own", "ca" or "client"
+    std::string_view of;  // "own", "intermediate", "ca", "crl" or "client"
     double seconds_left = 0;
     double lifetime_seconds = 0;
   };
   struct Numbers {
     bool is_open = false;  // plaintext connections are accepted
     bool are_files_valid = true;
+    int64_t refused_handshakes = 0;  // by checks that follow those of OpenSSL
     std::vector<CertificateMetrics> certificates;
     std::vector<std::pair<std::string_view, int64_t>> plaintext_connections;  // by listener
   };
@@ -98,12 +104,14 @@ class Security {
   struct Side {
     std::shared_ptr<CertificateFolder> folder;
     std::shared_ptr<TlsCredentials> credentials;
+    std::shared_ptr<TlsConnections> connections;
     std::atomic<int64_t> plaintext_connections = 0;
   };
 
   explicit Security(Options options);
   absl::Status OpenFolders();
   absl::Status OpenKafkaFolder();
+  void CreateCredentials();
   void Run() EXCLUDES_LOCK(mutex_);
   const Side& side(ListenerKind kind) const { return sides_[static_cast<size_t>(kind)]; }
 
@@ -112,6 +120,7 @@ class Security {
   std::array<Side, 2> sides_;                        // by ListenerKind; they may share their folder
   std::shared_ptr<CertificateFolder> kafka_folder_;  // may be that of the clients
   std::shared_ptr<grpc::ChannelCredentials> peer_credentials_;
+  std::shared_ptr<PeerChains> answerers_;  // of outgoing connections, if they use TLS
 
   Mutex mutex_;
   CondVar wake_;

@@ -11,16 +11,16 @@ namespace {
 
 constexpr unsigned kLookSeconds = 1;
 
-class ServerVerifier final : public grpc::experimental::ExternalCertificateVerifier {
+class PeerVerifier final : public grpc::experimental::ExternalCertificateVerifier {
  public:
-  explicit ServerVerifier(TlsCredentials::ServerCheck check) : check_(std::move(check)) {}
+  explicit PeerVerifier(TlsCredentials::PeerCheck check) : check_(std::move(check)) {}
 
   bool Verify(grpc::experimental::TlsCustomVerificationCheckRequest* request,
               std::function<void(grpc::Status)>, grpc::Status* result) override {
-    const grpc::string_ref host = request->target_name();
-    const grpc::string_ref certificate = request->peer_cert();
-    const std::string fault =
-        check_({host.data(), host.size()}, {certificate.data(), certificate.size()});
+    const auto text = [](grpc::string_ref ref) { return std::string(ref.begin(), ref.end()); };
+    const std::string fault = check_({.host = text(request->target_name()),
+                                      .leaf_pem = text(request->peer_cert()),
+                                      .issuers_pem = text(request->peer_cert_full_chain())});
     *result =
         fault.empty() ? grpc::Status::OK : grpc::Status(grpc::StatusCode::UNAUTHENTICATED, fault);
     return true;  // the check completed synchronously
@@ -28,11 +28,13 @@ class ServerVerifier final : public grpc::experimental::ExternalCertificateVerif
   void Cancel(grpc::experimental::TlsCustomVerificationCheckRequest*) override {}
 
  private:
-  const TlsCredentials::ServerCheck check_;
+  const TlsCredentials::PeerCheck check_;
 };
 
 template <typename Options>
-void UseProvider(Options& options) {
+void Configure(Options& options, TlsCredentials::PeerCheck check) {
+  options.set_certificate_verifier(
+      grpc::experimental::ExternalCertificateVerifier::Create<PeerVerifier>(std::move(check)));
   options.watch_root_certs();
   options.watch_identity_key_cert_pairs();
 }
@@ -51,19 +53,17 @@ TlsCredentials::TlsCredentials(const tls::IdentityFiles& files)
     : provider_(std::make_shared<grpc::experimental::FileWatcherCertificateProvider>(
           files.key, files.certificate, files.authorities, kLookSeconds)) {}
 
-std::shared_ptr<grpc::ServerCredentials> TlsCredentials::ForServer() const {
+std::shared_ptr<grpc::ServerCredentials> TlsCredentials::ForServer(PeerCheck check) const {
   grpc::experimental::TlsServerCredentialsOptions options(provider_);
-  UseProvider(options);
+  Configure(options, std::move(check));
   options.set_cert_request_type(GRPC_SSL_REQUEST_AND_REQUIRE_CLIENT_CERTIFICATE_AND_VERIFY);
   return grpc::experimental::TlsServerCredentials(options);
 }
 
-std::shared_ptr<grpc::ChannelCredentials> TlsCredentials::ForChannels(ServerCheck check) const {
+std::shared_ptr<grpc::ChannelCredentials> TlsCredentials::ForChannels(PeerCheck check) const {
   grpc::experimental::TlsChannelCredentialsOptions options;
   options.set_certificate_provider(provider_);
-  UseProvider(options);
-  options.set_certificate_verifier(
-      grpc::experimental::ExternalCertificateVerifier::Create<ServerVerifier>(std::move(check)));
+  Configure(options, std::move(check));
   options.set_check_call_host(false);  // each channel has one host, which `check` verifies
   return grpc::experimental::TlsCredentials(options);
 }

@@ -27,13 +27,17 @@ class TlsCredentials {
  public:
   explicit TlsCredentials(const tls::IdentityFiles& files);
 
-  std::shared_ptr<grpc::ServerCredentials> ForServer() const;
+  // The other end of a handshake that OpenSSL has accepted.
+  struct Peer {
+    std::string host;  // the name that a client connected to; empty on a server
+    std::string leaf_pem;
+    std::string issuers_pem;  // may repeat the leaf; empty in a resumed session
+  };
+  // Called in each handshake, on any thread. Returns why the peer is refused, or an empty string.
+  using PeerCheck = std::function<std::string(const Peer&)>;
 
-  // Called in each handshake, on any thread. Returns why the trusted `certificate` (PEM) is not
-  // acceptable for `host`, or an empty string.
-  using ServerCheck =
-      std::function<std::string(const std::string& host, const std::string& certificate)>;
-  std::shared_ptr<grpc::ChannelCredentials> ForChannels(ServerCheck check) const;
+  std::shared_ptr<grpc::ServerCredentials> ForServer(PeerCheck check) const;
+  std::shared_ptr<grpc::ChannelCredentials> ForChannels(PeerCheck check) const;
 
  private:
   const std::shared_ptr<grpc::experimental::CertificateProviderInterface> provider_;

@@ -155,15 +155,17 @@ TEST(CertificateTest, IsNotIssuedForWhatIsNoName) {
 
 TEST(CertificateTest, CoversTheHostsThatItNames) {
   CertificateOrder order{.common_names = {"kvorum"}};
-  for (const char* host : {"localhost", "*.example.com", "10.0.0.1", "::1"}) {
+  for (const char* host : {"localhost", "*.example.com", "absolute.test.", "10.0.0.1", "::1"}) {
     EXPECT_TRUE(AddHost(host, order)) << host;
   }
   EXPECT_FALSE(AddHost("a b", order));
   const Certificate certificate = Parse(MustIssue(order, nullptr).certificate_pem).front();
-  for (const char* host : {"localhost", "LOCALHOST", "a.example.com", "10.0.0.1", "::1", "[::1]"}) {
+  for (const char* host : {"localhost", "LOCALHOST", "a.example.com", "10.0.0.1", "::1", "[::1]",
+                           "localhost.", "a.example.com.", "absolute.test"}) {
     EXPECT_TRUE(CoversHost(certificate, host)) << host;
   }
-  for (const char* host : {"kvorum", "example.com", "a.b.example.com", "10.0.0.2", ""}) {
+  for (const char* host :
+       {"kvorum", "example.com", "a.b.example.com", "10.0.0.2", "", ".", "localhost.."}) {
     EXPECT_FALSE(CoversHost(certificate, host)) << host;
   }
 }

@@ -1,0 +1,87 @@
+#include "client/common/tls/revocation.h"
+
+#include <fmt/format.h>
+#include <openssl/asn1.h>
+#include <openssl/err.h>
+#include <openssl/pem.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "client/common/tls/openssl_handles.h"
+
+namespace kvorum::tls {
+namespace {
+
+using ListHandle = std::unique_ptr<X509_CRL, Freer<&X509_CRL_free>>;
+
+bool HasSigned(const Certificate& issuer, X509_CRL* list) {
+  const X509* x509 = issuer.parsed.get();
+  return X509_NAME_cmp(X509_get_subject_name(x509), X509_CRL_get_issuer(list)) == 0 &&
+         X509_CRL_verify(list, X509_get0_pubkey(x509)) == 1;
+}
+
+RevocationList ReadFacts(ListHandle list, const Certificate& issuer) {
+  const ASN1_TIME* next = X509_CRL_get0_nextUpdate(list.get());
+  return {.issuer = issuer,
+          .this_update = TimeOf(X509_CRL_get0_lastUpdate(list.get())),
+          .next_update = next == nullptr ? std::nullopt : std::optional(TimeOf(next)),
+          .parsed = std::shared_ptr<X509_CRL>(std::move(list))};
+}
+
+bool Revokes(const RevocationList& list, const Certificate& certificate) {
+  X509_REVOKED* entry = nullptr;
+  // The signature matters because two CAs can share a name and use the same serial numbers.
+  const bool revokes =
+      X509_CRL_get0_by_cert(list.parsed.get(), &entry, certificate.parsed.get()) == 1 &&
+      X509_verify(certificate.parsed.get(), X509_get0_pubkey(list.issuer.parsed.get())) == 1;
+  ERR_clear_error();
+  return revokes;
+}
+
+}  // namespace
+
+Revocations ParseRevocations(std::string_view pem, const std::vector<Certificate>& issuers) {
+  Revocations found;
+  const BioHandle bio = ReaderOf(pem);
+  ERR_clear_error();
+  int count = 0;
+  while (ListHandle list{PEM_read_bio_X509_CRL(bio.get(), nullptr, nullptr, nullptr)}) {
+    ++count;
+    const auto issuer = std::find_if(issuers.begin(), issuers.end(), [&](const Certificate& one) {
+      return HasSigned(one, list.get());
+    });
+    ERR_clear_error();
+    if (issuer != issuers.end()) {
+      found.lists.push_back(ReadFacts(std::move(list), *issuer));
+    } else {
+      found.fault = fmt::format(
+          "revocation list {} is not signed by a CA in this file; add the CA or remove the list",
+          count);
+    }
+  }
+  if (ERR_GET_REASON(ERR_peek_last_error()) != PEM_R_NO_START_LINE) {
+    found.fault = fmt::format("revocation list {} is damaged", count + 1);
+  } else if (pem.find(char{V_ASN1_OBJECT}) != std::string_view::npos) {
+    // Every DER list contains this tag, and no text does. The PEM parser skips it silently.
+    found.fault =
+        "it contains binary data; convert a revocation list to PEM with openssl crl -inform DER";
+  }
+  ERR_clear_error();
+  return found;
+}
+
+std::string FindRevoked(const std::vector<Certificate>& path, const Revocations& revocations) {
+  for (const Certificate& certificate : path) {
+    if (std::any_of(revocations.lists.begin(), revocations.lists.end(),
+                    [&](const RevocationList& list) { return Revokes(list, certificate); })) {
+      return &certificate == &path.front()
+                 ? "it has been revoked"
+                 : fmt::format("the certificate of its issuer {} has been revoked",
+                               certificate.subject);
+    }
+  }
+  return "";
+}
+
+}  // namespace kvorum::tls

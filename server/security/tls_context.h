@@ -1,0 +1,26 @@
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "client/common/tls/identity.h"
+
+struct ssl_ctx_st;  // OpenSSL's SSL_CTX
+struct ssl_st;      // OpenSSL's SSL
+
+namespace kvorum::rpc {
+
+// Configures `context` to present `identity` and trust its CAs, with TLS 1.2 or later and without
+// session resumption. The caller sets the verify mode. Returns OpenSSL's objection, or an empty
+// string.
+std::string UseIdentity(ssl_ctx_st* context, const tls::Identity& identity);
+
+// Returns the certificates that the peer sent, leaf first, or an empty vector if it sent none.
+std::vector<tls::Certificate> PeerChainOf(const ssl_st* connection);
+
+// Runs a mutual TLS handshake in memory with `identity` on both ends. Returns why it failed, for
+// example because a key or signature is too weak, or an empty string. It ignores trust, validity
+// periods and usages, which tls::VerifyPeer checks.
+std::string FindHandshakeFault(const tls::Identity& identity);
+
+}  // namespace kvorum::rpc
