@@ -40,6 +40,14 @@ def run_openssl(shell: typed_manual.Shell, blocks: list[typed_manual.Block]) -> 
     check("User:admin" in shell.type_command("kvorumctl whoami"), "the certificate does not name admin")
 
 
+def run_revocation(shell: typed_manual.Shell, blocks: list[typed_manual.Block]) -> None:
+    """Revokes admin on the cluster of run_openssl."""
+    for block in blocks:
+        shell.type_block(block)
+    shell.type_command("grep 'enforcing the revocation list' controller.log", RETRY_S)
+    shell.type_command("kvorumctl tls check 2>&1 | grep 'it may be revoked'", RETRY_S)
+
+
 def main() -> None:
     typed_manual.enter_namespaces()
     runbooks = typed_manual.read_runbooks("security")
@@ -48,6 +56,7 @@ def main() -> None:
         try:
             run_tutorial(shell, runbooks.pop("Try it on one machine"))
             run_openssl(shell, runbooks.pop("Issue certificates with OpenSSL"))
+            run_revocation(shell, runbooks.pop("Revoke a certificate"))
         finally:
             shell.run("kill $(jobs -p) 2>/dev/null; wait")
     check(not runbooks, f"no test runs the sh blocks of {list(runbooks)}")
