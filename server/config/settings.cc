@@ -276,7 +276,7 @@ constexpr auto kSettings = std::to_array<Setting>({
         1, 1'000'000),
     MillisSetting<&C::client_max_age>("tls-connection-max-age-ms",
                                       "Replace TLS connections to client-listener after this time, "
-                                      "so that removing a CA takes effect",
+                                      "so that they use renewed certificates",
                                       1000, kDayMs),
     AddressSetting<&C::controller_listener>("controller-listener",
                                             "Listen for other controllers on this host:port"),
