@@ -416,6 +416,7 @@ void ActiveController::ExtendFirstSession(Now now, BrokerId broker) {
   if (is_active()) {
     brokers_.Advance(now.now);
     brokers_.ExtendFirstSession(broker);
+    brokers_.NoteRunning(broker);
   }
 }
 

@@ -52,6 +52,7 @@ class ActiveController {
   // leadership transfer or a full disk. REQUIRES: is_active().
   void NoteRefusedReport(Now now, const BrokerReport& report, const RequestContext& context);
   bool is_active() const { return plan_.is_started(); }
+  uint64_t generation() const { return generation_; }
   Epoch epoch() const { return plan_.epoch(); }  // of the current or last activation
 
   // Sets the observer of the time from a commit until all brokers have applied it. One commit is
@@ -83,7 +84,8 @@ class ActiveController {
   // --- events ---
   // Handles a HoldSession call that was ended externally. Ignores an unknown `hold`.
   void OnHoldEnded(Now now, HoldId hold, HoldEnd how);
-  // See BrokerSupervisor::ExtendFirstSession. Does nothing on a standby.
+  // Takes a sign of life that the Kafka listener has seen. See BrokerSupervisor::ExtendFirstSession
+  // and NoteRunning. Does nothing on a standby.
   void ExtendFirstSession(Now now, BrokerId broker);
   void OnCommitted(Now now, ImagePtr committed);
   // Releases the committed image, so that it can be updated in place instead of copied. The next

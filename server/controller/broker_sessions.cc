@@ -108,6 +108,25 @@ Offset BrokerSessions::ControlledShutdownOffset(BrokerId broker, Offset log_end)
   return *offset;
 }
 
+void BrokerSessions::NoteRunning(BrokerId broker) {
+  std::erase_if(last_seen_running_,
+                [this](const auto& seen) { return seen.second + kRunningWindow <= now_; });
+  last_seen_running_[broker] = now_;
+}
+
+std::optional<std::vector<int32_t>> BrokerSessions::RunningKafkaBrokers() const {
+  std::vector<int32_t> running;
+  for (const auto& [broker, seen] : last_seen_running_) {
+    if (seen + kRunningWindow > now_) {
+      running.push_back(broker.value());
+    }
+  }
+  if (running.empty() && watch_start_ + kRunningWindow > now_) {
+    return std::nullopt;
+  }
+  return running;
+}
+
 void BrokerSessions::Excuse(Duration stall) {
   for (auto& [broker, session] : sessions_) {
     if (session.last_contact + session_timeout_ <= now_) {

@@ -7,6 +7,7 @@
 #include <set>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "server/base/ids.h"
 #include "server/base/time.h"
@@ -21,6 +22,9 @@ class BrokerSessions : public BrokerLiveness {
  public:
   // A broker lags if it reports less than what was committed this long before its report.
   static constexpr Duration kLagLimit = std::chrono::seconds(5);
+  // A Kafka broker counts as running for this long. It exceeds the intervals of the listener's
+  // probes and of a broker's heartbeats.
+  static constexpr Duration kRunningWindow = std::chrono::seconds(3);
 
   explicit BrokerSessions(Duration session_timeout) : session_timeout_(session_timeout) {}
 
@@ -53,6 +57,14 @@ class BrokerSessions : public BrokerLiveness {
   void NoteCommittedEnd(Offset end);
   bool IsLagging(BrokerId broker) const override;
   bool IsRejecting(BrokerId broker) const override { return RejectedOffset(broker).has_value(); }
+
+  // Starts to watch for Kafka brokers that must be stopped before the cluster is resumed.
+  void BeginWatch() {
+    watch_start_ = now_;
+    last_seen_running_.clear();
+  }
+  void NoteRunning(BrokerId broker);
+  std::optional<std::vector<int32_t>> RunningKafkaBrokers() const override;
 
   // See LogEnds.
   void SetToldLogEnds(BrokerId broker) { told_log_ends_.insert(broker); }
@@ -129,6 +141,8 @@ class BrokerSessions : public BrokerLiveness {
   std::map<BrokerId, Session> sessions_;
   std::map<BrokerId, Offset> unfencings_;
   std::set<BrokerId> told_log_ends_;
+  TimePoint watch_start_{};
+  std::map<BrokerId, TimePoint> last_seen_running_;
   // Samples of the committed end, oldest first. Only the first can be older than kLagLimit.
   std::deque<std::pair<TimePoint, Offset>> committed_ends_;
 };

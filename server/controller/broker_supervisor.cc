@@ -24,6 +24,7 @@ void BrokerSupervisor::Start(TimePoint now) {
   ForgetSessions();
   sessions_.Advance(now);
   started_ = now;
+  sessions_.BeginWatch();
   awaited_end_ = plan_.committed_end();
   for (const auto& [id, broker] : plan_.latest()->brokers().brokers) {
     bool has_grace = !broker->is_fenced;
@@ -118,11 +119,17 @@ absl::StatusOr<v1::HeartbeatResponse> BrokerSupervisor::Heartbeat(
     Now now, const v1::HeartbeatRequest& request) {
   KVORUM_RETURN_IF_ERROR(
       CheckSender(request.broker_id(), request.broker_epoch(), request.applied_offset()));
-  KVORUM_ASSIGN_OR_RETURN(const std::vector<Uuid> offline, CheckOfflineLogDirs(request));
+  KVORUM_ASSIGN_OR_RETURN(const std::vector<Uuid> offline,
+                          OfflineLogDirsAfter(*plan_.latest(), request));
   KVORUM_RETURN_IF_ERROR(LogEnds::Check(request));
   const BrokerId id(request.broker_id());
   sessions_.Touch(id, BrokerEpoch(request.broker_epoch()), Offset(request.applied_offset()));
-  plan_.AppendIfAny(now, SetOfflineLogDirs(*plan_.latest(), id, offline));
+  if (offline != Planned(id).offline_log_dirs) {
+    plan_.AppendSteps(now, [&](const MetadataImage& image, const PartitionKey& from, size_t limit) {
+      return SetOfflineLogDirs(image, id, offline, from, limit);
+    });
+  }
+  plan_.AppendIfAny(now, SetCordonedLogDirs(*plan_.latest(), request));
   NoteLogEnds(now, request);
 
   const BrokerState before = StateOf(Planned(id));
@@ -150,29 +157,6 @@ absl::StatusOr<v1::HeartbeatResponse> BrokerSupervisor::Heartbeat(
     sessions_.Remove(id);  // its next incarnation need not wait for the session to expire
   }
   return response;
-}
-
-absl::StatusOr<std::vector<Uuid>> BrokerSupervisor::CheckOfflineLogDirs(
-    const v1::HeartbeatRequest& request) const {
-  const Broker& broker = Planned(BrokerId(request.broker_id()));
-  for (const std::string& dir : request.offline_log_dirs()) {
-    const std::optional<Uuid> id = Uuid::FromBytes(dir);
-    if (!id.has_value() ||
-        std::find(broker.log_dirs.begin(), broker.log_dirs.end(), *id) == broker.log_dirs.end()) {
-      return MakeError(ErrorReason::INVALID_REQUEST,
-                       fmt::format("offline_log_dirs has an id of {} bytes that broker {} did not "
-                                   "register; use only registered directory ids",
-                                   dir.size(), broker.id));
-    }
-  }
-  std::vector<Uuid> offline;  // in registration order, without duplicates
-  for (const Uuid& dir : broker.log_dirs) {
-    if (std::find(request.offline_log_dirs().begin(), request.offline_log_dirs().end(),
-                  dir.ToBytes()) != request.offline_log_dirs().end()) {
-      offline.push_back(dir);
-    }
-  }
-  return offline;
 }
 
 bool BrokerSupervisor::IsHeldBack(BrokerId broker) const {

@@ -63,6 +63,8 @@ class BrokerSupervisor {
   void ExtendFirstSession(BrokerId broker) {
     sessions_.ExtendFirst(broker, started_ + kMaxFirstSession);
   }
+  // The Kafka listener has found the process of `broker` running.
+  void NoteRunning(BrokerId broker) { sessions_.NoteRunning(broker); }
   // A writer waits until the brokers have applied the log up to `end`.
   void NoteAwaitedWrite(Offset end) { awaited_end_ = std::max(awaited_end_, end); }
 
@@ -84,7 +86,6 @@ class BrokerSupervisor {
   absl::StatusOr<v1::AcknowledgeMetadataResponse> Acknowledge(
       const v1::AcknowledgeMetadataRequest& request);
   const Broker& Planned(BrokerId broker) const { return *plan_.latest()->brokers().Find(broker); }
-  absl::StatusOr<std::vector<Uuid>> CheckOfflineLogDirs(const v1::HeartbeatRequest& request) const;
   // Collects the inputs of the state transition for a broker in `state` that sent `request`.
   HeartbeatFacts GatherFacts(const v1::HeartbeatRequest& request, BrokerState state);
   // Returns true if every other active broker has applied the leadership moves of `leaving`.

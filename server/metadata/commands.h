@@ -31,7 +31,8 @@ using CommandRequest =
                  v1::AlterUserScramCredentialsRequest, v1::UpdateFeaturesRequest,
                  v1::AllocateProducerIdsRequest, v1::DrainBrokerRequest, v1::UndrainBrokerRequest,
                  v1::ElectLeadersRequest, v1::AlterPartitionReassignmentsRequest, v1::CommitRequest,
-                 v1::OpenSessionRequest, v1::CloseSessionRequest, v1::EnableKafkaRequest>;
+                 v1::OpenSessionRequest, v1::CloseSessionRequest, v1::EnableKafkaRequest,
+                 v1::ResumeKafkaRequest, v1::AssignReplicasToDirsRequest>;
 
 // Every request that reads it: those with a Query.
 using QueryRequest =

@@ -23,6 +23,9 @@ int32_t LevelOfRegistration(const v1::RegisterBrokerRecord& broker) {
       return kKafkaLevel;
     }
   }
+  if (broker.has_cordoned_log_dirs()) {
+    return kKafkaLevel;
+  }
   return broker.features().empty() ? kFirstLevel : kSettingsLevel;
 }
 
@@ -99,10 +102,17 @@ int32_t MinMetadataLevel(const v1::MetadataRecord& record) {
   switch (record.record_case()) {
     case v1::MetadataRecord::kRegisterBroker:
       return LevelOfRegistration(record.register_broker());
+    case v1::MetadataRecord::kBrokerRegistrationChange:
+      return record.broker_registration_change().has_cordoned_log_dirs() ||
+                     !record.broker_registration_change().log_dirs().empty()
+                 ? kKafkaLevel
+                 : kFirstLevel;
     case v1::MetadataRecord::kPartition:
-      return LevelOfMove(record.partition());
+      return record.partition().directories().empty() ? LevelOfMove(record.partition())
+                                                      : kKafkaLevel;
     case v1::MetadataRecord::kPartitionChange:
-      return record.partition_change().leader_epoch_raised()
+      return record.partition_change().leader_epoch_raised() ||
+                     !record.partition_change().directories().empty()
                  ? kKafkaLevel
                  : LevelOfMove(record.partition_change());
     case v1::MetadataRecord::kRemoveAccessControlEntry:

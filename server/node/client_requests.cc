@@ -188,7 +188,8 @@ void ClientRequests::HandleDescribeQuorum(Now now, const v1::DescribeQuorumReque
     unlogged.observer = nullptr;
     if (Authorize(unlogged, AuthorizationContext(image), context.caller, v1::ListBrokersRequest())
             .status.ok()) {
-      *response.mutable_data_plane() = DescribeDataPlane(image, *liveness);
+      *response.mutable_data_plane() =
+          DescribeDataPlane(image, *liveness, ports_.controller.generation());
     }
   }
   WithHeader(std::move(done))(std::move(response));

@@ -73,7 +73,8 @@ void AddAddressProblem(const KnownPeers& peers, TimePoint now, v1::ReplicaStatus
 
 }  // namespace
 
-v1::DataPlaneStatus DescribeDataPlane(const MetadataImage& image, const BrokerLiveness& liveness) {
+v1::DataPlaneStatus DescribeDataPlane(const MetadataImage& image, const BrokerLiveness& liveness,
+                                      uint64_t generation) {
   v1::DataPlaneStatus status;
   for (const auto& [id, broker] : image.brokers().brokers) {
     status.set_broker_count(status.broker_count() + 1);
@@ -95,7 +96,9 @@ v1::DataPlaneStatus DescribeDataPlane(const MetadataImage& image, const BrokerLi
   status.set_under_replicated_partition_count(topics.count(PartitionTrait::kUnderReplicated));
   status.set_under_min_isr_partition_count(topics.count(PartitionTrait::kUnderMinIsr));
   status.set_unfencing_disabled(AreBrokersHeldBack(image.configs()));
-  status.set_awaits_resume(status.unfencing_disabled() && WasRestored(image.provenance()));
+  status.set_kafka_listener_held(image.kafka().IsHeld(generation));
+  status.set_awaits_resume(status.kafka_listener_held() ||
+                           (status.unfencing_disabled() && WasRestored(image.provenance())));
   return status;
 }
 

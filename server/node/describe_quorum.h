@@ -16,7 +16,8 @@ v1::DescribeQuorumResponse DescribeQuorum(const raft::RaftDescription& raft,
 
 // Returns the inputs of the health model for brokers and partitions. The cost is linear in the
 // number of brokers.
-v1::DataPlaneStatus DescribeDataPlane(const MetadataImage& image, const BrokerLiveness& liveness);
+v1::DataPlaneStatus DescribeDataPlane(const MetadataImage& image, const BrokerLiveness& liveness,
+                                      uint64_t generation);
 
 // The controllers and where they are reached. Fills all but the header.
 v1::DescribeClusterResponse DescribeCluster(const raft::RaftDescription& raft,

@@ -70,7 +70,8 @@ std::optional<ControllerMetrics> AskController(Now now, const Node& node) {
   numbers.view = DescribeQuorum(node.core().Describe(), node.peers(), now.now);
   numbers.view.mutable_header()->set_node_id(node.peers().self().node_id.value());
   numbers.view.set_active_controller(true);
-  *numbers.view.mutable_data_plane() = DescribeDataPlane(image, *liveness);
+  *numbers.view.mutable_data_plane() =
+      DescribeDataPlane(image, *liveness, node.active_controller().generation());
   for (const auto& [id, broker] : image.brokers().brokers) {
     ++numbers.brokers[ShownStateOf(*broker)];
     if (const std::optional<Offset> applied = liveness->AppliedOffset(id)) {

@@ -40,7 +40,7 @@ std::vector<std::optional<Uuid>> TopicsOf(const std::vector<v1::MetadataRecord>&
 
 BrokerList ReplicasOf(const Topic* topic, int32_t index) {
   return topic != nullptr && index < topic->partition_count()
-             ? DecodeRow(topic->partitions.RowAt(index)).replicas
+             ? topic->partitions.Find(index)->replicas
              : BrokerList();
 }
 

@@ -124,6 +124,8 @@ const std::vector<std::string>& CommandMethods() {
                                     "kvorum.v1.CredentialService/AlterUserScramCredentials",
                                     "kvorum.v1.FeatureService/UpdateFeatures",
                                     "kvorum.v1.KafkaService/EnableKafka",
+                                    "kvorum.v1.KafkaService/ResumeKafka",
+                                    "kvorum.v1.KafkaService/AssignReplicasToDirs",
                                     "kvorum.v1.ProducerIdService/AllocateProducerIds",
                                     "kvorum.v1.SessionService/OpenSession",
                                     "kvorum.v1.SessionService/CloseSession",

@@ -55,6 +55,7 @@ REQUESTS = {
     "AlterUserScramCredentials": (51, "alter", messages.alter_credentials(messages.credential("other"))),
     "UpdateFeatures": (57, "alter", messages.update_features(("group.version", 1, messages.UPGRADE), validate=True)),
     "UnregisterBroker": (64, "alter", messages.unregister_broker(7)),
+    "UnregisterController": (94, "alter", ("UnregisterController", {"controllerId": 7})),
     "AlterClientQuotas": (49, "alter configs", messages.alter_quotas(
         ([("user", "other")], [("producer_byte_rate", 5)]), validate=True)),
     "alter broker configs": (44, "alter configs", configs(BROKER, "")),

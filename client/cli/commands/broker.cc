@@ -106,9 +106,12 @@ ExitCode Get(const CommandContext& context, int32_t broker_id) {
       CountText(broker.applied_offset()), answer->header().committed().offset(),
       AgeText(broker.last_heartbeat_age_ms()));
   for (const std::string& dir : broker.log_dirs()) {
-    const auto& offline = broker.offline_log_dirs();
-    const bool is_offline = std::find(offline.begin(), offline.end(), dir) != offline.end();
-    context.out << Format("log dir      {}{}\n", dir, is_offline ? " offline" : "");
+    const auto is_in = [&dir](const auto& dirs) {
+      return std::find(dirs.begin(), dirs.end(), dir) != dirs.end();
+    };
+    context.out << Format("log dir      {}{}{}\n", dir,
+                          is_in(broker.offline_log_dirs()) ? " offline" : "",
+                          is_in(broker.cordoned_log_dirs()) ? " cordoned" : "");
   }
   if (!broker.last_rejection().empty()) {
     context.out << Format("rejected     {}\n", broker.last_rejection());

@@ -111,7 +111,7 @@ void PrintBrokerProperties(const v1::DescribeKafkaResponse& kafka, const KafkaAr
   }
   out << Format("# Add these lines to server.properties of each broker (Kafka {} or newer).\n",
                 kafka.release())
-      << "# Give each broker one directory in log.dirs, and a node.id of its own.\n"
+      << "# Give each broker a node.id of its own.\n"
       << fmt::format("# Brokers cannot use the controllers' ids: {}.\n", fmt::join(ids, ", "))
       << "process.roles=broker\n"
       << Format("controller.listener.names={}\n", kafka.listener_name())
@@ -170,9 +170,8 @@ void AddKafkaCommands(CLI::App& app, CommandContext& context) {
       AddVerb(*kafka, context, "enable",
               "Prepare the cluster for Kafka brokers. This cannot be undone", EnableKafka, args);
   enable
-      ->add_option(
-          "--release", args->release,
-          "Enable the features of this Kafka release: 4.0, 4.1 or 4.2. Newer brokers work too")
+      ->add_option("--release", args->release,
+                   "Enable the features of this Kafka release: 4.0 to 4.4. Newer brokers work too")
       ->required();
   enable
       ->add_option("--min-insync-replicas", args->min_insync_replicas,

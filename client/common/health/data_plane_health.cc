@@ -16,7 +16,14 @@ std::string BrokersAre(const google::protobuf::RepeatedField<int32_t>& ids) {
 }
 
 void AddHoldProblem(const v1::DataPlaneStatus& status, v1::HealthReport& report) {
-  if (status.awaits_resume()) {
+  if (status.kafka_listener_held()) {
+    AddProblem(Kind::kAwaitsResume, Severity::kCritical,
+               "The cluster was restored or recovered. Until it is resumed, the Kafka listener is "
+               "closed, because running brokers would delete newer topics.",
+               "Stop all brokers, copy their log directories, move each __cluster_metadata-0 "
+               "aside, and run `kvorumctl cluster resume --brokers-stopped`.",
+               report);
+  } else if (status.awaits_resume()) {
     AddProblem(Kind::kAwaitsResume, Severity::kCritical,
                "The cluster was restored from a backup. Until it is resumed, brokers stay fenced "
                "and only super-users can write.",

@@ -484,6 +484,18 @@ Result<v1::EnableKafkaResponse> ControllerClient::EnableKafka(v1::EnableKafkaReq
   return Call(&v1::KafkaService::Stub::EnableKafka, CallKind::kWrite, std::move(request), call);
 }
 
+Result<v1::ResumeKafkaResponse> ControllerClient::ResumeKafka(v1::ResumeKafkaRequest request,
+                                                              const CallOptions& call) {
+  return Call(&v1::KafkaService::Stub::ResumeKafka, CallKind::kIdempotent, std::move(request),
+              call);
+}
+
+Result<v1::AssignReplicasToDirsResponse> ControllerClient::AssignReplicasToDirs(
+    v1::AssignReplicasToDirsRequest request, const CallOptions& call) {
+  return Call(&v1::KafkaService::Stub::AssignReplicasToDirs, CallKind::kIdempotent,
+              std::move(request), call);
+}
+
 Result<v1::DescribeKafkaResponse> ControllerClient::DescribeKafka(v1::DescribeKafkaRequest request,
                                                                   const CallOptions& call) {
   return Call(&v1::KafkaService::Stub::DescribeKafka, CallKind::kRead, std::move(request), call);

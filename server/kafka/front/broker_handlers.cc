@@ -108,6 +108,12 @@ void Handle(const ExchangePtr<BrokerHeartbeatRequest>& call) {
   for (const Uuid& dir : request.offline_log_dirs.value_or(std::vector<Uuid>())) {
     report.add_offline_log_dirs(dir.ToBytes());
   }
+  if (request.cordoned_log_dirs.has_value()) {
+    v1::LogDirList& cordoned = *report.mutable_cordoned_log_dirs();
+    for (const Uuid& dir : *request.cordoned_log_dirs) {
+      cordoned.add_ids(dir.ToBytes());
+    }
+  }
   call->backend.Report(call->api, std::move(report), call->Context(),
                        [call](const absl::StatusOr<controller::BrokerReportReply>& reply) {
                          AsSenderError(call->ErrorOf(reply.status())).CopyTo(call->response);
@@ -171,20 +177,36 @@ void Handle(const ExchangePtr<AlterPartitionRequest>& call) {
   });
 }
 
-// A broker has one log directory, so there is nothing to record. It sends the request again unless
-// every partition gets a result.
 void Handle(const ExchangePtr<AssignReplicasToDirsRequest>& call) {
+  v1::AssignReplicasToDirsRequest empty;
+  empty.set_broker_id(call->request.broker_id);
+  empty.set_broker_epoch(call->request.broker_epoch);
+  ItemBatch batch(call, std::move(empty), kMaxPartitionsPerRequest);
+  call->response.directories.reserve(call->request.directories.size());
   for (const AssignReplicasToDirsRequest::Directory& directory : call->request.directories) {
     AssignReplicasToDirsResponse::Directory& out = call->response.directories.emplace_back();
     out.id = directory.id;
+    out.topics.reserve(directory.topics.size());
     for (const AssignReplicasToDirsRequest::Topic& topic : directory.topics) {
       out.topics.push_back({.id = topic.id});
+      auto& results = out.topics.back().partitions;
+      results.reserve(topic.partitions.size());
       for (const AssignReplicasToDirsRequest::Partition& partition : topic.partitions) {
-        out.topics.back().partitions.push_back({.index = partition.index});
+        results.push_back({.index = partition.index});
+        v1::AssignReplicasToDirsRequest::Item& item =
+            *batch.AddFor(results.back()).add_partitions();
+        item.set_topic_id(topic.id.ToString());
+        item.set_partition_index(partition.index);
+        item.set_log_dir(directory.id.ToBytes());
       }
     }
   }
-  call->Finish();
+  std::move(batch).Run([call](const Error& failure) {
+    if (!failure.ok()) {
+      call->response = {.error_code = AsSenderError(failure).code};
+    }
+    call->Finish();
+  });
 }
 
 }  // namespace kvorum::kafka

@@ -50,6 +50,7 @@ struct Call {
   int16_t version = 0;
   std::string client_id;
   TimePoint deadline = kNever;
+  bool is_forwarded = false;  // it arrived in an Envelope
   // Set if the request must be sent to another controller. An Envelope then reports NOT_CONTROLLER
   // itself, which makes the broker retry.
   bool needs_other_controller = false;

@@ -223,4 +223,25 @@ void Handle(const ExchangePtr<UnregisterBrokerRequest>& call) {
          });
 }
 
+// A controller is registered exactly while it is a voter, so no stale registration can remain.
+void Handle(const ExchangePtr<UnregisterControllerRequest>& call) {
+  const int32_t id = call->request.controller_id;
+  const ImageSummary& image = call->state.image;
+  Error error(kControllerIdNotRegistered, fmt::format("controller {} is not registered", id));
+  if (!call->state.is_active()) {
+    error = call->ErrorOf(MakeError(ErrorReason::NOT_CONTROLLER, "this controller is not active"));
+  } else if (image.kafka.FindVoter(id) != nullptr) {
+    error = {ErrorReason::INVALID_REQUEST,
+             fmt::format("controller {0} is a voter; `kvorumctl quorum remove-voter {0}` removes "
+                         "and unregisters it",
+                         id)};
+  } else if (image.features->LevelOf(kKafkaVersionFeature) < kKafkaUnregisterControllerLevel) {
+    error = {ErrorReason::UNSUPPORTED_VERSION,
+             fmt::format("unregistering a controller needs metadata.version {}",
+                         kKafkaUnregisterControllerLevel)};
+  }
+  error.CopyTo(call->response);
+  call->Finish();
+}
+
 }  // namespace kvorum::kafka

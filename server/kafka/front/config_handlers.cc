@@ -110,6 +110,7 @@ void AlterResources(const ExchangePtr<Request>& call, bool replace) {
     item.mutable_resource()->set_type(FromKafka(kResourceTypes, resource.type));
     item.mutable_resource()->set_name(resource.name);
     item.set_replace(replace);
+    item.set_checked_by_broker(call->is_forwarded);
     // Of several changes to one config, the last counts.
     std::map<std::string_view, v1::AlterConfigsRequest::Operation> operations;
     for (const auto& config : resource.configs) {

@@ -38,9 +38,8 @@ const typename Request::Partition* OnlyPartition(const Request& request) {
 
 std::string ForeignPosition(int32_t broker, OffsetAndEpoch position) {
   return fmt::format(
-      "broker {} fetches from offset {} of epoch {}, which is not in this cluster's log; stop it "
-      "and "
-      "check that its {}-0 directory belongs to this cluster",
+      "broker {} fetches from offset {} of epoch {}, which is not in this cluster's log; stop it. "
+      "Its {}-0 directory belongs to another cluster, or dates from before a restore or recovery",
       broker, position.offset, position.epoch, kKafkaMetadataTopic);
 }
 

@@ -36,7 +36,8 @@ Front::Front(FrontConfig config, Backend& backend, Host& host, LoginHost* login_
       state_{.config = std::move(config)},
       logins_(state_, login_host),
       fetches_(state_, backend, host),
-      grace_(state_, backend, host) {}
+      grace_(state_, backend, host),
+      resume_watch_(state_, backend, host) {}
 
 void Front::OnFacts(std::vector<Fact> facts) {
   const auto acls = state_.image.acls;
@@ -86,6 +87,7 @@ Front::Standing Front::StandingOf(ConnectionId connection) const {
 void Front::OnTimer() {
   fetches_.Poll();
   grace_.Poll();
+  resume_watch_.Poll();
 }
 
 void Front::OnRequest(ConnectionId connection, std::string_view frame) {
@@ -147,6 +149,7 @@ absl::Status Front::Start(const RequestHeader& header, Reader& reader, const Sen
             header.api_version,
             header.client_id.value_or("")};
   call.caller = sender.caller;
+  call.is_forwarded = sender.is_forwarded;
   call.address = logins_.PeerOf(sender.connection).address;
   if (!kApi.Supports(header.api_version)) {
     if constexpr (std::is_same_v<Request, ApiVersionsRequest>) {
@@ -166,10 +169,10 @@ absl::Status Front::Start(const RequestHeader& header, Reader& reader, const Sen
   if (!reader.error().empty()) {
     return InvalidRequest(fmt::format("malformed {} request: {}", kApi.name, reader.error()));
   }
-  // The fetch requests have answers for a closed listener that a broker survives.
+  // Fetches and heartbeats have their own answers for a closed listener.
   constexpr bool kIsAlwaysServed =
       kIsOneOf<Request, ApiVersionsRequest, SaslHandshakeRequest, SaslAuthenticateRequest,
-               FetchRequest, FetchSnapshotRequest>;
+               FetchRequest, FetchSnapshotRequest, BrokerHeartbeatRequest>;
   if (!kIsAlwaysServed && !state_.is_open()) {
     return InvalidRequest(state_.why_closed());  // without a reason, nothing is logged
   }
@@ -222,6 +225,7 @@ void Front::Route(const ExchangePtr<Request>& call) {
   if constexpr (std::is_same_v<Request, FetchRequest>) {
     if (request.replica.has_value() && request.cluster_id == state_.config.cluster_id) {
       grace_.NoteAlive(BrokerId(request.replica->id));
+      resume_watch_.NoteRunning(BrokerId(request.replica->id));
     }
     fetches_.Fetch(call->connection, request, [call](FetchResponse response) {
       call->response = std::move(response);
@@ -236,13 +240,29 @@ void Front::Route(const ExchangePtr<Request>& call) {
     Forward(call);
   } else if constexpr (std::is_same_v<Request, DescribeQuorumRequest>) {
     Handle(call, fetches_);
+  } else if constexpr (std::is_same_v<Request, BrokerHeartbeatRequest>) {
+    Heartbeat(call);
   } else {
-    if constexpr (std::is_same_v<Request, BrokerHeartbeatRequest> ||
-                  std::is_same_v<Request, BrokerRegistrationRequest>) {
+    if constexpr (std::is_same_v<Request, BrokerRegistrationRequest>) {
       grace_.End(BrokerId(request.broker_id));
     }
     Handle(call);
   }
+}
+
+void Front::Heartbeat(const ExchangePtr<BrokerHeartbeatRequest>& call) {
+  const BrokerId broker(call->request.broker_id);
+  if (state_.is_open()) {
+    grace_.End(broker);
+    return Handle(call);
+  }
+  resume_watch_.NoteRunning(broker);
+  if (call->request.want_shutdown && state_.image.kafka.IsHeld(state_.config.generation)) {
+    // The broker would otherwise wait five minutes for a controlled shutdown that cannot happen.
+    call->response.should_shutdown = true;
+    return call->Finish();
+  }
+  host_.Close(call->connection, state_.why_closed());
 }
 
 void Front::Forward(const ExchangePtr<EnvelopeRequest>& call) {
@@ -277,7 +297,8 @@ void Front::Forward(const ExchangePtr<EnvelopeRequest>& call) {
       *client != nullptr && frame.size() > MaxRequestBytes(state_, **client)
           ? InvalidRequest(fmt::format("{} sent {} bytes, and its limit is {}",
                                        (*client)->principal, frame.size(), kMaxUserRequestBytes))
-          : Dispatch<ForwardedRequests>(frame, {call->connection, *client, respond});
+          : Dispatch<ForwardedRequests>(
+                frame, {call->connection, *client, respond, /*is_forwarded=*/true});
   if (!status.ok()) {
     reject(GetErrorInfo(ErrorReason::INVALID_REQUEST).kafka_code, status);
   }

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <algorithm>
 #include <functional>
 #include <string>
 #include <string_view>
@@ -12,6 +13,7 @@
 #include "server/kafka/front/fetch_server.h"
 #include "server/kafka/front/logins.h"
 #include "server/kafka/front/ports.h"
+#include "server/kafka/front/resume_watch.h"
 #include "server/kafka/wire/broker_messages.h"
 
 namespace kvorum::kafka {
@@ -47,7 +49,7 @@ class Front {
 
   void OnTimer();
   TimePoint NextDeadline() const {
-    return std::min(fetches_.NextDeadline(), grace_.NextDeadline());
+    return std::min({fetches_.NextDeadline(), grace_.NextDeadline(), resume_watch_.NextDeadline()});
   }
 
  private:
@@ -59,6 +61,7 @@ class Front {
     ConnectionId connection = 0;
     CallerPtr caller;
     Respond respond;
+    bool is_forwarded = false;
   };
 
   // Decodes and starts a request of one of the types in `List`. Returns the reason if it is
@@ -76,6 +79,7 @@ class Front {
   template <typename Request>
   void Route(const ExchangePtr<Request>& call);
   void Forward(const ExchangePtr<EnvelopeRequest>& call);
+  void Heartbeat(const ExchangePtr<BrokerHeartbeatRequest>& call);
 
   Backend& backend_;
   Host& host_;
@@ -84,6 +88,7 @@ class Front {
   Logins logins_;
   FetchServer fetches_;
   FailoverGrace grace_;
+  ResumeWatch resume_watch_;
 };
 
 }  // namespace kvorum::kafka

@@ -46,5 +46,6 @@ void Handle(const ExchangePtr<DescribeClusterRequest>& call);
 void Handle(const ExchangePtr<DescribeQuorumRequest>& call, const FetchServer& fetches);
 void Handle(const ExchangePtr<UpdateFeaturesRequest>& call);
 void Handle(const ExchangePtr<UnregisterBrokerRequest>& call);
+void Handle(const ExchangePtr<UnregisterControllerRequest>& call);
 
 }  // namespace kvorum::kafka

@@ -20,6 +20,34 @@ std::vector<int32_t> BrokerIds(const google::protobuf::RepeatedField<int32_t>& i
   return {ids.begin(), ids.end()};
 }
 
+// An empty id becomes the zero id, which Kafka calls UNASSIGNED.
+std::vector<Uuid> DirectoryIdsOf(const google::protobuf::RepeatedPtrField<std::string>& ids) {
+  std::vector<Uuid> directories;
+  for (const std::string& id : ids) {
+    directories.push_back(id.empty() ? Uuid() : IdOf(id));
+  }
+  return directories;
+}
+
+// Kafka lists only the online directories, and reads an empty list in a change as "unchanged". So a
+// broker without any keeps all of them, which is harmless because it is fenced.
+template <typename Record>
+std::vector<Uuid> OnlineLogDirs(const Record& in) {
+  std::vector<Uuid> online = DirectoryIdsOf(in.log_dirs());
+  if (in.offline_log_dirs_size() < in.log_dirs_size()) {
+    for (const std::string& offline : in.offline_log_dirs()) {
+      std::erase(online, IdOf(offline));
+    }
+  }
+  return online;
+}
+
+template <typename Record>
+std::optional<std::vector<Uuid>> CordonedLogDirs(const Record& in) {
+  return in.has_cordoned_log_dirs() ? std::optional(DirectoryIdsOf(in.cordoned_log_dirs().ids()))
+                                    : std::nullopt;
+}
+
 // Each overload returns Kafka's record, or nullopt if brokers must not see this one.
 
 std::optional<RegisterBrokerRecord> Translate(const v1::RegisterBrokerRecord& in) {
@@ -42,10 +70,8 @@ std::optional<RegisterBrokerRecord> Translate(const v1::RegisterBrokerRecord& in
   if (!in.rack().empty()) {
     out.rack = in.rack();
   }
-  out.log_dirs.emplace();
-  for (const std::string& dir : in.log_dirs()) {
-    out.log_dirs->push_back(IdOf(dir));
-  }
+  out.log_dirs = OnlineLogDirs(in);
+  out.cordoned_log_dirs = CordonedLogDirs(in);
   return out;
 }
 
@@ -60,6 +86,10 @@ std::optional<BrokerRegistrationChangeRecord> Translate(
   if (in.in_controlled_shutdown()) {
     out.in_controlled_shutdown = 1;
   }
+  if (!in.log_dirs().empty()) {
+    out.log_dirs = OnlineLogDirs(in);
+  }
+  out.cordoned_log_dirs = CordonedLogDirs(in);
   return out;
 }
 
@@ -71,8 +101,6 @@ std::optional<RemoveTopicRecord> Translate(const v1::RemoveTopicRecord& in) {
   return {{IdOf(in.topic_id())}};
 }
 
-// No directories are stored. Kafka reads an empty list, and the zero id, as "on an online directory
-// that is not known yet".
 std::optional<PartitionRecord> Translate(const v1::PartitionRecord& in) {
   PartitionRecord out{.index = in.partition_index(),
                       .topic_id = IdOf(in.topic_id()),
@@ -82,7 +110,10 @@ std::optional<PartitionRecord> Translate(const v1::PartitionRecord& in) {
                       .adding_replicas = BrokerIds(in.adding_replicas()),
                       .leader = in.leader(),
                       .leader_epoch = in.leader_epoch(),
-                      .partition_epoch = in.partition_epoch()};
+                      .partition_epoch = in.partition_epoch(),
+                      .directories = DirectoryIdsOf(in.directories())};
+  // An empty list would mean MIGRATING. A broker with an offline directory creates no such replica.
+  out.directories.resize(out.replicas.size());
   if (in.leader_recovery_state() != v1::LEADER_RECOVERY_STATE_RECOVERED) {
     out.leader_recovery_state = static_cast<int8_t>(in.leader_recovery_state());
   }
@@ -111,6 +142,9 @@ std::optional<PartitionChangeRecord> Translate(const v1::PartitionChangeRecord& 
   if (!in.replicas().empty()) {
     out.replicas = BrokerIds(in.replicas());
     out.directories.emplace(out.replicas->size());  // a broker needs one for each replica
+  }
+  if (!in.directories().empty()) {
+    out.directories = DirectoryIdsOf(in.directories());
   }
   return out;
 }

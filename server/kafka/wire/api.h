@@ -88,5 +88,6 @@ inline constexpr int16_t kSaslAuthenticationFailed = 58;
 inline constexpr int16_t kPrincipalDeserializationFailure = 97;
 inline constexpr int16_t kMismatchedEndpointType = 114;
 inline constexpr int16_t kUnsupportedEndpointType = 115;
+inline constexpr int16_t kControllerIdNotRegistered = 136;
 
 }  // namespace kvorum::kafka

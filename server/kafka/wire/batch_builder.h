@@ -24,7 +24,11 @@ class BatchBuilder {
     } else {
       writer.Varint(kFrameVersion);
       writer.Varint(Record::kType.key);
-      writer.Varint(Record::kType.version);
+      if constexpr (requires { record.version(); }) {
+        writer.Varint(static_cast<uint32_t>(record.version()));
+      } else {
+        writer.Varint(Record::kType.version);
+      }
       writer.Field(record);
       AddRecord({});
     }

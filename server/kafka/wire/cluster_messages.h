@@ -259,4 +259,13 @@ struct UnregisterBrokerRequest {
   static void Fields(auto& m, auto& io) { io(m.broker_id); }
 };
 
+struct UnregisterControllerRequest {
+  static constexpr Api kApi{94, "UnregisterController", 0, 0};
+  using Response = UnregisterBrokerResponse;  // the same fields
+
+  int32_t controller_id = 0;
+
+  static void Fields(auto& m, auto& io) { io(m.controller_id); }
+};
+
 }  // namespace kvorum::kafka

@@ -10,7 +10,8 @@
 #include "server/kafka/wire/cluster_messages.h"
 #include "server/kafka/wire/config_messages.h"
 
-// The records of Kafka's metadata log, each in the one version that the listener writes.
+// The records of Kafka's metadata log, each in the version that the listener writes. A record
+// with a function version() has a later one while it holds a field that older brokers lack.
 namespace kvorum::kafka {
 
 struct RecordType {
@@ -31,12 +32,17 @@ struct RegisterBrokerRecord {
   bool fenced = true;
   bool in_controlled_shutdown = false;
   std::optional<std::vector<Uuid>> log_dirs;
+  std::optional<std::vector<Uuid>> cordoned_log_dirs;
 
+  int16_t version() const { return cordoned_log_dirs.has_value() ? 4 : kType.version; }
   static void Fields(auto& m, auto& io) {
     io(m.broker_id, m.is_migrating_zk_broker, m.incarnation_id, m.broker_epoch, m.listeners,
        m.features, m.rack, m.fenced, m.in_controlled_shutdown);
   }
-  static void Tags(auto& m, auto tag) { tag(0, m.log_dirs); }
+  static void Tags(auto& m, auto tag) {
+    tag(0, m.log_dirs);
+    tag(1, m.cordoned_log_dirs);
+  }
 };
 
 struct UnregisterBrokerRecord {
@@ -57,12 +63,15 @@ struct BrokerRegistrationChangeRecord {
   std::optional<int8_t> fenced;
   std::optional<int8_t> in_controlled_shutdown;
   std::optional<std::vector<Uuid>> log_dirs;
+  std::optional<std::vector<Uuid>> cordoned_log_dirs;
 
+  int16_t version() const { return cordoned_log_dirs.has_value() ? 3 : kType.version; }
   static void Fields(auto& m, auto& io) { io(m.broker_id, m.broker_epoch); }
   static void Tags(auto& m, auto tag) {
     tag(0, m.fenced);
     tag(1, m.in_controlled_shutdown);
     tag(2, m.log_dirs);
+    tag(3, m.cordoned_log_dirs);
   }
 };
 

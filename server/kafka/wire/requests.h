@@ -30,17 +30,16 @@ struct RequestList {
 
 // Every request that the listener serves. Brokers hide a forwarded API from their clients if it is
 // missing here.
-using AllRequests =
-    RequestList<SaslHandshakeRequest, SaslAuthenticateRequest,  // only on a secured listener
-                FetchRequest, ApiVersionsRequest, CreateTopicsRequest, DeleteTopicsRequest,
-                DescribeAclsRequest, CreateAclsRequest, DeleteAclsRequest, DescribeConfigsRequest,
-                AlterConfigsRequest, CreatePartitionsRequest, ElectLeadersRequest,
-                IncrementalAlterConfigsRequest, AlterPartitionReassignmentsRequest,
-                ListPartitionReassignmentsRequest, AlterClientQuotasRequest,
-                AlterUserScramCredentialsRequest, DescribeQuorumRequest, AlterPartitionRequest,
-                UpdateFeaturesRequest, EnvelopeRequest, FetchSnapshotRequest,
-                DescribeClusterRequest, BrokerRegistrationRequest, BrokerHeartbeatRequest,
-                UnregisterBrokerRequest, AllocateProducerIdsRequest, AssignReplicasToDirsRequest>;
+using AllRequests = RequestList<
+    SaslHandshakeRequest, SaslAuthenticateRequest,  // only on a secured listener
+    FetchRequest, ApiVersionsRequest, CreateTopicsRequest, DeleteTopicsRequest, DescribeAclsRequest,
+    CreateAclsRequest, DeleteAclsRequest, DescribeConfigsRequest, AlterConfigsRequest,
+    CreatePartitionsRequest, ElectLeadersRequest, IncrementalAlterConfigsRequest,
+    AlterPartitionReassignmentsRequest, ListPartitionReassignmentsRequest, AlterClientQuotasRequest,
+    AlterUserScramCredentialsRequest, DescribeQuorumRequest, AlterPartitionRequest,
+    UpdateFeaturesRequest, EnvelopeRequest, FetchSnapshotRequest, DescribeClusterRequest,
+    BrokerRegistrationRequest, BrokerHeartbeatRequest, UnregisterBrokerRequest,
+    AllocateProducerIdsRequest, AssignReplicasToDirsRequest, UnregisterControllerRequest>;
 
 // The requests that an Envelope may carry.
 using ForwardedRequests =
@@ -49,6 +48,6 @@ using ForwardedRequests =
                 IncrementalAlterConfigsRequest, AlterPartitionReassignmentsRequest,
                 ListPartitionReassignmentsRequest, AlterClientQuotasRequest,
                 AlterUserScramCredentialsRequest, DescribeQuorumRequest, UpdateFeaturesRequest,
-                UnregisterBrokerRequest, AllocateProducerIdsRequest>;
+                UnregisterBrokerRequest, AllocateProducerIdsRequest, UnregisterControllerRequest>;
 
 }  // namespace kvorum::kafka

@@ -253,6 +253,9 @@ void AppendPermissions(const v1::RegisterBrokerRequest& request, RequiredPermiss
 void AppendPermissions(const v1::AlterPartitionRequest& request, RequiredPermissions& needs) {
   needs.AddBroker(request.broker_id());
 }
+void AppendPermissions(const v1::AssignReplicasToDirsRequest& request, RequiredPermissions& needs) {
+  needs.AddBroker(request.broker_id());
+}
 void AppendPermissions(const v1::AllocateProducerIdsRequest& request, RequiredPermissions& needs) {
   needs.AddBroker(request.broker_id());
 }

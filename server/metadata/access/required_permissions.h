@@ -7,6 +7,7 @@
 #include <string_view>
 #include <vector>
 
+#include "kvorum/v1/kafka.pb.h"
 #include "kvorum/v1/maintenance.pb.h"
 #include "kvorum/v1/quorum.pb.h"
 #include "server/metadata/access/access_rules.h"
@@ -117,6 +118,7 @@ void AppendPermissions(const v1::AcquireLockRequest& request, RequiredPermission
 // These require permission to act as the named broker.
 void AppendPermissions(const v1::RegisterBrokerRequest& request, RequiredPermissions& needs);
 void AppendPermissions(const v1::AlterPartitionRequest& request, RequiredPermissions& needs);
+void AppendPermissions(const v1::AssignReplicasToDirsRequest& request, RequiredPermissions& needs);
 void AppendPermissions(const v1::AllocateProducerIdsRequest& request, RequiredPermissions& needs);
 void AppendPermissions(const v1::HeartbeatRequest& request, RequiredPermissions& needs);
 void AppendPermissions(const v1::AcknowledgeMetadataRequest& request, RequiredPermissions& needs);

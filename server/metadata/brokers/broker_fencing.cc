@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <cstdint>
 #include <iterator>
 #include <string>
@@ -30,6 +31,24 @@ v1::MetadataRecord RegistrationChange(const Broker& broker, Change change) {
   }
   change(state);
   return record;
+}
+
+// Returns the broker's directories that `ids` names, in the order of its registration.
+std::vector<Uuid> RegisteredAmong(const Broker& broker,
+                                  const google::protobuf::RepeatedPtrField<std::string>& ids) {
+  std::vector<Uuid> named = broker.log_dirs;
+  std::erase_if(named, [&ids](const Uuid& dir) {
+    return std::find(ids.begin(), ids.end(), dir.bytes()) == ids.end();
+  });
+  return named;
+}
+
+void SetLogDirs(const std::vector<Uuid>& dirs,
+                google::protobuf::RepeatedPtrField<std::string>& ids) {
+  ids.Clear();
+  for (const Uuid& dir : dirs) {
+    ids.Add(dir.ToBytes());
+  }
 }
 
 void AppendAll(std::vector<v1::MetadataRecord> more, std::vector<v1::MetadataRecord>& records) {
@@ -144,17 +163,66 @@ std::vector<v1::MetadataRecord> UndrainBroker(const MetadataImage& image, Broker
       broker, [](v1::BrokerRegistrationChangeRecord& state) { state.set_drained(false); })};
 }
 
-std::vector<v1::MetadataRecord> SetOfflineLogDirs(const MetadataImage& image, BrokerId id,
-                                                  const std::vector<Uuid>& offline) {
+absl::StatusOr<std::vector<Uuid>> OfflineLogDirsAfter(const MetadataImage& image,
+                                                      const v1::HeartbeatRequest& heartbeat) {
+  const Broker& broker = *image.brokers().Find(BrokerId(heartbeat.broker_id()));
+  const std::vector<Uuid> reported = RegisteredAmong(broker, heartbeat.offline_log_dirs());
+  if (image.kafka().is_enabled()) {
+    std::vector<Uuid> offline = broker.log_dirs;
+    std::erase_if(
+        offline, [&](const Uuid& dir) { return broker.IsOnline(dir) && !Contains(reported, dir); });
+    return offline;
+  }
+  for (const std::string& dir : heartbeat.offline_log_dirs()) {
+    if (!Contains(reported, Uuid::FromBytes(dir).value_or(Uuid()))) {
+      return InvalidRequest(
+          fmt::format("offline_log_dirs has an id of {} bytes that broker {} did not register; "
+                      "use the ids of its registration",
+                      dir.size(), broker.id));
+    }
+  }
+  return reported;
+}
+
+SweepStep SetOfflineLogDirs(const MetadataImage& image, BrokerId id,
+                            const std::vector<Uuid>& offline, const PartitionKey& from,
+                            size_t max_changes) {
   const Broker& broker = *image.brokers().Find(id);
   if (broker.offline_log_dirs == offline) {
+    return {.is_done = true};
+  }
+  const bool is_kafka = image.kafka().is_enabled();
+  SweepStep step = is_kafka ? RemoveDirectoriesFromIsrs(image, id, offline, from, max_changes)
+                            : SweepStep{.is_done = true};
+  if (step.is_done) {
+    step.records.push_back(
+        RegistrationChange(broker, [&](v1::BrokerRegistrationChangeRecord& state) {
+          SetLogDirs(offline, *state.mutable_offline_log_dirs());
+          if (is_kafka) {
+            SetLogDirs(broker.log_dirs, *state.mutable_log_dirs());
+          }
+        }));
+  }
+  return step;
+}
+
+std::vector<v1::MetadataRecord> SetOfflineLogDirs(const MetadataImage& image, BrokerId id,
+                                                  const std::vector<Uuid>& offline) {
+  return SetOfflineLogDirs(image, id, offline, PartitionKey(), SIZE_MAX).records;
+}
+
+std::vector<v1::MetadataRecord> SetCordonedLogDirs(const MetadataImage& image,
+                                                   const v1::HeartbeatRequest& heartbeat) {
+  if (!heartbeat.has_cordoned_log_dirs() || !HasKafkaLevel(image, kKafkaCordonLevel)) {
     return {};
   }
-  return {RegistrationChange(broker, [&offline](v1::BrokerRegistrationChangeRecord& state) {
-    state.clear_offline_log_dirs();
-    for (const Uuid& dir : offline) {
-      state.add_offline_log_dirs(dir.ToBytes());
-    }
+  const Broker& broker = *image.brokers().Find(BrokerId(heartbeat.broker_id()));
+  const std::vector<Uuid> cordoned = RegisteredAmong(broker, heartbeat.cordoned_log_dirs().ids());
+  if (cordoned == broker.cordoned_log_dirs.value_or(std::vector<Uuid>())) {
+    return {};
+  }
+  return {RegistrationChange(broker, [&cordoned](v1::BrokerRegistrationChangeRecord& state) {
+    SetLogDirs(cordoned, *state.mutable_cordoned_log_dirs()->mutable_ids());
   })};
 }
 

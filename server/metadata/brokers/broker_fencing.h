@@ -4,6 +4,8 @@
 #include <vector>
 
 #include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "kvorum/v1/broker.pb.h"
 #include "kvorum/v1/record.pb.h"
 #include "server/base/ids.h"
 #include "server/metadata/metadata_image.h"
@@ -49,9 +51,27 @@ std::vector<v1::MetadataRecord> BeginControlledShutdown(const MetadataImage& ima
 std::vector<v1::MetadataRecord> DrainBroker(const MetadataImage& image, BrokerId id);
 std::vector<v1::MetadataRecord> UndrainBroker(const MetadataImage& image, BrokerId id);
 
-// Notes which of the broker's log directories are offline. Empty if that is known.
-// REQUIRES: it is registered, and they are its own.
+// Returns the directories that are offline after this heartbeat, in the order of the registration.
+// An unregistered id is INVALID_REQUEST, except in a Kafka cluster, where an imported registration
+// lacks the directories that had failed. There a directory also stays offline until a restart.
+// REQUIRES: the sender is registered.
+absl::StatusOr<std::vector<Uuid>> OfflineLogDirsAfter(const MetadataImage& image,
+                                                      const v1::HeartbeatRequest& heartbeat);
+
+// Takes the replicas in the `offline` directories out of their ISRs, and then records those
+// directories. A later heartbeat therefore completes a result that a failover cut short. It works
+// in steps or at once, like FenceBroker, and is empty if nothing changes. REQUIRES: the broker is
+// registered with these directories.
+SweepStep SetOfflineLogDirs(const MetadataImage& image, BrokerId id,
+                            const std::vector<Uuid>& offline, const PartitionKey& from,
+                            size_t max_changes);
 std::vector<v1::MetadataRecord> SetOfflineLogDirs(const MetadataImage& image, BrokerId id,
                                                   const std::vector<Uuid>& offline);
+
+// Records the cordoned directories of a heartbeat, without those that are not registered. It is
+// empty if they are unchanged, or if Kafka's level has no cordons. REQUIRES: the sender is
+// registered.
+std::vector<v1::MetadataRecord> SetCordonedLogDirs(const MetadataImage& image,
+                                                   const v1::HeartbeatRequest& heartbeat);
 
 }  // namespace kvorum

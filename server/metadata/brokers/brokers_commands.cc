@@ -47,6 +47,9 @@ v1::BrokerInfo ToInfo(const Broker& broker, const QueryContext& context) {
   for (const Uuid& dir : broker.offline_log_dirs) {
     info.add_offline_log_dirs(dir.ToString());
   }
+  for (const Uuid& dir : broker.cordoned_log_dirs.value_or(std::vector<Uuid>())) {
+    info.add_cordoned_log_dirs(dir.ToString());
+  }
   const BrokerLoad load = context.image.topics().LoadOf(broker.id);
   info.set_replica_count(load.replicas);
   info.set_in_sync_count(load.in_sync);

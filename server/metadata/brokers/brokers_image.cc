@@ -81,9 +81,10 @@ std::string TextOf(const Broker& broker) {
   text += broker.in_controlled_shutdown ? " in_controlled_shutdown" : "";
   text += broker.is_drained ? " drained" : "";
   for (const Uuid& dir : broker.log_dirs) {
-    const auto& offline = broker.offline_log_dirs;
-    const bool is_offline = std::find(offline.begin(), offline.end(), dir) != offline.end();
-    text += fmt::format(" log_dir={}{}", dir, is_offline ? "(offline)" : "");
+    const bool is_cordoned =
+        broker.cordoned_log_dirs.has_value() && Contains(*broker.cordoned_log_dirs, dir);
+    text += fmt::format(" log_dir={}{}{}", dir, broker.IsOnline(dir) ? "" : "(offline)",
+                        is_cordoned ? "(cordoned)" : "");
   }
   for (const v1::Endpoint& endpoint : broker.endpoints) {
     text += fmt::format(" {}={}:{}", endpoint.name(), endpoint.host(), endpoint.port());
@@ -145,6 +146,9 @@ void BrokersImage::Replay(const v1::RegisterBrokerRecord& record, Offset offset)
   broker->is_fenced = record.fenced();
   broker->log_dirs = CheckedDirs(record.log_dirs(), record, offset);
   broker->offline_log_dirs = CheckedDirs(record.offline_log_dirs(), record, offset);
+  if (record.has_cordoned_log_dirs()) {
+    broker->cordoned_log_dirs = CheckedDirs(record.cordoned_log_dirs().ids(), record, offset);
+  }
   broker->in_controlled_shutdown = record.in_controlled_shutdown();
   broker->is_drained = record.drained();
   Replace(std::move(broker), offset, *this);
@@ -161,6 +165,9 @@ void BrokersImage::Replay(const v1::BrokerRegistrationChangeRecord& record, Offs
   broker->in_controlled_shutdown = record.in_controlled_shutdown();
   broker->is_drained = record.drained();
   broker->offline_log_dirs = CheckedDirs(record.offline_log_dirs(), record, offset);
+  if (record.has_cordoned_log_dirs()) {
+    broker->cordoned_log_dirs = CheckedDirs(record.cordoned_log_dirs().ids(), record, offset);
+  }
   Replace(std::move(broker), offset, *this);
 }
 
@@ -183,7 +190,25 @@ v1::RegisterBrokerRecord Broker::ToRecord() const {
   for (const Uuid& dir : offline_log_dirs) {
     record.add_offline_log_dirs(dir.ToBytes());
   }
+  if (cordoned_log_dirs.has_value()) {
+    v1::LogDirList& cordoned = *record.mutable_cordoned_log_dirs();
+    for (const Uuid& dir : *cordoned_log_dirs) {
+      cordoned.add_ids(dir.ToBytes());
+    }
+  }
   return record;
+}
+
+bool Broker::IsOnline(const Uuid& directory) const {
+  return directory.is_zero() ||
+         (Contains(log_dirs, directory) && !Contains(offline_log_dirs, directory));
+}
+
+bool Broker::IsCordoned() const {
+  return cordoned_log_dirs.has_value() && !cordoned_log_dirs->empty() &&
+         std::all_of(log_dirs.begin(), log_dirs.end(), [this](const Uuid& dir) {
+           return Contains(*cordoned_log_dirs, dir) || Contains(offline_log_dirs, dir);
+         });
 }
 
 BrokersImage::Cursor BrokersImage::Records() const {

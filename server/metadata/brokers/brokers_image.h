@@ -1,7 +1,9 @@
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -14,6 +16,13 @@
 
 namespace kvorum {
 
+// Kafka's id for a log directory that is offline and whose own id is unknown.
+inline constexpr Uuid kLostLogDir{{0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 1}};
+
+inline bool Contains(const std::vector<Uuid>& log_dirs, const Uuid& id) {
+  return std::find(log_dirs.begin(), log_dirs.end(), id) != log_dirs.end();
+}
+
 // One registered broker: the process that said it is `id`. Immutable once shared; any thread.
 struct Broker {
   BrokerId id;
@@ -24,6 +33,7 @@ struct Broker {
   std::vector<v1::SupportedFeature> features;  // by name
   std::vector<Uuid> log_dirs;                  // none: the broker does not tell
   std::vector<Uuid> offline_log_dirs;
+  std::optional<std::vector<Uuid>> cordoned_log_dirs;  // nullopt until the broker reports some
   bool is_fenced = true;
   // Unfenced, on its way out: serves its clients, but may neither lead nor join in-sync replicas.
   bool in_controlled_shutdown = false;
@@ -31,6 +41,10 @@ struct Broker {
 
   // Active brokers may lead partitions and join their in-sync replicas.
   bool is_active() const { return !is_fenced && !in_controlled_shutdown; }
+  // Returns true if `directory`, a value of Partition::DirectoryOf, can hold a working replica.
+  bool IsOnline(const Uuid& directory) const;
+  // Returns true if the broker has cordoned all its online directories (KIP-1066).
+  bool IsCordoned() const;
 
   // The record that creates this broker as it is.
   v1::RegisterBrokerRecord ToRecord() const;

@@ -169,6 +169,17 @@ v1::RegisterBrokerRecord ToRecord(const v1::RegisterBrokerRequest& request,
   return record;
 }
 
+// A restarted broker reports its cordons only once it has caught up. Until then it keeps the old
+// ones, so that it gets no replicas that it cannot store.
+void KeepCordons(const Broker& current, v1::RegisterBrokerRecord& record) {
+  for (const std::string& dir : record.log_dirs()) {
+    if (current.cordoned_log_dirs.has_value() &&
+        Contains(*current.cordoned_log_dirs, *Uuid::FromBytes(dir))) {
+      record.mutable_cordoned_log_dirs()->add_ids(dir);
+    }
+  }
+}
+
 CommandResult<v1::RegisterBrokerResponse> RegisterAgain(const v1::RegisterBrokerRequest& request,
                                                         const Broker& current,
                                                         const MetadataImage& image) {
@@ -182,6 +193,15 @@ CommandResult<v1::RegisterBrokerResponse> RegisterAgain(const v1::RegisterBroker
     if (std::find(request.log_dirs().begin(), request.log_dirs().end(), bytes) !=
         request.log_dirs().end()) {
       record.add_offline_log_dirs(bytes);
+    }
+  }
+  if (image.kafka().is_enabled()) {
+    // Replicas refer to the directories, which a Kafka broker changes only by restarting.
+    const v1::RegisterBrokerRecord before = current.ToRecord();
+    *record.mutable_log_dirs() = before.log_dirs();
+    *record.mutable_offline_log_dirs() = before.offline_log_dirs();
+    if (before.has_cordoned_log_dirs()) {
+      *record.mutable_cordoned_log_dirs() = before.cordoned_log_dirs();
     }
   }
   CommandResult<v1::RegisterBrokerResponse> result;
@@ -232,8 +252,12 @@ absl::StatusOr<CommandResult<v1::RegisterBrokerResponse>> Execute(
   if (current != nullptr) {
     // Nothing the process before led is led by the new one, and what it may have lost does not
     // count as kept (KIP-966 "unclean shutdown").
-    result.records =
-        RemoveFromIsrs(context.image, id, was_clean ? Departure::kClean : Departure::kUnclean);
+    std::vector<Uuid> log_dirs;
+    for (const std::string& dir : request.log_dirs()) {
+      log_dirs.push_back(*Uuid::FromBytes(dir));
+    }
+    result.records = EndIncarnation(context.image, *current, log_dirs,
+                                    was_clean ? Departure::kClean : Departure::kUnclean);
     std::vector<v1::MetadataRecord> owned = RemoveOwnedEntries(context.image, id);
     result.records.insert(result.records.end(), std::make_move_iterator(owned.begin()),
                           std::make_move_iterator(owned.end()));
@@ -243,6 +267,9 @@ absl::StatusOr<CommandResult<v1::RegisterBrokerResponse>> Execute(
   record.set_broker_epoch(offset.value());
   record.set_fenced(true);
   record.set_drained(current != nullptr && current->is_drained);  // the operator's word stands
+  if (current != nullptr) {
+    KeepCordons(*current, record);
+  }
   *result.records.emplace_back().mutable_register_broker() = std::move(record);
   result.response.set_broker_epoch(offset.value());
   result.is_atomic = false;

@@ -14,6 +14,7 @@
 #include "server/base/mutants.h"
 #include "server/base/status_macros.h"
 #include "server/metadata/configs/config_keys.h"
+#include "server/metadata/configs/kafka_config_rules.h"
 #include "server/metadata/configs/resource_plan.h"
 #include "server/metadata/item_status.h"
 #include "server/metadata/record_codec.h"
@@ -84,6 +85,9 @@ absl::StatusOr<std::vector<v1::MetadataRecord>> PlanResource(
     KVORUM_RETURN_IF_ERROR(plan.DeleteOthers());
   }
   KVORUM_ASSIGN_OR_RETURN(std::vector<v1::MetadataRecord> records, plan.Finish());
+  if (!item.checked_by_broker()) {
+    KVORUM_RETURN_IF_ERROR(CheckNoNewCordons(context.image, records));
+  }
   KVORUM_RETURN_IF_ERROR(resource);
   return records;
 }

@@ -8,6 +8,7 @@ namespace {
 // These are described only when they are set, so only lists need a default, for APPEND.
 constexpr auto kKafkaBrokerKeys = std::to_array<ConfigKeyInfo>({
     {.name = "config.providers", .type = v1::CONFIG_TYPE_LIST},
+    {.name = "cordoned.log.dirs", .type = v1::CONFIG_TYPE_LIST},
     {.name = "errors.deadletterqueue.auto.create.topics.enable", .type = v1::CONFIG_TYPE_BOOLEAN},
     {.name = "errors.deadletterqueue.topic.name.prefix", .type = v1::CONFIG_TYPE_STRING},
     {.name = "follower.fetch.last.tiered.offset.enable", .type = v1::CONFIG_TYPE_BOOLEAN},

@@ -114,6 +114,8 @@ constexpr auto kKafkaSyntaxes = std::to_array<KafkaSyntax>({
      "valid regular expressions without look-behind, named groups or nested classes"},
 });
 
+constexpr std::string_view kCordonedLogDirs = "cordoned.log.dirs";
+
 absl::Status RefuseKafkaConfig(std::string_view name, std::string_view why) {
   return MakeError(ErrorReason::INVALID_CONFIG, fmt::format("config {} {}", ShownText(name), why));
 }
@@ -126,7 +128,7 @@ bool IsPerBrokerConfig(std::string_view name) {
            !name.ends_with(".num.network.threads");
   }
   return name == "listeners" || name == "listener.security.protocol.map" ||
-         name == "principal.builder.class";
+         name == "principal.builder.class" || name == kCordonedLogDirs;
 }
 
 // Brokers replace invalid bytes, so the value could outgrow its record in their own snapshots.
@@ -244,10 +246,11 @@ absl::Status CheckKafkaOperation(const MetadataImage& image, const v1::ConfigRes
   const std::string& name = operation.name();
   const bool is_deletion = operation.operation() == v1::CONFIG_OPERATION_DELETE;
   const bool is_cluster_wide = resource.name().empty();
-  if (name == "cordoned.log.dirs") {
-    return RefuseKafkaConfig(name,
-                             "needs level 30 of Kafka's metadata.version, which is not supported; "
-                             "use `kvorumctl broker drain`");
+  if (name == kCordonedLogDirs && !HasKafkaLevel(image, kKafkaCordonLevel)) {
+    return RefuseKafkaConfig(
+        name, fmt::format("needs level {} of Kafka's metadata.version; run `kafka-features upgrade "
+                          "--release-version 4.3`",
+                          kKafkaCordonLevel));
   }
   if (name == kMinInsyncReplicas && image.features().LevelOf(kKafkaElrFeature) > 0 &&
       (is_deletion || !is_cluster_wide)) {
@@ -268,6 +271,28 @@ absl::Status CheckKafkaOperation(const MetadataImage& image, const v1::ConfigRes
   return IsUtf8WithLineBreaks(operation.value())
              ? absl::OkStatus()
              : RefuseKafkaConfig(name, "has a value that is not text; use UTF-8");
+}
+
+absl::Status CheckNoNewCordons(const MetadataImage& image,
+                               const std::vector<v1::MetadataRecord>& records) {
+  for (const v1::MetadataRecord& record : records) {
+    const v1::ConfigRecord& config = record.config();
+    if (!image.kafka().is_enabled() || config.name() != kCordonedLogDirs) {
+      continue;
+    }
+    const std::string* stored =
+        image.configs().Find({config.resource_type(), config.resource_name(), config.name()});
+    const std::vector<std::string_view> before =
+        SplitConfigList(stored == nullptr ? std::string_view() : *stored);
+    for (const std::string_view path : SplitConfigList(config.value())) {
+      if (std::find(before.begin(), before.end(), path) == before.end()) {
+        return RefuseKafkaConfig(config.name(),
+                                 "can gain a directory only through its broker, which checks the "
+                                 "path; use kafka-configs with --bootstrap-server");
+      }
+    }
+  }
+  return absl::OkStatus();
 }
 
 absl::Status CheckKafkaConfigsAgree(const PlannedConfigs& configs, const CommandPolicy& policy) {

@@ -2,6 +2,7 @@
 
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "server/base/errors.h"
@@ -34,6 +35,11 @@ absl::Status ValidateKafkaValue(v1::ConfigResourceType type, const ConfigKeyInfo
 // message never shows the value.
 absl::Status CheckKafkaOperation(const MetadataImage& image, const v1::ConfigResource& resource,
                                  const v1::AlterConfigsRequest::Operation& operation);
+
+// Returns INVALID_CONFIG if `records` add a path to cordoned.log.dirs. It applies to requests that
+// no broker has checked, because the controller knows only the ids of directories.
+absl::Status CheckNoNewCordons(const MetadataImage& image,
+                               const std::vector<v1::MetadataRecord>& records);
 
 // Like CheckConfigsAgree, with the further rules of Kafka's brokers, such as when a topic may turn
 // tiered storage on or off.

@@ -225,7 +225,7 @@ absl::StatusOr<CommandResult<v1::EnableKafkaResponse>> Execute(
     result.response.add_controller_ids(voter.node_id.value());
   }
   if (image.kafka().is_enabled()) {
-    if (image.kafka().cluster->generation() != context.generation) {
+    if (image.kafka().IsHeld(context.generation)) {
       return InvalidRequest(kKafkaClosedMessage);
     }
     KVORUM_RETURN_IF_ERROR(CheckSameKafkaSetup(image, setup));
@@ -278,9 +278,6 @@ absl::Status CheckKafkaRegistration(const CommandContext& context,
     if (voter.node_id.value() == request.broker_id()) {
       return refuse("a controller has this id; give the broker another node.id");
     }
-  }
-  if (request.log_dirs_size() > 1) {
-    return refuse("several log directories (JBOD) are not supported yet; name one in log.dirs");
   }
   for (const v1::Endpoint& endpoint : request.endpoints()) {
     if (endpoint.security_protocol() < 0 || endpoint.security_protocol() > kMaxSecurityProtocol) {

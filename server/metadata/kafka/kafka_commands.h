@@ -16,6 +16,10 @@ namespace kvorum {
 absl::StatusOr<CommandResult<v1::EnableKafkaResponse>> Execute(
     const CommandContext& context, const v1::EnableKafkaRequest& request);
 
+// Opens the Kafka listener of a restored or recovered cluster, unless brokers are running.
+absl::StatusOr<CommandResult<v1::ResumeKafkaResponse>> Execute(
+    const CommandContext& context, const v1::ResumeKafkaRequest& request);
+
 absl::StatusOr<v1::DescribeKafkaResponse> Query(const QueryContext& context,
                                                 const v1::DescribeKafkaRequest& request);
 
@@ -29,9 +33,11 @@ std::optional<v1::MetadataRecord> UpdateKafkaQuorum(const KafkaImage& kafka,
                                                     const std::vector<VoterLevels>& voters);
 
 inline bool MayGrow(const v1::EnableKafkaRequest&, const MetadataImage&) { return false; }
+inline bool MayGrow(const v1::ResumeKafkaRequest&, const MetadataImage&) { return false; }
 
 // These requests name no resource that needs a permission of its own.
 inline void AppendPermissions(const v1::EnableKafkaRequest&, RequiredPermissions&) {}
+inline void AppendPermissions(const v1::ResumeKafkaRequest&, RequiredPermissions&) {}
 inline void AppendPermissions(const v1::DescribeKafkaRequest&, RequiredPermissions&) {}
 
 }  // namespace kvorum

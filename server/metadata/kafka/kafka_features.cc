@@ -18,6 +18,10 @@ const KafkaFeature* FindKafkaFeature(std::string_view name) {
   return found == kKafkaFeatures.end() ? nullptr : &*found;
 }
 
+bool HasKafkaLevel(const MetadataImage& image, int32_t level) {
+  return image.kafka().is_enabled() && image.features().LevelOf(kKafkaVersionFeature) >= level;
+}
+
 std::string_view KafkaReleaseOf(int32_t level) {
   const auto& levels = kKafkaFeatures.front().level_by_release;
   return kKafkaReleases[std::lower_bound(levels.begin(), levels.end() - 1, level) - levels.begin()];
@@ -42,7 +46,6 @@ absl::Status CheckKafkaFeatureLevel(const MetadataImage& image, std::string_view
                      fmt::format("the controllers of a Kafka cluster cannot change feature {}",
                                  ShownText(name)));
   }
-  // No level in this range changes Kafka's records, so every downgrade within it is safe.
   if (level < feature->min_level || level > feature->max_level()) {
     return MakeError(
         ErrorReason::INVALID_UPDATE_VERSION,
@@ -52,6 +55,17 @@ absl::Status CheckKafkaFeatureLevel(const MetadataImage& image, std::string_view
   if (name == kKafkaVersionFeature) {
     if (absl::Status status = CheckRangesForKafka(image.acls(), level); !status.ok()) {
       return status;
+    }
+  }
+  // These levels changed Kafka's records, so a broker at a lower one cannot write its snapshots.
+  for (const int32_t irreversible : {33, 32, 30}) {
+    if (name == kKafkaVersionFeature && level < irreversible &&
+        HasKafkaLevel(image, irreversible)) {
+      return MakeError(
+          ErrorReason::INVALID_UPDATE_VERSION,
+          fmt::format("Kafka's metadata.version cannot go below {}, because that level "
+                      "changed the format of the metadata",
+                      irreversible));
     }
   }
   if (name == kKafkaElrFeature && level > 0 &&

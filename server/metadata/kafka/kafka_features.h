@@ -21,7 +21,13 @@ inline constexpr std::string_view kKafkaMetadataTopic = "__cluster_metadata";
 
 // The releases whose features a cluster can finalize, oldest first. Newer brokers run at these
 // levels too.
-inline constexpr std::array<std::string_view, 3> kKafkaReleases = {"4.0", "4.1", "4.2"};
+inline constexpr std::array<std::string_view, 5> kKafkaReleases = {"4.0", "4.1", "4.2", "4.3",
+                                                                   "4.4"};
+
+// The levels of Kafka's metadata.version that add cordoned log directories, and the request that
+// unregisters a controller.
+inline constexpr int32_t kKafkaCordonLevel = 30;
+inline constexpr int32_t kKafkaUnregisterControllerLevel = 33;
 
 // A feature of Kafka that the controllers support.
 struct KafkaFeature {
@@ -34,16 +40,19 @@ struct KafkaFeature {
 
 // The first one is kKafkaVersionFeature.
 inline constexpr auto kKafkaFeatures = std::to_array<KafkaFeature>({
-    {kKafkaVersionFeature, 25, {25, 27, 29}},
-    {kKafkaElrFeature, 0, {0, 1, 1}},
-    {"group.version", 0, {1, 1, 1}},
-    {"share.version", 0, {0, 0, 1}},
-    {"streams.version", 0, {0, 0, 1}},
-    {"transaction.version", 0, {2, 2, 2}},
+    {kKafkaVersionFeature, 25, {25, 27, 29, 30, 33}},
+    {kKafkaElrFeature, 0, {0, 1, 1, 1, 1}},
+    {"group.version", 0, {1, 1, 1, 1, 1}},
+    {"share.version", 0, {0, 0, 1, 1, 2}},
+    {"streams.version", 0, {0, 0, 1, 1, 1}},
+    {"transaction.version", 0, {2, 2, 2, 2, 2}},
 });
 
 // Returns null if the controllers do not support a Kafka feature of this name.
 const KafkaFeature* FindKafkaFeature(std::string_view name);
+
+// Returns true if this is a Kafka cluster whose metadata.version is `level` or higher.
+bool HasKafkaLevel(const MetadataImage& image, int32_t level);
 
 // Returns the oldest release that supports `level` of Kafka's metadata.version.
 std::string_view KafkaReleaseOf(int32_t level);

@@ -13,8 +13,9 @@ namespace kvorum {
 // Explains why a Kafka cluster of another generation serves no brokers. A running broker would
 // delete every topic that the restored metadata lacks.
 inline constexpr char kKafkaClosedMessage[] =
-    "this cluster was restored or recovered, which is not supported with Kafka brokers yet; the "
-    "Kafka listener stays closed so that brokers do not delete topics";
+    "this cluster was restored or recovered, so its Kafka listener is closed to keep brokers from "
+    "deleting topics; stop all brokers, copy their log directories, move each __cluster_metadata-0 "
+    "aside, and run `kvorumctl cluster resume --brokers-stopped`";
 
 // Records whether this is a Kafka cluster, and the voters that its brokers know.
 struct KafkaImage {
@@ -23,6 +24,10 @@ struct KafkaImage {
   uint64_t state_hash = 0;
 
   bool is_enabled() const { return cluster != nullptr; }
+  // Returns true if a restore or a recovery has closed the listener, and it is not resumed yet.
+  bool IsHeld(uint64_t generation) const {
+    return is_enabled() && cluster->generation() != generation;
+  }
   // Returns null if the brokers know no voter with this id.
   const v1::KafkaVoter* FindVoter(int32_t node_id) const;
 

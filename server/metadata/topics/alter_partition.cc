@@ -124,8 +124,9 @@ absl::Status ValidateRecovery(const PartitionTarget& target, const NamedPartitio
 }
 
 // KIP-841: a broker that is fenced, or another incarnation, may not join.
-absl::Status ValidateEligible(const AlterationItem& item, const PartitionKey& key,
+absl::Status ValidateEligible(const AlterationItem& item, const NamedPartition& named,
                               const BrokersImage& brokers) {
+  const PartitionKey& key = named.key;
   for (const v1::IsrMember& member : item.new_isr()) {
     const Broker* broker = brokers.Find(BrokerId{member.broker_id()});
     if (broker == nullptr) {
@@ -138,6 +139,12 @@ absl::Status ValidateEligible(const AlterationItem& item, const PartitionKey& ke
           ErrorReason::INELIGIBLE_REPLICA, key,
           fmt::format("broker {} of new_isr is {}; leave it out until it is back",
                       member.broker_id(), broker->is_fenced ? "fenced" : "shutting down"));
+    }
+    if (!broker->IsOnline(named.partition.DirectoryOf(broker->id))) {
+      return RefusePartition(
+          ErrorReason::INELIGIBLE_REPLICA, key,
+          fmt::format("the replica on broker {} is in an offline log directory; leave it out",
+                      broker->id));
     }
     if (member.broker_epoch() != -1 && BrokerEpoch{member.broker_epoch()} != broker->epoch) {
       return RefusePartition(ErrorReason::INELIGIBLE_REPLICA, key,
@@ -174,7 +181,7 @@ absl::StatusOr<v1::PartitionInfo> AlterOnePartition(const AlterationItem& item,
   KVORUM_RETURN_IF_ERROR(ValidateEpochs(item, named, sender));
   KVORUM_ASSIGN_OR_RETURN(const PartitionTarget target, ValidateIsr(item, named, sender));
   KVORUM_RETURN_IF_ERROR(ValidateRecovery(target, named));
-  KVORUM_RETURN_IF_ERROR(ValidateEligible(item, named.key, brokers));
+  KVORUM_RETURN_IF_ERROR(ValidateEligible(item, named, brokers));
 
   const ActiveBrokers active{.image = alteration.image};
   auto record = ChangePartition(named.now(), target, active);

@@ -1,6 +1,7 @@
 #include "server/metadata/topics/partition.h"
 
 #include <array>
+#include <utility>
 
 #include "server/base/check.h"
 
@@ -82,6 +83,14 @@ void AddBrokers(const Ids& ids, BrokerList& list) {
   }
 }
 
+std::vector<Uuid> DirectoriesIn(const google::protobuf::RepeatedPtrField<std::string>& ids) {
+  std::vector<Uuid> directories;
+  for (const std::string& id : ids) {
+    directories.push_back(Uuid::FromBytes(id).value_or(Uuid()));
+  }
+  return directories;
+}
+
 // Fills what both partition records carry. REQUIRES: those lists of `partition` are empty.
 template <typename Record>
 void SetState(const Record& record, Partition& partition) {
@@ -102,6 +111,7 @@ void SetState(const Record& record, Partition& partition) {
 Partition ToPartition(const v1::PartitionRecord& record) {
   Partition partition;
   AddBrokers(record.replicas(), partition.replicas);
+  partition.SetDirectories(DirectoriesIn(record.directories()));
   SetState(record, partition);
   return partition;
 }
@@ -113,8 +123,26 @@ Partition Changed(const Partition& current, const v1::PartitionChangeRecord& cha
   } else {
     AddBrokers(change.replicas(), partition.replicas);
   }
+  if (change.replicas().empty() && change.directories().empty()) {
+    partition.directories = current.directories;
+  } else {
+    partition.SetDirectories(DirectoriesIn(change.directories()));
+  }
   SetState(change, partition);
   return partition;
+}
+
+Uuid Partition::DirectoryOf(BrokerId replica) const {
+  const uint64_t place = directories.empty() ? 0 : PlaceOf(replica, replicas);
+  return place == 0 ? Uuid() : directories[place - 1];
+}
+
+void Partition::SetDirectories(std::vector<Uuid> ids) {
+  directories = std::move(ids);
+  if (std::all_of(directories.begin(), directories.end(),
+                  [](const Uuid& id) { return id.is_zero(); })) {
+    directories.clear();
+  }
 }
 
 v1::PartitionRecord Partition::ToRecord(const Uuid& topic_id, int32_t index) const {
@@ -144,6 +172,9 @@ void Partition::ToRecord(const Uuid& topic_id, int32_t index, v1::PartitionRecor
   if (last_known_leader != kNoLeader) {
     record.add_last_known_elr(last_known_leader.value());
   }
+  for (const Uuid& directory : directories) {
+    record.add_directories(directory.is_zero() ? std::string() : directory.ToBytes());
+  }
 }
 
 std::string EncodeRow(const Partition& partition) {
@@ -172,7 +203,23 @@ std::string EncodeRow(const Partition& partition) {
   return row.Finish();
 }
 
-Partition DecodeRow(std::string_view row) {
+std::string EncodeRow(const Partition& partition, DirectoryTable& table) {
+  if (partition.directories.empty()) {
+    return EncodeRow(partition);
+  }
+  RowWriter numbers;
+  for (const Uuid& directory : partition.directories) {
+    if (!directory.is_zero() && !table.numbers.Contains(directory)) {
+      const auto number = static_cast<uint32_t>(table.ids.size() + 1);
+      table.ids.Insert(number, directory);
+      table.numbers.Insert(directory, number);
+    }
+    numbers.Put(directory.is_zero() ? 0 : *table.numbers.Find(directory));
+  }
+  return EncodeRow(partition) + numbers.Finish();
+}
+
+Partition DecodeRow(std::string_view row, const DirectoryIds& directory_ids) {
   Partition partition;
   BrokerList& replicas = partition.replicas;
   for (uint64_t left = TakeVarint(row); left > 0; --left) {
@@ -191,6 +238,14 @@ Partition DecodeRow(std::string_view row) {
     TakeMembers(replicas, row, partition.adding);
     TakeMembers(replicas, row, partition.removing);
     partition.last_known_leader = TakeReplica(replicas, row);
+  }
+  partition.directories.resize(row.empty() ? 0 : replicas.size());
+  for (Uuid& directory : partition.directories) {
+    if (const auto number = static_cast<uint32_t>(TakeVarint(row)); number != 0) {
+      const Uuid* id = directory_ids.Find(number);
+      KVORUM_CHECK(id != nullptr, "a row names the unknown directory {}", number);
+      directory = *id;
+    }
   }
   return partition;
 }

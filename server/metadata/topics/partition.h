@@ -5,10 +5,12 @@
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "absl/container/inlined_vector.h"
 #include "kvorum/v1/record.pb.h"
 #include "server/base/ids.h"
+#include "server/base/persistent_map.h"
 #include "server/base/uuid.h"
 
 namespace kvorum {
@@ -57,11 +59,18 @@ struct Partition {
   int32_t leader_epoch = 0;
   int32_t partition_epoch = 0;
   v1::LeaderRecoveryState leader_recovery_state = v1::LEADER_RECOVERY_STATE_RECOVERED;
+  // The log directory of each replica, in the order of `replicas`. It is empty if DirectoryOf is
+  // zero for all of them.
+  std::vector<Uuid> directories;
 
   bool is_reassigning() const { return !adding.empty() || !removing.empty(); }
   // How many replicas it has when no reassignment is under way, or had before it (Kafka's
   // replication factor).
   size_t replication_factor() const { return replicas.size() - adding.size(); }
+  // Returns the zero id if the replica is not assigned yet or is in its broker's only directory.
+  Uuid DirectoryOf(BrokerId replica) const;
+  // Sets `directories` to one id for each replica, or to none if all are zero.
+  void SetDirectories(std::vector<Uuid> ids);
 
   // The record that creates this partition as it is.
   v1::PartitionRecord ToRecord(const Uuid& topic_id, int32_t index) const;
@@ -75,10 +84,24 @@ struct Partition {
 Partition ToPartition(const v1::PartitionRecord& record);
 Partition Changed(const Partition& current, const v1::PartitionChangeRecord& change);
 
+// The log directories by the numbers that rows hold. Numbers are never reused, so a copy stays
+// valid for the rows that existed when it was taken.
+using DirectoryIds = PersistentMap<uint32_t, Uuid>;
+
+// Numbers the log directories from 1, in the order in which an image first stores them. Equal
+// images can have different numbers, so the numbers are neither hashed nor written anywhere.
+struct DirectoryTable {
+  DirectoryIds ids;
+  PersistentMap<Uuid, uint32_t> numbers;
+};
+
 // A partition in a dozen bytes: the lists are masks over the replicas. Equal partitions have equal
 // rows, so that a row is also what the state hash is made of.
 std::string EncodeRow(const Partition& partition);
-Partition DecodeRow(std::string_view row);
+// The row above omits the directories. This one appends their numbers, and adds new ones to
+// `table`.
+std::string EncodeRow(const Partition& partition, DirectoryTable& table);
+Partition DecodeRow(std::string_view row, const DirectoryIds& directory_ids = {});
 
 // True if the partition of `row` has a replica on `broker`, without decoding the rest. Inline,
 // since all partitions of the broker's topics are asked when it fails.

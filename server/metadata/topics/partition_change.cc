@@ -1,7 +1,9 @@
 #include "server/metadata/topics/partition_change.h"
 
 #include <algorithm>
+#include <string>
 #include <utility>
+#include <vector>
 
 #include "server/base/mutants.h"
 
@@ -28,6 +30,7 @@ class PartitionChangeBuilder {
     stopped_uncleanly_ = target.stopped_uncleanly;
     clears_eligible_ = target.clears_eligible;
     most_complete_ = target.most_complete;
+    directory_ = target.directory;
   }
 
   std::optional<v1::MetadataRecord> Build() {
@@ -36,6 +39,7 @@ class PartitionChangeBuilder {
     Elect();
     CompleteAfterElection();
     SetLastKnownLeader();
+    SetDirectories();
     if (next_ == current_) {
       return std::nullopt;
     }
@@ -95,8 +99,31 @@ class PartitionChangeBuilder {
     });
   }
 
+  Uuid DirectoryOf(BrokerId id) const {
+    return directory_.has_value() && directory_->first == id ? directory_->second
+                                                             : current_.DirectoryOf(id);
+  }
+
+  // Returns true if the replica's broker is active and its log directory is online.
+  bool IsOnline(BrokerId id) const {
+    const Uuid directory = DirectoryOf(id);
+    return active_.Contains(id) &&
+           (directory.is_zero() || active_.image.brokers().Find(id)->IsOnline(directory));
+  }
+
+  void SetDirectories() {
+    if (current_.directories.empty() && !directory_.has_value()) {
+      return;
+    }
+    std::vector<Uuid> directories;
+    for (const BrokerId id : next_.replicas) {
+      directories.push_back(DirectoryOf(id));
+    }
+    next_.SetDirectories(std::move(directories));
+  }
+
   bool MayLead(BrokerId id) const {
-    return active_.Contains(id) && id != stopped_uncleanly_ &&
+    return IsOnline(id) && id != stopped_uncleanly_ &&
            Contains(next_.isr.empty() ? next_.elr : next_.isr, id);
   }
 
@@ -122,13 +149,13 @@ class PartitionChangeBuilder {
       }
     }
     const BrokerId last = clears_eligible_ ? kNoLeader : current_.last_known_leader;
-    if (next_.isr.empty() && next_.elr.empty() && active_.Contains(last) &&
+    if (next_.isr.empty() && next_.elr.empty() && IsOnline(last) &&
         Contains(next_.replicas, last)) {
       return {last, /*is_clean=*/false};
     }
     if (election_ == Election::kUnclean) {
       for (const BrokerId id : next_.replicas) {
-        if (active_.Contains(id)) {
+        if (IsOnline(id)) {
           return {id, /*is_clean=*/false};
         }
       }
@@ -181,6 +208,13 @@ class PartitionChangeBuilder {
     if (next_.replicas != current_.replicas) {
       fill(next_.replicas, change.mutable_replicas());
     }
+    if (change.replicas().empty() ? next_.directories != current_.directories
+                                  : !next_.directories.empty()) {
+      for (const BrokerId id : next_.replicas) {
+        const Uuid directory = DirectoryOf(id);
+        change.add_directories(directory.is_zero() ? std::string() : directory.ToBytes());
+      }
+    }
     fill(next_.isr, change.mutable_isr());
     fill(next_.elr, change.mutable_eligible_leader_replicas());
     fill(next_.adding, change.mutable_adding_replicas());
@@ -204,6 +238,7 @@ class PartitionChangeBuilder {
   std::optional<BrokerId> stopped_uncleanly_;
   bool clears_eligible_ = false;
   std::optional<BrokerId> most_complete_;
+  std::optional<std::pair<BrokerId, Uuid>> directory_;
   Partition next_;
 };
 

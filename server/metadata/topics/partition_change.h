@@ -2,6 +2,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <utility>
 
 #include "kvorum/v1/record.pb.h"
 #include "server/base/ids.h"
@@ -53,6 +54,8 @@ struct PartitionTarget {
   bool clears_eligible = false;
   // Has most of it, as far as brokers tell, and so is to be taken for who led last.
   std::optional<BrokerId> most_complete;
+  // A replica and its new value of Partition::DirectoryOf. The other replicas keep theirs.
+  std::optional<std::pair<BrokerId, Uuid>> directory;
   Election election = Election::kOnline;
 };
 
@@ -73,6 +76,7 @@ struct PartitionNow {
 // - Fewer in-sync replicas than the minimum: those that leave stay eligible. Enough: none are.
 // - The partition epoch grows with every record, the leader epoch whenever a leader is set (to
 //   none, too), and when a replica is dropped.
+// - A replica in an offline log directory does not lead (KIP-858).
 std::optional<v1::MetadataRecord> ChangePartition(const PartitionNow& now,
                                                   const PartitionTarget& target,
                                                   const ActiveBrokers& active);

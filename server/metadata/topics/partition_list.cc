@@ -26,7 +26,8 @@ void PartitionList::const_iterator::Load() {
   if (block_ == nullptr) {
     block_ = &list_->BlockOf(entry_.index);
   }
-  entry_.partition = DecodeRow(block_->Row(entry_.index % RowBlock::kMaxRows));
+  entry_.partition =
+      DecodeRow(block_->Row(entry_.index % RowBlock::kMaxRows), list_->directory_ids_);
 }
 
 const RowBlock& PartitionList::BlockOf(int32_t index) const {
@@ -43,7 +44,7 @@ std::optional<Partition> PartitionList::Find(int32_t index) const {
   if (index < 0 || index >= size_) {
     return std::nullopt;
   }
-  return DecodeRow(RowAt(index));
+  return DecodeRow(RowAt(index), directory_ids_);
 }
 
 void PartitionList::Append(std::string_view row) {

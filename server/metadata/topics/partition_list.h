@@ -53,6 +53,8 @@ class PartitionList {
   // The encoding of partition `index`. Valid until the list is changed.
   // REQUIRES: 0 <= index < size().
   std::string_view RowAt(int32_t index) const;
+  // Call it when a row with directories is added. `ids` must include those set before.
+  void SetDirectoryIds(const DirectoryIds& ids) { directory_ids_ = ids; }
 
   const_iterator begin() const { return const_iterator(*this, 0); }
   const_iterator end() const { return const_iterator(*this, size_); }
@@ -68,7 +70,7 @@ class PartitionList {
       const int32_t begin = it->key * RowBlock::kMaxRows;
       for (int32_t i = std::max(first - begin, 0); i < it->value.size(); ++i) {
         const std::string_view row = it->value.Row(i);
-        if (RowHasReplica(row, broker) && !visit(begin + i, DecodeRow(row))) {
+        if (RowHasReplica(row, broker) && !visit(begin + i, DecodeRow(row, directory_ids_))) {
           return false;
         }
       }
@@ -80,6 +82,7 @@ class PartitionList {
   const RowBlock& BlockOf(int32_t index) const;
 
   PersistentMap<int32_t, RowBlock> blocks_;
+  DirectoryIds directory_ids_;
   int32_t size_ = 0;
 };
 

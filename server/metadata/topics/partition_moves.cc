@@ -41,36 +41,84 @@ SweepStep Sweep(const MetadataImage& image, PartitionTrait trait, const Partitio
   return step;
 }
 
+// Changes the partitions on `leaving` for which `decide` returns a target.
+template <typename Decide>
+SweepStep Depart(const MetadataImage& image, BrokerId leaving, const PartitionKey& from,
+                 size_t max_changes, Decide decide) {
+  const ActiveBrokers active{.image = image, .leaving = leaving};
+  SweepStep step{.is_done = true};
+  image.topics().VisitHostedBy(leaving, from,
+                               [&](const Topic& topic, int32_t index, const Partition& current) {
+                                 const PartitionNow now{{topic.id, index}, current, topic};
+                                 const std::optional<PartitionTarget> target = decide(now);
+                                 if (!target.has_value()) {
+                                   return true;
+                                 }
+                                 if (step.records.size() == max_changes) {
+                                   step.next = now.key;
+                                   step.is_done = false;
+                                   return false;
+                                 }
+                                 Append(ChangePartition(now, *target, active), step.records);
+                                 return true;
+                               });
+  return step;
+}
+
 }  // namespace
+
+std::optional<PartitionTarget> LeaveIsr(const MetadataImage& image, const PartitionNow& now,
+                                        BrokerId leaving, Departure departure) {
+  const Partition& current = now.partition;
+  const bool is_unclean = departure == Departure::kUnclean;
+  if (!Contains(current.isr, leaving) && !(is_unclean && Contains(current.elr, leaving))) {
+    return std::nullopt;
+  }
+  PartitionTarget target(current);
+  target.isr = Without(current.isr, {leaving});
+  if (is_unclean) {
+    target.stopped_uncleanly = leaving;
+  }
+  if (IsUncleanElectionEnabled(image, now.topic)) {
+    target.election = Election::kUnclean;
+  }
+  return target;
+}
 
 SweepStep RemoveFromIsrs(const MetadataImage& image, BrokerId leaving, Departure departure,
                          const PartitionKey& from, size_t max_changes) {
-  const ActiveBrokers active{.image = image, .leaving = leaving};
-  const bool is_unclean = departure == Departure::kUnclean;
-  SweepStep step{.is_done = true};
-  image.topics().VisitHostedBy(
-      leaving, from, [&](const Topic& topic, int32_t index, const Partition& current) {
-        const bool is_in_sync = Contains(current.isr, leaving);
-        if (!is_in_sync && !(is_unclean && Contains(current.elr, leaving))) {
-          return true;
-        }
-        if (step.records.size() == max_changes) {
-          step.next = {topic.id, index};
-          step.is_done = false;
-          return false;
-        }
-        PartitionTarget target(current);
-        target.isr = Without(current.isr, {leaving});
-        if (is_unclean) {
-          target.stopped_uncleanly = leaving;
-        }
-        if (IsUncleanElectionEnabled(image, topic)) {
-          target.election = Election::kUnclean;
-        }
-        Append(ChangePartition({{topic.id, index}, current, topic}, target, active), step.records);
-        return true;
-      });
-  return step;
+  return Depart(image, leaving, from, max_changes,
+                [&](const PartitionNow& now) { return LeaveIsr(image, now, leaving, departure); });
+}
+
+SweepStep RemoveDirectoriesFromIsrs(const MetadataImage& image, BrokerId broker,
+                                    const std::vector<Uuid>& failed, const PartitionKey& from,
+                                    size_t max_changes) {
+  return Depart(image, broker, from, max_changes, [&](const PartitionNow& now) {
+    return Contains(failed, now.partition.DirectoryOf(broker))
+               ? LeaveIsr(image, now, broker, Departure::kUnclean)
+               : std::nullopt;
+  });
+}
+
+std::vector<v1::MetadataRecord> EndIncarnation(const MetadataImage& image, const Broker& broker,
+                                               const std::vector<Uuid>& new_log_dirs,
+                                               Departure departure) {
+  const bool loses_only_directory =
+      image.kafka().is_enabled() && broker.log_dirs.size() == 1 && broker.log_dirs != new_log_dirs;
+  const auto decide = [&](const PartitionNow& now) {
+    const Uuid stored = now.partition.DirectoryOf(broker.id);
+    const Uuid directory = stored.is_zero() && loses_only_directory ? broker.log_dirs[0] : stored;
+    const bool is_missing = !directory.is_zero() && !Contains(new_log_dirs, directory);
+    std::optional<PartitionTarget> target =
+        LeaveIsr(image, now, broker.id, is_missing ? Departure::kUnclean : departure);
+    if (directory != stored) {
+      target = target.value_or(PartitionTarget(now.partition));
+      target->directory = {broker.id, directory};
+    }
+    return target;
+  };
+  return Depart(image, broker.id, PartitionKey(), SIZE_MAX, decide).records;
 }
 
 std::vector<v1::MetadataRecord> RemoveFromIsrs(const MetadataImage& image, BrokerId leaving,

@@ -9,6 +9,7 @@
 #include "kvorum/v1/record.pb.h"
 #include "server/base/ids.h"
 #include "server/metadata/metadata_image.h"
+#include "server/metadata/topics/partition_change.h"
 
 namespace kvorum {
 
@@ -34,6 +35,23 @@ SweepStep RemoveFromIsrs(const MetadataImage& image, BrokerId leaving, Departure
                          const PartitionKey& from, size_t max_changes);
 std::vector<v1::MetadataRecord> RemoveFromIsrs(const MetadataImage& image, BrokerId leaving,
                                                Departure departure);
+
+// Does the same for the replicas of `broker` in the `failed` log directories. They do not stay
+// eligible, because a failed disk may have lost writes.
+SweepStep RemoveDirectoriesFromIsrs(const MetadataImage& image, BrokerId broker,
+                                    const std::vector<Uuid>& failed, const PartitionKey& from,
+                                    size_t max_changes);
+
+// Does the same for a broker process that is replaced by one with `new_log_dirs`. Replicas in a
+// directory that the new process lacks depart uncleanly. If the broker of a Kafka cluster had one
+// directory and that changes, its replicas get that directory's id, which was implicit so far.
+std::vector<v1::MetadataRecord> EndIncarnation(const MetadataImage& image, const Broker& broker,
+                                               const std::vector<Uuid>& new_log_dirs,
+                                               Departure departure);
+
+// Returns the target without `leaving` in the ISR, or nullopt if its departure changes nothing.
+std::optional<PartitionTarget> LeaveIsr(const MetadataImage& image, const PartitionNow& now,
+                                        BrokerId leaving, Departure departure);
 
 // Elects leaders for the leaderless partitions on `arriving`, which is about to be active.
 std::vector<v1::MetadataRecord> ElectWhereLeaderless(const MetadataImage& image, BrokerId arriving);

@@ -46,6 +46,9 @@ std::string WhyNotPlaced(const Broker& broker, const Placement& placement) {
   if (broker.is_drained) {
     return "drained: gets no new replicas until it is undrained";
   }
+  if (broker.IsCordoned()) {
+    return "all its log directories are cordoned, so it gets no new replicas";
+  }
   if (broker.in_controlled_shutdown) {
     return "shutting down: gets no new replicas";
   }

@@ -62,6 +62,9 @@ absl::StatusOr<BrokerList> ValidateTarget(const ReassignmentItem& item, const Na
                                               "replicas; undrain it, or use another",
                                               raw_id));
     }
+    if (broker->IsCordoned() && !Contains(named.partition.replicas, id)) {
+      return InvalidTarget(named, CordonedBrokerMessage(id));
+    }
     target.push_back(id);
   }
   const size_t factor = named.partition.replication_factor();

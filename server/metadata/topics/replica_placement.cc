@@ -180,7 +180,7 @@ class Placer {
 }  // namespace
 
 bool MayGetReplicas(const Broker& broker) {
-  return !broker.in_controlled_shutdown && !broker.is_drained;
+  return !broker.in_controlled_shutdown && !broker.is_drained && !broker.IsCordoned();
 }
 
 absl::StatusOr<std::vector<BrokerList>> PlaceReplicas(const PlacementSpec& spec,

@@ -19,7 +19,7 @@ struct PlacementSpec {
   const PartitionList* before = nullptr;  // those it has: their stripes are continued; borrowed
 };
 
-// True unless the broker is drained or shutting down: those get no new replicas.
+// Returns false if the broker is drained, cordoned or shutting down.
 bool MayGetReplicas(const Broker& broker);
 
 // One list of replicas per partition, preferred leader first. Striped over racks and brokers from

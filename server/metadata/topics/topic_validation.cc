@@ -47,6 +47,9 @@ absl::StatusOr<BrokerList> ValidateReplicas(const v1::ReplicaAssignment& assignm
                                                   "undrain it, or use another",
                                                   id));
     }
+    if (broker->IsCordoned()) {
+      return InvalidAssignment(index, CordonedBrokerMessage(id));
+    }
     has_active |= brokers.IsActive(id);
     replicas.push_back(id);
   }
@@ -86,6 +89,13 @@ absl::Status ValidateTopicName(std::string_view name) {
 std::string ShownTopicName(std::string_view name) {
   return ValidateTopicName(name).ok() ? fmt::format("'{}'", name)
                                       : fmt::format("({} bytes, not a valid name)", name.size());
+}
+
+std::string CordonedBrokerMessage(BrokerId id) {
+  return fmt::format(
+      "all log directories of broker {} are cordoned; change its cordoned.log.dirs, or use another "
+      "broker",
+      id);
 }
 
 absl::Status UnknownTopicId(const Uuid& id) {

@@ -21,6 +21,9 @@ absl::Status ValidateTopicName(std::string_view name);
 // `name` in quotes if it is valid, else its size: for messages, where nothing unchecked belongs.
 std::string ShownTopicName(std::string_view name);
 
+// Explains why a request cannot put a new replica on this broker.
+std::string CordonedBrokerMessage(BrokerId id);
+
 // What is said of the id of no topic, and of one that the caller may not know.
 absl::Status UnknownTopicId(const Uuid& id);
 

@@ -4,6 +4,7 @@
 #include <cstdint>
 
 #include "absl/status/statusor.h"
+#include "kvorum/v1/kafka.pb.h"
 #include "kvorum/v1/topic.pb.h"
 #include "server/metadata/command.h"
 
@@ -29,6 +30,11 @@ absl::StatusOr<CommandResult<v1::CreatePartitionsResponse>> Execute(
 // KIP-497, KIP-704, KIP-841. A wrong broker epoch refuses the whole request.
 absl::StatusOr<CommandResult<v1::AlterPartitionResponse>> Execute(
     const CommandContext& context, const v1::AlterPartitionRequest& request);
+
+// KIP-858, for Kafka clusters only. A replica that is assigned to an offline directory leaves the
+// ISR. A wrong broker epoch refuses the whole request.
+absl::StatusOr<CommandResult<v1::AssignReplicasToDirsResponse>> Execute(
+    const CommandContext& context, const v1::AssignReplicasToDirsRequest& request);
 
 // KIP-460. Results in the order of the request; of a topic named as a whole, only those partitions
 // that need an election. ELECTION_NOT_NEEDED, PREFERRED_LEADER_NOT_AVAILABLE,
@@ -60,6 +66,7 @@ inline bool MayGrow(const v1::CreatePartitionsRequest&, const MetadataImage&) { 
 bool MayGrow(const v1::AlterPartitionReassignmentsRequest& request, const MetadataImage& image);
 inline bool MayGrow(const v1::DeleteTopicsRequest&, const MetadataImage&) { return false; }
 inline bool MayGrow(const v1::AlterPartitionRequest&, const MetadataImage&) { return false; }
+inline bool MayGrow(const v1::AssignReplicasToDirsRequest&, const MetadataImage&) { return false; }
 inline bool MayGrow(const v1::ElectLeadersRequest&, const MetadataImage&) { return false; }
 
 }  // namespace kvorum

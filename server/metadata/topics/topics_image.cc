@@ -37,6 +37,9 @@ std::string TextOf(int32_t index, const Partition& partition) {
     text +=
         fmt::format(" adding={} removing={}", TextOf(partition.adding), TextOf(partition.removing));
   }
+  for (size_t i = 0; i < partition.directories.size(); ++i) {
+    text += fmt::format("{}{}", i == 0 ? " directories=" : ",", partition.directories[i]);
+  }
   return text + "\n";
 }
 
@@ -108,8 +111,8 @@ TopicsCursor::TopicsCursor(const TopicsImage& image) : next_topic_(image.by_id.b
 
 bool TopicsCursor::Next(v1::MetadataRecord& record) {
   if (topic_ != nullptr && next_partition_ < topic_->partition_count()) {
-    DecodeRow(topic_->partitions.RowAt(next_partition_))
-        .ToRecord(topic_->id, next_partition_, *record.mutable_partition());
+    topic_->partitions.Find(next_partition_)
+        ->ToRecord(topic_->id, next_partition_, *record.mutable_partition());
     ++next_partition_;
     return true;
   }

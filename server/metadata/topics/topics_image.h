@@ -135,6 +135,7 @@ struct TopicsImage {
   // What topics fall back to: the config min.insync.replicas of all brokers. Follows from the
   // configs, as what is in effect for each topic does, and is not in the state hash.
   int32_t default_min_insync_replicas = 1;
+  DirectoryTable directories;
   uint64_t state_hash = 0;
   LastTopic last;
 

@@ -86,6 +86,11 @@ void CheckPartition(const Partition& partition, const Record& record, Offset off
   KVORUM_CHECK(fault.empty(), "offset {}: {}: {}", offset, fault, record.ShortDebugString());
   KVORUM_CHECK(record.last_known_elr_size() <= 1, "offset {}: {}", offset,
                record.ShortDebugString());
+  for (const std::string& directory : record.directories()) {
+    KVORUM_CHECK((directory.empty() || directory.size() == Uuid::kBytes) &&
+                     static_cast<size_t>(record.directories_size()) == partition.replicas.size(),
+                 "offset {}: invalid directories: {}", offset, record.ShortDebugString());
+  }
   KVORUM_CHECK(v1::LeaderRecoveryState_IsValid(partition.leader_recovery_state), "offset {}: {}",
                offset, record.ShortDebugString());
 }
@@ -94,8 +99,28 @@ uint64_t HashOf(const Topic& topic) {
   return EntityHash(v1::MetadataRecord::kTopic, topic.ToRecord());
 }
 
-uint64_t HashOf(const Topic& topic, int32_t index, std::string_view row) {
-  return Hash64(row, topic.hash_seed + static_cast<uint64_t>(index));
+// `row` encodes `partition`. Directories are hashed by id, because their numbers in the row differ
+// between controllers.
+uint64_t HashOf(const Topic& topic, int32_t index, const Partition& partition,
+                std::string_view row) {
+  const uint64_t seed = topic.hash_seed + static_cast<uint64_t>(index);
+  if (partition.directories.empty()) {
+    return Hash64(row, seed);
+  }
+  std::string bytes = EncodeRow(partition);
+  for (const Uuid& directory : partition.directories) {
+    bytes += directory.bytes();
+  }
+  return Hash64(bytes, seed);
+}
+
+// Encodes a partition that is about to be stored in `topic`.
+std::string RowFor(const Partition& partition, Topic& topic, TopicsImage& image) {
+  std::string row = EncodeRow(partition, image.directories);
+  if (!partition.directories.empty()) {
+    topic.partitions.SetDirectoryIds(image.directories.ids);
+  }
+  return row;
 }
 
 // Returns the topic that `record` refers to, which must exist.
@@ -263,7 +288,7 @@ void TopicsImage::Replay(const v1::RemoveTopicRecord& record, Offset offset) {
   KVORUM_CHECK(*topic.name == record.name(), "offset {}: its name is {}: {}", offset, *topic.name,
                record.ShortDebugString());
   for (const auto& [index, partition] : topic.partitions) {
-    state_hash -= HashOf(topic, index, topic.partitions.RowAt(index));
+    state_hash -= HashOf(topic, index, partition, topic.partitions.RowAt(index));
     Count(topic, {.before = &partition, .after = nullptr}, *this);
   }
   state_hash -= HashOf(topic);
@@ -281,8 +306,8 @@ void TopicsImage::Replay(const v1::PartitionRecord& record, Offset offset) {
                record.ShortDebugString());
   const Partition partition = ToPartition(record);
   CheckPartition(partition, record, offset);
-  const std::string row = EncodeRow(partition);
-  state_hash += HashOf(topic, record.partition_index(), row);
+  const std::string row = RowFor(partition, topic, *this);
+  state_hash += HashOf(topic, record.partition_index(), partition, row);
   topic.partitions.Append(row);
   Count(topic, {.before = nullptr, .after = &partition}, *this);
 }
@@ -293,7 +318,7 @@ void TopicsImage::Replay(const v1::PartitionChangeRecord& record, Offset offset)
   KVORUM_CHECK(index >= 0 && index < topic.partition_count(), "offset {}: no such partition: {}",
                offset, record.ShortDebugString());
   const std::string_view old_row = topic.partitions.RowAt(index);
-  const Partition current = DecodeRow(old_row);
+  const Partition current = DecodeRow(old_row, directories.ids);
   KVORUM_CHECK(record.partition_epoch() == current.partition_epoch + 1,
                "offset {}: partition epoch is {}: {}", offset, current.partition_epoch,
                record.ShortDebugString());
@@ -305,8 +330,8 @@ void TopicsImage::Replay(const v1::PartitionChangeRecord& record, Offset offset)
                current.leader_epoch, record.ShortDebugString());
   const Partition partition = Changed(current, record);
   CheckPartition(partition, record, offset);
-  const std::string row = EncodeRow(partition);
-  state_hash += HashOf(topic, index, row) - HashOf(topic, index, old_row);
+  const std::string row = RowFor(partition, topic, *this);
+  state_hash += HashOf(topic, index, partition, row) - HashOf(topic, index, current, old_row);
   topic.partitions.Replace(index, row);
   Count(topic, {.before = &current, .after = &partition}, *this);
   unclean_elections += IsUncleanElection(current, partition) ? 1 : 0;

@@ -29,7 +29,8 @@ namespace {
 using NoOperation =
     std::variant<v1::BlockPrincipalRequest, v1::UnblockPrincipalRequest, v1::RegisterBrokerRequest,
                  v1::AlterPartitionRequest, v1::AllocateProducerIdsRequest, v1::OpenSessionRequest,
-                 v1::CloseSessionRequest, v1::EnableKafkaRequest, v1::CommitRequest>;
+                 v1::CloseSessionRequest, v1::EnableKafkaRequest, v1::ResumeKafkaRequest,
+                 v1::AssignReplicasToDirsRequest, v1::CommitRequest>;
 static_assert(std::variant_size_v<CommandRequest> ==
                   std::variant_size_v<std::variant<KVORUM_OPERATIONS>> +
                       std::variant_size_v<NoOperation>,

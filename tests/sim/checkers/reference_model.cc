@@ -250,6 +250,10 @@ class ReferenceModel::Applier {
     }
   }
 
+  // Simulated clusters are never restored, and their Kafka brokers have one log directory.
+  void Do(const v1::ResumeKafkaRequest&, const v1::ResumeKafkaResponse&) {}
+  void Do(const v1::AssignReplicasToDirsRequest&, const v1::AssignReplicasToDirsResponse&) {}
+
   void Do(const v1::CommitRequest& request, const v1::CommitResponse& response) {
     Require(request.operations_size() == response.results_size(),
             fmt::format("a transaction of {} operations has {} results", request.operations_size(),

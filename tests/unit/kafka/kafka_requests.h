@@ -18,7 +18,7 @@ inline v1::EnableKafkaRequest EnableKafka(const std::string& release = "4.0",
   return request;
 }
 
-// Returns `request` with the features that a Kafka 4.2 broker declares.
+// Returns `request` with the features that a Kafka 4.4 broker declares.
 inline v1::RegisterBrokerRequest AsKafkaBroker(v1::RegisterBrokerRequest request) {
   for (const KafkaFeature& feature : kKafkaFeatures) {
     v1::SupportedFeature& supported = *request.add_features();

@@ -93,7 +93,7 @@ TEST_F(KafkaRulesTest, EnablingRefusesMetadataThatBrokersCannotUse) {
   EXPECT_FALSE(MayUnfence(world_.image(), BrokerId(1)));
 }
 
-TEST_F(KafkaRulesTest, OnlyKafkaBrokersWithOneDirectoryAndTheirOwnIdRegister) {
+TEST_F(KafkaRulesTest, OnlyKafkaBrokersWithTheirOwnIdRegister) {
   EnableWithBrokers();
   EXPECT_THAT(world_.Plan(world_.Registration(4)), HasReason(ErrorReason::UNSUPPORTED_VERSION));
   EXPECT_THAT(world_.Plan(AsKafkaBroker(world_.Registration(9001))),
@@ -103,9 +103,6 @@ TEST_F(KafkaRulesTest, OnlyKafkaBrokersWithOneDirectoryAndTheirOwnIdRegister) {
   EXPECT_TRUE(world_.Plan(request).ok());
   request.mutable_endpoints(0)->set_security_protocol(4);
   EXPECT_THAT(world_.Plan(request), HasReason(ErrorReason::INVALID_REGISTRATION));
-  request.mutable_endpoints(0)->set_security_protocol(3);
-  request.add_log_dirs(std::string(16, 'b'));
-  EXPECT_THAT(MessageOf(world_.Plan(request).status()), HasSubstr("JBOD"));
 }
 
 TEST_F(KafkaRulesTest, FeaturesStayWithinWhatBrokersCanLoad) {
@@ -113,12 +110,25 @@ TEST_F(KafkaRulesTest, FeaturesStayWithinWhatBrokersCanLoad) {
   const auto refused = ItemHasReason(ErrorReason::INVALID_UPDATE_VERSION);
   EXPECT_THAT(SetLevel(kKafkaVersionFeature, 0), refused);
   EXPECT_THAT(SetLevel(kKafkaVersionFeature, 24), refused);
-  EXPECT_THAT(SetLevel(kKafkaVersionFeature, 30), refused);
+  EXPECT_THAT(SetLevel(kKafkaVersionFeature, 34), refused);
   EXPECT_THAT(SetLevel(kKraftVersionFeature, 1), refused);
   EXPECT_THAT(SetLevel(kMetadataVersionFeature, kSessionsLevel), refused);
   EXPECT_THAT(SetLevel(kKafkaElrFeature, 1).message(), HasSubstr("kafka-configs"));
   EXPECT_THAT(SetLevel(kKafkaVersionFeature, 29), ItemIsOk());
   EXPECT_THAT(SetLevel(kKafkaVersionFeature, 25), ItemIsOk());
+}
+
+TEST_F(KafkaRulesTest, ALevelThatChangedTheRecordsIsNeverUndone) {
+  EnableWithBrokers();
+  const auto refused = ItemHasReason(ErrorReason::INVALID_UPDATE_VERSION);
+  EXPECT_THAT(SetLevel(kKafkaVersionFeature, 31), ItemIsOk());
+  EXPECT_THAT(SetLevel(kKafkaVersionFeature, 29), refused);
+  EXPECT_THAT(SetLevel(kKafkaVersionFeature, 30), ItemIsOk());
+  for (const int32_t level : {32, 33}) {
+    EXPECT_THAT(SetLevel(kKafkaVersionFeature, level), ItemIsOk());
+    EXPECT_THAT(SetLevel(kKafkaVersionFeature, level - 1), refused);
+  }
+  EXPECT_THAT(SetLevel("share.version", 2), ItemIsOk());
 }
 
 TEST_F(KafkaRulesTest, ATopicsMinimumIsAConfigThatIsRemovedBeforeTheTopic) {

@@ -82,6 +82,22 @@ void AddSettingsSamples(std::map<std::string, v1::MetadataRecord>& samples) {
   producer_ids.set_next_producer_id(5'000);
 }
 
+void AddDirectorySamples(std::map<std::string, v1::MetadataRecord>& samples) {
+  const auto copy = [&samples](const std::string& name) {
+    return &(samples[name + "_with_directories"] = samples[name]);
+  };
+  const std::string directory = "0000000000000002";
+  copy("register_broker")
+      ->mutable_register_broker()
+      ->mutable_cordoned_log_dirs()
+      ->add_ids(directory);
+  auto& change = *copy("broker_registration_change")->mutable_broker_registration_change();
+  change.mutable_cordoned_log_dirs()->add_ids(directory);
+  change.add_log_dirs(directory);
+  copy("partition")->mutable_partition()->add_directories(directory);
+  copy("partition_change")->mutable_partition_change()->add_directories(directory);
+}
+
 std::map<std::string, v1::MetadataRecord> SampleRecords() {
   std::map<std::string, v1::MetadataRecord> samples;
   samples["no_op"].mutable_no_op();
@@ -220,6 +236,7 @@ std::map<std::string, v1::MetadataRecord> SampleRecords() {
   voter.set_port(9093);
   samples["kafka_partition_change"] = samples["partition_change"];
   samples["kafka_partition_change"].mutable_partition_change()->set_leader_epoch_raised(true);
+  AddDirectorySamples(samples);
   samples["kafka_remove_acl"] = samples["remove_access_control_entry"];
   samples["kafka_remove_acl"].mutable_remove_access_control_entry()->set_was_of_entries(true);
   v1::EntryRecord& lock = *samples["entry_of_lock"].mutable_entry();

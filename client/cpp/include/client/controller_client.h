@@ -133,6 +133,10 @@ class ControllerClient {
                                                         const CallOptions& call = {});
   Result<v1::EnableKafkaResponse> EnableKafka(v1::EnableKafkaRequest request,
                                               const CallOptions& call = {});
+  Result<v1::ResumeKafkaResponse> ResumeKafka(v1::ResumeKafkaRequest request,
+                                              const CallOptions& call = {});
+  Result<v1::AssignReplicasToDirsResponse> AssignReplicasToDirs(
+      v1::AssignReplicasToDirsRequest request, const CallOptions& call = {});
   Result<v1::DescribeKafkaResponse> DescribeKafka(v1::DescribeKafkaRequest request,
                                                   const CallOptions& call = {});
   // A reply that is lost costs a block, no more, and therefore it is repeated.

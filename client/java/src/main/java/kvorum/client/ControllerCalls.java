@@ -58,10 +58,14 @@ import kvorum.v1.Feature.DescribeFeaturesResponse;
 import kvorum.v1.Feature.UpdateFeaturesRequest;
 import kvorum.v1.Feature.UpdateFeaturesResponse;
 import kvorum.v1.FeatureServiceGrpc;
+import kvorum.v1.Kafka.AssignReplicasToDirsRequest;
+import kvorum.v1.Kafka.AssignReplicasToDirsResponse;
 import kvorum.v1.Kafka.DescribeKafkaRequest;
 import kvorum.v1.Kafka.DescribeKafkaResponse;
 import kvorum.v1.Kafka.EnableKafkaRequest;
 import kvorum.v1.Kafka.EnableKafkaResponse;
+import kvorum.v1.Kafka.ResumeKafkaRequest;
+import kvorum.v1.Kafka.ResumeKafkaResponse;
 import kvorum.v1.KafkaServiceGrpc;
 import kvorum.v1.Maintenance.DigestMetadataRequest;
 import kvorum.v1.Maintenance.DigestMetadataResponse;
@@ -345,6 +349,14 @@ public abstract class ControllerCalls {
 
   public EnableKafkaResponse enableKafka(EnableKafkaRequest request) {
     return call(KafkaServiceGrpc.getEnableKafkaMethod(), CallKind.WRITE, request);
+  }
+
+  public ResumeKafkaResponse resumeKafka(ResumeKafkaRequest request) {
+    return call(KafkaServiceGrpc.getResumeKafkaMethod(), CallKind.REPEATABLE, request);
+  }
+
+  public AssignReplicasToDirsResponse assignReplicasToDirs(AssignReplicasToDirsRequest request) {
+    return call(KafkaServiceGrpc.getAssignReplicasToDirsMethod(), CallKind.REPEATABLE, request);
   }
 
   public DescribeKafkaResponse describeKafka(DescribeKafkaRequest request) {
