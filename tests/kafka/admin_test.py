@@ -14,7 +14,7 @@ import harness
 from messages import error_codes
 from placeholder_broker import PlaceholderBroker
 from processes import HERE, NEWEST, VERSIONS, built_once, digest, say
-from scenarios import access, cluster, configs, partitions, topics
+from scenarios import access, cluster, configs, directories, partitions, topics
 from scenarios.steps import comparable
 
 FLAGS = ["--kafka-default-replication-factor", "1", "--leader-balance-interval-ms", "0"]
@@ -24,7 +24,7 @@ def run_scenarios(results, name, target, only=""):
     with harness.cluster(name, target, controllers=1, release="4.0", min_insync_replicas=1, flags=FLAGS) as running:
         running.add_brokers(1, 2, static_voters=[2])
         PlaceholderBroker(running, 3)
-        for module in (cluster, configs, access, topics, partitions):
+        for module in (cluster, configs, access, topics, partitions, directories):
             for scenario in module.scenarios():
                 for title, route, version in scenario.variants():
                     assert title not in results, f"two scenarios are named {title}"

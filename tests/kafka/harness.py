@@ -15,7 +15,7 @@ from processes import VERSIONS, Sandbox, say, sandbox, wait_for
 from security import Security
 
 # The newest release that Kvorum and all brokers of this run support.
-RELEASE = min("4.2", *(version[:3] for version in VERSIONS))
+RELEASE = min("4.4", *(version[:3] for version in VERSIONS))
 ERROR_METRICS = ("metadata-load-error-count", "metadata-apply-error-count")
 
 

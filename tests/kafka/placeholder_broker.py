@@ -1,7 +1,7 @@
 """A broker registration without a process. It hosts partitions at no cost and never joins an ISR later."""
 import contextlib
 import threading
-from typing import Iterator
+from typing import Iterator, Sequence
 
 import messages
 from controllers import CLUSTER_ID, kafka_uuid
@@ -10,23 +10,24 @@ from processes import wait_for
 
 
 class PlaceholderBroker:
-    def __init__(self, cluster: Cluster, node: int) -> None:
+    def __init__(self, cluster: Cluster, node: int, log_dirs: Sequence[str] = ()) -> None:
         """Registers the broker, which is fenced until `unfenced` is entered."""
         self._cluster, self.id = cluster, node
         host, port = cluster.box.free_address().split(":")
         features = cluster.ask_controller(messages.api_versions())["supportedFeatures"]
-        self._epoch = cluster.ask_controller(("BrokerRegistration", {
+        self.epoch = cluster.ask_controller(("BrokerRegistration", {
             "brokerId": node, "clusterId": CLUSTER_ID, "incarnationId": kafka_uuid(node << 32), "rack": None,
             "listeners": [{"name": "PLAINTEXT", "host": host, "port": int(port), "securityProtocol": 0}],
             "features": [{"name": feature["name"], "minSupportedVersion": feature["minVersion"],
                           "maxSupportedVersion": feature["maxVersion"]} for feature in features],
-            "isMigratingZkBroker": False, "logDirs": [kafka_uuid(node)], "previousBrokerEpoch": -1}))["brokerEpoch"]
+            "isMigratingZkBroker": False, "logDirs": log_dirs or [kafka_uuid(node)],
+            "previousBrokerEpoch": -1}))["brokerEpoch"]
 
-    def _heartbeat(self, want_fence: bool = False) -> bool:
-        """Returns whether the broker is fenced."""
+    def report(self, **fields: messages.Json) -> bool:
+        """Sends a heartbeat with these fields, and returns whether the broker is fenced."""
         return bool(self._cluster.ask_controller(("BrokerHeartbeat", {
-            "brokerId": self.id, "brokerEpoch": self._epoch, "wantFence": want_fence, "wantShutDown": False,
-            "currentMetadataOffset": self._cluster.quorum()["highWatermark"] - 1}))["isFenced"])
+            "brokerId": self.id, "brokerEpoch": self.epoch, "wantFence": False, "wantShutDown": False,
+            "currentMetadataOffset": self._cluster.quorum()["highWatermark"] - 1, **fields}))["isFenced"])
 
     @contextlib.contextmanager
     def unfenced(self) -> Iterator[None]:
@@ -35,8 +36,8 @@ class PlaceholderBroker:
 
         def keep_session() -> None:
             while not done.wait(1):
-                self._heartbeat()
-        wait_for(f"broker {self.id} to be unfenced", lambda: not self._heartbeat())
+                self.report()
+        wait_for(f"broker {self.id} to be unfenced", lambda: not self.report())
         thread = threading.Thread(target=keep_session)
         thread.start()
         try:
@@ -46,4 +47,4 @@ class PlaceholderBroker:
             thread.join()
 
     def fence(self) -> None:
-        wait_for(f"broker {self.id} to be fenced", lambda: self._heartbeat(want_fence=True))
+        wait_for(f"broker {self.id} to be fenced", lambda: self.report(wantFence=True))

@@ -22,9 +22,7 @@ public final class Configs {
       // A Java suffix on a number.
       "TOPIC min.cleanable.dirty.ratio=0.5f",
       // These belong to a listener and may be passwords, so they have no row in our tables.
-      "BROKER ((ssl|sasl)\\..*|listener.security.protocol.map|principal.builder.class)",
-      // This needs a level of metadata.version that Kvorum does not support.
-      "BROKER cordoned.log.dirs");
+      "BROKER ((ssl|sasl)\\..*|listener.security.protocol.map|principal.builder.class)");
 
   private static final List<String> NUMBERS =
       List.of("-1", "0", "1", "", " 1\t", "+1", "01", "-0", "1.0", "x");

@@ -1,4 +1,5 @@
 import java.util.Arrays;
+import java.util.List;
 import java.util.Locale;
 import java.util.Set;
 import java.util.TreeMap;
@@ -89,6 +90,16 @@ final class Facts {
             (name, range) ->
                 add("broker %s feature %s %s to %s", id, name, range.min(), range.max()));
     broker.directories().forEach(directory -> add("broker %s directory %s", id, directory));
+    cordonsOf(broker).forEach(directory -> add("broker %s cordons %s", id, directory));
+  }
+
+  private static List<?> cordonsOf(BrokerRegistration broker) {
+    try {
+      Object cordons = BrokerRegistration.class.getMethod("cordonedDirectories").invoke(broker);
+      return cordons == null ? List.of() : (List<?>) cordons;
+    } catch (ReflectiveOperationException beforeKafka43) {
+      return List.of();
+    }
   }
 
   private void addTopic(TopicImage topic) {
@@ -112,6 +123,13 @@ final class Facts {
                     p.leaderEpoch,
                     p.partitionEpoch,
                     p.leaderRecoveryState));
+    for (var partition : topic.partitions().entrySet()) {
+      for (int replica : partition.getValue().replicas) {
+        add(
+            "replica %s-%s on %s in %s",
+            topic.name(), partition.getKey(), replica, partition.getValue().directory(replica));
+      }
+    }
   }
 
   private void addConfigs(MetadataImage image) {

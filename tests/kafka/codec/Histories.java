@@ -6,6 +6,7 @@ import java.util.regex.Pattern;
 import org.apache.kafka.common.message.KRaftVersionRecord;
 import org.apache.kafka.common.message.SnapshotFooterRecord;
 import org.apache.kafka.common.message.VotersRecord;
+import org.apache.kafka.common.metadata.BrokerRegistrationChangeRecord;
 import org.apache.kafka.common.metadata.FeatureLevelRecord;
 import org.apache.kafka.common.protocol.ApiMessage;
 import org.apache.kafka.image.MetadataDelta;
@@ -52,6 +53,9 @@ public final class Histories {
           " leader -1 ",
           " RECOVERING",
           " stopping",
+          "^replica .* in [1-9]",
+          "^replica .* in 0{31}1$",
+          "^BrokerRegistrationChangeRecord with directories",
           "^config TOPIC",
           "^config GROUP",
           "^config CLIENT_METRICS",
@@ -88,6 +92,9 @@ public final class Histories {
           SEEN.stream().anyMatch(Pattern.compile(pattern).asPredicate()),
           "no history has " + pattern);
     }
+    Tool.check(
+        !Tool.IS_NEWEST_KAFKA || SEEN.stream().anyMatch(line -> line.contains(" cordons ")),
+        "no history has a cordoned directory");
     System.out.println(SEEDS + " histories with " + batches + " batches gave equal images");
   }
 
@@ -111,6 +118,9 @@ public final class Histories {
     nextOffset += messages.size();
     for (ApiMessage message : messages) {
       SEEN.add(message.getClass().getSimpleName());
+      if (message instanceof BrokerRegistrationChangeRecord change && !change.logDirs().isEmpty()) {
+        SEEN.add("BrokerRegistrationChangeRecord with directories");
+      }
     }
     voters = votersIn(messages, voters);
     messages.removeIf(VotersRecord.class::isInstance);
@@ -163,7 +173,6 @@ public final class Histories {
             + missing
             + "\n  only in Kafka: "
             + actual);
-    // This also covers the directories of replicas, which our image does not have.
     Tool.check(
         image.topics().equals(loaded.topics()), way + " gives other topics than the snapshot");
   }

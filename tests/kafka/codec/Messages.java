@@ -10,6 +10,7 @@ import org.apache.kafka.common.message.SnapshotFooterRecord;
 import org.apache.kafka.common.message.SnapshotHeaderRecord;
 import org.apache.kafka.common.message.VotersRecord;
 import org.apache.kafka.common.metadata.MetadataRecordType;
+import org.apache.kafka.common.protocol.ApiKeys;
 import org.apache.kafka.common.protocol.ApiMessage;
 import org.apache.kafka.common.protocol.ByteBufferAccessor;
 import org.apache.kafka.common.protocol.Message;
@@ -59,19 +60,22 @@ public final class Messages {
     switch (words[0]) {
       case "control" ->
           roundTrip("control", key, (short) 0, "", CONTROL_RECORDS.get(key).get(), true);
-      case "record" ->
-          roundTrip(
-              "record",
-              key,
-              Short.parseShort(words[2]),
-              "",
-              MetadataRecordType.fromId(key).newMetadataRecord(),
-              true);
-      default ->
+      case "record" -> checkRecord(key, Short.parseShort(words[2]));
+      default -> {
+        if (Tool.IS_NEWEST_KAFKA || ApiKeys.hasId(key)) {
           checkApi(
               ApiMessageType.fromApiKey(key),
               Short.parseShort(words[2]),
               Short.parseShort(words[3]));
+        }
+      }
+    }
+  }
+
+  private void checkRecord(short key, short version) throws Exception {
+    ApiMessage record = MetadataRecordType.fromId(key).newMetadataRecord();
+    if (Tool.IS_NEWEST_KAFKA || version <= record.highestSupportedVersion()) {
+      roundTrip("record", key, version, "", record, true);
     }
   }
 

@@ -43,7 +43,12 @@ void AddBrokerFacts(const MetadataImage& image, Facts& facts) {
                                   feature.max_level()));
     }
     for (const Uuid& directory : broker->log_dirs) {
-      facts.push_back(fmt::format("broker {} directory {}", id.value(), HexOf(directory)));
+      if (broker->IsOnline(directory) || broker->offline_log_dirs == broker->log_dirs) {
+        facts.push_back(fmt::format("broker {} directory {}", id.value(), HexOf(directory)));
+      }
+    }
+    for (const Uuid& directory : broker->cordoned_log_dirs.value_or(std::vector<Uuid>())) {
+      facts.push_back(fmt::format("broker {} cordons {}", id.value(), HexOf(directory)));
     }
   }
 }
@@ -65,6 +70,10 @@ void AddTopicFacts(const MetadataImage& image, Facts& facts) {
                       Ids(partition.elr), Ids(last_leader), Ids(partition.adding),
                       Ids(partition.removing), partition.leader.value(), partition.leader_epoch,
                       partition.partition_epoch, is_recovered ? "RECOVERED" : "RECOVERING"));
+      for (const BrokerId replica : partition.replicas) {
+        facts.push_back(fmt::format("replica {}-{} on {} in {}", *topic.name, index,
+                                    replica.value(), HexOf(partition.DirectoryOf(replica))));
+      }
     }
   }
 }

@@ -79,6 +79,10 @@ void ListCodecs(std::ostream& out) {
   });
   ForEachRecord<MetadataRecords>([&out](auto& record) {
     out << "record " << record.kType.key << ' ' << record.kType.version << '\n';
+    if constexpr (requires { record.cordoned_log_dirs; }) {
+      record.cordoned_log_dirs.emplace();
+      out << "record " << record.kType.key << ' ' << record.version() << '\n';
+    }
   });
   ForEachRecord<ControlRecords>(
       [&out](auto& record) { out << "control " << record.kControlType << '\n'; });

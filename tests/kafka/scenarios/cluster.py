@@ -1,6 +1,7 @@
 """Features, descriptions of the cluster, and unregistering brokers.
 
 These run first. The cluster starts with the features of Kafka 4.0 and ends with those of Kafka 4.2.
+scenarios/directories.py runs last, and raises them to 4.4.
 """
 from typing import Iterator
 

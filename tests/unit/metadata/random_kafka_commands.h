@@ -37,7 +37,7 @@ class RandomKafkaCommands {
     if (RestartStoppedBroker()) {
       return;
     }
-    switch (Below(30)) {
+    switch (Below(38)) {
       case 0:
       case 1:
         return StartBroker(Below(6));
@@ -59,12 +59,21 @@ class RandomKafkaCommands {
                                     .Apply(Provenance{world().next_offset() + 1, Epoch(1), 1'000}));
       case 10:
         return SetCredential("u" + std::to_string(Below(2)), v1::SCRAM_MECHANISM_SHA_512);
+      case 11:
+      case 12:
+      case 13:
+      case 14:
+        return AssignDirectories(Below(6));
+      case 15:
+        return ReportDirectories(Below(6));
       default:
         return commands_.Step();
     }
   }
 
  private:
+  static constexpr int32_t kDirectories = 3;  // from which each broker chooses
+
   int32_t Below(int bound) {
     return static_cast<int32_t>(random_.Below(static_cast<uint64_t>(bound)));
   }
@@ -89,8 +98,10 @@ class RandomKafkaCommands {
     request.mutable_endpoints(0)->set_security_protocol(Below(4));
     request.mutable_endpoints(0)->set_port(40'000 + Below(100));
     request.set_rack(random_.OneIn(1, 2) ? "" : "rack" + std::to_string(id % 3));
-    if (random_.OneIn(3, 4)) {
-      request.add_log_dirs(Uuid::FromRandom(random_).ToBytes());
+    for (int32_t number = 0; number < kDirectories; ++number) {
+      if (random_.OneIn(2, 3)) {
+        request.add_log_dirs(Directory(id, number));
+      }
     }
     if (const Broker* known = world().image().brokers().Find(BrokerId(id));
         known != nullptr && random_.OneIn(1, 2)) {
@@ -99,6 +110,44 @@ class RandomKafkaCommands {
     const absl::Status status = world().Run(request).status();
     KVORUM_CHECK(status.ok(), "{}", status.ToString());
     world().Unfence(id);
+  }
+
+  static std::string Directory(int32_t broker, int32_t number) {
+    return std::string(Uuid::kBytes, static_cast<char>('A' + broker * kDirectories + number));
+  }
+
+  void AssignDirectories(int32_t id) {
+    const Broker* broker = world().image().brokers().Find(BrokerId(id));
+    if (broker == nullptr) {
+      return;
+    }
+    v1::AssignReplicasToDirsRequest request;
+    request.set_broker_id(id);
+    request.set_broker_epoch(broker->epoch.value());
+    world().image().topics().VisitHostedBy(
+        broker->id, PartitionKey(), [&](const Topic& topic, int32_t index, const Partition&) {
+          auto& item = *request.add_partitions();
+          item.set_topic_id(topic.id.ToString());
+          item.set_partition_index(index);
+          item.set_log_dir(Directory(id, Below(kDirectories)));
+          return random_.OneIn(4, 5);
+        });
+    (void)world().Run(request);
+  }
+
+  // A heartbeat reports a failed directory, or changes the cordons.
+  void ReportDirectories(int32_t id) {
+    if (world().image().brokers().Find(BrokerId(id)) == nullptr) {
+      return;
+    }
+    v1::HeartbeatRequest heartbeat;
+    heartbeat.set_broker_id(id);
+    (random_.OneIn(1, 2) ? heartbeat.mutable_offline_log_dirs()
+                         : heartbeat.mutable_cordoned_log_dirs()->mutable_ids())
+        ->Add(Directory(id, Below(kDirectories)));
+    world().Apply(SetOfflineLogDirs(world().image(), BrokerId(id),
+                                    OfflineLogDirsAfter(world().image(), heartbeat).value()));
+    world().Apply(SetCordonedLogDirs(world().image(), heartbeat));
   }
 
   // Deletes the topic instead if it exists, so that names are used again.
