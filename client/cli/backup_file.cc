@@ -73,6 +73,9 @@ std::string SummaryText(const v1::BackupSummary& summary) {
              "{} quotas, {} ACLs, {} credentials\n",
              summary.topics(), summary.partitions(), summary.brokers(), summary.entries(),
              summary.configs(), summary.quotas(), summary.acls(), summary.credentials()) +
+         (summary.kafka_release().empty()
+              ? ""
+              : Format("  Kafka        release {}\n", summary.kafka_release())) +
          Format("  state hash   {}\n  SHA-256      {}\n  size         {} bytes\n",
                 summary.state_hash(), summary.digest(), summary.size_bytes());
 }

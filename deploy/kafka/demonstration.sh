@@ -21,7 +21,9 @@ feature_release() {
     case $(echo "$kafka_bin"/../libs/kafka_2.13-*.jar) in
         */kafka_2.13-4.0.*) echo 4.0 ;;
         */kafka_2.13-4.1.*) echo 4.1 ;;
-        *) echo 4.2 ;;
+        */kafka_2.13-4.2.*) echo 4.2 ;;
+        */kafka_2.13-4.3.*) echo 4.3 ;;
+        *) echo 4.4 ;;
     esac
 }
 

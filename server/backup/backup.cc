@@ -6,6 +6,7 @@
 
 #include "server/base/errors.h"
 #include "server/base/status_macros.h"
+#include "server/metadata/kafka/kafka_features.h"
 #include "server/metadata/metadata_level.h"
 #include "server/metadata/record_codec.h"
 #include "server/metadata/restored_image.h"
@@ -39,6 +40,11 @@ v1::BackupSummary Summarize(const Backup& backup) {
   summary.set_quotas(count(image.quotas().quotas.size()));
   summary.set_acls(count(image.acls().by_id.size()));
   summary.set_credentials(count(image.credentials().credentials.size()));
+  if (image.kafka().is_enabled()) {
+    summary.set_kafka_release(
+        std::string(KafkaReleaseOf(image.features().LevelOf(kKafkaVersionFeature))));
+    return summary;  // the restored state depends on the time of the restore
+  }
   const auto restored = RestoredImage(backup.image, RestoredBrokers::kMayServe);
   summary.set_restored_state_hash(restored.ok() ? fmt::format("{:016x}", (*restored)->StateHash())
                                                 : std::string());

@@ -72,7 +72,9 @@ absl::Status CheckOrigin(const v1::Origin& origin) {
 
 uint64_t GenerationOfRestored(uint64_t empty, const v1::Origin& origin) {
   const std::string brokers = origin.lets_brokers_serve() ? "serve" : "wait";
-  return std::max<uint64_t>(Hash64(origin.digest() + brokers, empty), 1);
+  const uint64_t hash = Hash64(origin.digest() + brokers, empty);
+  return origin.restore_time_s() == 0 ? std::max<uint64_t>(hash, 1)
+                                      : hash << 32 | origin.restore_time_s();
 }
 
 absl::StatusOr<std::shared_ptr<const MetadataImage>> ImageFor(const v1::Origin& origin,
@@ -80,8 +82,10 @@ absl::StatusOr<std::shared_ptr<const MetadataImage>> ImageFor(const v1::Origin& 
   if (backup.digest != origin.digest()) {
     return InvalidRequest("origin.digest: does not match the backup that was sent");
   }
-  return RestoredImage(backup.image, origin.lets_brokers_serve() ? RestoredBrokers::kMayServe
-                                                                 : RestoredBrokers::kHeldBack);
+  return RestoredImage(
+      backup.image,
+      origin.lets_brokers_serve() ? RestoredBrokers::kMayServe : RestoredBrokers::kHeldBack,
+      origin.restore_time_s());
 }
 
 absl::Status RemoveUnfinishedRestore(const std::string& data_dir) {
@@ -112,14 +116,18 @@ absl::Status StoreFirstSnapshot(const MetaProperties& properties, const std::str
   KVORUM_ASSIGN_OR_RETURN(const std::unique_ptr<RocksDbStorage> storage,
                           RocksDbStorage::Open(StorageOptionsFor(data_dir, properties)));
   KVORUM_RETURN_IF_ERROR(storage->Recover().status());
+  return InstallImage(*storage, properties, image, Epoch(0));
+}
+
+absl::Status InstallImage(Storage& storage, const MetaProperties& properties,
+                          const std::shared_ptr<const MetadataImage>& image, Epoch known_epoch) {
   KVORUM_ASSIGN_OR_RETURN(const SnapshotManifest made,
-                          WriteSnapshotNow(*storage, ManifestOf(properties, *image), image));
+                          WriteSnapshotNow(storage, ManifestOf(properties, *image), image));
   StorageWrite write;
-  write.quorum_state = QuorumState{.epoch = made.id.epoch};
+  write.quorum_state = QuorumState{.epoch = std::max(made.id.epoch, known_epoch)};
   write.install = made;
   std::promise<absl::Status> done;
-  storage->Submit(std::move(write),
-                  [&done](const absl::Status& status) { done.set_value(status); });
+  storage.Submit(std::move(write), [&done](const absl::Status& status) { done.set_value(status); });
   return done.get_future().get();
 }
 

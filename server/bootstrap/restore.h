@@ -10,6 +10,7 @@
 #include "server/backup/backup.h"
 #include "server/metadata/metadata_image.h"
 #include "storage/datadir/meta_properties.h"
+#include "storage/storage.h"
 
 namespace kvorum {
 
@@ -40,5 +41,10 @@ void EndRestore(const std::string& data_dir);
 // restore counts as unfinished until the directory is formatted too.
 absl::Status StoreFirstSnapshot(const MetaProperties& properties, const std::string& data_dir,
                                 const std::shared_ptr<const MetadataImage>& image);
+
+// Replaces the log with a snapshot of `image`, whose voters are the initial ones of `properties`.
+// The quorum state gets the image's epoch, or `known_epoch` if that is higher.
+absl::Status InstallImage(Storage& storage, const MetaProperties& properties,
+                          const std::shared_ptr<const MetadataImage>& image, Epoch known_epoch);
 
 }  // namespace kvorum

@@ -9,8 +9,11 @@
 
 #include "server/base/exit_codes.h"
 #include "server/base/status_macros.h"
+#include "server/bootstrap/restore.h"
 #include "server/cmd/print.h"
 #include "server/cmd/recover.h"
+#include "server/cmd/verify.h"
+#include "server/metadata/restored_image.h"
 #include "server/node/control_codec.h"
 #include "server/offline/format.h"
 #include "server/offline/offline_replica.h"
@@ -83,6 +86,18 @@ absl::Status WriteAndWait(Storage& storage, StorageWrite write) {
   return done.get_future().get();
 }
 
+// Returns what a restore would make of the metadata at the end of the log, or null if this is not a
+// Kafka cluster. Kafka brokers may have read beyond that end, and know no generations.
+absl::StatusOr<std::shared_ptr<const MetadataImage>> RecoveredKafkaImage(
+    const std::string& data_dir) {
+  KVORUM_ASSIGN_OR_RETURN(const OfflineReplica replica, OfflineReplica::Open(data_dir));
+  KVORUM_ASSIGN_OR_RETURN(const auto image, LoadFinalImage(replica));
+  if (!image->kafka().is_enabled()) {
+    return std::shared_ptr<const MetadataImage>();
+  }
+  return RestoredImage(image, RestoredBrokers::kHeldBack, WallMillis() / 1'000);
+}
+
 bool IsAlone(const raft::VoterSet& voters, const ReplicaKey& self) {
   return voters.size() == 1 && voters.Contains(self);
 }
@@ -102,10 +117,12 @@ absl::StatusOr<MetaProperties> ApplyRecovery(const RecoverApplyOptions& options)
     return Refuse(fmt::format("{} was formatted and never voted: there is nothing in it to recover",
                               options.data_dir));
   }
+  const auto kafka_image = RecoveredKafkaImage(options.data_dir);
   KVORUM_ASSIGN_OR_RETURN(OpenReplica replica, OpenForWriting(options.data_dir, properties));
   KVORUM_RETURN_IF_ERROR(CheckMayApply(options, replica.state));
   const ReplicaKey key{properties.node_id, properties.directory_id};
   KVORUM_ASSIGN_OR_RETURN(const InitialVoter self, SelfOf(properties, replica.state));
+  KVORUM_RETURN_IF_ERROR(kafka_image.status());
   const bool is_resumed = properties.recovering_from.has_value();
   if (!is_resumed) {
     if (IsAlone(VotersOf(properties, replica.state), key)) {
@@ -123,6 +140,11 @@ absl::StatusOr<MetaProperties> ApplyRecovery(const RecoverApplyOptions& options)
       replica.state.quarantine.has_value()) {
     KVORUM_RETURN_IF_ERROR(WriteAndWait(*replica.storage, MakeWrite(self, replica.state)));
   }
+  // A repeated run jumps a second time, which is harmless.
+  if (*kafka_image != nullptr) {
+    KVORUM_RETURN_IF_ERROR(InstallImage(*replica.storage, properties, *kafka_image,
+                                        Epoch(replica.state.quorum_state.epoch.value() + 1)));
+  }
   replica.storage.reset();  // with the guard raised to what was written
   properties.recovering_from.reset();
   KVORUM_RETURN_IF_ERROR(ReplaceMetaProperties(options.data_dir, properties));
@@ -139,7 +161,8 @@ int RecoverApply(const RecoverApplyOptions& options) {
       "Start it. Nodes of the old generation are rejected permanently. Start the others on empty\n"
       "disks and add them, one at a time:\n"
       "  kvorumctl quorum add-voter --node-id N --at HOST:PORT\n"
-      "Clients that resume a stream receive GENERATION_MISMATCH and start from scratch.\n",
+      "Clients that resume a stream receive GENERATION_MISMATCH and start from scratch.\n"
+      "In a Kafka cluster, the Kafka listener stays closed; `kvorumctl status` says what to do.\n",
       properties->node_id, properties->cluster_id, HexText(properties->generation));
   return kExitOk;
 }

@@ -164,6 +164,28 @@ void PrintText(const v1::VerifyReport& report) {
 
 }  // namespace
 
+absl::StatusOr<ImagePtr> LoadFinalImage(const OfflineReplica& replica) {
+  ImagePtr image = MetadataImage::Empty();
+  if (const auto& snapshots = replica.state().snapshots; !snapshots.empty()) {
+    KVORUM_ASSIGN_OR_RETURN(image, LoadSnapshot(replica, snapshots.back()));
+  }
+  MetadataDelta delta(*image);
+  Provenance end = image->provenance();
+  KVORUM_RETURN_IF_ERROR(replica.ForEachBatch([&](const RecordBatch& batch) {
+    if (batch.base_offset < end.end_offset) {
+      return absl::OkStatus();
+    }
+    end = {batch.end_offset(), batch.epoch, batch.append_time_ms};
+    Offset offset = batch.base_offset;
+    return batch.is_control ? absl::OkStatus()
+                            : VisitRecords(*batch.payload, [&](v1::MetadataRecord& record) {
+                                delta.Replay(std::move(record), offset);
+                                ++offset;
+                              });
+  }));
+  return delta.Apply(end);
+}
+
 v1::VerifyReport VerifyDirectory(const std::string& data_dir) {
   v1::VerifyReport report;
   report.set_data_dir(data_dir);

@@ -1,8 +1,12 @@
 #pragma once
 
+#include <memory>
 #include <string>
 
+#include "absl/status/statusor.h"
 #include "kvorum/v1/offline.pb.h"
+#include "server/metadata/metadata_image.h"
+#include "server/offline/offline_replica.h"
 
 namespace kvorum {
 
@@ -11,6 +15,10 @@ namespace kvorum {
 // chain and epochs of the log, guard against database, every chunk, size and digest of each
 // snapshot, and that log and snapshots, replayed, give the states the snapshots were made from.
 v1::VerifyReport VerifyDirectory(const std::string& data_dir);
+
+// Returns the image at the end of the log, with any uncommitted records. It verifies the newest
+// snapshot and the batches after it.
+absl::StatusOr<std::shared_ptr<const MetadataImage>> LoadFinalImage(const OfflineReplica& replica);
 
 struct VerifyOptions {
   std::string data_dir;

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <limits>
 #include <utility>
 
@@ -20,6 +21,24 @@ bool CanAdd(Number value, Number more) {
   return value <= std::numeric_limits<Number>::max() - more;
 }
 
+// How far a restore advances each kind of number.
+struct RestoreJumps {
+  int64_t offsets;
+  int64_t producer_ids;
+  int32_t epochs;
+};
+
+// Each second adds more than a cluster uses in a second on average.
+RestoreJumps JumpsAt(int64_t restore_time_s, const Provenance& backup) {
+  constexpr int64_t kMaxAgeS = int64_t{1} << 28;  // 8 years, so that a wrong clock leaves epochs
+  constexpr int64_t kNumbersPerSecond = int64_t{1} << 20;
+  const int64_t age_s =
+      std::clamp<int64_t>(restore_time_s - backup.append_time_ms / 1'000, 0, kMaxAgeS);
+  return {kOffsetsSkipped + age_s * kNumbersPerSecond,
+          kProducerIdsSkipped + age_s * kNumbersPerSecond,
+          kEpochsSkipped + static_cast<int32_t>(age_s)};
+}
+
 void Restore(v1::RegisterBrokerRecord& broker) {
   broker.set_fenced(true);
   broker.set_in_controlled_shutdown(false);
@@ -27,9 +46,9 @@ void Restore(v1::RegisterBrokerRecord& broker) {
   broker.set_broker_epoch(broker.broker_epoch() + kOffsetsSkipped);
 }
 
-absl::Status Restore(v1::PartitionRecord& record) {
-  if (!CanAdd(record.leader_epoch(), kEpochsSkipped) ||
-      !CanAdd(record.partition_epoch(), kEpochsSkipped)) {
+absl::Status Restore(const RestoreJumps& jumps, v1::PartitionRecord& record) {
+  if (!CanAdd(record.leader_epoch(), jumps.epochs) ||
+      !CanAdd(record.partition_epoch(), jumps.epochs)) {
     return MakeError(
         ErrorReason::LIMIT_EXCEEDED,
         fmt::format("partition {} has epochs {} and {}: it was restored too often",
@@ -44,8 +63,8 @@ absl::Status Restore(v1::PartitionRecord& record) {
   // Replicas that were in sync at the time of the backup may not be now.
   partition.isr.clear();
   partition.elr.clear();
-  partition.leader_epoch += kEpochsSkipped;
-  partition.partition_epoch += kEpochsSkipped;
+  partition.leader_epoch += jumps.epochs;
+  partition.partition_epoch += jumps.epochs;
   record = partition.ToRecord(*Uuid::FromBytes(record.topic_id()), record.partition_index());
   return absl::OkStatus();
 }
@@ -66,30 +85,30 @@ v1::MetadataRecord HoldBrokersBack() {
 }
 
 // Skips the first producer id blocks, which may have been allocated after the backup.
-v1::MetadataRecord FirstProducerIds() {
+v1::MetadataRecord FirstProducerIds(const RestoreJumps& jumps) {
   v1::MetadataRecord record;
   record.mutable_producer_ids()->set_broker_id(-1);
   record.mutable_producer_ids()->set_broker_epoch(-1);
-  record.mutable_producer_ids()->set_next_producer_id(kProducerIdsSkipped);
+  record.mutable_producer_ids()->set_next_producer_id(jumps.producer_ids);
   return record;
 }
 
 // Converts a backup record for the restored image. Returns false if the record is dropped.
-absl::StatusOr<bool> RestoreRecord(v1::MetadataRecord& record) {
+absl::StatusOr<bool> RestoreRecord(const RestoreJumps& jumps, v1::MetadataRecord& record) {
   switch (record.record_case()) {
     case v1::MetadataRecord::kRegisterBroker:
       Restore(*record.mutable_register_broker());
       return true;
     case v1::MetadataRecord::kPartition:
-      KVORUM_RETURN_IF_ERROR(Restore(*record.mutable_partition()));
+      KVORUM_RETURN_IF_ERROR(Restore(jumps, *record.mutable_partition()));
       return true;
     case v1::MetadataRecord::kProducerIds: {
       const int64_t next = record.producer_ids().next_producer_id();
-      if (!CanAdd(next, kProducerIdsSkipped)) {
+      if (!CanAdd(next, jumps.producer_ids)) {
         return MakeError(ErrorReason::LIMIT_EXCEEDED,
                          fmt::format("producer ids are used up: the next would be {}", next));
       }
-      record.mutable_producer_ids()->set_next_producer_id(next + kProducerIdsSkipped);
+      record.mutable_producer_ids()->set_next_producer_id(next + jumps.producer_ids);
       return true;
     }
     case v1::MetadataRecord::kEntry:
@@ -106,7 +125,8 @@ absl::StatusOr<bool> RestoreRecord(v1::MetadataRecord& record) {
 }  // namespace
 
 absl::StatusOr<std::shared_ptr<const MetadataImage>> RestoredImage(
-    const std::shared_ptr<const MetadataImage>& backup, RestoredBrokers brokers) {
+    const std::shared_ptr<const MetadataImage>& backup, RestoredBrokers brokers,
+    int64_t restore_time_s) {
   const int32_t level = backup->features().metadata_level();
   const bool has_settings = level >= kSettingsLevel;
   if (brokers == RestoredBrokers::kHeldBack && !has_settings) {
@@ -116,26 +136,27 @@ absl::StatusOr<std::shared_ptr<const MetadataImage>> RestoredImage(
                                  kMetadataVersionFeature, level));
   }
   Provenance provenance = backup->provenance();
-  if (!CanAdd(provenance.end_offset.value(), kOffsetsSkipped) ||
-      !CanAdd(provenance.last_epoch.value(), kEpochsSkipped)) {
+  const RestoreJumps jumps = JumpsAt(restore_time_s, provenance);
+  if (!CanAdd(provenance.end_offset.value(), jumps.offsets) ||
+      !CanAdd(provenance.last_epoch.value(), jumps.epochs)) {
     return MakeError(
         ErrorReason::LIMIT_EXCEEDED,
         fmt::format("the backup ends at {}: it was restored too often", provenance.position()));
   }
-  provenance.end_offset = provenance.end_offset + kOffsetsSkipped;
-  provenance.last_epoch = Epoch(provenance.last_epoch.value() + kEpochsSkipped);
+  provenance.end_offset = provenance.end_offset + jumps.offsets;
+  provenance.last_epoch = Epoch(provenance.last_epoch.value() + jumps.epochs);
 
   const Offset last = provenance.end_offset - 1;
   MetadataDelta delta(*MetadataImage::Empty());
   ImageCursor records(backup, Audience::kControllers);
   for (v1::MetadataRecord record; records.Next(record); record.Clear()) {
-    KVORUM_ASSIGN_OR_RETURN(const bool stays, RestoreRecord(record));
+    KVORUM_ASSIGN_OR_RETURN(const bool stays, RestoreRecord(jumps, record));
     if (stays) {
       delta.Replay(std::move(record), last);
     }
   }
   if (has_settings && !backup->producer_ids().last_block.has_value()) {
-    delta.Replay(FirstProducerIds(), last);
+    delta.Replay(FirstProducerIds(jumps), last);
   }
   if (brokers == RestoredBrokers::kHeldBack) {
     delta.Replay(HoldBrokersBack(), last);

@@ -30,7 +30,11 @@ enum class RestoredBrokers {
 // elected again and must then recover (KIP-704). Every broker is fenced and must register again,
 // and ephemeral entries are dropped. Returns UNSUPPORTED_VERSION if the metadata level cannot hold
 // brokers back, and LIMIT_EXCEEDED if epochs or offsets are exhausted.
+//
+// If `restore_time_s` is not 0, the jumps also grow with the backup's age at that Unix time. Kafka
+// has no generations, so only this keeps a second restore of one backup ahead of the first.
 absl::StatusOr<std::shared_ptr<const MetadataImage>> RestoredImage(
-    const std::shared_ptr<const MetadataImage>& backup, RestoredBrokers brokers);
+    const std::shared_ptr<const MetadataImage>& backup, RestoredBrokers brokers,
+    int64_t restore_time_s = 0);
 
 }  // namespace kvorum

@@ -9,6 +9,7 @@
 
 #include "absl/strings/ascii.h"
 #include "client/cli/cli.h"
+#include "client/cli/input.h"
 #include "client/common/text/value_parser.h"
 
 namespace kvorum::client::cli {
@@ -142,10 +143,8 @@ ExitCode PrintBrokerConfig(const CommandContext& context, const KafkaArgs& args)
         ExitCode::kFailed);
   }
   if (answer->generation() != answer->header().applied().generation()) {
-    return context.Refuse(
-        "this cluster was restored or recovered, so its Kafka listener stays closed; that is not "
-        "supported with Kafka brokers yet",
-        ExitCode::kFailed);
+    context.err << "warning: this cluster was restored or recovered, so brokers cannot start until "
+                   "`kvorumctl cluster resume --brokers-stopped`\n";
   }
   if (context.json()) {
     return context.PrintJson(*answer);

@@ -30,6 +30,7 @@ constexpr char kUnfenceEnable[] = "broker.unfence.enable";
 struct RestoreArgs {
   std::string file;
   bool trusts_backup = false;
+  bool brokers_stopped = false;
 };
 
 // The controllers in --endpoints, and the request that each of them receives.
@@ -48,6 +49,11 @@ Result<Target> FindTarget(const CommandContext& context, const RestoreArgs& args
   cluster.set_cluster_id(backup.head.cluster_id());
   cluster.mutable_origin()->set_digest(backup.digest);
   cluster.mutable_origin()->set_lets_brokers_serve(args.trusts_backup);
+  const bool is_kafka = !backup.summary.kafka_release().empty();
+  if (is_kafka) {
+    cluster.mutable_origin()->set_restore_time_s(static_cast<uint32_t>(
+        std::chrono::system_clock::to_time_t(std::chrono::system_clock::now())));
+  }
   for (const std::string& endpoint : context.endpoints->configured()) {
     const auto node =
         AskNode(context, endpoint, &Stub::DescribeNode, v1::DescribeNodeRequest(), context.timeout);
@@ -57,6 +63,10 @@ Result<Target> FindTarget(const CommandContext& context, const RestoreArgs& args
       return error;
     }
     target.endpoints.push_back(endpoint);
+    if (is_kafka && node->initialized()) {
+      // An interrupted restore continues with its own time, which its generation holds.
+      cluster.mutable_origin()->set_restore_time_s(static_cast<uint32_t>(node->generation()));
+    }
     // A controller that this restore has already initialized received the same list. One that
     // belongs to another cluster rejects the request itself.
     *cluster.add_voters() = node->self();
@@ -116,6 +126,15 @@ std::optional<CallError> RestoreOne(const CommandContext& context, const std::st
   return error;
 }
 
+const char* NextStepText(const v1::BackupSummary& summary, const RestoreArgs& args) {
+  if (!summary.kafka_release().empty()) {
+    return "The Kafka listener is closed. Stop all brokers, copy their log directories, move each "
+           "__cluster_metadata-0 aside, and run `kvorumctl cluster resume --brokers-stopped`.\n";
+  }
+  return args.trusts_backup ? "Brokers can become active as soon as they have registered.\n"
+                            : "Brokers stay fenced until `kvorumctl cluster resume`.\n";
+}
+
 ExitCode Restore(const CommandContext& context, const RestoreArgs& args) {
   Pieces file;
   const Result<InspectedBackup> backup = ReadBackup(*context.backups, args.file, &file);
@@ -164,9 +183,7 @@ ExitCode Restore(const CommandContext& context, const RestoreArgs& args) {
               << SummaryText(summary)
               << "Writes made after the backup are lost. Permissions revoked after the backup are "
                  "valid again, so revoke them again.\n"
-              << (args.trusts_backup
-                      ? "Brokers can become active as soon as they have registered.\n"
-                      : "Brokers stay fenced until `kvorumctl cluster resume`.\n");
+              << NextStepText(summary, args);
   return ExitCode::kOk;
 }
 
@@ -185,8 +202,37 @@ Result<std::vector<int32_t>> FindSilent(const CommandContext& context) {
   return silent;
 }
 
+Result<v1::ResumeKafkaResponse> ResumeKafka(const CommandContext& context, bool brokers_stopped) {
+  v1::ResumeKafkaRequest request;
+  request.set_brokers_stopped(brokers_stopped);
+  *request.mutable_options() = context.MakeWriteOptions();
+  return context.client->ResumeKafka(std::move(request));
+}
+
 ExitCode Resume(const CommandContext& context, const RestoreArgs& args) {
-  if (!args.trusts_backup) {
+  if (args.brokers_stopped) {
+    const Result<v1::ResumeKafkaResponse> answer = ResumeKafka(context, /*brokers_stopped=*/true);
+    if (!answer.ok()) {
+      return context.Fail(answer.error());
+    }
+    if (context.json()) {
+      return context.PrintJson(*answer);
+    }
+    context.out << "the Kafka listener is open; start the brokers\n";
+    return ExitCode::kOk;
+  }
+  // Older controllers lack this method, and a caller may lack the permission for it.
+  const Result<v1::DescribeKafkaResponse> kafka = context.client->DescribeKafka({});
+  if (!kafka.ok() && kafka.error().code != grpc::StatusCode::UNIMPLEMENTED &&
+      kafka.error().code != grpc::StatusCode::PERMISSION_DENIED) {
+    return context.Fail(kafka.error());
+  }
+  if (kafka.ok() && kafka->enabled()) {
+    // This fails with instructions if the listener is closed. Kafka brokers report no log ends.
+    if (const auto answer = ResumeKafka(context, /*brokers_stopped=*/false); !answer.ok()) {
+      return context.Fail(answer.error());
+    }
+  } else if (!args.trusts_backup) {
     const Result<std::vector<int32_t>> silent = FindSilent(context);
     if (!silent.ok()) {
       return context.Fail(silent.error());
@@ -238,6 +284,9 @@ void AddRestoreCommands(CLI::App& app, CommandContext& context) {
   const auto of_resume = std::make_shared<RestoreArgs>();
   CLI::App* resume = AddVerb(*cluster, context, "resume",
                              "Allow brokers to become active after a restore", &Resume, of_resume);
+  resume->add_flag("--brokers-stopped", of_resume->brokers_stopped,
+                   "Open the Kafka listener. Stop all Kafka brokers and copy their log directories "
+                   "first");
   resume->add_flag("--trust-backup", of_resume->trusts_backup,
                    "Resume even if brokers have not reported their log ends, using the leaders "
                    "recorded in the backup");

@@ -4,6 +4,7 @@
 #include <string>
 
 #include "server/metadata/configs/config_keys.h"
+#include "server/metadata/restored_image.h"
 
 namespace kvorum {
 
@@ -25,6 +26,12 @@ v1::NewTopic WithMinInsyncAsConfig(v1::NewTopic topic) {
 bool IsKafkaTopicId(const Uuid& id) {
   constexpr int kBase64Dash = 62;
   return static_cast<uint8_t>(id.bytes().front()) >> 2 != kBase64Dash;
+}
+
+int32_t FirstLeaderEpoch(const MetadataImage& image) {
+  // The controllers' epoch has made the same jump as those of the restored partitions.
+  const Provenance& provenance = image.provenance();
+  return image.kafka().is_enabled() && WasRestored(provenance) ? provenance.last_epoch.value() : 0;
 }
 
 void RemoveTopicConfigs(const ConfigsImage& configs, std::string_view topic,
