@@ -20,7 +20,7 @@ from pathlib import Path
 
 from controllers import FIRST_ID, Kvorum
 from listener_test import API_VERSIONS, exchange, fetch, request
-from processes import sandbox, wait_for
+from processes import run, sandbox, wait_for
 from security import Authority, Security, password_of
 
 ALL_METHODS = "--kafka-authentication=mtls,plain,scram-sha-256,scram-sha-512"
@@ -275,6 +275,15 @@ class LoginTest(unittest.TestCase):
         wait_for("the connection of the removed CA to close", lambda: not before.is_open())
         self.assertTrue(after.is_open())
         self.assertGreater(self.metric('kvorum_tls_certificate_expiry_seconds{listener="kafka",of="own"}'), 0)
+
+    def test_files_converted_from_a_keystore_work(self):
+        store, password = self.box.folder / "keystore.p12", "pass:secret"
+        run("openssl", "pkcs12", "-export", "-in", "keystore.pem", "-certfile", "ca.crt", "-out", store,
+            "-passout", password, cwd=self.own_directory)
+        for name, *flags in (("tls.key", "-nocerts", "-noenc"), ("tls.crt", "-nokeys")):
+            run("openssl", "pkcs12", "-in", store, *flags, "-out", self.own_directory / name, "-passin", password)
+        self.start()
+        self.assertEqual(self.connect("kafka-1").fetch(), 0)
 
     def test_request_sizes_depend_on_the_principal(self):
         self.start(ALL_METHODS)

@@ -70,7 +70,7 @@ def main():
         assert "User:broker-3" in cluster.controllers.ctl_text("history", "topic", "__consumer_offsets")
         direct = cluster.driver.admin(next(iter(cluster.controllers.kafka_addresses.values())),
                                       *messages.describe_quorum(), controllers=True)
-        assert "observers=[1, 2, 3]" in direct, direct
+        assert direct.get("observers") == "[1, 2, 3]", direct
 
 
 if __name__ == "__main__":

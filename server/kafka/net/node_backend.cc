@@ -64,12 +64,27 @@ void NodeBackend::DescribeQuorum(std::string_view api, Done<v1::DescribeQuorumRe
   Send(api, v1::DescribeQuorumRequest(), OwnContext(), std::move(done));
 }
 
-// A backup is the node's authorized way to hand out its image.
 void NodeBackend::ReadImage(std::string_view api, Done<ImagePtr> done) {
-  Send<v1::DownloadBackupRequest, BackupSource>(
-      api, {}, OwnContext(), [done = std::move(done)](const absl::StatusOr<BackupSource>& source) {
-        done(source.ok() ? absl::StatusOr<ImagePtr>(source->image) : source.status());
-      });
+  image_readers_.push_back(std::move(done));
+  if (!is_reading_image_) {
+    ReadImageForAll(api);
+  }
+}
+
+// A backup is the node's way to hand out its image.
+void NodeBackend::ReadImageForAll(std::string_view api) {
+  is_reading_image_ = true;
+  const auto answer = [this, api, readers = std::exchange(image_readers_, {})](
+                          const absl::StatusOr<BackupSource>& source) {
+    is_reading_image_ = false;
+    if (!image_readers_.empty()) {
+      ReadImageForAll(api);
+    }
+    for (const Done<ImagePtr>& reader : readers) {
+      reader(source.ok() ? absl::StatusOr<ImagePtr>(source->image) : source.status());
+    }
+  };
+  Send<v1::DownloadBackupRequest, BackupSource>(api, {}, OwnContext(), answer);
 }
 
 void NodeBackend::ReadCommitted(OffsetAndEpoch from, size_t max_bytes,

@@ -43,11 +43,16 @@ class NodeBackend final : public Backend, public CommitListener {
  private:
   template <typename Request, typename Reply>
   void Send(std::string_view api, Request request, RequestContext context, Done<Reply> done);
+  // Serves all waiting readers with one read. Only one is in flight, because the node does not
+  // charge these reads to the clients. A reader that comes later waits for the next one.
+  void ReadImageForAll(std::string_view api);
 
   NodeRunner& runner_;
   RequestObserver& observer_;
   const Post post_;
   const std::function<void(std::vector<Fact>)> on_facts_;
+  std::vector<Done<ImagePtr>> image_readers_;
+  bool is_reading_image_ = false;
   std::vector<Fact> facts_;  // node loop only
 };
 

@@ -64,7 +64,7 @@ TEST(KafkaLease, LeaderWhoseNodeHangsSendsItsBrokersAway) {
 
   FetchRequest fetch;
   fetch.topics.resize(1);
-  fetch.topics[0].id = *Uuid::Parse("AAAAAAAAAAAAAAAAAAAAAQ");
+  fetch.topics[0].id = Uuid({0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 1});
   FetchRequest::Partition& position = fetch.topics[0].partitions.emplace_back();
   position.current_leader_epoch = position.last_fetched_epoch = 3;
   position.fetch_offset = 10;
