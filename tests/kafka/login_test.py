@@ -319,6 +319,20 @@ class LoginTest(unittest.TestCase):
         for user in ("alice", "kafka-1"):
             self.assertTrue(self.connect(user).send(request(API_VERSIONS, 99, bytes(1 << 20), True)))
 
+    def test_large_requests_take_turns_by_principal(self):
+        self.start()
+        clients = [self.connect("greedy") for _ in range(12)] + [self.connect("alice")]
+        self.assertTrue(all(client.is_open() for client in clients))
+        self.node.popen.send_signal(signal.SIGSTOP)
+        for number, client in enumerate(clients):
+            # Only the first name is authorized, and so logged, because the others are duplicates.
+            names = [b"t%02d" % number] + [b"dup"] * 2000
+            topics = b"".join(struct.pack(">h3sihii", 3, name, 1, 1, 0, 0) for name in names)
+            client.connection.sendall(request(19, 2, struct.pack(">i", len(names)) + topics + bytes(5)))
+        self.node.popen.send_signal(signal.SIGCONT)
+        self.node.expect("audit refused .*alice")
+        self.assertLess(self.node.find('audit refused principal="User:CN=(\\w+)').index("alice"), 6)
+
     def test_login_times_out(self):
         self.start(ALL_METHODS)
         silent, anonymous, alice = self.dial(), self.connect(), self.connect("alice")

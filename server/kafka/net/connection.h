@@ -34,7 +34,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
     std::function<absl::Status(size_t size)> check_size;
     // Accounts for the bytes that the connection is about to hold. An error closes the connection.
     std::function<absl::Status(size_t bytes)> reserve;
-    std::function<void(std::string_view frame)> on_request;
+    std::function<void(std::string frame)> on_request;
     // Called once, and never inside a call of this class. `reason` is empty if the peer closed the
     // connection or left it idle.
     std::function<void(std::string_view reason)> on_closed;

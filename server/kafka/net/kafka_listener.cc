@@ -4,11 +4,13 @@
 #include <fmt/format.h>
 #include <pthread.h>
 
+#include <algorithm>
 #include <asio/io_context.hpp>
 #include <asio/post.hpp>
 #include <asio/steady_timer.hpp>
 #include <asio/thread_pool.hpp>
 #include <atomic>
+#include <functional>
 #include <map>
 #include <optional>
 #include <thread>
@@ -27,6 +29,7 @@
 #include "server/net/host_lookup.h"
 #include "server/net/listening_sockets.h"
 #include "server/runtime/clock.h"
+#include "server/runtime/fair_queue.h"
 
 namespace kvorum::kafka {
 namespace {
@@ -145,7 +148,7 @@ class KafkaListener::Loop final : private Host, private LoginHost {
             .on_ready = [this, id, address] { OnReady(id, {.address = address}); },
             .check_size = [this, id](size_t size) { return CheckSize(id, size); },
             .reserve = [this, id](size_t bytes) { return Reserve(id, bytes); },
-            .on_request = [this, id](std::string_view frame) { front_.OnRequest(id, frame); },
+            .on_request = [this, id](std::string frame) { OnRequest(id, std::move(frame)); },
             .on_closed = [this, id](std::string_view reason) { OnClosed(id, reason); }});
     const auto connection = peers_.emplace(id, std::move(peer)).first->second.connection;
     connection_count_ = static_cast<int64_t>(peers_.size());
@@ -185,6 +188,42 @@ class KafkaListener::Loop final : private Host, private LoginHost {
       KVORUM_RETURN_IF_ERROR(admission_.EndLogin(standing.owner, ticket));
     }
     return admission_.Buffer(standing.owner, bytes, ticket);
+  }
+
+  // Large requests take turns by owner, with the sockets polled in between, so that a client with
+  // many connections delays neither heartbeats nor other clients for long.
+  void OnRequest(ConnectionId id, std::string frame) {
+    if (frame.size() <= Admission::kSmallFrameBytes) {
+      return front_.OnRequest(id, frame);
+    }
+    large_requests_.Push(ReadSteadyTime(),
+                         std::hash<std::string_view>()(front_.StandingOf(id).owner.name),
+                         [this, id, request = std::move(frame)](Now) {
+                           const auto peer = peers_.find(id);
+                           if (peer != peers_.end() && peer->second.connection->stream().is_open()) {
+                             front_.OnRequest(id, request);
+                           }
+                         });
+    ScheduleLargeRequest();
+  }
+
+  void ScheduleLargeRequest() {
+    if (large_requests_.size() == 0) {
+      return;
+    }
+    large_timer_.expires_at(ToSteadyTime(std::max(large_requests_.NextReady(), TimePoint())));
+    large_timer_.async_wait([this](const asio::error_code& cancelled) {
+      if (cancelled) {
+        return;
+      }
+      const Now begin = ReadClock();
+      if (Task task = large_requests_.Pop(begin.now)) {
+        task(begin);
+        const TimePoint end = ReadSteadyTime();
+        large_requests_.Charge(end, end - begin.now);
+      }
+      ScheduleLargeRequest();
+    });
   }
 
   void OnClosed(ConnectionId id, std::string_view reason) {
@@ -303,6 +342,8 @@ class KafkaListener::Loop final : private Host, private LoginHost {
   asio::io_context io_{1};
   asio::steady_timer front_timer_{io_};
   asio::steady_timer upkeep_timer_{io_};
+  asio::steady_timer large_timer_{io_};
+  FairQueue large_requests_{/*pauses=*/true};
   asio::thread_pool encoder_{1};
   asio::thread_pool hasher_{1};
   rpc::ConnectProbe probe_;
