@@ -3,7 +3,6 @@
 
 With the target "kraft", the same expectations are checked against Kafka's StandardAuthorizer.
 """
-import itertools
 import sys
 
 import harness
@@ -235,7 +234,7 @@ def main():
             matrix.doomed_id = matrix.create_topic("app-doomed")
             if not matrix.is_kraft:
                 served = {api["apiKey"] for api in matrix.send(messages.api_versions())["apiKeys"]}
-                matrix.expect("APIs", served, {ENVELOPE, *itertools.chain(SASL, (key for key, *_ in REQUESTS.values()))})
+                matrix.expect("APIs", served, {ENVELOPE, *SASL, *(key for key, *_ in REQUESTS.values())})
             if allows_everyone:
                 matrix.check_allow_everyone()
             else:

@@ -2,6 +2,7 @@
 """Runs one broker for each way to authenticate to the controllers, and manages users and ACLs with Kafka's tools."""
 import harness
 import messages
+from controllers import FIRST_ID
 from messages import error_codes
 from processes import kafka_bin, run, say, wait_for
 from security import password_of
@@ -20,6 +21,25 @@ def start_brokers(cluster):
     usual = security.broker
     security.broker = lambda node, *addresses: {**usual(node, *addresses), **overrides[node]}
     cluster.add_brokers(*overrides)
+
+
+def check_blocked_broker_survives(cluster):
+    cluster.controllers.ctl("acl", "block", "User:broker-3")
+    cluster.controllers.nodes[FIRST_ID].expect("User:broker-3 may not fetch the log", 3)
+    cluster.controllers.ctl("acl", "unblock", "User:broker-3")
+    cluster.sync()
+    say("a blocked broker keeps running, and catches up when it is unblocked")
+
+
+def check_direct_clients(cluster):
+    address = cluster.controllers.kafka_addresses[FIRST_ID]
+    quorum = cluster.driver.admin(address, *messages.describe_quorum(), controllers=True)
+    assert quorum.get("observers") == "[1, 2, 3]", quorum
+    # The controller's certificate names only the address.
+    refusal = cluster.driver.admin(address.replace("127.0.0.1", "localhost"), *messages.describe_quorum(),
+                                   controllers=True)
+    assert "SslAuthenticationException" in refusal["errorMessage"], refusal
+    cluster.controllers.nodes[FIRST_ID].expect("the peer refused this controller's certificate")
 
 
 def main():
@@ -68,9 +88,8 @@ def main():
         wait_for("broker 3 to create __consumer_offsets",
                  lambda: not error_codes(cluster.driver.wire(broker.address, *find)))
         assert "User:broker-3" in cluster.controllers.ctl_text("history", "topic", "__consumer_offsets")
-        direct = cluster.driver.admin(next(iter(cluster.controllers.kafka_addresses.values())),
-                                      *messages.describe_quorum(), controllers=True)
-        assert direct.get("observers") == "[1, 2, 3]", direct
+        check_blocked_broker_survives(cluster)
+        check_direct_clients(cluster)
 
 
 if __name__ == "__main__":

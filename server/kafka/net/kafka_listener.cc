@@ -196,14 +196,14 @@ class KafkaListener::Loop final : private Host, private LoginHost {
     if (frame.size() <= Admission::kSmallFrameBytes) {
       return front_.OnRequest(id, frame);
     }
-    large_requests_.Push(ReadSteadyTime(),
-                         std::hash<std::string_view>()(front_.StandingOf(id).owner.name),
-                         [this, id, request = std::move(frame)](Now) {
-                           const auto peer = peers_.find(id);
-                           if (peer != peers_.end() && peer->second.connection->stream().is_open()) {
-                             front_.OnRequest(id, request);
-                           }
-                         });
+    large_requests_.Push(
+        ReadSteadyTime(), std::hash<std::string_view>()(front_.StandingOf(id).owner.name),
+        [this, id, request = std::move(frame)](Now) {
+          const auto peer = peers_.find(id);
+          if (peer != peers_.end() && peer->second.connection->stream().is_open()) {
+            front_.OnRequest(id, request);
+          }
+        });
     ScheduleLargeRequest();
   }
 
