@@ -313,8 +313,10 @@ void Daemon::StartNode() {
   if (config_.kafka_listener.has_value()) {
     kafka_ = std::make_unique<kafka::KafkaListener>(
         MakeKafkaConfig(config_, properties_, access),
-        kafka::KafkaListener::Options{static_cast<size_t>(config_.kafka_max_connections),
-                                      config_.security, security_->kafka_folder()},
+        kafka::KafkaListener::Options{
+            static_cast<size_t>(config_.kafka_max_connections), config_.security,
+            security_->kafka_folder(),
+            [this](std::optional<rpc::Validity> first) { security_->SetFirstKafkaExpiry(first); }},
         runner_, metrics_);
   }
   runner_.Start({.node = std::move(node),

@@ -15,6 +15,7 @@ import ssl
 import struct
 import subprocess
 import sys
+import time
 import unittest
 from pathlib import Path
 
@@ -275,6 +276,25 @@ class LoginTest(unittest.TestCase):
         wait_for("the connection of the removed CA to close", lambda: not before.is_open())
         self.assertTrue(after.is_open())
         self.assertGreater(self.metric('kvorum_tls_certificate_expiry_seconds{listener="kafka",of="own"}'), 0)
+
+    def test_revoked_and_expired_certificates_lose_their_connections(self):
+        self.start()
+        authority = self.security.authority
+        brief, end = authority.issue("brief"), time.strftime("%Y%m%d%H%M%SZ", time.gmtime(time.time() + 8))
+        run("openssl", "req", "-new", "-key", brief / "tls.key", "-subj", "/CN=brief", "-out", brief / "request")
+        (brief / "keystore.pem").write_text(
+            (brief / "tls.key").read_text() + authority.ca("-in", brief / "request", "-enddate", end))
+        clients = {user: self.connect(user) for user in ("brief", "stolen", "alice")}
+        self.assertTrue(all(client.is_open() for client in clients.values()))
+        expiry = 'kvorum_tls_certificate_expiry_seconds{listener="kafka",of="client"}'
+        wait_for("the expiry metric", lambda: 0 < self.metric(expiry) < 10)
+        authority.ca("-revoke", authority.issue("stolen") / "tls.crt")
+        (self.own_directory / "ca.crt").write_text(authority.certificate.read_text() + authority.ca("-gencrl"))
+        self.reload()
+        self.node.expect(" kafka closed .*CN=stolen.*revoked")
+        self.node.expect(" kafka closed .*CN=brief.*expired")
+        for user, client in clients.items():
+            self.assertEqual((client.is_open(), self.connect(user).is_open()), (user == "alice",) * 2, user)
 
     def test_files_converted_from_a_keystore_work(self):
         store, password = self.box.folder / "keystore.p12", "pass:secret"

@@ -46,6 +46,14 @@ class Authority:
             (directory / "keystore.pem").write_bytes(key.read_bytes() + certificate.read_bytes())
         return directory
 
+    def ca(self, *arguments: str | Path) -> str:
+        """Runs `openssl ca`, which can revoke a certificate or give it a short life."""
+        (self.folder / "index").touch()
+        (self.folder / "ca.cnf").write_text(
+            "[ca]\ndefault_ca=a\n[a]\ndatabase=index\ncertificate=ca.crt\nprivate_key=ca.key\ndefault_md=sha256\n"
+            "default_crl_days=30\nnew_certs_dir=.\nrand_serial=yes\npolicy=p\n[p]\ncommonName=supplied\n")
+        return run("openssl", "ca", "-config", "ca.cnf", "-batch", "-notext", *arguments, cwd=self.folder)
+
 
 class Security:
     """Secures the controller listener and the brokers' own listener with one mechanism, and turns ACLs on.

@@ -1,17 +1,19 @@
 #include "server/kafka/net/admission.h"
 
-#include <algorithm>
 #include <chrono>
 #include <utility>
+#include <vector>
 
 #include "server/base/errors.h"
 #include "server/base/status_macros.h"
 #include "server/security/certificate_owner.h"
+#include "server/security/tls_context.h"
 
 namespace kvorum::kafka {
 
 Admission::Admission(const KafkaListener::Options& options, BudgetRegistry* budgets)
     : security_(options.security),
+      certificates_(options.certificates),
       logins_({.resource = "kafka_logins",
                .description = "Kafka connections that have not authenticated yet",
                .max_count = kMaxLogins},
@@ -50,15 +52,18 @@ absl::StatusOr<SslHandle> Admission::Accept(const std::string& address, TimePoin
 }
 
 absl::Status Admission::Identify(const SSL& session, Ticket& ticket, Origin& origin) {
-  ticket.chain = ClientChain(session);
-  if (ticket.chain.empty()) {
+  const std::vector<tls::Certificate> sent = rpc::PeerChainOf(&session);
+  if (sent.empty()) {
     return absl::OkStatus();
   }
-  Refresh();
-  if (const std::string why = WhyExpired(TimePoint(), ticket); !why.empty()) {
-    return InvalidRequest(why);
+  // The handshake has not seen the revocation lists.
+  ticket.chain = std::make_unique<rpc::PeerChain>(certificates_, sent, tls::Role::kClient);
+  if (const std::string fault = ticket.chain->FindFault(std::chrono::system_clock::now());
+      !fault.empty()) {
+    return InvalidRequest(fault);
   }
-  const Reading<rpc::CertificateOwner> owner = rpc::KafkaOwnerOf(ticket.chain.front(), security_);
+  ticket.first_to_expire = rpc::FirstToExpireOf(ticket.chain->chain());
+  const Reading<rpc::CertificateOwner> owner = rpc::KafkaOwnerOf(sent.front(), security_);
   if (!owner.value.has_value()) {
     return InvalidRequest(owner.why);
   }
@@ -84,22 +89,11 @@ absl::Status Admission::Buffer(BudgetOwner owner, size_t bytes, Ticket& ticket) 
   return absl::OkStatus();
 }
 
-void Admission::Refresh() { version_ = tls_.has_value() ? tls_->Refresh() : 0; }
-
-std::string Admission::WhyExpired(TimePoint now, Ticket& ticket) const {
+std::string Admission::WhyExpired(TimePoint now, const Ticket& ticket) {
   if (now >= ticket.login_deadline) {
     return "the peer did not authenticate within 10 seconds";
   }
-  // Verifying a chain costs signatures, so it is repeated only when the result can have changed.
-  const tls::Time wall = std::chrono::system_clock::now();
-  const bool has_expired = std::any_of(ticket.chain.begin(), ticket.chain.end(),
-                                       [wall](const auto& link) { return link.not_after < wall; });
-  if (ticket.chain.empty() || (ticket.checked_version == version_ && !has_expired)) {
-    return "";
-  }
-  ticket.checked_version = version_;
-  const std::string why = tls_->FindRefusal(ticket.chain, wall);
-  return why.empty() ? why : "the peer's certificate is refused: " + why;
+  return ticket.chain == nullptr ? "" : ticket.chain->FindFault(std::chrono::system_clock::now());
 }
 
 }  // namespace kvorum::kafka

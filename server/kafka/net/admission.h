@@ -4,7 +4,6 @@
 #include <memory>
 #include <optional>
 #include <string>
-#include <vector>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
@@ -14,6 +13,7 @@
 #include "server/kafka/front/ports.h"
 #include "server/kafka/net/kafka_listener.h"
 #include "server/kafka/net/tls_context.h"
+#include "server/security/peer_chain.h"
 
 namespace kvorum::kafka {
 
@@ -33,8 +33,8 @@ class Admission {
     Budget::Lease connection;
     Budget::Lease buffer;
     TimePoint login_deadline = kNever;  // kNever once the connection is charged to its principal
-    std::vector<tls::Certificate> chain;
-    uint64_t checked_version = 0;  // of the files against which `chain` was last checked
+    std::unique_ptr<rpc::PeerChain> chain;         // null if the client sent no certificate
+    std::optional<rpc::Validity> first_to_expire;  // in that chain
   };
 
   Admission(const KafkaListener::Options& options, BudgetRegistry* budgets);
@@ -47,15 +47,13 @@ class Admission {
   absl::Status EndLogin(BudgetOwner owner, Ticket& ticket);
   absl::Status Buffer(BudgetOwner owner, size_t bytes, Ticket& ticket);
 
-  // Loads renewed certificates. Call it before a round of WhyExpired.
-  void Refresh();
   // Returns why an open connection must be closed, or an empty string.
-  std::string WhyExpired(TimePoint now, Ticket& ticket) const;
+  static std::string WhyExpired(TimePoint now, const Ticket& ticket);
 
  private:
   const SecuritySettings security_;
+  const std::shared_ptr<const rpc::CertificateFolder> certificates_;
   std::optional<TlsContext> tls_;
-  uint64_t version_ = 0;
   Budget logins_;
   Budget connections_;
   Budget buffers_;

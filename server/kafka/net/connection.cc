@@ -36,7 +36,7 @@ void Connection::ReadSize() {
       return Close(stream_.bytes_read() > 0 ? kCutOff : stream_.tls_error());
     }
     const absl::StatusOr<size_t> size = ParseFrameSize({size_.data(), size_.size()});
-    if (Check(size.status()) && Check(callbacks_.check_size(*size))) {
+    if (Check(size.status()) && Check(callbacks_.check_request(*size))) {
       SetTimeout(/*is_transfer=*/true);
       ReadBody(*size);
     }

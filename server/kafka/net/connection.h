@@ -31,7 +31,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
     // Called before the first request, after the TLS handshake if there is one.
     std::function<void()> on_ready;
     // Decides whether a request of this size may be read. An error closes the connection.
-    std::function<absl::Status(size_t size)> check_size;
+    std::function<absl::Status(size_t size)> check_request;
     // Accounts for the bytes that the connection is about to hold. An error closes the connection.
     std::function<absl::Status(size_t bytes)> reserve;
     std::function<void(std::string frame)> on_request;

@@ -19,6 +19,7 @@
 
 #include "client/common/scram/scram.h"
 #include "server/base/check.h"
+#include "server/base/errors.h"
 #include "server/base/log.h"
 #include "server/base/status_macros.h"
 #include "server/kafka/front/front.h"
@@ -52,7 +53,8 @@ std::string AddressOf(const asio::ip::address& address) {
 class KafkaListener::Loop final : private Host, private LoginHost {
  public:
   Loop(FrontConfig config, const Options& options, NodeRunner& runner, RequestObserver& observer)
-      : admission_(options, &runner.budgets()),
+      : on_first_expiry_(options.on_first_expiry),
+        admission_(options, &runner.budgets()),
         backend_(
             runner, observer, [this](std::function<void()> task) { Post(std::move(task)); },
             [this](std::vector<Fact> facts) { front_.OnFacts(std::move(facts)); }),
@@ -146,7 +148,7 @@ class KafkaListener::Loop final : private Host, private LoginHost {
         std::move(socket), *std::move(tls),
         Connection::Callbacks{
             .on_ready = [this, id, address] { OnReady(id, {.address = address}); },
-            .check_size = [this, id](size_t size) { return CheckSize(id, size); },
+            .check_request = [this, id](size_t size) { return CheckRequest(id, size); },
             .reserve = [this, id](size_t bytes) { return Reserve(id, bytes); },
             .on_request = [this, id](std::string frame) { OnRequest(id, std::move(frame)); },
             .on_closed = [this, id](std::string_view reason) { OnClosed(id, reason); }});
@@ -170,7 +172,11 @@ class KafkaListener::Loop final : private Host, private LoginHost {
     }
   }
 
-  absl::Status CheckSize(ConnectionId id, size_t size) const {
+  absl::Status CheckRequest(ConnectionId id, size_t size) const {
+    if (const std::string why = Admission::WhyExpired(ReadSteadyTime(), peers_.at(id).ticket);
+        !why.empty()) {
+      return InvalidRequest(why);
+    }
     const Front::Standing standing = front_.StandingOf(id);
     return size <= standing.max_request_bytes
                ? absl::OkStatus()
@@ -252,13 +258,15 @@ class KafkaListener::Loop final : private Host, private LoginHost {
                    problems - kMaxLogLines);
       }
     }
-    admission_.Refresh();
-    for (auto& [id, peer] : peers_) {
-      if (std::string why = admission_.WhyExpired(time, peer.ticket); !why.empty()) {
+    std::optional<rpc::Validity> first_to_expire;
+    for (const auto& [id, peer] : peers_) {
+      first_to_expire = rpc::Earlier(first_to_expire, peer.ticket.first_to_expire);
+      if (std::string why = Admission::WhyExpired(time, peer.ticket); !why.empty()) {
         peer.connection->Close(std::move(why));
       }
       peer.connection->CloseIfTimedOut(time);
     }
+    on_first_expiry_(first_to_expire);
     upkeep_timer_.expires_after(kUpkeepInterval);
     upkeep_timer_.async_wait([this](const asio::error_code&) { Upkeep(); });
   }
@@ -338,6 +346,7 @@ class KafkaListener::Loop final : private Host, private LoginHost {
     return bytes;
   }
 
+  const std::function<void(std::optional<rpc::Validity>)> on_first_expiry_;
   Admission admission_;
   asio::io_context io_{1};
   asio::steady_timer front_timer_{io_};

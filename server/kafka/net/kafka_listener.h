@@ -1,7 +1,9 @@
 #pragma once
 
 #include <cstddef>
+#include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 
 #include "absl/status/status.h"
@@ -21,6 +23,8 @@ class KafkaListener {
     size_t max_connections = 0;
     SecuritySettings security;
     std::shared_ptr<const rpc::CertificateFolder> certificates;  // null on an insecure listener
+    // Regularly receives the connected clients' certificate that expires first, on the Kafka loop.
+    std::function<void(std::optional<rpc::Validity>)> on_first_expiry;
   };
   struct Numbers {
     int64_t connections = 0;

@@ -5,9 +5,8 @@
 #include <memory>
 #include <string>
 #include <utility>
-#include <vector>
 
-#include "client/common/tls/certificate.h"
+#include "client/common/tls/identity.h"
 #include "client/common/tls/openssl_handles.h"
 #include "server/security/certificate_folder.h"
 
@@ -26,22 +25,15 @@ class TlsContext {
 
   // Returns the state for a new connection, or null if the certificates are unusable.
   SslHandle NewSession();
-  // Returns a number that changes whenever the folder's files do.
-  uint64_t Refresh();
-  // Returns why a client's chain is no longer accepted, or an empty string.
-  std::string FindRefusal(const std::vector<tls::Certificate>& chain, tls::Time now) const;
 
  private:
+  void Load();
+
   const std::shared_ptr<const rpc::CertificateFolder> folder_;
   const ClientCertificates clients_;
+  std::shared_ptr<const tls::Identity> identity_;  // that Load used last
   std::unique_ptr<SSL_CTX, tls::Freer<&SSL_CTX_free>> context_;
-  std::vector<tls::Certificate> authorities_;
-  std::string stamp_;
-  uint64_t version_ = 0;
 };
-
-// Returns the certificates that the client sent, the leaf first. It is empty if it sent none.
-std::vector<tls::Certificate> ClientChain(const SSL& session);
 
 // Describes OpenSSL's last error on this thread. Returns an empty string if the peer only closed
 // the connection.

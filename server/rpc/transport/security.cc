@@ -278,6 +278,11 @@ v1::NodeSecurity Security::Describe(const CallerPtr& caller) const {
   return out;
 }
 
+void Security::SetFirstKafkaExpiry(std::optional<Validity> first) {
+  MutexLock lock(mutex_);
+  first_kafka_expiry_ = first;
+}
+
 Security::Numbers Security::numbers() const {
   Numbers numbers;
   numbers.is_open = settings().accepts_plaintext();
@@ -296,6 +301,10 @@ Security::Numbers Security::numbers() const {
     const CertificateFolder::State state = kafka_folder_->state();
     numbers.are_files_valid = numbers.are_files_valid && state.problem.empty();
     AddCertificates("kafka", state, numbers.certificates);
+    MutexLock lock(mutex_);
+    if (first_kafka_expiry_.has_value()) {
+      numbers.certificates.push_back(NumbersOf("kafka", "client", *first_kafka_expiry_));
+    }
   }
   // Every connected client was seen within this period, because its long calls had to restart.
   const tls::Time since = std::chrono::system_clock::now() -

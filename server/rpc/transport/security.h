@@ -81,6 +81,8 @@ class Security {
 
   // Returns the certificates of the Kafka listener, or null without TLS or without that listener.
   std::shared_ptr<const CertificateFolder> kafka_folder() const { return kafka_folder_; }
+  // Sets the certificate that expires first among the Kafka listener's clients, for the metrics.
+  void SetFirstKafkaExpiry(std::optional<Validity> first) EXCLUDES_LOCK(mutex_);
 
   v1::NodeSecurity Describe(const CallerPtr& caller) const;
 
@@ -122,11 +124,12 @@ class Security {
   std::shared_ptr<grpc::ChannelCredentials> peer_credentials_;
   std::shared_ptr<PeerChains> answerers_;  // of outgoing connections, if they use TLS
 
-  Mutex mutex_;
+  mutable Mutex mutex_;
   CondVar wake_;
   bool is_stopping_ GUARDED_BY(mutex_) = false;
   bool is_reload_requested_ GUARDED_BY(mutex_) = false;
   TimePoint next_report_ GUARDED_BY(mutex_);  // for rejected plaintext connections
+  std::optional<Validity> first_kafka_expiry_ GUARDED_BY(mutex_);
   std::thread thread_;
 };
 
