@@ -53,7 +53,7 @@ absl::Status ClusterServiceImpl::AdmitSuperUser(const Context& context,
   if (listener_ == ListenerKind::kControllers) {
     KVORUM_RETURN_IF_ERROR(security_->CheckCaller(context, std::nullopt));
   }
-  KVORUM_ASSIGN_OR_RETURN(const CallerPtr caller, security_->FindCaller(context));
+  KVORUM_ASSIGN_OR_RETURN(const CallerPtr caller, security_->FindCaller(context, listener_));
   return check_super_user_(caller.get(), method);
 }
 

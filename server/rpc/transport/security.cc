@@ -207,11 +207,12 @@ std::shared_ptr<grpc::ServerCredentials> Security::ServerTls(ListenerKind listen
 
 std::shared_ptr<grpc::ChannelCredentials> Security::ForPeers() const { return peer_credentials_; }
 
-absl::StatusOr<CallerPtr> Security::FindCaller(const grpc::CallbackServerContext& context) {
+absl::StatusOr<CallerPtr> Security::FindCaller(const grpc::CallbackServerContext& context,
+                                               ListenerKind listener) {
   if (!has_tls()) {
     return CallerPtr();
   }
-  KVORUM_RETURN_IF_ERROR(side(ListenerKind::kClients).connections->CheckCall(context));
+  KVORUM_RETURN_IF_ERROR(side(listener).connections->CheckCall(context));
   return callers_->Find(context);
 }
 

@@ -63,8 +63,9 @@ class Security {
   // Returns the credentials for calling other controllers, which verify the peer's name.
   std::shared_ptr<grpc::ChannelCredentials> ForPeers() const;
 
-  // Returns the caller on the client listener, or nullptr if this node has no certificates.
-  absl::StatusOr<CallerPtr> FindCaller(const grpc::CallbackServerContext& context);
+  // Returns the caller of a call on `listener`, or nullptr if this node has no certificates.
+  absl::StatusOr<CallerPtr> FindCaller(const grpc::CallbackServerContext& context,
+                                       ListenerKind listener = ListenerKind::kClients);
   // Authorizes a call on the controller listener. If TLS is required, the caller must be a
   // controller that may act as `sender`.
   absl::Status CheckCaller(const grpc::CallbackServerContext& context,

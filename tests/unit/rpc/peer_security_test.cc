@@ -116,6 +116,18 @@ TEST_F(PeerSecurityTest, OnlySuperUsersMakeAClusterWhereAuthorizationIsOn) {
   EXPECT_EQ(host_.questions, 1);
 }
 
+TEST_F(PeerSecurityTest, WithoutAuthorizationAControllerOfASeparateCaCanInitializeANode) {
+  const testing::TestAuthority of_clients(directory_.path() + "/clients");
+  SecuritySettings settings = SettingsOf(of_clients.Give("controller-1"));
+  settings.tls_controller_directory = authority_.Give("controller-1");
+  Listen(settings);
+  grpc::ClientContext context;
+  v1::InitializeResponse response;
+  const grpc::Status status = Connect(Open(SettingsOf(authority_.Give("controller-2"))))
+                                  ->Initialize(&context, {}, &response);
+  EXPECT_TRUE(status.ok()) << status.error_message();
+}
+
 TEST_F(PeerSecurityTest, AControllerCannotInitializeOrJoinANodeOnTheControllerListener) {
   SecuritySettings settings = SettingsOf(authority_.Give("controller-1"));
   settings.authorization = AuthorizationMode::kOn;
