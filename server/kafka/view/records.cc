@@ -20,11 +20,14 @@ std::vector<int32_t> BrokerIds(const google::protobuf::RepeatedField<int32_t>& i
   return {ids.begin(), ids.end()};
 }
 
-// An empty id becomes the zero id, which Kafka calls UNASSIGNED.
+// Kafka's id for a replica whose broker chooses the directory. The zero id and an empty list also
+// count as online, but a broker with an offline directory refuses to create such a replica.
+constexpr Uuid kUnassignedLogDir{{0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 1}};
+
 std::vector<Uuid> DirectoryIdsOf(const google::protobuf::RepeatedPtrField<std::string>& ids) {
   std::vector<Uuid> directories;
   for (const std::string& id : ids) {
-    directories.push_back(id.empty() ? Uuid() : IdOf(id));
+    directories.push_back(id.empty() ? kUnassignedLogDir : IdOf(id));
   }
   return directories;
 }
@@ -112,8 +115,7 @@ std::optional<PartitionRecord> Translate(const v1::PartitionRecord& in) {
                       .leader_epoch = in.leader_epoch(),
                       .partition_epoch = in.partition_epoch(),
                       .directories = DirectoryIdsOf(in.directories())};
-  // An empty list would mean MIGRATING. A broker with an offline directory creates no such replica.
-  out.directories.resize(out.replicas.size());
+  out.directories.resize(out.replicas.size(), kUnassignedLogDir);
   if (in.leader_recovery_state() != v1::LEADER_RECOVERY_STATE_RECOVERED) {
     out.leader_recovery_state = static_cast<int8_t>(in.leader_recovery_state());
   }
@@ -141,7 +143,7 @@ std::optional<PartitionChangeRecord> Translate(const v1::PartitionChangeRecord& 
   }
   if (!in.replicas().empty()) {
     out.replicas = BrokerIds(in.replicas());
-    out.directories.emplace(out.replicas->size());  // a broker needs one for each replica
+    out.directories.emplace(out.replicas->size(), kUnassignedLogDir);
   }
   if (!in.directories().empty()) {
     out.directories = DirectoryIdsOf(in.directories());

@@ -17,7 +17,7 @@
 namespace kvorum {
 
 // Kafka's id for a log directory that is offline and whose own id is unknown.
-inline constexpr Uuid kLostLogDir{{0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 1}};
+inline constexpr Uuid kLostLogDir{{0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 2}};
 
 inline bool Contains(const std::vector<Uuid>& log_dirs, const Uuid& id) {
   return std::find(log_dirs.begin(), log_dirs.end(), id) != log_dirs.end();

@@ -1,9 +1,11 @@
 import java.util.Arrays;
 import java.util.List;
 import java.util.Locale;
+import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import org.apache.kafka.common.DirectoryId;
 import org.apache.kafka.common.Uuid;
 import org.apache.kafka.common.message.DescribeClientQuotasRequestData;
 import org.apache.kafka.common.message.VotersRecord;
@@ -13,6 +15,9 @@ import org.apache.kafka.metadata.BrokerRegistration;
 
 /** Describes Kafka's image in the lines that facts.cc writes for ours. */
 final class Facts {
+  private static final Map<Uuid, Object> RESERVED_DIRECTORIES =
+      Map.of(DirectoryId.UNASSIGNED, "UNASSIGNED", DirectoryId.LOST, "LOST");
+
   private final Set<String> lines = new TreeSet<>();
 
   static Set<String> of(MetadataImage image, VotersRecord voters) {
@@ -125,9 +130,9 @@ final class Facts {
                     p.leaderRecoveryState));
     for (var partition : topic.partitions().entrySet()) {
       for (int replica : partition.getValue().replicas) {
-        add(
-            "replica %s-%s on %s in %s",
-            topic.name(), partition.getKey(), replica, partition.getValue().directory(replica));
+        Uuid directory = partition.getValue().directory(replica);
+        Object name = RESERVED_DIRECTORIES.getOrDefault(directory, directory);
+        add("replica %s-%s on %s in %s", topic.name(), partition.getKey(), replica, name);
       }
     }
   }

@@ -54,7 +54,7 @@ public final class Histories {
           " RECOVERING",
           " stopping",
           "^replica .* in [1-9]",
-          "^replica .* in 0{31}1$",
+          "^replica .* in LOST",
           "^BrokerRegistrationChangeRecord with directories",
           "^config TOPIC",
           "^config GROUP",

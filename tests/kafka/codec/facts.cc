@@ -71,8 +71,10 @@ void AddTopicFacts(const MetadataImage& image, Facts& facts) {
                       Ids(partition.removing), partition.leader.value(), partition.leader_epoch,
                       partition.partition_epoch, is_recovered ? "RECOVERED" : "RECOVERING"));
       for (const BrokerId replica : partition.replicas) {
+        const Uuid directory = partition.DirectoryOf(replica);
+        const std::string name = directory == kLostLogDir ? "LOST" : HexOf(directory);
         facts.push_back(fmt::format("replica {}-{} on {} in {}", *topic.name, index,
-                                    replica.value(), HexOf(partition.DirectoryOf(replica))));
+                                    replica.value(), directory.is_zero() ? "UNASSIGNED" : name));
       }
     }
   }
