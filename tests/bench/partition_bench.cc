@@ -74,6 +74,27 @@ void FenceSome(LoneLeader& bench, int32_t brokers) {
   Line("unfence: nothing is leaderless", fmt::format("{:.2f} ms", Median(unfenced)));
 }
 
+// Returns the memory of a copy of `topics` whose replicas are spread over `log_dirs` directories of
+// each broker, or have no recorded directories if that is 0.
+size_t BytesWithLogDirs(const TopicsImage& topics, int32_t log_dirs) {
+  const size_t before = HeapBytes();
+  TopicsImage copy;
+  TopicsCursor cursor = topics.Records();
+  for (v1::MetadataRecord record; cursor.Next(record); record.Clear()) {
+    if (record.has_topic()) {
+      copy.Replay(record.topic(), Offset(0));
+      continue;
+    }
+    v1::PartitionRecord& partition = *record.mutable_partition();
+    for (int i = 0; log_dirs > 0 && i < partition.replicas_size(); ++i) {
+      partition.add_directories(
+          fmt::format("{:08}{:08}", partition.replicas(i), partition.partition_index() % log_dirs));
+    }
+    copy.Replay(partition, Offset(0));
+  }
+  return HeapBytes() - before;
+}
+
 int RunInProcess(const PartitionBenchOptions& options) {
   LoneLeader bench;
   bench.Elect();
@@ -109,6 +130,11 @@ int RunInProcess(const PartitionBenchOptions& options) {
        fmt::format("{:.1f} B", static_cast<double>(one) / count));
   bench.Elect();
   FenceSome(bench, options.brokers);
+  for (const int32_t log_dirs : {0, 12}) {
+    Line(fmt::format("memory with {} recorded log directories, per partition", log_dirs),
+         fmt::format("{:.1f} B",
+                     static_cast<double>(BytesWithLogDirs(bench.topics(), log_dirs)) / count));
+  }
   return 0;
 }
 

@@ -11,10 +11,9 @@ import sys
 
 import harness
 import messages
-from processes import HERE, built_once, digest, kafka_bin, run, say, wait_for
+from processes import HERE, built_once, confluent_kafka, digest, kafka_bin, run, say, wait_for
 from traffic import COPY, SOURCE, Traffic
 
-CONFLUENT_KAFKA = "2.12.2"
 OLD_CLIENT = "3.9.1"
 probe_numbers = itertools.count()
 
@@ -47,10 +46,7 @@ def check_client(cluster, name, *command):
 
 
 def librdkafka(cluster):
-    packages = built_once(f"confluent-kafka-{CONFLUENT_KAFKA}", lambda directory: run(
-        sys.executable, "-m", "pip", "install", "--quiet", "--target", directory,
-        f"confluent-kafka=={CONFLUENT_KAFKA}"))
-    check_client(cluster, "librdkafka", "env", f"PYTHONPATH={packages}", sys.executable,
+    check_client(cluster, "librdkafka", "env", f"PYTHONPATH={confluent_kafka()}", sys.executable,
                  HERE / "clients/librdkafka_client.py")
 
 

@@ -131,27 +131,37 @@ class ListenerTest(unittest.TestCase):
         self.assertEqual(self.fetch_error(), -1)
         self.kvorum.nodes[FIRST_ID].expect(" kafka .*kafka enable")
 
-    def assert_closed_to_brokers(self):
+    def assert_closed_until_resumed(self):
         self.kvorum.ctl("status", "--wait")
         self.assertNotEqual(self.fetch_error(), 0)
         self.kvorum.nodes[FIRST_ID].expect("(?i)^(?=.*kafka)(?=.*(restored|recovered (?!log_start))).*")
-        # Neither resuming nor a restart may open it.
+        # Neither --trust-backup nor a restart may open it.
         with contextlib.suppress(AssertionError):
             self.kvorum.ctl("cluster", "resume", "--trust-backup")
         self.kvorum.nodes[FIRST_ID].kill()
         self.kvorum.start(FIRST_ID)
         self.kvorum.ctl("topic", "list")
         self.assertNotEqual(self.fetch_error(), 0)
+        # That fetch shows a running broker, until it is 3 seconds old.
+        with self.assertRaisesRegex(AssertionError, "brokers are running: 1"):
+            self.kvorum.ctl("cluster", "resume", "--brokers-stopped")
 
-    def test_restored_cluster_is_closed_to_brokers(self):
+        def resume():
+            with contextlib.suppress(AssertionError):
+                return self.kvorum.ctl("cluster", "resume", "--brokers-stopped")
+        committed = wait_for("the cluster to resume", resume, interval=0.5)["header"]["committed"]
+        self.assertGreater(int(committed["offset"]), 1 << 40)
+        wait_for("the listener to serve brokers", lambda: self.fetch_error() == 0)
+
+    def test_restored_cluster_is_closed_until_it_is_resumed(self):
         self.start_serving()
         self.kvorum.ctl("backup", "save", self.box.folder / "backup")
         self.kvorum.nodes[FIRST_ID].kill()
         shutil.rmtree(self.kvorum.data_dir(FIRST_ID))
         self.kvorum.init("--from-backup", self.box.folder / "backup")
-        self.assert_closed_to_brokers()
+        self.assert_closed_until_resumed()
 
-    def test_recovered_cluster_is_closed_to_brokers(self):
+    def test_recovered_cluster_is_closed_until_it_is_resumed(self):
         self.kvorum = Kvorum(self.box, 3, BIN_DIR)
         self.start_serving()
         for node in (FIRST_ID + 1, FIRST_ID + 2):
@@ -159,7 +169,7 @@ class ListenerTest(unittest.TestCase):
         self.kvorum.nodes[FIRST_ID].kill()
         run(BIN_DIR / "kvorumd", "recover", "apply", "--data-dir", self.kvorum.data_dir(FIRST_ID), "--yes-lose-data")
         self.kvorum.start(FIRST_ID)
-        self.assert_closed_to_brokers()
+        self.assert_closed_until_resumed()
 
 
 if __name__ == "__main__":

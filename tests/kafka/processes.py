@@ -18,6 +18,7 @@ from quorum import TOP as TOP, Process as Process, run as run  # noqa: E402
 
 BUILD = HERE.parents[1] / "build/kafka"
 NEWEST = "4.4.0"
+CONFLUENT_KAFKA = "2.12.2"
 # Brokers take these releases in turn. KRaft controllers and clients always use the newest one.
 VERSIONS = os.environ.get("KAFKA_VERSIONS", NEWEST).split(",")
 
@@ -56,6 +57,13 @@ def built_once(name: str, build: Callable[[Path], object]) -> Path:
             build(directory)
             (directory / "complete").touch()
     return directory
+
+
+def confluent_kafka() -> Path:
+    """Returns the directory that holds the Python client."""
+    return built_once(f"confluent-kafka-{CONFLUENT_KAFKA}", lambda directory: run(
+        sys.executable, "-m", "pip", "install", "--quiet", "--target", directory,
+        f"confluent-kafka=={CONFLUENT_KAFKA}"))
 
 
 class Sandbox:
