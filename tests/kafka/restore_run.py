@@ -49,7 +49,8 @@ class Site:
     def __init__(self, programs, kafka):
         self.machines = machines.Machines(programs, [*CONTROLLERS, *BROKERS.values()])
         (machines.ROOT / "kafka").mkdir()
-        machines.run("mount", "--bind", kafka.parent, machines.ROOT / "kafka")
+        for host in BROKERS.values():
+            self.machines.on(host, f"mount --bind {kafka.parent} {machines.ROOT}/kafka")
         for tool in ("kafka-server-start", "kafka-dump-log"):
             (machines.ROOT / f"tools/{tool}.sh").symlink_to(machines.ROOT / "kafka/bin" / tool)
         self.shell = typed_manual.Shell(str(machines.HOME), machines.PATH)
@@ -68,7 +69,6 @@ class Site:
                                 + f"node.id={node}\nlisteners=PLAINTEXT://{host}:9092\n")
             self.machines.on(host, f"mkdir -p {DATA} && printf 'version=1\\ncluster.id=prod\\nnode.id={node}\\n"
                              f"directory.id={kafka_uuid(node)}\\n' >{DATA}/meta.properties && systemctl start kafka")
-        self.wait_until_healthy()
 
     def ctl(self, words, code=0):
         output, actual = self.shell.run(f"kvorumctl --timeout 60s {words}")
@@ -79,8 +79,13 @@ class Site:
         return json.loads(self.ctl(f"-o json topic describe {topic}"))["partitions"]
 
     def wait_until_healthy(self):
-        wait_for("three brokers with all replicas in sync", lambda: re.search(
-            r"data plane healthy.*3 of 3 brokers", self.shell.run("kvorumctl status")[0], re.DOTALL), interval=1)
+        def is_healthy():
+            for host in BROKERS.values():
+                log = self.machines.on(host, "test ! -e /run/kafka.code || tail /run/kafka.log")
+                assert not log, f"{host} exited: {log}"
+            status = self.shell.run("kvorumctl status")[0]
+            return "data plane healthy" in status and "3 of 3 brokers are active" in status
+        wait_for("three brokers with all replicas in sync", is_healthy, interval=1)
 
     def create(self, topic, *replicas, flags=""):
         self.ctl(f"topic create {topic} --assignment 0:{','.join(map(str, replicas))} {flags}")
@@ -232,6 +237,7 @@ def main():
     typed_manual.enter_namespaces()
     site = Site(sys.argv[1], kafka)
     try:
+        site.wait_until_healthy()
         {"restore": restore, "recover": recover}[sys.argv[2]](site)
         site.run(RUNBOOK["6"][1:])
         site.wait_until_healthy()
