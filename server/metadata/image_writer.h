@@ -23,8 +23,6 @@ class ImageCursor {
   // Sets `record` to the next one; false at the end.
   bool Next(v1::MetadataRecord& record);
 
-  TopicsCursor& topics() { return std::get<TopicsCursor>(cursors_); }
-
  private:
   template <typename Image>
   using CursorOf = typename Image::Cursor;

@@ -13,6 +13,8 @@ CommitReader::Next CommitReader::FindNext(const CommittedTail& ring, bool is_fil
   if (!backlog_.empty()) {
     current_ = std::move(backlog_.front());
     backlog_.pop_front();
+    current_bytes_ = current_->bytes;
+    backlog_bytes_ -= current_bytes_;
     return Next::kCommit;
   }
   if (position_ == ring.end()) {
@@ -21,6 +23,7 @@ CommitReader::Next CommitReader::FindNext(const CommittedTail& ring, bool is_fil
   switch (ring.Locate(position_)) {
     case CommittedTail::Place::kFound:
       current_ = ring.EntryAt(position_.offset);
+      current_bytes_ = is_filtered ? current_->bytes : 0;
       return Next::kCommit;
     case CommittedTail::Place::kBelow:
       return Next::kNotHere;
@@ -42,6 +45,7 @@ bool CommitReader::AddPart(MessageBuilder& message) {
   if (++next_part_ == current_->parts.size()) {
     position_ = {current_->to, current_->epoch};
     current_.reset();
+    current_bytes_ = 0;
     next_part_ = 0;
   }
   return true;

@@ -24,7 +24,12 @@ class CommitReader {
 
   void MoveTo(OffsetAndEpoch position) { position_ = position; }
   // Appends the next commit that was read from the log.
-  void AddFromLog(TailEntryPtr entry) { backlog_.push_back(std::move(entry)); }
+  void AddFromLog(TailEntryPtr entry) {
+    backlog_bytes_ += entry->bytes;
+    backlog_.push_back(std::move(entry));
+  }
+  // Returns the size of the commits that this reader keeps alive, except those of the common ring.
+  size_t buffered_bytes() const { return backlog_bytes_ + current_bytes_; }
 
   enum class Next {
     kCommit,   // a commit can be added
@@ -41,6 +46,8 @@ class CommitReader {
   std::deque<TailEntryPtr> backlog_;  // bounded by one read
   TailEntryPtr current_;              // the next commit; partly added if next_part_ > 0
   size_t next_part_ = 0;
+  size_t backlog_bytes_ = 0;
+  size_t current_bytes_ = 0;
 };
 
 }  // namespace kvorum::publish

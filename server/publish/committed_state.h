@@ -8,6 +8,7 @@
 
 #include "server/base/ids.h"
 #include "server/metadata/metadata_image.h"
+#include "server/publish/acl_changes.h"
 #include "server/publish/committed_tail.h"
 #include "server/publish/committed_update.h"
 #include "server/publish/filtered_tails.h"
@@ -47,9 +48,9 @@ class CommittedState {
   // Returns the newest image, or null while the node is turning it into the next one.
   std::shared_ptr<const MetadataImage> Image() const { return image_.lock(); }
 
-  // Returns the ACLs of the newest image, or null if there is no image or ACLs are not checked.
-  const std::shared_ptr<const AclsImage>& acls() const { return acls_; }
-  // Returns true if the image, and so acls(), covers every commit in the ring.
+  // Follows the newest image, but only if authorization is on.
+  const AclChanges& acl_changes() const { return acl_changes_; }
+  // Returns true if the image, and so its ACLs, covers every commit in the ring.
   bool is_between_commits() const { return is_known_ && position_ == tail_.end(); }
 
   const CommittedTail& tail() const { return tail_; }
@@ -65,8 +66,7 @@ class CommittedState {
   FilteredTails filtered_;
   // A weak pointer, because the node updates an unshared image in place instead of copying it.
   std::weak_ptr<const MetadataImage> image_;
-  // A strong pointer, so that changed ACLs always have a different address.
-  std::shared_ptr<const AclsImage> acls_;
+  AclChanges acl_changes_;
   bool is_known_ = false;
   OffsetAndEpoch position_;
   LeaderView leader_;

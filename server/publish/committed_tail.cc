@@ -30,10 +30,31 @@ void CommittedTail::Append(TailEntryPtr entry) {
   bytes_ += entry->bytes;
   entries_.push_back(std::move(entry));
   while (bytes_ > max_bytes_ && entries_.size() > 1) {
-    start_ = {entries_.front()->to, entries_.front()->epoch};
-    bytes_ -= entries_.front()->bytes;
-    entries_.pop_front();
+    DropOldest();
   }
+}
+
+void CommittedTail::DropOldest() {
+  start_ = {entries_.front()->to, entries_.front()->epoch};
+  bytes_ -= entries_.front()->bytes;
+  entries_.pop_front();
+}
+
+void CommittedTail::TrimTo(size_t limit) {
+  while (bytes_ > limit) {
+    DropOldest();
+  }
+}
+
+bool CommittedTail::IsWithin(Offset offset, size_t limit) const {
+  size_t total = 0;
+  for (auto it = entries_.rbegin(); it != entries_.rend() && (*it)->from >= offset; ++it) {
+    total += (*it)->bytes;
+    if (total > limit || (*it)->from == offset) {
+      return total <= limit;
+    }
+  }
+  return offset >= end_.offset;
 }
 
 void CommittedTail::ResetTo(OffsetAndEpoch at) {

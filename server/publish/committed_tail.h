@@ -35,6 +35,11 @@ class CommittedTail {
   // A snapshot took the node past the end: nothing before `at` is here.
   void ResetTo(OffsetAndEpoch at);
 
+  // Drops the oldest entries, and if necessary all, until at most `limit` bytes remain.
+  void TrimTo(size_t limit);
+  // Returns true if a reader at `offset` can catch up from this ring with at most `limit` bytes.
+  bool IsWithin(Offset offset, size_t limit) const;
+
   enum class Place { kFound, kBelow, kAbove, kDiverged };
   // Where a reader that has everything below `at` stands: kFound if `at` is the start of an entry
   // or the end; kDiverged if the ring covers `at` but knows no such boundary of that epoch.
@@ -49,6 +54,8 @@ class CommittedTail {
   size_t bytes() const { return bytes_; }
 
  private:
+  void DropOldest();
+
   size_t max_bytes_;
   size_t bytes_ = 0;
   OffsetAndEpoch start_;  // epoch: of the record below the first entry; -1 if not known

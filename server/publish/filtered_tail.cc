@@ -8,6 +8,12 @@
 #include "server/publish/encode_update.h"
 
 namespace kvorum::publish {
+namespace {
+
+// The memory of an entry without its encoded parts. It dominates in a ring of empty commits.
+constexpr size_t kEntryOverheadBytes = 224;
+
+}  // namespace
 
 std::vector<v1::MetadataRecord> DecodeCommitted(const CommittedUpdate& update) {
   if (update.payload == nullptr) {
@@ -26,6 +32,7 @@ TailEntryPtr MakeFilteredEntry(v1::Commit commit, Offset from, const v1::Positio
   entry->from = from;
   entry->to = Offset(to.offset());
   entry->epoch = Epoch(to.epoch());
+  entry->bytes = kEntryOverheadBytes;
   entry->parts = EncodeFilteredCommit(std::move(commit), max_message_bytes);
   for (const EncodedUpdate& part : entry->parts) {
     entry->bytes += part.bytes();
@@ -39,10 +46,7 @@ FilteredTail::FilteredTail(std::shared_ptr<const SubscriptionFilter> filter, Off
   ResetTo(start);
 }
 
-void FilteredTail::ResetTo(OffsetAndEpoch position) {
-  seen_ = position;
-  tail_.ResetTo(position);
-}
+void FilteredTail::ResetTo(OffsetAndEpoch position) { tail_.ResetTo(position); }
 
 FilteredTail::Move FilteredTail::MoveOf(const CommitInContext& commit,
                                         const TouchedTopics::Change& topic) const {
@@ -138,14 +142,16 @@ bool FilteredTail::IsInScope(const CommitInContext& commit, size_t index) const 
   return move.before && (move.after || topic->after == nullptr);
 }
 
-void FilteredTail::OnCommit(const CommitInContext& commit) {
+void FilteredTail::OnCommit(const CommitInContext& commit, const Candidates& candidates) {
   v1::Commit out;
   v1::Commit entered;
   if (filter_->is_by_host()) {
     TellTopicMoves(commit, out, entered);
     TellPartitionMoves(commit, out, entered);
   }
-  for (size_t i = 0; i < commit.records.size(); ++i) {
+  const size_t count = candidates.is_all ? commit.records.size() : candidates.indexes.size();
+  for (size_t n = 0; n < count; ++n) {
+    const size_t i = candidates.is_all ? n : candidates.indexes[n];
     if (IsInScope(commit, i)) {
       AddIfWanted(commit.records[i], commit.update.from + static_cast<int64_t>(i), out);
     }
@@ -153,22 +159,21 @@ void FilteredTail::OnCommit(const CommitInContext& commit) {
   // Last: a topic may have taken the name of one that the same commit removed.
   out.mutable_records()->MergeFrom(entered.records());
   out.mutable_offsets()->MergeFrom(entered.offsets());
-  seen_ = {commit.update.to, commit.update.epoch};
   if (!out.records().empty() || !out.left_scope().empty()) {
-    AppendEntry(std::move(out));
+    AppendEntry(std::move(out), {commit.update.to, commit.update.epoch});
   }
 }
 
-void FilteredTail::Flush() {
+void FilteredTail::Flush(OffsetAndEpoch end) {
   KVORUM_MUTANT(FilteredStandsStill, return;);
-  if (seen_ != tail_.end()) {
-    AppendEntry(v1::Commit());
+  if (end != tail_.end()) {
+    AppendEntry(v1::Commit(), end);
   }
 }
 
-void FilteredTail::AppendEntry(v1::Commit commit) {
+void FilteredTail::AppendEntry(v1::Commit commit, OffsetAndEpoch end) {
   tail_.Append(MakeFilteredEntry(std::move(commit), tail_.end().offset,
-                                 ToPosition(seen_, limits_.generation), limits_.max_message_bytes));
+                                 ToPosition(end, limits_.generation), limits_.max_message_bytes));
 }
 
 }  // namespace kvorum::publish

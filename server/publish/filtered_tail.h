@@ -9,6 +9,7 @@
 #include "server/metadata/metadata_image.h"
 #include "server/publish/committed_tail.h"
 #include "server/publish/committed_update.h"
+#include "server/publish/filter_index.h"
 #include "server/publish/subscription_filter.h"
 #include "server/publish/touched_topics.h"
 
@@ -46,13 +47,17 @@ class FilteredTail {
   FilteredTail(std::shared_ptr<const SubscriptionFilter> filter, OffsetAndEpoch start,
                const Limits& limits);
 
-  void OnCommit(const CommitInContext& commit);
-  // After a run of commits: what was left out since the last entry becomes an empty one.
-  void Flush();
+  // May be omitted for a commit without candidates.
+  void OnCommit(const CommitInContext& commit, const Candidates& candidates);
+  // Ends a run of commits at `end`. Those that were left out since the last entry become an empty
+  // one.
+  void Flush(OffsetAndEpoch end);
+  void TrimTo(size_t bytes) { tail_.TrimTo(bytes); }
   // A snapshot took the node past the end.
   void ResetTo(OffsetAndEpoch position);
 
   const CommittedTail& tail() const { return tail_; }
+  const std::shared_ptr<const SubscriptionFilter>& filter() const { return filter_; }
 
  private:
   // Whether a thing that a commit touches was in the scope before it, and is in it after.
@@ -71,12 +76,11 @@ class FilteredTail {
   void AddIfWanted(const v1::MetadataRecord& record, Offset offset, v1::Commit& out) const;
   // Whether the commit's record number `index` is told as it is, if its kind is wanted.
   bool IsInScope(const CommitInContext& commit, size_t index) const;
-  void AppendEntry(v1::Commit commit);
+  void AppendEntry(v1::Commit commit, OffsetAndEpoch end);
 
   std::shared_ptr<const SubscriptionFilter> filter_;
   Limits limits_;
   CommittedTail tail_;
-  OffsetAndEpoch seen_;  // commits below it are in entries, or left out
 };
 
 }  // namespace kvorum::publish

@@ -1,14 +1,21 @@
 #include "server/publish/filtered_tails.h"
 
-#include <fmt/format.h>
-
+#include <algorithm>
 #include <utility>
 
 #include "server/base/errors.h"
+#include "server/base/mutants.h"
+#include "server/base/status_macros.h"
 #include "server/metadata/metadata_delta.h"
 
 namespace kvorum::publish {
 namespace {
+
+// The byte limit of filters grows with their count limit, if that is above the default.
+constexpr size_t kMinFilterBytes = size_t{64} << 20;
+constexpr size_t kBytesPerFilter = size_t{64} << 10;
+// Every ring may hold this much without a charge, so that small commits never need a log read.
+constexpr size_t kFreeRingBytes = size_t{16} << 10;
 
 std::shared_ptr<const MetadataImage> ApplyTo(const MetadataImage& before,
                                              const CommittedUpdate& update,
@@ -24,6 +31,19 @@ std::shared_ptr<const MetadataImage> ApplyTo(const MetadataImage& before,
 }
 
 }  // namespace
+
+FilteredTails::FilteredTails(const PublisherConfig& config)
+    : config_(config),
+      filters_({.resource = "filters",
+                .description = "distinct filters",
+                .max_count = config.max_filters,
+                .max_bytes = std::max(kMinFilterBytes, config.max_filters * kBytesPerFilter),
+                .setting = "stream-max-filters"},
+               config.budgets),
+      buffers_({.resource = "filtered_commits",
+                .description = "filtered commits",
+                .max_bytes = config.filtered_total_max_bytes},
+               config.budgets) {}
 
 void FilteredTails::OnCommit(const CommittedUpdate& update) {
   if (!rings_.empty()) {
@@ -48,7 +68,8 @@ void FilteredTails::OnImage(std::shared_ptr<const MetadataImage> image) {
   }
   run_.clear();
   for (auto& [id, ring] : rings_) {
-    ring.tail.Flush();
+    ring.tail.Flush(provenance.position());
+    Charge(ring);
   }
   image_ = std::move(image);
 }
@@ -57,8 +78,32 @@ void FilteredTails::Feed(const CommittedUpdate& update,
                          const std::vector<v1::MetadataRecord>& records,
                          const MetadataImage& before, const MetadataImage& after) {
   const TouchedTopics touched(records, before, after);
-  for (auto& [id, ring] : rings_) {
-    ring.tail.OnCommit({update, records, touched, before, after});
+  std::map<uint64_t, Candidates> matches = index_.Match(records, touched);
+  [[maybe_unused]] const auto match_all = [&] {
+    for (const auto& item : rings_) {
+      matches[item.first].is_all = true;
+    }
+  };
+  KVORUM_MUTANT(EntryRemovalUnfiltered, match_all());
+  KVORUM_MUTANT(ConfigsUnscoped, match_all());
+  for (const auto& [id, candidates] : matches) {
+    Ring& ring = rings_.at(id);
+    ring.tail.OnCommit({update, records, touched, before, after}, candidates);
+    Charge(ring);
+  }
+}
+
+void FilteredTails::Charge(Ring& ring) {
+  const size_t wanted = std::max(ring.tail.tail().bytes(), kFreeRingBytes) - kFreeRingBytes;
+  const size_t held = ring.buffer.amount().bytes;
+  if (!ring.buffer || wanted == held) {
+    return;
+  }
+  // Not TryResize, because a shorter ring is normal and must not count as a refusal.
+  if (wanted < held || buffers_.Check({ring.owner}, {.bytes = wanted - held}).ok()) {
+    ring.buffer.Resize({.bytes = wanted});
+  } else {
+    ring.tail.TrimTo(held + kFreeRingBytes);
   }
 }
 
@@ -73,27 +118,35 @@ void FilteredTails::ResetTo(std::shared_ptr<const MetadataImage> image) {
   image_ = std::move(image);
 }
 
-absl::Status FilteredTails::CheckRoom(const SubscriptionFilter& filter) const {
-  if (rings_.size() < config_.max_filters || rings_.contains(filter.id())) {
-    return absl::OkStatus();
+absl::StatusOr<const FilteredTail*> FilteredTails::Acquire(
+    const std::shared_ptr<const SubscriptionFilter>& filter, BudgetOwner owner,
+    std::shared_ptr<const MetadataImage> image) {
+  auto found = rings_.find(filter->id());
+  if (found == rings_.end()) {
+    const Amount amount{.count = 1, .bytes = filter->MemoryBytes()};
+    if (!filters_.Check(owner, amount).ok()) {
+      DropUnusedSince(kNever);
+    }
+    KVORUM_ASSIGN_OR_RETURN(Budget::Lease slot, filters_.Acquire(owner, amount));
+    const FilteredTail::Limits limits{config_.generation, config_.filtered_tail_max_bytes,
+                                      config_.max_message_bytes};
+    found = rings_.try_emplace(filter->id(), filter, image->provenance().position(), limits).first;
+    found->second.owner = owner.name;
+    found->second.slot = std::move(slot);
+    if (!owner.has_reserve) {
+      found->second.buffer = *buffers_.Acquire(owner, {});
+    }
+    index_.Add(*filter);
+  } else if (*found->second.tail.filter() != *filter) {
+    // The id is not a cryptographic hash, and sharing the ring would bypass authorization.
+    return MakeError(ErrorReason::CLASS_SHED,
+                     "a different filter with the same id is in use; change the filter");
   }
-  return MakeError(
-      ErrorReason::CLASS_SHED,
-      fmt::format(
-          "this controller has reached its limit of {} different filters; use another controller",
-          config_.max_filters));
-}
-
-const CommittedTail& FilteredTails::Acquire(const std::shared_ptr<const SubscriptionFilter>& filter,
-                                            std::shared_ptr<const MetadataImage> image) {
-  const FilteredTail::Limits limits{config_.generation, config_.filtered_tail_max_bytes,
-                                    config_.max_message_bytes};
-  Ring& ring = rings_.try_emplace(filter->id(), filter, image->provenance().position(), limits)
-                   .first->second;
+  Ring& ring = found->second;
   image_ = std::move(image);
   ++ring.subscribers;
   ring.unused_since = kNever;
-  return ring.tail.tail();
+  return &ring.tail;
 }
 
 void FilteredTails::Release(TimePoint now, const SubscriptionFilter& filter) {
@@ -103,11 +156,18 @@ void FilteredTails::Release(TimePoint now, const SubscriptionFilter& filter) {
   }
 }
 
-void FilteredTails::DropUnused(TimePoint now) {
-  std::erase_if(rings_, [&](const auto& item) {
-    const Ring& ring = item.second;
-    return ring.subscribers == 0 && now >= ring.unused_since + config_.filter_linger;
-  });
+void FilteredTails::DropUnused(TimePoint now) { DropUnusedSince(now - config_.filter_linger); }
+
+void FilteredTails::DropUnusedSince(TimePoint since) {
+  for (auto it = rings_.begin(); it != rings_.end();) {
+    const Ring& ring = it->second;
+    if (ring.subscribers == 0 && ring.unused_since <= since) {
+      index_.Remove(*ring.tail.filter());
+      it = rings_.erase(it);
+    } else {
+      ++it;
+    }
+  }
   if (rings_.empty()) {
     image_.reset();
     run_.clear();  // the next ring starts after these commits

@@ -3,13 +3,17 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <string>
 #include <utility>
 #include <vector>
 
 #include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "server/base/budget.h"
 #include "server/base/time.h"
 #include "server/metadata/metadata_image.h"
 #include "server/publish/committed_update.h"
+#include "server/publish/filter_index.h"
 #include "server/publish/filtered_tail.h"
 #include "server/publish/publisher_config.h"
 #include "server/publish/subscription_filter.h"
@@ -20,7 +24,7 @@ namespace kvorum::publish {
 // for a commit and holds no image. Owned by CommittedState; publish loop only.
 class FilteredTails {
  public:
-  explicit FilteredTails(const PublisherConfig& config) : config_(config) {}
+  explicit FilteredTails(const PublisherConfig& config);
 
   // The node reports commits in order and then the image after them, which updates the rings.
   void OnCommit(const CommittedUpdate& update);
@@ -28,12 +32,12 @@ class FilteredTails {
   // Restarts all rings at `image`, which came from a snapshot.
   void ResetTo(std::shared_ptr<const MetadataImage> image);
 
-  // Returns CLASS_SHED if `filter` would exceed the limit on distinct filters.
-  absl::Status CheckRoom(const SubscriptionFilter& filter) const;
-  // Returns the ring of `filter`, which is valid until Release. A new ring starts at `image`.
-  // REQUIRES: `image` is the newest, and no commit has been reported since.
-  const CommittedTail& Acquire(const std::shared_ptr<const SubscriptionFilter>& filter,
-                               std::shared_ptr<const MetadataImage> image);
+  // Returns the ring of `filter`, which is valid until Release. A new ring starts at `image` and is
+  // charged to `owner`, or is refused with CLASS_SHED. REQUIRES: `image` is the newest, and no
+  // commit has been reported since.
+  absl::StatusOr<const FilteredTail*> Acquire(
+      const std::shared_ptr<const SubscriptionFilter>& filter, BudgetOwner owner,
+      std::shared_ptr<const MetadataImage> image);
   void Release(TimePoint now, const SubscriptionFilter& filter);
 
   // Drops the rings that have been unused for filter_linger. The delay lets subscribers reconnect.
@@ -51,14 +55,25 @@ class FilteredTails {
     FilteredTail tail;
     int subscribers = 0;
     TimePoint unused_since = kNever;  // set while there are no subscribers
+    std::string owner;
+    Budget::Lease slot;
+    Budget::Lease buffer;  // empty for an owner with a reserve, whose ring is never cut short
   };
+  using Rings = std::map<uint64_t, Ring>;  // by filter id
+
+  // Accounts for the size of `ring`, and drops the old entries that its owner has no share for.
+  void Charge(Ring& ring);
+  void DropUnusedSince(TimePoint since);
 
   // Adds `update`, which turns the image `before` into `after`, to every ring.
   void Feed(const CommittedUpdate& update, const std::vector<v1::MetadataRecord>& records,
             const MetadataImage& before, const MetadataImage& after);
 
   const PublisherConfig& config_;
-  std::map<uint64_t, Ring> rings_;              // by filter id
+  Budget filters_;
+  Budget buffers_;
+  Rings rings_;
+  FilterIndex index_;
   std::shared_ptr<const MetadataImage> image_;  // the newest; null while there are no rings
   std::vector<CommittedUpdate> run_;            // commits after image_
 };

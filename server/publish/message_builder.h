@@ -13,6 +13,7 @@ class MessageBuilder {
   explicit MessageBuilder(size_t max_bytes) : max_bytes_(max_bytes) {}
 
   bool empty() const { return delivery_.empty(); }
+  size_t bytes() const { return bytes_; }
   bool is_full() const { return bytes_ >= max_bytes_; }
   const Delivery& delivery() const { return delivery_; }
 

@@ -28,11 +28,12 @@ struct PublisherConfig {
   int64_t max_lag = 0;
   size_t tail_max_bytes = 64 << 20;
   size_t max_message_bytes = 128 << 10;
-  size_t buffer_max_bytes = 96 << 20;
+  size_t buffer_max_bytes = 96 << 20;  // of all streams' unread messages, chunks and log reads
   size_t max_subscriptions = 10'000;
-  size_t log_read_bytes = 1 << 20;           // size of one read of batches older than the ring
-  size_t max_filters = 1'000;                // distinct filters in use at once
-  size_t filtered_tail_max_bytes = 1 << 20;  // size of each filter's ring
+  size_t log_read_bytes = 1 << 20;             // size of one read of batches older than the ring
+  size_t max_filters = 1'000;                  // distinct filters in use at once
+  size_t filtered_tail_max_bytes = 1 << 20;    // size of each filter's ring
+  size_t filtered_total_max_bytes = 48 << 20;  // of the rings of all callers without a reserve
   // How long the ring of an unused filter is kept for subscribers that reconnect.
   Duration filter_linger = std::chrono::seconds(30);
 };

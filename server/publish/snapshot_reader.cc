@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "server/publish/filtered_image_cursor.h"
+
 namespace kvorum::publish {
 namespace {
 
@@ -13,12 +15,9 @@ ImageChunker MakeChunker(std::shared_ptr<const MetadataImage> image,
   if (filter == nullptr) {
     return ImageChunker(std::move(image), Audience::kSubscribers, max_bytes);
   }
-  return ImageChunker(
-      [image, filter = std::move(filter),
-       cursor = ImageCursor(image, Audience::kSubscribers)](v1::MetadataRecord& record) mutable {
-        return filter->NextOfImage(*image, cursor, record);
-      },
-      max_bytes);
+  return ImageChunker([cursor = FilteredImageCursor(std::move(image), std::move(filter))](
+                          v1::MetadataRecord& record) mutable { return cursor.Next(record); },
+                      max_bytes);
 }
 
 }  // namespace

@@ -19,7 +19,9 @@ StartingPoint Anew(v1::Reset::Reason reason, std::string message) {
 StartingPoint FindInLog(const ResumeState& has, const CommittedState& state,
                         const CommittedTail* ring, int64_t max_lag) {
   if (has.filter_changed) {
-    return Anew(v1::Reset::REASON_FILTER, "the resume position was reached with another filter");
+    return Anew(
+        v1::Reset::REASON_FILTER,
+        "the filter or the subscriber's permissions have changed since the resume position");
   }
   if (ring != nullptr && ring->Locate(has.position) == Place::kFound) {
     return {Kind::kInRing, {}};

@@ -24,9 +24,12 @@ EncodedUpdate EncodeBookmark(const v1::Position& position, const LeaderView& lea
 }  // namespace
 
 StreamCursor::StreamCursor(const PublisherConfig& config, CommittedState& state,
-                           const ResumeState& has, std::shared_ptr<const SubscriptionFilter> filter)
+                           const ResumeState& has, std::shared_ptr<const SubscriptionFilter> filter,
+                           BudgetOwner charged_to)
     : config_(config),
       state_(state),
+      owner_name_(charged_to.name),
+      has_reserve_(charged_to.has_reserve),
       is_empty_(has.is_empty),
       filter_changed_(has.filter_changed),
       commits_(has.position),
@@ -69,7 +72,13 @@ bool StreamCursor::AcquireRing() {
     if (image == nullptr) {
       return false;  // the next image has not arrived yet
     }
-    ring_ = &state_.filtered().Acquire(filter_, std::move(image));
+    const auto acquired = state_.filtered().Acquire(filter_, owner(), std::move(image));
+    if (!acquired.ok()) {
+      failure_ = acquired.status();
+      return false;
+    }
+    ring_ = &(*acquired)->tail();
+    filter_ = (*acquired)->filter();  // equal, and shared by all subscribers of the ring
   }
   return true;
 }
@@ -166,6 +175,19 @@ StreamCursor::Need StreamCursor::Fill(MessageBuilder& message) {
     AddCommits(message);
   }
   return std::exchange(need_, Need::kNothing);
+}
+
+bool StreamCursor::IsNextWithin(size_t bytes) const {
+  const CommittedTail& ring = ring_ == nullptr ? state_.tail() : *ring_;
+  return phase_ == Phase::kDone || (phase_ == Phase::kTail && commits_.is_between_commits() &&
+                                    ring.IsWithin(position().offset, bytes));
+}
+
+size_t StreamCursor::BufferedBytes() const {
+  if (phase_ == Phase::kSnapshot) {
+    return config_.max_message_bytes * 3 / 2;  // a chunk, and the next record in two forms
+  }
+  return phase_ == Phase::kReadingLog ? config_.log_read_bytes : commits_.buffered_bytes();
 }
 
 void StreamCursor::AddSnapshot(MessageBuilder& message) {

@@ -1,12 +1,15 @@
 #pragma once
 
+#include <cstddef>
 #include <memory>
 #include <optional>
 #include <string>
 #include <utility>
 #include <vector>
 
+#include "absl/status/status.h"
 #include "kvorum/v1/stream.pb.h"
+#include "server/base/budget.h"
 #include "server/base/ids.h"
 #include "server/base/time.h"
 #include "server/publish/bookmark_duty.h"
@@ -28,9 +31,11 @@ namespace kvorum::publish {
 // publish loop only.
 class StreamCursor {
  public:
-  // A null `filter` selects everything.
+  // A null `filter` selects everything. The stream's resources are charged to `charged_to`.
   StreamCursor(const PublisherConfig& config, CommittedState& state, const ResumeState& has,
-               std::shared_ptr<const SubscriptionFilter> filter);
+               std::shared_ptr<const SubscriptionFilter> filter, BudgetOwner charged_to = {});
+
+  BudgetOwner owner() const { return {owner_name_, has_reserve_}; }
 
   // The request that the caller must send to the log after Fill.
   enum class Need {
@@ -40,12 +45,21 @@ class StreamCursor {
   };
   // Adds updates to `message` until it is full or no more are available.
   Need Fill(MessageBuilder& message);
+  // Returns the error that keeps the stream from starting, or OK. Fill sets it.
+  const absl::Status& failure() const { return failure_; }
+
+  // Returns true if the next Fill adds at most about `bytes`, and starts no snapshot or log read.
+  bool IsNextWithin(size_t bytes) const;
+  // Returns an estimate of the memory that the cursor keeps for its later messages.
+  size_t BufferedBytes() const;
 
   // Replaces the filter given to the constructor. REQUIRES: is_locating().
   void SetFilter(std::shared_ptr<const SubscriptionFilter> filter, bool filter_changed) {
     filter_ = std::move(filter);
     filter_changed_ = filter_changed;
   }
+  // Starts with Reset and a snapshot instead of resuming. REQUIRES: is_locating().
+  void ForbidResume() { filter_changed_ = true; }
   uint64_t filter_id() const { return SubscriptionFilter::IdOf(filter_.get()); }
 
   void OnLogRead(const std::vector<CommittedUpdate>& updates);
@@ -98,6 +112,9 @@ class StreamCursor {
 
   const PublisherConfig& config_;
   CommittedState& state_;
+  std::string owner_name_;
+  bool has_reserve_;
+  absl::Status failure_;
   Phase phase_ = Phase::kLocating;
   Need need_ = Need::kNothing;
   bool is_greeted_ = false;  // Hello has been sent or is in the preamble

@@ -2,8 +2,14 @@
 
 #include <fmt/format.h>
 
+#include <string>
+
+#include "client/common/text/utf8.h"
 #include "server/base/errors.h"
+#include "server/base/mutants.h"
 #include "server/base/status_macros.h"
+#include "server/metadata/acls/authorizer.h"
+#include "server/metadata/acls/budget_owner.h"
 
 namespace kvorum::publish {
 namespace {
@@ -47,9 +53,10 @@ absl::Status CheckResumeFrom(const v1::Position& from, uint64_t generation) {
 absl::Status CheckSubscribeRequest(const v1::SubscribeRequest& request,
                                    const PublisherConfig& config) {
   if (!request.cluster_id().empty() && request.cluster_id() != config.cluster_id) {
-    return MakeError(ErrorReason::INCONSISTENT_CLUSTER_ID,
-                     fmt::format("cluster_id {} was sent to cluster {}", request.cluster_id(),
-                                 config.cluster_id));
+    return MakeError(
+        ErrorReason::INCONSISTENT_CLUSTER_ID,
+        fmt::format("cluster_id {} was sent to cluster {}",
+                    CutText(request.cluster_id(), kMaxSubscriberIdBytes), config.cluster_id));
   }
   KVORUM_RETURN_IF_ERROR(CheckSubscriber(request));
   if (request.has_resume_from()) {
@@ -62,6 +69,55 @@ absl::Status CheckSubscribeRequest(const v1::SubscribeRequest& request,
                                  static_cast<int>(request.source())));
   }
   return absl::OkStatus();
+}
+
+absl::Status CheckFreshness(const v1::SubscribeRequest& request, const PublisherConfig& config,
+                            const Freshness& freshness, bool is_stale) {
+  if (freshness.is_superseded) {
+    return SupersededError();
+  }
+  // This node may be superseded without knowing it. GENERATION_MISMATCH would make the subscriber
+  // replace its newer state with this node's.
+  const bool is_this_cluster =
+      request.cluster_id().empty() || request.cluster_id() == config.cluster_id;
+  if (is_stale && is_this_cluster && request.has_resume_from() &&
+      request.resume_from().generation() != config.generation) {
+    return MakeError(ErrorReason::LEADER_NOT_AVAILABLE,
+                     "resume_from belongs to another generation, and this controller is not in "
+                     "sync with a quorum; use another controller");
+  }
+  return absl::OkStatus();
+}
+
+absl::Status CheckIsLeader(const CommittedState& state, const PublisherConfig& config) {
+  if (state.is_leader()) {
+    return absl::OkStatus();
+  }
+  KVORUM_MUTANT(SourceIgnored, return absl::OkStatus());
+  const LeaderView& leader = state.leader();
+  const NodeId leader_id = leader.leader_id.value_or(NodeId(-1));
+  absl::Status status = MakeError(
+      ErrorReason::NOT_CONTROLLER,
+      fmt::format(
+          "the leader is {} at {}; subscribe there, because the request requires the leader",
+          leader_id, leader.leader_endpoint));
+  SetErrorFact(status, "node_id", std::to_string(config.node_id.value()));
+  SetErrorFact(status, "leader_id", std::to_string(leader_id.value()));
+  SetErrorFact(status, "leader_endpoint", leader.leader_endpoint);
+  return status;
+}
+
+BudgetOwner OwnerOfStream(const v1::SubscribeRequest& request, const Caller* caller,
+                          std::string_view address, const AclsImage* acls) {
+  BudgetOwner owner = BudgetOwnerOf(caller, address);
+  if (acls == nullptr || caller == nullptr) {
+    owner.has_reserve = owner.has_reserve || request.has_broker_id();
+  } else if (const Authorizer authorizer(*acls, *caller); !owner.has_reserve) {
+    owner.has_reserve = request.has_broker_id()
+                            ? authorizer.AllowsToBe(BrokerId(request.broker_id()))
+                            : authorizer.AllowsToBeABroker();
+  }
+  return owner;
 }
 
 }  // namespace kvorum::publish

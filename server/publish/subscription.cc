@@ -1,15 +1,44 @@
 #include "server/publish/subscription.h"
 
+#include <utility>
+
 #include "server/base/check.h"
+#include "server/base/status_macros.h"
 
 namespace kvorum::publish {
 
 StreamCursor::Need Subscription::Fill(MessageBuilder& message) {
   const StreamCursor::Need need = cursor_.Fill(message);
-  if (!cursor_.is_locating()) {
-    terms_.ahead_deadline = kNever;
+  if (!cursor_.is_locating() && std::exchange(terms_.ahead_deadline, kNever) != kNever) {
+    slot_.Resize({.count = 1, .bytes = request_bytes_});
   }
   return need;
+}
+
+absl::Status Subscription::Admit(Budget& slots, Budget& buffers, size_t request_bytes,
+                                 size_t filter_bytes) {
+  request_bytes_ = request_bytes;
+  KVORUM_ASSIGN_OR_RETURN(
+      slot_, slots.Acquire(owner(), {.count = 1, .bytes = request_bytes + filter_bytes}));
+  KVORUM_ASSIGN_OR_RETURN(buffer_, buffers.Acquire(owner(), {}));
+  return absl::OkStatus();
+}
+
+bool Subscription::ReserveBuffer(size_t bytes) {
+  return holds_buffer() || buffer_.TryResize({.bytes = bytes}).ok();
+}
+
+void Subscription::ChargeBuffer(size_t message_bytes) {
+  message_bytes_ = message_bytes;
+  const size_t bytes = message_bytes + cursor_.BufferedBytes();
+  if (bytes != buffer_.amount().bytes) {
+    buffer_.Resize({.bytes = bytes});
+  }
+}
+
+void Subscription::Abandon(TimePoint now) {
+  cursor_.Abandon(now);
+  ChargeBuffer(message_bytes_);
 }
 
 void Subscription::Deliver(const Delivery& delivery, TimePoint deadline) {
@@ -22,6 +51,7 @@ void Subscription::OnTaken() {
   KVORUM_CHECK(!is_ready_, "subscription {} was ready already", id_);
   is_ready_ = true;
   stall_deadline_ = kNever;
+  ChargeBuffer(0);
 }
 
 }  // namespace kvorum::publish

@@ -1,17 +1,17 @@
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <memory>
 #include <optional>
 #include <utility>
 
 #include "absl/status/status.h"
-#include "kvorum/v1/stream.pb.h"
+#include "server/base/budget.h"
 #include "server/base/ids.h"
 #include "server/base/time.h"
-#include "server/metadata/acls/acls_image.h"
-#include "server/metadata/acls/caller.h"
 #include "server/publish/message_builder.h"
+#include "server/publish/stream_access.h"
 #include "server/publish/stream_cursor.h"
 #include "server/publish/subscriber_sink.h"
 
@@ -19,21 +19,14 @@ namespace kvorum::publish {
 
 using SubscriptionId = StrongInt<struct SubscriptionIdTag, uint64_t>;
 
-// One subscriber's sink, timeouts and final status. At most one delivery is in flight. The cursor
-// provides the content. Owned by Subscriptions; publish loop only.
+// One subscriber's sink, timeouts, leases and final status. At most one delivery is in flight. The
+// cursor provides the content. Owned by Subscriptions; publish loop only.
 class Subscription {
  public:
   struct Terms {
     bool wants_leader = false;          // only the leader may serve this stream
     TimePoint ahead_deadline = kNever;  // for this node to catch up with the subscriber
     TimePoint linger_until{};           // a stale node does not end the stream before this time
-  };
-
-  // The data needed to authorize the subscriber again whenever the ACLs change.
-  struct Visitor {
-    CallerPtr caller;
-    v1::SubscribeRequest request;
-    std::shared_ptr<const AclsImage> judged_by;  // null before the first check
   };
 
   Subscription(SubscriptionId id, SubscriberSink& sink, const Terms& terms, StreamCursor cursor)
@@ -45,8 +38,19 @@ class Subscription {
   const StreamCursor& cursor() const { return cursor_; }
   bool wants_leader() const { return terms_.wants_leader; }
   TimePoint linger_until() const { return terms_.linger_until; }
-  void SetVisitor(std::unique_ptr<Visitor> visitor) { visitor_ = std::move(visitor); }
-  Visitor* visitor() { return visitor_.get(); }  // null if authorization is not checked
+  BudgetOwner owner() const { return cursor_.owner(); }
+  void SetAccess(std::unique_ptr<StreamAccess> given) { access_ = std::move(given); }
+  StreamAccess* access() { return access_.get(); }  // null if authorization is off
+
+  // Takes a place in `slots` and an empty lease of `buffers`, or returns CLASS_SHED. The bytes of
+  // the filter are charged until the stream starts, when its ring takes them over.
+  absl::Status Admit(Budget& slots, Budget& buffers, size_t request_bytes, size_t filter_bytes);
+  // Returns true if the stream may build a message of up to `bytes`. A stream that still holds
+  // memory may always continue, because it could not free that memory otherwise.
+  bool ReserveBuffer(size_t bytes);
+  bool holds_buffer() const { return buffer_.amount().bytes > 0; }
+  // Sets the charge to `message_bytes` in flight plus the cursor's memory.
+  void ChargeBuffer(size_t message_bytes);
 
   StreamCursor::Need Fill(MessageBuilder& message);
   bool is_left_behind(TimePoint now) const {
@@ -59,6 +63,8 @@ class Subscription {
   // is_ready().
   void Deliver(const Delivery& delivery, TimePoint deadline);
   void OnTaken();
+  // Releases everything except the delivery in flight. The cursor sends nothing more.
+  void Abandon(TimePoint now);
   void GiveUntil(TimePoint deadline) { stall_deadline_ = deadline; }
   bool is_stalled(TimePoint now) const { return now >= stall_deadline_; }
 
@@ -76,7 +82,11 @@ class Subscription {
   TimePoint stall_deadline_ = kNever;
   StreamCursor cursor_;
   std::optional<absl::Status> end_;
-  std::unique_ptr<Visitor> visitor_;
+  std::unique_ptr<StreamAccess> access_;
+  Budget::Lease slot_;
+  size_t request_bytes_ = 0;
+  Budget::Lease buffer_;
+  size_t message_bytes_ = 0;  // the charged part of the delivery in flight
 };
 
 }  // namespace kvorum::publish

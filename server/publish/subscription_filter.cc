@@ -4,7 +4,9 @@
 
 #include <algorithm>
 #include <map>
+#include <tuple>
 #include <utility>
+#include <vector>
 
 #include "client/common/text/record_kind.h"
 #include "client/common/text/utf8.h"
@@ -15,6 +17,7 @@
 #include "server/base/status_macros.h"
 #include "server/metadata/entries/entries_commands.h"
 #include "server/metadata/record_visit.h"
+#include "server/metadata/topics/topic_validation.h"
 
 namespace kvorum::publish {
 namespace {
@@ -24,6 +27,7 @@ constexpr int kMaxTopicNames = 1'000;
 constexpr int kMaxTopicPrefixes = 100;
 constexpr int kMaxTopicIds = 1'000;
 constexpr int kMaxEntryRanges = 100;
+constexpr size_t kBytesPerItem = 128;  // in the filter and in the index, without the text
 
 // By the number of the record's field.
 const std::map<int, std::string>& KindsByField() {
@@ -48,11 +52,25 @@ absl::StatusOr<std::set<std::string, std::less<>>> ParseTexts(
     return InvalidRequest(
         fmt::format("filter.{} has {} items, at most {} are allowed", field, texts.size(), limit));
   }
+  for (const std::string& text : texts) {
+    if (text.size() > kMaxTopicNameBytes) {
+      return InvalidRequest(fmt::format("filter.{} has an item of {} bytes, at most {} are allowed",
+                                        field, text.size(), kMaxTopicNameBytes));
+    }
+  }
   std::set<std::string, std::less<>> parsed(texts.begin(), texts.end());
   if (parsed.contains("")) {
     return InvalidRequest(fmt::format("filter.{} has an empty item", field));
   }
   return parsed;
+}
+
+// Each length precedes its text, so that no two filters have the same canonical form.
+void AppendCanonical(const std::set<std::string, std::less<>>& texts, std::string& canonical) {
+  canonical += fmt::format("/{}", texts.size());
+  for (const std::string& text : texts) {
+    canonical += fmt::format(":{}:{}", text.size(), text);
+  }
 }
 
 template <typename Record>
@@ -129,49 +147,56 @@ absl::StatusOr<std::shared_ptr<const SubscriptionFilter>> SubscriptionFilter::Pa
                                         fmt::join(AllKinds(), ", ")));
     }
   }
-  KVORUM_ASSIGN_OR_RETURN(filter->names_,
-                          ParseTexts(wire.topic_names(), "topic_names", kMaxTopicNames));
-  KVORUM_ASSIGN_OR_RETURN(filter->prefixes_,
-                          ParseTexts(wire.topic_prefixes(), "topic_prefixes", kMaxTopicPrefixes));
-  KVORUM_ASSIGN_OR_RETURN(const auto ids, ParseTexts(wire.topic_ids(), "topic_ids", kMaxTopicIds));
-  for (const std::string& text : ids) {
-    const std::optional<Uuid> id = Uuid::Parse(text);
-    if (!id.has_value()) {
-      return InvalidRequest(
-          fmt::format("filter.topic_ids has \"{}\", which is not a topic id", CutText(text, 64)));
-    }
-    filter->ids_.insert(*id);
-  }
   if (wire.hosted_by_broker()) {
     if (!request.has_broker_id()) {
       return InvalidRequest("filter.hosted_by_broker needs broker_id");
     }
     filter->host_ = BrokerId(request.broker_id());
   }
-  KVORUM_RETURN_IF_ERROR(filter->ParseEntryRanges(wire));
-  // Length before text, so that no two filters are written alike.
   std::string canonical = fmt::format("host {}", filter->host_.value_or(BrokerId(-1)));
-  for (const auto* texts : {&filter->kinds_, &filter->names_, &filter->prefixes_}) {
-    canonical += fmt::format("/{}", texts->size());
-    for (const std::string& text : *texts) {
-      canonical += fmt::format(":{}:{}", text.size(), text);
-    }
-  }
-  for (const Uuid& id : filter->ids_) {
-    canonical += id.ToBytes();
-  }
-  for (const auto& [name_space, prefix, is_exact] : filter->entry_ranges_) {
-    canonical += fmt::format("/entries {}/{}:{}:{}", name_space, is_exact, prefix.size(), prefix);
-  }
+  AppendCanonical(filter->kinds_, canonical);
+  KVORUM_RETURN_IF_ERROR(filter->ParseTopics(wire, canonical));
+  KVORUM_RETURN_IF_ERROR(filter->ParseEntryRanges(wire, canonical));
   filter->id_ = std::max<uint64_t>(1, Hash64(canonical, 0));
   return filter;
 }
 
-absl::Status SubscriptionFilter::ParseEntryRanges(const v1::SubscribeFilter& wire) {
+absl::Status SubscriptionFilter::ParseTopics(const v1::SubscribeFilter& wire,
+                                             std::string& canonical) {
+  KVORUM_ASSIGN_OR_RETURN(const auto names,
+                          ParseTexts(wire.topic_names(), "topic_names", kMaxTopicNames));
+  KVORUM_ASSIGN_OR_RETURN(const auto prefixes,
+                          ParseTexts(wire.topic_prefixes(), "topic_prefixes", kMaxTopicPrefixes));
+  KVORUM_ASSIGN_OR_RETURN(const auto ids, ParseTexts(wire.topic_ids(), "topic_ids", kMaxTopicIds));
+  for (const std::string& text : ids) {
+    const std::optional<Uuid> topic_id = Uuid::Parse(text);
+    if (!topic_id.has_value()) {
+      return InvalidRequest(
+          fmt::format("filter.topic_ids has \"{}\", which is not a topic id", CutText(text, 64)));
+    }
+    ids_.insert(*topic_id);
+  }
+  std::vector<NameRange> ranges;
+  for (const auto* texts : {&names, &prefixes}) {
+    AppendCanonical(*texts, canonical);
+    for (const std::string& text : *texts) {
+      ranges.push_back({text, /*is_exact=*/texts == &names});
+    }
+  }
+  topic_names_ = NameSet(std::move(ranges));
+  for (const Uuid& topic_id : ids_) {
+    canonical += topic_id.ToBytes();
+  }
+  return absl::OkStatus();
+}
+
+absl::Status SubscriptionFilter::ParseEntryRanges(const v1::SubscribeFilter& wire,
+                                                  std::string& canonical) {
   if (wire.entries_size() > kMaxEntryRanges) {
     return InvalidRequest(fmt::format("filter.entries has {} items, at most {} are allowed",
                                       wire.entries_size(), kMaxEntryRanges));
   }
+  std::set<std::tuple<std::string_view, std::string_view, bool>> sorted;
   for (const v1::EntryRange& range : wire.entries()) {
     if (const absl::Status status = ValidateEntryPrefix(range.namespace_(), range.prefix());
         !status.ok()) {
@@ -180,23 +205,31 @@ absl::Status SubscriptionFilter::ParseEntryRanges(const v1::SubscribeFilter& wir
     if (range.exact() && range.prefix().empty()) {
       return InvalidRequest("filter.entries: exact needs the key as prefix");
     }
-    entry_ranges_.emplace(range.namespace_(), range.prefix(), range.exact());
+    sorted.emplace(range.namespace_(), range.prefix(), range.exact());
   }
+  std::vector<NameRange> ranges;
+  for (const auto& [name_space, prefix, is_exact] : sorted) {
+    canonical += fmt::format("/entries {}/{}:{}:{}", name_space, is_exact, prefix.size(), prefix);
+    ranges.push_back({EntryResourceName(name_space, prefix), is_exact});
+  }
+  entry_names_ = NameSet(std::move(ranges));
   return absl::OkStatus();
 }
 
-bool SubscriptionFilter::WantsEntry(std::string_view name_space, std::string_view key) const {
-  for (const auto& [wanted, prefix, is_exact] : entry_ranges_) {
-    if (name_space == wanted && (is_exact ? key == prefix : key.starts_with(prefix))) {
-      return true;
+size_t SubscriptionFilter::MemoryBytes() const {
+  size_t bytes = (kinds_.size() + ids_.size()) * kBytesPerItem;
+  for (const NameSet* names : {&topic_names_, &entry_names_}) {
+    for (const NameRange& range : names->ranges()) {
+      bytes += kBytesPerItem + range.start.size();
     }
   }
-  return entry_ranges_.empty();
+  return bytes;
 }
 
 bool SubscriptionFilter::WantsRecord(const v1::MetadataRecord& record) const {
   const auto wants = [this](const auto& entry) {
-    return WantsEntry(entry.namespace_(), entry.key());
+    return entry_names_.empty() ||
+           entry_names_.Contains(EntryResourceName(entry.namespace_(), entry.key()));
   };
   KVORUM_MUTANT(EntryRemovalUnfiltered, if (record.has_remove_entry()) return WantsKind("entry"));
   if ((record.has_entry() && !wants(record.entry())) ||
@@ -220,41 +253,18 @@ bool SubscriptionFilter::WantsTopic(const Topic& topic) const {
 
 std::optional<bool> SubscriptionFilter::MatchesTopic(const std::optional<Uuid>& id,
                                                      std::optional<std::string_view> name) const {
-  const auto is_prefix = [&](const std::string& prefix) { return name->starts_with(prefix); };
   if (!is_by_topic() || (id.has_value() && ids_.contains(*id)) ||
-      (name.has_value() && (names_.contains(*name) || std::ranges::any_of(prefixes_, is_prefix)))) {
+      (name.has_value() && topic_names_.Contains(*name))) {
     return true;
   }
   const bool needs_id = !id.has_value() && !ids_.empty();
-  const bool needs_name = !name.has_value() && !(names_.empty() && prefixes_.empty());
+  const bool needs_name = !name.has_value() && !topic_names_.empty();
   return needs_id || needs_name ? std::nullopt : std::optional(false);
 }
 
 bool SubscriptionFilter::HasInScope(const MetadataImage& image, const Topic* topic) const {
   return topic != nullptr && WantsTopic(*topic) &&
          (!host_.has_value() || image.topics().hosted.Contains(HostedTopic{*host_, topic->id}));
-}
-
-bool SubscriptionFilter::NextOfImage(const MetadataImage& image, ImageCursor& cursor,
-                                     v1::MetadataRecord& record) const {
-  while (cursor.Next(record)) {
-    bool is_in_scope = true;
-    if (record.has_topic() || record.has_partition()) {
-      TopicsCursor& topics = cursor.topics();
-      is_in_scope = record.has_partition() || HasInScope(image, &topics.topic());
-      if (!is_in_scope || !WantsKind("partition")) {
-        topics.SkipPartitions();
-      } else if (host_.has_value()) {
-        topics.SkipToHostedBy(*host_);
-      }
-    } else if (const auto name = ConfiguredTopicOf(record)) {
-      is_in_scope = HasInScope(image, image.topics().Find(*name));
-    }
-    if (is_in_scope && WantsRecord(record)) {
-      return true;
-    }
-  }
-  return false;
 }
 
 }  // namespace kvorum::publish

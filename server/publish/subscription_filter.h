@@ -1,22 +1,24 @@
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <memory>
 #include <optional>
 #include <set>
 #include <string>
 #include <string_view>
-#include <tuple>
-#include <vector>
 
 #include "absl/status/statusor.h"
 #include "kvorum/v1/stream.pb.h"
 #include "server/base/ids.h"
 #include "server/base/uuid.h"
-#include "server/metadata/image_writer.h"
 #include "server/metadata/metadata_image.h"
+#include "server/publish/name_set.h"
 
 namespace kvorum::publish {
+
+// The kind of SCRAM credentials and of configs that may be secrets.
+inline constexpr std::string_view kSecretsKind = "user_scram_credential";
 
 // What kind of thing `record` is about: "broker", "topic", "partition", "entry" and so on; records
 // that make, change and remove one are of one kind. Empty: nothing that anybody wants to see.
@@ -47,6 +49,14 @@ class SubscriptionFilter {
     return filter == nullptr ? 0 : filter->id();
   }
   bool is_by_host() const { return host_.has_value(); }
+  bool is_by_topic() const { return !topic_names_.empty() || !ids_.empty(); }
+  const std::optional<BrokerId>& host() const { return host_; }
+  const NameSet& topic_names() const { return topic_names_; }
+  const std::set<Uuid>& topic_ids() const { return ids_; }
+  // The entries as "namespace/key". An empty set selects all of them.
+  const NameSet& entry_names() const { return entry_names_; }
+  // Returns an estimate of the memory for this filter, including its part of a FilterIndex.
+  size_t MemoryBytes() const;
 
   bool WantsKind(std::string_view kind) const { return kinds_.empty() || kinds_.contains(kind); }
   // By all that the record itself tells: its kind, and the name of an entry. A removed topic takes
@@ -67,26 +77,21 @@ class SubscriptionFilter {
     return host_.has_value() ? Contains(replicas, *host_) : !replicas.empty();
   }
 
-  // Sets `record` to the next one of `cursor`, which walks `image`, that is in the scope there;
-  // false at the end. Partitions out of scope are not made into records.
-  bool NextOfImage(const MetadataImage& image, ImageCursor& cursor,
-                   v1::MetadataRecord& record) const;
+  friend bool operator==(const SubscriptionFilter&, const SubscriptionFilter&) = default;
 
  private:
   SubscriptionFilter() = default;
 
-  bool is_by_topic() const { return !names_.empty() || !prefixes_.empty() || !ids_.empty(); }
-  bool WantsEntry(std::string_view name_space, std::string_view key) const;
-  absl::Status ParseEntryRanges(const v1::SubscribeFilter& wire);
+  // Each appends its part of the text that the id is computed from.
+  absl::Status ParseTopics(const v1::SubscribeFilter& wire, std::string& canonical);
+  absl::Status ParseEntryRanges(const v1::SubscribeFilter& wire, std::string& canonical);
 
   uint64_t id_ = 0;
   std::set<std::string, std::less<>> kinds_;  // empty: all
-  std::set<std::string, std::less<>> names_;
-  std::set<std::string, std::less<>> prefixes_;
+  NameSet topic_names_;
   std::set<Uuid> ids_;
   std::optional<BrokerId> host_;
-  // Namespace, prefix, and whether that is the whole key. Empty: all.
-  std::set<std::tuple<std::string, std::string, bool>> entry_ranges_;
+  NameSet entry_names_;
 };
 
 }  // namespace kvorum::publish

@@ -15,6 +15,24 @@ namespace {
 
 using Filter = std::shared_ptr<const SubscriptionFilter>;
 
+// Resolves topic ids for one caller. Borrows both members.
+struct TopicLookup {
+  const AuthorizationContext& grounds;
+  const Caller& caller;
+
+  // Returns null also for a topic that is hidden from the caller, so that a refusal reveals neither
+  // its name nor its existence.
+  const Topic* FindVisible(const Uuid& id, v1::AclOperation operation) const {
+    const Topic* topic = grounds.topics.Find(id);
+    const Authorizer authorizer(grounds.acls, caller);
+    const auto allows = [&](v1::AclOperation asked) {
+      return authorizer.Allows(asked, v1::ACL_RESOURCE_TYPE_TOPIC, *topic->name);
+    };
+    return topic != nullptr && (allows(operation) || allows(v1::ACL_OPERATION_DESCRIBE)) ? topic
+                                                                                         : nullptr;
+  }
+};
+
 void AddOnCluster(v1::AclOperation operation, RequiredPermissions& needs) {
   needs.Add({.level = v1::AccessRule::ON_CLUSTER, .operation = operation});
 }
@@ -30,7 +48,7 @@ void AddOnAll(v1::AclOperation operation, v1::AclResourceType type, std::string 
 
 // Requires `operation` on every topic that `filter` can match.
 void AddOnTopics(v1::AclOperation operation, const v1::SubscribeFilter& filter,
-                 const TopicsImage& topics, RequiredPermissions& needs) {
+                 const TopicLookup& topics, RequiredPermissions& needs) {
   constexpr auto kTopic = v1::ACL_RESOURCE_TYPE_TOPIC;
   if (filter.topic_names().empty() && filter.topic_prefixes().empty() &&
       filter.topic_ids().empty()) {
@@ -48,12 +66,13 @@ void AddOnTopics(v1::AclOperation operation, const v1::SubscribeFilter& filter,
   for (const std::string& name : filter.topic_names()) {
     add_name(name);
   }
+  bool has_unknown_id = false;
   for (const std::string& text : filter.topic_ids()) {
     const std::optional<Uuid> id = Uuid::Parse(text);
-    const Topic* topic = id.has_value() ? topics.Find(*id) : nullptr;
+    const Topic* topic = id.has_value() ? topics.FindVisible(*id, operation) : nullptr;
     if (topic != nullptr) {
       add_name(*topic->name);
-    } else {
+    } else if (!std::exchange(has_unknown_id, true)) {
       AddOnAll(operation, kTopic, "", needs);  // an unknown id can belong to any topic
     }
   }
@@ -90,7 +109,7 @@ RecordTraits TraitsOfKind(std::string_view kind) {
 // Adds the permissions needed to see everything of `kind` that passes `filter`. Returns false if no
 // permission is sufficient.
 bool AddPermissionsOfKind(std::string_view kind, const v1::SubscribeFilter& filter,
-                          const TopicsImage& topics, RequiredPermissions& needs) {
+                          const TopicLookup& topics, RequiredPermissions& needs) {
   if (kind == "topic" || kind == "partition") {
     AddOnTopics(v1::ACL_OPERATION_DESCRIBE, filter, topics, needs);
   } else if (kind == "config") {
@@ -122,7 +141,7 @@ absl::Status CheckKind(const AccessPolicy& policy, const AuthorizationContext& g
                        const Caller& caller,
                        const std::pair<std::string_view, const v1::SubscribeFilter&>& asked) {
   RequiredPermissions needs(AccessOf<v1::SubscribeRequest>());
-  if (!AddPermissionsOfKind(asked.first, asked.second, grounds.topics, needs)) {
+  if (!AddPermissionsOfKind(asked.first, asked.second, {grounds, caller}, needs)) {
     return SecretsAreForBrokers(caller, asked.first);
   }
   return AuthorizePermissions(policy, grounds, &caller, needs).status;
@@ -144,6 +163,9 @@ absl::StatusOr<Filter> NarrowedFilter(const AccessPolicy& policy,
       // The filter names entities of this kind.
       return CheckKind(policy, grounds, caller, {kind, filter});
     }
+  }
+  if (narrowed.filter().kinds().empty() && policy.authorization == Authorization::kOn) {
+    return RefusalOf(&caller, Permission());  // a filter without kinds would select everything
   }
   return SubscriptionFilter::Parse(policy.authorization == Authorization::kLog ? request
                                                                                : narrowed);

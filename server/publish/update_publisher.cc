@@ -14,7 +14,6 @@
 #include "server/publish/message_builder.h"
 #include "server/publish/subscribe_request.h"
 #include "server/publish/subscription_filter.h"
-#include "server/publish/subscription_permissions.h"
 
 namespace kvorum::publish {
 namespace {
@@ -23,6 +22,9 @@ namespace {
 // their backoff on every stream that starts, so they would otherwise spin during an outage.
 constexpr Duration kStaleLinger = std::chrono::milliseconds(500);
 constexpr Duration kStaleCheckInterval = std::chrono::milliseconds(100);
+// The byte limit of subscriptions grows with their count limit, if that is above the default.
+constexpr size_t kMinSlotBytes = size_t{40} << 20;
+constexpr size_t kBytesPerSlot = size_t{4} << 10;
 
 // Drops the updates after `end`. A log read can be ahead of the image whose ACLs were checked.
 std::vector<CommittedUpdate> UpTo(Offset end, std::vector<CommittedUpdate> updates) {
@@ -33,7 +35,20 @@ std::vector<CommittedUpdate> UpTo(Offset end, std::vector<CommittedUpdate> updat
 }  // namespace
 
 UpdatePublisher::UpdatePublisher(PublisherConfig config, CommittedLog& log)
-    : config_(std::move(config)), log_(log), state_(config_) {}
+    : config_(std::move(config)),
+      log_(log),
+      state_(config_),
+      slots_({.resource = "subscriptions",
+              .description = "subscriptions",
+              .max_count = config_.max_subscriptions,
+              .max_bytes = std::max(kMinSlotBytes, config_.max_subscriptions * kBytesPerSlot),
+              .setting = "stream-max-subscriptions"},
+             config_.budgets),
+      buffers_({.resource = "stream_buffers",
+                .description = "unread stream data",
+                .max_bytes = config_.buffer_max_bytes,
+                .setting = "stream-buffer-max-bytes"},
+               config_.budgets) {}
 
 // --- from node ---
 
@@ -47,6 +62,7 @@ void UpdatePublisher::OnImage(TimePoint now, std::shared_ptr<const MetadataImage
   shared_.Clear();
   state_.OnImage(image);
   PumpAll(now);
+  CheckWaitingStreams(now);
 }
 
 void UpdatePublisher::OnLeader(LeaderView leader) {
@@ -64,76 +80,31 @@ void UpdatePublisher::OnLeader(LeaderView leader) {
 
 // --- from subscribers ---
 
-absl::StatusOr<std::shared_ptr<const SubscriptionFilter>> UpdatePublisher::Admit(
+absl::StatusOr<std::shared_ptr<const SubscriptionFilter>> UpdatePublisher::Validate(
     const v1::SubscribeRequest& request) const {
   if (shutting_down_) {
     return MakeError(ErrorReason::SHUTTING_DOWN, "this controller is stopping; use another one");
   }
-  KVORUM_RETURN_IF_ERROR(CheckFreshness(request));
+  KVORUM_RETURN_IF_ERROR(CheckFreshness(request, config_, freshness_, IsStale(now_)));
   KVORUM_RETURN_IF_ERROR(CheckSubscribeRequest(request, config_));
   if (request.source() == v1::SOURCE_LEADER) {
-    KVORUM_RETURN_IF_ERROR(CheckIsLeader());
+    KVORUM_RETURN_IF_ERROR(CheckIsLeader(state_, config_));
   }
-  if (subscriptions_.size() >= config_.max_subscriptions) {
-    return MakeError(
-        ErrorReason::CLASS_SHED,
-        fmt::format(
-            "this controller has reached its limit of {} subscriptions; use another controller",
-            config_.max_subscriptions));
-  }
-  KVORUM_ASSIGN_OR_RETURN(std::shared_ptr<const SubscriptionFilter> filter,
-                          SubscriptionFilter::Parse(request));
-  if (filter != nullptr) {
-    KVORUM_RETURN_IF_ERROR(state_.filtered().CheckRoom(*filter));
-  }
-  return filter;
-}
-
-absl::Status UpdatePublisher::CheckFreshness(const v1::SubscribeRequest& request) const {
-  if (freshness_.is_superseded) {
-    return SupersededError();
-  }
-  // This node may be superseded without knowing it. GENERATION_MISMATCH would make the subscriber
-  // replace its newer state with this node's.
-  const bool is_this_cluster =
-      request.cluster_id().empty() || request.cluster_id() == config_.cluster_id;
-  if (IsStale(now_) && is_this_cluster && request.has_resume_from() &&
-      request.resume_from().generation() != config_.generation) {
-    return MakeError(ErrorReason::LEADER_NOT_AVAILABLE,
-                     "resume_from belongs to another generation, and this controller is not in "
-                     "sync with a quorum; use another controller");
-  }
-  return absl::OkStatus();
-}
-
-absl::Status UpdatePublisher::CheckIsLeader() const {
-  if (state_.is_leader()) {
-    return absl::OkStatus();
-  }
-  KVORUM_MUTANT(SourceIgnored, return absl::OkStatus());
-  const LeaderView& leader = state_.leader();
-  const NodeId leader_id = leader.leader_id.value_or(NodeId(-1));
-  absl::Status status = MakeError(
-      ErrorReason::NOT_CONTROLLER,
-      fmt::format(
-          "the leader is {} at {}; subscribe there, because the request requires the leader",
-          leader_id, leader.leader_endpoint));
-  SetErrorFact(status, "node_id", std::to_string(config_.node_id.value()));
-  SetErrorFact(status, "leader_id", std::to_string(leader_id.value()));
-  SetErrorFact(status, "leader_endpoint", leader.leader_endpoint);
-  return status;
+  return SubscriptionFilter::Parse(request);
 }
 
 SubscriptionId UpdatePublisher::Subscribe(TimePoint now, const v1::SubscribeRequest& request,
-                                          SubscriberSink& sink, const CallerPtr& caller) {
+                                          SubscriberSink& sink, const CallerPtr& caller,
+                                          std::string_view address) {
   const SubscriptionId id = next_id_;
   ++next_id_;
   now_ = now;
-  absl::StatusOr<std::shared_ptr<const SubscriptionFilter>> filter = Admit(request);
+  absl::StatusOr<std::shared_ptr<const SubscriptionFilter>> filter = Validate(request);
   if (!filter.ok()) {
     sink.Close(filter.status());
     return id;
   }
+  const size_t filter_bytes = *filter == nullptr ? 0 : (*filter)->MemoryBytes();
   ResumeState has;
   has.is_empty = !request.has_resume_from();
   has.filter_changed = request.resume_filter_id() != SubscriptionFilter::IdOf(filter->get());
@@ -142,55 +113,27 @@ SubscriptionId UpdatePublisher::Subscribe(TimePoint now, const v1::SubscribeRequ
   Subscription& subscription = subscriptions_.Add(Subscription(
       id, sink,
       {request.source() == v1::SOURCE_LEADER, now + config_.ahead_timeout, now + kStaleLinger},
-      StreamCursor(config_, state_, has, *std::move(filter))));
+      StreamCursor(config_, state_, has, *std::move(filter),
+                   OwnerOfStream(request, caller.get(), address, state_.acl_changes().acls()))));
   if (config_.access.is_on()) {
-    subscription.SetVisitor(
-        std::make_unique<Subscription::Visitor>(Subscription::Visitor{caller, request, nullptr}));
+    subscription.SetAccess(std::make_unique<StreamAccess>(caller, request));
+    // Between two images, the stream holds its place until the next one authorizes it.
+    const std::shared_ptr<const MetadataImage> image = ImageForChecks();
+    if (image != nullptr && !Authorize(now, subscription, *image)) {
+      return id;
+    }
+  }
+  if (absl::Status status =
+          subscription.Admit(slots_, buffers_, request.ByteSizeLong(), filter_bytes);
+      !status.ok()) {
+    Close(subscription, std::move(status));
+    return id;
   }
   if (next_tick_ == kNever) {
     next_tick_ = now + config_.bookmark_interval / BookmarkDuty::kTicksPerInterval;
   }
   Pump(now, subscription);
   return id;
-}
-
-bool UpdatePublisher::MayGoOn(TimePoint now, Subscription& subscription) {
-  Subscription::Visitor* visitor = subscription.visitor();
-  if (visitor == nullptr || subscription.end().has_value()) {
-    return true;
-  }
-  KVORUM_MUTANT(CommitOvertakesRights,
-                if (visitor->judged_by != nullptr && !state_.is_between_commits()) return true);
-  if (!state_.is_between_commits()) {
-    return false;  // the ACLs of the newest commits have not arrived yet
-  }
-  KVORUM_MUTANT(JudgedOnce, if (visitor->judged_by != nullptr) return true);
-  if (visitor->judged_by == state_.acls()) {
-    return true;
-  }
-  const std::shared_ptr<const MetadataImage> image = state_.Image();
-  if (image == nullptr) {
-    return false;  // the next image has not arrived yet
-  }
-  const auto filter =
-      FilterFor(config_.access, AuthorizationContext(*image), visitor->caller, visitor->request);
-  absl::Status status = filter.status();
-  if (status.ok() && *filter != nullptr) {
-    status = state_.filtered().CheckRoom(**filter);
-  }
-  if (!status.ok()) {
-    EndWithError(now, subscription, std::move(status));
-    return false;
-  }
-  const uint64_t filter_id = SubscriptionFilter::IdOf(filter->get());
-  if (visitor->judged_by == nullptr) {
-    subscription.cursor().SetFilter(*filter, visitor->request.resume_filter_id() != filter_id);
-  } else if (filter_id != subscription.cursor().filter_id()) {
-    // On reconnecting, the subscriber gets its new filter in Hello, followed by Reset.
-    GoAway(subscription, "the subscriber's permissions have changed; subscribe again");
-  }
-  visitor->judged_by = state_.acls();
-  return true;
 }
 
 void UpdatePublisher::OnReady(TimePoint now, SubscriptionId id) {
@@ -209,8 +152,7 @@ void UpdatePublisher::OnReady(TimePoint now, SubscriptionId id) {
 
 void UpdatePublisher::OnClosed(SubscriptionId id) {
   if (Subscription* subscription = subscriptions_.Find(id); subscription != nullptr) {
-    subscription->cursor().Abandon(now_);
-    subscriptions_.Remove(id);
+    Remove(*subscription);
   }
 }
 
@@ -239,16 +181,26 @@ void UpdatePublisher::Pump(TimePoint now, Subscription& subscription) {
   if (place.has_value()) {
     if (const SharedMessages::Message* shared = shared_.Find(*place); shared != nullptr) {
       cursor.SkipTo(shared->to);
+      unbuffered_.Remove(subscription.id());
+      subscription.ChargeBuffer(0);  // the first subscriber pays for a shared message
       subscription.Deliver(shared->delivery, deadline);
       return;
     }
   }
+  if (!MayBuffer(now, subscription)) {
+    return;
+  }
   MessageBuilder message(config_.max_message_bytes);
   Ask(subscription.Fill(message), subscription);
+  if (!cursor.failure().ok()) {
+    Close(subscription, cursor.failure());
+    return;
+  }
   if (message.empty() && MustLeave(now, subscription)) {
     GoAway(subscription, "this controller is not in sync with the quorum");
     subscription.Fill(message);
   }
+  subscription.ChargeBuffer(subscription.holds_buffer() ? message.bytes() : 0);
   if (message.empty()) {
     return;
   }
@@ -284,7 +236,7 @@ void UpdatePublisher::OnLogRead(SubscriptionId id,
   }
   if (updates.ok()) {
     subscription->cursor().OnLogRead(
-        subscription->visitor() == nullptr ? *updates : UpTo(state_.position().offset, *updates));
+        subscription->access() == nullptr ? *updates : UpTo(state_.position().offset, *updates));
   } else if (GetErrorReason(updates.status()) == ErrorReason::POSITION_DISCARDED) {
     subscription->cursor().OnDiscarded(std::string(updates.status().message()));
   } else {
@@ -327,10 +279,14 @@ TimePoint UpdatePublisher::NextStaleCheck() const {
              : std::max(freshness_.stale_at, last_stale_check_ + kStaleCheckInterval);
 }
 
-TimePoint UpdatePublisher::NextDeadline() const { return std::min(next_tick_, NextStaleCheck()); }
+TimePoint UpdatePublisher::NextDeadline() const {
+  return CanServeWaitingStreams() ? now_ : std::min(next_tick_, NextStaleCheck());
+}
 
 void UpdatePublisher::HandleTimer(TimePoint now) {
   now_ = now;
+  CheckWaitingStreams(now);
+  BufferWaitingStreams(now);
   if (now >= NextStaleCheck()) {
     last_stale_check_ = now;
     PumpAll(now);
@@ -350,7 +306,7 @@ void UpdatePublisher::OnTick(TimePoint now, Subscription& subscription) {
     OnStalled(now, subscription);
     return;
   }
-  if (subscription.is_left_behind(now)) {
+  if (subscription.is_left_behind(now) && !unbuffered_.Contains(subscription.id())) {
     GoAway(subscription, "this controller is behind the resume position");
   } else if (!IsStale(now)) {
     subscription.cursor().OnBookmarkTick();
@@ -397,7 +353,7 @@ void UpdatePublisher::EndWithError(TimePoint now, Subscription& subscription, ab
     return;
   }
   // Resources are released at once. Only the final status remains to be delivered.
-  subscription.cursor().Abandon(now);
+  subscription.Abandon(now);
   subscription.EndWith(std::move(status));
   subscription.GiveUntil(now + config_.stall_timeout);
 }
@@ -405,7 +361,12 @@ void UpdatePublisher::EndWithError(TimePoint now, Subscription& subscription, ab
 void UpdatePublisher::OnStalled(TimePoint now, Subscription& subscription) {
   if (!subscription.end().has_value()) {
     const auto seconds = std::chrono::duration_cast<std::chrono::seconds>(config_.stall_timeout);
-    EndSlow(now, subscription, fmt::format("no message was read for {} s", seconds.count()));
+    EndSlow(
+        now, subscription,
+        unbuffered_.Contains(subscription.id())
+            ? fmt::format("unread data of other streams filled stream-buffer-max-bytes for {} s",
+                          seconds.count())
+            : fmt::format("no message was read for {} s", seconds.count()));
     return;
   }
   // CLASS_SHED makes the sink cancel the call instead of waiting for the subscriber.
@@ -429,9 +390,16 @@ void UpdatePublisher::BeginShutdown(TimePoint now) {
 
 void UpdatePublisher::Close(Subscription& subscription, absl::Status status) {
   SubscriberSink& sink = subscription.sink();
-  subscription.cursor().Abandon(now_);
-  subscriptions_.Remove(subscription.id());
+  Remove(subscription);
   sink.Close(std::move(status));
+}
+
+void UpdatePublisher::Remove(Subscription& subscription) {
+  const SubscriptionId id = subscription.id();
+  subscription.Abandon(now_);
+  unchecked_.Remove(id);
+  unbuffered_.Remove(id);
+  subscriptions_.Remove(id);
 }
 
 }  // namespace kvorum::publish

@@ -4,11 +4,13 @@
 #include <cstdint>
 #include <memory>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "kvorum/v1/stream.pb.h"
+#include "server/base/budget.h"
 #include "server/base/ids.h"
 #include "server/base/time.h"
 #include "server/metadata/acls/caller.h"
@@ -21,6 +23,7 @@
 #include "server/publish/shared_messages.h"
 #include "server/publish/subscriber_sink.h"
 #include "server/publish/subscription.h"
+#include "server/publish/subscription_queue.h"
 #include "server/publish/subscriptions.h"
 
 namespace kvorum::publish {
@@ -46,9 +49,9 @@ class UpdatePublisher {
 
   // --- from subscribers ---
   // Starts a stream. The sink must stay valid until its Close is called or OnClosed returns. An
-  // invalid request closes the sink with an error. `caller` is as in RequestContext.
+  // invalid request closes the sink with an error. `caller` and `address` are as in RequestContext.
   SubscriptionId Subscribe(TimePoint now, const v1::SubscribeRequest& request, SubscriberSink& sink,
-                           const CallerPtr& caller = nullptr);
+                           const CallerPtr& caller = nullptr, std::string_view address = {});
   void OnReady(TimePoint now, SubscriptionId id);  // the last delivery was taken
   void OnClosed(SubscriptionId id);  // the subscriber is gone; its sink is not used again
 
@@ -64,17 +67,32 @@ class UpdatePublisher {
   int64_t max_lag() const;
   // Streams that were ended because their subscriber was too slow.
   int64_t slow_endings() const { return slow_endings_; }
+  // Returns how often the permissions of a stream have been evaluated.
+  int64_t permission_checks() const { return permission_checks_; }
 
  private:
   // Returns the filter of a new subscriber (null for everything), or the reason for rejecting it.
-  absl::StatusOr<std::shared_ptr<const SubscriptionFilter>> Admit(
+  absl::StatusOr<std::shared_ptr<const SubscriptionFilter>> Validate(
       const v1::SubscribeRequest& request) const;
-  absl::Status CheckIsLeader() const;
-  absl::Status CheckFreshness(const v1::SubscribeRequest& request) const;
 
   // Returns true if the next message may be sent, according to ACLs that are at least as new as its
   // content. Ends the stream if a permission was revoked.
   bool MayGoOn(TimePoint now, Subscription& subscription);
+  // Returns the image that covers every commit in the ring, or null if it is still in transit.
+  std::shared_ptr<const MetadataImage> ImageForChecks() const;
+  // Evaluates the stream's permissions. Returns false, and ends the stream, if it has lost access.
+  bool Authorize(TimePoint now, Subscription& subscription, const MetadataImage& image);
+  // Returns false until it is known whether the caller had its permissions at the resume position.
+  bool MayResume(Subscription& subscription);
+
+  // Each returns true if the memory is available, and otherwise queues the stream.
+  bool MayBuffer(TimePoint now, Subscription& subscription);
+  bool ReserveOrWait(TimePoint now, Subscription& subscription, size_t bytes);
+  void StopWaiting(Subscription& subscription);
+
+  void CheckWaitingStreams(TimePoint now);
+  void BufferWaitingStreams(TimePoint now);
+  bool CanServeWaitingStreams() const;
 
   void PumpAll(TimePoint now);
   // Sends the next message, if there is one and the last was taken.
@@ -98,12 +116,20 @@ class UpdatePublisher {
   void EndSlow(TimePoint now, Subscription& subscription, const std::string& why);
   void OnStalled(TimePoint now, Subscription& subscription);
   void Close(Subscription& subscription, absl::Status status);
+  void Remove(Subscription& subscription);
 
   const PublisherConfig config_;
   CommittedLog& log_;
   CommittedState state_;
   SharedMessages shared_;
+  Budget slots_;
+  Budget buffers_;
   Subscriptions subscriptions_;
+  SubscriptionQueue unchecked_;   // these wait for a check of their permissions
+  SubscriptionQueue unbuffered_;  // these wait for memory, and have no delivery in flight
+  bool can_check_ = false;
+  size_t buffered_when_refused_ = 0;
+  int64_t permission_checks_ = 0;
   SubscriptionId next_id_{1};
   TimePoint now_{};  // time of the current event, for callbacks from the log
   TimePoint next_tick_ = kNever;

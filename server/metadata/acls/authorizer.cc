@@ -62,6 +62,12 @@ void Authorizer::VisitPrincipals(const Visitor& visit) const {
   }
 }
 
+std::vector<std::string_view> Authorizer::Principals() const {
+  std::vector<std::string_view> principals;
+  VisitPrincipals([&principals](std::string_view principal) { principals.push_back(principal); });
+  return principals;
+}
+
 void Authorizer::Ask(const Question& question, std::string_view principal,
                      v1::AclPatternType pattern, std::string_view name, Answer& answer) const {
   const auto ask_for = [&](const AclHost& host) {

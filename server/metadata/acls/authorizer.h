@@ -2,6 +2,7 @@
 
 #include <optional>
 #include <string_view>
+#include <vector>
 
 #include "server/base/ids.h"
 #include "server/metadata/acls/acls_image.h"
@@ -38,6 +39,9 @@ class Authorizer {
   // Returns true if the caller may act as some broker, and thus receive all metadata including
   // SCRAM credentials. An administrator's ALLOW of ALL is therefore not enough.
   bool AllowsToBeABroker() const { return is_told_all_; }
+
+  // Returns the principals whose ACLs apply to the caller. They borrow from the caller.
+  std::vector<std::string_view> Principals() const;
 
  private:
   struct Question {

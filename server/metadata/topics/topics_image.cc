@@ -126,15 +126,6 @@ bool TopicsCursor::Next(v1::MetadataRecord& record) {
   return true;
 }
 
-void TopicsCursor::SkipToHostedBy(BrokerId broker) {
-  const int32_t first = next_partition_;
-  SkipPartitions();
-  topic_->partitions.VisitHostedBy(broker, first, [this](int32_t index, const Partition&) {
-    next_partition_ = index;
-    return false;
-  });
-}
-
 TopicsCursor TopicsImage::Records() const { return TopicsCursor(*this); }
 
 std::string TopicsImage::ToText() const {

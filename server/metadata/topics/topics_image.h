@@ -204,12 +204,6 @@ class TopicsCursor {
   // Sets `record` to the next one; false at the end.
   bool Next(v1::MetadataRecord& record);
 
-  // The topic of the record that came last. Its further partitions can be left out, unread: all, or
-  // those without a replica on a broker.
-  const Topic& topic() const { return *topic_; }
-  void SkipPartitions() { next_partition_ = topic_->partition_count(); }
-  void SkipToHostedBy(BrokerId broker);
-
  private:
   decltype(TopicsImage::by_id)::const_iterator next_topic_;
   const Topic* topic_ = nullptr;  // whose partitions are under way

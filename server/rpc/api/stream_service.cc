@@ -1,5 +1,6 @@
 #include "server/rpc/api/stream_service.h"
 
+#include <fmt/format.h>
 #include <grpcpp/support/byte_buffer.h>
 
 #include <optional>
@@ -7,6 +8,8 @@
 
 #include "server/base/check.h"
 #include "server/base/errors.h"
+#include "server/publish/subscribe_request.h"
+#include "server/rpc/transport/callers.h"
 #include "server/rpc/transport/message_codec.h"
 #include "server/rpc/transport/status_codec.h"
 
@@ -23,6 +26,16 @@ TimePoint OldAt(TimePoint now, Duration max_age, publish::SubscriptionId id) {
   return max_age > Duration::zero() ? now + max_age - max_age / (10 * kSteps) * step : kNever;
 }
 
+absl::StatusOr<v1::SubscribeRequest> ParseSubscribeRequest(const grpc::ByteBuffer* bytes) {
+  if (const size_t size = bytes->Length(); size > publish::kMaxSubscribeRequestBytes) {
+    return MakeError(ErrorReason::REQUEST_TOO_LARGE,
+                     fmt::format("the request has {} bytes, and a subscription takes at most {}; "
+                                 "use a smaller filter",
+                                 size, publish::kMaxSubscribeRequestBytes));
+  }
+  return ParseRequest<v1::SubscribeRequest>(bytes);
+}
+
 }  // namespace
 
 // One subscription's gRPC side: passes what the publisher delivers to the stream and what the
@@ -37,10 +50,10 @@ class StreamServiceImpl::SubscriptionReactor final
       : service_(service), context_(context), socket_(service.sockets_.Find(context.peer())) {}
 
   void Start(v1::SubscribeRequest request, CallerPtr caller) {
-    Post([this, request = std::move(request), caller = std::move(caller)](
-             Now now, publish::UpdatePublisher& publisher) {
+    Post([this, request = std::move(request), caller = std::move(caller),
+          address = AddressOf(context_.peer())](Now now, publish::UpdatePublisher& publisher) {
       if (!finished_) {
-        id_ = publisher.Subscribe(now.now, request, *this, caller);
+        id_ = publisher.Subscribe(now.now, request, *this, caller, address);
         old_at_ = OldAt(now.now, service_.security_->client_max_age(), *id_);
       }
     });
@@ -94,6 +107,7 @@ class StreamServiceImpl::SubscriptionReactor final
  private:
   void OnWriteEnded(Now now, publish::UpdatePublisher& publisher, bool ok) override {
     writing_ = false;
+    message_.Clear();  // an idle stream must not keep its last message
     if (status_after_write_.has_value()) {
       FinishOnce(*status_after_write_);
     } else if (!ok) {
@@ -151,7 +165,7 @@ grpc::ServerWriteReactor<grpc::ByteBuffer>* StreamServiceImpl::Subscribe(
     ++reactors_;
   }
   auto* reactor = new SubscriptionReactor(*this, *context);
-  absl::StatusOr<v1::SubscribeRequest> parsed = ParseRequest<v1::SubscribeRequest>(request);
+  absl::StatusOr<v1::SubscribeRequest> parsed = ParseSubscribeRequest(request);
   absl::StatusOr<CallerPtr> caller = security_->FindCaller(*context);
   if (parsed.ok() && caller.ok()) {
     reactor->Start(*std::move(parsed), *std::move(caller));

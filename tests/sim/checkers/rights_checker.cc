@@ -67,6 +67,11 @@ void RightsChecker::OnRead(const v1::GetEntryResponse& response) {
 
 void RightsChecker::OnUpdate(const v1::MetadataUpdate& update) {
   Sweep();
+  if (update.has_hello()) {
+    stream_start_ = Offset(update.hello().start().offset());
+  } else if (update.has_snapshot_end()) {
+    stream_start_ = Offset(update.snapshot_end().position().offset());
+  }
   has_snapshot_entries_ = !update.has_hello() &&
                           (has_snapshot_entries_ || HasEntries(update.snapshot_chunk().records()));
   if (update.has_snapshot_end() && std::exchange(has_snapshot_entries_, false)) {
@@ -80,6 +85,11 @@ void RightsChecker::OnUpdate(const v1::MetadataUpdate& update) {
                  "invariant 45 RightsHold: {} is told of a commit up to {}, and has had no right "
                  "to it since",
                  caller_->principal, position);
+    // A revocation that is undone before the publisher sees it does not end an open stream, so only
+    // a stream's start is checked against the permissions of its time.
+    KVORUM_CHECK(MayReadAt(stream_start_),
+                 "invariant 45 RightsHold: {} resumes from {}, where it could not read",
+                 caller_->principal, stream_start_);
   }
 }
 

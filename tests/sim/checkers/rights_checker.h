@@ -41,6 +41,7 @@ class RightsChecker {
   size_t next_batch_ = 0;
   // Whether the caller may read all entries, by the end of the batch that made it so.
   std::map<Offset, bool> rights_{{Offset(0), false}};
+  Offset stream_start_{0};  // the resume position or the last snapshot of the current stream
   bool has_snapshot_entries_ = false;
 };
 

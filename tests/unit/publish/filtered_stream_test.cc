@@ -256,7 +256,7 @@ class FilteredStreamTest : public PublisherFixture {
     }
   }
 
-  // Record by record, without the leaps of SubscriptionFilter::NextOfImage.
+  // Record by record, without the leaps of FilteredImageCursor.
   static bool Wants(const SubscriptionFilter& filter, const MetadataImage& image,
                     const v1::MetadataRecord& record) {
     const std::optional<Uuid> id = TopicOf(record);
@@ -441,7 +441,8 @@ TEST_F(FilteredStreamTest, WhatEntersAppearsWholeAndWhatLeavesIsTold) {
                    records,
                    TouchedTopics(records, before, after),
                    before,
-                   after});
+                   after},
+                  {.is_all = true, .indexes = {}});
     Delivery delivery;
     tail.tail().EntryAt(from)->parts.front().AppendTo(delivery);
     return Decode(delivery).updates(0).commit();

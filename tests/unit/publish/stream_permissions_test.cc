@@ -6,7 +6,7 @@
 
 #include "gmock/gmock.h"
 #include "tests/support/access.h"
-#include "tests/unit/publish/publisher_fixture.h"
+#include "tests/unit/publish/viewer_fixture.h"
 
 namespace kvorum::publish {
 namespace {
@@ -16,93 +16,6 @@ using testing::IsEmpty;
 using testing::UnorderedElementsAre;
 
 constexpr auto kTopic = v1::ACL_RESOURCE_TYPE_TOPIC;
-constexpr auto kEntry = v1::ACL_RESOURCE_TYPE_ENTRY;
-
-// Notes what it is shown.
-class Viewer : public SubscriberSink {
- public:
-  void Deliver(const Delivery& delivery) override {
-    EXPECT_FALSE(outstanding || closed.has_value());
-    outstanding = true;
-    const v1::SubscribeResponse response = Decode(delivery);
-    for (const v1::MetadataUpdate& update : response.updates()) {
-      hello = update.has_hello() ? update.hello() : hello;
-      is_sent_away |= update.has_go_away();
-      is_reset |= update.has_reset();
-      for (const auto* records : {&update.snapshot_chunk().records(), &update.commit().records()}) {
-        for (const v1::MetadataRecord& record : *records) {
-          kinds.emplace(KindOf(record));
-          last_key = record.has_entry() ? record.entry().key() : last_key;
-        }
-      }
-    }
-  }
-  void Close(absl::Status status) override { closed = std::move(status); }
-
-  v1::SubscribeRequest request;
-  v1::Hello hello;
-  std::set<std::string> kinds;
-  std::string last_key;
-  bool outstanding = false;
-  bool is_sent_away = false;
-  bool is_reset = false;
-  std::optional<absl::Status> closed;
-};
-
-class StreamRightsTest : public PublisherFixture {
- protected:
-  StreamRightsTest() { config.access = {Authorization::kOn, &refusals}; }
-
-  v1::MetadataRecord AclRecord(const v1::AclBinding& binding) {
-    v1::MetadataRecord record;
-    record.mutable_access_control_entry()->set_id(Uuid::FromRandom(random_).ToBytes());
-    *record.mutable_access_control_entry()->mutable_binding() = binding;
-    return record;
-  }
-  void PublishAcls(const std::vector<v1::AclBinding>& bindings) {
-    std::vector<v1::MetadataRecord> records;
-    for (const v1::AclBinding& binding : bindings) {
-      records.push_back(AclRecord(binding));
-    }
-    Publish(history.AddRecords(records));
-  }
-  void PublishPut(const std::string& key) {
-    Publish(history.AddRecords({PutRecord(key, "v", history.end().offset)}));
-  }
-  // One of several kinds of things, keys of a user among them.
-  void PublishThings() {
-    PublishControl();
-    v1::MetadataRecord topic;
-    topic.mutable_topic()->set_topic_id(std::string(16, 't'));
-    topic.mutable_topic()->set_name("orders");
-    v1::MetadataRecord key;
-    key.mutable_user_scram_credential()->set_user("bob");
-    key.mutable_user_scram_credential()->set_mechanism(v1::SCRAM_MECHANISM_SHA_256);
-    v1::MetadataRecord feature;
-    feature.mutable_feature_level()->set_name("metadata.version");
-    feature.mutable_feature_level()->set_level(4);
-    Publish(history.AddRecords({feature, topic, key}));
-    PublishPut("a");
-  }
-
-  SubscriptionId View(Viewer& viewer, const CallerPtr& caller) {
-    const SubscriptionId id = publisher().Subscribe(now, viewer.request, viewer, caller);
-    TakeAllOf(viewer, id);
-    return id;
-  }
-  void TakeAllOf(Viewer& viewer, SubscriptionId id) {
-    do {
-      while (std::exchange(viewer.outstanding, false)) {
-        publisher().OnReady(now, id);
-      }
-    } while (log.AnswerNext() || viewer.outstanding);
-  }
-
-  HeardRefusals refusals;
-
- private:
-  Random random_{3};
-};
 
 TEST_F(StreamRightsTest, ARightToSomeEntriesIsEnoughToFollowThese) {
   PublishThings();
@@ -243,6 +156,7 @@ TEST_F(StreamRightsTest, TheLogIsNotReadBeyondTheRightsThatAreKnown) {
 TEST_F(StreamRightsTest, AFilteredLogReadShowsOnlyWhatIsPermittedNow) {
   PublishThings();
   PublishAcls({AllowUser("alice", v1::ACL_OPERATION_READ, kEntry, "/jobs/*")});
+  const v1::Position granted = MakePosition(history.end().offset, history.end().epoch);
   PublishPut("jobs/1");
   PublishPut("payroll");
   Viewer first;
@@ -251,11 +165,11 @@ TEST_F(StreamRightsTest, AFilteredLogReadShowsOnlyWhatIsPermittedNow) {
 
   Viewer resumed;
   resumed.request = first.request;
-  *resumed.request.mutable_resume_from() = MakePosition(Offset(1), Epoch(1));
+  *resumed.request.mutable_resume_from() = granted;
   resumed.request.set_resume_filter_id(first.hello.filter_id());
   View(resumed, UserCaller("alice"));
   EXPECT_FALSE(resumed.is_reset);
-  EXPECT_THAT(resumed.kinds, UnorderedElementsAre("feature_level", "entry"));
+  EXPECT_THAT(resumed.kinds, UnorderedElementsAre("entry"));
   EXPECT_EQ(resumed.last_key, "jobs/1");
 
   Viewer revoked;
