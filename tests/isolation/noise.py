@@ -5,6 +5,7 @@ Each client is a generator that yields once it is at full strength, and then con
 """
 import contextlib
 import itertools
+import resource
 import socket
 import sys
 import threading
@@ -18,7 +19,7 @@ from tenants import Tenant, outcome, v1
 
 Client = Callable[[Tenant, float], Iterator[object]]
 CLIENTS: dict[str, Client] = {}
-MAX_CONNECTIONS = 400
+MAX_CONNECTIONS = 2000  # leaves a share that fits all the other clients, which have one address
 FIVE_MINUTES = {"seconds": 300}
 HUGE_NAME = "n" * 4_000_000
 
@@ -169,6 +170,7 @@ def stalled_backups(tenant: Tenant, _scale: float) -> Iterator[object]:
 @client
 def connections(tenant: Tenant, _scale: float) -> Iterator[object]:
     """Connects from a loopback address of its own, because connections are charged to their address."""
+    resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
     host, port = tenant.address.rsplit(":", 1)
     while True:
         with contextlib.ExitStack() as stack:

@@ -35,8 +35,8 @@ def measure(tenant, watch, count):
 
 
 def start_noise(cluster, names, scale):
-    # The clients share the machine with the controllers, so they run at the lowest priority.
-    clients = [cluster.spawn("nice", "-n", "19", sys.executable, noise.__file__, BIN, name, cluster.certificates,
+    # The clients share the machine with the controllers, so they run at a lower priority.
+    clients = [cluster.spawn("nice", "-n", "10", sys.executable, noise.__file__, BIN, name, cluster.certificates,
                              cluster.addresses[cluster.first_leader], str(scale)) for name in names]
     give_up = time.monotonic() + NOISE_START_S
     for name, client in zip(names, clients):
@@ -95,7 +95,8 @@ def main():
             run(cluster, options.only.split(","), options)
         except BaseException:
             for node, process in cluster.nodes.items():
-                print(f"controller {node}, exit code {process.popen.poll()}:\n{process}", file=sys.stderr)
+                log = "".join([line for line in process.lines if " audit " not in line][-10:])
+                print(f"controller {node}, exit code {process.popen.poll()}:\n{log}", file=sys.stderr)
             raise
 
 

@@ -64,17 +64,17 @@ class Tenant:
     def start(self, method: str, timeout: float = LONG_S, **fields: Any) -> Any:
         """Starts a unary call and returns its future."""
         request = getattr(v1, METHODS[method].input_type.name)(**fields)
-        call = self._stub(method, "unary_unary").future(request, timeout=timeout)
+        call = self._stub(method, "unary_unary").future(request, timeout=timeout, wait_for_ready=True)
         call.is_unary = True
         return call
 
     def stream(self, method: str, **fields: Any) -> Any:
         """Starts a call whose responses are read only on demand. The method can also be unary."""
         return self._stub(method, "unary_stream")(getattr(v1, METHODS[method].input_type.name)(**fields),
-                                                  timeout=LONG_S)
+                                                  timeout=LONG_S, wait_for_ready=True)
 
     def pipeline(self, messages: Iterable[v1.WriteRequest]) -> Any:
-        return self._stub("Write", "stream_stream")(iter(messages), timeout=LONG_S)
+        return self._stub("Write", "stream_stream")(iter(messages), timeout=LONG_S, wait_for_ready=True)
 
     def fill(self, namespace: str, count: int, size: int) -> None:
         """Writes `count` entries with values of `size` bytes."""
