@@ -90,8 +90,11 @@ class Tenant:
         return position
 
     def open_sessions(self, count: int) -> list[str]:
-        calls = [self.start("OpenSession", ttl={"seconds": LONG_S}) for _ in range(count)]
-        return [call.result().session_id for call in calls]
+        sessions: list[str] = []
+        while len(sessions) < count:  # in small batches, which fit a share while others fill the budget
+            calls = [self.start("OpenSession", ttl={"seconds": LONG_S}) for _ in range(min(100, count - len(sessions)))]
+            sessions += [call.result().session_id for call in calls]
+        return sessions
 
 
 class Cluster(Quorum):  # type: ignore[misc]
