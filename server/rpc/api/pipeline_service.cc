@@ -191,13 +191,32 @@ class PipelineServiceImpl::Pipeline final
     }
     const TimePoint begin = ReadSteadyTime();
     EventLoop::Turn turn = service_.runner_.ShareTurn();
+    std::optional<v1::PipelinedResult> refusal;
     for (v1::PipelinedWrite& write : *message.mutable_writes()) {
-      Take(turn, write, Replier{*this, write.tag(), share, begin, is_admitted});
+      Take(turn, write, refusal, Replier{*this, write.tag(), share, begin, is_admitted});
     }
     return absl::OkStatus();
   }
 
-  void Take(EventLoop::Turn& turn, v1::PipelinedWrite& write, Replier reply) {
+  // Admits one write of a message that did not fit as a whole. Once one is refused, the rest get a
+  // copy of `refusal`, because building an error for each would occupy a gRPC thread for long.
+  bool AdmitAlone(Replier& reply, std::optional<v1::PipelinedResult>& refusal)
+      EXCLUDES_LOCK(mutex_) {
+    if (!refusal.has_value()) {
+      MutexLock lock(mutex_);
+      const absl::Status status = AdmitWrites(1, reply.request_bytes);
+      reply.is_admitted = status.ok();
+      if (status.ok()) {
+        return true;
+      }
+      refusal = ToResult(status);
+    }
+    reply.Add(absl::StatusCode::kResourceExhausted, *refusal);
+    return false;
+  }
+
+  void Take(EventLoop::Turn& turn, v1::PipelinedWrite& write,
+            std::optional<v1::PipelinedResult>& refusal, Replier reply) {
     RequestContext known = request_;
     if (const std::chrono::milliseconds timeout(write.timeout_ms()); timeout.count() > 0) {
       known.deadline = std::min(known.deadline, reply.begin + timeout);
@@ -208,14 +227,11 @@ class PipelineServiceImpl::Pipeline final
       reply.request_class =
           WaitsForBrokers(request) ? RequestClass::kPatient : RequestClass::kWrite;
       reply.is_dry_run = IsDryRun(request);
-      absl::Status status = controller::CheckItems(request);
-      if (status.ok() && !reply.is_admitted) {  // the whole message did not fit, but a part may
-        MutexLock lock(mutex_);
-        status = AdmitWrites(1, reply.request_bytes);
-        reply.is_admitted = status.ok();
-      }
-      if (!status.ok()) {
+      if (const absl::Status status = controller::CheckItems(request); !status.ok()) {
         reply(status);
+        return;
+      }
+      if (!reply.is_admitted && !AdmitAlone(reply, refusal)) {
         return;
       }
       service_.runner_.Call(
