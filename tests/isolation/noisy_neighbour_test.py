@@ -12,11 +12,22 @@ import time
 from pathlib import Path
 
 import noise
-from tenants import BIN, Cluster, acl, outcome
+from tenants import BIN, PATIENCE_S, Cluster, acl, outcome
 
 MEMORY_CAP = 2 << 30
 NOISE_START_S = 600
 FLAGS = ["--broker-session-timeout-ms", "600000", "--client-max-connections", str(noise.MAX_CONNECTIONS)]
+
+
+def await_value(watch, value):
+    give_up = time.monotonic() + PATIENCE_S
+    for message in watch:
+        for update in message.updates:
+            assert not update.HasField("go_away"), f"the watch was ended: {update.go_away.message}"
+            if any(record.entry.value == value for record in update.commit.records):
+                return
+        assert time.monotonic() < give_up, "the watch did not deliver a write"
+    raise AssertionError("the watch has ended")
 
 
 def measure(tenant, watch, count):
@@ -27,9 +38,7 @@ def measure(tenant, watch, count):
         value = str(begin).encode()
         tenant.call("Put", namespace="quiet", key="k", value=value)
         writes.append((time.perf_counter() - begin) * 1000)
-        while not any(record.entry.value == value for update in next(watch).updates
-                      for record in update.commit.records):
-            assert time.perf_counter() < begin + 60, "the watch did not deliver a write"
+        await_value(watch, value)
         events.append((time.perf_counter() - begin) * 1000)
     return sorted(writes), sorted(events)
 
@@ -46,11 +55,14 @@ def start_noise(cluster, names, scale):
     return clients
 
 
-def report(cluster, quiet, noisy):
+def report_latency(quiet, noisy):
     for what, before, after in zip(("write", "watch"), quiet, noisy):
         for label, rank in (("p50", len(before) // 2), ("p99", len(before) * 99 // 100)):
             print(f"{what} {label}: {before[rank]:.1f} ms without noise, {after[rank]:.1f} ms with noise, "
                   f"{after[rank] / before[rank]:.1f} times")
+
+
+def report_resources(cluster):
     for node, process in cluster.nodes.items():
         status = Path(f"/proc/{process.popen.pid}/status").read_text(encoding="utf-8")
         resident, mapped = (int(re.findall(rf"{field}:\s+(\d+)", status)[0]) >> 10 for field in ("VmHWM", "VmPeak"))
@@ -71,6 +83,7 @@ def run(cluster, names, options):
     quiet = measure(tenant, watch, options.writes)
 
     clients = start_noise(cluster, names, options.scale)
+    report_resources(cluster)
     token = tenant.call("List", namespace="quiet", page={"page_size": 1}).page.next_page_token
     cluster.start_broker(2)
     assert outcome(noise.watch(cluster.tenant("quiet"), prefix="new")) == "OK"
@@ -81,7 +94,8 @@ def run(cluster, names, options):
     for process in [*cluster.nodes.values(), *clients]:
         assert process.popen.poll() is None, f"a process has exited:\n{process}"
     assert cluster.admin.call("DescribeQuorum").header.leader_epoch == epoch, "there was an election"
-    report(cluster, quiet, noisy)
+    report_latency(quiet, noisy)
+    report_resources(cluster)
 
 
 def main():
