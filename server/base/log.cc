@@ -5,11 +5,15 @@
 #include <spdlog/sinks/stdout_sinks.h>
 #include <spdlog/spdlog.h>
 
+#include <atomic>
 #include <iterator>
 #include <memory>
+#include <nlohmann/json.hpp>
 #include <vector>
 
 #include "absl/strings/str_join.h"
+#include "absl/strings/str_split.h"
+#include "server/base/log_format.h"
 
 namespace kvorum {
 namespace {
@@ -46,6 +50,33 @@ std::string_view Name(LogLevel level) {
   return "ERROR";
 }
 
+constexpr char kTextPattern[] = "%Y-%m-%dT%H:%M:%S.%eZ %v";
+
+// Converts a text line, "TIME LEVEL COMPONENT MESSAGE", to a JSON object.
+class JsonLogFormatter final : public spdlog::formatter {
+ public:
+  void format(const spdlog::details::log_msg& message, spdlog::memory_buf_t& out) override {
+    spdlog::memory_buf_t text;
+    text_.format(message, text);
+    const std::vector<std::string> parts =
+        absl::StrSplit(std::string(text.data(), text.size()), absl::MaxSplits(' ', 3));
+    const nlohmann::ordered_json json = {
+        {"time", parts[0]}, {"level", parts[1]}, {"component", parts[2]}, {"message", parts[3]}};
+    const std::string line = json.dump(-1, ' ', /*ensure_ascii=*/true,
+                                       nlohmann::ordered_json::error_handler_t::replace) +
+                             "\n";
+    out.append(line.data(), line.data() + line.size());
+  }
+  std::unique_ptr<spdlog::formatter> clone() const override {
+    return std::make_unique<JsonLogFormatter>();
+  }
+
+ private:
+  spdlog::pattern_formatter text_{kTextPattern, spdlog::pattern_time_type::utc, /*eol=*/""};
+};
+
+std::atomic<bool> is_json_log = false;
+
 constexpr size_t kRecentLines = 5'000;
 
 const std::shared_ptr<spdlog::sinks::ringbuffer_sink_mt>& RecentLines() {
@@ -58,8 +89,8 @@ spdlog::logger& Logger() {
     const spdlog::sinks_init_list sinks = {std::make_shared<spdlog::sinks::stderr_sink_mt>(),
                                            RecentLines()};
     auto made = std::make_shared<spdlog::logger>("kvorum", sinks);
-    made->set_formatter(std::make_unique<spdlog::pattern_formatter>(
-        "%Y-%m-%dT%H:%M:%S.%eZ %v", spdlog::pattern_time_type::utc));
+    made->set_formatter(
+        std::make_unique<spdlog::pattern_formatter>(kTextPattern, spdlog::pattern_time_type::utc));
     made->flush_on(spdlog::level::info);
     return made;
   }();
@@ -71,6 +102,13 @@ spdlog::logger& Logger() {
 void LogLine(LogLevel level, std::string_view component, std::string_view message) {
   Logger().log(ToSpdlog(level), "{} {} {}", Name(level), component, message);
 }
+
+void UseJsonLog() {
+  Logger().sinks().front()->set_formatter(std::make_unique<JsonLogFormatter>());
+  is_json_log = true;
+}
+
+bool IsJsonLog() { return is_json_log; }
 
 void SetLogLevel(LogLevel level) { Logger().set_level(ToSpdlog(level)); }
 

@@ -11,6 +11,8 @@
 #include <system_error>
 
 #include "server/base/exit_codes.h"
+#include "server/base/log.h"
+#include "server/base/log_format.h"
 
 namespace kvorum {
 namespace {
@@ -58,6 +60,10 @@ int FinishOutput(int exit_code) {
 }
 
 void PrintError(const std::string& message) {
+  if (IsJsonLog()) {
+    LogLine(LogLevel::kError, "kvorumd", message);
+    return;
+  }
   std::fputs(("kvorumd: " + client::PlainText(message) + "\n").c_str(), stderr);
 }
 
@@ -79,9 +85,11 @@ void PrintJsonLine(const google::protobuf::Message& message) {
   options.always_print_primitive_fields = true;
   options.preserve_proto_field_names = true;
   std::string json;
-  // This cannot fail, because the message has no Any and every string is generated here or was
-  // validated as UTF-8 when parsed.
-  google::protobuf::util::MessageToJsonString(message, &json, options).ok();
+  if (const auto status = google::protobuf::util::MessageToJsonString(message, &json, options);
+      !status.ok()) {
+    PrintError("the output cannot be converted to JSON: " + status.ToString());
+    std::_Exit(FinishOutput(kExitOutputLost));
+  }
   Write(json + "\n");
 }
 

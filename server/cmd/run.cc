@@ -20,6 +20,7 @@
 #include "server/base/errors.h"
 #include "server/base/exit_codes.h"
 #include "server/base/log.h"
+#include "server/base/log_format.h"
 #include "server/bootstrap/bootstrap.h"
 #include "server/bootstrap/claim_waiter.h"
 #include "server/bootstrap/join.h"
@@ -265,7 +266,10 @@ int Serve(LoadedConfig loaded, const std::string& greeting) {
   return ServeUntilStopped(daemon, config, signals);
 }
 
-void PrintWarnings(const LoadedConfig& loaded) {
+void StartLog(const LoadedConfig& loaded) {
+  if (loaded.config.logs_json) {
+    UseJsonLog();
+  }
   for (const std::string& warning : loaded.warnings) {
     LogWarning("config", "{}", warning);
   }
@@ -362,7 +366,7 @@ int ServeDevCluster(const LoadedConfig& loaded, const DevOptions& options, bool 
 }  // namespace
 
 int Run(const LoadedConfig& loaded) {
-  PrintWarnings(loaded);
+  StartLog(loaded);
   if (loaded.config.data_dir.empty()) {
     PrintError("data-dir is not set; name the directory of this node, or try `kvorumd dev`");
     return kExitUsage;
@@ -371,7 +375,7 @@ int Run(const LoadedConfig& loaded) {
 }
 
 int RunDev(const LoadedConfig& asked, const DevOptions& options) {
-  PrintWarnings(asked);
+  StartLog(asked);
   LoadedConfig loaded = asked;
   ServerConfig& config = loaded.config;
   if (config.observer) {

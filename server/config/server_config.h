@@ -80,6 +80,7 @@ struct ServerConfig {
 
   Duration shutdown_timeout = std::chrono::milliseconds(3000);
   LogLevel log_level = LogLevel::kInfo;
+  bool logs_json = false;
 
   std::string as_told;  // all of them with their sources (DescribeConfig), for DiagnosisService
 };

@@ -243,6 +243,16 @@ std::string GetLogLevelSetting(const ServerConfig& config) {
   return "info";
 }
 
+absl::Status SetLogFormat(const Setting& setting, std::string_view text, ServerConfig& config) {
+  if (!IsSameWord(Unquote(text), "text") && !IsSameWord(Unquote(text), "json")) {
+    return RefuseValue(setting, text, "one of text, json");
+  }
+  config.logs_json = IsSameWord(Unquote(text), "json");
+  return absl::OkStatus();
+}
+
+std::string GetLogFormat(const ServerConfig& config) { return config.logs_json ? "json" : "text"; }
+
 constexpr int64_t kDayMs = 86'400'000;
 constexpr int64_t kMiB = 1 << 20;
 
@@ -426,6 +436,8 @@ constexpr auto kSettings = std::to_array<Setting>({
         "Wait up to this long to hand over leadership during a graceful shutdown", 10, 600'000),
     {"log-level", "Set the log level: trace, debug, info, warning or error", GetLogLevelSetting,
      SetLogLevelSetting},
+    {"log-format", "Write the log as text, or as json with one object per line", GetLogFormat,
+     SetLogFormat},
 });
 
 }  // namespace
