@@ -1,47 +1,34 @@
 #include "server/admin/json_object.h"
 
-#include <fmt/format.h>
+#include <utility>
 
 #include "client/common/text/utf8.h"
 
 namespace kvorum {
 
-JsonObject& JsonObject::Add(std::string_view key, std::string_view json) {
-  members_ += fmt::format("{}\"{}\":{}", members_.empty() ? "" : ",", key, json);
+JsonObject& JsonObject::Add(std::string_view key, nlohmann::ordered_json value) {
+  members_[std::string(key)] = std::move(value);
   return *this;
 }
 
-JsonObject& JsonObject::Number(std::string_view key, int64_t value) {
-  return Add(key, std::to_string(value));
-}
+JsonObject& JsonObject::Number(std::string_view key, int64_t value) { return Add(key, value); }
 
-JsonObject& JsonObject::Bool(std::string_view key, bool value) {
-  return Add(key, value ? "true" : "false");
-}
+JsonObject& JsonObject::Bool(std::string_view key, bool value) { return Add(key, value); }
 
 JsonObject& JsonObject::String(std::string_view key, std::string_view value) {
-  std::string json = "\"";
-  for (const char c : ValidText(value)) {
-    const auto byte = static_cast<uint8_t>(c);
-    if (byte < ' ' || c == '"' || c == '\\') {
-      json += fmt::format("\\u{:04x}", byte);
-    } else {
-      json += c;
-    }
-  }
-  return Add(key, json + "\"");
+  return Add(key, ValidText(value));
 }
 
 JsonObject& JsonObject::Numbers(std::string_view key, const std::vector<int32_t>& values) {
-  return Add(key, fmt::format("[{}]", fmt::join(values, ",")));
+  return Add(key, values);
 }
 
 JsonObject& JsonObject::Objects(std::string_view key, const std::vector<JsonObject>& values) {
-  std::string json;
+  auto array = nlohmann::ordered_json::array();
   for (const JsonObject& value : values) {
-    json += (json.empty() ? "" : ",") + value.ToString();
+    array.push_back(value.members_);
   }
-  return Add(key, "[" + json + "]");
+  return Add(key, std::move(array));
 }
 
 }  // namespace kvorum

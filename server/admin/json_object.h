@@ -1,13 +1,14 @@
 #pragma once
 
 #include <cstdint>
+#include <nlohmann/json.hpp>
 #include <string>
 #include <string_view>
 #include <vector>
 
 namespace kvorum {
 
-// Builds the text of one JSON object. Keys are written without escaping, so they must be literals.
+// Builds one JSON object with chained calls.
 class JsonObject {
  public:
   JsonObject& Number(std::string_view key, int64_t value);
@@ -17,12 +18,12 @@ class JsonObject {
   JsonObject& Numbers(std::string_view key, const std::vector<int32_t>& values);
   JsonObject& Objects(std::string_view key, const std::vector<JsonObject>& values);
 
-  std::string ToString() const { return "{" + members_ + "}"; }
+  std::string ToString() const { return members_.dump(); }
 
  private:
-  JsonObject& Add(std::string_view key, std::string_view json);
+  JsonObject& Add(std::string_view key, nlohmann::ordered_json value);
 
-  std::string members_;
+  nlohmann::ordered_json members_ = nlohmann::ordered_json::object();
 };
 
 }  // namespace kvorum

@@ -50,10 +50,11 @@ void Halve(google::protobuf::RepeatedPtrField<T>& list) {
   list.DeleteSubrange(list.size() / 2, list.size() - list.size() / 2);
 }
 
+// Returns an empty string if the conversion fails.
 std::string ToJson(const v1::GetOverviewResponse& overview) {
   std::string json;
   const auto status = google::protobuf::util::MessageToJsonString(overview, &json);
-  return status.ok() ? json : "{}";
+  return status.ok() ? json : "";
 }
 
 // Wraps `page` so that it refuses requests whose Host header does not name this server.
@@ -130,7 +131,11 @@ void AddPage(std::function<absl::StatusOr<v1::GetOverviewResponse>()> source,
       JsonPage(std::move(names),
                [source = std::move(source)](std::string_view) -> absl::StatusOr<std::string> {
                  KVORUM_ASSIGN_OR_RETURN(v1::GetOverviewResponse overview, source());
-                 return OverviewJson(std::move(overview));
+                 std::string json = OverviewJson(std::move(overview));
+                 if (json.empty()) {
+                   return absl::InternalError("The overview cannot be converted to JSON.");
+                 }
+                 return json;
                });
 }
 

@@ -8,7 +8,7 @@ const STATES = {
   STATE_ACTIVE: 'active',
   STATE_FENCED: 'fenced',
   STATE_DRAINED: 'drained',
-  STATE_STOPPING: 'shutting down',
+  STATE_STOPPING: 'shutting-down',
 };
 
 const isUnavailable = ({state}) => state === 'STATE_FENCED' || state === 'STATE_STOPPING';
