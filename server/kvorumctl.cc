@@ -7,7 +7,9 @@
 #include <vector>
 
 #include "client/cli/backup_inspector.h"
+#include "client/cli/caught_signals.h"
 #include "client/cli/cli.h"
+#include "client/cli/connection.h"
 #include "server/backup/backup.h"
 #include "server/base/status_macros.h"
 
@@ -63,7 +65,10 @@ class ServerBackupInspector final : public BackupInspector {
 int main(int argc, char** argv) {
   namespace cli = kvorum::client::cli;
   cli::PrepareOutput();
+  cli::SilenceGrpcLog();
   const std::vector<std::string> args(argv + 1, argv + argc);
   const cli::ServerBackupInspector backups;
-  return static_cast<int>(cli::RunCli(args, std::cout, std::cerr, &backups));
+  const cli::ExitCode code = cli::RunCli(args, std::cout, std::cerr, &backups);
+  cli::RaiseDeferredInterrupt();
+  return static_cast<int>(code);
 }

@@ -3,6 +3,8 @@
 #include <chrono>
 #include <future>
 
+#include "client/cli/node_call.h"
+
 namespace kvorum::client::cli {
 namespace {
 
@@ -25,6 +27,22 @@ std::optional<CallError> AskAll(const std::vector<std::string>& endpoints, const
     }
   }
   return first;
+}
+
+Result<v1::DescribeNodeResponse> DescribeMember(const CommandContext& context,
+                                                const std::string& endpoint,
+                                                std::optional<TimePoint> wait_until) {
+  while (true) {
+    auto state = AskNode(context, endpoint, &v1::ClusterService::Stub::DescribeNode,
+                         v1::DescribeNodeRequest(),
+                         wait_until.has_value() ? context.timeout / 2 : context.timeout);
+    const auto next = std::chrono::steady_clock::now() + kAgreementPause;
+    if (state.ok() || state.error().code != grpc::StatusCode::UNAVAILABLE ||
+        next >= wait_until.value_or(next)) {
+      return state;
+    }
+    context.endpoints->Pause(next);
+  }
 }
 
 std::optional<CallError> AwaitAgreement(const CommandContext& context,

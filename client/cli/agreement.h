@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "client/cli/cli.h"
+#include "kvorum/v1/cluster.pb.h"
 
 namespace kvorum::client::cli {
 
@@ -14,6 +15,12 @@ using AskEndpoint = std::function<std::optional<CallError>(const std::string& en
 
 // Asks all endpoints in parallel. Returns the first error, with the other errors in its message.
 std::optional<CallError> AskAll(const std::vector<std::string>& endpoints, const AskEndpoint& ask);
+
+// Asks the controller at `endpoint` for its identity. If `wait_until` is set, retries until then
+// while it is unreachable, for scripts that start together with the controllers.
+Result<v1::DescribeNodeResponse> DescribeMember(const CommandContext& context,
+                                                const std::string& endpoint,
+                                                std::optional<TimePoint> wait_until);
 
 // Waits until `ask` confirms that all members accept the initialization and can reach each other.
 // This comes first because initialization cannot be undone, and controllers that cannot connect

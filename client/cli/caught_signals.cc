@@ -2,6 +2,7 @@
 
 #include <poll.h>
 #include <sys/eventfd.h>
+#include <unistd.h>
 
 #include <atomic>
 #include <cerrno>
@@ -13,6 +14,8 @@ namespace {
 // closed, because a handler may still be running.
 std::atomic<int> last_caught_signal = 0;
 std::atomic<int> signal_bell = -1;
+
+std::atomic<pid_t> interrupt_target = -1;  // the argument of kill(), or -1 for no interrupt
 
 void NoteSignal(int signal) {
   const int saved = errno;
@@ -55,5 +58,14 @@ int CaughtSignals::Wait(std::chrono::milliseconds timeout) {
 }
 
 void CaughtSignals::Interrupt() { ::eventfd_write(signal_bell, 1); }
+
+void DeferInterrupt(bool to_group) { interrupt_target = to_group ? 0 : ::getpid(); }
+
+void RaiseDeferredInterrupt() {
+  if (interrupt_target >= 0) {
+    ::kill(interrupt_target, SIGINT);
+    ::raise(SIGINT);  // kill() may return before another thread takes the signal
+  }
+}
 
 }  // namespace kvorum::client::cli

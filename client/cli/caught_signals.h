@@ -26,4 +26,11 @@ class CaughtSignals {
   std::map<int, struct sigaction> before_;
 };
 
+// Records that Ctrl-C ended the command. A shell stops its script only if it received SIGINT itself
+// and its child died of that signal; exit code 130 is not enough. Set `to_group` if the terminal
+// sent the signal to another process group.
+void DeferInterrupt(bool to_group);
+// Terminates the process with SIGINT if DeferInterrupt was called. Call it last in main().
+void RaiseDeferredInterrupt();
+
 }  // namespace kvorum::client::cli

@@ -5,6 +5,7 @@
 
 #include <cerrno>
 #include <cstdlib>
+#include <filesystem>
 #include <iostream>
 #include <map>
 #include <optional>
@@ -13,12 +14,14 @@
 #include <utility>
 
 #include "client/cli/handshake.h"
+#include "client/cli/json.h"
 #include "client/cli/manual.h"
 #include "client/cli/nouns.h"
 #include "client/cli/shell/completion.h"
 #include "client/cli/shell/contexts.h"
 #include "client/cli/shell/yaml_output.h"
 #include "client/common/text/value_parser.h"
+#include "client/flags/command_tree.h"
 #include "client/flags/number_options.h"
 
 namespace kvorum::client::cli {
@@ -45,9 +48,15 @@ void AddGlobalOptions(CLI::App& app, CommandContext& context) {
   app.add_option("--output,-o", context.format, "Select the output format")
       ->transform(CLI::CheckedTransformer(formats, CLI::ignore_case))
       ->envname("KVORUM_OUTPUT");
-  const std::map<std::string, bool> waits{{"committed", false}, {"applied", true}};
-  app.add_option("--wait", context.waits_for_brokers,
-                 "Wait until a write is committed, or applied by every active broker")
+  const std::map<std::string, int> waits{{"committed", 0}, {"applied", 1}, {"finished", 2}};
+  app.add_option_function<int>(
+         "--wait",
+         [&context](int wait) {
+           context.waits_for_brokers = wait == 1;
+           context.waits_until_finished = wait == 2;
+         },
+         "Wait until a write is committed, until every active broker has applied it, or until "
+         "reassignments are finished")
       ->transform(CLI::CheckedTransformer(waits, CLI::ignore_case))
       ->envname("KVORUM_WAIT")
       ->default_str("committed");
@@ -98,12 +107,27 @@ void AddVersion(CLI::App& app, CommandContext& context) {
   version->callback([&context] {
     context.is_offline = true;
     context.action = [&context] {
-      context.out << (context.json()
-                          ? fmt::format("{{\"version\": {}}}\n", JsonString(KVORUM_VERSION))
-                          : fmt::format("kvorumctl {}\n", KVORUM_VERSION));
+      context.out << (context.json() ? JsonLine({{"version", KVORUM_VERSION}})
+                                     : fmt::format("kvorumctl {}\n", KVORUM_VERSION));
       return ExitCode::kOk;
     };
   });
+}
+
+// Records the flags that were typed, as opposed to taken from variables or defaults.
+void NoteTypedFlags(const CLI::App& app, CommandContext& context) {
+  for (const CLI::Option* option : app.parse_order()) {
+    const std::string name = option->get_single_name();
+    context.has_timeout_flag = context.has_timeout_flag || name == "timeout";
+    if (name == "context") {
+      context.child_variables[option->get_envname()] = context.context_name;
+    } else if (ConnectionValues(context).contains(name) && !option->get_envname().empty()) {
+      const std::string& value = *ConnectionValues(context).at(name);
+      std::error_code ignored;
+      context.child_variables[option->get_envname()] =
+          name == "endpoints" ? value : std::filesystem::absolute(value, ignored).string();
+    }
+  }
 }
 
 ExitCode RunAction(CommandContext& context) {
@@ -134,7 +158,11 @@ ExitCode RunAction(CommandContext& context) {
   if (context.format == OutputFormat::kYaml) {
     yaml.emplace(context.out);
   }
-  return context.action();
+  try {
+    return context.action();
+  } catch (const JsonConversionError& error) {
+    return context.Refuse(error.what(), ExitCode::kFailed);
+  }
 }
 
 // `code`, unless what was printed did not arrive: scripts take that for all there is.
@@ -170,13 +198,14 @@ ExitCode CommandContext::Refuse(const std::string& why, ExitCode code) const {
 }
 
 ExitCode CommandContext::LeaveUnchanged(const std::string& why) const {
-  out << (json() ? fmt::format("{{\"unchanged\": {}}}", JsonString(why)) : PlainText(why)) << "\n";
+  out << (json() ? JsonLine({{"unchanged", why}}) : PlainText(why) + "\n");
   return ExitCode::kOk;
 }
 
 v1::WriteOptions CommandContext::MakeWriteOptions() const {
   v1::WriteOptions options;
   options.set_reason(reason);
+  options.set_validate_only(dry_run);
   if (waits_for_brokers) {
     options.set_wait(v1::WAIT_APPLIED_BY_ALL);
     // The call's own deadline ends the wait in time to hear of it.
@@ -267,6 +296,11 @@ std::string ValidatePair(const std::string& text) {
                                            : fmt::format("{} is not KEY=VALUE", text);
 }
 
+CLI::Option* AddDryRunFlag(CLI::App& command, CommandContext& context) {
+  return command.add_flag("--dry-run,--validate-only", context.dry_run,
+                          "Validate the request and show its effect without changing anything");
+}
+
 void DefineCommands(CLI::App& app, CommandContext& context) {
   app.name("kvorumctl");
   app.description("Manage a Kvorum cluster");
@@ -299,6 +333,11 @@ ExitCode RunCli(const std::vector<std::string>& args, std::ostream& out, std::os
   if (const std::string fault = ApplyNamedContext(app, context); !fault.empty()) {
     return context.Refuse(fault);
   }
+  if (context.waits_until_finished &&
+      !PathPrefixOf(InnermostParsed(app)).starts_with("partition reassign")) {
+    return context.Refuse("--wait finished applies only to partition reassign and reassignments");
+  }
+  NoteTypedFlags(app, context);
   return CheckWritten(out, err, RunAction(context));
 }
 

@@ -38,8 +38,13 @@ struct CommandContext {
   // What the chosen subcommand does.
   std::function<ExitCode()> action;
 
-  bool waits_for_brokers = false;  // --wait applied
-  std::string reason;              // --reason, of a write
+  bool waits_for_brokers = false;     // --wait applied
+  bool waits_until_finished = false;  // --wait finished
+  bool has_timeout_flag = false;      // --timeout is on the command line
+  bool dry_run = false;               // see AddDryRunFlag
+  // The variables that make a child process use the connection flags of the command line.
+  std::map<std::string, std::string> child_variables;
+  std::string reason;  // --reason, of a write
 
   // What every mutation is sent with.
   v1::WriteOptions MakeWriteOptions() const;
@@ -74,6 +79,9 @@ auto ConnectionValues(Context& context) {
                                                          {"tls-key", &tls.key_file},
                                                          {"tls-server-name", &tls.server_name}};
 }
+
+// Adds --dry-run, which sets `context.dry_run` and makes MakeWriteOptions validate only.
+CLI::Option* AddDryRunFlag(CLI::App& command, CommandContext& context);
 
 // Verbs of `quorum` that change it.
 void AddQuorumChangeCommands(CLI::App& quorum, CommandContext& context);

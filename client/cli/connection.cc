@@ -1,6 +1,7 @@
 #include "client/cli/connection.h"
 
 #include <fcntl.h>
+#include <grpc/support/log.h>
 #include <netdb.h>
 #include <poll.h>
 #include <sys/socket.h>
@@ -8,6 +9,7 @@
 
 #include <cerrno>
 #include <chrono>
+#include <cstdlib>
 #include <future>
 #include <thread>
 #include <utility>
@@ -51,11 +53,17 @@ std::string ReasonOf(int error) {
     case ENETUNREACH:
       return "no route";
     default:
-      return "silent";
+      return "timed out";
   }
 }
 
 }  // namespace
+
+void SilenceGrpcLog() {
+  if (std::getenv("GRPC_VERBOSITY") == nullptr && std::getenv("GRPC_TRACE") == nullptr) {
+    gpr_set_log_function([](gpr_log_func_args*) {});
+  }
+}
 
 std::string HostOf(const std::string& endpoint) {
   const std::string host = endpoint.substr(0, endpoint.rfind(':'));
@@ -90,7 +98,7 @@ std::shared_ptr<const Connection> ConnectInTime(const std::string& endpoint) {
 std::string ConnectReason(const std::string& endpoint) {
   const std::shared_ptr<const Connection> connection = ConnectInTime(endpoint);
   if (connection == nullptr) {
-    return "silent";
+    return "timed out";
   }
   return connection->fd() >= 0 ? kHangs : connection->why();
 }

@@ -6,7 +6,7 @@
 namespace kvorum::client::cli {
 
 // Owns a TCP connection. If connecting fails, why() is a short reason such as "refused", "no
-// route", "name unknown" or "silent".
+// route", "name unknown" or "timed out".
 class Connection {
  public:
   // Blocks for up to half a second per address. DNS resolution has no time limit.
@@ -28,6 +28,10 @@ std::string HostOf(const std::string& endpoint);
 
 // Connects within one second, including DNS resolution. Returns null on a timeout.
 std::shared_ptr<const Connection> ConnectInTime(const std::string& endpoint);
+
+// Discards the log of the gRPC library, which has a line for each failed TLS handshake, unless
+// GRPC_VERBOSITY or GRPC_TRACE asks for it. Commands explain the failure themselves.
+void SilenceGrpcLog();
 
 inline constexpr char kHangs[] = "hangs";
 

@@ -203,7 +203,7 @@ Handshake TryHandshake(const std::string& endpoint, const tls::Identity* identit
   Handshake handshake;
   const std::shared_ptr<const Connection> connection = ConnectInTime(endpoint);
   if (connection == nullptr || connection->fd() < 0) {
-    handshake.why = connection == nullptr ? "silent" : connection->why();
+    handshake.why = connection == nullptr ? "timed out" : connection->why();
     return handshake;
   }
   SetTimeout(connection->fd(), timeout);

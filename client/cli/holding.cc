@@ -32,11 +32,16 @@ ExitCode RunWhileValid(const CommandContext& context, const HoldArgs& args, cons
     return error == std::errc::no_such_file_or_directory ? kCommandNotFound : kCommandNotRunnable;
   }
   std::optional<int> code;
+  bool got_interrupt = false;
   while (!(code = command.Poll()).has_value()) {
     if (const int signal = signals.Wait(kHoldTurn); signal != 0) {
+      got_interrupt = got_interrupt || signal == SIGINT;
       command.Signal(signal);
     }
     command.SetDeadline(holding.session.valid_until());
+  }
+  if (*code == 128 + SIGINT && (got_interrupt || command.WasInterruptedOnTerminal())) {
+    DeferInterrupt(/*to_group=*/!got_interrupt);
   }
   return command.WasCutShort() ? ReportLoss(context, holding, ", and the command was ended")
                                : ExitCode{*code};
@@ -81,6 +86,7 @@ SessionOptions SessionOptionsOf(const HoldArgs& args, const std::string& verb) {
 ExitCode Hold(const CommandContext& context, const HoldArgs& args, Holding holding,
               CaughtSignals& signals) {
   if (!args.command.empty() && holding.session.IsValid()) {
+    holding.variables.insert(context.child_variables.begin(), context.child_variables.end());
     holding.variables["KVORUM_SESSION_ID"] = holding.session.id();
     return RunWhileValid(context, args, holding, signals);
   }

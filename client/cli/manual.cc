@@ -21,8 +21,12 @@ kvorumctl topic list --prefix orders
 kvorumctl topic describe orders
 # Delete two topics
 kvorumctl topic delete orders users
+# Check a deletion without applying it
+kvorumctl topic delete orders --dry-run
 # Increase the number of partitions to 12
 kvorumctl topic grow orders --partitions 12
+# Add 3 partitions
+kvorumctl topic add-partitions orders --num 3
 
 # Write a key
 kvorumctl entry put config/mode fast --namespace app
@@ -34,6 +38,8 @@ kvorumctl entry get config/mode --namespace app --raw
 kvorumctl entry list --namespace app --prefix config/ --keys-only
 # Delete a key
 kvorumctl entry delete config/mode --namespace app
+# Delete all keys under a prefix
+kvorumctl entry delete --prefix config/ --namespace app --yes
 # Show the size of each namespace
 kvorumctl entry namespaces
 # Preview the import of a dump from 'etcdctl get --prefix /app/ -w json'
@@ -94,6 +100,8 @@ kvorumctl broker lag
 kvorumctl broker describe 3
 # Move leaderships off broker 3 before maintenance
 kvorumctl broker drain 3
+# Fail if the broker still leads a partition afterwards
+kvorumctl broker drain 3 --require-empty
 # Return broker 3 to service
 kvorumctl broker undrain 3
 # Remove broker 3 after moving its replicas
@@ -105,14 +113,20 @@ kvorumctl broker check --id 1 -- ./my-broker --id 1
 kvorumctl partition list --under-replicated
 # Return the leaderships of a topic to its preferred replicas
 kvorumctl partition elect orders
+# List the leaders that an unclean election would choose for all offline partitions
+kvorumctl partition elect --all --unclean --dry-run
 # Move partition 0 of a topic to brokers 4, 5 and 6
 kvorumctl partition reassign orders:0=4,5,6
 # Plan moves that empty broker 3
 kvorumctl partition reassign --propose --without 3 -o json > moves.json
+# Apply the plan, keep a way back, and wait until all replicas are copied
+kvorumctl partition reassign --file moves.json --rollback-file undo.json --wait finished
 # Cancel a move
 kvorumctl partition reassign orders:0 --cancel
 # Show the progress of running moves
 kvorumctl partition reassignments
+# Wait for them for at most an hour
+kvorumctl partition reassignments --wait finished --timeout 1h
 
 # Show the configs that are set for a topic
 kvorumctl config get --topic orders

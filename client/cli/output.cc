@@ -39,8 +39,6 @@ std::string_view Advice(const CallError& error) {
     case v1::CLUSTER_NOT_INITIALIZED:
       return "for a new cluster run 'kvorumctl cluster init' once, with all its controllers in "
              "--endpoints";
-    case v1::INVALID_UPDATE_VERSION:
-      return "somebody else wrote it; read it again before you retry";
     case v1::INCONSISTENT_CLUSTER_ID:
       return "these endpoints belong to another cluster";
     default:
@@ -136,7 +134,10 @@ std::string ToJson(const google::protobuf::Message& message, bool on_one_line) {
   options.preserve_proto_field_names = true;
   std::string json;
   const auto status = google::protobuf::util::MessageToJsonString(message, &json, options);
-  return status.ok() ? json : "{}";
+  if (!status.ok()) {
+    throw JsonConversionError(status.message().ToString());
+  }
+  return json;
 }
 
 // As many columns as fmt counts when it fills up to a width.
@@ -203,6 +204,25 @@ std::string AgeText(int64_t age_ms) {
   return age_ms < kMinuteMs
              ? fmt::format("{:.1f} s", static_cast<double>(age_ms) / double{kSecondMs})
              : fmt::format("{:.1f} min", static_cast<double>(age_ms) / double{kMinuteMs});
+}
+
+std::string DiskStateText(v1::DiskState disk) {
+  switch (disk) {
+    case v1::DISK_STATE_SOUND:
+      return "healthy";
+    case v1::DISK_STATE_QUARANTINED:
+      return "quarantined";
+    case v1::DISK_STATE_UNBORN:
+      return "not yet joined";
+    case v1::DISK_STATE_FORGOTTEN:
+      return "data lost";
+    case v1::DISK_STATE_CLONED:
+      return "cloned";
+    case v1::DISK_STATE_NO_ROOM:
+      return "full";
+    default:
+      return "-";
+  }
 }
 
 std::string IdsText(const google::protobuf::RepeatedField<int32_t>& ids) {

@@ -5,12 +5,14 @@
 #include <chrono>
 #include <cstdint>
 #include <ostream>
+#include <stdexcept>
 #include <string>
 #include <vector>
 
 #include "client/shown_text.h"
 #include "client/status.h"
 #include "kvorum/v1/common.pb.h"
+#include "kvorum/v1/quorum.pb.h"
 #include "kvorum/v1/topic.pb.h"
 
 namespace kvorum::client::cli {
@@ -41,7 +43,16 @@ CallError ItemError(const v1::ItemStatus& status);
 // Reason, message and what to do: `hint`, unless it is empty, instead of what the error suggests.
 void PrintError(std::ostream& err, const CallError& error, const std::string& hint = "");
 
-// Protobuf JSON with the field names of the .proto files and all fields present.
+// RunCli reports this exception and exits with code 1.
+class JsonConversionError : public std::runtime_error {
+ public:
+  explicit JsonConversionError(const std::string& cause)
+      : std::runtime_error(
+            "the request was executed, but its response cannot be printed as JSON: " + cause) {}
+};
+
+// Protobuf JSON with the field names of the .proto files and all fields present. Throws
+// JsonConversionError if the message has no JSON form, such as a duration that is out of range.
 std::string ToJson(const google::protobuf::Message& message, bool on_one_line);
 
 // Rows under fixed headings, columns as wide as their widest cell, two spaces apart.
@@ -65,6 +76,8 @@ std::string CountText(int64_t value);
 std::string TimeText(int64_t ms);
 // "12 ms", "3.4 s", "2.0 min", or "-".
 std::string AgeText(int64_t age_ms);
+// Returns the name that the web UI and the glossary also use, or "-" if the state is unknown.
+std::string DiskStateText(v1::DiskState disk);
 // "1,2,3"; "-" if there are none.
 std::string IdsText(const google::protobuf::RepeatedField<int32_t>& ids);
 // Replicas in order of preference, the leader marked.

@@ -158,6 +158,7 @@ std::optional<int> SupervisedProcess::Poll() {
     OnStopped(WSTOPSIG(status));
     return std::nullopt;
   }
+  died_of_interrupt_ = WIFSIGNALED(status) && WTERMSIG(status) == SIGINT;
   return WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status);
 }
 
@@ -174,6 +175,10 @@ void SupervisedProcess::OnStopped(int signal) {
   if (::tcgetpgrp(terminal_) == watchdog_ || ::tcsetpgrp(terminal_, watchdog_) == 0) {
     Signal(SIGCONT);
   }
+}
+
+bool SupervisedProcess::WasInterruptedOnTerminal() const {
+  return died_of_interrupt_ && terminal_ >= 0 && ::tcgetpgrp(terminal_) == watchdog_;
 }
 
 bool SupervisedProcess::WasCutShort() const {

@@ -34,6 +34,8 @@ class SupervisedProcess {
   std::optional<int> Poll();
   // Returns true if the command was signaled because of the deadline.
   bool WasCutShort() const;
+  // Returns true if SIGINT killed the command while it owned the terminal.
+  bool WasInterruptedOnTerminal() const;
 
  private:
   std::error_code StartWatchdog();
@@ -43,6 +45,7 @@ class SupervisedProcess {
   std::chrono::nanoseconds deadline_{};
   pid_t watchdog_ = -1;  // also the process group id
   pid_t command_ = -1;
+  bool died_of_interrupt_ = false;
   int socket_ = -1;    // sends deadlines; receives a byte before the watchdog's first signal
   int terminal_ = -1;  // opened when the command needs it
 };

@@ -194,7 +194,7 @@ std::string ClaimWaiter::Advice() const {
     case ClaimState::kSuperseded:
       return fmt::format(
           "node {} has an empty disk with the identity of an earlier one. The earlier votes and "
-          "log are forgotten, so this node cannot vote or count towards a majority. Mount the "
+          "log are lost, so this node cannot vote or count towards a majority. Mount the "
           "earlier disk again; if it is lost, run `kvorumctl quorum replace-disk --node-id {}`",
           properties_.node_id, properties_.node_id);
     case ClaimState::kPending:
@@ -254,7 +254,8 @@ absl::StatusOr<v1::JoinResponse> ClaimWaiter::Join(const v1::JoinRequest& reques
   MutexLock lock(join_mutex_);
   if (!joined_.has_value()) {
     KVORUM_ASSIGN_OR_RETURN(joined_, FormatForgottenToFollow(config_, *next, request));
-    LogInfo("node", "node={} discards its forgotten identity and joins as directory={}",
+    LogInfo("node",
+            "node={} discards the identity of its lost data directory and joins as directory={}",
             joined_->node_id, joined_->directory_id);
     on_born_();
   }

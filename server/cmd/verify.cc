@@ -159,7 +159,7 @@ void PrintText(const v1::VerifyReport& report) {
   for (const std::string& problem : report.problems()) {
     Print("problem: {}\n", problem);
   }
-  Print("{}\n", report.is_sound() ? "sound" : "NOT SOUND");
+  Print("{}\n", report.is_sound() ? "valid" : "NOT VALID");
 }
 
 }  // namespace

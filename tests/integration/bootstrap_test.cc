@@ -154,7 +154,7 @@ TEST_F(BootstrapTest, WhoWaitsServesNothingAndSaysSo) {
       Kvorumctl(cluster_.endpoint(0), {"--timeout", "1s", "entry", "put", "k", "v"}).exit_code,
       kUnavailable);
   const CommandResult shown = Kvorumctl(cluster_.endpoint(0), {"cluster", "describe"});
-  EXPECT_THAT(shown.output, HasSubstr("uninitialized"));
+  EXPECT_THAT(shown.output, HasSubstr("waiting"));
   cluster_.process(0).Signal(SIGTERM);
   EXPECT_EQ(cluster_.process(0).Wait(), 0) << cluster_.ReadLog(0);
 }

@@ -55,9 +55,8 @@ TEST_F(LostDiskTest, WhoForgotNeitherVotesNorCountsAndSaysSo) {
   cluster_.Start(1);
   cluster_.Start(2);
   ASSERT_TRUE(AwaitBirth(2, v1::BIRTH_STATE_FORGOTTEN)) << cluster_.ReadLog(2);
-  EXPECT_TRUE(Eventually([&] {
-    return Contains(cluster_.ReadLog(1), "node 3 has an empty");
-  })) << cluster_.ReadLog(1);
+  EXPECT_TRUE(Eventually([&] { return Contains(cluster_.ReadLog(1), "node 3 has an empty"); }))
+      << cluster_.ReadLog(1);
   EXPECT_EQ(cluster_.WaitForLeader(milliseconds(3000)), -1) << "nobody may lead";
   EXPECT_TRUE(cluster_.process(2).is_running());
   EXPECT_THAT(Readiness(2), HasSubstr("replace-disk --node-id 3"));
@@ -66,7 +65,7 @@ TEST_F(LostDiskTest, WhoForgotNeitherVotesNorCountsAndSaysSo) {
   EXPECT_THAT(cluster_.ReadLog(2), HasSubstr("replace-disk --node-id 3"));
   const CommandResult shown = RunCommand({Cluster::BinaryPath("kvorumctl"), "--endpoints",
                                           cluster_.endpoint(2), "cluster", "describe"});
-  EXPECT_THAT(shown.output, HasSubstr("forgotten"));
+  EXPECT_THAT(shown.output, HasSubstr("data lost"));
   EXPECT_THAT(shown.output, HasSubstr("replace-disk --node-id 3"));
 
   // Who remembers comes back.

@@ -131,7 +131,7 @@ TEST_F(OfflineToolsTest, VerifyReplaysEverythingToTheStateThatTheNodeHad) {
                           report.directory().snapshots().end(), [&](const auto& snapshot) {
                             return snapshot.end_offset() == report.directory().log_start_offset();
                           }));
-  EXPECT_THAT(Tool("verify", directory_, "text").output, HasSubstr("sound"));
+  EXPECT_THAT(Tool("verify", directory_, "text").output, HasSubstr("\nvalid\n"));
   EXPECT_EQ(Contents(directory_), before) << "a look leaves no trace";
 }
 

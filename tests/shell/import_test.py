@@ -85,6 +85,65 @@ class ImportTest(ShellCase):
         follower.expect("etcd has compacted")
         self.assertEqual(follower.wait(), 1)
 
+    def switch(self, name, code=0, flags="", watch="etcdctl watch", stdin=""):
+        """Follows /NAME/ from the file `dump` until /NAME/done, and returns the output."""
+        return self.ctl(f"entry import dump --namespace {name} --prefix /{name}/ --strip-prefix {flags} "
+                        f"--follow '{watch} --prefix /{name}/' --until /{name}/done", code, stdin)
+
+    def etcd_revision(self):
+        return json.loads(self.sh("etcdctl get x -w json"))["header"]["revision"]
+
+    def test_a_skipped_key_leaves_no_stale_entry(self):
+        self.start_etcd()
+        self.sh("""etcdctl put /s/leased old; etcdctl put /s/grown old
+                   etcdctl get --prefix /s/ -w json | kvorumctl entry import - --namespace s --prefix /s/ --strip-prefix
+                   etcdctl put /s/leased new --lease $(etcdctl lease grant 600 | cut -d' ' -f2)
+                   etcdctl get --prefix /s/ -w json > dump
+                   head -c 70000 /dev/zero | tr '\\0' x | etcdctl put /s/grown; etcdctl put /s/done 1""")
+        self.assertRegex(self.switch("s", 4, "--skip-unfit"), "conflict +leased")
+        self.switch("s", 0, "--skip-unfit --overwrite")
+        self.assertEqual(self.entries("s"), {"done": b"1"})
+
+    def test_a_compaction_is_harmless_before_the_dump_and_an_error_after_it(self):
+        self.start_etcd()
+        self.sh("etcdctl put /c/gone 1; etcdctl put /other 1; etcdctl put /other 2")
+        self.sh(f"etcdctl compact --physical {self.etcd_revision()}; etcdctl get --prefix /c/ -w json > dump")
+        self.sh("etcdctl del /c/gone")
+        deletion = self.etcd_revision()
+        self.sh("etcdctl put /c/done 1")
+        self.switch("c")
+        self.assertEqual(self.entries("c"), {"done": b"1"})
+        self.sh(f"etcdctl compact --physical {deletion}")
+        self.assertIn("has compacted", self.switch("c", 1))
+
+    def test_a_dump_of_an_earlier_revision_catches_up(self):
+        self.start_etcd()
+        self.sh("etcdctl put /r/changed old; etcdctl put /r/deleted old")
+        revision = self.etcd_revision()
+        self.sh(f"""etcdctl put /r/changed new; etcdctl del /r/deleted; etcdctl put /r/done 0; etcdctl del /r/done
+                    etcdctl get --prefix /r/ --rev {revision} -w json > dump""")
+        idle = self.quorum.spawn("kvorumctl", "entry", "import", "dump", "--namespace=idle",
+                                 "--follow", "etcdctl watch --prefix /r/")
+        eventually(lambda: self.entries("idle") == {"/r/changed": b"new"}, idle)
+        self.sh("etcdctl put /r/done 1")
+        self.switch("r")
+        self.assertEqual(self.entries("r"), {"changed": b"new", "done": b"1"})
+
+    def test_etcdctl_is_followed_as_people_use_it(self):
+        self.start_etcd()
+        dump = json.loads(self.sh("etcdctl get --prefix /u/ -w json"))
+        dump["header"]["cluster_id"] = float(dump["header"]["cluster_id"])  # as jq 1.6 does
+        Path("dump").write_text(json.dumps(dump))
+        self.sh("etcdctl put /u/done 1; etcdctl user add root:word; etcdctl role add root\n"
+                "etcdctl user grant-role root root; etcdctl auth enable")
+        self.switch("u", watch="etcdctl --user root watch", stdin="word\n")
+        os.environ["ETCDCTL_WRITE_OUT"] = "json"
+        self.addCleanup(os.environ.pop, "ETCDCTL_WRITE_OUT")
+        self.switch("u", flags="--overwrite", watch="etcdctl --user root:word watch")
+        snapshot = "etcdctl --user root:word snapshot save db; kvorumctl entry import db"
+        self.assertRegex(self.sh(snapshot, 2), "etcd snapshot.*etcdctl get")
+        self.assertIn("--follow", self.ctl("entry import -", 2, '{"Header":{"revision":2},"Events":[]}'))
+
     def test_it_goes_on_after_a_kill(self):
         pairs = {b"%05d" % i: b"v" * (65536 if i < 70 else 1) for i in range(3000)}
         Path("many").write_text(made_up_dump(pairs.items()))

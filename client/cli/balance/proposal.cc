@@ -9,8 +9,6 @@
 #include <tuple>
 
 #include "client/cli/balance/balancer.h"
-#include "client/cli/input.h"
-#include "client/cli/json_error.h"
 
 namespace kvorum::client::cli {
 namespace {
@@ -196,28 +194,6 @@ ExitCode ProposeMoves(const CommandContext& context, const ProposalArgs& args) {
     context.err << Format("note: {}\n", note);
   }
   return ExitCode::kOk;
-}
-
-Reading<std::vector<std::string>> ReadProposedMoves(const std::string& path) {
-  const Reading<std::string> text = ReadText(path);
-  if (!text.value.has_value()) {
-    return {std::nullopt, text.why};
-  }
-  try {
-    std::vector<std::string> moves;
-    const auto json = nlohmann::json::parse(*text.value);
-    for (const nlohmann::json& item : json.at("partitions")) {
-      // Read the numbers as doubles, so that the caller rejects fractions instead of seeing rounded
-      // ids.
-      moves.push_back(fmt::format("{}:{}={}", item.at("topic").get<std::string>(),
-                                  item.at("partition").get<double>(),
-                                  fmt::join(item.at("replicas").get<std::vector<double>>(), ",")));
-    }
-    return {std::move(moves), ""};
-  } catch (const nlohmann::json::exception& error) {
-    return {std::nullopt, fmt::format("{} is not what --propose -o json prints: {}", path,
-                                      ExplainJsonError(error))};
-  }
 }
 
 }  // namespace kvorum::client::cli

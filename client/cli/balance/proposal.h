@@ -5,7 +5,6 @@
 #include <vector>
 
 #include "client/cli/cli.h"
-#include "client/common/text/value_parser.h"
 
 namespace kvorum::client::cli {
 
@@ -19,9 +18,5 @@ struct ProposalArgs {
 
 // Prints the moves that would balance the cluster, and why. Changes nothing.
 ExitCode ProposeMoves(const CommandContext& context, const ProposalArgs& args);
-
-// Reads a JSON proposal, or a file for Kafka's kafka-reassign-partitions. Returns the moves in
-// command-line form, such as "orders:0=4,5,6".
-Reading<std::vector<std::string>> ReadProposedMoves(const std::string& path);
 
 }  // namespace kvorum::client::cli

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "client/cli/cli.h"
+#include "client/cli/json.h"
 
 namespace kvorum::client::cli {
 namespace {
@@ -26,21 +27,19 @@ std::string MarkLagging(std::string_view state, const v1::BrokerInfo& broker) {
 
 // What protobuf JSON would say if there were such a message.
 std::string LagJson(const v1::ListBrokersResponse& answer) {
-  std::string json = fmt::format("{{\n  \"committed\": \"{}\",\n  \"brokers\": [",
-                                 answer.header().committed().offset());
-  const char* separator = "\n";
+  Json brokers = Json::array();
   for (const v1::BrokerInfo& broker : answer.brokers()) {
-    json += fmt::format(
-        "{}    {{\"broker_id\": {}, \"fenced\": {}, \"applied_offset\": \"{}\", \"lag\": \"{}\", "
-        "\"last_heartbeat_age_ms\": \"{}\", \"last_rejection\": {}, \"lagging\": {}}}",
-        separator, broker.broker_id(), broker.fenced(), broker.applied_offset(),
-        LagOf(broker, answer.header()), broker.last_heartbeat_age_ms(),
-        JsonString(broker.last_rejection()), broker.lagging());
-    separator = ",\n";
+    brokers.push_back({{"broker_id", broker.broker_id()},
+                       {"fenced", broker.fenced()},
+                       {"applied_offset", std::to_string(broker.applied_offset())},
+                       {"lag", std::to_string(LagOf(broker, answer.header()))},
+                       {"last_heartbeat_age_ms", std::to_string(broker.last_heartbeat_age_ms())},
+                       {"last_rejection", broker.last_rejection()},
+                       {"lagging", broker.lagging()}});
   }
-  return json + fmt::format("{}],\n  \"page\": {{\"next_page_token\": {}}}\n}}\n",
-                            answer.brokers().empty() ? "" : "\n  ",
-                            JsonString(answer.page().next_page_token()));
+  return JsonLine({{"committed", std::to_string(answer.header().committed().offset())},
+                   {"brokers", brokers},
+                   {"page", {{"next_page_token", answer.page().next_page_token()}}}});
 }
 
 ExitCode Lag(const CommandContext& context, int limit) {
@@ -119,7 +118,7 @@ ExitCode Get(const CommandContext& context, int32_t broker_id) {
   return ExitCode::kOk;
 }
 
-ExitCode Drain(const CommandContext& context, int32_t broker_id) {
+ExitCode Drain(const CommandContext& context, int32_t broker_id, bool requires_empty) {
   v1::DrainBrokerRequest request;
   *request.mutable_options() = context.MakeWriteOptions();
   request.set_broker_id(broker_id);
@@ -129,17 +128,20 @@ ExitCode Drain(const CommandContext& context, int32_t broker_id) {
   }
   if (context.json()) {
     context.PrintJson(*answer);
-    return context.ReportPropagation(answer->header());
+  } else {
+    context.out << Format("drained broker {}: {} leaderships moved, {} remain\n", broker_id,
+                          answer->moved_leader_count(), answer->remaining_leader_count());
   }
-  context.out << Format("drained broker {}: {} leaderships moved, {} remain\n", broker_id,
-                        answer->moved_leader_count(), answer->remaining_leader_count());
-  if (answer->remaining_leader_count() > 0) {
-    context.out << Format(
-        "no other replica can lead the remaining partitions; see: kvorumctl partition list "
-        "--broker {}\n",
-        broker_id);
+  const ExitCode code = context.ReportPropagation(answer->header());
+  if (answer->remaining_leader_count() == 0) {
+    return code;
   }
-  return context.ReportPropagation(answer->header());
+  context.err << Format(
+      "{}: broker {} still leads {} partitions that no other replica can lead. They go offline if "
+      "it stops. "
+      "See 'kvorumctl partition list --broker {}'\n",
+      requires_empty ? "error" : "warning", broker_id, answer->remaining_leader_count(), broker_id);
+  return requires_empty && code == ExitCode::kOk ? ExitCode::kConflict : code;
 }
 
 ExitCode Undrain(const CommandContext& context, int32_t broker_id) {
@@ -186,7 +188,7 @@ std::string LossWithout(const CommandContext& context, int32_t broker_id) {
 
 ExitCode Unregister(const CommandContext& context, int32_t broker_id, bool is_sure) {
   const std::string loss = LossWithout(context, broker_id);
-  if (!loss.empty() && !context.Confirm(loss, is_sure)) {
+  if (!loss.empty() && !context.Confirm(loss, is_sure || context.dry_run)) {
     return ExitCode::kFailed;
   }
   v1::UnregisterBrokerRequest request;
@@ -200,7 +202,8 @@ ExitCode Unregister(const CommandContext& context, int32_t broker_id, bool is_su
   if (context.json()) {
     context.PrintJson(*answer);
   } else {
-    context.out << Format("unregistered broker {}\n", broker_id);
+    context.out << Format("{} broker {}\n", context.dry_run ? "would unregister" : "unregistered",
+                          broker_id);
   }
   return context.ReportPropagation(answer->header());
 }
@@ -258,17 +261,28 @@ void AddBrokerCommands(CLI::App& app, CommandContext& context) {
   lag->callback(
       [&context, limit] { context.action = [&context, limit] { return Lag(context, *limit); }; });
 
+  CLI::App* drain = broker->add_subcommand(
+      "drain", "Move leaderships off a broker, and stop giving it new leaderships and replicas");
+  const auto drained = std::make_shared<int32_t>(0);
+  drain->add_option("ID,--id,--broker-id", *drained, "Specify the broker id")
+      ->required()
+      ->check(AtLeast(0));
+  CLI::Option* empty =
+      drain->add_flag("--require-empty",
+                      "Exit with code 4 if the broker still leads a partition. It stays drained");
+  drain->callback([&context, drained, empty] {
+    context.action = [&context, drained, empty] {
+      return Drain(context, *drained, empty->count() > 0 && empty->as<bool>());
+    };
+  });
+
   struct Verb {
     const char* name;
     const char* help;
     ExitCode (*action)(const CommandContext&, int32_t);
   };
-  for (const Verb& verb :
-       {Verb{"get", "Show a broker", Get},
-        Verb{"drain",
-             "Move leaderships off a broker, and stop giving it new leaderships and replicas",
-             Drain},
-        Verb{"undrain", "Let a broker lead and get replicas again", Undrain}}) {
+  for (const Verb& verb : {Verb{"get", "Show a broker", Get},
+                           Verb{"undrain", "Let a broker lead and get replicas again", Undrain}}) {
     CLI::App* command = broker->add_subcommand(verb.name, verb.help);
     const auto id = std::make_shared<int32_t>(0);
     command->add_option("ID,--id,--broker-id", *id, "Specify the broker id")
@@ -287,6 +301,7 @@ void AddBrokerCommands(CLI::App& app, CommandContext& context) {
       ->check(AtLeast(0));
   unregister->add_flag("--yes", *is_sure,
                        "Skip the confirmation, even if the broker is active or has replicas");
+  AddDryRunFlag(*unregister, context);
   unregister->callback([&context, id, is_sure] {
     context.action = [&context, id, is_sure] { return Unregister(context, *id, *is_sure); };
   });

@@ -17,8 +17,6 @@ namespace {
 
 using Stub = v1::ClusterService::Stub;
 
-constexpr std::chrono::milliseconds kCheckPause{250};
-
 // A controller that was asked who it is.
 struct Member {
   std::string endpoint;
@@ -37,28 +35,12 @@ struct InitArgs {
   bool is_if_needed = false;
 };
 
-// Who the controller at `endpoint` is. One that is not there yet is asked again until `deadline`:
-// whoever starts together with the controllers knows no better moment.
-Result<v1::DescribeNodeResponse> AwaitMember(const CommandContext& context,
-                                             const std::string& endpoint, TimePoint deadline) {
-  while (true) {
-    auto state = AskNode(context, endpoint, &Stub::DescribeNode, v1::DescribeNodeRequest(),
-                         context.timeout / 2);
-    const auto next = std::chrono::steady_clock::now() + kCheckPause;
-    if (state.ok() || state.error().code != grpc::StatusCode::UNAVAILABLE || next >= deadline) {
-      return state;
-    }
-    context.endpoints->Pause(next);
-  }
-}
-
 Result<std::vector<Member>> FindMembers(const CommandContext& context, bool is_patient) {
   const auto deadline = std::chrono::steady_clock::now() + context.timeout / 2;
   std::vector<Member> members;
   for (const std::string& endpoint : context.endpoints->configured()) {
-    auto state = is_patient ? AwaitMember(context, endpoint, deadline)
-                            : AskNode(context, endpoint, &Stub::DescribeNode,
-                                      v1::DescribeNodeRequest(), context.timeout);
+    auto state =
+        DescribeMember(context, endpoint, is_patient ? std::optional(deadline) : std::nullopt);
     if (!state.ok()) {
       CallError error = state.error();
       error.message += "; all controllers of the new cluster must run: nothing was changed";
@@ -253,11 +235,11 @@ ExitCode Init(const CommandContext& context, const InitArgs& args) {
 std::string StateText(const v1::DescribeNodeResponse& state) {
   switch (state.birth()) {
     case v1::BIRTH_STATE_UNBORN:
-      return "unborn";
+      return DiskStateText(v1::DISK_STATE_UNBORN);
     case v1::BIRTH_STATE_FORGOTTEN:
-      return "forgotten";
+      return DiskStateText(v1::DISK_STATE_FORGOTTEN);
     default:
-      return state.initialized() ? "initialized" : "uninitialized";
+      return state.initialized() ? "initialized" : "waiting";
   }
 }
 

@@ -29,7 +29,6 @@ struct ConfigArgs {
   bool all = false;
   bool synonyms = false;
   bool documentation = false;
-  bool validate_only = false;
 };
 
 void SetResource(const ConfigArgs& args, v1::ConfigResource& resource) {
@@ -77,11 +76,10 @@ ExitCode Alter(const CommandContext& context, const ConfigArgs& args) {
     context.err << "error: nothing to do: give KEY=VALUE, --append or --subtract\n";
     return ExitCode::kUsage;
   }
-  request.mutable_options()->set_validate_only(args.validate_only);
   return Finish(context, context.client->AlterConfigs(std::move(request)),
                 [&](const v1::AlterConfigsResponse::Result& result) {
                   return fmt::format("{} configs of {}",
-                                     args.validate_only ? "would change" : "changed",
+                                     context.dry_run ? "would change" : "changed",
                                      ResourceText(result.resource()));
                 });
 }
@@ -142,11 +140,6 @@ void AddResource(CLI::App& command, const SharedConfigArgs& args) {
   resource->require_option(1);
 }
 
-void AddValidateOnly(CLI::App& command, const SharedConfigArgs& args) {
-  command.add_flag("--validate-only,--dry-run", args->validate_only,
-                   "Validate the request without changing anything");
-}
-
 }  // namespace
 
 void AddConfigCommands(CLI::App& app, CommandContext& context) {
@@ -175,13 +168,13 @@ void AddConfigCommands(CLI::App& app, CommandContext& context) {
   set->add_option("--subtract", args->subtract, "Remove items from a list: KEY=ITEM,ITEM")
       ->allow_extra_args(false)
       ->check(is_pair);
-  AddValidateOnly(*set, args);
+  AddDryRunFlag(*set, context);
 
   CLI::App* unset =
       AddVerb(*config, context, "unset", "Reset configs to their defaults", Alter, args);
   AddResource(*unset, args);
   unset->add_option("KEYS", args->names, "Reset these configs")->required();
-  AddValidateOnly(*unset, args);
+  AddDryRunFlag(*unset, context);
 }
 
 }  // namespace kvorum::client::cli

@@ -64,7 +64,7 @@ ExitCode Delete(const CommandContext& context, const CredentialArgs& args) {
   *request.mutable_options() = context.MakeWriteOptions();
   request.add_deletions()->set_user(args.user);
   request.mutable_deletions(0)->set_mechanism(args.mechanism);
-  return PrintAltered(context, "deleted",
+  return PrintAltered(context, context.dry_run ? "would delete" : "deleted",
                       context.client->AlterUserScramCredentials(std::move(request)));
 }
 
@@ -135,6 +135,7 @@ void AddCredentialCommands(CLI::App& app, CommandContext& context) {
   CLI::App* remove = AddVerb(*credential, context, "delete", "Delete a credential", Delete, args);
   remove->add_option("USER", args->user, "Specify the user name")->required();
   AddMechanism(*remove, args);
+  AddDryRunFlag(*remove, context);
 
   CLI::App* list =
       AddVerb(*credential, context, "list", "List users and their SCRAM mechanisms", List, args);

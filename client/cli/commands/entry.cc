@@ -1,12 +1,15 @@
 #include <fmt/core.h>
 
+#include <climits>
 #include <memory>
 #include <optional>
 #include <string>
 #include <utility>
 
 #include "client/cli/cli.h"
+#include "client/cli/import/entry_writer.h"
 #include "client/cli/input.h"
+#include "client/cli/json.h"
 #include "client/common/text/text_decoder.h"
 #include "client/record_text.h"
 
@@ -25,6 +28,8 @@ struct EntryArgs {
   std::optional<int64_t> owner_epoch;
   std::string session;
   std::string prefix;
+  bool deletes_prefix = false;
+  bool yes = false;
   bool keys_only = false;
   int limit = kDefaultListLimit;
 };
@@ -111,7 +116,59 @@ ExitCode Get(const CommandContext& context, const EntryArgs& args) {
   return ExitCode::kOk;
 }
 
+// Deletes the entries that exist now. One that is written meanwhile is kept, and fails the command.
+ExitCode DeletePrefix(const CommandContext& context, const EntryArgs& args) {
+  v1::ListEntriesRequest request;
+  request.set_prefix(args.prefix);
+  request.set_namespace_(args.name_space);
+  request.set_keys_only(true);
+  const Result<v1::ListEntriesResponse> listed = ListEntries(context, request, INT_MAX);
+  if (!listed.ok()) {
+    return context.Fail(listed.error());
+  }
+  if (listed->entries().empty()) {
+    const std::string why = "there is no key with the prefix " + args.prefix;
+    return args.may_be_done ? context.LeaveUnchanged(why)
+                            : context.Refuse(why, ExitCode::kNotFound);
+  }
+  EntryWriter writer(context, args.name_space);
+  EntryChanges changes;
+  Json keys = Json::array();
+  for (const v1::Entry& entry : listed->entries()) {
+    if (entry.lock_number() != 0) {
+      return context.Refuse(
+          entry.key() +
+              " is a held lock, so nothing was deleted; release it, or use another prefix",
+          ExitCode::kConflict);
+    }
+    writer.Adopt(entry);
+    changes[entry.key()] = std::nullopt;
+    keys.push_back(entry.key());
+  }
+  const ExitCode code = args.yes || context.dry_run ? writer.Write(changes) : ExitCode::kOk;
+  const int64_t deleted = context.dry_run ? 0 : writer.written();
+  if (context.json()) {
+    context.out << JsonLine({{"keys", keys}, {"deleted", deleted}});
+  } else {
+    int64_t index = 0;  // the writer deletes in key order
+    for (const auto& [key, value] : changes) {
+      context.out << Format("{} {}\n",
+                            index++ < deleted       ? "deleted"
+                            : code == ExitCode::kOk ? "would delete"
+                                                    : "not confirmed:",
+                            key);
+    }
+  }
+  return args.yes || context.dry_run
+             ? code
+             : context.Refuse(fmt::format(
+                   "nothing was deleted; add --yes to delete these {} entries", changes.size()));
+}
+
 ExitCode Delete(const CommandContext& context, const EntryArgs& args) {
+  if (args.deletes_prefix) {
+    return DeletePrefix(context, args);
+  }
   v1::DeleteEntryRequest request;
   request.set_key(args.key);
   request.set_namespace_(args.name_space);
@@ -128,7 +185,7 @@ ExitCode Delete(const CommandContext& context, const EntryArgs& args) {
   if (context.json()) {
     context.PrintJson(*answer);
   } else {
-    context.out << Format("deleted {}\n", args.key);
+    context.out << Format("{} {}\n", context.dry_run ? "would delete" : "deleted", args.key);
   }
   return context.ReportPropagation(answer->header());
 }
@@ -179,6 +236,27 @@ void AddLimit(CLI::App& command, const SharedEntryArgs& args) {
   command.add_option("--limit", args->limit, "Show at most this many items")
       ->check(CLI::Range(1, kMaxListLimit))
       ->capture_default_str();
+}
+
+void AddDeleteOptions(CLI::App& remove, const SharedEntryArgs& args) {
+  CLI::Option* key = remove.add_option("KEY", args->key, "Specify the key");
+  remove.add_option("--expected-version", args->expected_version, "Delete only this version");
+  CLI::Option* prefix =
+      remove
+          .add_option("--prefix", args->prefix,
+                      "Delete all keys with this prefix. Without --yes, only list them")
+          ->excludes("KEY", "--expected-version");
+  remove.add_flag("--yes", args->yes, "Confirm a deletion by prefix");
+  remove.add_flag("--if-exists", args->may_be_done, "Succeed if no key matches");
+  remove.parse_complete_callback([key, prefix, args] {
+    args->deletes_prefix = prefix->count() > 0;
+    if (args->deletes_prefix && args->prefix.empty()) {
+      throw CLI::ValidationError("--prefix", "an empty prefix would delete the whole namespace");
+    }
+    if (!args->deletes_prefix && key->count() == 0) {
+      throw CLI::RequiredError("KEY or --prefix");
+    }
+  });
 }
 
 }  // namespace
@@ -234,10 +312,10 @@ void AddEntryCommands(CLI::App& app, CommandContext& context) {
   get->add_option("KEY", args->key, "Specify the key")->required();
   get->add_flag("--raw", args->raw, "Print only the bytes of the value");
 
-  CLI::App* remove = AddVerb(*entry, context, "delete", "Delete a key", Delete, args);
-  remove->add_option("KEY", args->key, "Specify the key")->required();
-  remove->add_option("--expected-version", args->expected_version, "Delete only this version");
-  remove->add_flag("--if-exists", args->may_be_done, "Succeed if the key does not exist");
+  CLI::App* remove =
+      AddVerb(*entry, context, "delete", "Delete a key, or all keys with a prefix", Delete, args);
+  AddDeleteOptions(*remove, args);
+  AddDryRunFlag(*remove, context);
 
   CLI::App* list = AddVerb(*entry, context, "list", "List keys in order", List, args);
   list->add_option("--prefix", args->prefix, "List only keys with this prefix");

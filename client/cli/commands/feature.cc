@@ -2,6 +2,7 @@
 #include <fmt/ranges.h>
 
 #include <memory>
+#include <set>
 #include <string>
 #include <tuple>
 #include <utility>
@@ -17,7 +18,6 @@ struct FeatureArgs {
   std::vector<std::string> levels;  // NAME=LEVEL
   bool is_unsafe = false;
   bool is_sure = false;
-  bool validate_only = false;
   bool accepts_acl_ranges = false;
 };
 
@@ -49,11 +49,23 @@ ExitCode Update(const CommandContext& context, const FeatureArgs& args,
     item.set_level(level);
     item.set_upgrade_type(type);
   }
-  request.mutable_options()->set_validate_only(args.validate_only);
   request.set_accept_acl_ranges(args.accepts_acl_ranges);
+  std::set<std::string> unchanged;
+  if (const auto before = context.client->DescribeFeatures({}); before.ok()) {
+    for (const v1::FeatureInfo& feature : before->features()) {
+      for (const v1::UpdateFeaturesRequest::Item& item : request.updates()) {
+        if (item.name() == feature.name() && item.level() == feature.finalized_level()) {
+          unchanged.insert(item.name());
+        }
+      }
+    }
+  }
   return Finish(context, context.client->UpdateFeatures(std::move(request)),
                 [&](const v1::UpdateFeaturesResponse::Result& result) {
-                  return fmt::format("{} {}", args.validate_only ? "would change" : "changed",
+                  if (unchanged.contains(result.name())) {
+                    return result.name() + " is already at that level";
+                  }
+                  return fmt::format("{} {}", context.dry_run ? "would change" : "changed",
                                      result.name());
                 });
 }
@@ -68,7 +80,7 @@ ExitCode Downgrade(const CommandContext& context, const FeatureArgs& args) {
       "rejected{}",
       fmt::join(args.levels, ", "),
       args.is_unsafe ? ". Metadata that needs the higher level may be lost" : "");
-  if (!args.validate_only && !context.Confirm(what, args.is_sure)) {
+  if (!context.dry_run && !context.Confirm(what, args.is_sure)) {
     return ExitCode::kFailed;
   }
   return Update(context, args,
@@ -113,8 +125,7 @@ void AddFeatureCommands(CLI::App& app, CommandContext& context) {
     command->add_option("LEVELS", args->levels, "Set these levels atomically: NAME=LEVEL")
         ->required()
         ->check(CLI::Validator(ValidateLevel, ""));
-    command->add_flag("--validate-only,--dry-run", args->validate_only,
-                      "Validate the request without changing anything");
+    AddDryRunFlag(*command, context);
   }
 }
 

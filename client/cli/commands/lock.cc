@@ -7,6 +7,7 @@
 #include <string>
 
 #include "client/cli/holding.h"
+#include "client/cli/json.h"
 #include "client/election.h"
 #include "client/record_text.h"
 
@@ -28,8 +29,9 @@ struct LockArgs {
 
 void PrintHolder(const CommandContext& context, const LockArgs& args, const ElectedLeader& holder) {
   if (context.json()) {
-    context.out << fmt::format("{{\"key\": {}, \"value\": {}, \"lock_number\": \"{}\"}}\n",
-                               JsonString(args.name), JsonString(holder.value), holder.lock_number);
+    context.out << JsonLine({{"key", args.name},
+                             {"value", holder.value},
+                             {"lock_number", std::to_string(holder.lock_number)}});
   } else if (holder.lock_number == 0) {
     context.out << Format("{} is not held\n", args.name);
   } else {
@@ -73,6 +75,9 @@ ExitCode HoldLock(const CommandContext& context, const LockArgs& args) {
   CaughtSignals signals;
   int signal = 0;
   const auto acquired = AcquireUntilSignal(context, LockOptionsOf(args), signals, signal);
+  if (signal == SIGINT) {
+    DeferInterrupt(/*to_group=*/false);
+  }
   if (signal != 0) {
     return ExitCode{128 + signal};
   }

@@ -1,14 +1,13 @@
 #include <fmt/core.h>
 
+#include <climits>
 #include <memory>
 #include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
 
-#include "client/cli/balance/proposal.h"
 #include "client/cli/cli.h"
-#include "client/cli/input.h"
 
 namespace kvorum::client::cli {
 namespace {
@@ -23,53 +22,12 @@ struct PartitionArgs {
   std::vector<int32_t> indexes;
   bool unclean = false;
   bool yes = false;
-  std::vector<std::string> moves;
-  std::string file;
-  bool proposes = false;
-  ProposalArgs proposal;
-  bool cancel = false;
-  bool keep_factor = false;
-  bool validate_only = false;
+  bool all = false;
 };
 
-// "orders:0" or "orders:0=4,5,6": a partition, and where its replicas shall be.
-struct Move {
-  std::string topic;
-  int32_t index = -1;
-  std::vector<int32_t> replicas;
-};
-
-bool ParseMove(std::string_view text, Move& move) {
-  const size_t equals = text.find('=');
-  const size_t colon = text.substr(0, equals).rfind(':');
-  if (colon == std::string_view::npos || colon == 0) {
-    return false;
-  }
-  move.topic = std::string(text.substr(0, colon));
-  const size_t length = equals == std::string_view::npos ? equals : equals - colon - 1;
-  const std::optional<int32_t> index = ParseId(text.substr(colon + 1, length));
-  if (!index.has_value()) {
-    return false;
-  }
-  move.index = *index;
-  if (equals == std::string_view::npos) {
-    return true;
-  }
-  const std::optional<std::vector<int32_t>> replicas = ParseIds(text.substr(equals + 1));
-  move.replicas = replicas.value_or(std::vector<int32_t>());
-  return replicas.has_value();
-}
-
-// For CLI11, which reports what it returns.
-std::string ValidateMove(const std::string& text) {
-  Move move;
-  return ParseMove(text, move)
-             ? std::string()
-             : fmt::format(
-                   "{} is not TOPIC:PARTITION or TOPIC:PARTITION=BROKER,BROKER, for "
-                   "example orders:0=4,5,6",
-                   text);
-}
+// The limits of one ElectLeaders request.
+constexpr int kMaxElectionTopics = 1'000;
+constexpr int kMaxElectionPartitions = 10'000;
 
 std::string StateText(const v1::PartitionInfo& partition) {
   std::string text;
@@ -111,110 +69,100 @@ ExitCode List(const CommandContext& context, const PartitionArgs& args) {
       });
 }
 
+// Returns requests that together name every partition that needs the election.
+Result<std::vector<v1::ElectLeadersRequest>> PlanElections(const CommandContext& context,
+                                                           bool unclean) {
+  v1::DescribePartitionsRequest filter;
+  filter.set_offline(unclean);
+  const auto listed = ListPartitions(context, filter, INT_MAX);
+  if (!listed.ok()) {
+    return listed.error();
+  }
+  std::vector<v1::ElectLeadersRequest> requests;
+  int count = 0;
+  for (const v1::PartitionDescription& item : listed->partitions()) {
+    const v1::PartitionInfo& partition = item.partition();
+    if (partition.replicas().empty() || partition.leader() == partition.replicas(0)) {
+      continue;
+    }
+    if (requests.empty() || count == kMaxElectionPartitions ||
+        requests.back().topics_size() == kMaxElectionTopics) {
+      requests.emplace_back();
+      count = 0;
+    }
+    auto& topics = *requests.back().mutable_topics();
+    if (topics.empty() || topics.rbegin()->topic().name() != item.topic_name()) {
+      topics.Add()->mutable_topic()->set_name(item.topic_name());
+    }
+    topics.rbegin()->add_partition_indexes(partition.partition_index());
+    ++count;
+  }
+  return requests;
+}
+
+// Sends the requests and prints all results as one response.
+ExitCode RunElections(const CommandContext& context, const PartitionArgs& args,
+                      std::vector<v1::ElectLeadersRequest> requests, bool is_preview) {
+  v1::ElectLeadersResponse all;
+  ExitCode failure = ExitCode::kOk;
+  for (size_t i = 0; i < requests.size() && failure == ExitCode::kOk; ++i) {
+    *requests[i].mutable_options() = context.MakeWriteOptions();
+    requests[i].mutable_options()->set_validate_only(is_preview);
+    requests[i].set_election_type(args.unclean ? v1::ELECTION_TYPE_UNCLEAN
+                                               : v1::ELECTION_TYPE_PREFERRED);
+    const auto answer = context.client->ElectLeaders(std::move(requests[i]));
+    if (!answer.ok()) {
+      failure = context.Fail(answer.error());
+      continue;
+    }
+    *all.mutable_header() = answer->header();
+    for (const v1::ElectLeadersResponse::Result& result : answer->results()) {
+      // With --all, a partition may have got its leader since it was listed.
+      if (!args.all || result.status().reason() != "ELECTION_NOT_NEEDED") {
+        *all.add_results() = result;
+      }
+    }
+  }
+  if (all.results().empty() && failure != ExitCode::kOk) {
+    return failure;
+  }
+  if (all.results().empty() && !context.json()) {
+    context.out << Format("no partition{} needs an election\n",
+                          args.all ? "" : " of topic " + args.topic);
+  }
+  const ExitCode code = Finish(
+      context, Result<v1::ElectLeadersResponse>(all),
+      [&](const v1::ElectLeadersResponse::Result& result) {
+        return fmt::format("topic {} partition {}: broker {} {} with epoch {}", result.topic_name(),
+                           result.partition_index(), result.partition().leader(),
+                           is_preview ? "would lead" : "leads", result.partition().leader_epoch());
+      });
+  return failure == ExitCode::kOk ? code : failure;
+}
+
 ExitCode Elect(const CommandContext& context, const PartitionArgs& args) {
-  if (args.unclean && !args.yes && !args.validate_only) {
-    context.err
-        << "error: an unclean election loses the records that the new leader lacks. Preview "
-           "it with --dry-run, or confirm it with --yes\n";
-    return ExitCode::kUsage;
+  if (!args.all && args.topic.empty()) {
+    return context.Refuse("name a TOPIC, or pass --all for all topics");
   }
-  v1::ElectLeadersRequest request;
-  *request.mutable_options() = context.MakeWriteOptions();
-  request.mutable_options()->set_validate_only(args.validate_only);
-  request.set_election_type(args.unclean ? v1::ELECTION_TYPE_UNCLEAN : v1::ELECTION_TYPE_PREFERRED);
-  v1::ElectLeadersRequest::Item& item = *request.add_topics();
-  item.mutable_topic()->set_name(args.topic);
-  item.mutable_partition_indexes()->Assign(args.indexes.begin(), args.indexes.end());
-  const Result<v1::ElectLeadersResponse> answer = context.client->ElectLeaders(std::move(request));
-  if (answer.ok() && answer->results().empty() && !context.json()) {
-    context.out << Format("no partition of topic {} needs an election\n", args.topic);
-  }
-  return Finish(context, answer, [&](const v1::ElectLeadersResponse::Result& result) {
-    return fmt::format("topic {} partition {}: broker {} {} with epoch {}", result.topic_name(),
-                       result.partition_index(), result.partition().leader(),
-                       args.validate_only ? "would lead" : "leads",
-                       result.partition().leader_epoch());
-  });
-}
-
-ExitCode Reassign(const CommandContext& context, const PartitionArgs& args) {
-  if (args.proposes) {
-    return ProposeMoves(context, args.proposal);
-  }
-  const auto moves = args.file.empty() ? Reading<std::vector<std::string>>{args.moves, ""}
-                                       : ReadProposedMoves(args.file);
-  if (!moves.value.has_value()) {
-    return context.Refuse(moves.why);
-  }
-  if (moves.value->empty()) {
-    return args.file.empty() ? context.Refuse("MOVES is required, or --file, or --propose")
-                             : context.LeaveUnchanged("nothing to move");
-  }
-  v1::AlterPartitionReassignmentsRequest request;
-  *request.mutable_options() = context.MakeWriteOptions();
-  for (const std::string& text : *moves.value) {
-    Move move;
-    if (!ParseMove(text, move)) {
-      return context.Refuse(ValidateMove(text));
+  const bool is_unconfirmed = args.unclean && !args.yes && !context.dry_run;
+  ExitCode code = ExitCode::kOk;
+  if (args.all) {
+    const auto requests = PlanElections(context, args.unclean);
+    if (!requests.ok()) {
+      return context.Fail(requests.error());
     }
-    if (args.cancel && !args.file.empty()) {
-      move.replicas.clear();
-    }
-    if (args.cancel != move.replicas.empty()) {
-      context.err << Format("error: {}: {}\n", text,
-                            args.cancel ? "with --cancel, name only the partition"
-                                        : "specify the target brokers, for example orders:0=4,5,6");
-      return ExitCode::kUsage;
-    }
-    v1::AlterPartitionReassignmentsRequest::Item& item = *request.add_partitions();
-    item.mutable_topic()->set_name(move.topic);
-    item.set_partition_index(move.index);
-    item.mutable_replicas()->Assign(move.replicas.begin(), move.replicas.end());
-    item.set_cancel(args.cancel);
+    code = RunElections(context, args, *requests, context.dry_run || is_unconfirmed);
+  } else if (!is_unconfirmed) {
+    v1::ElectLeadersRequest request;
+    v1::ElectLeadersRequest::Item& item = *request.add_topics();
+    item.mutable_topic()->set_name(args.topic);
+    item.mutable_partition_indexes()->Assign(args.indexes.begin(), args.indexes.end());
+    code = RunElections(context, args, {request}, context.dry_run);
   }
-  if (args.keep_factor) {
-    request.set_allow_replication_factor_change(false);
-  }
-  request.mutable_options()->set_validate_only(args.validate_only);
-  return Finish(context, context.client->AlterPartitionReassignments(std::move(request)),
-                [](const v1::AlterPartitionReassignmentsResponse::Result& result) {
-                  const v1::PartitionInfo& partition = result.partition();
-                  return fmt::format("topic {} partition {}: replicas {} adding {} removing {}",
-                                     result.topic_name(), result.partition_index(),
-                                     ReplicasText(partition), IdsText(partition.adding_replicas()),
-                                     IdsText(partition.removing_replicas()));
-                });
-}
-
-ExitCode ListReassignments(const CommandContext& context, const PartitionArgs& args) {
-  const auto answer = CollectPages<v1::ListPartitionReassignmentsResponse>(
-      args.limit,
-      [&](const v1::PageRequest& page) {
-        v1::ListPartitionReassignmentsRequest request;
-        if (!args.topic.empty()) {
-          request.mutable_topic()->set_name(args.topic);
-        }
-        *request.mutable_page() = page;
-        return context.client->ListPartitionReassignments(std::move(request));
-      },
-      [](v1::ListPartitionReassignmentsResponse& all,
-         const v1::ListPartitionReassignmentsResponse& page) {
-        all.mutable_reassignments()->MergeFrom(page.reassignments());
-        return all.reassignments_size();
-      });
-  return PrintList(
-      context, answer,
-      Table({"TOPIC", ">PARTITION", "REPLICAS", "ISR", "ADDING", "REMOVING", ">CAUGHT-UP"}),
-      [&](Table& table) {
-        for (const auto& item : answer->reassignments()) {
-          const v1::PartitionInfo& partition = item.partition();
-          table.Add(
-              {item.topic_name(), CountText(partition.partition_index()), ReplicasText(partition),
-               IdsText(partition.isr()), IdsText(partition.adding_replicas()),
-               IdsText(partition.removing_replicas()),
-               fmt::format("{}/{}", item.caught_up_count(), partition.adding_replicas_size())});
-        }
-      });
+  return is_unconfirmed ? context.Refuse(
+                              "an unclean election loses the records that the new leader lacks. "
+                              "Preview it with --dry-run, or confirm it with --yes")
+                        : code;
 }
 
 using SharedPartitionArgs = std::shared_ptr<PartitionArgs>;
@@ -223,32 +171,6 @@ void AddLimit(CLI::App& command, const SharedPartitionArgs& args) {
   command.add_option("--limit", args->limit, "Show at most this many items")
       ->check(CLI::Range(1, kMaxListLimit))
       ->capture_default_str();
-}
-
-void AddProposalFlags(CLI::App& reassign, PartitionArgs& args) {
-  reassign
-      .add_option("--file", args.file,
-                  "Read the moves from a JSON file in the format of --propose or "
-                  "kafka-reassign-partitions, or - for standard input")
-      ->excludes("MOVES");
-  CLI::Option* propose = reassign.add_flag(
-      "--propose", args.proposes,
-      "Propose moves that balance replicas, racks and leaders, without changing anything");
-  propose->excludes("MOVES", "--file", "--cancel");
-  ProposalArgs& proposal = args.proposal;
-  reassign.add_option("--topic", proposal.topic, "Balance only this topic")->needs(propose);
-  reassign
-      .add_option("--without", proposal.without,
-                  "Move all replicas off these brokers, for example 4,5")
-      ->delimiter(',')
-      ->check(AtLeast(0))
-      ->needs(propose);
-  reassign
-      .add_option("--max-partitions", proposal.max_partitions,
-                  "Change at most this many partitions")
-      ->check(AtLeast(1, kMaxProposedPartitions))
-      ->capture_default_str()
-      ->needs(propose);
 }
 
 }  // namespace
@@ -289,7 +211,7 @@ void AddPartitionCommands(CLI::App& app, CommandContext& context) {
 
   CLI::App* elect = AddVerb(*partition, context, "elect",
                             "Elect preferred leaders, or run an unclean election", Elect, args);
-  elect->add_option("TOPIC,--topic", args->topic, "Specify the topic name")->required();
+  elect->add_option("TOPIC,--topic", args->topic, "Specify the topic name");
   elect
       ->add_option(
           "--partition", args->indexes,
@@ -298,29 +220,11 @@ void AddPartitionCommands(CLI::App& app, CommandContext& context) {
       ->check(AtLeast(0));
   elect->add_flag("--unclean", args->unclean,
                   "Elect any live replica for partitions without a leader. This can lose records");
-  elect->add_flag("--yes", args->yes, "Skip the confirmation");
-  elect->add_flag("--validate-only,--dry-run", args->validate_only,
-                  "Show the leaders that would be elected, and change nothing");
-
-  CLI::App* reassign = AddVerb(*partition, context, "reassign",
-                               "Move replicas to other brokers, or cancel a move", Reassign, args);
-  reassign
-      ->add_option("MOVES", args->moves,
-                   "Specify each move as TOPIC:PARTITION=BROKER,BROKER with the preferred leader "
-                   "first, or as TOPIC:PARTITION with --cancel")
-      ->check(CLI::Validator(ValidateMove, ""));
-  reassign->add_flag("--cancel", args->cancel, "Cancel the move and restore the previous replicas");
-  reassign->add_flag("--keep-replication-factor", args->keep_factor,
-                     "Reject moves that change the replication factor");
-  reassign->add_flag("--validate-only,--dry-run", args->validate_only,
-                     "Validate the request without changing anything");
-  AddProposalFlags(*reassign, *args);
-
-  CLI::App* moves =
-      AddVerb(*partition, context, "reassignments",
-              "List the running reassignments and their progress", ListReassignments, args);
-  moves->add_option("TOPIC,--topic", args->topic, "Show only this topic");
-  AddLimit(*moves, args);
+  elect
+      ->add_flag("--all", args->all, "Select every partition that needs an election, in all topics")
+      ->excludes("--topic", "--partition");
+  elect->add_flag("--yes", args->yes, "Confirm an unclean election");
+  AddDryRunFlag(*elect, context);
 }
 
 }  // namespace kvorum::client::cli

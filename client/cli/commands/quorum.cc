@@ -15,18 +15,6 @@ std::string ControllerEndpoint(const v1::ReplicaStatus& replica) {
                                            : "-";
 }
 
-// "sound", "no room"; "-": not known.
-std::string DiskText(v1::DiskState disk) {
-  constexpr std::string_view kPrefix = "DISK_STATE_";
-  if (disk == v1::DISK_STATE_UNSPECIFIED || !v1::DiskState_IsValid(disk)) {
-    return "-";
-  }
-  std::string text = v1::DiskState_Name(disk).substr(kPrefix.size());
-  std::transform(text.begin(), text.end(), text.begin(),
-                 [](char c) { return c == '_' ? ' ' : static_cast<char>(c - 'A' + 'a'); });
-  return text;
-}
-
 void AddReplica(Table& table, const v1::DescribeQuorumResponse& answer,
                 const v1::ReplicaStatus& replica, const std::string& kind) {
   const bool leads = answer.active_controller() && replica.node_id() == answer.header().leader_id();
@@ -37,7 +25,7 @@ void AddReplica(Table& table, const v1::DescribeQuorumResponse& answer,
   table.Add({Format("{}{}", replica.node_id(), leads ? "*" : ""), leads ? "leader" : kind,
              CountText(replica.log_end_offset()), CountText(lag),
              AgeText(replica.last_fetch_age_ms()), AgeText(replica.last_caught_up_age_ms()),
-             DiskText(replica.disk()), ControllerEndpoint(replica),
+             DiskStateText(replica.disk()), ControllerEndpoint(replica),
              replica.client_endpoint().empty() ? "-" : replica.client_endpoint(),
              replica.directory_id().empty() ? "-" : replica.directory_id()});
 }

@@ -38,6 +38,9 @@ ControllerReply AskController(const CommandContext& context, const std::string& 
   word.is_empty = error.reason == v1::CLUSTER_NOT_INITIALIZED;
   if (word.is_empty) {
     word.silence = "empty data directory";
+  } else if (error.code == grpc::StatusCode::UNIMPLEMENTED) {
+    word.silence = "not a client listener";
+    word.problem = "this is not a client listener; check the port in --endpoints";
   } else {
     word.silence = error.from_server() ? error.reason_name : ConnectReason(endpoint);
     if (word.silence == kHangs) {

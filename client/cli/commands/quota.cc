@@ -80,8 +80,10 @@ ExitCode Alter(const CommandContext& context, const QuotaArgs& args) {
     item.add_operations()->set_key(key);
   }
   return Finish(context, context.client->AlterClientQuotas(std::move(request)),
-                [](const v1::AlterClientQuotasResponse::Result& result) {
-                  return fmt::format("changed quotas of {}", QuotaEntityText(result.entity()));
+                [&](const v1::AlterClientQuotasResponse::Result& result) {
+                  return fmt::format("{} quotas of {}",
+                                     context.dry_run ? "would change" : "changed",
+                                     QuotaEntityText(result.entity()));
                 });
 }
 
@@ -163,6 +165,8 @@ void AddQuotaCommands(CLI::App& app, CommandContext& context) {
   CLI::App* unset = AddVerb(*quota, context, "unset", "Remove quotas of one entity", Alter, args);
   AddEntity(*unset, args)->require_option(1, 0);
   unset->add_option("KEYS", args->keys, "Remove these quotas")->required();
+  AddDryRunFlag(*set, context);
+  AddDryRunFlag(*unset, context);
 }
 
 }  // namespace kvorum::client::cli

@@ -29,6 +29,7 @@ constexpr char kUnfenceEnable[] = "broker.unfence.enable";
 
 struct RestoreArgs {
   std::string file;
+  bool awaits_controllers = false;  // --if-needed
   bool trusts_backup = false;
   bool brokers_stopped = false;
 };
@@ -54,9 +55,10 @@ Result<Target> FindTarget(const CommandContext& context, const RestoreArgs& args
     cluster.mutable_origin()->set_restore_time_s(static_cast<uint32_t>(
         std::chrono::system_clock::to_time_t(std::chrono::system_clock::now())));
   }
+  const auto deadline = steady_clock::now() + context.timeout / 2;
   for (const std::string& endpoint : context.endpoints->configured()) {
-    const auto node =
-        AskNode(context, endpoint, &Stub::DescribeNode, v1::DescribeNodeRequest(), context.timeout);
+    const auto node = DescribeMember(
+        context, endpoint, args.awaits_controllers ? std::optional(deadline) : std::nullopt);
     if (!node.ok()) {
       CallError error = node.error();
       error.message += "; all controllers of the restored cluster must run: nothing was changed";
@@ -273,6 +275,7 @@ void AddRestoreCommands(CLI::App& app, CommandContext& context) {
   // This runs after the subcommand's callback, and overrides its plain initialization.
   cluster->callback([&context, args, init] {
     if (!args->file.empty()) {
+      args->awaits_controllers = init->count("--if-needed") > 0;
       context.action = [&context, args] { return Restore(context, *args); };
     } else if (args->trusts_backup && init->parsed()) {
       context.action = [&context] {

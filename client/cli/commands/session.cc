@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "client/cli/holding.h"
+#include "client/cli/json.h"
 
 namespace kvorum::client::cli {
 namespace {
@@ -23,9 +24,9 @@ ExitCode KeepSession(const CommandContext& context, const SessionArgs& args) {
   const Session& session = **opened;
   CaughtSignals signals;
   if (args.hold.command.empty()) {
-    context.out << (context.json() ? Format("{{\"session_id\": {}}}", JsonString(session.id()))
-                                   : PlainText(session.id()))
-                << std::endl;
+    context.out << (context.json() ? JsonLine({{"session_id", session.id()}})
+                                   : PlainText(session.id()) + "\n")
+                << std::flush;
   }
   return Hold(context, args.hold, {session, "the session"}, signals);
 }
@@ -69,7 +70,7 @@ ExitCode CloseOneSession(const CommandContext& context, const SessionArgs& args)
   if (context.json()) {
     context.PrintJson(*answer);
   } else {
-    context.out << Format("closed {}\n", args.id);
+    context.out << Format("{} {}\n", context.dry_run ? "would close" : "closed", args.id);
   }
   return context.ReportPropagation(answer->header());
 }
@@ -95,12 +96,13 @@ void AddSessionCommands(CLI::App& app, CommandContext& context) {
       ->check(CLI::Range(1, kMaxListLimit))
       ->capture_default_str();
 
-  AddVerb(*session, context, "close",
-          "Close a session and delete its entries and locks. Its owner notices only at the next "
-          "renewal",
-          CloseOneSession, args)
-      ->add_option("ID", args->id, "Specify the session id, as shown by session list")
-      ->required();
+  CLI::App* close = AddVerb(
+      *session, context, "close",
+      "Close a session and delete its entries and locks. Its owner notices only at the next "
+      "renewal",
+      CloseOneSession, args);
+  AddDryRunFlag(*close, context);
+  close->add_option("ID", args->id, "Specify the session id, as shown by session list")->required();
 }
 
 }  // namespace kvorum::client::cli

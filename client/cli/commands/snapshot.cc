@@ -41,6 +41,7 @@ void AddSnapshotCommands(CLI::App& app, CommandContext& context) {
       snapshot->add_subcommand("make",
                                "Create a snapshot on every controller in --endpoints, so that "
                                "older log records can be deleted. This is not a backup");
+  make->alias("create");
   make->callback([&context] { context.action = [&context] { return Make(context); }; });
 }
 

@@ -6,6 +6,7 @@
 #include <string>
 
 #include "client/cli/commands/quorum_report.h"
+#include "client/cli/json.h"
 #include "client/common/health/health.h"
 #include "client/common/text/value_parser.h"
 
@@ -47,7 +48,7 @@ void PrintWarnings(const CommandContext& context, const QuorumReport& report) {
     context.out << fmt::format(
         "WARNING: {} of {} controllers {} insecure: any client that can connect can change "
         "everything. "
-        "Set tls-directory to secure them",
+        "Set tls-directory to secure them\n",
         open_count, report.answer_count(), open_count == 1 ? "is" : "are");
   }
 }
@@ -87,23 +88,22 @@ void PrintTable(const CommandContext& context, const QuorumReport& report) {
 }
 
 void PrintReportJson(const CommandContext& context, const QuorumReport& report) {
-  std::string nodes;
+  Json nodes = Json::array();
   for (const ControllerReply& word : report.controllers()) {
-    nodes += fmt::format(
-        "{}\n  {{\"endpoint\": {}, \"reachable\": {}, \"problem\": {}, \"quorum\": {}}}",
-        nodes.empty() ? "" : ",", JsonString(word.endpoint), word.answer.has_value(),
-        JsonString(word.problem),
-        word.answer.has_value() ? ToJson(*word.answer, /*on_one_line=*/true) : "null");
+    nodes.push_back({{"endpoint", word.endpoint},
+                     {"reachable", word.answer.has_value()},
+                     {"problem", word.problem},
+                     {"quorum", word.answer.has_value() ? JsonOf(*word.answer) : Json()}});
   }
   const v1::DescribeQuorumResponse* leader = report.leader();
   const bool is_known = leader != nullptr && leader->has_failures_tolerated_now();
-  context.out << fmt::format(
-      "{{\"health\": {}, \"leader_id\": {}, \"verdict\": {}, \"failures_tolerated_now\": {}, "
-      "\"health_report\": {}, \"nodes\": [{}\n]}}\n",
-      JsonString(report.Health()), leader == nullptr ? -1 : leader->header().node_id(),
-      JsonString(Verdict(report)),
-      is_known ? fmt::format("{}", health::SpareVoters(*leader)) : "null",
-      ToJson(report.Assess(), /*on_one_line=*/true), nodes);
+  context.out << JsonLine(
+      {{"health", report.Health()},
+       {"leader_id", leader == nullptr ? -1 : leader->header().node_id()},
+       {"verdict", Verdict(report)},
+       {"failures_tolerated_now", is_known ? Json(health::SpareVoters(*leader)) : Json()},
+       {"health_report", JsonOf(report.Assess())},
+       {"nodes", nodes}});
 }
 
 ExitCode Print(const CommandContext& context, const QuorumReport& report) {

@@ -17,11 +17,11 @@ struct TopicArgs {
   std::vector<std::string> ids;
   bool may_be_done = false;  // --if-not-exists, --if-exists
   int32_t partitions = 0;    // 0: the server's default
+  int32_t added_partitions = 0;
   int32_t replication_factor = 0;
   std::vector<std::string> assignments;
   std::vector<std::string> configs;  // KEY=VALUE
   int32_t min_insync_replicas = 0;
-  bool validate_only = false;
   bool explain = false;
   std::string prefix;
   int limit = kDefaultListLimit;
@@ -100,7 +100,6 @@ ExitCode Create(const CommandContext& context, const TopicArgs& args) {
   }
   topic->set_min_insync_replicas(args.min_insync_replicas);
   request.set_explain(args.explain);
-  request.mutable_options()->set_validate_only(args.validate_only);
   const auto start = std::chrono::steady_clock::now();
   const Result<v1::CreateTopicsResponse> answer = context.client->CreateTopics(std::move(request));
   const std::string elapsed = ElapsedText(std::chrono::steady_clock::now() - start);
@@ -111,7 +110,7 @@ ExitCode Create(const CommandContext& context, const TopicArgs& args) {
           return fmt::format("topic {} exists already and was not changed", result.name());
         }
         return fmt::format("{} topic {} id={} partitions={} replication-factor={} in {}",
-                           args.validate_only ? "would create" : "created", result.name(),
+                           context.dry_run ? "would create" : "created", result.name(),
                            result.topic_id(), result.partition_count(), result.replication_factor(),
                            elapsed);
       },
@@ -139,27 +138,41 @@ ExitCode Delete(const CommandContext& context, const TopicArgs& args) {
   }
   return Finish(
       context, context.client->DeleteTopics(std::move(request)),
-      [](const v1::DeleteTopicsResponse::Result& result) {
+      [&](const v1::DeleteTopicsResponse::Result& result) {
         if (result.status().code() != 0) {
           return fmt::format("there is no topic {}",
                              result.name().empty() ? result.topic_id() : result.name());
         }
-        return fmt::format("deleted topic {} id={}", result.name(), result.topic_id());
+        return fmt::format("{} topic {} id={}", context.dry_run ? "would delete" : "deleted",
+                           result.name(), result.topic_id());
       },
       args.may_be_done ? grpc::StatusCode::NOT_FOUND : grpc::StatusCode::OK);
 }
 
 ExitCode Grow(const CommandContext& context, const TopicArgs& args) {
+  int32_t total = args.partitions;
+  if (args.added_partitions > 0) {
+    v1::GetTopicRequest get;
+    get.mutable_topic()->set_name(args.names.front());
+    get.mutable_page()->set_page_size(1);
+    const Result<v1::GetTopicResponse> topic = context.client->GetTopic(std::move(get));
+    if (!topic.ok()) {
+      return context.Fail(topic.error());
+    }
+    total = topic->topic().partition_count() + args.added_partitions;
+  }
   v1::CreatePartitionsRequest request;
   *request.mutable_options() = context.MakeWriteOptions();
   v1::CreatePartitionsRequest::Item* item = request.add_topics();
   item->set_name(args.names.front());
-  item->set_new_partition_count(args.partitions);
+  item->set_new_partition_count(total);
   SetAssignments(args, *item);
   return Finish(context, context.client->CreatePartitions(std::move(request)),
                 [&](const v1::CreatePartitionsResponse::Result& result) {
-                  return fmt::format("topic {} has {} partitions now", result.name(),
-                                     args.partitions);
+                  return fmt::format(context.dry_run
+                                         ? fmt::runtime("topic {} would have {} partitions")
+                                         : fmt::runtime("topic {} has {} partitions now"),
+                                     result.name(), total);
                 });
 }
 
@@ -286,7 +299,7 @@ void AddTopicCommands(CLI::App& app, CommandContext& context) {
       ->check(AtLeast(1));
   create
       ->add_option(
-          "-r,--replication-factor,--replicas", args->replication_factor,
+          "-r,--replication-factor", args->replication_factor,
           "Set the replicas per partition (default: the number of unfenced brokers, at most 3)")
       ->check(AtLeast(1));
   AddAssignment(*create, args);
@@ -302,8 +315,7 @@ void AddTopicCommands(CLI::App& app, CommandContext& context) {
                    "Succeed without a change if the topic exists");
   create->add_flag("--explain", args->explain,
                    "Explain why each broker does or does not get replicas");
-  create->add_flag("--validate-only,--dry-run", args->validate_only,
-                   "Validate the request without changing anything");
+  AddDryRunFlag(*create, context);
 
   CLI::App* list = AddVerb(*topic, context, "list", "List topics by name", {args, List});
   list->add_option("--prefix", args->prefix, "List only names with this prefix");
@@ -319,12 +331,18 @@ void AddTopicCommands(CLI::App& app, CommandContext& context) {
   AddIdsInsteadOf(remove->add_option("NAMES", args->names, "Specify the topic names"), *remove,
                   args);
   remove->add_flag("--if-exists", args->may_be_done, "Succeed if a topic does not exist");
+  AddDryRunFlag(*remove, context);
 
   CLI::App* grow = AddVerb(*topic, context, "grow", "Add partitions to a topic", {args, Grow});
   AddName(*grow, args);
-  grow->add_option("-p,--partitions", args->partitions, "Set the new total number of partitions")
-      ->required()
+  grow->alias("add-partitions");
+  CLI::Option_group* size = grow->add_option_group("size");
+  size->add_option("-p,--partitions", args->partitions, "Set the new total number of partitions")
       ->check(AtLeast(1));
+  size->add_option("-n,--num", args->added_partitions, "Add this many partitions")
+      ->check(AtLeast(1, kMaxListLimit));
+  size->require_option(1);
+  AddDryRunFlag(*grow, context);
   AddAssignment(*grow, args);
 }
 

@@ -12,7 +12,7 @@
 
 namespace kvorum::client::cli {
 
-CommandOutput::CommandOutput(const std::string& command) {
+CommandOutput::CommandOutput(const std::string& command, std::ostream& err) : err_(err) {
   // exec replaces the shell, so that signals reach the command. env handles NAME=VALUE prefixes.
   const std::string script = "exec env " + command;
   std::array<int, 2> ends{};
@@ -41,14 +41,18 @@ CommandOutput::~CommandOutput() {
   }
 }
 
-std::optional<std::string> CommandOutput::NextLine(const StopSignals& stop) {
+bool CommandOutput::AwaitLine(const StopSignals& stop, std::chrono::milliseconds timeout) {
   constexpr int kLookEveryMs = 50;  // the signal may have gone to another thread
+  constexpr std::string_view kPrompt = "Password: ";
   size_t searched = 0;
-  while (fd_ >= 0 && !stop.raised() && searched <= kMaxInputBytes) {
-    if (const size_t end = unread_.find('\n', searched); end != std::string::npos) {
-      std::string line = unread_.substr(0, end);
-      unread_.erase(0, end + 1);
-      return line;
+  while (fd_ >= 0 && !stop.raised() && searched <= kMaxInputBytes && timeout.count() > 0) {
+    if (unread_.starts_with(kPrompt)) {
+      err_ << kPrompt << std::flush;
+      unread_.erase(0, kPrompt.size());
+      searched = 0;
+    }
+    if (unread_.find('\n', searched) != std::string::npos) {
+      return true;
     }
     searched = unread_.size();
     if (pollfd readable{.fd = fd_, .events = POLLIN}; ::poll(&readable, 1, kLookEveryMs) > 0) {
@@ -57,10 +61,22 @@ std::optional<std::string> CommandOutput::NextLine(const StopSignals& stop) {
       if (size <= 0) {
         break;
       }
-      unread_.append(piece.data(), size);
+      unread_.append(piece.data(), static_cast<size_t>(size));
+    } else {
+      timeout -= std::chrono::milliseconds(kLookEveryMs);
     }
   }
-  return std::nullopt;
+  return false;
+}
+
+std::optional<std::string> CommandOutput::NextLine(const StopSignals& stop) {
+  if (!AwaitLine(stop, std::chrono::milliseconds::max())) {
+    return std::nullopt;
+  }
+  const size_t end = unread_.find('\n');
+  std::string line = unread_.substr(0, end);
+  unread_.erase(0, end + 1);
+  return line;
 }
 
 }  // namespace kvorum::client::cli

@@ -10,6 +10,7 @@
 
 #include "absl/strings/escaping.h"
 #include "client/cli/json_error.h"
+#include "client/common/text/text_decoder.h"
 
 namespace kvorum::client::cli {
 namespace {
@@ -66,8 +67,9 @@ ForeignDump ReadEtcdRange(std::string_view text) {
 
 ForeignDump ReadEtcdEvents(std::string_view line) {
   auto json = nlohmann::json::parse(line);
-  RefuseDumpIf(json.value("CompactRevision", int64_t{0}) != 0,
-               "etcd has compacted the changes since the dump");
+  if (const int64_t compacted = json.value("CompactRevision", int64_t{0}); compacted != 0) {
+    return {.compact_revision = compacted};
+  }
   RefuseDumpIf(json.value("Canceled", false), "etcd has cancelled the watch");
   ForeignDump dump = ReadEtcdHeader(json.at("Header"));
   for (const nlohmann::json& event : json["Events"]) {
@@ -113,7 +115,29 @@ ForeignDump ReadZooKeeperNodes(std::string_view text) {
 
 }  // namespace
 
-Reading<ForeignDump> ParseDump(std::string_view text) {
+Reading<ForeignDump> ParseDump(std::string_view bytes) {
+  constexpr size_t kBoltMagicOffset = 16;  // after the header of the first page
+  if (bytes.size() > kBoltMagicOffset &&
+      bytes.substr(kBoltMagicOffset).starts_with("\xed\xda\x0c\xed")) {
+    return {std::nullopt,
+            "it is an etcd snapshot or database. Start etcd on it, and import the output of "
+            "'etcdctl get --prefix PREFIX -w json'"};
+  }
+  if (bytes.starts_with("ZKSN")) {
+    return {std::nullopt,
+            "it is a binary ZooKeeper snapshot. Import the output of 'zkSnapShotToolkit.sh -d "
+            "SNAPSHOT'"};
+  }
+  const Reading<std::string> decoded = DecodeText(bytes);
+  if (!decoded.value.has_value()) {
+    return {std::nullopt, decoded.why};
+  }
+  const std::string_view text = *decoded.value;
+  if (Trim(text).starts_with("{\"Header\"")) {
+    return {std::nullopt,
+            "it is the output of 'etcdctl watch'. Import the output of 'etcdctl get --prefix "
+            "PREFIX -w json', and pass the watch command to --follow"};
+  }
   if (Trim(text).starts_with('{')) {
     return TryReading(ReadEtcdRange, text);
   }

@@ -2,9 +2,13 @@
 
 #include <fmt/core.h>
 
+#include <algorithm>
+#include <map>
+#include <set>
 #include <utility>
 
 #include "client/cli/import/command_output.h"
+#include "client/cli/json.h"
 #include "client/record_text.h"
 
 namespace kvorum::client::cli {
@@ -12,6 +16,12 @@ namespace {
 
 // Batches etcd's changes into commits that end on revision boundaries, so that readers see only
 // states that existed in etcd. Use from one thread.
+//
+// The watch starts at the newest change in the dump, and not after the revision in its header, for
+// two reasons. The header of `etcdctl get --rev N` has the current revision instead of N. And etcd
+// 3.4 silently omits a deletion at the revision at which it was compacted, so the watch must start
+// early enough to be refused instead. Only the net effect of the changes up to the header's
+// revision, called the history here, is applied. It is empty for a current dump.
 class EtcdFollower {
  public:
   EtcdFollower(const CommandContext& context, const ImportArgs& args, const ForeignDump& dump,
@@ -20,29 +30,22 @@ class EtcdFollower {
         args_(args),
         writer_(writer),
         cluster_(dump.etcd_cluster),
+        dump_revision_(dump.etcd_revision),
         taken_revision_(dump.etcd_revision),
-        written_revision_(dump.etcd_revision) {}
+        written_revision_(dump.etcd_revision) {
+    for (const ForeignKey& key : dump.keys) {
+      newest_dumped_ = std::max(newest_dumped_, std::min(key.revision, dump_revision_));
+      dumped_keys_.insert(key.key);
+    }
+  }
 
   ExitCode Run() {
     const StopSignals stop;
-    CommandOutput watch(
-        fmt::format("{} --rev={} --write-out=json", args_.follow, taken_revision_ + 1));
-    context_.err << fmt::format("following etcd from revision {}\n", taken_revision_ + 1);
+    context_.err << fmt::format("following etcd from revision {}\n", dump_revision_ + 1);
     ExitCode code = ExitCode::kOk;
-    while (code == ExitCode::kOk && !is_switched_) {
-      const std::optional<std::string> line = watch.NextLine(stop);
-      if (!line.has_value()) {
-        if (!stop.raised()) {
-          return context_.Refuse("the command of --follow has ended", ExitCode::kFailed);
-        }
-        return args_.until.empty() ? Flush()
-                                   : context_.Refuse("stopped before the --until key was written",
-                                                     ExitCode::kFailed);
-      }
-      code = TakeLine(*line);
-      if (code == ExitCode::kOk && (is_switched_ || !watch.HasLine())) {
-        code = Flush();
-      }
+    for (int64_t start = 0; code == ExitCode::kOk && start < start_;) {
+      start = start_;
+      code = Watch(stop);
     }
     return code;
   }
@@ -50,19 +53,90 @@ class EtcdFollower {
   int64_t written_revision() const { return written_revision_; }
 
  private:
+  // Runs the command once. Returns kOk with a higher `start_` if it must be run again.
+  ExitCode Watch(const StopSignals& stop) {
+    // etcd marks no end of the history, but it sends the next part every 100 ms.
+    constexpr std::chrono::milliseconds kHistoryPause{2000};
+    const int64_t start = start_;
+    // The options are for env(1), because etcdctl refuses a flag whose variable is also set.
+    CommandOutput watch(
+        fmt::format("-u ETCDCTL_REV -u ETCDCTL_WRITE_OUT {} --rev={} --write-out=json",
+                    args_.follow, std::max(start, newest_dumped_)),
+        context_.err);
+    ExitCode code = ExitCode::kOk;
+    while (code == ExitCode::kOk && !is_switched_ && start_ == start) {
+      if (!history_.empty() && !watch.AwaitLine(stop, kHistoryPause)) {
+        code = TakeHistory();
+      } else if (const std::optional<std::string> line = watch.NextLine(stop)) {
+        code = TakeLine(*line);
+      } else if (!stop.raised()) {
+        return context_.Refuse("the command of --follow has ended", ExitCode::kFailed);
+      } else {
+        return args_.until.empty() ? Flush()
+                                   : context_.Refuse("stopped before the --until key was written",
+                                                     ExitCode::kFailed);
+      }
+      if (code == ExitCode::kOk && (is_switched_ || !watch.HasLine())) {
+        code = Flush();
+      }
+    }
+    return code;
+  }
+
+  ExitCode RestartAt(int64_t compacted) {
+    if (compacted > dump_revision_ || compacted <= start_) {
+      return context_.Refuse("--follow: etcd has compacted the changes since the dump",
+                             ExitCode::kFailed);
+    }
+    context_.err << fmt::format(
+        "note: etcd keeps no revision before {}, so the import assumes that the dump was not taken "
+        "with a lower --rev\n",
+        compacted);
+    start_ = compacted;
+    return ExitCode::kOk;
+  }
+
+  ExitCode TakeHistory() {
+    for (const auto& [key, change] : std::exchange(history_, {})) {
+      if (const ExitCode code = TakeChange(change); code != ExitCode::kOk) {
+        return code;
+      }
+    }
+    return ExitCode::kOk;
+  }
+
+  void NoteHistory(const ForeignKey& change) {
+    if (change.is_deleted && !dumped_keys_.contains(change.key)) {
+      history_.erase(change.key);
+    } else if (change.revision > newest_dumped_) {
+      history_[change.key] = change;
+    }
+  }
+
   ExitCode TakeLine(const std::string& line) {
-    if (line.starts_with("progress notify")) {
+    if (Trim(line).empty() || line.starts_with("progress notify")) {
       return ExitCode::kOk;
     }
     const Reading<ForeignDump> events = ParseEtcdEvents(line);
     if (!events.value.has_value()) {
       return context_.Refuse("--follow: " + events.why, ExitCode::kFailed);
     }
-    if (events.value->etcd_cluster != cluster_) {
+    if (events.value->compact_revision != 0) {
+      return RestartAt(events.value->compact_revision);
+    }
+    // Tools such as jq 1.6 round the id in a dump to a double.
+    if (static_cast<double>(events.value->etcd_cluster) != static_cast<double>(cluster_)) {
       return context_.Refuse("--follow watches another etcd cluster than the one that was dumped",
                              ExitCode::kConflict);
     }
     for (const ForeignKey& change : events.value->keys) {
+      if (change.revision <= dump_revision_) {
+        NoteHistory(change);
+        continue;
+      }
+      if (const ExitCode code = TakeHistory(); code != ExitCode::kOk) {
+        return code;
+      }
       const bool begins_revision = change.revision != taken_revision_;
       if (begins_revision && is_switched_) {
         break;
@@ -81,7 +155,7 @@ class EtcdFollower {
   }
 
   ExitCode TakeChange(const ForeignKey& change) {
-    taken_revision_ = change.revision;
+    taken_revision_ = std::max(taken_revision_, change.revision);
     is_switched_ = is_switched_ || (change.key == args_.until && !change.is_deleted);
     const std::optional<std::string> key = args_.EntryKeyOf(change.key);
     if (!key.has_value()) {
@@ -94,6 +168,7 @@ class EtcdFollower {
       pending_bytes_ += key->size() + change.value.size();
     } else if (args_.skips_unfit) {
       context_.err << Format("note: skipped {}: {}\n", ValueText(*key), unfit);
+      pending_[*key] = std::nullopt;  // its previous value is stale
     } else {
       return context_.Refuse(fmt::format("{}: {}; see --skip-unfit", ValueText(*key), unfit),
                              ExitCode::kFailed);
@@ -112,6 +187,11 @@ class EtcdFollower {
   const ImportArgs& args_;
   EntryWriter& writer_;
   const uint64_t cluster_;
+  const int64_t dump_revision_;
+  int64_t newest_dumped_ = 0;  // the highest revision of a key in the dump
+  int64_t start_ = 1;          // the oldest revision that etcd may still have
+  std::set<std::string_view> dumped_keys_;
+  std::map<std::string, ForeignKey> history_;  // the last change of each key, until it is applied
   int64_t taken_revision_;
   int64_t written_revision_;
   EntryChanges pending_;
@@ -128,10 +208,9 @@ ExitCode FollowEtcd(const CommandContext& context, const ImportArgs& args, const
   const ExitCode code = follower.Run();
   const int64_t revision = follower.written_revision();
   const int64_t count = writer.written() - before;
-  context.out << (context.json()
-                      ? fmt::format("{{\"revision\": {}, \"written\": {}}}\n", revision, count)
-                      : fmt::format("followed etcd to revision {}: {} changes written\n", revision,
-                                    count));
+  context.out << (context.json() ? JsonLine({{"revision", revision}, {"written", count}})
+                                 : fmt::format("followed etcd to revision {}: {} changes written\n",
+                                               revision, count));
   if (code != ExitCode::kOk) {
     context.err << "hint: to resume, import a new dump with --overwrite --prune\n";
   }

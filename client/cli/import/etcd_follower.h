@@ -4,7 +4,7 @@
 
 namespace kvorum::client::cli {
 
-// Runs `args.follow` from the revision after `dump` and writes each change that it prints, until
+// Runs `args.follow` and writes each change that it prints and `dump` lacks, until
 // the key `args.until` is written or a signal arrives. Prints the revision that was reached.
 ExitCode FollowEtcd(const CommandContext& context, const ImportArgs& args, const ForeignDump& dump,
                     EntryWriter& writer);

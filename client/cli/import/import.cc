@@ -8,6 +8,7 @@
 #include "client/cli/import/etcd_follower.h"
 #include "client/cli/import/import_plan.h"
 #include "client/cli/input.h"
+#include "client/cli/json.h"
 
 namespace kvorum::client::cli {
 namespace {
@@ -21,31 +22,31 @@ constexpr std::array kImportActionNames = {"create", "update",   "delete", "same
 void PrintImportPlan(const CommandContext& context, const ImportArgs& args, const ForeignDump& dump,
                      const ImportPlan& plan) {
   Table table({"ACTION", "KEY", "WHY"});
-  std::vector<std::string> listed;
+  Json listed = Json::array();
   for (const auto& [key, step] : plan.steps) {
     if (step.action != ImportAction::kSame && (args.is_dry_run || !plan.changes.contains(key))) {
       const char* action = kImportActionNames.at(static_cast<size_t>(step.action));
       table.Add({action, key, step.why});
-      listed.push_back(fmt::format(R"({{"action": "{}", "key": {}, "why": {}}})", action,
-                                   JsonString(key), JsonString(step.why)));
+      listed.push_back({{"action", action}, {"key", key}, {"why", step.why}});
     }
   }
   std::vector<std::string> counts;
+  Json json = {{"source", dump.source}};
   for (size_t i = 0; i < kImportActionNames.size(); ++i) {
     const int64_t count = plan.Count(static_cast<ImportAction>(i));
-    counts.push_back(context.json() ? fmt::format("\"{}\": {}", kImportActionNames[i], count)
-                                    : fmt::format("{}={}", kImportActionNames[i], count));
+    counts.push_back(fmt::format("{}={}", kImportActionNames[i], count));
+    json[kImportActionNames[i]] = count;
   }
   if (context.json()) {
-    context.out << fmt::format(R"({{"source": {}, {}, "keys": [{}]}})", JsonString(dump.source),
-                               fmt::join(counts, ", "), fmt::join(listed, ", "));
+    json["keys"] = listed;
+    context.out << JsonLine(json);
   } else {
     if (!listed.empty()) {
       table.Print(context.out);
     }
-    context.out << fmt::format("{}: {}", PlainText(dump.source), fmt::join(counts, " "));
+    context.out << fmt::format("{}: {}\n", PlainText(dump.source), fmt::join(counts, " "));
   }
-  context.out << std::endl;
+  context.out.flush();
 }
 
 // Warns about likely mistakes in creating the dump that cannot be detected for certain.
@@ -87,7 +88,7 @@ ExitCode CheckImportPlan(const CommandContext& context, const ImportPlan& plan) 
 }
 
 Reading<ForeignDump> ReadDumpFile(const ImportArgs& args) {
-  const Reading<std::string> text = ReadText(args.file);
+  const Reading<std::string> text = ReadBytes(args.file);
   if (!text.value.has_value()) {
     return {std::nullopt, text.why};
   }
@@ -122,14 +123,13 @@ ExitCode ImportEntries(const CommandContext& context, const ImportArgs& args) {
     return code;
   }
   if (const int64_t count = plan.Count(ImportAction::kDelete);
-      count > 0 && !context.Confirm(fmt::format("--prune deletes {} entries", count), args.yes)) {
+      count > 0 &&
+      !context.Confirm(fmt::format("the import deletes {} entries", count), args.yes)) {
     return ExitCode::kFailed;
   }
   EntryWriter writer(context, args.name_space);
   for (const v1::Entry& entry : present->entries()) {
-    const auto step = plan.steps.find(entry.key());
-    const bool is_imported = step != plan.steps.end() && step->second.action != ImportAction::kSkip;
-    if (is_imported || (args.overwrites && !LivesWithSession(entry))) {
+    if ((args.overwrites || plan.steps.contains(entry.key())) && !LivesWithSession(entry)) {
       writer.Adopt(entry);
     }
   }
@@ -167,13 +167,14 @@ void AddImportCommand(CLI::App& app, CommandContext& context) {
       ->needs(prefix);
   verb->add_flag("--dry-run,--validate-only", args->is_dry_run,
                  "List the changes without applying them");
-  verb->add_flag("--overwrite", args->overwrites, "Replace entries that have another value");
+  verb->add_flag("--overwrite", args->overwrites,
+                 "Replace entries that have another value, and delete them if the key is skipped");
   verb->add_flag("--prune", args->prunes,
                  "Delete entries of the namespace that are not in the dump; with --prefix, only "
                  "those that the prefix covers");
   verb->add_flag("--skip-unfit", args->skips_unfit,
                  "Skip keys and values that are not valid for entries");
-  verb->add_flag("--yes", args->yes, "Prune without asking");
+  verb->add_flag("--yes", args->yes, "Delete entries without asking");
   CLI::Option* follow =
       verb->add_option(
               "--follow", args->follow,

@@ -37,6 +37,21 @@ void PlanForeignKey(const ImportArgs& args, const std::string& key, const Foreig
   }
 }
 
+// Plans an existing entry whose source key is skipped. An earlier import may have written it, and
+// it must not keep a value that the source no longer has.
+void PlanSkippedEntry(const ImportArgs& args, const v1::Entry& entry,
+                      const std::string& source_value, ImportPlan& plan) {
+  ImportStep& step = plan.steps[entry.key()];
+  const bool is_stale = entry.value() != source_value;
+  if (args.prunes || (is_stale && args.overwrites)) {
+    step = {ImportAction::kDelete, "the key is skipped: " + step.why};
+    plan.changes[entry.key()] = std::nullopt;
+  } else if (is_stale) {
+    step = {ImportAction::kConflict,
+            "the entry has another value, and the key is skipped: " + step.why};
+  }
+}
+
 void PlanPresentEntry(const ImportArgs& args, const v1::Entry& entry, ImportPlan& plan) {
   const std::string& key = entry.key();
   const auto change = plan.changes.find(key);
@@ -118,13 +133,22 @@ int64_t ImportPlan::Count(ImportAction action) const {
 ImportPlan PlanImport(const ImportArgs& args, const ForeignDump& dump,
                       const v1::ListEntriesResponse& present) {
   ImportPlan plan;
+  std::map<std::string, const std::string*> skipped_values;
   for (const ForeignKey& foreign : dump.keys) {
     if (const std::optional<std::string> key = args.EntryKeyOf(foreign.key)) {
       PlanForeignKey(args, *key, foreign, plan);
+      if (plan.steps[*key].action == ImportAction::kSkip) {
+        skipped_values[*key] = &foreign.value;
+      }
     }
   }
   for (const v1::Entry& entry : present.entries()) {
-    PlanPresentEntry(args, entry, plan);
+    const auto skipped = skipped_values.find(entry.key());
+    if (skipped != skipped_values.end() && !LivesWithSession(entry)) {
+      PlanSkippedEntry(args, entry, *skipped->second, plan);
+    } else {
+      PlanPresentEntry(args, entry, plan);
+    }
   }
   plan.excess = FindExcess(plan.changes, present);
   return plan;

@@ -117,7 +117,7 @@ ExitCode ChangeContexts(const CommandContext& context, const std::string& done,
   }
   const std::string json = ContextsJson(*file.value);
   absl::Status status = (*next)->Write(json);
-  status = status.ok() ? (*next)->Commit() : status;
+  status = status.ok() && !context.dry_run ? (*next)->Commit() : status;
   if (!status.ok()) {
     return context.Refuse(std::string(status.message()), ExitCode::kFailed);
   }
@@ -166,14 +166,16 @@ ExitCode UseContext(const CommandContext& context, const ContextArgs& args) {
 }
 
 ExitCode DeleteContext(const CommandContext& context, const ContextArgs& args) {
-  return ChangeContexts(context, "deleted context " + args.name, [&](ContextsFile& file) {
-    if (file.current == args.name) {
-      file.current.clear();
-    }
-    return file.contexts.erase(args.name) > 0
-               ? ExitCode::kOk
-               : context.Refuse(NoSuchContext(args.name), ExitCode::kNotFound);
-  });
+  return ChangeContexts(
+      context, (context.dry_run ? "would delete context " : "deleted context ") + args.name,
+      [&](ContextsFile& file) {
+        if (file.current == args.name) {
+          file.current.clear();
+        }
+        return file.contexts.erase(args.name) > 0
+                   ? ExitCode::kOk
+                   : context.Refuse(NoSuchContext(args.name), ExitCode::kNotFound);
+      });
 }
 
 ExitCode ListContexts(const CommandContext& context, const ContextArgs& /*args*/) {
@@ -239,6 +241,7 @@ void AddContextCommands(CLI::App& app, CommandContext& context) {
         AddVerb(*noun, context, "delete", "Delete a context", DeleteContext, args)}) {
     verb->add_option("NAME", args->name, "Specify the context name")->required();
   }
+  AddDryRunFlag(*noun->get_subcommand("delete"), context);
   AddVerb(*noun, context, "list", "List contexts and mark the current one with *", ListContexts,
           args);
 }

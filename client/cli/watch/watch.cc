@@ -9,6 +9,7 @@
 
 #include "absl/strings/ascii.h"
 #include "client/cli/cli.h"
+#include "client/cli/json.h"
 #include "client/cli/watch/selection.h"
 #include "client/cli/watch/start.h"
 #include "client/common/text/value_parser.h"
@@ -19,9 +20,9 @@ namespace kvorum::client::cli {
 namespace {
 
 // Without what is secret: terminals and pipes are logs, too.
-std::string RecordJson(v1::MetadataRecord record) {
+v1::MetadataRecord WithoutSecrets(v1::MetadataRecord record) {
   HideSecrets(record);
-  return ToJson(record, /*on_one_line=*/true);
+  return record;
 }
 
 constexpr timespec kTurn{0, 20'000'000};  // of the waiting main thread: 20 ms
@@ -50,13 +51,14 @@ class Printer : public MetadataListener {
   bool done() const { return done_.load(); }
   // A snapshot came instead of the commits from --from on. REQUIRES: the watcher is stopped.
   bool has_missed_start() const { return has_missed_start_; }
+  const std::string& json_error() const { return json_error_; }
 
   void OnReset(const v1::Reset& reset) override {
     if (is_starting_) {
       return;
     }
     Line(context_.json()
-             ? fmt::format("{{\"reset\":{}}}", ToJson(reset, /*on_one_line=*/true))
+             ? WithField(Json::object(), "reset", reset)
              : Format("- - reset {} {}", v1::Reset::Reason_Name(reset.reason()), reset.message()));
   }
   void OnSnapshotBegin() override {
@@ -70,7 +72,7 @@ class Printer : public MetadataListener {
       if (!selection_.Takes(record) || is_starting_) {
         continue;
       }
-      Line(context_.json() ? fmt::format("{{\"snapshot\":true,\"record\":{}}}", RecordJson(record))
+      Line(context_.json() ? WithField({{"snapshot", true}}, "record", WithoutSecrets(record))
                            : "- - " + RecordText(record));
     }
     return std::nullopt;
@@ -79,9 +81,8 @@ class Printer : public MetadataListener {
     if (std::exchange(is_starting_, false)) {
       return;
     }
-    Line(context_.json()
-             ? fmt::format("{{\"snapshot_end\":{}}}", ToJson(position, /*on_one_line=*/true))
-             : fmt::format("{} {} snapshot-end", position.offset(), position.epoch()));
+    Line(context_.json() ? WithField(Json::object(), "snapshot_end", position)
+                         : fmt::format("{} {} snapshot-end", position.offset(), position.epoch()));
   }
   std::optional<ApplyError> OnCommit(const CommittedRecords& commit) override {
     if (done_.load()) {
@@ -96,8 +97,8 @@ class Printer : public MetadataListener {
           (args_.all || !record.has_no_op())) {
         shown = true;
         Line(context_.json()
-                 ? fmt::format("{{\"offset\":{},\"epoch\":{},\"record\":{}}}", offset,
-                               commit.to.epoch(), RecordJson(record))
+                 ? WithField({{"offset", offset}, {"epoch", commit.to.epoch()}}, "record",
+                             WithoutSecrets(record))
                  : fmt::format("{} {} {}", offset, commit.to.epoch(), RecordText(record)));
       }
     }
@@ -111,6 +112,17 @@ class Printer : public MetadataListener {
   }
 
  private:
+  // Returns `object` with one more field, as one line. A failed conversion ends the watch.
+  std::string WithField(Json object, const char* name, const google::protobuf::Message& value) {
+    try {
+      object[name] = JsonOf(value);
+    } catch (const JsonConversionError& error) {
+      json_error_ = error.what();
+      done_.store(true);
+    }
+    return JsonText(object, -1);
+  }
+
   // Flushed at once: the reader may be a script that waits for this very line.
   void Line(const std::string& line) {
     if (!done_.load() && !(context_.out << line << std::endl)) {
@@ -125,6 +137,7 @@ class Printer : public MetadataListener {
   // A filtered stream begins with a snapshot even if none was asked for. That one is not shown.
   bool is_starting_ = args_.from != "snapshot";
   bool has_missed_start_ = false;
+  std::string json_error_;
   int64_t shown_count_ = 0;
   std::atomic<bool> done_{false};
 };
@@ -253,6 +266,9 @@ ExitCode Watch(const CommandContext& context, const WatchArgs& args) {
     context.out.setstate(std::ios::badbit);  // as if there had been something to write
   }
   pthread_sigmask(SIG_SETMASK, &before, nullptr);
+  if (!printer.json_error().empty()) {
+    return context.Refuse(printer.json_error(), ExitCode::kFailed);
+  }
   if (printer.has_missed_start()) {
     return context.Refuse(
         "the controller does not stream from that offset: it is too far back, the controller is "

@@ -62,8 +62,9 @@ void ExpectParses(const std::string& program, const std::string& example, const 
   Args words = CLI::detail::split_up(example.substr(program.size()));
   words.insert(std::ranges::find(words, "--"), extra.begin(), extra.end());
   WithProgram(program, [&](CLI::App& app) {
-    ForEachCommand(app, [](CLI::App& command) { command.final_callback(nullptr); });
-    EXPECT_NO_THROW(ParseWords(app, words)) << example;
+    // This callback runs after all checks, and before the callback of any command.
+    app.parse_complete_callback([] { throw CLI::Success(); });
+    EXPECT_THROW(ParseWords(app, words), CLI::Success) << example;
   });
 }
 

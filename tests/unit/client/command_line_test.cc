@@ -29,7 +29,7 @@ TEST(CommandLineTest, NamesWhatItDoesNotKnowAndTheNearestThatItDoes) {
   EXPECT_THAT(Complaint({"topics", "list"}), HasSubstr("command: topics; did you mean topic?"));
   EXPECT_THAT(Complaint({"topic", "ls"}), HasSubstr("topic ls; did you mean topic list?"));
   EXPECT_THAT(Complaint({"topic", "rm", "t"}), HasSubstr("did you mean topic delete?"));
-  EXPECT_THAT(Complaint({"broker", "explode"}), HasSubstr("there are list, lag, get, drain"));
+  EXPECT_THAT(Complaint({"broker", "explode"}), HasSubstr("there are list, lag, drain, get"));
   EXPECT_THAT(Complaint({"topic", "create", "t", "--partition", "3"}),
               HasSubstr("flag: --partition; did you mean --partitions?"));
   EXPECT_THAT(Complaint({"topic", "create", "--nmae", "t"}), HasSubstr("unknown flag: --nmae"));
