@@ -61,6 +61,8 @@ kvorumctl cluster init --from-backup prod.backup --endpoints c1:7400,c2:7400,c3:
 kvorumctl cluster describe --endpoints c1:7400,c2:7400,c3:7400
 # Let brokers become active after a restore
 kvorumctl cluster resume
+# Reopen the Kafka listener after a restore, once all Kafka brokers are stopped
+kvorumctl cluster resume --brokers-stopped
 
 # Show the leader and the lag of each controller
 kvorumctl quorum describe
