@@ -8,9 +8,8 @@ WORKDIR /src
 COPY deploy/install-deps.sh deploy/install-deps.sh
 RUN deploy/install-deps.sh
 COPY . .
-# What did not change comes out of the compiler's cache, which outlives this layer.
-RUN --mount=type=cache,target=/root/.cache/ccache \
-    cmake --preset release -DKVORUM_BUILD_TESTS=OFF \
+# There is no cache mount for the compiler, because Docker's classic builder rejects it.
+RUN cmake --preset release -DKVORUM_BUILD_TESTS=OFF \
     && cmake --build --preset release --target kvorumd kvorumctl demo_broker \
     && install -D -s -t /programs build/release/bin/*
 

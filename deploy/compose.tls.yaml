@@ -23,6 +23,7 @@ services:
   # therefore owns it.
   certificates:
     image: kvorum:latest
+    pull_policy: never
     volumes: ["certificates:/var/lib/kvorum"]
     command:
       - sh
@@ -54,6 +55,7 @@ services:
       KVORUM_TLS_DIRECTORY: /certificates/dev/admin
   reader:
     image: kvorum:latest
+    pull_policy: never
     profiles: [reader]
     entrypoint: [kvorumctl, --endpoints, "controller-1:7400,controller-2:7400,controller-3:7400"]
     command: [whoami]

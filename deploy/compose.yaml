@@ -13,9 +13,8 @@ name: kvorum
 
 x-controller: &controller
   image: kvorum:latest
-  build:
-    context: ..
-    dockerfile: deploy/Dockerfile
+  # Only controller-1 and broker-1 have a build section, because Compose starts one build for each.
+  pull_policy: never
   restart: unless-stopped
   stop_grace_period: 15s
   # It listens, which a controller without a leader or a cluster does, too: /readyz says more. Also in
@@ -46,10 +45,7 @@ x-after-controllers: &after-controllers
 
 x-broker: &broker
   image: kvorum-demo:latest
-  build:
-    context: ..
-    dockerfile: deploy/Dockerfile
-    target: demo
+  pull_policy: never
   restart: unless-stopped
   depends_on: *after-controllers
   environment: *resolver
@@ -57,6 +53,9 @@ x-broker: &broker
 services:
   controller-1:
     <<: *controller
+    build:
+      context: ..
+      dockerfile: deploy/Dockerfile
     hostname: controller-1
     environment:
       <<: *environment
@@ -86,6 +85,7 @@ services:
   # kvorumctl. Engines that know no profiles start it with the others, so by itself it only looks.
   admin:
     image: kvorum:latest
+    pull_policy: never
     profiles: [admin]
     depends_on: *after-controllers
     environment: *resolver
@@ -94,6 +94,11 @@ services:
 
   broker-1:
     <<: *broker
+    # This build reuses the stage that the build of controller-1 has compiled.
+    build:
+      context: ..
+      dockerfile: deploy/Dockerfile
+      target: demo
     command: [demo_broker, --id, "1", --rack, a, --endpoints, "controller-1:7400,controller-2:7400,controller-3:7400", --advertise, "broker-1:9092"]
   broker-2:
     <<: *broker

@@ -7,7 +7,7 @@
 #   --timeout SECONDS  Limit each wait (default: 600).
 #   --namespace NAME   Pass the namespace to kubectl.
 #   --context NAME     Pass the context to kubectl.
-# kvorumctl runs inside the pods. With TLS, add for example: -- --tls-directory /etc/kvorum-tls
+# kvorumctl runs inside the pods. With TLS but not the tls component, add: -- --tls-directory DIR
 set -euo pipefail
 
 usage() { sed -n '2,10s/^# \{0,1\}//p' "$0"; }

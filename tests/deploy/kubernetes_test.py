@@ -10,6 +10,7 @@ import re
 import shutil
 import subprocess
 import sys
+import tempfile
 import unittest
 from pathlib import Path
 from typing import Any, ClassVar
@@ -19,7 +20,8 @@ import yaml
 ROOT = Path(__file__).resolve().parents[2]
 MANIFESTS = ROOT / "deploy/kubernetes"
 SKIPPED = 77
-TYPES = {"kubernetes-models": "5.1.0", "@kubernetes-models/prometheus-operator": "6.0.0", "typescript": "5.9.3"}
+TYPES = {"kubernetes-models": "5.1.0", "@kubernetes-models/prometheus-operator": "6.0.0",
+         "@kubernetes-models/cert-manager": "6.0.0", "typescript": "5.9.3"}
 
 Manifest = dict[str, Any]
 
@@ -44,9 +46,16 @@ def install_types(work: Path) -> None:
         skip(f"npm cannot install the types of Kubernetes: {done.stderr.strip()[-300:]}")
 
 
-def render(folder: str) -> list[Manifest]:
-    done = subprocess.run(["kubectl", "kustomize", str(MANIFESTS / folder)], capture_output=True, text=True,
-                          check=False)
+def render(folder: str, *components: str) -> list[Manifest]:
+    """Renders a folder after enabling the components that its kustomization offers in comments."""
+    with tempfile.TemporaryDirectory() as work:
+        path = Path(shutil.copytree(MANIFESTS, work, dirs_exist_ok=True), folder, "kustomization.yaml")
+        text = path.read_text(encoding="utf-8")
+        for component in components:
+            assert f"#- ../{component}\n" in text, f"{folder} does not offer {component}"
+            text = text.replace(f"#- ../{component}\n", f"- ../{component}\n")
+        path.write_text(text, encoding="utf-8")
+        done = subprocess.run(["kubectl", "kustomize", path.parent], capture_output=True, text=True, check=False)
     if done.returncode:
         raise AssertionError(f"{folder}: {done.stderr}")
     return list(yaml.safe_load_all(done.stdout))
@@ -57,6 +66,8 @@ def type_of(manifest: Manifest) -> tuple[str, str]:
     package = "kubernetes-models"
     if version.startswith("monitoring.coreos.com/"):
         package = "@kubernetes-models/prometheus-operator"
+    elif version.startswith("cert-manager.io/"):
+        package = "@kubernetes-models/cert-manager"
     return f"{package}/{version}/{kind}", f"I{kind}"
 
 
@@ -92,8 +103,11 @@ class KubernetesTest(unittest.TestCase):
 
     @classmethod
     def setUpClass(cls) -> None:
-        folders = [path.parent.name for path in MANIFESTS.glob("*/kustomization.yaml")]
-        cls.rendered = {folder: render(folder) for folder in folders if folder != "image"}  # a part of others
+        folders = [path.parent.name for path in MANIFESTS.glob("*/kustomization.yaml")
+                   if "kind: Component" not in path.read_text(encoding="utf-8")]
+        variants = ["base tls", "init tls", "backup tls", "base kafka", "base tls kafka kafka-tls"]
+        cls.rendered = {name: render(*name.split()) for name in folders + variants}
+        cls.rendered["rule"] = [yaml.safe_load(subprocess.check_output(MANIFESTS / "prometheus-rule.sh"))]
 
     def find(self, folder: str, kind: str, name: str = "kvorum") -> Manifest:
         found = [manifest for manifest in self.rendered[folder]
@@ -109,6 +123,24 @@ class KubernetesTest(unittest.TestCase):
         controllers = self.find("base", "StatefulSet")
         controllers["spec"]["minReadySecond"] = controllers["spec"].pop("minReadySeconds")
         self.assertIn("minReadySecond", complaints([controllers], self.work))
+
+    def test_the_prometheus_rule_is_the_rules_file(self) -> None:
+        rules = yaml.safe_load((ROOT / "deploy/prometheus/kvorum.rules.yaml").read_text(encoding="utf-8"))
+        self.assertEqual(self.find("rule", "PrometheusRule")["spec"], rules)
+
+    def test_every_mounted_secret_has_a_certificate(self) -> None:
+        manifests = [manifest for folder in self.rendered.values() for manifest in folder]
+        issued = {manifest["spec"]["secretName"] for manifest in manifests if manifest["kind"] == "Certificate"}
+        for name in ("base tls", "init tls", "backup tls", "base tls kafka kafka-tls"):
+            mounted = set(re.findall(r'"secretName": "(.*?)"', json.dumps(self.rendered[name])))
+            self.assertTrue(mounted and mounted <= issued, f"{name}: {mounted}")
+
+    def test_only_brokers_and_controllers_reach_the_kafka_port(self) -> None:
+        [rule] = self.find("base kafka", "NetworkPolicy", "kvorum-kafka")["spec"]["ingress"]
+        pods = [self.find("base kafka", "StatefulSet", name)["spec"]["template"] for name in ("kafka", "kvorum")]
+        self.assertEqual(rule["from"], [{"podSelector": {"matchLabels": pod["metadata"]["labels"]}} for pod in pods])
+        self.assertIn({"name": rule["ports"][0]["port"], "containerPort": 9093},
+                      pods[1]["spec"]["containers"][0]["ports"])
 
     def test_only_controllers_are_selected(self) -> None:
         labels = self.find("base", "StatefulSet")["spec"]["template"]["metadata"]["labels"]

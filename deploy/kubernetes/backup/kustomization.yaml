@@ -5,3 +5,4 @@ resources:
   - backup.yaml
 components:
   - ../image
+  #- ../tls

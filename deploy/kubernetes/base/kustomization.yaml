@@ -8,6 +8,9 @@ resources:
   - network.yaml
 components:
   - ../image
+  #- ../tls
+  #- ../kafka
+  #- ../kafka-tls
 configMapGenerator:
   # The name ends in a hash of the file, so a changed setting marks the pods as outdated for rollout.sh.
   - name: kvorum

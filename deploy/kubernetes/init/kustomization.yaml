@@ -6,3 +6,4 @@ resources:
   - job.yaml
 components:
   - ../image
+  #- ../tls

@@ -1,0 +1,20 @@
+# All brokers share this certificate. Kafka reads it only at startup, so restart them after each renewal.
+apiVersion: cert-manager.io/v1
+kind: Certificate
+metadata:
+  name: kafka-broker
+spec:
+  secretName: kafka-broker-tls
+  issuerRef: {name: kvorum-ca}
+  commonName: kafka
+  duration: 8760h
+  usages: [digital signature, server auth, client auth]
+  # Kafka needs a PKCS #8 key in the same file as the certificate.
+  privateKey: {algorithm: ECDSA, size: 256, encoding: PKCS8, rotationPolicy: Always}
+  additionalOutputFormats:
+    - type: CombinedPEM
+  dnsNames:
+    - kafka
+    # Replace `default` with your namespace.
+    - kafka.default.svc
+    - "*.kafka-brokers.default.svc"

@@ -1,0 +1,86 @@
+"""Builds the images of the container tests with Podman, and gives those tests a network of their own."""
+
+import contextlib
+import ctypes
+import os
+import shutil
+import signal
+import subprocess
+import sys
+import tempfile
+import threading
+from collections.abc import Callable
+from pathlib import Path
+
+from controllers import wait_until
+
+ROOT = Path(__file__).resolve().parents[2]
+SKIPPED = 77
+CLONE_NEWNET = 0x40000000
+
+
+def require(*programs: str) -> None:
+    """Skips the test unless it runs as root and all programs are on the PATH."""
+    missing = [program for program in ("podman", *programs) if not shutil.which(program)]
+    if missing or os.geteuid() != 0:
+        print(f"skipped: this test needs {', '.join(missing) or 'root'}")
+        sys.exit(SKIPPED)
+
+
+def build_kvorum(programs: Path, tag: str) -> None:
+    subprocess.run([ROOT / "deploy/image.sh", programs, tag, "--quiet"], check=True)
+
+
+def kafka_image() -> str:
+    """Returns the image in KAFKA_IMAGE, which must be present, or else builds a substitute from Kafka's jars."""
+    if image := os.environ.get("KAFKA_IMAGE"):
+        return image
+    tag = "localhost/kvorum-test-kafka:latest"
+    home = Path(subprocess.check_output([ROOT / "deploy/kafka/fetch.sh"], text=True).strip()).parent
+    with tempfile.TemporaryDirectory(prefix="kvorum-kafka-image-") as context:
+        shutil.copytree(ROOT / "tests/deploy/kafka_image", context, dirs_exist_ok=True)
+        shutil.copytree(home, Path(context, "kafka"))
+        flags = os.environ.get("KVORUM_BUILD_FLAGS", "").split()
+        subprocess.run(["podman", "build", *flags, "--quiet", "--tag", tag, context], check=True)
+    return tag
+
+
+def enter_network() -> None:
+    """Moves this process to a new network namespace, so that fixed ports and addresses collide with nothing."""
+    if ctypes.CDLL(None, use_errno=True).unshare(CLONE_NEWNET) != 0:
+        sys.exit(f"cannot create a network namespace: {os.strerror(ctypes.get_errno())}")
+    subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
+
+
+def repeat(action: Callable[[], None], stack: contextlib.ExitStack) -> None:
+    """Runs `action` every second on a thread, until `stack` is closed. An exception interrupts the test."""
+    stopping = threading.Event()
+
+    def run() -> None:
+        try:
+            while not stopping.wait(1):
+                action()
+        except Exception:
+            os.kill(os.getpid(), signal.SIGINT)
+            raise
+
+    thread = threading.Thread(target=run)
+    thread.start()
+    stack.callback(thread.join)
+    stack.callback(stopping.set)
+
+
+def end_group(leader: int) -> None:
+    """Ends a shell of this test, with the commands that it still runs."""
+    with contextlib.suppress(ProcessLookupError):
+        os.killpg(leader, signal.SIGKILL)
+
+
+def serve_docker_api(work: Path, stack: contextlib.ExitStack) -> str:
+    """Lets Podman serve Docker's API until `stack` is closed, and returns the address for DOCKER_HOST."""
+    socket = work / "engine.sock"
+    engine = subprocess.Popen(["podman", "--log-level=fatal", "system", "service", "--time=0", f"unix://{socket}"])
+    stack.callback(engine.wait)
+    stack.callback(engine.terminate)
+    wait_until(socket.exists, "Podman listens")
+    return f"unix://{socket}"
