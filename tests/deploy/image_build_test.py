@@ -9,7 +9,8 @@ import yaml
 
 DEPLOY = Path(__file__).resolve().parents[2] / "deploy"
 # Flags of RUN, the newer flags of COPY and ADD, here-documents, and the choice of a frontend.
-BUILDKIT_ONLY = re.compile(r"^(?:RUN +--|(?:COPY|ADD) .*--(?!from=|chown=)|(?:RUN|COPY) .*<<|# *syntax=).*", re.MULTILINE)
+BUILDKIT_ONLY = re.compile(r"^(?:RUN +--|(?:COPY|ADD) .*--(?!from=|chown=)|(?:RUN|COPY) .*<<|# *syntax=).*",
+                           re.MULTILINE)
 
 
 class ImageBuildTest(unittest.TestCase):

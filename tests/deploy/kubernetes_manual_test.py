@@ -23,6 +23,7 @@ IMAGE = "localhost/kvorum-test:latest"
 KAFKA = "docker.io/apache/kafka"
 CTL = "kubectl exec kvorum-0 -- kvorumctl --timeout 1m"
 RETRY_S = 120
+typed_manual.LONGEST_COMMAND_S = 400  # one block rolls the controllers and starts the brokers
 RUNBOOKS = typed_manual.read_runbooks("kubernetes")
 FIRST = ("Secure the cluster", "Install")
 DISASTERS = ("Monitor", "Replace a lost disk", "Recover from a lost majority", "Restore a backup")
@@ -75,7 +76,7 @@ def main():
     containers.require("etcd", "kubectl", "kube-apiserver", "kube-controller-manager")
     programs, with_kafka = Path(sys.argv[1]).resolve(), sys.argv[2] == "kafka"
     containers.build_kvorum(programs, IMAGE)
-    images = {"kvorum": IMAGE, KAFKA: containers.kafka_image() if with_kafka else None}
+    images = {"kvorum": IMAGE, KAFKA: containers.kafka_image() if with_kafka else ""}
     containers.enter_network()
     with contextlib.ExitStack() as stack:
         work = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="kvorum-kubernetes-")))

@@ -19,6 +19,7 @@ import time
 import urllib.error
 import urllib.request
 from pathlib import Path
+from typing import Any
 
 import containers
 
@@ -38,19 +39,21 @@ while [[ $1 != -- ]]; do shift; done
 exec podman exec "${{flags[@]}}" "{prefix}-$pod" "${{@:2}}"
 """
 
+Resource = dict[str, Any]
+
 
 class Missing(Exception):
     """A pod refers to an object that does not exist yet."""
 
 
-def podman(*arguments, check=True):
-    done = subprocess.run(["podman", *map(str, arguments)], capture_output=True, text=True, check=False)
+def podman(*arguments: str, check: bool = True) -> str:
+    done = subprocess.run(["podman", *arguments], capture_output=True, text=True, check=False)
     assert done.returncode == 0 or not check, f"podman {arguments}: {done.stderr}"
     return done.stdout if check else done.stdout + done.stderr
 
 
 class ControlPlane:
-    def __init__(self, work, stack):
+    def __init__(self, work: Path, stack: contextlib.ExitStack) -> None:
         self.work, self.stack, self.token = work, stack, secrets.token_hex()
         key, tokens, self.config = work / "accounts.key", work / "tokens.csv", work / "kubeconfig"
         subprocess.run(["openssl", "genrsa", "-out", key], check=True)
@@ -78,16 +81,16 @@ class ControlPlane:
         self.start("kube-controller-manager", f"--kubeconfig={self.config}", f"--controllers={CONTROLLERS}",
                    "--leader-elect=false", "--secure-port=0")
 
-    def start(self, *command):
+    def start(self, *command: str) -> None:
         with (self.work / f"{command[0]}.log").open("wb") as log:
             process = subprocess.Popen(command, stdout=log, stderr=log, env={"PATH": os.environ["PATH"]})
         self.stack.callback(process.wait)
         self.stack.callback(process.kill)
 
-    def call(self, method, path, body=None):
+    def call(self, method: str, path: str, body: Resource | None = None) -> Any:
         """Returns the response, or None if the object does not exist or has been replaced."""
         kind = "application/merge-patch+json" if method == "PATCH" else "application/json"
-        request = urllib.request.Request(SERVER + path, body and json.dumps(body).encode(), method=method,
+        request = urllib.request.Request(SERVER + path, json.dumps(body).encode() if body else None, method=method,
                                          headers={"Authorization": f"Bearer {self.token}", "Content-Type": kind})
         try:
             with self.opener.open(request, timeout=60) as response:
@@ -97,7 +100,7 @@ class ControlPlane:
                 return None
             raise
 
-    def get(self, kind, name):
+    def get(self, kind: str, name: str) -> Any:
         if (found := self.call("GET", f"{CORE}/{kind}/{name}")) is None:
             raise Missing(name)
         return found
@@ -106,38 +109,39 @@ class ControlPlane:
 class Node:
     """Runs the pods of the namespace `default`. `images` maps the names in manifests to local images."""
 
-    def __init__(self, api, images, stack):
+    def __init__(self, api: ControlPlane, images: dict[str, str], stack: contextlib.ExitStack) -> None:
         self.api, self.images, self.work = api, images, api.work
         self.prefix = f"kvorum-pod-{os.getpid()}"
-        self.addresses = {}  # by pod name
-        self.names = {}  # the DNS names of each pod
-        self.running = {}  # the uid of each pod that has a container
+        self.addresses: dict[str, str] = {}  # by pod name
+        self.names: dict[str, list[str]] = {}  # the DNS names of each pod
+        self.running: set[str] = set()  # the pods that have a container
         (self.work / "hosts").touch()
         (self.work / "resolv.conf").write_text("options timeout:1 attempts:1\n", encoding="utf-8")
         podman("network", "create", "--disable-dns", f"--subnet={SUBNET}.0/24", self.prefix)
         stack.callback(podman, "network", "rm", "--force", "--time=0", self.prefix)
         containers.repeat(self.reconcile_all, stack)
 
-    def write_kubectl(self, directory):
+    def write_kubectl(self, directory: Path) -> None:
         script = KUBECTL.format(kubectl=shutil.which("kubectl"), config=self.api.config, prefix=self.prefix)
         (directory / "kubectl").write_text(script, encoding="utf-8")
         (directory / "kubectl").chmod(0o755)
 
-    def logs(self):
+    def logs(self) -> str:
         return "".join(f"\n== {name}\n{podman('logs', '--tail=12', f'{self.prefix}-{name}', check=False)}"
                        for name in list(self.running))
 
-    def reconcile_all(self):
+    def reconcile_all(self) -> None:
         states = {found["Names"][0]: found for found in json.loads(podman("ps", "--all", "--format=json"))}
         for pod in self.api.call("GET", f"{CORE}/pods")["items"]:
             with contextlib.suppress(Missing):
-                self.reconcile(pod, states.get(f"{self.prefix}-{pod['metadata']['name']}"))
+                self.reconcile(pod, states.get(f"{self.prefix}-{pod['metadata']['name']}", {}))
 
-    def reconcile(self, pod, state):
+    def reconcile(self, pod: Resource, state: Resource) -> None:
         name, uid = pod["metadata"]["name"], pod["metadata"]["uid"]
         path, container = f"{CORE}/pods/{name}", f"{self.prefix}-{name}"
         if "deletionTimestamp" in pod["metadata"]:
-            if self.running.pop(name, None):
+            if name in self.running:
+                self.running.remove(name)
                 # `sleep` ignores SIGTERM as process 1, so the pod's grace period is capped.
                 podman("stop", f"--time={min(pod['spec']['terminationGracePeriodSeconds'], 10)}", container)
                 podman("rm", "--volumes", container)
@@ -156,7 +160,7 @@ class Node:
                 ready["lastTransitionTime"] = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime())
                 self.api.call("PATCH", f"{path}/status", {"status": {"phase": phase, "conditions": [ready]}})
 
-    def is_ready(self, pod):
+    def is_ready(self, pod: Resource) -> bool:
         [container] = pod["spec"]["containers"]
         if not (probe := container.get("readinessProbe")):
             return True
@@ -172,7 +176,7 @@ class Node:
             return False
         return True
 
-    def publish(self, pod):
+    def publish(self, pod: Resource) -> None:
         """Gives the pod an address and its DNS names. A service's name leads to all of its pods."""
         name, spec = pod["metadata"]["name"], pod["spec"]
         self.addresses.setdefault(name, f"{SUBNET}.{len(self.addresses) + 2}")
@@ -186,25 +190,25 @@ class Node:
         with (self.work / "hosts").open("r+", encoding="utf-8") as hosts:  # in place, because it is mounted
             hosts.write("127.0.0.1 localhost\n" + "".join(lines))
 
-    def environment(self, pod, container):
+    def environment(self, pod: Resource, container: Resource) -> dict[str, str]:
         values = {"GRPC_DNS_RESOLVER": "native"}  # the default resolver waits for a name server
         for variable in container.get("env", []):
             source = variable.get("valueFrom", {})
             if reference := source.get("configMapKeyRef"):
                 value = self.api.get("configmaps", reference["name"])["data"][reference["key"]]
             elif reference := source.get("fieldRef"):
-                field, label = re.fullmatch(r"metadata\.(\w+)(?:\['(.*)'\])?", reference["fieldPath"]).groups()
+                [(field, label)] = re.findall(r"^metadata\.(\w+)(?:\['(.*)'\])?$", reference["fieldPath"])
                 value = pod["metadata"][field][label] if label else pod["metadata"][field]
             else:
                 value = re.sub(r"\$\((\w+)\)", lambda name: values.get(name[1], name[0]), variable["value"])
             values[variable["name"]] = value
         return values
 
-    def volume(self, pod, volume):
+    def volume(self, pod: Resource, volume: Resource) -> Path:
         """Returns a directory with the volume's contents, which belongs to the pod's fsGroup if it is new."""
         files, mode = {}, 0
         if claim := volume.get("persistentVolumeClaim"):
-            directory = self.work / self.api.get("persistentvolumeclaims", claim["claimName"])["metadata"]["uid"]
+            directory = Path(self.work, self.api.get("persistentvolumeclaims", claim["claimName"])["metadata"]["uid"])
         else:
             directory = self.work / f"{pod['metadata']['uid']}-{volume['name']}"
             if source := volume.get("secret"):
@@ -224,7 +228,7 @@ class Node:
                 (directory / name).chmod(mode)
         return directory
 
-    def start(self, pod):
+    def start(self, pod: Resource) -> None:
         name, spec = pod["metadata"]["name"], pod["spec"]
         [container] = spec["containers"]
         flags = [f"--env={key}={value}" for key, value in self.environment(pod, container).items()]
@@ -245,10 +249,10 @@ class Node:
                f"--ip={self.addresses[name]}", "--no-hosts", f"--volume={self.work}/hosts:/etc/hosts:ro",
                f"--volume={self.work}/resolv.conf:/etc/resolv.conf:ro", *flags,
                self.images[container["image"].split(":")[0]], *container.get("args", []))
-        self.running[name] = pod["metadata"]["uid"]
+        self.running.add(name)
 
 
-def add_resource_types(api, group, *kinds):
+def add_resource_types(api: ControlPlane, group: str, *kinds: str) -> None:
     """Lets the API server store the resources of an operator that does not run here. It does not validate them."""
     schema = {"openAPIV3Schema": {"type": "object", "x-kubernetes-preserve-unknown-fields": True}}
     for kind in kinds:
@@ -259,7 +263,7 @@ def add_resource_types(api, group, *kinds):
                      "versions": [{"name": "v1", "served": True, "storage": True, "schema": schema}]}})
 
 
-def issue_certificates(api):
+def issue_certificates(api: ControlPlane) -> None:
     """Does what cert-manager would do: creates the secret of each Certificate that has none."""
     certificates = api.call("GET", "/apis/cert-manager.io/v1/namespaces/default/certificates")["items"]
     for spec in sorted((one["spec"] for one in certificates), key=lambda spec: not spec.get("isCA")):

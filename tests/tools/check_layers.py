@@ -35,7 +35,7 @@ ARROWS = {
     TEXT: ([], NO_IO_LIBRARIES),
     FILE: ([], NO_IO_LIBRARIES + NO_PROTOBUF),
     # Only the template Reading of the other folder, which is not installed.
-    TLS: ([FILE, f"{TEXT}/spelling.h"], NO_IO_LIBRARIES + NO_PROTOBUF),
+    TLS: ([FILE, f"{TEXT}/value_parser.h"], NO_IO_LIBRARIES + NO_PROTOBUF),
     "client/common/scram": (["kvorum/v1"], NO_IO_LIBRARIES),
     HEALTH: (["kvorum/v1"], PURE),
     "client/flags": ([TEXT, "client/shown_text.h"], NO_IO_LIBRARIES),
