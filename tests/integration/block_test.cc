@@ -90,7 +90,7 @@ TEST_F(BlockTest, IsListedAuditedAndUndoneForOnePrincipal) {
   for (const char* principal : {"User:bob", "User:carol", "User:dave"}) {
     Ctl({"acl", "block", principal});
   }
-  EXPECT_THAT(Ctl({"history", "--kind", "block"}), HasSubstr("block of User:bob"));
+  EXPECT_THAT(Ctl({"history", "--kind", "block"}), HasSubstr(R"(block of "User:bob")"));
   EXPECT_THAT(cluster_.ReadLog(0), HasSubstr("set block name=\"User:bob\""));
   EXPECT_THAT(Ctl({"acl", "unblock", "User:carol"}), HasSubstr("unblocked User:carol"));
   EXPECT_THAT(Ctl({"acl", "delete", "--principal", "User:dave", "--permission", "deny", "--yes"}),

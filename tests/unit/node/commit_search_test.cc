@@ -222,6 +222,8 @@ const std::set<std::string> kNames = {
     "AccessControlEntryRecord.id",
     "AclBinding.host",
     "AclBinding.principal",
+    "BlockRecord.principal",
+    "RemoveBlockRecord.principal",
     "AclBinding.resource_name",
     "ClientQuotaRecord.key",
     "ConfigRecord.name",
