@@ -209,7 +209,7 @@ class Matrix:
             self.expect("the entry's ACL remains", "app/key" in self.cluster.controllers.ctl_text("acl", "list"), True)
 
     def check_allow_everyone(self):
-        """Any ACL on a resource, whoever it is for, ends the open access. Kvorum never opens the brokers' requests."""
+        """An ACL of any principal on a resource ends the open access. Kvorum never opens the brokers' requests."""
         opened = EVERYTHING if self.is_kraft else EVERYTHING - {"broker"}
         self.check("nobody", opened)
         misses = [("topic", "app-kept2"), ("topic", "app-kept2", "prefixed"), ("topic", "aa", "prefixed"),

@@ -52,7 +52,7 @@ class Authority:
         (self.folder / "ca.cnf").write_text(
             "[ca]\ndefault_ca=a\n[a]\ndatabase=index\ncertificate=ca.crt\nprivate_key=ca.key\ndefault_md=sha256\n"
             "default_crl_days=30\nnew_certs_dir=.\nrand_serial=yes\npolicy=p\n[p]\ncommonName=supplied\n")
-        return run("openssl", "ca", "-config", "ca.cnf", "-batch", "-notext", *arguments, cwd=self.folder)
+        return str(run("openssl", "ca", "-config", "ca.cnf", "-batch", "-notext", *arguments, cwd=self.folder))
 
 
 class Security:

@@ -28,7 +28,7 @@ class Admission {
   // A frame up to this size is never refused, so heartbeats pass however full the buffers are.
   static constexpr size_t kSmallFrameBytes = size_t{4} << 10;
 
-  // What one connection holds.
+  // The resources and the certificates of one connection.
   struct Ticket {
     Budget::Lease connection;
     Budget::Lease buffer;
