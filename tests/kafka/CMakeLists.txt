@@ -16,10 +16,10 @@ kafka_test(fault_run slow 1500)
 kafka_test(pause_run slow 900)
 kafka_test(join_run slow 900)
 foreach(scenario restore recover)
-  add_test(NAME kafka_${scenario}_run COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/restore_run.py
-                                              ${CMAKE_RUNTIME_OUTPUT_DIRECTORY} ${scenario})
-  set_tests_properties(kafka_${scenario}_run PROPERTIES LABELS slow TIMEOUT 900 PROCESSORS 2
-                                                        SKIP_RETURN_CODE 77)
+  add_test(NAME kafka_${scenario}_test COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/restore_test.py
+                                               ${CMAKE_RUNTIME_OUTPUT_DIRECTORY} ${scenario})
+  set_tests_properties(kafka_${scenario}_test PROPERTIES LABELS slow TIMEOUT 900 PROCESSORS 2
+                                                         SKIP_RETURN_CODE 77)
 endforeach()
 
 add_test(NAME kafka_permissions_on_kraft COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/permissions_test.py kraft)

@@ -34,7 +34,10 @@ std::string BytesOf(const std::shared_ptr<const MetadataImage>& image) {
 
 // What must hold of one partition (metadata rules P1 to P3; KIP-497, KIP-841 and KIP-966).
 void CheckPartition(const MetadataImage& image, const Topic& topic, const Partition& partition) {
-  const auto is_active = [&](BrokerId id) { return image.brokers().IsActive(id); };
+  const auto is_active = [&](BrokerId id) {
+    return image.brokers().IsActive(id) &&
+           image.brokers().Find(id)->IsOnline(partition.DirectoryOf(id));
+  };
   for (const BrokerId id : partition.isr) {
     ASSERT_TRUE(is_active(id)) << "in sync but not active: " << id.value();
   }

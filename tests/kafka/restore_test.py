@@ -5,7 +5,7 @@ restore  Changes the cluster after a backup, wipes all controllers and restores 
          was lost, and gets it back from the runbook's copy.
 recover  Recovers from one controller that has missed a topic, while one broker is overlooked.
 
-Usage: restore_run.py BIN_DIR restore|recover. Exits with 77 if it may not create namespaces.
+Usage: restore_test.py BIN_DIR restore|recover. Exits with 77 if it may not create namespaces.
 """
 import json
 import re
