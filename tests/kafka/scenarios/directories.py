@@ -44,7 +44,7 @@ def fail_a_directory(session: Session) -> None:
 def cordon(directories: Sequence[str], *requests: Request) -> Json:
     def run(session: Session) -> None:
         broker = PlaceholderBroker(session.cluster, 5, log_dirs=[FIRST, SECOND])
-        given_topic([1], [1, 5])(session)
+        given_topic([1, 2], [1, 5])(session)
         broker.report(cordonedLogDirs=directories, wantFence=True)
         for request in requests:
             session.record(session.call(request))
