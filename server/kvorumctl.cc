@@ -1,5 +1,6 @@
 // The entry point of kvorumctl. It is here because the CLI reads backups with the server's code.
 
+#include <chrono>
 #include <iostream>
 #include <memory>
 #include <string>
@@ -12,6 +13,7 @@
 #include "client/cli/connection.h"
 #include "server/backup/backup.h"
 #include "server/base/status_macros.h"
+#include "server/kafka/migration/import.h"
 
 namespace kvorum::client::cli {
 namespace {
@@ -56,6 +58,16 @@ class ServerBackupInspector final : public BackupInspector {
   }
   std::unique_ptr<BackupScan> ScanContents() const override {
     return std::make_unique<ContentScan>();
+  }
+  KraftImport ImportKraft(const KraftImportOptions& options) const override {
+    const auto now = std::chrono::system_clock::now().time_since_epoch();
+    kafka::ImportResult result = kafka::ImportKraft(
+        {.directories = options.directories,
+         .properties_file = options.properties_file,
+         .choices = {options.min_insync_replicas, options.drops_delegation_tokens},
+         .is_check = options.is_check,
+         .now_ms = std::chrono::duration_cast<std::chrono::milliseconds>(now).count()});
+    return {std::move(result.report), std::move(result.backup)};
   }
 };
 

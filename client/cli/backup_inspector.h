@@ -2,8 +2,10 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
@@ -26,6 +28,19 @@ class BackupScan {
   virtual absl::StatusOr<InspectedBackup> Finish() = 0;
 };
 
+struct KraftImportOptions {
+  std::vector<std::string> directories;
+  std::string properties_file;
+  std::optional<int32_t> min_insync_replicas;  // 0: none
+  bool drops_delegation_tokens = false;
+  bool is_check = false;
+};
+
+struct KraftImport {
+  v1::KafkaImportReport report;
+  std::string backup;  // the bytes of the file; empty for a check, or if there is an obstacle
+};
+
 // Gives the CLI access to the backup format, which belongs to the server. server/kvorumctl.cc
 // supplies the implementation, so that no client code depends on server code.
 class BackupInspector {
@@ -35,6 +50,8 @@ class BackupInspector {
   virtual std::unique_ptr<BackupScan> ScanChecksums() const = 0;
   // Also replays the records, with the code that controllers use for a restore.
   virtual std::unique_ptr<BackupScan> ScanContents() const = 0;
+  // Builds a backup from the directories of KRaft controllers. It writes nothing.
+  virtual KraftImport ImportKraft(const KraftImportOptions& options) const = 0;
 };
 
 }  // namespace kvorum::client::cli

@@ -93,6 +93,10 @@ kvorumctl feature downgrade metadata.version=5 --dry-run
 kvorumctl kafka enable --release 4.1 --min-insync-replicas 2
 # Print the settings for a broker's server.properties
 kvorumctl kafka broker-config
+# List the obstacles to a move from KRaft
+kvorumctl kafka import --check --config controller.properties /mnt/copy-1
+# Turn the directories of stopped KRaft controllers into a backup
+kvorumctl kafka import --config controller.properties --to kraft.backup c1 c2 c3
 
 # List all brokers
 kvorumctl broker list

@@ -28,6 +28,7 @@ constexpr Noun kNouns[] = {
     {KVORUM_VERBS(AddClusterCommands)},
     {KVORUM_VERBS(AddRestoreCommands)},
     {KVORUM_VERBS(AddKafkaCommands)},
+    {KVORUM_VERBS(AddKafkaImportCommand)},
     {KVORUM_VERBS(AddSnapshotCommands)},
     {KVORUM_VERBS(AddBackupCommands)},
     {KVORUM_VERBS(AddBrokerCommands), v1::THING_KIND_BROKER},

@@ -9,6 +9,7 @@
 #include "server/base/log.h"
 #include "server/base/status_macros.h"
 #include "server/bootstrap/restore.h"
+#include "server/kafka/migration/take_over.h"
 #include "server/offline/format.h"
 #include "server/offline/initial_voters.h"
 
@@ -209,6 +210,9 @@ absl::StatusOr<std::optional<v1::InitializeResponse>> Bootstrap::Check(
   }
   KVORUM_RETURN_IF_ERROR(CheckClusterName(request.cluster_id()));
   KVORUM_RETURN_IF_ERROR(CheckSelf(voters));
+  if (request.origin().has_take_over()) {
+    KVORUM_RETURN_IF_ERROR(kafka::CheckTakeOver(request.origin().take_over(), config_));
+  }
   return std::optional<v1::InitializeResponse>();
 }
 
@@ -252,8 +256,9 @@ absl::StatusOr<v1::InitializeResponse> Bootstrap::Initialize(const v1::Initializ
 
 absl::StatusOr<v1::InitializeResponse> Bootstrap::Restore(const v1::InitializeRequest& request,
                                                           const backup::Backup& backup) {
+  KVORUM_ASSIGN_OR_RETURN(const std::vector<InitialVoter> voters, VotersFrom(request));
   KVORUM_ASSIGN_OR_RETURN(const std::shared_ptr<const MetadataImage> image,
-                          ImageFor(request.origin(), backup));
+                          ImageFor(request.origin(), backup, GenerationFrom(request, voters)));
   return BecomeVoter(request, [this, &image](const MetaProperties& properties) {
     return StoreFirstSnapshot(properties, config_.data_dir, image);
   });

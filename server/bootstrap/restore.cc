@@ -13,6 +13,7 @@
 #include "server/base/crc32c.h"
 #include "server/base/errors.h"
 #include "server/base/status_macros.h"
+#include "server/kafka/migration/take_over.h"
 #include "server/metadata/image_writer.h"
 #include "server/metadata/restored_image.h"
 #include "server/node/control_codec.h"
@@ -78,9 +79,17 @@ uint64_t GenerationOfRestored(uint64_t empty, const v1::Origin& origin) {
 }
 
 absl::StatusOr<std::shared_ptr<const MetadataImage>> ImageFor(const v1::Origin& origin,
-                                                              const backup::Backup& backup) {
+                                                              const backup::Backup& backup,
+                                                              uint64_t generation) {
   if (backup.digest != origin.digest()) {
     return InvalidRequest("origin.digest: does not match the backup that was sent");
+  }
+  if (origin.has_take_over() != backup.head.has_kraft_source() ||
+      origin.take_over().SerializeAsString() != backup.head.kraft_source().SerializeAsString()) {
+    return InvalidRequest("origin.take_over: it must equal kraft_source in the head of the backup");
+  }
+  if (origin.has_take_over()) {
+    return kafka::TakenOverImage(*backup.image, generation);
   }
   return RestoredImage(
       backup.image,

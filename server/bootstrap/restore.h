@@ -27,7 +27,8 @@ uint64_t GenerationOfRestored(uint64_t empty, const v1::Origin& origin);
 
 // Returns the cluster's initial image, or INVALID_REQUEST if `backup` does not match `origin`.
 absl::StatusOr<std::shared_ptr<const MetadataImage>> ImageFor(const v1::Origin& origin,
-                                                              const backup::Backup& backup);
+                                                              const backup::Backup& backup,
+                                                              uint64_t generation);
 
 // Deletes the files of an interrupted restore from an unformatted directory, and nothing else. This
 // is safe because the restore was never acknowledged. The caller must hold the directory lock.

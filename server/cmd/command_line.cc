@@ -18,6 +18,7 @@
 #include "server/base/exit_codes.h"
 #include "server/base/status_macros.h"
 #include "server/cmd/dump_log.h"
+#include "server/cmd/kafka_export.h"
 #include "server/cmd/manual.h"
 #include "server/cmd/print.h"
 #include "server/cmd/probe.h"
@@ -265,6 +266,30 @@ void AddRecover(CLI::App& app, RecoverFlags& flags, int& exit_code) {
   apply->callback([&flags, &exit_code] { exit_code = RecoverApply(flags.apply); });
 }
 
+void AddKafka(CLI::App& app, KafkaExportOptions& options, int& exit_code) {
+  CLI::App* kafka = app.add_subcommand("kafka", "Move a Kafka cluster to KRaft controllers");
+  kafka->require_subcommand(1);
+  CLI::App* command = kafka->add_subcommand(
+      "export", "Write a snapshot for new KRaft controllers, and keep these nodes from starting");
+  AddDataDir(*command, options.data_dirs,
+             "Directory of a stopped node, or a copy; repeat it for a majority at least");
+  command->add_option("--output-dir", options.output_dir, "Write the snapshot into this directory")
+      ->required();
+  CLI::Option* controllers = command->add_option(
+      "--initial-controllers", options.initial_controllers,
+      "The list that `kafka-storage format` got: ID@HOST:PORT:DIRECTORY_ID,...");
+  command
+      ->add_flag("--static-quorum", options.is_static_quorum,
+                 "Export for controllers that use controller.quorum.voters")
+      ->excludes(controllers);
+  command->callback([&options, &exit_code] { exit_code = KafkaExport(options); });
+  CLI::App* cancel = kafka->add_subcommand(
+      "cancel-export",
+      "Let exported nodes start again, if KRaft has never started from the export");
+  AddDataDir(*cancel, options.data_dirs, "Directory of an exported node; can be repeated");
+  cancel->callback([&options, &exit_code] { exit_code = CancelKafkaExport(options.data_dirs); });
+}
+
 }  // namespace
 
 int WithCommands(const std::function<void(CLI::App& app, int& exit_code)>& parse) {
@@ -280,6 +305,7 @@ int WithCommands(const std::function<void(CLI::App& app, int& exit_code)>& parse
   DumpOptions dump_options;
   VerifyOptions verify_options;
   RecoverFlags recover_flags;
+  KafkaExportOptions export_options;
   AddConfigured(app, "run", "Run a controller. With --observer, it serves only streams and reads",
                 run_flags, exit_code, Run);
   AddFormat(app, format_flags, exit_code);
@@ -290,6 +316,7 @@ int WithCommands(const std::function<void(CLI::App& app, int& exit_code)>& parse
   AddDumps(app, dump_options, exit_code);
   AddVerify(app, verify_options, exit_code);
   AddRecover(app, recover_flags, exit_code);
+  AddKafka(app, export_options, exit_code);
   AddConfigured(app, "config", "Print every setting, its value and where it came from",
                 config_flags, exit_code, PrintConfig);
   AddCheck(app, check_flags, question, exit_code);

@@ -43,6 +43,11 @@ kvorumd recover inspect --data-dir /mnt/copy-1 --data-dir /mnt/copy-2
 # Make the node with that log the only voter
 kvorumd recover apply --data-dir /var/lib/kvorum/data --yes-lose-data
 
+# Write a snapshot for a static KRaft quorum
+kvorumd kafka export --data-dir /mnt/copy-1 --data-dir /mnt/copy-2 --output-dir . --static-quorum
+# Let an exported node start again
+kvorumd kafka cancel-export --data-dir /var/lib/kvorum/data
+
 # Print the version
 kvorumd version
 

@@ -22,6 +22,7 @@
 #include "server/offline/format.h"
 #include "server/offline/offline_replica.h"
 #include "server/security/access_policy.h"
+#include "storage/datadir/export_marker.h"
 #include "storage/rocksdb/rocksdb_storage.h"
 
 namespace kvorum {
@@ -158,6 +159,7 @@ absl::StatusOr<MetaProperties> ReadIdentity(const ServerConfig& config) {
     expected.node_id = NodeId(*config.node_id);
   }
   KVORUM_RETURN_IF_ERROR(CheckMetaProperties(properties, expected));
+  KVORUM_RETURN_IF_ERROR(CheckNotExported(config.data_dir));
   if (properties.recovering_from.has_value()) {
     return absl::FailedPreconditionError(fmt::format(
         "`kvorumd recover apply` on {} was interrupted; run it again", config.data_dir));

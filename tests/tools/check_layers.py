@@ -79,6 +79,8 @@ ARROWS = {
     "server/kafka/wire": (["server/base", f"{TEXT}/utf8.h"], PURE + NO_PROTOBUF + NO_ASIO),
     "server/kafka/view": (["server/base", "server/kafka/wire", "server/metadata", "server/publish", "kvorum/v1"],
                           PURE + NO_ASIO),
+    "server/kafka/migration": (["server/base", "server/kafka/wire", "server/kafka/view", "server/metadata",
+                                "server/backup", "server/config", "kvorum/v1", TEXT], PURE + NO_ASIO),
     "server/kafka/front": (["server/base", "server/kafka/wire", "server/kafka/view", "server/metadata", "kvorum/v1",
                             "server/controller", "server/publish", "client/common/scram", TEXT], PURE + NO_ASIO),
     "server/kafka/net": (["server/base", "server/kafka/wire", "server/kafka/front", "server/runtime", "server/net",

@@ -32,6 +32,7 @@ struct RestoreArgs {
   bool awaits_controllers = false;  // --if-needed
   bool trusts_backup = false;
   bool brokers_stopped = false;
+  bool takes_over = false;
 };
 
 // The controllers in --endpoints, and the request that each of them receives.
@@ -50,7 +51,10 @@ Result<Target> FindTarget(const CommandContext& context, const RestoreArgs& args
   cluster.set_cluster_id(backup.head.cluster_id());
   cluster.mutable_origin()->set_digest(backup.digest);
   cluster.mutable_origin()->set_lets_brokers_serve(args.trusts_backup);
-  const bool is_kafka = !backup.summary.kafka_release().empty();
+  if (args.takes_over) {
+    *cluster.mutable_origin()->mutable_take_over() = backup.head.kraft_source();
+  }
+  const bool is_kafka = !args.takes_over && !backup.summary.kafka_release().empty();
   if (is_kafka) {
     cluster.mutable_origin()->set_restore_time_s(static_cast<uint32_t>(
         std::chrono::system_clock::to_time_t(std::chrono::system_clock::now())));
@@ -143,6 +147,13 @@ ExitCode Restore(const CommandContext& context, const RestoreArgs& args) {
   if (!backup.ok()) {
     return context.Fail(backup.error());
   }
+  if (args.takes_over != backup->head.has_kraft_source()) {
+    return context.Refuse(
+        args.takes_over
+            ? "--take-over accepts only a file from `kvorumctl kafka import`, because running "
+              "brokers delete every topic that a backup lacks"
+            : "this file is from `kvorumctl kafka import`; add --take-over");
+  }
   const Result<Target> target = FindTarget(context, args, *backup);
   if (!target.ok()) {
     return context.Fail(target.error());
@@ -178,6 +189,15 @@ ExitCode Restore(const CommandContext& context, const RestoreArgs& args) {
   const v1::BackupSummary summary = backup->summary;
   if (context.json()) {
     return context.PrintJson(summary);
+  }
+  if (args.takes_over) {
+    context.out << Format("cluster {} is taken over by {} controllers; node {} leads\n",
+                          backup->head.cluster_id(), target->endpoints.size(),
+                          leads->header().leader_id())
+                << SummaryText(summary)
+                << "Never start the old KRaft controllers again. Check with `kvorumctl broker lag` "
+                   "that every broker catches up.\n";
+    return ExitCode::kOk;
   }
   context.out << Format("cluster {} is restored on {} controllers; node {} leads\n",
                         backup->head.cluster_id(), target->endpoints.size(),
@@ -272,6 +292,10 @@ void AddRestoreCommands(CLI::App& app, CommandContext& context) {
       ->excludes(init->get_option("--cluster-id"));
   init->add_flag("--trust-backup", args->trusts_backup,
                  "Let brokers become active after --from-backup without `cluster resume`");
+  init->add_flag("--take-over", args->takes_over,
+                 "Serve the running Kafka brokers of the KRaft cluster that --from-backup holds")
+      ->needs(init->get_option("--from-backup"))
+      ->excludes(init->get_option("--trust-backup"));
   // This runs after the subcommand's callback, and overrides its plain initialization.
   cluster->callback([&context, args, init] {
     if (!args->file.empty()) {

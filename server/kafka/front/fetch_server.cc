@@ -43,6 +43,12 @@ std::string ForeignPosition(int32_t broker, OffsetAndEpoch position) {
       broker, position.offset, position.epoch, kKafkaMetadataTopic);
 }
 
+// Returns true if `position` is in the log of the KRaft quorum that this cluster took over.
+bool IsKraftPosition(const KafkaImage& kafka, OffsetAndEpoch position) {
+  return kafka.is_enabled() && kafka.cluster->kraft_end_offset() > 0 &&
+         position.offset <= Offset(kafka.cluster->offset());
+}
+
 }  // namespace
 
 void FetchServer::OnConnected(ConnectionId connection) { snapshots_.OnConnected(connection); }
@@ -75,6 +81,35 @@ std::optional<FetchServer::Refusal> FetchServer::CheckCluster(
                                    replica_id)};
   }
   return std::nullopt;
+}
+
+std::optional<FetchServer::Refusal> FetchServer::CheckKraftPosition(const Peer& peer) {
+  const int32_t replica_id = peer.replica_id;
+  const OffsetAndEpoch position = peer.fetch->position;
+  const auto& cluster = state_.image.kafka.cluster;
+  if (!IsKraftPosition(state_.image.kafka, position) ||
+      std::pair(position.epoch.value(), position.offset.value()) <=
+          std::pair(cluster->kraft_last_epoch(), cluster->kraft_end_offset())) {
+    return std::nullopt;
+  }
+  Refusal refusal{
+      .reason = fmt::format(
+          "broker {} has read KRaft's log beyond the import, which ends at offset {} of epoch {}, "
+          "so a snapshot could make it delete topics. Import again into empty controllers. To "
+          "discard the later metadata instead, stop the broker and move its {}-0 aside",
+          replica_id, cluster->kraft_end_offset(), cluster->kraft_last_epoch(),
+          kKafkaMetadataTopic)};
+  if (const Broker* broker = state_.image.brokers->Find(BrokerId(replica_id));
+      broker != nullptr && state_.is_leader()) {
+    v1::AcknowledgeMetadataRequest report;
+    report.set_broker_id(replica_id);
+    report.set_broker_epoch(broker->epoch.value());
+    report.set_applied_offset(position.offset.value());
+    report.mutable_rejected()->set_offset(position.offset.value());
+    report.mutable_rejected()->set_message(refusal.reason);
+    backend_.Report("Fetch", std::move(report), peer.context, [](const auto& /*reply*/) {});
+  }
+  return refusal;
 }
 
 LeaderAndEpoch FetchServer::CurrentLeader() const {
@@ -128,7 +163,7 @@ FetchResponse FetchServer::MakeResponse(FetchResponse::Partition partition) cons
 }
 
 void FetchServer::Fetch(ConnectionId connection, const FetchRequest& request,
-                        std::function<void(FetchResponse)> reply) {
+                        RequestContext context, std::function<void(FetchResponse)> reply) {
   const FetchRequest::Partition* partition = OnlyPartition(request);
   if (partition == nullptr || request.topics[0].id != kMetadataTopicId ||
       partition->fetch_offset < 0) {
@@ -138,6 +173,7 @@ void FetchServer::Fetch(ConnectionId connection, const FetchRequest& request,
   const TimePoint now = host_.now().now;
   Peer& peer = peers_[connection];
   peer.replica_id = request.replica.has_value() ? request.replica->id : -1;
+  peer.context = std::move(context);
   peer.observer.directory_id = partition->directory_id.value_or(Uuid());
   peer.fetch = WaitingFetch{
       .id = ++last_fetch_id_,
@@ -176,6 +212,10 @@ std::optional<FetchResponse> FetchServer::Answer(ConnectionId connection, Peer& 
   if (!fetch.refusal.has_value()) {
     fetch.refusal = CheckCluster(std::nullopt, peer.replica_id);  // the voters may have changed
   }
+  if (!fetch.refusal.has_value()) {
+    // Before any redirect, because a broker that has learned our epoch cannot return to KRaft.
+    fetch.refusal = CheckKraftPosition(peer);
+  }
   if (fetch.refusal.has_value()) {
     // Held for the full wait, or the broker logs dozens of errors a second.
     host_.Warn(connection, fetch.refusal->reason);
@@ -213,7 +253,8 @@ std::optional<FetchResponse> FetchServer::AnswerFromLog(ConnectionId connection,
     const bool is_due = peer.sent_high_watermark != end.offset || host_.now().now >= fetch.deadline;
     return is_due ? std::optional(Deliver(peer, {.end = end.offset})) : std::nullopt;
   }
-  const bool is_new = fetch.position.offset == Offset(0);
+  const bool is_new =
+      fetch.position.offset == Offset(0) || IsKraftPosition(state_.image.kafka, fetch.position);
   // No broker can have received an offset from before Kafka was enabled, or an uncommitted one.
   if (!is_new && (fetch.position.offset <= Offset(state_.image.kafka.cluster->offset()) ||
                   fetch.position.offset >= end.offset || fetch.position.epoch > end.epoch)) {

@@ -37,7 +37,7 @@ class FetchServer {
   void OnClosed(ConnectionId connection) { peers_.erase(connection); }
   void OnCommit(const publish::CommittedUpdate& update);
 
-  void Fetch(ConnectionId connection, const FetchRequest& request,
+  void Fetch(ConnectionId connection, const FetchRequest& request, RequestContext context,
              std::function<void(FetchResponse)> reply);
   FetchSnapshotResponse FetchSnapshot(ConnectionId connection, const FetchSnapshotRequest& request);
 
@@ -76,6 +76,7 @@ class FetchServer {
   };
   struct Peer {
     int32_t replica_id = -1;
+    RequestContext context;
     bool knows_leader = false;  // it was told the leader's address on this connection
     Offset sent_high_watermark{-1};
     Epoch observed_epoch{-1};
@@ -85,6 +86,8 @@ class FetchServer {
 
   std::optional<Refusal> CheckCluster(const std::optional<std::string>& cluster_id,
                                       int32_t replica_id) const;
+  // Refuses a broker that has read more of KRaft's log than was imported, and tells the node.
+  std::optional<Refusal> CheckKraftPosition(const Peer& peer);
   std::optional<Redirect> FindRedirect(const Peer& peer, Epoch epoch) const;
   LeaderAndEpoch CurrentLeader() const;
   template <typename Response>

@@ -227,7 +227,7 @@ void Front::Route(const ExchangePtr<Request>& call) {
       grace_.NoteAlive(BrokerId(request.replica->id));
       resume_watch_.NoteRunning(BrokerId(request.replica->id));
     }
-    fetches_.Fetch(call->connection, request, [call](FetchResponse response) {
+    fetches_.Fetch(call->connection, request, call->Context(), [call](FetchResponse response) {
       call->response = std::move(response);
       call->Finish();
     });

@@ -51,10 +51,12 @@ std::string ToKafkaSnapshot(std::shared_ptr<const MetadataImage> image) {
     }
   };
   v1::MetadataRecord record;
-  *record.mutable_kafka_quorum() = *image->kafka().quorum;
   batch.Add(SnapshotHeaderRecord{.last_log_timestamp_ms = provenance.append_time_ms});
-  batch.Add(KraftVersionRecord{.kraft_version = kKraftVersion});
-  AddKafkaRecord(record, batch);
+  if (image->kafka().quorum != nullptr) {
+    *record.mutable_kafka_quorum() = *image->kafka().quorum;
+    batch.Add(KraftVersionRecord{.kraft_version = kKraftVersion});
+    AddKafkaRecord(record, batch);
+  }
   finish_batch();
 
   // A broker needs metadata.version before any other record.

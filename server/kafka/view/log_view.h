@@ -13,8 +13,8 @@ namespace kvorum::kafka {
 // becomes a NoOpRecord, because brokers cannot handle gaps. REQUIRES: Kafka was enabled before it.
 std::string ToKafkaBatch(const publish::CommittedUpdate& update);
 
-// Returns the snapshot file whose id is the position of `image`.
-// REQUIRES: image->kafka().quorum is set.
+// Returns the snapshot file whose id is the position of `image`. If the image has no Kafka voters,
+// it is the snapshot of a static quorum.
 std::string ToKafkaSnapshot(std::shared_ptr<const MetadataImage> image);
 
 }  // namespace kvorum::kafka

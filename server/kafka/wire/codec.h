@@ -70,6 +70,8 @@ class Reader : public FieldVisitor<Reader> {
   // Returns the first error, or an empty string.
   std::string_view error() const { return error_; }
   std::string_view rest() const { return rest_; }
+  // Returns true if a tagged field was skipped.
+  bool has_unknown_tags() const { return unknown_tags_ > 0; }
 
   template <std::integral T>
   void Field(T& value) {
@@ -100,9 +102,11 @@ class Reader : public FieldVisitor<Reader> {
     for (uint32_t left = format().is_flexible ? Varint() : 0; left > 0 && error_.empty(); --left) {
       [[maybe_unused]] const uint32_t number = Varint();
       [[maybe_unused]] const std::string_view bytes = Take(Varint());
+      ++unknown_tags_;
       if constexpr (requires { T::Tags(message, [](uint32_t, auto&) {}); }) {
         T::Tags(message, [&](uint32_t known, auto& field) {
           if (known == number) {
+            --unknown_tags_;
             Tagged(bytes, field);
           }
         });
@@ -156,6 +160,7 @@ class Reader : public FieldVisitor<Reader> {
   std::string_view rest_;
   std::string_view error_;
   size_t reserved_bytes_ = 0;
+  size_t unknown_tags_ = 0;
 };
 
 // Appends encoded values to a string, which it borrows.

@@ -84,6 +84,9 @@ struct Partition {
 Partition ToPartition(const v1::PartitionRecord& record);
 Partition Changed(const Partition& current, const v1::PartitionChangeRecord& change);
 
+// Returns a description of the invariant that `partition` violates, or an empty string.
+std::string_view PartitionFault(const Partition& partition);
+
 // The log directories by the numbers that rows hold. Numbers are never reused, so a copy stays
 // valid for the rows that existed when it was taken.
 using DirectoryIds = PersistentMap<uint32_t, Uuid>;

@@ -48,8 +48,9 @@ bool AreDisjoint(const BrokerList& a, const BrokerList& b) {
   return std::none_of(a.begin(), a.end(), [&b](BrokerId id) { return Contains(b, id); });
 }
 
-// Returns a description of the invariant that `partition` violates, or an empty string.
-std::string_view FaultOf(const Partition& partition) {
+}  // namespace
+
+std::string_view PartitionFault(const Partition& partition) {
   const BrokerList& replicas = partition.replicas;
   if (replicas.empty() || replicas.size() > kMaxReplicas || HasDuplicates(replicas) ||
       *std::min_element(replicas.begin(), replicas.end()) < BrokerId{0}) {
@@ -80,9 +81,11 @@ std::string_view FaultOf(const Partition& partition) {
   return {};
 }
 
+namespace {
+
 template <typename Record>
 void CheckPartition(const Partition& partition, const Record& record, Offset offset) {
-  const std::string_view fault = FaultOf(partition);
+  const std::string_view fault = PartitionFault(partition);
   KVORUM_CHECK(fault.empty(), "offset {}: {}: {}", offset, fault, record.ShortDebugString());
   KVORUM_CHECK(record.last_known_elr_size() <= 1, "offset {}: {}", offset,
                record.ShortDebugString());

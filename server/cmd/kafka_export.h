@@ -1,0 +1,21 @@
+#pragma once
+
+#include <string>
+#include <vector>
+
+namespace kvorum {
+
+struct KafkaExportOptions {
+  std::vector<std::string> data_dirs;
+  std::string output_dir;
+  std::string initial_controllers;  // as kafka-storage takes them
+  bool is_static_quorum = false;
+};
+
+// Implements `kvorumd kafka export` and returns its exit code.
+int KafkaExport(const KafkaExportOptions& options);
+
+// Implements `kvorumd kafka cancel-export`, which lets the directories start again.
+int CancelKafkaExport(const std::vector<std::string>& data_dirs);
+
+}  // namespace kvorum

@@ -1,0 +1,26 @@
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "kvorum/v1/backup.pb.h"
+#include "kvorum/v1/record.pb.h"
+#include "server/kafka/migration/kafka_text.h"
+
+namespace kvorum::kafka {
+
+// The properties of a KRaft controller that affect the import.
+struct ControllerProperties {
+  std::string listener_name;
+  std::vector<v1::KafkaVoter> static_voters;
+  bool uses_tls = false;
+  bool uses_authorization = false;
+  bool has_remote_storage = false;
+  bool allows_unclean_election = false;
+};
+
+// Adds the outcome of every property to `report`, and an obstacle for each that prevents the move.
+// The report shows only values that cannot be secret.
+ControllerProperties ReviewProperties(const Properties& properties, v1::KafkaImportReport& report);
+
+}  // namespace kvorum::kafka
