@@ -16,6 +16,7 @@
 #include "tests/fuzz/http_request.h"
 #include "tests/fuzz/initial_voters.h"
 #include "tests/fuzz/kafka_request.h"
+#include "tests/fuzz/kraft_log.h"
 #include "tests/fuzz/meta_properties.h"
 #include "tests/fuzz/page_token.h"
 #include "tests/fuzz/password.h"
@@ -43,6 +44,7 @@ std::span<const Parser> Parsers() {
       {"waiting_identity", WaitingIdentityFault},
       {"wal", WalFault},
       {"backup", BackupFault},
+      {"kraft_log", KraftLogFault},
       // from people
       {"settings_file", SettingsFileFault},
       {"host_port", HostPortFault},
