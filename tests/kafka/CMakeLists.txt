@@ -12,6 +12,7 @@ kafka_test(security_test kafka 600)
 kafka_test(admin_test kafka 900)
 kafka_test(cluster_test kafka 900)
 kafka_test(jbod_test slow 900)
+kafka_test(migration_test kafka 600)
 kafka_test(fault_run slow 1500)
 kafka_test(pause_run slow 900)
 kafka_test(join_run slow 900)
@@ -27,5 +28,10 @@ add_test(NAME kafka_secured_fault_run
          COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/fault_run.py ${CMAKE_RUNTIME_OUTPUT_DIRECTORY} --security SSL)
 set_tests_properties(kafka_permissions_on_kraft kafka_secured_fault_run
                      PROPERTIES LABELS slow TIMEOUT 1500 PROCESSORS 2)
+foreach(scenario dynamic static stale)
+  add_test(NAME kafka_migration_run_${scenario}
+           COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/migration_run.py ${CMAKE_RUNTIME_OUTPUT_DIRECTORY} ${scenario})
+  set_tests_properties(kafka_migration_run_${scenario} PROPERTIES LABELS slow TIMEOUT 900 PROCESSORS 2)
+endforeach()
 
 add_subdirectory(codec)

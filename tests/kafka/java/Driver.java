@@ -67,6 +67,10 @@ public final class Driver {
             command.get("copy").asText(), command.get("rate").asInt());
         yield true;
       }
+      case "describe" -> new Inventory(address, client).describe();
+      case "fill" -> new Inventory(address, client)
+          .fill(command.get("topic").asText(), command.get("count").asInt());
+      case "count" -> new Inventory(address, client).count(command.get("topic").asText());
       case "traffic_progress" -> traffic.progress();
       case "finish_traffic" -> traffic.finish();
       default -> throw new IllegalArgumentException("unknown command " + command);
