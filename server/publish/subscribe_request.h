@@ -1,6 +1,5 @@
 #pragma once
 
-#include <cstddef>
 #include <string_view>
 
 #include "absl/status/status.h"
@@ -11,9 +10,6 @@
 #include "server/publish/publisher_config.h"
 
 namespace kvorum::publish {
-
-// The largest valid request is about 370 kB.
-inline constexpr size_t kMaxSubscribeRequestBytes = size_t{512} << 10;
 
 // Checks that `request` is valid and addressed to this cluster. SubscriptionFilter::Parse checks
 // its filter.

@@ -8,7 +8,6 @@
 
 #include "server/base/check.h"
 #include "server/base/errors.h"
-#include "server/publish/subscribe_request.h"
 #include "server/rpc/transport/callers.h"
 #include "server/rpc/transport/message_codec.h"
 #include "server/rpc/transport/status_codec.h"
@@ -17,6 +16,8 @@ namespace kvorum::rpc {
 namespace {
 
 constexpr char kMethod[] = "MetadataStreamService/Subscribe";
+// The largest valid request is about 370 kB.
+constexpr size_t kMaxSubscribeRequestBytes = size_t{512} << 10;
 
 // When a stream that begins now must end. Spread over a tenth: after the start of a node all begin
 // together, and their ends are as many handshakes.
@@ -27,11 +28,11 @@ TimePoint OldAt(TimePoint now, Duration max_age, publish::SubscriptionId id) {
 }
 
 absl::StatusOr<v1::SubscribeRequest> ParseSubscribeRequest(const grpc::ByteBuffer* bytes) {
-  if (const size_t size = bytes->Length(); size > publish::kMaxSubscribeRequestBytes) {
+  if (const size_t size = bytes->Length(); size > kMaxSubscribeRequestBytes) {
     return MakeError(ErrorReason::REQUEST_TOO_LARGE,
                      fmt::format("the request has {} bytes, and a subscription takes at most {}; "
                                  "use a smaller filter",
-                                 size, publish::kMaxSubscribeRequestBytes));
+                                 size, kMaxSubscribeRequestBytes));
   }
   return ParseRequest<v1::SubscribeRequest>(bytes);
 }
