@@ -133,8 +133,13 @@ class IsolationTest(unittest.TestCase):
 
     def test_unread_pipelines_have_a_budget(self):
         self.start()
-        calls = [self.unread_pipeline(5) for _ in range(25)]
-        eventually(lambda: self.cluster.metric("kvorum_limit_refusals_total", resource="pipelines"), "a refusal")
+        calls = []
+
+        def open_until_refused():
+            calls.append(self.unread_pipeline(5))
+            return self.cluster.metric("kvorum_limit_refusals_total", resource="pipelines")
+
+        eventually(open_until_refused, "a refusal")
         mine = self.bob.pipeline([v1.WriteRequest(writes=[{"put_entry": {"namespace": "bob", "key": "k"}}])])
         self.assertTrue(list(mine)[0].results[0].HasField("put_entry"))
         for call in calls:
