@@ -1,12 +1,15 @@
 #!/usr/bin/python3
 """Reassignments, elections and drains, with real brokers."""
 import json
-import signal
+import sys
 import unittest
 from pathlib import Path
 
-from quorum import eventually
+from quorum import TOP, eventually
 from shell_case import ShellCase
+
+sys.path.insert(0, str(TOP / "client/python"))
+import kvorum  # noqa: E402
 
 
 def moves(*partitions, **fields):
@@ -23,6 +26,25 @@ class BrokersCase(ShellCase):
 
     def partitions(self, topic, field):
         return [partition[field] for partition in self.ask(f"topic describe {topic}")["partitions"]]
+
+    def report_in_sync(self, topic):
+        """Reports all replicas of partition 0 as in sync. A leader does this, but demo_broker copies no data."""
+        epochs = {broker["broker_id"]: int(broker["broker_epoch"]) for broker in self.ask("broker list")["brokers"]}
+        described = self.ask(f"topic describe {topic}")
+        now = described["partitions"][0]
+        item = {"topic_id": described["topic"]["topic_id"], "leader_epoch": now["leader_epoch"],
+                "partition_epoch": now["partition_epoch"], "leader_recovery_state": now["leader_recovery_state"],
+                "new_isr": [{"broker_id": broker, "broker_epoch": epochs[broker]} for broker in now["replicas"]]}
+        with kvorum.Client(self.quorum.endpoints, timeout=40) as client:
+            client.alter_partition(kvorum.v1.AlterPartitionRequest(
+                broker_id=now["leader"], broker_epoch=epochs[now["leader"]], partitions=[item]))
+
+    def move_and_wait(self, topic, command):
+        waiter = self.quorum.spawn("kvorumctl", *command.split())
+        waiter.expect("0 of 1 moves finished")
+        self.report_in_sync(topic)
+        self.assertEqual(waiter.wait(), 0, waiter)
+        waiter.expect("1 of 1 moves finished")
 
 
 class PartitionsTest(BrokersCase):
@@ -50,26 +72,12 @@ class PartitionsTest(BrokersCase):
         self.ctl("topic create back --assignment 0:1,2")
         self.ctl("partition reassign back:0=3,2 --rollback-file undo.json --dry-run")
         self.assertFalse(Path("undo.json").exists())
-        said = self.ctl("partition reassign back:0=3,2 --rollback-file undo.json --wait finished 2>&1")
-        self.assertIn("1 of 1 moves finished", said)
+        self.move_and_wait("back", "partition reassign back:0=3,2 --rollback-file undo.json --wait finished")
         self.assertEqual(self.partitions("back", "replicas"), [[3, 2]])
         self.assertIn("exists", self.ctl("partition reassign back:0=1 --rollback-file undo.json", 2))
-        self.ctl("--wait finished partition reassign --file undo.json")
+        self.move_and_wait("back", "--wait finished partition reassign --file undo.json")
         self.assertEqual(self.partitions("back", "replicas"), [[1, 2]])
         self.ctl("broker drain 1 --wait finished", 2)
-
-    def test_drain_warns_and_elect_covers_all_topics(self):
-        self.ctl("topic create single --assignment 0:1")
-        for topic in ("first", "second"):
-            self.ctl(f"topic create {topic} --assignment 0:1,2")
-        self.assertIn("warning: broker 1 still leads", self.ctl("broker drain 1 -o json 2>&1"))
-        self.ctl("broker drain 1 --require-empty", 4)
-        self.ctl("broker undrain 1")
-        self.ctl("partition elect", 2)
-        self.assertIn("topic first partition 0: broker 1 would lead", self.ctl("partition elect --all --dry-run"))
-        self.assertEqual(self.partitions("first", "leader"), [2])
-        self.ctl("partition elect --all")
-        self.assertEqual(self.partitions("first", "leader") + self.partitions("second", "leader"), [1, 1])
 
     def test_familiar_verbs_and_flags(self):
         self.ctl("topic create known -p 2 -r 3")
@@ -94,23 +102,33 @@ class PartitionsTest(BrokersCase):
             self.assertIn("would", self.ctl(f"{deletion} --dry-run"))
             self.assertIn(name, self.ctl(f"{listing} list"))
 
-
-class StoppedBrokerTest(BrokersCase):
     def test_waiting_ends_with_a_timeout_or_a_cancellation(self):
         self.ctl("topic create stuck --assignment 0:3")
-        self.brokers[3].popen.send_signal(signal.SIGSTOP)  # the leader, which would extend the ISR
         waiter = self.quorum.spawn("kvorumctl", "partition", "reassign", "stuck:0=2", "--wait", "finished")
         waiter.expect("0 of 1 moves finished")
         self.assertIn("moves continue", self.ctl("partition reassignments --wait finished --timeout 2s", 6))
-        self.ctl("topic delete stuck")
+        self.ctl("partition reassign stuck:0 --cancel")
         self.assertEqual(waiter.wait(), 4)
+
+
+class PreferredElectionTest(BrokersCase):
+    def test_drain_warns_and_elect_covers_all_topics(self):
+        self.ctl("topic create single --assignment 0:1")
+        for topic in ("first", "second"):
+            self.ctl(f"topic create {topic} --assignment 0:1,2")
+        self.assertIn("warning: broker 1 still leads", self.ctl("broker drain 1 -o json 2>&1"))
+        self.ctl("broker drain 1 --require-empty", 4)
+        self.ctl("broker undrain 1")
+        self.ctl("partition elect", 2)
+        self.assertIn("topic first partition 0: broker 1 would lead", self.ctl("partition elect --all --dry-run"))
+        self.assertEqual(self.partitions("first", "leader"), [2])
+        self.ctl("partition elect --all")
+        self.assertEqual(self.partitions("first", "leader") + self.partitions("second", "leader"), [1, 1])
 
 
 class UncleanElectionTest(BrokersCase):
     def test_all_topics_are_listed_and_need_a_confirmation(self):
-        self.ctl("topic create lost --assignment 0:1,2")
-        self.ctl("partition reassign lost:0=1")
-        self.brokers[1].popen.send_signal(signal.SIGSTOP)
+        self.ctl("topic create lost --assignment 0:1")
         self.ctl("partition reassign lost:0=1,2")
         self.brokers[1].kill()
         self.ctl("broker unregister 1 --yes")

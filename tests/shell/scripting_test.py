@@ -91,8 +91,8 @@ class ScriptingTest(ShellCase):
         lines = [json.loads(line) for line in node.lines if not line.startswith("kvorumd ")]  # these are on stdout
         self.assertEqual({tuple(line) for line in lines}, {("time", "level", "component", "message")})
         self.assertIn(["INFO", "node", "stopped"], [list(line.values())[1:] for line in lines])
-        self.assertEqual(json.loads(self.sh("kvorumd run --log-format json", 2))["level"], "ERROR")
-        self.sh("kvorumd config --log-format xml", 2)
+        self.assertEqual(json.loads(self.sh("kvorumd run --log-format json", 1).splitlines()[-1])["level"], "ERROR")
+        self.assertIn("text, json", self.sh("kvorumd config --log-format xml", 1))
 
 
 class RejectedCertificateTest(ShellCase):
