@@ -57,6 +57,8 @@ kvorumctl backup check prod.backup
 kvorumctl cluster init --cluster-id prod --endpoints c1:7400,c2:7400,c3:7400
 # Restore a backup on three new controllers
 kvorumctl cluster init --from-backup prod.backup --endpoints c1:7400,c2:7400,c3:7400 --timeout 5m
+# Take over running Kafka brokers, with a file from 'kvorumctl kafka import'
+kvorumctl cluster init --from-backup kraft.backup --take-over --endpoints c1:7400,c2:7400,c3:7400
 # Check which cluster each controller belongs to
 kvorumctl cluster describe --endpoints c1:7400,c2:7400,c3:7400
 # Let brokers become active after a restore

@@ -33,6 +33,17 @@ CLI::Option* FindOption(CLI::App& app, const std::string& name) {
   return nullptr;
 }
 
+// Returns the option that `name` means after `command`. Commands can have different options of the
+// same name, so the nearest one wins.
+CLI::Option* FindNearestOption(CLI::App& command, const std::string& name) {
+  for (CLI::App* app = &command; app != nullptr; app = app->get_parent()) {
+    if (CLI::Option* option = FindOption(*app, name)) {
+      return option;
+    }
+  }
+  return nullptr;
+}
+
 // Returns true if `word` is another valid value for a repeatable option that has a validator.
 bool IsNextValue(CLI::Option& option, std::string word) {
   if (option.get_expected_max() <= 1 || option.get_allow_extra_args() || word.starts_with('-')) {
@@ -55,6 +66,7 @@ bool IsNextValue(CLI::Option& option, std::string word) {
 // Rewrites `args` so that CLI11 parses them as intended. See ParseWords.
 Words Reword(CLI::App& app, const Words& args) {
   Words words;
+  CLI::App* command = &app;
   for (size_t i = 0; i < args.size(); ++i) {
     const std::string& arg = args[i];
     if (arg == "--") {
@@ -63,7 +75,11 @@ Words Reword(CLI::App& app, const Words& args) {
     }
     const size_t equals = arg.starts_with("--") ? arg.find('=') : std::string::npos;
     const std::string name = arg.substr(0, equals);
-    CLI::Option* option = arg.starts_with('-') ? FindOption(app, name) : nullptr;
+    CLI::Option* option = arg.starts_with('-') ? FindNearestOption(*command, name) : nullptr;
+    for (CLI::App* named : command->get_subcommands(
+             [&arg](CLI::App* sub) { return !arg.empty() && sub->check_name(arg); })) {
+      command = named;
+    }
     if (option == nullptr || option->get_items_expected_min() == 0) {
       words.push_back(arg == kTerminator ? arg + kMark : arg);
       continue;

@@ -100,8 +100,7 @@ bool PrintParseResult(const CLI::App& app, const CLI::ParseError& error, std::os
   }
   if (error.get_name() == "RequiredError" && app.remaining(/*recurse=*/true).empty() &&
       !SubcommandsOf(InnermostParsed(app)).empty()) {
-    out << app.help();
-    err << "error: a command is required\n";
+    err << app.help() << "\nerror: a command is required\n";
     return false;
   }
   return app.exit(error, out, err) == 0;

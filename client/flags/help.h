@@ -34,8 +34,8 @@ struct Manual {
 void InstallHelp(CLI::App& app, const Manual& manual);
 
 // Prints the help, version or error that interrupted parsing. Returns true if the user asked for
-// the output, and false for a usage error. A command that lacks its subcommand prints its help and
-// is still a usage error, so that a script with an empty variable fails.
+// the output, and false for a usage error. A command that lacks its subcommand prints its help to
+// `err` and is still a usage error, so that a script with an empty variable fails.
 bool PrintParseResult(const CLI::App& app, const CLI::ParseError& error, std::ostream& out,
                       std::ostream& err);
 

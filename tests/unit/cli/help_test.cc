@@ -127,7 +127,7 @@ TEST(HelpTest, PrintsTheSamePageHoweverItIsRequested) {
     EXPECT_EQ(Ctl(with_verb).code, ExitCode::kOk);
     EXPECT_EQ(Ctl(with_verb).out, Ctl(with_flag).out);
     EXPECT_EQ(Ctl(command).code, ExitCode::kUsage);
-    EXPECT_EQ(Ctl(command).out, Ctl(with_flag).out);
+    EXPECT_THAT(Ctl(command).err, HasSubstr(Ctl(with_flag).out));
   }
   EXPECT_EQ(Ctl({"help", "topic", "describe"}).out, Ctl({"topic", "get", "-h"}).out);
   EXPECT_EQ(Ctl({"help", "topics"}).code, ExitCode::kUsage);
