@@ -29,7 +29,7 @@ add_dependencies(kvorum_grpc kvorum_protos)
 # Nobody steps through generated code, and its debug information costs as much as its optimisation.
 target_compile_options(kvorum_protos PRIVATE -g0)
 target_compile_options(kvorum_grpc PRIVATE -g0 ${KVORUM_COLD_CODE})
-# Every file of messages has the same two local names. Where several are compiled as one, each
+# Every file of messages has the same local names. Where several are compiled as one, each
 # file's get its own ending.
 set_target_properties(kvorum_protos PROPERTIES UNITY_BUILD_UNIQUE_ID KVORUM_FILE
                                                UNITY_BUILD_CODE_BEFORE_INCLUDE [[
@@ -37,7 +37,9 @@ set_target_properties(kvorum_protos PROPERTIES UNITY_BUILD_UNIQUE_ID KVORUM_FILE
 #define KVORUM_JOIN(a, b) a##b
 #define KVORUM_LOCAL(name, file) KVORUM_JOIN(name, file)
 #define schemas KVORUM_LOCAL(schemas_, KVORUM_FILE)
-#define file_default_instances KVORUM_LOCAL(instances_, KVORUM_FILE)]])
+#define file_default_instances KVORUM_LOCAL(instances_, KVORUM_FILE)
+#define file_message_globals KVORUM_LOCAL(globals_, KVORUM_FILE)
+#define _static_init2_ KVORUM_LOCAL(init_, KVORUM_FILE)]])
 include(schema_lists.cmake)
 
 if(NOT KVORUM_INSTALL)

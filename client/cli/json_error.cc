@@ -1,6 +1,6 @@
 #include "client/cli/json_error.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <nlohmann/json.hpp>
 #include <optional>
@@ -41,8 +41,7 @@ std::string ExplainJsonError(const std::exception& error) {
   return ShortCause(cause.substr(0, cause.find("; last read: ")));
 }
 
-std::string ExplainJsonError(const google::protobuf::util::Status& refusal, std::string_view json) {
-  const std::string cause = refusal.message().ToString();
+std::string ExplainJsonError(const std::string& cause, std::string_view json) {
   // Protobuf reports a syntax error as an excerpt with a caret and no line number. It also accepts
   // non-standard JSON (single quotes, trailing commas), so the strict parser runs only after
   // protobuf has found a syntax error.

@@ -1,7 +1,5 @@
 #pragma once
 
-#include <google/protobuf/stubs/status.h>
-
 #include <exception>
 #include <string>
 #include <string_view>
@@ -12,6 +10,6 @@ namespace kvorum::client::cli {
 std::string ExplainJsonError(const std::exception& error);
 
 // Returns a short explanation of why protobuf rejected `json`, with the position or the field.
-std::string ExplainJsonError(const google::protobuf::util::Status& refusal, std::string_view json);
+std::string ExplainJsonError(const std::string& cause, std::string_view json);
 
 }  // namespace kvorum::client::cli

@@ -1,7 +1,7 @@
 #include "client/cli/output.h"
 
 #include <fmt/chrono.h>
-#include <fmt/core.h>
+#include <fmt/format.h>
 #include <fmt/ranges.h>
 #include <google/protobuf/util/json_util.h>
 #include <poll.h>
@@ -13,6 +13,7 @@
 #include <sstream>
 #include <string_view>
 #include <utility>
+#include "client/common/text/json_options.h"
 
 namespace kvorum::client::cli {
 namespace {
@@ -128,10 +129,8 @@ void PrintError(std::ostream& err, const CallError& error, const std::string& hi
 }
 
 std::string ToJson(const google::protobuf::Message& message, bool on_one_line) {
-  google::protobuf::util::JsonPrintOptions options;
+  google::protobuf::util::JsonPrintOptions options = JsonOutputOptions();
   options.add_whitespace = !on_one_line;
-  options.always_print_primitive_fields = true;
-  options.preserve_proto_field_names = true;
   std::string json;
   const auto status = google::protobuf::util::MessageToJsonString(message, &json, options);
   if (!status.ok()) {

@@ -1,5 +1,5 @@
 // Passes the controllers' answers to the health model, and formats its result.
-#include <fmt/core.h>
+#include <fmt/format.h>
 #include <fmt/ranges.h>
 
 #include <string>

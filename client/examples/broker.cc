@@ -1,6 +1,6 @@
 // A small broker: registers, follows the metadata across failovers, acknowledges, and leaves in
 // order.
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <CLI/CLI.hpp>
 #include <atomic>

@@ -2,7 +2,7 @@
 // acknowledges what it has applied. Shows how the client library is used, and serves tests: it
 // verifies its stream and writes what it saw to a file.
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <CLI/CLI.hpp>
 #include <atomic>

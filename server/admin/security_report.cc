@@ -5,7 +5,7 @@
 #include <optional>
 
 #include "server/config/listeners.h"
-#include "server/rpc/transport/library_setup.h"
+#include "server/rpc/compat/library_setup.h"
 #include "storage/datadir/meta_properties.h"
 
 namespace kvorum {

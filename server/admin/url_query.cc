@@ -1,6 +1,7 @@
 #include "server/admin/url_query.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <charconv>

@@ -1,6 +1,7 @@
 #include "server/cmd/dev_cluster.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 #include <netinet/in.h>
 #include <sys/socket.h>
 #include <unistd.h>

@@ -10,6 +10,7 @@
 #include <memory>
 #include <system_error>
 
+#include "client/common/text/json_options.h"
 #include "server/base/exit_codes.h"
 #include "server/base/log.h"
 #include "server/base/log_format.h"
@@ -81,11 +82,8 @@ std::string OneLine(const google::protobuf::Message& message) {
 }
 
 void PrintJsonLine(const google::protobuf::Message& message) {
-  google::protobuf::util::JsonPrintOptions options;
-  options.always_print_primitive_fields = true;
-  options.preserve_proto_field_names = true;
   std::string json;
-  if (const auto status = google::protobuf::util::MessageToJsonString(message, &json, options);
+  if (const auto status = google::protobuf::util::MessageToJsonString(message, &json, JsonOutputOptions());
       !status.ok()) {
     PrintError("the output cannot be converted to JSON: " + status.ToString());
     std::_Exit(FinishOutput(kExitOutputLost));

@@ -29,7 +29,7 @@
 #include "server/cmd/signal_waiter.h"
 #include "server/daemon/service_manager.h"
 #include "server/offline/format.h"
-#include "server/rpc/transport/library_setup.h"
+#include "server/rpc/compat/library_setup.h"
 
 namespace kvorum {
 namespace {

@@ -1,6 +1,7 @@
 #include "server/config/config_loader.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 #include <unistd.h>
 
 #include <CLI/CLI.hpp>

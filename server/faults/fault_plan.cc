@@ -1,6 +1,7 @@
 #include "server/faults/fault_plan.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <utility>

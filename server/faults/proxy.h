@@ -9,7 +9,7 @@
 
 #include "absl/status/statusor.h"
 #include "server/faults/interceptor.h"
-#include "server/rpc/transport/callback_threads.h"
+#include "server/rpc/compat/callback_threads.h"
 #include "server/rpc/transport/listening_server.h"
 
 namespace kvorum::trouble {

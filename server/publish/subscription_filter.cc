@@ -1,6 +1,7 @@
 #include "server/publish/subscription_filter.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <map>
@@ -38,7 +39,7 @@ const std::map<int, std::string>& KindsByField() {
       const auto* field = oneof->field(i);
       v1::MetadataRecord record;
       record.GetReflection()->MutableMessage(&record, field);
-      made->emplace(field->number(), IsPrivate(record) ? "" : KindOfField(field->name()));
+      made->emplace(field->number(), IsPrivate(record) ? "" : KindOfField(std::string(field->name())));
     }
     return made;
   }();

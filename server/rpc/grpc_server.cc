@@ -9,6 +9,7 @@
 
 #include "server/base/status_macros.h"
 #include "server/rpc/transport/transport_options.h"
+#include "server/rpc/compat/grpc_version.h"
 
 namespace kvorum::rpc {
 namespace {
@@ -71,7 +72,9 @@ absl::Status GrpcServer::Start(const Listeners& listeners) {
                                            &client_reflection_}));
   health_.Attach(controller_server_->grpc().GetHealthCheckService());
   health_.Attach(client_server_->grpc().GetHealthCheckService());
-  warmer_ = std::make_unique<PollerWarmer>(controller_server_->grpc());
+  if (kIsGrpc151) {
+    warmer_ = std::make_unique<PollerWarmer>(controller_server_->grpc());
+  }
   return absl::OkStatus();
 }
 

@@ -14,7 +14,7 @@
 #include "server/rpc/peer/raft_service.h"
 #include "server/rpc/transport/health.h"
 #include "server/rpc/transport/listening_server.h"
-#include "server/rpc/transport/poller_warmer.h"
+#include "server/rpc/compat/poller_warmer.h"
 #include "server/rpc/transport/reflection_service.h"
 #include "server/runtime/node_runner.h"
 #include "server/runtime/request_observer.h"

@@ -13,6 +13,7 @@
 #include "server/base/status_macros.h"
 #include "storage/log_verifier.h"
 #include "storage/rocksdb/status_convert.h"
+#include "storage/rocksdb/opened_db.h"
 
 namespace kvorum {
 namespace {
@@ -105,7 +106,7 @@ absl::StatusOr<std::unique_ptr<Database>> Database::OpenAs(bool read_only,
     descriptors.emplace_back(family.name, family.options);
   }
   std::unique_ptr<Database> database(new Database(directory, read_only));
-  rocksdb::DB* db = nullptr;
+  OpenedDb db = nullptr;
   const rocksdb::Status status =
       read_only
           ? rocksdb::DB::OpenForReadOnly(options, directory, descriptors, &database->handles_, &db)
@@ -113,9 +114,9 @@ absl::StatusOr<std::unique_ptr<Database>> Database::OpenAs(bool read_only,
   if (!status.ok()) {
     return OpenError(status, directory);
   }
-  database->db_.reset(db);
+  database->db_ = std::unique_ptr<rocksdb::DB>(std::move(db));
   if (!read_only) {
-    RemoveEmptyWals(*db);
+    RemoveEmptyWals(*database->db_);
   }
   return database;
 }

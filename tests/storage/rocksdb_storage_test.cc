@@ -9,6 +9,7 @@
 #include "storage/rocksdb/key_codec.h"
 #include "storage/types/big_endian.h"
 #include "tests/storage/storage_test_util.h"
+#include "storage/rocksdb/opened_db.h"
 
 namespace kvorum {
 namespace {
@@ -334,10 +335,10 @@ TEST_F(RocksDbStorageTest, ADamagedChunkIsDataLoss) {
   ASSERT_TRUE(WriteSnapshot(Open(), testing::SnapshotAt(10, 1), {"chunk"}).ok());
   storage_.reset();
   {
-    rocksdb::DB* raw = nullptr;
+    OpenedDb raw = nullptr;
     ASSERT_TRUE(
         rocksdb::DB::Open(rocksdb::Options(), SnapshotDirectory(options_.data_dir), &raw).ok());
-    const std::unique_ptr<rocksdb::DB> db(raw);
+    const std::unique_ptr<rocksdb::DB> db(std::move(raw));
     const std::unique_ptr<rocksdb::Iterator> it(db->NewIterator(rocksdb::ReadOptions()));
     it->SeekToFirst();
     ASSERT_TRUE(it->Valid());

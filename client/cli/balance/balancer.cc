@@ -1,6 +1,6 @@
 #include "client/cli/balance/balancer.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <climits>

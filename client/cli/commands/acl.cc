@@ -1,4 +1,4 @@
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <cctype>
@@ -38,7 +38,7 @@ std::map<std::string, Enum> ValuesByName(const google::protobuf::EnumDescriptor&
   for (int i = 0; i < descriptor.value_count(); ++i) {
     const auto& value = *descriptor.value(i);
     if (value.number() >= first) {
-      std::string name = EnumText(value.name());
+      std::string name = EnumText(std::string(value.name()));
       std::transform(name.begin(), name.end(), name.begin(),
                      [](char c) { return c == '_' ? '-' : static_cast<char>(std::tolower(c)); });
       values[name] = static_cast<Enum>(value.number());

@@ -1,4 +1,4 @@
-#include <fmt/core.h>
+#include <fmt/format.h>
 #include <google/protobuf/util/json_util.h>
 
 #include <memory>
@@ -19,7 +19,7 @@ struct CommitArgs {
 
 std::string KindOf(const v1::Operation& operation) {
   const auto* field = v1::Operation::descriptor()->FindFieldByNumber(operation.operation_case());
-  return field == nullptr ? std::string("nothing") : field->name();
+  return field == nullptr ? "nothing" : std::string(field->name());
 }
 
 ExitCode Commit(const CommandContext& context, const CommitArgs& args) {
@@ -34,7 +34,7 @@ ExitCode Commit(const CommandContext& context, const CommitArgs& args) {
   const auto parsed = google::protobuf::util::JsonStringToMessage(*text.value, &request, options);
   if (!parsed.ok()) {
     context.err << Format("error: {} is not a CommitRequest in protobuf JSON: {}\n", args.file,
-                          ExplainJsonError(parsed, *text.value));
+                          ExplainJsonError(std::string(parsed.message()), *text.value));
     return ExitCode::kUsage;
   }
   request.mutable_options()->MergeFrom(context.MakeWriteOptions());

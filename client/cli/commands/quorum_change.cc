@@ -1,6 +1,6 @@
 #include "client/cli/commands/quorum_change.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <charconv>

@@ -1,5 +1,5 @@
 // Implements `cluster init --from-backup` and `cluster resume`.
-#include <fmt/core.h>
+#include <fmt/format.h>
 #include <fmt/ranges.h>
 
 #include <algorithm>

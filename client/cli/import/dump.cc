@@ -1,6 +1,6 @@
 #include "client/cli/import/dump.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <cstdlib>

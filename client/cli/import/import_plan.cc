@@ -1,6 +1,6 @@
 #include "client/cli/import/import_plan.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 

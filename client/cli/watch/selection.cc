@@ -1,6 +1,6 @@
 #include "client/cli/watch/selection.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 #include <fmt/ranges.h>
 
 #include <map>
@@ -34,7 +34,7 @@ std::set<std::string> StreamedKinds() {
   std::set<std::string> kinds;
   for (int i = 0; i < record.field_count(); ++i) {
     if (record.field(i)->number() < kFirstPrivateField) {
-      kinds.insert(KindOfField(record.field(i)->name()));
+      kinds.insert(KindOfField(std::string(record.field(i)->name())));
     }
   }
   kinds.erase("");

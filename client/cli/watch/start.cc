@@ -1,6 +1,6 @@
 #include "client/cli/watch/start.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <optional>
 

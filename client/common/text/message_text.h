@@ -32,7 +32,7 @@ inline std::string FindBadText(const google::protobuf::Message& message) {
                 ? reflection.GetRepeatedStringReference(message, field, i, &scratch)
                 : reflection.GetStringReference(message, field, &scratch);
         if (!IsUtf8(text)) {
-          return field->name();
+          return std::string(field->name());
         }
         continue;
       }
@@ -40,7 +40,7 @@ inline std::string FindBadText(const google::protobuf::Message& message) {
           FindBadText(field->is_repeated() ? reflection.GetRepeatedMessage(message, field, i)
                                            : reflection.GetMessage(message, field));
       if (!inner.empty()) {
-        return field->name() + "." + inner;
+        return std::string(field->name()) + "." + inner;
       }
     }
   }

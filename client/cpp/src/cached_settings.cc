@@ -1,6 +1,6 @@
 #include "client/cached_settings.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include "client/content_digest.h"
 

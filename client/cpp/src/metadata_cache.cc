@@ -1,6 +1,6 @@
 #include "client/metadata_cache.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <iterator>

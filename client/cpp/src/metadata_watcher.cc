@@ -1,6 +1,6 @@
 #include "client/metadata_watcher.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 #include <grpcpp/completion_queue.h>
 
 #include <algorithm>

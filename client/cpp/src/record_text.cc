@@ -1,6 +1,6 @@
 #include "client/record_text.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 #include <fmt/ranges.h>
 #include <google/protobuf/text_format.h>
 
@@ -282,7 +282,7 @@ std::string FieldsText(const google::protobuf::Message& message) {
 
 std::string RecordKind(const v1::MetadataRecord& record) {
   const FieldDescriptor* field = FieldOfKind(record);
-  std::string kind = field == nullptr ? "unknown" : field->name();
+  std::string kind = field == nullptr ? "unknown" : std::string(field->name());
   std::replace(kind.begin(), kind.end(), '_', '-');
   return kind;
 }

@@ -1,6 +1,6 @@
 #include "client/stream_assembler.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <utility>

@@ -1,6 +1,6 @@
 #include "client/transport_security.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <utility>
 

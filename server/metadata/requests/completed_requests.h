@@ -39,7 +39,7 @@ uint64_t BodyHash(Request request) {
   options.clear_wait_timeout();
   options.clear_wait_count();
   options.clear_wait_broker_ids();
-  const std::string& name = request.GetDescriptor()->full_name();
+  const std::string_view name = request.GetDescriptor()->full_name();
   return Hash64(request.SerializeAsString(), Hash64(name, 0));
 }
 

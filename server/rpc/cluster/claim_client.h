@@ -12,7 +12,7 @@
 #include "server/net/host_lookup.h"
 #include "server/raft/voter_set.h"
 #include "server/rpc/peer/peer_channels.h"
-#include "server/rpc/transport/callback_threads.h"
+#include "server/rpc/compat/callback_threads.h"
 
 namespace kvorum::rpc {
 

@@ -7,7 +7,7 @@
 
 #include "server/base/time.h"
 #include "server/rpc/peer/peer_channels.h"
-#include "server/rpc/transport/callback_threads.h"
+#include "server/rpc/compat/callback_threads.h"
 
 namespace kvorum::rpc {
 

@@ -12,7 +12,7 @@
 #include "server/node/ports.h"
 #include "server/rpc/peer/fetch_stream.h"
 #include "server/rpc/peer/peer_channels.h"
-#include "server/rpc/transport/callback_threads.h"
+#include "server/rpc/compat/callback_threads.h"
 #include "server/runtime/node_runner.h"
 
 namespace kvorum::rpc {

@@ -36,6 +36,7 @@ ConnectionAcceptor::Handler HandOver(grpc::ServerBuilder& builder,
     SetSocketOptions(fd);
     grpc::experimental::ExternalConnectionAcceptor::NewConnectionParameters connection;
     connection.fd = fd;
+    connection.listener_fd = fd;  // gRPC 1.83 rejects -1, but does not use the descriptor
     target->HandleNewConnection(&connection);
   };
 }

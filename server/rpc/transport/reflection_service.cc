@@ -35,7 +35,7 @@ google::protobuf::FileDescriptorProto ReflectionV1File() {
 // `file` and everything it imports, imports last; each once.
 void AddWithImports(const FileDescriptor& file, std::set<std::string>& seen,
                     reflection::FileDescriptorResponse& response) {
-  if (!seen.insert(file.name()).second) {
+  if (!seen.emplace(file.name()).second) {
     return;
   }
   google::protobuf::FileDescriptorProto proto;
@@ -88,7 +88,7 @@ ReflectionService::ReflectionService(std::vector<std::string> services)
   KVORUM_CHECK(v1_file != nullptr, "no descriptor for {}", kReflectionV1Method);
   for (const FileDescriptor* file : {grpc::health::v1::HealthCheckRequest::descriptor()->file(),
                                      v1_file, ServerReflectionRequest::descriptor()->file()}) {
-    services_.push_back(file->service(0)->full_name());
+    services_.emplace_back(file->service(0)->full_name());
   }
   // The same two steps by which the generated base class has added method 0.
   using Handler =

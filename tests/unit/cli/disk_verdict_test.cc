@@ -1,6 +1,6 @@
 #include "client/cli/bench/disk_verdict.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 #include <gtest/gtest.h>
 
 namespace kvorum::client::cli {

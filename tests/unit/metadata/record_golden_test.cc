@@ -264,7 +264,7 @@ TEST(RecordGoldenTest, EveryKindOfRecordHasASample) {
   const auto samples = SampleRecords();
   const auto* oneof = v1::MetadataRecord::descriptor()->FindOneofByName("record");
   for (int i = 0; i < oneof->field_count(); ++i) {
-    EXPECT_TRUE(samples.contains(oneof->field(i)->name())) << oneof->field(i)->name();
+    EXPECT_TRUE(samples.contains(std::string(oneof->field(i)->name()))) << oneof->field(i)->name();
   }
 }
 

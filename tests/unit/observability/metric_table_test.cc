@@ -5,6 +5,7 @@
 #include "server/observability/metric_table.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 

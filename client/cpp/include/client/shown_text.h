@@ -1,6 +1,6 @@
 #pragma once
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <string>
 #include <string_view>
@@ -36,7 +36,10 @@ decltype(auto) Show(const T& value) {
 // that only `format` begins lines.
 template <typename... Args>
 std::string Format(fmt::format_string<Shown<Args>...> format, const Args&... args) {
-  return fmt::vformat(fmt::string_view(format), fmt::make_format_args(Show(args)...));
+  // make_format_args takes only named values.
+  return [&format](const auto&... shown) {
+    return fmt::vformat(fmt::string_view(format), fmt::make_format_args(shown...));
+  }(Show(args)...);
 }
 
 }  // namespace kvorum::client

@@ -1,4 +1,4 @@
-#include "server/rpc/transport/callback_threads.h"
+#include "server/rpc/compat/callback_threads.h"
 
 #include <grpcpp/client_context.h>
 #include <grpcpp/create_channel.h>

@@ -1,4 +1,4 @@
-#include "server/rpc/transport/poller_warmer.h"
+#include "server/rpc/compat/poller_warmer.h"
 
 #include <grpcpp/client_context.h>
 #include <grpcpp/support/byte_buffer.h>

@@ -1,6 +1,6 @@
-#include "server/rpc/transport/library_setup.h"
+#include "server/rpc/compat/library_setup.h"
 
-#include <google/protobuf/stubs/logging.h>
+#include <google/protobuf/stubs/common.h>
 #include <grpc/support/log.h>
 
 #include <atomic>
@@ -10,6 +10,19 @@
 
 #include "absl/synchronization/mutex.h"
 #include "server/base/log.h"
+#include "server/rpc/compat/grpc_version.h"
+
+// Protobuf from version 22 and gRPC from 1.65 log through Abseil.
+#define KVORUM_PROTOBUF_HAS_LOG_HOOK (GOOGLE_PROTOBUF_VERSION < 4022000)
+#define KVORUM_GRPC_HAS_LOG_HOOK (GRPC_CPP_VERSION_MAJOR == 1 && GRPC_CPP_VERSION_MINOR < 65)
+#if KVORUM_PROTOBUF_HAS_LOG_HOOK
+#include <google/protobuf/stubs/logging.h>
+#else
+#include "absl/log/globals.h"
+#include "absl/log/initialize.h"
+#include "absl/log/log_sink.h"
+#include "absl/log/log_sink_registry.h"
+#endif
 
 namespace kvorum::rpc {
 namespace {
@@ -50,23 +63,40 @@ bool NoteHandshake(std::string_view message) {
   return true;
 }
 
-void OnGrpcLine(gpr_log_func_args* line) {
-  if (NoteHandshake(line->message)) {
+void LogGrpcLine(std::string_view message, bool is_error) {
+  if (NoteHandshake(message)) {
     return;
   }
-  const LogLevel level =
-      line->severity == GPR_LOG_SEVERITY_ERROR ? LogLevel::kWarning : LogLevel::kDebug;
+  const LogLevel level = is_error ? LogLevel::kWarning : LogLevel::kDebug;
   if (IsLogEnabled(level) && MayLog()) {
-    LogLine(level, "grpc", line->message);
+    LogLine(level, "grpc", message);
   }
 }
 
+#if KVORUM_GRPC_HAS_LOG_HOOK
+void OnGrpcLine(gpr_log_func_args* line) {
+  LogGrpcLine(line->message, line->severity == GPR_LOG_SEVERITY_ERROR);
+}
+#endif
+
+#if KVORUM_PROTOBUF_HAS_LOG_HOOK
 void OnProtobufLine(google::protobuf::LogLevel, const char*, int, const std::string& message) {
   // Malformed messages of clients, answered by gRPC.
   if (IsLogEnabled(LogLevel::kDebug) && MayLog()) {
     LogLine(LogLevel::kDebug, "protobuf", message);
   }
 }
+#else
+class AbseilSink final : public absl::LogSink {
+ public:
+  void Send(const absl::LogEntry& line) override {
+    // Protobuf's errors are about malformed messages of clients, which gRPC answers.
+    const bool is_protobuf = line.source_filename().find("protobuf") != std::string_view::npos;
+    LogGrpcLine(line.text_message(),
+                !is_protobuf && line.log_severity() >= absl::LogSeverity::kError);
+  }
+};
+#endif
 
 }  // namespace
 
@@ -75,8 +105,20 @@ int64_t TlsHandshakeFailures() { return handshake_failures; }
 void SetUpLibraries() {
   // What they have to say goes to our log instead of stderr, at most a few lines a second: much of
   // it is provoked by what strangers send.
+#if KVORUM_GRPC_HAS_LOG_HOOK
   gpr_set_log_function(&OnGrpcLine);
+#endif
+#if KVORUM_PROTOBUF_HAS_LOG_HOOK
   google::protobuf::SetLogHandler(&OnProtobufLine);
+#else
+  [[maybe_unused]] static const AbseilSink* const sink = [] {
+    absl::InitializeLog();
+    absl::SetStderrThreshold(absl::LogSeverityAtLeast::kFatal);
+    auto* created = new AbseilSink;
+    absl::AddLogSink(created);
+    return created;
+  }();
+#endif
   // Debian's Abseil is built with assertions on, and then every absl::Mutex, of which gRPC takes
   // dozens per call, keeps a graph of who holds what.
   absl::SetMutexDeadlockDetectionMode(absl::OnDeadlockCycle::kIgnore);

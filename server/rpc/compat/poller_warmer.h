@@ -8,7 +8,7 @@
 #include <thread>
 
 #include "server/base/mutex.h"
-#include "server/rpc/transport/callback_threads.h"
+#include "server/rpc/compat/callback_threads.h"
 
 namespace kvorum::rpc {
 

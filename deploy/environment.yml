@@ -1,0 +1,33 @@
+# The compiler and libraries that build Kvorum on any x86-64 Linux with glibc 2.34 or later.
+#   conda env create -f deploy/environment.yml    (mamba and micromamba work too)
+#   conda activate kvorum
+name: kvorum
+channels:
+  - conda-forge
+  - nodefaults
+dependencies:
+  - gxx_linux-64=16.2
+  - sysroot_linux-64=2.34
+  - cmake=4.4
+  - ninja=1.13
+  - ccache=4.14
+  - lld=22.1
+  - pkg-config=0.29
+  - libgrpc=1.83
+  - libprotobuf=7.35
+  - rocksdb=11.8
+  - openssl=3.6
+  - zlib=1.3
+  - fmt=12.1
+  - spdlog=1.17
+  - cli11=2.7
+  - prometheus-cpp=1.3
+  - cpp-httplib=0.43
+  - xxhash=0.8
+  - jemalloc=5.3
+  - nlohmann_json=3.12
+  - tomlplusplus=3.3
+  - asio=1.36
+  - gtest=1.17
+  - gmock=1.17
+  - benchmark=1.9
