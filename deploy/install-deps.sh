@@ -1,24 +1,37 @@
 #!/usr/bin/env bash
-# Installs every Debian 12 package Kvorum needs, by apt; nothing else is ever needed by hand.
+# Installs the packages that Kvorum needs on Debian 12 or 13, with apt.
 #   deploy/install-deps.sh            to build and run
 #   deploy/install-deps.sh --test     also what the tests and benchmarks use
 #   deploy/install-deps.sh --java     only what builds and runs the Java client
 #   deploy/install-deps.sh --kafka    only what fetches and runs Apache Kafka
 #   deploy/install-deps.sh --runtime  only what the built binaries link (for images)
-# Does nothing when everything is there already.
+# Does nothing if everything is installed. In an active conda environment that was created from
+# deploy/environment.yml, the compiler and the libraries come from that environment.
 set -euo pipefail
 
 runtime=(
     libgrpc++1.51 libprotobuf32 librocksdb7.8 libspdlog1.10 libfmt9 libxxhash0 libjemalloc2
     libprometheus-cpp-core1.0 libssl3 libcpp-httplib0.11 libre2-9
 )
+system=$(sed -nE 's/^(ID|VERSION_ID)="?([^"]*)"?$/\1=\2/p' /etc/os-release 2>/dev/null | sort | cut -d= -f2 | xargs) || true
+if [[ $system == "debian 13" ]]; then
+    runtime=(
+        libgrpc++1.51t64 libprotobuf32t64 librocksdb9.10 libspdlog1.15 libfmt10 libxxhash0 libjemalloc2
+        libprometheus-cpp-core1.0 libssl3t64 libcpp-httplib0.18 libre2-11
+    )
+fi
 build=(
     g++ cmake ninja-build ccache lld pkg-config git python3 dpkg-dev
     libgrpc++-dev protobuf-compiler-grpc libprotobuf-dev protobuf-compiler
     libabsl-dev librocksdb-dev libspdlog-dev libfmt-dev libcli11-dev prometheus-cpp-dev libxxhash-dev
     libjemalloc-dev libtomlplusplus-dev libssl-dev libcpp-httplib-dev nlohmann-json3-dev
-    libasio-dev libre2-dev
+    libasio-dev libre2-dev libgtest-dev libgmock-dev libbenchmark-dev
 )
+in_conda=0
+if [[ -e ${CONDA_PREFIX:-/nonexistent}/include/grpcpp/grpcpp.h && -e $CONDA_PREFIX/include/rocksdb/db.h ]]; then
+    in_conda=1
+    build=()
+fi
 # libgrpc-java does not depend on the libraries that it needs.
 java=(
     default-jdk-headless maven libmaven-{antrun,compiler,install,jar,resources}-plugin-java
@@ -29,7 +42,7 @@ java=(
 testing=(
     "${java[@]}" junit4 checkstyle openssl
     zsh fish zookeeper
-    libgtest-dev libgmock-dev libbenchmark-dev python3-grpcio python3-protobuf
+    python3-grpcio python3-protobuf
     python3-pip python3-setuptools python3-venv python3-wheel
     clang libclang-rt-14-dev llvm clang-format clang-tidy shellcheck flake8 mypy python3-typeshed curl
     etcd-server etcd-client xfsprogs prometheus lintian python3-yaml iproute2 socat
@@ -41,7 +54,7 @@ command -v npm >/dev/null || testing+=(npm)
 command -v go >/dev/null || testing+=(golang-go)
 
 case "${1:-}" in
-    "") wanted=("${build[@]}" libgtest-dev libgmock-dev libbenchmark-dev) ;;
+    "") wanted=("${build[@]}") ;;
     --test) wanted=("${build[@]}" "${testing[@]}") ;;
     --java) wanted=("${java[@]}") ;;
     --kafka) wanted=(default-jre-headless maven) ;;
@@ -62,9 +75,26 @@ if ((${#missing[@]} == 0)); then
     exit 0
 fi
 
-if ! command -v apt-get >/dev/null; then
-    echo "apt-get is missing: Kvorum builds on Debian 12 (bookworm). Needed: ${missing[*]}" >&2
-    exit 1
+if [[ $system != debian\ 1[23] ]]; then
+    if [[ ${1-} == --kafka ]] && command -v java >/dev/null && { [[ -n ${KAFKA_HOME-} ]] || command -v mvn >/dev/null; }; then
+        exit 0
+    elif [[ ${1-} == --kafka || ${1-} == --java ]]; then
+        echo "install-deps: install a JDK, version 17 or later, and Maven." >&2
+        exit 1
+    elif ((in_conda)) && [[ ${1-} == --test ]]; then
+        echo "install-deps: tests skip or fail without the equivalents of these Debian packages: ${missing[*]}" >&2
+        exit 0
+    elif [[ ${KVORUM_USE_APT-} != 1 ]]; then
+        cat >&2 <<'TEXT'
+install-deps: system packages are supported on Debian 12 and 13 only. On this system, run
+
+    conda env create -f deploy/environment.yml    # or mamba, or micromamba
+    conda activate kvorum
+
+and try again. On a system that is derived from Debian, KVORUM_USE_APT=1 tries Debian's package names.
+TEXT
+        exit 1
+    fi
 fi
 sudo=()
 if ((EUID != 0)); then

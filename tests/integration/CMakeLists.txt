@@ -50,6 +50,10 @@ list(JOIN plaintext ":" plaintext)
 add_test(NAME secured_test COMMAND integration_test --gtest_filter=${secured}-${plaintext})
 set_tests_properties(secured_test PROPERTIES LABELS slow TIMEOUT 1200 RUN_SERIAL TRUE
                                              ENVIRONMENT KVORUM_TEST_SECURE=1)
+add_test(NAME secured_short_test
+         COMMAND integration_test --gtest_filter=BrokerTest.*:FailoverTest.*:MembershipTest.*)
+set_tests_properties(secured_short_test PROPERTIES LABELS integration TIMEOUT 400
+                                                   ENVIRONMENT KVORUM_TEST_SECURE=1)
 # The same storm for longer, over a hundred brokers.
 add_test(NAME propagation_storm_test
          COMMAND integration_test --gtest_filter=PropagationTest.EveryAnswerIsTrue*)

@@ -16,6 +16,7 @@ function(kvorum_sim_seeds name count)
     math(EXPR count "${count} / 20")  # a run takes many times as long
   endif()
   kvorum_sim_test(${name} $<TARGET_FILE:kvorum_sim> --seeds ${count} --jobs 2 ${ARGN})
+  set_tests_properties(${name} PROPERTIES PROCESSORS 2)
 endfunction()
 kvorum_sim_seeds(sim_seeds 1500 --base 1)
 kvorum_sim_seeds(sim_short_runs 1000 --base 1000000 --seconds 8)

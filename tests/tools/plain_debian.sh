@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
 # Runs the README's two commands as a newcomer would: a fresh clone of HEAD in a container of plain
-# Debian 12, which has nothing that a developer's machine has gathered. Says how long each took.
+# Debian, which has nothing that a developer's machine has gathered. Says how long each took.
 #   tests/tools/plain_debian.sh              both commands
 #   tests/tools/plain_debian.sh quickstart   from the clone to the live stream only
 # Needs podman or docker, and the image debian:bookworm-slim or a registry that has it.
+# DEBIAN_RELEASE=trixie selects Debian 13.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 
@@ -27,7 +28,7 @@ git clone --quiet --no-hardlinks . "$clone"
 # One container for both commands, as on a newcomer's machine. The host's network, so that apt reaches
 # what the host reaches; tests that mount file systems of their own need the privileges.
 "$engine" run --rm --interactive --privileged --network=host --volume "$clone:/kvorum" \
-    docker.io/library/debian:bookworm-slim bash -s -- "${commands[@]}" <<'SCRIPT'
+    "docker.io/library/debian:${DEBIAN_RELEASE:-bookworm}-slim" bash -s -- "${commands[@]}" <<'SCRIPT'
 set -e
 cd /kvorum
 for command in "$@"; do
