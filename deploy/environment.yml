@@ -18,6 +18,7 @@ dependencies:
   - rocksdb=11.8
   - openssl=3.6
   - zlib=1.3
+  - re2=2025.11
   - fmt=12.1
   - spdlog=1.17
   - cli11=2.7

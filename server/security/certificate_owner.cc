@@ -11,6 +11,7 @@
 #include "client/common/tls/subject.h"
 #include "server/base/errors.h"
 #include "server/base/wildcard.h"
+#include "absl/strings/ascii.h"
 
 namespace kvorum::rpc {
 namespace {
@@ -32,8 +33,6 @@ std::vector<std::string> FieldsOf(const tls::Certificate& certificate, Principal
   return {};
 }
 
-bool IsControl(char c) { return (c >= 0 && c < ' ') || c == '\x7f'; }
-
 // Returns why `name` is not a valid principal name, or an empty string.
 std::string_view FaultOfName(std::string_view name) {
   if (name.empty()) {
@@ -42,7 +41,7 @@ std::string_view FaultOfName(std::string_view name) {
   if (name.size() > kMaxNameBytes) {
     return "is longer than 249 bytes";
   }
-  if (!IsUtf8(name) || std::any_of(name.begin(), name.end(), IsControl) ||
+  if (!IsUtf8(name) || std::any_of(name.begin(), name.end(), absl::ascii_iscntrl) ||
       name.find("\xc2\x85") != std::string_view::npos) {  // U+0085 is also a line break
     return "has control characters";
   }
