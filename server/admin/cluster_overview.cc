@@ -17,7 +17,7 @@
 namespace kvorum {
 namespace {
 
-// Short: a stop waits for them, and so does who looks.
+// These timeouts are short, because both shutdown and the viewer wait for them.
 constexpr Duration kFetchLimit = std::chrono::milliseconds(1500);
 constexpr Duration kCheckLimit = std::chrono::milliseconds(1000);
 
@@ -28,7 +28,7 @@ bool IsLeaders(const Overview& overview) {
   return overview.has_quorum() && header.leader_id() == header.node_id();
 }
 
-// Asks the other voters that `own` names, all at once. Those that do not answer are left out.
+// Fetches overviews in parallel from the other voters in `own`, omitting those that do not answer.
 std::vector<Overview> FetchOthers(const Overview& own, NodeId self, rpc::Security& security) {
   std::vector<std::future<absl::StatusOr<Overview>>> calls;
   for (const v1::ReplicaStatus& voter : own.quorum().voters()) {
@@ -54,7 +54,7 @@ std::vector<Overview> FetchOthers(const Overview& own, NodeId self, rpc::Securit
   return others;
 }
 
-// Looks for the other voters, all at once.
+// Probes the other voters in parallel and adds the results to `out`.
 void AddVoters(NodeId self, const std::shared_ptr<rpc::Security>& security, Overview& out) {
   std::vector<std::pair<int32_t, std::future<absl::Status>>> checks;
   for (const v1::ReplicaStatus& voter : out.quorum().voters()) {

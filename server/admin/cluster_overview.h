@@ -14,20 +14,20 @@ namespace kvorum {
 // Returns the result of the health model for the other fields of `overview`.
 v1::HealthReport HealthOf(const v1::GetOverviewResponse& overview);
 
-// What the page shows: what the leader knows, fetched by whichever controller is asked. Without a
-// leader, what this one knows and which of the others are there. Owned by the composition root; any
-// thread.
+// Provides the web UI's overview, which any controller fetches from the leader. Without a leader,
+// it reports this controller's own view and which other voters are reachable. Owned by the
+// composition root. Thread-safe.
 class ClusterOverview {
  public:
-  // `runner` outlives this, and is started before it is asked.
+  // `runner` must outlive this object and be started before the first request.
   ClusterOverview(NodeRunner& runner, NodeId self, std::shared_ptr<rpc::Security> security);
 
-  // For the other controllers: what this one knows. Does not block.
+  // Passes this controller's own overview to `done`, for another controller. Does not block.
   void AskOwn(OverviewMaker::Done done) { own_.Ask(std::move(done)); }
-  // Blocks for some seconds at most.
+  // Returns the overview to display. Blocks for at most a few seconds.
   absl::StatusOr<v1::GetOverviewResponse> Get() { return shown_.Get(); }
 
-  // From then on who asks is told that the controller stops. Idempotent.
+  // Makes later requests fail because the controller is stopping. Idempotent.
   void Stop();
 
  private:
@@ -36,7 +36,7 @@ class ClusterOverview {
   const NodeId self_;
   const std::shared_ptr<rpc::Security> security_;
   OverviewMaker own_;
-  OverviewMaker shown_;  // asks own_: stops first
+  OverviewMaker shown_;  // uses own_, so it must stop first
 };
 
 }  // namespace kvorum

@@ -9,7 +9,7 @@
 namespace kvorum {
 namespace {
 
-// With the rest it must fit into the 4 MiB that a client takes by default.
+// The whole response must fit into a client's default limit of 4 MiB.
 constexpr size_t kMaxLogBytes = size_t{2} << 20;
 
 }  // namespace

@@ -8,8 +8,8 @@
 
 namespace kvorum {
 
-// What the controller `self` answers to DiagnosisService; `metrics`: what its /metrics says now.
-// Any thread.
+// Builds the DiagnosisService response of controller `self`. `metrics` is the current content of
+// its /metrics. Thread-safe.
 v1::DiagnoseResponse Diagnose(const ServerConfig& config, const v1::DescribeNodeResponse& self,
                               std::string metrics);
 

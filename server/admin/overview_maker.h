@@ -11,8 +11,8 @@
 
 namespace kvorum {
 
-// Makes an overview when somebody asks and the last one is old, one at a time on a thread of its
-// own: however many look, it costs as much as for one, and nothing while nobody does. Any thread.
+// Builds an overview on request if the cached one is stale, one at a time on its own thread. The
+// cost is therefore independent of the number of viewers, and zero without any. Thread-safe.
 class OverviewMaker {
  public:
   static constexpr Duration kFreshFor = std::chrono::milliseconds(900);
@@ -25,18 +25,18 @@ class OverviewMaker {
   OverviewMaker(const OverviewMaker&) = delete;
   OverviewMaker& operator=(const OverviewMaker&) = delete;
 
-  // `done` comes once, in the call or on the maker's thread. Unavailable: stopped.
+  // Calls `done` once, either inline or on the maker's thread. It receives Unavailable after Stop.
   void Ask(Done done) EXCLUDES_LOCK(mutex_);
-  // The same, for who can wait.
+  // Like Ask, but blocks and returns the result.
   absl::StatusOr<v1::GetOverviewResponse> Get();
 
-  // Waits for the one that is being made. Idempotent.
+  // Waits for the overview in progress and stops the thread. Idempotent.
   void Stop() EXCLUDES_LOCK(mutex_);
 
  private:
   void Run() EXCLUDES_LOCK(mutex_);
   bool IsFresh() const REQUIRES_LOCK(mutex_);
-  // The last one, as old as it is now.
+  // Returns the cached overview with its current age.
   v1::GetOverviewResponse Last() const REQUIRES_LOCK(mutex_);
 
   const Make make_;
@@ -46,7 +46,7 @@ class OverviewMaker {
   v1::GetOverviewResponse last_ GUARDED_BY(mutex_);
   TimePoint made_at_ GUARDED_BY(mutex_) = kNever;
   bool is_stopped_ GUARDED_BY(mutex_) = false;
-  std::thread thread_;  // last: it uses the rest
+  std::thread thread_;  // last, because it uses the other members
 };
 
 }  // namespace kvorum

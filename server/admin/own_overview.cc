@@ -25,22 +25,22 @@ namespace {
 constexpr auto kPatience = std::chrono::milliseconds(800);
 constexpr size_t kMaxBrokers = 100;
 constexpr int kMaxPartitions = 100;
-constexpr int32_t kMaxLookedAt = 200'000;  // partitions, of topics that have some to show
+constexpr int32_t kMaxLookedAt = 200'000;  // partitions, in topics that have any to report
 constexpr int kMaxCommits = 30;            // of each of these
-// What programs write all the time must not hide what people did once.
+// Frequent automatic writes must not displace rare changes by operators from the list.
 constexpr std::array kOften = {v1::THING_KIND_ENTRY, v1::THING_KIND_PARTITION};
 constexpr std::array kSeldom = {
     v1::THING_KIND_TOPIC,   v1::THING_KIND_BROKER, v1::THING_KIND_CONFIG,     v1::THING_KIND_QUOTA,
     v1::THING_KIND_ACL,     v1::THING_KIND_BLOCK,  v1::THING_KIND_CREDENTIAL, v1::THING_KIND_VOTERS,
     v1::THING_KIND_FEATURE, v1::THING_KIND_LEADER};
-constexpr int kMaxChanges = 5;  // of one commit
+constexpr int kMaxChanges = 5;  // per commit
 constexpr int kMaxObservers = 32;
 constexpr size_t kMaxTextBytes = 300;
 constexpr auto kHistory = std::chrono::minutes(15);
 
 using Overview = v1::GetOverviewResponse;
 
-// What brokers told the active controller lately.
+// The latest report of a broker to the active controller.
 struct BrokerNews {
   BrokerId id;
   std::optional<Offset> applied;
@@ -73,7 +73,7 @@ std::future<NodeNews> AskNode(NodeRunner& runner) {
   return answer->get_future();
 }
 
-// Asks as the node itself, which may know all.
+// Sends a request as the node itself, which is authorized to read everything.
 template <typename Response, typename Request, typename Handler>
 std::future<absl::StatusOr<Response>> Ask(NodeRunner& runner, Lane lane, Request request,
                                           Handler handle) {
@@ -105,13 +105,13 @@ bool IsAvailable(Overview::Broker::State state) {
   return state == Overview::Broker::STATE_ACTIVE || state == Overview::Broker::STATE_DRAINED;
 }
 
-// A broker as far as its place in the list depends on it.
+// The properties of a broker that determine its position in the list.
 struct RankedBroker {
   const Broker* broker;
-  const BrokerNews* news;  // null: none
+  const BrokerNews* news;  // null if there is no report
   BrokerLoad load;
 
-  // Smaller: to be shown first.
+  // Returns the sort key. Brokers with smaller keys are shown first.
   auto rank() const {
     const bool rejects = news != nullptr && !news->rejection.empty();
     const int64_t applied =
@@ -187,7 +187,7 @@ void AddPartitions(const TopicsImage& topics, Overview& out) {
           continue;
         }
         --left;
-        // The others were added by the first round.
+        // Leaderless partitions were already added in the first pass.
         if (trait == PartitionTrait::kLeaderless ||
             !HasTrait(topic, it->partition, PartitionTrait::kLeaderless)) {
           AddPartition(topic, it->index, it->partition, out);
@@ -199,7 +199,8 @@ void AddPartitions(const TopicsImage& topics, Overview& out) {
 
 using Commits = std::map<int64_t, v1::CommitSummary, std::greater<>>;  // by offset, newest first
 
-// A commit may be in both lists, with the changes of its kinds.
+// Merges `listed` into `commits`. A commit can appear in both lists, each time with the changes of
+// that list's kinds.
 void Gather(v1::ListCommitsResponse listed, Commits& commits) {
   for (v1::CommitSummary& commit : *listed.mutable_commits()) {
     const auto [known, is_new] = commits.try_emplace(commit.offset(), std::move(commit));

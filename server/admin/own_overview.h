@@ -6,9 +6,10 @@
 
 namespace kvorum {
 
-// What the node of `runner` knows by itself: of brokers and partitions all that matters if it
-// leads. Blocks for a second or two at most; what is not answered by then is left out. On the
-// node's loop it costs as much as a scrape; partitions are looked through on the calling thread.
+// Builds an overview from the local state of `runner`'s node. The data on brokers and partitions is
+// complete only on the leader. Blocks for at most about two seconds and omits results that arrive
+// later. It costs the node loop as much as a scrape, because partitions are scanned on the calling
+// thread.
 v1::GetOverviewResponse MakeOwnOverview(NodeRunner& runner, NodeId self);
 
 }  // namespace kvorum

@@ -8,12 +8,12 @@
 
 namespace kvorum {
 
-// The answer of /metrics: `page`, and what every kvorumd says beside it, whether it takes part or
-// waits: its release, who it is, its certificates, its process. Any thread.
+// Returns the /metrics response, which is `page` plus the metrics that every kvorumd exports even
+// while it waits to join: release, identity, certificates and process statistics. Thread-safe.
 HttpEndpoint::Answer AnswerScrape(const ServerConfig& config, const rpc::Security& security,
                                   const v1::DescribeNodeResponse& self, MetricSnapshot page);
 
-// That of a controller which waits: why it does, too.
+// Returns the /metrics response of a waiting controller, including the reason for the wait.
 HttpEndpoint::Answer AnswerScrapeOfWaiting(const ServerConfig& config,
                                            const rpc::Security& security,
                                            const v1::DescribeNodeResponse& self,

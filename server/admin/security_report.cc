@@ -15,7 +15,7 @@ bool IsLoopback(const HostPort& address) {
   return address.host == "localhost" || address.host == "::1" || address.host.starts_with("127.");
 }
 
-// Absent: nobody has said so yet.
+// Returns nullopt if the node id has not been assigned yet.
 std::optional<NodeId> NodeIdOf(const ServerConfig& config) {
   const absl::StatusOr<MetaProperties> properties = ReadMetaProperties(config.data_dir);
   if (properties.ok()) {

@@ -8,13 +8,14 @@
 
 namespace kvorum {
 
-// What an operator must hear of a node that others reach without a certificate; empty: nothing.
+// Returns a warning if other hosts can reach this node without a certificate, and otherwise an
+// empty string.
 std::string OpenDoorWarning(const ServerConfig& config);
 
-// The share of /metrics. Any thread.
+// Adds the security metrics to `page`. Thread-safe.
 void AddSecurity(const rpc::Security& security, MetricSnapshot& page);
 
-// How the connections of a node with these settings are protected.
+// Returns the connection security options for `config`.
 rpc::Security::Options SecurityOptionsOf(const ServerConfig& config);
 
 }  // namespace kvorum

@@ -78,7 +78,7 @@ void BrokerCheck::OnRegistered(int64_t epoch, bool is_answer_lost) {
 
 void BrokerCheck::OnRegistrationRefused(v1::ErrorReason reason, const std::string& message) {
   if (reason == v1::DUPLICATE_BROKER_REGISTRATION) {
-    card_.Postpone();  // it has to wait for the session of the incarnation before
+    card_.Postpone();  // it must wait for the previous incarnation's session to end
   } else if (reason == v1::INVALID_REGISTRATION || reason == v1::INVALID_REQUEST ||
              reason == v1::INCONSISTENT_CLUSTER_ID || reason == v1::UNSUPPORTED_VERSION) {
     card_.Fail(Point::kRegisters, fmt::format("{}: {}", v1::ErrorReason_Name(reason), message));
@@ -188,8 +188,8 @@ void BrokerCheck::OnProcessEnded(const std::string& how) {
   if (std::exchange(has_ended_, true)) {
     return;
   }
-  // A broker without a registration has nothing to give up, and one that asked again and again may
-  // run out of time: neither gets a verdict.
+  // Two cases get no verdict: an unregistered broker has nothing to hand over, and a broker that
+  // asked repeatedly may have reached its timeout.
   if (card_.awaits(Point::kRegisters)) {
     card_.Fail(Point::kRegisters, how + " before it had an epoch");
   } else if (is_announced_ && card_.awaits(Point::kRegistersAgain)) {
@@ -213,11 +213,11 @@ void BrokerCheck::Advance(Duration elapsed, bool is_hindered) {
   }
   since_call_ += elapsed;
   card_.Advance(elapsed);
-  // What is overdue counts only against a process that is known to live, so that one that has died
-  // is blamed for that alone.
+  // Overdue reactions count only while the process is known to be alive, so that a crash is
+  // reported as a single failure.
   if ((is_announced_ && card_.awaits(Point::kRegisters)) || stream_.is_open() ||
       open_hold_count_ > 0) {
-    since_call_ = Duration::zero();  // one that is open counts
+    since_call_ = Duration::zero();  // an open call counts as activity
     FailOverdue();
   } else if (since_call_ > card_.patience()) {
     OnProcessEnded("vanished");

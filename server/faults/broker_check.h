@@ -13,21 +13,22 @@
 
 namespace kvorum::trouble {
 
-// Judges one process of a broker by its calls and their answers; its stream is StreamCheck's. Reads
-// no clock. Shared by the Stage and the taps of its calls; under the lock of the Stage.
+// Checks one broker process by its calls and their responses. StreamCheck checks its stream. It
+// reads no clock. Shared by FaultState and the interceptors, and guarded by FaultState::mutex.
 class BrokerCheck {
  public:
-  // `is_announced`: whoever started the process has said so, and will say when it has ended.
+  // `is_announced` is true if the launcher reported the start of the process and will report its
+  // exit.
   BrokerCheck(Duration session_timeout, bool is_announced);
   BrokerCheck(const BrokerCheck&) = delete;
   BrokerCheck& operator=(const BrokerCheck&) = delete;
 
-  // Whether a registration that comes over `connection` is that of the next process with this id.
+  // Returns true if a registration on `connection` comes from the next process with this id.
   bool IsOfSuccessor(const v1::RegisterBrokerRequest& request, const std::string& connection) const;
-  // Whether a call with `epoch` is of the present registration. Others are not judged.
+  // Returns true if `epoch` belongs to the current registration. Other calls are not checked.
   bool IsCurrent(int64_t epoch) const { return incarnation_.empty() || epoch == epoch_; }
 
-  // --- the broker's calls: each begins with OnCall ---
+  // --- Calls from the broker. Each begins with OnCall. ---
   void OnCall(const std::string& connection);
   void OnRegister(const v1::RegisterBrokerRequest& request);
   void OnRegistered(int64_t epoch, bool is_answer_lost);
@@ -39,17 +40,19 @@ class BrokerCheck {
   void OnHoldEnded();
   StreamCheck& stream() { return stream_; }
 
-  // --- what happens to it ---
+  // --- Events that affect the broker. ---
   void OnStepBegun(const Step& step);
-  // After the time that it got to react.
+  // Called when the broker's time to react to the step has passed.
   void OnStepOver();
   void OnLeaderChanged(int32_t leader_id, int32_t leader_epoch);
-  // It is about to lose its registration, and may learn that before OnRegistrationGone.
+  // Allows a new registration, because the broker may notice the loss of its current one before
+  // OnRegistrationGone is called.
   void PermitRegistration() { may_register_ = is_unregistered_ = true; }
   void OnRegistrationGone(int64_t epoch);
   void OnStopping() { calm_left_ = card_.patience(); }
   void OnProcessEnded(const std::string& how);
-  // `is_hindered`: trouble keeps calls from succeeding, so the time is not held against it.
+  // Advances the time. If `is_hindered`, a fault is blocking calls, so the time does not count
+  // against the broker.
   void Advance(Duration elapsed, bool is_hindered);
 
   std::optional<int64_t> epoch() const { return epoch_; }
@@ -57,10 +60,10 @@ class BrokerCheck {
   bool is_running() const { return epoch_.has_value() && !card_.is_closed(); }
   bool has_ended() const { return has_ended_; }
   bool was_asked_to_stay() const { return was_asked_to_stay_; }
-  // Whether the next step is to wait for it.
+  // Returns true if the next step must wait for this broker.
   bool needs_calm() const;
 
-  // `kinds`: those that are switched on. `is_calm` is set as if no step were under way.
+  // Returns the verdicts for the enabled `kinds`. `is_calm` ignores any step in progress.
   dev::v1::CheckBrokerResponse Report(const std::set<Kind>& kinds) const;
 
  private:
@@ -69,13 +72,13 @@ class BrokerCheck {
   const bool is_announced_;
   Scorecard card_;
   StreamCheck stream_{card_};
-  std::deque<std::string> connections_;  // the last ones of its calls
+  std::deque<std::string> connections_;  // used by its most recent calls
   std::string incarnation_;
   std::optional<int64_t> epoch_;
   bool may_register_ = true;  // as another incarnation
   bool is_unregistered_ = false;
   bool is_serving_ = false;
-  std::optional<int32_t> leader_epoch_;  // of the last answer to a heartbeat
+  std::optional<int32_t> leader_epoch_;  // from the last heartbeat response
   bool has_heartbeat_ = false;           // of this registration, answered
   int32_t awaited_leader_epoch_ = 0;
   int open_hold_count_ = 0;
@@ -84,11 +87,11 @@ class BrokerCheck {
   Duration since_heartbeat_{};
   Duration beating_for_{};  // since kHeartbeats passed
   Duration calm_left_{};
-  int goodbye_count_ = 0;  // heartbeats with want_shutdown, since it was asked to stay if it was
+  int goodbye_count_ = 0;  // want_shutdown heartbeats; restarts when asked to stay
   bool was_asked_to_stay_ = false;
   bool has_ended_ = false;
 
-  std::optional<Kind> step_;  // under way, and begun while it ran
+  std::optional<Kind> step_;  // in progress, and begun while the broker was running
   std::map<Kind, int64_t> step_counts_;
 };
 

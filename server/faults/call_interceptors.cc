@@ -14,7 +14,7 @@
 namespace kvorum::trouble {
 namespace {
 
-// Any call of a client: its answers may be late or lost.
+// Intercepts any client call, and can delay or drop its responses.
 class AnswerTap : public Interceptor {
  public:
   AnswerTap(FaultState& stage, int32_t node) : state_(stage), node_(node) {}
@@ -28,7 +28,7 @@ class AnswerTap : public Interceptor {
   }
 
  protected:
-  // May change the answer, and whether it is lost.
+  // Lets a subclass change the response and whether it is dropped.
   virtual void OnAnswer(std::string&, bool&) REQUIRES_LOCK(state_.mutex) {}
 
   FaultState& state_;
@@ -74,7 +74,7 @@ class RegisterTap final : public AnswerTap {
       return;
     }
     if (!check_->epoch().has_value()) {
-      // A step would hardly ever hit the one registration of a process.
+      // A process registers only once, so a step would rarely coincide with the registration.
       is_lost = state_.settings.kinds.contains(Kind::kLostAnswers);
       const auto is_running = [](const auto& broker) { return broker.second->is_running(); };
       state_.must_rewind |= std::none_of(state_.brokers.begin(), state_.brokers.end(), is_running);
@@ -86,7 +86,7 @@ class RegisterTap final : public AnswerTap {
   std::shared_ptr<BrokerCheck> check_;
 };
 
-// A call that a broker makes with its epoch.
+// Intercepts a call that carries a broker epoch.
 template <typename Request>
 class EpochTap : public AnswerTap {
  public:
@@ -121,13 +121,13 @@ class EpochTap : public AnswerTap {
   }
 
  protected:
-  // Both are called with the lock of the stage, and with `check_` set.
+  // Both are called with FaultState::mutex held and `check_` set.
   virtual void OnAsked() = 0;
   virtual void OnOver() {}
 
   const CallFacts call_;
   Request request_;
-  std::shared_ptr<BrokerCheck> check_;  // null: the call is not judged
+  std::shared_ptr<BrokerCheck> check_;  // null if the call is not checked
 };
 
 class HeartbeatTap final : public EpochTap<v1::HeartbeatRequest> {
@@ -140,8 +140,8 @@ class HeartbeatTap final : public EpochTap<v1::HeartbeatRequest> {
     if (check_ == nullptr || is_lost || !response.ParseFromString(bytes)) {
       return;
     }
-    // A broker that leads nothing may go at once, which would not show whether it can wait. So it
-    // first gets the answer for one that leads.
+    // A broker that leads no partition may exit at once, which would not test whether it can wait.
+    // It therefore first gets the response for a broker that still leads.
     if (response.should_shutdown() && check_->is_serving() && !check_->was_asked_to_stay() &&
         !request_.want_fence()) {
       response.set_should_shutdown(false);
@@ -217,13 +217,13 @@ class CheckTap final : public Interceptor {
   FaultState& state_;
 };
 
-// A call of RaftService: it fails while its sender is cut off.
+// Intercepts a RaftService call, and fails it while its sender is isolated.
 class RaftTap final : public Interceptor {
  public:
   explicit RaftTap(FaultState& stage) : state_(stage) {}
 
   std::optional<Reply> OnRequest(std::string& bytes) override {
-    // Every request has its header in field 1, and this one has nothing else.
+    // Every request has its header in field 1, and ReadBarrierRequest has no other field.
     if (v1::ReadBarrierRequest request; request.ParseFromString(bytes) && request.has_header()) {
       sender_ = request.header().sender().node_id();
     }

@@ -8,10 +8,10 @@
 
 namespace kvorum::trouble {
 
-// For a call to the client listener of `node`. `stage` outlives the taps.
+// Creates the interceptor for a call to the client listener of `node`. `stage` must outlive it.
 std::unique_ptr<Interceptor> MakeClientTap(FaultState& stage, int32_t node, const CallFacts& call);
 
-// For a call from one controller to another.
+// Creates the interceptor for a call from one controller to another.
 std::unique_ptr<Interceptor> MakePeerTap(FaultState& stage, const CallFacts& call);
 
 }  // namespace kvorum::trouble

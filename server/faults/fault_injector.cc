@@ -16,9 +16,8 @@ namespace {
 
 constexpr std::chrono::milliseconds kTick{50};
 constexpr std::chrono::milliseconds kBetweenSteps{500};
-constexpr std::chrono::milliseconds kForStreams{200};  // for a commit to reach them all
-// A broker that keeps some reaction due all the time holds up a step for this many session
-// timeouts.
+constexpr std::chrono::milliseconds kForStreams{200};  // for a commit to reach all streams
+// A broker that always has a reaction pending delays a step by at most this many session timeouts.
 constexpr int kMaxCalmSessions = 3;
 constexpr int kLeadAttempts = 20;
 
@@ -100,7 +99,7 @@ void FaultInjector::Run() {
 
 void FaultInjector::RunPlan() {
   FaultPlan plan(state_.settings.seed, static_cast<int32_t>(nodes_.size()), state_.settings.kinds);
-  Lead(plan.leader()).IgnoreError();  // the first step tries again, and tells
+  Lead(plan.leader()).IgnoreError();  // the first step retries and reports errors
   for (Step step = plan.Next(); BeginStep(step); step = plan.Next()) {
     print_(ToText(step));
     absl::Status status = CarryOut(step);
@@ -139,7 +138,7 @@ bool FaultInjector::BeginStep(const Step& step) {
 absl::Status FaultInjector::CarryOut(const Step& step) {
   switch (step.kind) {
     case Kind::kLeaderMoves:
-      break;  // every step ends with its leader in office
+      break;  // every step ends with its planned leader elected
     case Kind::kLeaderDown:
       return TakeLeaderDown(step);
     case Kind::kNodeBehind:
@@ -246,7 +245,7 @@ void FaultInjector::Pause(Duration time) {
   }
 }
 
-// A tick counts as kTick however long it took: a machine that stands still is no fault of a broker.
+// A tick counts as kTick however long it took, so that a stalled machine does not fail a broker.
 void FaultInjector::Tick() {
   stopped_.WaitUntil(state_.mutex, std::chrono::steady_clock::now() + kTick);
   for (const auto& [id, broker] : state_.brokers) {

@@ -15,29 +15,29 @@
 
 namespace kvorum::trouble {
 
-// Where one controller is said to listen, and where it does.
+// The advertised and the actual listeners of one controller.
 struct NodePorts {
   rpc::Listeners advertised;
   rpc::Listeners hidden;
 };
 
-// Stands in front of the controllers of `kvorumd dev --trouble` and carries out the plan of a seed.
-// Owned by DevCluster; called by the main thread, and has one of its own.
+// Proxies the controllers of `kvorumd dev --trouble` and executes the fault plan of a seed. Owned
+// by DevCluster. It is called from the main thread and runs a thread of its own.
 class FaultInjector {
  public:
   using Print = std::function<void(const std::string& line)>;
 
-  // Listens on the advertised ports of nodes 1, 2 and so on, and makes no trouble yet. Unavailable
-  // if a port is taken.
+  // Listens on the advertised ports of nodes 1, 2 and so on, without injecting faults yet. Returns
+  // Unavailable if a port is in use.
   static absl::StatusOr<std::unique_ptr<FaultInjector>> Listen(const Settings& settings,
                                                                std::vector<NodePorts> nodes);
   ~FaultInjector() { Stop(); }
   FaultInjector(const FaultInjector&) = delete;
   FaultInjector& operator=(const FaultInjector&) = delete;
 
-  // `print` gets a line for each step.
+  // Starts to execute the plan. `print` receives a line for each step.
   void Begin(Print print);
-  // Ends the step that is under way. Calls are still passed on.
+  // Ends the current step. Calls are still forwarded afterwards.
   void Stop();
 
  private:
@@ -50,9 +50,9 @@ class FaultInjector {
 
   absl::Status OpenFronts();
   void Run();
-  // Until the plan is to be rewound, or Stop.
+  // Runs the plan until it must be rewound or Stop is called.
   void RunPlan();
-  // Gives the brokers time to react to what came before. False: interrupted.
+  // Gives the brokers time to react to the previous step. Returns false if interrupted.
   bool BeginStep(const Step& step);
   absl::Status CarryOut(const Step& step);
   absl::Status TakeLeaderDown(const Step& step);
@@ -63,7 +63,7 @@ class FaultInjector {
   void CutOff(int32_t node);
   void OrderStreams(Kind kind);
 
-  // Time passes for the checks only in these two, and not while the cluster is waited for.
+  // Only these two advance the time of the checks, so waiting for the cluster does not count.
   void Pause(Duration time);
   void Tick() REQUIRES_LOCK(state_.mutex);
   bool is_interrupted() const REQUIRES_LOCK(state_.mutex) {
@@ -72,7 +72,7 @@ class FaultInjector {
 
   FaultState state_;
   const std::vector<NodePorts> nodes_;
-  std::vector<Front> fronts_;  // as `nodes_`; a node that is down has null ones
+  std::vector<Front> fronts_;  // parallel to `nodes_`; null proxies while a node is down
   Operator operator_;
   Print print_;
   CondVar stopped_;

@@ -13,7 +13,7 @@
 
 namespace kvorum::trouble {
 
-// docs/development/fault-injection.md says what each does.
+// The kinds of fault, which docs/development/fault-injection.md describes.
 enum class Kind {
   kLeaderMoves,
   kLeaderDown,
@@ -32,29 +32,30 @@ inline constexpr std::array<std::string_view, 12> kKindNames = {
     "leader-moves", "leader-down", "slow-node",      "node-behind", "lost-answers", "cut-commit",
     "cut-snapshot", "reset",       "new-generation", "go-away",     "silence",      "unregister"};
 
-// All kinds but those named. INVALID_REQUEST for an unknown name, or if none is left.
+// Returns all kinds except `names`. Fails with INVALID_REQUEST if a name is unknown or no kind
+// remains.
 absl::StatusOr<std::set<Kind>> KindsWithout(const std::vector<std::string>& names);
 
 struct Step {
   int64_t number = 0;  // from 1
   Kind kind{};
-  int32_t leader = 0;  // who leads when it is over
+  int32_t leader = 0;  // the leader after the step
   int32_t node = 0;    // who is down, slow or behind
   std::chrono::milliseconds length{};
   std::chrono::milliseconds delay{};  // of each answer of a slow node
 };
 
-// "step 3 slow-node: node 2 answers 180 ms late for 900 ms"
+// Describes a step, such as "step 3 slow-node: node 2 answers 180 ms late for 900 ms".
 std::string ToText(const Step& step);
 
-// The endless sequence of steps that a seed stands for: rounds, each with every kind once. Nodes
-// are numbered from 1, and node 1 leads at first. Owned by value; one thread.
+// Generates the endless sequence of steps for a seed, in rounds that contain every kind once. Nodes
+// are numbered from 1, and node 1 is the first leader. Not thread-safe.
 class FaultPlan {
  public:
   // REQUIRES: node_count >= 2.
   FaultPlan(uint64_t seed, int32_t node_count, std::set<Kind> kinds);
 
-  // REQUIRES: there is a kind.
+  // REQUIRES: at least one kind is enabled.
   Step Next();
   int32_t leader() const { return leader_; }  // after the last step
 

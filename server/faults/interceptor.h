@@ -13,11 +13,11 @@
 
 namespace kvorum::trouble {
 
-// Sees the messages of one relayed call, and says what becomes of each; by default they pass. Owned
-// by the call; one thread at a time.
+// Inspects the messages of one proxied call and decides how to handle each. By default it forwards
+// them. Owned by the call, and used by one thread at a time.
 class Interceptor {
  public:
-  // What the caller gets, in this order.
+  // The actions toward the caller, in the order of the fields.
   struct Reply {
     std::chrono::milliseconds delay{};
     std::optional<std::string> message;
@@ -27,12 +27,13 @@ class Interceptor {
 
   virtual ~Interceptor() = default;
 
-  // True: the controller is not called at all, and OnRequest answers.
+  // Returns true if OnRequest answers the call and the controller is not contacted.
   virtual bool is_local() const { return false; }
-  // May change the request. A reply, which must have an `end`, is sent instead of passing it on.
+  // May change the request. If it returns a reply, which must have an `end`, the request is not
+  // forwarded.
   virtual std::optional<Reply> OnRequest(std::string&) { return std::nullopt; }
   virtual Reply OnResponse(std::string response) { return {.message = std::move(response)}; }
-  // The call is ending with this status. Absent: its caller has cancelled it or is gone.
+  // Called with the final status, or with nullopt if the caller has cancelled or disconnected.
   virtual void OnEnd(const std::optional<grpc::Status>&) {}
 };
 
@@ -44,12 +45,12 @@ struct CallFacts {
 
 using TapMaker = std::function<std::unique_ptr<Interceptor>(const CallFacts&)>;
 
-// What gRPC makes of a connection that breaks: UNAVAILABLE without details.
+// Returns gRPC's status for a broken connection, which is UNAVAILABLE without details.
 inline grpc::Status BrokenConnection() {
   return {grpc::StatusCode::UNAVAILABLE, "cut off by kvorumd dev --trouble"};
 }
 
-// UNKNOWN for OK, and for an error without details.
+// Returns the error reason, or UNKNOWN if the status is OK or has no details.
 inline v1::ErrorReason ReasonOf(const grpc::Status& status) {
   return status.ok() ? v1::UNKNOWN : client::ParseStatus(status).reason;
 }

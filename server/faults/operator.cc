@@ -11,7 +11,7 @@ namespace {
 
 constexpr char kEntryNamespace[] = "kvorum-trouble";
 constexpr char kLargePrefix[] = "large/";
-// Together more than the 128 KiB of a stream's message.
+// Together the entries exceed the 128 KiB limit of a stream message.
 constexpr int kLargeEntryCount = 3;
 constexpr size_t kLargeEntryBytes = 48 << 10;
 constexpr std::chrono::seconds kCallTimeout{5};

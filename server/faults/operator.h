@@ -13,8 +13,8 @@ class ControllerClient;
 
 namespace kvorum::trouble {
 
-// What `kvorumd dev` asks of its own controllers, by the API that everybody has. Each call blocks,
-// for seconds at most. Owned by Troublemaker; one thread.
+// Sends the requests of `kvorumd dev` to its own controllers through the public API. Each call
+// blocks for at most a few seconds. Owned by FaultInjector. Not thread-safe.
 class Operator {
  public:
   // `endpoints`: the client listeners of nodes 1, 2 and so on.
@@ -23,15 +23,15 @@ class Operator {
   Operator(const Operator&) = delete;
   Operator& operator=(const Operator&) = delete;
 
-  // Returns the epoch in which `node` leads, by now or all along.
+  // Makes `node` the leader unless it already is, and returns its epoch.
   absl::StatusOr<int32_t> MakeLeader(int32_t node);
-  // OK also if the broker is not registered.
+  // Unregisters a broker. Also succeeds if it is not registered.
   absl::Status Unregister(int32_t broker_id);
 
   // Both write entries of the namespace "kvorum-trouble".
   absl::Status WriteSmallCommit();
-  // One that streams carry in parts. The first part adds entries and the last removes those of the
-  // time before, so a copy with half of it, or that has missed it, has the wrong number of entries.
+  // Writes a commit that streams deliver in parts. The first part adds entries and the last removes
+  // those of the previous call, so a copy that missed all or part of it has the wrong entry count.
   absl::Status WriteLargeCommit();
 
  private:

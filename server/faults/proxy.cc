@@ -25,7 +25,7 @@ grpc::ByteBuffer ToBuffer(const std::string& bytes) {
   return {&slice, 1};
 }
 
-// Leaves out what gRPC itself puts into each call.
+// Copies metadata, except the keys that gRPC adds to every call.
 template <typename Context, typename Add>
 void CopyMetadata(const std::multimap<grpc::string_ref, grpc::string_ref>& from, Context& to,
                   Add add) {
@@ -44,9 +44,9 @@ void CopyMetadata(const std::multimap<grpc::string_ref, grpc::string_ref>& from,
 
 }  // namespace
 
-// One call, from the caller and to the controller. Requests and responses are two chains of
-// operations; only that of the responses writes to the caller. Owns itself until both sides are
-// done. Whatever gRPC calls goes through Locked.
+// One proxied call. Requests and responses form two chains of operations, and only the response
+// chain writes to the caller. It owns itself until both sides are done. All gRPC callbacks go
+// through Locked.
 class Proxy::Call final : public grpc::ServerGenericBidiReactor,
                           public std::enable_shared_from_this<Call> {
  public:
@@ -131,7 +131,7 @@ class Proxy::Call final : public grpc::ServerGenericBidiReactor,
     }
   }
 
-  // A caller that streams may wait for the headers. Others get them with the answer.
+  // A streaming caller may wait for the headers. Other callers get them with the response.
   void PassHeaders(bool has_headers) {
     if (has_headers) {
       CopyMetadata(outgoing_.GetServerInitialMetadata(), incoming_,
@@ -223,7 +223,7 @@ absl::StatusOr<std::unique_ptr<Proxy>> Proxy::Start(const rpc::ListeningServer::
   std::unique_ptr<Proxy> proxy(new Proxy(target, std::move(make_tap)));
   grpc::ServerBuilder builder;
   rpc::ApplyListenerOptions(builder, listener);
-  // Questions about health are for the controller, too.
+  // Health checks are forwarded to the controller too.
   builder.SetOption(std::make_unique<grpc::HealthCheckServiceServerBuilderOption>(nullptr));
   builder.RegisterCallbackGenericService(proxy.get());
   KVORUM_ASSIGN_OR_RETURN(proxy->server_, rpc::ListeningServer::Start(builder, listener));

@@ -14,13 +14,13 @@
 
 namespace kvorum::trouble {
 
-// Listens in place of one listener of a controller, and passes every gRPC call on to it through a
-// Tap. It knows no service: each call is two streams of bytes, with one message under way in each,
-// so flow control reaches through. Its end closes the port and all connections. Owned by
-// Troublemaker; calls run on gRPC's callback threads.
+// Listens in place of one controller listener and forwards every gRPC call through an Interceptor.
+// It treats each call as two byte streams with one message in flight in each, so flow control works
+// end to end. Destroying it closes the port and all connections. Owned by FaultInjector. Calls run
+// on gRPC's callback threads.
 class Proxy final : private grpc::CallbackGenericService {
  public:
-  // `target` is host:port. Unavailable if `listener` cannot be listened on.
+  // Starts to forward to `target` (host:port). Returns Unavailable if `listener` cannot be bound.
   static absl::StatusOr<std::unique_ptr<Proxy>> Start(const rpc::ListeningServer::Options& listener,
                                                       const std::string& target, TapMaker make_tap);
   ~Proxy() override;

@@ -12,7 +12,7 @@ namespace {
 struct PointRow {
   const char* name;
   const char* demand;
-  std::vector<Kind> occasions = {};  // one of them is needed to exercise it; empty: none is
+  std::vector<Kind> occasions = {};  // if not empty, the check needs one of these faults
   bool is_optional = false;
 };
 

@@ -12,7 +12,7 @@
 
 namespace kvorum::trouble {
 
-// What a broker is checked for, in the order of the table in scorecard.cc.
+// The checks of a broker, in the order of the table in scorecard.cc.
 enum class Point {
   kRegisters,
   kSameIncarnation,
@@ -37,39 +37,39 @@ enum class Point {
 };
 inline constexpr size_t kPointCount = static_cast<size_t>(Point::kLeaves) + 1;
 
-// The verdicts on one broker process, and the reactions that are awaited from it. Owned by
-// BrokerCheck; under the lock of the Stage.
+// Holds the verdicts on one broker process and the reactions expected from it. Owned by BrokerCheck
+// and guarded by FaultState::mutex.
 class Scorecard {
  public:
   explicit Scorecard(Duration patience) : patience_(patience) {}
 
   void Pass(Point point);
-  // The first failure of a point stands.
+  // Fails a point. Only its first failure is kept.
   void Fail(Point point, const std::string& what);
 
-  // The point fails with `lack` unless Meet comes within the patience and `extra`. Nothing changes
-  // if it is awaited already or has failed.
+  // Fails the point with the message `lack` unless Meet is called within the reaction timeout plus
+  // `extra`. Does nothing if the point is already awaited or has failed.
   void Await(Point point, std::string lack, Duration extra = Duration::zero());
   // Passes the point if it is awaited.
   void Meet(Point point);
-  // Awaits it no more, without a verdict.
+  // Stops awaiting the point, without a verdict.
   void Excuse(Point point) { of(point).awaited.reset(); }
   bool awaits(Point point) const { return scores_[static_cast<size_t>(point)].awaited.has_value(); }
-  // Whether anything is awaited but the next acknowledgement, which nearly always is.
+  // Returns true if any reaction is awaited other than an acknowledgement, which nearly always is.
   bool awaits_reaction() const;
 
   void Advance(Duration elapsed);
-  // All that is awaited gets its whole time again.
+  // Restarts the timeouts of all awaited points.
   void Postpone();
   void FailOverdue();
-  // The broker is on its way out: from now on only kLeaves is judged.
+  // Limits further checks to kLeaves, because the broker is shutting down.
   void Close();
 
   bool is_closed() const { return is_closed_; }
   Duration patience() const { return patience_; }
   void set_step(int64_t number) { step_ = number; }
 
-  // `kinds`: those that are switched on.
+  // Adds the verdicts to `response`. `kinds` are the enabled faults.
   void Report(const std::set<Kind>& kinds, dev::v1::CheckBrokerResponse& response) const;
 
  private:
@@ -80,7 +80,7 @@ class Scorecard {
   };
   struct Score {
     int64_t pass_count = 0;
-    std::string failure;  // empty: none
+    std::string failure;  // empty unless the point has failed
     std::optional<Awaited> awaited;
   };
 
@@ -93,7 +93,7 @@ class Scorecard {
   bool is_closed_ = false;
 };
 
-// "9.0 s"
+// Formats a duration, such as "9.0 s".
 std::string SecondsText(Duration duration);
 
 }  // namespace kvorum::trouble

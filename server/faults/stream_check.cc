@@ -88,7 +88,7 @@ bool StreamCheck::CheckEnd(int64_t offset, Point point, const char* did) {
                fmt::format("{} {}, the end of a {} of which it had only the beginning", did, offset,
                            partial_->point == Point::kWholeCommits ? "commit" : "snapshot"));
   } else if (next == ends_.begin()) {
-    return false;  // from before the streams that were watched
+    return false;  // it predates the observed streams
   } else if (next == ends_.end()) {
     card_.Fail(point, fmt::format("{} {}, but was given only what is below {}", did, offset,
                                   ends_.rbegin()->first));
@@ -107,7 +107,7 @@ void StreamCheck::OnDelivered(const v1::MetadataUpdate& update) {
         BeginSnapshot();
         partial_ = PartialMessage{Point::kWholeSnapshots, hello_.start().offset()};
       } else if (ends_.empty()) {
-        snapshot_end_ = hello_.start().offset();  // it brings a state of its own
+        snapshot_end_ = hello_.start().offset();  // the broker resumes from its own state
         Reach(hello_.start());
       }
       return;
@@ -156,7 +156,7 @@ void StreamCheck::OnCommit(const v1::Commit& commit) {
     return;
   }
   if (!snapshot_end_.has_value()) {
-    snapshot_end_ = commit.to().offset();  // it went on without the snapshot that was begun
+    snapshot_end_ = commit.to().offset();  // it resumed without the incomplete snapshot
   }
   Reach(commit.to());
 }

@@ -13,15 +13,15 @@
 
 namespace kvorum::trouble {
 
-// How long a stream must be silent before its subscriber can be sure that it is dead.
+// Returns how long a stream must be silent before its subscriber can be sure that it is dead.
 Duration SureSilence(const v1::Hello& hello);
 
-// Holds what a broker says it has applied, and where it resumes, against what its streams have
-// delivered. A delivered message may not have arrived, so a broker may always have less. Owned by
-// BrokerCheck; under the lock of the Stage.
+// Compares a broker's applied offsets and resume positions with the messages that its streams
+// delivered. A broker may always be behind, because a delivered message may not have arrived. Owned
+// by BrokerCheck and guarded by FaultState::mutex.
 class StreamCheck {
  public:
-  static constexpr size_t kMaxEnds = 10'000;  // offsets below the oldest one are not judged
+  static constexpr size_t kMaxEnds = 10'000;  // offsets below the oldest are not checked
 
   explicit StreamCheck(Scorecard& card) : card_(card) {}
 
@@ -30,10 +30,10 @@ class StreamCheck {
   void OnDelivered(const v1::MetadataUpdate& update);
   void OnSilenced();
   void OnBroken(v1::ErrorReason reason);
-  // However it ended, also after OnBroken.
+  // Called when the stream ends for any reason, including after OnBroken.
   void OnClosed();
 
-  // The applied_offset of a heartbeat or an acknowledgement.
+  // Checks the applied_offset of a heartbeat or an acknowledgement.
   void OnApplied(int64_t offset);
 
   int64_t latest_stream() const { return stream_count_; }
@@ -57,8 +57,9 @@ class StreamCheck {
   };
 
   void CheckResume(const v1::SubscribeRequest& request);
-  // Whether `offset`, which the broker `did` something with, is a known end. Fails the point of the
-  // torso if it is that one's end, else `point`.
+  // Returns true if `offset` is a known end. Otherwise it fails the partial message's point if
+  // `offset` is that message's end, or else `point`. `did` names the broker's action in the
+  // failure.
   bool CheckEnd(int64_t offset, Point point, const char* did);
   void BeginSnapshot();
   void EndSnapshot(const v1::Position& position);
@@ -77,13 +78,13 @@ class StreamCheck {
   int64_t applied_ = 0;    // the highest end that was reported
   int64_t awaited_ = 0;    // by kAcknowledges
 
-  // It may have dropped its position, until it reports `snapshot_end_`.
+  // The broker may have discarded its position, until it reports `snapshot_end_`.
   bool may_start_over_ = true;
   std::optional<int64_t> snapshot_end_;
   bool is_reset_ = false;  // this stream had a Reset
   bool was_ever_reset_ = false;
 
-  // Kept only for a broker that tells how many entries it has.
+  // Entries are tracked only for a broker that reports its entry count.
   bool tells_entries_ = false;
   std::optional<std::set<EntryName>> entries_;  // at `entries_end_`; absent before a snapshot
   int64_t entries_end_ = 0;

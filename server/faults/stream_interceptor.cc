@@ -12,10 +12,11 @@ namespace kvorum::trouble {
 namespace {
 
 constexpr char kOnPurpose[] = "made up by kvorumd dev --trouble";
-// Between the last message and the break: time to do something wrong with half a commit.
+// The delay between the last message and the disconnect, in which a faulty broker can apply a
+// partial commit.
 constexpr std::chrono::milliseconds kLinger{300};
-// Trouble that lasts until a subscriber reacts is lifted after this many times the patience of the
-// check, so that one that never does can go on.
+// A fault that lasts until the subscriber reacts ends after this many reaction timeouts, so that a
+// subscriber that never reacts can continue.
 constexpr int kPatiences = 2;
 
 }  // namespace
@@ -58,8 +59,8 @@ std::optional<Interceptor::Reply> StreamInterceptor::BeginSequel(v1::SubscribeRe
             v1::GENERATION_MISMATCH, fmt::format("begin anew with a snapshot ({})", kOnPurpose)))};
   }
   if (kind == Kind::kReset || kind == Kind::kCutSnapshot) {
-    // The controller answers a position of another filter with Reset and a snapshot. The sequel is
-    // spent with the Hello: this controller may still refuse the stream.
+    // The controller answers a position of another filter with Reset and a snapshot. The follow-up
+    // fault is consumed only at Hello, because this controller may still refuse the stream.
     request.set_resume_filter_id(request.resume_filter_id() + 1);
     sequel_ = kind;
     return std::nullopt;
@@ -86,7 +87,7 @@ Interceptor::Reply StreamInterceptor::OnResponse(std::string bytes) {
     return GoAway();
   }
   if (IsOrdered(Kind::kNodeBehind) && node_ != state_.cut_off_node && state_.cut_off_node != 0) {
-    // With what the node behind lacks: the subscriber may try that one next.
+    // Deliver data that the lagging node lacks, because the subscriber may try that node next.
     Reply reply = Deliver(response);
     reply.end = BrokenConnection();
     return reply;
@@ -125,7 +126,7 @@ bool StreamInterceptor::BreaksAfter(v1::MetadataUpdate& update) {
   }
   v1::Commit& commit = *update.mutable_commit();
   if (state_.order.is_overdue) {
-    // Its filter has left out the large commit.
+    // The subscriber's filter has excluded the large commit.
     commit.set_part_count(std::max(commit.part_count(), 2u));
   }
   if (commit.part() + 1 >= commit.part_count()) {

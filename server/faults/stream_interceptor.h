@@ -12,8 +12,8 @@
 
 namespace kvorum::trouble {
 
-// Does to one subscription what the Stage orders, and tells the check of its broker what was
-// delivered. Owned by the call; one thread at a time.
+// Applies the faults in FaultState to one subscription, and reports delivered messages to the check
+// of its broker. Owned by the call, and used by one thread at a time.
 class StreamInterceptor final : public Interceptor {
  public:
   StreamInterceptor(FaultState& stage, int32_t node) : state_(stage), node_(node) {}
@@ -25,12 +25,12 @@ class StreamInterceptor final : public Interceptor {
  private:
   using Clock = std::chrono::steady_clock;
 
-  // Null: the stream names no broker, or that has opened a later one.
+  // Returns null if the stream names no broker, or if that broker has opened a newer stream.
   StreamCheck* check() REQUIRES_LOCK(state_.mutex);
-  // The second half of the order that ended the subscriber's last stream.
+  // Starts the second half of the fault that ended the subscriber's previous stream.
   std::optional<Reply> BeginSequel(v1::SubscribeRequest& request) REQUIRES_LOCK(state_.mutex);
   bool IsOrdered(Kind kind) const REQUIRES_LOCK(state_.mutex);
-  // Whether the stream is to break behind `update`, which may be changed.
+  // Returns true if the stream must break after `update`, which it may modify.
   bool BreaksAfter(v1::MetadataUpdate& update) REQUIRES_LOCK(state_.mutex);
   Reply KeepSilent() REQUIRES_LOCK(state_.mutex);
   Reply GoAway() REQUIRES_LOCK(state_.mutex);
