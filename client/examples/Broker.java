@@ -13,7 +13,7 @@ import kvorum.client.MetadataSnapshot;
 import kvorum.client.TlsOptions;
 
 /**
- * The smallest broker in Java: it registers, follows the metadata, and leaves in order.
+ * A minimal broker in Java. It registers, follows the metadata, and shuts down gracefully.
  *
  * <p>Usage: Broker --id N [--endpoints HOST:PORT,...] [--tls-directory DIR] [--until KEY]
  */

@@ -1,5 +1,5 @@
-// A small broker: registers, follows the metadata across failovers, acknowledges, and leaves in
-// order.
+// A small broker that registers, follows and acknowledges the metadata across failovers, and shuts
+// down gracefully.
 #include <fmt/format.h>
 
 #include <CLI/CLI.hpp>
@@ -14,7 +14,7 @@ namespace {
 
 namespace client = kvorum::client;
 
-// Returns why the broker cannot go on; empty: it was told to leave.
+// Returns why the broker cannot continue, or an empty string if it was asked to shut down.
 std::string Serve(const std::shared_ptr<client::Endpoints>& endpoints, int32_t id,
                   const std::string& until, const sigset_t& signals) {
   client::BrokerSessionOptions options;

@@ -1,5 +1,6 @@
 #!/usr/bin/python3
-"""A small broker: registers, follows the metadata across failovers, acknowledges, and leaves in order."""
+"""A small broker that registers, follows and acknowledges the metadata, and shuts down gracefully.
+"""
 import argparse
 import os
 import signal

@@ -47,7 +47,7 @@ void CallTimer::Run() {
     const auto first = limits_.begin();
     if (first != limits_.end() && first->first <= TimePoint::Steady::now()) {
       first->second->is_over_ = true;
-      // Under the lock, which keeps the context alive. Nothing of ours runs in it.
+      // The lock keeps the context alive. TryCancel runs none of our code.
       first->second->context_.TryCancel();
       limits_.erase(first);
       continue;

@@ -27,21 +27,21 @@ constexpr int kMinConnectTimeoutMs = 1000;
 constexpr int kKeepaliveTimeMs = 20'000;
 constexpr int kKeepaliveTimeoutMs = 5'000;
 constexpr int kMinTimeBetweenResolutionsMs = 1000;
-// A channel already known to be failing gets this long to prove otherwise.
+// A channel that is known to be failing gets this long to connect.
 constexpr milliseconds kFailingSlice{30};
 // gRPC's resolver backs off up to two minutes for a name that does not resolve, and its pauses
 // follow the wall clock. A fresh channel starts afresh, which matters where names appear with the
 // machines (containers).
 constexpr milliseconds kReplaceFailingChannelAfter{2000};
-// While nobody waits, a channel makes no progress, and then tells first of the attempt that it made
-// before: who was not there then may have come back.
+// A channel makes no progress while no thread waits on it, and then first reports its old attempt.
+// The endpoint may have recovered since.
 constexpr milliseconds kForgetFailureAfter{kMaxReconnectBackoffMs};
-// By which a direct connection is ahead of one by the proxy.
+// The head start of a direct connection over a proxied one.
 constexpr milliseconds kHeadStart{100};
 constexpr microseconds kFirstLook{100};
 constexpr microseconds kLongestLook{4000};
 
-// Whether `endpoint` is this very machine, where no proxy would find it.
+// Returns true if `endpoint` is on this machine, where a proxy cannot reach it.
 bool IsLoopback(std::string_view endpoint) {
   std::string host = absl::AsciiStrToLower(std::string(endpoint.substr(0, endpoint.rfind(':'))));
   if (host.size() > 2 && host.front() == '[' && host.back() == ']') {
@@ -61,7 +61,7 @@ bool IsLoopback(std::string_view endpoint) {
   return host == "localhost" || host.ends_with(".localhost");  // RFC 6761
 }
 
-// Where gRPC looks for a proxy, in its order: the first that is set counts, also if it is empty.
+// Checks the proxy variables in gRPC's order. The first one that is set applies, even if empty.
 bool HasProxy() {
   for (const char* name : {"grpc_proxy", "https_proxy", "http_proxy"}) {
     if (const char* value = std::getenv(name); value != nullptr) {
@@ -71,8 +71,9 @@ bool HasProxy() {
   return false;
 }
 
-// gRPC's I/O makes progress when somebody waits on a completion queue. Here nobody does, since gRPC
-// 1.51 ends timed waits by the wall clock, that for a channel's state too: it is given turns.
+// Drives gRPC's I/O, which progresses only while a thread waits on a completion queue. It polls
+// instead of blocking, because gRPC 1.51 uses the wall clock for timed waits, including those for a
+// channel's state.
 class IoTurns {
  public:
   ~IoTurns() {
@@ -93,7 +94,7 @@ class IoTurns {
   grpc::CompletionQueue queue_;
 };
 
-// A channel that somebody waits for.
+// A channel that a caller is waiting for.
 class Dial {
  public:
   explicit Dial(std::shared_ptr<grpc::Channel> channel)
@@ -101,7 +102,7 @@ class Dial {
 
   const std::shared_ptr<grpc::Channel>& channel() const { return channel_; }
   bool was_failing() const { return was_failing_; }
-  // An attempt made meanwhile has failed.
+  // Returns true if a connection attempt has failed during this wait.
   bool has_failed() const { return has_failed_; }
 
   bool IsReady() {
@@ -210,7 +211,7 @@ std::shared_ptr<grpc::Channel> Channels::MakeChannel(
   args.SetInt(GRPC_ARG_HTTP2_MAX_PINGS_WITHOUT_DATA, 0);
   args.SetInt(GRPC_ARG_DNS_MIN_TIME_BETWEEN_RESOLUTIONS_MS, kMinTimeBetweenResolutionsMs);
   args.SetInt(GRPC_ARG_ENABLE_HTTP_PROXY, by_proxy ? 1 : 0);
-  // Else a channel that is made anew shares the connection of the one before.
+  // Otherwise a replacement channel would share the connection of the old one.
   args.SetInt(GRPC_ARG_USE_LOCAL_SUBCHANNEL_POOL, 1);
   args.SetMaxReceiveMessageSize(kMaxReceiveMessageBytes);
   security_.Configure(args);
@@ -254,7 +255,7 @@ std::shared_ptr<grpc::Channel> Channels::OnConnected(
   (channel == line.proxied ? line.direct : line.proxied).reset();  // it is not needed
   line.is_failing = false;
   line.last_answer = line.last_used;
-  connected_.notify_all();  // others wait for the same
+  connected_.notify_all();  // other threads may wait for this connection
   return channel;
 }
 

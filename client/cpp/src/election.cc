@@ -5,7 +5,7 @@
 namespace kvorum::client {
 namespace {
 
-// Of an Entry or an EntryRecord.
+// Returns the holder named by an Entry or an EntryRecord.
 template <typename Entry>
 ElectedLeader HolderOf(const Entry& entry) {
   return entry.lock_number() == 0 ? ElectedLeader()
@@ -56,9 +56,9 @@ std::optional<ApplyError> ElectionObserver::OnSnapshotRecords(const Records& rec
 }
 
 std::optional<ApplyError> ElectionObserver::OnCommit(const CommittedRecords& commit) {
-  // Each record by itself: a filtered commit may stand for several.
+  // Report each record separately, because a filtered commit may combine several commits.
   for (const v1::MetadataRecord& record : commit.records) {
-    leader_ = HolderOf(record.entry());  // of a removal: nobody
+    leader_ = HolderOf(record.entry());  // a removal yields no leader
     TellIfChanged();
   }
   return std::nullopt;

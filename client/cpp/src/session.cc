@@ -15,12 +15,12 @@ using std::chrono::milliseconds;
 using std::chrono::nanoseconds;
 
 constexpr milliseconds kRenewalPause{50};  // after one that failed
-// Waits go by the steady clock, which stands still in sleep: so long at most until a loss is told.
+// Bounds the delay in reporting a loss, because waits use the steady clock, which stops in sleep.
 constexpr milliseconds kLongestKeeperWait{250};
 constexpr milliseconds kLongestClose{5'000};
 
 nanoseconds RenewalInterval(milliseconds ttl) { return ttl / 3; }
-// The rest is for a controller whose clock runs faster than this one.
+// The remaining tenth allows for a controller whose clock runs faster than this one.
 nanoseconds TrustedTime(milliseconds ttl) { return ttl * 9 / 10; }
 // The part of the trusted time that remains when half the TTL has passed.
 nanoseconds SuspendedTime(milliseconds ttl) { return TrustedTime(ttl) - ttl / 2; }

@@ -8,7 +8,7 @@
 namespace kvorum::client {
 namespace {
 
-// The first character of a text; of bytes that are no UTF-8 the first byte alone.
+// The first character of a text, or only the first byte if it is invalid UTF-8.
 struct Character {
   std::string_view bytes;
   char32_t code = 0;
@@ -20,8 +20,8 @@ struct Range {
   char32_t last;
 };
 
-// Controls, line and paragraph separators, and what is not seen but makes equal what is not, or
-// shows text in another order than it has. Joiners stay: scripts and emoji need them.
+// Control characters, line and paragraph separators, and invisible characters that disguise or
+// reorder text. Joiners are kept, because some scripts and emoji need them.
 constexpr Range kNotShown[] = {{0x00, 0x1f},     {0x7f, 0x9f},     {0x200b, 0x200b},
                                {0x2028, 0x202e}, {0x2060, 0x2069}, {0xfeff, 0xfeff}};
 
@@ -40,7 +40,7 @@ Character FirstOf(std::string_view text) {
     return {text.substr(0, 1), 0, false};
   }
   const auto byte = [text](size_t i) { return static_cast<unsigned char>(text[i]); };
-  // The first byte says by its highest bits how many follow; each of those brings six.
+  // The high bits of the first byte encode the length, and each following byte adds six bits.
   char32_t code = size == 1 ? byte(0) : byte(0) & (0xffu >> (size + 1));
   for (size_t i = 1; i < size; ++i) {
     code = (code << 6) | (byte(i) & 0x3fu);
@@ -58,7 +58,7 @@ void ForEachCharacter(std::string_view text, const Visit& visit) {
   }
 }
 
-// `escaped`: ASCII characters that get a '\' in front.
+// Escapes like PlainText, and also prefixes the ASCII characters in `escaped` with '\'.
 std::string Plain(std::string_view text, std::string_view escaped) {
   std::string plain;
   plain.reserve(text.size());

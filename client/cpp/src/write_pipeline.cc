@@ -15,8 +15,8 @@
 
 namespace kvorum::client {
 
-// One call. Threads of ours send and receive: those on which gRPC 1.51 runs callbacks doze off, and
-// must not be the last to hold a channel.
+// One pipeline call. It sends and receives on its own threads, because the callback threads of gRPC
+// 1.51 sleep when idle and must not hold the last reference to a channel.
 class WritePipeline::Stream {
  public:
   explicit Stream(std::shared_ptr<grpc::Channel> channel)
@@ -27,7 +27,7 @@ class WritePipeline::Stream {
     thread_.join();
   }
 
-  // False if a write for `channel` is better off with a new call.
+  // Returns false if a write for `channel` should use a new call.
   bool Serves(const std::shared_ptr<grpc::Channel>& channel) {
     const std::lock_guard<std::mutex> lock(mutex_);
     return channel == channel_ && (!is_closed_ || Steady::now() < unknown_until_);
@@ -64,7 +64,7 @@ class WritePipeline::Stream {
   static constexpr int kMaxWritesPerMessage = 1'000;
   static constexpr size_t kFullMessageBytes = 1 << 20;
   static constexpr std::chrono::seconds kMaxIdleTime{1};
-  // A controller that does not know the method is asked again after so long: it may be upgraded.
+  // A controller without the method is retried after this time, because it may have been upgraded.
   static constexpr std::chrono::minutes kUnknownFor{1};
 
   struct Waiter {
@@ -116,7 +116,7 @@ class WritePipeline::Stream {
     call.WritesDone();
   }
 
-  // Absent: the call is over, or was idle for long enough to end.
+  // Returns the next message, or nullopt if the call has ended or has been idle for too long.
   std::optional<v1::WriteRequest> AwaitMessage() {
     std::unique_lock<std::mutex> lock(mutex_);
     const auto unsent = [this] { return waiters_.upper_bound(sent_tag_); };
@@ -157,7 +157,7 @@ class WritePipeline::Stream {
       }
     }
     for (const std::shared_ptr<Waiter>& waiter : answered) {
-      waiter->wake.notify_one();  // without the lock, for which each would sleep again
+      waiter->wake.notify_one();  // outside the lock, so that the waiter does not block on it
     }
   }
 
@@ -173,7 +173,7 @@ class WritePipeline::Stream {
   std::optional<grpc::Status> end_;
   TimePoint unknown_until_;
 
-  std::thread thread_;  // last: it uses the others
+  std::thread thread_;  // last, because it uses the other members
 };
 
 std::optional<grpc::Status> WritePipeline::Write(const std::shared_ptr<grpc::Channel>& channel,

@@ -50,7 +50,7 @@ function fail(error) {
   process.exit(1);
 }
 
-// Undefined if the error is the transport's.
+// Returns the controller's details of an error, or undefined for a transport error.
 function errorInfo(error) {
   const [status] = error.metadata?.get('grpc-status-details-bin') ?? [];
   const detail = status && schema['google.rpc.Status'].deserialize(status).details
@@ -73,7 +73,7 @@ async function call(method, makeRequest) {
   }
 }
 
-// An offset from before a restore says nothing of this log.
+// An offset from before a restore belongs to another log.
 const report = () => ({brokerId, brokerEpoch, appliedOffset: position?.generation === generation ? position.offset : 0});
 
 async function register() {
@@ -83,7 +83,7 @@ async function register() {
   console.log(`registered broker ${brokerId} with epoch ${brokerEpoch}`);
 }
 
-// Until the broker may exit.
+// Sends heartbeats until the broker may exit.
 async function heartbeats() {
   let hold;  // the open call by which the leader notices that this process is gone
   for (;;) {
@@ -105,7 +105,7 @@ async function heartbeats() {
   }
 }
 
-// One call at a time; what is applied meanwhile goes into the next.
+// Sends one call at a time, so commits that are applied meanwhile share the next one.
 async function acknowledge() {
   if (isAcknowledging) return;
   isAcknowledging = true;
@@ -137,7 +137,7 @@ function appliedTo(end) {
   if (entries.has(args.until)) leave();
 }
 
-// Half a snapshot or half a commit goes with the stream that brought it.
+// An incomplete snapshot or commit is discarded with its stream.
 async function read(stream) {
   let incoming = new Map(), parts = [], silenceMs = HELLO_MS;
   let timer = setTimeout(() => stream.cancel(), silenceMs);

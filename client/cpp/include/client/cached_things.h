@@ -46,11 +46,11 @@ struct CachedTopic {
 struct CachedEntry {
   std::string value;
   int64_t version = 0;
-  std::optional<v1::EntryOwner> owner;  // the broker whose session it lives with
-  // Neither is in the digest of a copy, which subscribers that do not know them must arrive at,
-  // too.
+  std::optional<v1::EntryOwner> owner;  // the broker whose session owns the entry
+  // These two are excluded from the digest, because subscribers that do not know them must compute
+  // the same value.
   std::string session_id;   // of the client's session that it lives with; empty: none
-  int64_t lock_number = 0;  // not 0: it is a lock, which that session holds
+  int64_t lock_number = 0;  // if not 0, the fencing token of a lock held by that session
 };
 
 }  // namespace kvorum::client

@@ -11,13 +11,12 @@
 
 namespace kvorum::client {
 
-// Cancels calls when their time is over, by the steady clock. gRPC has deadlines, but the thread of
-// gRPC 1.51 that keeps them waits by the wall clock: when that is set back by an hour, no deadline
-// of the process comes for an hour. Owned by Endpoints; has a thread of its own from the first
-// limit on. Thread-safe.
+// Cancels calls at their deadlines, using the steady clock. The timer thread of gRPC 1.51 waits on
+// the wall clock, so setting that clock back by an hour delays all gRPC deadlines by an hour. Owned
+// by Endpoints. It starts its thread with the first limit. Thread-safe.
 class CallTimer {
  public:
-  // While it lives, `context` is cancelled at `time`. Owned by whoever makes the call.
+  // Cancels `context` at `time`, unless it is destroyed first. Owned by the caller.
   class Limit {
    public:
     Limit(CallTimer& timer, grpc::ClientContext& context, TimePoint time);
@@ -25,7 +24,7 @@ class CallTimer {
     Limit(const Limit&) = delete;
     Limit& operator=(const Limit&) = delete;
 
-    // The call was cancelled, and is to be taken for one that timed out.
+    // Returns true if the call was cancelled by this limit and must be treated as timed out.
     bool is_over() const;
 
    private:
@@ -34,7 +33,7 @@ class CallTimer {
     CallTimer& timer_;
     grpc::ClientContext& context_;
     bool is_over_ = false;                              // guarded by the timer's mutex
-    std::multimap<TimePoint, Limit*>::iterator place_;  // while it is not over
+    std::multimap<TimePoint, Limit*>::iterator place_;  // valid until the limit expires
   };
 
   CallTimer() = default;

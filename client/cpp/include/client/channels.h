@@ -17,60 +17,59 @@
 
 namespace kvorum::client {
 
-// Configured endpoints, and channels kept at a time: hints may name others, which then replace the
-// longest unused.
+// The limit on configured endpoints and on cached channels. If a leader hint names another
+// endpoint, its channel replaces the least recently used one.
 inline constexpr size_t kMaxEndpoints = 64;
 // Largest message accepted: a page of a list, or a stream message.
 inline constexpr int kMaxReceiveMessageBytes = 16 * 1024 * 1024;
 
-// A gRPC channel to each endpoint, which is replaced when it keeps failing or answers no more.
-// Connects directly, and by the proxy of the environment (`grpc_proxy`, `https_proxy`,
-// `http_proxy`) where that fails; to this machine directly only. Owned by Endpoints. Thread-safe.
+// Keeps a gRPC channel to each endpoint, and replaces it if it keeps failing or stops responding.
+// It connects directly, and falls back to the environment's proxy (`grpc_proxy`, `https_proxy`,
+// `http_proxy`) except for loopback addresses. Owned by Endpoints. Thread-safe.
 class Channels {
  public:
-  // Without `tls` in plaintext; with it never.
+  // Uses plaintext if and only if `tls` is absent.
   explicit Channels(std::optional<TlsOptions> tls = std::nullopt) : security_(std::move(tls)) {}
 
-  // A channel that is connected; null when that did not come about until `deadline` or is refused.
+  // Returns a connected channel, or null if the connection is refused or not ready by `deadline`.
   std::shared_ptr<grpc::Channel> Connect(const std::string& endpoint, TimePoint deadline);
 
-  // Something came from there.
+  // Records that `endpoint` has responded.
   void OnAnswer(const std::string& endpoint);
-  // Nothing came on `channel` since `time`, though something should have. What forgot this
-  // connection, a load balancer or NAT, may have forgotten others: they are made anew, too, unless
-  // something came on them meanwhile. Calls that are open on the old ones go on.
+  // Records that an expected response has not arrived on `channel` since `time`. A load balancer or
+  // NAT that dropped this connection may have dropped others, so they are replaced too unless they
+  // have received data since. Calls on the old connections continue.
   void OnSilence(const std::shared_ptr<grpc::Channel>& channel, TimePoint time);
-  // The next call gets another connection: behind a load balancer, another node may take it.
+  // Makes the next call use a new connection, which may reach another node behind a load balancer.
   void Renew(const std::string& endpoint);
 
-  // The leader of `epoch` is said to be there. If it is failing it is dialed anew, once for each
-  // epoch: it may have come back while gRPC pauses between two attempts.
+  // Records that the leader of `epoch` is reported at `endpoint`. A failing channel is redialed
+  // once per epoch, because the node may have restarted during gRPC's backoff.
   void OnElected(const std::string& endpoint, int32_t epoch);
 
-  // The last attempt to connect failed.
+  // Returns true if the last connection attempt failed.
   bool IsFailing(const std::string& endpoint) const;
-  // And it was connected before, and began to fail only a moment ago.
+  // Returns true if the endpoint was connected before and began to fail only recently.
   bool HasJustFailed(const std::string& endpoint) const;
-  // Why there is no connection, for people.
+  // Returns a human-readable reason why there is no connection.
   std::string DescribeFailure(const std::string& endpoint) const {
     return security_.DescribeFailure(endpoint);
   }
 
  private:
-  // What there is to one endpoint: `proxied` beside `direct` while it is not known which works,
-  // then that one.
+  // The channels to one endpoint. Both `direct` and `proxied` exist until one of them works.
   struct Line {
     std::shared_ptr<grpc::Channel> direct;
     std::shared_ptr<grpc::Channel> proxied;
-    std::shared_ptr<grpc::ChannelCredentials> credentials;  // that both were made with
+    std::shared_ptr<grpc::ChannelCredentials> credentials;  // used to create both channels
     bool is_failing = false;
     TimePoint failing_since;  // with these channels
     TimePoint last_used;
-    TimePoint last_answer;  // zero: never connected
+    TimePoint last_answer;  // zero if it has never connected
     int32_t elected_epoch = -1;
   };
 
-  // What there is already, if it is connected.
+  // Returns the existing channel if it is connected.
   std::shared_ptr<grpc::Channel> FindConnected(const std::string& endpoint);
   std::shared_ptr<grpc::Channel> MakeChannel(
       const std::string& endpoint, const std::shared_ptr<grpc::ChannelCredentials>& credentials,
@@ -83,7 +82,7 @@ class Channels {
   std::shared_ptr<grpc::Channel> OnConnected(const std::string& endpoint,
                                              const std::shared_ptr<grpc::Channel>& channel);
   void OnConnectFailed(const std::string& endpoint);
-  // Between two looks at channels that connect.
+  // Waits between two polls of connecting channels.
   void Pause(std::chrono::microseconds time);
 
   TransportSecurity security_;

@@ -19,7 +19,7 @@ inline std::vector<int32_t> ToVector(const google::protobuf::RepeatedField<int32
   return {ids.begin(), ids.end()};
 }
 
-// Fills what both partition records carry.
+// Copies the fields that both partition records have.
 template <typename Record>
 void SetState(const Record& record, CachedPartition& partition) {
   partition.isr = ToVector(record.isr());
@@ -33,7 +33,7 @@ void SetState(const Record& record, CachedPartition& partition) {
   partition.leader_recovery_state = record.leader_recovery_state();
 }
 
-// What each record makes that tells of a whole thing.
+// The ToCached overloads convert a record that describes a whole entity.
 inline CachedBroker ToCached(const v1::RegisterBrokerRecord& record) {
   CachedBroker broker;
   broker.epoch = record.broker_epoch();
@@ -77,8 +77,8 @@ inline CachedEntry ToCached(const v1::EntryRecord& record) {
   return entry;
 }
 
-// The digest of a copy of the metadata is the sum of a hash of each thing in it. So it costs a
-// change what the change is, and both ends of a stream can say whether they have the same.
+// The digest of a metadata copy is the sum of the hashes of its entities. Updating it costs time
+// proportional to the change, and both ends of a stream can compare their copies with it.
 
 inline uint64_t HashBroker(int32_t id, const CachedBroker& broker) {
   EntityHash hash('b');
@@ -166,7 +166,7 @@ inline uint64_t HashProducerIds(int64_t next) {
   return next == 0 ? 0 : EntityHash('i').Add(next).Finish();
 }
 
-// Equal for equal entities: their parts come in order of type.
+// Returns a key that is equal for equal entities, because their parts are ordered by type.
 template <typename Record>
 std::string QuotaEntityOf(const Record& record) {
   v1::RemoveClientQuotaRecord entity;
@@ -174,8 +174,8 @@ std::string QuotaEntityOf(const Record& record) {
   return entity.SerializeAsString();
 }
 
-// The share of what `record` tells of, which must be one of those that a stream's snapshot consists
-// of.
+// Returns the contribution of `record` to the digest. It must be a record type that occurs in a
+// stream's snapshot.
 inline uint64_t DigestOf(const v1::MetadataRecord& record) {
   switch (record.record_case()) {
     case v1::MetadataRecord::kRegisterBroker:
@@ -202,7 +202,7 @@ inline uint64_t DigestOf(const v1::MetadataRecord& record) {
     case v1::MetadataRecord::kProducerIds:
       return HashProducerIds(record.producer_ids().next_producer_id());
     default:
-      // A thing that one record sets as a whole needs no hash of its own.
+      // An entity that one record sets completely needs no hash function of its own.
       return EntityHash('r').Add(record.SerializeAsString()).Finish();
   }
 }

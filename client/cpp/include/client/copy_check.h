@@ -11,13 +11,14 @@ namespace kvorum::client {
 
 struct CopyCheck {
   bool is_right = false;
-  v1::Position position;  // of which it was compared
+  v1::Position position;  // at which the copy was compared
 };
 
-// Compares broker `broker_id`'s copy, which must be unfiltered, with what a controller has: a copy
-// is wrong only by a fault of a program or of memory, so once an hour is often. Costs a controller
-// a third of a second of computing, spread out, for a million partitions. Waits until the cache is
-// where the controller was, DEADLINE_EXCEEDED after `timeout`. Not on the watcher's thread.
+// Compares the unfiltered copy of broker `broker_id` with a controller's metadata. Only a software
+// or memory fault makes them differ, so once an hour is enough. It costs the controller about a
+// third of a second of CPU time per million partitions, in small slices. Waits until the cache
+// reaches the controller's position, and fails with DEADLINE_EXCEEDED after `timeout`. Do not call
+// it on the watcher's thread.
 Result<CopyCheck> CheckCopy(ControllerClient& client, const MetadataCache& cache, int32_t broker_id,
                             std::chrono::milliseconds timeout);
 

@@ -9,23 +9,23 @@
 #include "client/controller_client.h"
 #include "client/metadata_watcher.h"
 
-// An election is a lock whose value says who leads: candidates use Lock (lock.h). This is for those
-// who want to know the leader.
+// An election is a lock whose value identifies the leader. Candidates use Lock (lock.h), and
+// observers use this file.
 namespace kvorum::client {
 
 struct ElectedLeader {
   std::string value;
-  int64_t lock_number = 0;  // 0: nobody leads
+  int64_t lock_number = 0;  // 0 if there is no leader
 
   friend bool operator==(const ElectedLeader&, const ElectedLeader&) = default;
 };
 
-// Who leads now, by a linearizable read.
+// Returns the current leader, using a linearizable read.
 Result<ElectedLeader> FindElectedLeader(ControllerClient& client, const std::string& name_space,
                                         const std::string& key);
 
-// Tells who leads, and then every change, in order. Owned by the application; `on_change` is called
-// on a thread of its own until it is destroyed.
+// Reports the current leader and then every change, in order. Owned by the application. It calls
+// `on_change` on its own thread until it is destroyed.
 class ElectionObserver : private MetadataListener {
  public:
   ElectionObserver(std::shared_ptr<Endpoints> endpoints, const std::string& name_space,
@@ -46,7 +46,7 @@ class ElectionObserver : private MetadataListener {
   const std::function<void(const ElectedLeader&)> on_change_;
   ElectedLeader leader_;
   std::optional<ElectedLeader> told_;
-  MetadataWatcher watcher_;  // last: its thread uses the others
+  MetadataWatcher watcher_;  // last, because its thread uses the other members
 };
 
 }  // namespace kvorum::client

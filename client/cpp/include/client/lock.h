@@ -13,13 +13,13 @@
 namespace kvorum::client {
 
 struct LockOptions {
-  // Of the entry that is the lock.
+  // The namespace and key of the lock's entry.
   std::string name_space;
   std::string key;
   std::string value;
   // Options for the session of the lock. Its listeners are called only once the lock is acquired.
   SessionOptions session;
-  // How long to wait for other holders. Absent: for ever; zero: not at all.
+  // How long to wait for other holders. If absent, the wait is unlimited. Zero tries once.
   std::optional<std::chrono::milliseconds> wait;
   std::stop_token stop;  // ends the wait
   // If true, an outage is an error only when `wait` is over, and it is reported at most 3 s later.
@@ -31,22 +31,24 @@ struct LockOptions {
 // application; the client must outlive it. Thread-safe.
 class Lock {
  public:
-  // Waits in the lock's queue. Null: the wait is over or was stopped, and the queue is left.
+  // Waits in the lock's queue. Leaves the queue and returns null if the wait times out or is
+  // stopped.
   static Result<std::unique_ptr<Lock>> Acquire(ControllerClient& client,
                                                const LockOptions& options);
 
-  // Greater than that of every earlier holder. Give it to whatever the lock protects, which should
-  // refuse a lower one than it has seen: this process may be stopped right after IsHeld.
+  // Returns the fencing token, which exceeds that of every earlier holder. The protected resource
+  // should reject tokens below the highest it has seen, because this process can be paused right
+  // after IsHeld.
   int64_t number() const { return guard_.lock().lock_number(); }
-  // For CommitRequest.preconditions: the transaction is carried out only while this lock is held.
+  // Returns a condition for CommitRequest.preconditions that holds only while this lock is held.
   const v1::Precondition& guard() const { return guard_; }
 
   bool IsHeld() const { return session_->IsValid(); }
   const Session& session() const { return *session_; }
 
-  // Changes the value, and keeps the number. SESSION_EXPIRED if the lock is lost.
+  // Changes the value and keeps the fencing token. Fails with SESSION_EXPIRED if the lock is lost.
   Result<v1::PutEntryResponse> SetValue(std::string value);
-  // After an error the next waiter gets the lock when the session has expired.
+  // Releases the lock. After an error, the next waiter gets it when the session expires.
   std::optional<CallError> Release() { return session_->Close(); }
 
  private:

@@ -13,8 +13,8 @@
 
 namespace kvorum::client {
 
-// CLOCK_BOOTTIME. Unlike the steady clock it runs on while the machine sleeps, as the controllers'
-// clocks do meanwhile.
+// Returns CLOCK_BOOTTIME. Unlike the steady clock, it advances while this machine sleeps, as the
+// controllers' clocks do.
 std::chrono::nanoseconds TimeSinceBoot();
 
 class SessionGroup;
@@ -54,10 +54,11 @@ class Session {
 
   const std::string& id() const { return id_; }
 
-  // The TimeSinceBoot until which no controller lets the session expire: nine tenths of its time to
-  // live after the last answered renewal was sent. Zero once it is known to be lost, or closed.
+  // Returns the TimeSinceBoot before which no controller expires the session, which is 90% of the
+  // TTL after the last confirmed renewal was sent. Returns zero once the session is lost or closed.
   std::chrono::nanoseconds valid_until() const;
-  // Reads the clock, so it is right at once after the process was stopped. False is final.
+  // Returns true if the session cannot have expired. It reads the clock, so it is correct right
+  // after a pause of the process. Once false, it stays false.
   bool IsValid() const;
   SessionState state() const;
 
@@ -65,7 +66,7 @@ class Session {
   // Returns false and reports nothing if the session is no longer valid or already has a listener.
   bool ReportTo(StateListener listener);
 
-  // Ends the session. After an error it is renewed no more, and expires.
+  // Ends the session. After an error, renewals stop and the session expires.
   std::optional<CallError> Close();
 
  private:

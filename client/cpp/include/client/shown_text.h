@@ -8,18 +8,18 @@
 
 namespace kvorum::client {
 
-// `text`, which may be anybody's, as one line that a terminal shows and does not obey. UTF-8 stays
-// as it is; control characters, what hides or turns text around, and bytes that are no UTF-8 become
-// "\x0a" and so on.
+// Returns untrusted `text` as one line that is safe to print on a terminal. Valid UTF-8 is kept.
+// Control characters, invisible or reordering characters and invalid bytes are escaped, as in
+// "\x0a".
 std::string PlainText(std::string_view text);
 
-// The same in double quotes, with those and '\' escaped.
+// Like PlainText, but adds double quotes and escapes '"' and '\'.
 std::string QuotedText(std::string_view text);
 
-// As a JSON string, quotes included.
+// Returns `text` as a JSON string, including the quotes.
 std::string JsonString(std::string_view text);
 
-// What Format puts in place of a T.
+// The type that Format substitutes for an argument of type T.
 template <typename T>
 using Shown = std::conditional_t<std::is_convertible_v<const T&, std::string_view>, std::string, T>;
 
@@ -32,8 +32,8 @@ decltype(auto) Show(const T& value) {
   }
 }
 
-// fmt::format for people: the texts among `args` may be anybody's and are shown as PlainText, so
-// that only `format` begins lines.
+// Like fmt::format, but passes string arguments through PlainText because they are untrusted. Only
+// `format` can therefore start a new line.
 template <typename... Args>
 std::string Format(fmt::format_string<Shown<Args>...> format, const Args&... args) {
   // make_format_args takes only named values.

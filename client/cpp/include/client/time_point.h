@@ -6,9 +6,8 @@
 
 namespace kvorum::client {
 
-// A point of the steady clock, which nobody sets: a wait until it is as long as was meant, whatever
-// becomes of the wall clock meanwhile. Also made of a time of the wall clock, as callers have it:
-// that is converted when it is given.
+// A point on the steady clock, so changes to the wall clock do not affect a wait. A wall-clock time
+// is also accepted, and is converted at construction.
 class TimePoint : public std::chrono::steady_clock::time_point {
  public:
   using Steady = std::chrono::steady_clock;
@@ -23,8 +22,8 @@ class TimePoint : public std::chrono::steady_clock::time_point {
   static TimePoint max() { return Steady::time_point::max(); }
 };
 
-// For deadlines of gRPC, which takes the clock with the time. Its std::chrono overloads know the
-// wall clock only.
+// These convert gRPC deadlines and keep their clock type. gRPC's std::chrono overloads support only
+// the wall clock.
 gpr_timespec ToGrpcTime(TimePoint time);
 TimePoint FromGrpcTime(gpr_timespec time);
 

@@ -15,38 +15,40 @@ struct IdentityFiles;
 
 namespace kvorum::client {
 
-// Who the client is and whom it trusts: mutual TLS, as controllers want it. The files are read
-// again when they have changed: a renewed certificate is used from the next connection on.
+// The client's identity and trusted CAs for mutual TLS. Changed files are reloaded, so the next
+// connection uses a renewed certificate.
 struct TlsOptions {
   std::string directory;  // has tls.crt, tls.key and ca.crt
-  // Each instead of the one in `directory`; all three, if that is empty.
-  std::string certificate_file;  // the client's own first, then those between it and its CA
+  // Each of these overrides its file in `directory`. All three are required if `directory` is
+  // empty.
+  std::string certificate_file;  // the client's certificate, then any intermediates
   std::string key_file;
   std::string authorities_file;
-  // Looked for in the controllers' certificates instead of the endpoint's host: for tunnels.
+  // The name to verify in controller certificates instead of the endpoint's host, as tunnels need.
   std::string server_name;
 
   bool operator==(const TlsOptions&) const = default;
 };
 
-// What is wrong with the files now, with the path; empty: they fit together.
+// Returns the current problem with the files, including the path, or an empty string if they are
+// valid.
 std::string FindFileFault(const TlsOptions& options);
 
 tls::IdentityFiles FilesOf(const TlsOptions& options);
 
-// Makes the credentials of every channel of the client, and nobody else does: with options they are
-// never those of plaintext. Owned by Channels. Thread-safe.
+// The only source of the client's channel credentials. With TLS options it never returns plaintext
+// credentials. Owned by Channels. Thread-safe.
 class TransportSecurity {
  public:
   explicit TransportSecurity(std::optional<TlsOptions> options);
 
-  // For the next connection: the same object until the files have changed. Files that do not fit
-  // together, as while one is replaced after the other, leave the last good ones in force. Null:
-  // there were none yet.
+  // Returns the credentials for the next connection, which are the same object until the files
+  // change. If the files are inconsistent, as during a renewal, it returns the last valid
+  // credentials, or null if there were none.
   std::shared_ptr<grpc::ChannelCredentials> Refresh();
   void Configure(grpc::ChannelArguments& arguments) const;
 
-  // For people: what may keep the client from `endpoint`, if nothing is heard of it.
+  // Returns a human-readable list of possible reasons why `endpoint` does not respond.
   std::string DescribeFailure(const std::string& endpoint) const;
 
  private:
@@ -55,7 +57,7 @@ class TransportSecurity {
   mutable std::mutex mutex_;  // guards all below
   std::shared_ptr<grpc::ChannelCredentials> credentials_;
   std::string stamp_;    // of the files when they were read last
-  std::string problem_;  // with them
+  std::string problem_;  // with the files
   std::chrono::system_clock::time_point not_after_;
 };
 

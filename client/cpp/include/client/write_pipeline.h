@@ -14,17 +14,17 @@
 
 namespace kvorum::client {
 
-// Sends the writes of many threads on one call (PipelineService), those that wait together in one
-// message. The call and its two threads live while writes come. Owned by ControllerClient.
+// Sends the writes of many threads over one PipelineService call, and batches waiting writes into
+// one message. The call and its two threads end when it is idle. Owned by ControllerClient.
 // Thread-safe.
 class WritePipeline {
  public:
   // A larger write gains nothing, and would hold up the others.
   static constexpr size_t kMaxWriteBytes = 128 << 10;
-  // Fewer writes at a time are faster by calls of their own, which wake no other thread.
+  // With fewer concurrent writes, separate calls are faster because they wake no other thread.
   static constexpr int kMinOverlap = 4;
 
-  // Counts one attempt as under way while it lives, whichever way it takes.
+  // Counts one attempt as in progress during its lifetime, whether or not it is pipelined.
   class Writer {
    public:
     explicit Writer(WritePipeline& pipeline) : count_(pipeline.writers_), place_(++count_) {}
@@ -39,9 +39,9 @@ class WritePipeline {
     const int place_;
   };
 
-  // Returns the status that a call of its own would have had; with OK `result` is set. Absent: the
-  // write was not carried out and needs a call of its own, as with a controller of an earlier
-  // release. Blocks until `deadline` at most.
+  // Returns the status that a separate call would have had, and sets `result` if it is OK. Returns
+  // nullopt if the write was not executed and needs a separate call, as with an older controller.
+  // Blocks until `deadline` at most.
   std::optional<grpc::Status> Write(const std::shared_ptr<grpc::Channel>& channel,
                                     v1::PipelinedWrite write, TimePoint deadline,
                                     v1::PipelinedResult& result);
@@ -53,7 +53,7 @@ class WritePipeline {
 
   std::atomic<int> writers_ = 0;
   std::mutex mutex_;                // guards all below
-  std::shared_ptr<Stream> stream_;  // earlier ones live on with the writes that wait on them
+  std::shared_ptr<Stream> stream_;  // pending writes keep earlier streams alive
 };
 
 }  // namespace kvorum::client
