@@ -1,6 +1,5 @@
 #!/usr/bin/python3
-"""A small broker that registers, follows and acknowledges the metadata, and shuts down gracefully.
-"""
+"""A small broker that registers, follows and acknowledges metadata, and shuts down gracefully."""
 import argparse
 import os
 import signal

@@ -1,4 +1,5 @@
-"""What pyproject.toml cannot say: the version and the messages come from the repository around this folder."""
+"""Takes the version and the messages from the enclosing repository, which pyproject.toml cannot do.
+"""
 import re
 import runpy
 from pathlib import Path

@@ -1,4 +1,4 @@
-"""A broker's session and its copy of the metadata, tied together."""
+"""Combines a broker's session with its copy of the metadata."""
 import asyncio
 
 from . import v1
@@ -11,8 +11,9 @@ from .watch import Watch
 class Broker(Watch):
     """A Watch that runs `session`, and acknowledges each step when its reader asks for the next.
 
-    Iteration ends when the session has left, and raises CallError if the broker is refused for good. The end
-    of the `with` block acknowledges the last step, unless an exception ends it, and leaves in order.
+    Iteration ends when the session has shut down, and raises CallError if the broker is permanently
+    refused. Leaving the `with` block shuts down gracefully, and acknowledges the last step unless
+    an exception was raised.
     """
 
     def __init__(self, session: BrokerSession, request: v1.SubscribeRequest | None = None) -> None:
@@ -23,7 +24,9 @@ class Broker(Watch):
         self._unacknowledged: v1.Position | None = None
 
     def reject(self, message: str) -> None:
-        """The broker cannot carry out the current step: it is not acknowledged, and writes that wait hear why."""
+        """Reports that the current step cannot be applied. It is not acknowledged, and waiting
+        writes receive `message`.
+        """
         self._unacknowledged = None
         self.session.set_rejected(self.position.offset - 1, message)
 

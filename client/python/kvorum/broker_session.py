@@ -19,21 +19,22 @@ from .snapshot import copy_of
 
 CALL_S = 3.0
 FAST_S = 0.1  # between heartbeats after a failure, while leaving, and at first while fenced
-ACKNOWLEDGE_S = 0.02  # what is applied meanwhile goes into one call
+ACKNOWLEDGE_S = 0.02  # changes applied in this time share one call
 MAX_LOG_ENDS = 10_000  # in a heartbeat
 MAX_REJECTION_BYTES = 1024
 MUST_REGISTER_AGAIN = ("STALE_BROKER_EPOCH", "BROKER_ID_NOT_REGISTERED")
 
 
 class BrokerSession(Scope):
-    """Registers, sends heartbeats, acknowledges, holds the session, registers again, and leaves in order.
+    """Registers a broker, sends heartbeats and acknowledgements, and shuts down gracefully.
 
-    Give it to a Broker; or enter it yourself, beside a Subscription, and call `set_applied`. Thread-safe.
+    It also holds the session open and registers again when necessary. Pass it to a Broker, or enter
+    it yourself together with a Subscription and call `set_applied`. Thread-safe.
 
-    registration: the id, endpoints, rack and so on. The session draws the incarnation id.
-    heartbeat_interval: seconds, well below the controllers' session timeout (9 s unless configured).
-    shutdown_timeout: how long a broker that leaves waits for the controller's consent.
-    log_ends: tells how far each replica's log goes. Called on another thread, after a restore from a backup.
+    registration: the id, endpoints, rack and so on. The session generates the incarnation id.
+    heartbeat_interval: seconds, well below the controllers' session timeout (9 s by default).
+    shutdown_timeout: how long to wait for the controller to allow the shutdown.
+    log_ends: returns each replica's log end. Called on another thread, after a restore.
     """
 
     def __init__(self, client: BaseClient, registration: v1.RegisterBrokerRequest, *, heartbeat_interval: float = 2.0,
@@ -45,7 +46,7 @@ class BrokerSession(Scope):
         self._shutdown_timeout = seconds("shutdown_timeout", shutdown_timeout)
         self.broker_id = registration.broker_id
         self.epoch = -1  # -1: not registered
-        self.is_fenced = True  # as the last heartbeat was answered
+        self.is_fenced = True  # from the last heartbeat response
         self.has_left = False  # with the controller's consent
         self.last_error = ""  # of the last call; empty if it succeeded
         self._applied = v1.Position()
@@ -59,7 +60,7 @@ class BrokerSession(Scope):
         self._hold: tuple[Connection, asyncio.Task[None]] | None = None
 
     def set_applied(self, position: v1.Position) -> None:
-        """The broker has applied everything below `position`."""
+        """Records that the broker has applied everything below `position`."""
         rejected = self._rejected
         if rejected is not None and position.offset > max(rejected.offset, self._applied.offset):
             self._rejected = None
@@ -67,7 +68,9 @@ class BrokerSession(Scope):
         self._changed.notify()
 
     def set_rejected(self, offset: int, message: str) -> None:
-        """The broker cannot apply the record at `offset`. Each leader is told, until more is applied."""
+        """Reports to each leader that the record at `offset` cannot be applied, until more is
+        applied.
+        """
         cut = message.encode(errors="replace")[:MAX_REJECTION_BYTES].decode(errors="ignore")
         self._rejected = v1.AcknowledgeMetadataRequest.Rejected(offset=max(offset, 0), message=cut)
         self._changed.notify()
@@ -113,7 +116,7 @@ class BrokerSession(Scope):
         return response
 
     def _on_failure(self, error: CallError) -> None:
-        # After a recovery the applied offset may be beyond the log, until the stream has begun anew.
+        # After a recovery the applied offset may be beyond the log, until the stream has restarted.
         if error.is_permanent and (self.epoch < 0 or error.reason != "INVALID_REQUEST"):
             raise error
         log.log(logging.INFO if self.last_error else logging.WARNING, "broker %d: %s", self.broker_id, error)
@@ -122,7 +125,8 @@ class BrokerSession(Scope):
             self.epoch, self.is_fenced = -1, True
 
     async def _register(self) -> None:
-        # One incarnation for all attempts, so that a registration whose answer was lost is found again.
+        # All attempts use one incarnation id, so a retry finds a registration whose response was
+        # lost.
         self._registration.incarnation_id = uuid.uuid4().bytes
         self._drop_hold()
         for pause in backoff(FAST_S, 1.0):
@@ -138,7 +142,7 @@ class BrokerSession(Scope):
         await self._keep_hold()
 
     def _applied_offset(self) -> int:
-        """An offset from before a restore says nothing of this log, and must not unfence the broker."""
+        """Returns the offset to report. One from before a restore must not unfence the broker."""
         applied = self._applied
         return applied.offset if applied.generation == self._header.committed.generation else 0
 
@@ -146,7 +150,7 @@ class BrokerSession(Scope):
         return self._applied_offset() != self._told_offset or self._rejected not in (None, self._told_rejection)
 
     async def _report(self) -> None:
-        """Heartbeats, and acknowledgements between them, until the broker may exit."""
+        """Sends heartbeats, and acknowledgements between them, until the broker may exit."""
         interval = FAST_S
         while True:
             sent, is_leaving = time.monotonic(), self._is_leaving
@@ -162,7 +166,7 @@ class BrokerSession(Scope):
                 await self._acknowledge()
                 await asyncio.sleep(ACKNOWLEDGE_S)
                 if self.is_fenced:
-                    break  # the news may unfence it, which takes a heartbeat
+                    break  # the progress may unfence it, which takes a heartbeat
 
     async def _heartbeat(self, is_leaving: bool) -> None:
         request = v1.HeartbeatRequest(broker_id=self.broker_id, broker_epoch=self.epoch,
@@ -203,7 +207,7 @@ class BrokerSession(Scope):
     async def _hold_session(self, connection: Connection) -> None:
         request = v1.HoldSessionRequest(cluster_id=self._client.cluster_id, broker_id=self.broker_id,
                                         broker_epoch=self.epoch)
-        with contextlib.suppress(CallError):  # heartbeats tell what became of the session
+        with contextlib.suppress(CallError):  # heartbeats report the state of the session
             await connection.call("/kvorum.v1.BrokerService/HoldSession", request.SerializeToString())
 
     def _drop_hold(self) -> None:

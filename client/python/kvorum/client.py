@@ -17,17 +17,17 @@ from .retry import ATTEMPT_S, Kind, Plan, run_call
 from .snapshot import copy_of, has_reached
 from .tls import Tls
 
-MAX_REQUEST_BYTES = (4 << 20) + (256 << 10)  # what every controller takes
+MAX_REQUEST_BYTES = (4 << 20) + (256 << 10)  # the limit that every controller accepts
 
 
 class BaseClient(Methods):
-    """Finds the leader, follows it, and sends again what is safe to send again. Thread-safe.
+    """Finds the leader, follows leader changes, and retries when that is safe. Thread-safe.
 
     endpoints: "host:port,host:port", or a list of them.
-    cluster_id: sent with requests that have none; another cluster then refuses them.
+    cluster_id: added to requests that have none, so that another cluster refuses them.
     timeout: seconds for a call with all its attempts.
-    reads_own_writes: reads with CONSISTENCY_LOCAL reflect all that this client has written or read before.
-    channel_options: gRPC's channel arguments, which go before the client's own.
+    reads_own_writes: CONSISTENCY_LOCAL reads reflect this client's earlier writes and reads.
+    channel_options: gRPC channel arguments, which take precedence over the client's own.
     """
 
     put = entries.Operation(entries.put)
@@ -60,7 +60,7 @@ class BaseClient(Methods):
         sent: Any = self._complete(method, request)
         wait: Any = getattr(sent, "options", sent)
         if getattr(wait, "wait", 0) > v1.WAIT_COMMITTED:
-            attempt_s = math.inf  # brokers take their time
+            attempt_s = math.inf  # waiting for brokers can take long
         elif isinstance(request, v1.AcquireLockRequest):
             attempt_s += max(request.wait_timeout.ToMilliseconds() / 1000, 0)
         pinned = endpoint and parse_endpoints([endpoint])[0]
@@ -70,18 +70,18 @@ class BaseClient(Methods):
         while propagation.outcome == v1.Propagation.OUTCOME_LEADER_CHANGED and not pinned:
             ask = v1.AwaitAppliedRequest(cluster_id=sent.cluster_id, position=propagation.position, wait=wait.wait,
                                          wait_count=wait.wait_count, wait_broker_ids=wait.wait_broker_ids)
-            if wait.HasField("wait_timeout"):  # all leaders together get what was given to the first
+            if wait.HasField("wait_timeout"):  # the original timeout covers all leaders
                 spent_ms = int((time.monotonic() - start) * 1000)
                 ask.wait_timeout.FromMilliseconds(max(wait.wait_timeout.ToMilliseconds() - spent_ms, 0))
             plan = Plan(Methods.await_applied.path, ask.SerializeToString(), Kind.READ, deadline, math.inf, "")
             try:
                 propagation.CopyFrom((await self._send(Methods.await_applied, plan)).header.propagation)
             except CallError:
-                break  # the answer says what is known: committed, and the wait was cut short
+                break  # the response says: committed, but the wait was cut short
         return response
 
     def _complete(self, method: Method[Request, Response], request: Request) -> Any:
-        """Works on a copy: a request that the caller sends again is a new write, with a new id."""
+        """Completes a copy of `request`, so that sending it again is a new write with a new id."""
         if not isinstance(request, method.request):
             raise TypeError(f"{method.path} takes a {method.request.__name__}, not a {type(request).__name__}")
         sent: Any = copy_of(request)

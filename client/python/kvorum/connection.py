@@ -16,7 +16,8 @@ from .errors import CallError, parse_status
 from .fork import active_call
 from .loop import Loop, Signal
 
-# gRPC 1.51 ends a call by the wall clock, which may be set back. This much later it is ended without gRPC.
+# gRPC 1.51 times calls by the wall clock, which may be set back. The client ends a call itself this
+# long after its deadline.
 GRACE_S = 0.05
 
 
@@ -40,7 +41,7 @@ class Stream:
             self._room.acquire()
 
     async def read(self, timeout: float) -> bytes | None:
-        """None when the stream has ended with OK."""
+        """Returns the next message, or None if the stream has ended with OK."""
         if not await self._arrived.until(lambda: self._items, time.monotonic() + timeout):
             raise CallError("DEADLINE_EXCEEDED", f"the stream was silent for {timeout:g} s")
         item = self._items.popleft()
@@ -55,7 +56,9 @@ class Stream:
 
 
 class Connection:
-    """Retires when the transport fails or is silent: a NAT or a load balancer may have forgotten it. Loop only."""
+    """A connection that is retired after a transport failure or timeout, because a NAT or load
+    balancer may have dropped it. Used on the loop only.
+    """
 
     def __init__(self, loop: Loop, channel: grpc.Channel, credentials: object) -> None:
         self._loop, self._channel = loop, channel
@@ -64,7 +67,7 @@ class Connection:
         self.is_retired = False
 
     def retire(self) -> None:
-        """The calls under way go on; the channel is closed behind the last."""
+        """Closes the channel once the calls in progress have finished."""
         self.is_retired = True
         if self._call_count == 0:
             self._channel.close()
@@ -111,7 +114,7 @@ class Connection:
                     call.cancel()
 
     async def probe(self, deadline: float) -> None:
-        """Raises unless a server answers. What it answers does not matter."""
+        """Raises unless a server responds. The content of the response is ignored."""
         try:
             await self.call("/grpc.health.v1.Health/Check", b"", deadline)
         except CallError as error:

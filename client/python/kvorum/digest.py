@@ -1,4 +1,4 @@
-"""What a copy of the metadata adds up to, as client/content_digest.h defines it."""
+"""Computes the digest of a metadata copy, as client/content_digest.h defines it."""
 import itertools
 import struct
 from typing import Iterator
@@ -20,7 +20,7 @@ def _encode(value: object) -> bytes:
 
 
 def _hash(kind: bytes, *fields: object) -> int:
-    """64-bit FNV-1a, finished so that sums of hashes keep their spread."""
+    """Returns a 64-bit FNV-1a hash, finalized so that sums of hashes stay well distributed."""
     state = 0xcbf29ce484222325
     for byte in kind + b"".join(map(_encode, fields)):
         state = (state ^ byte) * 0x100000001b3 & MASK

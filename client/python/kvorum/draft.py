@@ -60,9 +60,10 @@ def _check_grows(what: str, before: int, after: int) -> None:
 
 
 class Draft:
-    """The next snapshot while it is made; of no use after `finish` or an ApplyError. One thread at a time.
+    """Builds the next snapshot. It is unusable after `finish` or an ApplyError. Not thread-safe.
 
-    `_on_NAME` applies the record NAME of v1.MetadataRecord. A KeyError there means that it does not fit.
+    `_on_NAME` applies the record NAME of v1.MetadataRecord. A KeyError there means that the record
+    is inconsistent with the snapshot.
     """
 
     def __init__(self, base: Snapshot) -> None:
@@ -88,7 +89,8 @@ class Draft:
 
     def load(self, records: Iterable[v1.MetadataRecord]) -> None:
         """Applies a part of a snapshot."""
-        self._changes = Changes(self._changes.position)  # nobody asks for them, and they must not pile up
+        # unused for a snapshot, and must not accumulate
+        self._changes = Changes(self._changes.position)
         for record in records:
             self._apply(record)
 

@@ -1,4 +1,4 @@
-"""Which controller to try next, which node is where, and a connection to each."""
+"""Maps nodes to endpoints, keeps a connection to each, and chooses the one to try next."""
 import asyncio
 import dataclasses
 import re
@@ -16,7 +16,7 @@ from .tls import Credentials, Tls
 
 DEFAULT_PORT = 7400
 MAX_ENDPOINTS = 64
-# A controller gets the first to connect, and twice as much each time that was too little.
+# The connect timeout starts at the first value and doubles after each timeout, up to the second.
 CONNECT_S, MAX_CONNECT_S = 0.3, 2.4
 CHANNEL_OPTIONS: dict[str, int | str] = {
     "grpc.keepalive_time_ms": 20_000,
@@ -49,11 +49,11 @@ class _Place:
     dial: asyncio.Task[Connection | CallError] | None = None
     connect_s: float = CONNECT_S
     is_failing: bool = False
-    node_id: int | None = None  # who has answered there
+    node_id: int | None = None  # the node that answered there
 
 
 class Endpoints:
-    """Owned by a client, whose loop it starts; loop only."""
+    """The endpoints of a client, whose loop this object starts. Used on the loop only."""
 
     def __init__(self, given: str | Iterable[str], tls: Tls | None, options: Mapping[str, int | str]) -> None:
         check_grpc_is_usable()
@@ -82,9 +82,10 @@ class Endpoints:
             place.node_id = node_id
 
     def leader_named_by(self, endpoint: str, error: CallError) -> str:
-        """Where to look for the leader that `endpoint` named; empty: nowhere in particular.
+        """Returns the endpoint to try for the leader that `endpoint` named, or "" for any.
 
-        The configured endpoints go first: behind a NAT the advertised address may hold elsewhere only.
+        Configured endpoints go first, because an advertised address may be unreachable behind a
+        NAT.
         """
         leader_id, advertised = error.number("leader_id"), error.metadata.get("leader_endpoint", "")
         if leader_id < 0:
@@ -95,11 +96,13 @@ class Endpoints:
                  if self._places[name].node_id is None and not self._places[name].is_failing]
         found = next(iter(known + sorted(unmet, key=lambda name: name != advertised)), advertised)
         if len(self.configured) == 1 and (found in ("", endpoint) or self._place(found).is_failing):
-            self._disconnect(self._place(endpoint))  # behind a load balancer a new connection meets another node
+            # behind a load balancer, a new connection may reach another node
+            self._disconnect(self._place(endpoint))
         return "" if found == endpoint else found
 
     async def connect(self, endpoint: str, deadline: float, is_only_choice: bool = False) -> Connection:
-        """Makes sure that somebody is there, so that a node that is down costs a write nothing."""
+        """Connects before sending, so that a node that is down leaves no write's outcome unknown.
+        """
         place = self._place(endpoint)
         credentials = self._credentials.current() if self._credentials else None
         if place.connection and not place.connection.is_retired and place.connection.credentials is credentials:
@@ -127,7 +130,7 @@ class Endpoints:
         except CallError as error:
             place.is_failing, place.node_id = True, None
             place.outage.failed(error)
-            # While another controller answers, one that hangs must not cost ever more time.
+            # While another controller answers, the timeout for a hung one must not keep growing.
             is_alone = all(self._places[name].is_failing for name in self.configured)
             if error.code == "DEADLINE_EXCEEDED" and (is_alone or endpoint == self.leader):
                 place.connect_s = min(2 * place.connect_s, MAX_CONNECT_S)

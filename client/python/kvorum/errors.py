@@ -8,7 +8,7 @@ from google.protobuf.message import DecodeError
 from .v1.rpc_error_details_pb2 import ErrorInfo, RetryInfo
 from .v1.rpc_status_pb2 import Status
 
-# Any other code may also stem from a broken connection, and then nobody knows how far the request came.
+# Any other code may come from a broken connection, which leaves the request's outcome unknown.
 REFUSING_CODES = ("INVALID_ARGUMENT", "UNIMPLEMENTED", "UNAUTHENTICATED", "PERMISSION_DENIED")
 
 
@@ -17,7 +17,7 @@ class Error(Exception):
 
 
 class ClosedError(Error):
-    """The client is closed. A write that was under way may have been carried out."""
+    """The client is closed. A write that was in progress may have been executed."""
 
 
 class ForkError(Error):
@@ -27,16 +27,16 @@ class ForkError(Error):
 class ApplyError(Error):
     """A record is unknown to this client, or does not fit its copy of the metadata."""
 
-    offset = -1  # of the record; -1: in a snapshot
+    offset = -1  # of the record, or -1 in a snapshot
 
 
 @dataclass(eq=False)
 class CallError(Error):
-    """Why a call failed. Decide by the fields, never by `message`."""
+    """The failure of a call. Programs should use the fields and never parse `message`."""
 
     code: str  # gRPC's, such as "NOT_FOUND"
     message: str
-    reason: str = ""  # a name of v1.ErrorReason; empty: no controller said it
+    reason: str = ""  # a v1.ErrorReason name; empty unless a controller sent one
     outcome: str = "not_executed"
     retry: str = "no"
     retry_delay: float = 0.0  # seconds
@@ -47,7 +47,7 @@ class CallError(Error):
         return plain_text(f"{name}: {self.message}")
 
     def number(self, key: str) -> int:
-        """A number of `metadata`, such as leader_id; -1 if it is not there."""
+        """Returns a number from `metadata`, such as leader_id, or -1 if it is absent."""
         try:
             return int(self.metadata[key])
         except (KeyError, ValueError):
@@ -55,7 +55,8 @@ class CallError(Error):
 
     @property
     def is_permanent(self) -> bool:
-        """Whether somebody must change the request, the rights or a version before it can succeed."""
+        """Whether the request, the permissions or a version must change before a retry can succeed.
+        """
         return self.code in REFUSING_CODES or self.reason in ("INCONSISTENT_CLUSTER_ID", "UNSUPPORTED_VERSION")
 
 
@@ -64,7 +65,7 @@ class UnavailableTimeout(CallError, TimeoutError):
 
 
 def plain_text(text: str) -> str:
-    """One line without control characters, whoever wrote it."""
+    """Returns untrusted text as one line without control characters."""
     return "".join(char if char.isprintable() else repr(char)[1:-1] for char in text)
 
 

@@ -224,14 +224,16 @@ def _unless_busy() -> Iterator[None]:
 
 class Leader(NamedTuple):
     value: bytes = b""
-    number: int = 0  # of its lock; 0: nobody leads
+    number: int = 0  # the fencing token; 0 if there is no leader
 
     def __bool__(self) -> bool:
         return self.number != 0
 
 
 class Election(Feed[Leader]):
-    """A lock whose value says who leads. Inside its own `with` block, iteration tells who leads, then each change."""
+    """A lock whose value identifies the leader. Inside its own `with` block, iteration yields the
+    current leader and then each change.
+    """
 
     def __init__(self, client: BaseClient, key: str, *, namespace: str = "") -> None:
         super().__init__(client._loop)

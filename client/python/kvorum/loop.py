@@ -1,7 +1,8 @@
-"""How one implementation serves threads and asyncio.
+"""Lets one implementation serve both threads and asyncio.
 
-All network work is done by coroutines on the client's own event loop. A thread blocks for their results and a
-task awaits them. So an application that is busy, or blocks its own loop, holds up no heartbeat.
+Coroutines on the client's own event loop do all network work. A thread blocks for their results and
+a task awaits them. An application that is busy or blocks its own loop therefore delays no
+heartbeat.
 """
 import asyncio
 import concurrent.futures
@@ -24,7 +25,7 @@ class Loop:
 
     def __init__(self) -> None:
         self._loop = asyncio.new_event_loop()
-        self._lock = threading.RLock()  # nothing is submitted behind the shutdown
+        self._lock = threading.RLock()  # prevents submissions after the shutdown
         self._pid = os.getpid()
         self._closer: threading.Thread | None = None  # the thread that began to close the loop
         self.closed: concurrent.futures.Future[None] = concurrent.futures.Future()
@@ -130,7 +131,7 @@ class Loop:
 
 
 class Signal:
-    """Lets coroutines of the loop wait for a condition. Whoever changes it calls `notify`, on any thread."""
+    """Lets coroutines wait for a condition. Call `notify`, on any thread, after changing it."""
 
     def __init__(self, loop: Loop) -> None:
         self._loop = loop
@@ -145,9 +146,10 @@ class Signal:
             waiter.set()
 
     async def until(self, condition: Callable[[], object], deadline: float = math.inf) -> bool:
-        """False if `deadline`, of time.monotonic(), comes first."""
+        """Waits for `condition`. Returns False if `deadline` (time.monotonic) passes first."""
         waiter = asyncio.Event()
-        self._waiters.add(waiter)  # before the first look, or a change on another thread could be missed
+        # before the first check, or another thread's change could be missed
+        self._waiters.add(waiter)
         try:
             while not condition():
                 if time.monotonic() >= deadline:
@@ -172,7 +174,7 @@ class Scope:
         self._task: asyncio.Task[None] | None = None
         self._leaving: asyncio.Task[None] | None = None
         self._is_over = False
-        self.error: Exception | None = None  # why it has ended by itself
+        self.error: Exception | None = None  # why it stopped without being closed
 
     async def _run(self) -> None:
         raise NotImplementedError
@@ -293,7 +295,7 @@ class Feed(Scope, Generic[T]):
         raise NotImplementedError
 
     async def _wait(self) -> bool:
-        """False at the end."""
+        """Waits for the next item. Returns False at the end."""
         await self._changed.until(lambda: self._has_more() or self._is_over or self._task is None)
         if self._has_more():
             return True
@@ -323,7 +325,7 @@ class Feed(Scope, Generic[T]):
 
 
 def seconds(name: str, value: float) -> float:
-    """Checks an argument that is a time."""
+    """Validates a duration argument and returns it."""
     if not 0 < value <= 366 * 86400:
         raise ValueError(f"{name} is {value}: give seconds, more than 0 and at most a year")
     return value

@@ -18,7 +18,9 @@ Out = TypeVar("Out", covariant=True)
 
 class Bound(Protocol[In, Out]):
     def __call__(self, request: In, *, timeout: float | None = None, endpoint: str = "") -> Out:
-        """`timeout`: seconds for all attempts. `endpoint`: ask this node only, once, wherever the leader is."""
+        """`timeout` is in seconds and covers all attempts. If `endpoint` is set, the call makes one
+        attempt at that node, even if it is not the leader.
+        """
 
 
 class Method(Generic[Request, Response]):
@@ -46,7 +48,7 @@ class Method(Generic[Request, Response]):
 
 
 class Methods:
-    """The .proto files say what each does."""
+    """One method for each RPC. The .proto files describe them."""
 
     commit = Method(v1.CommitRequest, v1.CommitResponse, Kind.ONCE)
     await_applied = Method(v1.AwaitAppliedRequest, v1.AwaitAppliedResponse, Kind.READ)

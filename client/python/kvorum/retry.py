@@ -1,4 +1,4 @@
-"""The one retry loop."""
+"""The retry loop that all calls share."""
 import asyncio
 import dataclasses
 import enum
@@ -78,10 +78,10 @@ def may_retry(error: CallError, kind: Kind) -> bool:
 
 
 async def run_call(endpoints: Endpoints, plan: Plan) -> tuple[str, bytes]:
-    """Returns who answered, and what."""
+    """Runs a call with retries. Returns the endpoint that answered, and its response."""
     pauses = backoff(0.02, 0.25)
     moves = 0
-    got_lost = False  # an attempt of a write may have been carried out
+    got_lost = False  # an attempt of a write may have been executed
     age = RetryAge(plan)
     while True:
         endpoint, start = plan.pinned or endpoints.preferred(), time.monotonic()
@@ -98,7 +98,7 @@ async def run_call(endpoints: Endpoints, plan: Plan) -> tuple[str, bytes]:
         if not goes_on:
             break
         endpoints.leader = endpoints.leader_named_by(endpoint, error) or endpoints.leader
-        # A few moves are free. Then the whole round has been asked, and only time can help.
+        # Switch endpoints without a pause for one round, and then back off.
         moves, pause = moves + 1, 0.0
         if error.retry == "same_node" or moves > max(len(endpoints.configured), 2):
             moves, pause = 0, max(next(pauses), error.retry_delay)
@@ -109,17 +109,18 @@ async def run_call(endpoints: Endpoints, plan: Plan) -> tuple[str, bytes]:
         # An older controller may have executed a previous retry, with its age as part of the body.
         raise CallError("UNKNOWN", error.message, "OUTCOME_UNKNOWN", "unknown", "read_again_first")
     if got_lost and (not error.reason or error.retry in ("other_node", "same_node")):
-        # Nobody who could know the request was reached since. Never UNAVAILABLE (API promise E2).
+        # No controller that could know the request has been reached since. The code must never be
+        # UNAVAILABLE (API promise E2).
         code = "DEADLINE_EXCEEDED" if error.code == "DEADLINE_EXCEEDED" else "UNKNOWN"
         raise CallError(code, error.message, "OUTCOME_UNKNOWN", "unknown", "read_again_first")
     if got_lost and error.reason == "REQUEST_TIMED_OUT":
-        error.outcome = "unknown"  # its "not_executed" speaks of the last attempt alone
+        error.outcome = "unknown"  # its "not_executed" covers only the last attempt
     raise error
 
 
 async def _attempt(endpoints: Endpoints, endpoint: str, plan: Plan, age: RetryAge) -> bytes:
     connection = await endpoints.connect(endpoint, plan.deadline, is_only_choice=bool(plan.pinned))
-    if plan.kind is Kind.WRITE:  # it has one attempt, which a connection that has died must not use up
+    if plan.kind is Kind.WRITE:  # a dead connection must not use up its only attempt
         await connection.probe(min(plan.deadline, time.monotonic() + MAX_CONNECT_S))
         return await connection.call(plan.path, plan.request, plan.deadline)
     request = plan.request

@@ -1,4 +1,4 @@
-"""What a copy of the metadata consists of. Nothing here changes once a reader has it."""
+"""The types of a metadata copy. They are immutable once a reader has them."""
 from dataclasses import dataclass, field
 from types import MappingProxyType
 from typing import Any, Mapping, NamedTuple, TypeVar
@@ -13,7 +13,7 @@ NOTHING: Mapping[Any, Any] = MappingProxyType({})
 
 
 def copy_of(message: M) -> M:
-    """A part of a message keeps the whole in memory; a copy does not."""
+    """Copies a submessage, because a reference to it keeps the whole message in memory."""
     copy: M = type(message)()
     copy.CopyFrom(message)
     return copy
@@ -59,9 +59,9 @@ class Topic(NamedTuple):
 class Entry(NamedTuple):
     value: bytes
     version: int
-    owner: v1.EntryOwner | None  # the broker whose session it lives with
-    session_id: str  # or the client's session; empty: none
-    lock_number: int  # not 0: it is a lock, which that session holds
+    owner: v1.EntryOwner | None  # the broker whose session owns the entry
+    session_id: str  # the client session that owns it, or empty
+    lock_number: int  # if not 0, the fencing token of a lock held by that session
 
 
 class Snapshot(NamedTuple):
@@ -87,7 +87,9 @@ class Snapshot(NamedTuple):
 
 @dataclass
 class Changes:
-    """What a commit changed, by name; maybe nothing. What was removed is no longer in the snapshot."""
+    """Names the resources that a commit changed, if any. Removed ones are no longer in the
+    snapshot.
+    """
 
     position: v1.Position  # the copy has everything below
     everything: bool = False  # a snapshot replaced it all; the fields below are empty

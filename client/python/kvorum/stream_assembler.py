@@ -1,4 +1,4 @@
-"""Checks what a stream promises, and puts the parts of a commit together. No I/O."""
+"""Checks a stream's guarantees and assembles the parts of each commit. It does no I/O."""
 from dataclasses import dataclass, field
 from typing import Iterator, Sequence
 
@@ -10,9 +10,9 @@ MAX_COMMIT_RECORDS = 100_000
 
 @dataclass(frozen=True)
 class SnapshotBegin:
-    """Begin a new, empty state beside the one you have. Drop one that was begun before and did not end."""
+    """Begin an empty state beside the current one, and discard any incomplete earlier one."""
 
-    reset: v1.Reset | None  # why the position was of no use, if the controller said so
+    reset: v1.Reset | None  # why resuming failed, if the controller reported it
 
 
 @dataclass(frozen=True)
@@ -30,7 +30,7 @@ class SnapshotEnd:
 
 @dataclass(frozen=True)
 class Commit:
-    """One whole commit. What `left_scope` names goes before `records` are applied."""
+    """One complete commit. Remove the resources in `left_scope` before applying `records`."""
 
     start: int  # its first offset
     position: v1.Position  # its exclusive end
@@ -43,7 +43,7 @@ Update = SnapshotBegin | SnapshotRecords | SnapshotEnd | Commit
 
 
 class BrokenPromise(Exception):
-    """The stream has to be opened anew."""
+    """The stream violated a guarantee and must be reopened."""
 
 
 def _require(condition: object, problem: str) -> None:
@@ -52,7 +52,7 @@ def _require(condition: object, problem: str) -> None:
 
 
 class StreamAssembler:
-    """Owned by a Subscription, over all its streams."""
+    """Validates and assembles the updates of all streams of one Subscription."""
 
     def __init__(self, position: v1.Position | None, filter_id: int) -> None:
         self.position, self.filter_id = position, filter_id
@@ -89,7 +89,7 @@ class StreamAssembler:
             yield self._end_snapshot(copy_of(update.snapshot_end.position))
         else:
             _require(kind == "bookmark", "update of a kind that this client does not know")
-            if self.is_live:  # else it is a sign of life during a long snapshot
+            if self.is_live:  # otherwise it is a keepalive during a long snapshot
                 _require(self._pending is None, "bookmark between the parts of a commit")
                 self._check_at(update.bookmark.position.generation, update.bookmark.position.offset)
 
@@ -108,12 +108,12 @@ class StreamAssembler:
         return SnapshotEnd(position, self.filter_id)
 
     def _check_at(self, generation: int, offset: int) -> None:
-        """The controller takes the subscriber to be there."""
+        """Checks the position at which the controller assumes the subscriber to be."""
         if self.position is None or self.position.generation != generation:
             raise BrokenPromise("the stream goes on in another generation, or from nowhere")
         delivered = self.position.offset
         if offset > delivered:
-            self.position = None  # only a snapshot mends a gap
+            self.position = None  # only a snapshot repairs a gap
             raise BrokenPromise(f"gap: offsets {delivered} to {offset - 1} are missing")
         if offset < delivered:
             raise BrokenPromise(f"duplicate: offsets {offset} to {delivered - 1} were delivered")

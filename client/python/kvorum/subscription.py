@@ -18,17 +18,18 @@ from .stream_assembler import BrokenPromise, StreamAssembler, Update
 if TYPE_CHECKING:
     from .client import BaseClient
 
-HELLO_S = 4.0  # longer than a controller that is behind waits before it says GoAway
+HELLO_S = 4.0  # longer than a lagging controller waits before it sends GoAway
 MIN_SILENCE_S = 0.5
 SILENT_BOOKMARK_INTERVALS = 3
 POSITION_IS_OF_NO_USE = ("GENERATION_MISMATCH", "POSITION_DISCARDED", "POSITION_OUT_OF_RANGE")
 
 
 class Subscription(Feed[Update]):
-    """Snapshots and whole commits, each once and in order, for a reader that keeps the state itself.
+    """Yields snapshots and complete commits, once and in order, to a reader that keeps the state.
 
-    `request` has the filter, the position to resume from, and so on. After any break the stream is resumed,
-    on another controller. Iteration raises CallError if the cluster refuses the request for good.
+    `request` has the filter, the position to resume from, and so on. After a failure the stream is
+    resumed on another controller. Iteration raises CallError if the cluster permanently refuses the
+    request.
     """
 
     def __init__(self, client: "BaseClient", request: v1.SubscribeRequest | None = None) -> None:
@@ -64,7 +65,8 @@ class Subscription(Feed[Update]):
 
     async def _run(self) -> None:
         configured = self._endpoints.configured
-        turns = itertools.cycle(random.sample(configured, len(configured)))  # so that subscribers spread
+        # spreads subscribers over the controllers
+        turns = itertools.cycle(random.sample(configured, len(configured)))
         hint, pauses = "", backoff(0.02, 0.5)
         outage = OutageLog("follow the metadata")
         while True:
@@ -95,7 +97,7 @@ class Subscription(Feed[Update]):
         return request
 
     async def _follow(self) -> str:
-        """Reads one stream to its end. Returns where to go on; empty: anywhere."""
+        """Reads one stream to its end. Returns the next endpoint, or "" for any."""
         try:
             connection = await self._endpoints.connect(self.endpoint, math.inf)
             request = self._next_request().SerializeToString()
@@ -119,7 +121,8 @@ class Subscription(Feed[Update]):
             await self._changed.until(lambda: not self._updates)
             if (message := await stream.read(silence)) is None:
                 self.last_error = "the controller closed the stream"
-                return self.endpoint if self.is_live else ""  # it was old, no more
+                # the stream only reached its maximum age
+                return self.endpoint if self.is_live else ""
             for update in v1.SubscribeResponse.FromString(message).updates:
                 has_bookmark = has_bookmark or update.HasField("bookmark")
                 if update.HasField("go_away"):

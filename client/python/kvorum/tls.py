@@ -13,17 +13,17 @@ LOOK_INTERVAL_S = 1.0
 
 @dataclass(frozen=True)
 class Tls:
-    """Who the client is and whom it trusts. Each file that is named replaces the one in `directory`."""
+    """The client's identity and trusted CAs. A named file overrides the one in `directory`."""
 
     directory: str | os.PathLike[str] = ""  # has tls.crt, tls.key and ca.crt
     certificate_file: str | os.PathLike[str] = ""
     key_file: str | os.PathLike[str] = ""
     authorities_file: str | os.PathLike[str] = ""
-    server_name: str = ""  # looked for in the controllers' certificates instead of the endpoint's host
+    server_name: str = ""  # the name to verify instead of the endpoint's host
 
 
 class Credentials:
-    """The last files that fitted together, as gRPC takes them. Owned by Endpoints; loop only."""
+    """Caches gRPC credentials from the last valid files. Owned by Endpoints, on the loop only."""
 
     def __init__(self, tls: Tls) -> None:
         named = {"ca.crt": tls.authorities_file, "tls.key": tls.key_file, "tls.crt": tls.certificate_file}
@@ -34,7 +34,7 @@ class Credentials:
         self._load()
 
     def current(self) -> grpc.ChannelCredentials:
-        """The same object until the files have changed."""
+        """Returns the credentials, which are the same object until the files change."""
         if time.monotonic() >= self._next_look:
             with contextlib.suppress(OSError, ValueError):  # they are being replaced, one after the other
                 self._load()

@@ -16,9 +16,9 @@ from .subscription import Subscription
 
 
 class Copy(Scope):
-    """What Watch, Cache and Broker share: the copy, and the ways to read it. Thread-safe.
+    """The metadata copy and its accessors, shared by Watch, Cache and Broker. Thread-safe.
 
-    `request` may have a filter, which must let topics through if it lets partitions through.
+    `request` may have a filter, which must include topics if it includes partitions.
     """
 
     def __init__(self, client: BaseClient, request: v1.SubscribeRequest | None = None) -> None:
@@ -38,7 +38,9 @@ class Copy(Scope):
         self._journals: dict[object, list[Commit | SnapshotEnd]] = {}  # one for each check that is under way
 
     def snapshot(self) -> Snapshot:
-        """The metadata after the last commit that was applied. Raises the error that has ended the copy."""
+        """Returns the metadata after the last applied commit. Raises if an error has ended the
+        copy.
+        """
         self._loop.check_process()
         with self._lock:
             self._check()
@@ -47,7 +49,9 @@ class Copy(Scope):
             return self._snapshot
 
     def wait_for(self, position: v1.Position, timeout: float = 10.0) -> Snapshot:
-        """Waits until the copy has all below `position`, such as `header.applied` of a write; else TimeoutError."""
+        """Waits until the copy reaches `position`, such as `header.applied` of a write. Raises
+        TimeoutError after `timeout`.
+        """
         return self._loop.run(self._wait_for(position, timeout))
 
     async def wait_for_async(self, position: v1.Position, timeout: float = 10.0) -> Snapshot:
@@ -72,11 +76,12 @@ class Copy(Scope):
             self._moved.notify()
 
     def _apply_next(self) -> Changes | None:
-        """None: nothing has come, or only a part of a snapshot."""
+        """Applies the next update. Returns None if there is none or a snapshot is still incomplete.
+        """
         with self._lock:
             if self._refusal is not None:
                 raise self._refusal
-            # A commit that stops half-way, also by Ctrl-C, leaves a draft that nobody may see.
+            # An interrupted commit, including by Ctrl-C, leaves a draft that readers must not see.
             self._refusal = ApplyError("the copy was interrupted in the middle of a commit")
             try:
                 update = self.subscription._take()
@@ -117,7 +122,9 @@ class Copy(Scope):
         return snapshot
 
     async def _check_copy(self, timeout: float) -> bool:
-        """The copy moves on during the call, so the commits up to the controller's position are replayed."""
+        """Replays commits up to the controller's position, because the copy advances during the
+        call.
+        """
         subscribed = self.subscription._request
         if subscribed.filter.ByteSize():
             raise ValueError("a copy with a filter cannot be compared with a controller's")
@@ -148,7 +155,7 @@ def _digest_at(position: v1.Position, base: Snapshot, commits: list[Commit]) -> 
 
 
 class Watch(Copy, Feed[Changes]):
-    """A copy that moves on by one snapshot or commit with each step of `for changes in watch`."""
+    """A copy that advances by one snapshot or commit with each step of `for changes in watch`."""
 
     async def _run(self) -> None:
         await self.subscription._run()
@@ -161,7 +168,9 @@ class Watch(Copy, Feed[Changes]):
 
 
 class Cache(Copy):
-    """A copy that follows by itself. Entering waits for the first snapshot, as long as a call may take."""
+    """A copy that updates automatically. Entering waits for the first snapshot, for at most the
+    client's timeout.
+    """
 
     async def _run(self) -> None:
         await self.subscription._enter()

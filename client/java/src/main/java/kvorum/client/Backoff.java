@@ -3,7 +3,7 @@ package kvorum.client;
 import java.time.Duration;
 import java.util.concurrent.ThreadLocalRandom;
 
-/** Pauses that double, with jitter: the clients of a failed leader must not come back in step. */
+/** Exponential backoff with jitter, so that the clients of a failed leader do not retry in step. */
 final class Backoff {
   private final long initialMs;
   private final long maxMs;

@@ -8,10 +8,10 @@ import kvorum.v1.Broker.RegisterBrokerRequest;
 import kvorum.v1.Common.Endpoint;
 import kvorum.v1.Common.SupportedFeature;
 
-/** Who a broker is, and how it keeps its session. To be filled in before it is used. */
+/** A broker's identity and session settings. Set them all before using the object. */
 public final class BrokerOptions {
   final RegisterBrokerRequest.Builder registration = RegisterBrokerRequest.newBuilder();
-  Supplier<List<PartitionLogEnd>> logEnds; // null: the broker cannot tell
+  Supplier<List<PartitionLogEnd>> logEnds; // null if the broker cannot report them
   Duration heartbeatInterval = Duration.ofSeconds(2);
   Duration acknowledgeInterval = Duration.ofMillis(100);
   Duration callTimeout = Duration.ofSeconds(3);
@@ -21,7 +21,7 @@ public final class BrokerOptions {
     registration.setBrokerId(brokerId);
   }
 
-  /** Adds a place where the broker's own clients reach it; 1 to 32. */
+  /** Adds a listener for the broker's own clients. A broker needs 1 to 32. */
   public BrokerOptions endpoint(String name, String host, int port) {
     registration.addEndpoints(Endpoint.newBuilder().setName(name).setHost(host).setPort(port));
     return this;
@@ -32,44 +32,55 @@ public final class BrokerOptions {
     return this;
   }
 
-  /** Adds a feature with the levels that the broker can work with. */
+  /** Adds a feature and the range of levels that the broker supports. */
   public BrokerOptions feature(String name, int minLevel, int maxLevel) {
     registration.addFeatures(
         SupportedFeature.newBuilder().setName(name).setMinLevel(minLevel).setMaxLevel(maxLevel));
     return this;
   }
 
-  /** Of the process before, if that stopped in good order: its replicas may then still lead. */
+  /**
+   * Sets the epoch of the previous process if it shut down cleanly, so its replicas may still lead.
+   */
   public BrokerOptions previousEpoch(long epoch) {
     registration.setPreviousBrokerEpoch(epoch);
     return this;
   }
 
-  /** How far each replica's log goes. Asked for after a restore, on the session's thread. */
+  /**
+   * Sets the source of each replica's log end. It is called after a restore, on the session's
+   * thread.
+   */
   public BrokerOptions logEnds(Supplier<List<PartitionLogEnd>> supplier) {
     logEnds = supplier;
     return this;
   }
 
-  /** 2 s by default; well below the controllers' session timeout, which is 9 s by default. */
+  /**
+   * Sets the heartbeat interval (default 2 s). Keep it well below the controllers' session timeout
+   * (default 9 s).
+   */
   public BrokerOptions heartbeatInterval(Duration interval) {
     heartbeatInterval = Times.positive("heartbeatInterval", interval);
     return this;
   }
 
-  /** The least time between two acknowledgements; 100 ms by default. */
+  /** Sets the minimum time between two acknowledgements (default 100 ms). */
   public BrokerOptions acknowledgeInterval(Duration interval) {
     acknowledgeInterval = Times.positive("acknowledgeInterval", interval);
     return this;
   }
 
-  /** Of one registration, heartbeat or acknowledgement with its attempts; 3 s by default. */
+  /**
+   * Sets the timeout of a registration, heartbeat or acknowledgement, including retries (default 3
+   * s).
+   */
   public BrokerOptions callTimeout(Duration timeout) {
     callTimeout = Times.positive("callTimeout", timeout);
     return this;
   }
 
-  /** How long closing waits for the controller to let the broker go; 10 s by default. */
+  /** Sets how long closing waits for the controller to allow the shutdown (default 10 s). */
   public BrokerOptions shutdownTimeout(Duration timeout) {
     shutdownTimeout = Times.positive("shutdownTimeout", timeout);
     return this;

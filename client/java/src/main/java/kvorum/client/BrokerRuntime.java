@@ -6,16 +6,16 @@ import kvorum.v1.Stream.SubscribeFilter;
 import kvorum.v1.Stream.SubscribeRequest;
 
 /**
- * A broker's session, watcher and cache, wired together: a commit is acknowledged when the listener
- * has returned, and rejected when it throws. Owned by the broker. Thread-safe.
+ * Combines a broker's session, watcher and cache. A commit is acknowledged when the listener
+ * returns, and rejected if it throws. Owned by the broker. Thread-safe.
  */
 public final class BrokerRuntime implements AutoCloseable {
-  /** The broker's own part. */
+  /** The callbacks that the broker implements. */
   public interface Listener {
-    /** After each registration, on the session's thread. */
+    /** Called after each registration, on the session's thread. */
     default void onRegistered(long brokerEpoch) {}
 
-    /** After each snapshot and each commit, on the watcher's thread. */
+    /** Called after each snapshot and each commit, on the watcher's thread. */
     void onChange(MetadataChanges changes);
   }
 
@@ -28,7 +28,7 @@ public final class BrokerRuntime implements AutoCloseable {
     this(client, options, SubscribeFilter.getDefaultInstance(), listener);
   }
 
-  /** The cache gets only what {@code filter} lets through. */
+  /** Creates a runtime whose cache receives only the records that match {@code filter}. */
   public BrokerRuntime(
       ControllerClient client, BrokerOptions options, SubscribeFilter filter, Listener listener) {
     int id = options.registration.getBrokerId();
@@ -67,12 +67,15 @@ public final class BrokerRuntime implements AutoCloseable {
     return watcher;
   }
 
-  /** Completes with {@link #close}. Fails when session or watcher stop for good: close it then. */
+  /**
+   * Returns a future that completes after {@link #close}. It fails if the session or the watcher
+   * stops permanently, and the caller must then close this object.
+   */
   public CompletableFuture<Void> ended() {
     return session.ended().runAfterEither(watcherEnded, () -> { });
   }
 
-  /** Leaves in order, and follows the metadata until the broker's leaderships have moved. */
+  /** Shuts down gracefully, and follows the metadata until the broker's leaderships have moved. */
   @Override
   public void close() {
     session.close();

@@ -22,9 +22,9 @@ import kvorum.v1.Common.ResponseHeader;
 import kvorum.v1.Error.ErrorReason;
 
 /**
- * Keeps a broker registered and alive: heartbeats with what it has applied, acknowledges between
- * heartbeats, and registers anew when the controller no longer knows its epoch (KIP-631). Owned by
- * the broker; has a thread. Thread-safe.
+ * Keeps a broker registered (KIP-631). It sends heartbeats with the applied offset, acknowledges
+ * between heartbeats, and registers again if the controller no longer knows its epoch. Owned by the
+ * broker. It runs its own thread. Thread-safe.
  */
 public final class BrokerSession implements AutoCloseable {
   private static final Duration SHORT_PAUSE = Duration.ofMillis(100);
@@ -48,7 +48,7 @@ public final class BrokerSession implements AutoCloseable {
   private Deadline nextHeartbeat;
   private Deadline nextAcknowledge = Times.after(Duration.ZERO);
   private long reportedOffset;
-  private long generation; // of the cluster; 0: not known
+  private long generation; // of the cluster; 0 if unknown
 
   // Shared with other threads. This object's monitor is never held during a call.
   private volatile long epoch = -1;
@@ -73,7 +73,7 @@ public final class BrokerSession implements AutoCloseable {
     return this;
   }
 
-  /** The broker has applied everything below {@code position}. Does not block. */
+  /** Records that the broker has applied everything below {@code position}. Does not block. */
   public synchronized void setApplied(Position position) {
     if (rejected != null
         && position.getOffset() > Math.max(applied.getOffset(), rejected.getOffset())) {
@@ -83,7 +83,7 @@ public final class BrokerSession implements AutoCloseable {
     notifyAll();
   }
 
-  /** The broker cannot apply the record at {@code offset}. Stands until more is applied. */
+  /** Reports that the record at {@code offset} cannot be applied, until the broker applies more. */
   public synchronized void setRejected(long offset, String message) {
     String begin = message.substring(0, Math.min(message.length(), MAX_REJECTION_CHARS));
     rejected = AcknowledgeMetadataRequest.Rejected.newBuilder()
@@ -94,32 +94,38 @@ public final class BrokerSession implements AutoCloseable {
     notifyAll();
   }
 
-  /** -1: not registered. */
+  /** Returns the broker epoch, or -1 if the broker is not registered. */
   public long epoch() {
     return epoch;
   }
 
-  /** As the controller said last. */
+  /** Returns whether the broker is fenced, according to the controller's last response. */
   public boolean isFenced() {
     return fenced;
   }
 
-  /** False after {@code timeout}, or once the session has ended. */
+  /** Waits until the broker is unfenced. Returns false on timeout or if the session has ended. */
   public boolean awaitUnfenced(Duration timeout) {
     return Times.await(this, Times.after(timeout), () -> !fenced || closing) && !closing;
   }
 
-  /** Of the last call, if that failed. */
+  /** Returns the error of the last call, or empty if it succeeded. */
   public Optional<KvorumException> lastError() {
     return Optional.ofNullable(lastError);
   }
 
-  /** Completes after {@link #close}; fails when a registration is refused for good. */
+  /**
+   * Returns a future that completes after {@link #close}, or fails if a registration is permanently
+   * refused.
+   */
   public CompletableFuture<Void> ended() {
     return worker.ended();
   }
 
-  /** Leaves in order: waits until the broker's leaderships have moved, or the shutdown timeout. */
+  /**
+   * Shuts down gracefully. Waits until the broker's leaderships have moved, for at most the
+   * shutdown timeout.
+   */
   @Override
   public void close() {
     synchronized (this) {
@@ -168,17 +174,17 @@ public final class BrokerSession implements AutoCloseable {
         || rejected != null && rejectionToldIn == UNTOLD;
   }
 
-  // An offset from before a recovery says nothing of the present log.
+  // An offset from before a recovery belongs to another log.
   private synchronized long appliedOffset() {
     return generation == applied.getGeneration() ? applied.getOffset() : 0;
   }
 
   private void register() {
-    // One incarnation for all attempts: a registration whose answer was lost is found again.
+    // All attempts use one incarnation id, so a retry finds a registration whose response was lost.
     byte[] incarnation = new byte[16];
     new SecureRandom().nextBytes(incarnation);
     var request = registration.setIncarnationId(ByteString.copyFrom(incarnation)).build();
-    registration.clearPreviousBrokerEpoch(); // true of the first registration only
+    registration.clearPreviousBrokerEpoch(); // valid for the first registration only
     var backoff = new Backoff(100, 1000);
     while (!closing) {
       Optional<RegisterBrokerResponse> answer = attempt(() -> client.registerBroker(request));
@@ -216,7 +222,7 @@ public final class BrokerSession implements AutoCloseable {
   private void heartbeat() {
     HeartbeatRequest.Builder request = heartbeatRequest();
     logEnds.addTo(request);
-    long sent = System.nanoTime(); // a slow answer must not stretch the distance between beats
+    long sent = System.nanoTime(); // a slow response must not stretch the interval
     HeartbeatResponse answer = attempt(() -> client.heartbeat(request.build())).orElse(null);
     if (answer == null) {
       nextHeartbeat = Times.after(SHORT_PAUSE);
@@ -275,7 +281,7 @@ public final class BrokerSession implements AutoCloseable {
     }
   }
 
-  /** Empty if the call failed; {@code lastError} says why. */
+  /** Returns the response, or empty if the call failed, in which case it sets {@code lastError}. */
   private <R extends Message> Optional<R> attempt(Supplier<R> call) {
     try {
       R answer = call.get();

@@ -27,12 +27,12 @@ public final class CachedTopic {
     return topic.getName();
   }
 
-  /** 1: the topic has none of its own, and the configs say it. */
+  /** Returns the topic's own minimum. A value of 1 means that it has none and the configs apply. */
   public int minInsyncReplicas() {
     return Math.max(topic.getMinInsyncReplicas(), 1);
   }
 
-  /** The present state of each, by index. */
+  /** Returns the current state of each partition, by index. */
   public Map<Integer, PartitionRecord> partitions() {
     return partitions;
   }

@@ -1,11 +1,11 @@
 package kvorum.client;
 
-/** Whether a request may be sent again when nobody knows what became of it. */
+/** Whether a request may be retried when its outcome is unknown. */
 enum CallKind {
-  /** Yes: a read, or a write whose second execution changes nothing. */
+  /** Safe to retry, because it is a read or an idempotent write. */
   REPEATABLE,
-  /** Yes: it carries a request_id. */
+  /** Safe to retry, because it carries a request_id. */
   ONCE,
-  /** No. */
+  /** Not safe to retry. */
   WRITE
 }

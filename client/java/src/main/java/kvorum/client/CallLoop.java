@@ -17,13 +17,13 @@ import kvorum.v1.Common.ResponseHeader;
 import kvorum.v1.Common.WriteOptions;
 import kvorum.v1.Error.ErrorReason;
 
-/** The attempts of one call. Made and run by the calling thread. */
+/** Runs the attempts of one call. Used by the calling thread only. */
 final class CallLoop {
   /**
-   * How a call is made.
+   * The parameters of a call.
    *
-   * @param attemptTimeout of one attempt, so that a node that hangs does not take all the time
-   * @param pinned not empty: one attempt, at this endpoint
+   * @param attemptTimeout limits each attempt, so that a hung node does not use up the deadline
+   * @param pinned if not empty, the endpoint of the only attempt
    */
   record Plan(CallKind kind, Deadline deadline, Duration attemptTimeout, String pinned) {}
 
@@ -47,7 +47,7 @@ final class CallLoop {
     try {
       return repeat(method, request);
     } catch (KvorumException error) {
-      // Only a controller's final word tells what became of an attempt that got lost.
+      // Only a final error from a controller settles the outcome of a lost attempt.
       boolean isSettled = error.isFromController() && !error.isTransient();
       // An older controller may have executed a previous retry, with its age as part of the body.
       isSettled &= error.reason() != ErrorReason.REQUEST_ID_REUSED || agesSent <= 1;
@@ -63,7 +63,8 @@ final class CallLoop {
       ManagedChannel channel = null;
       long start = nowMillis();
       try {
-        // Connecting first means that a controller which is down costs a write nothing.
+        // Connect first, so that an unreachable controller does not leave a write's outcome
+        // unknown.
         channel = isPinned
             ? endpoints.channels.connect(endpoint, plan.deadline())
             : endpoints.connectInTurn(endpoint, plan.deadline());
@@ -152,7 +153,10 @@ final class CallLoop {
     }
   }
 
-  /** False if the deadline comes first. A round of the nodes is free; then only time can help. */
+  /**
+   * Waits before the next attempt, and returns false if the deadline comes first. The first round
+   * over the nodes needs no backoff.
+   */
   private boolean pause(KvorumException error) {
     int freeMoves = Math.max(endpoints.configured().size(), 2);
     if (error.retry() != Retry.SAME_NODE && ++movesSincePause <= freeMoves) {

@@ -19,8 +19,9 @@ import kvorum.v1.Quorum.DescribeClusterRequest;
 import kvorum.v1.QuorumServiceGrpc;
 
 /**
- * A channel to each controller. A channel serves for one connection: gRPC's own reconnects pause
- * for up to two minutes and keep the old certificate. Owned by Endpoints; thread-safe.
+ * Keeps a channel to each controller. Each channel is used for one connection only, because gRPC's
+ * own reconnects wait up to two minutes and keep the old certificate. Owned by Endpoints.
+ * Thread-safe.
  */
 final class Channels {
   private static final int MAX_ANSWER_BYTES = 16 << 20;
@@ -46,7 +47,7 @@ final class Channels {
     }
   }
 
-  private final TlsOptions tls; // null: plaintext
+  private final TlsOptions tls; // null for plaintext
   private final Map<String, Link> links = new LinkedHashMap<>(16, 0.75f, /* accessOrder= */ true);
   private ChannelCredentials credentials;
   private volatile String fileFault = "";
@@ -57,7 +58,10 @@ final class Channels {
     credentials = tls == null ? InsecureChannelCredentials.create() : TlsFiles.read(tls);
   }
 
-  /** A connected channel, or UNAVAILABLE with nothing sent. Connecting goes on after the wait. */
+  /**
+   * Returns a connected channel, or throws UNAVAILABLE without sending anything. The connection
+   * attempt continues after the deadline.
+   */
   ManagedChannel connect(String endpoint, Deadline deadline) {
     Link link = linkTo(endpoint);
     while (true) {
@@ -81,7 +85,7 @@ final class Channels {
     }
   }
 
-  /** The next call gets a new connection; calls that are open on this one go on. */
+  /** Makes the next call use a new connection. Calls that are open on this one continue. */
   synchronized void retire(ManagedChannel channel) {
     links.values().removeIf(link -> link.channel == channel);
     channel.shutdown();
@@ -121,7 +125,7 @@ final class Channels {
         credentials = TlsFiles.read(tls);
         fileFault = "";
       } catch (IllegalArgumentException e) {
-        // Renewed files come one after the other; until they fit, the last good ones count.
+        // Files are renewed one at a time, so keep the last valid set until they match again.
         fileFault = "; " + e.getMessage();
       }
     }
@@ -137,7 +141,7 @@ final class Channels {
     return builder.build();
   }
 
-  // A channel tells why it has failed only to a call, which it refuses at once.
+  // Returns why a channel has failed, using a call that the channel refuses at once.
   private static String failureOf(ManagedChannel channel) {
     try {
       QuorumServiceGrpc.newBlockingStub(channel)

@@ -13,8 +13,8 @@ import kvorum.v1.Session.OpenSessionRequest;
 import kvorum.v1.Session.RenewSessionRequest;
 
 /**
- * A session with a time to live, which entries and locks can live with. A thread renews it until it
- * is closed or lost. Owned by the application. Thread-safe.
+ * A session with a time to live, which owns ephemeral entries and locks. A thread renews it until
+ * it is closed or lost. Owned by the application. Thread-safe.
  */
 public final class ClientSession implements AutoCloseable {
   private static final Duration MIN_RENEW_TIMEOUT = Duration.ofMillis(300);
@@ -22,16 +22,22 @@ public final class ClientSession implements AutoCloseable {
   private static final Duration RETRY_PAUSE = Duration.ofMillis(50);
   /** Closing the endpoints during an outage must not block for a long call timeout. */
   private static final Duration MAX_ABANDON_RELEASE = Duration.ofSeconds(5);
-  /** Waits go by a clock that stands still while the machine sleeps, so none may be long. */
+  /** Waits must be short, because their clock stops while the machine sleeps. */
   private static final Duration MAX_WAIT = Duration.ofMillis(250);
 
-  /** nanoTime misses the machine's sleep, and the wall clock can be set back: the larger counts. */
+  /**
+   * A time on two clocks. The larger elapsed time counts, because nanoTime misses system sleep and
+   * the wall clock can be set back.
+   */
   private record Moment(long nanos, long millis) {
     static Moment now() {
       return new Moment(System.nanoTime(), System.currentTimeMillis());
     }
 
-    /** What is left of {@code time}, counted from this moment; negative when it is over. */
+    /**
+     * Returns the remainder of {@code time} since this moment, which is negative once it has
+     * passed.
+     */
     Duration leftOf(Duration time) {
       return Times.min(time.minusNanos(System.nanoTime() - nanos),
           time.minusMillis(System.currentTimeMillis() - millis));
@@ -67,7 +73,7 @@ public final class ClientSession implements AutoCloseable {
     }
   }
 
-  /** {@code ttl} is 1 s to 1 h; {@code description} is for people. */
+  /** Opens a session. {@code ttl} is 1 s to 1 h, and {@code description} is shown to operators. */
   public static ClientSession open(ControllerClient client, Duration ttl, String description) {
     return open(client, ttl, description, client.timeout());
   }
@@ -81,12 +87,15 @@ public final class ClientSession implements AutoCloseable {
     return session;
   }
 
-  /** For PutEntryRequest.session_id. */
+  /** Returns the id to use as PutEntryRequest.session_id. */
   public String id() {
     return renewal.getSessionId();
   }
 
-  /** Reads the clock, so it is right just after a pause of the process. Once false, it stays so. */
+  /**
+   * Returns true if the session cannot have expired. It reads the clock, so it is correct right
+   * after a pause of the process. Once false, it stays false.
+   */
   public synchronized boolean isValid() {
     expired |= !closed && untilExpiry().isNegative();
     return !expired && !closed;
@@ -187,7 +196,7 @@ public final class ClientSession implements AutoCloseable {
     return sent.leftOf(ttl.dividedBy(3));
   }
 
-  // A tenth is kept back for clocks that run at different speeds.
+  // A tenth of the TTL is reserved for clocks that run at different rates.
   private Duration untilExpiry() {
     return sent.leftOf(ttl.minus(ttl.dividedBy(10)));
   }

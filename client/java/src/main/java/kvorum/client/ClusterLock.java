@@ -10,8 +10,8 @@ import kvorum.v1.Error.ErrorReason;
 import kvorum.v1.Session.AcquireLockRequest;
 
 /**
- * A lock of the whole cluster, granted in the order of asking. Each acquisition has a session of
- * its own, so threads exclude each other as processes do, and it is not reentrant. Thread-safe.
+ * A cluster-wide lock that is granted in request order. Each acquisition has its own session, so
+ * threads exclude each other as processes do. It is not reentrant. Thread-safe.
  */
 public final class ClusterLock {
   private static final Duration MAX_PARKED = Duration.ofMillis(2500);
@@ -24,7 +24,7 @@ public final class ClusterLock {
   private final EntryName name;
   private final Duration ttl;
 
-  /** {@code ttl}, 1 s to 1 h, is how long the lock outlives a holder that falls silent. */
+  /** {@code ttl}, 1 s to 1 h, is how long the lock outlives an unreachable holder. */
   public ClusterLock(ControllerClient client, EntryName name, Duration ttl) {
     this.client = client;
     this.name = name;

@@ -14,7 +14,7 @@ import kvorum.v1.Record.RegisterBrokerRecord;
 import kvorum.v1.Record.RemoveClientQuotaRecord;
 import kvorum.v1.Record.UserScramCredentialRecord;
 
-/** The hash of each thing in a copy of the metadata, as client/content_digest.h defines it. */
+/** Hashes the entities of a metadata copy, as client/content_digest.h defines it. */
 final class ContentHash {
   private long hash = 0xcbf29ce484222325L; // FNV-1a
 
@@ -39,7 +39,7 @@ final class ContentHash {
     return hash.finish();
   }
 
-  /** With its partitions. */
+  /** Returns the hash of a topic, including its partitions. */
   static long ofTopic(CachedTopic topic) {
     return new ContentHash('t').add(topic.id()).add(topic.name()).add(topic.minInsyncReplicas())
         .finish() + topic.partitions.digest();

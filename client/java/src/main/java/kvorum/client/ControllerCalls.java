@@ -134,8 +134,8 @@ import kvorum.v1.Topic.ListTopicsResponse;
 import kvorum.v1.TopicServiceGrpc;
 
 /**
- * The methods of {@link ControllerClient}, one for each RPC; the .proto files describe them. In a
- * batch, the faults of an item are in the results of an answer that is OK.
+ * The methods of {@link ControllerClient}, one for each RPC. The .proto files describe them. A
+ * batch call succeeds even if items fail, and reports their errors in its results.
  */
 public abstract class ControllerCalls {
   ControllerCalls() {}

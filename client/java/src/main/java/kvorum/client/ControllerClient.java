@@ -24,10 +24,10 @@ import kvorum.v1.Quorum.DescribeQuorumResponse;
 import kvorum.v1.Quorum.ReplicaStatus;
 
 /**
- * Blocking calls to the active controller: finds it, follows it, and sends again what is safe to
- * send again. A mutation gets a request_id unless it has one, so it is carried out once. A write
- * that waits for brokers goes on waiting under the next leader. Failures are {@link
- * KvorumException}s. Thread-safe; the {@code with} methods return cheap views.
+ * Makes blocking calls to the active controller, follows leader changes, and retries when that is
+ * safe. A mutation gets a request_id unless it has one, so it is executed only once. A write that
+ * waits for brokers continues to wait under the next leader. Failures are {@link KvorumException}s.
+ * Thread-safe. The {@code with} methods return cheap views.
  */
 public final class ControllerClient extends ControllerCalls {
   private static final Duration DEFAULT_TIMEOUT = Duration.ofSeconds(10);
@@ -52,26 +52,32 @@ public final class ControllerClient extends ControllerCalls {
     this.settings = settings;
   }
 
-  /** Sends this id with requests that have none: another cluster's controller refuses them. */
+  /**
+   * Returns a view that adds this cluster id to requests without one, so that other clusters refuse
+   * them.
+   */
   public ControllerClient withClusterId(String clusterId) {
     return new ControllerClient(
         this, new Settings(clusterId, settings.timeout, settings.pinned, settings.readsOwnWrites));
   }
 
-  /** Of a call with all its attempts; 10 s by default. */
+  /** Returns a view with this timeout for a call and all its retries (default 10 s). */
   public ControllerClient withTimeout(Duration timeout) {
     return new ControllerClient(this,
         new Settings(settings.clusterId, timeout, settings.pinned, settings.readsOwnWrites));
   }
 
-  /** Asks this controller only, once, wherever the leader is. */
+  /** Returns a view that makes one attempt at this controller, even if it is not the leader. */
   public ControllerClient withEndpoint(String endpoint) {
     String pinned = Endpoints.parse(endpoint).getAuthority();
     return new ControllerClient(
         this, new Settings(settings.clusterId, settings.timeout, pinned, settings.readsOwnWrites));
   }
 
-  /** Reads of CONSISTENCY_LOCAL wait until their node has reached {@link #lastPosition}. */
+  /**
+   * Returns a view whose CONSISTENCY_LOCAL reads wait until their node has reached {@link
+   * #lastPosition}.
+   */
   public ControllerClient withReadsOfOwnWrites() {
     return new ControllerClient(
         this, new Settings(settings.clusterId, settings.timeout, settings.pinned, true));
@@ -81,12 +87,15 @@ public final class ControllerClient extends ControllerCalls {
     return settings.timeout;
   }
 
-  /** Covers everything that this client and its views have written or read. */
+  /** Returns a position that covers everything this client and its views have written or read. */
   public Optional<Position> lastPosition() {
     return Optional.ofNullable(lastPosition.get());
   }
 
-  /** The leader's description, which alone has every replica's progress; else another node's. */
+  /**
+   * Returns the leader's description of the quorum, which alone has every replica's progress. Falls
+   * back to another node's.
+   */
   public DescribeQuorumResponse describeQuorumOfLeader() {
     Deadline deadline = Times.after(settings.timeout);
     var request = DescribeQuorumRequest.getDefaultInstance();
@@ -112,7 +121,7 @@ public final class ControllerClient extends ControllerCalls {
     return answer;
   }
 
-  /** The request with this client's cluster id, unless it has one; refused if it can't be sent. */
+  /** Validates the request, and adds this client's cluster id unless it has one. */
   <Q extends Message> Q addressed(Q request) {
     Messages.validate(request);
     boolean lacksId =
@@ -179,7 +188,9 @@ public final class ControllerClient extends ControllerCalls {
     return (write.hasWaitTimeout() ? wait.setWaitTimeout(write.getWaitTimeout()) : wait).build();
   }
 
-  /** Asks each next leader about the write's position, within the time given to the first. */
+  /**
+   * Continues the wait for a write's position under each new leader, within the original timeout.
+   */
   private <R extends Message> R goOnWaiting(
       R response, AwaitAppliedRequest wait, Deadline start, Deadline deadline) {
     ResponseHeader.Builder header = Messages.header(response).toBuilder();
@@ -196,7 +207,7 @@ public final class ControllerClient extends ControllerCalls {
         var answer = run(MetadataServiceGrpc.getAwaitAppliedMethod(), ask.build(), plan);
         header.setPropagation(answer.getHeader().getPropagation());
       } catch (KvorumException e) {
-        break; // what is known stands: committed, and the wait was cut short
+        break; // the response already says: committed, but the wait was cut short
       }
     }
     return Messages.with(response, "header", header.build());

@@ -11,16 +11,16 @@ import kvorum.v1.Record.EntryRecord;
 import kvorum.v1.Stream.EntryRange;
 import kvorum.v1.Stream.SubscribeRequest;
 
-/** A lock whose value says who leads. Thread-safe. */
+/** A lock whose value identifies the leader. Thread-safe. */
 public final class Election {
-  /** What the leader says of itself, and the number of its lock. */
+  /** The value that the leader has published, and its fencing token. */
   public record Leader(ByteString value, long number) {}
 
   private final ControllerClient client;
   private final EntryName name;
   private final ClusterLock lock;
 
-  /** {@code ttl}, 1 s to 1 h, is how long a leader that falls silent stays in office. */
+  /** {@code ttl}, 1 s to 1 h, is how long an unreachable leader keeps the leadership. */
   public Election(ControllerClient client, EntryName name, Duration ttl) {
     this.client = client;
     this.name = name;
@@ -36,19 +36,25 @@ public final class Election {
     return campaign(ByteString.copyFromUtf8(value));
   }
 
-  /** Empty: somebody else still leads after {@code timeout}. */
+  /**
+   * Like {@link #campaign}, but returns empty if another candidate still leads after {@code
+   * timeout}.
+   */
   public Optional<HeldLock> tryCampaign(ByteString value, Duration timeout) {
     return lock.tryAcquire(value, timeout);
   }
 
-  /** By a linearizable read. Empty: nobody leads. */
+  /** Returns the leader, or empty if there is none. The read is linearizable. */
   public Optional<Leader> leader() {
     var request = GetEntryRequest.newBuilder().setNamespace(name.namespace()).setKey(name.key());
     return Kvorum.ifKeyExists(() -> client.getEntry(request.build()).getEntry())
         .flatMap(entry -> leaderOf(entry.getValue(), entry.getLockNumber()));
   }
 
-  /** Tells who leads now and after each change, on the watcher's thread, until that is closed. */
+  /**
+   * Reports the current leader and each change on the watcher's thread, until the watcher is
+   * closed.
+   */
   public MetadataWatcher observe(Consumer<Optional<Leader>> observer) {
     var cache = new MetadataCache();
     var reported = new AtomicReference<Optional<Leader>>();

@@ -13,8 +13,9 @@ import java.util.Map;
 import java.util.Objects;
 
 /**
- * The connections to a cluster's controllers: which to try next, and which node is where. Owned by
- * the application, which closes it after everything that uses it. Thread-safe.
+ * Holds the connections to a cluster's controllers, maps nodes to endpoints, and chooses the
+ * endpoint to try next. Owned by the application, which must close it after all its users.
+ * Thread-safe.
  */
 public final class Endpoints implements AutoCloseable {
   static final int MAX_COUNT = 64;
@@ -27,7 +28,7 @@ public final class Endpoints implements AutoCloseable {
   final Channels channels;
   final OpenSessions sessions = new OpenSessions();
   private final List<String> configured;
-  /** Who answered there last. Absent: not tried yet. */
+  /** The node that last answered at each endpoint. Untried endpoints are absent. */
   private final Map<String, Integer> nodes = new HashMap<>();
   private final Map<String, OutageLog> outages = new HashMap<>();
   private String leader = "";
@@ -50,7 +51,7 @@ public final class Endpoints implements AutoCloseable {
   }
 
   /**
-   * For "host:port,host:port"; a missing port is 7400.
+   * Uses plaintext connections to "host:port,host:port". The default port is 7400.
    *
    * @throws IllegalArgumentException if the list is malformed
    */
@@ -59,9 +60,9 @@ public final class Endpoints implements AutoCloseable {
   }
 
   /**
-   * Every connection is one of mutual TLS, also to a leader that another controller names.
+   * Uses mutual TLS for every connection, including those that follow a leader hint.
    *
-   * @throws IllegalArgumentException if the list is malformed or the files do not fit together
+   * @throws IllegalArgumentException if the list is malformed or the files do not match
    */
   public static Endpoints tls(String endpoints, TlsOptions options) {
     return new Endpoints(endpoints, Objects.requireNonNull(options));
@@ -96,7 +97,7 @@ public final class Endpoints implements AutoCloseable {
     }
   }
 
-  /** Connects to one of several: it gets no more than its slice of the time. */
+  /** Connects to one of several endpoints, using only a slice of the remaining time. */
   ManagedChannel connectInTurn(String endpoint, Deadline deadline) {
     try {
       var channel = channels.connect(endpoint, deadline.minimum(Times.after(CONNECT_SLICE)));
@@ -118,7 +119,7 @@ public final class Endpoints implements AutoCloseable {
     return outages.computeIfAbsent(endpoint, name -> new OutageLog("connect to " + name));
   }
 
-  /** The leader as far as known, else the endpoint whose turn it is. */
+  /** Returns the last known leader, or otherwise the next endpoint in turn. */
   synchronized String preferred() {
     return leader.isEmpty() ? configured.get(turn) : leader;
   }
@@ -143,7 +144,9 @@ public final class Endpoints implements AutoCloseable {
     nodes.put(endpoint, nodeId);
   }
 
-  /** Where to look for the leader that {@code error}, from {@code endpoint}, names. */
+  /**
+   * Returns the endpoint to try for the leader that {@code error}, from {@code endpoint}, names.
+   */
   String leaderNamedBy(String endpoint, KvorumException error) {
     if (error.isFromController()) {
       noteNode(endpoint, error.nodeId("node_id"));
@@ -152,8 +155,9 @@ public final class Endpoints implements AutoCloseable {
   }
 
   /**
-   * Where to look for a node; empty: nowhere. What others advertise need not hold here (containers,
-   * NAT), so configured endpoints go first: where it answered, then those not tried yet.
+   * Returns the endpoint to try for a node, or an empty string. An advertised address may be
+   * unreachable from here (containers, NAT), so configured endpoints go first: the one where the
+   * node answered, then untried ones.
    */
   synchronized String locate(int nodeId, String advertised) {
     if (nodeId < 0) {

@@ -7,7 +7,7 @@ public record EntryName(String namespace, String key) {
   static final Comparator<EntryName> ORDER =
       Comparator.comparing(EntryName::namespace).thenComparing(EntryName::key);
 
-  /** In the default namespace. */
+  /** Returns the name of an entry in the default namespace. */
   public static EntryName of(String key) {
     return new EntryName("", key);
   }

@@ -19,7 +19,10 @@ public final class HeldLock implements AutoCloseable {
     this.number = number;
   }
 
-  /** Greater than that of every holder before: what the lock guards must refuse lower ones. */
+  /**
+   * Returns the fencing token, which exceeds that of every earlier holder. The protected resource
+   * must reject lower tokens.
+   */
   public long number() {
     return number;
   }
@@ -33,18 +36,20 @@ public final class HeldLock implements AutoCloseable {
     session.addStateListener(listener);
   }
 
-  /** The lock lives with it; {@link ClientSession#lost} tells when to stop working. */
+  /**
+   * Returns the session that owns the lock. Stop working when {@link ClientSession#lost} completes.
+   */
   public ClientSession session() {
     return session;
   }
 
-  /** For a CommitRequest, which is refused with LOCK_NOT_HELD once this holder has lost. */
+  /** Returns a precondition that fails a CommitRequest with LOCK_NOT_HELD once the lock is lost. */
   public Precondition guard() {
     var held = Precondition.LockHeld.newBuilder().setNamespace(name.namespace()).setKey(name.key());
     return Precondition.newBuilder().setLock(held.setLockNumber(number)).build();
   }
 
-  /** Changes the value that others see, and keeps the number. */
+  /** Changes the value that others see, and keeps the fencing token. */
   public void proclaim(ByteString value) {
     client.putEntry(PutEntryRequest.newBuilder()
         .setNamespace(name.namespace())

@@ -21,7 +21,7 @@ final class JdkTlsContext extends SslContext {
     this.context = context;
   }
 
-  /** gRPC turns on the check of the host's name in the engine that it gets. */
+  /** Creates an engine, in which gRPC then enables host name verification. */
   @Override
   public SSLEngine newEngine(ByteBufAllocator allocator, String host, int port) {
     SSLEngine engine = context.createSSLEngine(host, port);

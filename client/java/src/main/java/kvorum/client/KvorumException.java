@@ -14,12 +14,12 @@ import java.util.Map;
 import java.util.Objects;
 import kvorum.v1.Error.ErrorReason;
 
-/** Why a call failed. Programs decide by its fields; the message is for people. */
+/** The failure of a call. Programs should use its fields, because the message is for people. */
 public final class KvorumException extends RuntimeException {
-  /** What a refused or lost request did to the metadata. */
+  /** The effect of a refused or lost request on the metadata. */
   public enum Outcome { NOT_EXECUTED, UNKNOWN, COMMITTED }
 
-  /** What a caller may do with the same request. */
+  /** Whether and where the caller may retry the request. */
   public enum Retry { NO, SAME_NODE, OTHER_NODE, READ_AGAIN_FIRST }
 
   private static final long serialVersionUID = 1;
@@ -39,12 +39,14 @@ public final class KvorumException extends RuntimeException {
     this.retryDelay = retryDelay;
   }
 
-  /** The canonical code; never UNAVAILABLE for a write that may have been carried out. */
+  /**
+   * Returns the canonical code. It is never UNAVAILABLE for a write that may have been executed.
+   */
   public Code code() {
     return code;
   }
 
-  /** UNKNOWN for errors of the transport, and for reasons that are newer than this client. */
+  /** Returns the reason, or UNKNOWN for transport errors and for reasons newer than this client. */
   public ErrorReason reason() {
     return parse(info.getReason(), ErrorReason.UNKNOWN);
   }
@@ -71,12 +73,12 @@ public final class KvorumException extends RuntimeException {
     return info.getMetadataMap();
   }
 
-  /** False for errors of the transport, of a proxy, and of this client. */
+  /** Returns false if the error came from the transport, a proxy or this client. */
   public boolean isFromController() {
     return !info.getDomain().isEmpty();
   }
 
-  /** Whether the trouble was a node's or the network's, so that time may cure it. */
+  /** Returns true for a node or network failure, which a later retry may overcome. */
   boolean isTransient() {
     if (outcome() == Outcome.UNKNOWN) {
       return retry() != Retry.NO || !isFromController() && isOfTransport(code);
@@ -93,13 +95,13 @@ public final class KvorumException extends RuntimeException {
     return code == Code.PERMISSION_DENIED || code == Code.UNAUTHENTICATED;
   }
 
-  /** The node id under {@code key} of the details, or -1. */
+  /** Returns the node id under {@code key} in the details, or -1. */
   int nodeId(String key) {
     String text = details().getOrDefault(key, "");
     return text.matches("[0-9]{1,10}") ? Math.max((int) Long.parseLong(text), -1) : -1;
   }
 
-  /** This error as the end of a write that an attempt may have carried out (API promise E2). */
+  /** Converts this error for a write that an earlier attempt may have executed (API promise E2). */
   KvorumException asUnknownOutcome() {
     if (isFromController() && outcome() == Outcome.UNKNOWN) {
       return this;
@@ -131,7 +133,7 @@ public final class KvorumException extends RuntimeException {
     return new KvorumException(status.getCode(), info, delay, describe(status));
   }
 
-  /** An error that this client found before anything was sent. */
+  /** Creates an error that this client detected before sending anything. */
   static KvorumException local(Code code, ErrorReason reason, String message) {
     String retry = code == Code.UNAVAILABLE ? "other_node" : "no";
     ErrorInfo info = ownInfo(reason, "not_executed", retry);
@@ -146,7 +148,9 @@ public final class KvorumException extends RuntimeException {
     return local(Code.CANCELLED, CLOSED);
   }
 
-  /** For a caught InterruptedException: sets the thread's flag again. */
+  /**
+   * Creates the error for a caught InterruptedException, and restores the thread's interrupt flag.
+   */
   static KvorumException interrupted() {
     Thread.currentThread().interrupt();
     return local(Code.CANCELLED, "the thread was interrupted");
@@ -162,12 +166,12 @@ public final class KvorumException extends RuntimeException {
     return cause == null ? text : text.lines().findFirst().orElse("") + ": " + cause;
   }
 
-  /** Others' text may hold line ends and terminal escapes, which must not reach a log. */
+  /** Sanitizes untrusted text, so that line breaks and terminal escapes do not reach a log. */
   static String oneLine(String text) {
     return text.replaceAll("[\\p{Cc}\\p{Cf}\\p{Cs}\\p{Zl}\\p{Zp}]", "?");
   }
 
-  // gRPC for Java also says UNKNOWN or INTERNAL when a connection closes under a call.
+  // gRPC for Java also reports UNKNOWN or INTERNAL when a connection closes during a call.
   private static boolean isOfTransport(Code code) {
     return switch (code) {
       case UNAVAILABLE, DEADLINE_EXCEEDED, CANCELLED, UNKNOWN, INTERNAL -> true;

@@ -11,7 +11,7 @@ final class LogEndReport {
   private static final int MAX_PER_HEARTBEAT = 10_000;
 
   private final Supplier<List<PartitionLogEnd>> supplier;
-  private List<PartitionLogEnd> untold; // null: nobody asks
+  private List<PartitionLogEnd> untold; // null unless the controller wants them
   private int leaderEpoch;
 
   LogEndReport(Supplier<List<PartitionLogEnd>> supplier) {
@@ -25,13 +25,13 @@ final class LogEndReport {
     }
   }
 
-  /** Returns whether the next heartbeat has news, and should not wait. */
+  /** Returns true if the next heartbeat has log ends to report and should be sent at once. */
   boolean onAnswer(HeartbeatResponse answer) {
     if (!answer.getWantsLogEnds() || supplier == null) {
       untold = null;
       return false;
     }
-    // A new leader knows nothing of what the one before was told.
+    // A new leader does not have the reports that were sent to its predecessor.
     boolean isNew = untold == null || leaderEpoch != answer.getHeader().getLeaderEpoch();
     leaderEpoch = answer.getHeader().getLeaderEpoch();
     if (!isNew && untold.size() > MAX_PER_HEARTBEAT) {

@@ -7,13 +7,13 @@ import java.util.List;
 import kvorum.v1.Common.ResponseHeader;
 import kvorum.v1.Error.ErrorReason;
 
-/** The fields that all requests, or all answers, have under one name. */
+/** Accesses the fields that all requests, or all responses, have in common. */
 final class Messages {
   private static final int MAX_REQUEST_BYTES = (4 << 20) + (256 << 10);
 
   private Messages() {}
 
-  /** Null if the message's type has no such field. */
+  /** Returns the value of a field, or null if the message's type has no such field. */
   static Object get(Message message, String name) {
     FieldDescriptor field = message.getDescriptorForType().findFieldByName(name);
     return field == null ? null : message.getField(field);
@@ -29,7 +29,9 @@ final class Messages {
     return (ResponseHeader) get(response, "header");
   }
 
-  /** Refuses what no controller takes, and text that protobuf would silently send as "?". */
+  /**
+   * Rejects requests that no controller accepts, and text that protobuf would silently send as "?".
+   */
   static void validate(Message request) {
     validateText("", request);
     int size = request.getSerializedSize();

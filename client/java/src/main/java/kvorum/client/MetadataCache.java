@@ -59,10 +59,11 @@ public final class MetadataCache implements MetadataListener {
   }
 
   /**
-   * Whether this copy, which must be unfiltered, has what a controller has. Only a fault of a
-   * program or of memory makes it wrong, so once an hour is often. Not on the watcher's thread.
+   * Returns true if this copy, which must be unfiltered, matches a controller's metadata. Only a
+   * software or memory fault makes them differ, so once an hour is enough. Do not call it on the
+   * watcher's thread.
    *
-   * @throws KvorumException DEADLINE_EXCEEDED if the copy lags; ABORTED if it began anew meanwhile
+   * @throws KvorumException DEADLINE_EXCEEDED if the copy lags, or ABORTED if it was reloaded
    */
   public boolean checkCopy(ControllerClient client, int brokerId, Duration timeout) {
     Deadline deadline = Times.after(timeout);

@@ -9,13 +9,13 @@ import kvorum.v1.Stream.Reset;
 
 /**
  * Receives the metadata in order, on the watcher's thread. An exception from any method stops the
- * watcher for good.
+ * watcher permanently.
  */
 public interface MetadataListener {
-  /** What the listener has is no prefix of the log. A snapshot follows. */
+  /** Called if the listener's state is not a prefix of the log. A snapshot follows. */
   default void onReset(Reset reset) {}
 
-  /** Discards the records of a snapshot that was begun before and did not end. */
+  /** Called when a snapshot begins. Discard the records of any incomplete earlier snapshot. */
   default void onSnapshotBegin() {}
 
   default void onSnapshotRecords(List<MetadataRecord> records) {}
@@ -23,7 +23,7 @@ public interface MetadataListener {
   /** The records since {@link #onSnapshotBegin} replace everything. */
   default void onSnapshotEnd(Position position) {}
 
-  /** One commit, its parts put together, to be applied whole. */
+  /** Receives one complete commit, which must be applied atomically. */
   void onCommit(Commit commit);
 
   /** Everything below the bookmark's position has been delivered. */

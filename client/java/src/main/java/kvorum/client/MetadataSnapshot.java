@@ -21,11 +21,11 @@ import kvorum.v1.Record.ScramMechanism;
 import kvorum.v1.Record.UserScramCredentialRecord;
 
 /**
- * The metadata at one position. It never changes once the cache has handed it out, so any thread
- * may keep and read it. Its maps are sorted by key.
+ * The metadata at one position. It is immutable once the cache has published it, so any thread may
+ * keep and read it. Its maps are sorted by key.
  */
 public final class MetadataSnapshot {
-  /** What has configs. */
+  /** A resource that can have configs. */
   public record Resource(ConfigResourceType type, String name) {}
 
   private static final Comparator<ByteString> BY_BYTES =
@@ -33,7 +33,7 @@ public final class MetadataSnapshot {
   static final Table<String, ConfigRecord> NO_CONFIGS =
       new Table<>(String::compareTo, ContentHash::ofConfig);
 
-  // Written by the SnapshotBuilder that makes this snapshot, and by nobody after it.
+  // Only the SnapshotBuilder that creates this snapshot writes these fields.
   Position position;
   Table<Integer, RegisterBrokerRecord> brokers;
   Table<String, CachedTopic> topics;
@@ -74,17 +74,17 @@ public final class MetadataSnapshot {
     nextProducerId = before.nextProducerId;
   }
 
-  /** The snapshot has everything below. All zero until the first one has come. */
+  /** Returns the exclusive end of the applied log, which is all zero before the first snapshot. */
   public Position position() {
     return position;
   }
 
-  /** The present state of each, by id. */
+  /** Returns the current state of each broker, by id. */
   public Map<Integer, RegisterBrokerRecord> brokers() {
     return brokers;
   }
 
-  /** By name. */
+  /** Returns the topics by name. */
   public Map<String, CachedTopic> topics() {
     return topics;
   }
@@ -97,12 +97,14 @@ public final class MetadataSnapshot {
     return entries;
   }
 
-  /** What is set for each resource, by name. Secrets are in it: do not print it. */
+  /**
+   * Returns the configs of each resource, by name. Do not print them, because they include secrets.
+   */
   public Map<Resource, Map<String, ConfigRecord>> configs() {
     return Collections.unmodifiableMap(configs);
   }
 
-  /** The value that is set for this very resource, a secret one too. */
+  /** Returns the value set directly on this resource, even if it is a secret. */
   public Optional<String> config(ConfigResourceType type, String resource, String name) {
     ConfigRecord config = configs.getOrDefault(new Resource(type, resource), NO_CONFIGS).get(name);
     return Optional.ofNullable(config).map(MetadataSnapshot::valueOf);
@@ -112,17 +114,19 @@ public final class MetadataSnapshot {
     return quotas.values();
   }
 
-  /** The limit {@code key} of this very entity, whose parts are in the order of their types. */
+  /**
+   * Returns the quota {@code key} set directly on this entity, whose parts must be ordered by type.
+   */
   public Optional<Double> quota(List<QuotaEntity> entity, String key) {
     return Optional.ofNullable(quotas.get(quotaKey(entity, key))).map(ClientQuotaRecord::getValue);
   }
 
-  /** By id. */
+  /** Returns the ACLs by id. */
   public Map<ByteString, AccessControlEntryRecord> acls() {
     return acls;
   }
 
-  /** Their keys are secrets: do not print them. */
+  /** Returns the SCRAM credentials. Do not print them, because their keys are secrets. */
   public Collection<UserScramCredentialRecord> credentials() {
     return credentials.values();
   }
@@ -131,7 +135,7 @@ public final class MetadataSnapshot {
     return Optional.ofNullable(credentials.get(credentialKey(user, mechanism.getNumber())));
   }
 
-  /** The finalized ones, by name. */
+  /** Returns the finalized features by name. */
   public Map<String, FeatureLevelRecord> features() {
     return features;
   }
@@ -140,7 +144,7 @@ public final class MetadataSnapshot {
     return nextProducerId;
   }
 
-  /** Equal for equal content, in every client and in the answer to DigestMetadata. */
+  /** Returns a digest that is equal for equal content, in every client and in DigestMetadata. */
   public long digest() {
     return brokers.digest() + topics.digest() + entries.digest() + configs.digest()
         + quotas.digest() + acls.digest() + credentials.digest() + features.digest()

@@ -13,23 +13,23 @@ import kvorum.v1.Stream.SubscribeRequest;
 import kvorum.v1.Stream.SubscribeResponse;
 
 /**
- * Follows the committed metadata: keeps one stream open, resumes from what the listener has applied
- * after any break, and moves on when a controller falls silent or says GoAway. Owned by the
- * application; has a thread, on which the listener is called. Thread-safe.
+ * Follows the committed metadata. It keeps one stream open, resumes from the listener's position
+ * after a failure, and switches controllers after a timeout or GoAway. Owned by the application. It
+ * calls the listener on its own thread. Thread-safe.
  */
 public final class MetadataWatcher implements AutoCloseable {
-  /** Longer than a controller that is behind waits before it says GoAway (3 s). */
+  /** Exceeds the 3 s that a lagging controller waits before it sends GoAway. */
   private static final Duration HELLO_TIMEOUT = Duration.ofSeconds(4);
   private static final long MIN_SILENCE_MS = 500;
   private static final long SILENT_BOOKMARK_INTERVALS = 3;
 
   /**
-   * How far the watcher is.
+   * The progress of the watcher.
    *
-   * @param isLive a stream is open and past its snapshot
-   * @param endpoint that serves, or was tried last
-   * @param position the listener has everything below; with {@code filterId}, where to resume
-   * @param brokenPromiseCount of streams that had a gap, a duplicate or an update out of place
+   * @param isLive true if a stream is open and past its snapshot
+   * @param endpoint the endpoint that serves the stream, or was tried last
+   * @param position the exclusive end of the delivered data; resume here with {@code filterId}
+   * @param brokenPromiseCount the number of streams with a gap, duplicate or misplaced update
    * @param lastError why the last stream ended
    */
   public record Progress(boolean isLive, String endpoint, Optional<Position> position,
@@ -55,7 +55,7 @@ public final class MetadataWatcher implements AutoCloseable {
   private boolean wasLive;
   private boolean madeProgress; // on the current stream
 
-  /** {@code request} has the filter, the source, and where to begin if not with a snapshot. */
+  /** {@code request} sets the filter, the source and, optionally, the position to resume from. */
   public MetadataWatcher(
       ControllerClient client, SubscribeRequest request, MetadataListener listener) {
     endpoints = client.endpoints;
@@ -80,14 +80,15 @@ public final class MetadataWatcher implements AutoCloseable {
   }
 
   /**
-   * Completes after {@link #close}. Fails when the watcher stops for good: the listener threw, the
-   * request is invalid or for another cluster, or the controllers denied it from the start.
+   * Returns a future that completes after {@link #close}. It fails if the watcher stops
+   * permanently, because the listener threw, the request is invalid or for another cluster, or the
+   * controllers denied it from the start.
    */
   public CompletableFuture<Void> ended() {
     return worker.ended();
   }
 
-  /** When it returns, the listener is called no more. */
+  /** Stops the watcher. The listener is not called after this returns. */
   @Override
   public void close() {
     synchronized (this) {
@@ -109,7 +110,8 @@ public final class MetadataWatcher implements AutoCloseable {
 
   private void followUntilClosed() {
     List<String> all = endpoints.configured();
-    int turn = ThreadLocalRandom.current().nextInt(all.size()); // so that subscribers spread
+    // spreads subscribers over the controllers
+    int turn = ThreadLocalRandom.current().nextInt(all.size());
     String hint = "";
     while (!closed) {
       if (hint.isEmpty()) {
@@ -138,14 +140,14 @@ public final class MetadataWatcher implements AutoCloseable {
     }
   }
 
-  /** Reads one stream to its end. Returns where to go next; empty: anywhere. */
+  /** Reads one stream to its end. Returns the next endpoint, or an empty string for any. */
   private String follow(Subscription subscription) throws StreamAssembler.BrokenPromise {
     ManagedChannel channel = null;
     Duration silence = HELLO_TIMEOUT;
     boolean hasBookmark = false;
     while (!closed) {
       SubscribeResponse message;
-      try { // not around the listener, whose own failed calls are no end of the stream
+      try { // excludes the listener, whose own failed calls do not mean that the stream ended
         if (channel == null) {
           channel = endpoints.connectInTurn(endpoint, Times.after(HELLO_TIMEOUT));
           subscription.open(channel, resumingRequest());
@@ -188,10 +190,10 @@ public final class MetadataWatcher implements AutoCloseable {
   private String onEnd(KvorumException end, ManagedChannel channel) {
     if (end.code() == Code.OK) {
       lastError = "the controller closed the stream";
-      return assembler.isLive() ? endpoint : ""; // it was old, no more
+      return assembler.isLive() ? endpoint : ""; // the stream only reached its maximum age
     }
     lastError = end.getMessage();
-    // One denial proves little: a node that is behind judges by old rights.
+    // One denial is not conclusive, because a lagging node may have outdated permissions.
     boolean isDenied = end.isDenial() && !wasLive && ++denialCount > endpoints.configured().size();
     if (isDenied || channel == null && !end.isTransient()) {
       throw end;

@@ -6,7 +6,7 @@ import kvorum.v1.Common.Position;
 final class Positions {
   private Positions() {}
 
-  /** Whether who is at {@code reached} has everything below {@code wanted}. */
+  /** Returns true if {@code reached} includes everything below {@code wanted}. */
   static boolean covers(Position reached, Position wanted) {
     return reached.getGeneration() == wanted.getGeneration()
         && reached.getOffset() >= wanted.getOffset();

@@ -1,6 +1,6 @@
 package kvorum.client;
 
-/** A record is unknown to the cache, or does not fit what the cache has. */
+/** Thrown if a record is unknown to the cache or inconsistent with its contents. */
 public final class RefusedRecordException extends RuntimeException {
   private static final long serialVersionUID = 1;
 
@@ -12,7 +12,7 @@ public final class RefusedRecordException extends RuntimeException {
     this.offset = offset;
   }
 
-  /** Of the record; -1: it is in a snapshot. */
+  /** Returns the offset of the record, or -1 if it is part of a snapshot. */
   public long offset() {
     return offset;
   }

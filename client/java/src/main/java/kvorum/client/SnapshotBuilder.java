@@ -29,8 +29,9 @@ import kvorum.v1.Stream.Commit;
 import kvorum.v1.Stream.LeftScope;
 
 /**
- * Makes the next snapshot of the one before and records, and refuses records that do not fit. Owned
- * by MetadataCache for one commit or one snapshot of the stream; the watcher's thread only.
+ * Builds the next snapshot by applying records to the previous one, and rejects inconsistent
+ * records. Owned by MetadataCache for one commit or stream snapshot. Used by the watcher's thread
+ * only.
  */
 final class SnapshotBuilder {
   private final MetadataSnapshot next;
@@ -133,7 +134,7 @@ final class SnapshotBuilder {
   private void register(RegisterBrokerRecord broker) {
     RegisterBrokerRecord known = next.brokers.get(broker.getBrokerId());
     if (known != null) {
-      // One incarnation may register again, with other endpoints say, and keeps its epoch.
+      // An incarnation may register again, for example with other endpoints, and keeps its epoch.
       boolean isSame = known.getIncarnationId().equals(broker.getIncarnationId());
       long growth = broker.getBrokerEpoch() - known.getBrokerEpoch();
       require(isSame ? growth == 0 : growth > 0, "broker %s registers with epoch %s after %s",

@@ -10,13 +10,13 @@ import kvorum.v1.Stream.Reset;
 import kvorum.v1.Stream.SubscribeRequest;
 
 /**
- * Checks the promises of the stream and turns its updates into calls of a listener: in order,
- * without gaps or duplicates, commits whole. Owned by MetadataWatcher; its thread only.
+ * Checks the stream's guarantees and passes its updates to a listener in order, as complete commits
+ * without gaps or duplicates. Owned by MetadataWatcher and used by its thread only.
  */
 final class StreamAssembler {
   private static final int MAX_RECORDS_PER_COMMIT = 100_000;
 
-  /** The stream broke a promise. Another one may go on from {@link #position}. */
+  /** Thrown if the stream violates a guarantee. A new stream may resume from {@link #position}. */
   static final class BrokenPromise extends Exception {
     private static final long serialVersionUID = 1;
 
@@ -30,10 +30,10 @@ final class StreamAssembler {
   private final MetadataListener listener;
   private State state = State.AWAIT_HELLO;
   private Hello hello = Hello.getDefaultInstance();
-  private Position position; // null: a snapshot is needed
+  private Position position; // null if a snapshot is needed
   private long filterId;
   private boolean mayGoBack;
-  private Commit.Builder pending; // null: no commit is half received
+  private Commit.Builder pending; // null unless a commit is partly received
   private int nextPart;
 
   StreamAssembler(MetadataListener listener, SubscribeRequest request) {
@@ -69,7 +69,7 @@ final class StreamAssembler {
     pending = null;
   }
 
-  /** For every update but GoAway. */
+  /** Handles any update except GoAway. */
   void onUpdate(MetadataUpdate update) throws BrokenPromise {
     expect(update.hasHello() == (state == State.AWAIT_HELLO), "Hello must come first, and once");
     switch (update.getUpdateCase()) {
@@ -152,7 +152,7 @@ final class StreamAssembler {
   }
 
   private void onBookmark(Bookmark bookmark) throws BrokenPromise {
-    if (isLive()) { // else it is a sign of life during a long snapshot
+    if (isLive()) { // otherwise it is a keepalive during a long snapshot
       expect(pending == null, "bookmark between the parts of a commit");
       Position at = bookmark.getPosition();
       expectAtPosition("bookmark", at.getGeneration(), at.getOffset());

@@ -32,7 +32,10 @@ final class Subscription extends ClientCall.Listener<SubscribeResponse> implemen
     });
   }
 
-  /** Throws how the stream ended, which may be OK; DEADLINE_EXCEEDED after {@code silence}. */
+  /**
+   * Returns the next message. Throws the final status if the stream has ended, even if it is OK, or
+   * DEADLINE_EXCEEDED after {@code silence}.
+   */
   SubscribeResponse read(Duration silence) {
     SubscribeResponse taken;
     synchronized (this) {

@@ -9,8 +9,8 @@ import java.util.Set;
 import java.util.function.ToLongFunction;
 
 /**
- * An immutable sorted map that knows the sum of its values' hashes. A changed table shares all but
- * O(log n) with the one before, so a commit costs what it changes.
+ * An immutable sorted map that maintains the sum of its values' hashes. A modified table shares all
+ * but O(log n) nodes with the original, so the cost of a commit is proportional to its changes.
  */
 final class Table<K, V> extends AbstractMap<K, V> {
   private final io.vavr.collection.TreeMap<K, V> tree;

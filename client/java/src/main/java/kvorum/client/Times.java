@@ -5,7 +5,7 @@ import java.time.Duration;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
 
-/** Between java.time, protobuf and gRPC's deadlines, which go by the monotonic clock. */
+/** Converts between java.time, protobuf and gRPC deadlines, which use the monotonic clock. */
 final class Times {
   private Times() {}
 

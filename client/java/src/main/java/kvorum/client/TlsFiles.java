@@ -28,7 +28,7 @@ import javax.net.ssl.KeyManagerFactory;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.TrustManagerFactory;
 
-/** Makes gRPC's credentials of PEM files, if they fit together. */
+/** Validates PEM files and creates gRPC credentials from them. */
 final class TlsFiles {
   private static final int MAX_FILE_BYTES = 1 << 20;
   private static final Pattern KEY =
@@ -45,7 +45,10 @@ final class TlsFiles {
 
   private TlsFiles() {}
 
-  /** Throws IllegalArgumentException with the path and what is wrong there. */
+  /**
+   * Reads the files. Throws IllegalArgumentException with the path and the problem if one is
+   * invalid.
+   */
   static ChannelCredentials read(TlsOptions options) {
     Certificate[] chain = read(options.certificate(), TlsFiles::certificates);
     PrivateKey key = read(options.key(), text -> keyOf(chain[0].getPublicKey(), text));

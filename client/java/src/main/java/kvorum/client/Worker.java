@@ -28,7 +28,7 @@ final class Worker {
     });
   }
 
-  /** Does nothing the second time, or after {@link #join}. */
+  /** Starts the thread, unless it was already started or {@link #join} was called. */
   synchronized void start() {
     if (!started) {
       started = true;
