@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
-# Saves a backup of the metadata as DIR/kvorum-<UTC time>.backup, checks it, and then removes older
-# ones: every backup of the last two days stays, and the newest of each day for two weeks. If anything
-# fails, nothing is removed. For a timer; copying the files elsewhere is another program's work.
-#   backup.sh DIR [OPTION OF kvorumctl …]     for example --timeout 1m; KVORUM_ENDPOINTS and the like count
+# Saves a metadata backup as DIR/kvorum-<UTC time>.backup, verifies it, and removes older ones. It
+# keeps all backups of the last two days and the newest of each day for two weeks. After a failure
+# it removes nothing. Run it from a timer, and copy the files elsewhere with another tool.
+#   backup.sh DIR [OPTION OF kvorumctl …]     for example --timeout 1m; KVORUM_* variables apply
 set -euo pipefail
 
 usage() { sed -n '2,5s/^# \{0,1\}//p' "$0"; }
@@ -21,7 +21,7 @@ shift
 here=$(dirname "$(readlink -f "$0")")
 PATH=$PATH:$here:$here/../build/release/bin # in the archive of a release, and in a checkout
 
-# Names sort by time, and say it whatever became of the files' own times.
+# Use the time in the name, which sorts correctly and does not depend on file timestamps.
 time_format=%Y-%m-%dT%H-%M-%SZ
 all_since=$(date -u -d '2 days ago' "+$time_format")
 daily_since=$(date -u -d '14 days ago' +%F)
@@ -42,7 +42,7 @@ for ((i = ${#backups[@]} - 1; i >= 0; --i)); do # the newest first
     fi
     last_day=$day
 done
-# What runs that were killed have left.
+# Remove partial files left by killed runs.
 for part in "$directory"/kvorum-????-??-??T??-??-??Z.backup.part; do
     [[ ${part##*/kvorum-} < $all_since ]] && rm -- "$part"
 done

@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
-# Makes the image of programs that are built already: deploy/Dockerfile without the stage that compiles.
+# Builds the image from existing binaries, using deploy/Dockerfile without its compile stage.
 #   deploy/image.sh BIN_DIR TAG [OPTION OF build …]     with podman or docker; for example
 #   deploy/image.sh build/release/bin kvorum-demo --target demo
-# KVORUM_BUILD_FLAGS: options that this machine's engine always needs, for example --network=host.
+# Set KVORUM_BUILD_FLAGS to options that your engine always needs, for example --network=host.
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
 

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# From a checkout to an installed controller and kvorumctl, as Debian packages. Starts nothing:
-# /etc/kvorum/kvorumd.toml says how to go on. `apt remove kvorum kvorum-client` takes them away again.
+# Builds and installs the controller and kvorumctl as Debian packages, without starting anything.
+# See /etc/kvorum/kvorumd.toml for the next steps. To uninstall: `apt remove kvorum kvorum-client`.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 

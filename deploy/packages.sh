@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
-# Builds the Debian packages: kvorum (the daemon), kvorum-client (kvorumctl), kvorum-dev (the client library).
+# Builds the Debian packages kvorum (daemon), kvorum-client (kvorumctl) and kvorum-dev (library).
 #   deploy/packages.sh [DIR]     into DIR; default: build/packages
-# DEBFULLNAME and DEBEMAIL say who makes them, as for Debian's own tools.
+# DEBFULLNAME and DEBEMAIL name the maintainer, as for Debian's own tools.
 set -euo pipefail
 out=$(realpath -m "${1:-$(dirname "$0")/../build/packages}")
 cd "$(dirname "$0")/.."

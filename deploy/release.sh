@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
-# Makes what people download of a release: the programs, the Debian packages, the image, checksums, and the
-# page that says what changes for users, how to upgrade and how to go back.
-#   1. Set the version in CMakeLists.txt: project(kvorum VERSION 0.2.0 …). Everything else takes it from there.
-#   2. git tag -a v0.2.0 --cleanup=whitespace -F FILE    FILE says what changes for users, in Markdown
-#   3. deploy/release.sh [--without-image] [DIR]      in a checkout of that tag; default: build/release-0.2.0
+# Builds the release artifacts: binaries, Debian packages, the image, checksums, and release notes
+# with the user-visible changes and the steps to upgrade and roll back.
+#   1. Set the version, which is defined only in CMakeLists.txt: project(kvorum VERSION 0.2.0 …).
+#   2. git tag -a v0.2.0 --cleanup=whitespace -F FILE    FILE lists the changes, in Markdown
+#   3. deploy/release.sh [--without-image] [DIR]      at that tag; default: build/release-0.2.0
 set -euo pipefail
 caller_dir=$PWD
 cd "$(dirname "$0")/.."
@@ -53,7 +53,8 @@ sed -i "s/newTag: .*/newTag: \"$version\"/" "$work/$name/kubernetes/image/kustom
 tar -C "$work" --owner=0 --group=0 --sort=name -czf "$out/$name.tar.gz" "$name"
 
 if ((with_image)); then
-    # In full: podman would save a short name as localhost/kvorum, which Docker does not find as kvorum.
+    # Use the full name, because podman saves a short one as localhost/kvorum, which Docker does not
+    # find as kvorum.
     deploy/image.sh build/release/bin "docker.io/library/kvorum:$version"
     "$engine" save "docker.io/library/kvorum:$version" | gzip >"$out/$image"
 fi

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
-# Tries a backup out: restores it into three controllers on loopback, in a temporary directory,
-# compares what each of them has with what the file promises, writes an entry, says how many seconds
-# it took, and removes everything. Running clusters are not touched.
+# Tests a backup by restoring it into three temporary controllers on loopback. It compares each
+# controller's state with the file, writes an entry, prints the elapsed time, and removes
+# everything. Running clusters are not affected.
 #   restore-drill.sh FILE
 set -euo pipefail
 
@@ -23,7 +23,7 @@ fi
 backup=$(readlink -f -- "$1")
 here=$(dirname "$(readlink -f "$0")")
 PATH=$PATH:$here:$here/../build/release/bin # in the archive of a release, and in a checkout
-# What the caller has set for another cluster would count for these controllers, too.
+# The caller's settings for another cluster must not apply to these controllers.
 for name in "${!KVORUM_@}"; do
     unset "$name"
 done
@@ -34,7 +34,7 @@ clean_up() {
     trap - EXIT INT TERM
     {
         ((${#pids[@]} == 0)) || kill -KILL "${pids[@]}" || true
-        wait # which tells of each that it was killed
+        wait # reports each killed process
     } 2>/dev/null
     rm -rf "$directory"
 }
@@ -42,14 +42,14 @@ trap clean_up EXIT
 trap 'exit 130' INT
 trap 'exit 143' TERM
 
-# Of a JSON document on stdin: all values of a field, one a line.
+# Prints all values of a field of the JSON document on stdin, one per line.
 values_of() { grep -o "\"$1\": *\"[^\"]*\"" | sed 's/.*"\([^"]*\)"$/\1/'; }
 counts_of() { grep -E '"(topics|partitions|brokers|quotas|acls|credentials)":' <<<"$1"; }
 
 summary=$(kvorumctl -o json backup check "$backup")
 expected=$(values_of restored_state_hash <<<"$summary")
 
-# The backup has keys of users in it: other users of this machine must not read them here.
+# Use TLS, because other users of this machine must not read the backup's SCRAM credentials.
 kvorumctl tls dev-certificates "$directory/certificates" >/dev/null
 for node in 1 2 3; do
     kvorumd run --node-id "$node" --data-dir "$directory/data-$node" --client-listener 127.0.0.1:0 \
@@ -79,7 +79,7 @@ hashes=$("${ctl[@]}" -o json snapshot make | values_of state_hash)
 expected=${expected:-${hashes%%$'\n'*}}
 [[ $hashes == "$expected"$'\n'"$expected"$'\n'"$expected" ]] ||
     fail "the controllers have states of hash ${hashes//$'\n'/, }; the backup gives $expected"
-# Where no limit is reached already.
+# Write to a separate namespace, which has not reached any limit.
 "${ctl[@]}" entry put --namespace restore-drill tried "$(date -u +%FT%TZ)" >/dev/null
 
 again=$("${ctl[@]}" backup save - 2>/dev/null | kvorumctl -o json backup check -)
