@@ -58,8 +58,8 @@ class StreamCheck {
 
   void CheckResume(const v1::SubscribeRequest& request);
   // Returns true if `offset` is a known end. Otherwise it fails the partial message's point if
-  // `offset` is that message's end, or else `point`. `did` names the broker's action in the
-  // failure.
+  // `offset` is that message's end, or else `point`, unless `offset` predates all known ends. `did`
+  // names the broker's action in the failure.
   bool CheckEnd(int64_t offset, Point point, const char* did);
   void BeginSnapshot();
   void EndSnapshot(const v1::Position& position);
