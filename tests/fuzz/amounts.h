@@ -9,7 +9,7 @@
 
 namespace kvorum::fuzz {
 
-// Numbers, times, sizes, switches and lists, as people write them.
+// Checks the parsers of numbers, durations, sizes, booleans and lists.
 inline std::string AmountsFault(std::string_view bytes) {
   const auto is_read_again = [bytes](const auto& parse, std::string_view unit) {
     const Reading<int64_t> amount = parse(bytes);

@@ -7,7 +7,7 @@
 
 namespace kvorum::fuzz {
 
-// A backup file, up to its records: it is the same however its bytes come.
+// Checks that a backup file decodes to the same records regardless of how its bytes are chunked.
 inline std::string BackupFault(std::string_view bytes) {
   const auto read = [bytes](size_t piece) {
     backup::BackupReader reader;
@@ -25,7 +25,7 @@ inline std::string BackupFault(std::string_view bytes) {
   };
   const std::string at_once = read(std::max<size_t>(bytes.size(), 1));
   const std::string bytewise = read(1);
-  // How far it had come is told with an error.
+  // An error reports how far reading got, which depends on the chunk size, so its text is ignored.
   return at_once.substr(0, at_once.find("INVALID")) == bytewise.substr(0, bytewise.find("INVALID"))
              ? std::string()
              : fmt::format("{} at once, {} byte by byte", at_once, bytewise);

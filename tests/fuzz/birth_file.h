@@ -6,8 +6,8 @@
 
 namespace kvorum::fuzz {
 
-// birth.properties: which disk a directory is on, and which ones it has seen. What is accepted is
-// what would be written: the parser itself sees to that.
+// Checks the parser of birth.properties, which records a directory's own disk and the disks that it
+// has seen. The parser itself verifies that accepted input is exactly what would be written.
 inline std::string BirthFileFault(std::string_view bytes) {
   static const ScratchDirectory directory;
   for (const std::string& text : {std::string(bytes), WithChecksumLine(bytes)}) {

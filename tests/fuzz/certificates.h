@@ -12,7 +12,7 @@
 
 namespace kvorum::fuzz {
 
-// What a certificate says, and what is made of it.
+// Checks the fields of a parsed certificate and the values derived from them.
 inline std::string CertificateFault(const tls::Certificate& certificate) {
   constexpr std::time_t kNow = 4'102'444'800;  // 2100-01-01
   const tls::Time now = std::chrono::system_clock::from_time_t(kNow);
@@ -34,7 +34,7 @@ inline std::string CertificateFault(const tls::Certificate& certificate) {
              : "belongs to somebody else";
 }
 
-// The certificates of a PEM text. `bytes` are also what one of them holds.
+// Checks the PEM parser, with `bytes` both as the PEM text and as the contents of one certificate.
 inline std::string CertificatesFault(std::string_view bytes) {
   const tls::BioHandle wrapped(BIO_new(BIO_s_mem()));
   PEM_write_bio(wrapped.get(), PEM_STRING_X509, "",

@@ -12,7 +12,7 @@
 
 namespace kvorum::fuzz {
 
-// No fuzzer finds a checksum: parsers are also given what they are given with the right one.
+// A fuzzer cannot guess a checksum, so parsers also get each input with its checksum corrected.
 
 inline void Overwrite(std::string& bytes, size_t at, uint32_t value) {
   std::string number;
@@ -20,7 +20,7 @@ inline void Overwrite(std::string& bytes, size_t at, uint32_t value) {
   bytes.replace(at, number.size(), number);
 }
 
-// A file of `key=value` lines, whose last one is the checksum of the others.
+// Returns the `key=value` lines of `text`, followed by a line with their correct checksum.
 inline std::string WithChecksumLine(std::string_view text) {
   std::string lines(text.substr(0, text.rfind("crc32c=")));
   lines += lines.ends_with('\n') ? "" : "\n";

@@ -12,7 +12,7 @@
 
 namespace kvorum::fuzz {
 
-// Words of a command line, one on each line, for commands and options of every kind.
+// Checks command-line parsing for every kind of command and option. Each input line is one word.
 inline std::string CommandLineFault(std::string_view bytes) {
   std::vector<std::string> words;
   while (!bytes.empty()) {

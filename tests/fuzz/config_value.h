@@ -7,7 +7,7 @@
 
 namespace kvorum::fuzz {
 
-// The value of a topic's or broker's config, for every known key.
+// Checks `bytes` as the value of every known topic and broker config.
 inline std::string ConfigValueFault(std::string_view bytes) {
   for (const auto type :
        {v1::CONFIG_RESOURCE_TYPE_TOPIC, v1::CONFIG_RESOURCE_TYPE_BROKER,
@@ -20,7 +20,7 @@ inline std::string ConfigValueFault(std::string_view bytes) {
       if (NormalConfigValue(key, value) != value) {
         return std::string(key.name) + " is stored otherwise each time";
       }
-      // Others read the number with std::stoi, which throws at what is none.
+      // Other code reads the value with std::stoi, which throws if it is not a number.
       if (key.type == v1::CONFIG_TYPE_INT && std::to_string(std::stoi(value)).empty()) {
         return std::string(key.name) + " is no number";
       }

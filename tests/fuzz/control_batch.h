@@ -5,7 +5,7 @@
 
 namespace kvorum::fuzz {
 
-// The payload of a control batch, where the voters are.
+// Checks the decoder of control batch payloads, which carry the voter set.
 inline std::string ControlBatchFault(std::string_view bytes) {
   const auto decode = [](std::string_view payload) -> absl::StatusOr<raft::VoterSet> {
     const absl::Status status = CheckControlBatch(payload);

@@ -9,7 +9,7 @@
 
 namespace kvorum::fuzz {
 
-// The controllers that a client is told.
+// Checks the parser of a client's list of controller endpoints.
 inline std::string EndpointsFault(std::string_view bytes) {
   const auto endpoints = client::ParseEndpoints(bytes);
   if (!endpoints.ok()) {

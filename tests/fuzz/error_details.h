@@ -8,7 +8,7 @@
 
 namespace kvorum::fuzz {
 
-// What a controller's answer says of an error, in its trailer.
+// Checks the parser of the error details in the trailer of a controller's response.
 inline std::string ErrorDetailsFault(std::string_view bytes) {
   const client::CallError error = client::ParseStatus(
       {grpc::StatusCode::UNAVAILABLE, std::string(bytes.substr(0, 100)), std::string(bytes)});

@@ -1,4 +1,4 @@
-// What libFuzzer calls, for the parser that the variable KVORUM_PARSER names.
+// The libFuzzer entry points. The environment variable KVORUM_PARSER selects the parser.
 
 #include <algorithm>
 #include <cstdint>
@@ -14,7 +14,7 @@ namespace kvorum::fuzz {
 namespace {
 
 const Parser& ChosenParser() {
-  // libFuzzer takes an abort for a finding, and an exit for its end.
+  // A failed check must abort, because libFuzzer reports an abort as a finding.
   SetCheckFailureHook([](const std::string&) { std::abort(); });
   SetLogLevel(LogLevel::kError);
   const char* name = std::getenv("KVORUM_PARSER");

@@ -11,7 +11,7 @@ namespace kvorum::fuzz {
 
 using GuardBytes = std::array<std::string, kGuardSlots>;
 
-// A guard in memory. Borrows its bytes.
+// Guard slots in memory. It borrows its bytes.
 class GuardInMemory : public GuardSlots {
  public:
   explicit GuardInMemory(GuardBytes& bytes) : bytes_(bytes) {}
@@ -26,7 +26,7 @@ class GuardInMemory : public GuardSlots {
   GuardBytes& bytes_;
 };
 
-// A slot that holds `body`, with its checksum.
+// Returns a slot that holds `body` and has a valid checksum.
 inline std::string GuardSlotOf(std::string_view body) {
   constexpr uint64_t kSequence = 4;
   std::string covered;
@@ -39,8 +39,8 @@ inline std::string GuardSlotOf(std::string_view body) {
   return slot;
 }
 
-// The body of a guard's slot: what the replica has promised. In the other slot `bytes` are the
-// whole of it.
+// Checks `bytes` as the body of one guard slot, which stores the replica's durable promises, and as
+// the entire other slot.
 inline std::string GuardFault(std::string_view bytes) {
   if (std::string fault = RoundTripFault(bytes, DecodeGuard, EncodeGuard); !fault.empty()) {
     return fault;

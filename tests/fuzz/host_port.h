@@ -5,7 +5,7 @@
 
 namespace kvorum::fuzz {
 
-// host:port of a listener or of another controller.
+// Checks the parser of the host:port address of a listener or of another controller.
 inline std::string HostPortFault(std::string_view bytes) {
   return RoundTripFault(bytes, ParseHostPort,
                         [](const HostPort& address) { return address.ToString(); });

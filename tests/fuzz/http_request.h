@@ -7,7 +7,7 @@
 
 namespace kvorum::fuzz {
 
-// The head of a request to the http-listener.
+// Checks `bytes` as the head of a request to the HTTP listener.
 inline std::string HttpRequestFault(std::string_view bytes) {
   static const HttpEndpoint::Pages pages = {
       {"/livez", [](const auto&) { return HttpEndpoint::Answer{.body = "ok\n"}; }}};

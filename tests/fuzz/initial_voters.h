@@ -6,7 +6,7 @@
 
 namespace kvorum::fuzz {
 
-// What `kvorumd format --initial-voters` takes.
+// Checks the parser of `kvorumd format --initial-voters`.
 inline std::string InitialVotersFault(std::string_view bytes) {
   return RoundTripFault(bytes, ParseInitialVoters, [](const std::vector<InitialVoter>& voters) {
     std::string text;

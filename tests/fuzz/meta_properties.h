@@ -6,7 +6,7 @@
 
 namespace kvorum::fuzz {
 
-// meta.properties, the identity of a data directory.
+// Checks the parser of meta.properties, which holds the identity of a data directory.
 inline std::string MetaPropertiesFault(std::string_view bytes) {
   const auto encode = [](const MetaProperties& properties) {
     return EncodeMetaProperties(properties).value();

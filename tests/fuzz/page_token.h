@@ -5,7 +5,7 @@
 
 namespace kvorum::fuzz {
 
-// The token of a list's next page; and any key that a list may have ended with.
+// Checks `bytes` both as a page token and as the last key of a page.
 inline std::string PageTokenFault(std::string_view bytes) {
   constexpr size_t kLongestKey = 1000;
   const auto open = [](std::string_view token) -> absl::StatusOr<std::string> {

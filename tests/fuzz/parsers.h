@@ -7,9 +7,9 @@
 
 namespace kvorum::fuzz {
 
-// One parser of ours, with what must hold of it whatever it is given.
+// One of our parsers, with a check of the properties that must hold for any input.
 struct Parser {
-  std::string_view name;  // of its folder in corpus/
+  std::string_view name;  // also the name of its folder in corpus/
   FaultFinder find_fault;
 };
 

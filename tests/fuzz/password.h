@@ -6,7 +6,7 @@
 
 namespace kvorum::fuzz {
 
-// A password file, up to the keys that a controller stores.
+// Checks the path from a password file to the SCRAM credentials that a controller stores.
 inline std::string PasswordFault(std::string_view bytes) {
   const Reading<std::string> text = DecodeText(bytes);
   if (!text.value.has_value()) {

@@ -33,7 +33,7 @@ std::string RaftMessageFaultOf(std::string_view bytes) {
   return encode(*again) == written ? "" : "means something else once it is written again";
 }
 
-// A message between controllers, behind a byte that says of which kind.
+// Checks the decoders of messages between controllers. The first byte selects the message type.
 inline std::string RaftMessageFault(std::string_view bytes) {
   constexpr auto kKinds = std::to_array<FaultFinder>(
       {RaftMessageFaultOf<v1::VoteRequest>, RaftMessageFaultOf<v1::VoteResponse>,

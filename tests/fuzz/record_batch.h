@@ -5,7 +5,7 @@
 
 namespace kvorum::fuzz {
 
-// A frame of the log.
+// Checks the decoder of log frames.
 inline std::string RecordBatchFault(std::string_view bytes) {
   constexpr size_t kHeaderCrc = 4;  // positions in the header
   constexpr size_t kAfterHeaderCrc = 8;

@@ -8,7 +8,7 @@
 
 namespace kvorum::fuzz {
 
-// The payload of a batch, which is read record by record; protobuf reads it whole.
+// Checks our record-by-record decoder of batch payloads against protobuf's own parser.
 inline std::string RecordsFault(std::string_view bytes) {
   const auto records = DecodeRecords(bytes);
   if (!records.ok()) {

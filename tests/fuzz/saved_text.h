@@ -8,7 +8,7 @@
 
 namespace kvorum::fuzz {
 
-// A file that somebody has saved, in whatever encoding.
+// Checks the decoder of text files, which may have any encoding.
 inline std::string SavedTextFault(std::string_view bytes) {
   const Reading<std::string> text = DecodeText(bytes);
   if (!text.value.has_value()) {

@@ -9,7 +9,7 @@
 
 namespace kvorum::fuzz {
 
-// A directory of this process, in memory where the machine has that, for parsers that read files.
+// A private directory for parsers that read files. It is in memory if the machine supports that.
 class ScratchDirectory {
  public:
   ScratchDirectory() {

@@ -6,7 +6,7 @@
 
 namespace kvorum::fuzz {
 
-// What a snapshot is, on disk and from the leader.
+// Checks the decoder of snapshot manifests, which are read from disk and received from the leader.
 inline std::string SnapshotManifestFault(std::string_view bytes) {
   constexpr size_t kCrcBytes = 4;
   std::string repaired(bytes);

@@ -9,11 +9,11 @@
 
 namespace kvorum::fuzz {
 
-// What is wrong with how a parser takes `bytes`; empty: it refuses them with a cause, or they mean
-// what they say. Whatever else a parser must never do (crash, hang) ends the process.
+// Describes how a parser mishandles `bytes`. Returns an empty string if the parser rejects them
+// with a reason or parses them correctly. Crashes and hangs end the process instead.
 using FaultFinder = std::string (*)(std::string_view bytes);
 
-// For a parser whose values can be written again, by `encode`.
+// Checks that a decoded value survives a round trip through `encode`.
 template <typename Decode, typename Encode>
 std::string RoundTripFault(std::string_view bytes, const Decode& decode, const Encode& encode) {
   const auto value = decode(bytes);
@@ -29,8 +29,8 @@ std::string RoundTripFault(std::string_view bytes, const Decode& decode, const E
   return *again == *value ? "" : "means something else once it is written again";
 }
 
-// Calls `visit` for what may become of `good` on its way: each beginning of it, and each of its
-// bytes left out, changed and doubled.
+// Calls `visit` for each prefix of `good`, and for copies with one byte removed, changed or
+// doubled.
 template <typename Visit>
 void ForEachDamage(std::string_view good, const Visit& visit) {
   std::minstd_rand random;
@@ -44,7 +44,7 @@ void ForEachDamage(std::string_view good, const Visit& visit) {
   }
 }
 
-// Calls `visit` for random bytes between pieces of `good`, in any order.
+// Calls `visit` for mixtures of random bytes and pieces of `good` in any order.
 template <typename Visit>
 void ForEachMixture(std::string_view good, const Visit& visit) {
   constexpr int kCount = 1000;
@@ -60,8 +60,8 @@ void ForEachMixture(std::string_view good, const Visit& visit) {
   }
 }
 
-// What `finder` complains of first: of `good`, of what may become of it, or of mixtures; with the
-// bytes. Empty: of nothing. The same each time.
+// Runs `finder` on `good`, on damaged copies and on mixtures. Returns the first fault and its
+// input, or an empty string if there is none. The result is deterministic.
 inline std::string FirstFault(FaultFinder finder, std::string_view good) {
   std::string first;
   const auto check = [&](std::string_view bytes) {

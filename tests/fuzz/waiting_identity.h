@@ -6,8 +6,8 @@
 
 namespace kvorum::fuzz {
 
-// waiting.properties: who a controller will be that belongs to no cluster yet. What is accepted is
-// what would be written: the parser itself sees to that.
+// Checks the parser of waiting.properties, the identity of a controller that has not joined a
+// cluster yet. The parser itself verifies that accepted input is exactly what would be written.
 inline std::string WaitingIdentityFault(std::string_view bytes) {
   static const ScratchDirectory directory;
   for (const std::string& text : {std::string(bytes), WithChecksumLine(bytes)}) {

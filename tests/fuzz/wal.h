@@ -7,7 +7,7 @@
 
 namespace kvorum::fuzz {
 
-// A write-ahead log of RocksDB.
+// Checks `bytes` as a RocksDB write-ahead log.
 inline std::string WalFault(std::string_view bytes) {
   const bool is_torn_soundly =
       !CheckWal(bytes).ok() || CheckWal(bytes.substr(0, bytes.size() / 2)).ok();
