@@ -1,6 +1,6 @@
-// One process per voter (raft rule D3): a copy of a voter's disk that runs beside it never
-// counts, and learns that it is one; a restart counts again soon. And a disk that was put back to
-// an earlier state, guard and all, never counts.
+// One process per voter (raft rule D3). A clone that runs beside the original voter is never
+// counted and learns that it is a clone, while a restarted voter is soon counted again. A disk that
+// was rolled back to an earlier state, including its guard, is never counted.
 
 #include <gtest/gtest.h>
 
@@ -14,7 +14,7 @@ namespace {
 constexpr uint64_t kFirst = 21;
 constexpr uint64_t kSecond = 22;
 
-// A leader of three, and two processes that say to be voter 2.
+// A leader of three voters, and two processes that both claim to be voter 2.
 class VoterProcessTest : public ::testing::Test {
  protected:
   VoterProcessTest() : leader_(1, VotersUpTo(3)) {
@@ -24,7 +24,7 @@ class VoterProcessTest : public ::testing::Test {
     }
   }
 
-  // Process `start` answers where its voter is listed.
+  // Responds as process `start` from the voter's listed address.
   void Answer(const SendRequest& begin, uint64_t start) {
     BeginQuorumEpochResponse answer{.header = leader_.OkHeader(1)};
     answer.header.start = start;
@@ -42,7 +42,7 @@ class VoterProcessTest : public ::testing::Test {
     request.max_wait_ms = 0;
     return request;
   }
-  // A Fetch that has seen whatever round was given out.
+  // Returns a Fetch that echoes the leader's latest round.
   FetchRequest EchoOf(uint64_t start) const {
     FetchRequest request = FetchOf(start);
     request.round = leader_.core().state().round;
@@ -74,7 +74,7 @@ TEST_F(VoterProcessTest, AnEchoOfTheFirstProvesThatTheSecondIsAClone) {
   EXPECT_TRUE(answer.header.is_cloned) << "the first is told, too";
 }
 
-// Its echo of an older round may have been on its way when it died.
+// An echo of an older round may have been in flight when the process died.
 TEST_F(VoterProcessTest, AnOlderRoundProvesNothing) {
   Ask(FetchOf(kFirst));
   const FetchRequest late = EchoOf(kFirst);
@@ -92,7 +92,7 @@ TEST_F(VoterProcessTest, ARestartCountsOnceTheFirstHasBeenSilentForAFetchTimeout
   EXPECT_EQ(leader_.core().high_watermark(), leader_.core().log_end_offset());
 }
 
-// Whoever is at the voter's address is asked at once: nobody there, or the second itself.
+// The leader probes the voter's address at once, and finds a closed port or the second process.
 TEST_F(VoterProcessTest, ARestartCountsAtOnceWhenThePortOfTheFirstIsClosed) {
   Ask(FetchOf(kFirst));
   Ask(FetchOf(kSecond));
@@ -139,7 +139,7 @@ TEST_F(VoterProcessTest, ADiskThatLacksWhatWasCountedIsRefused) {
   EXPECT_EQ(Ask(knows), RaftError::kNone) << "it says itself that it has forgotten something";
 }
 
-// The answer overtakes a request that was sent in the epoch before.
+// The response overtakes a request that was sent in the previous epoch.
 TEST_F(VoterProcessTest, ARestartIsNotJudgedByItsOwnAnswer) {
   Ask(FetchOf(kFirst));
   const FetchRequest late = FetchOf(kSecond);
@@ -171,7 +171,7 @@ VoteRequest VoteOf(const TestNode& node, uint64_t start, int epoch) {
   return request;
 }
 
-// A clone that has told a later epoch, and is gone, does not speak for the voter.
+// A clone that reported a later epoch and then exited does not represent the voter.
 TEST(VoterProcessVoteTest, WhatWasToldFromElsewhereEndsNobody) {
   TestNode node(1, VotersUpTo(3));
   node.Ask(VoteOf(node, kFirst, 7));
@@ -194,7 +194,7 @@ TEST(VoterProcessVoteTest, AnEpochBelowWhatTheVoterHasToldIsRefused) {
   EXPECT_EQ(HeaderOf(node.Ask(VoteOf(node, kSecond, 6))).error, RaftError::kPutBack);
 }
 
-// Who leads for the first time may meet the clone first.
+// A new leader may be contacted by the clone before the original.
 TEST(CloneMetFirstTest, WhoAnswersWhereTheVoterIsListedIsNeverTheClone) {
   constexpr uint64_t kClone = 31;
   constexpr uint64_t kOriginal = 32;
@@ -234,8 +234,8 @@ TEST(CloneMetFirstTest, WhoAnswersWhereTheVoterIsListedIsNeverTheClone) {
   EXPECT_EQ(ask(kClone), RaftError::kCloned);
 }
 
-// The voter set does not know yet that the voter has moved: its address is as good as a listed one
-// against who comes from there, and against nobody else.
+// The voter set does not have the voter's new address yet. That address counts as listed, but only
+// against processes that come from it.
 TEST(MovedVoterTest, ADiskPutBackIsRefusedForGoodWhereItsVoterAnswered) {
   const PeerAddress moved{.host = "elsewhere", .port = 1};
   TestNode leader(1, VotersUpTo(3));
@@ -259,7 +259,7 @@ TEST(MovedVoterTest, ADiskPutBackIsRefusedForGoodWhereItsVoterAnswered) {
       leader.Respond(begin, answer);
     }
   }
-  FetchRequest third = leader.FetchFrom(3);  // with it, this node goes on leading
+  FetchRequest third = leader.FetchFrom(3);  // keeps this node the leader
   third.max_wait_ms = 0;
   leader.Ask(third);
   leader.RunFor(milliseconds(1500));
@@ -267,8 +267,8 @@ TEST(MovedVoterTest, ADiskPutBackIsRefusedForGoodWhereItsVoterAnswered) {
   EXPECT_EQ(ask(kSecond, moved, 0), RaftError::kPutBack);
 }
 
-// What a process has told before its voter was listed where it runs binds the next one too: the
-// leader asks it once more as soon as it is listed.
+// State that a process reported before its new address was listed also binds the next process,
+// because the leader queries it again as soon as the address is listed.
 TEST(MovedVoterTest, ADiskPutBackIsRefusedForGoodOnceItsVoterIsListedWhereItMoved) {
   const PeerAddress moved{.host = "controller", .port = 9002};
   TestNode leader(1, VotersUpTo(3));
@@ -297,7 +297,7 @@ TEST(MovedVoterTest, ADiskPutBackIsRefusedForGoodOnceItsVoterIsListedWhereItMove
     request.max_wait_ms = 0;
     return HeaderOf(leader.Ask(request)).error;
   };
-  // Time passes while voter 3 fetches, and voter 2 too if `fetches`.
+  // Advances time while voter 3 fetches. Voter 2 also fetches if `fetches` is true.
   const auto pass = [&](bool fetches) {
     for (int i = 0; i < 10; ++i) {
       FetchRequest third = leader.FetchFrom(3);
@@ -324,7 +324,7 @@ TEST(MovedVoterTest, ADiskPutBackIsRefusedForGoodOnceItsVoterIsListedWhereItMove
   EXPECT_EQ(fetch(0), RaftError::kPutBack);
 }
 
-// It was started again, and this follower has heard of that only by its answers.
+// The leader has restarted, and this follower knows the new process only from its responses.
 TEST(CloneMetFirstTest, AFollowerKnowsTheLeaderThatHasOnlyAnswered) {
   TestNode node(1, VotersUpTo(3));
   node.Ask(VoteOf(node, kFirst, 2));
@@ -348,7 +348,7 @@ TEST(VoterProcessVoteTest, AVoteIsGivenToOneProcessOfACandidate) {
       << "which of them it was is not known any more";
 }
 
-// Who has just been started knows the one that came first, which may be the clone.
+// A node that has just started knows only the first process to contact it, which may be the clone.
 TEST(VoterProcessVoteTest, WhileTwoProcessesSpeakForACandidateNeitherGetsAVote) {
   TestNode node(1, VotersUpTo(3));
   VoteRequest first = VoteOf(node, kFirst, 7);
@@ -399,7 +399,7 @@ TEST(RefusedProcessTest, ACloneWritesItDownAndDoesNothingAnyMore) {
   }
 }
 
-// One that leads does so because a majority counts it.
+// A leader cannot be the clone, because a majority counts it.
 TEST(RefusedProcessTest, ALeaderDoesNotBelieveThatItIsAClone) {
   TestNode node(1, VotersUpTo(3));
   node.WinElection();
