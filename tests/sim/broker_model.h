@@ -19,18 +19,18 @@ class BrokerModel {
   virtual bool is_up() const = 0;
   virtual std::optional<int64_t> broker_epoch() const = 0;
   virtual Offset applied_end() const = 0;
-  // Returns nullopt unless it has an open metadata stream.
+  // Returns nullopt unless the broker has an open metadata stream.
   virtual std::optional<BookmarkCount> bookmarks() const = 0;
 
   virtual void Start() = 0;
   virtual void Crash() = 0;
   // Begins a controlled shutdown.
   virtual void Leave() = 0;
-  // Interrupts the connections on which it follows the metadata.
+  // Interrupts the connections on which the broker follows the metadata.
   virtual void CutStream() = 0;
   // Sends the registration of a second process that has this broker's id by mistake.
   virtual void StartTwin() = 0;
-  // From now on it reads without delay and changes no ISR.
+  // Makes the broker read without delay and stop changing ISRs.
   virtual void Calm() = 0;
 };
 

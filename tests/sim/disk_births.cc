@@ -13,9 +13,9 @@
 namespace kvorum::sim {
 namespace {
 
-// Chosen so that the seeds of regressions.txt are as they were before there were births.
+// Chosen so that simulating identity claims does not change the runs in regressions.txt.
 constexpr uint64_t kBirthsSalt = 0x6b766f72756d000cULL;
-constexpr int kMaxRounds = 4;  // then somebody has looked at it
+constexpr int kMaxRounds = 4;  // after that, an operator intervenes
 
 }  // namespace
 
@@ -78,7 +78,7 @@ bool DiskBirths::Reaches(NodeId from, NodeId to) const {
          !world_.network->IsCut(to, from);
 }
 
-// As a node that takes part does: what is not in its list it looks up in the voter set.
+// Like a running node, this falls back to the voter set for a disk that is not in its own list.
 ClaimAnswer DiskBirths::Answer(const ReplicaKey& voter, const EmptyDisk& asker) {
   const Uuid& birth_id = asker.birth.record().birth_id;
   const auto born = born_.find(voter);

@@ -8,19 +8,21 @@
 
 namespace kvorum::sim {
 
-// The births (server/identity) of the first voters' disks, in half of the seeds as if they had been
-// formatted from one list: in any order, with some that were not waited for. When one of them is
-// lost later, an empty disk comes first under its identity, and asks around; it must never be born
-// as long as that identity is a voter's. Owned by the simulation.
+// Simulates the identity claims (server/identity) of the initial voters' disks. In half of the
+// seeds, the disks are formatted from one voter list and claim their identities in any order,
+// without waiting for every peer. If such a disk is lost later, an empty disk first starts under
+// its identity and queries the peers. That claim must never succeed while the identity belongs to a
+// voter. Owned by the simulation.
 class DiskBirths {
  public:
   explicit DiskBirths(World& world);
 
-  // The disk `lost` is gone; its machine is down.
+  // Records the loss of the disk `lost`, whose machine is down.
   void OnLost(const ReplicaKey& lost);
 
-  // An empty disk under an old identity is in the machine, and asks whomever it reaches. False:
-  // there is none, or it has given up and somebody has given it an identity of its own.
+  // Lets the machine's empty disk query the reachable peers about the old identity that it claims.
+  // Returns false if there is no such disk, or if it gave up and an operator gave it a new
+  // identity.
   bool AsksAround(NodeId node);
 
  private:
@@ -36,9 +38,9 @@ class DiskBirths {
   ClaimAnswer Answer(const ReplicaKey& voter, const EmptyDisk& asker);
 
   World& world_;
-  Random random_;  // of its own: a seed without lists is as it was before
+  Random random_;  // separate, so that seeds without a voter list are unaffected
   const bool has_list_;
-  std::map<ReplicaKey, IdentityClaim> born_;  // disks that are there since the beginning
+  std::map<ReplicaKey, IdentityClaim> born_;  // the original disks that still exist
   std::map<NodeId, EmptyDisk> empty_;
 };
 

@@ -13,14 +13,14 @@ using std::chrono::milliseconds;
 using std::chrono::seconds;
 
 constexpr Duration kWatchInterval = milliseconds(50);
-// On top of a fetch timeout.
+// The time that a copy gets to exit, in addition to a fetch timeout.
 constexpr Duration kEndLimit = seconds(2);
-// Ids of clones' machines: above those of all controllers.
+// The machine ids of clones start here, above those of all controllers.
 constexpr int32_t kFirstClone = 100;
 
 }  // namespace
 
-// A request that was lost before has failed by then, and its sender asks again.
+// Returns a time within which a lost request fails and its sender retries.
 Duration DiskCopies::settling_time() const {
   const SimOptions& options = world_.options;
   return options.request_timeout + options.fetch_max_wait + options.max_idle_interval;
@@ -44,7 +44,7 @@ SimProcess* DiskCopies::SteadyLeader() const {
     return nullptr;
   }
   const raft::RaftCore& core = leader->node().core();
-  // A leader hands over to a replica in a later epoch, clones or not.
+  // A leader hands over to a replica in a later epoch, whether or not there are clones.
   const bool is_newest = std::all_of(
       world_.controllers.begin(), world_.controllers.end(), [&](const auto& controller) {
         const SimProcess* process = controller.second->process();
@@ -81,7 +81,7 @@ void DiskCopies::Strike() {
   SimProcess* leader = SteadyLeader();
   const std::vector<NodeId> steady =
       leader == nullptr ? std::vector<NodeId>() : SteadyVoters(*leader);
-  // Alone, a voter has nobody who could tell it that it is a clone, and hears of no other.
+  // A lone voter has no peer that could detect a clone or report one to it.
   if (steady.size() < 2 || steady.size() < world_.CommittedVoters().majority()) {
     Finish();
     return;
@@ -114,7 +114,7 @@ void DiskCopies::CloneDisks(const std::vector<NodeId>& originals) {
 }
 
 void DiskCopies::BeginPutBack(NodeId victim) {
-  // In the meantime it acknowledges more.
+  // The voter acknowledges more records in the meantime, so the copy becomes outdated.
   world_.queue.After(writing_time(),
                      [this, victim, earlier = world_.controllers.at(victim)->disk()] {
                        if (done_ != nullptr) {
@@ -140,7 +140,7 @@ void DiskCopies::PutBack(NodeId victim, const MemoryDisk& earlier) {
     counted = replica.key == machine.key() ? *replica.log_end_offset : counted;
   }
   if (counted <= earlier.end_offset()) {
-    Finish();  // nobody relies on what is missing
+    Finish();  // no node relies on the missing data
     return;
   }
   world_.log.Hit(Mark::kDiskPutBack);
@@ -157,7 +157,7 @@ void DiskCopies::Watch(TimePoint deadline) {
   }
   std::erase_if(copies_, [this](NodeId id) {
     const SimController& machine = world_.MachineOf(id);
-    // A retired machine may have got an empty disk in the meantime.
+    // A retired machine may have received an empty disk in the meantime.
     const bool is_replaced = !machine.is_clone() && !world_.atlas.is_put_back(id);
     return is_replaced || (machine.is_retired() && !machine.is_up());
   });
@@ -187,7 +187,7 @@ void DiskCopies::Stop() {
   }
   for (const auto& [id, machine] : world_.controllers) {
     if (world_.atlas.is_put_back(id)) {
-      machine->ReplaceDisk();  // its replica is of no use any more
+      machine->ReplaceDisk();  // its replica is no longer usable
     }
   }
   world_.is_calm = false;

@@ -10,26 +10,26 @@
 
 namespace kvorum::sim {
 
-// Copies of controllers' disks that come up while a quorum is healthy: one beside its original, all
-// of them beside theirs (a staging copy that reaches production), or an earlier one in the place of
-// a voter's disk. Invariant 44 OneProcess: each must end by itself within seconds, and the leader
-// leads on. That none of them counts is 3 VoteOnce, 11 QuorumDurable and 9 LeaderCompleteness.
-// Owned by the nemesis.
+// Starts copies of controllers' disks while the quorum is healthy: one clone beside its original,
+// clones of all disks (a staging copy that can reach production), or an older copy in place of a
+// voter's disk. Invariant 44 OneProcess requires that each copy exits on its own within seconds and
+// that the leader stays in office. Invariants 3 VoteOnce, 11 QuorumDurable and 9 LeaderCompleteness
+// check that no copy is counted. Owned by the nemesis.
 class DiskCopies {
  public:
   DiskCopies(World& world, Random random) : world_(world), random_(random) {}
 
-  // REQUIRES: nothing is broken, and nothing breaks until `done`. The quorum gets some time to
-  // become steady; if it does not, nothing is copied.
+  // Waits a limited time for the quorum to become steady and then starts copies. Copies nothing if
+  // it stays unsteady. REQUIRES: no fault is active, and none is injected until `done` runs.
   void Begin(std::function<void()> done);
-  // The most that this takes.
+  // Returns the longest time from Begin until `done` runs.
   Duration longest() const;
-  // The time of faults is over: no copy runs on.
+  // Stops all copies at the end of the fault phase.
   void Stop();
 
  private:
   Duration settling_time() const;
-  Duration writing_time() const;  // after it a voter has acknowledged more
+  Duration writing_time() const;  // long enough for a voter to acknowledge more
 
   void Strike();
   void CloneDisks(const std::vector<NodeId>& originals);
@@ -38,16 +38,16 @@ class DiskCopies {
   void Watch(TimePoint deadline);
   void Finish();
 
-  // The leader, if its voter set is settled and all of these follow it closely.
+  // Returns the leader if its voter set is stable and the voters are caught up, or else null.
   SimProcess* SteadyLeader() const;
-  // Voters that are fetching from `leader`, or are it, and whose disks are whole.
+  // Returns the voters with intact disks among `leader` and the nodes that fetch from it.
   std::vector<NodeId> SteadyVoters(SimProcess& leader) const;
 
   World& world_;
   Random random_;
-  std::function<void()> done_;      // set: under way
-  std::vector<NodeId> copies_;      // machines that must end
-  std::optional<Epoch> led_epoch_;  // which nobody may end
+  std::function<void()> done_;      // set while a scenario runs
+  std::vector<NodeId> copies_;      // machines that must exit
+  std::optional<Epoch> led_epoch_;  // the epoch that must not end
   int32_t last_clone_ = 0;
 };
 

@@ -17,7 +17,7 @@ namespace {
 
 using std::chrono::milliseconds;
 
-// Neither brokers nor clients nor subscribers.
+// An actor id that differs from those of brokers, clients and subscribers.
 constexpr int kActor = 5000;
 constexpr char kName[] = "guest";
 constexpr char kPrefix[] = "model/guest/";
@@ -124,7 +124,7 @@ void Guest::LookForLeader(const CallResult<controller::CommandReply>& result) {
 
 void Guest::Write() {
   const std::string key = fmt::format("{}{}", kPrefix, random_.Below(3));
-  const Uuid id = Uuid::FromRandom(random_);  // the network may say it twice
+  const Uuid id = Uuid::FromRandom(random_);  // the network may duplicate the request
   controller::Command command;
   if (random_.OneIn(1, 5)) {
     v1::DeleteEntryRequest request;
@@ -202,7 +202,7 @@ void Guest::Subscribe() {
   request.set_cluster_id(world_.options.cluster_id);
   request.set_subscriber_id(kName);
   if (random_.OneIn(1, 2)) {
-    request.mutable_filter()->add_kinds("entry");  // else: whatever it may see
+    request.mutable_filter()->add_kinds("entry");  // otherwise, all that it may read
   }
   if (applied_.has_value() && random_.OneIn(2, 3)) {
     *request.mutable_resume_from() = *applied_;

@@ -16,20 +16,20 @@
 
 namespace kvorum::sim {
 
-// Somebody without rights of its own, who writes, reads and subscribes on any controller all the
-// time; and an administrator who gives it rights over all entries, and takes them away again. In
-// seeds where callers are judged. Owned by the simulation.
+// Simulates a user without initial permissions that keeps writing, reading and subscribing on
+// random controllers, and an administrator that grants and revokes its access to all entries. Used
+// in seeds with authorization enabled. Owned by the simulation.
 class Guest : private SimStream::Reader {
  public:
   Guest(World& world, ModelChecker& model, Random random);
   ~Guest() override;
 
   void Start();
-  // Ends after the calls that are under way.
+  // Stops making calls. Pending calls still complete.
   void Stop();
 
  private:
-  // Calls `task` again and again, about every `interval`.
+  // Calls `task` repeatedly, about every `interval`.
   void Repeat(Duration interval, void (Guest::*task)());
   NodeId RandomController();
 
@@ -50,9 +50,9 @@ class Guest : private SimStream::Reader {
   Random random_;
   ControllerFinder finder_;
   std::shared_ptr<SimStream> stream_;
-  std::optional<v1::Position> applied_;  // by the stream
-  uint64_t filter_id_ = 0;               // with which it was
-  bool is_greeted_ = false;              // by the stream
+  std::optional<v1::Position> applied_;  // the position of the stream
+  uint64_t filter_id_ = 0;               // the filter that `applied_` belongs to
+  bool is_greeted_ = false;              // the stream has sent its Hello
   bool is_stopped_ = false;
 };
 

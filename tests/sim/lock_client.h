@@ -13,25 +13,25 @@
 
 namespace kvorum::sim {
 
-// Contends for a lock with a new session each time, and writes what the lock guards. It is killed,
-// stopped and cut off at any point, and never looks at its own clock: it writes under a number
-// until that is refused. Owned by the simulation.
+// Contends for a lock, with a new session each time, and writes the entry that the lock guards. It
+// can be killed, paused or partitioned at any point. It never checks its own clock, so it keeps
+// writing with a fencing token until a write is rejected. Owned by the simulation.
 class LockClient {
  public:
   LockClient(World& world, LockChecker& checker, int index, Random random);
 
   void Start() { Act(); }
-  // Leaves its session to expire.
+  // Stops the client and lets its session expire.
   void Stop() { is_stopped_ = true; }
 
  private:
-  // What dies with the process.
+  // The state that is lost when the process dies.
   struct Attempt {
-    std::string session_id;  // empty: none yet
+    std::string session_id;  // empty until a session is open
     std::string key;
     Duration ttl{};
-    int64_t number = 0;       // 0: not granted yet
-    bool is_calling = false;  // to open or to acquire
+    int64_t number = 0;       // the fencing token, or 0 until the lock is granted
+    bool is_calling = false;  // an open or acquire call is pending
     TimePoint next_renewal;
   };
 
@@ -46,8 +46,8 @@ class LockClient {
   void Write();
   void Close();
 
-  // `then` gets the answer, or an error in its place, unless another attempt has begun since.
-  // The call goes to `via` if it is set, and otherwise to the presumed leader.
+  // Sends `call` and passes the response or an error to `then`, unless another attempt has begun
+  // since. The call goes to `via` if it is set, and otherwise to the presumed leader.
   template <typename T>
   void Send(ClientCall<T> call, std::function<void(const absl::StatusOr<T>&)> then,
             std::optional<NodeId> via = std::nullopt);

@@ -10,36 +10,39 @@
 namespace kvorum::sim {
 
 inline constexpr char kLockNamespace[] = "locks";
-// The entry that a lock guards has this before the lock's key; its values begin with the number.
+// The key of the entry that a lock guards is this prefix plus the lock's key. The entry's values
+// begin with the fencing token.
 inline constexpr char kGuardedPrefix[] = "guarded/";
 
-// Invariants 46 OneHolder, 47 SessionTime and 48 FirstComeFirst: holds the committed log, on plain
-// maps of its own, against what holders were told. Owned by the simulation.
+// Checks invariants 46 OneHolder, 47 SessionTime and 48 FirstComeFirst. It replays the committed
+// log into its own maps and compares them with the responses to lock holders. Owned by the
+// simulation.
 class LockChecker {
  public:
   explicit LockChecker(World& world) : world_(world) {}
 
-  // When a request left its client, and the newest epoch in which something was committed by then.
+  // The time at which a client sent a request, and the newest epoch that had a commit by then.
   struct Sent {
     TimePoint at;
     Epoch epoch;
   };
   Sent Now() const { return {world_.queue.now(), world_.ghost.end().epoch}; }
 
-  // Answers, as they leave `process`.
+  // These record responses at the moment they leave `process`.
   void OnOpened(const SimProcess& process, const std::string& session_id, const Sent& sent);
   void OnRenewed(const SimProcess& process, const std::string& session_id, const Sent& sent);
-  // A follower answers a renewal. That counts only if a leader has confirmed it since `sent`.
+  // Records a follower's response to a renewal, which is valid only if a leader has confirmed it
+  // since `sent`.
   void OnRenewedThrough(const SimProcess& follower, const std::string& session_id,
                         const Sent& sent);
   void OnRenewedForFollower(const SimProcess& leader, const std::string& session_id);
   void OnGranted(const SimProcess& process, const std::string& session_id, int64_t number);
-  // Its client gives up what it was promised.
+  // Records that the client has given up the session's guarantees.
   void OnCloseSent(const std::string& session_id);
 
-  // Takes in what was committed since. The more often, the more exactly ends of sessions are timed.
+  // Processes new commits. More frequent calls time the ends of sessions more precisely.
   void Sweep();
-  // Long after the last renewal.
+  // Runs the final checks. Call it long after the last renewal.
   void CheckEnd();
 
  private:
@@ -51,7 +54,7 @@ class LockChecker {
     Sent confirmed;  // the latest time and epoch at which a leader renewed it for a follower
   };
   struct Lock {
-    int64_t number = 0;  // 0: free
+    int64_t number = 0;  // the fencing token, or 0 if the lock is free
     std::deque<std::string> queue;
   };
 
@@ -64,7 +67,7 @@ class LockChecker {
   size_t next_batch_ = 0;
   std::map<std::string, Session> sessions_;
   std::map<std::string, Lock> locks_;
-  std::map<int64_t, std::string> grants_;  // to which session each number went
+  std::map<int64_t, std::string> grants_;  // the session that got each fencing token
 };
 
 }  // namespace kvorum::sim

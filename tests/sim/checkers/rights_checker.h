@@ -12,17 +12,17 @@
 
 namespace kvorum::sim {
 
-// Invariant 45 RightsHold: what one caller writes is in the log only where it had the right, by the
-// rights of just before; what it is told is of a state in which it had the right, or was committed
-// before one. So nothing committed after a revocation reaches it, and none of its writes follows
-// one. Owned by Guest.
+// Checks invariant 45 RightsHold for one caller. Each of its writes in the log must be authorized
+// by the state just before it. Everything that it reads must come from a state in which it had
+// permission, or be committed before such a state. So it sees nothing committed after a revocation,
+// and none of its writes follows one. Owned by Guest.
 class RightsChecker {
  public:
-  // All entries below `prefix` are the caller's own.
+  // Only this caller writes entries under `prefix`.
   RightsChecker(World& world, CallerPtr caller, std::string prefix)
       : world_(world), caller_(std::move(caller)), prefix_(std::move(prefix)) {}
 
-  // Takes in what was committed since the last call.
+  // Processes the commits since the last call.
   void Sweep();
   void OnRead(const v1::GetEntryResponse& response);
   void OnUpdate(const v1::MetadataUpdate& update);
@@ -32,14 +32,15 @@ class RightsChecker {
  private:
   void CheckWrites(const GhostBatch& batch) const;
   bool MayReadAt(Offset position) const;
-  // At one of the states from `first` to the newest.
+  // Returns true if the caller had read permission in any state from `first` to the newest.
   bool MayReadSince(Offset first) const;
 
   World& world_;
   const CallerPtr caller_;
   const std::string prefix_;
   size_t next_batch_ = 0;
-  // Whether the caller may read all entries, by the end of the batch that made it so.
+  // Whether the caller may read all entries, keyed by the end offset of the batch that changed
+  // this.
   std::map<Offset, bool> rights_{{Offset(0), false}};
   Offset stream_start_{0};  // the resume position or the last snapshot of the current stream
   bool has_snapshot_entries_ = false;

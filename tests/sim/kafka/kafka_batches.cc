@@ -41,7 +41,7 @@ KafkaBatch::Record ParseBatchRecord(std::string_view bytes, int64_t index, bool 
   return record;
 }
 
-// Parses what follows the batch's length.
+// Parses the bytes after the batch's length field.
 KafkaBatch ParseBatchBody(int64_t base_offset, std::string_view bytes) {
   constexpr int16_t kControlAttribute = 0x20;
   kafka::Reader reader(bytes, {});

@@ -62,7 +62,7 @@ class KafkaBroker final : public BrokerModel {
   uint64_t life_ = 0;
   bool is_up_ = false;
   bool is_leaving_ = false;
-  bool is_starting_ = false;  // it asks to stay fenced until it is told that it has caught up
+  bool is_starting_ = false;  // asks to stay fenced until a response says it has caught up
   bool started_calm_ = false;
   TimePoint started_{};
   Uuid incarnation_;

@@ -35,7 +35,8 @@ class KafkaChannel {
 
   // Closes all connections. The pending request fails.
   void Reset();
-  // The same, but the pending request is forgotten, because its process has ended.
+  // Closes all connections and drops the pending request without a callback, as a process exit
+  // does.
   void Abandon();
 
   // Returns the end of the committed log when the last request's connection was opened.

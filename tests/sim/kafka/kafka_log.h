@@ -13,8 +13,9 @@
 
 namespace kvorum::sim {
 
-// A Kafka broker's copy of the metadata log, kept as the image that Kafka's rules make of it. It is
-// compared with the committed log after every change (invariants 50 and 51). Plain value.
+// A Kafka broker's copy of the metadata log, stored as the image that results from Kafka's replay
+// rules. It is compared with the committed log after every change (invariants 50 and 51). Plain
+// value.
 class KafkaLog {
  public:
   struct Registration {

@@ -13,8 +13,8 @@
 namespace kvorum::sim {
 
 // A model of the Raft client in a stock Kafka broker. It is Unattached while it has no address of a
-// leader, and a Follower otherwise. Whatever would end a real broker breaks invariant 49. Owned by
-// KafkaBroker.
+// leader, and a Follower otherwise. Any response that would crash a real broker violates invariant
+// 49. Owned by KafkaBroker.
 class KafkaRaftClient {
  public:
   KafkaRaftClient(World& world, int id, Random random);

@@ -74,7 +74,7 @@ class SimListener final : public CommitFeed, private kafka::Backend, private kaf
   World& world_;
   SimProcess& process_;
   Random random_;
-  std::vector<kafka::Fact> facts_;  // of the node's current turn
+  std::vector<kafka::Fact> facts_;  // collected during the node's current turn
   std::deque<std::function<void()>> tasks_;
   // The open connections. The value is set while a request waits for its response.
   std::map<kafka::ConnectionId, Reply> connections_;
