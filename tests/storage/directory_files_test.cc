@@ -1,4 +1,4 @@
-// What the storage needs from its file system, and which files it leaves there.
+// Tests the storage's requirements on its file system, and which files it leaves there.
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

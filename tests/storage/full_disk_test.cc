@@ -1,4 +1,4 @@
-// The real storage on a disk that somebody else has filled, and how much room it takes itself.
+// Tests the real storage on a disk that another program has filled, and its own disk usage.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -49,7 +49,7 @@ int64_t BytesBelow(const std::string& directory) {
   return bytes;
 }
 
-// Before there are threads: those of RocksDB, which all tests share, must see the mounts.
+// Initialized before any thread starts, because RocksDB's shared threads must see the mounts.
 const std::optional<std::string> kWhyNoSmallDisks = testing::WhyNoSmallDisks();
 
 class FullDiskTest : public ::testing::Test {
@@ -71,7 +71,7 @@ class FullDiskTest : public ::testing::Test {
     return *storage_;
   }
 
-  // Also takes the ballast, or gives it back.
+  // Measures the disk space, which also allocates or releases the ballast.
   DiskSpace Measure() {
     std::promise<absl::StatusOr<DiskSpace>> space;
     storage_->MeasureSpace(
@@ -98,7 +98,7 @@ TEST_F(FullDiskTest, ASnapshotIsGivenUpAndMadeWhenThereIsRoom) {
     EXPECT_TRUE(IsGivenUp(status)) << status;
     EXPECT_EQ(GetErrorReason(status), ErrorReason::DISK_SPACE_LOW);
     EXPECT_GE(disk_->free_bytes(), before) << "what was begun takes no room";
-    // Nothing else suffers.
+    // Other operations still work.
     EXPECT_TRUE(Write(storage, Appending({log_.Append(Epoch(1))})).ok());
     EXPECT_EQ(ReadChunk(storage, SnapshotAt(1, 1).id, 1).value(), Chunks(2)[1]);
     disk_->Clear();
@@ -128,7 +128,7 @@ TEST_F(FullDiskTest, AReceivedSnapshotIsGivenUpAndTakenWhenThereIsRoom) {
   EXPECT_EQ(ReadChunk(storage, manifest.id, 11).value(), chunks[11]);
 }
 
-// However little is left: the storage opens, or the process ends with the exit code for it.
+// With any amount of free space, the storage opens or the process exits with the full-disk code.
 TEST_F(FullDiskTest, AStartEndsWithASentenceIfThereIsNoRoom) {
   Storage& storage = Open();
   ASSERT_TRUE(Write(storage, Entering(Epoch(1), {log_.Append(Epoch(1))})).ok());
@@ -182,7 +182,7 @@ TEST_F(FullDiskTest, TheNextWriteAheadLogGetsTheBallast) {
   }
 }
 
-// What retention has removed takes no room, though nothing more is written.
+// Data removed by retention frees its disk space even if nothing more is written.
 TEST(StorageSizeTest, WhatIsRemovedIsGone) {
   constexpr int64_t kMemtable = 1 << 20;
   TempDir dir;
@@ -210,10 +210,10 @@ TEST(StorageSizeTest, WhatIsRemovedIsGone) {
     older = newest.id;
   }
   const auto size = [&] { return BytesBelow(options.data_dir); };
-  // One snapshot, and of 60 MB of log what the last files hold.
+  // The limit allows for one snapshot and the newest files of the 60 MB of log.
   const int64_t most = 6 * static_cast<int64_t>(kChunkBytes) + 8 * kMemtable;
   for (int i = 0; i < 100 && size() > most; ++i) {
-    std::this_thread::sleep_for(std::chrono::milliseconds(50));  // RocksDB tells nobody
+    std::this_thread::sleep_for(std::chrono::milliseconds(50));  // RocksDB does not notify us
   }
   EXPECT_LE(size(), most);
 }
