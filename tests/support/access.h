@@ -9,7 +9,7 @@
 #include "kvorum/v1/acl.pb.h"
 #include "server/metadata/access/authorization.h"
 
-// Callers, their rights, and what is heard of refusals.
+// Test helpers for callers, their permissions and authorization failures.
 namespace kvorum {
 
 inline CallerPtr UserCaller(const std::string& name) {
@@ -39,7 +39,7 @@ inline v1::AclBinding MakeAcl(const std::string& principal, v1::AclPermission pe
   binding.set_host("*");
   return binding;
 }
-// "orders*" covers all that begins so; "*" all.
+// Returns an ACL that allows the operation. "orders*" is a prefix pattern, and "*" matches all.
 inline v1::AclBinding AllowUser(const std::string& name, v1::AclOperation operation,
                                 v1::AclResourceType type = v1::ACL_RESOURCE_TYPE_CLUSTER,
                                 std::string resource = "kafka-cluster") {
@@ -57,7 +57,7 @@ inline v1::CreateAclsRequest CreateAcls(const std::vector<v1::AclBinding>& bindi
   request.mutable_acls()->Assign(bindings.begin(), bindings.end());
   return request;
 }
-// Takes all rights of a user away that anything gives it.
+// Returns a request that blocks `principal`, overriding every ACL that grants it access.
 inline v1::CreateAclsRequest Block(const std::string& principal) {
   std::vector<v1::AclBinding> bindings;
   bindings.push_back(MakeAcl(principal, v1::ACL_PERMISSION_DENY, v1::ACL_OPERATION_ALL));

@@ -45,7 +45,7 @@ void SendAll(int fd, std::string_view bytes) {
   while (!bytes.empty()) {
     const ssize_t sent = ::send(fd, bytes.data(), bytes.size(), MSG_NOSIGNAL);
     if (sent <= 0) {
-      return;  // its reader is gone; the other direction tells so
+      return;  // the reader is gone, which the other direction will detect
     }
     bytes.remove_prefix(static_cast<size_t>(sent));
   }

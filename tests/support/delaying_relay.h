@@ -10,26 +10,26 @@
 
 namespace kvorum::testing {
 
-// Passes connections on to another port of loopback, and holds every byte back for a while, as a
-// distance does. Owned by a test; has a thread.
+// Forwards connections to another loopback port and delays every byte to simulate network latency.
+// Owned by a test. It runs its own thread.
 class DelayingRelay {
  public:
-  // `delay`: one way.
+  // `delay` is the one-way latency.
   DelayingRelay(int port, int target_port, std::chrono::milliseconds delay);
   ~DelayingRelay();
   DelayingRelay(const DelayingRelay&) = delete;
   DelayingRelay& operator=(const DelayingRelay&) = delete;
 
-  int64_t connection_count() const { return connection_count_; }  // so far
+  int64_t connection_count() const { return connection_count_; }  // total accepted
 
  private:
   using Clock = std::chrono::steady_clock;
   struct Chunk {
     Clock::time_point due;
-    std::string bytes;  // empty: the end
+    std::string bytes;  // empty at the end of the stream
   };
   struct Direction {
-    int from = -1;  // -1: has ended
+    int from = -1;  // -1 after the stream has ended
     int to = -1;
     std::deque<Chunk> chunks;
   };
@@ -41,7 +41,7 @@ class DelayingRelay {
   void Run();
   void Accept();
   void Read(Direction& direction) const;
-  // False: nothing will follow.
+  // Writes the bytes that are due. Returns false if this direction is finished.
   static bool Deliver(Direction& direction, Clock::time_point now);
   int WaitMs() const;
 
@@ -50,7 +50,7 @@ class DelayingRelay {
   const int listener_;
   const int stop_event_;
   std::atomic<int64_t> connection_count_ = 0;
-  std::list<Connection> connections_;  // of the thread
+  std::list<Connection> connections_;  // used only by the relay thread
   std::thread thread_;
 };
 

@@ -10,13 +10,13 @@
 #include "kvorum/v1/config.pb.h"
 #include "kvorum/v1/credential.pb.h"
 
-// Keys and passwords that a test gives a cluster, and whether any of them comes out again. They
-// have a part in common, so that one search finds them all, and their beginnings cut off, too.
+// Credentials and passwords for tests that check for leaks. They share a substring, so that one
+// search finds any of them, even if its beginning is cut off.
 namespace kvorum {
 
 inline constexpr std::string_view kNobodyMayHear = "nobody-may-hear";
 
-// Of 32 bytes, as SHA-256 makes them.
+// Returns a request that sets SCRAM keys of 32 bytes, the size of a SHA-256 digest.
 inline v1::AlterUserScramCredentialsRequest SetKeysOf(const std::string& user) {
   v1::AlterUserScramCredentialsRequest request;
   auto& upsertion = *request.add_upsertions();
@@ -29,7 +29,7 @@ inline v1::AlterUserScramCredentialsRequest SetKeysOf(const std::string& user) {
   return request;
 }
 
-// Of all brokers.
+// Returns a request that sets a secret config for all brokers.
 inline v1::AlterConfigsRequest SetSecretConfig(const std::string& name) {
   v1::AlterConfigsRequest request;
   auto& item = *request.add_resources();
@@ -41,11 +41,11 @@ inline v1::AlterConfigsRequest SetSecretConfig(const std::string& name) {
   return request;
 }
 
-// As it stands in `text`: plain, hexadecimal or in base64. Empty: none is there.
+// Returns the secret as it appears in `text` (plain, hexadecimal or base64), or an empty string.
 inline std::string FindSecret(std::string_view text) {
   const std::string secret(kNobodyMayHear);
   std::vector<std::string> forms = {secret, absl::BytesToHexString(secret)};
-  // Whole groups of three bytes are the same wherever the rest begins.
+  // Base64 encodes groups of three bytes, so each of the three alignments is searched.
   for (size_t skipped = 0; skipped < 3; ++skipped) {
     const size_t size = secret.size() - skipped;
     forms.push_back(absl::Base64Escape(secret.substr(skipped, size - size % 3)));

@@ -17,11 +17,11 @@
 
 namespace kvorum::testing {
 
-// A file system of a few megabytes, in memory, that can be filled. Needs root. Owned by a test; one
-// thread. Unmounted when destroyed.
+// An in-memory file system of a few megabytes that a test can fill. It requires root, is not
+// thread-safe, and is unmounted when destroyed.
 class SmallDisk {
  public:
-  // Mounts it at `path`, which it makes.
+  // Creates `path` and mounts the file system there.
   SmallDisk(std::string path, int megabytes) : path_(std::move(path)) {
     std::filesystem::create_directories(path_);
     const std::string size = "mode=0700,size=" + std::to_string(megabytes) + "m";
@@ -40,7 +40,7 @@ class SmallDisk {
     return static_cast<int64_t>(info.f_bavail * info.f_frsize);
   }
 
-  // Somebody else's file takes all but `left_bytes`.
+  // Grows a filler file until only `left_bytes` are free.
   void Fill(int64_t left_bytes = 0) {
     const int fd = ::open(filler().c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
     const std::string page(4096, 'x');
@@ -56,8 +56,8 @@ class SmallDisk {
   const std::string path_;
 };
 
-// Why there can be no SmallDisks here; nullopt if there can. From then on mounts of this process
-// are invisible to others and go away with it.
+// Returns the reason why SmallDisk is unavailable, or nullopt if it works. After a successful call,
+// this process's mounts are private and disappear when it exits.
 inline std::optional<std::string> WhyNoSmallDisks() {
   if (::geteuid() != 0) {
     return "only root may mount file systems";

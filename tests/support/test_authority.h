@@ -11,17 +11,17 @@
 
 namespace kvorum::testing {
 
-// A CA of a test, and a folder below `directory` for each identity that it gives out. One thread.
+// A test CA that creates a folder under `directory` for each identity it issues. Not thread-safe.
 class TestAuthority {
  public:
   explicit TestAuthority(std::string directory);
 
-  // The folder `name` with tls.crt, tls.key and ca.crt, for the common name `name` unless `order`
-  // has another, and for loopback unless it names hosts. Given once more, it is renewed.
+  // Returns the folder `name` after writing tls.crt, tls.key and ca.crt to it. The common name is
+  // `name` and the host is loopback, unless `order` sets them. Another call renews the certificate.
   std::string Give(const std::string& name, tls::CertificateOrder order = {}) const;
 
   const tls::IssuedCertificate& authority() const { return authority_; }
-  // Whom the identities trust that it gives from now on; by default itself.
+  // Sets the CAs that identities issued from now on trust. The default is this CA.
   void Trust(std::string authorities_pem) { trusted_pem_ = std::move(authorities_pem); }
 
  private:
@@ -30,13 +30,13 @@ class TestAuthority {
   std::string trusted_pem_;
 };
 
-// Of a server that wants its clients to have certificates of the folder's CA.
+// Returns credentials for a server that requires client certificates from the folder's CA.
 std::shared_ptr<grpc::ServerCredentials> ServerCredentialsOf(const std::string& directory);
-// Of a caller with the certificate of `directory`, by gRPC's ordinary mutual TLS.
+// Returns standard gRPC mutual TLS credentials with the certificate in `directory`.
 std::shared_ptr<grpc::ChannelCredentials> ChannelCredentialsOf(const std::string& directory);
 
-// What this process calls with unless a test says otherwise: the folder that kvorumctl takes, too
-// (KVORUM_TLS_DIRECTORY); empty: plaintext.
+// Returns the default certificate folder for this process's calls, or an empty string for
+// plaintext. It comes from KVORUM_TLS_DIRECTORY, which kvorumctl also reads.
 std::string CallerDirectory();
 std::shared_ptr<grpc::ChannelCredentials> CallerCredentials();
 

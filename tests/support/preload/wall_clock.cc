@@ -1,6 +1,6 @@
-// Preloaded into a process: its wall clock is the true one plus the seconds in the file that
-// KVORUM_CLOCK_STEP names, read again and again. Timed waits by that clock end as the kernel's do
-// when it is set: at the time that it then shows.
+// A preload library that shifts the wall clock by the number of seconds in the file that
+// KVORUM_CLOCK_STEP names. The file is reread continually. Timed waits on the wall clock end when
+// the shifted clock reaches their deadline, as they do in the kernel when the clock is set.
 
 #include <dlfcn.h>
 #include <fcntl.h>
@@ -21,7 +21,7 @@
 namespace {
 
 constexpr int64_t kSecond = 1'000'000'000;
-constexpr int64_t kSlice = 20'000'000;  // between two looks at the file, and at the clock
+constexpr int64_t kSlice = 20'000'000;  // interval for polling the file and the clock
 
 template <typename Function>
 Function Next(Function /*own*/, const char* name) {
@@ -59,8 +59,8 @@ int64_t Step() {
 
 int64_t Shown() { return True(CLOCK_REALTIME) + Step(); }
 
-// Waits in slices until the wall clock shows `end`: `wait` gets the true time to wait until, and
-// says whether that came.
+// Waits in slices and returns true if the shifted clock reaches `end`. `wait` takes a deadline on
+// the real clock and returns whether it timed out.
 template <typename Wait>
 bool TimesOut(const timespec& end, const Wait& wait) {
   while (true) {
@@ -109,7 +109,7 @@ int pthread_cond_timedwait(pthread_cond_t* condition, pthread_mutex_t* mutex, co
   return result;
 }
 
-// Abseil waits by futexes of its own.
+// Abseil makes futex system calls directly.
 long syscall(long number, ...) noexcept {
   static const auto next = Next(&syscall, "syscall");
   va_list list;
