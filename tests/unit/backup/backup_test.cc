@@ -59,7 +59,7 @@ absl::StatusOr<Backup> Load(std::string_view file, size_t piece = SIZE_MAX) {
   return loader.Finish();
 }
 
-// Whatever random commands have made.
+// Returns the image that results from random commands.
 std::shared_ptr<const MetadataImage> ImageOf(uint64_t seed, int steps) {
   RandomCommands commands(seed);
   for (int i = 0; i < steps; ++i) {
@@ -119,7 +119,7 @@ TEST(BackupTest, IsRefusedWhereverItIsCut) {
   }
 }
 
-// Before any of it is replayed: a record that cannot apply would end the process.
+// Damage must be detected before replay, because a record that cannot be applied ends the process.
 TEST(BackupTest, IsRefusedWhicheverByteIsAnother) {
   const std::string file = FileOf(ImageOf(4, 200));
   Random random(1);
@@ -144,11 +144,11 @@ TEST(BackupTest, IsRefusedIfAPartOfItIsMissingTwiceOrElsewhere) {
               HasSubstr("data after the trailer"));
 }
 
-// Parts fit nowhere but in their own file.
+// A part of one backup file is not valid in another.
 TEST(BackupTest, IsRefusedWithTheEndOfAnother) {
   const std::string one = FileOf(ImageOf(7, 200));
   const std::string other = FileOf(ImageOf(8, 200));
-  constexpr size_t kAlike = 8;  // both begin so
+  constexpr size_t kAlike = 8;  // the length of the common prefix
   for (size_t cut = kAlike + 97; cut < std::min(one.size(), other.size()); cut += 97) {
     ASSERT_FALSE(Load(one.substr(0, cut) + other.substr(cut)).ok()) << cut;
   }

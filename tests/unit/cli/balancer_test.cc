@@ -11,7 +11,7 @@
 namespace kvorum::client::cli {
 namespace {
 
-// Three topics with three replicas, at random on the first `used` brokers.
+// Returns three topics with three replicas, placed randomly on the first `used` brokers.
 ReplicaLayout RandomLayout(int seed, int brokers, int used, int racks) {
   std::mt19937 random(seed);
   ReplicaLayout layout;
@@ -30,7 +30,8 @@ ReplicaLayout RandomLayout(int seed, int brokers, int used, int racks) {
   return layout;
 }
 
-// Between the brokers with most and least of the first `places` replicas, counted anew.
+// Counts the first `places` replicas of each partition per broker, and returns the difference
+// between the highest and the lowest count.
 int Spread(const ReplicaLayout& layout, int places) {
   std::vector<int> counts(layout.brokers.size());
   for (const PlacedPartition& partition : layout.partitions) {

@@ -6,7 +6,7 @@
 namespace kvorum::client::cli {
 namespace {
 
-// Of so many syncs of 1 ms, 50 ms and 1 s.
+// Returns metrics for the given numbers of syncs that took 1 ms, 50 ms and 1 s.
 std::string SyncMetrics(int quick, int slow, int stalled) {
   return fmt::format(
       "{0}_sum {1}\n{0}_bucket{{le=\"0.01\"}} {2}\n{0}_bucket{{le=\"0.1\"}} {3}\n"

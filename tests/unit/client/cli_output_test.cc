@@ -1,5 +1,5 @@
-// What kvorumctl says: nobody's text gives a terminal orders or begins a line, JSON is JSON, a list
-// says that it goes on, and output that does not arrive is an error.
+// Tests the output of kvorumctl. Untrusted text cannot inject terminal escapes or new lines, JSON
+// is valid, a truncated list is marked as such, and a failed write is an error.
 
 #include <fmt/ranges.h>
 #include <gmock/gmock.h>
@@ -39,7 +39,7 @@ Said Say(const std::string& endpoint, Args args) {
   return {exit_code, out.str(), err.str()};
 }
 
-// One of each kind that prints what it was answered.
+// One command of each kind that prints a server response.
 const std::vector<Args> kCommands = {
     {"status"},
     {"quorum", "describe"},
@@ -80,7 +80,7 @@ const std::vector<Args> kCommands = {
 
 class HostileTextTest : public ::testing::TestWithParam<int> {
  protected:
-  // Some answers send the command on, for as long as it may take.
+  // Sets a short timeout, because some responses make the command continue until it expires.
   Said Ask(Args args) const {
     args.insert(args.begin(), {"--timeout", "1s"});
     return Say(server_.endpoint(), args);

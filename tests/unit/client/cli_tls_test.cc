@@ -1,4 +1,4 @@
-// What kvorumctl says of certificates, of who somebody is, and of what he may not do.
+// Tests the messages of kvorumctl about certificates, caller identity and denied permissions.
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -43,7 +43,7 @@ class CliTlsTest : public ::testing::Test {
  protected:
   static void SetUpTestSuite() { std::signal(SIGPIPE, SIG_IGN); }
 
-  // `kvorumctl tls check` as `client`, at a controller that shows the certificate in `server`.
+  // Runs `kvorumctl tls check` as `client` against a controller with the certificate in `server`.
   Heard Check(const std::string& server, const std::string& client) {
     FakeController controller(kLoopback, ServerCredentialsOf(server));
     controller.on_describe_quorum = [](const auto&, v1::DescribeQuorumResponse& response) {
@@ -62,7 +62,7 @@ class CliTlsTest : public ::testing::Test {
     EXPECT_EQ(heard.exit_code, ExitCode::kNotAllowed) << heard.out;
     EXPECT_THAT(heard.out, HasSubstr("it refuses your certificate: " + why));
   }
-  // Shows what `issuer` has signed, with `chain` behind it.
+  // Returns a server folder with a certificate signed by `issuer`, followed by `chain`.
   std::string ServerOf(const tls::IssuedCertificate* issuer, const std::string& chain = "") {
     const std::string folder = authority_.Give("server-of-another");
     const auto issued = tls::Issue({.common_names = {"x"}, .addresses = {kLoopback}}, issuer);

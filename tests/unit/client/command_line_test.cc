@@ -17,7 +17,7 @@ using ::testing::HasSubstr;
 
 using Args = std::vector<std::string>;
 
-// What is said of a command line that is wrong.
+// Returns the error message for an invalid command line.
 std::string Complaint(const Args& args) {
   std::ostringstream out;
   std::ostringstream err;

@@ -126,7 +126,7 @@ void Forwarder::Accept() {
   connection_count_.store(number + 1);
 }
 
-// "CONNECT host:port HTTP/1.1", headers, an empty line.
+// Handles a proxy request: "CONNECT host:port HTTP/1.1", headers and an empty line.
 bool Forwarder::Greet(int client) {
   std::string request;
   char byte = 0;

@@ -9,9 +9,9 @@
 
 namespace kvorum::client::testing {
 
-// What stands between a client and controllers: a load balancer, a NAT or an HTTP proxy, on a port
-// of loopback. Each connection goes to the next of the targets. Has a thread of its own; public
-// methods are thread-safe.
+// Acts as a load balancer, NAT or HTTP proxy between a client and controllers, on a loopback port.
+// Connections go to the targets in turn. It runs its own thread, and public methods are
+// thread-safe.
 class Forwarder {
  public:
   enum class Kind { kPlain, kHttpProxy };
@@ -23,13 +23,13 @@ class Forwarder {
 
   const std::string& endpoint() const { return endpoint_; }
   int connection_count() const { return connection_count_.load(); }
-  // The connections that are open now carry nothing any more, and nobody is told.
+  // Silently drops all further traffic on the connections that are open now.
   void Forget() { forgotten_count_.store(connection_count_.load()); }
-  // Each piece of bytes is on its way for so long.
+  // Delays each chunk of bytes by `time`.
   void Delay(std::chrono::milliseconds time) { delay_.store(time); }
-  // Of a proxy: what the last CONNECT asked for.
+  // Returns the target of the last CONNECT request in proxy mode.
   std::string asked_for() const;
-  // All bytes that clients have sent.
+  // Returns all bytes that clients have sent.
   std::string sent() const;
 
  private:
@@ -52,7 +52,7 @@ class Forwarder {
   std::atomic<int> connection_count_{0};
   std::atomic<int> forgotten_count_{0};
   std::atomic<std::chrono::milliseconds> delay_{std::chrono::milliseconds(0)};
-  std::vector<Link> links_;  // its thread only
+  std::vector<Link> links_;  // used only by the forwarding thread
 
   mutable std::mutex mutex_;  // guards all below
   std::string asked_for_;

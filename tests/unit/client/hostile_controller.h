@@ -14,13 +14,13 @@
 
 namespace kvorum::client::testing {
 
-// Tries to begin a line, and to give the terminal an order.
+// Text that tries to inject a new line and terminal escape sequences.
 inline constexpr char kHostileText[] =
     "x\nFORGED \x1b[2K\x1b]0;owned\x07\r\xc2\x9b"
     "31m\x7f \"\xe2\x80\xae";
 
-// Answers every method of every service, with that text wherever one may stand. Owned by a test;
-// thread-safe.
+// Responds to every method of every service, with kHostileText wherever text is allowed. Owned by a
+// test. Thread-safe.
 class HostileController : public grpc::CallbackGenericService {
  public:
   // `variant` chooses the values of enums.
@@ -61,7 +61,7 @@ class HostileController : public grpc::CallbackGenericService {
     grpc::ByteBuffer response_;
   };
 
-  // `method`: "/kvorum.v1.TopicService/ListTopics".
+  // Returns the response to `method`, such as "/kvorum.v1.TopicService/ListTopics".
   std::string ResponseTo(std::string method) const {
     method.erase(0, 1);
     method[method.find('/')] = '.';
@@ -78,8 +78,8 @@ class HostileController : public grpc::CallbackGenericService {
     const auto* type = message.GetDescriptor();
     for (int i = 0; depth < kMaxDepth && i < type->field_count(); ++i) {
       const Field& field = *type->field(i);
-      // Where to go next, and whether there is more: the test has one controller, and ends. A
-      // `code` is that of a failure.
+      // Fields that redirect the client or announce more pages stay unset, because the test has one
+      // controller and must terminate. A `code` signals a failure, so only odd variants set it.
       const bool leads_on =
           field.name().find("endpoint") != std::string::npos && type->name() != "BrokerInfo";
       if (leads_on || field.name() == "next_page_token" ||

@@ -1,4 +1,4 @@
-// What people type for kvorumctl, and the files that they save for it.
+// Tests how kvorumctl parses typed arguments and input files.
 
 #include "client/cli/input.h"
 
@@ -118,7 +118,7 @@ TEST_F(InputTest, JsonThatIsWrongIsRefusedWithItsPlaceOnOneShortLine) {
   }
 }
 
-// Protobuf takes single quotes and a comma at the end, so they are not what is wrong.
+// Protobuf accepts single quotes and trailing commas, so these do not cause the errors below.
 TEST_F(InputTest, AnOperationThatIsWrongIsRefusedWithItsField) {
   const auto refusal = [&](const std::string& operation) {
     const std::string path = Saved("operations.json", "{'operations': [" + operation + ",]}");

@@ -1,5 +1,5 @@
-// What ordinary networks do to a client: forget connections, know controllers by other names, hide
-// several behind one, and have a proxy.
+// Tests the client on networks that drop connections silently, use other names for controllers, put
+// several controllers behind one address, or require a proxy.
 
 #include <arpa/inet.h>
 #include <gmock/gmock.h>
@@ -26,7 +26,7 @@ using testing::NotController;
 
 constexpr char kUnknownName[] = "controller.invalid:7400";  // RFC 6761: never resolves
 
-// Node 2, which leads.
+// Makes `node` respond as the leader, node 2.
 void Lead(FakeController& node) {
   node.on_put = [](const auto&, v1::PutEntryResponse& response) {
     response.mutable_header()->set_node_id(2);
@@ -39,7 +39,7 @@ class ClientNetworkTest : public ::testing::Test {
  protected:
   ClientNetworkTest() { Lead(leader_); }
 
-  // The reason of its failure; empty: none.
+  // Puts an entry and returns the error reason, or an empty string on success.
   static std::string Put(ControllerClient& client, milliseconds timeout = milliseconds(10'000)) {
     const auto answer = client.PutEntry({}, {timeout, ""});
     return answer.ok() ? "" : ToText(answer.error());
@@ -71,7 +71,7 @@ TEST_F(ClientNetworkTest, TakesOneForgottenConnectionForASignThatOthersAre) {
   to_leader.Forget();
   to_follower.Forget();
   EXPECT_NE(Put(client, milliseconds(200)), "");
-  EXPECT_EQ(Put(client, milliseconds(2000)), "");  // less than one attempt may take
+  EXPECT_EQ(Put(client, milliseconds(2000)), "");  // below the attempt timeout
 }
 
 TEST_F(ClientNetworkTest, AStreamThatFellSilentIsOpenedOnAnotherConnection) {
@@ -87,7 +87,7 @@ TEST_F(ClientNetworkTest, AStreamThatFellSilentIsOpenedOnAnotherConnection) {
   MetadataWatcherOptions options;
   options.resume_from = At(10, 1);
   options.min_silence = milliseconds(100);
-  // Longer than a test may take: the first stream after the silence has to get through.
+  // This exceeds the test's time limit, so the first stream after the outage must succeed.
   options.hello_timeout = std::chrono::minutes(5);
   MetadataWatcher watcher(std::make_shared<Endpoints>(std::vector<std::string>{nat.endpoint()}),
                           options, listener);
@@ -100,7 +100,7 @@ TEST_F(ClientNetworkTest, AStreamThatFellSilentIsOpenedOnAnotherConnection) {
 }
 
 TEST_F(ClientNetworkTest, FollowsAHintToWhereThatNodeAnsweredAndNotToItsName) {
-  FakeController stranger;  // has the advertised address here: a controller of another cluster
+  FakeController stranger;  // another cluster's controller, at the advertised address
   Lead(stranger);
   FakeController followers[2];
   for (int i = 0; i < 2; ++i) {
@@ -128,7 +128,7 @@ TEST_F(ClientNetworkTest, FindsTheLeaderBehindANameThatAllControllersShare) {
   EXPECT_EQ(Put(client), "");
 }
 
-// Sets a variable of the environment for as long as it lives.
+// Sets an environment variable for the lifetime of this object.
 class ScopedProxy {
  public:
   explicit ScopedProxy(const Forwarder& proxy) {
@@ -161,7 +161,7 @@ TEST_F(ClientNetworkTest, UsesTheProxyWhereThereIsNoDirectWay) {
   EXPECT_EQ(proxy.connection_count(), 1);
 }
 
-// An address of this machine other than loopback; empty: it has none.
+// Returns a non-loopback address of this machine, or an empty string if it has none.
 std::string OwnAddress() {
   ifaddrs* all = nullptr;
   std::string found;

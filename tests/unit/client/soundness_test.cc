@@ -1,4 +1,4 @@
-// Whatever people type and controllers answer is refused, or means what it says.
+// Checks that any user input or controller response is either rejected or parsed correctly.
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-// TLS as the client speaks it: never less than it was told to.
+// Checks that the client never uses weaker transport security than is configured.
 
 #include "client/transport_security.h"
 
@@ -44,7 +44,7 @@ class TransportSecurityTest : public ::testing::Test {
   ControllerClient ClientOf(std::vector<std::string> endpoints) const {
     return ClientOf(std::move(endpoints), {.directory = client_});
   }
-  // Why it fails; empty: it does not.
+  // Puts an entry and returns the error, or an empty string on success.
   static std::string Put(ControllerClient& client, milliseconds timeout = milliseconds(10'000)) {
     v1::PutEntryRequest request;
     request.set_value(kSecret);

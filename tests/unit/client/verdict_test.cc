@@ -1,4 +1,4 @@
-// What `status` and `quorum describe` say first, of what the controllers say.
+// Tests the summary that `status` and `quorum describe` derive from the controllers' responses.
 #include <fmt/format.h>
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -13,7 +13,7 @@ using ::testing::Not;
 
 std::string EndpointOf(int32_t node_id) { return fmt::format("c{}:7400", node_id); }
 
-// As node `node_id` of `voters` sees the quorum; `leader_id` -1: it hears of none.
+// Returns node `node_id`'s view of a quorum of `voters`. `leader_id` is -1 if it knows no leader.
 ControllerReply SeenBy(int32_t node_id, int32_t leader_id, int voters = 3, int32_t epoch = 5) {
   v1::DescribeQuorumResponse answer;
   answer.mutable_header()->set_cluster_id("prod");
@@ -136,8 +136,7 @@ TEST(VerdictTest, TheLatestEpochIsBelievedWhoeverAnswersFirst) {
   EXPECT_EQ(ReportOf({present, former}).leader()->header().node_id(), 2);
 }
 
-// Without the count, a rolling upgrade from such a release would wait for ever after its first
-// step.
+// Without this count, a rolling upgrade from such a release would hang after its first step.
 TEST(VerdictTest, ALeaderThatTellsNoToleranceIsJudgedByItsFetches) {
   const auto verdict = [](int64_t fetch_age_ms, const ControllerReply& third) {
     ControllerReply leader = SeenBy(2, 2);

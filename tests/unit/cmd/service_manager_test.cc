@@ -13,7 +13,7 @@
 namespace kvorum {
 namespace {
 
-// The socket of a manager, which $NOTIFY_SOCKET names while it lives.
+// A service manager's socket. $NOTIFY_SOCKET names it for the lifetime of this object.
 class Manager {
  public:
   explicit Manager(const std::string& name) : fd_(::socket(AF_UNIX, SOCK_DGRAM, 0)) {
@@ -37,7 +37,7 @@ class Manager {
   Manager(const Manager&) = delete;
   Manager& operator=(const Manager&) = delete;
 
-  // The next thing that it is told; empty: nothing in time.
+  // Returns the next notification, or an empty string on timeout.
   std::string Hear() const {
     char text[256] = {};
     const ssize_t size = ::recv(fd_, text, sizeof(text), 0);

@@ -1,4 +1,4 @@
-// Whatever is written for `kvorumd format` is refused, or means what it says.
+// Checks that any input to `kvorumd format` is either rejected or parsed correctly.
 
 #include <gtest/gtest.h>
 

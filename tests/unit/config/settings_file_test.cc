@@ -1,4 +1,4 @@
-// Settings files as people write them: what each means, and what is refused with its line.
+// Tests how settings files are parsed, and that errors name the offending line.
 
 #include "server/config/settings_file.h"
 
@@ -120,7 +120,7 @@ TEST(SettingsFileTest, ManyOddLinesTakeNoLongerThanOthers) {
   EXPECT_EQ(loaded->config.node_id, 3);
 }
 
-// Earlier releases read some texts as another directory, and data lies there.
+// Earlier releases parsed some values as a different directory, which may still hold the data.
 class FormerDataDirTest : public ::testing::Test {
  protected:
   absl::StatusOr<LoadedConfig> LoadWith(std::set<std::string> formatted) {

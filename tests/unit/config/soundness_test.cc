@@ -1,4 +1,4 @@
-// Whatever a settings file holds is refused, or means what it says.
+// Checks that any settings file is either rejected or parsed correctly.
 
 #include <gtest/gtest.h>
 
@@ -31,7 +31,8 @@ TEST(ConfigSoundnessTest, SectionsWithoutAName) {
   }
 }
 
-// Each would take gigabytes, minutes or the whole stack.
+// Without limits, each of these would use gigabytes of memory, run for minutes or overflow the
+// stack.
 TEST(ConfigSoundnessTest, SettingsFilesThatAreMadeToHurt) {
   constexpr size_t kCount = 200'000;
   const std::string dots = [] {

@@ -1,4 +1,4 @@
-// Who asked for a mutation: in its batch, and in the lines of the process's log.
+// Checks that the caller of a mutation is recorded in its batch and in the process log.
 #include <gmock/gmock.h>
 
 #include <string>
@@ -35,7 +35,7 @@ class AuditTest : public ControllerFixture {
     EXPECT_TRUE(heard->is_ok()) << heard->status();
     return heard;
   }
-  // Why the last batch was written; empty: it does not say.
+  // Returns the write reason of the last batch, or an empty record if it has none.
   v1::WriteReasonRecord LastReason() const {
     v1::WriteReasonRecord reason;
     for (const v1::MetadataRecord& record : log.batches.back().records) {

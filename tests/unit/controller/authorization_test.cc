@@ -1,4 +1,4 @@
-// What the active controller does for whom: it judges on its plan.
+// Tests authorization on the active controller, which checks requests against its planned state.
 
 #include <string>
 #include <vector>
@@ -40,7 +40,7 @@ class AuthorizationTest : public ControllerFixture {
     config.access = {Authorization::kOn, &refusals};
   }
 
-  // The broker 1 serves, and `acls` are in effect.
+  // Activates the controller with broker 1 unfenced and `acls` in effect.
   void Begin(const std::vector<v1::AclBinding>& acls) {
     Activate();
     caller = SuperUser();
@@ -51,7 +51,7 @@ class AuthorizationTest : public ControllerFixture {
     caller = UserCaller("alice");
   }
 
-  // Carries out and commits.
+  // Executes and commits `command`.
   CommandHeard Run(const Command& command) {
     const CommandHeard heard = Submit(command);
     CommitAll();
@@ -201,7 +201,7 @@ TEST_F(AuthorizationTest, OnlyWhoSeesTheClusterIsToldOfRacksAndBrokers) {
     v1::CreateTopicsRequest request = MakeTopics({name});
     request.set_explain(true);
     request.mutable_options()->set_wait(v1::WAIT_APPLIED_BY_ALL);
-    request.mutable_options()->mutable_wait_timeout();  // tells, and does not wait
+    request.mutable_options()->mutable_wait_timeout();  // reports without waiting
     const CommandHeard made = Run(request);
     EXPECT_TRUE(made->is_ok()) << made->status();
     return As<v1::CreateTopicsResponse>(made);
@@ -232,7 +232,7 @@ TEST_F(AuthorizationTest, NobodySpeaksForAnotherBroker) {
   RunAs(SuperUser(), CreateAcls({MakeAcl("Role:broker", v1::ACL_PERMISSION_ALLOW,
                                          v1::ACL_OPERATION_WRITE, kEntry, "*")}));
   EXPECT_EQ(Run(owned)->reason(), ErrorReason::CLUSTER_AUTHORIZATION_FAILED);
-  // No sign of life came of all that.
+  // None of these requests extended the broker's session.
   RunTimersFor(config.broker_session_timeout * 3 / 4);
   controller().NoteRefusedReport(now, Heartbeat(1, epoch, Offset(0)), {.caller = caller});
   RunTimersFor(config.broker_session_timeout / 2);

@@ -56,7 +56,7 @@ class ClientSessionsTest : public ControllerFixture {
     CommitAll();
     return heard;
   }
-  // -1: no answer, or an error.
+  // Returns the fencing token, or -1 if there is no response or it is an error.
   static int64_t NumberOf(const LockHeard& heard) {
     return heard->is_ok() ? (*heard->reply)->lock_number() : -1;
   }

@@ -1,4 +1,4 @@
-// Who leads first after a restore from a backup.
+// Tests the first leader election of a partition after a restore from a backup.
 #include "server/controller/log_ends.h"
 
 #include <gtest/gtest.h>
@@ -15,7 +15,7 @@
 namespace kvorum::controller {
 namespace {
 
-// Three brokers with a replica each of one partition, which broker 1 led by the backup.
+// Three brokers each hold a replica of one partition. Broker 1 is its leader in the backup.
 class AfterARestoreTest : public ControllerFixture {
  protected:
   AfterARestoreTest() {
@@ -46,7 +46,7 @@ class AfterARestoreTest : public ControllerFixture {
     return heard->is_ok() ? ResponseOf(heard) : v1::HeartbeatResponse();
   }
   Partition Now() const { return *committed->topics().Find(topic_id_)->partitions.Find(0); }
-  // The operator's word, and then a heartbeat of each.
+  // Resumes the cluster as an operator would, and then sends a heartbeat from each broker.
   void Resume() {
     v1::AlterConfigsRequest request = SetTopicConfig("", kUnfenceEnable, "");
     request.mutable_resources(0)->mutable_resource()->set_type(v1::CONFIG_RESOURCE_TYPE_BROKER);
@@ -77,7 +77,7 @@ TEST_F(AfterARestoreTest, WhoHasMostOfAPartitionLeadsIt) {
   EXPECT_EQ(Now().leader, BrokerId(3));
 }
 
-// Who led by the backup is gone for good.
+// The leader recorded in the backup is permanently gone.
 TEST_F(AfterARestoreTest, NobodyWaitsForABrokerThatIsUnregistered) {
   Tell(2, 5, 700);
   Tell(3, 5, 900);
@@ -98,7 +98,7 @@ TEST_F(AfterARestoreTest, AmongEqualsWhoLedByTheBackupLeads) {
   EXPECT_EQ(Now().leader, BrokerId(1));
 }
 
-// It may have lost what its predecessor had told of.
+// A new process may have lost the records that its predecessor reported.
 TEST_F(AfterARestoreTest, AnotherProcessHasAllTellAnew) {
   Tell(2, 5, 900);
   Tell(1, 5, 700);

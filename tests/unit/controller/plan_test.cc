@@ -1,4 +1,4 @@
-// The plan alone: what goes into it, into the log, and what is compared when that commits.
+// Tests the plan in isolation: its input, its writes to the log, and the comparison on commit.
 #include "server/controller/plan.h"
 
 #include <gtest/gtest.h>
@@ -21,7 +21,7 @@ class PlanTest : public testing::Test {
     record.mutable_entry()->set_version(1);
     return record;
   }
-  // What the log holds, applied.
+  // Returns the image that results from applying the log.
   std::shared_ptr<const MetadataImage> Applied() {
     MetadataDelta delta(*committed);
     for (const FakeLogAppender::Batch& batch : log.batches) {

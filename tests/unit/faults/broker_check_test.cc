@@ -1,4 +1,4 @@
-// The edges of the judgement, on a clock of the test. Whole brokers: tests/trouble.
+// Tests edge cases of the broker check on a fake clock. tests/trouble covers real brokers.
 
 #include "server/faults/broker_check.h"
 
@@ -41,7 +41,7 @@ class BrokerCheckTest : public ::testing::Test {
     check_.OnHeartbeat(FromText<v1::HeartbeatRequest>(request));
     check_.OnHeartbeatAnswered(FromText<v1::HeartbeatResponse>(response));
   }
-  // For longer than the session timeout.
+  // Keeps the broker at `offset` for longer than the session timeout.
   void StayAt(int offset, bool is_hindered) {
     for (int i = 0; i < 10; ++i) {
       check_.Advance(std::chrono::seconds(1), is_hindered);

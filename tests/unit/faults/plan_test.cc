@@ -13,7 +13,7 @@ std::string FirstSteps(uint64_t seed) {
   return text;
 }
 
-// People keep seeds in their bug reports.
+// A seed must keep producing the same steps, because bug reports quote seeds.
 TEST(TroublePlanTest, ASeedStandsForItsSteps) {
   EXPECT_EQ(FirstSteps(1),
             "step 1 leader-down: node 1 is unreachable for 1200 ms, then node 3 leads\n"

@@ -1,5 +1,5 @@
-// Every order of questions, answers, syncs, restarts, silences and lost disks of three voters that
-// were formatted from one list, on the birth itself.
+// Model-checks the real identity claim code for three voters formatted from one list, over every
+// order of requests, responses, syncs, restarts, timeouts and disk losses.
 
 #include <gtest/gtest.h>
 
@@ -40,10 +40,10 @@ std::set<ReplicaKey> OthersOf(size_t place, size_t voters) {
 
 struct Place {
   IdentityClaim birth;
-  // What the process has been told since its start: with the records it makes up the birth.
+  // The responses received since the process started. With the records, they define the claim.
   std::array<std::optional<ClaimAnswer>, kMaxVoters> heard;
-  bool is_impatient = false;  // it takes whoever it has not heard for silent
-  Uuid acted;                 // the disk that was born here when a majority was; zero: none
+  bool is_impatient = false;  // treats peers that have not responded as unreachable
+  Uuid acted;                 // the disk that had joined here when a majority had, or zero
 
   Uuid disk() const { return birth.wanted().birth_id; }
 };
@@ -51,7 +51,7 @@ struct Place {
 struct World {
   std::vector<Place> places;
   int wipes = 0;
-  bool has_acted = false;  // a majority was born: something may have been acknowledged
+  bool has_acted = false;  // a majority has joined, so writes may have been acknowledged
 
   size_t size() const { return places.size(); }
   size_t majority() const { return size() / 2 + 1; }
@@ -74,7 +74,7 @@ std::string Encode(const World& world) {
     Encode(place.birth.record(), out);
     out += place.acted.ToBytes().back();
     if (place.birth.wanted().state != ClaimState::kPending) {
-      continue;  // it listens to nobody any more
+      continue;  // it no longer accepts responses
     }
     out += place.is_impatient ? '\1' : '\0';
     for (const auto& answer : place.heard) {
@@ -132,8 +132,8 @@ bool HasWrittenDown(const Place& place, size_t other) {
   return place.birth.record().disks.contains(KeyOf(other));
 }
 
-// Everything that can happen next. What a place wants to remember is stored at once, or its process
-// dies before.
+// Visits every successor state. A voter either persists a new record at once or crashes before it
+// does.
 template <typename Visit, typename See>
 void ForEachNext(const World& world, int max_wipes, const Visit& visit, const See& see) {
   const auto after = [&](size_t i, const auto& action) {
@@ -167,7 +167,8 @@ void ForEachNext(const World& world, int max_wipes, const Visit& visit, const Se
   }
 }
 
-// Remembers who was born with a majority. False: two disks of one place were.
+// Records the disks that have joined as part of a majority. Returns false if two disks of the same
+// voter have done so.
 bool Observe(World& world) {
   size_t born = 0;
   for (const Place& place : world.places) {
@@ -182,14 +183,14 @@ bool Observe(World& world) {
       place.acted = place.disk();
     }
     if (!place.birth.is_born() && place.acted == place.disk()) {
-      return false;  // it has acted, and does not remember it
+      return false;  // it has acted and then lost that state
     }
   }
   return true;
 }
 
-// What no rule can tell from a new cluster: after something was acknowledged, a majority of the
-// disks are new ones that nobody who was born has spoken to.
+// Returns true if no rule could distinguish this state from a new cluster. That is so if, after an
+// acknowledgement, a majority of the disks are new and have had no contact with a joined voter.
 bool IsLikeANewCluster(const World& world) {
   size_t fresh = 0;
   for (const Place& place : world.places) {
@@ -199,7 +200,7 @@ bool IsLikeANewCluster(const World& world) {
   return world.has_acted && fresh >= world.majority();
 }
 
-// Everybody hears everybody, again and again.
+// Runs several rounds in which every voter exchanges messages with every other.
 void Settle(World& world) {
   for (int round = 0; round < 4; ++round) {
     for (size_t i = 0; i < world.size(); ++i) {
@@ -215,7 +216,7 @@ void Settle(World& world) {
   }
 }
 
-// Breadth first, each state once.
+// A breadth-first search that visits each state once.
 class Search {
  public:
   explicit Search(int max_wipes) : max_wipes_(max_wipes) {}
@@ -232,7 +233,7 @@ class Search {
     }
   }
   bool is_safe() const { return is_safe_; }
-  // While no disk was lost, everybody is born once everybody hears everybody.
+  // Returns true if, unless a disk was lost, all voters join once they can reach each other.
   bool ends_well() const { return ends_well_; }
 
  private:
@@ -281,7 +282,7 @@ TEST(BirthModelTest, NorAreTwoOneAfterTheOther) {
   EXPECT_TRUE(search.is_safe());
 }
 
-// One thing that happens to two voters of five, of whom two lose their disks.
+// Applies one random event to a pair of the five voters, of which two can lose their disks.
 void DoAnything(Random& random, World& world) {
   const size_t i = random.Below(world.size());
   const size_t j = (i + 1 + random.Below(world.size() - 1)) % world.size();

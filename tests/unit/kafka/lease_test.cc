@@ -72,7 +72,7 @@ TEST(KafkaLease, LeaderWhoseNodeHangsSendsItsBrokersAway) {
     return Ask(front, node, fetch).topics.at(0).partitions.at(0).error_code;
   };
   const auto code = [](ErrorReason reason) { return GetErrorInfo(reason).kafka_code; };
-  EXPECT_EQ(fetch_error(), code(ErrorReason::NOT_LEADER_OR_FOLLOWER));  // tells the address
+  EXPECT_EQ(fetch_error(), code(ErrorReason::NOT_LEADER_OR_FOLLOWER));  // carries the address
   EXPECT_EQ(fetch_error(), 0);
 
   node.time.now = stale_at;

@@ -29,7 +29,7 @@ class KafkaSessionsTest : public ControllerFixture {
     controller().Deactivate();
     Activate();
   }
-  // Returns for how many seconds the broker stays unfenced with a sign of life in each.
+  // Returns how many seconds the broker stays unfenced if it makes contact every second.
   int SecondsUntilFenced() {
     int seconds = 0;
     for (; !IsFenced(1) && seconds < 100; ++seconds) {

@@ -1,5 +1,5 @@
-// What the schema says of each method, as people read it. KVORUM_REWRITE_GOLDEN=1 writes
-// docs/reference/permissions.md again; review the difference before you commit it.
+// Checks the documented access rule of each method against the schema. KVORUM_REWRITE_GOLDEN=1
+// regenerates docs/reference/permissions.md. Review the difference before you commit it.
 
 #include "server/metadata/access/access_rules.h"
 

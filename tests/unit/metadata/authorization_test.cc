@@ -1,5 +1,5 @@
-// Every kind of request, asked by every kind of caller: what comes of it follows from the schema's
-// rule alone, as far as the request names nothing.
+// Authorizes every kind of request for every kind of caller. If a request names no resource, the
+// result must follow from the schema's rule alone.
 
 #include "server/metadata/access/authorization.h"
 
@@ -18,7 +18,7 @@ namespace {
 
 const AccessPolicy kEnforced{Authorization::kOn, nullptr};
 
-// The image in which `bindings` are all there is.
+// Returns an image that contains only `bindings`.
 std::shared_ptr<const MetadataImage> ImageOf(const std::vector<v1::AclBinding>& bindings) {
   auto acls = std::make_shared<AclsImage>();
   Random random(1);
@@ -128,7 +128,7 @@ TEST(JudgementTest, OnlySuperUsersPutARestoredClusterBackOnHold) {
   EXPECT_TRUE(is_allowed(resumed, UserCaller("alice")));
 }
 
-// What was revoked after the backup is permitted again.
+// A restore brings back permissions that were revoked after the backup.
 TEST(JudgementTest, UntilARestoredClusterResumesOnlySuperUsersChangeIt) {
   const auto user = UserCaller("alice");
   const auto acls = ImageOf({AllowUser("alice", v1::ACL_OPERATION_ALL)});

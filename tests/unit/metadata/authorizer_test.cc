@@ -40,7 +40,7 @@ v1::AclBinding ToBinding(const Rule& rule) {
   return binding;
 }
 
-// Access control entries that come and go, in the image and in a list.
+// A changing set of access control entries, kept both in an image and in a plain list.
 class AclSet {
  public:
   explicit AclSet(const std::vector<Rule>& rules = {}) {
@@ -199,7 +199,7 @@ TEST(AuthorizerTest, AllIsAllowedByNameAndDeniedByAnyPart) {
       {all, {.permission = kDeny, .operation = v1::ACL_OPERATION_DESCRIBE, .type = kOfCluster}}));
 }
 
-// What an administrator watches is shown on a screen.
+// An administrator's stream may be shown on a screen, so it must not carry a broker's secrets.
 TEST(AuthorizerTest, WhoMayDoEverythingIsABrokerOnlyWhenItSaysWhich) {
   const AclSet acls({{.operation = v1::ACL_OPERATION_ALL, .type = kOfCluster}});
   const Caller caller = Alice();
@@ -223,11 +223,11 @@ TEST(AuthorizerTest, AllBrokersHaveARoleThatABlockedOneLoses) {
                             .type = kOfCluster}}));
 }
 
-// --- against the plain loop over all entries ---
+// --- comparison with a linear scan of all entries ---
 
 struct Address {
   std::string text;
-  int same_as;  // equal numbers are one address; 0: none
+  int same_as;  // equal numbers mean the same address, and 0 means no address
 };
 const std::vector<Address> kAddresses = {
     {"10.0.0.1", 1}, {"::ffff:10.0.0.1", 1}, {"::1", 2}, {"0:0::1", 2}, {"example.org", 0}};
@@ -245,10 +245,10 @@ struct Question {
   v1::AclOperation operation;
   v1::AclResourceType type;
   std::string name;
-  bool is_exact = false;  // ALL is not meant
+  bool is_exact = false;  // an entry for ALL does not match
 };
 
-// What the entries of `principals` say.
+// Returns true if an entry for one of `principals` matches `question` with `permission`.
 bool AskAll(const AclSet& acls, const std::vector<std::string>& principals, const Caller& caller,
             const Question& question, v1::AclPermission permission) {
   return std::any_of(acls.records().begin(), acls.records().end(), [&](const auto& record) {
@@ -335,7 +335,7 @@ class RandomQuestions {
     caller.is_super_user = random_.OneIn(1, 50);
     return caller;
   }
-  // No entry has a 'c', so that none but a prefix covers all names below one.
+  // No entry contains a 'c', so only a prefix entry can cover all names under a prefix.
   Question DrawQuestion() {
     const v1::AclResourceType type = DrawType();
     return {DrawOperation(v1::ACL_OPERATION_READ), type,
@@ -346,7 +346,7 @@ class RandomQuestions {
   Random random_;
 };
 
-// Every name of at most four letters that begins with `prefix`.
+// Appends every name of at most four letters that begins with `prefix`.
 void AddNames(const std::string& prefix, std::vector<std::string>& names) {
   names.push_back(prefix);
   for (const char letter : std::string(prefix.size() < 4 ? "abc" : "")) {

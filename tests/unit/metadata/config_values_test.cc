@@ -1,4 +1,5 @@
-// What configs may say, each and together, and how it is kept: metadata rule S1.
+// Tests the validation of configs, singly and in combination, and their stored form (metadata rule
+// S1).
 
 #include <string>
 #include <utility>
@@ -44,7 +45,7 @@ class ConfigValuesTest : public testing::Test {
                      const Values& values) {
     return Do(v1::CONFIG_OPERATION_SET, type, resource, values);
   }
-  // As an earlier release stored it, which refused less.
+  // Stores a config without validation, as a less strict earlier release could have.
   void Store(const std::string& name, const std::string& value) {
     v1::MetadataRecord record;
     record.mutable_config()->set_resource_type(kTopic);
@@ -146,7 +147,7 @@ TEST_F(ConfigValuesTest, TieredTopicsMayKeepLessOnLocalDisks) {
               ItemIsOk());
 }
 
-// Metadata rule S1: it may be stored since before it was refused.
+// Metadata rule S1: the contradiction may have been stored before validation rejected it.
 TEST_F(ConfigValuesTest, WhatIsStoredInContradictionStaysUntilItIsTouched) {
   Store("min.compaction.lag.ms", "10");
   Store("max.compaction.lag.ms", "5");

@@ -1,4 +1,4 @@
-// A caller must not learn a hidden name from an error, or delete by a detour (metadata rules A5, K7
+// A caller must not learn a hidden name from an error, or delete indirectly (metadata rules A5, K7
 // and K8).
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -22,7 +22,7 @@ class RestoredImageTest : public ::testing::Test {
     world_.AddTopic("t", {{1, 2, 3}, {2, 3, 1}});
   }
 
-  // Goes on from what a restore gives.
+  // Continues from the restored form of the current image.
   void Restore(RestoredBrokers brokers = RestoredBrokers::kHeldBack) {
     before_ = world_.shared_image();
     const auto restored = RestoredImage(before_, brokers);
@@ -132,7 +132,7 @@ TEST(RestoredImagesTest, OfAnOldLevelCannotHoldBrokersBack) {
   EXPECT_EQ(MetadataLevelInUse(**restored), kFirstLevel) << "older releases read it, too";
 }
 
-// Each controller makes its own, and all must be the same.
+// Each controller builds the restored image independently, so the result must be deterministic.
 TEST(RestoredImagesTest, AreSoundAndTheSameEachTimeWhateverTheBackup) {
   for (uint64_t seed = 1; seed <= 30; ++seed) {
     RandomCommands commands(seed);
@@ -151,7 +151,7 @@ TEST(RestoredImagesTest, AreSoundAndTheSameEachTimeWhateverTheBackup) {
     for (const auto& [id, broker] : (*restored)->brokers().brokers) {
       EXPECT_TRUE(broker->is_fenced);
     }
-    // It can be gone on from.
+    // Further commands work on the restored image.
     commands.world().GoOnFrom(*restored);
     for (int i = 0; i < 100; ++i) {
       commands.Step();

@@ -1,4 +1,4 @@
-// Configs that brokers alone know are kept and passed on, and shown to nobody: metadata rule S8.
+// Configs that only brokers know are stored and forwarded, but never displayed (metadata rule S8).
 
 #include <string>
 

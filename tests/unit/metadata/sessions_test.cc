@@ -166,7 +166,7 @@ TEST_F(SessionsTest, NumbersGrowOverEachRestoreOfOneBackup) {
   EXPECT_TRUE(restored->sessions().sessions.empty());
   wall_ms_ += 5;
   int64_t lost = Acquire(Open(), "after the backup");
-  // The last one with a clock that is years behind.
+  // The last restore runs on a clock that is years behind.
   for (const int64_t passed_ms : {int64_t{1}, int64_t{1}, int64_t{-100'000'000'000}}) {
     world_.GoOnFrom(restored);
     ++generation_;

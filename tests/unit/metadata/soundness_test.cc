@@ -1,4 +1,4 @@
-// Whatever clients and the log bring is refused, or means what it says.
+// Checks that any input from clients or the log is either rejected or parsed correctly.
 
 #include <gtest/gtest.h>
 

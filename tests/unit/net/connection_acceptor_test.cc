@@ -41,9 +41,9 @@ class ClientSocket {
     address.sin_port = htons(static_cast<uint16_t>(port));
     address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
     const int result = ::connect(fd_, reinterpret_cast<sockaddr*>(&address), sizeof(address));
-    EXPECT_TRUE(result == 0 || errno == ECONNRESET) << errno;  // reset: turned away already
+    EXPECT_TRUE(result == 0 || errno == ECONNRESET) << errno;  // reset if already rejected
   }
-  // Waits until the other side sent a byte (true) or hung up (false).
+  // Blocks, and returns true if the server sends a byte or false if it closes the connection.
   bool IsWelcome() {
     char byte = 0;
     return ::recv(fd_, &byte, 1, 0) == 1;
@@ -63,7 +63,7 @@ class ClientSocket {
   const int fd_;
 };
 
-// Sends each connection a byte and keeps it.
+// A server that sends each connection one byte and keeps it open.
 class Host {
  public:
   explicit Host(ConnectionLimits limits) {
@@ -99,7 +99,7 @@ class Host {
   std::unique_ptr<ConnectionAcceptor> acceptor_;
 };
 
-// Lowers this process's limit of descriptors to those it has open, for as long as it lives.
+// Lowers this process's descriptor limit to the number in use, for the lifetime of this object.
 class NoDescriptorLeft {
  public:
   NoDescriptorLeft() {
@@ -166,7 +166,7 @@ TEST(ConnectionAcceptorTest, LeavesDescriptorsToOthers) {
   rlimit small = before;
   small.rlim_cur = 200;
   ASSERT_EQ(::setrlimit(RLIMIT_NOFILE, &small), 0);
-  // Each takes two here, the client's end and the host's.
+  // Each connection uses two descriptors in this process, one for each end.
   std::vector<std::unique_ptr<ClientSocket>> clients;
   do {
     clients.push_back(std::make_unique<ClientSocket>(host.port()));
@@ -179,7 +179,7 @@ TEST(ConnectionAcceptorTest, LeavesDescriptorsToOthers) {
   ::setrlimit(RLIMIT_NOFILE, &before);
 }
 
-// Tells each connection what it was taken for.
+// A server that replies to each connection with its classification.
 class SortingHost {
  public:
   SortingHost() {
@@ -187,7 +187,7 @@ class SortingHost {
     EXPECT_TRUE(sockets.ok()) << sockets.status();
     const auto tell = [](char kind) {
       return [kind](int fd) {
-        char first = 0;  // it is there still
+        char first = 0;  // the first byte has not been consumed
         const char answer = ::recv(fd, &first, 1, 0) == 1 ? kind : '?';
         EXPECT_EQ(::send(fd, &answer, 1, MSG_NOSIGNAL), 1);
         ::close(fd);
@@ -221,7 +221,7 @@ TEST(ConnectionAcceptorTest, SortsConnectionsByTheirFirstByte) {
 TEST(ConnectionAcceptorTest, HangsUpOnWhoSaysNothing) {
   const SortingHost host;
   ClientSocket silent(host.port());
-  EXPECT_FALSE(silent.IsWelcome());  // returns when the other side has hung up
+  EXPECT_FALSE(silent.IsWelcome());  // returns when the server closes the connection
 }
 
 }  // namespace

@@ -17,7 +17,7 @@ using ::testing::SizeIs;
 
 constexpr char kListener[] = "client-listener";
 
-// True if a connection to `host` comes about.
+// Returns true if a connection to `host` succeeds.
 bool CanConnect(const std::string& host, uint16_t port) {
   addrinfo hints{};
   hints.ai_socktype = SOCK_STREAM;

@@ -1,4 +1,4 @@
-// Reads show what their caller may see, by the rights that are applied where they are answered.
+// Reads return only data that the caller may see under the ACLs applied on the responding node.
 
 #include <string>
 #include <vector>
@@ -71,7 +71,7 @@ class AuthorizedReadsTest : public testing::Test {
     return answer;
   }
 
-  // All pages, of two topics each.
+  // Returns all pages, with two topics per page.
   std::vector<std::vector<std::string>> TopicPages() {
     std::vector<std::vector<std::string>> pages;
     v1::ListTopicsRequest request;

@@ -1,4 +1,5 @@
-// ListCommits on real nodes: from any log, off the loop, in bounded steps; and who is named there.
+// Tests ListCommits on real nodes. It reads any node's log, off the event loop and in bounded
+// steps. Also tests which principals it names.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-// What ListCommits shows of the log: filters, pages, and never more than names.
+// Tests the filters and pages of ListCommits, and that it reveals only names.
 #include "server/node/commit_search.h"
 
 #include <fmt/format.h>
@@ -27,10 +27,10 @@ using ::testing::SizeIs;
 constexpr int64_t kBeginMs = 1'700'000'000'000;
 constexpr int64_t kMinuteMs = 60'000;
 
-// A log without a cluster: a commit a minute.
+// A standalone log with one commit per minute.
 class CommitSearchTest : public testing::Test {
  protected:
-  // The records of one commit, by `principal` if there is one.
+  // Appends `records` as one commit, attributed to `principal` unless that is empty.
   void Write(std::vector<v1::MetadataRecord> records, const std::string& principal = "") {
     if (!principal.empty()) {
       records.emplace_back().mutable_write_reason()->set_principal(principal);
@@ -67,10 +67,10 @@ class CommitSearchTest : public testing::Test {
   }
 
   std::shared_ptr<const MetadataImage> Image() const {
-    // Of an image that topics have gone from, only the end counts.
+    // The image is empty, as if its topics were deleted, because only its end offset matters.
     return MetadataDelta(*MetadataImage::Empty()).Apply({end_, Epoch(1), 0});
   }
-  // One call, which is shown the log batch by batch.
+  // Runs one call and feeds it the log batch by batch.
   absl::StatusOr<v1::ListCommitsResponse> Ask(const v1::ListCommitsRequest& request) const {
     absl::StatusOr<CommitSearch> search = CommitSearch::Begin(request, Image());
     if (!search.ok()) {
@@ -83,7 +83,7 @@ class CommitSearchTest : public testing::Test {
     }
     return search->Finish(Offset(0));
   }
-  // All pages: "offset name,name" of each commit.
+  // Reads all pages and returns "offset name,name" for each commit.
   std::vector<std::string> List(v1::ListCommitsRequest request) const {
     std::vector<std::string> commits;
     do {
@@ -213,11 +213,11 @@ TEST_F(CommitSearchTest, RefusesFiltersThatAreNone) {
   EXPECT_EQ(reason(request), ErrorReason::INVALID_REQUEST);
 }
 
-// --- nothing but names ---
+// --- only names are revealed ---
 
 constexpr char kSecret[] = "hush-";
 
-// The texts that may be told. A field that is added to any record is a secret until it stands here.
+// The fields that may be revealed. A new record field counts as secret until it is listed here.
 const std::set<std::string> kNames = {
     "AccessControlEntryRecord.id",
     "AclBinding.host",
@@ -251,7 +251,7 @@ const std::set<std::string> kNames = {
     "WriteReasonRecord.reason",
 };
 
-// Sets every field of `message` and of those within it, once or, if it is repeated, a few times.
+// Sets every field of a message recursively. Repeated fields get several elements.
 class Filler {
  public:
   explicit Filler(uint64_t seed) : random_(seed) {}

@@ -39,7 +39,7 @@ class ContentDigestsTest : public testing::Test {
   std::vector<absl::StatusOr<ContentDigest>> answers;
 };
 
-// A broker's copy, made of the log as a stream tells it.
+// Compares the digests with a broker's copy that is built from the streamed log.
 TEST_F(ContentDigestsTest, AreWhatACopyOfTheLogAddsUpTo) {
   client::MetadataCache copy;
   copy.OnSnapshotBegin();

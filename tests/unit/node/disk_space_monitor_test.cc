@@ -14,7 +14,7 @@ constexpr int64_t kGiB = 1 << 30;
 
 class DiskSpaceMonitorTest : public testing::Test {
  protected:
-  // As after so many equal measurements, one a second.
+  // Reports the same measurement `times` times, one second apart, and returns the resulting level.
   DiskLevel See(int64_t free_bytes, int times = 1) {
     for (int i = 0; i < times; ++i) {
       now_ += seconds(1);

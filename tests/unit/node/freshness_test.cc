@@ -1,4 +1,4 @@
-// When a node counts as stale or superseded, and what it still serves then.
+// Tests when a node counts as stale or superseded, and which requests it then still serves.
 #include <gtest/gtest.h>
 
 #include <chrono>

@@ -1,5 +1,5 @@
-// Nodes whose disks are filled by somebody else: what is refused, what goes on, and that it ends by
-// itself.
+// Tests nodes whose disks another program fills: which requests are rejected, which still work, and
+// that the nodes recover automatically.
 #include <gtest/gtest.h>
 
 #include <chrono>
@@ -188,7 +188,7 @@ TEST_F(FullDisksTest, ASnapshotWithoutRoomIsMadeLater) {
   cluster.base_config.snapshots.max_log_bytes = 300;
   StartAll();
   const int32_t full = Other(1);
-  SetFree(full, 0);  // noticed by the snapshot before anybody measures
+  SetFree(full, 0);  // the snapshot hits this before the next measurement
   for (int i = 0; i < 10; ++i) {
     ASSERT_TRUE(Put()->is_ok());
   }

@@ -14,7 +14,7 @@ using ::testing::IsEmpty;
 
 class LogMeterTest : public testing::Test {
  protected:
-  // A turn in which a batch is written, of `epoch`, and everything below `committed` is committed.
+  // Runs a turn that writes a batch in `epoch` and commits everything below `committed`.
   void Turn(int64_t ms, std::optional<Epoch> epoch, std::optional<Offset> committed, Epoch led) {
     raft::Effects effects;
     if (epoch.has_value()) {

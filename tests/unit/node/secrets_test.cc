@@ -1,5 +1,5 @@
-// Keys of users and configs that may be secrets reach brokers and nobody else: every byte that an
-// admin and a user are told by a node that knows them is searched.
+// SCRAM credentials and potentially secret configs must reach only brokers. These tests search
+// every byte that an administrator or a user receives from a node that holds them.
 #include "tests/support/secrets.h"
 
 #include <gtest/gtest.h>
@@ -18,14 +18,14 @@
 namespace kvorum {
 namespace {
 
-// Streams of a part of the metadata are never served from the log, nor is who begins anew.
+// A log that must not be read. Filtered streams and new subscribers are never served from the log.
 class UnreadLog : public publish::CommittedLog {
  public:
   void ReadCommitted(OffsetAndEpoch, size_t, ReadDone) override { FAIL() << "a read"; }
   void ConfirmCommittedEnd(EndDone) override { FAIL() << "a question to the leader"; }
 };
 
-// Keeps all that a stream brings.
+// Stores everything that a stream delivers.
 class Listener : public publish::SubscriberSink {
  public:
   void Deliver(const publish::Delivery& delivery) override {
@@ -44,7 +44,7 @@ class SecretsTest : public testing::Test {
  protected:
   void SetUp() override {
     ASSERT_NO_FATAL_FAILURE(cluster.StartWithRights(refusals, SuperUser()));
-    // All but CLUSTER_ACTION, which makes one a broker.
+    // Grants every operation except CLUSTER_ACTION, which would make the caller a broker.
     std::vector<v1::AclBinding> rights;
     for (const auto operation :
          {v1::ACL_OPERATION_CREATE, v1::ACL_OPERATION_DELETE, v1::ACL_OPERATION_ALTER,
@@ -62,7 +62,7 @@ class SecretsTest : public testing::Test {
     }
   }
 
-  // What a caller hears of an answer, errors and their details included.
+  // Records everything that a caller sees of a response, including errors and their details.
   template <typename T>
   void Hear(const absl::StatusOr<T>& reply) {
     ++answers;
@@ -110,7 +110,7 @@ class SecretsTest : public testing::Test {
     ASSERT_FALSE(answer->is_waiting());
     Hear(*answer->reply);
   }
-  // Errors like to repeat what they are about.
+  // Sends invalid requests, because error messages often quote their input.
   void SendMistakes() {
     v1::AlterUserScramCredentialsRequest keys = SetKeysOf("eve");
     keys.mutable_upsertions(0)->mutable_stored_key()->push_back('x');
@@ -144,7 +144,7 @@ class SecretsTest : public testing::Test {
     Tell(first);
   }
 
-  // What a stream brings from its snapshot, and of commits that follow.
+  // Returns the stream's output for its snapshot and for the commits that follow.
   std::pair<std::string, std::string> ListenAs(const CallerPtr& caller) {
     UnreadLog log;
     publish::UpdatePublisher publisher({.access = cluster.base_config.controller.access,

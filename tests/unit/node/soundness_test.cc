@@ -1,4 +1,4 @@
-// Whatever another controller writes into a control batch is refused, or means what it says.
+// Checks that any control batch from another controller is either rejected or parsed correctly.
 
 #include <gtest/gtest.h>
 

@@ -1,6 +1,6 @@
-// The names of our metrics, as people read them and as releases promised them.
-// KVORUM_REWRITE_GOLDEN=1 writes docs/reference/metrics.md again, and adds to
-// tests/released/metrics.txt what is new.
+// Checks the metric names against the documentation and against earlier releases.
+// KVORUM_REWRITE_GOLDEN=1 regenerates docs/reference/metrics.md and adds new names to
+// tests/released/metrics.txt.
 
 #include "server/observability/metric_table.h"
 
@@ -78,7 +78,7 @@ TEST(MetricTableTest, KeepsTheNamesAndTypesOfEveryRelease) {
     released.insert(line);
   }
   if (IsRewriting()) {
-    released.insert(served.begin(), served.end());  // nothing is ever taken out
+    released.insert(served.begin(), served.end());  // names are never removed
     std::ofstream(path) << fmt::format("{}\n", fmt::join(released, "\n"));
   }
   EXPECT_EQ(served, released);

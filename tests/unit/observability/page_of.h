@@ -6,7 +6,7 @@
 
 namespace kvorum {
 
-// What a scrape would show of `metrics`.
+// Returns the page that a scrape of `metrics` would get.
 inline std::string PageOf(const Metrics& metrics, bool with_old_names = false) {
   MetricSnapshot page;
   metrics.AddTo(page);

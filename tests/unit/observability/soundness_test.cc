@@ -1,4 +1,4 @@
-// Whatever arrives on the http-listener has an answer that is HTTP.
+// Checks that any input to the HTTP listener gets a valid HTTP response.
 
 #include "tests/fuzz/soundness.h"
 

@@ -1,4 +1,4 @@
-// The work for a filter follows the data that it matches, both in a snapshot and in a commit.
+// The cost of a filter is proportional to the data that it matches, in snapshots and in commits.
 
 #include <deque>
 #include <map>

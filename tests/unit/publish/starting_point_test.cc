@@ -17,7 +17,7 @@ class StartingPointTest : public testing::Test {
     state->OnCommit(update);
     state->OnImage(history.image());
   }
-  // One record in each batch: every offset is a place.
+  // Commits one record per batch, so that every offset is a valid starting point.
   void CommitOneByOne(int count) {
     for (int i = 0; i < count; ++i) {
       Commit(history.AddNext(50));

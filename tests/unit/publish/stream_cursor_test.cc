@@ -1,4 +1,4 @@
-// A cursor by itself: no sink takes its messages and no log answers, so the test does both.
+// Tests a cursor in isolation. The test plays the parts of both the sink and the log.
 #include "server/publish/stream_cursor.h"
 
 #include <gtest/gtest.h>
@@ -39,8 +39,8 @@ class StreamCursorTest : public testing::Test {
     return StreamCursor(config, state(), {false, {Offset(offset), Epoch(1)}, false}, nullptr);
   }
 
-  // What the next message says, a letter an update: Hello, Snapshot, End, Commit, Bookmark, Reset,
-  // GoAway. Empty: there is none.
+  // Returns the next message with one letter per update (Hello, Snapshot, End, Commit, Bookmark,
+  // Reset, GoAway), or an empty string if there is none.
   std::string Next(StreamCursor& cursor) {
     MessageBuilder message(config.max_message_bytes);
     need = cursor.Fill(message);

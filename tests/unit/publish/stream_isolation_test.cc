@@ -1,4 +1,4 @@
-// One subscriber can neither exhaust what the others need nor learn what it may not read.
+// A subscriber can neither exhaust shared resources nor learn about data that it may not read.
 
 #include <deque>
 #include <string>

@@ -1,4 +1,4 @@
-// Who subscribes sees what its rights let it see, for as long as it has them.
+// A subscriber sees only the data that its permissions allow, and only while it has them.
 
 #include <set>
 #include <string>
@@ -106,7 +106,7 @@ TEST_F(StreamRightsTest, NothingCommittedAfterARevocationReachesTheStream) {
   Viewer busy;
   const SubscriptionId busy_id = publisher().Subscribe(now, busy.request, busy, BrokerCaller(1));
   ASSERT_TRUE(busy.outstanding);
-  // One run of commits, of which the image comes last.
+  // Several commits are published in a row, and the image follows only after the last.
   publisher().OnCommit(history.AddRecords({AclRecord(Block("User:broker-1").acls(0))}));
   publisher().OnCommit(history.AddRecords({PutRecord("late", "v", history.end().offset)}));
   TakeAllOf(busy, busy_id);
@@ -139,7 +139,7 @@ TEST_F(StreamRightsTest, TheLogIsNotReadBeyondTheRightsThatAreKnown) {
   *viewer.request.mutable_resume_from() = start;
   const SubscriptionId id = publisher().Subscribe(now, viewer.request, viewer, BrokerCaller(1));
   ASSERT_EQ(log.reads, 1);
-  // The node has applied more than it has told.
+  // The node has applied more than it has published.
   const CommittedUpdate revocation =
       history.AddRecords({AclRecord(Block("User:broker-1").acls(0))});
   const CommittedUpdate late = history.AddRecords({PutRecord("late", "v", history.end().offset)});

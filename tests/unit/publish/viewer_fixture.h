@@ -13,7 +13,7 @@ namespace kvorum::publish {
 
 inline constexpr auto kEntry = v1::ACL_RESOURCE_TYPE_ENTRY;
 
-// Notes what it is shown.
+// A sink that records the updates it receives.
 class Viewer : public SubscriberSink {
  public:
   void Deliver(const Delivery& delivery) override {
@@ -66,7 +66,7 @@ class StreamRightsTest : public PublisherFixture {
   void PublishPut(const std::string& key) {
     Publish(history.AddRecords({PutRecord(key, "v", history.end().offset)}));
   }
-  // One of several kinds of things, keys of a user among them.
+  // Publishes one entity of each of several kinds, including a SCRAM credential.
   void PublishThings() {
     PublishControl();
     v1::MetadataRecord topic;

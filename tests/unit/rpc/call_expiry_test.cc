@@ -12,7 +12,7 @@ namespace {
 
 using ::testing::ElementsAre;
 
-// Awaits so many calls that are old.
+// Collects the ids of old calls and lets a test wait for a given number of them.
 class OldCalls {
  public:
   void Add(uint64_t call) {

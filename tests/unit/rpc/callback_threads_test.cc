@@ -12,7 +12,7 @@
 namespace kvorum::rpc {
 namespace {
 
-// A call on a channel of its own, which nobody but the call refers to.
+// A call that holds the only reference to its channel.
 struct LonelyCall {
   explicit LonelyCall(CallbackThreads& threads) : hold(threads) {}
 

@@ -55,7 +55,7 @@ TEST(ClientSocketsTest, FindsTheSocketByWhatGrpcCallsThePeer) {
   }
 }
 
-// One end of a connection whose other end waits to be accepted.
+// Provides one end of a connection whose other end has not been accepted yet.
 class CorksTest : public ::testing::Test {
  protected:
   void SetUp() override {

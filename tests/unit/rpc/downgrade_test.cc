@@ -1,4 +1,4 @@
-// Whoever answers without TLS, or with an old one, gets no byte of a request.
+// A server without TLS, or with an outdated version, must not receive any byte of a request.
 
 #include <arpa/inet.h>
 #include <fcntl.h>
@@ -26,7 +26,7 @@ using ::testing::HasSubstr;
 using ::testing::Not;
 using ::testing::StartsWith;
 
-// Answers whatever comes as a plaintext server of HTTP/2 would, and keeps it.
+// Responds to any input like a plaintext HTTP/2 server, and stores the input.
 class PlaintextServer {
  public:
   PlaintextServer()
@@ -40,7 +40,7 @@ class PlaintextServer {
   }
 
  private:
-  // The acceptor's thread may wait here: nobody else comes.
+  // This may block the acceptor's thread, because no other client connects.
   void Answer(int fd) {
     constexpr std::array<char, 9> kSettings = {0, 0, 0, 4, 0, 0, 0, 0, 0};
     const timeval limit{.tv_sec = 1, .tv_usec = 0};
@@ -58,17 +58,18 @@ class PlaintextServer {
 
   Mutex mutex_;
   std::string heard_ GUARDED_BY(mutex_);
-  ConnectionAcceptor acceptor_;  // last: its thread uses the others
+  ConnectionAcceptor acceptor_;  // declared last, because its thread uses the other members
 };
 
-// Whether `port` completes a handshake with a client of `folder` that knows no newer TLS.
+// Returns true if `port` completes a handshake with a client that uses the certificate in `folder`
+// and supports TLS up to `newest_version`.
 bool ShakesHands(int port, const std::string& folder, int newest_version) {
   using Context = std::unique_ptr<SSL_CTX, decltype(&SSL_CTX_free)>;
   using Connection = std::unique_ptr<SSL, decltype(&SSL_free)>;
   const Context context(SSL_CTX_new(TLS_client_method()), &SSL_CTX_free);
   SSL_CTX_set_min_proto_version(context.get(), TLS1_VERSION);
   SSL_CTX_set_max_proto_version(context.get(), newest_version);
-  SSL_CTX_set_cipher_list(context.get(), "ALL:@SECLEVEL=0");  // or OpenSSL does not even try
+  SSL_CTX_set_cipher_list(context.get(), "ALL:@SECLEVEL=0");  // enables old TLS versions
   SSL_CTX_use_certificate_chain_file(context.get(), (folder + "/tls.crt").c_str());
   SSL_CTX_use_PrivateKey_file(context.get(), (folder + "/tls.key").c_str(), SSL_FILETYPE_PEM);
   const Connection connection(SSL_new(context.get()), &SSL_free);

@@ -16,8 +16,8 @@
 
 namespace kvorum::rpc {
 
-// A TCP proxy on 127.0.0.1 whose target is `round_trip` away: a new connection costs one, and
-// every byte half of one in each direction. Owned by a test; its connections end with it.
+// A TCP proxy on 127.0.0.1 that simulates latency. Connecting takes one `round_trip`, and each byte
+// takes half of one in either direction. Owned by a test. Destroying it closes its connections.
 class FarLink {
  public:
   FarLink(uint16_t target, std::chrono::milliseconds round_trip);
@@ -43,7 +43,7 @@ class FarLink {
   void Accept();
   void Connect(int near);
   void Pump(int from, int to) const;
-  bool Keep(int socket);  // false: it is all over
+  bool Keep(int socket);  // returns false if the proxy is stopping
   void Begin(std::thread thread);
 
   const uint16_t target_;

@@ -28,7 +28,7 @@ constexpr Duration kRequestTimeout = seconds(4);
 // A controller that grants every vote, and answers each fetch with its round.
 class Granter final : public v1::RaftService::Service {
  public:
-  // Port 0: a free one.
+  // Listens on a free port if `port` is 0.
   explicit Granter(const std::string& address, int port = 0) {
     grpc::ServerBuilder builder;
     builder.AddChannelArgument(GRPC_ARG_ALLOW_REUSEPORT, 0);
@@ -89,7 +89,7 @@ bool IsAnswer(const Outcome& outcome) {
   return std::holds_alternative<raft::RaftResponse>(outcome);
 }
 
-// Asks one peer for its vote and waits for what becomes of it.
+// Requests a vote from one peer and waits for the result.
 class Asker final : private PeerResponses {
  public:
   explicit Asker(HostLookup::Resolver resolver) : client_(*this, std::move(resolver)) {}
@@ -112,7 +112,7 @@ class Asker final : private PeerResponses {
     return outcome.get();
   }
 
-  // Until it answers; false: not in time.
+  // Retries until the peer responds. Returns false if `limit` passes first.
   bool AskUntilAnswered(const raft::PeerAddress& address, milliseconds limit) {
     const auto deadline = std::chrono::steady_clock::now() + limit;
     while (std::chrono::steady_clock::now() < deadline) {
@@ -181,7 +181,7 @@ TEST(PeerClientTest, SilentNameServerDoesNotDelayTheNewsOfARefusal) {
   ASSERT_TRUE(IsAnswer(asker.Ask(address)));
   *is_silent = true;
   peer.Kill();
-  for (int i = 0; i < 3; ++i) {  // the first failure begins the look-up that nobody answers
+  for (int i = 0; i < 3; ++i) {  // the first failure starts a look-up that never completes
     EXPECT_EQ(std::get<raft::SendFailure>(asker.Ask(address)), raft::SendFailure::kRefused);
   }
   late.set_value();

@@ -16,7 +16,7 @@
 
 namespace kvorum::rpc {
 
-// Counts who asks it anything.
+// A host that counts the requests it receives.
 class CountingHost final : public ClusterHost {
  public:
   v1::DescribeNodeResponse Describe() const override {

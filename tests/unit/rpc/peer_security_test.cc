@@ -1,4 +1,5 @@
-// Controllers that speak TLS: who listens is who is wanted, and who is refused learns nothing.
+// Tests TLS between controllers. A caller verifies the listener's identity, and a rejected caller
+// learns nothing.
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -86,7 +87,7 @@ TEST_F(PeerSecurityTest, OnTheWayToTlsBothAreAnswered) {
 
 TEST_F(PeerSecurityTest, NewConnectionsUseRenewedCertificates) {
   Listen(SettingsOf(authority_.Give("controller-1")));
-  // From a CA that nobody trusts yet to one that everybody does, without a restart.
+  // Rotates to a new CA, which no node trusts at first, without a restart.
   const testing::TestAuthority next(directory_.path() + "/next");
   const auto both = authority_.authority().certificate_pem + next.authority().certificate_pem;
   const std::string caller = next.Give("controller-2");

@@ -1,4 +1,4 @@
-// Whatever others say who connect is refused, or means what it says.
+// Checks that any input from a remote peer is either rejected or parsed correctly.
 
 #include <gtest/gtest.h>
 
@@ -9,7 +9,7 @@
 namespace kvorum::fuzz {
 namespace {
 
-// With `payload` in a control batch that is sound otherwise.
+// Returns a response with `payload` in an otherwise valid control batch.
 v1::FetchResponse AnswerWith(const std::string& payload) {
   v1::FetchResponse response;
   response.set_batches(EncodeBatch(MakeBatch(Offset(3), 1, Epoch(5), /*is_control=*/true, 1234,
@@ -17,7 +17,7 @@ v1::FetchResponse AnswerWith(const std::string& payload) {
   return response;
 }
 
-// Of broker-7, until the year 9966.
+// A certificate for broker-7 that is valid until the year 9966.
 constexpr std::string_view kEndlessCertificate =
     "-----BEGIN CERTIFICATE-----\n"
     "MIIBoTCCAUagAwIBAgIUSPEw20X3OltAImyDCG7IxiGYOPEwCgYIKoZIzj0EAwIw\n"
@@ -41,7 +41,7 @@ TEST(RpcSoundnessTest, RaftMessages) {
   }
 }
 
-// Raft takes the voters from it, and ends the process if there is none.
+// Raft reads the voters from a control batch, and ends the process if the batch is invalid.
 TEST(RpcSoundnessTest, ControlBatchesThatAreNoneDoNotArrive) {
   EXPECT_TRUE(rpc::Decode(AnswerWith("")).ok());
   EXPECT_FALSE(rpc::Decode(AnswerWith("\xff\xff")).ok());

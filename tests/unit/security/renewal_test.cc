@@ -1,4 +1,4 @@
-// Which new files a CertificateFolder takes, and what it reports about them.
+// Tests which new files a CertificateFolder accepts, and how it reports them.
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -35,7 +35,7 @@ MetaProperties PropertiesOfThree() {
 
 class BirthFileTest : public ::testing::Test {
  protected:
-  // As an older release formats: no birth file.
+  // Formats the directory as an older release does, without birth.properties.
   void FormatAsBefore(const GuardState& guard) {
     const auto slots = MakeGuardSlots(dir_.path());
     ASSERT_TRUE(GuardFile::Create(*slots, guard).ok());

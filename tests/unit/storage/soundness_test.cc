@@ -1,4 +1,5 @@
-// Whatever a disk brings is refused, or means what it says; what is written is read back the same.
+// Checks that any data on disk is either rejected or parsed correctly, and that written data reads
+// back unchanged.
 
 #include <gtest/gtest.h>
 
@@ -168,7 +169,7 @@ TEST(StorageSoundnessTest, RowsOfTheDatabase) {
 }
 
 TEST(StorageSoundnessTest, WriteAheadLogs) {
-  // Two fragments that are whole: {masked crc32c, length, type, bytes}.
+  // Two valid fragments, each of the form {masked crc32c, length, type, bytes}.
   std::string log;
   for (const std::string bytes : {"first", "second"}) {
     const std::string covered = "\x01" + bytes;

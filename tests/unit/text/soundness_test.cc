@@ -1,4 +1,4 @@
-// Whatever people write is refused, or means what it says.
+// Checks that any user input is either rejected or parsed correctly.
 
 #include "tests/fuzz/soundness.h"
 

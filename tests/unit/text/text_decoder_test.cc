@@ -12,7 +12,7 @@ namespace {
 
 using ::testing::HasSubstr;
 
-// `text`, of ASCII or é, as Notepad's "Unicode" saves it.
+// Returns `text`, which may contain ASCII and é, in UTF-16 as Notepad's "Unicode" option saves it.
 std::string Utf16(std::string_view text, bool is_big_endian, bool has_mark) {
   std::u16string units = has_mark ? u"\ufeff" : u"";
   for (size_t i = 0; i < text.size(); ++i) {

@@ -42,7 +42,7 @@ void Write(const std::string& path, const std::string& text) {
   std::ofstream(path, std::ios::binary) << text;
 }
 
-// A folder with an identity that is all right.
+// Provides a folder with a valid identity.
 class IdentityTest : public testing::Test {
  protected:
   IdentityTest() { EXPECT_EQ(SaveIdentity(directory_, leaf_, authority_.certificate_pem), ""); }

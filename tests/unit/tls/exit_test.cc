@@ -12,9 +12,10 @@ bool OpenSslWorks() {
   return EVP_Q_digest(nullptr, "SHA256", nullptr, "", 0, digest, nullptr) == 1;
 }
 
-// The handler stands for a thread of gRPC that still connects: it runs after any that OpenSSL adds.
+// The exit handler simulates a gRPC thread that is still connecting. It runs after any handler that
+// OpenSSL registers.
 TEST(ExitTest, OpenSslWorksUntilTheProcessIsGone) {
-  ::testing::FLAGS_gtest_death_test_style = "threadsafe";  // a process that has not used it yet
+  ::testing::FLAGS_gtest_death_test_style = "threadsafe";  // runs in a fresh process
   const auto use_and_exit = [] {
     std::atexit([] { std::_Exit(OpenSslWorks() ? 0 : 1); });
     OpenSslWorks();
