@@ -6,7 +6,7 @@ kvorum_binary(kvorum_sim SOURCES ${SIM_SOURCES} ${SIM_KAFKA_SOURCES}
               DEPS kvorum_identity kvorum_kafka_front kvorum_node kvorum_storage_memory CLI11::CLI11)
 add_dependencies(tested kvorum_sim)
 
-# Fixed seeds, so that a failure is one of the code and not of the day.
+# The seeds are fixed, so that results are reproducible.
 function(kvorum_sim_test name)
   add_test(NAME ${name} COMMAND ${ARGN})
   set_tests_properties(${name} PROPERTIES LABELS sim TIMEOUT 1200)
@@ -29,7 +29,7 @@ if(KVORUM_SANITIZE)
   kvorum_sim_test(sim_exhaustive_diverged ${exhaustive} --diverged --max-states 9000)
 else()
   kvorum_sim_seeds(sim_kafka 300 --base 1 --kafka --require-marks)
-  # Deep enough to commit and to truncate: else they fail.
+  # These searches fail unless they are deep enough to commit and to truncate.
   kvorum_sim_test(sim_exhaustive ${exhaustive} --max-states 180000 --must-commit)
   kvorum_sim_test(sim_exhaustive_diverged ${exhaustive} --diverged --max-states 180000 --must-commit
                   --must-truncate)

@@ -38,7 +38,7 @@ class DiskCopies {
   void Watch(TimePoint deadline);
   void Finish();
 
-  // Returns the leader if its voter set is stable and the voters are caught up, or else null.
+  // Returns the leader if its voter set is committed and no handover is expected, or else null.
   SimProcess* SteadyLeader() const;
   // Returns the voters with intact disks among `leader` and the nodes that fetch from it.
   std::vector<NodeId> SteadyVoters(SimProcess& leader) const;

@@ -245,7 +245,7 @@ struct Question {
   v1::AclOperation operation;
   v1::AclResourceType type;
   std::string name;
-  bool is_exact = false;  // an entry for ALL does not match
+  bool is_exact = false;  // an entry that allows ALL does not match
 };
 
 // Returns true if an entry for one of `principals` matches `question` with `permission`.

@@ -1,5 +1,5 @@
-# A stranger's project: knows nothing of Kvorum's source tree. RELEASED_DIR has programs that were
-# written against earlier releases, a folder each.
+# An external project that does not use Kvorum's source tree. RELEASED_DIR has programs that were
+# written against earlier releases, with one folder per release.
 cmake_minimum_required(VERSION 3.25)
 project(consumer LANGUAGES CXX)
 find_package(Kvorum REQUIRED)
@@ -13,7 +13,7 @@ foreach(source ${released})
   list(APPEND consumers consumer_${release})
 endforeach()
 foreach(program ${consumers})
-  # A warning of ours must not be an error of theirs.
+  # A warning in Kvorum's code must not break the consumer's build.
   target_compile_options(${program} PRIVATE -Wall)
   target_link_libraries(${program} PRIVATE Kvorum::client)
 endforeach()
