@@ -1,5 +1,5 @@
-// How long after kill -9 of the leader a write is acknowledged, a broker's heartbeat is answered,
-// and a subscriber that the leader served has that write.
+// Measures the time from kill -9 of the leader until a write is acknowledged, a broker's heartbeat
+// is answered, and a subscriber of the old leader has received that write.
 
 #include <fmt/format.h>
 
@@ -29,7 +29,7 @@ class Failovers {
     KVORUM_CHECK(broker_.Register() && broker_.BecomeUnfenced(), "the broker cannot register");
   }
 
-  // Kills the leader, `rest` after all three answer, and starts it again.
+  // Waits for `rest` after all three controllers respond, then kills and restarts the leader.
   void Measure(std::chrono::milliseconds rest, Times& times) {
     for (int i = 0; i < cluster_.size(); ++i) {
       KVORUM_CHECK(testing::Eventually([&] { return cluster_.Describe(i).has_value(); }),

@@ -1,4 +1,4 @@
-// What the heartbeats of many brokers cost the leader.
+// Measures the load that the heartbeats of many brokers put on the leader.
 
 #include <fmt/format.h>
 
@@ -38,7 +38,7 @@ void Run(int count, int seconds) {
   }
   const ThreadMeter meter(cluster.process(leader).pid());
   const auto begin = Tally::Clock::now();
-  // Evenly spread, as those of brokers are: each wakes the leader by itself.
+  // Heartbeats are evenly spread, like those of real brokers, so each wakes the leader separately.
   const LoadResult result = RunCalls<v1::BrokerService, v1::HeartbeatResponse>(
       {cluster.endpoint(leader)},
       {.in_flight = 16, .warm_up = {}, .duration = std::chrono::seconds(seconds)},

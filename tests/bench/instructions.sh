@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Prints the instructions that a write takes in the leader's own code (BM_WriteOnLeader), by valgrind:
-# unlike a time, the same on every run. Usage: tests/bench/instructions.sh [MICRO_BENCH]
+# Uses valgrind to count the instructions per write in the leader's own code (BM_WriteOnLeader).
+# Unlike a duration, the count is the same on every run.
 set -euo pipefail
 bench=${1:-$(dirname "$0")/../../build/release/bin/micro_bench}
 

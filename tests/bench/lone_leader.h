@@ -23,7 +23,7 @@ class NullFeed : public CommitFeed {
   void OnLeader(publish::LeaderView) override {}
 };
 
-// Raft's part: takes batches, and counts what they would take on a disk.
+// Replaces Raft. Accepts batches and counts the bytes that they would occupy on disk.
 class BenchLog : public controller::LogAppender {
  public:
   Offset log_end_offset() const override { return end_; }
@@ -55,7 +55,7 @@ class LoneLeader {
  public:
   LoneLeader() : committed_(feed_, GenesisChainHash(kClusterId)) {}
 
-  // A controller that starts from what is committed, as after a failover.
+  // Starts a new controller from the committed state, as after a failover.
   void Elect() {
     controller_.reset();
     controller::ControllerConfig config;

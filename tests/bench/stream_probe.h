@@ -15,7 +15,7 @@
 
 namespace kvorum::bench {
 
-// A subscriber that decodes what it gets and keeps only how far it has come. Thread-safe.
+// A subscriber that decodes its updates and keeps only its position. Thread-safe.
 class StreamProbe : private client::MetadataListener {
  public:
   StreamProbe(std::shared_ptr<client::Endpoints> endpoints, client::MetadataWatcherOptions options,
@@ -27,7 +27,7 @@ class StreamProbe : private client::MetadataListener {
     watcher_.Start();
   }
 
-  // Returns when it has everything below `offset`.
+  // Blocks until all records below `offset` have been received.
   void Await(int64_t offset) {
     std::unique_lock<std::mutex> lock(mutex_);
     KVORUM_CHECK(moved_.wait_for(lock, std::chrono::minutes(2), [&] { return offset_ >= offset; }),

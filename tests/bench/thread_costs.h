@@ -7,7 +7,7 @@
 
 namespace kvorum::bench {
 
-// What the scheduler has counted of some threads.
+// Scheduler statistics for a group of threads.
 struct ThreadCost {
   double cpu_us = 0;
   double sleeps = 0;
@@ -20,12 +20,13 @@ struct ThreadCost {
   }
 };
 
-// Counts what the threads of a process spend from now on, by /proc. Those that end are lost.
+// Measures the threads of a process through /proc, starting at construction. Threads that exit are
+// not counted.
 class ThreadMeter {
  public:
   explicit ThreadMeter(pid_t pid);
 
-  // By the threads' names.
+  // Returns the costs by thread name.
   std::map<std::string, ThreadCost> Read() const;
   ThreadCost ReadTotal() const;
 

@@ -1,5 +1,5 @@
-// Writes and reads on three real controllers with fsync, and on other systems or builds under the
-// same load, in turn: a table of medians over the rounds.
+// Measures writes and reads on three real controllers with fsync, and then on other systems or
+// builds under the same load. Prints the medians over all rounds.
 
 #include <fmt/format.h>
 
@@ -46,7 +46,7 @@ struct Contender {
   std::function<std::unique_ptr<System>()> start;
 };
 
-// The first is the one that ratios refer to.
+// Returns the systems to measure. The first is the baseline for ratios.
 std::vector<Contender> Contenders(const Options& options) {
   std::vector<Contender> all;
   if (!options.no_etcd) {
@@ -113,7 +113,8 @@ std::string CostColumns(const ThreadCost& cost, double answers) {
                      cost.preemptions / answers);
 }
 
-// To the first contender at the same work; where it has none such, to its plain writes.
+// Returns the ratio to the first contender on the same workload, or to its plain writes if it did
+// not run that workload.
 std::string Ratio(const Table& table, const Point& point) {
   const auto& [in_flight, work, contender] = point;
   auto other = table.find({in_flight, work, 0});
@@ -156,7 +157,7 @@ int Main(const Options& options) {
   const std::vector<Contender> contenders = Contenders(options);
   Table table;
   for (int round = 0; round < options.rounds; ++round) {
-    // One system at a time: an idle one beside it still takes its share of two cores.
+    // Run one system at a time, because even an idle one uses a share of the CPU.
     for (size_t contender = 0; contender < contenders.size(); ++contender) {
       const std::unique_ptr<System> system = contenders[contender].start();
       for (const std::string& work : options.works) {

@@ -79,7 +79,7 @@ class Etcd : public System {
   int ClientPort(int i) const { return ports_[static_cast<size_t>(2 * i)]; }
   int PeerPort(int i) const { return ports_[static_cast<size_t>(2 * i + 1)]; }
 
-  // The member whose status names itself; etcdctl waits for the connection.
+  // Returns the member that reports itself as leader. etcdctl waits for the connection.
   int FindLeader() {
     for (int attempt = 0; attempt < 60; ++attempt) {
       for (int i = 0; i < 3; ++i) {

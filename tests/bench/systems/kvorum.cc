@@ -19,7 +19,7 @@ v1::PutEntryRequest EntryPut(uint64_t n) {
   return request;
 }
 
-// Answers each message of results with one of as many writes. A write's tag is when it was sent.
+// Sends one new write for each result that it receives. A write's tag is its send time.
 std::optional<LoadResult> RunPipeline(const Address& leader, const LoadOptions& options) {
   constexpr int kWritesPerMessage = 250;
   v1::PipelineService::Stub stub(MakeChannels(leader, 1).front());

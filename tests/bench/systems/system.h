@@ -26,13 +26,13 @@ enum class Work {
 inline constexpr uint64_t kPutsPerBatch = 100;
 inline constexpr uint64_t kReadKeys = 1'000;
 
-// Three processes on loopback with fsync, running while this lives. The load goes to the leader.
+// Runs three processes on loopback with fsync until destroyed. The load goes to the leader.
 class System {
  public:
   virtual ~System() = default;
-  // Absent: it is not measured at such work.
+  // Returns nullopt if this system is not measured with that workload.
   virtual std::optional<LoadResult> Run(Work work, const LoadOptions& options) = 0;
-  // The leader's first.
+  // Returns the process ids, with the leader's first.
   virtual std::vector<pid_t> pids() = 0;
 
  protected:
@@ -41,7 +41,7 @@ class System {
   }
 };
 
-// `daemon`: the path of a kvorumd.
+// `daemon` is the path of a kvorumd binary.
 std::unique_ptr<System> StartKvorum(const std::string& daemon, bool is_secure);
 std::unique_ptr<System> StartEtcd();
 std::unique_ptr<System> StartZooKeeper();

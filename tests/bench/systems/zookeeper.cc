@@ -14,7 +14,7 @@ namespace {
 
 using Session = std::unique_ptr<zhandle_t, decltype(&zookeeper_close)>;
 
-// A closed loop of setData. Answers come on the threads of the sessions, which send the next.
+// A closed loop of setData calls. Each session's thread receives a response and sends the next.
 class SetLoop {
  public:
   explicit SetLoop(const LoadOptions& options) : tally_(options), open_(options.in_flight) {}
@@ -64,7 +64,7 @@ class SetLoop {
   uint64_t next_ = 0;
 };
 
-// Debian's package, with its defaults.
+// Runs ZooKeeper from Debian's package, with its default settings.
 class ZooKeeper : public System {
  public:
   ZooKeeper() : directory_("kvorum-bench-zookeeper"), ports_(testing::FreePorts(9)) {
@@ -74,7 +74,7 @@ class ZooKeeper : public System {
     }
     FindLeader();
     CreateNodes();
-    // Until the Java machines have compiled what is measured.
+    // Warm up until the JVMs have compiled the measured code.
     Set({.in_flight = 64, .duration = std::chrono::seconds(15)});
   }
 
@@ -121,7 +121,7 @@ class ZooKeeper : public System {
     return {zookeeper_init(leader.c_str(), nullptr, 30'000, nullptr, nullptr, 0), &zookeeper_close};
   }
 
-  // A session's requests are carried out in order: to wait for some is to wait for all.
+  // A session executes requests in order, so waiting for one also waits for all earlier ones.
   void CreateNodes() const {
     const Session session = Connect();
     const auto create = [&](const std::string& path) {
