@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Holds a small broker of client/examples, in whatever language, to what its README says of all of them.
+"""Checks that an example broker from client/examples, in any language, behaves as their README describes.
 
 Usage: broker_test.py BIN_DIR COMMAND...     the broker's flags are appended to COMMAND
 """
@@ -15,7 +15,7 @@ from quorum import Quorum, eventually
 BIN, COMMAND = Path(sys.argv[1]), sys.argv[2:]
 REGISTERED = r"^registered broker 1 with epoch (\d+)$"
 APPLIED = r"^applied (\d+) epoch \d+: (\d+) entries$"
-# No session runs out here: a broker is fenced, or replaced, because it said so.
+# Sessions never expire in this test, so a broker is fenced or replaced only at its own request.
 FLAGS = ["--broker-session-timeout-ms", "600000"]
 
 
@@ -37,7 +37,7 @@ class BrokerTest(unittest.TestCase):
         return epoch
 
     def write(self, entry_count, *words, stdin=""):
-        """The write waits for the broker, which has `entry_count` entries at its position."""
+        """Runs a write that waits for the broker, and expects the broker to have `entry_count` entries."""
         answer = self.quorum.ctl(*words, "--wait", "applied", stdin=stdin)["header"]["propagation"]
         self.assertEqual([each["state"] for each in answer["brokers"]], ["STATE_APPLIED"], self.broker)
         count = self.broker.expect(rf"^applied {answer['position']['offset']} epoch \d+: (\d+) entries$")

@@ -1,4 +1,7 @@
-"""The Python client of this clone, and what its tests share. They take BIN_DIR, then unittest's arguments."""
+"""Imports the Python client from this clone and provides shared test helpers.
+
+The tests take BIN_DIR, followed by unittest's arguments.
+"""
 import os
 import sys
 from pathlib import Path

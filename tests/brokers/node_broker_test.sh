@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Runs broker_test.py on the broker in Node.js. WORK_DIR keeps its packages, so that npm's registry is
-# needed the first time only; without them the test is skipped (77).
+# Runs broker_test.py on the Node.js broker. WORK_DIR caches its packages, so the npm registry is
+# needed on the first run only. Without the packages the test is skipped (77).
 # Usage: node_broker_test.sh BIN_DIR WORK_DIR
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)

@@ -22,7 +22,7 @@ def read(path):
 
 
 def rows_under(page, heading):
-    """(name, the other cells) for each name in the first column of that section's table."""
+    """Returns (name, other cells) for each name in the first column of the section's table."""
     section = read(page).split(f"# {heading}\n")[1].split("\n#")[0]
     for line in re.findall(r"^\| (`.*) \|$", section, re.MULTILINE):
         names, *cells = line.split(" | ")

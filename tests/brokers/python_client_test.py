@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Calls of the Python client to real controllers."""
+"""Tests the Python client's calls against real controllers."""
 import asyncio
 import os
 import re
@@ -15,7 +15,7 @@ from quorum import PATIENCE_S, TOP, Quorum, eventually
 
 
 def create(key):
-    """Is refused if it is carried out twice."""
+    """Builds a write that is rejected if it is applied twice."""
     return v1.PutEntryRequest(key=key, expected_version=0)
 
 

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""The Python client's copy of the metadata and its broker, with a real controller."""
+"""Tests the Python client's metadata cache and broker against a real controller."""
 import asyncio
 import contextlib
 import unittest
@@ -26,7 +26,7 @@ class MetadataTest(unittest.TestCase):
         self.client = self.enterContext(kvorum.Client(self.quorum.endpoints, timeout=PATIENCE_S))
 
     def ctl(self, command):
-        """Returns a position behind the command."""
+        """Runs the command and returns a log position after its writes."""
         self.quorum.ctl(*command.split(), stdin="a password")
         return self.client.list_brokers(v1.ListBrokersRequest()).header.applied
 

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Installs the Python client with pip and no network, and uses it where neither its sources nor protoc are.
+"""Installs the Python client with pip offline, and uses it without its sources or protoc.
 
 Usage: python_package_test.py BIN_DIR
 """
@@ -13,7 +13,7 @@ from quorum import TOP, Quorum, run
 
 BIN = Path(sys.argv.pop(1))
 EXAMPLES = re.findall(r"```python\n(.*?)```", (TOP / "client/python/README.md").read_text(encoding="utf-8"), re.DOTALL)
-# mypy --strict complains of a `type: ignore` that is not needed.
+# mypy --strict reports every unnecessary `type: ignore`.
 MISTAKES = """
 import kvorum
 from kvorum import v1

@@ -1,5 +1,6 @@
 #!/usr/bin/python3
-"""The Python client with a gRPC server that follows a script: what no real controller does on demand."""
+"""Tests the Python client against a scripted gRPC server, for responses that a real controller cannot give on demand.
+"""
 import threading
 import time
 import unittest
@@ -14,8 +15,10 @@ REUSED = (grpc.StatusCode.INVALID_ARGUMENT, "REQUEST_ID_REUSED")
 
 
 class Script(grpc.GenericRpcHandler):
-    """Each call of a method gets the next of its answers, and the last one again. A list is a stream that then
-    falls silent."""
+    """Responds to each call of a method with its next answer, and repeats the last answer.
+
+    A list is sent as a stream that stays open after its last message.
+    """
 
     def __init__(self, answers):
         self.answers, self.requests = answers, {name: [] for name in answers}
@@ -77,7 +80,7 @@ class ScriptedTest(unittest.TestCase):
         return [kind.FromString(request) for request in self.script.requests[name]]
 
     def follow(self, *streams):
-        """The offset and the keys after each of the first two steps."""
+        """Returns the offset and the keys after each of the first two steps."""
         with kvorum.Watch(self.connect(Subscribe=streams)) as watch:
             return [(next(watch).position.offset, "".join(watch.snapshot().entries)) for _ in range(2)]
 

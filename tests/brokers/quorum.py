@@ -34,7 +34,7 @@ def run(*command: str | Path, **options: Any) -> str:
 
 
 class Process:
-    """Keeps the lines of stdout and stderr."""
+    """A child process whose stdout and stderr lines are recorded."""
 
     def __init__(self, *command: str | Path) -> None:
         self.popen = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE,
@@ -70,7 +70,7 @@ class Process:
 
 
 class Quorum(contextlib.ExitStack):
-    """Controllers 1 to `size` while the `with` lasts, with TLS and ACLs if `secure`."""
+    """Runs controllers 1 to `size` inside a `with` block, with TLS and ACLs if `secure`."""
 
     def __init__(self, bin_dir: Path, size: int = 3, secure: bool = False, flags: Sequence[str] = ()) -> None:
         super().__init__()
@@ -110,7 +110,7 @@ class Quorum(contextlib.ExitStack):
         self.ctl("cluster", "init", *flags)
 
     def restore(self, backup: Path) -> None:
-        """Loses every disk and begins anew from `backup`, at the same addresses."""
+        """Wipes every data directory and restores the cluster from `backup` at the same addresses."""
         for process in self.nodes.values():
             process.kill()
         self._found("--from-backup", backup)
