@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Installs the Debian packages in a container that boots systemd. The controller must start by its unit, and
-# the timer must save a backup that has what was written.
+# Installs the Debian packages in a container that boots systemd. The controller's unit must start,
+# and the timer must save a backup that contains the test's writes.
 # Usage: backup_timer_test.sh PACKAGES_DIR     as deploy/packages.sh fills it
 set -euo pipefail
 packages=${1:?usage: backup_timer_test.sh PACKAGES_DIR}
@@ -37,8 +37,8 @@ inside systemctl start kvorum || fail "the controller does not start"
 inside kvorumctl --timeout 1m cluster init
 inside kvorumctl --timeout 1m entry put greeting hello
 
-# The timer is made to think that it last ran a day ago, so it catches up at once; only its random delay
-# is taken away.
+# Backdate the timer's last run by a day, so that it fires at once. Only its random delay is
+# removed.
 inside sh -ec 'mkdir -p /var/lib/systemd/timers /etc/systemd/system/kvorum-backup.timer.d
     touch -d yesterday /var/lib/systemd/timers/stamp-kvorum-backup.timer
     printf "[Timer]\nRandomizedDelaySec=0\n" >/etc/systemd/system/kvorum-backup.timer.d/now.conf'

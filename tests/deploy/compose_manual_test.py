@@ -2,10 +2,10 @@
 """Runs the runbooks of docs/operations/docker.md on deploy/compose.yaml while the host keeps writing.
 
 Usage: compose_manual_test.py BIN_DIR OLDER_COMMIT OLDER_BIN_DIR
-The cluster begins on an older release, whose kvorumd and kvorumctl are in OLDER_BIN_DIR. It is upgraded, loses its
-leader and a volume, goes back, is upgraded again, and loses two and then all volumes. After each step no acknowledged
-write may be missing. It replaces the images kvorum:latest and kvorum-demo:latest.
-Needs root, podman, and docker with its compose plugin (no Docker engine); else it exits with 77.
+The cluster starts on an older release, whose kvorumd and kvorumctl are in OLDER_BIN_DIR. It is upgraded, loses its
+leader and a volume, is rolled back, is upgraded again, and loses two and then all volumes. After each step, every
+acknowledged write must be present. The test replaces the images kvorum:latest and kvorum-demo:latest.
+It needs root, Podman, and docker with its compose plugin (but no Docker engine), and exits with 77 without them.
 """
 import ctypes
 import os
@@ -35,7 +35,7 @@ def build_images(programs: Path, commit: str, older_programs: Path, context: Pat
     flags = os.environ.get("KVORUM_BUILD_FLAGS", "").split()
     run("deploy/image.sh", programs, LIBRARY + NEWER)
     run("deploy/image.sh", programs, LIBRARY + "kvorum-demo", "--target", "demo")
-    # The older image by its own Dockerfile, with the programs in place of the stage that compiles them.
+    # Build the older image from its own Dockerfile, with prebuilt programs replacing the compile stage.
     context.mkdir()
     run("sh", "-c", 'git archive "$0" deploy | tar -xC "$1"', commit, context)
     run("install", "-s", "-t", context, older_programs / "kvorumd", older_programs / "kvorumctl")
@@ -46,14 +46,14 @@ def build_images(programs: Path, commit: str, older_programs: Path, context: Pat
 
 
 def enter_network() -> None:
-    """The ports of compose.yaml are fixed, so the engine and its clients get a loopback of their own."""
+    """Isolates the engine and its clients in a network namespace, because compose.yaml uses fixed ports."""
     if ctypes.CDLL(None, use_errno=True).unshare(CLONE_NEWNET) != 0:
         sys.exit(f"no network namespace: {os.strerror(ctypes.get_errno())}")
     run("ip", "link", "set", "lo", "up")
 
 
 class Operator:
-    """A terminal in which the manual is typed, and the mishaps that it is typed for."""
+    """Runs the runbooks in a shell, and causes the failures that they repair."""
 
     def __init__(self, programs: Path, home: Path, engine: str) -> None:
         (home / "deploy").symlink_to(typed_manual.TOP / "deploy")
@@ -87,7 +87,7 @@ class Operator:
         typed_manual.wait_until(lambda: self.ask("kvorumctl broker list").count(" active ") == 3, "brokers serve")
 
     def begin(self, commit: str) -> None:
-        """As the older release's compose.yaml has it."""
+        """Starts the cluster as the older release's compose.yaml describes."""
         self.type(f"docker tag {OLDER} kvorum:latest")
         voters = re.search(r"1@controller-1\S+", run("git", "show", f"{commit}:deploy/compose.yaml"))
         for node in NODES:

@@ -1,9 +1,10 @@
 #!/usr/bin/python3
-"""deploy/compose.yaml as it stands: one cluster of three, and this machine writes whoever leads.
+"""Checks that deploy/compose.yaml forms a cluster of three, and that the host can write whichever node leads.
 
 Usage: compose_test.py BIN_DIR [--containers]
-With --containers by podman-compose or docker compose, whose images are there (deploy/image.sh). Else each service
-runs in a network of its own, by the image's entry point: that needs root and no engine. Exits with 77 if it cannot.
+With --containers, it uses podman-compose or docker compose and the images built by deploy/image.sh. Otherwise it runs
+the image's entry point for each service in a separate network namespace, which needs root but no engine.
+Exits with 77 if a prerequisite is missing.
 """
 import json
 import os
@@ -22,7 +23,7 @@ ROOT = Path(__file__).resolve().parents[2]
 FILE = ROOT / "deploy/compose.yaml"
 SKIPPED = 77
 BRIDGE = "services"
-# In its own mounts: the names of the services hold for them alone.
+# A private mount namespace makes the service names resolve only inside the services.
 ENTER = 'mount --bind "$1" /etc/hosts && hostname "$2" && shift 2 && exec "$@"'
 
 
@@ -60,7 +61,7 @@ class Containers:
 
 
 class Networks:
-    """Every service in a network namespace of its own, on a bridge of this process's."""
+    """Runs each service in its own network namespace, attached to a bridge in this process's namespace."""
 
     def __init__(self, programs: Path, work: Path) -> None:
         self.services = yaml.safe_load(FILE.read_text(encoding="utf-8"))["services"]
@@ -124,7 +125,7 @@ def ip(arguments: str) -> None:
 
 
 def enter_network() -> None:
-    """Runs this again where it may make networks that end with it."""
+    """Re-executes this script in a namespace where it can create networks that are removed when it exits."""
     if "--inside" in sys.argv:
         subprocess.run(["mount", "-t", "tmpfs", "tmpfs", "/run"], check=True)  # where `ip netns` keeps them
         return
@@ -134,7 +135,7 @@ def enter_network() -> None:
 
 
 def try_out(engine: Engine, kvorumctl: Path) -> None:
-    # As the head of the file says.
+    # Follow the instructions in the file's header comment.
     head = FILE.read_text(encoding="utf-8")
     [endpoints] = re.findall(r"^# +export KVORUM_ENDPOINTS=(.*)$", head, re.MULTILINE)
 
@@ -143,7 +144,7 @@ def try_out(engine: Engine, kvorumctl: Path) -> None:
         return subprocess.check_output([kvorumctl, "--endpoints", endpoints, "--timeout", "30s", *arguments],
                                        text=True)
 
-    # Nothing that starts by itself makes a cluster; some engines start all there is, whatever its profile.
+    # No service may bootstrap a cluster, because some engines start all services regardless of their profiles.
     for service, settings in yaml.safe_load(head)["services"].items():
         assert "init" not in settings.get("command", []), service
     engine.up()

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# The image's entry point without an image: what it runs, with which settings.
+# Checks the command and settings that the image's entry point runs, without building an image.
 set -euo pipefail
 entrypoint=$(cd "$(dirname "$0")/../.." && pwd)/deploy/container-entrypoint.sh
 work=$(mktemp -d)
@@ -17,7 +17,8 @@ test "$1" = --fqdn && echo "$POD"
 SH
 chmod +x "$work"/*
 
-# expect NAME=VALUE,… ARGUMENTS LINE …: run with these variables, it prints these lines among others.
+# expect NAME=VALUE,… ARGUMENTS LINE …: runs it with these variables and checks that it prints each
+# LINE.
 expect() {
     local output variables arguments line
     IFS=, read -ra variables <<<"$1"

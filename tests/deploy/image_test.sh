@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Makes the image and holds it to what is said of it: small, healthy, and reached from outside.
+# Builds the image and checks that it is small, healthy and reachable from outside.
 # Usage: image_test.sh BIN_DIR
 set -euo pipefail
 bin=$(cd "$1" && pwd)
@@ -21,7 +21,7 @@ fi
 deploy/image.sh "$bin" kvorum
 deploy/image.sh "$bin" kvorum-demo --target demo
 
-# Debian's part is larger where somebody has made it with debootstrap.
+# Subtract the base image, because it is larger if it was built with debootstrap.
 "$engine" image inspect "$debian" >/dev/null 2>&1 || "$engine" pull -q "$debian"
 mb() { echo $(($("$engine" image inspect --format '{{.Size}}' "$1") / 1000000)); }
 echo "the image has $(mb kvorum) MB, $(mb "$debian") of them Debian's"

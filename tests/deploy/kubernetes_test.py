@@ -32,7 +32,7 @@ def skip(why: str) -> None:
 
 
 def install_types(work: Path) -> None:
-    """Does nothing the second time."""
+    """Installs the npm types, unless they are already installed."""
     wanted = {"private": True, "dependencies": TYPES}
     package = work / "package.json"
     if package.exists() and json.loads(package.read_text(encoding="utf-8")) == wanted:
@@ -79,7 +79,7 @@ def without_nulls(value: Any) -> Any:
 
 
 def as_typescript(manifests: list[Manifest]) -> str:
-    """Each manifest as a constant of its kind's type, on a line of its own."""
+    """Returns TypeScript that declares each manifest on its own line, as a constant of its kind's type."""
     lines = []
     for number, manifest in enumerate(manifests):
         module, name = type_of(manifest)
@@ -89,7 +89,7 @@ def as_typescript(manifests: list[Manifest]) -> str:
 
 
 def complaints(manifests: list[Manifest], work: Path) -> str:
-    """What the types say against them; the first number is that of the manifest, from one."""
+    """Returns the type errors. The first number in each is the manifest's index, starting at 1."""
     (work / "manifests.ts").write_text(as_typescript(manifests), encoding="utf-8")
     done = subprocess.run(["node_modules/.bin/tsc", "--noEmit", "--strict", "--skipLibCheck", "--target", "es2022",
                            "--module", "nodenext", "manifests.ts"],

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# The Debian packages of a build folder: who has which file, and what lintian says.
+# Checks the contents of a build directory's Debian packages, and runs lintian on them.
 # Usage: packages_test.sh BUILD_DIR
 set -euo pipefail
 work=$(mktemp -d)
@@ -37,6 +37,6 @@ if ! command -v lintian >/dev/null; then
     echo "skipped: lintian is not installed; all else is well"
     exit 77
 fi
-# As root it drops to a user who must be able to read them.
+# When run as root, lintian switches to another user, who must be able to read the packages.
 chmod 755 "$work"
 lintian --fail-on error,warning --tag-display-limit 0 "$work"/*.deb

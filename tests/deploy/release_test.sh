@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# deploy/release.sh makes releases of clean checkouts of their tag, and of nothing else.
+# Checks that deploy/release.sh builds a release only from a clean checkout of its tag.
 set -euo pipefail
 source=$(cd "$(dirname "$0")/../.." && pwd)
 work=$(mktemp -d)
@@ -12,7 +12,7 @@ cp "$source/deploy/release.sh" "$work/deploy"
 cd "$work"
 version=$(sed -n 's/^project(kvorum VERSION \([0-9.]*\) .*/\1/p' CMakeLists.txt)
 
-# refuses TEXT: it ends with an error that says so, and has made nothing.
+# refuses TEXT: checks that the script fails with an error containing TEXT and creates nothing.
 refuses() {
     local output
     if output=$(deploy/release.sh --without-image 2>&1) || [[ $output != *"$1"* || -e build ]]; then

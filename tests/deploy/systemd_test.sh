@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# The systemd units: whether systemd knows each directive, and how little the daemon may do.
+# Checks that systemd accepts every directive of the units, and that the daemon is tightly
+# sandboxed.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 
@@ -16,7 +17,7 @@ if ! command -v systemd-analyze >/dev/null; then
     echo "skipped: systemd-analyze is not installed"
     exit 77
 fi
-# It complains of programs that are not installed: here there is another one in their place.
+# systemd-analyze reports programs that are not installed, so substitute one that exists.
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 cp deploy/systemd/*.{service,timer} "$work"
@@ -26,5 +27,5 @@ if [[ -n $complaints ]]; then
     echo "$complaints"
     exit 1
 fi
-# From 0 to 10, in tenths; a service without any of this has 96.
+# The exposure score ranges from 0 to 100. A service without sandboxing scores 96.
 systemd-analyze security --offline=true --threshold=15 "$work/kvorum.service" | tail -n 1
