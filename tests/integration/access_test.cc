@@ -1,5 +1,5 @@
-// Every method, called by every kind of caller, over real connections. The table is written by
-// hand: who changes a rule of the schema (docs/reference/permissions.md) decides it here once more.
+// Calls every method as every kind of caller, over real connections. The table is written by hand,
+// so that a change to a rule of the schema (docs/reference/permissions.md) must be confirmed here.
 
 #include <fmt/format.h>
 #include <gtest/gtest.h>
@@ -21,7 +21,7 @@ namespace {
 
 namespace pb = google::protobuf;
 
-// By the common names of their certificates.
+// Callers are identified by the common names of their certificates.
 const std::vector<std::string> kCallers = {"admin", "broker-1", "broker-2", "alice",
                                            "controller-1"};
 const std::set<std::string> kEverybody(kCallers.begin(), kCallers.end());
@@ -101,9 +101,9 @@ const std::map<std::string, Row> kAccessTable = {
     {"TopicService/ListTopics", {"", kEverybody}},
 };
 
-// The methods of all services but those between controllers, and the stream, which others test.
+// Returns all methods except those between controllers and the stream, which are tested elsewhere.
 std::set<std::string> MethodsForClients() {
-  // The schema's list brings in a service that the table does not know yet.
+  // The schema's list also covers services that are still missing from the table.
 #define KVORUM_METHOD_NAME(service, method, message) #service "/" #method,
   std::set<std::string> methods = {KVORUM_CLIENT_METHODS(KVORUM_METHOD_NAME)};
 #undef KVORUM_METHOD_NAME
@@ -132,7 +132,7 @@ class AccessTest : public ::testing::Test {
   std::shared_ptr<grpc::Channel> ConnectAs(const std::string& name, const std::string& endpoint) {
     return MakeRawChannel(endpoint, ChannelCredentialsOf(cluster_.authority().Give(name)));
   }
-  // Whether the call as a whole, or an item of it, was refused for lack of a right.
+  // Returns whether the call, or one of its items, was rejected for lack of permission.
   static bool IsRefused(const std::string& method, const RawAnswer& answer) {
     if (!answer.status.ok()) {
       return answer.status.error_code() == grpc::StatusCode::PERMISSION_DENIED;
@@ -187,7 +187,7 @@ TEST_F(AccessTest, ABlockedPrincipalCanCallNoMethod) {
   }
 }
 
-// A stolen broker's certificate does not open the log, and no controller speaks for another.
+// A stolen broker certificate cannot access the log, and controllers cannot impersonate each other.
 TEST_F(AccessTest, ControllersTalkToControllersAlone) {
   const pb::ServiceDescriptor& raft =
       *pb::DescriptorPool::generated_pool()->FindServiceByName("kvorum.v1.RaftService");

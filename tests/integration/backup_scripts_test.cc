@@ -25,7 +25,7 @@ using ::testing::HasSubstr;
 
 class BackupScriptsTest : public RestoreFixture {};
 
-// What `deploy/NAME` does, with the programs of this build.
+// Runs `deploy/NAME` with the programs of this build.
 CommandResult RunScript(const std::string& name, const std::vector<std::string>& args,
                         const std::vector<std::string>& environment = {}) {
   std::vector<std::string> command = {"env"};
@@ -37,8 +37,8 @@ CommandResult RunScript(const std::string& name, const std::vector<std::string>&
   return RunCommand(command);
 }
 
-// How much the drill's backup holds: of each kind, by the environment; a run with 100,000 is among
-// the slow tests.
+// Returns the number of entities of each kind in the drill's backup. A slow test sets
+// KVORUM_DRILL_SIZE to 100,000.
 int DrillSize() {
   const char* text = std::getenv("KVORUM_DRILL_SIZE");
   return text == nullptr ? 2'000 : std::stoi(text);
@@ -113,7 +113,7 @@ TEST_F(BackupScriptsTest, OldBackupsGoWhileTheClockMovesOn) {
   ASSERT_TRUE(cluster.MakeClient()->PutEntry(MakePut("k", "v")).ok());
   const std::string backups = directory_.path() + "/backups";
   const std::string step = directory_.path() + "/step";
-  // Runs the script at an hour of the test's own time, which begins on 1 March 2030 at noon.
+  // Runs the script at a simulated time, `hour` hours after noon on 1 March 2030.
   const auto run = [&](int hour, const std::string& endpoints) {
     const int64_t begin = 1'898'596'800;
     std::ofstream(step) << begin + int64_t{3600} * hour - std::time(nullptr);
@@ -126,7 +126,7 @@ TEST_F(BackupScriptsTest, OldBackupsGoWhileTheClockMovesOn) {
   ASSERT_EQ(first.exit_code, 0) << first.output;
   ASSERT_EQ(FilesIn(backups).size(), 1U);
   EXPECT_THAT(*FilesIn(backups).begin(), HasSubstr("kvorum-2030-03-01T12-00-0"));
-  // What runs every eight hours would have left by the 21st.
+  // Create the backups that a run every eight hours would have left by the 21st.
   std::filesystem::remove_all(backups);
   std::filesystem::create_directory(backups);
   for (int day = 1; day <= 20; ++day) {

@@ -1,4 +1,4 @@
-// What somebody gets who is to find a fault from afar.
+// Tests the support bundle, which is used to diagnose a cluster remotely.
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -15,7 +15,7 @@ namespace {
 using ::testing::HasSubstr;
 using ::testing::Not;
 
-// Without a leader each question takes all of `timeout`.
+// Without a leader, each request takes the full `timeout`.
 CommandResult MakeBundle(const Cluster& cluster, const std::string& file,
                          const std::string& timeout = "10s") {
   return RunCommand({Cluster::BinaryPath("kvorumctl"), "--endpoints", cluster.endpoints(),

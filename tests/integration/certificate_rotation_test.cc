@@ -1,4 +1,4 @@
-// Certificates and their CA are replaced while everybody works, and nobody notices.
+// Replaces certificates and their CA under load, without disrupting clients.
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -16,7 +16,7 @@ namespace {
 
 using ::testing::IsEmpty;
 
-// Connections are replaced all the time, so that new certificates are used at once.
+// Returns options that replace connections often, so that new certificates are used at once.
 ClusterOptions RestlessOptions() {
   ClusterOptions options = QuietOptions();
   options.is_secure = true;
@@ -35,7 +35,7 @@ int CountOf(std::string_view text, std::string_view part) {
 
 class CertificateRotationTest : public ::testing::Test {
  protected:
-  // Runs `replace` on the folders of all, and waits until each controller uses what is there.
+  // Runs `replace` on every identity directory, and waits until each controller uses the new files.
   template <typename Replace>
   void ReplaceAll(const Replace& replace) {
     ++replaced_;
@@ -97,7 +97,7 @@ TEST_F(CertificateRotationTest, NobodyNoticesNewCertificatesNorANewCa) {
   EXPECT_GT(broker.watcher().stream_count, 1);
   ExpectHolds(ListAll(*cluster_.MakeClient()), writes, "w/");
 
-  // Also between controllers, whose connections stay as they were until then.
+  // Restart a follower, because connections between controllers are not replaced otherwise.
   const int follower = (leader + 2) % cluster_.size();
   cluster_.Kill(follower);
   cluster_.Start(follower);

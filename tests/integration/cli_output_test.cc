@@ -1,4 +1,4 @@
-// What the programs print, where shells, pipes, disks and terminals take part.
+// Tests the programs' output with shells, pipes, disks and terminals.
 
 #include <fmt/format.h>
 #include <gmock/gmock.h>
@@ -96,7 +96,7 @@ TEST_F(CliOutputTest, ADumpShowsTextAsText) {
   EXPECT_THAT(log, HasSubstr(R"(value: "\302\233\377")"));
 }
 
-// `argv` on a terminal of its own, where somebody types `answer` when asked.
+// Runs `argv` on its own terminal, and types `answer` at the prompt.
 CommandResult RunOnTerminal(std::vector<std::string> argv, const std::string& answer) {
   int terminal = -1;
   const pid_t pid = forkpty(&terminal, nullptr, nullptr, nullptr);

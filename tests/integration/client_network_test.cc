@@ -1,4 +1,4 @@
-// The client library where clocks are set and names hold in other networks only.
+// Tests the client library with clock changes and with names that resolve only in other networks.
 
 #include <gtest/gtest.h>
 #include <signal.h>
@@ -25,7 +25,7 @@ TEST(ClientClockTest, ABrokerWhoseClockIsSetBackAnHourLeavesALeaderThatHangs) {
   std::ofstream(step) << "-3600\n";
   cluster.process(frozen).Signal(SIGSTOP);
   const auto client = cluster.MakeClient();
-  // Before the next leader would fence the broker, which it has not heard of.
+  // The wait ends before the next leader would fence the broker for its missing heartbeats.
   const auto put = client->PutEntry(WaitingPut("key", seconds(8)));
   cluster.process(frozen).Signal(SIGCONT);
   ASSERT_TRUE(put.ok()) << put.error().message;

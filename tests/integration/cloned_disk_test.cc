@@ -1,4 +1,4 @@
-// A data directory is copied, and both run; or an earlier copy is put back in its place.
+// Tests a data directory that runs alongside its copy, or is replaced by an earlier copy.
 
 #include <fmt/format.h>
 #include <gtest/gtest.h>
@@ -11,7 +11,7 @@
 namespace kvorum::testing {
 namespace {
 
-// A clone of `original`, which is started again before it.
+// Stops, clones and restarts `original`. Returns the index of the clone.
 int StartClone(Cluster& cluster, int original) {
   EXPECT_EQ(cluster.Stop(original), 0);
   const int clone = cluster.AddClone(original);
@@ -19,7 +19,8 @@ int StartClone(Cluster& cluster, int original) {
   return clone;
 }
 
-// Whom `from` has not reached at its address yet may be a clone for it, whose word proves nothing.
+// Returns whether `from` has reached `to` at its address. Until then, `from` does not trust
+// messages from `to`, because they could come from a clone.
 bool IsReached(const Cluster& cluster, int from, int to) {
   const std::string log = cluster.ReadLog(from);
   const size_t failure = log.rfind(fmt::format("peer={} does not answer", to + 1));

@@ -1,5 +1,5 @@
-// Many connections, and many calls on one: what is too much is refused at once, and nobody else
-// notices.
+// Tests many connections, and many calls on one connection. Excess load is rejected at once, and
+// other clients are unaffected.
 
 #include <arpa/inet.h>
 #include <fmt/format.h>
@@ -23,7 +23,7 @@
 namespace kvorum::testing {
 namespace {
 
-// TCP connections to 127.0.0.1 that never say a word.
+// TCP connections to 127.0.0.1 that never send data.
 class SilentConnections {
  public:
   SilentConnections(const std::string& endpoint, int count) {
@@ -45,7 +45,7 @@ class SilentConnections {
   SilentConnections(const SilentConnections&) = delete;
   SilentConnections& operator=(const SilentConnections&) = delete;
 
-  // How many of them the other side has closed.
+  // Returns the number of connections that the server has closed.
   int closed() const {
     int count = 0;
     char byte = 0;
@@ -59,7 +59,7 @@ class SilentConnections {
   std::vector<int> fds_;
 };
 
-// Subscriptions that are all open on one connection, with what else is asked on it.
+// A single connection that carries many open subscriptions and other calls.
 class CrowdedConnection {
  public:
   explicit CrowdedConnection(const std::string& endpoint)
@@ -72,7 +72,7 @@ class CrowdedConnection {
     }
   }
 
-  // How a further subscription began: OK once its first message is there.
+  // Opens another subscription. Returns OK once its first message arrives.
   grpc::Status Subscribe() {
     Subscription& added = *subscriptions_.emplace_back(std::make_unique<Subscription>());
     added.context.set_deadline(give_up_);
@@ -93,7 +93,7 @@ class CrowdedConnection {
     std::unique_ptr<grpc::ClientReader<v1::SubscribeResponse>> stream;
   };
 
-  // The same for all: none may end to make room for another.
+  // All calls share one deadline, so that none expires early and frees a slot for another.
   const std::chrono::system_clock::time_point give_up_ =
       std::chrono::system_clock::now() + kPatience;
   std::shared_ptr<grpc::Channel> channel_;
@@ -113,9 +113,9 @@ class ConnectionsTest : public ::testing::Test {
     ASSERT_GE(leader_, 0);
     epoch_ = cluster_->Describe(leader_)->header().leader_epoch();
   }
-  // Who connects to the leader now can write, and it is the one of before.
+  // Checks that the leader has not changed and that a new client can write to it.
   void ExpectUnmoved() {
-    // Another process: the clients of one share their connections.
+    // Use another process, because clients in one process share their connections.
     const CommandResult put = RunCommand({Cluster::BinaryPath("kvorumctl"), "--endpoints",
                                           cluster_->endpoint(leader_), "entry", "put", "k", "2"});
     EXPECT_EQ(put.exit_code, 0) << put.output;
@@ -140,7 +140,7 @@ TEST_F(ConnectionsTest, MoreThanThereAreDescriptorsDoNotCostTheLeadershipNorTheL
     const SilentConnections flood(cluster_->endpoint(leader_), 300);
     EXPECT_TRUE(Eventually([&] { return flood.closed() > 100; }));
     EXPECT_TRUE(client->PutEntry(MakePut("k", "1")).ok());
-    // The others still come through, also one that has to connect anew.
+    // Other controllers still get through, even one that has to reconnect.
     const int follower = (leader_ + 1) % cluster_->size();
     cluster_->Kill(follower);
     cluster_->Start(follower);

@@ -1,4 +1,4 @@
-// Controllers whose disks somebody else has filled: each has a small one of its own.
+// Tests controllers whose disks are filled by other files. Each has its own small file system.
 
 #include <fmt/format.h>
 #include <gmock/gmock.h>
@@ -30,12 +30,12 @@ class FullDiskTest : public ::testing::Test {
     cluster_ = std::make_unique<Cluster>(options);
     cluster_->StartAll();
     ASSERT_GE(cluster_->WaitForLeader(), 0);
-    // Two controllers elect a leader while the third may still be starting, which needs room.
+    // Two controllers can elect a leader while the third is still starting, which needs free space.
     ASSERT_TRUE(AwaitConvergence(*cluster_).has_value());
     client_ = cluster_->MakeClient();
   }
 
-  // Under another key each time: the same value once more makes nothing larger.
+  // Uses a new key each time, because rewriting the same value does not grow the metadata.
   bool IsGrowthRefused() {
     const auto put = client_->PutEntry(MakePut(fmt::format("grown/{}", ++puts_), "value"));
     return !put.ok() && put.error().reason == v1::DISK_SPACE_LOW;

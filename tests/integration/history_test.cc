@@ -1,5 +1,5 @@
-// `kvorumctl history` on a real cluster without TLS, where nobody is known: what was written, when
-// and why.
+// Tests that `kvorumctl history` shows each write with its time and reason, on a real cluster
+// without TLS, where callers are anonymous.
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 #include <gmock/gmock.h>

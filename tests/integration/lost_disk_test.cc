@@ -1,4 +1,4 @@
-// A disk is lost, and an empty one comes in its place under the same identity.
+// Tests a lost disk that is replaced by an empty one with the same identity.
 
 #include <fmt/format.h>
 #include <gmock/gmock.h>
@@ -49,8 +49,7 @@ TEST_F(LostDiskTest, WhoForgotNeitherVotesNorCountsAndSaysSo) {
   cluster_.Kill(2);
   cluster_.Kill(0);
 
-  // The second never had the write, and the third one's disk is lost: together they know nothing
-  // of it.
+  // The second controller never had the write and the third loses its disk, so neither has it.
   cluster_.FormatAlike(2);
   cluster_.Start(1);
   cluster_.Start(2);
@@ -68,7 +67,7 @@ TEST_F(LostDiskTest, WhoForgotNeitherVotesNorCountsAndSaysSo) {
   EXPECT_THAT(shown.output, HasSubstr("data lost"));
   EXPECT_THAT(shown.output, HasSubstr("replace-disk --node-id 3"));
 
-  // Who remembers comes back.
+  // Restart the controller that has the write.
   cluster_.Start(0);
   ASSERT_GE(cluster_.WaitForLeader(), 0);
   EXPECT_EQ(ListAll(*cluster_.MakeClient()), (Entries{{"precious", "1"}}));
@@ -78,7 +77,7 @@ TEST_F(LostDiskTest, WhoForgotNeitherVotesNorCountsAndSaysSo) {
     return seen.has_value() && seen->voters(2).disk() == v1::DISK_STATE_FORGOTTEN;
   })) << "the others show it";
 
-  // It does not get better by itself.
+  // A restart does not clear the data-lost state.
   cluster_.Kill(2);
   cluster_.Start(2);
   ASSERT_TRUE(AwaitBirth(2, v1::BIRTH_STATE_FORGOTTEN)) << cluster_.ReadLog(2);
@@ -95,7 +94,7 @@ TEST_F(LostDiskTest, TwoOfThreeBeginAndTheThirdIsBornLater) {
   cluster_.Start(2);
   ASSERT_TRUE(AwaitConvergence(cluster_).has_value()) << cluster_.ReadLog(2);
 
-  // From now on its place is taken, whoever of the others is asked.
+  // Both other controllers have now recorded the claim, so either one detects the wiped disk.
   cluster_.Kill(2);
   cluster_.Kill(0);
   cluster_.FormatAlike(2);

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# What people use on and between machines, for those that machines.py makes: called ssh, sudo, systemctl,
-# journalctl or apt-get, it does what such a machine would.
+# Emulates ssh, sudo, systemctl, journalctl and apt-get for the machines of machines.py. The name
+# that the script is called by selects the tool.
 set -eu
 tool=${0##*/}
 tools=$(dirname "$(readlink -f "$0")")
@@ -10,7 +10,7 @@ fail() {
     exit 1
 }
 
-# Takes whatever is typed next for the command's input, as the real one does, but with -n.
+# Like the real ssh, passes standard input to the command unless -n is given.
 run_ssh() {
     local input=cat
     if [[ $1 == -n ]]; then
@@ -33,7 +33,7 @@ run_sudo() {
     exec "$@"
 }
 
-# Of the unit's file.
+# Prints a setting from the unit file.
 setting() { sed -n "s/^$1=//p" "/etc/systemd/system/$unit.service"; }
 
 is_running() { [[ -e /run/$unit.pid && ! -e /run/$unit.code ]]; }
@@ -70,7 +70,7 @@ stop_unit() {
     done
 }
 
-# The parent of a service: notes how it ended.
+# Runs as the parent of a service, and records how it exited.
 watch_unit() {
     "$@" &
     echo $! >"/run/$unit.pid"
@@ -106,7 +106,7 @@ run_journalctl() {
     tail -n "$4" "/run/$2.log"
 }
 
-# Replaces nothing: the tested programs are the only ones.
+# Installs nothing, because only the programs under test are available.
 run_apt-get() {
     local package=${*:$#}
     [[ $1 == install && $package == */* ]] || fail "a package's file is installed here, not $package"

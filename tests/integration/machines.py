@@ -1,7 +1,6 @@
-"""Machines for tests on one host: each has a name, an /etc, a /run, a disk and services of its own.
+"""Emulates machines on one host. Each has its own host name, /etc, /run, disk and services.
 
-They are mount namespaces that share a network. People work on them with ssh, sudo and systemctl, which
-machine_tools.sh stands in for.
+The machines are mount namespaces that share a network. machine_tools.sh emulates ssh, sudo and systemctl for them.
 """
 
 import pathlib
@@ -19,7 +18,7 @@ DISK_MEGABYTES = 160
 USER = "kvorum"
 USER_ID = 7400
 
-# Below the disk there is nothing, as on a machine that did not mount it; least of all the host's own files.
+# The disk's mount point is an empty tmpfs, so unmounting the disk never exposes the host's own files.
 BEGIN = """
 mount --bind $1/etc /etc && hostname $2 && mount -t tmpfs run /run && mount -t tmpfs root /var/lib && mount /var/lib &&
 echo ready && exec sleep infinity
@@ -36,7 +35,7 @@ def append(file: pathlib.Path, line: str) -> None:
 
 
 class Machines:
-    """REQUIRES: namespaces of the caller's own, as typed_manual.py makes them. They end with these."""
+    """REQUIRES: the caller runs in its own namespaces (see typed_manual.py). The machines stop when those end."""
 
     def __init__(self, programs: str, names: list[str]) -> None:
         run("mount", "-t", "tmpfs", "-o", "mode=0755", "machines", ROOT)
@@ -68,12 +67,12 @@ class Machines:
         (own / "pid").write_text(str(holder.pid), encoding="utf-8")
 
     def write(self, name: str, path: str, text: str) -> None:
-        """Into the machine's /etc."""
+        """Writes a file below the machine's /etc."""
         file = ROOT / name / "etc" / path
         file.parent.mkdir(parents=True, exist_ok=True)
         file.write_text(text, encoding="utf-8")
 
     def on(self, name: str, command: str) -> str:
-        """What the machine's root types there."""
+        """Runs a command as root on the machine, and returns its output."""
         return subprocess.run([ROOT / "tools/ssh", "-n", name, command], check=True, text=True,
                               stdout=subprocess.PIPE, env=SANITIZERS | {"PATH": PATH}).stdout

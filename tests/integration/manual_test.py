@@ -30,7 +30,7 @@ ExecStart=/usr/bin/demo_broker --id {number} --endpoints {endpoints} --print-upd
 User=kvorum
 StateDirectory=broker
 """
-# The manual must fit the data-dir that the package comes with.
+# The runbooks must match the data-dir that the package configures.
 [DATA_DIR] = re.findall(r"^data-dir.*", typed_manual.read_file("deploy/debian/kvorumd.toml"), re.MULTILINE)
 SETTINGS = DATA_DIR + """
 node-id = "{number}"
@@ -47,7 +47,7 @@ def ctl(*words: str) -> str:
 
 
 class Night:
-    """What happens to the machines before each procedure."""
+    """Prepares the machines for each runbook, usually by causing a failure."""
 
     def __init__(self, programs: str) -> None:
         self.machines = machines.Machines(programs, [*CONTROLLERS, *SPARES, *BROKERS])
@@ -72,7 +72,7 @@ class Night:
         ctl("topic", "create", "orders", "--partitions", "3", "--replication-factor", "3")
 
     def kill(self, host: str) -> None:
-        """The machine has no power any more."""
+        """Simulates a power loss on the machine."""
         self.machines.on(host, "kill -9 $(cat /run/kvorum.pid); until [ -e /run/kvorum.code ]; do sleep 0.05; done")
 
     def run_backup_timer(self, host: str) -> None:
@@ -96,13 +96,13 @@ class Night:
         wait_until(lambda: self.silence_of(2) > LOST_AFTER_MS, "the leader misses node 2")
 
     def fill_two_disks(self) -> None:
-        """Somebody else has filled two of three disks."""
+        """Fills two of the three disks with unrelated files."""
         for host in ("host-b", "host-c"):
             self.machines.on(host, "mkdir -p /var/lib/cores; cat /dev/zero >/var/lib/cores/core.4711 || true")
         wait_until(lambda: "Only deletions work" in ctl("status"), "the leader knows of the full disks")
 
     def lose_two_disks(self) -> None:
-        """Two of three disks are lost. Node 1 leads, so it has whatever was acknowledged."""
+        """Two of three disks are lost. Node 1 is the leader, so it has every acknowledged write."""
         ctl("quorum", "transfer-leadership", "--node-id", "1")
         for host in ("host-b", "host-c"):
             self.kill(host)
@@ -119,13 +119,13 @@ class Night:
             self.machines.on(host, "rm -rf /var/lib/kvorum/*")
 
     def provide_packages(self) -> None:
-        """There is a new release."""
+        """Provides the packages of a new release."""
         self.writer.resume()
         for version in ("0.1.0", "0.2.0"):
             (machines.HOME / f"kvorum_{version}_amd64.deb").write_text(f"kvorum ({version})", encoding="utf-8")
 
     def recreate_topic(self) -> None:
-        """These brokers copy no data, so since the restore none is in sync with the leader it got."""
+        """Recreates the topic. These brokers copy no data, so after the restore none catches up with its leader."""
         ctl("topic", "delete", "orders")
         self.make_topic()
 

@@ -1,4 +1,4 @@
-// What deploy/ gives Prometheus and Grafana fits what a cluster serves.
+// Checks the Prometheus rules and Grafana dashboard in deploy/ against a real cluster's metrics.
 
 #include <fmt/format.h>
 #include <gmock/gmock.h>
@@ -39,7 +39,7 @@ TEST(MonitoringTest, RulesAndDashboardAskForWhatAClusterServes) {
   DemoBrokerProcess broker(cluster, 1);
   broker.Start();
   ASSERT_TRUE(broker.AwaitUnfenced());
-  // Some numbers begin with what they count.
+  // Some metrics appear only after the first event that they count.
   ASSERT_EQ(Kvorumctl(cluster, {"topic", "create", "t", "--wait", "applied"}).exit_code, 0);
   ASSERT_EQ(Kvorumctl(cluster, {"snapshot", "make"}).exit_code, 0);
   ASSERT_NE(Kvorumctl(cluster,
@@ -64,7 +64,7 @@ TEST(MonitoringTest, WhoWaitsTellsOfItsCertificatesAndOfWhomItRefused) {
   cluster.Start(0);
   ASSERT_TRUE(Eventually([&] { return Contains(Scrape(cluster, 0), "{state=\"waiting\"} 1\n"); }))
       << cluster.ReadLog(0);
-  // HTTP is plaintext, which this port does not take.
+  // This port rejects plaintext HTTP.
   RunCommand({"curl", "-sS", "-m", "5", fmt::format("http://{}/", cluster.endpoint(0))});
   EXPECT_THAT(Scrape(cluster, 0),
               AllOf(HasSubstr("\nkvorum_plaintext_connections_total{listener=\"client\"} 1\n"),

@@ -1,5 +1,5 @@
-// A controller's disk is lost, or a controller is added: one command each, which goes on wherever
-// it was interrupted.
+// Tests the commands that replace a lost disk and add a controller. Each can be run again to resume
+// after an interruption.
 
 #include <fmt/format.h>
 #include <gmock/gmock.h>
@@ -29,7 +29,7 @@ class ReplaceDiskTest : public ::testing::Test {
  protected:
   ReplaceDiskTest() : cluster_(EmptyDisks()) {}
 
-  // All three run; the first `voters` of them are a cluster.
+  // Starts all three controllers, and bootstraps a cluster from the first `voters` of them.
   void Begin(int voters) {
     std::string endpoints;
     for (int i = 0; i < cluster_.size(); ++i) {
@@ -70,7 +70,7 @@ class ReplaceDiskTest : public ::testing::Test {
     return Kvorumctl(std::move(more), cluster_.endpoints());
   }
 
-  // What Join of the running cluster is sent by the commands.
+  // Returns the Join request that the commands send for the running cluster.
   v1::JoinRequest JoinRequestOf(int member) {
     v1::JoinRequest request;
     const auto state = DescribeNode(member);
@@ -84,7 +84,7 @@ class ReplaceDiskTest : public ::testing::Test {
                 {"kvorum.v1.ClusterService/Join", request.SerializeAsString()});
   }
 
-  // Every write that was acknowledged is there, and each of the three may fail.
+  // Checks that every acknowledged write is present and that any one controller can be lost.
   void ExpectSound(WriteLoad& load, const std::string& prefix, int replaced) {
     ASSERT_TRUE(load.AwaitMore(50));
     const int other = (replaced + 1) % 3;
@@ -138,21 +138,21 @@ TEST_F(ReplaceDiskTest, TheLeadersDiskIsReplacedToo) {
   ASSERT_NO_FATAL_FAILURE(ExpectSound(load, "leader/", lost));
 }
 
-// Whatever was done before the command died is found done.
+// The command skips the steps that an interrupted run has completed.
 TEST_F(ReplaceDiskTest, TheSameCommandGoesOnAfterEachStep) {
   ASSERT_NO_FATAL_FAILURE(Begin(3));
   WriteLoad load(cluster_, 2, "steps/");
   ASSERT_TRUE(load.AwaitMore(50));
   const int leader = cluster_.WaitForLeader();
   const int lost = (leader + 1) % 3;
-  // It died when the controller had been told its cluster …
+  // The command was interrupted after the controller had joined the cluster.
   ASSERT_NO_FATAL_FAILURE(LoseDisk(lost));
   ASSERT_TRUE(Join(lost, JoinRequestOf(leader)).status.ok());
   ASSERT_TRUE(Eventually([&] { return cluster_.Describe(lost).has_value(); }));
   const CommandResult joined = Quorum("replace-disk", lost, {"--yes"});
   ASSERT_EQ(joined.exit_code, 0) << joined.output << cluster_.ReadLog(lost);
 
-  // … and when the old disk was no voter any more.
+  // The command was interrupted after the old disk had been removed from the voters.
   ASSERT_NO_FATAL_FAILURE(LoseDisk(lost));
   ASSERT_TRUE(Join(lost, JoinRequestOf(leader)).status.ok());
   const CommandResult removed = Quorum("remove-voter", lost, {"--yes"});
@@ -231,7 +231,7 @@ TEST_F(ReplaceDiskTest, AFirstEndpointThatKnowsNoLeaderIsNotBelieved) {
   EXPECT_EQ(removed.exit_code, 0) << removed.output;
 }
 
-// The survivor leads, and takes the one that has just died for alive.
+// The survivor is the leader, and has not yet noticed the latest failure.
 TEST_F(ReplaceDiskTest, WithoutAMajorityNothingIsChanged) {
   ASSERT_NO_FATAL_FAILURE(Begin(3));
   WriteLoad load(cluster_, 1, "majority/");
@@ -268,7 +268,7 @@ TEST_F(ReplaceDiskTest, JoinRefusesWhatCanNotBe) {
   EXPECT_FALSE(DescribeNode(1)->initialized());
   EXPECT_FALSE(std::filesystem::exists(cluster_.data_dir(1) + "/log"));
 
-  // A member stays what it is: the same cluster is no error, another one is.
+  // For an existing member, joining the same cluster succeeds and joining another one fails.
   EXPECT_TRUE(Join(0, good).status.ok());
   expect(0, "CLUSTER_ALREADY_INITIALIZED", [](auto& r) { r.set_cluster_id("another"); });
   expect(0, "CLUSTER_ALREADY_INITIALIZED", [](auto& r) { r.set_generation(1); });

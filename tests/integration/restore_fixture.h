@@ -9,19 +9,19 @@
 
 namespace kvorum::testing {
 
-// A backup on its way from one cluster into the next.
+// A fixture that saves a backup of one cluster and restores it into another.
 class RestoreFixture : public ::testing::Test {
  protected:
   RestoreFixture();
 
   static ClusterOptions OnEmptyDisks();
   static CommandResult Kvorumctl(const std::string& endpoints, std::vector<std::string> args);
-  // The controller belongs to no cluster yet.
+  // Returns whether the controller is still waiting to join a cluster.
   static bool IsWaiting(const Cluster& cluster, int index);
-  // Starts all controllers of a cluster that is OnEmptyDisks; fatal if they do not wait then.
+  // Starts all controllers of an OnEmptyDisks cluster. Fails fatally unless they wait to join.
   static void StartWaiting(Cluster& cluster);
 
-  // `backup save` into file_, and `cluster init --from-backup` of that.
+  // These run `backup save` into file_, and `cluster init --from-backup` from that file.
   CommandResult Save(const Cluster& cluster, std::vector<std::string> more = {}) const;
   CommandResult Restore(const Cluster& cluster, std::vector<std::string> more = {}) const;
 

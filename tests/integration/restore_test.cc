@@ -1,4 +1,4 @@
-// Backups of running clusters, and clusters that are made again from them.
+// Tests backups of running clusters, and restores from them.
 
 #include <fmt/format.h>
 #include <gmock/gmock.h>
@@ -29,7 +29,7 @@ TEST_F(RestoreTest, ABackupHasEveryWriteThatWasAcknowledgedBeforeItBegan) {
   WriteLoad load(cluster, 2, "load/");
   ASSERT_TRUE(load.AwaitMore(200));
   const Entries before = load.acknowledged();
-  // Of a controller that does not lead.
+  // Save the backup from a follower.
   const CommandResult saved =
       Kvorumctl(cluster.endpoint((leader + 1) % 3), {"backup", "save", file_});
   ASSERT_EQ(saved.exit_code, 0) << saved.output;
@@ -65,7 +65,7 @@ TEST_F(RestoreTest, ARestoredClusterIsOneLikeAnyOther) {
   ASSERT_TRUE(client->PutEntry(MakePut("new", "v")).ok());
   ASSERT_TRUE(AwaitConvergence(cluster).has_value());
 
-  // It survives its leader, a restart of all, and makes snapshots.
+  // The restored cluster survives a failover and a full restart, and creates snapshots.
   cluster.Kill(cluster.WaitForLeader());
   EXPECT_TRUE(PutUntilAcknowledged(*client, "newer", "v").ok());
   for (int i = 0; i < cluster.size(); ++i) {
@@ -76,7 +76,7 @@ TEST_F(RestoreTest, ARestoredClusterIsOneLikeAnyOther) {
   ASSERT_TRUE(AwaitConvergence(cluster).has_value());
   EXPECT_EQ(Kvorumctl(cluster.endpoints(), {"snapshot", "make"}).exit_code, 0);
 
-  // The same command says that all is done; another begins nothing.
+  // Repeating the command succeeds. A different command is rejected and changes nothing.
   const CommandResult again = Restore(cluster);
   EXPECT_EQ(again.exit_code, 0) << again.output;
   EXPECT_EQ(Restore(cluster, {"--trust-backup"}).exit_code, kConflict);
@@ -106,7 +106,7 @@ TEST_F(RestoreTest, AnInterruptedRestoreGoesOnWithTheSameCommand) {
   Process restore({Cluster::BinaryPath("kvorumctl"), "--endpoints", cluster.endpoints(), "cluster",
                    "init", "--from-backup", file_},
                   directory_.path() + "/restore.log");
-  // While it writes, whoever is first.
+  // Wait until the first controller has started to write the restored data.
   ASSERT_TRUE(Eventually([&] {
     for (int i = 0; i < cluster.size(); ++i) {
       if (std::filesystem::exists(cluster.data_dir(i) + "/log")) {
@@ -145,7 +145,7 @@ TEST_F(RestoreTest, WhatIsNoWholeBackupChangesNothing) {
     std::ofstream(file_, std::ios::binary) << bad;
     EXPECT_EQ(Kvorumctl("nobody:1", {"backup", "check", file_}).exit_code, 1);
     EXPECT_EQ(Restore(empty).exit_code, 1);
-    // Whoever sends it past kvorumctl is told so by the controller.
+    // The controller also rejects it from a caller that bypasses kvorumctl.
     v1::RestoreRequest request;
     request.mutable_cluster()->set_cluster_id("test");
     request.mutable_cluster()->mutable_origin()->set_digest(good.substr(good.size() - 32));
@@ -164,7 +164,7 @@ TEST_F(RestoreTest, WhatIsNoWholeBackupChangesNothing) {
     EXPECT_TRUE(IsWaiting(empty, i));
     EXPECT_FALSE(std::filesystem::exists(empty.data_dir(i) + "/log"));
   }
-  // Nor does a cluster that has other data take a good one.
+  // A cluster that has other data rejects even a valid backup.
   std::ofstream(file_, std::ios::binary) << good;
   const CommandResult other = Restore(cluster);
   EXPECT_EQ(other.exit_code, kConflict) << other.output;

@@ -1,4 +1,4 @@
-// What brokers meet whose cluster is made again from a backup.
+// Tests brokers whose cluster is restored from a backup.
 
 #include <fmt/format.h>
 #include <gmock/gmock.h>
@@ -34,7 +34,7 @@ v1::GetTopicResponse TopicOf(client::ControllerClient& client) {
   return topic.ok() ? *topic : v1::GetTopicResponse();
 }
 
-// Of the partitions of topic "t".
+// Returns the partition leaders of topic "t".
 std::vector<int32_t> LeadersOf(client::ControllerClient& client) {
   std::vector<int32_t> leaders;
   const v1::GetTopicResponse topic = TopicOf(client);
@@ -44,7 +44,7 @@ std::vector<int32_t> LeadersOf(client::ControllerClient& client) {
   return leaders;
 }
 
-// Whether it leads one of them.
+// Returns whether `broker` leads a partition of topic "t", or true if no partitions were returned.
 bool Leads(client::ControllerClient& client, int32_t broker) {
   const std::vector<int32_t> leaders = LeadersOf(client);
   return leaders.empty() || std::find(leaders.begin(), leaders.end(), broker) != leaders.end();
@@ -95,8 +95,8 @@ TEST_F(RestoredBrokersTest, BrokersServeAfterTheOperatorsWordOnly) {
   EXPECT_THAT(LeadersOf(*client), ElementsAre(1, 1, 1));
 }
 
-// The logs of brokers, as replicas of the partitions of topic "t" have them. Not changed while
-// brokers may be asked for their ends.
+// Models the brokers' replica logs for topic "t". The logs must not change while brokers can be
+// queried for their end offsets.
 class ReplicaLogs {
  public:
   using Record = std::pair<int32_t, std::string>;  // leader epoch, value
@@ -123,7 +123,7 @@ class ReplicaLogs {
     return ends;
   }
 
-  // What followers do: they cut what the leader does not have, and copy the rest.
+  // Makes the followers truncate records that the leader lacks, and copy the rest.
   void Follow(int32_t partition, int32_t leader) {
     const Log& leading = logs_.at({leader, partition});
     for (auto& [key, log] : logs_) {
@@ -139,12 +139,12 @@ class ReplicaLogs {
   std::map<std::pair<int32_t, int32_t>, Log> logs_;  // by broker and partition
 };
 
-// Brokers 1 to 3, made of the client library, whose logs are newer than the backup.
+// Runs brokers 1 to 3 on the client library, with logs that are newer than the backup.
 class BrokersAheadOfTheBackupTest : public RestoreFixture {
  protected:
   using LiveBrokers = std::vector<std::unique_ptr<LiveBroker>>;
 
-  // Writes records, saves a backup, and writes more than that knows. Fatal.
+  // Writes records, saves a backup, and writes more records. Failures are fatal.
   void WriteAndSave() {
     Cluster cluster;
     cluster.StartAll();
@@ -165,8 +165,8 @@ class BrokersAheadOfTheBackupTest : public RestoreFixture {
     }
     ASSERT_EQ(Save(cluster).exit_code, 0);
 
-    // Broker 1 fails with records that nobody else has; what the others acknowledge then makes a
-    // shorter log, of a later epoch.
+    // Broker 1 fails with unreplicated records. The others then acknowledge writes in a later
+    // epoch, and their logs remain shorter.
     for (const v1::PartitionInfo& partition : before.partitions()) {
       for (int i = 0; i < 10 && partition.leader() == 1; ++i) {
         logs_.Write(partition.partition_index(), partition.leader_epoch(), "unacknowledged", {1});
@@ -181,7 +181,7 @@ class BrokersAheadOfTheBackupTest : public RestoreFixture {
     }
   }
 
-  // Has all follow whom `topic` names, and looks for every record that was acknowledged.
+  // Replicates from the leaders in `topic`, and checks that every acknowledged record is present.
   void ExpectNothingIsLost(const v1::GetTopicResponse& topic) {
     ASSERT_EQ(topic.partitions_size(), 3);
     for (const v1::PartitionInfo& partition : topic.partitions()) {

@@ -1,5 +1,6 @@
-// Keys of users and passwords in configs, on a cluster of real processes: what the programs print,
-// log and answer, on every controller, whether it knows them from its log or from a snapshot.
+// Checks that SCRAM credentials and passwords in configs do not leak into output, logs or
+// responses. Covers every controller of a real cluster, whether it loaded them from its log or a
+// snapshot.
 #include "tests/support/secrets.h"
 
 #include <fmt/format.h>
@@ -37,7 +38,7 @@ class SecretsOfProcessesTest : public ::testing::Test {
     ASSERT_TRUE(AwaitConvergence(cluster_).has_value());
   }
 
-  // Runs one of the programs, and searches what it says.
+  // Runs a program, and searches its output for secrets.
   std::string Run(const std::string& program, std::vector<std::string> args) const {
     const std::string shown = fmt::format("{} {}", program, fmt::join(args, " "));
     args.insert(args.begin(), Cluster::BinaryPath(program));

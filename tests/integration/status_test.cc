@@ -1,4 +1,4 @@
-// What operators are told with some of the controllers dead.
+// Tests the status that operators see while some controllers are down.
 
 #include <fmt/format.h>
 #include <gmock/gmock.h>
@@ -27,7 +27,7 @@ class StatusTest : public ::testing::Test {
                 {Cluster::BinaryPath("kvorumctl"), "--endpoints", cluster_.endpoint(index)});
     return RunCommand(args);
   }
-  // Whoever of `indexes` is asked, by either command: the same first words and exit code.
+  // Checks that both commands give the same first words and exit code on each of `indexes`.
   void ExpectAllSay(const std::vector<int>& indexes, const std::string& said, int exit_code) {
     for (const int index : indexes) {
       for (const auto& command : {std::vector<std::string>{"status"}, {"quorum", "describe"}}) {
@@ -49,7 +49,7 @@ TEST_F(StatusTest, TheSameTruthFromEveryNodeWhileControllersDie) {
   ExpectAllSay({0, 1, 2}, "cluster test: quorum healthy, fault tolerance 1; data plane healthy\n",
                0);
 
-  // Not the leader: it has to notice by itself.
+  // Kill a follower, so that the leader must detect the failure without an election.
   const int first = (leader_ + 1) % 3;
   const int survivor = (leader_ + 2) % 3;
   cluster_.Kill(first);
@@ -75,7 +75,7 @@ TEST_F(StatusTest, TheSameTruthFromEveryNodeWhileControllersDie) {
       << "nobody knows without a leader";
 }
 
-// Between two steps of a rolling restart: who is down must not be taken for one that has come back.
+// During a rolling restart, a stopped controller must not be mistaken for one that has restarted.
 TEST_F(StatusTest, WaitsUntilAControllerMayFail) {
   ASSERT_GE(leader_, 0);
   const int follower = (leader_ + 1) % 3;
@@ -98,7 +98,7 @@ TEST_F(StatusTest, WaitsUntilAControllerMayFail) {
   EXPECT_THAT(never.output, HasSubstr("3 voters never tolerate more than 1"));
 }
 
-// A hint to a process that is gone costs every client a try.
+// A leader hint that names a dead process costs every client one attempt.
 TEST_F(StatusTest, ASurvivorDoesNotNameTheLeaderThatIsGone) {
   ASSERT_GE(leader_, 0);
   const int survivor = (leader_ + 1) % 3;

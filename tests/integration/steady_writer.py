@@ -1,4 +1,4 @@
-"""A client that writes all the time while a test operates a cluster, and then looks for what was acknowledged."""
+"""A client that writes continuously during a test, and verifies that acknowledged writes are present."""
 
 import subprocess
 import sys
@@ -7,7 +7,7 @@ import time
 
 
 class Writer(threading.Thread):
-    """Puts one entry after the other, each until it is acknowledged. `environment` names kvorumctl's endpoints."""
+    """Puts entries in sequence, retrying each until it is acknowledged. `environment` has kvorumctl's endpoints."""
 
     def __init__(self, environment: dict[str, str]) -> None:
         super().__init__(daemon=True)

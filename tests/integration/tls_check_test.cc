@@ -1,5 +1,5 @@
-// What a secured controller makes of a certificate: what kvorumctl tells its owner, and whose
-// broker it is.
+// Tests how a secured controller interprets a certificate: the diagnosis that kvorumctl prints, and
+// the broker that the certificate identifies.
 
 #include <fmt/format.h>
 #include <gmock/gmock.h>

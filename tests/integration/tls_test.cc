@@ -1,4 +1,4 @@
-// Controllers with certificates: closed while everybody goes on working, and to whom.
+// Tests enabling TLS on a cluster without downtime, and which callers it then accepts.
 
 #include <fmt/format.h>
 #include <gmock/gmock.h>
@@ -29,7 +29,7 @@ using ::testing::IsEmpty;
 
 class TlsTest : public ::testing::Test {
  protected:
-  // Settings of controller `index` from its next start on; an empty mode: none of TLS.
+  // Configures controller `index` for its next start. An empty mode omits the TLS settings.
   void Configure(int index, const std::string& mode, std::vector<std::string> flags = {}) {
     if (!mode.empty()) {
       const std::string name = fmt::format("controller-{}", index + 1);
@@ -46,7 +46,7 @@ class TlsTest : public ::testing::Test {
       AwaitReady(i);
     }
   }
-  // One after the other, as an operator does it.
+  // Performs a rolling restart into `mode`.
   void RestartWith(const std::string& mode) {
     for (int i = 0; i < cluster_.size(); ++i) {
       Configure(i, mode);
@@ -68,7 +68,7 @@ class TlsTest : public ::testing::Test {
   std::shared_ptr<grpc::ChannelCredentials> CredentialsOf(const std::string& name) const {
     return ChannelCredentialsOf(authority_.Give(name));
   }
-  // The answer of controller `index`.
+  // Returns the quorum description from controller `index`.
   std::optional<v1::DescribeQuorumResponse> DescribeAs(const std::string& name, int index) const {
     const auto stub =
         v1::QuorumService::NewStub(MakeRawChannel(cluster_.endpoint(index), CredentialsOf(name)));
@@ -79,7 +79,7 @@ class TlsTest : public ::testing::Test {
     EXPECT_TRUE(status.ok()) << status.error_message();
     return status.ok() ? std::optional(response) : std::nullopt;
   }
-  // To whichever controller leads.
+  // Connects to the current leader.
   std::shared_ptr<grpc::Channel> ConnectToLeader(const std::string& name) const {
     int leader = -1;
     EXPECT_TRUE(Eventually([&] {
@@ -202,7 +202,7 @@ TEST_F(TlsTest, LongCallsEndBeforeTheirConnectionIsCut) {
   const grpc::Status stream_end = stream->Finish();
   EXPECT_TRUE(stream_end.ok()) << stream_end.error_message();
 
-  // Nobody took that for the broker's death.
+  // The broker's session is still active, so another incarnation is rejected.
   broker.set_incarnation_id("another one....!");
   grpc::ClientContext replacing;
   EXPECT_EQ(client::ParseStatus(brokers->RegisterBroker(&replacing, broker, &registered)).reason,
@@ -230,7 +230,8 @@ TEST_P(FarApartTest, ControllersFindEachOtherAndALeader) {
   AwaitReady(leader);
   PutAs("alice", "second");
   for (const auto& relay : relays) {
-    // Of two others: one connection each, again after the death, and a few attempts meanwhile.
+    // Each of the two peers connects once, again after the kill, and retries a few times in
+    // between.
     EXPECT_LE(relay->connection_count(), 40);
   }
 }

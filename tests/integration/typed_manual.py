@@ -21,7 +21,7 @@ from collections.abc import Callable
 
 TOP = pathlib.Path(__file__).resolve().parents[2]
 MARK = "this command ended with"
-# All that programs under test get of the test's own environment.
+# The only variables that programs under test inherit from the test's environment.
 SANITIZERS = {name: value for name, value in os.environ.items() if name.endswith("SAN_OPTIONS") or name == "LD_PRELOAD"}
 PATIENCE_S = 60
 LONGEST_COMMAND_S = 150
@@ -35,7 +35,7 @@ class Block:
 
 
 def enter_namespaces() -> None:
-    """Starts the program again in a network and among processes of its own, which end with it."""
+    """Re-executes the program in new network and PID namespaces, which are removed when it exits."""
     unshare = ["unshare", "--net", "--mount", "--pid", "--fork", "--kill-child", "--mount-proc"]
     if "--inside" not in sys.argv:
         if subprocess.run([*unshare, "true"], check=False).returncode != 0:
@@ -55,7 +55,7 @@ def wait_until(condition: Callable[[], bool], what: str) -> None:
 
 
 def split_commands(text: str) -> list[str]:
-    """A loop or a function is one command, of several lines."""
+    """Splits a block into commands. A loop or a function counts as one command."""
     commands, begun = [], ""
     for line in text.splitlines(keepends=True):
         begun += line
@@ -79,7 +79,7 @@ def read_blocks(text: str) -> list[Block]:
 
 
 def missing_line(expected: list[str], output: str) -> str:
-    """The first one that did not come; empty: all did."""
+    """Returns the first expected line that is missing from the output, or an empty string."""
     lines = (" ".join(line.split()) for line in output.splitlines())
     for wanted in expected:
         pattern = re.compile(re.escape(" ".join(wanted.split())).replace("…", ".*"))
@@ -97,7 +97,7 @@ class Shell:
                                      start_new_session=True)
 
     def run(self, command: str) -> tuple[str, int]:
-        """What it printed, and its exit code."""
+        """Returns the command's output and exit code."""
         assert self.bash.stdin is not None and self.bash.stdout is not None
         limit = threading.Timer(LONGEST_COMMAND_S, os.killpg, (self.bash.pid, signal.SIGKILL))
         limit.start()
@@ -113,7 +113,7 @@ class Shell:
         sys.exit(f"the shell ended, or more than {LONGEST_COMMAND_S} s passed, in: {command}\n{output}")
 
     def type_command(self, command: str, patience_s: float = 0) -> str:
-        """Checks the exit code. Who types is slower than a controller's start, and may type once more."""
+        """Runs a command and checks its exit code. Retries for `patience_s`, as controllers can be starting."""
         said = re.search(r"# exit code (\d+)", command)
         wanted = int(said[1]) if said else 0
         end = time.monotonic() + patience_s

@@ -1,4 +1,4 @@
-// PipelineService by its stub, and ControllerClient when its calls overlap.
+// Tests PipelineService through its stub, and ControllerClient with concurrent calls.
 
 #include <fmt/format.h>
 #include <gtest/gtest.h>
@@ -29,7 +29,7 @@ class OpenPipeline {
     request.ParseFromString(RequestFromText("kvorum.v1.PipelineService/Write", text));
     return call_->Write(request);
   }
-  // By tag; fewer if the call ends.
+  // Returns the results by tag. Returns fewer than requested if the call ends.
   std::multimap<uint64_t, v1::PipelinedResult> Receive(size_t count) {
     std::multimap<uint64_t, v1::PipelinedResult> results;
     for (v1::WriteResponse response; results.size() < count && call_->Read(&response);) {
@@ -145,7 +145,7 @@ TEST_F(WritePipelineTest, AWriteThatWaitsHoldsUpNeitherOthersNorAStop) {
   EXPECT_EQ(cluster_.Stop(leader_), 0);
 }
 
-// A write that was carried out twice would find its key there, and be refused.
+// A write that was applied twice would be rejected, because its key would already exist.
 TEST_F(WritePipelineTest, ThreadsOfOneClientWriteExactlyOnceThroughDeadAndFrozenLeaders) {
   const auto client = cluster_.MakeClient(seconds(30));
   std::atomic<size_t> begun = 0;
@@ -171,7 +171,7 @@ TEST_F(WritePipelineTest, ThreadsOfOneClientWriteExactlyOnceThroughDeadAndFrozen
   cluster_.process(frozen).Signal(SIGCONT);
   writers.clear();
   EXPECT_EQ(ListAll(*client).size(), begun);
-  // The call is counted when it ends, which an idle one does by itself.
+  // The call is counted when it ends, which happens automatically once it is idle.
   const std::string metrics = cluster_.http_endpoint(cluster_.WaitForLeader()) + "/metrics";
   EXPECT_TRUE(Eventually([&] {
     return Contains(RunCommand({"curl", "-s", "--noproxy", "*", metrics}).output,
