@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Compiles the example broker, and puts it through the test that the brokers of all languages share.
+# Compiles the example broker, and runs the broker test that all languages share.
 # Usage: broker_test.sh BIN_DIR OUTPUT_DIR     OUTPUT_DIR: of client/java/build.sh
 set -euo pipefail
 root=$(cd "$(dirname "$0")/../.." && pwd)

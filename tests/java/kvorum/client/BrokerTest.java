@@ -30,7 +30,7 @@ import kvorum.v1.Stream.SubscribeRequest;
 import org.junit.Rule;
 import org.junit.Test;
 
-/** Calls, sessions of brokers and their caches, against real controllers. */
+/** Tests calls, broker sessions and metadata caches against real controllers. */
 public class BrokerTest {
   private static final BrokerRuntime.Listener IGNORE = changes -> { };
 

@@ -19,14 +19,14 @@ import java.util.function.BooleanSupplier;
 import kvorum.v1.EntryOuterClass.GetEntryRequest;
 import kvorum.v1.EntryOuterClass.PutEntryRequest;
 
-/** What all tests here use. */
+/** Helpers that all tests in this package share. */
 final class Fixtures {
-  /** For what must happen, on a machine that may be very busy. */
+  /** The timeout for expected events. It is long because the machine can be heavily loaded. */
   static final Duration PATIENCE = Duration.ofSeconds(40);
 
   private Fixtures() {}
 
-  /** A message from protobuf's text format, with ' for quotes. */
+  /** Parses a message from protobuf's text format, with ' for quotes. */
   static <M extends Message> M parse(Class<M> type, String text, Object... values) {
     try {
       return TextFormat.parse(text.formatted(values), type);

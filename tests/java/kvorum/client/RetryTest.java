@@ -27,7 +27,7 @@ import kvorum.v1.Quorum.AddVoterRequest;
 import org.junit.Rule;
 import org.junit.Test;
 
-/** What is sent again and what the caller hears, for answers that a cluster gives only by luck. */
+/** Tests retries and reported errors, for responses that a real cluster cannot give on demand. */
 public class RetryTest {
   private static final Object LOST = Status.UNAVAILABLE.asRuntimeException();
   private static final Object PUT = PutEntryResponse.getDefaultInstance();

@@ -29,7 +29,7 @@ import org.junit.rules.ExternalResource;
 
 /** A real gRPC server that answers unary calls as a test says, and keeps the requests. */
 final class ScriptedController extends ExternalResource {
-  /** For each call in turn: a message, or an exception. The last one is repeated. */
+  /** The response to each call in turn, as a message or an exception. The last one is repeated. */
   final Queue<Object> answers = new ConcurrentLinkedQueue<>();
   final List<Message> requests = new CopyOnWriteArrayList<>();
   ControllerClient client;

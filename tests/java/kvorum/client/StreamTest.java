@@ -13,7 +13,7 @@ import kvorum.v1.Stream.SubscribeRequest;
 import org.junit.Before;
 import org.junit.Test;
 
-/** Assembler and cache, given updates that are written by hand. */
+/** Tests the assembler and the cache with handwritten updates. */
 public class StreamTest {
   private static final String RESUME = "hello { start { generation: 1 offset: 10 } }";
   private static final String COMMIT = "commit { from: %d to { generation: 1 offset: 12 } %s }";

@@ -17,7 +17,7 @@ import org.junit.Before;
 import org.junit.Rule;
 import org.junit.Test;
 
-/** Mutual TLS with a real controller that checks rights. */
+/** Tests mutual TLS with a real controller that enforces permissions. */
 public class TlsTest {
   @Rule public final LocalCluster cluster = new LocalCluster();
 
