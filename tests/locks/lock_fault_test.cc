@@ -1,6 +1,6 @@
-// Two `kvorumctl lock` run a command that appends its number to one file, and ignores SIGTERM.
-// Whatever fails, no line of the first follows one of the second, and Commit refuses the old
-// number.
+// Two `kvorumctl lock` processes run a command that appends its fencing token to a shared file and
+// ignores SIGTERM. Under every fault, the first holder must not write after the second, and Commit
+// must reject the old token.
 #include <algorithm>
 #include <array>
 #include <csignal>

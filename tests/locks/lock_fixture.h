@@ -11,7 +11,7 @@
 
 namespace kvorum::testing {
 
-// A cluster, not yet started, in which the lock "job" is contended for.
+// Provides a cluster, not yet started, for tests that contend for the lock "job".
 class LockFixture : public RestoreFixture {
  protected:
   explicit LockFixture(int controllers) : cluster_({.controllers = controllers}) {}
@@ -31,7 +31,7 @@ class LockFixture : public RestoreFixture {
 
   std::string PathOf(const std::string& name) const { return directory_.path() + "/" + name; }
 
-  // kvorumctl in the background, with its output in the file `name`.
+  // Starts kvorumctl in the background, with its output in the file `name`.
   Process StartCtl(const std::string& name, std::vector<std::string> args,
                    const std::string& endpoints = "") const {
     args.insert(args.begin(), {Cluster::BinaryPath("kvorumctl"), "--endpoints",
@@ -50,7 +50,7 @@ class LockFixture : public RestoreFixture {
     });
   }
 
-  // "OK", or why a write under that number is refused.
+  // Writes with that fencing token. Returns "OK" or the reason for the rejection.
   std::string WriteUnder(int64_t number) {
     v1::CommitRequest request;
     v1::Precondition::LockHeld& lock = *request.add_preconditions()->mutable_lock();
