@@ -18,7 +18,7 @@ async function freePorts(count) {
 }
 
 export class Cluster {
-  // With TLS and ACLs if `isSecure`; `flags(node)` are further ones of a controller.
+  // Enables TLS and ACLs if `isSecure`. `flags(node)` returns extra flags for a controller.
   static async start(programs, size, {isSecure = false, flags = () => []} = {}) {
     const ports = await freePorts(3 * size);
     const cluster = new Cluster();
@@ -56,7 +56,7 @@ export class Cluster {
     return this.nodes.map((node) => node.client).join(',');
   }
 
-  // Runs a program to its end. What it says; an error if it fails.
+  // Runs a program to completion and returns its output. Throws if it fails.
   run(program, ...args) {
     const done = spawnSync(path.join(this.programs, program), args, {encoding: 'utf8', maxBuffer: Infinity});
     if (done.status !== 0) {

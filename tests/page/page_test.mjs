@@ -38,7 +38,7 @@ function findChromium() {
   return found || skip('there is no chromium');
 }
 
-// Does nothing the second time.
+// Loads the npm packages, and installs them on the first run.
 function loadPackages() {
   fs.mkdirSync(work, {recursive: true});
   for (const file of ['package.json', 'package-lock.json']) {
@@ -110,7 +110,7 @@ async function sees(selector, pattern, timeout = 15_000) {
 
 const rowOf = (nodeId) => `#controllers tbody tr:nth-child(${nodeId})`;
 
-// Keeps a picture of the page, which must fit its window and break none of axe-core's accessibility rules.
+// Saves a screenshot. The page must fit its window and pass axe-core's accessibility rules.
 async function inspect(name, shown = page) {
   await shown.screenshot({path: path.join(work, `page-${name}.png`), fullPage: true});
   assert.ok(await shown.evaluate(() => document.documentElement.scrollWidth <= window.innerWidth), `${name} is too wide`);
@@ -213,7 +213,7 @@ test('each row has the free disk and the release of its own controller', async (
   const whole = JSON.parse((await request(cluster.nodes[0], {path: '/api/overview'})).body);
   const {blocks, bsize} = fs.statfsSync(cluster.directory);
   assert.equal(Number(whole.controllers[0].diskSizeBytes), blocks * bsize);
-  // Node 2 runs a release that tells neither.
+  // Node 2 runs a release that reports neither its version nor its disk space.
   whole.controllers = [{nodeId: 3, release: '7.0.0', diskSizeBytes: '1000'},
                        {nodeId: 1, release: '8.0.0', diskSizeBytes: String(6 * 2 ** 30), diskFreeBytes: String(1.5 * 2 ** 30)}];
   await page.route('**/api/overview', (route) => route.fulfill({json: whole}));
@@ -245,7 +245,7 @@ test('whatever people write is shown as text', async () => {
   const {body} = await request(cluster.nodes[0], {path: '/api/overview'});
   assert.ok(!body.includes('not to be seen'));
 
-  // The same with markup in place of every text that the page gets.
+  // Repeat with markup in place of every string that the page receives.
   const whole = JSON.parse(body);
   const spoil = (value) => {
     if (typeof value === 'string') {
