@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Says what a newer descriptor set lacks of a released one: services, methods, messages, fields, enum values.
+"""Reports the released services, methods, messages, fields and enum values that a newer descriptor set lacks.
 
 Usage: api_kept.py RELEASED.pb NEW.pb
 """

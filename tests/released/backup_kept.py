@@ -1,7 +1,8 @@
 #!/usr/bin/python3
-"""Restores a released controller's metadata into an empty one, and asks there what was asked then: from the
-backup that the release has left, and from one that today's programs make of its data. What a restore
-changes (brokers, leaders) is left out. A restore ends all sessions, so their entries must be gone.
+"""Restores a release's metadata into an empty controller, and repeats the queries recorded for that release.
+
+It uses both the release's own backup and one that the current programs create from its data. Brokers and leaders are
+ignored, because a restore changes them. A restore ends all sessions, so their entries must be gone.
 
 Usage: backup_kept.py BIN_DIR RELEASED_DIR
 """
@@ -41,7 +42,7 @@ def without_sessions(answers: dict[str, Any]) -> dict[str, Any]:
 
 
 def lost(programs: Path, backup: Path, data: Path, answers: dict[str, object]) -> Iterator[str]:
-    """What a controller that begins on the empty `data` with `backup` does not answer any more."""
+    """Restores `backup` into the empty directory `data`, and reports the recorded answers that are missing."""
     with Controller(programs, data) as controller:
         restored = controller.ask(f"cluster init --from-backup {backup} --trust-backup")
         if restored.returncode != 0:

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Runs a released consumer, as it was compiled today, against today's controller on released data.
+"""Runs a freshly compiled consumer from a release against the current controller on that release's data.
 
 Usage: consumer_kept.py BIN_DIR RELEASED_DIR COMMAND...     the endpoint is appended to COMMAND
 """

@@ -1,6 +1,5 @@
 #!/usr/bin/python3
-"""Starts today's controller on a released one's data, and asks what was asked then: all that was
-answered must still be answered.
+"""Starts the current controller on a release's data, and checks that the recorded queries get the same answers.
 
 Usage: data_kept.py BIN_DIR RELEASED_DIR
 """
@@ -12,12 +11,12 @@ from typing import Any, Iterator
 
 from programs import Controller, released_data
 
-# Ages, and what may grow from release to release.
+# These fields hold ages, or values that can grow between releases.
 VOLATILE = {"last_heartbeat_age_ms", "header", "max_level", "supported_max_level", "max_supported_level"}
 
 
 def missing(old: Any, new: Any, where: str) -> Iterator[str]:
-    """What `new` lacks of `old`: further fields, and further items of a list of objects, are no difference."""
+    """Yields the parts of `old` that `new` lacks. Extra fields and extra items in lists of objects are allowed."""
     if isinstance(old, dict) and isinstance(new, dict):
         for key, value in old.items():
             if key not in VOLATILE:

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Says which released commands and flags today's programs lack.
+"""Reports the released commands and flags that the current programs lack.
 
 Usage: flags_kept.py BIN_DIR RELEASED/flags.txt
 """

@@ -1,4 +1,4 @@
-"""What the checks of this folder know of Kvorum's programs."""
+"""Helpers that run Kvorum's programs for the checks in this directory."""
 import re
 import subprocess
 import tarfile
@@ -30,7 +30,7 @@ def all_flags(bin_dir: Path) -> set[str]:
 
 @contextmanager
 def released_data(released: Path) -> Iterator[Path]:
-    """A copy of the data directory that a release left, until the `with` ends."""
+    """Provides a temporary copy of a release's data directory."""
     with tempfile.TemporaryDirectory() as directory:
         with tarfile.open(released / "data.tar.xz") as archive:
             archive.extractall(directory)
@@ -40,8 +40,10 @@ def released_data(released: Path) -> Iterator[Path]:
 
 
 class Controller:
-    """A controller of its own on `data_dir`, on free ports of loopback, while the `with` lasts. On an
-    empty directory it waits to be told its cluster."""
+    """Runs a single controller on `data_dir` and free loopback ports, inside a `with` block.
+
+    If the directory is empty, the controller waits to be bootstrapped.
+    """
 
     def __init__(self, bin_dir: Path, data_dir: Path) -> None:
         self._ctl = str(bin_dir / "kvorumctl")
@@ -49,7 +51,7 @@ class Controller:
         self._process = subprocess.Popen(
             [str(bin_dir / "kvorumd"), "run", "--data-dir", str(data_dir), "--client-listener", "127.0.0.1:0",
              "--controller-listener", "127.0.0.1:0", "--http-listener", "off",
-             # The brokers in the data are gone; who is fenced would change the answers.
+             # The brokers in the data are not running, and fencing them would change the answers.
              "--broker-session-timeout-ms", "600000",
              *([] if data_dir.exists() else ["--node-id", "1"])],
             stdout=subprocess.PIPE, stderr=self._log, text=True)

@@ -1,8 +1,8 @@
 #!/usr/bin/python3
-"""Makes the folder of a commit that is released, which later releases are held against.
+"""Creates the directory for a released commit, against which later releases are checked.
 
-Its data begins as that of an earlier release, so that it holds a record of every kind, and has been
-written to by today's programs.
+Its data starts as a copy of an earlier release's, so that it has a record of every kind. The current programs then
+write to it.
 Usage: record.py BIN_DIR EARLIER COMMIT        (folders of this directory)
 """
 import json
