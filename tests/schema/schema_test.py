@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Holds the .proto files to buf's rules and to the released ones.
+"""Checks the .proto files against buf's rules and for compatibility with the released schemas.
 
 Usage: schema_test.py WORK_DIR     WORK_DIR keeps buf
 Needs npm, and its registry the first time; else it is skipped (77).
@@ -23,7 +23,7 @@ SKIPPED = 77
 
 
 def install_buf() -> str:
-    """Returns why there is no buf, or nothing."""
+    """Installs buf. Returns the reason if that fails, or else an empty string."""
     if not shutil.which("npm"):
         return "there is no npm"
     if BUF.exists() and filecmp.cmp(HERE / "package-lock.json", WORK / "package-lock.json"):
