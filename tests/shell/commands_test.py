@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""What people and their scripts expect of a command line."""
+"""Tests the command-line conventions that users and their scripts rely on."""
 import json
 import os
 import shlex

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Presses Tab in real shells, and looks at the words that the command would get."""
+"""Presses Tab in real shells, and checks the arguments that the command would receive."""
 import os
 import pty
 import re
@@ -53,7 +53,7 @@ class CompletionTest(ShellCase):
         Path("dump.json").touch()
 
     def last_word(self, terminal, keys):
-        """Ctrl-A puts a printf before the line. Waits for the next prompt, since only then keys are edited."""
+        """Uses Ctrl-A to prefix the line with printf. Waits for the next prompt, because line editing needs it."""
         os.write(terminal, f"{keys}\x01printf '<%s>' \r".encode())
         seen = b""
         while not (found := re.search(rb"<kvorumctl>[^\n]*<([^<>]*)>.*ready:", seen, re.DOTALL)):

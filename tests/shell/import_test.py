@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""`kvorumctl entry import`, from what a real etcd and a real ZooKeeper print."""
+"""Tests `kvorumctl entry import` with the output of a real etcd and a real ZooKeeper."""
 import json
 import os
 import shutil
@@ -147,7 +147,7 @@ class ImportTest(ShellCase):
     def test_it_goes_on_after_a_kill(self):
         pairs = {b"%05d" % i: b"v" * (65536 if i < 70 else 1) for i in range(3000)}
         Path("many").write_text(made_up_dump(pairs.items()))
-        # A broker that applies nothing holds the import up behind its first commit.
+        # A broker that applies nothing blocks the import after its first commit.
         broker = self.quorum.spawn("demo_broker", "--id", "1", "--print-updates", "0")
         eventually(lambda: any(not b["fenced"] for b in self.ask("broker list")["brokers"]))
         self.sh(f"kill -STOP {broker.popen.pid}")

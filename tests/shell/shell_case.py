@@ -1,4 +1,4 @@
-"""A cluster, and a user whose shell is set up for it."""
+"""A base test case with a cluster and a shell environment that is configured for it."""
 import json
 import os
 import subprocess
@@ -27,7 +27,7 @@ class ShellCase(unittest.TestCase):
         cls.addClassCleanup(os.chdir, BIN)
 
     def sh(self, line: str, code: int = 0, stdin: str = "") -> str:
-        """Returns stdout; of a failure also stderr."""
+        """Runs a line of bash and returns its stdout, followed by its stderr if `code` is not zero."""
         done = subprocess.run(["bash", "-eo", "pipefail", "-c", line], input=stdin, capture_output=True, text=True,
                               timeout=120, check=False)
         self.assertEqual(done.returncode, code, f"{line}\n{done.stdout[-2000:]}{done.stderr}")
