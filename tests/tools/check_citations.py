@@ -1,9 +1,9 @@
 #!/usr/bin/env python3
-"""Checks that whatever our comments, tests and documents cite is there for whoever has a clone.
+"""Checks that everything cited by our comments, tests and documents exists in a clone of the repository.
 
-A citation is the name of a rule ("raft rule V1"), of an invariant of the simulator, of a known bug
-("mutant R03"), of a document or a source file, of a test in a page of rules, or a link. Sections are cited of public
-sources only. Run from anywhere, or with the root of another tree; exits 1 and lists every breach.
+A citation is a link, or the name of a rule ("raft rule V1"), a simulator invariant, a known bug ("mutant R03"), a
+document, a source file, or a test in a page of rules. Section numbers are allowed for public sources only. Run it from
+any directory, or pass the root of another tree. It lists every violation and exits with 1 if there is one.
 """
 
 import pathlib
@@ -51,7 +51,7 @@ def read(path: pathlib.Path) -> str:
 
 
 class Defined:
-    """What there is to cite."""
+    """The names that can be cited."""
 
     def __init__(self, root: pathlib.Path) -> None:
         self.root = root
@@ -76,7 +76,7 @@ class Defined:
         return (self.root / name).exists() or (citing.parent / name).exists()
 
     def has_source(self, name: str) -> bool:
-        """A path that does not begin with a folder of ours is of other people's sources."""
+        """Returns whether the file exists. Paths outside our folders refer to other projects and are accepted."""
         folder = name.split("/")[0]
         is_foreign = name in FOREIGN_FILES or (folder != name and not (self.root / folder).exists())
         return is_foreign or any(file.endswith(f"/{name}") for file in self.files)
@@ -95,7 +95,7 @@ def cited_names(text: str) -> Iterator[str]:
 
 
 def cited_tests(text: str) -> Iterator[tuple[str, str]]:
-    """Of a page of rules: the last cell of a row names the tests."""
+    """Yields the tests that a page of rules names in the last cell of each row."""
     for row in text.splitlines():
         if row.startswith("| ") and "Test." in row:
             yield from TEST.findall(row.rstrip(" |").split(" | ")[-1])

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""check_citations.py finds each kind of citation that leads nowhere, and no other."""
+"""Checks that check_citations.py reports each kind of broken citation, and accepts valid ones."""
 
 import pathlib
 import tempfile

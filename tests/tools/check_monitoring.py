@@ -1,6 +1,5 @@
 #!/usr/bin/env python3
-"""Checks the alert rules and the dashboard of deploy/ with promtool, and what they ask for against what a
-cluster serves.
+"""Validates the alert rules and the dashboard in deploy/ with promtool, and checks that their metrics exist.
 
 Usage: check_monitoring.py [PAGE ...], each PAGE a file with the answer of one /metrics. Without any, the names are
 those of server/observability/metric_table.h. Exits with 77 where promtool is missing.
@@ -26,10 +25,10 @@ METRIC_TABLE = ROOT / "server/observability/metric_table.h"
 RUNBOOKS = "docs/operations/troubleshooting.md"
 SKIPPED = 77
 
-# What Prometheus adds to everything that it scrapes, and what its functions make.
+# Labels that Prometheus adds to every scraped series, or that its functions use.
 ADDED_LABELS = {"job", "instance", "namespace", "le"}
 ADDED_METRICS = {"up": ADDED_LABELS, "kvorum:cluster": ADDED_LABELS}
-# Words of PromQL that are no metrics, with the labels that stand behind them.
+# PromQL keywords that are not metrics, with the label lists that follow them.
 GROUPING = re.compile(r"\b(?:by|without|on|ignoring|group_left|group_right)\s*\([^)]*\)")
 OPERATORS = {"and", "or", "unless", "offset", "bool"}
 SELECTOR = re.compile(r'([a-zA-Z_:][a-zA-Z0-9_:]*)\s*(\()?(?:\{((?:[^}"]|"[^"]*")*)\})?')
@@ -38,16 +37,16 @@ Labels = dict[str, set[str]]  # by metric
 
 
 def promtool(*arguments: str, text: str = "") -> list[str]:
-    """What is wrong."""
+    """Runs promtool and returns the problems that it reports."""
     result = subprocess.run(["promtool", *arguments], input=text, capture_output=True, text=True, check=False)
     return [] if result.returncode == 0 else [f"promtool {' '.join(arguments)}:\n{result.stdout}{result.stderr}"]
 
 
 def expressions(node: Any) -> Iterator[str]:
-    """Of all panels, wherever they stand."""
+    """Yields the expressions of all panels, at any depth."""
     if isinstance(node, dict):
         if "expr" in node:
-            # Any range does for a parser.
+            # Any range is good enough for parsing.
             yield node["expr"].replace("$__rate_interval", "5m")
         for value in node.values():
             yield from expressions(value)
@@ -57,20 +56,20 @@ def expressions(node: Any) -> Iterator[str]:
 
 
 def as_rules(exprs: list[str]) -> str:
-    """A file of rules, since promtool parses no bare expression. JSON is YAML."""
+    """Wraps the expressions in a rule file (as JSON, which is YAML), because promtool cannot parse bare ones."""
     rules = [{"record": f"panel:{number}", "expr": expr} for number, expr in enumerate(exprs)]
     return json.dumps({"groups": [{"name": "dashboard", "rules": rules}]})
 
 
 def rule_expressions() -> list[str]:
-    """Those of the alerts: on the line of `expr:`, or folded below it."""
+    """Returns the alerts' expressions, from the `expr:` line or the folded block below it."""
     text = RULES.read_text(encoding="utf-8")
     return [re.sub(r"\s+", " ", folded or line)
             for folded, line in re.findall(r"^ +expr: (?:>-\n((?: {10}.*\n)+)|(.*))", text, re.MULTILINE)]
 
 
 def selectors(expr: str) -> Iterator[tuple[str, set[str]]]:
-    """The metrics that it asks for, with the labels that it selects them by."""
+    """Yields each metric in the expression, with the labels that select it."""
     expr = GROUPING.sub("", re.sub(r"\[[^]]*\]", "", expr))
     expr = re.sub(r"\boffset\s+\w+", "", expr)
     for name, call, matchers in SELECTOR.findall(expr):
@@ -97,7 +96,7 @@ def labels_of_table() -> Labels:
 
 
 def released() -> Iterator[tuple[str, str, set[str]]]:
-    """Name, type and labels of all that any release served."""
+    """Yields the name, type and labels of every released metric."""
     for line in RELEASED.read_text(encoding="utf-8").splitlines():
         name, kind, labels = line.split(maxsplit=2)
         yield name, kind, set(re.findall(r"\w+", labels))
@@ -113,7 +112,7 @@ def check_names(exprs: list[str], known: Labels) -> Iterator[str]:
 
 
 def check_pages(pages: list[str]) -> Iterator[str]:
-    """All that was ever released is served, and as Prometheus wants it, but for earlier names."""
+    """Checks that all released metrics are served. Only old names may break Prometheus's conventions."""
     types = dict(re.findall(r"^# TYPE (\w+) (\w+)$", "\n".join(pages), re.MULTILINE))
     served = labels_of_pages(pages)
     for name, kind, labels in released():

@@ -1,10 +1,9 @@
 #!/usr/bin/env python3
 """Checks the known bugs that the preset `mutants` builds in.
 
-Each stands on a line of its own, `KVORUM_MUTANT(name, statement);`, so that who reads the rule
-around it passes over the line; each has its row in tests/sim/mutants.txt; and nothing else asks for
-them.
-Run from anywhere; exits 1 and lists every breach.
+Each must be on its own line, `KVORUM_MUTANT(name, statement);`, so that readers of the surrounding code can skip it.
+Each must have a row in tests/sim/mutants.txt, and no other code may test for them. Run it from any directory. It lists
+every violation and exits with 1 if there is one.
 """
 
 import pathlib

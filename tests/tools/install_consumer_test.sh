@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
-# Installs the client library from a build folder and builds programs of strangers against it: headers,
-# exported targets and .proto files must do without this source tree, and what was written against an
-# earlier release must still compile and work.
+# Installs the client library from a build directory and builds external programs against it. The
+# headers, exported targets and .proto files must work without this source tree, and programs
+# written against an earlier release must still compile and run.
 # Usage: install_consumer_test.sh BUILD_DIR
 set -euo pipefail
 build=$(cd "$1" && pwd)
@@ -24,7 +24,7 @@ if grep -rn -e '-Werror' "$work/prefix/lib" --include='*.cmake'; then
     fail "our warning flags are exported"
 fi
 
-# The generator of the build: a machine that has built Kvorum has that one, and maybe no other.
+# Use the build's generator, because it may be the only one installed.
 generator=$(sed -n 's/^CMAKE_GENERATOR:INTERNAL=//p' "$build/CMakeCache.txt")
 quietly cmake -G "$generator" -S "$tests/unit/client/consumer" -B "$work/build" \
     -DCMAKE_PREFIX_PATH="$work/prefix" -DCMAKE_CXX_FLAGS="-O0 ${CXXFLAGS-}" \

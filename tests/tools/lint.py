@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
-"""Holds new code to clang-format, clang-tidy, shellcheck, flake8, mypy, checkstyle and limits of length.
+"""Checks new code with clang-format, clang-tidy, shellcheck, flake8, mypy, checkstyle and length limits.
 
 Usage: lint.py [--build DIR] [--skip TOOL] [FILE ...]
-Without files: all that older_than_lint.txt does not list. Who writes a listed file anew deletes its line.
+By default it checks all files not listed in older_than_lint.txt. If you rewrite a listed file, delete its line.
 clang-tidy takes its flags and the generated headers from a build folder (build/release).
 """
 import argparse
@@ -29,17 +29,17 @@ MAX_FUNCTION_LINES = 60  # .clang-tidy and checkstyle.xml say the same of C++ an
 
 
 def new_files() -> list[str]:
-    """Does not ask git, which knows nothing of older commits in a shallow clone or an exported tree."""
+    """Returns the files to lint. Avoids git history, which a shallow clone or an exported tree lacks."""
     older = set((ROOT / "tests/tools/older_than_lint.txt").read_text(encoding="utf-8").splitlines())
     tops = [top for top in ROOT.iterdir() if top.name not in (".git", "build")]
     files = {path.relative_to(ROOT).as_posix() for top in tops for path in (top, *top.rglob("*"))}
-    # tests/released/COMMIT/ is what somebody wrote against that commit; pip and npm fill the other two.
+    # tests/released/COMMIT/ holds frozen programs for that commit. pip and npm fill the other two.
     return sorted(file for file in files - older if file.endswith((*CPP, ".sh", ".py", ".java"))
                   and not re.match("tests/released/.*/|.*/(build|node_modules)/", file))
 
 
 def by_folder(files: list[str]) -> Iterable[list[str]]:
-    """Those of folders without a CMakeLists.txt are built, and stand here, with the folder above."""
+    """Groups the files by the nearest enclosing folder that has a CMakeLists.txt."""
     folders: dict[Path, list[str]] = defaultdict(list)
     for file in files:
         folder = (ROOT / file).parent
@@ -50,7 +50,7 @@ def by_folder(files: list[str]) -> Iterable[list[str]]:
 
 
 def compiler_flags(build: Path) -> list[str]:
-    """What any file of the build is compiled with: none hurts another."""
+    """Returns the union of the preprocessor and standard flags of all files. They do not conflict."""
     flags: dict[str, None] = {}
     for unit in json.loads((build / "compile_commands.json").read_text(encoding="utf-8")):
         command = re.sub(" -isystem ", " -isystem", unit["command"])
@@ -59,7 +59,7 @@ def compiler_flags(build: Path) -> list[str]:
 
 
 def tidy_commands(files: list[str], build: Path, scratch: Path) -> Iterator[list[str]]:
-    """Compiles the files of a folder as one: most of the time goes to the headers they share."""
+    """Compiles each folder as one unit, because most of the time is spent on shared headers."""
     flags = compiler_flags(build)
     for number, members in enumerate(by_folder(files)):
         unit = scratch / f"{number}.cc"
@@ -94,7 +94,7 @@ def commands(files: list[str], build: Path, scratch: Path) -> Iterator[list[str]
 
 
 def functions(file: str, text: str) -> Iterator[tuple[str, int, int]]:
-    """Name, line and length of each function of a script."""
+    """Yields the name, line and length of each function in a script."""
     if file.endswith(".py"):
         for node in ast.walk(ast.parse(text, file)):
             if isinstance(node, (ast.FunctionDef, ast.AsyncFunctionDef)):
@@ -114,13 +114,13 @@ def too_long(file: str) -> str:
 
 
 def run(command: list[str]) -> str:
-    """Returns what the command complains of, or nothing."""
+    """Returns the command's findings, or an empty string."""
     done = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=False)
     return f"{command[0]}:\n{done.stdout or done.stderr}" if done.returncode else ""
 
 
 def check(files: list[str], build: Path, skip: str = "") -> Iterator[str]:
-    """Yields what somebody has to mend."""
+    """Yields the problems found in the files."""
     yield from filter(None, map(too_long, files))
     with tempfile.TemporaryDirectory() as scratch, ThreadPoolExecutor(os.cpu_count()) as pool:
         wanted = (command for command in commands(files, build, Path(scratch)) if command[0] != skip)

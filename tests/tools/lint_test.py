@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""lint.py complains of each flaw that it is there for, and not of sound files."""
+"""Checks that lint.py reports each kind of flaw, and accepts valid files."""
 
 import pathlib
 import tempfile

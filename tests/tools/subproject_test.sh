@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# A stranger's project takes the client by FetchContent and by add_subdirectory. The repository that
-# it is given has no server, and CMake is forbidden to find the server's dependencies.
+# Checks that an external project can use the client through FetchContent and add_subdirectory. Its
+# copy of the repository has no server, and CMake may not find the server's dependencies.
 # Usage: subproject_test.sh [--whole]
 # Compiles the stranger's file and one of the client's; --whole builds and runs the program (minutes).
 set -euo pipefail
@@ -52,7 +52,7 @@ if [[ ${1-} == --whole ]]; then
     cmake --build fetched
     fetched/app
 else
-    # By their commands: asked for these files, Ninja would first compile all generated messages.
+    # Run the compile commands directly, because Ninja would first compile all generated messages.
     cd fetched
     client=_deps/kvorum-build/client/cpp/CMakeFiles/kvorum_client.dir/src
     mkdir -p CMakeFiles/app.dir $client

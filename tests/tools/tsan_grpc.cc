@@ -1,6 +1,6 @@
-// Tells ThreadSanitizer what happens before what inside gRPC, whose Debian package is built without
-// it: an operation begins before its end is seen, and whoever unlocks a mutex does so before the
-// next one has locked it. Loaded before all other libraries by the test preset `tsan`.
+// Gives ThreadSanitizer the happens-before relations inside gRPC, whose Debian package is not
+// instrumented. An operation starts before its completion is observed, and a mutex is unlocked
+// before it is next locked. The test preset `tsan` preloads this library.
 #include <dlfcn.h>
 #include <errno.h>
 #include <grpc/grpc.h>
@@ -22,9 +22,8 @@ extern "C" {
 
 namespace {
 
-// Both ends of a connection are in one process: what one did before it sent something happened
-// before the other got it. Not so in a controller, where this would order threads that nothing
-// does.
+// True if both ends of a connection are in this process, so that a send happens before its receipt.
+// In a controller, this relation would order threads that are not synchronized.
 const bool kHasBothEnds = std::string_view(program_invocation_short_name).ends_with("_test");
 char connection;
 char ended_calls;
@@ -58,11 +57,11 @@ grpc_event End(const grpc_event& event) {
   return event;
 }
 
-// The library's own function.
+// Returns the library's original function.
 template <typename Function>
 Function* Next(Function* /*of this type*/, const char* name) {
   void* found = dlsym(RTLD_NEXT, name);
-  // Python loads gRPC for its module alone.
+  // Python loads gRPC with symbols that are visible only to its extension module.
   for (const char* library :
        {"libgrpc.so.29", "libgpr.so.29", "libabsl_synchronization.so.20220623"}) {
     if (found == nullptr) {
@@ -97,7 +96,7 @@ grpc_event grpc_completion_queue_pluck(grpc_completion_queue* queue, void* tag,
   return End(next(queue, tag, deadline, reserved));
 }
 
-// A server goes only after all its calls have.
+// A server is destroyed only after all its calls.
 void grpc_call_unref(grpc_call* call) {
   static auto* const next = Next(&grpc_call_unref, "grpc_call_unref");
   Release(&ended_calls);
@@ -141,7 +140,8 @@ int gpr_cv_wait(gpr_cv* condition, gpr_mu* mutex, gpr_timespec deadline) {
 
 }  // extern "C"
 
-// A call is done when all its callbacks have counted it down. The library's own counts unseen.
+// A call is done when all its callbacks have decremented its counter. The sanitizer cannot see the
+// decrements inside the library.
 void grpc::internal::ServerCallbackCall::ScheduleOnDone(bool inline_ondone) {
   static auto* const next = Next<void(ServerCallbackCall*, bool)>(
       nullptr, "_ZN4grpc8internal18ServerCallbackCall14ScheduleOnDoneEb");
@@ -149,7 +149,7 @@ void grpc::internal::ServerCallbackCall::ScheduleOnDone(bool inline_ondone) {
   next(this, inline_ondone);
 }
 
-// Of gRPC's headers, and so of both sides.
+// gRPC's headers use this mutex, so both our code and the library lock it.
 namespace absl {
 ABSL_NAMESPACE_BEGIN
 
