@@ -1,7 +1,7 @@
 #!/usr/bin/python3
-"""`kvorumctl broker check` names each planted mistake, and passes correct brokers.
+"""Checks that `kvorumctl broker check` names each planted mistake, and passes correct brokers.
 
-All brokers run at once against one cluster. SEED=5 tries another order of trouble.
+All brokers run at once against one cluster. SEED=5 injects the faults in another order.
 """
 
 import json
@@ -18,7 +18,7 @@ from dev_cluster import dev_cluster
 HERE = Path(__file__).resolve().parent
 PROTOS = HERE.parents[1] / "protos"
 
-# Each mistake of faulty_broker.py: the point that must fail, then those that may fail in its wake.
+# For each mistake of faulty_broker.py: the check that must fail, then those that can fail as a result.
 MISTAKES = {
     "has-no-endpoint": ["registers"],
     "new-incarnation-each-try": ["same-incarnation"],
@@ -44,7 +44,7 @@ MISTAKES = {
     "leaves-without-a-word": ["leaves"],
     "leaves-too-early": ["leaves"],
 }
-# Correct brokers, and the optional point that each gives no occasion for.
+# Correct brokers, each with the optional check that it does not exercise.
 CORRECT = {"demo_broker": "copy", "broker.py": "copy", "none": "holds-session", "filtered": "holds-session"}
 
 

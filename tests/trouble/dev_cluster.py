@@ -25,7 +25,7 @@ class Cluster:
 
 @contextlib.contextmanager
 def dev_cluster(*flags: str) -> Iterator[Cluster]:
-    """At the end it must stop in good order."""
+    """Runs a development cluster, and checks that it shuts down gracefully at the end."""
     with subprocess.Popen(["kvorumd", "dev", *FREE_PORTS, *flags], stdout=subprocess.PIPE, text=True) as process:
         assert process.stdout
         try:

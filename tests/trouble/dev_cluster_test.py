@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""`kvorumd dev --controllers N`, its relays, and `broker check` of a broker that somebody else runs."""
+"""Tests `kvorumd dev --controllers N`, its relays, and `broker check` with an externally started broker."""
 
 import json
 import queue

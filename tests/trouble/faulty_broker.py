@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """A broker on bare stubs that makes one mistake on request: `faulty_broker.py ID MISTAKE`.
 
-"none" and "filtered" are no mistakes. Needs KVORUM_ENDPOINTS, and the compiled schema in PYTHONPATH.
+"none" and "filtered" select correct behaviour. Needs KVORUM_ENDPOINTS, and the compiled schema in PYTHONPATH.
 """
 
 import itertools
@@ -118,7 +118,7 @@ class Broker:
         self.is_leaving = False
 
     def call(self, method: str, timeout: float = 2, **fields: Any) -> Any:
-        """One attempt; None if it failed."""
+        """Makes one attempt, and returns None if it fails."""
         request = getattr(broker_pb2, f"{method}Request")(broker_id=BROKER_ID, **fields)
         try:
             answer = self.channel.unary_unary(f"/kvorum.v1.BrokerService/{method}")(
