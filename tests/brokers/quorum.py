@@ -16,7 +16,7 @@ PATIENCE_S = 40
 T = TypeVar("T")
 
 for variable in [name for name in os.environ if name.startswith("KVORUM_")]:
-    del os.environ[variable]  # they are about the user's own cluster
+    del os.environ[variable]  # these variables refer to the user's own cluster
 
 
 def eventually(look: Callable[[], T | None], what: object = "") -> T:

@@ -113,7 +113,7 @@ class Operator:
         self.check_brokers()
 
     def kill_leader(self) -> None:
-        self.type("kvorumctl quorum transfer-leadership --node-id 2")  # the manual's ill node
+        self.type("kvorumctl quorum transfer-leadership --node-id 2")  # the node that fails in the runbook
         self.type("docker compose kill controller-2")
         self.await_writes()
         typed_manual.wait_until(lambda: "Node 2 is down" in self.ask("kvorumctl status"), "status names it")

@@ -59,7 +59,7 @@ const std::map<std::string, Row> kAccessTable = {
     {"DiagnosisService/Diagnose", {"", kAdmin}},
     {"EntryService/Delete", {"key: 'k'", kAdmin}},
     {"EntryService/Get", {"key: 'k'", kBrokers}},
-    {"EntryService/List", {"", kEverybody}},  // of what they may see
+    {"EntryService/List", {"", kEverybody}},  // returns only the entries the caller may see
     {"EntryService/ListNamespaces", {"", kEverybody}},
     {"EntryService/Put", {"key: 'k'", kAdmin}},
     {"FeatureService/DescribeFeatures", {"", kEverybody}},

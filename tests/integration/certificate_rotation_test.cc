@@ -69,7 +69,7 @@ TEST_F(CertificateRotationTest, NobodyNoticesNewCertificatesNorANewCa) {
   LiveBroker broker(cluster_, 1, (leader + 1) % cluster_.size());
   ASSERT_TRUE(broker.Start());
   const int64_t broker_epoch = broker.session().epoch;
-  const int64_t resets = broker.watcher().counters.resets;  // of its beginning
+  const int64_t resets = broker.watcher().counters.resets;  // counted during startup
   WriteLoad writes(cluster_, 2, "w/");
 
   ReplaceAll([&](const std::string& name) { cluster_.authority().Give(name); });

@@ -13,7 +13,7 @@ namespace kvorum::testing {
 namespace {
 
 constexpr int kDiskMegabytes = 64;
-constexpr int kNoRoom = 75;  // what kvorumd exits with
+constexpr int kNoRoom = 75;  // kvorumd's exit code for a full disk
 
 class FullDiskTest : public ::testing::Test {
  protected:

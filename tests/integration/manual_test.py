@@ -20,7 +20,7 @@ SPARES = ("host-d", "host-e", "host-f")
 BROKERS = ("broker-1", "broker-2", "broker-3")
 ENDPOINTS = ",".join(f"{host}:7400" for host in CONTROLLERS + SPARES)
 ENVIRONMENT = typed_manual.SANITIZERS | {"PATH": machines.PATH, "KVORUM_ENDPOINTS": ENDPOINTS}
-LOST_AFTER_MS = 10_000  # a disk that was heard since is not taken for lost
+LOST_AFTER_MS = 10_000  # a disk with more recent contact is not considered lost
 
 CONTROLLER_UNIT = typed_manual.read_file("deploy/systemd/kvorum.service")
 [BACKUP_DIRECTORY] = re.findall(r"^ExecStart=\S+/backup.sh (\S+)$",

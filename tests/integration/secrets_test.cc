@@ -89,7 +89,7 @@ TEST_F(SecretsOfProcessesTest, NoControllerAnswersOrLogsThem) {
     for (const std::string& method : ClientMethods()) {
       if (method == "kvorum.v1.MetadataStreamService/Subscribe" ||
           method == "kvorum.v1.MaintenanceService/DownloadBackup") {
-        continue;  // whoever asks an open node for them is a broker, or may restore the cluster
+        continue;  // an insecure node lets any caller act as a broker or take a backup
       }
       const RawAnswer answer =
           Call(channel, {.method = method, .bytes = "", .timeout = milliseconds(2'000)});

@@ -106,7 +106,7 @@ TEST_F(StatusTest, ASurvivorDoesNotNameTheLeaderThatIsGone) {
   cluster_.Kill(leader_);
   const auto put = [&] { return Ask(survivor, {"--timeout", "1s", "entry", "put", "k", "v"}); };
   ASSERT_TRUE(Eventually([&] { return Contains(put().output, "LEADER_NOT_AVAILABLE"); }));
-  for (int i = 0; i < 5; ++i) {  // each lasts a second: through several elections that are lost
+  for (int i = 0; i < 5; ++i) {  // one second each, to span several failed elections
     const std::string output = put().output;
     EXPECT_THAT(output, HasSubstr("no active controller is known"));
     EXPECT_THAT(output, Not(HasSubstr(cluster_.endpoint(leader_))));

@@ -30,7 +30,7 @@ class Writer(threading.Thread):
                 self.acknowledged.append(key)
             else:
                 self.failures += 1
-            time.sleep(0.05)  # leaves the processor to those who are tested
+            time.sleep(0.05)  # leaves CPU time for the programs under test
 
     def pause(self) -> None:
         self.may_write.clear()

@@ -51,7 +51,7 @@ def wait_until(condition: Callable[[], bool], what: str) -> None:
     while not condition():
         if time.monotonic() > end:
             sys.exit(f"for {PATIENCE_S} s it was waited in vain until {what}")
-        time.sleep(0.1)  # other processes do not announce it
+        time.sleep(0.1)  # polls, because other processes send no notification
 
 
 def split_commands(text: str) -> list[str]:

@@ -17,7 +17,7 @@ import {BrokerFleet} from './broker_fleet.mjs';
 import {Cluster} from './cluster.mjs';
 
 const SKIPPED = 77;
-const FIRST_NODE = 20;  // that playwright-core runs on
+const FIRST_NODE = 20;  // the oldest Node.js version that playwright-core supports
 const MARKUP = '<img src="http://192.0.2.1/x" onerror="alert(1)"><script>alert(2)</script>';
 const FLAGS = ['--disable-quic', '--no-first-run', '--disable-background-networking', '--disable-component-update',
                '--disable-sync'];
@@ -62,7 +62,7 @@ const {axe, chromium} = loadPackages();
 let browser;
 let cluster;
 let page;
-const strangers = [];  // whatever the page does beside showing text
+const strangers = [];  // unexpected activity of the page
 
 before(async () => {
   cluster = await Cluster.start(programs, 3);

@@ -9,7 +9,7 @@ from typing import Iterator
 
 from google.protobuf.descriptor_pb2 import DescriptorProto, EnumDescriptorProto, FileDescriptorSet
 
-Promise = tuple[str, object]  # a full name, and all that a program may rely on of it
+Promise = tuple[str, object]  # a full name, and the properties that programs can rely on
 
 
 def enum_promises(scope: str, enum: EnumDescriptorProto) -> Iterator[Promise]:

@@ -63,7 +63,7 @@ def main(bin_dir: str, released_dir: str) -> int:
     with tempfile.TemporaryDirectory() as scratch:
         made = Path(scratch) / "made.backup"
         save(programs, released, made)
-        left = released / "cluster.backup"  # the first releases could not make any
+        left = released / "cluster.backup"  # the first releases had no backups
         for backup in [made, left] if left.exists() else [made]:
             differences += lost(programs, backup, Path(scratch) / f"from-{backup.stem}", kept)
     print(f"{len(kept)} questions, {len(differences)} differences")

@@ -7,7 +7,7 @@ import unittest
 
 import lint
 
-FILES = {  # name: text, and what is said of it
+FILES = {  # name: (text, expected finding)
     "sound.cc": ("int Half(int number) { return number / 2; }\n", ""),
     "name.cc": ("int Twice(int Number) { return 2 * Number; }\n", "readability-identifier-naming"),
     "size.cc": ("void Wait() {\n" + "  ;\n" * 61 + "}\n", "readability-function-size"),

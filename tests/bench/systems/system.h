@@ -17,8 +17,8 @@ namespace kvorum::bench {
 enum class Work {
   kPut,          // a call for each write
   kPipeline,     // the same writes on one stream
-  kClient,       // the same from as many threads of one ControllerClient, each with a request_id
-  kClientUnary,  // and with its pipeline turned off
+  kClient,       // the same writes from threads of one ControllerClient, with request ids
+  kClientUnary,  // like kClient, with the pipeline turned off
   kBatch,        // transactions of kPutsPerBatch writes
   kRead,         // linearizable, of the first kReadKeys keys
   kLocalRead,
