@@ -13,6 +13,7 @@
 #include <sstream>
 #include <string_view>
 #include <utility>
+
 #include "client/common/text/json_options.h"
 
 namespace kvorum::client::cli {

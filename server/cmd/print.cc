@@ -83,7 +83,8 @@ std::string OneLine(const google::protobuf::Message& message) {
 
 void PrintJsonLine(const google::protobuf::Message& message) {
   std::string json;
-  if (const auto status = google::protobuf::util::MessageToJsonString(message, &json, JsonOutputOptions());
+  if (const auto status =
+          google::protobuf::util::MessageToJsonString(message, &json, JsonOutputOptions());
       !status.ok()) {
     PrintError("the output cannot be converted to JSON: " + status.ToString());
     std::_Exit(FinishOutput(kExitOutputLost));

@@ -39,7 +39,8 @@ const std::map<int, std::string>& KindsByField() {
       const auto* field = oneof->field(i);
       v1::MetadataRecord record;
       record.GetReflection()->MutableMessage(&record, field);
-      made->emplace(field->number(), IsPrivate(record) ? "" : KindOfField(std::string(field->name())));
+      made->emplace(field->number(),
+                    IsPrivate(record) ? "" : KindOfField(std::string(field->name())));
     }
     return made;
   }();

@@ -8,8 +8,8 @@
 #include <vector>
 
 #include "server/base/status_macros.h"
-#include "server/rpc/transport/transport_options.h"
 #include "server/rpc/compat/grpc_version.h"
+#include "server/rpc/transport/transport_options.h"
 
 namespace kvorum::rpc {
 namespace {

@@ -7,11 +7,11 @@
 #include <utility>
 #include <vector>
 
+#include "absl/strings/ascii.h"
 #include "client/common/text/utf8.h"
 #include "client/common/tls/subject.h"
 #include "server/base/errors.h"
 #include "server/base/wildcard.h"
-#include "absl/strings/ascii.h"
 
 namespace kvorum::rpc {
 namespace {

@@ -12,8 +12,8 @@
 #include "server/base/log.h"
 #include "server/base/status_macros.h"
 #include "storage/log_verifier.h"
-#include "storage/rocksdb/status_convert.h"
 #include "storage/rocksdb/opened_db.h"
+#include "storage/rocksdb/status_convert.h"
 
 namespace kvorum {
 namespace {

@@ -7,9 +7,9 @@
 #include "server/base/errors.h"
 #include "storage/datadir/meta_properties.h"
 #include "storage/rocksdb/key_codec.h"
+#include "storage/rocksdb/opened_db.h"
 #include "storage/types/big_endian.h"
 #include "tests/storage/storage_test_util.h"
-#include "storage/rocksdb/opened_db.h"
 
 namespace kvorum {
 namespace {

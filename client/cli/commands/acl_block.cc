@@ -1,6 +1,6 @@
 #include "client/cli/commands/acl_block.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <memory>
 #include <utility>

@@ -1,6 +1,6 @@
 #include "client/cli/reassign/moves.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <cmath>
 #include <map>

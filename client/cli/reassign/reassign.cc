@@ -1,5 +1,5 @@
 // Implements `partition reassign` and `partition reassignments`.
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <climits>

@@ -11,8 +11,8 @@
 #include "server/base/worker_pool.h"
 #include "server/net/host_lookup.h"
 #include "server/raft/voter_set.h"
-#include "server/rpc/peer/peer_channels.h"
 #include "server/rpc/compat/callback_threads.h"
+#include "server/rpc/peer/peer_channels.h"
 
 namespace kvorum::rpc {
 

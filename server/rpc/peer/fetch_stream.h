@@ -6,8 +6,8 @@
 #include <memory>
 
 #include "server/base/time.h"
-#include "server/rpc/peer/peer_channels.h"
 #include "server/rpc/compat/callback_threads.h"
+#include "server/rpc/peer/peer_channels.h"
 
 namespace kvorum::rpc {
 

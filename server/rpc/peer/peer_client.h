@@ -10,9 +10,9 @@
 #include "server/net/connect_probe.h"
 #include "server/net/host_lookup.h"
 #include "server/node/ports.h"
+#include "server/rpc/compat/callback_threads.h"
 #include "server/rpc/peer/fetch_stream.h"
 #include "server/rpc/peer/peer_channels.h"
-#include "server/rpc/compat/callback_threads.h"
 #include "server/runtime/node_runner.h"
 
 namespace kvorum::rpc {

@@ -314,7 +314,8 @@ class Filler {
   }
 
   std::string Text(const Field& field) {
-    const std::string name = std::string(field.containing_type()->name()) + "." + std::string(field.name());
+    const std::string name =
+        std::string(field.containing_type()->name()) + "." + std::string(field.name());
     if (!kNames.contains(name)) {
       return fmt::format("{}{}", kSecret, random_.Next());
     }
