@@ -56,7 +56,7 @@ TEST_F(HistoryTest, TellsOfOneThingWhatWasDoneToItAndWhy) {
   EXPECT_THAT(Run({"history", "--principal", "User:alice"}), Not(HasSubstr("orders")));
   EXPECT_THAT(Run({"history", "--local", "-o", "json"}), HasSubstr("\"change_count\": 5"));
 
-  EXPECT_THAT(Run({"history", "topic"}, kUsage), HasSubstr("say which topic"));
+  EXPECT_THAT(Run({"history", "topic"}, kUsage), HasSubstr("specify which topic"));
   EXPECT_THAT(Run({"history", "topics", "orders"}, kUsage), HasSubstr("topics"));
   EXPECT_THAT(Run({"history", "broker", "three"}, kUsage), HasSubstr("not a broker id"));
   EXPECT_THAT(Run({"history", "--kind", "topics"}, kUsage), HasSubstr("credential"));

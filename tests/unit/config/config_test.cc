@@ -143,7 +143,7 @@ TEST(ConfigTest, UnknownKeyFarFromAllPointsToTheList) {
 TEST(ConfigTest, SectionOfTheFileIsAnUnknownKey) {
   ConfigInputs inputs;
   inputs.file_text = "[server]\nnode-id = 1\n";
-  EXPECT_THAT(MessageOf(MergeConfig(inputs)), HasSubstr("leave [server] out"));
+  EXPECT_THAT(MessageOf(MergeConfig(inputs)), HasSubstr("remove [server]"));
 }
 
 TEST(ConfigTest, UnknownEnvironmentVariableIsOnlyAWarning) {
