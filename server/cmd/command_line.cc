@@ -307,7 +307,9 @@ int WithCommands(const std::function<void(CLI::App& app, int& exit_code)>& parse
   VerifyOptions verify_options;
   RecoverFlags recover_flags;
   KafkaExportOptions export_options;
-  AddConfigured(app, "run", "Run a controller. With --observer, it serves only streams and reads",
+  AddConfigured(app, "run",
+                "Run a controller. Flags override KVORUM_* variables, which override the settings "
+                "file. With --observer, it serves only streams and reads",
                 run_flags, exit_code, Run);
   AddFormat(app, format_flags, exit_code);
   app.add_subcommand("random-id", "Print a random UUID")->callback([] {

@@ -268,8 +268,8 @@ void AddBrokerCommands(CLI::App& app, CommandContext& context) {
       ->required()
       ->check(AtLeast(0));
   CLI::Option* empty =
-      drain->add_flag("--require-empty",
-                      "Exit with code 4 if the broker still leads a partition. It stays drained");
+      drain->add_flag("--require-empty")
+          ->description("Exit with code 4 if the broker still leads a partition. It stays drained");
   drain->callback([&context, drained, empty] {
     context.action = [&context, drained, empty] {
       return Drain(context, *drained, empty->count() > 0 && empty->as<bool>());

@@ -140,7 +140,7 @@ std::string CatchUpText(const VoterArgs& args, const v1::DescribeQuorumResponse&
   if (replica == nullptr) {
     return Format("waiting: node {} has not contacted the leader yet", args.node_id);
   }
-  return Format("waiting: node {} holds {} of {}", args.node_id,
+  return Format("waiting: node {} has replicated {} of {} log records", args.node_id,
                 CountText(std::max<int64_t>(0, replica->log_end_offset())),
                 quorum.log_end_offset());
 }

@@ -190,7 +190,7 @@ std::optional<CallError> AwaitCaughtUp(const CommandContext& context, const Newc
       if (age >= 0 && age < kCaughtUpLately.count()) {
         return std::nullopt;
       }
-      text = Format("node {} holds {} of {}", newcomer.state.self().node_id(),
+      text = Format("node {} has replicated {} of {} log records", newcomer.state.self().node_id(),
                     replica == nullptr ? 0 : std::max<int64_t>(0, replica->log_end_offset()),
                     quorum->log_end_offset());
     }

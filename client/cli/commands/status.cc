@@ -47,8 +47,7 @@ void PrintWarnings(const CommandContext& context, const QuorumReport& report) {
   if (open_count > 0) {
     context.out << fmt::format(
         "WARNING: {} of {} controllers {} insecure: any client that can connect can change "
-        "everything. "
-        "Set tls-directory to secure them\n",
+        "everything. Set tls-directory and tls-mode = \"require\" to secure them\n",
         open_count, report.answer_count(), open_count == 1 ? "is" : "are");
   }
 }
