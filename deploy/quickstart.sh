@@ -56,7 +56,7 @@ done
 port_offsets=(0 1 2 10 11 12 20 21 22)
 id_base=0
 if ((kafka)); then
-    ((!secure)) || fail "--kafka cannot be combined with --secure, because the Kafka listener has no TLS"
+    ((!secure)) || fail "--kafka cannot be combined with --secure; docs/kafka/security.md shows how to secure the Kafka listener"
     ((base_port <= 65493)) || fail "--base-port $base_port: with --kafka, the highest base port is 65493"
     port_offsets+=(30 31 32 40 41 42)
     id_base=9000 # Kafka brokers and controllers cannot share an id
