@@ -63,6 +63,7 @@ struct Budget::Account {
   std::string_view name;  // points into the key of its map entry
   bool has_reserve = false;
   Amount held;
+  size_t excess_bytes = 0;  // the part of `held` that Resize has charged above the limit
   size_t leases = 0;
 };
 
@@ -81,12 +82,23 @@ struct Budget::State {
     return found == all.end() ? Amount() : found->second.held;
   }
 
+  // An excess counts only against its owner, or one caller could use up the others' headroom.
+  size_t ExcessOfOthers(BudgetOwner owner) const REQUIRES_LOCK(mutex) {
+    if (excess_bytes == 0) {
+      return 0;
+    }
+    const Accounts& all = accounts[owner.has_reserve ? 1 : 0];
+    const auto found = all.find(owner.name);
+    return excess_bytes - (found == all.end() ? 0 : found->second.excess_bytes);
+  }
+
   absl::Status Check(BudgetOwner owner, Amount held, Amount more) const REQUIRES_LOCK(mutex) {
     const Demand count{options.max_count, used.count, held.count, more.count};
     if (!Fits(count, owner.has_reserve)) {
       return Refusal(owner, count, "");
     }
-    const Demand bytes{options.max_bytes, used.bytes, held.bytes, more.bytes};
+    const Demand bytes{options.max_bytes, used.bytes - ExcessOfOthers(owner), held.bytes,
+                       more.bytes};
     return Fits(bytes, owner.has_reserve) ? absl::OkStatus() : Refusal(owner, bytes, " bytes");
   }
 
@@ -126,6 +138,17 @@ struct Budget::State {
       sum->count = sum->count - from.count + to.count;
       sum->bytes = sum->bytes - from.bytes + to.bytes;
     }
+    const size_t repaid = std::min(account.excess_bytes, Increase(to.bytes, from.bytes));
+    account.excess_bytes -= repaid;
+    excess_bytes -= repaid;
+  }
+
+  void Force(Account& account, Amount from, Amount to) REQUIRES_LOCK(mutex) {
+    Change(account, from, to);
+    const size_t excess =
+        std::min(Increase(from.bytes, to.bytes), Increase(options.max_bytes, used.bytes));
+    account.excess_bytes += excess;
+    excess_bytes += excess;
   }
 
   BudgetUsage Usage() EXCLUDES_LOCK(mutex);
@@ -134,6 +157,7 @@ struct Budget::State {
   Mutex mutex;
   std::array<Accounts, 2> accounts GUARDED_BY(mutex);  // without and with a reserve
   Amount used GUARDED_BY(mutex);
+  size_t excess_bytes GUARDED_BY(mutex) = 0;  // of all accounts
   uint64_t refusals GUARDED_BY(mutex) = 0;
 };
 
@@ -196,7 +220,7 @@ void Budget::Lease::Resize(Amount wanted) {
   if (state_ != nullptr) {
     State& state = *state_;
     const MutexLock lock(state.mutex);
-    state.Change(*account_, std::exchange(amount_, wanted), wanted);
+    state.Force(*account_, std::exchange(amount_, wanted), wanted);
   }
 }
 

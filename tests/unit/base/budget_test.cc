@@ -45,6 +45,22 @@ TEST(BudgetTest, OneOwnerGetsTheWholeLimitAndOthersAreStillServed) {
   }
 }
 
+TEST(BudgetTest, AnAmountForcedAboveTheLimitCountsOnlyAgainstItsOwner) {
+  Budget budget(Waits(100, 1'000));
+  auto response = budget.Acquire(kAlice, {.count = 1, .bytes = 10});
+  ASSERT_TRUE(response.ok());
+  response->Resize({.count = 1, .bytes = 5'000});
+  const Amount small{.count = 1, .bytes = 10};
+  EXPECT_FALSE(budget.Check(kAlice, small).ok());
+  EXPECT_TRUE(budget.Check(kBob, small).ok());
+  EXPECT_TRUE(budget.Check(kBroker, small).ok());
+  EXPECT_FALSE(budget.Check(kBob, {.count = 1, .bytes = 500}).ok());
+
+  response->Release();
+  std::vector<Budget::Lease> held;
+  EXPECT_EQ(Fill(budget, kBob, held, {.count = 1, .bytes = 100}), 10);
+}
+
 TEST(BudgetTest, TenGreedyOwnersLeaveSpaceForAnother) {
   Budget budget(Waits(1'000));
   std::vector<Budget::Lease> held;
