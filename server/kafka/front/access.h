@@ -75,6 +75,13 @@ Error AuthorizeRequest(Call& call, const Request& request) {
   }
 }
 
+// Returns the message of `error` for the item at `index`. Only the first items carry it, because a
+// request of many empty items would otherwise cause a response that is many times larger.
+inline std::optional<std::string> MessageOfItem(const Error& error, size_t index) {
+  constexpr size_t kMaxMessages = 100;
+  return index < kMaxMessages ? error.message : std::nullopt;
+}
+
 // Fills the response to a request that fails as a whole. Some responses have errors only in items.
 template <typename Request>
 void FillRefusal(const Request& request, const Error& error, typename Request::Response& response) {
@@ -83,18 +90,23 @@ void FillRefusal(const Request& request, const Error& error, typename Request::R
   }
   if constexpr (kIsOneOf<Request, CreateAclsRequest, DeleteAclsRequest>) {
     const auto& [items] = request;
-    response.results.assign(items.size(),
-                            {.error_code = error.code, .error_message = error.message});
+    for (size_t i = 0; i < items.size(); ++i) {
+      response.results.push_back(
+          {.error_code = error.code, .error_message = MessageOfItem(error, i)});
+    }
   } else if constexpr (kIsOneOf<Request, AlterClientQuotasRequest>) {
     for (const auto& entry : request.entries) {
-      response.entries.push_back({error.code, error.message, entry.entity});
+      response.entries.push_back(
+          {error.code, MessageOfItem(error, response.entries.size()), entry.entity});
     }
   } else if constexpr (kIsOneOf<Request, AlterUserScramCredentialsRequest>) {
     for (const auto& deletion : request.deletions) {
-      response.results.push_back({deletion.user, error.code, error.message});
+      response.results.push_back(
+          {deletion.user, error.code, MessageOfItem(error, response.results.size())});
     }
     for (const auto& upsertion : request.upsertions) {
-      response.results.push_back({upsertion.user, error.code, error.message});
+      response.results.push_back(
+          {upsertion.user, error.code, MessageOfItem(error, response.results.size())});
     }
   } else if constexpr (kIsOneOf<Request, ElectLeadersRequest>) {
     for (const auto& topic : request.topics.value_or(std::vector<TopicPartitions>())) {

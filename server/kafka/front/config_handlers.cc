@@ -202,18 +202,27 @@ void Handle(const ExchangePtr<IncrementalAlterConfigsRequest>& call) {
 void Handle(const ExchangePtr<DescribeConfigsRequest>& call) {
   // A resource yields kilobytes, and this loop also carries the heartbeats.
   static constexpr size_t kMaxResources = 10'000;
-  call->backend.ReadImage(call->api, [call](const absl::StatusOr<ImagePtr>& image) {
-    const Error refusal =
-        call->request.resources.size() > kMaxResources
-            ? Error(ErrorReason::POLICY_VIOLATION,
-                    fmt::format("describe at most {} resources at a time", kMaxResources))
-            : call->ErrorOf(image.status());
+  const auto answer = [call](const Error& refusal, const MetadataImage* image) {
     for (const DescribeConfigsRequest::Resource& resource : call->request.resources) {
       auto& out = call->response.resources.emplace_back(
           DescribeConfigsResponse::Resource{.type = resource.type, .name = resource.name});
-      (refusal.ok() ? DescribeResource(*call, **image, resource, out) : refusal).CopyTo(out);
+      if (refusal.ok()) {
+        DescribeResource(*call, *image, resource, out).CopyTo(out);
+      } else {
+        out.error_code = refusal.code;
+        out.error_message = MessageOfItem(refusal, call->response.resources.size() - 1);
+      }
     }
     call->Finish();
+  };
+  // This is checked first, so that an oversized request does not wait in memory for the image.
+  if (call->request.resources.size() > kMaxResources) {
+    return answer(Error(ErrorReason::POLICY_VIOLATION,
+                        fmt::format("describe at most {} resources at a time", kMaxResources)),
+                  nullptr);
+  }
+  call->backend.ReadImage(call->api, [call, answer](const absl::StatusOr<ImagePtr>& image) {
+    answer(call->ErrorOf(image.status()), image.ok() ? image->get() : nullptr);
   });
 }
 
