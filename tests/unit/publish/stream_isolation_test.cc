@@ -193,7 +193,7 @@ TEST_F(StreamIsolationTest, StalledAndWaitingStreamsEndButOneThatIsReadDoesNot) 
   for (int i = 0; i < 20; ++i) {
     OpenUnread(UserCaller("alice"), Watch(""));
   }
-  for (int seconds = 0; seconds < 100; ++seconds) {
+  for (int second = 0; second < 100; ++second) {
     RunTimersFor(std::chrono::seconds(1));
     TakeAllOf(reader, reader.id);
   }
