@@ -7,6 +7,7 @@
 
 #include "server/base/exit_codes.h"
 #include "server/daemon/daemon.h"
+#include "server/metadata/record_codec.h"
 #include "server/offline/format.h"
 #include "server/offline/initial_voters.h"
 #include "server/offline/offline_replica.h"
@@ -39,11 +40,17 @@ class RecoverTest : public ::testing::Test {
     auto storage = RocksDbStorage::Open(StorageOptionsFor(data_dir, *properties));
     EXPECT_TRUE(storage.ok()) << storage.status();
     EXPECT_TRUE((*storage)->Recover().ok());
-    testing::LogBuilder log;
+    // Recovery replays the log, so the records must be real.
+    v1::MetadataRecord no_op;
+    no_op.mutable_no_op();
+    const auto payload = std::make_shared<const std::string>(EncodeRecords({no_op}));
+    uint64_t chain = GenesisChainHash(testing::kCluster);
+    int64_t offset = 0;
     for (const int32_t epoch : epochs) {
-      EXPECT_TRUE(
-          testing::Write(**storage, testing::Entering(Epoch(epoch), {log.Append(Epoch(epoch))}))
-              .ok());
+      const RecordBatch batch = MakeBatch(Offset(offset++), 1, Epoch(epoch), /*is_control=*/false,
+                                          /*append_time_ms=*/1000, payload, chain);
+      chain = batch.chain_hash;
+      EXPECT_TRUE(testing::Write(**storage, testing::Entering(Epoch(epoch), {batch})).ok());
     }
     return data_dir;
   }
