@@ -341,17 +341,19 @@ class LoginTest(unittest.TestCase):
 
     def test_large_requests_take_turns_by_principal(self):
         self.start()
-        clients = [self.connect("greedy") for _ in range(12)] + [self.connect("alice")]
+        clients = [self.connect("greedy") for _ in range(60)] + [self.connect("alice")]
         self.assertTrue(all(client.is_open() for client in clients))
         self.node.popen.send_signal(signal.SIGSTOP)
         for number, client in enumerate(clients):
+            # Nagle's algorithm would hold back the end of the last request for 40 ms.
+            client.connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
             # Only the first name is authorized, and so logged, because the others are duplicates.
             names = [b"t%02d" % number] + [b"dup"] * 2000
             topics = b"".join(struct.pack(">h3sihii", 3, name, 1, 1, 0, 0) for name in names)
             client.connection.sendall(request(19, 2, struct.pack(">i", len(names)) + topics + bytes(5)))
         self.node.popen.send_signal(signal.SIGCONT)
         self.node.expect("audit refused .*alice")
-        self.assertLess(self.node.find('audit refused principal="User:CN=(\\w+)').index("alice"), 6)
+        self.assertLess(self.node.find('audit refused principal="User:CN=(\\w+)').index("alice"), 30)
 
     def test_login_times_out(self):
         self.start(ALL_METHODS)
