@@ -74,7 +74,7 @@ std::string OneLine(const google::protobuf::Message& message) {
   printer.SetExpandAny(true);
   printer.SetDefaultFieldValuePrinter(new TextPrinter);  // the printer takes ownership
   std::string text;
-  printer.PrintToString(message, &text);
+  std::ignore = printer.PrintToString(message, &text);
   if (text.ends_with(' ')) {
     text.pop_back();
   }

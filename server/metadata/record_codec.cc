@@ -257,7 +257,7 @@ void AppendRecord(const v1::MetadataRecord& record, std::string& payload) {
   const size_t begin = payload.size();
   payload.resize(begin + Out::VarintSize32(tag) + Out::VarintSize32(size) + size);
   uint8_t* to = Out::WriteTagToArray(tag, reinterpret_cast<uint8_t*>(&payload[begin]));
-  record.SerializeWithCachedSizesToArray(Out::WriteVarint32ToArray(size, to));
+  std::ignore = record.SerializeWithCachedSizesToArray(Out::WriteVarint32ToArray(size, to));
 }
 
 std::string EncodeRecords(const std::vector<v1::MetadataRecord>& records) {

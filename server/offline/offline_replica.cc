@@ -35,7 +35,7 @@ absl::StatusOr<std::string> ReadChunk(Storage& storage, const SnapshotId& id, in
 
 v1::VotersRecord ToRecord(const raft::VoterSet& voters) {
   v1::ControlBatch batch;
-  batch.ParseFromString(*EncodeVoterSet(voters));
+  std::ignore = batch.ParseFromString(*EncodeVoterSet(voters));
   return batch.records(0).voters();
 }
 

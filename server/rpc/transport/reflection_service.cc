@@ -27,8 +27,8 @@ google::protobuf::FileDescriptorProto ReflectionV1File() {
   google::protobuf::FileDescriptorProto file;
   ServerReflectionRequest::descriptor()->file()->CopyTo(&file);
   std::string text;
-  TextFormat::PrintToString(file, &text);
-  TextFormat::ParseFromString(absl::StrReplaceAll(text, {{"v1alpha", "v1"}}), &file);
+  std::ignore = TextFormat::PrintToString(file, &text);
+  std::ignore = TextFormat::ParseFromString(absl::StrReplaceAll(text, {{"v1alpha", "v1"}}), &file);
   return file;
 }
 

@@ -43,7 +43,7 @@ std::optional<int> RetryDelayMs(const ErrorInfo& info) {
 
 template <typename Detail>
 void AddDetail(const Detail& detail, google::rpc::Status& status) {
-  status.add_details()->PackFrom(detail);
+  std::ignore = status.add_details()->PackFrom(detail);
 }
 
 google::rpc::Status MakeDetails(const absl::Status& status, const std::string& message) {

@@ -6,6 +6,10 @@
 
 #include <utility>
 
+// gRPC 1.83 deprecates the only way in which 1.51 can set a certificate provider.
+#pragma GCC diagnostic push
+#pragma GCC diagnostic ignored "-Wdeprecated-declarations"
+
 namespace kvorum::rpc {
 namespace {
 
@@ -69,3 +73,5 @@ std::shared_ptr<grpc::ChannelCredentials> TlsCredentials::ForChannels(PeerCheck 
 }
 
 }  // namespace kvorum::rpc
+
+#pragma GCC diagnostic pop
