@@ -255,7 +255,7 @@ Every command accepts the options above. Run 'kvorumctl help COMMAND' for its ow
 }  // namespace
 
 const Manual& KvorumctlManual() {
-  static const Manual kManual{
+  static const Manual manual{
       .groups = {{"Cluster commands",
                   {"status", "cluster", "quorum", "backup", "snapshot", "feature", "kafka"}},
                  {"Broker and topic commands",
@@ -293,7 +293,7 @@ const Manual& KvorumctlManual() {
                       {"config use-context", "context use"},
                       {"config get-contexts", "context list"},
                       {"profile", "context"}}};
-  return kManual;
+  return manual;
 }
 
 }  // namespace kvorum::client::cli

@@ -58,7 +58,7 @@ kvorumd help recover apply
 }  // namespace
 
 const client::cli::Manual& KvorumdManual() {
-  static const client::cli::Manual kManual{
+  static const client::cli::Manual manual{
       .groups = {{"Controller commands", {"run", "dev", "config", "check"}},
                  {"Offline commands",
                   {"format", "verify", "recover", "dump-log", "dump-snapshot", "kafka"}}},
@@ -67,7 +67,7 @@ const client::cli::Manual& KvorumdManual() {
           "Run 'kvorumd help COMMAND' for a command's options. Use kvorumctl to manage a cluster.",
       .command_footer = "",
       .equivalents = {{"start", "run"}, {"serve", "run"}}};
-  return kManual;
+  return manual;
 }
 
 }  // namespace kvorum

@@ -141,6 +141,23 @@ const char* NextStepText(const v1::BackupSummary& summary, const RestoreArgs& ar
                             : "Brokers stay fenced until `kvorumctl cluster resume`.\n";
 }
 
+std::string ResultText(const v1::BackupSummary& summary, const RestoreArgs& args,
+                       size_t controllers, int32_t leader_id) {
+  const std::string text =
+      Format("cluster {} is {} {} controllers; node {} leads\n", summary.head().cluster_id(),
+             args.takes_over ? "taken over by" : "restored on", controllers, leader_id) +
+      SummaryText(summary);
+  if (args.takes_over) {
+    return text +
+           "Never start the old KRaft controllers again. Check with `kvorumctl broker lag` "
+           "that every broker catches up.\n";
+  }
+  return text +
+         "Writes made after the backup are lost. Permissions revoked after the backup are "
+         "valid again, so revoke them again.\n" +
+         NextStepText(summary, args);
+}
+
 ExitCode Restore(const CommandContext& context, const RestoreArgs& args) {
   Pieces file;
   const Result<InspectedBackup> backup = ReadBackup(*context.backups, args.file, &file);
@@ -190,22 +207,7 @@ ExitCode Restore(const CommandContext& context, const RestoreArgs& args) {
   if (context.json()) {
     return context.PrintJson(summary);
   }
-  if (args.takes_over) {
-    context.out << Format("cluster {} is taken over by {} controllers; node {} leads\n",
-                          backup->head.cluster_id(), target->endpoints.size(),
-                          leads->header().leader_id())
-                << SummaryText(summary)
-                << "Never start the old KRaft controllers again. Check with `kvorumctl broker lag` "
-                   "that every broker catches up.\n";
-    return ExitCode::kOk;
-  }
-  context.out << Format("cluster {} is restored on {} controllers; node {} leads\n",
-                        backup->head.cluster_id(), target->endpoints.size(),
-                        leads->header().leader_id())
-              << SummaryText(summary)
-              << "Writes made after the backup are lost. Permissions revoked after the backup are "
-                 "valid again, so revoke them again.\n"
-              << NextStepText(summary, args);
+  context.out << ResultText(summary, args, target->endpoints.size(), leads->header().leader_id());
   return ExitCode::kOk;
 }
 

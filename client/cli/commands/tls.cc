@@ -11,6 +11,7 @@
 
 #include "client/cli/cli.h"
 #include "client/cli/handshake.h"
+#include "client/cli/json.h"
 #include "client/common/text/value_parser.h"
 #include "client/common/tls/issue.h"
 
@@ -83,16 +84,16 @@ CheckedController CheckController(const CommandContext& context, const tls::Iden
   return checked;
 }
 
-std::string JsonLine(const CheckedController& checked) {
+Json ResultJson(const CheckedController& checked) {
   const std::vector<tls::Certificate>& chain = checked.handshake.chain;
-  return fmt::format(
-      "{{\"endpoint\": {}, \"accepted\": {}, \"tls_version\": {}, \"certificate\": {}, "
-      "\"not_after\": {}, \"principal\": {}, \"problem\": {}, \"warning\": {}}}\n",
-      JsonString(checked.endpoint), checked.exit_code == ExitCode::kOk,
-      JsonString(checked.handshake.version), JsonString(chain.empty() ? "" : chain[0].subject),
-      JsonString(chain.empty() ? "" : tls::TimeText(chain[0].not_after)),
-      JsonString(checked.principal), JsonString(checked.handshake.why + checked.refusal),
-      JsonString(checked.warning));
+  return {{"endpoint", checked.endpoint},
+          {"accepted", checked.exit_code == ExitCode::kOk},
+          {"tls_version", checked.handshake.version},
+          {"certificate", chain.empty() ? "" : chain[0].subject},
+          {"not_after", chain.empty() ? "" : tls::TimeText(chain[0].not_after)},
+          {"principal", checked.principal},
+          {"problem", checked.handshake.why + checked.refusal},
+          {"warning", checked.warning}};
 }
 
 std::vector<std::string> Row(const CheckedController& checked) {
@@ -135,7 +136,7 @@ ExitCode Check(const CommandContext& context, const CheckArgs& args) {
         CheckController(context, identity.has_value() ? &*identity : nullptr, endpoint);
     exit_code = exit_code == ExitCode::kOk ? checked.exit_code : exit_code;
     if (context.json()) {
-      context.out << JsonLine(checked);
+      context.out << JsonLine(ResultJson(checked));
     } else {
       table.Add(Row(checked));
       warnings +=
@@ -268,12 +269,7 @@ ExitCode MakeCertificates(const CommandContext& context, const CertificateArgs& 
     return fail(made.fault(), ExitCode::kFailed);
   }
   if (context.json()) {
-    std::string names;
-    for (const std::string& name : made.names()) {
-      names += (names.empty() ? "" : ", ") + JsonString(name);
-    }
-    context.out << fmt::format("{{\"directory\": {}, \"identities\": [{}]}}\n",
-                               JsonString(made.directory()), names);
+    context.out << JsonLine({{"directory", made.directory()}, {"identities", made.names()}});
   } else {
     PrintSettings(context, made, args);
   }

@@ -60,8 +60,8 @@ class MovesReader {
 
   // Returns a field without copying it, or null if it is missing.
   static const Document& FieldOf(const Document& item, const char* name) {
-    static const Document kNull;
-    return item.contains(name) ? item[name] : kNull;
+    static const Document null;
+    return item.contains(name) ? item[name] : null;
   }
 
   Move ReadMove(const Document& item, const std::string& place) {
