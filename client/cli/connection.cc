@@ -2,6 +2,7 @@
 
 #include <fcntl.h>
 #include <grpc/support/log.h>
+#include <grpcpp/grpcpp.h>
 #include <netdb.h>
 #include <poll.h>
 #include <sys/socket.h>
@@ -61,7 +62,11 @@ std::string ReasonOf(int error) {
 
 void SilenceGrpcLog() {
   if (std::getenv("GRPC_VERBOSITY") == nullptr && std::getenv("GRPC_TRACE") == nullptr) {
+#if GRPC_CPP_VERSION_MAJOR == 1 && GRPC_CPP_VERSION_MINOR < 65
     gpr_set_log_function([](gpr_log_func_args*) {});
+#else
+    ::setenv("GRPC_VERBOSITY", "NONE", /*overwrite=*/0);  // newer versions have no log hook
+#endif
   }
 }
 

@@ -9,7 +9,7 @@ Json JsonOf(const google::protobuf::Message& message) {
   Json json =
       Json::parse(ToJson(message, /*on_one_line=*/true), nullptr, /*allow_exceptions=*/false);
   if (json.is_discarded()) {
-    throw JsonConversionError(message.GetTypeName());
+    throw JsonConversionError(std::string(message.GetTypeName()));
   }
   return json;
 }

@@ -135,7 +135,7 @@ std::string ToJson(const google::protobuf::Message& message, bool on_one_line) {
   std::string json;
   const auto status = google::protobuf::util::MessageToJsonString(message, &json, options);
   if (!status.ok()) {
-    throw JsonConversionError(status.message().ToString());
+    throw JsonConversionError(std::string(status.message()));
   }
   return json;
 }
