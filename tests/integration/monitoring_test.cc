@@ -33,7 +33,8 @@ std::string Scrape(const Cluster& cluster, int index) {
 }
 
 TEST(MonitoringTest, RulesAndDashboardAskForWhatAClusterServes) {
-  Cluster cluster({.is_secure = true});
+  // With this limit, the broker's one subscription is listed among the largest consumers.
+  Cluster cluster({.run_flags = {"--stream-max-subscriptions=50"}, .is_secure = true});
   cluster.StartAll();
   ASSERT_GE(cluster.WaitForLeader(), 0);
   DemoBrokerProcess broker(cluster, 1);
