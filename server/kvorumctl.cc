@@ -9,8 +9,9 @@
 
 #include "client/cli/backup_inspector.h"
 #include "client/cli/caught_signals.h"
-#include "client/cli/cli.h"
 #include "client/cli/connection.h"
+#include "client/cli/run_cli.h"
+#include "client/flags/standard_streams.h"
 #include "server/backup/backup.h"
 #include "server/base/status_macros.h"
 #include "server/kafka/migration/import.h"

@@ -2,6 +2,8 @@ find_package(GTest REQUIRED)
 find_package(benchmark REQUIRED)
 include(GoogleTest)
 
+# Each product library is one unity unit. Test programs are larger, and need too much memory that way.
+set(CMAKE_UNITY_BUILD_BATCH_SIZE 12)
 # What is tested is optimised; the tests themselves compile in half the time without.
 set(KVORUM_TEST_OPTIONS -O0)
 # All that ctest runs, without the benchmarks.

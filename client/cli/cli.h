@@ -12,12 +12,11 @@
 #include <vector>
 
 #include "client/cli/output.h"
+#include "client/cli/run_cli.h"
 #include "client/controller_client.h"
 #include "client/flags/command_line.h"
 
 namespace kvorum::client::cli {
-
-class BackupInspector;
 
 // What every command works with. Owned by RunCli; one thread.
 struct CommandContext {
@@ -99,11 +98,6 @@ std::string_view BrokerStateText(const v1::BrokerInfo& broker);
 
 // Adds all commands and options of kvorumctl to `app`. Parsing then fills `context`.
 void DefineCommands(CLI::App& app, CommandContext& context);
-
-// The whole of kvorumctl, without the process around it. `args` without the program's name.
-// REQUIRES: `backups` is set if the command reads or saves a backup.
-ExitCode RunCli(const std::vector<std::string>& args, std::ostream& out, std::ostream& err,
-                const BackupInspector* backups = nullptr);
 
 // "500ms", "10s", "1h30m"; zero: malformed, or not within 1 ms to 24 h.
 std::chrono::milliseconds ParseDuration(const std::string& text);

@@ -1,11 +1,7 @@
 #include "client/flags/command_line.h"
 
-#include <fcntl.h>
-#include <unistd.h>
-
 #include <algorithm>
 #include <charconv>
-#include <csignal>
 #include <string_view>
 #include <utility>
 
@@ -134,16 +130,6 @@ CLI::Validator AtLeast(int64_t min, int64_t max) {
                    : Format("{} is not a whole number from {} to {}", text, min, max);
       },
       "");
-}
-
-void PrepareOutput() {
-  std::signal(SIGPIPE, SIG_IGN);
-  for (const int fd : {STDIN_FILENO, STDOUT_FILENO, STDERR_FILENO}) {
-    if (::fcntl(fd, F_GETFD) < 0) {
-      // open returns the lowest free descriptor, which is `fd`. Writing to stdout then fails.
-      ::open("/dev/null", fd == STDOUT_FILENO ? O_RDONLY : O_RDWR);
-    }
-  }
 }
 
 }  // namespace kvorum::client::cli

@@ -17,8 +17,4 @@ void ParseWords(CLI::App& app, const std::vector<std::string>& args);
 // Returns a validator for integers from `min` to `max`. Its error message always states the range.
 CLI::Validator AtLeast(int64_t min, int64_t max = std::numeric_limits<int32_t>::max());
 
-// Call this first in main(). It prevents a closed stdout from being reused by the next file or
-// socket, and makes writes to a broken pipe fail instead of terminating the process.
-void PrepareOutput();
-
 }  // namespace kvorum::client::cli

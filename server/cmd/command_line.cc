@@ -16,6 +16,7 @@
 #include "client/common/text/value_parser.h"
 #include "client/flags/command_line.h"
 #include "client/flags/number_options.h"
+#include "client/flags/standard_streams.h"
 #include "server/base/exit_codes.h"
 #include "server/base/status_macros.h"
 #include "server/cmd/dump_log.h"

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "server/base/status_macros.h"
+#include "server/rpc/api/client_services.h"
 #include "server/rpc/compat/grpc_version.h"
 #include "server/rpc/transport/transport_options.h"
 
@@ -45,10 +46,10 @@ GrpcServer::GrpcServer(NodeRunner& runner, RequestObserver& observer, Health& he
     : security_(std::move(security)),
       budgets_(runner.budgets()),
       stalls_(stall_timeout),
-      calls_(runner, observer, security_, stalls_),
+      calls_(std::make_unique<UnaryCalls>(runner, observer, security_, stalls_)),
       cluster_(cluster, ListenerKind::kClients, security_, check_super_user),
       diagnosis_(std::move(diagnosis), security_, check_super_user),
-      unary_(calls_),
+      unary_(std::make_unique<ClientServices>(*calls_)),
       pipeline_(runner, observer, security_, stalls_),
       streams_(runner.publisher(), observer, security_),
       raft_(runner, security_),
@@ -67,9 +68,9 @@ absl::Status GrpcServer::Start(const Listeners& listeners) {
   ListeningServer::Options for_clients = ClientListener(listeners, security_);
   for_clients.limits.budgets = &budgets_;
   for_clients.on_accepted = [this](int fd) { streams_.sockets().Add(Socket(fd)); };
-  KVORUM_ASSIGN_OR_RETURN(
-      client_server_, Listen(for_clients, {&unary_, &cluster_, &diagnosis_, &pipeline_, &streams_,
-                                           &client_reflection_}));
+  KVORUM_ASSIGN_OR_RETURN(client_server_,
+                          Listen(for_clients, {unary_.get(), &cluster_, &diagnosis_, &pipeline_,
+                                               &streams_, &client_reflection_}));
   health_.Attach(controller_server_->grpc().GetHealthCheckService());
   health_.Attach(client_server_->grpc().GetHealthCheckService());
   if (kIsGrpc151) {

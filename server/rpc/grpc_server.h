@@ -4,7 +4,6 @@
 #include <string>
 
 #include "absl/status/status.h"
-#include "server/rpc/api/client_services.h"
 #include "server/rpc/api/diagnosis_service.h"
 #include "server/rpc/api/pipeline_service.h"
 #include "server/rpc/api/stall_watch.h"
@@ -21,6 +20,9 @@
 #include "server/security/super_user_check.h"
 
 namespace kvorum::rpc {
+
+class ClientServices;
+class UnaryCalls;
 
 // The two gRPC listeners, in two servers of their own: a flood of clients must not be able to stop
 // replication. Owned by the composition root: started after the runner, shut down before it is
@@ -46,10 +48,10 @@ class GrpcServer {
   const std::shared_ptr<Security> security_;
   BudgetRegistry& budgets_;
   StallWatch stalls_;
-  UnaryCalls calls_;
+  const std::unique_ptr<UnaryCalls> calls_;  // a pointer, because its header is slow to compile
   ClusterServiceImpl cluster_;
   DiagnosisServiceImpl diagnosis_;
-  ClientServices unary_;
+  const std::unique_ptr<ClientServices> unary_;
   PipelineServiceImpl pipeline_;
   StreamServiceImpl streams_;
   RaftServiceImpl raft_;

@@ -17,7 +17,7 @@ uint64_t HashOf(const v1::UserScramCredentialRecord& record) {
 }
 
 template <typename Record>
-CredentialKey CheckedKey(const Record& record, Offset offset) {
+CredentialKey CheckedCredentialKey(const Record& record, Offset offset) {
   KVORUM_CHECK(!record.user().empty(), "offset {}: credential without a user", offset);
   KVORUM_CHECK(v1::ScramMechanism_IsValid(record.mechanism()), "offset {}: mechanism {} of user {}",
                offset, static_cast<int>(record.mechanism()), record.user());
@@ -36,7 +36,7 @@ v1::ThingChange ChangeOfCredential(const Record& record, v1::ThingChange::Effect
 }  // namespace
 
 void CredentialsImage::Replay(const v1::UserScramCredentialRecord& record, Offset offset) {
-  if (const auto* current = credentials.Find(CheckedKey(record, offset))) {
+  if (const auto* current = credentials.Find(CheckedCredentialKey(record, offset))) {
     state_hash -= HashOf(**current);
   }
   auto shared = std::make_shared<const v1::UserScramCredentialRecord>(record);
@@ -46,7 +46,7 @@ void CredentialsImage::Replay(const v1::UserScramCredentialRecord& record, Offse
 }
 
 void CredentialsImage::Replay(const v1::RemoveUserScramCredentialRecord& record, Offset offset) {
-  const CredentialKey key = CheckedKey(record, offset);
+  const CredentialKey key = CheckedCredentialKey(record, offset);
   const auto* current = credentials.Find(key);
   KVORUM_CHECK(current != nullptr, "offset {}: no credential {} of user {}", offset,
                static_cast<int>(record.mechanism()), record.user());

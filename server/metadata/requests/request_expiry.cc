@@ -92,7 +92,7 @@ class RemovalPlan {
   size_t removals_left_ = kMaxExpiredPerRecord;
 };
 
-using Share = RemovalPlan::Share;
+using OwnerShare = RemovalPlan::Share;
 
 size_t BytesAfterEviction(const RequestRetention& retention) {
   return retention.max_bytes - retention.max_bytes / kSlackDivisor;
@@ -101,9 +101,9 @@ size_t BytesAfterEviction(const RequestRetention& retention) {
 // Evicts from the largest holders in one dimension until the total is within `target`.
 void EvictLargest(RemovalPlan& plan, size_t Amount::*dimension, Amount target) {
   ptrdiff_t holders = std::ranges::count_if(
-      plan.shares(), [](const Share& share) { return share.evicted != nullptr; });
-  plan.RemoveWhile([dimension](const Share& share) { return share.held.*dimension; },
-                   [&](Share& share) {
+      plan.shares(), [](const OwnerShare& share) { return share.evicted != nullptr; });
+  plan.RemoveWhile([dimension](const OwnerShare& share) { return share.held.*dimension; },
+                   [&](OwnerShare& share) {
                      const bool is_new = share.evicted == nullptr;
                      if (plan.total().*dimension <= target.*dimension ||
                          (is_new && holders == kMaxEvictedHolders)) {
@@ -116,7 +116,7 @@ void EvictLargest(RemovalPlan& plan, size_t Amount::*dimension, Amount target) {
 }
 
 void AddEvictions(const RemovalPlan& plan, v1::ExpireRequestsRecord& record) {
-  for (const Share& share : plan.shares()) {
+  for (const OwnerShare& share : plan.shares()) {
     if (share.evicted != nullptr) {
       v1::ExpireRequestsRecord::Eviction& eviction = *record.add_evictions();
       eviction.set_holder(share.id);
@@ -149,8 +149,8 @@ std::optional<v1::MetadataRecord> ExpireRequests(const RequestsImage& image,
   v1::MetadataRecord record;
   v1::ExpireRequestsRecord& expiry = *record.mutable_expire_requests();
   RemovalPlan plan(image, options.added, total);
-  plan.RemoveWhile([](const Share&) { return 0; },
-                   [&](const Share& share) {
+  plan.RemoveWhile([](const OwnerShare&) { return 0; },
+                   [&](const OwnerShare& share) {
                      const bool is_over =
                          plan.total().count > target.count || plan.total().bytes > target.bytes;
                      if (Offset(share.oldest->offset()) >= options.aged_below &&
