@@ -2,10 +2,13 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+#include <array>
 #include <nlohmann/json.hpp>
 #include <optional>
 #include <tuple>
 
+#include "absl/strings/ascii.h"
 #include "client/common/text/utf8.h"
 
 namespace kvorum::client::cli {
@@ -28,6 +31,14 @@ std::optional<std::string> FindJsonSyntaxError(std::string_view json) {
   }
 }
 
+// Recognizes an unknown field or a wrong value, in the words of protobuf 3 and of protobuf 7.
+bool IsAboutAField(std::string_view message) {
+  constexpr std::array kPhrases = {"Cannot find field", "invalid value", "no such field", "base64"};
+  return std::ranges::any_of(kPhrases, [message](const char* phrase) {
+    return message.find(phrase) != std::string_view::npos;
+  });
+}
+
 }  // namespace
 
 std::string ExplainJsonError(const std::exception& error) {
@@ -42,13 +53,16 @@ std::string ExplainJsonError(const std::exception& error) {
 }
 
 std::string ExplainJsonError(const std::string& cause, std::string_view json) {
-  // Protobuf reports a syntax error as an excerpt with a caret and no line number. It also accepts
-  // non-standard JSON (single quotes, trailing commas), so the strict parser runs only after
-  // protobuf has found a syntax error.
-  if (cause.ends_with('^')) {
-    return FindJsonSyntaxError(json).value_or(ShortCause(cause.substr(0, cause.find('\n'))));
+  // Protobuf's syntax errors are unclear, so the strict parser explains them. It must not run for
+  // other errors, because protobuf accepts single quotes and trailing commas.
+  const bool has_excerpt = cause.ends_with('^');
+  std::string message = has_excerpt ? cause.substr(0, cause.find('\n')) : cause;
+  absl::RemoveExtraAsciiWhitespace(&message);  // protobuf 7 inserts spaces at random
+  if (has_excerpt || !IsAboutAField(message)) {
+    return FindJsonSyntaxError(json).value_or(ShortCause(message));
   }
-  return ShortCause(cause) + (cause.ends_with("TYPE_BYTES") ? "; bytes are written in base64" : "");
+  return ShortCause(message) +
+         (cause.ends_with("TYPE_BYTES") ? "; bytes are written in base64" : "");
 }
 
 }  // namespace kvorum::client::cli

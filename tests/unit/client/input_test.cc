@@ -16,6 +16,7 @@ namespace kvorum::client::cli {
 namespace {
 
 using client::testing::FakeController;
+using ::testing::ContainsRegex;
 using ::testing::ElementsAre;
 using ::testing::HasSubstr;
 using ::testing::Not;
@@ -124,7 +125,7 @@ TEST_F(InputTest, AnOperationThatIsWrongIsRefusedWithItsField) {
     const std::string path = Saved("operations.json", "{'operations': [" + operation + ",]}");
     return RunInput({"commit", "--file", path, "--endpoints", server_.endpoint()}).err;
   };
-  EXPECT_THAT(refusal("{'putt': {}}"), HasSubstr("(operations[0]) putt"));
+  EXPECT_THAT(refusal("{'putt': {}}"), ContainsRegex(R"(operations\[0\].*putt)"));
   const std::string err = refusal("{'put_entry': {'value': '" + std::string(100'000, '!') + "'}}");
   ASSERT_LT(err.size(), 1000u);
   EXPECT_THAT(err, HasSubstr("operations[0].put_entry.value"));
