@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <vector>
 
 #include "absl/status/status.h"
@@ -72,7 +73,7 @@ class BrokerSupervisor {
   // Called after the plan has re-registered or unregistered `broker`.
   void OnRegistrationChanged(Now now, BrokerId broker);
   void OnCommitted() { sessions_.ForgetUnfencings(plan_.committed_end()); }
-  // Fences the broker whose session expired first, if there is one.
+  // Continues the current fence, or starts to fence the broker whose session expired first.
   void CheckSessions(Now now);
   TimePoint NextDeadline() const { return next_check_; }
   int64_t expired_sessions() const { return expired_sessions_; }  // since process start
@@ -80,6 +81,14 @@ class BrokerSupervisor {
  private:
   // Kafka uses the same number.
   static constexpr int kChecksPerSession = 8;
+
+  // The fence of a broker whose session has expired, which can take several turns of the loop.
+  struct PendingFence {
+    BrokerId broker;
+    PartitionKey next;            // where the next turn continues
+    Offset log_end;               // after the previous turn
+    bool is_interleaved = false;  // other records were appended between its turns
+  };
 
   void ForgetSessions();
   absl::StatusOr<v1::HeartbeatResponse> Heartbeat(Now now, const v1::HeartbeatRequest& request);
@@ -99,6 +108,8 @@ class BrokerSupervisor {
   void ForgetLogEnds();
   void EnterState(Now now, BrokerId broker, BrokerState from, BrokerState to);
   void Fence(Now now, BrokerId broker);
+  // Appends the next batch of `pending_fence_`.
+  void ContinueFence(Now now);
   void Unfence(Now now, BrokerId broker);
 
   const Duration check_interval_;
@@ -107,6 +118,7 @@ class BrokerSupervisor {
   BrokerSessions sessions_;
   HeldSessions held_sessions_;
   LogEnds log_ends_;
+  std::optional<PendingFence> pending_fence_;
   TimePoint started_{};
   Offset awaited_end_;  // the highest end offset that a writer has waited for
   TimePoint next_check_ = kNever;

@@ -64,10 +64,16 @@ void Plan::AppendBatch(Now now, std::vector<v1::MetadataRecord> records) {
 }
 
 void Plan::AppendSteps(Now now, const DecideStep& decide) {
+  AppendSomeSteps(now, decide, PartitionKey(), SIZE_MAX);
+}
+
+std::optional<PartitionKey> Plan::AppendSomeSteps(Now now, const DecideStep& decide,
+                                                  const PartitionKey& from, size_t max_records) {
   OpenBatch batch;
-  SweepStep step;
-  while (!step.is_done) {
+  SweepStep step{.next = from};
+  for (size_t appended = 0; !step.is_done && appended < max_records;) {
     step = decide(*latest_, step.next, kChangesPerStep);
+    appended += step.records.size();
     if (!CheckFitsOneBatch(step.records).ok()) {
       Append(now, std::exchange(batch, {}));
       AppendRecords(now, std::move(step.records), /*is_atomic=*/false);
@@ -76,6 +82,7 @@ void Plan::AppendSteps(Now now, const DecideStep& decide) {
     }
   }
   Append(now, std::move(batch));
+  return step.is_done ? std::nullopt : std::optional(step.next);
 }
 
 void Plan::Extend(Now now, std::vector<v1::MetadataRecord> records, OpenBatch& batch) {

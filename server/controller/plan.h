@@ -5,6 +5,7 @@
 #include <deque>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -56,6 +57,10 @@ class Plan {
   void AppendIfAny(Now now, std::vector<v1::MetadataRecord> records);
   // Appends any number of records in full batches, without holding all of them in memory.
   void AppendSteps(Now now, const DecideStep& decide);
+  // Like AppendSteps, but starts at `from` and stops once it has appended `max_records`. Returns
+  // where to continue, or nullopt after the last step.
+  std::optional<PartitionKey> AppendSomeSteps(Now now, const DecideStep& decide,
+                                              const PartitionKey& from, size_t max_records);
 
   // Releases committed() until OnCommitted.
   void ReleaseCommitted() { committed_.reset(); }

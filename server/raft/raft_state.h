@@ -132,6 +132,8 @@ struct Leader {
   std::optional<VoterChange> change;
   std::optional<TimePoint> stalled_at;  // when this node last noticed that it had not run for long
   TimePoint committed_at;               // when the high watermark last advanced
+  TimePoint write_done_at;              // when its disk last completed a write
+  std::optional<TimePoint> outrun_at;   // when a majority synced all that its disk is writing
   int prompt_appends = 0;               // in a row; see kBusyAppends
 };
 
