@@ -33,6 +33,7 @@ struct NetworkFaults {
 struct DiskFaults {
   Duration min_delay{};
   Duration max_delay{};
+  Duration delay_per_kib{};  // added for the batches in a write
   int read_slowness = 1;     // reads take so many times longer: a cold cache, a busy table
   bool reads_stall = false;  // what is read waits, what is written does not
   int64_t free_bytes = kSimDiskBytes;

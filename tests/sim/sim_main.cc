@@ -5,6 +5,7 @@
 
 #include "server/base/mutants.h"
 #include "tests/sim/exhaustive.h"
+#include "tests/sim/overload.h"
 #include "tests/sim/runner.h"
 
 namespace {
@@ -48,6 +49,10 @@ int main(int argc, char** argv) {
   app.add_flag("--require-marks", options.require_marks, "Fail if a rare path was never reached");
   app.add_flag("--twice", options.check_determinism, "Run each seed twice and compare");
   CLI::Option* replay = app.add_option("--regressions", regressions, "Replay the seeds of a file");
+  std::string overload;
+  app.add_option("--overload", overload, "Fence brokers in this scenario of an overloaded cluster")
+      ->check(CLI::IsMember(kvorum::sim::OverloadScenarios()))
+      ->excludes(replay);
   kvorum::sim::ExhaustiveOptions exhaustive;
   bool is_exhaustive = false;
   CLI::Option* search = AddExhaustive(app, is_exhaustive, exhaustive);
@@ -68,10 +73,13 @@ int main(int argc, char** argv) {
   if (replay->count() > 0) {
     return kvorum::sim::RunRegressions(regressions) == 0 ? 0 : 1;
   }
+  options.base = one->count() > 0 ? seed : options.base;
+  if (!overload.empty()) {
+    return kvorum::sim::RunOverload(overload, options) ? 0 : 1;
+  }
   if (many->count() > 0) {
     return kvorum::sim::RunManySeeds(options) == 0 ? 0 : 1;
   }
-  options.base = one->count() > 0 ? seed : options.base;
   kvorum::sim::RunOneSeed(options);
   return 0;
 }

@@ -45,9 +45,12 @@ void SimStorage::Submit(StorageWrite write, WriteDone done) {
   if (write.truncate_to.has_value()) {
     mirror_.TruncateTo(*write.truncate_to);
   }
+  int64_t bytes = 0;
   for (const RecordBatch& batch : write.append) {
     mirror_.Append(batch);
+    bytes += static_cast<int64_t>(batch.encoded_size());
   }
+  write_bytes_.push_back(bytes);
   memory_.Submit(std::move(write), std::move(done));
 }
 
@@ -123,6 +126,11 @@ void SimStorage::StartNext(MemoryStorage::Queue queue) {
   Duration delay = DrawBetween(random_, faults_.min_delay, faults_.max_delay);
   if (queue == MemoryStorage::Queue::kReads) {
     delay = std::max(delay, std::min(delay * faults_.read_slowness, kLongestSlowRead));
+  } else if (queue == MemoryStorage::Queue::kWrites) {
+    for (size_t i = 0; i < count && !write_bytes_.empty(); ++i) {
+      delay += faults_.delay_per_kib * write_bytes_.front() / 1024;
+      write_bytes_.pop_front();
+    }
   }
   world_.queue.After(delay, [&world = world_, owner = owner_, queue, count] {
     if (SimProcess* process = world.FindProcess(owner)) {

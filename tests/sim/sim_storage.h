@@ -1,5 +1,6 @@
 #pragma once
 
+#include <deque>
 #include <map>
 #include <string>
 
@@ -66,6 +67,7 @@ class SimStorage : public Storage {
   MemoryStorage memory_;
   LogMirror mirror_;
   std::map<MemoryStorage::Queue, bool> is_busy_;
+  std::deque<int64_t> write_bytes_;  // of each write that the disk has not started
   int chunk_reads_ = 0;
   bool fail_next_read_ = false;
   bool fails_writes_ = false;

@@ -40,6 +40,10 @@ class Simulation {
 
   RunResult Run();
 
+  // A scripted scenario drives these instead of calling Run.
+  World& world() { return world_; }
+  const BrokerModels& brokers() const { return brokers_; }
+
  private:
   void MakeControllers();
   void MakeActors();
