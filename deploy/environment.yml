@@ -1,6 +1,5 @@
 # The compiler and libraries that build Kvorum on any x86-64 Linux with glibc 2.34 or later.
-#   conda env create -f deploy/environment.yml    (mamba and micromamba work too)
-#   conda activate kvorum
+# deploy/conda.sh creates this environment and runs a command in it. The archive and the image ship these libraries.
 name: kvorum
 channels:
   - conda-forge
@@ -13,6 +12,7 @@ dependencies:
   - ccache=4.14
   - lld=22.1
   - pkg-config=0.29
+  - patchelf=0.19
   - libgrpc=1.83
   - libprotobuf=7.35
   - rocksdb=11.8

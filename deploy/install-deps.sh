@@ -4,7 +4,7 @@
 #   deploy/install-deps.sh --test     also what the tests and benchmarks use
 #   deploy/install-deps.sh --java     only what builds and runs the Java client
 #   deploy/install-deps.sh --kafka    only what fetches and runs Apache Kafka
-#   deploy/install-deps.sh --runtime  only what the built binaries link (for images)
+#   deploy/install-deps.sh --runtime  only the libraries that a build with Debian's packages links
 # Does nothing if everything is installed. In an active conda environment that was created from
 # deploy/environment.yml, the compiler and the libraries come from that environment.
 set -euo pipefail
@@ -21,7 +21,7 @@ if [[ $system == "debian 13" ]]; then
     )
 fi
 build=(
-    g++ cmake ninja-build ccache lld pkg-config git python3 dpkg-dev
+    g++ cmake ninja-build ccache lld pkg-config git python3 dpkg-dev patchelf
     libgrpc++-dev protobuf-compiler-grpc libprotobuf-dev protobuf-compiler
     libabsl-dev librocksdb-dev libspdlog-dev libfmt-dev libcli11-dev prometheus-cpp-dev libxxhash-dev
     libjemalloc-dev libtomlplusplus-dev libssl-dev libcpp-httplib-dev nlohmann-json3-dev
@@ -44,9 +44,9 @@ testing=(
     zsh fish zookeeper
     python3-grpcio python3-protobuf
     python3-pip python3-setuptools python3-venv python3-wheel
-    clang libclang-rt-14-dev llvm clang-format clang-tidy shellcheck flake8 mypy python3-typeshed curl
+    clang libclang-rt-dev llvm clang-format clang-tidy shellcheck flake8 mypy python3-typeshed curl
     etcd-server etcd-client xfsprogs prometheus lintian python3-yaml iproute2 socat
-    libzookeeper-mt-dev valgrind chromium
+    libzookeeper-mt-dev valgrind chromium strace debootstrap
 )
 # For buf, the page's test and the broker in Node.js. Debian's would displace one from elsewhere.
 command -v npm >/dev/null || testing+=(npm)
@@ -86,12 +86,12 @@ if [[ $system != debian\ 1[23] ]]; then
         exit 0
     elif [[ ${KVORUM_USE_APT-} != 1 ]]; then
         cat >&2 <<'TEXT'
-install-deps: system packages are supported on Debian 12 and 13 only. On this system, run
+install-deps: system packages are supported on Debian 12 and 13 only. On this system, install
+micromamba, mamba or conda, and put deploy/conda.sh before your command. For example:
 
-    conda env create -f deploy/environment.yml    # or mamba, or micromamba
-    conda activate kvorum
+    deploy/conda.sh deploy/quickstart.sh
 
-and try again. On a system that is derived from Debian, KVORUM_USE_APT=1 tries Debian's package names.
+On a system that is derived from Debian, KVORUM_USE_APT=1 tries Debian's package names.
 TEXT
         exit 1
     fi

@@ -6,6 +6,10 @@ set -euo pipefail
 out=$(realpath -m "${1:-$(dirname "$0")/../build/packages}")
 cd "$(dirname "$0")/.."
 
+if [[ -e ${CONDA_PREFIX:-/nonexistent}/include/grpcpp/grpcpp.h ]]; then
+    echo "packages: Debian packages must link Debian's libraries. Leave the conda environment, or use deploy/archive.sh." >&2
+    exit 1
+fi
 packager=()
 [[ -z ${DEBEMAIL-} ]] || packager=("-DKVORUM_PACKAGER=${DEBFULLNAME:-Kvorum} <$DEBEMAIL>")
 deploy/install-deps.sh
