@@ -12,8 +12,11 @@ if (($# < 2)) || [[ $1 == -* ]]; then
 fi
 context=$(mktemp -d)
 trap 'rm -rf "$context"' EXIT
-install -D -s -t "$context/programs" "$1"/{kvorumd,kvorumctl,demo_broker}
-install -D -t "$context/deploy" "$here"/{install-deps,container-entrypoint,backup}.sh
+"$here/bundle.py" "$1" "$context/bundle"
+grep -q '^libgrpc ' "$context/bundle/licenses/README" ||
+    echo "image: warning: these programs use Debian's gRPC, which has known vulnerabilities. See SECURITY.md." >&2
+install -D -t "$context/deploy" "$here"/{container-entrypoint,backup}.sh
+install -m 644 -t "$context" "$here/../LICENSE"
 sed -e '/^FROM .* AS build$/,/^$/d' -e 's/--from=build //' "$here/Dockerfile" >"$context/Dockerfile"
 
 engine=podman

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Builds the release artifacts: binaries, Debian packages, the image, checksums, and release notes
+# Builds the release artifacts: the archive, Debian packages, the image, checksums, and release notes
 # with the user-visible changes and the steps to upgrade and roll back.
 #   1. Set the version, which is defined only in CMakeLists.txt: project(kvorum VERSION 0.2.0 …).
 #   2. git tag -a v0.2.0 --cleanup=whitespace -F FILE    FILE lists the changes, in Markdown
@@ -38,28 +38,22 @@ command -v podman >/dev/null || engine=docker
 out=$(cd "$caller_dir" && realpath -m "${1:-$root/build/release-$version}")
 [[ ! -e $out || -z $(ls -A "$out") ]] || fail "$out is not empty"
 
+# Fail before the first build if the second one lacks its environment.
+deploy/conda.sh true
 deploy/packages.sh "$out"
+archive=$(deploy/archive.sh "$out")
 
-name=kvorum-$version-linux-$(dpkg --print-architecture)
 image=kvorum-$version-image.tar.gz
-work=$(mktemp -d)
-trap 'rm -rf "$work"' EXIT
-install -D -s -t "$work/$name/bin" build/release/bin/{kvorumd,kvorumctl,demo_broker}
-install -t "$work/$name/bin" deploy/{backup,restore-drill}.sh
-install -m 644 -t "$work/$name" LICENSE CHANGELOG.md SECURITY.md deploy/kvorumd.toml
-install -t "$work/$name" deploy/install-deps.sh
-cp -r docs deploy/{kubernetes,prometheus,grafana} "$work/$name"
-sed -i "s/newTag: .*/newTag: \"$version\"/" "$work/$name/kubernetes/image/kustomization.yaml"
-tar -C "$work" --owner=0 --group=0 --sort=name -czf "$out/$name.tar.gz" "$name"
-
 if ((with_image)); then
     # Use the full name, because podman saves a short one as localhost/kvorum, which Docker does not
     # find as kvorum.
-    deploy/image.sh build/release/bin "docker.io/library/kvorum:$version"
+    deploy/image.sh build/conda/bin "docker.io/library/kvorum:$version"
     "$engine" save "docker.io/library/kvorum:$version" | gzip >"$out/$image"
 fi
 
 page() {
+    local system
+    system=$(sed -n 's/^PRETTY_NAME="\(.*\)"$/\1/p' /etc/os-release)
     echo "# Kvorum $version"
     echo
     git tag --list --format='%(contents:subject)%0a%0a%(contents:body)' "$tag"
@@ -67,8 +61,8 @@ page() {
     echo
     echo "| file | what it is |"
     echo "|---|---|"
-    echo "| \`kvorum_${version}_*.deb\`, \`kvorum-client_…\`, \`kvorum-dev_…\` | for Debian 12: the controller, \`kvorumctl\`, the C++ client library |"
-    echo "| \`$name.tar.gz\` | the same programs without packages, manifests for Kubernetes, alerts for Prometheus and a dashboard for Grafana. \`install-deps.sh --runtime\` installs the libraries that they need |"
+    echo "| \`${archive##*/}\` | the programs and their libraries for any x86-64 Linux with glibc 2.34 or later, systemd units, manifests for Kubernetes, alerts for Prometheus and a dashboard for Grafana |"
+    echo "| \`kvorum_${version}_*.deb\`, \`kvorum-client_…\`, \`kvorum-dev_…\` | for $system: the controller, \`kvorumctl\`, the C++ client library. They use Debian's gRPC, which has known denial-of-service vulnerabilities; see \`SECURITY.md\` |"
     ((!with_image)) || echo "| \`$image\` | the image \`kvorum:$version\`: \`gunzip -k $image && docker load -i ${image%.gz}\` |"
     echo "| \`SHA256SUMS\` | \`sha256sum --check --ignore-missing SHA256SUMS\` |"
     echo

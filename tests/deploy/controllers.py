@@ -36,15 +36,25 @@ class Controllers:
         addresses = iter(free_addresses(len(NODES) * len(LISTENERS)))
         self.address = {(node, listener): next(addresses) for node in NODES for listener in LISTENERS}
         self.environment = {name: value for name, value in os.environ.items() if not name.startswith("KVORUM_")}
-        self.environment["PATH"] = f"{programs.resolve()}:{os.environ['PATH']}"
+        self.use(programs)
         self.environment["KVORUM_ENDPOINTS"] = ",".join(self.address[node, "client"] for node in NODES)
         self.voters = ",".join(f"{node}@{self.address[node, 'controller']}:{self.kvorumd('random-id')}"
                                for node in NODES)
+
+    def use(self, programs: Path) -> None:
+        """Selects the programs for later commands and starts."""
+        self.environment["PATH"] = f"{programs.resolve()}:{os.environ['PATH']}"
 
     def run(self, command: str) -> "subprocess.CompletedProcess[str]":
         """Runs a shell command against the cluster, and returns both of its output streams in stdout."""
         return subprocess.run(command, shell=True, env=self.environment, cwd=self.work, text=True, check=False,
                               stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
+
+    def output(self, command: str) -> str:
+        """Runs a shell command that must succeed, and returns its output."""
+        result = self.run(command)
+        assert result.returncode == 0, f"{command} exited with code {result.returncode}: {result.stdout}"
+        return result.stdout
 
     def kvorumd(self, *arguments: str) -> str:
         return subprocess.check_output(["kvorumd", *arguments], env=self.environment, cwd=self.work, text=True).strip()

@@ -5,7 +5,7 @@ set -euo pipefail
 bin=$(cd "$1" && pwd)
 cd "$(dirname "$0")/../.."
 max_mb=150
-debian=docker.io/library/debian:bookworm-slim
+debian=docker.io/library/debian:trixie-slim
 debian_mb=75
 fail() {
     echo "$*" >&2

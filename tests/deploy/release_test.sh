@@ -34,4 +34,4 @@ git add other
 git commit -qm second
 refuses "not a checkout of v$version"
 git switch -q --detach "v$version"
-refuses packages.sh # the checks pass, but this checkout has nothing to build
+refuses conda.sh # the checks pass, but this checkout has nothing to build

@@ -1,0 +1,162 @@
+#!/usr/bin/python3
+"""Runs a three-node cluster from the release archive in a bare Debian 13 root, in plaintext and with TLS.
+
+The programs run as an unprivileged user from a path with a space. They run under strace, which shows that they use no
+path that another user could create, such as that of the build environment.
+
+Usage: archive_test.py BIN_DIR    with programs that were built with deploy/environment.yml
+The root is created with debootstrap, from DEBIAN_MIRROR if it is set. KVORUM_DEBIAN_ROOT names an existing root
+instead, which the test does not change.
+"""
+
+import ctypes
+import os
+import re
+import shlex
+import shutil
+import subprocess
+import sys
+import tempfile
+from pathlib import Path
+
+from controllers import NODES, Controllers, wait_until
+
+ROOT = Path(__file__).resolve().parents[2]
+CLONE_NEWNS = 0x20000
+NOBODY = 65534
+OLDEST_GLIBC = (2, 34)
+# The test's directory is mounted here in the root.
+INSIDE = Path("/mnt")
+UNPACKED = "with a space"
+# The archive, the files named on command lines, and directories in which only root can create files.
+ALLOWED = re.compile(rf"{INSIDE}(/({UNPACKED}|plain|tls)(/.*)?)?|(\.|data-\d|certificates|prod\.backup.*)(/.*)?|/"
+                     r"|/(etc|usr|lib|lib64|proc|sys|var/run/nscd)(/.*)?|/dev/(null|u?random)|")
+
+
+def check_glibc(tree):
+    symbols = subprocess.check_output(["objdump", "-T", *tree.glob("lib/kvorum/*"), *tree.glob("bin/kvorum*"),
+                                       tree / "bin/demo_broker"], text=True)
+    needed = max((int(major), int(minor)) for major, minor in re.findall(r"GLIBC_(\d+)\.(\d+)", symbols))
+    assert needed <= OLDEST_GLIBC, f"the archive needs glibc {needed}"
+
+
+def unpack(programs, shared):
+    archive = subprocess.check_output([ROOT / "deploy/archive.sh", shared, programs], text=True).strip()
+    subprocess.run(["tar", "-xzf", archive, "-C", shared], check=True)
+    name = Path(archive).name.removesuffix(".tar.gz")
+    assert re.fullmatch(r"kvorum-[\d.]+-linux-amd64", name), name
+    tree = (shared / name).rename(shared / UNPACKED)
+    for path in ("bin/backup.sh", "bin/restore-drill.sh", "install-deps.sh", "kvorumd.toml", "LICENSE",
+                 "kubernetes/base", "prometheus", "grafana", "systemd/kvorum.service", "licenses/libgrpc/LICENSE"):
+        assert (tree / path).exists(), f"the archive lacks {path}"
+    grpc = re.search(r"^libgrpc 1\.(\d+)", (tree / "licenses/README").read_text(), re.MULTILINE)
+    assert int(grpc[1]) >= 83, grpc[0]
+    check_glibc(tree)
+
+
+def in_root(root, directory):
+    """Returns the words that run a command in the root as an unprivileged user, without the caller's variables."""
+    return ["env", "-i", "PATH=/usr/bin", "unshare", f"--root={root}", f"--wd={INSIDE / directory}",
+            f"--setuid={NOBODY}", f"--setgid={NOBODY}"]
+
+
+def make_cluster(root, shared, name):
+    """Returns controllers whose programs are wrappers that trace the archive's programs in the root."""
+    work, wrappers = shared / name, shared / f"{name}-wrappers"
+    for directory in (work, wrappers):
+        directory.mkdir()
+    os.chown(work, NOBODY, NOBODY)
+    for program in ("kvorumd", "kvorumctl", "demo_broker"):
+        command = shlex.join([*in_root(root, name), str(INSIDE / UNPACKED / "bin" / program)])
+        # With -D the program keeps the wrapper's process id, so it receives the test's signals.
+        (wrappers / program).write_text(f"#!/bin/sh\nexec strace -D -f --seccomp-bpf -qq -e trace=%file "
+                                        f'-o {shlex.quote(str(shared))}/trace.$$ {command} "$@"\n')
+        (wrappers / program).chmod(0o755)
+    return Controllers(wrappers, work)
+
+
+def exercise(root, shared, tls):
+    cluster = make_cluster(root, shared, "tls" if tls else "plain")
+    endpoints = f"--endpoints={cluster.environment['KVORUM_ENDPOINTS']}".replace("127.0.0.1", "localhost")
+
+    def identity(name):
+        return [f"--tls-directory=certificates/{name}"] if tls else []
+
+    def ctl(command):
+        return cluster.output(f"kvorumctl {endpoints} {' '.join(identity('admin'))} --timeout=60s {command}")
+
+    def start(node):
+        security = ["--authorization=on", "--super-users=User:admin"] if tls else []
+        cluster.start(node, *identity(f"controller-{node}"), *security)
+
+    try:
+        if tls:
+            cluster.output("kvorumctl tls dev-certificates certificates --brokers 1 --hosts localhost,127.0.0.1")
+        for node in NODES:
+            cluster.format(node)
+            start(node)
+        wait_until(lambda: all(map(cluster.is_ready, NODES)), "all controllers are ready")
+        assert ("User:admin" in ctl("whoami")) == tls
+        cluster.processes[0] = subprocess.Popen(["demo_broker", "--id=1", endpoints, *identity("broker-1")],
+                                                env=cluster.environment, stdout=subprocess.DEVNULL)
+        wait_until(lambda: "active" in ctl("broker list"), "the broker is active")
+        ctl("topic create orders --partitions 3 --replication-factor 1")
+        for node in NODES:
+            cluster.stop(node)
+            ctl(f"entry put without-{node} value-{node}")
+            start(node)
+            wait_until(lambda: all(map(cluster.is_ready, NODES)), "all controllers are ready")
+            ctl("status --until-tolerates 1")
+        assert all(f"value-{node}" in ctl(f"entry get without-{node} --raw") for node in NODES)
+        ctl("snapshot make")
+        ctl("backup save prod.backup")
+    finally:
+        cluster.kill_all()
+
+
+def check_paths(shared):
+    paths = set()
+    for trace in shared.glob("trace.*"):
+        # Skip the calls of env and unshare, which precede the start of the program.
+        calls = trace.read_text().partition(f'execve("{INSIDE / UNPACKED}')[2]
+        paths.update(re.findall(r'^\d+ +\w+\((?:AT_FDCWD, )?"([^"]*)"', calls, re.MULTILINE))
+    assert any(path.endswith("openssl.cnf") for path in paths), "the traces do not show OpenSSL's start"
+    unsafe = sorted(path for path in paths if not ALLOWED.fullmatch(os.path.normpath(path)))
+    assert not unsafe, f"the programs use paths that another user could create: {unsafe}"
+
+
+def test(programs, work):
+    shared = work / "shared"
+    shared.mkdir()
+    unpack(programs, shared)
+    root = Path(os.environ.get("KVORUM_DEBIAN_ROOT", work / "root"))
+    if not root.exists():
+        mirror = os.environ.get("DEBIAN_MIRROR", "").split()
+        subprocess.check_call(["debootstrap", "--variant=minbase", "trixie", root, *mirror], stdout=subprocess.DEVNULL)
+    assert not list(root.glob("usr/lib/*/libgrpc*")), f"{root} is not a bare system"
+    mounts = {"proc": ["-t", "proc", "proc"], "tmp": ["-t", "tmpfs", "tmpfs"], "mnt": ["--bind", shared]}
+    try:
+        for target, source in mounts.items():
+            subprocess.run(["mount", *source, root / target], check=True)
+        exercise(root, shared, tls=False)
+        exercise(root, shared, tls=True)
+        check_paths(shared)
+        subprocess.run([*in_root(root, "plain"), INSIDE / UNPACKED / "bin/restore-drill.sh", "prod.backup"], check=True)
+    finally:
+        subprocess.run(["umount", "--lazy", *(root / target for target in mounts)], check=False)
+
+
+def main():
+    tools = ["strace", "objdump"] + ([] if "KVORUM_DEBIAN_ROOT" in os.environ else ["debootstrap"])
+    missing = [tool for tool in tools if not shutil.which(tool)]
+    if missing or ctypes.CDLL(None).unshare(CLONE_NEWNS) != 0:
+        print(f"skipped: this test needs {', '.join(missing) or 'root'}")
+        sys.exit(77)
+    subprocess.run(["mount", "--make-rprivate", "/"], check=True)
+    os.umask(0o022)
+    with tempfile.TemporaryDirectory(prefix="kvorum-archive-") as work:
+        test(Path(sys.argv[1]).resolve(), Path(work))
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,68 @@
+#!/usr/bin/python3
+"""Checks deploy/bundle.py with the programs of this build, and the errors of the scripts around it.
+
+Usage: bundle_test.py BIN_DIR
+"""
+
+import os
+import re
+import shutil
+import subprocess
+import sys
+import tempfile
+import unittest
+from pathlib import Path
+
+DEPLOY = Path(__file__).resolve().parents[2] / "deploy"
+PROGRAMS = Path(sys.argv.pop(1)).resolve()
+
+
+def run(*command, **environment):
+    return subprocess.run(command, env={**os.environ, **environment}, text=True, check=False, stdout=subprocess.PIPE,
+                          stderr=subprocess.STDOUT)
+
+
+class BundleTest(unittest.TestCase):
+    def setUp(self):
+        self.work = Path(self.enterContext(tempfile.TemporaryDirectory())).resolve()
+
+    def assert_fails(self, result, text):
+        self.assertNotEqual(result.returncode, 0, result.stdout)
+        self.assertIn(text, result.stdout)
+
+    def test_a_moved_bundle_loads_only_its_own_libraries_and_glibc(self):
+        for source, target in ((PROGRAMS, "first"), (self.work / "first/bin", "second")):
+            result = run(DEPLOY / "bundle.py", source, self.work / target)
+            self.assertEqual(result.returncode, 0, result.stdout)
+        shutil.rmtree(self.work / "first")
+        tree = (self.work / "second").rename(self.work / "with a space")
+        (self.work / "libssl.so.3").write_text("The user's LD_LIBRARY_PATH must not replace a bundled library.")
+        for program in (tree / "bin").iterdir():
+            loaded = dict(re.findall(r"(\S+) => (.*)", run("ldd", program, LD_LIBRARY_PATH=str(self.work)).stdout))
+            self.assertIn("libssl.so.3", loaded)
+            outside = {name.split(".")[0] for name, path in loaded.items() if not path.startswith(str(tree))}
+            self.assertLessEqual(outside, {"libc", "libm", "libdl", "libpthread", "librt", "libresolv"})
+        (self.work / "link").symlink_to(tree / "bin/kvorumctl")
+        self.assertEqual(run(self.work / "link", "tls", "dev-certificates", self.work / "certificates").returncode, 0)
+        for library in ("grpc", "rocksdb", "ssl", "cli11"):
+            self.assertTrue(list(tree.glob(f"licenses/*{library}*/*")), f"{library} has no licence")
+
+    def test_bad_arguments_change_nothing(self):
+        self.assert_fails(run(DEPLOY / "bundle.py", self.work, self.work / "new"), "lacks kvorumd")
+        self.assert_fails(run(DEPLOY / "bundle.py", PROGRAMS, self.work), "exists already")
+        self.assertEqual(list(self.work.iterdir()), [])
+
+    def test_conda_sh_says_what_to_install(self):
+        for folder in ("deploy", "tools"):
+            (self.work / folder).mkdir()
+        script = shutil.copy(DEPLOY / "conda.sh", self.work / "deploy")
+        for tool in ("bash", "dirname", "realpath", "uname"):
+            (self.work / "tools" / tool).symlink_to(shutil.which(tool))
+        result = run(script, "true", PATH=str(self.work / "tools"), KVORUM_CONDA_PREFIX="", MAMBA_EXE="", CONDA_EXE="")
+        self.assert_fails(result, "Install micromamba" if os.uname().machine == "x86_64" else "x86-64 Linux only")
+        self.assert_fails(run(script, "true", KVORUM_CONDA_PREFIX=str(self.work)), "is not an environment")
+        self.assertFalse((self.work / "build").exists())
+
+
+if __name__ == "__main__":
+    unittest.main()
