@@ -91,7 +91,7 @@ def debian_packages(files: set[Path]) -> set[Package]:
     """Returns the Debian packages that own the files."""
     # dpkg knows some files of /usr/lib by their older path in /lib.
     patterns = ["*" + str(file).removeprefix("/usr") for file in files]
-    names = {line.split(": ")[0] for line in run("dpkg-query", "--search", *patterns).splitlines()}
+    names = set(re.findall(r"^(\S+): /", run("dpkg-query", "--search", *patterns), re.MULTILINE))
     packages = set()
     for line in run("dpkg-query", "--show", "--showformat=${Package} ${Version}\n", *names).splitlines():
         name, version = line.split()

@@ -13,7 +13,7 @@ fail() {
 
 # Creates the environment in $prefix, unless it is complete and up to date.
 create() {
-    local wanted=$root/deploy/environment.yml installed=$prefix/kvorum-environment.yml manager
+    local wanted=$root/deploy/environment.yml installed=$prefix/kvorum-environment.yml manager packages
     [[ ! -e $installed || $(<"$installed") != "$(<"$wanted")" ]] || return 0
     [[ $(uname -sm) == "Linux x86_64" ]] || fail "deploy/environment.yml supports x86-64 Linux only, not $(uname -sm)."
     # The shell hooks of these programs define a function and a variable, but need not change the PATH.
@@ -23,7 +23,9 @@ Install micromamba, which is a single program and needs no root:
 https://mamba.readthedocs.io/en/latest/installation/micromamba-installation.html"
     echo "conda.sh: creating $prefix with $manager" >&2
     rm -rf "$prefix"
-    CONDA_ALWAYS_YES=true MAMBA_ALWAYS_YES=true "$manager" env create --quiet --prefix "$prefix" --file "$wanted" >&2
+    # Name the packages, because some versions of `conda env create` treat the file's `nodefaults` as a real channel.
+    mapfile -t packages < <(sed -n '/^dependencies:/,$s/^  - //p' "$wanted")
+    "$manager" create --yes --quiet --prefix "$prefix" --override-channels --channel conda-forge "${packages[@]}" >&2
     cp "$wanted" "$installed"
 }
 
