@@ -20,13 +20,14 @@ fail() {
 }
 await() { inside timeout 120 sh -c "until $1; do sleep 0.5; done" >/dev/null 2>&1 || fail "waited in vain for: $1"; }
 
-root=$(dirname "$0")/../..
+packages=$(realpath "$packages")
+cd "$(dirname "$0")/../.."
 if [[ -d $packages ]]; then
     cp "$packages"/kvorum{,-client}_*.deb "$work"
     release=bookworm needed='/packages/*.deb' scripts=/usr/lib/kvorum
 else
-    cp "$packages" "$root/deploy/debian/kvorumd.toml" "$work"
-    sed -n '/^## Archive/,/^)/p' "$root/docs/operations/install.md" |
+    cp "$packages" deploy/debian/kvorumd.toml "$work"
+    sed -n '/^## Archive/,/^)/p' docs/operations/install.md |
         sed -n "s/RELEASE=.*/RELEASE=$(basename "$packages" .tar.gz)/; s/sudo //; /^(/,\$p" >"$work/install.sh"
     release=trixie needed='' scripts=/opt/kvorum/bin
 fi
