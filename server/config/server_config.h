@@ -36,6 +36,7 @@ struct ServerConfig {
   int64_t kafka_max_connections = 10'000;
   int64_t kafka_default_partitions = 1;
   int64_t kafka_default_replication_factor = 0;  // 0: three, or fewer if there are fewer brokers
+  bool kafka_early_fencing = true;
   bool kafka_remote_storage = false;
   bool topic_deletion = true;
 

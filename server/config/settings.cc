@@ -320,6 +320,9 @@ constexpr auto kSettings = std::to_array<Setting>({
         "Create this many replicas if a Kafka client asks for the default; 0: three, or the number "
         "of brokers if that is lower",
         0, 64),
+    SwitchSetting<&C::kafka_early_fencing>(
+        "kafka-early-fencing",
+        "Fence a Kafka broker at once if its connections close and its port refuses connections"),
     SwitchSetting<&C::kafka_remote_storage>("kafka-remote-storage",
                                             "Allow remote.storage.enable on topics; set it only if "
                                             "every Kafka broker has tiered storage"),

@@ -135,6 +135,7 @@ kafka::FrontConfig MakeKafkaConfig(const ServerConfig& config, const MetaPropert
       .node_id = properties.node_id,
       .default_partitions = static_cast<int32_t>(config.kafka_default_partitions),
       .default_replication_factor = static_cast<int32_t>(config.kafka_default_replication_factor),
+      .broker_session_timeout = config.broker_session_timeout,
       .access = {.is_secured = config.security.has_tls(),
                  .policy = access,
                  .sasl_mechanisms = security.sasl_mechanisms,
@@ -316,8 +317,8 @@ void Daemon::StartNode() {
     kafka_ = std::make_unique<kafka::KafkaListener>(
         MakeKafkaConfig(config_, properties_, access),
         kafka::KafkaListener::Options{
-            static_cast<size_t>(config_.kafka_max_connections), config_.security,
-            security_->kafka_folder(),
+            static_cast<size_t>(config_.kafka_max_connections), config_.kafka_early_fencing,
+            config_.security, security_->kafka_folder(),
             [this](std::optional<rpc::Validity> first) { security_->SetFirstKafkaExpiry(first); }},
         runner_, metrics_);
   }
@@ -390,6 +391,7 @@ HttpEndpoint::Answer Daemon::Scrape() {
   page.Add("kvorum_kafka_connection_errors_total", static_cast<double>(kafka.rejections));
   page.Add("kvorum_kafka_tls_handshake_failures_total",
            static_cast<double>(kafka.handshake_failures));
+  page.Add("kvorum_kafka_early_fencings_total", static_cast<double>(kafka.early_fencings));
   page.Add("kvorum_log_bytes", BytesOfFiles(LogDirectory(config_.data_dir)));
   return AnswerScrape(config_, *security_, cluster_member_.Describe(), std::move(page));
 }

@@ -121,6 +121,8 @@ inline constexpr auto kMetrics = std::to_array<MetricInfo>({
      "Connections to the Kafka listener that were refused, closed or warned about; the log has the "
      "reasons",
      ""},
+    {"kvorum_kafka_early_fencings_total", kCounter, "",
+     "Kafka brokers fenced before their session expired, because their process was gone", ""},
     {"kvorum_authorization_refused_total", kCounter, "method",
      "Requests or request items for which the caller lacks permission, including those allowed by "
      "authorization = \"log\"",

@@ -58,6 +58,7 @@ struct Call {
   CallerPtr caller = nullptr;
   std::string address = std::string();  // of the connection
   int refusals = 0;                     // by the authorizer
+  Offset committed_end{};               // covers the commands that an ItemBatch has executed for it
 
   RequestContext Context() const {
     return {.deadline = deadline, .caller = caller, .address = address};

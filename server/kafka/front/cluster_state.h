@@ -32,6 +32,7 @@ struct FrontConfig {
   NodeId node_id;
   int32_t default_partitions = 1;
   int32_t default_replication_factor = 0;  // 0: Kvorum's own rule
+  Duration broker_session_timeout{};
   AccessConfig access{};
 };
 

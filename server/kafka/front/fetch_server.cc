@@ -175,6 +175,7 @@ void FetchServer::Fetch(ConnectionId connection, const FetchRequest& request,
   peer.replica_id = request.replica.has_value() ? request.replica->id : -1;
   peer.context = std::move(context);
   peer.observer.directory_id = partition->directory_id.value_or(Uuid());
+  peer.confirmed_end = std::min(Offset(partition->fetch_offset), peer.sent_high_watermark);
   peer.fetch = WaitingFetch{
       .id = ++last_fetch_id_,
       .epoch = Epoch(partition->current_leader_epoch),
@@ -376,6 +377,22 @@ std::map<int32_t, FetchServer::Observer> FetchServer::Observers() const {
     }
   }
   return observers;
+}
+
+Offset FetchServer::ConfirmedEnd(ConnectionId connection) const {
+  const auto peer = peers_.find(connection);
+  return peer == peers_.end() ? Offset(-1) : peer->second.confirmed_end;
+}
+
+std::map<BrokerId, Offset> FetchServer::ConfirmedEnds() const {
+  std::map<BrokerId, Offset> ends;
+  for (const auto& [connection, peer] : peers_) {
+    if (peer.observed_epoch == state_.leader.epoch) {
+      Offset& end = ends[BrokerId(peer.replica_id)];
+      end = std::max(end, peer.confirmed_end);
+    }
+  }
+  return ends;
 }
 
 }  // namespace kvorum::kafka

@@ -48,6 +48,11 @@ class FetchServer {
 
   // Returns the brokers whose connections have fetched in this epoch, by id.
   std::map<int32_t, Observer> Observers() const;
+  // A Fetch confirms that the broker has the log up to an offset and knows that it is committed.
+  // Returns that offset, or -1 if the connection has confirmed nothing.
+  Offset ConfirmedEnd(ConnectionId connection) const;
+  // Returns the same for each broker that this leader has served.
+  std::map<BrokerId, Offset> ConfirmedEnds() const;
 
  private:
   // The whole request is refused, with an error that a broker survives.
@@ -79,6 +84,7 @@ class FetchServer {
     RequestContext context;
     bool knows_leader = false;  // it was told the leader's address on this connection
     Offset sent_high_watermark{-1};
+    Offset confirmed_end{-1};
     Epoch observed_epoch{-1};
     Observer observer;
     std::optional<WaitingFetch> fetch;

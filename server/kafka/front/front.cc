@@ -29,7 +29,8 @@ absl::Status UnknownApi(int16_t key) {
 
 }  // namespace
 
-Front::Front(FrontConfig config, Backend& backend, Host& host, LoginHost* login_host)
+Front::Front(FrontConfig config, Backend& backend, Host& host, LoginHost* login_host,
+             FencingHost* fencing_host)
     : backend_(backend),
       host_(host),
       login_host_(login_host),
@@ -37,7 +38,9 @@ Front::Front(FrontConfig config, Backend& backend, Host& host, LoginHost* login_
       logins_(state_, login_host),
       fetches_(state_, backend, host),
       grace_(state_, backend, host),
-      resume_watch_(state_, backend, host) {}
+      resume_watch_(state_, backend, host),
+      early_fencing_(state_, backend, host, fencing_host),
+      visibility_(state_, fetches_, host) {}
 
 void Front::OnFacts(std::vector<Fact> facts) {
   const auto acls = state_.image.acls;
@@ -69,6 +72,7 @@ void Front::OnConnected(ConnectionId connection, const Origin& origin) {
 void Front::OnClosed(ConnectionId connection) {
   logins_.OnClosed(connection);
   fetches_.OnClosed(connection);
+  early_fencing_.OnClosed(connection);
 }
 
 Front::Standing Front::StandingOf(ConnectionId connection) const {
@@ -88,6 +92,8 @@ void Front::OnTimer() {
   fetches_.Poll();
   grace_.Poll();
   resume_watch_.Poll();
+  early_fencing_.Poll();
+  visibility_.Poll();
 }
 
 void Front::OnRequest(ConnectionId connection, std::string_view frame) {
@@ -221,16 +227,9 @@ bool Front::Admit(Exchange<Request>& call) {
 
 template <typename Request>
 void Front::Route(const ExchangePtr<Request>& call) {
-  const Request& request = call->request;
+  [[maybe_unused]] const Request& request = call->request;
   if constexpr (std::is_same_v<Request, FetchRequest>) {
-    if (request.replica.has_value() && request.cluster_id == state_.config.cluster_id) {
-      grace_.NoteAlive(BrokerId(request.replica->id));
-      resume_watch_.NoteRunning(BrokerId(request.replica->id));
-    }
-    fetches_.Fetch(call->connection, request, call->Context(), [call](FetchResponse response) {
-      call->response = std::move(response);
-      call->Finish();
-    });
+    Fetch(call);
   } else if constexpr (std::is_same_v<Request, FetchSnapshotRequest>) {
     call->response = fetches_.FetchSnapshot(call->connection, request);
     call->Finish();
@@ -240,20 +239,42 @@ void Front::Route(const ExchangePtr<Request>& call) {
     Forward(call);
   } else if constexpr (std::is_same_v<Request, DescribeQuorumRequest>) {
     Handle(call, fetches_);
+  } else if constexpr (kIsOneOf<Request, CreateTopicsRequest, CreatePartitionsRequest>) {
+    Handle(call, visibility_);
   } else if constexpr (std::is_same_v<Request, BrokerHeartbeatRequest>) {
     Heartbeat(call);
   } else {
     if constexpr (std::is_same_v<Request, BrokerRegistrationRequest>) {
       grace_.End(BrokerId(request.broker_id));
+      if (request.cluster_id == state_.config.cluster_id) {
+        early_fencing_.OnRegistration(BrokerId(request.broker_id), request.incarnation_id);
+      }
     }
     Handle(call);
   }
+}
+
+void Front::Fetch(const ExchangePtr<FetchRequest>& call) {
+  const FetchRequest& request = call->request;
+  const BrokerId broker(request.replica.has_value() ? request.replica->id : -1);
+  if (request.replica.has_value() && request.cluster_id == state_.config.cluster_id) {
+    grace_.NoteAlive(broker);
+    resume_watch_.NoteRunning(broker);
+    early_fencing_.OnFetch(call->connection, broker, call->Context());
+  }
+  fetches_.Fetch(call->connection, request, call->Context(), [call](FetchResponse response) {
+    call->response = std::move(response);
+    call->Finish();
+  });
+  visibility_.OnFetch(call->connection, broker);
 }
 
 void Front::Heartbeat(const ExchangePtr<BrokerHeartbeatRequest>& call) {
   const BrokerId broker(call->request.broker_id);
   if (state_.is_open()) {
     grace_.End(broker);
+    early_fencing_.OnHeartbeat(call->connection, broker, BrokerEpoch(call->request.broker_epoch),
+                               call->Context());
     return Handle(call);
   }
   resume_watch_.NoteRunning(broker);

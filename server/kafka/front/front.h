@@ -9,11 +9,13 @@
 #include "server/base/budget.h"
 #include "server/kafka/front/call.h"
 #include "server/kafka/front/cluster_state.h"
+#include "server/kafka/front/early_fencing.h"
 #include "server/kafka/front/failover_grace.h"
 #include "server/kafka/front/fetch_server.h"
 #include "server/kafka/front/logins.h"
 #include "server/kafka/front/ports.h"
 #include "server/kafka/front/resume_watch.h"
+#include "server/kafka/front/visibility_waits.h"
 #include "server/kafka/wire/broker_messages.h"
 
 namespace kvorum::kafka {
@@ -31,8 +33,9 @@ class Front {
   };
 
   // The arguments are borrowed, and run no callback after this is destroyed. `login_host` is needed
-  // only if the listener is secured.
-  Front(FrontConfig config, Backend& backend, Host& host, LoginHost* login_host = nullptr);
+  // only if the listener is secured. Without `fencing_host`, no broker is fenced early.
+  Front(FrontConfig config, Backend& backend, Host& host, LoginHost* login_host = nullptr,
+        FencingHost* fencing_host = nullptr);
   Front(const Front&) = delete;
   Front& operator=(const Front&) = delete;
 
@@ -49,7 +52,8 @@ class Front {
 
   void OnTimer();
   TimePoint NextDeadline() const {
-    return std::min({fetches_.NextDeadline(), grace_.NextDeadline(), resume_watch_.NextDeadline()});
+    return std::min({fetches_.NextDeadline(), grace_.NextDeadline(), resume_watch_.NextDeadline(),
+                     early_fencing_.NextDeadline(), visibility_.NextDeadline()});
   }
 
  private:
@@ -78,6 +82,7 @@ class Front {
   bool Admit(Exchange<Request>& call);
   template <typename Request>
   void Route(const ExchangePtr<Request>& call);
+  void Fetch(const ExchangePtr<FetchRequest>& call);
   void Forward(const ExchangePtr<EnvelopeRequest>& call);
   void Heartbeat(const ExchangePtr<BrokerHeartbeatRequest>& call);
 
@@ -89,6 +94,8 @@ class Front {
   FetchServer fetches_;
   FailoverGrace grace_;
   ResumeWatch resume_watch_;
+  EarlyFencing early_fencing_;
+  VisibilityWaits visibility_;
 };
 
 }  // namespace kvorum::kafka

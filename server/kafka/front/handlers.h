@@ -2,6 +2,7 @@
 
 #include "server/kafka/front/call.h"
 #include "server/kafka/front/fetch_server.h"
+#include "server/kafka/front/visibility_waits.h"
 #include "server/kafka/wire/requests.h"
 
 namespace kvorum::kafka {
@@ -17,9 +18,9 @@ void Handle(const ExchangePtr<AlterPartitionRequest>& call);
 void Handle(const ExchangePtr<AssignReplicasToDirsRequest>& call);
 
 // topic_handlers.cc
-void Handle(const ExchangePtr<CreateTopicsRequest>& call);
+void Handle(const ExchangePtr<CreateTopicsRequest>& call, VisibilityWaits& waits);
 void Handle(const ExchangePtr<DeleteTopicsRequest>& call);
-void Handle(const ExchangePtr<CreatePartitionsRequest>& call);
+void Handle(const ExchangePtr<CreatePartitionsRequest>& call, VisibilityWaits& waits);
 
 // partition_handlers.cc
 void Handle(const ExchangePtr<ElectLeadersRequest>& call);

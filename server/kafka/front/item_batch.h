@@ -88,6 +88,8 @@ class ItemBatch {
              const std::vector<OnResult> on_results = std::move(run->parts[run->next++].on_results);
              if (!reply.ok()) {
                run->failure = run->call->ErrorOf(reply.status());
+             } else {
+               run->call->committed_end = Offset(reply->header().committed().offset());
              }
              KVORUM_CHECK(
                  !reply.ok() || reply->results_size() == static_cast<int>(on_results.size()),

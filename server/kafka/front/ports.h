@@ -74,6 +74,28 @@ class Host {
   virtual void Probe(const std::string& host, uint16_t port, std::function<void()> accepted) = 0;
 };
 
+enum class PortState : uint8_t {
+  kOpen,
+  kRefused,  // the host is up, and no process listens on the port
+  kUnknown,  // no response in time, no route, or the name does not resolve
+};
+
+// What only early fencing needs from the surroundings.
+class FencingHost {
+ public:
+  virtual ~FencingHost() = default;
+
+  // Returns true if the peer has closed the connection. Front::OnClosed can come much later,
+  // because a connection is not read while its request waits.
+  virtual bool HasHungUp(ConnectionId connection) const = 0;
+  // Opens and closes a TCP connection without sending bytes. Always calls `done`.
+  virtual void TryPort(const std::string& host, uint16_t port,
+                       std::function<void(PortState)> done) = 0;
+  // These report what became of a broker that is considered dead.
+  virtual void OnFenced(BrokerId broker) = 0;
+  virtual void OnNotFenced(BrokerId broker, std::string_view reason) = 0;
+};
+
 // What only a secured listener needs from its surroundings.
 class LoginHost {
  public:

@@ -52,6 +52,19 @@ Error AuthorizeTopicOrCluster(Call& call, v1::AclOperation operation, std::strin
                                  : Authorize(call, operation, v1::ACL_RESOURCE_TYPE_TOPIC, topic);
 }
 
+// Runs `batch`. If it creates something, the response waits until the brokers know of it.
+template <typename Command, typename Request>
+void CreateAndFinish(ItemBatch<Command>& batch, const ExchangePtr<Request>& call,
+                     VisibilityWaits& waits) {
+  std::move(batch).Run([call, &waits](const Error&) {
+    const auto is_created = [](const auto& topic) { return topic.error_code == 0; };
+    if (call->request.validate_only || std::ranges::none_of(call->response.topics, is_created)) {
+      return call->Finish();
+    }
+    waits.Await(call->committed_end, call->deadline, [call] { call->Finish(); });
+  });
+}
+
 // --- CreateTopics ---
 
 int32_t CountOrDefault(int32_t count, int32_t configured, bool has_assignments) {
@@ -239,7 +252,8 @@ void DeleteUnrefused(const ExchangePtr<DeleteTopicsRequest>& call) {
 
 // --- CreatePartitions ---
 
-void AddPartitions(const ExchangePtr<CreatePartitionsRequest>& call, const TopicsImage& topics) {
+void AddPartitions(const ExchangePtr<CreatePartitionsRequest>& call, const TopicsImage& topics,
+                   VisibilityWaits& waits) {
   ItemBatch batch(call,
                   AdminCommand<v1::CreatePartitionsRequest>(*call, call->request.validate_only),
                   kMaxPartitionsPerRequest);
@@ -272,12 +286,12 @@ void AddPartitions(const ExchangePtr<CreatePartitionsRequest>& call, const Topic
           assignment.mutable_replicas()->Assign(replicas.begin(), replicas.end());
         }
       });
-  RunAndFinish(batch, call);
+  CreateAndFinish(batch, call, waits);
 }
 
 }  // namespace
 
-void Handle(const ExchangePtr<CreateTopicsRequest>& call) {
+void Handle(const ExchangePtr<CreateTopicsRequest>& call, VisibilityWaits& waits) {
   int64_t total_partitions = 0;
   for (const CreateTopicsRequest::Topic& topic : call->request.topics) {
     total_partitions += PartitionsToCreate(topic, call->state.config);
@@ -300,7 +314,7 @@ void Handle(const ExchangePtr<CreateTopicsRequest>& call) {
         };
         FillNewTopic(topic, call->state.config, *batch.Add(on_result).add_topics());
       });
-  RunAndFinish(batch, call);
+  CreateAndFinish(batch, call, waits);
 }
 
 void Handle(const ExchangePtr<DeleteTopicsRequest>& call) {
@@ -321,10 +335,10 @@ void Handle(const ExchangePtr<DeleteTopicsRequest>& call) {
 }
 
 // Kafka's assignments have no partition numbers, so the topics' sizes are read first.
-void Handle(const ExchangePtr<CreatePartitionsRequest>& call) {
-  call->backend.ReadImage(call->api, [call](const absl::StatusOr<ImagePtr>& image) {
+void Handle(const ExchangePtr<CreatePartitionsRequest>& call, VisibilityWaits& waits) {
+  call->backend.ReadImage(call->api, [call, &waits](const absl::StatusOr<ImagePtr>& image) {
     if (image.ok()) {
-      AddPartitions(call, (*image)->topics());
+      AddPartitions(call, (*image)->topics(), waits);
       return;
     }
     ForEachUniqueTopic(call->request.topics, call->response.topics,

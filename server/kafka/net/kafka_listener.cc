@@ -48,9 +48,16 @@ std::string AddressOf(const asio::ip::address& address) {
              : address.to_string();
 }
 
+PortState ToPortState(rpc::ProbeResult result) {
+  if (result == rpc::ProbeResult::kConnected) {
+    return PortState::kOpen;
+  }
+  return result == rpc::ProbeResult::kRefused ? PortState::kRefused : PortState::kUnknown;
+}
+
 }  // namespace
 
-class KafkaListener::Loop final : private Host, private LoginHost {
+class KafkaListener::Loop final : private Host, private LoginHost, private FencingHost {
  public:
   Loop(FrontConfig config, const Options& options, NodeRunner& runner, RequestObserver& observer)
       : on_first_expiry_(options.on_first_expiry),
@@ -58,10 +65,12 @@ class KafkaListener::Loop final : private Host, private LoginHost {
         backend_(
             runner, observer, [this](std::function<void()> task) { Post(std::move(task)); },
             [this](std::vector<Fact> facts) { front_.OnFacts(std::move(facts)); }),
-        front_(std::move(config), backend_, *this, this) {}
+        front_(std::move(config), backend_, *this, this, options.early_fencing ? this : nullptr) {}
 
   CommitListener& feed() { return backend_; }
-  Numbers numbers() const { return {connection_count_, rejections_, handshake_failures_}; }
+  Numbers numbers() const {
+    return {connection_count_, rejections_, handshake_failures_, early_fencings_};
+  }
 
   absl::Status Listen(const std::string& address) {
     KVORUM_ASSIGN_OR_RETURN(const ListeningSockets sockets,
@@ -311,22 +320,46 @@ class KafkaListener::Loop final : private Host, private LoginHost {
     });
   }
   void Probe(const std::string& host, uint16_t port, std::function<void()> accepted) override {
-    const auto connect = [this, accepted = std::move(accepted)](rpc::SocketAddresses addresses) {
-      probe_.Probe(std::move(addresses), [this, accepted](rpc::ProbeResult result) {
-        if (result == rpc::ProbeResult::kConnected) {
-          Post(accepted);
-        }
-      });
+    TryPort(host, port, [accepted = std::move(accepted)](PortState state) {
+      if (state == PortState::kOpen) {
+        accepted();
+      }
+    });
+  }
+
+  // FencingHost
+  bool HasHungUp(ConnectionId id) const override {
+    const auto peer = peers_.find(id);
+    return peer == peers_.end() || peer->second.connection->stream().HasHungUp();
+  }
+  void TryPort(const std::string& host, uint16_t port,
+               std::function<void(PortState)> done) override {
+    const auto finish = [this, done = std::move(done)](rpc::ProbeResult result) {
+      Post([done, result] { done(ToPortState(result)); });
+    };
+    const auto connect = [this, finish](rpc::SocketAddresses addresses) {
+      probe_.Probe(std::move(addresses), finish);
     };
     if (const std::optional<rpc::SocketAddress> address = rpc::ParseNumeric(host, port)) {
       connect({*address});
     } else if (!lookup_.Start(host, port, connect)) {
-      // The next probe tries again. Until then, only a Fetch shows that the broker is alive.
       Report(
           fmt::format("cannot probe the broker at {}:{}, because no thread is available for the "
                       "DNS lookup; raise the process's task limit",
                       host, port));
+      finish(rpc::ProbeResult::kSilent);
     }
+  }
+  void OnFenced(BrokerId broker) override {
+    ++early_fencings_;
+    LogWarning(
+        "kafka",
+        "fenced broker {} early, because its connections closed and its port refused a connection",
+        broker);
+  }
+  void OnNotFenced(BrokerId broker, std::string_view reason) override {
+    LogWarning("kafka", "broker {} appears to be dead, but is not fenced early: {}", broker,
+               reason);
   }
 
   // LoginHost
@@ -368,6 +401,7 @@ class KafkaListener::Loop final : private Host, private LoginHost {
   std::atomic<int64_t> connection_count_ = 0;
   std::atomic<int64_t> rejections_ = 0;
   std::atomic<int64_t> handshake_failures_ = 0;
+  std::atomic<int64_t> early_fencings_ = 0;
   std::thread thread_;
 };
 

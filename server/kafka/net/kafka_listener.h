@@ -21,6 +21,7 @@ class KafkaListener {
  public:
   struct Options {
     size_t max_connections = 0;
+    bool early_fencing = false;
     SecuritySettings security;
     std::shared_ptr<const rpc::CertificateFolder> certificates;  // null on an insecure listener
     // Regularly receives the connected clients' certificate that expires first, on the Kafka loop.
@@ -30,6 +31,7 @@ class KafkaListener {
     int64_t connections = 0;
     int64_t rejections = 0;  // connections that were closed or warned about, since the start
     int64_t handshake_failures = 0;
+    int64_t early_fencings = 0;
   };
 
   KafkaListener(FrontConfig config, const Options& options, NodeRunner& runner,

@@ -1,6 +1,7 @@
 #include "server/kafka/net/stream.h"
 
 #include <openssl/err.h>
+#include <poll.h>
 
 #include <asio/post.hpp>
 #include <asio/read.hpp>
@@ -10,13 +11,13 @@
 namespace kvorum::kafka {
 
 Stream::Stream(asio::ip::tcp::socket socket, SslHandle tls)
-    : socket_(std::move(socket)), tls_(std::move(tls)) {
+    : socket_(std::move(socket)), fd_(socket_.native_handle()), tls_(std::move(tls)) {
   asio::error_code ignored;
   socket_.set_option(asio::ip::tcp::no_delay(true), ignored);
   socket_.set_option(asio::socket_base::keep_alive(true), ignored);
   if (tls_ != nullptr) {
     socket_.non_blocking(true, ignored);
-    SSL_set_fd(tls_.get(), socket_.native_handle());
+    SSL_set_fd(tls_.get(), fd_);
   }
 }
 
@@ -82,6 +83,11 @@ void Stream::Drive(std::function<int()> step, Done done) {
   }
   asio::post(executor(),
              [this, error, done = std::move(done)] { done(error == SSL_ERROR_NONE && is_open()); });
+}
+
+bool Stream::HasHungUp() const {
+  pollfd polled{.fd = fd_, .events = POLLRDHUP, .revents = 0};
+  return !is_open() || ::poll(&polled, 1, 0) > 0;
 }
 
 void Stream::Close() {

@@ -31,6 +31,8 @@ class Stream {
   void Close();
 
   bool is_open() const { return socket_.is_open(); }
+  // Returns true if the peer has closed or reset the connection. It does not read or block.
+  bool HasHungUp() const;
   asio::any_io_executor executor() { return socket_.get_executor(); }
   const SSL* tls() const { return tls_.get(); }
   // Returns why TLS failed. It is empty if the peer only closed the connection.
@@ -44,6 +46,7 @@ class Stream {
   void Drive(std::function<int()> step, Done done);
 
   asio::ip::tcp::socket socket_;
+  const int fd_;  // of the socket, until it is closed
   const SslHandle tls_;
   std::string tls_error_;
   size_t transferred_ = 0;

@@ -1,0 +1,236 @@
+#include "server/kafka/front/early_fencing.h"
+
+#include <gtest/gtest.h>
+
+#include <chrono>
+#include <vector>
+
+#include "tests/unit/kafka/front_fixture.h"
+
+namespace kvorum::kafka {
+namespace {
+
+// Broker N sends its heartbeats on connection 10 + N.
+class EarlyFencingTest : public FrontFixture {
+ protected:
+  using Ids = std::vector<int32_t>;
+
+  void SendHeartbeat(int32_t id) {
+    Ask(static_cast<ConnectionId>(10 + id),
+        BrokerHeartbeatRequest{.broker_id = id,
+                               .broker_epoch = EpochOf(id),
+                               .current_metadata_offset = End().offset.value() - 1});
+  }
+  void Contact() {
+    for (const int32_t id : {1, 2, 3}) {
+      Fetch(id);
+      SendHeartbeat(id);
+    }
+  }
+  // The listener is told only of the heartbeat's connection, because a Fetch waits on the other.
+  void Disconnect(int32_t id, PortState port = PortState::kRefused) {
+    const auto connection = static_cast<ConnectionId>(id);
+    around.ports[id] = port;
+    around.hung_up.insert(connection);
+    front->OnClosed(10 + connection);
+  }
+  void Kill(int32_t id) {
+    Disconnect(id);
+    Pass(EarlyFencing::kSettleTime);
+  }
+  void Reconnect(int32_t id) {
+    front->OnConnected(static_cast<ConnectionId>(10 + id));
+    SendHeartbeat(id);
+  }
+  bool MayRegisterAgain(int32_t id) {
+    const controller::CommandHeard heard = Submit(AsKafkaBroker(Registration(id, 'b')));
+    Settle();
+    return heard->is_ok();
+  }
+  void CreateTopicWithOneInSyncReplica(const std::string& allows_unclean) {
+    v1::CreateTopicsRequest create;
+    v1::NewTopic& topic = *create.add_topics();
+    topic.set_name("t");
+    v1::ReplicaAssignment& assignment = *topic.add_assignments();
+    assignment.add_replicas(1);
+    assignment.add_replicas(2);
+    v1::TopicConfig& unclean = *topic.add_configs();
+    unclean.set_name("unclean.leader.election.enable");
+    unclean.set_value(allows_unclean);
+    Submit(create);
+    v1::HeartbeatRequest leave = Heartbeat(2, EpochOf(2), End().offset);
+    leave.set_want_fence(true);
+    Report(leave);
+    Settle();
+    Contact();  // broker 2 is unfenced, but not in sync
+  }
+};
+
+TEST_F(EarlyFencingTest, FencesADeadBrokerAndAdmitsItsNextIncarnation) {
+  Contact();
+  EXPECT_FALSE(MayRegisterAgain(1));
+  Kill(1);
+  EXPECT_TRUE(IsFenced(1));
+  EXPECT_EQ(around.fenced, Ids{1});
+  EXPECT_TRUE(MayRegisterAgain(1));
+}
+
+TEST_F(EarlyFencingTest, ABrokerThatWasAliveIsUnfencedByItsNextHeartbeat) {
+  Contact();
+  Kill(1);
+  ASSERT_TRUE(IsFenced(1));
+  Reconnect(1);
+  EXPECT_TRUE(committed->brokers().IsActive(BrokerId(1)));
+}
+
+TEST_F(EarlyFencingTest, NeedsARefusal) {
+  Contact();
+  Disconnect(1, PortState::kOpen);
+  Disconnect(2, PortState::kUnknown);
+  Pass(std::chrono::seconds(1));
+  EXPECT_EQ(around.probes[1], 2);
+  EXPECT_EQ(around.fenced, Ids{});
+  EXPECT_EQ(around.spared, Ids{});
+}
+
+TEST_F(EarlyFencingTest, NeedsAllConnectionsClosed) {
+  Contact();
+  Disconnect(1);
+  around.hung_up.clear();
+  Pass(std::chrono::seconds(1));
+  EXPECT_FALSE(IsFenced(1));
+  front->OnClosed(1);
+  Pass(EarlyFencing::kSettleTime);
+  EXPECT_TRUE(IsFenced(1));
+}
+
+TEST_F(EarlyFencingTest, SparesABrokerThatReconnectsDuringTheProbe) {
+  Contact();
+  Disconnect(1);
+  Advance(EarlyFencing::kSettleTime);
+  front->OnTimer();
+  ASSERT_EQ(around.probes[1], 2);
+  Reconnect(1);
+  EXPECT_EQ(around.fenced, Ids{});
+}
+
+TEST_F(EarlyFencingTest, IgnoresAPortThatItHasNeverReachedAndProbesItRarely) {
+  around.ports[1] = PortState::kRefused;
+  for (int second = 0; second < 120; ++second) {
+    Contact();
+    Pass(std::chrono::seconds(1));
+  }
+  EXPECT_EQ(around.probes[1], 9);
+  Kill(1);
+  EXPECT_FALSE(IsFenced(1));
+}
+
+TEST_F(EarlyFencingTest, FindsAPortThatOpensLate) {
+  around.ports[1] = PortState::kRefused;
+  Contact();
+  around.ports[1] = PortState::kOpen;
+  Pass(EarlyFencing::kFirstSurveyRetry);
+  Contact();
+  Kill(1);
+  EXPECT_TRUE(IsFenced(1));
+}
+
+TEST_F(EarlyFencingTest, ForgetsAPortThatAFirewallHasClosed) {
+  Contact();
+  around.ports[1] = PortState::kRefused;
+  Pass(EarlyFencing::kSurveyInterval);
+  Contact();
+  Kill(1);
+  EXPECT_FALSE(IsFenced(1));
+}
+
+TEST_F(EarlyFencingTest, AStuckProbeIsNotRepeated) {
+  around.are_probes_stuck = true;
+  Contact();
+  Pass(EarlyFencing::kSurveyInterval);
+  Contact();
+  Kill(1);
+  EXPECT_EQ(around.probes[1], 1);
+}
+
+TEST_F(EarlyFencingTest, FencesNoneOfSeveralThatDisconnectTogether) {
+  Contact();
+  for (const int32_t id : {1, 2, 3}) {
+    Disconnect(id);
+    Pass(std::chrono::milliseconds(5));
+  }
+  Pass(std::chrono::seconds(1));
+  EXPECT_EQ(around.fenced, Ids{});
+  EXPECT_EQ(around.spared, (Ids{1, 2, 3}));
+}
+
+TEST_F(EarlyFencingTest, FencesOneBrokerInEachSessionTimeout) {
+  Contact();
+  Kill(1);
+  Pass(std::chrono::seconds(8));
+  Kill(2);
+  EXPECT_EQ(around.spared, Ids{2});
+  Reconnect(2);
+  Pass(std::chrono::seconds(1));
+  Kill(3);
+  EXPECT_EQ(around.fenced, (Ids{1, 3}));
+}
+
+TEST_F(EarlyFencingTest, ANewIncarnationReplacesASparedBrokerUnlessThatHasReturned) {
+  Contact();
+  Disconnect(1);
+  Kill(2);
+  Reconnect(2);
+  for (const int32_t id : {1, 2}) {
+    Ask(kClient,
+        BrokerRegistrationRequest{.broker_id = id,
+                                  .cluster_id = "c",
+                                  .incarnation_id = *Uuid::FromBytes(std::string(16, 'b'))});
+  }
+  EXPECT_TRUE(MayRegisterAgain(1));
+  EXPECT_FALSE(MayRegisterAgain(2));
+}
+
+TEST_F(EarlyFencingTest, ABrokerThatShutsDownGracefullyDoesNotCount) {
+  Contact();
+  v1::HeartbeatRequest leave = Heartbeat(1, EpochOf(1), End().offset);
+  leave.set_want_shutdown(true);
+  Report(leave);
+  Settle();
+  Disconnect(1);
+  Kill(2);
+  EXPECT_EQ(around.fenced, Ids{2});
+}
+
+TEST_F(EarlyFencingTest, ANewLeadershipStartsWithoutEvidence) {
+  Contact();
+  Disconnect(1);
+  SetLeader(9002);
+  SetLeader(9001);
+  Pass(std::chrono::seconds(1));
+  EXPECT_FALSE(IsFenced(1));
+}
+
+TEST_F(EarlyFencingTest, NeverCausesAnUncleanElection) {
+  CreateTopicWithOneInSyncReplica("true");
+  Kill(1);
+  EXPECT_FALSE(IsFenced(1));
+  EXPECT_EQ(around.spared, Ids{1});
+}
+
+TEST_F(EarlyFencingTest, FencesTheLastInSyncReplicaIfElectionsAreClean) {
+  CreateTopicWithOneInSyncReplica("false");
+  Kill(1);
+  EXPECT_TRUE(IsFenced(1));
+}
+
+TEST_F(EarlyFencingTest, ProbesNothingIfItIsOff) {
+  StartFront(nullptr);
+  Contact();
+  Kill(1);
+  EXPECT_FALSE(IsFenced(1));
+  EXPECT_TRUE(around.probes.empty());
+}
+
+}  // namespace
+}  // namespace kvorum::kafka
