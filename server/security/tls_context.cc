@@ -12,15 +12,6 @@ namespace kvorum::rpc {
 namespace {
 
 using ContextHandle = std::unique_ptr<SSL_CTX, tls::Freer<&SSL_CTX_free>>;
-using SslHandle = std::unique_ptr<SSL, tls::Freer<&SSL_free>>;
-
-// Returns the first error of this thread, and clears all of them.
-std::string TakeError() {
-  const char* reason = ERR_reason_error_string(ERR_peek_error());
-  ERR_clear_error();
-  return reason != nullptr ? reason : "OpenSSL gives no reason";
-}
-
 int RefuseOnlyWeak(int /*is_verified*/, X509_STORE_CTX* store) {
   const int error = X509_STORE_CTX_get_error(store);
   const bool is_weak = error == X509_V_ERR_EE_KEY_TOO_SMALL ||
@@ -36,11 +27,17 @@ std::string Advance(SSL* end) {
     return "";
   }
   const bool is_refusal = ERR_GET_REASON(ERR_peek_error()) == SSL_R_CERTIFICATE_VERIFY_FAILED;
-  const std::string reason = TakeError();
+  const std::string reason = TakeTlsError();
   return is_refusal ? X509_verify_cert_error_string(SSL_get_verify_result(end)) : reason;
 }
 
 }  // namespace
+
+std::string TakeTlsError() {
+  const char* reason = ERR_reason_error_string(ERR_peek_error());
+  ERR_clear_error();
+  return reason != nullptr ? reason : "OpenSSL gives no reason";
+}
 
 std::string UseIdentity(SSL_CTX* context, const tls::Identity& identity) {
   ERR_clear_error();
@@ -58,7 +55,7 @@ std::string UseIdentity(SSL_CTX* context, const tls::Identity& identity) {
   for (const tls::Certificate& authority : identity.authorities) {
     is_ok = is_ok && X509_STORE_add_cert(store, authority.parsed.get()) == 1;
   }
-  return is_ok ? "" : TakeError();
+  return is_ok ? "" : TakeTlsError();
 }
 
 std::vector<tls::Certificate> PeerChainOf(const SSL* connection) {
@@ -77,7 +74,7 @@ std::vector<tls::Certificate> PeerChainOf(const SSL* connection) {
 std::string FindHandshakeFault(const tls::Identity& identity) {
   const ContextHandle context(SSL_CTX_new(TLS_method()));
   if (context == nullptr) {
-    return TakeError();
+    return TakeTlsError();
   }
   if (std::string fault = UseIdentity(context.get(), identity); !fault.empty()) {
     return fault;
@@ -90,7 +87,7 @@ std::string FindHandshakeFault(const tls::Identity& identity) {
   BIO* server_end = nullptr;
   if (client == nullptr || server == nullptr ||
       BIO_new_bio_pair(&client_end, 0, &server_end, 0) != 1) {
-    return TakeError();
+    return TakeTlsError();
   }
   SSL_set_bio(client.get(), client_end, client_end);
   SSL_set_bio(server.get(), server_end, server_end);

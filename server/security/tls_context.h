@@ -1,22 +1,28 @@
 #pragma once
 
+#include <openssl/ssl.h>
+
+#include <memory>
 #include <string>
 #include <vector>
 
 #include "client/common/tls/identity.h"
-
-struct ssl_ctx_st;  // OpenSSL's SSL_CTX
-struct ssl_st;      // OpenSSL's SSL
+#include "client/common/tls/openssl_handles.h"
 
 namespace kvorum::rpc {
+
+using SslHandle = std::unique_ptr<SSL, tls::Freer<&SSL_free>>;
+
+// Returns the first OpenSSL error of this thread, and clears all of them.
+std::string TakeTlsError();
 
 // Configures `context` to present `identity` and trust its CAs, with TLS 1.2 or later and without
 // session resumption. The caller sets the verify mode. Returns OpenSSL's objection, or an empty
 // string.
-std::string UseIdentity(ssl_ctx_st* context, const tls::Identity& identity);
+std::string UseIdentity(SSL_CTX* context, const tls::Identity& identity);
 
 // Returns the certificates that the peer sent, leaf first, or an empty vector if it sent none.
-std::vector<tls::Certificate> PeerChainOf(const ssl_st* connection);
+std::vector<tls::Certificate> PeerChainOf(const SSL* connection);
 
 // Runs a mutual TLS handshake in memory with `identity` on both ends. Returns why it failed, for
 // example because a key or signature is too weak, or an empty string. It ignores trust, validity

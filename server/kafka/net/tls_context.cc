@@ -4,23 +4,14 @@
 #include <openssl/err.h>
 
 #include "server/base/log.h"
-#include "server/security/tls_context.h"
 
 namespace kvorum::kafka {
-namespace {
-
-std::string LastError() {
-  const char* reason = ERR_reason_error_string(ERR_peek_error());
-  return reason == nullptr ? "unknown TLS error" : reason;
-}
-
-}  // namespace
 
 void TlsContext::Load() {
   identity_ = folder_->identity();
   decltype(context_) context(SSL_CTX_new(TLS_server_method()));
   const std::string fault =
-      context == nullptr ? LastError() : rpc::UseIdentity(context.get(), *identity_);
+      context == nullptr ? rpc::TakeTlsError() : rpc::UseIdentity(context.get(), *identity_);
   if (!fault.empty()) {
     LogError("tls", "kafka-listener cannot use the certificates: {}", fault);
     return;
@@ -68,7 +59,7 @@ std::string ExplainTlsError(const SSL& session) {
       return "the peer refused this controller's certificate; its truststore must hold the CA, and "
              "the certificate must name the host that the peer dials";
     default:
-      return "TLS failed: " + LastError();
+      return "TLS failed: " + rpc::TakeTlsError();
   }
 }
 

@@ -9,10 +9,11 @@
 #include "client/common/tls/identity.h"
 #include "client/common/tls/openssl_handles.h"
 #include "server/security/certificate_folder.h"
+#include "server/security/tls_context.h"
 
 namespace kvorum::kafka {
 
-using SslHandle = std::unique_ptr<SSL, tls::Freer<&SSL_free>>;
+using rpc::SslHandle;
 
 enum class ClientCertificates { kIgnored, kOptional, kRequired };
 
