@@ -11,6 +11,7 @@ kafka_test(permissions_test kafka 600)
 kafka_test(security_test kafka 600)
 kafka_test(admin_test kafka 900)
 kafka_test(cluster_test kafka 900)
+kafka_test(fencing_test kafka 600)
 kafka_test(jbod_test slow 900)
 kafka_test(migration_test kafka 600)
 kafka_test(fault_run slow 1500)
@@ -26,7 +27,9 @@ endforeach()
 add_test(NAME kafka_permissions_on_kraft COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/permissions_test.py kraft)
 add_test(NAME kafka_secured_fault_run
          COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/fault_run.py ${CMAKE_RUNTIME_OUTPUT_DIRECTORY} --security SSL)
-set_tests_properties(kafka_permissions_on_kraft kafka_secured_fault_run
+add_test(NAME kafka_fencing_behind_proxies
+         COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/fencing_test.py ${CMAKE_RUNTIME_OUTPUT_DIRECTORY} proxied)
+set_tests_properties(kafka_permissions_on_kraft kafka_secured_fault_run kafka_fencing_behind_proxies
                      PROPERTIES LABELS slow TIMEOUT 1500 PROCESSORS 2)
 foreach(scenario dynamic static stale)
   add_test(NAME kafka_migration_run_${scenario}

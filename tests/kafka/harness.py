@@ -27,6 +27,7 @@ class Broker:
         self.users_address = cluster.box.free_address()  # takes SASL in a secured cluster
         self.log_dir = cluster.box.folder / f"broker-{node}"
         self.process: Any = None
+        self.settings: dict[str, object] = {}  # further properties for the next start
         # This is all that a broker needs from `kafka-storage format`, and it saves a JVM start.
         self.log_dir.mkdir()
         (self.log_dir / "meta.properties").write_text(
@@ -40,6 +41,7 @@ class Broker:
             "offsets.topic.num.partitions": 3, "transaction.state.log.num.partitions": 3,
             "log.cleaner.dedupe.buffer.size": 4 << 20, "num.network.threads": 1, "num.io.threads": 2,
             **(box.security.broker(self.id, self.address, self.users_address) if box.security else {}),
+            **self.settings,
         }, self._cluster.controllers.broker_config(self._static_voters))
         self.process = box.start_kafka(name, self.version, properties)
 
