@@ -321,8 +321,7 @@ constexpr auto kSettings = std::to_array<Setting>({
         "of brokers if that is lower",
         0, 64),
     SwitchSetting<&C::kafka_early_fencing>(
-        "kafka-early-fencing",
-        "Fence a Kafka broker at once if its connections close and its port refuses connections"),
+        "kafka-early-fencing", "Fence a Kafka broker as soon as its connections and port close"),
     SwitchSetting<&C::kafka_remote_storage>("kafka-remote-storage",
                                             "Allow remote.storage.enable on topics; set it only if "
                                             "every Kafka broker has tiered storage"),
