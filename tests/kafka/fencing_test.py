@@ -114,7 +114,7 @@ def reset_connections(cluster, to_controller):
 
 
 def cut_off(cluster, to_controller, to_brokers):
-    """Stops the proxies as one process would, and restarts them once the controller has judged a broker dead."""
+    """Stops the proxies as one process would, and restarts them once the controller considers a broker dead."""
     controller, verdict = cluster.controllers.nodes[FIRST_ID], r"broker \d early|appears to be dead"
     before = len(controller.find(verdict))
     for proxy in (to_controller, *to_brokers):

@@ -46,7 +46,7 @@ class EarlyFencing {
  private:
   using Endpoints = std::vector<v1::Endpoint>;
 
-  // What this leader knows about one incarnation of a broker.
+  // The state that this leader keeps for one incarnation of a broker.
   struct Watch {
     uint64_t id = 0;
     BrokerEpoch epoch;

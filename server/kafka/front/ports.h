@@ -80,7 +80,7 @@ enum class PortState : uint8_t {
   kUnknown,  // no response in time, no route, or the name does not resolve
 };
 
-// What only early fencing needs from the surroundings.
+// The sockets and reports that only early fencing needs.
 class FencingHost {
  public:
   virtual ~FencingHost() = default;

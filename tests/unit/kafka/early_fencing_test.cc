@@ -27,7 +27,7 @@ class EarlyFencingTest : public FrontFixture {
       SendHeartbeat(id);
     }
   }
-  // The listener is told only of the heartbeat's connection, because a Fetch waits on the other.
+  // Only the heartbeat's connection reports its end, because a Fetch waits on the other one.
   void Disconnect(int32_t id, PortState port = PortState::kRefused) {
     const auto connection = static_cast<ConnectionId>(id);
     around.ports[id] = port;
