@@ -50,11 +50,12 @@ class Proxy:
 
     def _relay(self, client: socket.socket) -> None:
         self._clients.add(client)
-        with contextlib.suppress(OSError), client, socket.create_connection(split(self._target)) as server:
+        with contextlib.suppress(OSError), client, socket.socket() as server:
+            self.empty_connections += not client.recv(1, socket.MSG_PEEK)
+            server.connect(split(self._target))
             for end in (client, server):
                 end.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))  # close with a reset
                 end.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-            self.empty_connections += not client.recv(1, socket.MSG_PEEK)
             while True:
                 source = select.select([client, server], [], [])[0][0]
                 if not (data := source.recv(1 << 16)):
