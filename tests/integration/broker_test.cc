@@ -134,9 +134,8 @@ TEST(BrokerTest, TheNextProcessTakesOverAtOnceWhenTheOneBeforeIsKilled) {
   EXPECT_EQ(refused.error().reason, v1::DUPLICATE_BROKER_REGISTRATION);
 
   first.Kill();
-  const auto killed = std::chrono::steady_clock::now();
-  ASSERT_TRUE(Eventually([&] { return second.TryRegister(milliseconds(200)).ok(); }));
-  EXPECT_LT(std::chrono::steady_clock::now() - killed, std::chrono::seconds(2));
+  // The session would last ten minutes, so only the closed connection can let this succeed.
+  EXPECT_TRUE(Eventually([&] { return second.TryRegister(milliseconds(200)).ok(); }));
 }
 
 TEST(BrokerTest, ABrokerWhoseCallRanIntoItsDeadlineIsNotReplaced) {

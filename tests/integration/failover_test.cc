@@ -5,7 +5,6 @@
 #include <signal.h>
 
 #include <algorithm>
-#include <chrono>
 #include <cstdio>
 #include <string>
 #include <vector>
@@ -14,14 +13,6 @@
 
 namespace kvorum::testing {
 namespace {
-
-using Clock = std::chrono::steady_clock;
-
-constexpr milliseconds kHandOverLimit{1000};
-
-milliseconds Since(Clock::time_point start) {
-  return std::chrono::duration_cast<milliseconds>(Clock::now() - start);
-}
 
 TEST(FailoverTest, KeepsEveryAcknowledgedWriteAcrossDeathsOfTheLeaderUnderLoad) {
   Cluster cluster;
@@ -150,7 +141,7 @@ TEST(FailoverTest, ALeaderThatWasFrozenServesNothingStaleWhenItThaws) {
   EXPECT_EQ(ListAll(*client).at("k"), write.ok() ? "from the past" : "new");
 }
 
-TEST(FailoverTest, AnOrderlyStopOfTheLeaderHandsOverFasterThanAnElectionTimeout) {
+TEST(FailoverTest, AGracefulShutdownHandsOverLeadership) {
   Cluster cluster;
   cluster.StartAll();
   const int leader = cluster.WaitForLeader();
@@ -158,7 +149,7 @@ TEST(FailoverTest, AnOrderlyStopOfTheLeaderHandsOverFasterThanAnElectionTimeout)
   const auto client = cluster.MakeClient();
   ASSERT_TRUE(client->PutEntry(MakePut("k", "v")).ok());
   ASSERT_TRUE(AwaitConvergence(cluster).has_value());
-  const Clock::time_point asked = Clock::now();
+  const size_t logged = cluster.ReadLog(leader).size();
   cluster.process(leader).Signal(SIGTERM);
   ASSERT_TRUE(Eventually([&] {
     for (int i = 0; i < cluster.size(); ++i) {
@@ -169,10 +160,10 @@ TEST(FailoverTest, AnOrderlyStopOfTheLeaderHandsOverFasterThanAnElectionTimeout)
     }
     return false;
   }));
-  const milliseconds elapsed = Since(asked);
   EXPECT_EQ(cluster.process(leader).Wait(), 0);
-  fmt::print("hand-over took {} ms\n", elapsed.count());
-  EXPECT_LT(elapsed, kHandOverLimit);
+  // The followers would also replace a leader that just exited, so check that it resigned.
+  const std::string log = cluster.ReadLog(leader).substr(logged);
+  EXPECT_TRUE(Contains(log, "became_resigned")) << log;
   EXPECT_TRUE(PutUntilAcknowledged(*client, "k", "w").ok());
 }
 
