@@ -33,4 +33,5 @@ if grep -rqF --include=CTestTestfile.cmake -e "$build\"" -e "$build/bin\"" -e "$
     targets+=(server/all client/all)
 fi
 cmake --build --preset release --target "${targets[@]}"
-ctest --test-dir "$build/$folder" --output-on-failure --no-tests=error --label-exclude slow --parallel 2 "$@"
+tests/tools/run_ctest.py --test-dir "$build/$folder" --output-on-failure --no-tests=error --label-exclude slow \
+    --parallel 2 "$@"

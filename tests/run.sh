@@ -8,4 +8,4 @@ deploy/install-deps.sh --test
 cmake --preset release >/dev/null
 cmake --build --preset release
 # Machines differ; two at a time keeps the timing of the real processes honest on two cores.
-ctest --preset release --label-exclude slow --parallel 2 "$@"
+tests/tools/run_ctest.py --preset release --label-exclude slow --parallel 2 "$@"

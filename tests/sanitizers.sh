@@ -32,11 +32,10 @@ for preset in "${presets[@]}"; do
     export GTEST_FILTER=-FullDiskTest.AStartEndsWithASentenceIfThereIsNoRoom
   fi
   log="log_path=$reports/$preset"
-  # All is slow, so a wait that ran out is tried again; a report fails the run all the same.
   # Tests that set a wall clock load it before the sanitizer, which does no harm: it has no malloc.
   ASAN_OPTIONS=$log:verify_asan_link_order=0 UBSAN_OPTIONS=$log:print_stacktrace=1 TSAN_OPTIONS=$log \
-    ctest --preset "$preset" --label-exclude "$labels" --exclude-regex "$leave_out" --parallel 2 \
-      --repeat until-pass:2 "$@" ||
+    tests/tools/run_ctest.py --preset "$preset" --label-exclude "$labels" --exclude-regex "$leave_out" \
+      --parallel 2 "$@" ||
     failed+=("tests under $preset")
   if compgen -G "$reports/$preset.*" >/dev/null; then
     cat "$reports/$preset".*

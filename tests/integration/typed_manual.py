@@ -39,6 +39,7 @@ def enter_namespaces() -> None:
     unshare = ["unshare", "--net", "--mount", "--pid", "--fork", "--kill-child", "--mount-proc"]
     if "--inside" not in sys.argv:
         if subprocess.run([*unshare, "true"], check=False).returncode != 0:
+            print("skipped: this test needs root to create network, mount and PID namespaces")
             sys.exit(SKIPPED)
         os.execvp("unshare", [*unshare, sys.executable, *sys.argv, "--inside"])
     with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as any_socket:

@@ -1,8 +1,10 @@
 # Java is built by a test, not by a target: nothing but these tests needs it.
 set(build ${CMAKE_SOURCE_DIR}/client/java/build.sh ${CMAKE_CURRENT_BINARY_DIR}/maven)
 add_test(NAME java_build COMMAND ${build} -Dmaven.compiler.failOnWarning)
+# Maven runs quietly, so Surefire's log level is raised to show the number of skipped tests.
 add_test(NAME java_client_test
          COMMAND ${build} --file ${CMAKE_CURRENT_SOURCE_DIR}/pom.xml
+                 -Dorg.slf4j.simpleLogger.log.org.apache.maven.plugin.surefire=warn
                  -Dkvorum.version=${PROJECT_VERSION} -Dkvorum.bin=${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
 add_test(NAME broker_java_test
          COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/broker_test.sh ${CMAKE_RUNTIME_OUTPUT_DIRECTORY}

@@ -3,6 +3,12 @@ foreach(check check_layers check_citations check_citations_test check_mutants li
   add_test(NAME ${check} COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/${check}.py)
   set_tests_properties(${check} PROPERTIES LABELS unit)
 endforeach()
+add_executable(skipping_gtest skipping_gtest.cc)
+target_link_libraries(skipping_gtest PRIVATE GTest::gtest_main kvorum_flags)
+add_dependencies(tested skipping_gtest)
+add_test(NAME run_ctest_test COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/run_ctest_test.py
+                                     $<TARGET_FILE:skipping_gtest>)
+set_tests_properties(run_ctest_test PROPERTIES LABELS unit TIMEOUT 300)
 add_test(NAME check_reference COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/generate_reference.py
                                       --check ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
 set_tests_properties(check_reference PROPERTIES LABELS unit TIMEOUT 300)
