@@ -17,6 +17,11 @@ cd "$(dirname "$0")/.."
 all=(asan tsan slow kafka kafka-versions unsigned-char mutants fuzz debian-12 debian-13 conda)
 usage() { sed -n '2,13s/^# \{0,1\}//p' tests/nightly.sh; }
 
+ctest_options=(--output-on-failure --no-tests=error)
+
+# Runs ctest in build/$1, with the other arguments as its options.
+run_tests() { tests/tools/run_ctest.py --test-dir "build/$1" "${ctest_options[@]}" "${@:2}"; }
+
 build() {
     cmake --preset "$1" >/dev/null
     cmake --build --preset "$1"
@@ -29,17 +34,18 @@ build_variant() {
 }
 
 run_in_conda() {
-    local conda
-    conda=$(command -v micromamba || command -v mamba || command -v conda) || {
-        echo "nightly: this part needs conda, mamba or micromamba" >&2
-        return 1
-    }
-    local prefix=$PWD/build/conda-environment
-    [[ -d $prefix ]] || "$conda" env create --yes --prefix "$prefix" --file deploy/environment.yml
-    "$conda" run --prefix "$prefix" bash -ec '
-        cmake --preset release -B build/conda >/dev/null
-        cmake --build build/conda
-        ctest --test-dir build/conda --output-on-failure --parallel 2 --label-exclude "slow|lint"'
+    # These tests call protoc for Debian's Java and Python runtimes, which reject the code of conda's protoc.
+    local debian_protoc='java|broker_check_test' status=0
+    local conda_tests=(tests/tools/run_ctest.py --test-dir build/conda "${ctest_options[@]}" --parallel 2)
+    # data_portability_test moves a data directory between the two builds.
+    cmake --preset release >/dev/null
+    cmake --build --preset release --target kvorumd kvorumctl
+    deploy/conda.sh cmake --preset release -B build/conda >/dev/null
+    deploy/conda.sh cmake --build build/conda
+    deploy/conda.sh "${conda_tests[@]}" --label-exclude 'slow|lint' --exclude-regex "$debian_protoc" || status=1
+    "${conda_tests[@]}" --tests-regex "$debian_protoc" || status=1
+    deploy/conda.sh "${conda_tests[@]}" --tests-regex '^(archive|data_portability|image)_test$' || status=1
+    return "$status"
 }
 
 run_part() {
@@ -47,11 +53,11 @@ run_part() {
         asan | tsan) tests/sanitizers.sh "$1" ;;
         slow)
             build release
-            ctest --preset release --label-regex slow --exclude-regex '^kafka_'
+            run_tests release --label-regex slow --exclude-regex '^kafka_'
             ;;
         kafka)
             build release
-            ctest --preset release --label-regex slow --tests-regex '^kafka_'
+            run_tests release --label-regex slow --tests-regex '^kafka_'
             ;;
         kafka-versions)
             build release
@@ -60,11 +66,11 @@ run_part() {
             ;;
         unsigned-char)
             build_variant unsigned-char -DCMAKE_CXX_FLAGS=-funsigned-char
-            ctest --test-dir build/unsigned-char --output-on-failure --parallel 2 --label-regex unit
+            run_tests unsigned-char --parallel 2 --label-regex unit
             ;;
         mutants)
             build mutants
-            ctest --test-dir build/mutants --output-on-failure --tests-regex sim_mutants
+            run_tests mutants --tests-regex sim_mutants
             ;;
         fuzz) tests/fuzz.sh 10 ;;
         debian-12) tests/tools/plain_debian.sh ;;
@@ -84,9 +90,16 @@ deploy/install-deps.sh --test
 failed=()
 for part in "$@"; do
     echo "nightly: $part"
-    # A subshell in a condition would ignore `set -e`, so the part runs as a job.
-    run_part "$part" &
-    wait $! || failed+=("$part")
+    # The part runs in the foreground and outside a condition, because a background job would
+    # pass an ignored SIGINT on to the tests, and a condition would disable `set -e`.
+    set +e
+    (
+        set -e
+        run_part "$part"
+    )
+    status=$?
+    set -e
+    ((status == 0)) || failed+=("$part")
 done
 if ((${#failed[@]})); then
     echo "nightly: failed: ${failed[*]}" >&2
