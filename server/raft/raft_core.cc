@@ -37,6 +37,7 @@ void OnWriteDone(RaftState& state, WriteId id) {
   MaybeFinishRetirement(state);
   MaybeEndQuarantine(state);
   if (std::holds_alternative<Leader>(state.role)) {
+    NoteDiskProgress(state);
     MaybeAdvanceHighWatermark(state);
   }
 }

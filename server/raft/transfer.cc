@@ -3,9 +3,11 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <optional>
 #include <string>
 #include <utility>
 
+#include "server/base/mutants.h"
 #include "server/raft/membership.h"
 #include "server/raft/outbox.h"
 #include "server/raft/transitions.h"
@@ -50,40 +52,60 @@ void PollTarget(RaftState& state) {
   }
 }
 
-TimePoint DiskStallDeadline(const RaftState& state) {
-  const TimePoint oldest = state.pending_writes.oldest();
-  return state.config.disk_stall_timeout == Duration::zero() || oldest == kNever
-             ? kNever
-             : oldest + state.config.disk_stall_timeout;
-}
-
-// Voters whose loop and disk work: a follower fetches only when all its writes are done.
-size_t CountFit(const RaftState& state, const Leader& leader) {
+// Voters whose loop and disk work: a follower fetches only when all its writes are done. If
+// `caught_up_at` is set, they must also have synced the whole log that the leader had at that time.
+size_t CountFit(const RaftState& state, const Leader& leader,
+                std::optional<TimePoint> caught_up_at = std::nullopt) {
+  KVORUM_MUTANT(HandOverToSlower, caught_up_at.reset());
   size_t count = 0;
   const TimePoint since = state.now.now - state.config.fetch_timeout * 2 / 3;
   for (const auto& [id, voter] : Voters(state).voters()) {
     const auto it = leader.progress.find(voter.key);
     count += it != leader.progress.end() && it->second.WasHeardSince(since) &&
-                     it->second.log_end_offset() >= leader.high_watermark
+                     it->second.log_end_offset() >= leader.high_watermark &&
+                     it->second.last_caught_up() >= caught_up_at
                  ? 1
                  : 0;
   }
   return count;
 }
 
+// Returns true if the other voters have synced everything that this leader's disk can be writing.
+// They must be a majority alone, because a stalled disk cannot record a vote for the successor.
+bool IsDiskOutrun(const RaftState& state, const Leader& leader) {
+  if (state.pending_writes.empty()) {
+    return false;
+  }
+  const TimePoint write_start = std::max(state.pending_writes.oldest(), leader.write_done_at);
+  // All events of a turn have the same time, so only a later fetch is known to cover the write.
+  return CountFit(state, leader, write_start + Duration(1)) >= Voters(state).majority();
+}
+
+TimePoint DiskStallDeadline(const RaftState& state, const Leader& leader) {
+  return leader.outrun_at.has_value() ? *leader.outrun_at + state.config.disk_stall_timeout
+                                      : kNever;
+}
+
+// Raft rule E10.
 void PollHealth(RaftState& state) {
-  const auto& leader = std::get<Leader>(state.role);
-  const bool is_disk_stalled = DiskStallDeadline(state) <= state.now.now;
-  const bool is_loop_stalled = leader.stalled_at.has_value() &&
-                               state.now.now - *leader.stalled_at < state.config.fetch_timeout;
-  if ((!is_disk_stalled && !is_loop_stalled) || !leader.high_watermark.has_value()) {
+  auto& leader = std::get<Leader>(state.role);
+  if (!leader.high_watermark.has_value()) {
     return;
   }
-  // A stalled disk cannot record this node's vote for the successor: the others must do alone.
-  const size_t majority = Voters(state).majority();
-  const size_t needed = is_disk_stalled ? majority : std::max<size_t>(1, majority - 1);
-  if (CountFit(state, leader) >= needed) {
-    GiveUp(state, std::nullopt, is_disk_stalled ? "its disk has stalled" : "its loop has stalled");
+  const TimePoint now = state.now.now;
+  if (state.config.disk_stall_timeout > Duration::zero() && !leader.outrun_at.has_value() &&
+      IsDiskOutrun(state, leader)) {
+    leader.outrun_at = now;
+  }
+  if (DiskStallDeadline(state, leader) <= now) {
+    if (IsDiskOutrun(state, leader)) {
+      GiveUp(state, std::nullopt, "its disk has stalled");
+    }
+  } else if (leader.stalled_at.has_value() &&
+             now - *leader.stalled_at < state.config.fetch_timeout &&
+             CountFit(state, leader, leader.stalled_at) >=
+                 std::max<size_t>(1, Voters(state).majority() - 1)) {
+    GiveUp(state, std::nullopt, "its loop has stalled");
   }
 }
 
@@ -136,7 +158,7 @@ TimePoint HandOverDeadline(const RaftState& state) {
   if (state.transfer.has_value()) {
     return state.transfer->catch_up_deadline;
   }
-  const TimePoint disk = DiskStallDeadline(state);
+  const TimePoint disk = DiskStallDeadline(state, std::get<Leader>(state.role));
   return disk > state.now.now ? disk : kNever;
 }
 
@@ -151,6 +173,12 @@ void OnFetchOfLaterEpoch(RaftState& state) {
   if (fit >= Voters(state).majority()) {
     GiveUp(state, std::nullopt, "a replica is in a later epoch");
   }
+}
+
+void NoteDiskProgress(RaftState& state) {
+  auto& leader = std::get<Leader>(state.role);
+  leader.write_done_at = state.now.now;
+  leader.outrun_at.reset();
 }
 
 void NoteLoopGap(RaftState& state) {

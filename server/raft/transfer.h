@@ -23,6 +23,9 @@ TimePoint HandOverDeadline(const RaftState& state);
 // it.
 void OnFetchOfLaterEpoch(RaftState& state);
 
+// Notes that the disk has completed a write, so it has not stalled. REQUIRES: Leader.
+void NoteDiskProgress(RaftState& state);
+
 // Notes that the loop stood still, if it did: the step comes much later than was asked for.
 void NoteLoopGap(RaftState& state);
 

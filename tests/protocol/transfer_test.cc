@@ -178,6 +178,8 @@ TEST(TransferClusterTest, LeadershipMovesWithinOneRoundTripAndAnElection) {
 TEST_F(TransferTest, ALeaderWhoseDiskHasStalledGivesItsLeadershipAway) {
   node.auto_sync = false;
   node.Append("a");
+  node.RunFor(milliseconds(1));
+  Hear();
   for (int i = 0; i < 4; ++i) {
     ASSERT_EQ(node.role(), Role::kLeader) << "after " << 250 * i << " ms";
     node.RunFor(milliseconds(250));
@@ -212,8 +214,57 @@ TEST_F(TransferTest, AStalledDiskIsNoReasonToGoWhileNobodyCouldTakeOver) {
     node.Receive(node.FetchFrom(2));
   }
   EXPECT_EQ(node.role(), Role::kLeader);
-  node.Receive(node.FetchFrom(3));
+  for (int i = 0; i < 4; ++i) {
+    ASSERT_EQ(node.role(), Role::kLeader) << "the timeout starts when a majority is ahead";
+    Hear();
+    node.RunFor(milliseconds(250));
+  }
   EXPECT_EQ(node.role(), Role::kResigned) << "now they can";
+}
+
+// Raft rule E10. The leader syncs eight batches together while the followers sync one at a time.
+TEST_F(TransferTest, ALeaderKeepsLeadingIfAllDisksAreEquallySlow) {
+  node.auto_sync = false;
+  const int first = static_cast<int>(node.core().log_end_offset().value());
+  for (int i = 0; i < 8; ++i) {
+    node.Append("a");
+  }
+  for (int i = 1; i <= 8; ++i) {
+    node.RunFor(milliseconds(600));
+    node.Receive(node.FetchFrom(2, first + i));
+    node.Receive(node.FetchFrom(3, first + i));
+    ASSERT_EQ(node.role(), Role::kLeader) << "after batch " << i;
+  }
+  node.RunFor(milliseconds(600));
+  node.Sync();
+  Hear();
+  node.RunFor(milliseconds(600));
+  EXPECT_EQ(node.role(), Role::kLeader);
+}
+
+TEST_F(TransferTest, ADiskThatWorksThroughABacklogHasNotStalled) {
+  node.auto_sync = false;
+  for (int i = 0; i < 8; ++i) {
+    node.Append("a");
+  }
+  for (int i = 0; i < 8; ++i) {
+    node.RunFor(milliseconds(100));
+    Hear();
+    node.RunFor(milliseconds(500));
+    node.Sync(1);
+    ASSERT_EQ(node.role(), Role::kLeader) << "after write " << i;
+  }
+}
+
+TEST_F(TransferTest, ALeaderWhoseLoopStalledReplicatesItsLogBeforeItHandsOver) {
+  const int first = static_cast<int>(node.core().log_end_offset().value());
+  node.Append("a");
+  node.Append("b");
+  node.Advance(milliseconds(1600));
+  node.Receive(node.FetchFrom(2, first + 1));
+  ASSERT_EQ(node.role(), Role::kLeader) << "a successor would discard the second batch";
+  node.Receive(node.FetchFrom(2, first + 2));
+  EXPECT_EQ(node.role(), Role::kResigned);
 }
 
 TEST_F(TransferTest, ALeaderAloneHasNobodyToGiveItTo) {
