@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <utility>
@@ -11,6 +12,7 @@
 #include "server/base/mutants.h"
 #include "server/base/status_macros.h"
 #include "server/metadata/brokers/broker_fencing.h"
+#include "server/metadata/record_codec.h"
 #include "server/metadata/request_checks.h"
 
 namespace kvorum::controller {
@@ -46,6 +48,7 @@ void BrokerSupervisor::Stop() {
 }
 
 void BrokerSupervisor::ForgetSessions() {
+  pending_fence_.reset();
   log_ends_.Clear();
   KVORUM_MUTANT(R28, return;);
   sessions_.Clear();
@@ -294,7 +297,35 @@ void BrokerSupervisor::Fence(Now now, BrokerId broker) {
   sessions_.ClearControlledShutdownOffset(broker);
 }
 
+// One batch per turn lets the leader replicate between batches. Planning a large fence in one turn
+// could outlast the fetch timeout, and the successor would lose it and grant a new session.
+void BrokerSupervisor::ContinueFence(Now now) {
+  PendingFence& fence = *pending_fence_;
+  fence.is_interleaved |= fence.log_end != plan_.log().log_end_offset();
+  KVORUM_MUTANT(FenceSkipsNewReplicas, fence.is_interleaved = false);
+  const auto decide = [&fence](const MetadataImage& image, const PartitionKey& from, size_t limit) {
+    SweepStep step = FenceBroker(image, fence.broker, from, limit);
+    // Other writes may have added the broker to ISRs before `from`, so leave the last step to
+    // Fence, which checks all partitions again.
+    if (step.is_done && fence.is_interleaved) {
+      step.records.clear();
+    }
+    return step;
+  };
+  size_t max_records = kMaxRecordsPerBatch;
+  KVORUM_MUTANT(FenceInOneTurn, max_records = SIZE_MAX);
+  if (const auto next = plan_.AppendSomeSteps(now, decide, fence.next, max_records)) {
+    fence.next = *next;
+    fence.log_end = plan_.log().log_end_offset();
+  } else {
+    Fence(now, std::exchange(pending_fence_, std::nullopt)->broker);
+  }
+}
+
 void BrokerSupervisor::Unfence(Now now, BrokerId broker) {
+  if (pending_fence_.has_value() && pending_fence_->broker == broker) {
+    pending_fence_.reset();  // a heartbeat or a registration has already fenced it
+  }
   plan_.AppendIfAny(now, UnfenceBroker(*plan_.latest(), broker));
   sessions_.NoteUnfencing(broker, plan_.log().log_end_offset());
   KVORUM_MUTANT(UnfencingUnseen, sessions_.ForgetUnfencings(plan_.log().log_end_offset()));
@@ -318,10 +349,13 @@ void BrokerSupervisor::CheckSessions(Now now) {
     const Broker* broker = plan_.latest()->brokers().Find(id);
     return broker != nullptr && !broker->is_fenced;
   });
-  if (stale.has_value()) {
-    Fence(now, *stale);
+  if (stale.has_value() && !pending_fence_.has_value()) {
+    pending_fence_ = {.broker = *stale, .next = {}, .log_end = plan_.log().log_end_offset()};
     ++expired_sessions_;
-    next_check_ = now.now;  // check the next broker immediately
+  }
+  if (pending_fence_.has_value()) {
+    ContinueFence(now);
+    next_check_ = now.now;  // continue, or check the next broker, in the next turn
   } else {
     next_check_ = now.now + check_interval_;
   }
