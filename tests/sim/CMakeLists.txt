@@ -40,6 +40,9 @@ if(KVORUM_MUTANTS)
                                     --bin ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
   set_tests_properties(sim_mutants PROPERTIES LABELS slow TIMEOUT 7200)
 endif()
+foreach(scenario slow_disks slow_loops hung_disk)
+  kvorum_sim_test(sim_${scenario} $<TARGET_FILE:kvorum_sim> --overload ${scenario} --seeds 5)
+endforeach()
 kvorum_sim_test(sim_determinism ${CMAKE_CURRENT_SOURCE_DIR}/determinism_test.sh
                 $<TARGET_FILE:kvorum_sim>)
 kvorum_sim_test(sim_regressions $<TARGET_FILE:kvorum_sim> --regressions
