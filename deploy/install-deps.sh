@@ -46,7 +46,7 @@ testing=(
     python3-pip python3-setuptools python3-venv python3-wheel
     clang libclang-rt-dev llvm clang-format clang-tidy shellcheck flake8 mypy python3-typeshed curl
     etcd-server etcd-client xfsprogs prometheus lintian python3-yaml iproute2 socat
-    libzookeeper-mt-dev valgrind chromium strace debootstrap
+    valgrind chromium strace debootstrap
 )
 # For buf, the page's test and the broker in Node.js. Debian's would displace one from elsewhere.
 command -v npm >/dev/null || testing+=(npm)
