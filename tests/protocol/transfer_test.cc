@@ -260,7 +260,8 @@ TEST_F(TransferTest, ALeaderWhoseLoopStalledReplicatesItsLogBeforeItHandsOver) {
   const int first = static_cast<int>(node.core().log_end_offset().value());
   node.Append("a");
   node.Append("b");
-  node.Advance(milliseconds(1600));
+  node.Receive(node.FetchFrom(9));  // an observer's long poll sets the timer that the loop misses
+  node.Advance(milliseconds(1400));
   node.Receive(node.FetchFrom(2, first + 1));
   ASSERT_EQ(node.role(), Role::kLeader) << "a successor would discard the second batch";
   node.Receive(node.FetchFrom(2, first + 2));
