@@ -87,7 +87,7 @@ void EarlyFencing::OnHeartbeat(ConnectionId connection, BrokerId broker, BrokerE
 
 void EarlyFencing::OnRegistration(BrokerId broker, const Uuid& incarnation) {
   Watch* watch = Find(broker);
-  if (watch != nullptr && watch->is_dead &&
+  if (watch != nullptr && watch->is_dead && !IsConnected(*watch) &&
       state_.image.brokers->Find(broker)->incarnation != incarnation) {
     Fence(broker, *watch);
   }
@@ -198,6 +198,8 @@ void EarlyFencing::OnDead(BrokerId broker, Watch& watch) {
 
 void EarlyFencing::FenceIfSafe(BrokerId broker, const Watch& watch) {
   const auto decide = [this, broker, id = watch.id](const absl::StatusOr<ImagePtr>& image) {
+    // The limit was reserved for this fencing, and applies only if it happens.
+    const TimePoint reserved = std::exchange(next_fencing_, TimePoint());
     Watch* dead = Find(broker, id);
     if (dead == nullptr || !dead->is_dead || IsConnected(*dead)) {
       return;
@@ -209,6 +211,7 @@ void EarlyFencing::FenceIfSafe(BrokerId broker, const Watch& watch) {
                                  "it is the only in-sync replica of a partition that allows "
                                  "unclean leader elections");
     } else {
+      next_fencing_ = reserved;
       Fence(broker, *dead);
     }
   };

@@ -191,6 +191,17 @@ TEST_F(EarlyFencingTest, ANewIncarnationReplacesASparedBrokerUnlessThatHasReturn
   EXPECT_FALSE(MayRegisterAgain(2));
 }
 
+TEST_F(EarlyFencingTest, ADuplicateIdDoesNotReplaceASparedBrokerThatFetchesAgain) {
+  Contact();
+  Disconnect(1);
+  Kill(2);
+  around.hung_up.clear();
+  Ask(kClient, BrokerRegistrationRequest{.broker_id = 2,
+                                         .cluster_id = "c",
+                                         .incarnation_id = *Uuid::FromBytes(std::string(16, 'b'))});
+  EXPECT_FALSE(IsFenced(2));
+}
+
 TEST_F(EarlyFencingTest, ABrokerThatShutsDownGracefullyDoesNotCount) {
   Contact();
   v1::HeartbeatRequest leave = Heartbeat(1, EpochOf(1), End().offset);
@@ -216,6 +227,14 @@ TEST_F(EarlyFencingTest, NeverCausesAnUncleanElection) {
   Kill(1);
   EXPECT_FALSE(IsFenced(1));
   EXPECT_EQ(around.spared, Ids{1});
+}
+
+TEST_F(EarlyFencingTest, ASparedBrokerDoesNotUseUpTheRateLimit) {
+  CreateTopicWithOneInSyncReplica("true");
+  Kill(1);
+  Reconnect(1);
+  Kill(3);
+  EXPECT_EQ(around.fenced, Ids{3});
 }
 
 TEST_F(EarlyFencingTest, FencesTheLastInSyncReplicaIfElectionsAreClean) {
