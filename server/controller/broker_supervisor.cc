@@ -14,6 +14,7 @@
 #include "server/metadata/brokers/broker_fencing.h"
 #include "server/metadata/record_codec.h"
 #include "server/metadata/request_checks.h"
+#include "server/metadata/topics/partition_moves.h"
 
 namespace kvorum::controller {
 namespace {
@@ -77,10 +78,19 @@ absl::Status BrokerSupervisor::CheckSender(int32_t broker_id, int64_t broker_epo
 
 absl::StatusOr<BrokerReportReply> BrokerSupervisor::HandleReport(Now now,
                                                                  const BrokerReport& report) {
+  const BrokerId id(std::visit([](const auto& request) { return request.broker_id(); }, report));
+  const bool is_first = !sessions_.AppliedOffset(id).has_value();
+  absl::StatusOr<BrokerReportReply> reply;
   if (const auto* heartbeat = std::get_if<v1::HeartbeatRequest>(&report)) {
-    return Heartbeat(now, *heartbeat);
+    reply = Heartbeat(now, *heartbeat);
+  } else {
+    reply = Acknowledge(std::get<v1::AcknowledgeMetadataRequest>(report));
   }
-  return Acknowledge(std::get<v1::AcknowledgeMetadataRequest>(report));
+  // A failover may have interrupted this broker's fence, which left partitions without a leader.
+  if (reply.ok() && is_first && Planned(id).is_active()) {
+    plan_.AppendIfAny(now, ElectWhereLeaderless(*plan_.latest(), id));
+  }
+  return reply;
 }
 
 void BrokerSupervisor::NoteRefusedReport(const BrokerReport& report) {

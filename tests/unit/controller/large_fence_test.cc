@@ -85,5 +85,14 @@ TEST_F(LargeFenceTest, ANewLeaderGrantsAFullSessionAndThenCompletesTheFence) {
   EXPECT_EQ(Led(), 0);
 }
 
+TEST_F(LargeFenceTest, ABrokerThatReturnsToANewLeaderGetsAllPartitionsBack) {
+  CommitAll();
+  controller().Deactivate();
+  Activate();
+  Beat(1, epoch, log.log_end_offset());
+  EXPECT_FALSE(IsFenced(1));
+  EXPECT_EQ(Led(), kPartitions);
+}
+
 }  // namespace
 }  // namespace kvorum::controller
