@@ -358,7 +358,8 @@ constexpr auto kSettings = std::to_array<Setting>({
      GetBootstrapServers, SetBootstrapServers, 0, 0, /*is_switch=*/false, /*is_list=*/true},
     MillisSetting<&C::quorum_disk_stall_timeout>(
         "quorum-disk-stall-timeout-ms",
-        "Hand over leadership if a disk write takes this long; 0: never", 0, 600'000),
+        "Hand over leadership if the disk stalls this long behind the other voters; 0: never", 0,
+        600'000),
     MillisSetting<&C::quorum_loop_stall_timeout>(
         "quorum-loop-stall-timeout-ms",
         "Hand over leadership if the leader was paused for this long; 0: never", 0, 600'000),
