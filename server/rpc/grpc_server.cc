@@ -9,7 +9,7 @@
 
 #include "server/base/status_macros.h"
 #include "server/rpc/api/client_services.h"
-#include "server/rpc/compat/grpc_version.h"
+#include "server/rpc/compat/library_setup.h"
 #include "server/rpc/transport/transport_options.h"
 
 namespace kvorum::rpc {
@@ -73,7 +73,7 @@ absl::Status GrpcServer::Start(const Listeners& listeners) {
                                                &streams_, &client_reflection_}));
   health_.Attach(controller_server_->grpc().GetHealthCheckService());
   health_.Attach(client_server_->grpc().GetHealthCheckService());
-  if (kIsGrpc151) {
+  if (HasPollingThreads()) {
     warmer_ = std::make_unique<PollerWarmer>(controller_server_->grpc());
   }
   return absl::OkStatus();

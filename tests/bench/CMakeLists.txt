@@ -8,22 +8,27 @@ protobuf_generate(TARGET kvorum_etcd_proto LANGUAGE grpc GENERATE_EXTENSIONS .gr
                   PROTOC_OUT_DIR ${CMAKE_CURRENT_BINARY_DIR} IMPORT_DIRS ${CMAKE_CURRENT_SOURCE_DIR})
 
 kvorum_library(kvorum_load SOURCES load.cc thread_costs.cc DEPS kvorum_test_support kvorum_grpc)
-kvorum_binary(write_bench SOURCES write_bench.cc systems/etcd.cc systems/kvorum.cc
-              DEPS kvorum_load kvorum_etcd_proto CLI11::CLI11)
-find_library(ZOOKEEPER zookeeper_mt)
-if(ZOOKEEPER)
-  target_sources(write_bench PRIVATE systems/zookeeper.cc)
-  target_link_libraries(write_bench PRIVATE ${ZOOKEEPER})
-  target_compile_definitions(write_bench PRIVATE KVORUM_WITH_ZOOKEEPER THREADED)
-endif()
-foreach(bench failover_bench heartbeat_bench snapshot_bench)
+kvorum_library(kvorum_bench_systems
+               SOURCES cold_catch_up.cc fan.cc systems/contenders.cc systems/etcd.cc
+                       systems/etcd_api.cc systems/floor.cc systems/kvorum.cc
+               DEPS kvorum_load kvorum_etcd_proto)
+kvorum_binary(bare_server SOURCES bare_server.cc
+              DEPS kvorum_rpc kvorum_etcd_proto $<TARGET_NAME_IF_EXISTS:PkgConfig::JEMALLOC>)
+foreach(bench write_bench stream_bench)
+  kvorum_binary(${bench} SOURCES ${bench}.cc DEPS kvorum_bench_systems CLI11::CLI11)
+  add_dependencies(${bench} bare_server)
+endforeach()
+foreach(bench failover_bench snapshot_bench)
   kvorum_binary(${bench} SOURCES ${bench}.cc DEPS kvorum_load kvorum_integration CLI11::CLI11)
 endforeach()
-# They only wait for others, and compile in half the time so.
-target_compile_options(failover_bench PRIVATE ${KVORUM_TEST_OPTIONS})
-target_compile_options(heartbeat_bench PRIVATE ${KVORUM_TEST_OPTIONS})
-kvorum_binary(stream_bench SOURCES stream_bench.cc DEPS kvorum_load CLI11::CLI11)
+# These main files contain no measured code, and compile in half the time without optimization.
+foreach(bench write_bench stream_bench failover_bench)
+  target_compile_options(${bench} PRIVATE ${KVORUM_TEST_OPTIONS})
+endforeach()
 kvorum_binary(micro_bench SOURCES micro_bench.cc
               DEPS kvorum_publish kvorum_observability kvorum_storage_types benchmark::benchmark)
 kvorum_binary(partition_bench SOURCES partition_bench.cc partition_cluster.cc
               DEPS kvorum_node kvorum_load CLI11::CLI11)
+if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/kafka/CMakeLists.txt)
+  add_subdirectory(kafka)
+endif()

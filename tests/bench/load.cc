@@ -43,10 +43,16 @@ const std::string& Value() {
   return value;
 }
 
-double Median(std::vector<double> values) {
-  std::sort(values.begin(), values.end());
-  return values[values.size() / 2];
+double Percentile(std::vector<double> values, size_t percent) {
+  if (values.empty()) {
+    return 0;
+  }
+  const auto at = values.begin() + static_cast<std::ptrdiff_t>(values.size() * percent / 100);
+  std::nth_element(values.begin(), at, values.end());
+  return *at;
 }
+
+double Median(std::vector<double> values) { return Percentile(std::move(values), 50); }
 
 LoadResult RunPuts(const Address& leader, const LoadOptions& options) {
   return RunCalls<v1::EntryService, v1::PutEntryResponse>(

@@ -60,6 +60,8 @@ inline double MillisSince(std::chrono::steady_clock::time_point start) {
       .count();
 }
 
+// Returns 0 if there are no values. REQUIRES: `percent` is below 100.
+double Percentile(std::vector<double> values, size_t percent);
 double Median(std::vector<double> values);
 
 // `in_flight` requests over `channels` connections, each replaced as its answer arrives. `start`

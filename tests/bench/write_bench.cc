@@ -5,18 +5,17 @@
 
 #include <CLI/CLI.hpp>
 #include <algorithm>
-#include <filesystem>
-#include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <tuple>
 #include <vector>
 
-#include "absl/synchronization/mutex.h"
+#include "tests/bench/contender_flags.h"
+#include "tests/bench/systems/contenders.h"
 #include "tests/bench/systems/system.h"
 #include "tests/bench/thread_costs.h"
-#include "tests/support/cluster.h"
 
 namespace kvorum::bench {
 namespace {
@@ -34,38 +33,9 @@ struct Options {
   double seconds = 3;
   std::vector<int> in_flight = {1, 16, 64, 256, 1000};
   std::vector<std::string> works = {"put", "pipeline"};
-  std::vector<std::string> other_daemons;
-  bool no_etcd = false;
-  bool zookeeper = false;
-  bool tls = false;
+  ContenderOptions contenders;
   bool threads = false;
 };
-
-struct Contender {
-  std::string name;
-  std::function<std::unique_ptr<System>()> start;
-};
-
-// Returns the systems to measure. The first is the baseline for ratios.
-std::vector<Contender> Contenders(const Options& options) {
-  std::vector<Contender> all;
-  if (!options.no_etcd) {
-    all.push_back({"etcd", &StartEtcd});
-  }
-#ifdef KVORUM_WITH_ZOOKEEPER
-  if (options.zookeeper) {
-    all.push_back({"zookeeper", &StartZooKeeper});
-  }
-#endif
-  const auto add = [&](const std::string& name, const std::string& daemon) {
-    all.push_back({name, [daemon, tls = options.tls] { return StartKvorum(daemon, tls); }});
-  };
-  for (const std::string& daemon : options.other_daemons) {
-    add(std::filesystem::path(daemon).filename(), daemon);
-  }
-  add("kvorum", testing::Cluster::BinaryPath("kvorumd"));
-  return all;
-}
 
 // All rounds of one point.
 struct Cell {
@@ -85,8 +55,10 @@ void Measure(System& system, const Point& point, double seconds, Table& table) {
   if (work == Work::kRead || work == Work::kLocalRead) {
     system.Run(Work::kPut, {.in_flight = kReadKeys, .warm_up = {}, .duration = {}});
   }
-  const std::vector<pid_t> pids = system.pids();
-  const std::vector<ThreadMeter> meters(pids.begin(), pids.end());
+  std::vector<ThreadMeter> meters;
+  for (const Member& member : system.members()) {
+    meters.emplace_back(member.pid);
+  }
   const std::optional<LoadResult> result = system.Run(
       work, {.in_flight = in_flight,
              .channels = std::min(in_flight, 8),
@@ -130,9 +102,9 @@ std::string Ratio(const Table& table, const Point& point) {
 void Print(const Options& options, const std::vector<Contender>& contenders, const Table& table) {
   fmt::print(
       "{}-byte values, fsync, 3 nodes on loopback{}; medians of {} rounds of {} s\n"
-      "ratio: to {}; CPU, sleeps, preempted: of the three servers together, for one key\n\n"
-      "{:>9} {:<13}{:<12}{:>8}{:>7}{:>8}{:>8}{:>7}{:>9}{:>8}{:>10}\n",
-      Value().size(), options.tls ? ", Kvorum with TLS and ACLs" : "", options.rounds,
+      "ratio: to {}; CPU, sleeps, preempted: of all servers together, for one key\n\n"
+      "{:>9} {:<13}{:<15}{:>8}{:>7}{:>8}{:>8}{:>7}{:>9}{:>8}{:>10}\n",
+      Value().size(), options.contenders.tls ? ", Kvorum with TLS and ACLs" : "", options.rounds,
       options.seconds, contenders.front().name, "in flight", "work", "system", "keys/s", "ratio",
       "p50 ms", "p99 ms", "errors", "CPU us", "sleeps", "preempted");
   for (const auto& [point, cell] : table) {
@@ -141,25 +113,24 @@ void Print(const Options& options, const std::vector<Contender>& contenders, con
     for (const auto& [name, cost] : cell.threads) {
       total.Add(cost);
     }
-    fmt::print("{:>9} {:<13}{:<12}{:>8.0f}{:>7}{:>8.2f}{:>8.2f}{:>7}{}\n", in_flight, work,
+    fmt::print("{:>9} {:<13}{:<15}{:>8.0f}{:>7}{:>8.2f}{:>8.2f}{:>7}{}\n", in_flight, work,
                contenders[contender].name, Median(cell.per_second), Ratio(table, point),
                Median(cell.p50), Median(cell.p99), cell.errors, CostColumns(total, cell.answers));
     for (const auto& [name, cost] : cell.threads) {
       if (options.threads && cost.cpu_us > total.cpu_us / 200) {
-        fmt::print("{:25}{:<48}{}\n", "", name, CostColumns(cost, cell.answers));
+        fmt::print("{:25}{:<51}{}\n", "", name, CostColumns(cost, cell.answers));
       }
     }
   }
 }
 
 int Main(const Options& options) {
-  absl::SetMutexDeadlockDetectionMode(absl::OnDeadlockCycle::kIgnore);  // as MakeChannels
-  const std::vector<Contender> contenders = Contenders(options);
+  const std::vector<Contender> contenders = Contenders(options.contenders);
   Table table;
   for (int round = 0; round < options.rounds; ++round) {
     // Run one system at a time, because even an idle one uses a share of the CPU.
     for (size_t contender = 0; contender < contenders.size(); ++contender) {
-      const std::unique_ptr<System> system = contenders[contender].start();
+      const std::unique_ptr<System> system = contenders[contender].Start(round == 0);
       for (const std::string& work : options.works) {
         for (const int in_flight : options.in_flight) {
           Measure(*system, {in_flight, work, contender}, options.seconds, table);
@@ -179,19 +150,15 @@ int main(int argc, char** argv) {
   CLI::App app("Throughput and latency of three controllers, beside etcd");
   app.add_option("--rounds", options.rounds, "measurements of each point")
       ->check(CLI::Range(1, 99));
-  app.add_option("--seconds", options.seconds, "length of one measurement");
-  app.add_option("--in-flight", options.in_flight, "requests in flight")->delimiter(',');
+  app.add_option("--seconds", options.seconds, "length of one measurement")
+      ->check(CLI::Range(0.01, 3600.0));
+  app.add_option("--in-flight", options.in_flight, "requests in flight")
+      ->delimiter(',')
+      ->check(CLI::Range(1, 100'000));
   app.add_option("--work", options.works, "what is measured (put,pipeline)")
       ->delimiter(',')
       ->check(CLI::IsMember(kvorum::bench::kWorks));
-  app.add_option("--beside", options.other_daemons, "kvorumd of other builds, measured in turn")
-      ->delimiter(',')
-      ->check(CLI::ExistingFile);
-  app.add_flag("--no-etcd", options.no_etcd, "leave etcd out");
-#ifdef KVORUM_WITH_ZOOKEEPER
-  app.add_flag("--zookeeper", options.zookeeper, "measure ZooKeeper's writes too");
-#endif
-  app.add_flag("--tls", options.tls, "Kvorum's connections are encrypted and its callers checked");
+  kvorum::bench::AddContenderFlags(app, options.contenders);
   app.add_flag("--threads", options.threads, "show what each thread costs");
   CLI11_PARSE(app, argc, argv);
   return kvorum::bench::Main(options);

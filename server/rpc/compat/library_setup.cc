@@ -102,6 +102,8 @@ class AbseilSink final : public absl::LogSink {
 
 int64_t TlsHandshakeFailures() { return handshake_failures; }
 
+bool HasPollingThreads() { return kIsGrpc151; }
+
 void SetUpLibraries() {
   // What they have to say goes to our log instead of stderr, at most a few lines a second: much of
   // it is provoked by what strangers send.

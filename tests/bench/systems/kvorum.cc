@@ -123,9 +123,30 @@ class Kvorum : public System {
         });
   }
 
-  std::vector<pid_t> pids() override {
-    const auto pid = [this](int place) { return cluster_.process((leader_ + place) % 3).pid(); };
-    return {pid(0), pid(1), pid(2)};
+  RawCall Put(const std::string& key, const std::string& value) const override {
+    v1::PutEntryRequest request;
+    request.set_key(key);
+    request.set_value(value);
+    return {"/kvorum.v1.EntryService/Put", request.SerializeAsString()};
+  }
+
+  // An empty request subscribes to everything.
+  RawCall Subscribe() const override { return {"/kvorum.v1.MetadataStreamService/Subscribe", ""}; }
+
+  std::vector<Member> members() override {
+    std::vector<Member> all;
+    for (int place = 0; place < cluster_.size(); ++place) {
+      const int node = (leader_ + place) % cluster_.size();
+      all.push_back(
+          {cluster_.process(node).pid(), {cluster_.endpoint(node), cluster_.credentials()}});
+    }
+    return all;
+  }
+
+  std::string version() override {
+    const std::string output =
+        testing::RunCommand({testing::Cluster::BinaryPath("kvorumd"), "--version"}).output;
+    return output.substr(0, output.find('\n'));
   }
 
  private:

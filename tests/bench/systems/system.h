@@ -6,11 +6,9 @@
 #include <memory>
 #include <optional>
 #include <string>
-#include <utility>
 #include <vector>
 
 #include "tests/bench/load.h"
-#include "tests/support/process.h"
 
 namespace kvorum::bench {
 
@@ -26,24 +24,41 @@ enum class Work {
 inline constexpr uint64_t kPutsPerBatch = 100;
 inline constexpr uint64_t kReadKeys = 1'000;
 
-// Runs three processes on loopback with fsync until destroyed. The load goes to the leader.
+// A gRPC method and its serialized request.
+struct RawCall {
+  std::string method;
+  std::string request;
+
+  grpc::ByteBuffer Bytes() const {
+    const grpc::Slice slice(request);
+    return {&slice, 1};
+  }
+};
+
+struct Member {
+  pid_t pid = 0;
+  Address address;
+};
+
+// Runs its servers on loopback until destroyed. The load goes to the leader.
 class System {
  public:
   virtual ~System() = default;
   // Returns nullopt if this system is not measured with that workload.
   virtual std::optional<LoadResult> Run(Work work, const LoadOptions& options) = 0;
-  // Returns the process ids, with the leader's first.
-  virtual std::vector<pid_t> pids() = 0;
-
- protected:
-  static std::vector<pid_t> LeaderFirst(const std::vector<testing::Process>& all, int leader) {
-    return {all[leader].pid(), all[(leader + 1) % 3].pid(), all[(leader + 2) % 3].pid()};
-  }
+  // Returns a unary call that writes one key.
+  virtual RawCall Put(const std::string& key, const std::string& value) const = 0;
+  // Returns a streaming call that responds at once and then delivers every write.
+  virtual RawCall Subscribe() const = 0;
+  // Returns the servers, with the leader first.
+  virtual std::vector<Member> members() = 0;
+  virtual std::string version() = 0;
 };
 
-// `daemon` is the path of a kvorumd binary.
+// These start three members with fsync. `daemon` and `program` are paths.
 std::unique_ptr<System> StartKvorum(const std::string& daemon, bool is_secure);
-std::unique_ptr<System> StartEtcd();
-std::unique_ptr<System> StartZooKeeper();
+std::unique_ptr<System> StartEtcd(const std::string& program);
+// Starts one bare_server.
+std::unique_ptr<System> StartFloor(const std::string& api);
 
 }  // namespace kvorum::bench

@@ -1,0 +1,93 @@
+#include "tests/bench/cold_catch_up.h"
+
+#include <fmt/format.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <chrono>
+#include <string>
+
+#include "kvorum/v1/stream.grpc.pb.h"
+#include "kvorum/v1/topic.pb.h"
+#include "server/base/check.h"
+#include "tests/bench/load.h"
+#include "tests/bench/thread_costs.h"
+#include "tests/support/cluster.h"
+
+namespace kvorum::bench {
+namespace {
+
+void CreatePartitions(testing::Cluster& cluster, int count) {
+  const auto client = cluster.MakeClient(std::chrono::seconds(60));
+  v1::RegisterBrokerRequest broker;
+  broker.set_broker_id(1);
+  broker.set_incarnation_id(std::string(16, 'b'));
+  v1::Endpoint* endpoint = broker.add_endpoints();
+  endpoint->set_name("PLAINTEXT");
+  endpoint->set_host("localhost");
+  endpoint->set_port(9092);
+  const auto registered = client->RegisterBroker(broker);
+  KVORUM_CHECK(registered.ok(), "cannot register");
+  v1::HeartbeatRequest beat;
+  beat.set_broker_id(1);
+  beat.set_broker_epoch(registered->broker_epoch());
+  int64_t applied = registered->broker_epoch() + 1;
+  for (bool fenced = true; fenced;) {
+    beat.set_applied_offset(applied);
+    const auto answer = client->Heartbeat(beat);
+    KVORUM_CHECK(answer.ok(), "no heartbeat");
+    fenced = answer->is_fenced();
+    applied = answer->header().committed().offset();
+  }
+  constexpr int kPerTopic = 5'000;
+  for (int made = 0; made < count; made += kPerTopic) {
+    v1::CreateTopicsRequest request;
+    v1::NewTopic* topic = request.add_topics();
+    topic->set_name(fmt::format("topic-{}", made));
+    topic->set_partition_count(std::min(kPerTopic, count - made));
+    topic->set_replication_factor(1);
+    const auto answer = client->CreateTopics(request);
+    KVORUM_CHECK(answer.ok() && answer->results(0).status().code() == 0, "cannot create topics");
+  }
+}
+
+}  // namespace
+
+void MeasureColdCatchUp(int partitions, bool is_secure) {
+  testing::Cluster cluster({.is_secure = is_secure});
+  cluster.StartAll();
+  const int node = cluster.WaitForLeader();
+  KVORUM_CHECK(node >= 0, "no leader; logs in {}", cluster.path());
+  const auto made_at = Tally::Clock::now();
+  CreatePartitions(cluster, partitions);
+  fmt::print("\n{} partitions created in {:.1f} s; ", partitions,
+             std::chrono::duration<double>(Tally::Clock::now() - made_at).count());
+  const auto stub = v1::MetadataStreamService::NewStub(
+      MakeChannels({cluster.endpoint(node), cluster.credentials()}, 1).front());
+  grpc::ClientContext context;
+  const ThreadMeter server(cluster.process(node).pid());
+  const ThreadMeter subscriber(getpid());
+  const auto begun = Tally::Clock::now();
+  const auto reader = stub->Subscribe(&context, v1::SubscribeRequest());
+  size_t bytes = 0;
+  size_t records = 0;
+  for (v1::SubscribeResponse message; reader->Read(&message);) {
+    bytes += message.ByteSizeLong();
+    for (const v1::MetadataUpdate& update : message.updates()) {
+      records += static_cast<size_t>(update.snapshot_chunk().records_size());
+      if (update.has_snapshot_end()) {
+        fmt::print(
+            "a cold subscriber has them after {:.3f} s: {} records, {:.1f} MiB; CPU: {:.3f} s of "
+            "the controller, {:.3f} s of the subscriber\n",
+            std::chrono::duration<double>(Tally::Clock::now() - begun).count(), records,
+            static_cast<double>(bytes) / (1 << 20), server.ReadTotal().cpu_us / 1e6,
+            subscriber.ReadTotal().cpu_us / 1e6);
+        context.TryCancel();
+        return;
+      }
+    }
+  }
+  KVORUM_CHECK(false, "the stream ended before the snapshot did");
+}
+
+}  // namespace kvorum::bench
