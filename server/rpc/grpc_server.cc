@@ -9,7 +9,7 @@
 
 #include "server/base/status_macros.h"
 #include "server/rpc/api/client_services.h"
-#include "server/rpc/compat/library_setup.h"
+#include "server/rpc/compat/polling_threads.h"
 #include "server/rpc/transport/transport_options.h"
 
 namespace kvorum::rpc {

@@ -18,6 +18,7 @@
 #include "server/base/check.h"
 #include "server/rpc/compat/library_setup.h"
 #include "server/rpc/compat/poller_warmer.h"
+#include "server/rpc/compat/polling_threads.h"
 
 namespace kvorum::bench {
 namespace {

@@ -1,4 +1,5 @@
-// Neither SIGHUP nor a shortage of threads ends a controller.
+// Neither SIGHUP nor a shortage of threads ends a controller, and it runs the intended gRPC
+// threads.
 
 #include <fcntl.h>
 #include <fmt/format.h>
@@ -9,10 +10,12 @@
 
 #include <csignal>
 #include <cstdlib>
+#include <filesystem>
 #include <fstream>
 #include <string>
 #include <vector>
 
+#include "server/rpc/compat/polling_threads.h"
 #include "tests/integration/raw_call.h"
 #include "tests/integration/test_util.h"
 
@@ -43,6 +46,31 @@ std::vector<std::string> DevCommand(const std::string& directory, int controller
           "--client-listener=127.0.0.1:0",
           "--controller-listener=127.0.0.1:0",
           "--http-listener=off"};
+}
+
+// Starts a controller and returns the names of its threads, one per line.
+std::string ThreadNamesOfAController() {
+  Cluster cluster({.controllers = 1});
+  cluster.StartAll();
+  EXPECT_EQ(cluster.WaitForLeader(), 0);
+  std::string names;
+  const std::string tasks = fmt::format("/proc/{}/task", cluster.process(0).pid());
+  for (const auto& task : std::filesystem::directory_iterator(tasks)) {
+    names += ReadFile(task.path() / "comm");
+  }
+  return names;
+}
+
+// gRPC ignores the selection if the daemon has used it before. gRPC names its polling threads
+// "nexting_thread".
+TEST(PollingThreadsTest, AreSelectedUnlessTheEnvironmentChooses) {
+  const std::string selected = ThreadNamesOfAController();
+  EXPECT_EQ(Contains(selected, "nexting_thread"), rpc::kIsGrpc151 || rpc::kIsGrpc183) << selected;
+
+  ::setenv(rpc::kGrpcExperiments, "", 1);
+  const std::string by_default = ThreadNamesOfAController();
+  ::unsetenv(rpc::kGrpcExperiments);
+  EXPECT_EQ(Contains(by_default, "nexting_thread"), rpc::kIsGrpc151) << by_default;
 }
 
 TEST(HangupTest, ReloadsCertificatesAndReportsInvalidFiles) {

@@ -10,7 +10,7 @@
 
 #include "absl/synchronization/mutex.h"
 #include "server/base/log.h"
-#include "server/rpc/compat/grpc_version.h"
+#include "server/rpc/compat/polling_threads.h"
 
 // Protobuf from version 22 and gRPC from 1.65 log through Abseil.
 #define KVORUM_PROTOBUF_HAS_LOG_HOOK (GOOGLE_PROTOBUF_VERSION < 4022000)
@@ -102,9 +102,8 @@ class AbseilSink final : public absl::LogSink {
 
 int64_t TlsHandshakeFailures() { return handshake_failures; }
 
-bool HasPollingThreads() { return kIsGrpc151; }
-
 void SetUpLibraries() {
+  SelectPollingThreads();
   // What they have to say goes to our log instead of stderr, at most a few lines a second: much of
   // it is provoked by what strangers send.
 #if KVORUM_GRPC_HAS_LOG_HOOK

@@ -15,7 +15,7 @@ namespace {
 
 constexpr char kHealthCheck[] = "/grpc.health.v1.Health/Check";
 
-// gRPC 1.51's own rule (src/cpp/common/completion_queue_cc.cc).
+// The rule of gRPC 1.51 and 1.83 (src/cpp/common/completion_queue_cc.cc).
 unsigned CallbackThreadCount() {
   return std::clamp(std::thread::hardware_concurrency() / 2, 2u, 16u);
 }

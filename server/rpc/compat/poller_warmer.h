@@ -13,7 +13,7 @@
 namespace kvorum::rpc {
 
 // Makes gRPC's callback threads behave, by calls to ourselves inside the process. Two traits of
-// gRPC 1.51 are in the way of short response times:
+// its polling threads are in the way of short response times:
 //  - There are always two or more of these threads, and they pass the role of the one that polls
 //    the sockets back and forth: some 17 context switches for one write. All but one (one in four
 //    cores on large machines) are parked in a callback that does not return.

@@ -1,12 +1,14 @@
 #include "tests/bench/systems/contenders.h"
 
 #include <fmt/format.h>
+#include <grpc/grpc.h>
 
 #include <cstdio>
 #include <cstdlib>
 #include <filesystem>
 
 #include "absl/synchronization/mutex.h"
+#include "server/rpc/compat/polling_threads.h"
 #include "tests/support/cluster.h"
 
 namespace kvorum::bench {
@@ -24,6 +26,19 @@ std::string FindEtcd() {
   return path;
 }
 
+// The load generator shares the cores with the servers, so it should cost as little as possible. On
+// the EventEngine, reading a stream message costs it up to four times as much.
+void SetUpLoadGenerator() {
+  absl::SetMutexDeadlockDetectionMode(absl::OnDeadlockCycle::kIgnore);
+  const bool has_set_variable = rpc::SelectPollingThreads();
+  grpc_init();
+  fmt::print("load generator: gRPC {} on {}\n", grpc::Version(),
+             rpc::HasPollingThreads() ? "polling threads" : "the EventEngine");
+  if (has_set_variable) {
+    ::unsetenv(rpc::kGrpcExperiments);  // the servers must choose for themselves
+  }
+}
+
 }  // namespace
 
 std::unique_ptr<System> Contender::Start(bool prints_version) const {
@@ -36,7 +51,7 @@ std::unique_ptr<System> Contender::Start(bool prints_version) const {
 }
 
 std::vector<Contender> Contenders(const ContenderOptions& options) {
-  absl::SetMutexDeadlockDetectionMode(absl::OnDeadlockCycle::kIgnore);  // as MakeChannels
+  SetUpLoadGenerator();
   std::vector<Contender> all;
   if (!options.no_etcd) {
     const std::string etcd = options.etcd.empty() ? FindEtcd() : options.etcd;
@@ -52,7 +67,6 @@ std::vector<Contender> Contenders(const ContenderOptions& options) {
   for (const std::string& api : options.floors) {
     all.push_back({"floor-" + api, [api] { return StartFloor(api); }});
   }
-  fmt::print("load generator: gRPC {}\n", grpc::Version());
   return all;
 }
 

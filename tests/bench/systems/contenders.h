@@ -26,7 +26,7 @@ struct Contender {
 };
 
 // Returns the systems to measure. The first is the baseline for ratios. Exits with code 2 if etcd
-// is wanted and has not been built.
+// is wanted and has not been built. Call it before the process first uses gRPC.
 std::vector<Contender> Contenders(const ContenderOptions& options);
 
 }  // namespace kvorum::bench
