@@ -207,6 +207,8 @@ std::shared_ptr<grpc::Channel> Channels::MakeChannel(
   args.SetInt(GRPC_ARG_MAX_RECONNECT_BACKOFF_MS, kMaxReconnectBackoffMs);
   args.SetInt(GRPC_ARG_KEEPALIVE_TIME_MS, kKeepaliveTimeMs);
   args.SetInt(GRPC_ARG_KEEPALIVE_TIMEOUT_MS, kKeepaliveTimeoutMs);
+  // gRPC 1.83 applies this timeout to keepalive pings instead. Its default is one minute.
+  args.SetInt("grpc.http2.ping_timeout_ms", kKeepaliveTimeoutMs);
   // A subscriber only listens; with the default of two, gRPC stops pinging for it.
   args.SetInt(GRPC_ARG_HTTP2_MAX_PINGS_WITHOUT_DATA, 0);
   args.SetInt(GRPC_ARG_DNS_MIN_TIME_BETWEEN_RESOLUTIONS_MS, kMinTimeBetweenResolutionsMs);

@@ -21,6 +21,7 @@ CONNECT_S, MAX_CONNECT_S = 0.3, 2.4
 CHANNEL_OPTIONS: dict[str, int | str] = {
     "grpc.keepalive_time_ms": 20_000,
     "grpc.keepalive_timeout_ms": 5_000,
+    "grpc.http2.ping_timeout_ms": 5_000,  # newer versions of grpcio apply this one to keepalive pings
     "grpc.http2.max_pings_without_data": 0,  # a subscriber only listens
     "grpc.enable_http_proxy": 0,
     "grpc.use_local_subchannel_pool": 1,  # else a new channel shares the connection of the one before

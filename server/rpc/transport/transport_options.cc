@@ -16,6 +16,9 @@ constexpr int kPeerWindowBytes = 4 << 20;
 constexpr int kInitialBackoffMs = 20;
 constexpr int kMaxBackoffMs = 200;
 constexpr int kConnectTimeoutMs = 3'000;
+// gRPC 1.83 applies this timeout to keepalive pings instead of the keepalive timeout. Its default
+// is one minute, and it has no public macro. gRPC 1.51 ignores it.
+constexpr char kPingTimeoutArgument[] = "grpc.http2.ping_timeout_ms";
 
 void ApplyCommonOptions(grpc::ServerBuilder& builder) {
   builder.AddChannelArgument(GRPC_ARG_MAX_METADATA_SIZE, kMaxMetadataBytes);
@@ -25,6 +28,7 @@ void ApplyCommonOptions(grpc::ServerBuilder& builder) {
   // Hosts that vanish without a word are noticed within 15 seconds.
   builder.AddChannelArgument(GRPC_ARG_KEEPALIVE_TIME_MS, kKeepaliveTimeMs);
   builder.AddChannelArgument(GRPC_ARG_KEEPALIVE_TIMEOUT_MS, kKeepaliveTimeoutMs);
+  builder.AddChannelArgument(kPingTimeoutArgument, kKeepaliveTimeoutMs);
   builder.AddChannelArgument(GRPC_ARG_KEEPALIVE_PERMIT_WITHOUT_CALLS, 1);
   // The default of five minutes tells clients with a sensible keepalive to go away
   // (ENHANCE_YOUR_CALM).
@@ -91,6 +95,7 @@ grpc::ChannelArguments PeerChannelArguments() {
   arguments.SetInt(GRPC_ARG_MAX_RECONNECT_BACKOFF_MS, kMaxBackoffMs);
   arguments.SetInt(GRPC_ARG_KEEPALIVE_TIME_MS, kKeepaliveTimeMs);
   arguments.SetInt(GRPC_ARG_KEEPALIVE_TIMEOUT_MS, kKeepaliveTimeoutMs);
+  arguments.SetInt(kPingTimeoutArgument, kKeepaliveTimeoutMs);
   arguments.SetInt(GRPC_ARG_KEEPALIVE_PERMIT_WITHOUT_CALLS, 1);
   // A bandwidth probe costs pings and starts with small windows; the window is set instead.
   arguments.SetInt(GRPC_ARG_HTTP2_BDP_PROBE, 0);
