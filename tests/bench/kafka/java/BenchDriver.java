@@ -1,0 +1,102 @@
+import com.fasterxml.jackson.databind.JsonNode;
+import java.io.BufferedReader;
+import java.io.InputStreamReader;
+import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+
+/** Runs the clients and the simulated brokers of kafka_bench, with the protocol of Driver. */
+public final class BenchDriver {
+  private final Map<Integer, SimulatedBroker> simulated = new HashMap<>();
+  private TopicCreator creator;
+  private ConfigLoad configs;
+  private ProducerProbe producer;
+  private ControllerLink link;
+
+  public static void main(String[] arguments) throws Exception {
+    var driver = new BenchDriver();
+    var input = new BufferedReader(new InputStreamReader(System.in, StandardCharsets.UTF_8));
+    for (String line = input.readLine(); line != null; line = input.readLine()) {
+      try {
+        Object result = driver.execute(Driver.JSON.readTree(line));
+        System.out.println(Driver.JSON.writeValueAsString(Map.of("result", result)));
+      } catch (Exception e) {
+        e.printStackTrace();
+        System.out.println(Driver.JSON.writeValueAsString(Map.of("failure", e.toString())));
+      }
+    }
+    System.exit(0);
+  }
+
+  private Object execute(JsonNode command) throws Exception {
+    List<String> addresses = texts(command.path("addresses"));
+    String topic = command.path("topic").asText();
+    int id = command.path("id").asInt();
+    switch (command.get("op").asText()) {
+      case "connect_to_brokers" -> creator = new TopicCreator(addresses);
+      case "create_topic" -> creator.create(topic);
+      case "create_and_look" -> {
+        return creator.createAndLook(topic);
+      }
+      case "open_config_clients" ->
+          configs = new ConfigLoad(addresses, texts(command.get("topics")));
+      case "change_configs" -> {
+        return configs.run(command.get("seconds").asDouble());
+      }
+      case "close_config_clients" -> configs.close();
+      case "start_producer" -> producer = new ProducerProbe(addresses, topic);
+      case "finish_producer" -> {
+        return producer.finish();
+      }
+      case "connect_to_controllers" -> link = new ControllerLink(addresses);
+      case "call_controller" -> {
+        return link.call(command.get("api").asText(), command.get("body"));
+      }
+      case "call_each_controller" -> {
+        return firstAnswer(addresses, command.get("api").asText(), command.get("body"));
+      }
+      case "simulate_broker" ->
+          simulated.put(id, new SimulatedBroker(addresses, command.get("registration")));
+      case "set_fenced" -> simulated.get(id).setFenced(command.get("fenced").asBoolean());
+      case "unwanted_fencings" -> {
+        return simulated.values().stream().mapToInt(SimulatedBroker::unwantedFencings).sum();
+      }
+      default -> throw new IllegalArgumentException("unknown command " + command);
+    }
+    return true;
+  }
+
+  /**
+   * Repeats a request at each controller until one of them executes it. Each has its own thread,
+   * because a controller that is starting can accept a connection long before it answers.
+   */
+  private static JsonNode firstAnswer(List<String> addresses, String api, JsonNode body)
+      throws Exception {
+    var first = new CompletableFuture<JsonNode>();
+    var threads = new ArrayList<Thread>();
+    for (String address : addresses) {
+      threads.add(new Thread(() -> {
+        try (var one = new ControllerLink(List.of(address))) {
+          first.complete(one.call(api, body));
+        } catch (Exception e) {
+          first.completeExceptionally(e);
+        }
+      }));
+    }
+    threads.forEach(Thread::start);
+    try {
+      return first.get();
+    } finally {
+      threads.forEach(Thread::interrupt);
+    }
+  }
+
+  private static List<String> texts(JsonNode array) {
+    var texts = new ArrayList<String>();
+    array.forEach(item -> texts.add(item.asText()));
+    return texts;
+  }
+}

@@ -1,0 +1,88 @@
+#!/usr/bin/env python3
+"""Runs the same brokers and clients on KRaft controllers and on Kvorum, and prints the medians side by side.
+
+The exit code does not depend on the results. docs/internals/benchmarks.md defines the rows.
+"""
+import argparse
+import contextlib
+import json
+import os
+import sys
+from pathlib import Path
+from typing import Callable, Collection
+
+sys.path.append(str(Path(__file__).resolve().parents[2] / "kafka"))
+import report  # noqa: E402
+import simulated_brokers  # noqa: E402
+import stock_brokers  # noqa: E402
+from processes import NEWEST  # noqa: E402
+from testbed import testbed  # noqa: E402
+
+ROWS = (*stock_brokers.ROWS, *simulated_brokers.ROWS)
+
+
+def list_of(choices: Collection[str]) -> Callable[[str], list[str]]:
+    def parse(text: str) -> list[str]:
+        if unknown := set(text.split(",")) - set(choices):
+            raise argparse.ArgumentTypeError(f"'{min(unknown)}' is not one of {', '.join(choices)}")
+        return list(dict.fromkeys(text.split(",")))
+    return parse
+
+
+def positive(text: str) -> int:
+    if not text.isdecimal() or int(text) == 0:
+        raise argparse.ArgumentTypeError(f"'{text}' is not a positive integer")
+    return int(text)
+
+
+def parse_options() -> argparse.Namespace:
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    add = parser.add_argument
+    add("bin_dir", type=Path, help="use kvorumd and kvorumctl from this directory")
+    add("--rows", type=list_of(ROWS), default=ROWS, help=f"measure only these rows ({','.join(ROWS)})")
+    add("--systems", type=list_of(report.SYSTEMS), default=list(report.SYSTEMS),
+        help="measure only these systems (kraft,kvorum)")
+    add("--rounds", type=positive, help="take this many samples (5 for failover, 1 for hang, otherwise 3)")
+    add("--partitions", type=positive, default=200_000, help="give the simulated brokers this many (200000)")
+    add("--topics", type=positive, default=1000, help="create this many single topics (1000)")
+    add("--in-flight", type=positive, default=64, help="keep this many config changes in flight (64)")
+    add("--seconds", type=positive, default=2, help="change configs for this long in each round (2)")
+    add("--warm-up", type=positive, default=10, help="first change configs for this many seconds (10)")
+    add("--kraft-property", action="append", default=[], metavar="KEY=VALUE", help="set a property of KRaft")
+    add("--kvorumd-flag", action="append", default=[], metavar="FLAG",
+        help="pass a flag to kvorumd, as in --kvorumd-flag=--max-partitions=20000000")
+    add("--json", type=Path, metavar="FILE", help="also write all samples to this file, which chart.py reads")
+    options = parser.parse_args()
+    if options.partitions % simulated_brokers.PARTITIONS_PER_TOPIC:
+        parser.error(f"--partitions must be a multiple of {simulated_brokers.PARTITIONS_PER_TOPIC}")
+    if not all("=" in setting for setting in options.kraft_property):
+        parser.error("--kraft-property needs the form KEY=VALUE")
+    if "kvorum" in options.systems and not (options.bin_dir / "kvorumd").is_file():
+        parser.error(f"{options.bin_dir} has no kvorumd; build it first")
+    if options.json and (options.json.is_dir() or not os.access(options.json.parent, os.W_OK)):
+        parser.error(f"cannot write {options.json}")
+    return options
+
+
+def main() -> None:
+    options = parse_options()
+    settings = {name: value for name, value in vars(options).items() if not isinstance(value, Path)}
+    results: report.Results = {"settings": {**settings, "kafka": NEWEST, "cores": os.cpu_count()},
+                               "samples": {}, "notes": []}
+    try:
+        with contextlib.redirect_stdout(sys.stderr):
+            for group in (stock_brokers, simulated_brokers):
+                for system in options.systems if set(group.ROWS) & set(options.rows) else ():
+                    with testbed(group.__name__, system, options, results) as bed:
+                        group.measure(bed)
+    except BaseException:
+        results["notes"].append("the run failed, so the results are incomplete.")
+        raise
+    finally:
+        print(report.table(results))
+        if options.json:
+            options.json.write_text(json.dumps(results) + "\n")
+
+
+if __name__ == "__main__":
+    main()

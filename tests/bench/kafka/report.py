@@ -1,0 +1,87 @@
+"""The rows of kafka_bench, their targets, and the table that compares the systems."""
+import dataclasses
+import statistics
+from typing import Any
+
+SYSTEMS = {"kraft": "KRaft", "kvorum": "Kvorum"}
+# The JSON output: {"settings": {...}, "samples": {SYSTEM: {ROW: [number, ...]}}, "notes": [text, ...]}
+Results = dict[str, Any]
+
+
+@dataclasses.dataclass(frozen=True)
+class Row:
+    key: str
+    title: str  # may name settings in braces
+    unit: str
+    target_ratio: float | None = None
+    target_value: float | None = None  # the most that Kvorum's value may be
+
+
+ROWS = (
+    Row("failover", "Active controller killed, until a topic is created", "ms", 25),
+    Row("producer", "Leader broker killed, longest wait of a producer", "ms", 20),
+    Row("topic", "Creating a topic, until all brokers know it", "ms", 2),
+    Row("topic.missed", "  Topics that a broker lacked after the answer", "of 1,000", target_value=1),
+    Row("configs", "Config changes, {in_flight} in flight", "/s", 5),
+    Row("create", "Creating {partitions:,} partitions", "ms", 7),
+    Row("fence", "Fencing one of ten brokers, {partitions:,} partitions", "ms", 20),
+    Row("restart", "Restarting all controllers, {partitions:,} partitions", "ms", 30),
+    Row("memory", "Controller memory, {partitions:,} partitions", "MiB", 6),
+    Row("restart.memory", "  After the restart", "MiB"),
+    Row("hang", "Active controller hung, until a topic is created", "ms"),
+    Row("hang.election", "  Until another controller is active", "ms"),
+)
+
+
+@dataclasses.dataclass(frozen=True)
+class Comparison:
+    row: Row
+    title: str
+    medians: dict[str, float]  # of the systems that were measured
+
+    def ratio(self) -> float | None:
+        """Returns how many times better Kvorum is, or None if the row has no ratio."""
+        if len(self.medians) < len(SYSTEMS) or self.row.target_value is not None:
+            return None
+        kraft, kvorum = self.medians["kraft"], self.medians["kvorum"]
+        return kvorum / kraft if self.row.unit == "/s" else kraft / kvorum
+
+    def is_met(self) -> bool | None:
+        """Returns None if the row has no target, or lacks a system that the target needs."""
+        if self.row.target_value is not None and "kvorum" in self.medians:
+            return self.medians["kvorum"] <= self.row.target_value
+        ratio = self.ratio()
+        return None if ratio is None or self.row.target_ratio is None else ratio >= self.row.target_ratio
+
+    def value_text(self, system: str) -> str:
+        if system not in self.medians:
+            return "-"
+        return f"{self.medians[system]:,.0f}{'' if self.row.unit == '/s' else ' '}{self.row.unit}"
+
+    def ratio_text(self) -> str:
+        """Rounds down, so that a miss never looks like its target."""
+        ratio = self.ratio()
+        return "-" if ratio is None else f"{int(ratio * 10 + 1e-9) / 10:.1f}"
+
+    def target_text(self) -> str:
+        if self.row.target_value is not None:
+            return f"at most {self.row.target_value:g}"
+        return "-" if self.row.target_ratio is None else f"{self.row.target_ratio:g}"
+
+
+def compare(results: Results) -> list[Comparison]:
+    """Returns the rows that have samples."""
+    comparisons = [Comparison(row, row.title.format(**results["settings"]), {
+        system: statistics.median(rows[row.key]) for system, rows in results["samples"].items() if rows.get(row.key)
+    }) for row in ROWS]
+    return [comparison for comparison in comparisons if comparison.medians]
+
+
+def table(results: Results) -> str:
+    cells = [["Work", *SYSTEMS.values(), "Ratio", "Target", ""]]
+    for one in compare(results):
+        cells.append([one.title, *map(one.value_text, SYSTEMS), one.ratio_text(), one.target_text(),
+                      {True: "met", False: "missed", None: ""}[one.is_met()]])
+    widths = [max(map(len, column)) for column in zip(*cells)]
+    lines = ["  ".join([title.ljust(widths[0]), *map(str.rjust, rest, widths[1:])]).rstrip() for title, *rest in cells]
+    return "\n".join(lines + [f"Note: {note}" for note in results["notes"]])

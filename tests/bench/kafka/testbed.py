@@ -1,0 +1,119 @@
+"""Starts three controllers of either system with their default settings, and collects the samples."""
+import argparse
+import contextlib
+import os
+import re
+import subprocess
+import threading
+import time
+from pathlib import Path
+from typing import Any, Iterator
+
+from controllers import Kraft, Kvorum
+from driver import Driver
+from harness import RELEASE, Cluster
+from processes import HERE, NEWEST, Sandbox, built_once, digest, kafka_bin, run, sandbox, say, wait_for
+from report import SYSTEMS, Results
+
+CONTROLLERS = 3
+MIN_INSYNC_REPLICAS = 2
+# An idle time before each sample, so that work left over from the setup is not measured.
+SETTLE_S = 1
+# The defaults of kafka-server-start.sh and kafka-run-class.sh.
+KRAFT_JVM = ("KAFKA_HEAP_OPTS=-Xmx1G -Xms1G",
+             "KAFKA_JVM_PERFORMANCE_OPTS=-server -XX:+UseG1GC -XX:MaxGCPauseMillis=20 "
+             "-XX:InitiatingHeapOccupancyPercent=35 -XX:+ExplicitGCInvokesConcurrent -XX:MaxInlineLevel=15 "
+             "-Djava.awt.headless=true")
+
+
+class DefaultKraft(Kraft):
+    settings: list[str] = []
+
+    def _properties(self, node: int, min_insync_replicas: int) -> Path:
+        path = super()._properties(node, min_insync_replicas)
+        path.write_text(re.sub(r".*(linger|rebalance).*\n", "", path.read_text()) + "\n".join(self.settings))
+        return path
+
+    def start(self, node: int) -> None:
+        name = f"controller-{node}"
+        self.nodes[node] = self.box.spawn(name, "env", "KAFKA_LOG_LEVEL=WARN", *KRAFT_JVM,
+                                          kafka_bin(NEWEST) / "kafka-server-start", self.box.folder / f"{name}.properties")
+
+
+class BenchDriver(Driver):
+    def __init__(self, box: Sandbox) -> None:
+        sources = [*HERE.glob("java/*.java"), *Path(__file__).parent.glob("java/*.java")]
+        classes = built_once(f"driver/{digest(sources)}", lambda directory: run(
+            "javac", "-J-XX:TieredStopAtLevel=1", "-proc:none", "-cp", f"{kafka_bin().parent}/libs/*",
+            "-d", directory, *sources))
+        log = box.stack.enter_context(open(box.folder / "bench.log", "w", encoding="utf-8"))
+        self._box, self._lock = box, threading.Lock()
+        self._java = box.stack.enter_context(subprocess.Popen(
+            [kafka_bin() / "kafka-run-class", "BenchDriver"], env={**os.environ, "CLASSPATH": str(classes)},
+            stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=log, encoding="utf-8"))
+        box.stack.callback(self._java.kill)
+
+
+class Testbed:
+    """One running quorum, the JVM that generates its load, and the place for its samples."""
+
+    def __init__(self, box: Sandbox, system: str, options: argparse.Namespace, results: Results) -> None:
+        self.options, self._system, self._results = options, system, results
+        self.controllers = (DefaultKraft(box, CONTROLLERS) if system == "kraft"
+                            else Kvorum(box, CONTROLLERS, options.bin_dir, options.kvorumd_flag))
+        DefaultKraft.settings = options.kraft_property
+        self.addresses = list(self.controllers.kafka_addresses.values())
+        self.cluster = Cluster(box, self.controllers)
+        self.java = BenchDriver(box)
+        self.controllers.bootstrap(RELEASE, MIN_INSYNC_REPLICAS)
+        self.settle()
+
+    def rounds(self, default: int) -> range:
+        return range(self.options.rounds or default)
+
+    def record(self, row: str, *samples: float) -> None:
+        self._results["samples"].setdefault(self._system, {}).setdefault(row, []).extend(samples)
+        say(f"{SYSTEMS[self._system]}: {row} " + (f"{samples[0]:,.1f}" if len(samples) == 1 else "measured"))
+
+    @contextlib.contextmanager
+    def timed(self, row: str) -> Iterator[None]:
+        start = time.monotonic()
+        yield
+        self.record(row, milliseconds_since(start))
+
+    def note(self, text: str) -> None:
+        self._results["notes"].append(f"{SYSTEMS[self._system]}: {text}")
+
+    @contextlib.contextmanager
+    def noting_elections(self, work: str) -> Iterator[None]:
+        """Adds a note if the active controller changes, because that distorts a row without a failover."""
+        epoch = self.cluster.quorum()["leaderEpoch"]
+        yield
+        if self.cluster.quorum()["leaderEpoch"] != epoch:
+            self.note(f"the controllers held an election during {work}.")
+
+    def call_each_controller(self, addresses: list[str], request: tuple[str, Any]) -> Any:
+        """Returns the answer of the first controller that is active."""
+        return self.java.execute("call_each_controller", addresses=addresses, api=request[0], body=request[1])
+
+    def settle(self) -> None:
+        """Waits until all controllers and stock brokers have the whole log, and then for SETTLE_S."""
+        end = self.cluster.quorum()["highWatermark"]
+        wait_for("all controllers to catch up", lambda: all(
+            voter["logEndOffset"] >= end for voter in self.cluster.quorum()["currentVoters"]), timeout=300)
+        self.cluster.sync()
+        time.sleep(SETTLE_S)
+
+    def largest_resident_mib(self) -> float:
+        statuses = (Path(f"/proc/{node.popen.pid}/status").read_text() for node in self.controllers.nodes.values())
+        return max(int(re.findall(r"VmRSS:\s+(\d+) kB", status)[0]) for status in statuses) / 1024
+
+
+def milliseconds_since(start: float) -> float:
+    return (time.monotonic() - start) * 1000
+
+
+@contextlib.contextmanager
+def testbed(name: str, system: str, options: argparse.Namespace, results: Results) -> Iterator[Testbed]:
+    with sandbox(f"bench-{name}-{system}") as box:
+        yield Testbed(box, system, options, results)
