@@ -99,7 +99,7 @@ for name in ("server/bootstrap", "server/daemon"):
                     NO_ROCKSDB + NO_SPDLOG)
 ARROWS["server/cmd"] = ([below for below in ARROWS if not below.startswith("client")]
                         + ["kvorum/v1", TEXT, TLS, "client/flags", "client/shown_text.h"], [])
-ENTRY_POINTS = ["server/main.cc", "server/kvorumctl.cc"]
+ENTRY_POINTS = ["server/main.cc", "server/aligned_alloc.cc", "server/kvorumctl.cc"]
 
 # Whoever makes credentials decides who is trusted: one file on each side.
 CREDENTIALS = re.compile(r"\bgrpc::(experimental::)?(Insecure|Ssl|Tls)\w*Credentials\(")
