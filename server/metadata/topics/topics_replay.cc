@@ -1,5 +1,6 @@
 // Applies records to the topics image and maintains its counts and indexes.
 #include <algorithm>
+#include <map>
 #include <optional>
 #include <string>
 #include <utility>
@@ -138,7 +139,7 @@ Topic& CheckedFind(const Record& record, Offset offset, TopicsImage& image) {
   return *image.last.topic;
 }
 
-// A change to one partition. `before` is null for a creation and `after` for a deletion.
+// A change to one partition. `before` is null for a creation.
 struct PartitionStep {
   const Partition* before = nullptr;
   const Partition* after = nullptr;
@@ -158,14 +159,19 @@ void AddLoad(BrokerId broker, const BrokerLoad& more, TopicsImage& image) {
   }
 }
 
+// Adds the replica of `partition` on `broker` to `load`, or subtracts it if `sign` is -1.
+void AddReplica(const Partition& partition, BrokerId broker, int32_t sign, BrokerLoad& load) {
+  load.replicas += sign;
+  load.in_sync += Contains(partition.isr, broker) ? sign : 0;
+  load.leaders += partition.leader == broker ? sign : 0;
+}
+
 // Adds `partition` to the load of each of its replicas, or subtracts it if `sign` is -1.
 void AddLoads(const Partition& partition, int32_t sign, TopicsImage& image) {
   for (const BrokerId id : partition.replicas) {
-    AddLoad(id,
-            {.replicas = sign,
-             .in_sync = Contains(partition.isr, id) ? sign : 0,
-             .leaders = partition.leader == id ? sign : 0},
-            image);
+    BrokerLoad more;
+    AddReplica(partition, id, sign, more);
+    AddLoad(id, more, image);
   }
 }
 
@@ -209,7 +215,7 @@ void CountTraits(Topic& topic, const PartitionStep& change, TopicsImage& image) 
   for (size_t i = 0; i < kPartitionTraits; ++i) {
     const auto trait = static_cast<PartitionTrait>(i);
     const bool had = change.before != nullptr && HasTrait(topic, *change.before, trait);
-    const bool has = change.after != nullptr && HasTrait(topic, *change.after, trait);
+    const bool has = HasTrait(topic, *change.after, trait);
     if (had != has) {
       SetCount(i, topic.counts[i] + (has ? 1 : -1), topic, image);
     }
@@ -226,16 +232,13 @@ bool IsUncleanElection(const Partition& before, const Partition& after) {
 // Updates counts, loads and indexes for `change`, but not the partition lists or the hash.
 void Count(Topic& topic, const PartitionStep& change, TopicsImage& image) {
   CountTraits(topic, change, image);
-  if (change.before != nullptr && change.after != nullptr &&
-      change.before->replicas == change.after->replicas) {
+  if (change.before != nullptr && change.before->replicas == change.after->replicas) {
     MoveLoads(*change.before, *change.after, image);
     return;
   }
-  if (change.after != nullptr) {
-    AddHosts(topic, *change.after, 1, image);
-    AddLoads(*change.after, 1, image);
-    ++image.partition_count;
-  }
+  AddHosts(topic, *change.after, 1, image);
+  AddLoads(*change.after, 1, image);
+  ++image.partition_count;
   if (change.before != nullptr) {
     AddHosts(topic, *change.before, -1, image);
     AddLoads(*change.before, -1, image);
@@ -290,10 +293,22 @@ void TopicsImage::Replay(const v1::RemoveTopicRecord& record, Offset offset) {
   last.topic = nullptr;
   KVORUM_CHECK(*topic.name == record.name(), "offset {}: its name is {}: {}", offset, *topic.name,
                record.ShortDebugString());
+  // The shared indexes are updated once for each broker, because their lookups are the main cost.
+  std::map<BrokerId, BrokerLoad> removed;
   for (const auto& [index, partition] : topic.partitions) {
     state_hash -= HashOf(topic, index, partition, topic.partitions.RowAt(index));
-    Count(topic, {.before = &partition, .after = nullptr}, *this);
+    for (const BrokerId broker : partition.replicas) {
+      AddReplica(partition, broker, -1, removed[broker]);
+    }
   }
+  for (const auto& [broker, load] : removed) {
+    AddLoad(broker, load, *this);
+    hosted.Erase(HostedTopic{broker, topic.id});
+  }
+  for (size_t trait = 0; trait < kPartitionTraits; ++trait) {
+    SetCount(trait, 0, topic, *this);
+  }
+  partition_count -= static_cast<size_t>(topic.partition_count());
   state_hash -= HashOf(topic);
   if (const std::optional<std::string> metric_name = MetricNameOf(*topic.name)) {
     by_metric_name.Erase(*metric_name);
