@@ -51,8 +51,8 @@ class SimulatedBrokers:
         self._bed.settle()
         before, start = self._committed_records(), time.monotonic()
         for names in self._requests():
-            self._call(messages.create_topics(*(messages.topic(name, PARTITIONS_PER_TOPIC, REPLICAS) for name in names)),
-                       TOPIC_ALREADY_EXISTS)
+            batch = (messages.topic(name, PARTITIONS_PER_TOPIC, REPLICAS) for name in names)
+            self._call(messages.create_topics(*batch), TOPIC_ALREADY_EXISTS)
         elapsed = milliseconds_since(start)
         assert self._committed_records() - before >= topics * PARTITIONS_PER_TOPIC, "partitions are uncommitted"
         self._bed.settle()
@@ -85,8 +85,8 @@ class SimulatedBrokers:
             elapsed = milliseconds_since(start)
             list(starts)
         assert messages.error_codes(answer) <= {TOPIC_ALREADY_EXISTS}, answer
-        again = self._call(messages.create_topics(*(messages.topic(name, 1, 1) for name in self._topics), validate=True),
-                           TOPIC_ALREADY_EXISTS)
+        same_names = (messages.topic(name, 1, 1) for name in self._topics)
+        again = self._call(messages.create_topics(*same_names, validate=True), TOPIC_ALREADY_EXISTS)
         assert all(topic["errorCode"] for topic in again["topics"]), "the restart lost topics"
         return elapsed
 

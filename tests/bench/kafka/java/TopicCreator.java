@@ -12,7 +12,7 @@ import org.apache.kafka.common.Uuid;
 import org.apache.kafka.common.errors.RetriableException;
 import org.apache.kafka.common.errors.TopicExistsException;
 
-/** Creates topics of one partition on all brokers, through an Admin client with default settings. */
+/** Creates topics of one partition on all brokers, through a default Admin client. */
 final class TopicCreator {
   private static final long TIMEOUT_NS = 180_000_000_000L;
 
