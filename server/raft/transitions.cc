@@ -155,6 +155,16 @@ Resigned MakeResigned(RaftState& state, std::vector<ReplicaKey> preferred,
   return role;
 }
 
+std::vector<ReplicaKey> KeysOfOtherVoters(const RaftState& state) {
+  std::vector<ReplicaKey> keys;
+  for (const auto& [id, voter] : Voters(state).voters()) {
+    if (id != state.config.self.node_id) {
+      keys.push_back(voter.key);
+    }
+  }
+  return keys;
+}
+
 // Where the leader is reached. A peer knows better than the own log, which may be old.
 std::optional<Voter> FindLeader(const RaftState& state, NodeId leader_id,
                                 const std::optional<Voter>& told) {
@@ -192,7 +202,7 @@ void BecomeInitialRole(RaftState& state) {
     KVORUM_MUTANT(R02, return LeadAgain(state));
     // It may have lost an unsynced tail that others hold: leading again in this epoch could give
     // the same offsets other content (KAFKA-10527).
-    Resigned role = MakeResigned(state, {});
+    Resigned role = MakeResigned(state, KeysOfOtherVoters(state));
     EnterRole(state, std::move(role), RaftTraceKind::kBecameResigned, {}, {});
   } else if (leader.has_value() && FindLeader(state, *leader, std::nullopt).has_value()) {
     BecomeFollower(state, state.epoch, *FindLeader(state, *leader, std::nullopt));

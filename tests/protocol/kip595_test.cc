@@ -195,6 +195,19 @@ TEST(Kip595Test, RestartedLeaderComesUpResignedAndLeavesWithTheNextEpoch) {
   EXPECT_EQ(node.epoch(), led + 1);
 }
 
+// Raft rule E4.
+TEST(Kip595Test, RestartedLeaderNamesSuccessorsSoThatTheyCampaignAtOnce) {
+  TestNode node(2, VotersUpTo(3));
+  node.WinElection();
+  node.TakeSends();
+  node.CrashAndRestart();
+  node.FireTimer();
+  const auto ends = node.TakeSendsOf<EndQuorumEpochRequest>();
+  ASSERT_THAT(ends, SizeIs(2));
+  EXPECT_THAT(std::get<EndQuorumEpochRequest>(ends[0].request).preferred_candidates,
+              ::testing::ElementsAre(KeyOf(1), KeyOf(3)));
+}
+
 TEST(Kip595Test, RestartedFollowerFollowsTheSameLeader) {
   TestNode node(1, VotersUpTo(3));
   node.Follow(3, 2);
