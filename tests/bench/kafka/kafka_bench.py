@@ -42,7 +42,7 @@ def parse_options() -> argparse.Namespace:
     add("--rows", type=list_of(ROWS), default=ROWS, help=f"measure only these rows ({','.join(ROWS)})")
     add("--systems", type=list_of(report.SYSTEMS), default=list(report.SYSTEMS),
         help="measure only these systems (kraft,kvorum)")
-    add("--rounds", type=positive, help="take this many samples (5 for failover, 1 for hang, otherwise 3)")
+    add("--rounds", type=positive, help="take this many samples (failover and producer 5, hang 1, others 3)")
     add("--partitions", type=positive, default=200_000, help="give the simulated brokers this many (200000)")
     add("--topics", type=positive, default=1000, help="create this many single topics (1000)")
     add("--in-flight", type=positive, default=64, help="keep this many config changes in flight (64)")

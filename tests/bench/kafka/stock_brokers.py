@@ -35,7 +35,7 @@ class StockBrokers:
 
     def producer(self) -> None:
         topic, next_kill = self._create_topic(), time.monotonic() + FIRST_KILL_S
-        for _ in self._bed.rounds(3):
+        for _ in self._bed.rounds(5):
             victim = self._cluster.brokers[self._cluster.partitions(topic)[0]["leaderId"]]
             victim.check_no_metadata_errors()
             self._bed.settle()
