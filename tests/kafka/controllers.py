@@ -5,7 +5,7 @@ import json
 import re
 import urllib.request
 from pathlib import Path
-from typing import Any, Sequence
+from typing import Any, Mapping, Sequence
 
 from processes import NEWEST, Sandbox, kafka_bin, run
 from security import password_of
@@ -38,18 +38,24 @@ class Controllers(abc.ABC):
 
 
 class Kraft(Controllers):
+    TEST_SETTINGS = {"controller.quorum.append.linger.ms": "1", "auto.leader.rebalance.enable": "false"}
+
+    def __init__(self, box: Sandbox, size: int, settings: Mapping[str, str] = TEST_SETTINGS,
+                 environment: Sequence[str] = ()) -> None:
+        super().__init__(box, size)
+        self._settings, self._environment = settings, environment
+
     def _properties(self, node: int, min_insync_replicas: int) -> Path:
         return self.box.write_properties(f"controller-{node}", {
             "process.roles": "controller", "node.id": node, "log.dirs": self.box.folder / f"controller-{node}",
             "listeners": f"CONTROLLER://{self.kafka_addresses[node]}", "controller.listener.names": "CONTROLLER",
             "controller.quorum.bootstrap.servers": ",".join(self.kafka_addresses.values()),
-            "controller.quorum.append.linger.ms": 1, "auto.leader.rebalance.enable": "false",
-            "min.insync.replicas": min_insync_replicas,
+            "min.insync.replicas": min_insync_replicas, **self._settings,
             **(self.box.security.kraft_controller(node) if self.box.security else {})})
 
     def start(self, node: int) -> None:
         name = f"controller-{node}"
-        self.nodes[node] = self.box.start_kafka(name, NEWEST, self.box.folder / f"{name}.properties")
+        self.nodes[node] = self.box.start_kafka(name, NEWEST, self.box.folder / f"{name}.properties", self._environment)
 
     def bootstrap(self, release: str, min_insync_replicas: int) -> None:
         voters = ",".join(f"{node}@{address}:{kafka_uuid(node)}" for node, address in self.kafka_addresses.items())

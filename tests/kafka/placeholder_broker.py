@@ -9,19 +9,23 @@ from harness import Cluster
 from processes import wait_for
 
 
+def registration(cluster: Cluster, node: int, log_dirs: Sequence[str] = ()) -> messages.Request:
+    """Returns the registration of a broker that supports the controller's features and listens nowhere."""
+    host, port = cluster.box.free_address().split(":")
+    features = cluster.ask_controller(messages.api_versions())["supportedFeatures"]
+    return "BrokerRegistration", {
+        "brokerId": node, "clusterId": CLUSTER_ID, "incarnationId": kafka_uuid(node << 32), "rack": None,
+        "listeners": [{"name": "PLAINTEXT", "host": host, "port": int(port), "securityProtocol": 0}],
+        "features": [{"name": feature["name"], "minSupportedVersion": feature["minVersion"],
+                      "maxSupportedVersion": feature["maxVersion"]} for feature in features],
+        "isMigratingZkBroker": False, "logDirs": log_dirs or [kafka_uuid(node)], "previousBrokerEpoch": -1}
+
+
 class PlaceholderBroker:
     def __init__(self, cluster: Cluster, node: int, log_dirs: Sequence[str] = ()) -> None:
         """Registers the broker, which is fenced until `unfenced` is entered."""
         self._cluster, self.id = cluster, node
-        host, port = cluster.box.free_address().split(":")
-        features = cluster.ask_controller(messages.api_versions())["supportedFeatures"]
-        self.epoch = cluster.ask_controller(("BrokerRegistration", {
-            "brokerId": node, "clusterId": CLUSTER_ID, "incarnationId": kafka_uuid(node << 32), "rack": None,
-            "listeners": [{"name": "PLAINTEXT", "host": host, "port": int(port), "securityProtocol": 0}],
-            "features": [{"name": feature["name"], "minSupportedVersion": feature["minVersion"],
-                          "maxSupportedVersion": feature["maxVersion"]} for feature in features],
-            "isMigratingZkBroker": False, "logDirs": log_dirs or [kafka_uuid(node)],
-            "previousBrokerEpoch": -1}))["brokerEpoch"]
+        self.epoch = cluster.ask_controller(registration(cluster, node, log_dirs))["brokerEpoch"]
 
     def report(self, **fields: messages.Json) -> bool:
         """Sends a heartbeat with these fields, and returns whether the broker is fenced."""

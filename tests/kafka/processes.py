@@ -88,9 +88,9 @@ class Sandbox:
         self.processes.append((name, process))
         return process
 
-    def start_kafka(self, name: str, version: str, properties: Path) -> Any:
+    def start_kafka(self, name: str, version: str, properties: Path, environment: Iterable[str] = ()) -> Any:
         return self.spawn(name, "env", f"KAFKA_LOG_LEVEL={os.environ.get('KAFKA_LOG_LEVEL', 'WARN')}",
-                          "KAFKA_OPTS=-Djava.rmi.server.hostname=127.0.0.1",
+                          "KAFKA_OPTS=-Djava.rmi.server.hostname=127.0.0.1", *environment,
                           kafka_bin(version) / "kafka-server-start", properties)
 
     def write_properties(self, name: str, settings: dict[str, object], fragment: str = "") -> Path:

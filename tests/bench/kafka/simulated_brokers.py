@@ -4,7 +4,7 @@ from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
 import messages
-from controllers import CLUSTER_ID, kafka_uuid
+from placeholder_broker import registration
 from testbed import Testbed, milliseconds_since
 
 ROWS = ("create", "fence", "restart", "memory")
@@ -21,15 +21,9 @@ class SimulatedBrokers:
         self._bed, self._java = bed, bed.java
         self._topics: list[str] = []
         self._java.execute("connect_to_controllers", addresses=bed.addresses)
-        features = bed.cluster.ask_controller(messages.api_versions())["supportedFeatures"]
         for node in BROKERS:
-            host, port = bed.cluster.box.free_address().split(":")
-            self._java.execute("simulate_broker", id=node, addresses=bed.addresses, registration={
-                "brokerId": node, "clusterId": CLUSTER_ID, "incarnationId": kafka_uuid(node << 32), "rack": None,
-                "listeners": [{"name": "PLAINTEXT", "host": host, "port": int(port), "securityProtocol": 0}],
-                "features": [{"name": feature["name"], "minSupportedVersion": feature["minVersion"],
-                              "maxSupportedVersion": feature["maxVersion"]} for feature in features],
-                "isMigratingZkBroker": False, "logDirs": [kafka_uuid(node)], "previousBrokerEpoch": -1})
+            self._java.execute("simulate_broker", id=node, addresses=bed.addresses,
+                               registration=registration(bed.cluster, node)[1])
 
     def _call(self, request: tuple[str, Any], error_of_retry: int) -> Any:
         """A request that is repeated after an election may fail because the first attempt succeeded."""

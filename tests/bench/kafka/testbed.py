@@ -1,10 +1,7 @@
 """Starts three controllers of either system with their default settings, and collects the samples."""
 import argparse
 import contextlib
-import os
 import re
-import subprocess
-import threading
 import time
 from pathlib import Path
 from typing import Any, Iterator
@@ -12,7 +9,7 @@ from typing import Any, Iterator
 from controllers import Kraft, Kvorum
 from driver import Driver
 from harness import RELEASE, Cluster
-from processes import HERE, NEWEST, Sandbox, built_once, digest, kafka_bin, run, sandbox, say, wait_for
+from processes import Sandbox, sandbox, say, wait_for
 from report import SYSTEMS, Results
 
 CONTROLLERS = 3
@@ -26,45 +23,17 @@ KRAFT_JVM = ("KAFKA_HEAP_OPTS=-Xmx1G -Xms1G",
              "-Djava.awt.headless=true")
 
 
-class DefaultKraft(Kraft):
-    settings: list[str] = []
-
-    def _properties(self, node: int, min_insync_replicas: int) -> Path:
-        path = super()._properties(node, min_insync_replicas)
-        path.write_text(re.sub(r".*(linger|rebalance).*\n", "", path.read_text()) + "\n".join(self.settings))
-        return path
-
-    def start(self, node: int) -> None:
-        name = f"controller-{node}"
-        self.nodes[node] = self.box.spawn(name, "env", "KAFKA_LOG_LEVEL=WARN", *KRAFT_JVM,
-                                          kafka_bin(NEWEST) / "kafka-server-start", self.box.folder / f"{name}.properties")
-
-
-class BenchDriver(Driver):
-    def __init__(self, box: Sandbox) -> None:
-        sources = [*HERE.glob("java/*.java"), *Path(__file__).parent.glob("java/*.java")]
-        classes = built_once(f"driver/{digest(sources)}", lambda directory: run(
-            "javac", "-J-XX:TieredStopAtLevel=1", "-proc:none", "-cp", f"{kafka_bin().parent}/libs/*",
-            "-d", directory, *sources))
-        log = box.stack.enter_context(open(box.folder / "bench.log", "w", encoding="utf-8"))
-        self._box, self._lock = box, threading.Lock()
-        self._java = box.stack.enter_context(subprocess.Popen(
-            [kafka_bin() / "kafka-run-class", "BenchDriver"], env={**os.environ, "CLASSPATH": str(classes)},
-            stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=log, encoding="utf-8"))
-        box.stack.callback(self._java.kill)
-
-
 class Testbed:
     """One running quorum, the JVM that generates its load, and the place for its samples."""
 
     def __init__(self, box: Sandbox, system: str, options: argparse.Namespace, results: Results) -> None:
         self.options, self._system, self._results = options, system, results
-        self.controllers = (DefaultKraft(box, CONTROLLERS) if system == "kraft"
+        properties = dict(setting.split("=", 1) for setting in options.kraft_property)
+        self.controllers = (Kraft(box, CONTROLLERS, properties, KRAFT_JVM) if system == "kraft"
                             else Kvorum(box, CONTROLLERS, options.bin_dir, options.kvorumd_flag))
-        DefaultKraft.settings = options.kraft_property
         self.addresses = list(self.controllers.kafka_addresses.values())
         self.cluster = Cluster(box, self.controllers)
-        self.java = BenchDriver(box)
+        self.java = Driver(box, "BenchDriver", Path(__file__).parent.glob("java/*.java"))
         self.controllers.bootstrap(RELEASE, MIN_INSYNC_REPLICAS)
         self.settle()
 

@@ -27,13 +27,21 @@ public final class Driver {
   private final Map<String, MBeanServerConnection> brokers = new HashMap<>();
   private Traffic traffic;
 
+  interface Commands {
+    Object execute(JsonNode command) throws Exception;
+  }
+
   public static void main(String[] arguments) throws Exception {
-    var driver = new Driver();
+    serve(new Driver()::execute);
+  }
+
+  /** Exits the JVM at the end of the input. */
+  static void serve(Commands commands) throws Exception {
     var input = new BufferedReader(new InputStreamReader(System.in, StandardCharsets.UTF_8));
     var output = new PrintStream(System.out, true, StandardCharsets.UTF_8);
     for (String line = input.readLine(); line != null; line = input.readLine()) {
       try {
-        Object result = driver.execute(JSON.readTree(line));
+        Object result = commands.execute(JSON.readTree(line));
         output.println(JSON.writeValueAsString(Map.of("result", result)));
       } catch (Exception e) {
         e.printStackTrace();

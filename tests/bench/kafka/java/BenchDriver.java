@@ -1,7 +1,4 @@
 import com.fasterxml.jackson.databind.JsonNode;
-import java.io.BufferedReader;
-import java.io.InputStreamReader;
-import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -17,18 +14,7 @@ public final class BenchDriver {
   private ControllerLink link;
 
   public static void main(String[] arguments) throws Exception {
-    var driver = new BenchDriver();
-    var input = new BufferedReader(new InputStreamReader(System.in, StandardCharsets.UTF_8));
-    for (String line = input.readLine(); line != null; line = input.readLine()) {
-      try {
-        Object result = driver.execute(Driver.JSON.readTree(line));
-        System.out.println(Driver.JSON.writeValueAsString(Map.of("result", result)));
-      } catch (Exception e) {
-        e.printStackTrace();
-        System.out.println(Driver.JSON.writeValueAsString(Map.of("failure", e.toString())));
-      }
-    }
-    System.exit(0);
+    Driver.serve(new BenchDriver()::execute);
   }
 
   private Object execute(JsonNode command) throws Exception {
