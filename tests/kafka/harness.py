@@ -75,10 +75,12 @@ class Cluster:
         self.driver = Driver(box)
         self.brokers: dict[int, Broker] = {}
 
-    def add_brokers(self, *nodes: int, static_voters: Sequence[int] = ()) -> None:
+    def add_brokers(self, *nodes: int, static_voters: Sequence[int] = (),
+                    settings: Sequence[tuple[str, object]] = ()) -> None:
         """The brokers in `static_voters` use controller.quorum.voters, and the others use bootstrap servers."""
         for node in nodes:
             self.brokers[node] = Broker(self, node, node in static_voters)
+            self.brokers[node].settings.update(settings)
             self.brokers[node].start()
         for node in nodes:
             self.brokers[node].wait_until_serving()

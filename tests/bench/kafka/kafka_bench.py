@@ -35,6 +35,13 @@ def positive(text: str) -> int:
     return int(text)
 
 
+def key_and_value(text: str) -> tuple[str, str]:
+    key, equals, value = text.partition("=")
+    if not key or not equals:
+        raise argparse.ArgumentTypeError(f"'{text}' does not have the form KEY=VALUE")
+    return key, value
+
+
 def parse_options() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     add = parser.add_argument
@@ -48,15 +55,15 @@ def parse_options() -> argparse.Namespace:
     add("--in-flight", type=positive, default=64, help="keep this many config changes in flight (64)")
     add("--seconds", type=positive, default=2, help="change configs for this long in each round (2)")
     add("--warm-up", type=positive, default=10, help="first change configs for this many seconds (10)")
-    add("--kraft-property", action="append", default=[], metavar="KEY=VALUE", help="set a property of KRaft")
+    for kind, owner in (("kraft", "KRaft's controllers"), ("broker", "the stock brokers")):
+        add(f"--{kind}-property", type=key_and_value, action="append", default=[], metavar="KEY=VALUE",
+            help=f"set a property of {owner}")
     add("--kvorumd-flag", action="append", default=[], metavar="FLAG",
         help="pass a flag to kvorumd, as in --kvorumd-flag=--max-partitions=20000000")
     add("--json", type=Path, metavar="FILE", help="also write all samples to this file, which chart.py reads")
     options = parser.parse_args()
     if options.partitions % simulated_brokers.PARTITIONS_PER_TOPIC:
         parser.error(f"--partitions must be a multiple of {simulated_brokers.PARTITIONS_PER_TOPIC}")
-    if not all("=" in setting for setting in options.kraft_property):
-        parser.error("--kraft-property needs the form KEY=VALUE")
     if "kvorum" in options.systems and not (options.bin_dir / "kvorumd").is_file():
         parser.error(f"{options.bin_dir} has no kvorumd; build it first")
     if options.json and (options.json.is_dir() or not os.access(options.json.parent, os.W_OK)):

@@ -19,7 +19,7 @@ class StockBrokers:
     def __init__(self, bed: Testbed) -> None:
         self._bed, self._cluster, self._java = bed, bed.cluster, bed.java
         self._new_topics = (f"topic-{number}" for number in itertools.count())
-        self._cluster.add_brokers(*BROKERS)
+        self._cluster.add_brokers(*BROKERS, settings=bed.options.broker_property)
         self._addresses = [broker.address for broker in self._cluster.running_brokers()]
         self._java.execute("connect_to_brokers", addresses=self._addresses)
 

@@ -28,8 +28,7 @@ class Testbed:
 
     def __init__(self, box: Sandbox, system: str, options: argparse.Namespace, results: Results) -> None:
         self.options, self._system, self._results = options, system, results
-        properties = dict(setting.split("=", 1) for setting in options.kraft_property)
-        self.controllers = (Kraft(box, CONTROLLERS, properties, KRAFT_JVM) if system == "kraft"
+        self.controllers = (Kraft(box, CONTROLLERS, dict(options.kraft_property), KRAFT_JVM) if system == "kraft"
                             else Kvorum(box, CONTROLLERS, options.bin_dir, options.kvorumd_flag))
         self.addresses = list(self.controllers.kafka_addresses.values())
         self.cluster = Cluster(box, self.controllers)
