@@ -19,7 +19,7 @@ import sys
 import tempfile
 from pathlib import Path
 
-from controllers import NODES, Controllers, wait_until
+from controllers import NODES, Controllers, free_addresses, wait_until
 
 ROOT = Path(__file__).resolve().parents[2]
 CLONE_NEWNS = 0x20000
@@ -78,6 +78,7 @@ def make_cluster(root, shared, name):
 def exercise(root, shared, tls):
     cluster = make_cluster(root, shared, "tls" if tls else "plain")
     endpoints = f"--endpoints={cluster.environment['KVORUM_ENDPOINTS']}".replace("127.0.0.1", "localhost")
+    kafka = dict(zip(NODES, free_addresses(len(NODES))))
 
     def identity(name):
         return [f"--tls-directory=certificates/{name}"] if tls else []
@@ -87,7 +88,8 @@ def exercise(root, shared, tls):
 
     def start(node):
         security = ["--authorization=on", "--super-users=User:admin"] if tls else []
-        cluster.start(node, *identity(f"controller-{node}"), *security)
+        # The Kafka listener allocates aligned memory, which the bundled jemalloc must be able to free.
+        cluster.start(node, *identity(f"controller-{node}"), *security, f"--kafka-listener={kafka[node]}")
 
     try:
         if tls:
