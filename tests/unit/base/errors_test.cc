@@ -37,7 +37,7 @@ TEST(ErrorsTest, NamesParseBack) {
 TEST(ErrorsTest, EachReasonHasARow) {
   const auto* reasons = v1::ErrorReason_descriptor();
   for (int i = 0; i < reasons->value_count(); ++i) {
-    const std::string& name = reasons->value(i)->name();
+    const std::string name(reasons->value(i)->name());
     const ErrorInfo& info = GetErrorInfo(static_cast<ErrorReason>(reasons->value(i)->number()));
     EXPECT_EQ(ErrorReasonName(info.reason), name);
     EXPECT_NE(info.code, absl::StatusCode::kOk);

@@ -68,7 +68,7 @@ TEST(RecordCodecTest, ARecordHoldsNothingOfTheOneBefore) {
     ASSERT_LT(next, records.size());
     EXPECT_EQ(record.SerializeAsString(), records[next].SerializeAsString());
     if (record.has_entry()) {
-      const v1::EntryRecord taken = std::move(*record.mutable_entry());
+      [[maybe_unused]] const v1::EntryRecord taken = std::move(*record.mutable_entry());
     }
     ++next;
   });
