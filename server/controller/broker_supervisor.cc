@@ -98,8 +98,12 @@ void BrokerSupervisor::NoteRefusedReport(const BrokerReport& report) {
       [this](const auto& request) {
         if (CheckSender(request.broker_id(), request.broker_epoch(), request.applied_offset())
                 .ok()) {
-          sessions_.Touch(BrokerId(request.broker_id()), BrokerEpoch(request.broker_epoch()),
-                          Offset(request.applied_offset()));
+          // Only HandleReport records the first offset, by which it recognizes the first report.
+          const BrokerId id(request.broker_id());
+          const bool has_reported = sessions_.AppliedOffset(id).has_value();
+          sessions_.Touch(
+              id, BrokerEpoch(request.broker_epoch()),
+              has_reported ? std::optional(Offset(request.applied_offset())) : std::nullopt);
         }
       },
       report);

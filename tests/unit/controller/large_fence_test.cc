@@ -89,6 +89,7 @@ TEST_F(LargeFenceTest, ABrokerThatReturnsToANewLeaderGetsAllPartitionsBack) {
   CommitAll();
   controller().Deactivate();
   Activate();
+  controller().NoteRefusedReport(now, Heartbeat(1, epoch, log.log_end_offset()), {});
   Beat(1, epoch, log.log_end_offset());
   EXPECT_FALSE(IsFenced(1));
   EXPECT_EQ(Led(), kPartitions);
