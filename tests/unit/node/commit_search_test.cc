@@ -282,7 +282,9 @@ class Filler {
                                  : *reflection.MutableMessage(&message, &field));
         break;
       case Field::CPPTYPE_STRING:
-        put(&R::SetString, &R::AddString, Text(field));
+        // These setters are overloaded in newer versions of protobuf.
+        field.is_repeated() ? reflection.AddString(&message, &field, Text(field))
+                            : reflection.SetString(&message, &field, Text(field));
         break;
       case Field::CPPTYPE_ENUM:
         put(&R::SetEnumValue, &R::AddEnumValue,
