@@ -325,7 +325,8 @@ TEST_F(BootstrapTest, TwoClustersAreNeverMixed) {
                 {"cluster", "init"});
   EXPECT_EQ(mixed.exit_code, kConflict) << mixed.output;
   EXPECT_FALSE(DescribeSelf(0)->initialized());
-  ASSERT_EQ(Init().exit_code, 0);
+  const CommandResult init = Init();
+  ASSERT_EQ(init.exit_code, 0) << init.output;
   ASSERT_TRUE(AwaitConvergence(cluster_).has_value());
   const CommandResult both =
       Kvorumctl(cluster_.endpoint(0) + "," + other.endpoint(2), {"cluster", "init"});
