@@ -26,7 +26,7 @@ class OpenPipeline {
 
   bool Send(const std::string& text) {
     v1::WriteRequest request;
-    request.ParseFromString(RequestFromText("kvorum.v1.PipelineService/Write", text));
+    EXPECT_TRUE(request.ParseFromString(RequestFromText("kvorum.v1.PipelineService/Write", text)));
     return call_->Write(request);
   }
   // Returns the results by tag. Returns fewer than requested if the call ends.

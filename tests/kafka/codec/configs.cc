@@ -41,7 +41,7 @@ void TryConfigs(std::istream& in, std::ostream& out) {
     v1::AlterConfigsRequest::Operation operation;
     operation.set_operation(v1::CONFIG_OPERATION_SET);
     operation.set_name(name);
-    operation.set_value(absl::HexStringToBytes(hex));
+    operation.set_value(BytesFromHex(hex));
     ResourcePlan plan(context, resource);
     const absl::Status added = plan.Add(name, operation);
     const auto records = added.ok() ? plan.Finish() : added;

@@ -94,7 +94,7 @@ void RecodeMessages(std::istream& in, std::ostream& out) {
   int16_t key = 0;
   int16_t version = 0;
   while (in >> kind >> key >> version >> hex) {
-    const std::string bytes = absl::HexStringToBytes(hex);
+    const std::string bytes = BytesFromHex(hex);
     Reader reader(bytes, {});
     const std::string recoded = Recode(kind, key, version, reader);
     if (!reader.error().empty() || !reader.rest().empty()) {

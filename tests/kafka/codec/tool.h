@@ -3,10 +3,20 @@
 #include <cstdint>
 #include <istream>
 #include <ostream>
+#include <string>
 
 // The commands of kafka_codec_tool, which the Java programs of this folder start. They exchange
 // lines of words, with binary data in hexadecimal.
 namespace kvorum::kafka {
+
+// The supported versions of Abseil have no such function in common.
+inline std::string BytesFromHex(const std::string& hex) {
+  std::string bytes;
+  for (size_t i = 0; i + 1 < hex.size(); i += 2) {
+    bytes.push_back(static_cast<char>(std::stoi(hex.substr(i, 2), nullptr, 16)));
+  }
+  return bytes;
+}
 
 // Prints "api KEY MIN MAX", "record KEY VERSION" or "control TYPE" for everything that has a codec.
 void ListCodecs(std::ostream& out);

@@ -12,6 +12,7 @@
 #include <memory>
 #include <mutex>
 #include <string>
+#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -54,11 +55,11 @@ inline grpc::Status MakeStatus(const FakeError& error) {
   if (error.node_id >= 0) {
     (*info.mutable_metadata())["node_id"] = std::to_string(error.node_id);
   }
-  details.add_details()->PackFrom(info);
+  std::ignore = details.add_details()->PackFrom(info);
   if (error.retry_delay_ms > 0) {
     google::rpc::RetryInfo retry;
     retry.mutable_retry_delay()->set_nanos(error.retry_delay_ms * 1'000'000);
-    details.add_details()->PackFrom(retry);
+    std::ignore = details.add_details()->PackFrom(retry);
   }
   return {error.code, "no decision may hang on this text", details.SerializeAsString()};
 }

@@ -38,7 +38,7 @@ TEST(ClientSoundnessTest, ErrorDetails) {
   google::rpc::Status details;
   for (const int64_t seconds : {INT64_MAX, INT64_MIN}) {
     retry.mutable_retry_delay()->set_seconds(seconds);
-    details.add_details()->PackFrom(retry);
+    ASSERT_TRUE(details.add_details()->PackFrom(retry));
     EXPECT_EQ(ErrorDetailsFault(details.SerializeAsString()), "") << seconds;
   }
 }
