@@ -15,6 +15,7 @@
 #include "storage/rocksdb/fail_stop_file_system.h"
 #include "storage/rocksdb/key_codec.h"
 #include "storage/rocksdb/link_fallback_file_system.h"
+#include "storage/rocksdb/log_end_file_system.h"
 #include "storage/rocksdb/status_convert.h"
 #include "storage/rocksdb/wal_check.h"
 #include "storage/snapshot_rules.h"
@@ -67,6 +68,10 @@ absl::Status CheckIsEmpty(rocksdb::DB* db, rocksdb::ColumnFamilyHandle* family,
   return FromRocksDb(it->status(), fmt::format("read {}", directory));
 }
 
+std::shared_ptr<rocksdb::FileSystem> PlainFileSystem(const RocksDbStorageOptions& options) {
+  return options.file_system != nullptr ? options.file_system : rocksdb::FileSystem::Default();
+}
+
 }  // namespace
 
 RocksDbStorage::RocksDbStorage(RocksDbStorageOptions options)
@@ -76,7 +81,7 @@ RocksDbStorage::RocksDbStorage(RocksDbStorageOptions options)
              /*default_cf_ts_sz=*/0) {
   env_ = rocksdb::NewCompositeEnv(std::make_shared<FailStopFileSystem>(
       std::make_shared<LinkFallbackFileSystem>(
-          options_.file_system != nullptr ? options_.file_system : rocksdb::FileSystem::Default()),
+          std::make_shared<LogEndFileSystem>(PlainFileSystem(options_))),
       [this](const absl::Status& status) { ReportFatal(status); },
       [this] {
         if (!options_.read_only && !room_.Check().ok()) {
@@ -110,7 +115,8 @@ absl::Status RocksDbStorage::OpenDatabases(bool create) {
   parts.read_only = options_.read_only;
   parts.memtable_bytes = room_.memtable_bytes();
   parts.snapshot_bytes_per_second = options_.snapshot_bytes_per_second;
-  KVORUM_RETURN_IF_ERROR(CheckWals(parts.env, LogDirectory(options_.data_dir)));
+  KVORUM_RETURN_IF_ERROR(CheckWals(rocksdb::NewCompositeEnv(PlainFileSystem(options_)).get(),
+                                   LogDirectory(options_.data_dir)));
   const std::vector<Database::Family> log_families = {{kMetaFamily, MetaFamilyOptions()},
                                                       {kLogFamily, LogFamilyOptions(parts)}};
   const auto open = options_.read_only ? &Database::OpenReadOnly : &Database::Open;

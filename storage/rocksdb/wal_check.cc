@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
 #include <cstdint>
 #include <optional>
 #include <vector>
@@ -29,6 +30,10 @@ constexpr uint8_t kLast = 4;
 
 uint8_t ByteAt(std::string_view bytes, size_t at) { return static_cast<uint8_t>(bytes[at]); }
 
+size_t LengthAt(std::string_view bytes, size_t header) {
+  return ByteAt(bytes, header + 4) + (size_t{ByteAt(bytes, header + 5)} << 8);
+}
+
 uint32_t MaskedCrc(std::string_view type_and_bytes) {
   const uint32_t crc = Crc32c(type_and_bytes);
   return ((crc >> 15) | (crc << 17)) + 0xa282ead8U;
@@ -48,7 +53,7 @@ std::optional<Fragment> FragmentAt(std::string_view wal, size_t at) {
   }
   Fragment fragment;
   fragment.type = ByteAt(wal, at + 6);
-  const size_t length = ByteAt(wal, at + 4) + (size_t{ByteAt(wal, at + 5)} << 8);
+  const size_t length = LengthAt(wal, at);
   fragment.end = at + kHeaderBytes + length;
   if (fragment.type < kWhole || fragment.type > kLast || fragment.end > limit) {
     return std::nullopt;
@@ -93,6 +98,23 @@ absl::Status CheckWal(std::string_view bytes) {
     }
   }
   return absl::OkStatus();
+}
+
+size_t FindRecycledFragment(std::string_view bytes) {
+  constexpr std::array<uint8_t, 6> kRecycledTypes = {5, 6, 7, 8, 11, 131};
+  for (size_t block = 0; block < bytes.size(); block += kBlockBytes) {
+    const size_t limit = std::min(block + kBlockBytes, bytes.size());
+    for (size_t at = block; at + kHeaderBytes <= limit; at += kHeaderBytes + LengthAt(bytes, at)) {
+      const uint8_t type = ByteAt(bytes, at + 6);
+      if (std::ranges::count(kRecycledTypes, type) > 0) {
+        return at;
+      }
+      if (type < kWhole || type > kLast) {
+        break;  // RocksDB skips or refuses the rest of this block
+      }
+    }
+  }
+  return bytes.size();
 }
 
 absl::Status CheckWals(rocksdb::Env* env, const std::string& directory) {

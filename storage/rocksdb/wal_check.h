@@ -2,6 +2,7 @@
 
 #include <rocksdb/env.h>
 
+#include <cstddef>
 #include <string>
 #include <string_view>
 
@@ -22,5 +23,9 @@ absl::Status CheckWal(std::string_view bytes);
 
 // Checks all write-ahead logs in `directory` and names the one that fails. Blocking.
 absl::Status CheckWals(rocksdb::Env* env, const std::string& directory);
+
+// Returns the position of the first fragment whose type claims a recycled file, or the size of
+// `bytes` if there is none. Kvorum never recycles files, so such a fragment is damaged.
+size_t FindRecycledFragment(std::string_view bytes);
 
 }  // namespace kvorum

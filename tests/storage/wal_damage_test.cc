@@ -204,7 +204,12 @@ TEST_F(WalDamageTest, ABadLengthOrTypeOfTheLastRecordIsQuarantined) {
   std::string longer = wal;
   longer[last.at + 5] = static_cast<char>(0x7f);
   EXPECT_EQ(OpenWithNewestWal(longer), kQuarantined);
-  EXPECT_EQ(OpenWithNewestWal(Flipped(wal, last.at + 6)), kQuarantined);
+  // These types belong to recycled files. RocksDB 11 would never return from reading them.
+  for (const int type : {5, 6, 7, 8, 11, 131}) {
+    std::string retyped = wal;
+    retyped[last.at + 6] = static_cast<char>(type);
+    EXPECT_EQ(OpenWithNewestWal(retyped), kQuarantined) << type;
+  }
 }
 
 TEST_F(WalDamageTest, ALostNewestWalIsQuarantinedEvenByAnEarlyGuard) {
