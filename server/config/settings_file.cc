@@ -24,10 +24,10 @@
 #define TOML_UNREACHABLE __builtin_unreachable()
 #include <toml++/toml.h>
 
-#include <CLI/CLI.hpp>
 #include <algorithm>
-#include <sstream>
+#include <optional>
 #include <utility>
+#include <vector>
 
 #include "client/common/text/value_parser.h"
 #include "server/config/settings.h"
@@ -232,27 +232,34 @@ class FileReader {
   SettingsFile file_;
 };
 
-// Returns the lines from which earlier releases could have read `name`. Their parser gets only
-// these, because its time and memory are quadratic in a line's commas and a section's dots.
-std::string LinesOf(std::string_view name, std::string_view bytes) {
-  constexpr size_t kLongestLine = 8192;  // twice the longest path
-  std::string lines;
-  bool is_in_section = false;
-  while (!bytes.empty()) {
-    const std::string_view line = bytes.substr(0, bytes.find('\n'));
-    bytes.remove_prefix(std::min(line.size() + 1, bytes.size()));
-    const std::string_view text = Trim(line);
-    if (text.size() > 2 && text.starts_with('[') && text.ends_with(']')) {
-      const size_t brackets = text.starts_with("[[") && text.ends_with("]]") ? 2 : 1;
-      const std::string_view section = text.substr(brackets, text.size() - 2 * brackets);
-      is_in_section = !IsSameWord(section, kDefaultSection);
-    } else if (!is_in_section && line.size() <= kLongestLine &&
-               Unquote(text.substr(0, text.find_first_of("=#"))) == name) {
-      lines += line;
-      lines += '\n';
-    }
+// Returns the only element of a list, or nothing if it has several.
+std::optional<std::string_view> OnlyElement(std::string_view list, std::string_view separators) {
+  const bool is_quoted = list.find_first_of("\"'`") == 0;
+  const size_t end = is_quoted ? list.find(list.front(), 1) : list.find_first_of(separators);
+  if (end != std::string_view::npos && end + (is_quoted ? 2 : 1) < list.size()) {
+    return std::nullopt;
   }
-  return lines;
+  return list.substr(0, end).substr(is_quoted ? 1 : 0);
+}
+
+// Returns the value of `line` as earlier releases read it with CLI11 2.1, or nothing for a list.
+// Later versions of CLI11 read it differently.
+std::optional<std::string_view> FormerValue(std::string_view line) {
+  const size_t equals = line.find('=');
+  if (equals == std::string_view::npos) {
+    return "true";
+  }
+  std::string_view value = line.substr(equals + 1);
+  value = Trim(value.substr(0, value.find('#')));
+  if (value.size() > 1 && value.front() == '[') {
+    return OnlyElement(Trim(value.substr(1, value.size() - 2)), ",");
+  }
+  if (value.find_first_of(", ") != std::string_view::npos) {
+    return OnlyElement(value, value.find(',') != std::string_view::npos ? "," : " \t");
+  }
+  const bool is_quoted =
+      value.size() > 1 && value.find_first_of("\"'") == 0 && value.front() == value.back();
+  return is_quoted ? value.substr(1, value.size() - 2) : value;
 }
 
 }  // namespace
@@ -260,18 +267,20 @@ std::string LinesOf(std::string_view name, std::string_view bytes) {
 SettingsFile ParseSettingsFile(std::string_view text) { return FileReader(text).Read(); }
 
 std::string FormerReading(const std::string& bytes, std::string_view name) {
-  std::istringstream lines(LinesOf(name, bytes));
-  std::string value;
-  try {
-    for (const CLI::ConfigItem& item : CLI::ConfigTOML().from_config(lines)) {
-      if (item.fullname() == name && item.inputs.size() == 1) {
-        value = item.inputs[0];
-      }
+  std::vector<std::optional<std::string_view>> values;
+  bool is_in_section = false;
+  for (std::string_view rest = bytes; !rest.empty();) {
+    const std::string_view line = Trim(rest.substr(0, rest.find('\n')));
+    rest.remove_prefix(std::min(rest.find('\n'), rest.size() - 1) + 1);
+    if (line.size() > 2 && line.starts_with('[') && line.ends_with(']')) {
+      const size_t brackets = line.starts_with("[[") && line.ends_with("]]") ? 2 : 1;
+      const std::string_view section = line.substr(brackets, line.size() - 2 * brackets);
+      is_in_section = !IsSameWord(section, kDefaultSection);
+    } else if (!is_in_section && Unquote(line.substr(0, line.find_first_of("=#"))) == name) {
+      values.push_back(FormerValue(line));
     }
-  } catch (const CLI::Error&) {
-    return "";
   }
-  return value;
+  return std::string(values.size() == 1 ? values.front().value_or("") : "");
 }
 
 }  // namespace kvorum

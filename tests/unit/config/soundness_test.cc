@@ -59,5 +59,14 @@ TEST(FormerReadingTest, HeedsSectionsAsEarlierReleasesDid) {
   EXPECT_EQ(FormerReading("data-dir = [\"/x\"]\n", "data-dir"), "/x");
 }
 
+TEST(FormerReadingTest, SplitsListsAsEarlierReleasesDid) {
+  EXPECT_EQ(FormerReading("data-dir = \"/x y\"\n", "data-dir"), "/x y");
+  EXPECT_EQ(FormerReading("data-dir = \"/x y#1\"\n", "data-dir"), "/x y");
+  EXPECT_EQ(FormerReading("data-dir = /x,", "data-dir"), "/x");
+  EXPECT_EQ(FormerReading("data-dir = /x y\n", "data-dir"), "");
+  EXPECT_EQ(FormerReading("data-dir = \"/x\", \"/y\"\n", "data-dir"), "");
+  EXPECT_EQ(FormerReading("data-dir = /x\ndata-dir = /y\n", "data-dir"), "");
+}
+
 }  // namespace
 }  // namespace kvorum::fuzz
