@@ -166,7 +166,7 @@ class Attempt {
     }
     return fmt::format("it refuses your certificate: {}",
                        IsAlert() ? ERR_reason_error_string(error_)
-                                 : "it may be revoked; see its log for the reason");
+                                 : "it may be revoked or from an untrusted CA; see its log");
   }
 
   // Returns the CAs that the server advertises, or an empty string if they include the client's CA.

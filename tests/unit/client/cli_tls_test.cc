@@ -1,6 +1,7 @@
 // Tests the messages of kvorumctl about certificates, caller identity and denied permissions.
 
 #include <gmock/gmock.h>
+#include <grpcpp/grpcpp.h>
 #include <gtest/gtest.h>
 #include <sys/stat.h>
 
@@ -121,7 +122,10 @@ TEST_F(CliTlsTest, CheckSaysWhyTheServerRefuses) {
       tls::SaveIdentity(folder, *own.value,
                         stranger.value->certificate_pem + authority_.authority().certificate_pem),
       "");
-  EXPECT_THAT(Check(server_, folder).out, HasSubstr("it trusts CN=a test's CA"));
+  // Newer versions of gRPC do not tell clients which CAs they trust.
+  EXPECT_THAT(Check(server_, folder).out,
+              HasSubstr(grpc::Version().starts_with("1.51.") ? "it trusts CN=a test's CA"
+                                                             : "untrusted CA"));
 }
 
 TEST_F(CliTlsTest, CheckSaysWhatACallIsRefusedFor) {
