@@ -1,6 +1,7 @@
 // Tests PipelineService through its stub, and ControllerClient with concurrent calls.
 
 #include <fmt/format.h>
+#include <google/protobuf/text_format.h>
 #include <gtest/gtest.h>
 
 #include <atomic>
@@ -134,11 +135,14 @@ TEST_F(WritePipelineTest, AWriteThatWaitsHoldsUpNeitherOthersNorAStop) {
   FakeBroker silent(*client, 1);
   ASSERT_TRUE(silent.Register() && silent.BecomeUnfenced());
   OpenPipeline pipeline(cluster_, leader_);
+  std::string waiting_put;
+  ASSERT_TRUE(
+      google::protobuf::TextFormat::PrintToString(WaitingPut("k", seconds(20)), &waiting_put));
   pipeline.Send(
       fmt::format("writes {{ tag: 1 put_entry {{ {0} }} }} "
                   "writes {{ tag: 2 timeout_ms: 500 put_entry {{ {0} }} }} "
                   "writes {{ tag: 3 put_entry {{ key: 'k' }} }}",
-                  WaitingPut("k", seconds(20)).ShortDebugString()));
+                  waiting_put));
   const auto results = pipeline.Receive(2);
   EXPECT_EQ(results.size(), 2U);
   EXPECT_FALSE(results.contains(1));

@@ -96,7 +96,7 @@ TEST_F(InputTest, JsonThatIsWrongIsRefusedWithItsPlaceOnOneShortLine) {
       {"// why\n{}", "line 1, column 1"},
       {"{\n“operations”: []}", "line 2, column 1"},
       {"{}\n{}\n", "line 2, column 1"},
-      {"", "end of input"},
+      {"", "line 1, column 1"},
       {"{\"operations\":\n\"" + long_text, "missing closing quote"},
       {"{\"operations\":\n\"\x1b[2J", "line 2"},
       {std::string(100'000, '['), "line 1"},

@@ -50,7 +50,7 @@ class RenewalTest : public ::testing::Test {
 
 TEST_F(RenewalTest, RefusesWhatTlsCannotUse) {
   testing::Reissue(path_, authority_.authority(), "P-256", "SHA1");
-  ExpectRefused("TLS cannot use this certificate (ca md too weak)");
+  ExpectRefused("too weak); its chain needs");
   testing::Reissue(path_, authority_.authority(), "RSA-1024");
   ExpectRefused("TLS cannot use this certificate (ee key too small)");
   // OpenSSL loads this key, and only a handshake shows that TLS has no signature scheme for it.
