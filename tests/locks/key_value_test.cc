@@ -48,7 +48,9 @@ TEST_F(KeyValueTest, AListenerCanCloseItsEntryAndTheClient) {
   };
   entry = kv->Register("me", "up", {.ttl = seconds(600), .on_lost = on_lost}).value();
   kv->Close();
-  EXPECT_EQ(returned.get_future().wait_for(seconds(0)), std::future_status::ready);
+  // The listener's own Close ends the session, so the call above can return before the listener
+  // does.
+  EXPECT_EQ(returned.get_future().wait_for(seconds(20)), std::future_status::ready);
   EXPECT_EQ(entry->state(), SessionState::kClosed);
   EXPECT_TRUE(Eventually([this] { return ListAll(*client_).empty(); }));
 }
