@@ -14,7 +14,7 @@ namespace {
 using Words = std::vector<std::string>;
 
 constexpr std::string_view kTerminator = "++";  // ends a subcommand in CLI11
-constexpr char kMark = '\0';                    // escapes it; cannot occur in argv
+constexpr char kMark = '\0';                    // keeps a word literal; cannot occur in argv
 
 // Returns the option `name` of `app` or any subcommand, or null if there is none.
 CLI::Option* FindOption(CLI::App& app, const std::string& name) {
@@ -59,6 +59,14 @@ bool IsNextValue(CLI::Option& option, std::string word) {
   }
 }
 
+// Appends kMark if `word` is in `brackets` pairs of square brackets. CLI11 would split "[a,b]" into
+// a list, and its newer versions would shorten "[[aa]]" to "[a]".
+std::string MarkBrackets(const std::string& word, size_t brackets) {
+  const bool is_enclosed =
+      word.starts_with(std::string(brackets, '[')) && word.ends_with(std::string(brackets, ']'));
+  return is_enclosed ? word + kMark : word;
+}
+
 // Rewrites `args` so that CLI11 parses them as intended. See ParseWords.
 Words Reword(CLI::App& app, const Words& args) {
   Words words;
@@ -66,7 +74,9 @@ Words Reword(CLI::App& app, const Words& args) {
   for (size_t i = 0; i < args.size(); ++i) {
     const std::string& arg = args[i];
     if (arg == "--") {
-      words.insert(words.end(), args.begin() + static_cast<ptrdiff_t>(i), args.end());
+      for (; i < args.size(); ++i) {
+        words.push_back(MarkBrackets(args[i], 1));
+      }
       break;
     }
     const size_t equals = arg.starts_with("--") ? arg.find('=') : std::string::npos;
@@ -77,14 +87,14 @@ Words Reword(CLI::App& app, const Words& args) {
       command = named;
     }
     if (option == nullptr || option->get_items_expected_min() == 0) {
-      words.push_back(arg == kTerminator ? arg + kMark : arg);
+      words.push_back(arg == kTerminator ? arg + kMark : MarkBrackets(arg, 2));
       continue;
     }
     words.push_back(name);
     if (equals != std::string::npos) {
-      words.push_back(arg.substr(equals + 1));
+      words.push_back(MarkBrackets(arg.substr(equals + 1), 2));
     } else if (i + 1 < args.size()) {
-      words.push_back(args[++i]);
+      words.push_back(MarkBrackets(args[++i], 2));
     }
     while (i + 1 < args.size() && IsNextValue(*option, args[i + 1])) {
       words.insert(words.end(), {name, args[++i]});
@@ -93,9 +103,10 @@ Words Reword(CLI::App& app, const Words& args) {
   return words;
 }
 
-// Makes every positional option strip kMark from its values.
+// Makes every option that takes values strip kMark from its values.
 void ExpectMarks(CLI::App& app) {
-  for (CLI::Option* option : app.get_options([](CLI::Option* o) { return o->get_positional(); })) {
+  for (CLI::Option* option : app.get_options(
+           [](CLI::Option* o) { return o->get_positional() || o->get_items_expected_min() > 0; })) {
     option->transform(CLI::Validator(
         [](std::string& word) {
           if (!word.empty() && word.back() == kMark) {

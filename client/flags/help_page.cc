@@ -100,9 +100,20 @@ std::string OptionRow(const CLI::Option& option) {
              kOptionColumn);
 }
 
+// Newer versions of CLI11 also list the options that a command inherits from its parents.
+std::vector<const CLI::Option*> OwnOptionsOf(const CLI::App& command) {
+  std::vector<const CLI::Option*> options = command.get_options();
+  if (const CLI::App* parent = command.get_parent()) {
+    for (const CLI::Option* inherited : parent->get_options()) {
+      std::erase(options, inherited);
+    }
+  }
+  return options;
+}
+
 std::string OptionRows(const CLI::App& command, const std::string& group) {
   std::string rows;
-  for (const CLI::Option* option : command.get_options()) {
+  for (const CLI::Option* option : OwnOptionsOf(command)) {
     if (option->nonpositional() && option->get_group() == group &&
         option != command.get_help_ptr()) {
       rows += OptionRow(*option);
@@ -112,8 +123,9 @@ std::string OptionRows(const CLI::App& command, const std::string& group) {
 }
 
 std::string OptionSections(const CLI::App& command) {
+  const std::string ungrouped = CLI::OptionDefaults().get_group();  // differs between versions
   std::string arguments;
-  for (const CLI::Option* option : command.get_options()) {
+  for (const CLI::Option* option : OwnOptionsOf(command)) {
     if (option->get_positional()) {
       arguments += Row(ArgumentName(*option), Describe(*option, true), kOptionColumn);
     }
@@ -123,12 +135,15 @@ std::string OptionSections(const CLI::App& command) {
     const char* count = group->get_require_option_max() == 1 ? " (exactly one)" : " (at least one)";
     text += Section(fmt::format("Options that select the {}{}", group->get_group(),
                                 group->get_require_option_min() > 0 ? count : ""),
-                    OptionRows(*group, "Options"));
+                    OptionRows(*group, ungrouped));
   }
   for (const std::string& group : command.get_groups()) {
-    const std::string help =
-        group == "Options" ? Row("-h, --help", "Print this help", kOptionColumn) : "";
-    text += group.empty() ? "" : Section(group, OptionRows(command, group) + help);
+    if (group == ungrouped) {
+      text += Section("Options", OptionRows(command, group) +
+                                     Row("-h, --help", "Print this help", kOptionColumn));
+    } else if (!group.empty()) {
+      text += Section(group, OptionRows(command, group));
+    }
   }
   return text;
 }
@@ -197,7 +212,7 @@ std::string ExampleRows(const CLI::App& root, const CLI::App& command, const Man
 std::string UsageLine(const CLI::App& root, const CLI::App& command) {
   std::string line = fmt::format("Usage: {} {}{}[OPTIONS]", root.get_name(), PathPrefixOf(command),
                                  SubcommandsOf(command).empty() ? "" : "COMMAND ");
-  for (const CLI::Option* option : command.get_options()) {
+  for (const CLI::Option* option : OwnOptionsOf(command)) {
     if (option->get_positional()) {
       const std::string name =
           ArgumentName(*option) + (option->get_expected_max() > 1 ? "..." : "");

@@ -17,10 +17,10 @@ class LockCommandTest : public LockFixture {
 };
 
 TEST_F(LockCommandTest, PassesWordsAndExitCodesAsTheyAre) {
-  EXPECT_EQ(Ctl({"lock", "job", "--", "printf", "<%s>", "[a,b]", "{}", "", "%%", "++", "--",
+  EXPECT_EQ(Ctl({"lock", "job", "--", "printf", "<%s>", "[a,b]", "[[]]", "{}", "", "%%", "++", "--",
                  "--ttl", "status", "-h", "a b"})
                 .output,
-            "<[a,b]><{}><><%%><++><--><--ttl><status><-h><a b>");
+            "<[a,b]><[[]]><{}><><%%><++><--><--ttl><status><-h><a b>");
   EXPECT_EQ(Ctl({"lock", "job", "--", "sh", "-c", "exit 42"}).exit_code, 42);
   EXPECT_EQ(Ctl({"lock", "job", "--", PathOf("missing")}).exit_code, 127);
   EXPECT_EQ(Ctl({"lock", "job", "--", directory_.path()}).exit_code, 126);

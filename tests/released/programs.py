@@ -13,8 +13,8 @@ PROGRAMS = ("kvorumd", "kvorumctl", "demo_broker")
 def flags_of(command: list[str], words: list[str], common: tuple[str, ...] = ()) -> Iterator[str]:
     """Yields every command and flag below `command` from its help texts, as in "kvorumctl topic --limit"."""
     text = subprocess.run([*command, "--help"], capture_output=True, text=True, check=True).stdout
-    flags = [flag for spelled in re.findall(r"^ {2,4}(-[\w-]+(?:, ?-[\w-]+)*)", text, re.MULTILINE)
-             for flag in re.split(", ?", spelled)]
+    flags = [flag for spelled in re.findall(r"^ {2,10}(-[\w-]+(?:, *-[\w-]+)*)", text, re.MULTILINE)
+             for flag in re.split(", *", spelled)]
     if "Every command accepts the options above" in text:  # HelpTest checks that this is true
         common = tuple(flag for flag in flags if flag != "--version")
     yield from (" ".join([*words, flag]) for flag in (*flags, *common))

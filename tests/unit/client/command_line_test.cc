@@ -86,9 +86,11 @@ TEST(CommandLineTest, KeepsValuesAsTheyAreTyped) {
     EXPECT_EQ(RunCli(args, out, err), ExitCode::kOk) << err.str();
     return Args{asked.key(), asked.value(), asked.namespace_()};
   };
-  for (const char* value : {"++", "-5", "-", "+", "%%", "{}", "[a,b]", "a=b", "list", "", " "}) {
+  for (const char* value :
+       {"++", "-5", "-", "+", "%%", "{}", "[a,b]", "[[]]", "a=b", "list", "", " "}) {
     EXPECT_THAT(put({"k", value}), ElementsAre("k", value, ""));
   }
+  EXPECT_THAT(put({"--namespace=[[aa]]", "k", "v"}), ElementsAre("k", "v", "[[aa]]"));
   EXPECT_THAT(put({"k", "--", "--x"}), ElementsAre("k", "--x", ""));
   EXPECT_THAT(put({"k", "--", "++"}), ElementsAre("k", "++", ""));
   EXPECT_THAT(put({"--namespace=", "k", "v"}), ElementsAre("k", "v", ""));
