@@ -56,6 +56,6 @@ else
     cd fetched
     client=_deps/kvorum-build/client/cpp/CMakeFiles/kvorum_client.dir/src
     mkdir -p CMakeFiles/app.dir $client
-    grep -E '/protoc |/(main|status)\.cc$' ../steps | xargs -d '\n' -n 1 sh -c
+    grep -E '/protoc[-.0-9]* |/(main|status)\.cc$' ../steps | xargs -d '\n' -n 1 sh -c
     ls CMakeFiles/app.dir/main.cc.o $client/status.cc.o
 fi
