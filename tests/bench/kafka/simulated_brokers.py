@@ -26,7 +26,7 @@ class SimulatedBrokers:
                                registration=registration(bed.cluster, node)[1])
 
     def _call(self, request: tuple[str, Any], error_of_retry: int) -> Any:
-        """A request that is repeated after an election may fail because the first attempt succeeded."""
+        """Accepts `error_of_retry` from a repeated request, because its first attempt can have succeeded."""
         answer = self._java.execute("call_controller", api=request[0], body=request[1])
         assert messages.error_codes(answer) <= {error_of_retry}, f"{request[0]} failed: {str(answer)[:500]}"
         return answer
