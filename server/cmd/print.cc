@@ -25,7 +25,8 @@ class TextPrinter : public TextFormat::FastFieldValuePrinter {
  public:
   void PrintString(const std::string& value,
                    TextFormat::BaseTextGenerator* generator) const override {
-    const bool is_ascii = std::all_of(value.begin(), value.end(), [](char c) { return c >= 0; });
+    const bool is_ascii =
+        std::all_of(value.begin(), value.end(), [](unsigned char c) { return c < 0x80; });
     if (!is_ascii && client::PlainText(value) == value) {
       generator->PrintString(client::QuotedText(value));
     } else {
