@@ -48,4 +48,6 @@ if [[ ${CONDA_PREFIX-} != "$prefix" ]]; then
         source "$script" >&2
     done
 fi
+# conda-forge's Abseil lacks a symbol that its headers use without NDEBUG, so debug builds would not link.
+[[ " ${CXXFLAGS-} " == *" -DNDEBUG "* ]] || export CXXFLAGS="${CXXFLAGS-} -DNDEBUG"
 exec "$@"
