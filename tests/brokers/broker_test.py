@@ -10,7 +10,7 @@ import sys
 import unittest
 from pathlib import Path
 
-from quorum import Quorum, eventually
+from harness import Quorum, wait_for
 
 BIN, COMMAND = Path(sys.argv[1]), sys.argv[2:]
 REGISTERED = r"^registered broker 1 with epoch (\d+)$"
@@ -33,7 +33,7 @@ class BrokerTest(unittest.TestCase):
 
     def await_serving(self, registration):
         epoch = self.broker.expect(REGISTERED, registration)
-        eventually(lambda: self.serving() == [epoch], self.broker)
+        wait_for(lambda: self.serving() == [epoch], self.broker)
         return epoch
 
     def write(self, entry_count, *words, stdin=""):

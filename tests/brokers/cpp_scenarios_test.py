@@ -10,6 +10,7 @@ import unittest
 
 import python_scenarios_test as runner
 from from_clone import BIN
+from harness import CALL_TIMEOUT_S
 
 RUNNER_VERBS = {"start", "join", "warned", "freeze", "thaw", "kill-leader", "restart", "expire", "fill", "sessions",
                 "waiters", "decoy-attempts"}
@@ -29,7 +30,7 @@ class CppSteps(runner.Steps):
         with self.sending:
             number = next(self.ids)
             print(number, verb, *words, file=self.program.popen.stdin, flush=True)
-        return self.program.expect(f"^{number} (.*)$")
+        return self.program.expect(f"^{number} (.*)$", timeout=CALL_TIMEOUT_S)
 
     def step_warned(self, *words):
         return any(" ".join(words) in warning for warning in self.program.find("^kvorum: (.*)$"))

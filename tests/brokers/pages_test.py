@@ -10,7 +10,7 @@ import sys
 import unittest
 from pathlib import Path
 
-from quorum import TOP, Quorum, eventually, run
+from harness import TOP, Quorum, run, wait_for
 
 BIN = Path(sys.argv.pop(1))
 BROKER_PAGE = "docs/development/writing-a-broker.md"
@@ -81,7 +81,7 @@ class ExamplesTest(unittest.TestCase):
     def test_the_broker_in_cpp_applies_and_leaves_at_enter(self):
         quorum = self.enterContext(Quorum(BIN, size=1))
         broker = quorum.spawn(BIN / "readme_broker", quorum.endpoints)
-        eventually(lambda: [each for each in quorum.ctl("broker", "list")["brokers"] if not each["fenced"]], broker)
+        wait_for(lambda: [each for each in quorum.ctl("broker", "list")["brokers"] if not each["fenced"]], broker)
         quorum.ctl("topic", "create", "orders", "--wait", "applied")
         print(file=broker.popen.stdin, flush=True)
         self.assertEqual(broker.wait(), 0, broker)

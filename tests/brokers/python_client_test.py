@@ -11,7 +11,7 @@ import unittest
 from concurrent.futures import ThreadPoolExecutor
 
 from from_clone import BIN, kvorum, put, v1
-from quorum import PATIENCE_S, TOP, Quorum, eventually
+from harness import CALL_TIMEOUT_S, TOP, Quorum, wait_for
 
 
 def create(key):
@@ -25,7 +25,7 @@ class FailoverTest(unittest.TestCase):
         self.leader = self.quorum.nodes[self.quorum.leader()]
 
     def test_threads_and_tasks_write_exactly_once_while_the_leader_is_killed(self):
-        client = self.enterContext(kvorum.Client(self.quorum.endpoints, timeout=PATIENCE_S))
+        client = self.enterContext(kvorum.Client(self.quorum.endpoints, timeout=CALL_TIMEOUT_S))
         cache = self.enterContext(kvorum.Cache(client, v1.SubscribeRequest(source=v1.SOURCE_LEADER)))
 
         async def writer(tasks, name):
@@ -35,7 +35,7 @@ class FailoverTest(unittest.TestCase):
                     self.leader.popen.kill()
 
         async def writers():
-            async with kvorum.AsyncClient(self.quorum.endpoints, timeout=PATIENCE_S) as tasks:
+            async with kvorum.AsyncClient(self.quorum.endpoints, timeout=CALL_TIMEOUT_S) as tasks:
                 await asyncio.gather(*(writer(tasks, name) for name in range(30)))
 
         with ThreadPoolExecutor(8) as pool:
@@ -48,7 +48,7 @@ class FailoverTest(unittest.TestCase):
     def test_follows_a_hint_and_gets_past_a_frozen_leader(self):
         leader = self.quorum.leader()
         follower = self.quorum.addresses[leader % 3 + 1]
-        client = self.enterContext(kvorum.Client(follower, timeout=PATIENCE_S))
+        client = self.enterContext(kvorum.Client(follower, timeout=CALL_TIMEOUT_S))
         put(client, "before")
         with self.assertRaisesRegex(kvorum.CallError, "NOT_CONTROLLER") as refused:
             client.put_entry(create("pinned"), endpoint=follower)
@@ -80,14 +80,14 @@ class OneControllerTest(unittest.TestCase):
                 reader = pool.submit(list, watch)
                 watch.wait_for(put(client, "key"))
                 client.close()
-                self.assertRaises(kvorum.ClosedError, reader.result, PATIENCE_S)
+                self.assertRaises(kvorum.ClosedError, reader.result, CALL_TIMEOUT_S)
                 self.assertRaises(kvorum.ClosedError, put, client, "key")
 
         use()
         threads, files = threading.active_count(), len(os.listdir("/proc/self/fd"))
         for _ in range(10):
             use()
-        eventually(lambda: threading.active_count() <= threads and len(os.listdir("/proc/self/fd")) < files + 5)
+        wait_for(lambda: threading.active_count() <= threads and len(os.listdir("/proc/self/fd")) < files + 5)
 
     def test_tls_takes_up_renewed_files_and_checks_the_server(self):
         quorum = self.enterContext(Quorum(BIN, size=1, secure=True))

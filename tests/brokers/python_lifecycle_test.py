@@ -15,7 +15,7 @@ import unittest
 from pathlib import Path
 
 from from_clone import BIN, kvorum, v1
-from quorum import PATIENCE_S, Quorum, eventually, run
+from harness import CALL_TIMEOUT_S, Quorum, run, wait_for
 
 # Runs in a new process, because this one has clients of other tests.
 FORKING = """
@@ -47,7 +47,7 @@ class LifecycleTest(unittest.TestCase):
         self.client = self.connect()
 
     def connect(self):
-        return self.enterContext(kvorum.Client(self.quorum.endpoints, timeout=PATIENCE_S))
+        return self.enterContext(kvorum.Client(self.quorum.endpoints, timeout=CALL_TIMEOUT_S))
 
     def sessions(self):
         return self.client.list_sessions(v1.ListSessionsRequest()).sessions
@@ -76,9 +76,9 @@ class LifecycleTest(unittest.TestCase):
                 await cancel_at_each_await(lambda: kvorum.EphemeralEntry(client, "entry", ttl=600))
                 await cancel_at_each_await(lambda: kvorum.Cache(client))
                 await cancel_at_each_await(lambda: client.watch("entry"))
-                await asyncio.to_thread(eventually, lambda: not self.client.list() and not self.has_streams())
+                await asyncio.to_thread(wait_for, lambda: not self.client.list() and not self.has_streams())
 
-        asyncio.run(asyncio.wait_for(main(), PATIENCE_S))
+        asyncio.run(asyncio.wait_for(main(), CALL_TIMEOUT_S))
 
     def test_a_release_that_is_cancelled_during_an_outage_still_completes(self):
         async def main():
@@ -90,7 +90,7 @@ class LifecycleTest(unittest.TestCase):
 
         asyncio.run(main())
         self.quorum.start(1)
-        eventually(lambda: not self.sessions())
+        wait_for(lambda: not self.sessions())
 
     def test_a_cancelled_close_still_closes_the_client(self):
         async def main():
@@ -103,7 +103,7 @@ class LifecycleTest(unittest.TestCase):
                 await client.get("lock")
 
         asyncio.run(main())
-        eventually(lambda: not self.sessions())
+        wait_for(lambda: not self.sessions())
 
     def test_close_reports_lost_before_it_releases(self):
         own, seen = self.connect(), []
@@ -131,7 +131,7 @@ class LifecycleTest(unittest.TestCase):
         with self.assertLogs("kvorum", "ERROR") as logs:
             session = kvorum.Session(own, ttl=3, on_state=on_state).open()
             self.client.close_session(v1.CloseSessionRequest(session_id=session.id))
-            eventually(lambda: logs.records)
+            wait_for(lambda: logs.records)
         self.assertIsInstance(logs.records[0].exc_info[1], KeyError)
         self.assertFalse(self.sessions())
 
@@ -164,8 +164,8 @@ for _ in range(3):
                 gc.collect()
                 self.assertIsInstance(next(updates), kvorum.SnapshotBegin)
             del updates
-            eventually(lambda: gc.collect() >= 0 and threading.active_count() <= threads
-                       and len(os.listdir("/proc/self/fd")) < files + 5)
+            wait_for(lambda: gc.collect() >= 0 and threading.active_count() <= threads
+                     and len(os.listdir("/proc/self/fd")) < files + 5)
 
     def test_ids_and_guards_do_not_exist_before_their_session(self):
         session, lock = kvorum.Session(self.client), kvorum.Lock(self.client, "lock")
@@ -202,7 +202,7 @@ for _ in range(3):
         for event in self.client.watch("a", namespace="app"):
             break
         self.assertEqual((event, asyncio.run(first_event())), (expected, expected))
-        eventually(lambda: not self.has_streams())
+        wait_for(lambda: not self.has_streams())
         for arguments in ({}, {"key": ""}, {"key": "a", "prefix": "a"}):
             self.assertRaises(ValueError, self.client.watch, **arguments)
         self.assertRaises(TypeError, self.client.put, "a", None)
@@ -217,18 +217,18 @@ for _ in range(3):
         events = queue.Queue()
         with self.client.watch(prefix="") as watch:
             threading.Thread(target=lambda: [events.put(event[:3]) for event in watch], daemon=True).start()
-            self.assertEqual([events.get(timeout=PATIENCE_S)[1] for _ in range(3)], ["added", "changed", "same"])
+            self.assertEqual([events.get(timeout=CALL_TIMEOUT_S)[1] for _ in range(3)], ["added", "changed", "same"])
             self.quorum.restore(self.quorum.folder / "backup")
             self.quorum.ctl("cluster", "resume", "--trust-backup")
-            self.assertEqual([events.get(timeout=PATIENCE_S) for _ in range(3)],
+            self.assertEqual([events.get(timeout=CALL_TIMEOUT_S) for _ in range(3)],
                              [("delete", "added", b""), ("put", "changed", b"old"), ("put", "deleted", b"old")])
             self.client.put("last", "")
-            self.assertEqual(events.get(timeout=PATIENCE_S)[1], "last")
+            self.assertEqual(events.get(timeout=CALL_TIMEOUT_S)[1], "last")
 
     def test_a_watch_without_a_controller_warns(self):
         self.quorum.nodes[1].kill()
         with self.assertLogs("kvorum", "WARNING") as logs, kvorum.Watch(self.client):
-            eventually(lambda: any("cannot follow the metadata" in line for line in logs.output))
+            wait_for(lambda: any("cannot follow the metadata" in line for line in logs.output))
         with kvorum.Client(self.quorum.endpoints, timeout=0.2) as client:
             self.assertRaisesRegex(kvorum.CallError, "cannot start the watch", client.watch("a").open)
 

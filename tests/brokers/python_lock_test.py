@@ -8,7 +8,7 @@ from concurrent.futures import ThreadPoolExecutor
 from unittest import mock
 
 from from_clone import BIN, kvorum, put, v1
-from quorum import PATIENCE_S, TOP, Quorum, eventually
+from harness import CALL_TIMEOUT_S, TOP, Quorum, wait_for
 
 HOLDER = """
 import sys
@@ -26,13 +26,13 @@ class LockTest(unittest.TestCase):
     def start(self, size=1):
         self.quorum = self.enterContext(Quorum(BIN, size))
         self.pool = self.enterContext(ThreadPoolExecutor(4))
-        self.client = self.enterContext(kvorum.Client(self.quorum.endpoints, timeout=PATIENCE_S))
+        self.client = self.enterContext(kvorum.Client(self.quorum.endpoints, timeout=CALL_TIMEOUT_S))
 
     def sessions(self):
         return self.client.list_sessions(v1.ListSessionsRequest()).sessions
 
     def waiter(self):
-        return eventually(lambda: [each.session_id for each in self.sessions() if each.is_waiting])[0]
+        return wait_for(lambda: [each.session_id for each in self.sessions() if each.is_waiting])[0]
 
     def test_holders_take_turns_while_the_leader_is_killed(self):
         self.start(3)
@@ -100,7 +100,7 @@ class LockTest(unittest.TestCase):
             waiting = self.pool.submit(kvorum.Lock(self.client, "lock").__enter__)
             self.client.close_session(v1.CloseSessionRequest(session_id=self.waiter()))
             self.waiter()
-        self.assertTrue(waiting.result(PATIENCE_S).is_held)
+        self.assertTrue(waiting.result(CALL_TIMEOUT_S).is_held)
 
     def test_an_election_tells_each_leader(self):
         async def observe():

@@ -6,7 +6,7 @@ import unittest
 from concurrent.futures import ThreadPoolExecutor
 
 from from_clone import BIN, kvorum, put, registration, v1
-from quorum import PATIENCE_S, Quorum, eventually
+from harness import CALL_TIMEOUT_S, Quorum, wait_for
 
 ACL = "--principal User:a --operation read --resource-type topic --name orders"
 MAKE = ["topic create orders --partitions 4 --replication-factor 2", "config set --topic orders retention.ms=5",
@@ -23,7 +23,7 @@ class MetadataTest(unittest.TestCase):
     def setUp(self):
         self.quorum = self.enterContext(Quorum(BIN, size=1))
         self.pool = self.enterContext(ThreadPoolExecutor(8))
-        self.client = self.enterContext(kvorum.Client(self.quorum.endpoints, timeout=PATIENCE_S))
+        self.client = self.enterContext(kvorum.Client(self.quorum.endpoints, timeout=CALL_TIMEOUT_S))
 
     def ctl(self, command):
         """Runs the command and returns a log position after its writes."""
@@ -34,7 +34,7 @@ class MetadataTest(unittest.TestCase):
         session = kvorum.BrokerSession(self.client, registration(broker_id), **options)
         broker = self.enterContext(kvorum.Broker(session, request))
         self.pool.submit(list, broker)
-        eventually(lambda: not session.is_fenced)
+        wait_for(lambda: not session.is_fenced)
         return broker
 
     def test_the_copy_equals_the_controllers_after_every_kind_of_record(self):
@@ -104,10 +104,10 @@ class MetadataTest(unittest.TestCase):
         self.assertIn("€" * 341, state(second, 20).message, "the next leader is told, too")
 
     def test_a_broker_hands_its_partitions_over_before_it_leaves(self):
-        leaving, staying = self.serve(1, shutdown_timeout=PATIENCE_S), self.serve(2)
+        leaving, staying = self.serve(1, shutdown_timeout=CALL_TIMEOUT_S), self.serve(2)
         self.ctl("topic create orders --partitions 4 --replication-factor 2")
         leaving.session.leave()
-        eventually(lambda: leaving.session.has_left)
+        wait_for(lambda: leaving.session.has_left)
         self.assertEqual({each.leader for each in staying.snapshot().topics["orders"].partitions.values()}, {2})
 
     def test_after_a_restore_the_longest_log_leads(self):
@@ -121,9 +121,9 @@ class MetadataTest(unittest.TestCase):
         led = topic.partitions[0].leader
         self.quorum.ctl("backup", "save", self.quorum.folder / "backup")
         self.quorum.restore(self.quorum.folder / "backup")
-        eventually(lambda: sum(each["told_log_ends"] for each in self.quorum.ctl("broker", "list")["brokers"]) == 2)
+        wait_for(lambda: sum(each["told_log_ends"] for each in self.quorum.ctl("broker", "list")["brokers"]) == 2)
         self.ctl("cluster resume")
-        eventually(lambda: brokers[0].snapshot().topics["orders"].partitions[0].leader == 3 - led)
+        wait_for(lambda: brokers[0].snapshot().topics["orders"].partitions[0].leader == 3 - led)
 
     def test_a_task_whose_waits_are_cancelled_misses_no_commit(self):
         async def follow():

@@ -9,7 +9,7 @@ import sys
 import unittest
 from pathlib import Path
 
-from quorum import TOP, Quorum, run
+from harness import TOP, Quorum, run
 
 BIN = Path(sys.argv.pop(1))
 EXAMPLES = re.findall(r"```python\n(.*?)```", (TOP / "client/python/README.md").read_text(encoding="utf-8"), re.DOTALL)

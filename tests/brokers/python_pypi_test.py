@@ -13,7 +13,7 @@ import tempfile
 import unittest
 from pathlib import Path
 
-from quorum import TOP, Quorum, run
+from harness import TOP, Quorum, run
 
 BIN, WORK = (Path(sys.argv.pop(1)).resolve() for _ in range(2))
 PIP_OPTIONS = ["--quiet", "--cache-dir", WORK]

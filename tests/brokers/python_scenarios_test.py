@@ -16,7 +16,7 @@ import unittest
 from pathlib import Path
 
 from from_clone import BIN, kvorum, v1
-from quorum import PATIENCE_S, Quorum, eventually
+from harness import CALL_TIMEOUT_S, Quorum, wait_for
 
 
 def in_background(function, *arguments):
@@ -40,7 +40,7 @@ class Steps(contextlib.ExitStack):
         super().__init__()
         self.quorum, self.objects, self.decoy_count = quorum, {}, 0
         self.queues = collections.defaultdict(queue.Queue)
-        self.admin = self.enter_context(kvorum.Client(quorum.endpoints, timeout=PATIENCE_S))
+        self.admin = self.enter_context(kvorum.Client(quorum.endpoints, timeout=CALL_TIMEOUT_S))
         self.warnings = logging.handlers.BufferingHandler(10_000)
         self.warnings.setLevel(logging.WARNING)
         logging.getLogger("kvorum").addHandler(self.warnings)
@@ -198,11 +198,11 @@ class ScenarioTest(unittest.TestCase):
 
             def result():
                 job = in_background(steps.run, *step.split())
-                self.assertTrue(concurrent.futures.wait([job], PATIENCE_S).done, f"timed out: {line}")
+                self.assertTrue(concurrent.futures.wait([job], CALL_TIMEOUT_S).done, f"timed out: {line}")
                 return job.result()
 
             if arrow == "~>":
-                eventually(lambda: result() == expected, line)
+                wait_for(lambda: result() == expected, line, CALL_TIMEOUT_S)
             else:
                 self.assertEqual(result(), expected or "ok", line)
 

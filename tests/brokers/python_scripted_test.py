@@ -8,7 +8,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import grpc
 from from_clone import kvorum, put, registration, v1
-from quorum import PATIENCE_S, eventually
+from harness import CALL_TIMEOUT_S, wait_for
 
 LOST = object()  # the call ends as if its connection had broken
 REUSED = (grpc.StatusCode.INVALID_ARGUMENT, "REQUEST_ID_REUSED")
@@ -43,7 +43,7 @@ class Script(grpc.GenericRpcHandler):
         yield (v1.SubscribeResponse(updates=answer) if isinstance(answer, list) else answer).SerializeToString()
         ended = threading.Event()
         if isinstance(answer, list) and context.add_callback(ended.set):
-            ended.wait(PATIENCE_S)
+            ended.wait(CALL_TIMEOUT_S)
 
 
 def at(offset, generation=1):
@@ -134,7 +134,7 @@ class ScriptedTest(unittest.TestCase):
     def test_a_broker_outlasts_a_recovery_and_reports_no_offset_of_another_generation(self):
         with self.broker(BEGIN, 2, [(grpc.StatusCode.INVALID_ARGUMENT, "INVALID_REQUEST")]) as broker:
             next(broker)
-            eventually(lambda: not broker.session.is_fenced)
+            wait_for(lambda: not broker.session.is_fenced)
         self.assertEqual({each.applied_offset for each in self.sent("Heartbeat", v1.HeartbeatRequest)}, {0})
         self.assertEqual(*self.script.requests["RegisterBroker"], "one incarnation for both attempts")
 

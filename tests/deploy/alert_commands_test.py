@@ -9,12 +9,11 @@ import re
 import shutil
 import subprocess
 import sys
-import tempfile
 import unittest
 from pathlib import Path
 
 import yaml
-from controllers import Controllers, wait_until
+from harness import Controllers, Sandbox, wait_for
 
 RULES = Path(__file__).resolve().parents[2] / "deploy/prometheus/kvorum.rules.yaml"
 PROGRAMS = Path(sys.argv.pop(1))
@@ -41,14 +40,14 @@ def render(alert, page, work):
 
 class AlertCommandsTest(unittest.TestCase):
     def test_every_command_succeeds_and_cannot_lose_data(self):
-        work = Path(self.enterContext(tempfile.TemporaryDirectory()))
-        cluster = Controllers(PROGRAMS, work)
-        self.addCleanup(cluster.kill_all)
-        cluster.start_all()
-        cluster.stop(2)
+        box = self.enterContext(Sandbox())
+        work = box.folder
+        cluster = Controllers(box, PROGRAMS)
+        cluster.format_and_start()
+        cluster.nodes[2].stop()
         cluster.format(2)
-        cluster.start(2)
-        wait_until(lambda: 'state="forgotten"} 1' in (cluster.get(2, "/metrics") or ""), "node 2 is rejected")
+        cluster.launch(2)
+        wait_for(lambda: 'state="forgotten"} 1' in (cluster.get(2, "/metrics") or ""), "node 2 is rejected")
 
         texts = {rule["alert"]: " ".join(rule["annotations"].values())
                  for group in yaml.safe_load(RULES.read_text(encoding="utf-8"))["groups"]
@@ -60,10 +59,10 @@ class AlertCommandsTest(unittest.TestCase):
                 self.assertNotRegex(command, r"\b[A-Z]+\b|[{<]", "the command has a placeholder")
                 self.assertTrue(HARMLESS.match(command) or "--dry-run" in command, "the command needs --dry-run")
                 # The leader can reject a replacement while the old disk was recently in contact.
-                wait_until(lambda: self.succeeds(cluster, command), f"`{command}` succeeds")
+                wait_for(lambda: self.succeeds(cluster, command), f"`{command}` succeeds")
 
     def succeeds(self, cluster, command):
-        result = cluster.run(command)
+        result = cluster.try_shell(command)
         self.assertIn(result.returncode, (0, 4, 5), result.stdout)  # 4 and 5 can be temporary
         return result.returncode == 0
 

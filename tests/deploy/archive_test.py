@@ -19,8 +19,9 @@ import sys
 import tempfile
 from pathlib import Path
 
-from controllers import NODES, Controllers, free_addresses, wait_until
+from harness import USER_ENVIRONMENT, Controllers, Sandbox, wait_for
 
+NODES = (1, 2, 3)
 ROOT = Path(__file__).resolve().parents[2]
 CLONE_NEWNS = 0x20000
 NOBODY = 65534
@@ -72,48 +73,45 @@ def make_cluster(root, shared, name):
         (wrappers / program).write_text(f"#!/bin/sh\nexec strace -D -f --seccomp-bpf -qq -e trace=%file "
                                         f'-o {shlex.quote(str(shared))}/trace.$$ {command} "$@"\n')
         (wrappers / program).chmod(0o755)
-    return Controllers(wrappers, work)
+    return Controllers(Sandbox(work), wrappers)
 
 
 def exercise(root, shared, tls):
     cluster = make_cluster(root, shared, "tls" if tls else "plain")
-    endpoints = f"--endpoints={cluster.environment['KVORUM_ENDPOINTS']}".replace("127.0.0.1", "localhost")
-    kafka = dict(zip(NODES, free_addresses(len(NODES))))
+    endpoints = f"--endpoints={cluster.endpoints}".replace("127.0.0.1", "localhost")
+    kafka = {node: cluster.box.free_address() for node in NODES}
 
     def identity(name):
         return [f"--tls-directory=certificates/{name}"] if tls else []
 
     def ctl(command):
-        return cluster.output(f"kvorumctl {endpoints} {' '.join(identity('admin'))} --timeout=60s {command}")
+        return cluster.shell(f"kvorumctl {endpoints} {' '.join(identity('admin'))} --timeout=60s {command}")
 
     def start(node):
         security = ["--authorization=on", "--super-users=User:admin"] if tls else []
         # The Kafka listener allocates aligned memory, which the bundled jemalloc must be able to free.
-        cluster.start(node, *identity(f"controller-{node}"), *security, f"--kafka-listener={kafka[node]}")
+        cluster.launch(node, *identity(f"controller-{node}"), *security, f"--kafka-listener={kafka[node]}")
 
-    try:
+    with cluster.box:
         if tls:
-            cluster.output("kvorumctl tls dev-certificates certificates --brokers 1 --hosts localhost,127.0.0.1")
+            cluster.shell("kvorumctl tls dev-certificates certificates --brokers 1 --hosts localhost,127.0.0.1")
         for node in NODES:
             cluster.format(node)
             start(node)
-        wait_until(lambda: all(map(cluster.is_ready, NODES)), "all controllers are ready")
+        cluster.wait_until_ready()
         assert ("User:admin" in ctl("whoami")) == tls
-        cluster.processes[0] = subprocess.Popen(["demo_broker", "--id=1", endpoints, *identity("broker-1")],
-                                                env=cluster.environment, stdout=subprocess.DEVNULL)
-        wait_until(lambda: "active" in ctl("broker list"), "the broker is active")
+        cluster.box.spawn(cluster.bin_dir / "demo_broker", "--id=1", endpoints, *identity("broker-1"))
+        wait_for(lambda: "active" in ctl("broker list"), "the broker is active")
         ctl("topic create orders --partitions 3 --replication-factor 1")
         for node in NODES:
-            cluster.stop(node)
+            cluster.nodes[node].stop()
             ctl(f"entry put without-{node} value-{node}")
             start(node)
-            wait_until(lambda: all(map(cluster.is_ready, NODES)), "all controllers are ready")
+            cluster.wait_until_ready()
             ctl("status --until-tolerates 1")
         assert all(f"value-{node}" in ctl(f"entry get without-{node} --raw") for node in NODES)
         ctl("snapshot make")
         ctl("backup save prod.backup")
-    finally:
-        cluster.kill_all()
 
 
 def check_paths(shared):
@@ -131,7 +129,7 @@ def test(programs, work):
     shared = work / "shared"
     shared.mkdir()
     unpack(programs, shared)
-    root = Path(os.environ.get("KVORUM_DEBIAN_ROOT", work / "root"))
+    root = Path(USER_ENVIRONMENT.get("KVORUM_DEBIAN_ROOT", work / "root"))
     if not root.exists():
         mirror = os.environ.get("DEBIAN_MIRROR", "").split()
         subprocess.check_call(["debootstrap", "--variant=minbase", "trixie", root, *mirror], stdout=subprocess.DEVNULL)
@@ -149,7 +147,7 @@ def test(programs, work):
 
 
 def main():
-    tools = ["strace", "objdump"] + ([] if "KVORUM_DEBIAN_ROOT" in os.environ else ["debootstrap"])
+    tools = ["strace", "objdump"] + ([] if "KVORUM_DEBIAN_ROOT" in USER_ENVIRONMENT else ["debootstrap"])
     missing = [tool for tool in tools if not shutil.which(tool)]
     if missing or ctypes.CDLL(None).unshare(CLONE_NEWNS) != 0:
         print(f"skipped: this test needs {', '.join(missing) or 'root'}")

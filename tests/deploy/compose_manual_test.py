@@ -16,6 +16,8 @@ import sys
 import tempfile
 from pathlib import Path
 
+from harness import USER_ENVIRONMENT, wait_for
+
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "integration"))
 import steady_writer  # noqa: E402
 import typed_manual  # noqa: E402
@@ -32,7 +34,7 @@ def run(*command: object) -> str:
 
 
 def build_images(programs: Path, commit: str, older_programs: Path, context: Path) -> None:
-    flags = os.environ.get("KVORUM_BUILD_FLAGS", "").split()
+    flags = USER_ENVIRONMENT.get("KVORUM_BUILD_FLAGS", "").split()
     run("deploy/image.sh", programs, LIBRARY + NEWER)
     run("deploy/image.sh", programs, LIBRARY + "kvorum-demo", "--target", "demo")
     # Build the older image from its own Dockerfile, with prebuilt programs replacing the compile stage.
@@ -80,11 +82,11 @@ class Operator:
 
     def await_writes(self) -> None:
         wanted = len(self.writer.acknowledged) + 5
-        typed_manual.wait_until(lambda: len(self.writer.acknowledged) >= wanted, "writes go on")
+        wait_for(lambda: len(self.writer.acknowledged) >= wanted, "writes go on")
         self.writer.check()
 
     def check_brokers(self) -> None:
-        typed_manual.wait_until(lambda: self.ask("kvorumctl broker list").count(" active ") == 3, "brokers serve")
+        wait_for(lambda: self.ask("kvorumctl broker list").count(" active ") == 3, "brokers serve")
 
     def begin(self, commit: str) -> None:
         """Starts the cluster as the older release's compose.yaml describes."""
@@ -116,7 +118,7 @@ class Operator:
         self.type("kvorumctl quorum transfer-leadership --node-id 2")  # the node that fails in the runbook
         self.type("docker compose kill controller-2")
         self.await_writes()
-        typed_manual.wait_until(lambda: "Node 2 is down" in self.ask("kvorumctl status"), "status names it")
+        wait_for(lambda: "Node 2 is down" in self.ask("kvorumctl status"), "status names it")
 
     def lose_volume(self, node: int) -> None:
         self.type(f"docker rm --force {PROJECT}-controller-{node}-1 && docker volume rm {PROJECT}_controller-{node}")
@@ -172,7 +174,7 @@ def main() -> None:
         engine = subprocess.Popen(["podman", "--log-level=fatal", "system", "service", "--time=0", address])
         compose = ["docker", "--host", address, "compose", "-p", PROJECT]
         try:
-            typed_manual.wait_until(socket.exists, "podman listens")
+            wait_for(socket.exists, "podman listens")
             try_out(Operator(programs, Path(work), address), commit)
         except BaseException:
             subprocess.call([*compose, "logs", "--tail", "15", *(f"controller-{node}" for node in NODES)])

@@ -12,7 +12,7 @@ import threading
 from collections.abc import Callable
 from pathlib import Path
 
-from controllers import wait_until
+from harness import USER_ENVIRONMENT, wait_for
 
 ROOT = Path(__file__).resolve().parents[2]
 SKIPPED = 77
@@ -40,7 +40,7 @@ def kafka_image() -> str:
     with tempfile.TemporaryDirectory(prefix="kvorum-kafka-image-") as context:
         shutil.copytree(ROOT / "tests/deploy/kafka_image", context, dirs_exist_ok=True)
         shutil.copytree(home, Path(context, "kafka"))
-        flags = os.environ.get("KVORUM_BUILD_FLAGS", "").split()
+        flags = USER_ENVIRONMENT.get("KVORUM_BUILD_FLAGS", "").split()
         subprocess.run(["podman", "build", *flags, "--quiet", "--tag", tag, context], check=True)
     return tag
 
@@ -82,5 +82,5 @@ def serve_docker_api(work: Path, stack: contextlib.ExitStack) -> str:
     engine = subprocess.Popen(["podman", "--log-level=fatal", "system", "service", "--time=0", f"unix://{socket}"])
     stack.callback(engine.wait)
     stack.callback(engine.terminate)
-    wait_until(socket.exists, "Podman listens")
+    wait_for(socket.exists, "Podman listens")
     return f"unix://{socket}"

@@ -8,16 +8,15 @@ Usage: data_portability_test.py DEBIAN_BIN_DIR CONDA_BIN_DIR
 
 import base64
 import contextlib
-import json
 import re
 import struct
 import subprocess
 import sys
-import tempfile
 from pathlib import Path
 
-from controllers import NODES, Controllers, wait_until
+from harness import Controllers, Sandbox
 
+NODES = (1, 2, 3)
 # The version that storage/rocksdb/options.cc pins, because Debian 12's RocksDB reads no later one.
 TABLE_FORMAT_VERSION = 5
 MAX_ROUNDS = 12
@@ -39,26 +38,24 @@ def tables(work):
 
 
 class Cluster(Controllers):
-    def __init__(self, programs, work):
-        super().__init__(programs, work)
+    def __init__(self, box, programs):
+        super().__init__(box, programs)
+        self.work = box.folder
         self.written = {}
-
-    def ctl(self, command):
-        return self.output(f"kvorumctl --timeout=60s {command}")
 
     def start_nodes(self):
         for node in NODES:
-            self.start(node)
-        wait_until(lambda: all(map(self.is_ready, NODES)), "all controllers are ready")
+            self.launch(node)
+        self.wait_until_ready()
 
     def write(self):
         key = f"key-{len(self.written)}"
         self.written[key] = f"{key} {FILLER}"
         (self.work / "value").write_text(self.written[key])
-        self.ctl(f"entry put {key} --value-file value")
+        self.ctl("entry", "put", key, "--value-file", self.work / "value")
 
     def check_entries(self):
-        entries = json.loads(self.ctl("entry list -o json")).get("entries", [])
+        entries = self.ctl("entry", "list").get("entries", [])
         found = {entry["key"]: base64.b64decode(entry["value"]).decode() for entry in entries}
         assert found == self.written, f"found {sorted(found)}, but wrote {sorted(self.written)}"
 
@@ -74,7 +71,7 @@ class Cluster(Controllers):
             self.start_nodes()
             self.check_entries()
             self.write()
-            self.ctl("snapshot make")
+            self.ctl("snapshot", "make")
             self.write()  # This entry is only in the write-ahead log.
             self.kill_all()
             present = self.state_tables()
@@ -98,22 +95,19 @@ def main():
     if not (debian / "kvorumd").exists() or rocksdb_of(debian) == rocksdb_of(conda):
         print(f"skipped: this test needs a build with Debian's libraries in {debian}")
         sys.exit(77)
-    with tempfile.TemporaryDirectory(prefix="kvorum-portability-") as work:
-        cluster = Cluster(debian, Path(work))
-        try:
+    with Sandbox() as box:
+        cluster = Cluster(box, debian)
+        for node in NODES:
+            cluster.format(node)
+        for programs in (debian, conda, debian):
+            cluster.bin_dir = programs
             for node in NODES:
-                cluster.format(node)
-            for programs in (debian, conda, debian):
-                cluster.use(programs)
-                for node in NODES:
-                    cluster.kvorumd("verify", f"--data-dir=data-{node}")
-                cluster.write_until_compacted()
-                cluster.check_tables()
-                print(f"{rocksdb_of(programs)}: {len(cluster.written)} entries, {len(tables(cluster.work))} tables")
-            cluster.start_nodes()
-            cluster.check_entries()
-        finally:
-            cluster.kill_all()
+                cluster.kvorumd("verify", f"--data-dir=data-{node}")
+            cluster.write_until_compacted()
+            cluster.check_tables()
+            print(f"{rocksdb_of(programs)}: {len(cluster.written)} entries, {len(tables(cluster.work))} tables")
+        cluster.start_nodes()
+        cluster.check_entries()
 
 
 if __name__ == "__main__":

@@ -9,17 +9,17 @@ import re
 import shutil
 import subprocess
 import sys
-import tempfile
 import unittest
 import uuid
 from pathlib import Path
 
-from controllers import NODES, Controllers, free_addresses, wait_until
+from harness import Controllers, Sandbox, wait_for
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "client/python"))
 import kvorum  # noqa: E402  pylint: disable=wrong-import-position
 
 PROGRAMS = Path(sys.argv.pop(1))
+NODES = (1, 2, 3)
 UNHEALTHY, TIMED_OUT = 7, 6
 
 
@@ -31,29 +31,30 @@ def brief(report):
 
 class HealthTest(unittest.TestCase):
     def setUp(self):
-        self.work = Path(self.enterContext(tempfile.TemporaryDirectory()))
-        self.cluster = Controllers(PROGRAMS, self.work)
-        self.addCleanup(self.cluster.kill_all)
+        box = self.enterContext(Sandbox())
+        self.work = box.folder
+        self.cluster = Controllers(box, PROGRAMS)
+        self.brokers = {}
 
     def start(self, *flags):
         for node in NODES:
             if not (self.work / f"data-{node}").exists():
                 self.cluster.format(node)
-            self.cluster.start(node, "--broker-session-timeout-ms=4000", *flags)
+            self.cluster.launch(node, "--broker-session-timeout-ms=4000", *flags)
         self.lead_from_node_1()
 
     def lead_from_node_1(self):
         self.ctl("--timeout 30s status --wait healthy")
-        wait_until(lambda: self.cluster.run("kvorumctl quorum transfer-leadership 1").returncode == 0, "node 1 leads")
+        wait_for(lambda: self.cluster.try_ctl("quorum", "transfer-leadership", "1").returncode == 0, "node 1 leads")
         self.ctl("--timeout 30s status --wait healthy")
 
     def ctl(self, arguments, code=0):
-        result = self.cluster.run(f"kvorumctl {arguments}")
+        result = self.cluster.try_shell(f"kvorumctl {arguments}")
         self.assertEqual(result.returncode, code, result.stdout)
         return result.stdout
 
     def status(self):
-        return json.loads(self.cluster.run("kvorumctl -o json status").stdout)
+        return json.loads(self.cluster.try_shell("kvorumctl -o json status").stdout)
 
     def overview(self, node=1):
         return json.loads(self.cluster.get(node, "/api/overview"))["health"]
@@ -76,41 +77,35 @@ class HealthTest(unittest.TestCase):
             return seen == [expected] * 3
 
         try:
-            wait_until(all_agree, f"all report {expected}")
+            wait_for(all_agree, f"all report {expected}")
         except AssertionError as error:
             self.fail(f"{error}: {seen}")
 
     def start_broker(self, broker):
-        self.cluster.processes[100 + broker] = subprocess.Popen(
-            ["demo_broker", f"--id={broker}", "--heartbeat-interval-ms=200"], env=self.cluster.environment,
-            stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+        self.brokers[broker] = self.cluster.box.spawn(PROGRAMS / "demo_broker", f"--id={broker}", "--endpoints",
+                                                      self.cluster.endpoints, "--heartbeat-interval-ms=200")
 
     def start_brokers(self, *brokers):
         for broker in brokers:
             self.start_broker(broker)
-        wait_until(lambda: self.ctl("broker list").count(" active ") == len(brokers), "the brokers are active")
-
-    def kill(self, *processes):
-        for process in processes:
-            self.cluster.processes[process].kill()
-            self.cluster.processes[process].wait()
+        wait_for(lambda: self.ctl("broker list").count(" active ") == len(brokers), "the brokers are active")
 
     def test_the_first_status_after_a_kill_is_true(self):
         self.start()
         self.expect("healthy", 1, "healthy", [], viewer=2)
-        self.kill(2)
+        self.cluster.nodes[2].kill()
         status = self.status()
         self.assertEqual((status["health"], status["failures_tolerated_now"]), ("degraded", 0))
         self.expect("degraded", 0, "healthy", ["voter_down"], viewer=3)
-        self.kill(3)
+        self.cluster.nodes[3].kill()
         self.assertIn("quorum unavailable", self.ctl("status", UNHEALTHY))
-        wait_until(lambda: "1 of 3 controllers is up" in self.overview()["quorum"]["summary"], "node 1 resigns")
+        wait_for(lambda: "1 of 3 controllers is up" in self.overview()["quorum"]["summary"], "node 1 resigns")
         self.assertEqual(brief(self.overview()), ("unavailable", 0, "unknown", ["voter_down"] * 2))
 
     def test_a_full_disk_and_a_stopped_voter_stop_writes(self):
         disk = self.work / "disk"
         disk.mkdir()
-        if self.cluster.run("mount -t tmpfs -o size=120m,mode=700 tmpfs disk").returncode != 0:
+        if self.cluster.try_shell("mount -t tmpfs -o size=120m,mode=700 tmpfs disk").returncode != 0:
             self.skipTest("cannot mount a tmpfs")
         self.addCleanup(subprocess.run, ["umount", "--lazy", disk], check=True)
         self.cluster.format(3)
@@ -119,65 +114,65 @@ class HealthTest(unittest.TestCase):
         self.start()
 
         def fill_and_write():
-            self.cluster.run("cat /dev/zero >>disk/filler; kvorumctl --timeout 1s entry put key value")
+            self.cluster.try_shell("cat /dev/zero >>disk/filler; kvorumctl --timeout 1s entry put key value")
 
-        wait_until(lambda: fill_and_write() or "stopped replicating" in self.ctl("status"), "node 3 stalls")
+        wait_for(lambda: fill_and_write() or "stopped replicating" in self.ctl("status"), "node 3 stalls")
         self.expect("degraded", 0, "healthy", ["voter_disk_full"], meanwhile=fill_and_write)
-        self.cluster.stop(2)
+        self.cluster.nodes[2].stop()
         self.expect("unavailable", 0, "unknown", ["voter_disk_full", "voter_down"], meanwhile=fill_and_write)
         self.ctl("status", UNHEALTHY)
 
     def test_a_moved_voter_does_not_count_until_its_address_is_updated(self):
         self.start()
-        self.cluster.stop(2)
-        address = self.cluster.address[2, "controller"] = free_addresses(1)[0]
-        self.cluster.start(2)
+        self.cluster.nodes[2].stop()
+        address = self.cluster.listeners["controller"][2] = self.cluster.box.free_address()
+        self.cluster.launch(2)
         self.expect("degraded", 0, "healthy", ["voter_address"], viewer=3)
         self.ctl("--timeout 2s status --until-tolerates 1", TIMED_OUT)
-        self.cluster.stop(2)
-        self.cluster.start(2, f"--controller-advertised={address}")
+        self.cluster.nodes[2].stop()
+        self.cluster.launch(2, f"--controller-advertised={address}")
         self.expect("healthy", 1, "healthy", [])
-        self.kill(1)
+        self.cluster.nodes[1].kill()
         self.ctl("--timeout 30s entry put key value")
 
     def test_a_voter_on_an_empty_disk_is_not_told_to_create_a_cluster(self):
         self.start()
-        self.kill(2)
+        self.cluster.nodes[2].kill()
         shutil.rmtree(self.work / "data-2")
-        self.cluster.start(2, "--node-id=2")
+        self.cluster.launch(2)
         self.expect("degraded", 0, "healthy", ["voter_empty"], viewer=3)
         self.assertNotRegex(text := self.ctl("status"), "unreachable|cluster init")
         self.assertEqual(self.overview(2)["quorum"]["state"], "unknown")
         fix = re.search("`(.*replace-disk.*--dry-run)`", text)[1]
-        wait_until(lambda: self.cluster.run(fix).returncode == 0, "the fix runs as printed")
+        wait_for(lambda: self.cluster.try_shell(fix).returncode == 0, "the fix runs as printed")
 
     def test_a_restored_cluster_names_the_command_that_resumes_it(self):
         self.start()
         self.start_brokers(11)
         self.ctl("topic create orders --partitions 2 --replication-factor 1")
         self.ctl("backup save backup")
-        self.kill(111, *NODES)
+        self.brokers[11].kill()
+        self.cluster.wipe()
         for node in NODES:
-            shutil.rmtree(self.work / f"data-{node}")
-            self.cluster.start(node, f"--node-id={node}")
-        wait_until(lambda: [node["problem"].count("belongs to no cluster") for node in self.status()["nodes"]]
-                   == [1] * len(NODES), "all controllers wait")
+            self.cluster.launch(node)
+        wait_for(lambda: [node["problem"].count("belongs to no cluster") for node in self.status()["nodes"]]
+                 == [1] * len(NODES), "all controllers wait")
         self.ctl("--timeout 30s cluster init --if-needed --from-backup backup")
         self.lead_from_node_1()
         self.start_broker(11)
         self.expect("healthy", 1, "unavailable", ["awaits_resume", "partitions_offline"], viewer=2)
         fix = re.search("`(kvorumctl cluster resume)`", self.ctl("status"))[1]
-        wait_until(lambda: self.cluster.run(fix).returncode == 0, "the fix runs as printed")
+        wait_for(lambda: self.cluster.try_shell(fix).returncode == 0, "the fix runs as printed")
         self.expect("healthy", 1, "healthy", [])
 
     def test_offline_partitions_make_only_the_data_plane_unavailable(self):
         self.start()
         self.start_brokers(11, 12)
         self.ctl("topic create orders --partitions 1 --replication-factor 2")
-        self.kill(111)
+        self.brokers[11].kill()
         self.expect("healthy", 1, "degraded", ["brokers_fenced", "partitions_under_replicated"], viewer=2)
-        self.kill(112)
-        wait_until(lambda: "offline" in self.ctl("partition list"), "the partition is offline")
+        self.brokers[12].kill()
+        wait_for(lambda: "offline" in self.ctl("partition list"), "the partition is offline")
         self.start_brokers(11)
         self.expect("healthy", 1, "unavailable", ["brokers_fenced", "partitions_offline", "partitions_under_min_isr",
                                                   "partitions_under_replicated"], viewer=2)
@@ -188,7 +183,7 @@ class HealthTest(unittest.TestCase):
     def test_a_broker_that_stops_applying_is_lagging_until_it_catches_up(self):
         self.start()
         self.start_brokers(11)
-        client = self.enterContext(kvorum.Client(self.cluster.environment["KVORUM_ENDPOINTS"]))
+        client = self.enterContext(kvorum.Client(self.cluster.endpoints))
         registered = client.register_broker(kvorum.v1.RegisterBrokerRequest(
             broker_id=12, incarnation_id=uuid.uuid4().bytes,
             endpoints=[{"name": "PLAINTEXT", "host": "localhost", "port": 9092}]))
@@ -202,7 +197,7 @@ class HealthTest(unittest.TestCase):
             committed = answer.header.committed.offset
             return not answer.is_fenced
 
-        wait_until(lambda: heartbeat(True), "broker 12 is unfenced")
+        wait_for(lambda: heartbeat(True), "broker 12 is unfenced")
         self.ctl("entry put key value")
         self.expect("healthy", 1, "degraded", ["brokers_lagging"], viewer=2, meanwhile=lambda: heartbeat(False))
         self.assertEqual(self.overview(2)["lagging_brokers"], [12])
@@ -212,11 +207,11 @@ class HealthTest(unittest.TestCase):
 
     def test_disabling_unfencing_locks_nobody_out(self):
         self.ctl("tls dev-certificates tls --users alice,bob")
-        self.cluster.environment["KVORUM_TLS_DIRECTORY"] = "tls/admin"
+        self.cluster.variables["KVORUM_TLS_DIRECTORY"] = "tls/admin"
         for node in NODES:
             self.cluster.format(node)
-            self.cluster.start(node, f"--tls-directory=tls/controller-{node}", "--authorization=on",
-                               "--super-users=User:admin", "--http-page=true")
+            self.cluster.launch(node, f"--tls-directory=tls/controller-{node}", "--authorization=on",
+                                "--super-users=User:admin", "--http-page=true")
         self.lead_from_node_1()
         self.ctl("acl create --principal User:alice --operation alter-configs --resource-type cluster "
                  "--name kafka-cluster")

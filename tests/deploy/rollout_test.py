@@ -8,15 +8,16 @@ Usage: rollout_test.py BIN_DIR
 """
 
 import http.server
+import os
 import re
 import sys
-import tempfile
 import threading
 import unittest
 from pathlib import Path
 
-from controllers import NODES, Controllers, wait_until
+from harness import Controllers, Sandbox, wait_for
 
+NODES = (1, 2, 3)
 ROLLOUT = Path(__file__).resolve().parents[2] / "deploy/kubernetes/rollout.sh"
 PROGRAMS = Path(sys.argv.pop(1))
 KUBECTL = '#!/bin/sh\nexec curl -sS --noproxy "*" --fail-with-body --data-raw "$*" http://127.0.0.1:{port}/\n'
@@ -37,15 +38,15 @@ class StatefulSet:
 
     def describe(self, node):
         restarts = sum(restarted == node for restarted, _ in self.restarts)
-        started = "2020-01-01T00:00:00Z" if self.controllers.is_running(node) else ""
+        started = "2020-01-01T00:00:00Z" if self.controllers.nodes[node].is_running() else ""
         return f"kvorum-{node - 1},uid-{node}-{restarts},{self.revision[node]},{self.is_ready(node)},,{started}\n"
 
     def replace(self, node):
         self.restarts.append((node, sum(self.controllers.is_ready(other) for other in NODES if other != node)))
-        self.controllers.stop(node)
+        self.controllers.nodes[node].stop()
         self.revision[node] = self.target
         if node not in self.unschedulable:
-            self.controllers.start(node, f"--log-level={'invalid' if self.target == 'broken' else 'info'}")
+            self.controllers.launch(node, f"--log-level={'invalid' if self.target == 'broken' else 'info'}")
 
     def kubectl(self, command):
         """Returns whether the command succeeded, and its output."""
@@ -54,7 +55,7 @@ class StatefulSet:
         if command.startswith("get pods "):
             return True, "".join(map(self.describe, NODES))
         if command.startswith("exec "):
-            result = self.controllers.run(command.split(" -- ", 1)[1])
+            result = self.controllers.try_shell(command.split(" -- ", 1)[1])
             return result.returncode == 0, result.stdout
         if removal := re.match(r"(?:delete pod |create --raw \S+/pods/)kvorum-(\d)", command):
             self.replace(int(removal[1]) + 1)
@@ -75,28 +76,28 @@ class Handler(http.server.BaseHTTPRequestHandler):
 
 class RolloutTest(unittest.TestCase):
     def setUp(self):
-        work = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        box = self.enterContext(Sandbox())
+        work = box.folder
         server = self.enterContext(http.server.HTTPServer(("127.0.0.1", 0), Handler))
-        self.controllers = Controllers(PROGRAMS, work)
-        self.addCleanup(self.controllers.kill_all)
-        self.controllers.start_all()
+        self.controllers = Controllers(box, PROGRAMS)
+        self.controllers.format_and_start()
         self.pods = server.pods = StatefulSet(self.controllers)
         threading.Thread(target=server.serve_forever, args=(0.05,)).start()
         self.addCleanup(server.shutdown)
         (work / "kubectl").write_text(KUBECTL.format(port=server.server_port), encoding="utf-8")
         (work / "kubectl").chmod(0o755)
-        self.controllers.environment["PATH"] = f"{work}:{self.controllers.environment['PATH']}"
+        self.controllers.variables["PATH"] = f"{work}:{os.environ['PATH']}"
 
     def roll_out(self, options, code, restarted):
         before = len(self.pods.restarts)
-        result = self.controllers.run(f"'{ROLLOUT}' {options}")
+        result = self.controllers.try_shell(f"'{ROLLOUT}' {options}")
         self.assertEqual(result.returncode, code, result.stdout)
         self.assertEqual(self.pods.restarts[before:], [(node, 2) for node in restarted], result.stdout)
 
     def test_a_bad_change_stops_at_one_pod_and_a_fix_completes(self):
         self.pods.target = "broken"
         self.roll_out("--timeout 2", code=1, restarted=[3])
-        wait_until(lambda: self.controllers.is_ready(1) and self.controllers.is_ready(2), "the others are ready")
+        wait_for(lambda: self.controllers.is_ready(1) and self.controllers.is_ready(2), "the others are ready")
         self.roll_out("--timeout 1", code=1, restarted=[])
         self.roll_out("--timeout 1 --all", code=1, restarted=[3])
         self.pods.target = "fixed"
@@ -104,10 +105,10 @@ class RolloutTest(unittest.TestCase):
         self.roll_out("--timeout 60", code=0, restarted=[])
 
     def test_no_ready_pod_is_restarted_while_a_controller_is_down(self):
-        self.controllers.stop(1)
-        wait_until(lambda: '"failures_tolerated_now":0' in "".join(self.controllers.run(
+        self.controllers.nodes[1].stop()
+        wait_for(lambda: '"failures_tolerated_now":0' in "".join(self.controllers.try_shell(
             "kvorumctl -o json status").stdout.split()), "the leader has noticed the failure")
-        wait_until(lambda: self.controllers.is_ready(2) and self.controllers.is_ready(3), "the others are ready")
+        wait_for(lambda: self.controllers.is_ready(2) and self.controllers.is_ready(3), "the others are ready")
         self.pods.unschedulable = {1}
         self.pods.target = "new"
         self.roll_out("--timeout 1", code=1, restarted=[1])

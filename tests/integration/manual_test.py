@@ -13,7 +13,7 @@ import sys
 import machines
 import steady_writer
 import typed_manual
-from typed_manual import wait_until
+from harness import wait_for
 
 CONTROLLERS = ("host-a", "host-b", "host-c")
 SPARES = ("host-d", "host-e", "host-f")
@@ -63,7 +63,7 @@ class Night:
             self.machines.write(host, "systemd/system/broker.service",
                                 BROKER_UNIT.format(number=number, endpoints=ENDPOINTS))
             self.machines.on(host, "systemctl start broker")
-        wait_until(lambda: ctl("broker", "list").count(" active ") == len(BROKERS), "all brokers are active")
+        wait_for(lambda: ctl("broker", "list").count(" active ") == len(BROKERS), "all brokers are active")
         self.make_topic()
         self.writer = steady_writer.Writer(ENVIRONMENT)
         self.writer.start()
@@ -93,13 +93,13 @@ class Night:
         """The disk of host-b is lost."""
         self.kill("host-b")
         self.machines.on("host-b", "rm -rf /var/lib/kvorum/*")
-        wait_until(lambda: self.silence_of(2) > LOST_AFTER_MS, "the leader misses node 2")
+        wait_for(lambda: self.silence_of(2) > LOST_AFTER_MS, "the leader misses node 2")
 
     def fill_two_disks(self) -> None:
         """Fills two of the three disks with unrelated files."""
         for host in ("host-b", "host-c"):
             self.machines.on(host, "mkdir -p /var/lib/cores; cat /dev/zero >/var/lib/cores/core.4711 || true")
-        wait_until(lambda: "Only deletions work" in ctl("status"), "the leader knows of the full disks")
+        wait_for(lambda: "Only deletions work" in ctl("status"), "the leader knows of the full disks")
 
     def lose_two_disks(self) -> None:
         """Two of three disks are lost. Node 1 is the leader, so it has every acknowledged write."""

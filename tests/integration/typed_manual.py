@@ -8,7 +8,6 @@ expected to fail has a comment such as `# exit code 8`.
 import dataclasses
 import fcntl
 import os
-import pathlib
 import re
 import signal
 import socket
@@ -17,13 +16,12 @@ import subprocess
 import sys
 import threading
 import time
-from collections.abc import Callable
 
-TOP = pathlib.Path(__file__).resolve().parents[2]
+from harness import TOP as TOP
+
 MARK = "this command ended with"
 # The only variables that programs under test inherit from the test's environment.
 SANITIZERS = {name: value for name, value in os.environ.items() if name.endswith("SAN_OPTIONS") or name == "LD_PRELOAD"}
-PATIENCE_S = 60
 LONGEST_COMMAND_S = 150
 SKIPPED = 77
 
@@ -45,14 +43,6 @@ def enter_namespaces() -> None:
     with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as any_socket:
         up, set_flags = 1, 0x8914  # IFF_UP, SIOCSIFFLAGS: loopback is down in a new network
         fcntl.ioctl(any_socket, set_flags, struct.pack("16sh14x", b"lo", up))
-
-
-def wait_until(condition: Callable[[], bool], what: str) -> None:
-    end = time.monotonic() + PATIENCE_S
-    while not condition():
-        if time.monotonic() > end:
-            sys.exit(f"for {PATIENCE_S} s it was waited in vain until {what}")
-        time.sleep(0.1)  # polls, because other processes send no notification
 
 
 def split_commands(text: str) -> list[str]:

@@ -4,7 +4,7 @@ import signal
 import threading
 import unittest
 
-from tenants import Cluster, acl, eventually, outcome, v1
+from tenants import Cluster, acl, wait_for, outcome, v1
 
 LIMIT = 200
 FIVE_MINUTES = {"seconds": 300}
@@ -104,7 +104,7 @@ class IsolationTest(unittest.TestCase):
         dry_run = {"commit": {"operations": [create], "options": {"validate_only": True}}}
         call = self.alice.pipeline([v1.WriteRequest(writes=[dry_run] * 1000)] * 4)
         self.assertTrue(next(call).results[0].HasField("commit"))
-        eventually(lambda: self.cluster.metric("kvorum_requests_waiting") > 1000, "a backlog")
+        wait_for(lambda: self.cluster.metric("kvorum_requests_waiting") > 1000, "a backlog")
         self.cluster.start_broker(2)
         self.assertEqual(self.bob.ask("Put", namespace="bob", key="k"), "OK")
         self.assertGreater(self.cluster.metric("kvorum_requests_waiting"), 0)
@@ -124,7 +124,7 @@ class IsolationTest(unittest.TestCase):
         self.start()
         self.alice.fill("alice", 20, 60_000)
         calls = [self.alice.stream("List", namespace="alice") for _ in range(150)]
-        eventually(lambda: self.cluster.metric("kvorum_limit_refusals_total", resource="reads"), "a refusal")
+        wait_for(lambda: self.cluster.metric("kvorum_limit_refusals_total", resource="reads"), "a refusal")
         self.assertLessEqual(self.cluster.metric("kvorum_limit_used", resource="reads", unit="bytes"), 128 << 20)
         self.assertEqual(self.admin.ask("List", namespace="alice"), "OK")
         for call in calls:
@@ -139,7 +139,7 @@ class IsolationTest(unittest.TestCase):
             calls.append(self.unread_pipeline(5))
             return self.cluster.metric("kvorum_limit_refusals_total", resource="pipelines")
 
-        eventually(open_until_refused, "a refusal")
+        wait_for(open_until_refused, "a refusal")
         mine = self.bob.pipeline([v1.WriteRequest(writes=[{"put_entry": {"namespace": "bob", "key": "k"}}])])
         self.assertTrue(list(mine)[0].results[0].HasField("put_entry"))
         for call in calls:

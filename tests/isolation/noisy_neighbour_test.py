@@ -12,7 +12,7 @@ import time
 from pathlib import Path
 
 import noise
-from tenants import BIN, PATIENCE_S, Cluster, acl, outcome
+from tenants import BIN, CALL_TIMEOUT_S, Cluster, acl, outcome
 
 MEMORY_CAP = 2 << 30
 NOISE_START_S = 600
@@ -20,7 +20,7 @@ FLAGS = ["--broker-session-timeout-ms", "600000", "--client-max-connections", st
 
 
 def await_value(watch, value):
-    give_up = time.monotonic() + PATIENCE_S
+    give_up = time.monotonic() + CALL_TIMEOUT_S
     for message in watch:
         for update in message.updates:
             assert not update.HasField("go_away"), f"the watch was ended: {update.go_away.message}"

@@ -1,7 +1,6 @@
 """A secured cluster with several users, and a gRPC client that never retries."""
 import re
 import sys
-import urllib.request
 from collections.abc import Iterable, Sequence
 from pathlib import Path
 from typing import Any
@@ -10,9 +9,9 @@ import grpc
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "brokers"))
 from from_clone import BIN, kvorum, v1  # noqa: E402
-from quorum import PATIENCE_S, Process, Quorum, eventually  # noqa: E402
+from harness import CALL_TIMEOUT_S, Process, Quorum, wait_for  # noqa: E402
 
-__all__ = ["BIN", "PATIENCE_S", "Cluster", "Process", "Tenant", "acl", "eventually", "outcome", "v1"]
+__all__ = ["BIN", "CALL_TIMEOUT_S", "Cluster", "Process", "Tenant", "acl", "wait_for", "outcome", "v1"]
 
 LONG_S = 3600
 METHODS = {method.name: method for name, module in list(sys.modules.items()) if name.startswith("kvorum.v1.")
@@ -55,11 +54,11 @@ class Tenant:
                                             getattr(v1, method.output_type.name).FromString)
 
     def call(self, method: str, **fields: Any) -> Any:
-        return self.start(method, timeout=PATIENCE_S, **fields).result()
+        return self.start(method, timeout=CALL_TIMEOUT_S, **fields).result()
 
     def ask(self, method: str, **fields: Any) -> str:
         """Returns the outcome of a unary call."""
-        return outcome(self.start(method, timeout=PATIENCE_S, **fields))
+        return outcome(self.start(method, timeout=CALL_TIMEOUT_S, **fields))
 
     def start(self, method: str, timeout: float = LONG_S, **fields: Any) -> Any:
         """Starts a unary call and returns its future."""
@@ -97,14 +96,13 @@ class Tenant:
         return sessions
 
 
-class Cluster(Quorum):  # type: ignore[misc]
+class Cluster(Quorum):
     """Each of `users` owns the namespace and the topic prefix of its name. "nobody" has no permissions."""
 
     def __init__(self, size: int, users: Sequence[str], flags: Sequence[str] = (), memory_cap: int = 0) -> None:
         super().__init__(BIN, size, secure=True, flags=flags)
         self._users = users
         self.certificate_flags = ["--brokers", "3", "--users", ",".join([*users, "nobody"])]
-        self.http_addresses = {node: self._free_address() for node in self.addresses}
         if memory_cap:
             # Each malloc arena reserves address space, and their default number grows with the cores.
             self.launcher = ["env", "MALLOC_ARENA_MAX=4", "prlimit", f"--as={memory_cap}", "--core=0"]
@@ -130,14 +128,12 @@ class Cluster(Quorum):  # type: ignore[misc]
         """Returns once the broker is unfenced."""
         broker = self.spawn(BIN / "demo_broker", "--id", str(broker_id), "--endpoints", self.endpoints,
                             "--print-updates", "false", *self.tls_flags(f"broker-{broker_id}"))
-        eventually(lambda: any(each.broker_id == broker_id and not each.fenced
-                               for each in self.admin.call("ListBrokers").brokers), broker)
+        wait_for(lambda: any(each.broker_id == broker_id and not each.fenced
+                             for each in self.admin.call("ListBrokers").brokers), broker)
         return broker
 
     def scrape(self) -> str:
-        opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
-        with opener.open(f"http://{self.http_addresses[self.first_leader]}/metrics", timeout=PATIENCE_S) as page:
-            return str(page.read().decode())
+        return self.metrics_page(self.first_leader)
 
     def metric(self, name: str, **labels: str) -> float:
         """Returns the sum of the leader's series that have these labels."""
@@ -146,5 +142,5 @@ class Cluster(Quorum):  # type: ignore[misc]
                    if all(f'{key}="{wanted}"' in found for key, wanted in labels.items()))
 
     def await_used(self, resource: str, count: int) -> None:
-        eventually(lambda: self.metric("kvorum_limit_used", resource=resource, unit="count") == count,
-                   f"{count} {resource} in use")
+        wait_for(lambda: self.metric("kvorum_limit_used", resource=resource, unit="count") == count,
+                 f"{count} {resource} in use")

@@ -12,8 +12,7 @@ import sys
 import unittest
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "brokers"))
-from quorum import TOP, Quorum, run  # noqa: E402
+from harness import TOP, Quorum, run
 
 BIN, WORK = (Path(sys.argv.pop(1)).resolve() for _ in range(2))
 MAVEN = ["mvn", "--batch-mode", "--quiet", f"-Dmaven.repo.local={WORK / 'repository'}"]

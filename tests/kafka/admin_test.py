@@ -10,10 +10,11 @@ import re
 import sys
 import tomllib
 
-import harness
+import clusters
+from harness import say
+from installation import HERE, NEWEST, VERSIONS, built_once, digest
 from messages import error_codes
 from placeholder_broker import PlaceholderBroker
-from processes import HERE, NEWEST, VERSIONS, built_once, digest, say
 from scenarios import access, cluster, configs, directories, partitions, topics
 from scenarios.steps import comparable
 
@@ -21,7 +22,7 @@ FLAGS = ["--kafka-default-replication-factor", "1", "--leader-balance-interval-m
 
 
 def run_scenarios(results, name, target, only=""):
-    with harness.cluster(name, target, controllers=1, release="4.0", min_insync_replicas=1, flags=FLAGS) as running:
+    with clusters.cluster(name, target, controllers=1, release="4.0", min_insync_replicas=1, flags=FLAGS) as running:
         running.add_brokers(1, 2, static_voters=[2])
         PlaceholderBroker(running, 3)
         for module in (cluster, configs, access, topics, partitions, directories):
@@ -86,7 +87,7 @@ def compare(kraft, kvorum, entries, complete):
 
 
 def main():
-    parser = harness.argument_parser(__doc__)
+    parser = clusters.argument_parser(__doc__)
     parser.add_argument("--only", default="", metavar="REGEX", help="run only the scenarios whose name matches")
     arguments = parser.parse_args()
     kraft = kraft_results()

@@ -9,9 +9,10 @@ import re
 import shutil
 import sys
 
-import harness
+import clusters
 import messages
-from processes import HERE, built_once, confluent_kafka, digest, kafka_bin, run, say, wait_for
+from harness import run, say, wait_for
+from installation import HERE, built_once, confluent_kafka, digest, kafka_bin
 from traffic import COPY, SOURCE, Traffic
 
 OLD_CLIENT = "3.9.1"
@@ -35,7 +36,7 @@ def topic_configs(cluster, name):
 
 
 def check_client(cluster, name, *command):
-    client = cluster.box.spawn(name, *command, cluster.servers())
+    client = cluster.box.spawn(*command, cluster.servers(), name=name)
     version = client.expect(r"^altered with (\S+)")
     assert len(cluster.partitions(name)) == 2
     assert topic_configs(cluster, name) == {"retention.ms": "1000000", "segment.ms": "2000000"}
@@ -100,11 +101,11 @@ def broker_visibility(cluster):
     def caught_up():
         brokers = kvorum.ctl("broker", "list")["brokers"]
         return [one["broker_id"] for one in brokers if not one["fenced"] and int(one["applied_offset"]) >= committed]
-    wait_for("three brokers with an applied offset", lambda: caught_up() == [1, 2, 3])
+    wait_for(lambda: caught_up() == [1, 2, 3], "three brokers with an applied offset")
     listing = kvorum.ctl_text("broker", "list")
     assert all(broker.address in listing for broker in cluster.brokers.values()), listing
     wanted = {f'kvorum_broker_lag_records{{broker="{broker}"}}' for broker in cluster.brokers}
-    wait_for("the brokers' lag in the metrics", lambda: wanted <= kvorum.metrics(cluster.leader()).keys())
+    wait_for(lambda: wanted <= kvorum.metrics(cluster.leader()).keys(), "the brokers' lag in the metrics")
 
 
 def status(cluster):
@@ -145,7 +146,7 @@ def lead_with(cluster, node):
     kvorum.ctl("status", "--wait", "healthy")
     if cluster.leader() != node:
         kvorum.ctl("quorum", "transfer-leadership", "--node-id", str(node))
-    wait_for(f"controller {node} to lead", lambda: cluster.leader() == node)
+    wait_for(lambda: cluster.leader() == node, f"controller {node} to lead")
     check_forwarding(cluster)
     assert {voter["replicaId"] for voter in cluster.quorum()["currentVoters"]} == kvorum.nodes.keys()
 
@@ -154,7 +155,7 @@ def voter_changes(cluster):
     """The brokers' files name only 9001 to 9003, so they can learn of 9004 only from the log."""
     kvorum = cluster.controllers
     kvorum.start(9004)
-    kvorum.ctl("quorum", "add-voter", "--node-id", "9004", "--at", kvorum.addresses[9004]["client"])
+    kvorum.ctl("quorum", "add-voter", "--node-id", "9004", "--at", kvorum.addresses[9004])
     lead_with(cluster, 9004)
     lead_with(cluster, 9001)
     say("removing the active controller")
@@ -175,10 +176,10 @@ KVORUM_STEPS = [broker_visibility, history, grpc_topic, drain, voter_changes, st
 
 
 def main():
-    parser = harness.argument_parser(__doc__)
+    parser = clusters.argument_parser(__doc__)
     parser.add_argument("--only", nargs="+", choices=[step.__name__ for step in COMMON_STEPS + KVORUM_STEPS])
     arguments = parser.parse_args()
-    with harness.cluster("cluster", arguments.target) as cluster:
+    with clusters.cluster("cluster", arguments.target) as cluster:
         cluster.add_brokers(1, 2, 3, static_voters=[3])
         traffic = Traffic(cluster, records_per_second=20)
         for step in COMMON_STEPS + (KVORUM_STEPS if arguments.target != "kraft" else []):

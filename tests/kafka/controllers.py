@@ -1,13 +1,11 @@
 """The two kinds of controller quorum that brokers can run on. Both number their nodes from 9001."""
 import abc
 import base64
-import json
-import re
-import urllib.request
 from pathlib import Path
 from typing import Any, Mapping, Sequence
 
-from processes import NEWEST, Sandbox, kafka_bin, run
+from harness import Controllers, run
+from installation import NEWEST, KafkaSandbox, kafka_bin
 from security import password_of
 
 FIRST_ID = 9001
@@ -18,8 +16,8 @@ def kafka_uuid(number: int) -> str:
     return base64.urlsafe_b64encode(b"test" + number.to_bytes(12, "big")).decode().rstrip("=")
 
 
-class Controllers(abc.ABC):
-    def __init__(self, box: Sandbox, size: int) -> None:
+class KafkaQuorum(abc.ABC):
+    def __init__(self, box: KafkaSandbox, size: int) -> None:
         self.box = box
         self.kafka_addresses = {node: box.free_address() for node in range(FIRST_ID, FIRST_ID + size)}
         self.nodes: dict[int, Any] = {}
@@ -37,10 +35,10 @@ class Controllers(abc.ABC):
         """Returns the lines that point a broker at this quorum."""
 
 
-class Kraft(Controllers):
+class Kraft(KafkaQuorum):
     TEST_SETTINGS = {"controller.quorum.append.linger.ms": "1", "auto.leader.rebalance.enable": "false"}
 
-    def __init__(self, box: Sandbox, size: int, settings: Mapping[str, str] = TEST_SETTINGS,
+    def __init__(self, box: KafkaSandbox, size: int, settings: Mapping[str, str] = TEST_SETTINGS,
                  environment: Sequence[str] = ()) -> None:
         super().__init__(box, size)
         self._settings, self._environment = settings, environment
@@ -74,39 +72,22 @@ class Kraft(Controllers):
                 f"listener.security.protocol.map=CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT\ncontroller.quorum.{quorum}")
 
 
-class Kvorum(Controllers):
-    def __init__(self, box: Sandbox, size: int, bin_dir: Path, flags: Sequence[str] = ()) -> None:
-        super().__init__(box, size)
-        self.bin_dir, self._flags = bin_dir, flags
-        self.addresses: dict[int, dict[str, str]] = {}
+class Kvorum(Controllers, KafkaQuorum):
+    box: KafkaSandbox
 
-    def data_dir(self, node: int) -> Path:
-        return self.box.folder / f"controller-{node}"
+    def __init__(self, box: KafkaSandbox, size: int, bin_dir: Path, flags: Sequence[str] = ()) -> None:
+        KafkaQuorum.__init__(self, box, size)
+        Controllers.__init__(self, box, bin_dir, self.kafka_addresses, flags)
+        self.listeners["kafka"] = self.kafka_addresses
 
-    def start(self, node: int) -> None:
-        """Also starts a node with a new id, which then waits to be added as a voter."""
-        if node not in self.kafka_addresses:
-            self.kafka_addresses[node] = self.box.free_address()
-        if node not in self.addresses:
-            self.addresses[node] = {kind: self.box.free_address() for kind in ("client", "controller", "http")}
-        listeners = {**self.addresses[node], "kafka": self.kafka_addresses[node]}
+    def node_flags(self, node: int) -> Sequence[str]:
         secured = self.box.security.kvorumd_flags(self.bin_dir, node) if self.box.security else {}
-        overridden = {str(flag).split("=")[0] for flag in self._flags}
-        self.nodes[node] = self.box.spawn(
-            f"controller-{node}", self.bin_dir / "kvorumd", "run", "--node-id", str(node),
-            "--data-dir", self.data_dir(node), *self._flags,
-            *(f"--{name}={value}" for name, value in secured.items() if f"--{name}" not in overridden),
-            *(f"--{kind}-listener={address}" for kind, address in listeners.items()))
-        self.nodes[node].expect("kvorumd (ready|waiting)")
+        overridden = {str(flag).split("=")[0] for flag in self.flags}
+        return [*self.flags, *(f"--{name}={value}" for name, value in secured.items() if f"--{name}" not in overridden)]
 
-    def discard(self, node: int) -> None:
-        self.nodes.pop(node).kill()
-        del self.addresses[node], self.kafka_addresses[node]
-
-    def init(self, *flags: str | Path) -> None:
-        for node in self.kafka_addresses:
-            self.start(node)
-        self.ctl("cluster", "init", *flags)
+    def admin_flags(self) -> Sequence[str]:
+        security = self.box.security
+        return [f"--tls-directory={security.kvorum_directory(self.bin_dir, 'admin')}"] if security else []
 
     def bootstrap(self, release: str, min_insync_replicas: int) -> None:
         self.init("--cluster-id", CLUSTER_ID)
@@ -126,18 +107,3 @@ class Kvorum(Controllers):
                               *(["--sasl-mechanism", security.mechanism] if security and security.is_sasl else []))
         assert f"CONTROLLER:{security.protocol if security else 'PLAINTEXT'}," in lines, lines
         return lines.replace("PASSWORD", password_of("kafka"))
-
-    def ctl_text(self, *words: str | Path) -> str:
-        endpoints = ",".join(addresses["client"] for addresses in self.addresses.values())
-        security = self.box.security
-        tls = ["--tls-directory", security.kvorum_directory(self.bin_dir, "admin")] if security else []
-        return str(run(self.bin_dir / "kvorumctl", "--endpoints", endpoints, "--timeout", "60s", *tls, *words))
-
-    def ctl(self, *words: str | Path) -> Any:
-        return json.loads(self.ctl_text("-o", "json", *words))
-
-    def metrics(self, node: int) -> dict[str, float]:
-        opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
-        with opener.open(f"http://{self.addresses[node]['http']}/metrics", timeout=30) as page:
-            samples = re.findall(r"^(\w.*) (\S+)$", page.read().decode(), re.MULTILINE)
-        return {name: float(value) for name, value in samples}

@@ -6,23 +6,24 @@ import threading
 from pathlib import Path
 from typing import Any, Iterable
 
-from processes import HERE, Sandbox, built_once, digest, kafka_bin, run
+from harness import run
+from installation import HERE, KafkaSandbox, built_once, digest, kafka_bin
 
 Json = Any
 
 
 class Driver:
-    def __init__(self, box: Sandbox, main_class: str = "Driver", more_sources: Iterable[Path] = ()) -> None:
+    def __init__(self, box: KafkaSandbox, main_class: str = "Driver", more_sources: Iterable[Path] = ()) -> None:
         sources = [*HERE.glob("java/*.java"), *more_sources]
         classes = built_once(f"driver/{digest(sources)}", lambda directory: run(
             "javac", "-J-XX:TieredStopAtLevel=1", "-proc:none", "-cp", f"{kafka_bin().parent}/libs/*",
             "-d", directory, *sources))
-        log = box.stack.enter_context(open(box.folder / f"{main_class.lower()}.log", "w", encoding="utf-8"))
+        log = box.enter_context(open(box.folder / f"{main_class.lower()}.log", "w", encoding="utf-8"))
         self._box, self._lock = box, threading.Lock()
-        self._java = box.stack.enter_context(subprocess.Popen(
+        self._java = box.enter_context(subprocess.Popen(
             [kafka_bin() / "kafka-run-class", main_class], env={**os.environ, "CLASSPATH": str(classes)},
             stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=log, encoding="utf-8"))
-        box.stack.callback(self._java.kill)
+        box.callback(self._java.kill)
 
     def execute(self, op: str, **arguments: Json) -> Json:
         """In a secured cluster, the client is `admin` unless the argument `client` holds other properties."""

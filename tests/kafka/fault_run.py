@@ -8,10 +8,10 @@ import signal
 import time
 from typing import Any
 
-import harness
+import clusters
 import messages
-from harness import Broker, Cluster
-from processes import say, wait_for
+from clusters import Broker, Cluster
+from harness import say, wait_for
 from security import MECHANISMS
 from traffic import COPY, PARTITIONS, SOURCE, Traffic
 
@@ -78,13 +78,13 @@ class Faults:
 
 
 def main() -> None:
-    parser = harness.argument_parser(__doc__)
+    parser = clusters.argument_parser(__doc__)
     parser.add_argument("seconds", type=float, nargs="?", default=600, help="how long to inject faults (600)")
     parser.add_argument("--seed", type=int, default=random.randrange(10**6), help="repeat the order of an earlier run")
     parser.add_argument("--security", choices=MECHANISMS, default="", help="use TLS, this mechanism and ACLs")
     arguments = parser.parse_args()
     say(f"seed {arguments.seed}")
-    with harness.cluster("fault", arguments.target, security=arguments.security) as cluster:
+    with clusters.cluster("fault", arguments.target, security=arguments.security) as cluster:
         cluster.add_brokers(1, 2, 3, static_voters=[3])
         traffic, faults = Traffic(cluster, records_per_second=200), Faults(cluster, arguments.seed)
         names = [name for name in vars(Faults) if not name.startswith("_")]
@@ -95,8 +95,8 @@ def main() -> None:
             say(pending[-1].replace("_", " "))
             getattr(faults, pending.pop())()
             traffic.wait_for_progress()
-        wait_for("the reassignments to finish",
-                 lambda: not cluster.ask_controller(messages.list_reassignments(None))["topics"], interval=0.5)
+        wait_for(lambda: not cluster.ask_controller(messages.list_reassignments(None))["topics"],
+                 "the reassignments to finish", interval=0.5)
         cluster.wait_until_in_sync(SOURCE, COPY)
         traffic.finish()
         for node, process in cluster.controllers.nodes.items():

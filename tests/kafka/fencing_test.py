@@ -9,11 +9,12 @@ import signal
 import time
 from pathlib import Path
 
-import harness
+import clusters
 import messages
+from clusters import Broker, Cluster
 from controllers import FIRST_ID, Kvorum
-from harness import Broker, Cluster
-from processes import sandbox, say, wait_for
+from harness import say, wait_for
+from installation import sandbox
 from proxy import Proxy
 from security import MECHANISMS
 from traffic import COPY, SOURCE, Traffic
@@ -34,9 +35,9 @@ def wait_for_heartbeats(cluster):
     """Waits until every broker is unfenced and has reported since this call."""
     ctl = cluster.controllers.ctl
     committed = int(ctl("broker", "list")["header"]["committed"]["offset"])
-    wait_for("a heartbeat from each broker", lambda: all(
-        not one["fenced"] and int(one["applied_offset"]) > committed for one in ctl("broker", "list")["brokers"]),
-        interval=0.3)
+    wait_for(lambda: all(not one["fenced"] and int(one["applied_offset"]) > committed
+                         for one in ctl("broker", "list")["brokers"]),
+             "a heartbeat from each broker", interval=0.3)
 
 
 def timed_request(cluster, request):
@@ -84,7 +85,7 @@ def pause(cluster):
 def kill(cluster, traffic):
     broker = cluster.brokers[cluster.partitions(SOURCE)[0]["leaderId"]]
     broker.stop(signal.SIGKILL)
-    wait_for("the early fencing", lambda: count(cluster, EARLY) == 1, timeout=30)
+    wait_for(lambda: count(cluster, EARLY) == 1, "the early fencing", timeout=30)
     assert fenced_brokers(cluster) == [broker.id]
     cluster.controllers.nodes[cluster.leader()].expect(f"fenced broker {broker.id} early")
     broker.start()
@@ -95,8 +96,8 @@ def kill(cluster, traffic):
 
 def direct(arguments):
     # No session expires during the test, and a broker that had to wait for that would give up its registration.
-    with harness.cluster("fencing-direct", arguments.target, security=arguments.security,
-                         flags=["--broker-session-timeout-ms=300000"]) as cluster:
+    with clusters.cluster("fencing-direct", arguments.target, security=arguments.security,
+                          flags=["--broker-session-timeout-ms=300000"]) as cluster:
         cluster.add_brokers(1, 2, 3)
         created_means_visible(cluster, arguments.topics)
         traffic = Traffic(cluster, records_per_second=20)
@@ -136,7 +137,7 @@ def proxied(arguments):
         cluster = Cluster(box, kvorum)
         to_controller = Proxy(box, advertised, kvorum.kafka_addresses[FIRST_ID])
         to_controller.start()
-        kvorum.bootstrap(harness.RELEASE, 1)
+        kvorum.bootstrap(clusters.RELEASE, 1)
         to_brokers = []
         for node in (1, 2, 3):
             broker = cluster.brokers[node] = Broker(cluster, node, static_voters=False)
@@ -147,7 +148,7 @@ def proxied(arguments):
         to_brokers[1].start()
         for broker in cluster.brokers.values():
             broker.wait_until_serving()
-        wait_for("the probes", lambda: to_brokers[0].empty_connections and to_brokers[1].empty_connections)
+        wait_for(lambda: to_brokers[0].empty_connections and to_brokers[1].empty_connections, "the probes")
 
         say("resetting connections, while the controller cannot reach the port of broker 3")
         reset_connections(cluster, to_controller)
@@ -156,7 +157,7 @@ def proxied(arguments):
 
         say("restarting the proxies")
         to_brokers[2].start()
-        wait_for("a probe of broker 3", lambda: to_brokers[2].empty_connections)
+        wait_for(lambda: to_brokers[2].empty_connections, "a probe of broker 3")
         cut_off(cluster, to_controller, to_brokers)
         say(f"brokers fenced early: {count(cluster, EARLY):.0f}")
         assert count(cluster, EARLY) <= 1 and count(cluster, EXPIRED) == 0
@@ -168,12 +169,12 @@ def proxied(arguments):
         wait_for_heartbeats(cluster)
         to_brokers[0].stop_listening()
         cluster.brokers[1].stop(signal.SIGKILL)
-        wait_for("the session to expire", lambda: fenced_brokers(cluster) == [1], interval=1)
+        wait_for(lambda: fenced_brokers(cluster) == [1], "the session to expire", interval=1)
         assert (count(cluster, EARLY), count(cluster, EXPIRED)) == (0, 1)
 
 
 def main():
-    parser = harness.argument_parser(__doc__)
+    parser = clusters.argument_parser(__doc__)
     parser.add_argument("scenario", choices=("direct", "proxied"), nargs="?", default="direct")
     parser.add_argument("--topics", type=int, default=10, help="how many topics `direct` creates (10)")
     parser.add_argument("--security", choices=MECHANISMS, default="", help="secure the cluster of `direct`")

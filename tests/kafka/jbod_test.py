@@ -3,10 +3,11 @@
 
 Broker 1 has two log directories, and brokers 2 and 3 have one.
 """
-import harness
+import clusters
 import messages
 from controllers import CLUSTER_ID, kafka_uuid
-from processes import kafka_bin, run, say, wait_for
+from harness import run, say, wait_for
+from installation import kafka_bin
 from traffic import COPY, SOURCE, Traffic
 
 QUIET = "quiet"  # has no traffic, so only the controller can change its ISRs
@@ -42,20 +43,20 @@ def create_on_first_broker(cluster, name, partitions):
 
 def upgrade(cluster, _):
     run(kafka_bin() / "kafka-features", "--bootstrap-server", cluster.servers(), "upgrade", "--release-version",
-        harness.RELEASE)
+        clusters.RELEASE)
     cluster.sync()
     features = cluster.driver.wire(cluster.brokers[1].address, *messages.api_versions())["finalizedFeatures"]
     levels = {feature["name"]: feature["maxVersionLevel"] for feature in features}
-    assert harness.RELEASE < "4.4" or (levels["metadata.version"], levels["share.version"]) == (33, 2), levels
+    assert clusters.RELEASE < "4.4" or (levels["metadata.version"], levels["share.version"]) == (33, 2), levels
 
 
 def cordon(cluster, _):
     def change(operation, value, expected):
         cluster.admin(messages.alter_configs((messages.BROKER, "1", [(operation, "cordoned.log.dirs", value)])))
         request = messages.create_topics(messages.topic("probe", 1, 3), validate=True)
-        wait_for(f"errors {expected}", lambda: expected == messages.error_codes(
-            cluster.driver.admin(cluster.servers(), *request)))
-    if harness.RELEASE >= "4.3":
+        wait_for(lambda: expected == messages.error_codes(cluster.driver.admin(cluster.servers(), *request)),
+                 f"errors {expected}")
+    if clusters.RELEASE >= "4.3":
         change(messages.SET, "*", {38})  # INVALID_REPLICATION_FACTOR
         change(messages.DELETE, None, set())
 
@@ -66,7 +67,7 @@ def move_between_directories(cluster, disks):
     answer = cluster.driver.wire(disks.broker.address, "AlterReplicaLogDirs", {
         "dirs": [{"path": str(disks.second), "topics": [{"name": QUIET, "partitions": [index]}]}]})
     assert not messages.error_codes(answer), answer
-    wait_for("the replica to move", lambda: index in disks.on_second(QUIET))
+    wait_for(lambda: index in disks.on_second(QUIET), "the replica to move")
 
 
 def fail_directory(cluster, disks):
@@ -74,7 +75,7 @@ def fail_directory(cluster, disks):
     lost = disks.on_second(QUIET)
     assert 0 < len(lost) < 6, lost
     disks.fail()
-    wait_for("offline replicas", lambda: any(one["offlineReplicas"] for one in cluster.partitions(QUIET)))
+    wait_for(lambda: any(one["offlineReplicas"] for one in cluster.partitions(QUIET)), "offline replicas")
     for one in cluster.partitions(QUIET):
         expected = (3, [2, 3], [1]) if one["partitionIndex"] in lost else (1, [1, 2, 3], [])
         assert (one["leaderId"], sorted(one["isrNodes"]), one["offlineReplicas"]) == expected, (lost, one)
@@ -86,10 +87,10 @@ def restart_without_directory(cluster, disks):
     disks.broker.stop()
     disks.broker.start()
     disks.broker.wait_until_serving()
-    wait_for("the intact replicas to be in sync", lambda: disks.lost == {
-        one["partitionIndex"] for one in cluster.partitions(QUIET) if 1 not in one["isrNodes"]})
+    wait_for(lambda: disks.lost == {one["partitionIndex"] for one in cluster.partitions(QUIET)
+                                    if 1 not in one["isrNodes"]}, "the intact replicas to be in sync")
     assert not messages.error_codes(create_on_first_broker(cluster, "degraded", 1))
-    wait_for("the new replica", (disks.first / "degraded-0").exists)
+    wait_for((disks.first / "degraded-0").exists, "the new replica")
     assert not any((disks.first / f"{QUIET}-{index}").exists() for index in disks.lost)
 
 
@@ -104,10 +105,10 @@ def replace_directory(cluster, disks):
 
 
 def main():
-    target = harness.argument_parser(__doc__).parse_args().target
-    with harness.cluster("jbod", target, controllers=1, release="4.0",
-                         flags=["--leader-balance-interval-ms", "0"]) as cluster:
-        cluster.brokers[1] = harness.Broker(cluster, 1, static_voters=False)
+    target = clusters.argument_parser(__doc__).parse_args().target
+    with clusters.cluster("jbod", target, controllers=1, release="4.0",
+                          flags=["--leader-balance-interval-ms", "0"]) as cluster:
+        cluster.brokers[1] = clusters.Broker(cluster, 1, static_voters=False)
         disks = TwoDisks(cluster.brokers[1])
         disks.broker.start()
         cluster.add_brokers(2, 3)

@@ -7,10 +7,10 @@ import re
 import time
 from pathlib import Path
 
-import harness
+import clusters
 import messages
+from harness import say
 from placeholder_broker import PlaceholderBroker
-from processes import say
 
 PARTITIONS_PER_TOPIC = 1000
 
@@ -20,11 +20,11 @@ def memory_mib(pid: int, field: str) -> int:
 
 
 def main() -> None:
-    parser = harness.argument_parser(__doc__)
+    parser = clusters.argument_parser(__doc__)
     parser.add_argument("topics", type=int, nargs="?", default=100, help="how many topics of 1000 partitions (100)")
     arguments = parser.parse_args()
     names = [f"topic-{number}" for number in range(arguments.topics)]
-    with harness.cluster("join", arguments.target) as cluster:
+    with clusters.cluster("join", arguments.target) as cluster:
         hosts = [PlaceholderBroker(cluster, node) for node in (11, 12, 13)]
         with hosts[0].unfenced(), hosts[1].unfenced(), hosts[2].unfenced():
             for name in names:

@@ -14,7 +14,8 @@ import unittest
 from pathlib import Path
 
 from controllers import CLUSTER_ID, FIRST_ID, Kvorum
-from processes import run, sandbox, wait_for
+from harness import run, wait_for
+from installation import sandbox
 
 FETCH, API_VERSIONS, CREATE_TOPICS = 1, 18, 19
 UNSUPPORTED_VERSION, INCONSISTENT_CLUSTER_ID = 35, 104
@@ -93,7 +94,7 @@ class ListenerTest(unittest.TestCase):
 
     def start_serving(self):
         self.kvorum.bootstrap("4.0", 1)
-        wait_for("the listener to serve brokers", lambda: self.fetch_error() == 0)
+        wait_for(lambda: self.fetch_error() == 0, "the listener to serve brokers")
 
     def test_wrong_client_loses_only_its_connection(self):
         self.start_serving()
@@ -104,7 +105,7 @@ class ListenerTest(unittest.TestCase):
                 with self.subTest(name), self.connect() as connection:
                     expected += 1
                     self.assertEqual(exchange(connection, data), b"")
-                    lines = wait_for("a log line", lambda: self.kafka_log()[expected - 1:], timeout=30)
+                    lines = wait_for(lambda: self.kafka_log()[expected - 1:], "a log line", timeout=30)
                     self.assertEqual(len(lines), 1, lines)
                     self.assertRegex(lines[0], re.compile(explanation, re.IGNORECASE))
                     self.assertIn("127.0.0.1", lines[0])
@@ -149,9 +150,9 @@ class ListenerTest(unittest.TestCase):
         def resume():
             with contextlib.suppress(AssertionError):
                 return self.kvorum.ctl("cluster", "resume", "--brokers-stopped")
-        committed = wait_for("the cluster to resume", resume, interval=0.5)["header"]["committed"]
+        committed = wait_for(resume, "the cluster to resume", interval=0.5)["header"]["committed"]
         self.assertGreater(int(committed["offset"]), 1 << 40)
-        wait_for("the listener to serve brokers", lambda: self.fetch_error() == 0)
+        wait_for(lambda: self.fetch_error() == 0, "the listener to serve brokers")
 
     def test_restored_cluster_is_closed_until_it_is_resumed(self):
         self.start_serving()

@@ -20,8 +20,9 @@ import unittest
 from pathlib import Path
 
 from controllers import FIRST_ID, Kvorum
+from harness import run, wait_for
+from installation import sandbox
 from listener_test import API_VERSIONS, exchange, fetch, request
-from processes import run, sandbox, wait_for
 from security import Authority, Security, password_of
 
 ALL_METHODS = "--kafka-authentication=mtls,plain,scram-sha-256,scram-sha-512"
@@ -135,7 +136,7 @@ class LoginTest(unittest.TestCase):
         self.node.expect(" kafka .*sent no certificate")
         self.assertFalse(self.connect("admin", Authority(self.box.folder / "other")).is_open())
         self.node.expect(" kafka .*certificate is refused")
-        wait_for("three failures", lambda: self.metric("kvorum_kafka_tls_handshake_failures_total") == 3)
+        wait_for(lambda: self.metric("kvorum_kafka_tls_handshake_failures_total") == 3, "three failures")
         self.assertEqual(self.connect("alice").handshake("PLAIN"), UNSUPPORTED_MECHANISM)
 
     def test_log_and_envelope_are_for_brokers_even_without_authorization(self):
@@ -238,18 +239,18 @@ class LoginTest(unittest.TestCase):
         self.assertEqual(bob.log_in("PLAIN", "bob", password_of("bob")), 0)
         self.assertEqual((bob.describe_acls(), other.describe_acls(), broker.fetch()), (0, 0, 0))
         self.assertIn("only the controllers", str(self.kvorum.ctl("acl", "block", "User:bob")["warnings"]))
-        wait_for("the block", lambda: bob.describe_acls() == NOT_AUTHORIZED)
+        wait_for(lambda: bob.describe_acls() == NOT_AUTHORIZED, "the block")
         self.assertEqual(other.describe_acls(), 0)
         self.assertEqual(admin.forward(SET_QUOTA, principal("bob")), 0)
         self.node.expect('refused principal="User:bob" method=Kafka/AlterClientQuotas')
 
         self.kvorum.ctl("acl", "block", self.security.principal("Jürgen"))
-        wait_for("the block", lambda: other.describe_acls() == NOT_AUTHORIZED)
+        wait_for(lambda: other.describe_acls() == NOT_AUTHORIZED, "the block")
         self.kvorum.ctl("acl", "block", self.security.principal("kafka-1"))  # in kafka-super-users
         self.node.expect("may no longer act as a broker")
         self.assertFalse(broker.is_open())
         self.kvorum.ctl("acl", "unblock", "User:bob")
-        wait_for("the end of the block", lambda: bob.describe_acls() == 0)
+        wait_for(lambda: bob.describe_acls() == 0, "the end of the block")
 
     def reload(self):
         count = len(self.node.find(" tls reload"))
@@ -273,7 +274,7 @@ class LoginTest(unittest.TestCase):
         self.assertTrue(before.is_open() and after.is_open())
         shutil.copy(other.certificate, self.own_directory / "ca.crt")
         self.reload()
-        wait_for("the connection of the removed CA to close", lambda: not before.is_open())
+        wait_for(lambda: not before.is_open(), "the connection of the removed CA to close")
         self.assertTrue(after.is_open())
         self.assertGreater(self.metric('kvorum_tls_certificate_expiry_seconds{listener="kafka",of="own"}'), 0)
 
@@ -287,7 +288,7 @@ class LoginTest(unittest.TestCase):
         clients = {user: self.connect(user) for user in ("brief", "stolen", "alice")}
         self.assertTrue(all(client.is_open() for client in clients.values()))
         expiry = 'kvorum_tls_certificate_expiry_seconds{listener="kafka",of="client"}'
-        wait_for("the expiry metric", lambda: 0 < self.metric(expiry) < 10)
+        wait_for(lambda: 0 < self.metric(expiry) < 10, "the expiry metric")
         authority.ca("-revoke", authority.issue("stolen") / "tls.crt")
         (self.own_directory / "ca.crt").write_text(authority.certificate.read_text() + authority.ca("-gencrl"))
         self.reload()
@@ -328,7 +329,7 @@ class LoginTest(unittest.TestCase):
         self.assertEqual(self.connect("kafka-1").fetch(), 0)
         for client in held:
             client.connection.close()
-        wait_for("the connections to be released", lambda: self.connect("late").is_open())
+        wait_for(lambda: self.connect("late").is_open(), "the connections to be released")
 
     def test_one_user_cannot_take_all_buffers(self):
         self.start("--authorization=off")

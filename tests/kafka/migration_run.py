@@ -10,12 +10,13 @@ import time
 from pathlib import Path
 from typing import Iterator
 
-import harness
+import clusters
 import messages
+from clusters import Broker, Cluster
 from controllers import CLUSTER_ID, kafka_uuid
-from harness import Broker, Cluster
+from harness import say, wait_for
+from installation import NEWEST, sandbox
 from messages import BROKER, DELETE, SET, TOPIC, Json
-from processes import NEWEST, sandbox, say, wait_for
 from runbook import KraftOnMachines, Runbook
 from security import Security
 from traffic import COPY, SOURCE, Traffic
@@ -102,7 +103,7 @@ def move(cluster: Cluster, runbook: Runbook, traffic: Traffic, *steps: str) -> f
     traffic.wait_for_progress()
     # A fencing would come only when the first session of 9 s has expired.
     first = cluster.quorum()["highWatermark"]
-    wait_for("24 idle records", lambda: cluster.quorum()["highWatermark"] >= first + 24, interval=0.5)
+    wait_for(lambda: cluster.quorum()["highWatermark"] >= first + 24, "24 idle records", interval=0.5)
     after = describe(cluster)
     assert after == before, f"only before: {sorted(before - after)}\nonly after: {sorted(after - before)}"
     return pause
@@ -110,7 +111,7 @@ def move(cluster: Cluster, runbook: Runbook, traffic: Traffic, *steps: str) -> f
 
 def finish_reassignment(cluster: Cluster, topic: str) -> None:
     cluster.admin(messages.alter_configs((TOPIC, topic, [(DELETE, THROTTLE, None)])))
-    wait_for(f"the reassignment of {topic}", lambda: cluster.partitions(topic)[0]["replicaNodes"] == [1, JBOD_BROKER],
+    wait_for(lambda: cluster.partitions(topic)[0]["replicaNodes"] == [1, JBOD_BROKER], f"the reassignment of {topic}",
              interval=0.3)
     assert inventory(cluster, "count", topic=topic) == RECORDS
 
@@ -139,7 +140,7 @@ def take_over_from_stale_file(bin_dir: Path) -> None:
         cluster.sync()
         inventory(cluster, "fill", topic="later", count=100)
         runbook.run("2. Stop KRaft", "4. Take over")
-        wait_for("the refusal", lambda: "beyond the import" in runbook.shell("kvorumctl broker lag"), interval=0.3)
+        wait_for(lambda: "beyond the import" in runbook.shell("kvorumctl broker lag"), "the refusal", interval=0.3)
         status = runbook.shell("kvorumctl status || true")
         assert "Broker 1 is unable" in status, status
         assert inventory(cluster, "count", topic="later") == 100
@@ -150,7 +151,7 @@ def take_over_from_stale_file(bin_dir: Path) -> None:
 
 
 def main() -> None:
-    parser = harness.argument_parser(__doc__)
+    parser = clusters.argument_parser(__doc__)
     parser.add_argument("scenario", choices=("dynamic", "static", "stale"))
     arguments = parser.parse_args()
     if arguments.scenario == "stale":

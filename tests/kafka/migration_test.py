@@ -6,12 +6,12 @@ It runs the commands of docs/kafka/migration.md, and checks their guards. The br
 import signal
 from pathlib import Path
 
-import harness
+import clusters
 import messages
-from harness import Cluster
+from clusters import Cluster
+from installation import NEWEST, sandbox
 from messages import TOPIC, Json
 from placeholder_broker import PlaceholderBroker
-from processes import NEWEST, sandbox
 from runbook import KraftOnMachines, Runbook
 
 
@@ -46,7 +46,7 @@ def check_export_guards(runbook: Runbook) -> None:
     runbook.shell(export + ".")
     assert "cancel-export" in runbook.refusal(export + ".")
     start = "timeout 60 kvorumd run --data-dir $MACHINES/9001/kvorum"
-    listeners = "".join(f" --{kind}-listener={address}" for kind, address in runbook.kvorum.addresses[9001].items())
+    listeners = "".join(f" --{kind}-listener={nodes[9001]}" for kind, nodes in runbook.kvorum.listeners.items())
     assert "was exported to KRaft" in runbook.refusal(start + listeners)
     runbook.shell("kvorumd kafka cancel-export --data-dir $MACHINES/9001/kvorum")
     runbook.shell("ssh 9001 systemctl enable --now kvorum")
@@ -54,7 +54,7 @@ def check_export_guards(runbook: Runbook) -> None:
 
 
 def main() -> None:
-    bin_dir = Path(harness.argument_parser(__doc__).parse_args().target)
+    bin_dir = Path(clusters.argument_parser(__doc__).parse_args().target)
     with sandbox("migration") as box:
         kraft = KraftOnMachines(box, 1, NEWEST, is_static=False)
         cluster, runbook = Cluster(box, kraft), Runbook(kraft, bin_dir)

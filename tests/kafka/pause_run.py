@@ -3,11 +3,11 @@
 import signal
 import time
 
-import harness
+import clusters
 import messages
+from clusters import Cluster
 from controllers import Kvorum
-from harness import Cluster
-from processes import say, wait_for
+from harness import say, wait_for
 
 BROKERS = (1, 2, 3, 4, 5)
 WITNESS = "witness"
@@ -24,18 +24,18 @@ def wait_for_heartbeats(cluster: Cluster) -> None:
     if isinstance(controllers, Kvorum):
         ctl = controllers.ctl
         committed = int(ctl("broker", "list")["header"]["committed"]["offset"])
-        wait_for("a heartbeat from each broker", lambda: all(
-            int(broker["applied_offset"]) >= committed for broker in ctl("broker", "list")["brokers"]), interval=0.5)
+        wait_for(lambda: all(int(broker["applied_offset"]) >= committed for broker in ctl("broker", "list")["brokers"]),
+                 "a heartbeat from each broker", interval=0.5)
         ctl("status", "--wait", "healthy")
     cluster.wait_until_in_sync(WITNESS)
 
 
 def main() -> None:
-    parser = harness.argument_parser(__doc__)
+    parser = clusters.argument_parser(__doc__)
     parser.add_argument("rounds", type=int, nargs="?", default=10, help="how often to pause (10)")
     parser.add_argument("--seconds", type=float, default=15, help="the length of each pause (15)")
     arguments = parser.parse_args()
-    with harness.cluster("pause", arguments.target, min_insync_replicas=1) as cluster:
+    with clusters.cluster("pause", arguments.target, min_insync_replicas=1) as cluster:
         cluster.add_brokers(*BROKERS)
         cluster.admin(messages.create_topics(messages.topic(WITNESS, on=[[broker] for broker in BROKERS])))
         fencings = 0

@@ -5,12 +5,12 @@ With the target "kraft", the same expectations are checked against Kafka's Stand
 """
 import sys
 
-import harness
+import clusters
 import messages
 from controllers import CLUSTER_ID, kafka_uuid
+from harness import say, wait_for
 from messages import BROKER, CLIENT_METRICS, GROUP, SET, TOPIC, acl, acl_filter, error_codes
 from placeholder_broker import PlaceholderBroker
-from processes import say, wait_for
 
 REFUSALS = {29, 30, 31}
 SENDER = {"brokerId": 7, "brokerEpoch": 1}
@@ -122,7 +122,7 @@ class Matrix:
     def create_acls(self, *acls):
         """Also waits until the authorizer has them, which KRaft does after it has answered."""
         self.cluster.ask_controller(("CreateAcls", {"creations": acls}))
-        wait_for("the ACLs", lambda: self.describe_acls(principal=acls[-1]["principal"]))
+        wait_for(lambda: self.describe_acls(principal=acls[-1]["principal"]), "the ACLs")
 
     def describe_acls(self, **fields):
         return sorted((resource["resourceName"], entry["principal"]) for resource in
@@ -204,7 +204,7 @@ class Matrix:
                                                        acl_filter(principal=user), acl_filter(principal="User:x")]}))
         self.expect("deleted ACLs", [sorted(match["resourceName"] for match in result["matchingAcls"])
                                      for result in answer["filterResults"]], [["*"], ["*", "lo", "logs", "tx"], []])
-        wait_for("the ACLs to be deleted", lambda: not self.describe_acls(principal=user))
+        wait_for(lambda: not self.describe_acls(principal=user), "the ACLs to be deleted")
         if not self.is_kraft:
             self.expect("the entry's ACL remains", "app/key" in self.cluster.controllers.ctl_text("acl", "list"), True)
 
@@ -222,13 +222,13 @@ class Matrix:
 
 
 def main():
-    target = harness.argument_parser(__doc__).parse_args().target
+    target = clusters.argument_parser(__doc__).parse_args().target
     failures = []
     for allows_everyone in (False, True):
         def configure(security, setting=allows_everyone):
             security.allows_everyone, security.mapping_rules = setting, "RULE:^CN=(.*),OU=Apps,.*$/app-$1/L,DEFAULT"
-        with harness.cluster("permissions", target, 1, min_insync_replicas=1, security="SSL",
-                             configure=configure) as cluster, PlaceholderBroker(cluster, 3).unfenced():
+        with clusters.cluster("permissions", target, 1, min_insync_replicas=1, security="SSL",
+                              configure=configure) as cluster, PlaceholderBroker(cluster, 3).unfenced():
             matrix = Matrix(cluster, target == "kraft")
             matrix.create_topic("app-kept")
             matrix.doomed_id = matrix.create_topic("app-doomed")

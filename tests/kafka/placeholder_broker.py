@@ -4,9 +4,9 @@ import threading
 from typing import Iterator, Sequence
 
 import messages
+from clusters import Cluster
 from controllers import CLUSTER_ID, kafka_uuid
-from harness import Cluster
-from processes import wait_for
+from harness import wait_for
 
 
 def registration(cluster: Cluster, node: int, log_dirs: Sequence[str] = ()) -> messages.Request:
@@ -41,7 +41,7 @@ class PlaceholderBroker:
         def keep_session() -> None:
             while not done.wait(1):
                 self.report()
-        wait_for(f"broker {self.id} to be unfenced", lambda: not self.report())
+        wait_for(lambda: not self.report(), f"broker {self.id} to be unfenced")
         thread = threading.Thread(target=keep_session)
         thread.start()
         try:
@@ -51,4 +51,4 @@ class PlaceholderBroker:
             thread.join()
 
     def fence(self) -> None:
-        wait_for(f"broker {self.id} to be fenced", lambda: self.report(wantFence=True))
+        wait_for(lambda: self.report(wantFence=True), f"broker {self.id} to be fenced")

@@ -6,7 +6,7 @@ import struct
 import threading
 import time
 
-from processes import Sandbox
+from installation import KafkaSandbox
 
 
 def split(address: str) -> tuple[str, int]:
@@ -17,12 +17,12 @@ def split(address: str) -> tuple[str, int]:
 class Proxy:
     """Its port refuses connections until `start` is called."""
 
-    def __init__(self, box: Sandbox, address: str, target: str) -> None:
+    def __init__(self, box: KafkaSandbox, address: str, target: str) -> None:
         self.address, self._target = address, target
         self.empty_connections = 0  # that the client closed without sending a byte
         self._listener: socket.socket | None = None
         self._clients: set[socket.socket] = set()
-        box.stack.callback(self.stop_listening)
+        box.callback(self.stop_listening)
 
     def start(self) -> None:
         self._listener = socket.create_server(split(self.address))

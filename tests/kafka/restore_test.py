@@ -13,7 +13,8 @@ import sys
 import time
 
 from controllers import kafka_uuid
-from processes import HERE, confluent_kafka, kafka_bin, say, wait_for
+from harness import say, wait_for
+from installation import HERE, confluent_kafka, kafka_bin
 
 sys.path += [str(HERE.parent / "integration"), str(confluent_kafka())]
 import machines  # noqa: E402
@@ -85,7 +86,7 @@ class Site:
                 assert not log, f"{host} exited: {log}"
             status = self.shell.run("kvorumctl status")[0]
             return "data plane healthy" in status and "3 of 3 brokers are active" in status
-        wait_for("three brokers with all replicas in sync", is_healthy, interval=1)
+        wait_for(is_healthy, "three brokers with all replicas in sync", interval=1)
 
     def create(self, topic, *replicas, flags=""):
         self.ctl(f"topic create {topic} --assignment 0:{','.join(map(str, replicas))} {flags}")
@@ -108,7 +109,7 @@ class Site:
             values = []
             if topic in existing:
                 consumer.assign([TopicPartition(topic, 0, OFFSET_BEGINNING)])
-                while not (record := wait_for(f"a record of {topic}", lambda: [consumer.poll(60)])[0]).error():
+                while not (record := wait_for(lambda: [consumer.poll(60)], f"a record of {topic}")[0]).error():
                     values.append(record.value())
                 assert record.error().code() == KafkaError._PARTITION_EOF, record.error()
             if values != expected:
@@ -167,7 +168,7 @@ def restore(site):
     site.create("late", 102, 103)
     site.produce("late")
     site.ctl("partition reassign moved:0=102,103")
-    wait_for("the move to end", lambda: "moved-0" not in site.files("broker-1"))
+    wait_for(lambda: "moved-0" not in site.files("broker-1"), "the move to end")
     site.ctl(f"--wait applied config set --topic kept retention.ms={24 * HOUR_MS}")
     site.produce("untouched", "moved", "late")
     site.produce("kept", age_ms=2 * HOUR_MS)
@@ -186,8 +187,8 @@ def restore(site):
             assert all(text in changes for text in ('"late"', "[102,103]", str(24 * HOUR_MS))), changes
         site.run(RUNBOOK["5"])
         site.wait_until_healthy()
-        wait_for("the old retention to apply", lambda: not any(
-            f"{0:020}.log" in site.files(host, "kept-0") for host in ("broker-1", "broker-3")))
+        wait_for(lambda: not any(f"{0:020}.log" in site.files(host, "kept-0") for host in ("broker-1", "broker-3")),
+                 "the old retention to apply")
         lost = site.losses()
         say(f"records lost after restore {attempt}: {lost}")
         assert lost == {"moved": 200, "late": 200, "kept": 100}, lost
@@ -197,7 +198,7 @@ def restore(site):
 
     site.ctl(f"--wait applied config set --topic kept retention.ms={24 * HOUR_MS}")
     site.create("late", 101, 103)
-    wait_for("the new replicas", lambda: all("late-0" in site.files(host) for host in ("broker-1", "broker-3")))
+    wait_for(lambda: all("late-0" in site.files(host) for host in ("broker-1", "broker-3")), "the new replicas")
     for topic, source in (("moved", "broker-2"), ("late", "broker-2"), ("kept", "broker-3")):
         site.put_back(topic, source)
 
@@ -218,8 +219,8 @@ def recover(site):
     say("broker 3 keeps its old metadata log")
     site.machines.on("broker-3", f"cp -a /var/lib/kafka/copy-1/metadata {DATA}/__cluster_metadata-0")
     site.run(RUNBOOK["5"])
-    wait_for("the controllers to refuse broker 3", lambda: any(
-        "broker 103 fetches from offset" in site.machines.on(host, "cat /run/kvorum.log") for host in CONTROLLERS))
+    wait_for(lambda: any("broker 103 fetches from offset" in site.machines.on(host, "cat /run/kvorum.log")
+                         for host in CONTROLLERS), "the controllers to refuse broker 3")
     assert "late-0" in site.files("broker-3")
     site.machines.on("broker-3", "kill -9 $(cat /run/kafka.pid); until [ -e /run/kafka.code ]; do sleep 0.05; done;"
                                  f"rm -r {DATA}/__cluster_metadata-0; systemctl start kafka")
@@ -228,7 +229,7 @@ def recover(site):
     say(f"records lost after the recovery: {lost}")
     assert lost == {"late": 100}, lost
     site.create("late", 102)
-    wait_for("the new replica", lambda: "late-0" in site.files("broker-2"))
+    wait_for(lambda: "late-0" in site.files("broker-2"), "the new replica")
     site.put_back("late", "broker-3")
 
 

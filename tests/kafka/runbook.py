@@ -14,14 +14,15 @@ from pathlib import Path
 from typing import Any
 
 from controllers import CLUSTER_ID, Kraft, Kvorum, kafka_uuid
-from processes import TOP, Sandbox, kafka_bin, run, say
+from harness import TOP, run, say
+from installation import KafkaSandbox, kafka_bin
 
 SSH = '#!/bin/bash\nexport MACHINE=$1\ncd "$MACHINES/$1" && shift && exec bash -c "$*"\n'
 SYSTEMCTL = ('#!/bin/bash\nexec 3<>"/dev/tcp/127.0.0.1/$SERVICE_PORT"\n'
              'echo "$MACHINE $*" >&3\nread -r code <&3\nexit "$code"\n')
 
 
-def machine(box: Sandbox, node: int) -> Path:
+def machine(box: KafkaSandbox, node: int) -> Path:
     path = box.folder / "machines" / str(node)
     path.mkdir(parents=True, exist_ok=True)
     return path
@@ -30,7 +31,7 @@ def machine(box: Sandbox, node: int) -> Path:
 class KraftOnMachines(Kraft):
     """Rolls segments and writes snapshots often, so that a young cluster has several of each."""
 
-    def __init__(self, box: Sandbox, size: int, version: str, is_static: bool) -> None:
+    def __init__(self, box: KafkaSandbox, size: int, version: str, is_static: bool) -> None:
         super().__init__(box, size)
         self.version, self.is_static = version, is_static
         voters = ",".join(f"{node}@{address}:{kafka_uuid(node)}" for node, address in self.kafka_addresses.items())
@@ -64,10 +65,8 @@ class KvorumOnMachines(Kvorum):
     """Has the ids and the Kafka addresses of a KRaft quorum."""
 
     def __init__(self, kraft: Kraft, bin_dir: Path) -> None:
-        super().__init__(kraft.box, 0, bin_dir)
-        self.kafka_addresses = kraft.kafka_addresses
-        self.addresses = {node: {kind: self.box.free_address() for kind in ("client", "controller", "http")}
-                          for node in self.kafka_addresses}
+        super().__init__(kraft.box, len(kraft.kafka_addresses), bin_dir)
+        self.kafka_addresses.update(kraft.kafka_addresses)
 
     def data_dir(self, node: int) -> Path:
         return machine(self.box, node) / "kvorum"
@@ -96,12 +95,12 @@ class Runbook:
             "SERVICE_PORT": str(self._serve(box)), "HOSTS": " ".join(map(str, kraft.kafka_addresses)),
             "KRAFT_DIR": "kraft", "KRAFT_CONFIG": "controller.properties", "KAFKA_USER": getpass.getuser(),
             "KVORUM_DIR": "kvorum", "MIN_ISR": "2", "FORMAT_FLAG": flag, "EXPORT_FLAG": flag or "--static-quorum",
-            "KVORUM_ENDPOINTS": ",".join(addresses["client"] for addresses in self.kvorum.addresses.values())}
+            "KVORUM_ENDPOINTS": self.kvorum.endpoints}
         if box.security:
             self._environment["KVORUM_TLS_DIRECTORY"] = str(box.security.kvorum_directory(bin_dir, "admin"))
         assert shutil.which("ssh", path=self._environment["PATH"]) == str(tools / "ssh")
 
-    def _serve(self, box: Sandbox) -> int:
+    def _serve(self, box: KafkaSandbox) -> int:
         """Starts the service manager that `systemctl` calls, and returns its port."""
         def handle(connection: Any, *_: object) -> None:
             node, verb, _now, service = connection.makefile().readline().split()
@@ -116,9 +115,9 @@ class Runbook:
             except (AssertionError, KeyError):
                 traceback.print_exc()
                 connection.sendall(b"1\n")
-        server = box.stack.enter_context(socketserver.ThreadingTCPServer(("127.0.0.1", 0), handle))  # type: ignore
+        server = box.enter_context(socketserver.ThreadingTCPServer(("127.0.0.1", 0), handle))  # type: ignore
         threading.Thread(target=server.serve_forever, daemon=True).start()
-        box.stack.callback(server.shutdown)
+        box.callback(server.shutdown)
         return int(server.server_address[1])
 
     def shell(self, script: str) -> str:

@@ -1,7 +1,7 @@
 """The certificates, passwords and settings of a secured cluster."""
 from pathlib import Path
 
-from processes import run
+from harness import run
 
 MECHANISMS = ("SSL", "PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512")
 SCRAM = ("SCRAM-SHA-256", "SCRAM-SHA-512")

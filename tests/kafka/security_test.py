@@ -1,10 +1,11 @@
 #!/usr/bin/env python3
 """Runs one broker for each way to authenticate to the controllers, and manages users and ACLs with Kafka's tools."""
-import harness
+import clusters
 import messages
 from controllers import FIRST_ID
+from harness import run, say, wait_for
+from installation import kafka_bin
 from messages import error_codes
-from processes import kafka_bin, run, say, wait_for
 from security import password_of
 
 TOPIC_AUTHORIZATION_FAILED, SASL_AUTHENTICATION_FAILED = 29, 58
@@ -43,8 +44,8 @@ def check_direct_clients(cluster):
 
 
 def main():
-    target = harness.argument_parser(__doc__).parse_args().target
-    with harness.cluster("security", target, 1, flags=FLAGS, security="SCRAM-SHA-512") as cluster:
+    target = clusters.argument_parser(__doc__).parse_args().target
+    with clusters.cluster("security", target, 1, flags=FLAGS, security="SCRAM-SHA-512") as cluster:
         start_brokers(cluster)
         security, broker = cluster.box.security, cluster.brokers[3]
         admin = cluster.box.write_properties("admin", security.client())
@@ -76,7 +77,7 @@ def main():
                 "--resource-pattern-type", "prefixed")
         tool("kafka-acls", "--add", *rule)
         assert not errors(requests[0])
-        wait_for("alice to see her topic", lambda: not errors(requests[1]))
+        wait_for(lambda: not errors(requests[1]), "alice to see her topic")
         for request in (create("other"), messages.metadata("payroll"), messages.delete_topics("orders")):
             assert errors(request) == {TOPIC_AUTHORIZATION_FAILED}, request
         assert "User:alice" in cluster.controllers.ctl_text("history", "topic", "orders")
@@ -85,8 +86,8 @@ def main():
         say("an ACL created with kafka-acls is enforced until it is removed")
 
         find = ("FindCoordinator", {"keyType": 0, "coordinatorKeys": ["group"]})
-        wait_for("broker 3 to create __consumer_offsets",
-                 lambda: not error_codes(cluster.driver.wire(broker.address, *find)))
+        wait_for(lambda: not error_codes(cluster.driver.wire(broker.address, *find)),
+                 "broker 3 to create __consumer_offsets")
         assert "User:broker-3" in cluster.controllers.ctl_text("history", "topic", "__consumer_offsets")
         check_blocked_broker_survives(cluster)
         check_direct_clients(cluster)

@@ -1,7 +1,7 @@
 """Runs the producer and the transactional copier of java/Traffic.java against a cluster."""
 import messages
-from harness import Cluster
-from processes import say, wait_for
+from clusters import Cluster
+from harness import say, wait_for
 
 SOURCE, COPY = "source", "copy"
 PARTITIONS = 3
@@ -20,8 +20,8 @@ class Traffic:
         """Waits until more records are acknowledged and more are copied."""
         before = self._cluster.driver.execute("traffic_progress")
         for count in ("acknowledged", "copied"):
-            wait_for(f"more {count} records", lambda: self._cluster.driver.execute("traffic_progress")[count]
-                     > before[count], timeout=180)
+            wait_for(lambda: self._cluster.driver.execute("traffic_progress")[count] > before[count],
+                     f"more {count} records", timeout=180)
 
     def finish(self) -> None:
         """Checks that every acknowledged record is in both topics exactly once."""

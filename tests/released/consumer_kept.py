@@ -12,7 +12,7 @@ from programs import Controller, released_data
 
 def main(bin_dir: str, released_dir: str, *command: str) -> int:
     with released_data(Path(released_dir)) as data, Controller(Path(bin_dir), data) as controller:
-        return subprocess.run([*command, controller.endpoint], timeout=100, check=False).returncode
+        return subprocess.run([*command, controller.endpoints], timeout=100, check=False).returncode
 
 
 if __name__ == "__main__":

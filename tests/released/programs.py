@@ -7,6 +7,8 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import Iterator
 
+from harness import Controllers, Sandbox
+
 PROGRAMS = ("kvorumd", "kvorumctl", "demo_broker")
 
 
@@ -39,39 +41,29 @@ def released_data(released: Path) -> Iterator[Path]:
         yield data
 
 
-class Controller:
-    """Runs a single controller on `data_dir` and free loopback ports, inside a `with` block.
+class Controller(Sandbox, Controllers):
+    """Runs a single controller on `data_dir` inside a `with` block.
 
     If the directory is empty, the controller waits to be bootstrapped.
     """
 
-    def __init__(self, bin_dir: Path, data_dir: Path) -> None:
-        self._ctl = str(bin_dir / "kvorumctl")
-        self._log = tempfile.TemporaryFile("w+")
-        self._process = subprocess.Popen(
-            [str(bin_dir / "kvorumd"), "run", "--data-dir", str(data_dir), "--client-listener", "127.0.0.1:0",
-             "--controller-listener", "127.0.0.1:0", "--http-listener", "off",
-             # The brokers in the data are not running, and fencing them would change the answers.
-             "--broker-session-timeout-ms", "600000",
-             *([] if data_dir.exists() else ["--node-id", "1"])],
-            stdout=subprocess.PIPE, stderr=self._log, text=True)
-        self.endpoint = self._await_ready()
+    def __init__(self, bin_dir: Path, data_dir: Path, has_kafka_listener: bool = False) -> None:
+        identity = data_dir / "meta.properties"
+        self._node = int(re.findall(r"node\.id=(\d+)", identity.read_text())[0]) if identity.exists() else 1
+        self._data_dir = data_dir
+        Sandbox.__init__(self)
+        # The brokers in the data are not running, and fencing them would change the answers.
+        Controllers.__init__(self, self, bin_dir, [self._node], ["--broker-session-timeout-ms=600000"])
+        if has_kafka_listener:
+            self.listeners["kafka"] = {}
 
-    def _await_ready(self) -> str:
-        assert self._process.stdout is not None
-        for line in self._process.stdout:
-            if ready := re.search(r"kvorumd (?:ready|waiting).* clients=(\S+)", line):
-                return ready.group(1)
-        self._log.seek(0)
-        raise RuntimeError(f"kvorumd did not start: {self._log.read()[-1000:]}")
+    def data_dir(self, node: int) -> Path:
+        return self._data_dir
 
     def __enter__(self) -> "Controller":
+        self.start(self._node)
+        self.callback(self.nodes[self._node].stop)
         return self
 
-    def __exit__(self, *_: object) -> None:
-        self._process.terminate()
-        self._process.communicate(timeout=30)
-
     def ask(self, question: str) -> subprocess.CompletedProcess[str]:
-        return subprocess.run([self._ctl, "--endpoints", self.endpoint, "-o", "json", *question.split()],
-                              capture_output=True, text=True, check=False)
+        return self.try_ctl("-o", "json", *question.split())

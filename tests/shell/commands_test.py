@@ -8,7 +8,7 @@ import unittest
 from pathlib import Path
 
 import yaml
-from quorum import eventually
+from harness import wait_for
 from shell_case import ShellCase
 
 
@@ -18,7 +18,7 @@ class CommandsTest(ShellCase):
         super().setUpClass()
         for broker, rack in enumerate("abab", 1):
             cls.quorum.spawn("demo_broker", "--id", str(broker), "--rack", rack, "--print-updates", "0")
-        eventually(lambda: sum(not b["fenced"] for b in cls.quorum.ctl("broker", "list")["brokers"]) == 4)
+        wait_for(lambda: sum(not b["fenced"] for b in cls.quorum.ctl("broker", "list")["brokers"]) == 4)
 
     def test_a_script_can_run_twice(self):
         for size in (1, 2):
@@ -97,7 +97,7 @@ class CommandsTest(ShellCase):
     def test_a_filtered_watch_from_now_shows_nothing_older(self):
         self.ctl("entry put now/old 1")
         watch = self.quorum.spawn("kvorumctl", "watch", "--from", "now", "--prefix", "now/", "--count", "1")
-        eventually(lambda: self.ctl("entry put now/new 1") and watch.lines)
+        wait_for(lambda: self.ctl("entry put now/new 1") and watch.lines)
         self.assertIn("now/new", watch.lines[0])
 
     def test_a_proposal_is_explained_and_can_be_carried_out(self):
@@ -129,7 +129,7 @@ class ThreeControllersTest(ShellCase):
         self.assertEqual([load["clients"] for load in report["loads"]], [1, 4, 4])
         self.assertEqual(self.ask("entry namespaces")["namespaces"], [])
         bench = self.quorum.spawn("kvorumctl", "bench", "--for", "5min")
-        eventually(lambda: self.ask("entry namespaces")["namespaces"])
+        wait_for(lambda: self.ask("entry namespaces")["namespaces"])
         bench.popen.terminate()
         self.assertEqual(bench.wait(), 1)
         self.assertEqual(self.ask("entry namespaces")["namespaces"], [])

@@ -9,7 +9,7 @@ import subprocess
 import unittest
 from pathlib import Path
 
-from quorum import eventually
+from harness import wait_for
 from shell_case import ShellCase
 
 ODD_KEY = "odd $(touch ran) 'k\" *ü"
@@ -45,7 +45,7 @@ class CompletionTest(ShellCase):
         super().setUpClass()
         ctl = cls.quorum.ctl
         cls.quorum.spawn("demo_broker", "--id", "17")
-        eventually(lambda: any(not broker["fenced"] for broker in ctl("broker", "list")["brokers"]))
+        wait_for(lambda: any(not broker["fenced"] for broker in ctl("broker", "list")["brokers"]))
         ctl("topic", "create", "orders")
         ctl("context", "set", "staging")
         for words in (["host:9092"], [ODD_KEY], ["elsewhere", "--namespace", "other"]):

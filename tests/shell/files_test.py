@@ -13,7 +13,7 @@ import unittest
 import zipfile
 from pathlib import Path
 
-from quorum import Quorum
+from harness import Quorum
 from shell_case import BIN, ShellCase
 
 WRITERS = ("backup save", "bundle")
@@ -114,9 +114,7 @@ class FilesTest(ShellCase):
         self.sh("gzip -k good.backup")
         for line in ("gzip -dc good.backup.gz | kvorumctl {} -", "kvorumctl {} <(cat good.backup)"):
             with Quorum(BIN, 3) as other:
-                for process in other.nodes.values():
-                    process.kill()
-                self.sh(f"rm -r {other.folder}/1-*")
+                other.wipe()
                 for node in other.addresses:
                     other.start(node)
                 self.sh(line.format(f"--endpoints {other.endpoints} cluster init --from-backup"))

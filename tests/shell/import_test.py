@@ -8,7 +8,7 @@ import unittest
 from base64 import b64decode, b64encode
 from pathlib import Path
 
-from quorum import eventually
+from harness import wait_for
 from shell_case import ShellCase
 
 ZOOKEEPER_JAR = Path("/usr/share/java/zookeeper.jar")
@@ -28,7 +28,7 @@ class ImportTest(ShellCase):
     def start_etcd(self):
         if not shutil.which("etcd"):
             self.skipTest("no etcd")
-        client, peer = (f"http://{self.quorum._free_address()}" for _ in range(2))
+        client, peer = (f"http://{self.quorum.free_address()}" for _ in range(2))
         etcd = self.quorum.spawn("etcd", "--data-dir", self.id(), "--listen-client-urls", client,
                                  "--advertise-client-urls", client, "--listen-peer-urls", peer,
                                  "--initial-advertise-peer-urls", peer, "--initial-cluster", f"default={peer}")
@@ -62,11 +62,11 @@ class ImportTest(ShellCase):
                "--follow", "etcdctl watch --prefix /a/"]
         self.sh(f"etcdctl put /a/1 1; {dump}; etcdctl put /a/between 1")
         follower = self.quorum.spawn(*run)
-        eventually(lambda: "between" in self.entries("f"), follower)
+        wait_for(lambda: "between" in self.entries("f"), follower)
         self.quorum.nodes[1].kill()
         self.sh("etcdctl txn", stdin="\nput /a/2 2\ndel /a/1\n\n\n")
         self.quorum.start(1)
-        eventually(lambda: self.entries("f") == {"between": b"1", "2": b"2"}, follower)
+        wait_for(lambda: self.entries("f") == {"between": b"1", "2": b"2"}, follower)
         self.assertEqual(self.ask("history --kind entry --limit 1")["commits"][0]["change_count"], 2)
         follower.popen.terminate()
         self.assertEqual(follower.wait(), 0)
@@ -124,7 +124,7 @@ class ImportTest(ShellCase):
                     etcdctl get --prefix /r/ --rev {revision} -w json > dump""")
         idle = self.quorum.spawn("kvorumctl", "entry", "import", "dump", "--namespace=idle",
                                  "--follow", "etcdctl watch --prefix /r/")
-        eventually(lambda: self.entries("idle") == {"/r/changed": b"new"}, idle)
+        wait_for(lambda: self.entries("idle") == {"/r/changed": b"new"}, idle)
         self.sh("etcdctl put /r/done 1")
         self.switch("r")
         self.assertEqual(self.entries("r"), {"changed": b"new", "done": b"1"})
@@ -149,10 +149,10 @@ class ImportTest(ShellCase):
         Path("many").write_text(made_up_dump(pairs.items()))
         # A broker that applies nothing blocks the import after its first commit.
         broker = self.quorum.spawn("demo_broker", "--id", "1", "--print-updates", "0")
-        eventually(lambda: any(not b["fenced"] for b in self.ask("broker list")["brokers"]))
+        wait_for(lambda: any(not b["fenced"] for b in self.ask("broker list")["brokers"]))
         self.sh(f"kill -STOP {broker.popen.pid}")
         first = self.quorum.spawn("kvorumctl", "entry", "import", "many", "--namespace=m", "--wait=applied")
-        eventually(lambda: self.ask("entry list --namespace m --limit 1 --keys-only")["entries"], first)
+        wait_for(lambda: self.ask("entry list --namespace m --limit 1 --keys-only")["entries"], first)
         first.kill()
         broker.kill()
         second = self.ask("entry import many --namespace m")
@@ -182,12 +182,12 @@ class ImportTest(ShellCase):
         config.write_text(f"dataDir={config.parent}/zoo\nclientPort={port}\nclientPortAddress=127.0.0.1\n"
                           "admin.enableServer=false\n")
         server = self.quorum.spawn(*f"{ZOOKEEPER}.server.ZooKeeperServerMain".split(), config)
-        eventually(serves, server)
+        wait_for(serves, server)
         return server
 
     @unittest.skipUnless(ZOOKEEPER_JAR.exists(), "no ZooKeeper")
     def test_a_snapshot_of_zookeeper_is_copied(self):
-        port = int(self.quorum._free_address().split(":")[1])
+        port = int(self.quorum.free_address().split(":")[1])
         server = self.start_zookeeper(port)
         self.sh(f"{ZOOKEEPER}.ZooKeeperMain -server 127.0.0.1:{port}", stdin='create /app\ncreate /app/ü "a = b"\n'
                 "create -e /app/ephemeral 1\ncreate -c /box 2\ncreate /zookeepers 3\n")

@@ -5,7 +5,7 @@ import sys
 import unittest
 from pathlib import Path
 
-from quorum import TOP, eventually
+from harness import TOP, wait_for
 from shell_case import ShellCase
 
 sys.path.insert(0, str(TOP / "client/python"))
@@ -22,7 +22,7 @@ class BrokersCase(ShellCase):
         super().setUpClass()
         cls.brokers = {broker: cls.quorum.spawn("demo_broker", "--id", str(broker), "--print-updates", "0")
                        for broker in (1, 2, 3)}
-        eventually(lambda: sum(not b["fenced"] for b in cls.quorum.ctl("broker", "list")["brokers"]) == 3)
+        wait_for(lambda: sum(not b["fenced"] for b in cls.quorum.ctl("broker", "list")["brokers"]) == 3)
 
     def partitions(self, topic, field):
         return [partition[field] for partition in self.ask(f"topic describe {topic}")["partitions"]]

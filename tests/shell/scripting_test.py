@@ -8,7 +8,7 @@ import subprocess
 import unittest
 from pathlib import Path
 
-from quorum import eventually
+from harness import wait_for
 from shell_case import BIN, ShellCase
 
 
@@ -26,7 +26,7 @@ class ScriptingTest(ShellCase):
             script = subprocess.Popen(["bash", "-c", f"kvorumctl {command}; touch continued"],
                                       start_new_session=True, preexec_fn=default_interrupt)
             self.addCleanup(script.kill)
-            eventually(is_ready)
+            wait_for(is_ready)
             os.killpg(script.pid, signal.SIGINT)
             self.assertEqual(script.wait(40), -signal.SIGINT, command)
         self.ctl("lock free --try -- true")
@@ -38,14 +38,14 @@ class ScriptingTest(ShellCase):
             default_interrupt()
             os.execvp("bash", ["bash", "-c", "kvorumctl lock tty -- sh -c 'read x; touch c; exec sleep 99'; true"])
         os.write(terminal, b"line\n")
-        eventually(Path("c").exists)
+        wait_for(Path("c").exists)
         os.write(terminal, b"\x03")
         self.assertEqual(os.waitstatus_to_exitcode(os.waitpid(pid, 0)[1]), -signal.SIGINT)
         os.close(terminal)
 
     def test_a_command_under_a_lock_uses_the_same_cluster(self):
         self.ctl(f"context set here --endpoints {self.quorum.endpoints}")
-        elsewhere = f"KVORUM_ENDPOINTS={self.quorum._free_address()} KVORUM_TIMEOUT=5s"
+        elsewhere = f"KVORUM_ENDPOINTS={self.quorum.free_address()} KVORUM_TIMEOUT=5s"
         for flag in ("--context here", f"--endpoints {self.quorum.endpoints}"):
             self.sh(f"{elsewhere} kvorumctl {flag} lock inner -- kvorumctl entry get inner")
 
@@ -66,16 +66,17 @@ class ScriptingTest(ShellCase):
         self.assertNotIn("hint:", self.ctl("feature upgrade metadata.version=99", 4))
         level = self.ask("feature list")["features"][0]["finalized_level"]
         self.assertIn("already at that level", self.ctl(f"feature upgrade metadata.version={level}"))
-        self.assertIn("not a client listener", self.ctl(f"status --endpoints {self.quorum._peer_addresses[1]}", 5))
+        peer_address = self.quorum.listeners["controller"][1]
+        self.assertIn("not a client listener", self.ctl(f"status --endpoints {peer_address}", 5))
 
     def start_empty(self, name, address, *flags):
         return self.quorum.spawn(BIN / "kvorumd", "run", "--node-id", "1", "--data-dir", name, "--client-listener",
-                                 address, "--controller-listener", self.quorum._free_address(),
+                                 address, "--controller-listener", self.quorum.free_address(),
                                  "--http-listener", "off", *flags)
 
     def test_a_restore_waits_for_its_controllers(self):
         self.ctl("backup save saved")
-        address = self.quorum._free_address()
+        address = self.quorum.free_address()
         restore = self.quorum.spawn("kvorumctl", "cluster", "init", "--if-needed", "--from-backup", "saved",
                                     "--endpoints", address)
         self.ctl(f"cluster init --from-backup saved --endpoints {address}", 5)  # by now, the first has tried too
@@ -83,7 +84,7 @@ class ScriptingTest(ShellCase):
         self.assertEqual(restore.wait(), 0, restore)
 
     def test_the_log_can_be_json(self):
-        address = self.quorum._free_address()
+        address = self.quorum.free_address()
         node = self.start_empty("json", address, "--log-format", "json")
         self.ctl(f"cluster init --if-needed --endpoints {address}")
         node.popen.terminate()

@@ -6,7 +6,7 @@ import unittest
 from pathlib import Path
 from typing import Any
 
-from quorum import Quorum
+from harness import Quorum
 
 BIN = Path(os.environ["BIN_DIR"]).resolve()
 

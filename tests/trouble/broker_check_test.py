@@ -13,7 +13,7 @@ import unittest
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from dev_cluster import dev_cluster
+from harness import dev_cluster
 
 HERE = Path(__file__).resolve().parent
 PROTOS = HERE.parents[1] / "protos"

@@ -6,11 +6,10 @@ import queue
 import socket
 import subprocess
 import tempfile
-import time
 import unittest
 
 import grpc
-from dev_cluster import FREE_PORTS, dev_cluster, run
+from harness import FREE_PORTS, dev_cluster, try_run, wait_for
 
 KINDS = {"leader-moves", "leader-down", "slow-node", "node-behind", "lost-answers", "cut-commit", "cut-snapshot",
          "reset", "new-generation", "go-away", "silence", "unregister"}
@@ -22,13 +21,6 @@ def only(*kinds):
 
 def channel_to(endpoint):
     return grpc.insecure_channel(endpoint, [("grpc.enable_http_proxy", 0)])
-
-
-def await_that(condition):
-    end = time.monotonic() + 60
-    while not condition():
-        assert time.monotonic() < end, "not within a minute"
-        time.sleep(0.1)
 
 
 def verdicts(cluster):
@@ -56,7 +48,7 @@ class DevClusterTest(unittest.TestCase):
                 self.assertEqual(len(json.loads(cluster.ctl("-o", "json", "quorum", "describe").stdout)["voters"]), 3)
                 self.expect(cluster.ctl("broker", "check", "--id=7"), 4, "--trouble")
             for count in "15":
-                self.expect(run("kvorumd", "dev", *FREE_PORTS, "--controllers", count, "--data-dir", data), 1,
+                self.expect(try_run("kvorumd", "dev", *FREE_PORTS, "--controllers", count, "--data-dir", data), 1,
                             "was created for --controllers 3")
             with dev_cluster("--trouble=1", "--data-dir", data) as cluster:
                 self.expect(cluster.ctl("entry", "get", "greeting"), 0, "hello")
@@ -72,13 +64,13 @@ class DevClusterTest(unittest.TestCase):
                             "dev --controllers 3 --tls-directory none": "TLS is not supported",
                             "dev --controllers 3 --client-advertised localhost:65530": "too few ports"}.items():
             with self.subTest(words):
-                self.expect(run("kvorumd", *words.split(), *FREE_PORTS), 1, text)
+                self.expect(try_run("kvorumd", *words.split(), *FREE_PORTS), 1, text)
 
     def test_names_a_port_that_is_taken(self):
         with socket.create_server(("127.0.0.1", 0)) as taken:
             address = f"127.0.0.1:{taken.getsockname()[1]}"
             for flag in "--controllers=3", "--trouble=1":
-                self.expect(run("kvorumd", "dev", flag, "--client-listener", address, *FREE_PORTS[1:]), 73, address)
+                self.expect(try_run("kvorumd", "dev", flag, "--client-listener", address, *FREE_PORTS[1:]), 73, address)
 
     def test_a_node_that_is_behind_lacks_what_was_committed(self):
         def stands_still():
@@ -91,7 +83,7 @@ class DevClusterTest(unittest.TestCase):
                 return step.encode() not in channel.unary_unary("/kvorum.v1.EntryService/List")(local_read, 30)
 
         with dev_cluster(*only("node-behind")) as cluster:
-            await_that(stands_still)
+            wait_for(stands_still)
 
     def test_passes_on_services_that_it_does_not_know(self):
         with dev_cluster(*only("slow-node")) as cluster, channel_to(cluster.endpoints.split(",")[0]) as channel:
@@ -129,7 +121,7 @@ class DevClusterTest(unittest.TestCase):
 
             broker = self.start_broker(cluster)
             self.assertEqual(first_steps(), steps)
-            await_that(lambda: "stop the broker" in cluster.ctl("broker", "check", "--id=7").stderr)
+            wait_for(lambda: "stop the broker" in cluster.ctl("broker", "check", "--id=7").stderr)
             broker.terminate()
             self.expect(cluster.ctl("broker", "check", "--id=7", "--for=1m"), 0, "0 failed")
             self.assertEqual(verdicts(cluster)["reset"], "NOT_EXERCISED")

@@ -15,7 +15,7 @@ sys.path.append(str(Path(__file__).resolve().parents[2] / "kafka"))
 import report  # noqa: E402
 import simulated_brokers  # noqa: E402
 import stock_brokers  # noqa: E402
-from processes import NEWEST  # noqa: E402
+from installation import NEWEST  # noqa: E402
 from testbed import testbed  # noqa: E402
 
 ROWS = (*stock_brokers.ROWS, *simulated_brokers.ROWS)

@@ -6,10 +6,11 @@ import time
 from pathlib import Path
 from typing import Any, Iterator
 
+from clusters import RELEASE, Cluster
 from controllers import Kraft, Kvorum
 from driver import Driver
-from harness import RELEASE, Cluster
-from processes import Sandbox, sandbox, say, wait_for
+from harness import say, wait_for
+from installation import KafkaSandbox, sandbox
 from report import SYSTEMS, Results
 
 CONTROLLERS = 3
@@ -26,7 +27,7 @@ KRAFT_JVM = ("KAFKA_HEAP_OPTS=-Xmx1G -Xms1G",
 class Testbed:
     """One running quorum, the JVM that generates its load, and the place for its samples."""
 
-    def __init__(self, box: Sandbox, system: str, options: argparse.Namespace, results: Results) -> None:
+    def __init__(self, box: KafkaSandbox, system: str, options: argparse.Namespace, results: Results) -> None:
         self.options, self._system, self._results = options, system, results
         self.controllers = (Kraft(box, CONTROLLERS, dict(options.kraft_property), KRAFT_JVM) if system == "kraft"
                             else Kvorum(box, CONTROLLERS, options.bin_dir, options.kvorumd_flag))
@@ -67,8 +68,8 @@ class Testbed:
     def settle(self) -> None:
         """Waits until all controllers and stock brokers have the whole log, and then for SETTLE_S."""
         end = self.cluster.quorum()["highWatermark"]
-        wait_for("all controllers to catch up", lambda: all(
-            voter["logEndOffset"] >= end for voter in self.cluster.quorum()["currentVoters"]), timeout=300)
+        wait_for(lambda: all(voter["logEndOffset"] >= end for voter in self.cluster.quorum()["currentVoters"]),
+                 "all controllers to catch up", timeout=300)
         self.cluster.sync()
         time.sleep(SETTLE_S)
 

@@ -7,7 +7,8 @@ from pathlib import Path
 
 HERE = Path(__file__).resolve().parent
 sys.path.append(str(HERE.parent))
-from processes import NEWEST, VERSIONS, built_once, digest, kafka_bin, run, say  # noqa: E402
+from harness import run, say  # noqa: E402
+from installation import NEWEST, VERSIONS, built_once, digest, kafka_bin  # noqa: E402
 
 CHECKS = ["Messages", "Histories", "Configs"]
 

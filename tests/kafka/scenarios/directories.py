@@ -2,10 +2,10 @@
 from typing import Iterator, Sequence
 
 from controllers import kafka_uuid
+from installation import NEWEST, VERSIONS
 from messages import (BROKER, DELETE, SAFE_DOWNGRADE, SET, UNSAFE_DOWNGRADE, UPGRADE, Json, Request, alter_configs,
                       create_topics, metadata, reassign, topic, update_features)
 from placeholder_broker import PlaceholderBroker
-from processes import NEWEST, VERSIONS
 from scenarios.cluster import METADATA, see_features
 from scenarios.steps import BROKER_ONLY, CONTROLLER_ONLY, Scenario, Session, given, given_topic, see_configs
 

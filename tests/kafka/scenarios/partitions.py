@@ -1,10 +1,10 @@
 """Leader elections and reassignments."""
 from typing import Iterator, Sequence
 
+from harness import wait_for
 from messages import (PREFERRED, UNCLEAN, Json, create_partitions, create_topics, delete_topics, elect_leaders,
                       list_reassignments, reassign, topic, unregister_broker)
 from placeholder_broker import PlaceholderBroker
-from processes import wait_for
 from scenarios.steps import Scenario, Session, Step, call, given, given_topic, see_topic
 
 PLACEMENT = see_topic(placement=True)
@@ -27,7 +27,7 @@ def see_moves(session: Session) -> None:
 
 
 def wait_for_move(session: Session) -> None:
-    wait_for("the move", lambda: not session.ask_controller(list_reassignments([("$", [0])])).get("topics"), 30)
+    wait_for(lambda: not session.ask_controller(list_reassignments([("$", [0])])).get("topics"), "the move", 30)
 
 
 def leaderless(session: Session) -> None:

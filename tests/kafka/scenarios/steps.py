@@ -5,7 +5,7 @@ import zlib
 from typing import Callable, Iterator, Sequence
 
 import messages
-from harness import Cluster
+from clusters import Cluster
 from messages import Json, Request, error_codes
 
 BROKER_ONLY, CONTROLLER_ONLY = ("broker",), ("controller",)

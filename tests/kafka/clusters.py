@@ -8,10 +8,11 @@ from pathlib import Path
 from typing import Any, Callable, Iterator, Sequence
 
 import messages
-from controllers import CLUSTER_ID, Controllers, Kraft, Kvorum, kafka_uuid
+from controllers import CLUSTER_ID, KafkaQuorum, Kraft, Kvorum, kafka_uuid
 from driver import Driver
+from harness import say, wait_for
+from installation import VERSIONS, KafkaSandbox, sandbox
 from messages import Json, Request, error_codes
-from processes import VERSIONS, Sandbox, say, sandbox, wait_for
 from security import Security
 
 # The newest release that Kvorum and all brokers of this run support.
@@ -50,7 +51,7 @@ class Broker:
             assert self.process.popen.poll() is None, f"broker {self.id} exited:\n{self.process}"
             answer = self._cluster.driver.wire(self.address, *messages.describe_cluster())
             return any(broker["brokerId"] == self.id for broker in answer.get("brokers", ()))
-        wait_for(f"broker {self.id} to serve", serves, timeout=240, interval=0.2)
+        wait_for(serves, f"broker {self.id} to serve", timeout=240, interval=0.2)
 
     def metric(self, name: str) -> int:
         assert self.process.popen.poll() is None, f"broker {self.id} exited:\n{self.process}"
@@ -70,7 +71,7 @@ class Broker:
 
 
 class Cluster:
-    def __init__(self, box: Sandbox, controllers: Controllers) -> None:
+    def __init__(self, box: KafkaSandbox, controllers: KafkaQuorum) -> None:
         self.box, self.controllers = box, controllers
         self.driver = Driver(box)
         self.brokers: dict[int, Broker] = {}
@@ -100,7 +101,7 @@ class Cluster:
             answer = self.driver.wire(next(addresses), *messages.describe_quorum())
             partition = None if error_codes(answer) else answer["topics"][0]["partitions"][0]
             return partition if partition and partition["highWatermark"] > 0 else None
-        return wait_for("an active controller", ask, interval=0.05)
+        return wait_for(ask, "an active controller", interval=0.05)
 
     def leader(self) -> int:
         return int(self.quorum()["leaderId"])
@@ -121,8 +122,8 @@ class Cluster:
         """Waits until all running brokers have applied everything that is committed now."""
         last = self.quorum()["highWatermark"] - 1
         for broker in self.running_brokers():
-            wait_for(f"broker {broker.id} to apply offset {last}",
-                     lambda: broker.metric("last-applied-record-offset") >= last, interval=0.005)
+            wait_for(lambda: broker.metric("last-applied-record-offset") >= last,
+                     f"broker {broker.id} to apply offset {last}", interval=0.005)
 
     def partitions(self, topic: str) -> list[Json]:
         """Returns a broker's current view of a topic, or an empty list if the topic does not exist."""
@@ -132,9 +133,9 @@ class Cluster:
 
     def wait_until_in_sync(self, *topics: str) -> None:
         for topic in topics:
-            wait_for(f"all replicas of {topic} to be in sync", lambda: all(
-                set(partition["isrNodes"]) == set(partition["replicaNodes"]) for partition in self.partitions(topic)),
-                timeout=180, interval=0.3)
+            wait_for(lambda: all(set(partition["isrNodes"]) == set(partition["replicaNodes"])
+                                 for partition in self.partitions(topic)),
+                     f"all replicas of {topic} to be in sync", timeout=180, interval=0.3)
 
 
 @contextlib.contextmanager

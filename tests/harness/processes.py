@@ -1,0 +1,68 @@
+"""Runs commands and background processes."""
+import re
+import subprocess
+import threading
+from pathlib import Path
+from typing import Any
+
+from .waiting import wait_for
+
+COMMAND_TIMEOUT_S = 600
+
+
+def try_run(*command: str | Path, **options: Any) -> "subprocess.CompletedProcess[str]":
+    """Runs a command that is allowed to fail."""
+    return subprocess.run(command, capture_output=True, text=True, timeout=COMMAND_TIMEOUT_S, check=False, **options)
+
+
+def run(*command: str | Path, **options: Any) -> str:
+    """Runs a command that must succeed, and returns its stdout."""
+    done = try_run(*command, **options)
+    assert done.returncode == 0, f"{command} exited with {done.returncode}:\n{done.stdout}{done.stderr}"
+    return done.stdout
+
+
+class Process:
+    """A child process whose stdout and stderr lines are recorded."""
+
+    def __init__(self, *command: str | Path, **options: Any) -> None:
+        self.popen = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE,
+                                      stderr=subprocess.STDOUT, text=True, errors="replace", **options)
+        self.lines: list[str] = []
+        self._reader = threading.Thread(target=self._read, daemon=True)
+        self._reader.start()
+
+    def _read(self) -> None:
+        for line in self.popen.stdout or ():
+            self.lines.append(line)
+
+    def __str__(self) -> str:
+        return "".join(self.lines[-30:])
+
+    def find(self, pattern: str) -> list[Any]:
+        return re.findall(pattern, "".join(self.lines), re.MULTILINE)
+
+    def expect(self, pattern: str, count: int = 1, timeout: float = 120) -> Any:
+        """Waits for the `count`th match, and returns it."""
+        wait_for(lambda: len(self.find(pattern)) >= count or not self._reader.is_alive(), self, timeout, 0.02)
+        assert len(self.find(pattern)) >= count, f"ended without {pattern!r}:\n{self}"
+        return self.find(pattern)[count - 1]
+
+    def is_running(self) -> bool:
+        return self.popen.poll() is None
+
+    def wait(self, timeout: float = 120) -> int:
+        """Waits for the end of the process and of its output, and returns the exit code."""
+        self._reader.join(timeout)
+        assert not self._reader.is_alive(), f"still running after {timeout} s:\n{self}"
+        return self.popen.wait()
+
+    def stop(self) -> int:
+        """Shuts the process down gracefully, and returns the exit code."""
+        self.popen.terminate()
+        return self.wait()
+
+    def kill(self) -> None:
+        with self.popen:
+            self.popen.kill()
+            self.wait()
