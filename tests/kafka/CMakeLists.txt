@@ -37,4 +37,7 @@ foreach(scenario dynamic static stale)
   set_tests_properties(kafka_migration_run_${scenario} PROPERTIES LABELS slow TIMEOUT 900 PROCESSORS 2)
 endforeach()
 
+add_test(NAME kafka_reference_test COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/reference_test.py)
+set_tests_properties(kafka_reference_test PROPERTIES LABELS unit)
+
 add_subdirectory(codec)

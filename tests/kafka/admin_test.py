@@ -2,7 +2,7 @@
 """Runs the same Admin scenarios on KRaft and on Kvorum, and compares results and error codes.
 
 Every difference must be listed in differences.toml, and every entry there must still be a difference.
-KRaft's results are cached in build/kafka/admin until a scenario or the harness changes.
+KRaft's results are cached in ~/.cache/kvorum/kraft until a scenario or the harness changes.
 With the target "kraft", a second KRaft run is compared with the first, which finds unstable scenarios.
 """
 import json
@@ -12,19 +12,22 @@ import tomllib
 
 import clusters
 from harness import say
-from installation import HERE, NEWEST, VERSIONS, built_once, digest
+from installation import HERE, NEWEST, VERSIONS, digest
 from messages import error_codes
 from placeholder_broker import PlaceholderBroker
+from reference import Reference
 from scenarios import access, cluster, configs, directories, partitions, topics
-from scenarios.steps import comparable
+from scenarios.steps import comparable, create_marker_topic
 
 FLAGS = ["--kafka-default-replication-factor", "1", "--leader-balance-interval-ms", "0"]
 
 
-def run_scenarios(results, name, target, only=""):
+def run_scenarios(name, target, only=""):
+    results = {}
     with clusters.cluster(name, target, controllers=1, release="4.0", min_insync_replicas=1, flags=FLAGS) as running:
         running.add_brokers(1, 2, static_voters=[2])
         PlaceholderBroker(running, 3)
+        create_marker_topic(running)
         for module in (cluster, configs, access, topics, partitions, directories):
             for scenario in module.scenarios():
                 for title, route, version in scenario.variants():
@@ -39,13 +42,10 @@ def run_scenarios(results, name, target, only=""):
     return results
 
 
-def kraft_results():
+def kraft_reference():
     shared = [file for file in HERE.glob("*.py") if not file.name.endswith(("_test.py", "_run.py"))]
-    key = digest([*shared, *HERE.glob("scenarios/*.py"), *HERE.glob("java/*.java")])
-    directory = built_once(f"admin/{'-'.join(VERSIONS)}-{key}", lambda cache: (cache / "results.json").write_text(
-        json.dumps(run_scenarios({}, "admin-kraft", "kraft"), indent=1)))
-    say(f"KRaft's results are in {directory}/results.json")
-    return json.loads((directory / "results.json").read_text())
+    key = digest([HERE / "admin_test.py", *shared, *HERE.glob("scenarios/*.py"), *HERE.glob("java/*.java")])
+    return Reference(f"admin-{'-'.join(VERSIONS)}-{key}", lambda: run_scenarios("admin-kraft", "kraft"), comparable)
 
 
 def differing_parts(kraft, kvorum, path="outcome"):
@@ -90,15 +90,13 @@ def main():
     parser = clusters.argument_parser(__doc__)
     parser.add_argument("--only", default="", metavar="REGEX", help="run only the scenarios whose name matches")
     arguments = parser.parse_args()
-    kraft = kraft_results()
-    entries = tomllib.loads((HERE / "differences.toml").read_text()).get("difference", [])
-    results = {}
-    try:
-        run_scenarios(results, "admin", arguments.target, arguments.only)
-    finally:
-        # Older brokers reject some requests themselves, so a listed difference may not show with them.
-        complaints = list(compare(kraft, results, [] if arguments.target == "kraft" else entries, VERSIONS == [NEWEST]))
-        print(*complaints, sep="\n")
+    listed = tomllib.loads((HERE / "differences.toml").read_text()).get("difference", [])
+    entries = [] if arguments.target == "kraft" else listed
+    results = run_scenarios("admin", arguments.target, arguments.only)
+    # Older brokers reject some requests themselves, so a listed difference may not show with them.
+    complaints = kraft_reference().check(lambda kraft: list(compare(kraft, results, entries, VERSIONS == [NEWEST])),
+                                         is_complete=not arguments.only)
+    print(*complaints, sep="\n")
     return 1 if complaints else 0
 
 

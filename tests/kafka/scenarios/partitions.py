@@ -27,7 +27,7 @@ def see_moves(session: Session) -> None:
 
 
 def wait_for_move(session: Session) -> None:
-    wait_for(lambda: not session.ask_controller(list_reassignments([("$", [0])])).get("topics"), "the move", 30)
+    wait_for(lambda: not session.ask_controller(list_reassignments([("$", [0])])).get("topics"), "the move")
 
 
 def leaderless(session: Session) -> None:

@@ -1,11 +1,13 @@
 """Runs a scenario and records its outcomes in a form that can be compared between clusters."""
 import dataclasses
+import itertools
 import json
 import zlib
 from typing import Callable, Iterator, Sequence
 
 import messages
 from clusters import Cluster
+from harness import wait_for
 from messages import Json, Request, error_codes
 
 BROKER_ONLY, CONTROLLER_ONLY = ("broker",), ("controller",)
@@ -14,6 +16,28 @@ UNSUPPORTED_ENDPOINT_TYPE = 115
 VOLATILE = {"highWatermark", "logEndOffset", "leaderEpoch", "lastFetchTimestamp", "lastCaughtUpTimestamp", "port",
             "finalizedFeaturesEpoch"}
 UUIDS = {"topicId", "replicaDirectoryId"}
+# A KRaft controller answers these from copies of the metadata that it updates after it has acknowledged a write.
+CACHED_READS = ("ApiVersions", "Describe")
+MARKER_TOPIC = "visibility-marker"
+MARKER_VALUES = map(str, itertools.count(1_000_000))
+
+
+def create_marker_topic(cluster: Cluster) -> None:
+    cluster.ask_controller(messages.create_topics(messages.topic(MARKER_TOPIC, on=[[1]])))
+
+
+def sync_controller(cluster: Cluster) -> None:
+    """Waits until the controller's own answers reflect all acknowledged writes.
+
+    KRaft updates its configs before its features and ACLs. Only a second marker shows that those are current too.
+    """
+    address, resource = cluster.controllers.kafka_addresses[cluster.leader()], (messages.TOPIC, MARKER_TOPIC)
+    read = messages.describe_configs(resource, keys=["retention.ms"])
+    for value in itertools.islice(MARKER_VALUES, 2):
+        cluster.ask_controller(messages.alter_configs((*resource, [(messages.SET, "retention.ms", value)])))
+        wait_for(lambda: any(config["value"] == value
+                             for config in cluster.driver.wire(address, *read)["results"][0]["configs"]),
+                 "the controller to publish the marker", interval=0.005)
 
 
 def normalize(value: Json, key: str = "") -> Json:
@@ -49,6 +73,13 @@ class Session:
     def _named(self, request: Request) -> Request:
         return request[0], json.loads(json.dumps(request[1]).replace("$", self.name))
 
+    def _sync(self, address: str, request: Request) -> None:
+        """Waits until earlier writes are visible to this request on the node that will answer it."""
+        if address == self._broker:
+            self.cluster.sync()
+        elif request[0].startswith(CACHED_READS):
+            sync_controller(self.cluster)
+
     def record(self, outcome: Json) -> None:
         self.outcomes.append(normalize(json.loads(json.dumps(outcome).replace(self.name, "$"))))
 
@@ -56,8 +87,7 @@ class Session:
         """Uses the Admin client, unless the scenario is raw or Admin cannot send this request to a controller."""
         request, direct = self._named(request), self.route == "controller"
         address = self._controller if direct else self._broker
-        if not direct:
-            self.cluster.sync()
+        self._sync(address, request)
         if not self._raw:
             answer = self.cluster.driver.admin(address, *request, controllers=direct)
             if not direct or UNSUPPORTED_ENDPOINT_TYPE not in error_codes(answer):
@@ -65,6 +95,7 @@ class Session:
         return self.cluster.driver.wire(address, *request, self._version)
 
     def ask_controller(self, request: Request) -> Json:
+        self._sync(self._controller, request)
         return self.cluster.driver.wire(self._controller, *self._named(request))
 
     def prepare(self, request: Request) -> Json:
