@@ -2,6 +2,7 @@
 # Installs the packages that Kvorum needs on Debian 12 or 13, with apt.
 #   deploy/install-deps.sh            to build and run
 #   deploy/install-deps.sh --test     also what the tests and benchmarks use
+#   deploy/install-deps.sh --lint     also the linters, and clang for the fuzzer
 #   deploy/install-deps.sh --java     only what builds and runs the Java client
 #   deploy/install-deps.sh --kafka    only what fetches and runs Apache Kafka
 #   deploy/install-deps.sh --runtime  only the libraries that a build with Debian's packages links
@@ -40,14 +41,15 @@ java=(
     libgoogle-common-protos-java libanimal-sniffer-java libvavr0-java
 )
 testing=(
-    "${java[@]}" junit4 checkstyle openssl
+    "${java[@]}" junit4 openssl curl
     zsh fish zookeeper
-    python3-grpcio python3-protobuf
+    python3-grpcio python3-protobuf mypy python3-typeshed
     python3-pip python3-setuptools python3-venv python3-wheel
-    clang libclang-rt-dev llvm clang-format clang-tidy shellcheck flake8 mypy python3-typeshed curl
     etcd-server etcd-client xfsprogs prometheus lintian python3-yaml iproute2 socat
     valgrind chromium strace debootstrap
 )
+linters=(clang libclang-rt-dev llvm clang-format shellcheck flake8 checkstyle)
+[[ $system == "debian 12" ]] && linters+=(clang-tidy-22) || linters+=(clang-tidy)
 # For buf, the page's test and the broker in Node.js. Debian's would displace one from elsewhere.
 command -v npm >/dev/null || testing+=(npm)
 # For the broker in Go.
@@ -56,11 +58,12 @@ command -v go >/dev/null || testing+=(golang-go)
 case "${1:-}" in
     "") wanted=("${build[@]}") ;;
     --test) wanted=("${build[@]}" "${testing[@]}") ;;
+    --lint) wanted=("${build[@]}" "${testing[@]}" "${linters[@]}") ;;
     --java) wanted=("${java[@]}") ;;
     --kafka) wanted=(default-jre-headless maven) ;;
     --runtime) wanted=("${runtime[@]}") ;;
     *)
-        echo "usage: $0 [--test | --java | --kafka | --runtime]" >&2
+        echo "usage: $0 [--test | --lint | --java | --kafka | --runtime]" >&2
         exit 2
         ;;
 esac
@@ -81,7 +84,7 @@ if [[ $system != debian\ 1[23] ]]; then
     elif [[ ${1-} == --kafka || ${1-} == --java ]]; then
         echo "install-deps: install a JDK, version 17 or later, and Maven." >&2
         exit 1
-    elif ((in_conda)) && [[ ${1-} == --test ]]; then
+    elif ((in_conda)) && [[ ${1-} == --test || ${1-} == --lint ]]; then
         echo "install-deps: tests skip or fail without the equivalents of these Debian packages: ${missing[*]}" >&2
         exit 0
     elif [[ ${KVORUM_USE_APT-} != 1 ]]; then

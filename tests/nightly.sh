@@ -86,7 +86,7 @@ done
 (($#)) || set -- "${all[@]}"
 
 export KVORUM_WERROR=ON
-deploy/install-deps.sh --test
+deploy/install-deps.sh --lint
 failed=()
 for part in "$@"; do
     echo "nightly: $part"

@@ -4,6 +4,7 @@
 Usage: lint.py [--build DIR] [--skip TOOL] [FILE ...]
 By default it checks all files not listed in older_than_lint.txt. If you rewrite a listed file, delete its line.
 clang-tidy takes its flags and the generated headers from a build folder (build/release).
+Its passes are cached in ~/.cache/kvorum/clang-tidy.
 """
 import argparse
 import ast
@@ -21,8 +22,12 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Iterable, Iterator
 
+from tidy_cache import TidyCache
+
 ROOT = Path(__file__).resolve().parents[2]
 TOOLS = ("clang-format", "clang-tidy", "shellcheck", "flake8", "mypy", "checkstyle")
+# Version 22 is much faster than earlier ones, because it does not examine system headers.
+CLANG_TIDY = "clang-tidy-22" if shutil.which("clang-tidy-22") else "clang-tidy"
 CPP = (".h", ".cc")
 MAX_FILE_LINES = 500
 MAX_FUNCTION_LINES = 60  # .clang-tidy and checkstyle.xml say the same of C++ and Java
@@ -61,12 +66,12 @@ def compiler_flags(build: Path) -> list[str]:
 def tidy_commands(files: list[str], build: Path, scratch: Path) -> Iterator[list[str]]:
     """Compiles each folder as one unit, because most of the time is spent on shared headers."""
     flags = compiler_flags(build)
-    for number, members in enumerate(by_folder(files)):
-        unit = scratch / f"{number}.cc"
+    for members in by_folder(files):
+        unit = scratch / f"{members[0].replace('/', '-')}.cc"
         # Several programs of a folder each have a main.
         parts = (f'#define main Main{i}\n#include "{file}"\n#undef main\n' for i, file in enumerate(members))
         unit.write_text("".join(parts), encoding="utf-8")
-        yield ["clang-tidy", "--quiet", f"--config-file={ROOT}/.clang-tidy",
+        yield [CLANG_TIDY, "--quiet", f"--config-file={ROOT}/.clang-tidy",
                f"--header-filter=({'|'.join(map(re.escape, members))})$", str(unit), "--", *flags]
 
 
@@ -85,7 +90,7 @@ def commands(files: list[str], build: Path, scratch: Path) -> Iterator[list[str]
     if java := [file for file in files if file.endswith(".java")]:
         yield ["checkstyle", "-c", "tests/tools/checkstyle.xml", *java]
     if shell := [file for file in files if file.endswith(".sh")]:
-        yield ["shellcheck", *shell]
+        yield ["shellcheck", "--external-sources", *shell]
     if python := [file for file in files if file.endswith(".py")]:
         yield ["flake8", "--max-line-length=120", *python]
         settings = f"--config-file={mypy_settings(scratch)}"
@@ -113,18 +118,27 @@ def too_long(file: str) -> str:
     return "\n".join(complaints)
 
 
-def run(command: list[str]) -> str:
+def run(command: list[str], cache: TidyCache) -> str:
     """Returns the command's findings, or an empty string."""
+    inputs = cache.inputs(command) if command[0] == CLANG_TIDY else {}
+    if inputs and cache.has_pass(command, inputs):
+        return ""
     done = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=False)
-    return f"{command[0]}:\n{done.stdout or done.stderr}" if done.returncode else ""
+    if done.returncode:
+        return f"{command[0]}:\n{done.stdout or done.stderr}"
+    cache.store_pass(command, inputs)
+    return ""
 
 
 def check(files: list[str], build: Path, skip: str = "") -> Iterator[str]:
     """Yields the problems found in the files."""
     yield from filter(None, map(too_long, files))
+    skip = skip.replace("clang-tidy", CLANG_TIDY)
     with tempfile.TemporaryDirectory() as scratch, ThreadPoolExecutor(os.cpu_count()) as pool:
+        cache = TidyCache(ROOT, Path(scratch))
         wanted = (command for command in commands(files, build, Path(scratch)) if command[0] != skip)
-        yield from filter(None, pool.map(run, wanted))
+        yield from filter(None, pool.map(lambda command: run(command, cache), wanted))
+    print(f"clang-tidy: {sum(cache.lookups)} of {len(cache.lookups)} units were in the cache")
 
 
 def main() -> int:
@@ -133,8 +147,8 @@ def main() -> int:
     parser.add_argument("--skip", default="", choices=TOOLS, metavar="TOOL")
     parser.add_argument("files", nargs="*")
     arguments = parser.parse_args()
-    if missing := [tool for tool in TOOLS if not shutil.which(tool)]:
-        print(f"missing: {', '.join(missing)}; deploy/install-deps.sh --test installs them")
+    if missing := [tool for tool in TOOLS if not shutil.which(tool.replace("clang-tidy", CLANG_TIDY))]:
+        print(f"missing: {', '.join(missing)}; deploy/install-deps.sh --lint installs them")
         return 1
     if not (arguments.build / "compile_commands.json").exists():
         print(f"{arguments.build} is not built: cmake --preset release && cmake --build --preset release")

@@ -1,9 +1,14 @@
 #!/usr/bin/env python3
 """Checks that lint.py reports each kind of flaw, and accepts valid files."""
 
+import contextlib
+import io
+import os
 import pathlib
+import shutil
 import tempfile
 import unittest
+from unittest import mock
 
 import lint
 
@@ -40,6 +45,39 @@ class LintTest(unittest.TestCase):
                     self.assertRegex(complaints, f"{file}.*{expected}")
                 else:
                     self.assertNotIn(file, complaints)
+
+
+class CacheTest(unittest.TestCase):
+    SOURCES = {"a.h": "inline int Half(int number) { return number / 2; }\n",
+               "unlinted.h": "#define BODY return 1;\n",
+               "b.cc": '#include "unlinted.h"\nint One() { BODY }\n'}
+
+    def setUp(self):
+        self.work = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        self.enterContext(mock.patch.dict(os.environ, XDG_CACHE_HOME=str(self.work)))
+        self.assertEqual(self.lint_new_checkout(), "clang-tidy: 0 of 1 units were in the cache\n")
+
+    def lint_new_checkout(self, changes=(), flags=""):
+        root = pathlib.Path(tempfile.mkdtemp(prefix="a clone ", dir=self.work))
+        shutil.copy(lint.ROOT / ".clang-tidy", root)
+        (root / "compile_commands.json").write_text(f"""[{{"command": "c++ '-I{root}' {flags}"}}]""")
+        for file, text in (self.SOURCES | dict(changes)).items():
+            (root / file).write_text(text)
+        with mock.patch.object(lint, "ROOT", root), contextlib.redirect_stdout(io.StringIO()) as output:
+            return "".join(lint.check(["a.h", "b.cc"], root, "clang-format")) + output.getvalue()
+
+    def test_another_checkout_reuses_a_pass(self):
+        self.assertEqual(self.lint_new_checkout(), "clang-tidy: 1 of 1 units were in the cache\n")
+
+    def test_an_error_in_a_header_fails_every_time(self):
+        for _ in range(2):
+            self.assertIn("identifier-naming", self.lint_new_checkout({"a.h": "int Half(int Number);\n"}))
+
+    def test_included_files_flags_and_configuration_are_part_of_the_key(self):
+        self.assertIn("return-type", self.lint_new_checkout({"unlinted.h": "#define BODY\n"}))
+        self.assertIn("clang-diagnostic-error", self.lint_new_checkout(flags="-Dnumber=1"))
+        stricter = (lint.ROOT / ".clang-tidy").read_text().replace("lower_case", "UPPER_CASE")
+        self.assertIn("identifier-naming", self.lint_new_checkout({".clang-tidy": stricter}))
 
 
 if __name__ == "__main__":
