@@ -24,7 +24,6 @@ endforeach()
 if(NOT KVORUM_FUZZ)
   kvorum_test(fuzz_corpus_test LABEL unit SOURCES corpus_test.cc parsers.cc
               DEPS kvorum_cmd kvorum_cli kvorum_kafka_view)
-  target_compile_definitions(fuzz_corpus_test PRIVATE KVORUM_SOURCE_DIR="${CMAKE_SOURCE_DIR}")
   return()
 endif()
 

@@ -8,12 +8,13 @@
 #include <iterator>
 
 #include "tests/fuzz/parsers.h"
+#include "tests/support/source_path.h"
 
 namespace kvorum::fuzz {
 namespace {
 
 std::filesystem::path CorpusOf(std::string_view parser) {
-  return std::filesystem::path(KVORUM_SOURCE_DIR) / "tests/fuzz/corpus" / parser;
+  return std::filesystem::path(SourcePath("tests/fuzz/corpus")) / parser;
 }
 
 class CorpusTest : public ::testing::TestWithParam<Parser> {};

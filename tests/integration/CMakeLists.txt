@@ -10,9 +10,6 @@ kvorum_library(kvorum_integration SOURCES ${helpers}
                DEPS kvorum_test_support kvorum_grpc GTest::gtest)
 kvorum_test(integration_test LABEL integration PER_CASE TIMEOUT 60 SOURCES ${tests}
             DEPS kvorum_integration)
-target_compile_definitions(integration_test PRIVATE
-                           KVORUM_INTEGRATION_DIR="${CMAKE_CURRENT_SOURCE_DIR}"
-                           KVORUM_EXAMPLES_DIR="${CMAKE_SOURCE_DIR}/client/examples")
 kvorum_test(failover_time_test LABEL integration TIMEOUT 60 SOURCES ${timed}
             DEPS kvorum_integration)
 set_tests_properties(failover_time_test PROPERTIES RUN_SERIAL TRUE)

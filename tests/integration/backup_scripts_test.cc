@@ -17,6 +17,7 @@
 
 #include "tests/integration/fake_broker.h"
 #include "tests/integration/restore_fixture.h"
+#include "tests/support/source_path.h"
 
 namespace kvorum::testing {
 namespace {
@@ -32,7 +33,7 @@ CommandResult RunScript(const std::string& name, const std::vector<std::string>&
   command.insert(command.end(), environment.begin(), environment.end());
   const std::string bin = std::filesystem::path(Cluster::BinaryPath("kvorumd")).parent_path();
   command.push_back(fmt::format("PATH={}:{}", bin, std::getenv("PATH")));
-  command.push_back(fmt::format("{}/../../deploy/{}", KVORUM_INTEGRATION_DIR, name));
+  command.push_back(SourcePath(fmt::format("deploy/{}", name)));
   command.insert(command.end(), args.begin(), args.end());
   return RunCommand(command);
 }

@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "tests/integration/test_util.h"
+#include "tests/support/source_path.h"
 
 namespace kvorum::testing {
 namespace {
@@ -16,7 +17,7 @@ TEST(ForeignClientTest, APythonClientLearnsEverythingByReflection) {
   const int leader = cluster.WaitForLeader();
   ASSERT_GE(leader, 0);
   const CommandResult result =
-      RunCommand({"/usr/bin/python3", KVORUM_INTEGRATION_DIR "/foreign_client.py",
+      RunCommand({"/usr/bin/python3", SourcePath("tests/integration/foreign_client.py"),
                   cluster.endpoint(leader), cluster.endpoint((leader + 1) % cluster.size())});
   if (result.exit_code == kGrpcioIsMissing) {
     GTEST_SKIP() << result.output;

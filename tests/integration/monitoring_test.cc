@@ -10,6 +10,7 @@
 
 #include "tests/integration/demo_broker_process.h"
 #include "tests/integration/test_util.h"
+#include "tests/support/source_path.h"
 
 namespace kvorum::testing {
 namespace {
@@ -48,7 +49,7 @@ TEST(MonitoringTest, RulesAndDashboardAskForWhatAClusterServes) {
                 .exit_code,
             0);
 
-  std::vector<std::string> check{KVORUM_INTEGRATION_DIR "/../tools/check_monitoring.py"};
+  std::vector<std::string> check{SourcePath("tests/tools/check_monitoring.py")};
   for (int i = 0; i < cluster.size(); ++i) {
     check.push_back(fmt::format("{}/page-{}", cluster.path(), i));
     std::ofstream(check.back()) << Scrape(cluster, i);

@@ -16,6 +16,7 @@
 #include "tests/integration/live_broker.h"
 #include "tests/integration/test_util.h"
 #include "tests/support/process.h"
+#include "tests/support/source_path.h"
 
 namespace kvorum::testing {
 namespace {
@@ -218,8 +219,8 @@ TEST(PropagationTest, ABrokerInPythonIsWaitedForAcrossADeathOfTheLeader) {
   cluster.StartAll();
   ASSERT_GE(cluster.WaitForLeader(), 0);
   const std::string log = cluster.path() + "/broker.py.log";
-  Process broker({"/usr/bin/python3", KVORUM_EXAMPLES_DIR "/broker.py", "--id", "9", "--endpoints",
-                  cluster.endpoints(), "--until", "end"},
+  Process broker({"/usr/bin/python3", SourcePath("client/examples/broker.py"), "--id", "9",
+                  "--endpoints", cluster.endpoints(), "--until", "end"},
                  log);
   const auto client = cluster.MakeClient();
   const auto serves = [&] {
@@ -252,7 +253,7 @@ TEST(PropagationTest, ABrokerInPythonTakesOverAtOnceFromOneThatWasKilled) {
   const auto client = cluster.MakeClient();
   const std::string log = cluster.path() + "/broker.py.log";
   const std::vector<std::string> command = {"/usr/bin/python3",
-                                            KVORUM_EXAMPLES_DIR "/broker.py",
+                                            SourcePath("client/examples/broker.py"),
                                             "--id",
                                             "9",
                                             "--endpoints",

@@ -11,6 +11,7 @@
 
 #include "tests/integration/test_util.h"
 #include "tests/support/process.h"
+#include "tests/support/source_path.h"
 #include "tests/support/test_authority.h"
 
 namespace kvorum::testing {
@@ -72,8 +73,8 @@ TEST_F(TlsCheckTest, ABrokerInPythonIsWhomItsCertificateNames) {
   const std::string own = cluster_.authority().Give("broker-9");
   const std::string log = cluster_.path() + "/broker.py.log";
   const auto start_as = [&](const std::string& id) {
-    return Process({"/usr/bin/python3", KVORUM_EXAMPLES_DIR "/broker.py", "--id", id, "--endpoints",
-                    cluster_.endpoints(), "--tls-directory", own, "--until", "end"},
+    return Process({"/usr/bin/python3", SourcePath("client/examples/broker.py"), "--id", id,
+                    "--endpoints", cluster_.endpoints(), "--tls-directory", own, "--until", "end"},
                    log);
   };
   const auto client = cluster_.MakeClient();

@@ -10,13 +10,14 @@
 #include <sstream>
 
 #include "tests/scenario/scenario_env.h"
+#include "tests/support/source_path.h"
 
 namespace kvorum::raft {
 namespace {
 
 std::vector<std::filesystem::path> Scenarios() {
   std::vector<std::filesystem::path> files;
-  for (const auto& entry : std::filesystem::directory_iterator(KVORUM_SCENARIO_DIR)) {
+  for (const auto& entry : std::filesystem::directory_iterator(SourcePath("tests/scenario/data"))) {
     if (entry.path().extension() == ".txt") {
       files.push_back(entry.path());
     }

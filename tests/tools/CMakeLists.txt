@@ -1,8 +1,9 @@
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
-foreach(check check_layers check_citations check_citations_test check_mutants lint_test)
+foreach(check check_layers check_citations check_citations_test check_mutants cached_compile_test lint_test)
   add_test(NAME ${check} COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/${check}.py)
   set_tests_properties(${check} PROPERTIES LABELS unit)
 endforeach()
+set_tests_properties(lint_test PROPERTIES LABELS lint)
 add_executable(skipping_gtest skipping_gtest.cc)
 target_link_libraries(skipping_gtest PRIVATE GTest::gtest_main kvorum_flags)
 add_dependencies(tested skipping_gtest)
@@ -29,6 +30,3 @@ if(KVORUM_SANITIZE STREQUAL "thread")
                                                     ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
   add_dependencies(tested kvorum_tsan_grpc)
 endif()
-add_test(NAME lint COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/lint.py
-                           --build ${CMAKE_BINARY_DIR})
-set_tests_properties(lint PROPERTIES LABELS lint TIMEOUT 1200 PROCESSORS 2)  # clang-tidy: minutes

@@ -9,6 +9,7 @@
 
 #include "client/cli/json.h"
 #include "kvorum/v1/session.pb.h"
+#include "tests/support/source_path.h"
 
 namespace kvorum::client::cli {
 namespace {
@@ -16,7 +17,7 @@ namespace {
 using ::testing::HasSubstr;
 
 std::string SourceFile(const std::string& path) {
-  std::ifstream file(KVORUM_SOURCE_DIR "/" + path);
+  std::ifstream file(SourcePath(path));
   return {std::istreambuf_iterator<char>(file), {}};
 }
 

@@ -8,6 +8,7 @@
 
 #include "server/config/config_loader.h"
 #include "server/config/settings.h"
+#include "tests/support/source_path.h"
 
 namespace kvorum {
 namespace {
@@ -43,7 +44,7 @@ TEST(ConfigTest, EveryDefaultSurvivesBeingWrittenDownAndReadBack) {
 
 // The file shows every key, commented out with its default (data-dir excepted, which has none).
 TEST(ConfigTest, ReferenceFileShowsEveryKeyWithItsDefault) {
-  std::ifstream file(KVORUM_SOURCE_DIR "/deploy/kvorumd.toml");
+  std::ifstream file(SourcePath("deploy/kvorumd.toml"));
   ASSERT_TRUE(file.is_open());
   ConfigInputs inputs;
   for (std::string line; std::getline(file, line);) {

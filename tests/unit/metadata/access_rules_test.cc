@@ -14,13 +14,14 @@
 
 #include "absl/strings/ascii.h"
 #include "gtest/gtest.h"
+#include "tests/support/source_path.h"
 
 namespace kvorum {
 namespace {
 
 namespace fs = std::filesystem;
 
-const fs::path kRoot = fs::path(KVORUM_GOLDEN_DIR) / "../..";
+const fs::path kRoot = SourcePath(".");
 
 constexpr char kHead[] = R"(# Permissions
 

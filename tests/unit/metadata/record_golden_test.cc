@@ -16,6 +16,7 @@
 #include "server/metadata/record_codec.h"
 #include "server/metadata/record_visit.h"
 #include "server/metadata/requests/requests_image.h"
+#include "tests/support/source_path.h"
 
 namespace kvorum {
 namespace {
@@ -259,7 +260,7 @@ std::string ToHexLines(const std::string& bytes) {
 }
 
 std::string GoldenPath(const std::string& name) {
-  return fmt::format("{}/records/{}.txt", KVORUM_GOLDEN_DIR, name);
+  return fmt::format("{}/records/{}.txt", SourcePath("tests/golden"), name);
 }
 
 TEST(RecordGoldenTest, EveryKindOfRecordHasASample) {

@@ -17,6 +17,7 @@
 
 #include "server/observability/metric_snapshot.h"
 #include "server/observability/process_metrics.h"
+#include "tests/support/source_path.h"
 
 namespace kvorum {
 namespace {
@@ -51,7 +52,7 @@ TEST(MetricTableTest, IsWhatPeopleRead) {
     page += fmt::format("| {} | {} | {} | {} | {} | {}{} |\n", info.name, TypeText(info.type),
                         info.labels, info.help, info.kafka, info.old_name, old_type);
   }
-  const std::string path = KVORUM_SOURCE_DIR "/docs/reference/metrics.md";
+  const std::string path = SourcePath("docs/reference/metrics.md");
   if (IsRewriting()) {
     std::ofstream(path) << page;
   }
@@ -71,7 +72,7 @@ TEST(MetricTableTest, KeepsTheNamesAndTypesOfEveryRelease) {
       served.insert(fmt::format("{} {} {}", info.old_name, TypeText(info.old_type), labels));
     }
   }
-  const std::string path = KVORUM_SOURCE_DIR "/tests/released/metrics.txt";
+  const std::string path = SourcePath("tests/released/metrics.txt");
   std::set<std::string> released;
   std::ifstream file(path);
   for (std::string line; std::getline(file, line);) {

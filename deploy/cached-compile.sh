@@ -1,0 +1,23 @@
+#!/usr/bin/env bash
+# CMake's compiler launcher. Runs a compile command through ccache, so that all checkouts share its result.
+# Usage: cached-compile.sh SOURCE_DIR COMPILER [ARGUMENT ...]
+#
+# -Werror is applied here, because the flag would give strict builds their own cache entries. This works on a
+# cache hit too, because ccache replays the compiler's warnings.
+export CCACHE_BASEDIR=$1 CCACHE_NOHASHDIR=1
+shift
+
+arguments=()
+for argument; do
+    [[ $argument == -Werror ]] || arguments+=("$argument")
+done
+((${#arguments[@]} < $#)) || exec ccache "$@"
+
+diagnostics=$(ccache "${arguments[@]}" 2>&1)
+status=$?
+[[ -z $diagnostics ]] || printf '%s\n' "$diagnostics" >&2
+if ((status == 0)) && [[ $diagnostics == *warning:* || $diagnostics == *'[-W'* ]]; then
+    # The compiler itself reports the error, and removes the object file.
+    exec "$@"
+fi
+exit "$status"
