@@ -115,8 +115,10 @@ absl::Status RocksDbStorage::OpenDatabases(bool create) {
   parts.read_only = options_.read_only;
   parts.memtable_bytes = room_.memtable_bytes();
   parts.snapshot_bytes_per_second = options_.snapshot_bytes_per_second;
-  KVORUM_RETURN_IF_ERROR(CheckWals(rocksdb::NewCompositeEnv(PlainFileSystem(options_)).get(),
-                                   LogDirectory(options_.data_dir)));
+  const auto plain = rocksdb::NewCompositeEnv(PlainFileSystem(options_));
+  KVORUM_RETURN_IF_ERROR(CheckWals(plain.get(), LogDirectory(options_.data_dir)));
+  KVORUM_RETURN_IF_ERROR(CheckRocksDbManifest(plain.get(), LogDirectory(options_.data_dir)));
+  KVORUM_RETURN_IF_ERROR(CheckRocksDbManifest(plain.get(), SnapshotDirectory(options_.data_dir)));
   const std::vector<Database::Family> log_families = {{kMetaFamily, MetaFamilyOptions()},
                                                       {kLogFamily, LogFamilyOptions(parts)}};
   const auto open = options_.read_only ? &Database::OpenReadOnly : &Database::Open;

@@ -26,6 +26,7 @@ constexpr size_t kBlockBytes = 32 << 10;
 constexpr size_t kHeaderBytes = 7;
 constexpr uint8_t kWhole = 1;
 constexpr uint8_t kFirst = 2;
+constexpr uint8_t kMiddle = 3;
 constexpr uint8_t kLast = 4;
 
 uint8_t ByteAt(std::string_view bytes, size_t at) { return static_cast<uint8_t>(bytes[at]); }
@@ -34,10 +35,19 @@ size_t LengthAt(std::string_view bytes, size_t header) {
   return ByteAt(bytes, header + 4) + (size_t{ByteAt(bytes, header + 5)} << 8);
 }
 
-uint32_t MaskedCrc(std::string_view type_and_bytes) {
-  const uint32_t crc = Crc32c(type_and_bytes);
-  return ((crc >> 15) | (crc << 17)) + 0xa282ead8U;
+// Returns true if the checksum in the header at `at` fits a fragment of `type` that ends at `end`.
+bool ChecksumFits(std::string_view wal, size_t at, uint8_t type, size_t end) {
+  uint32_t stored = 0;
+  for (size_t i = 4; i-- > 0;) {
+    stored = (stored << 8) | ByteAt(wal, at + i);
+  }
+  const auto type_byte = static_cast<char>(type);
+  const uint32_t crc =
+      Crc32c(wal.substr(at + kHeaderBytes, end - at - kHeaderBytes), Crc32c({&type_byte, 1}));
+  return stored == ((crc >> 15) | (crc << 17)) + 0xa282ead8U;
 }
+
+size_t BlockEnd(size_t at) { return (at / kBlockBytes + 1) * kBlockBytes; }
 
 struct Fragment {
   uint8_t type = 0;
@@ -46,8 +56,7 @@ struct Fragment {
 
 // The fragment at `at`, if a sound one stands there.
 std::optional<Fragment> FragmentAt(std::string_view wal, size_t at) {
-  const size_t block_end = (at / kBlockBytes + 1) * kBlockBytes;
-  const size_t limit = std::min(block_end, wal.size());
+  const size_t limit = std::min(BlockEnd(at), wal.size());
   if (at + kHeaderBytes > limit) {
     return std::nullopt;
   }
@@ -58,11 +67,7 @@ std::optional<Fragment> FragmentAt(std::string_view wal, size_t at) {
   if (fragment.type < kWhole || fragment.type > kLast || fragment.end > limit) {
     return std::nullopt;
   }
-  uint32_t crc = 0;
-  for (size_t i = 4; i-- > 0;) {
-    crc = (crc << 8) | ByteAt(wal, at + i);
-  }
-  if (crc != MaskedCrc(wal.substr(at + 6, length + 1))) {
+  if (!ChecksumFits(wal, at, fragment.type, fragment.end)) {
     return std::nullopt;
   }
   return fragment;
@@ -72,10 +77,57 @@ bool BeginsRecord(const Fragment& fragment) {
   return fragment.type == kWhole || fragment.type == kFirst;
 }
 
+// Returns true if the unreadable fragment at `at` is complete, and only its length or type is
+// wrong.
+bool HasDamagedHeader(std::string_view wal, size_t at) {
+  const size_t limit = std::min(BlockEnd(at), wal.size());
+  for (size_t end = at + kHeaderBytes; end <= limit; ++end) {
+    const bool is_boundary = end == at + kHeaderBytes + LengthAt(wal, at) ||
+                             end + kHeaderBytes > limit || FragmentAt(wal, end).has_value();
+    for (uint8_t type = kWhole; is_boundary && type <= kLast; ++type) {
+      if (ChecksumFits(wal, at, type, end)) {
+        return true;
+      }
+    }
+  }
+  return false;
+}
+
+// Returns true if the file ends inside the fragment at `at`, and its header is not just garbage.
+// The remaining bytes are then user data, which can look like records.
+bool IsCutOff(std::string_view wal, size_t at, bool continues_record) {
+  // A write batch begins with a 64-bit sequence number and a 32-bit count, whose top bytes are 0.
+  constexpr std::array<size_t, 3> kZeroBytes = {6, 7, 11};
+  const size_t body = at + kHeaderBytes;
+  if (body + kZeroBytes.back() >= wal.size()) {
+    return false;
+  }
+  const uint8_t type = ByteAt(wal, at + 6);
+  const size_t end = body + LengthAt(wal, at);
+  const bool is_plausible =
+      continues_record
+          ? type == kLast || (type == kMiddle && end == BlockEnd(at))
+          : BeginsRecord({type}) &&
+                std::ranges::all_of(kZeroBytes, [&](size_t i) { return wal[body + i] == 0; });
+  return is_plausible && end > wal.size() && end <= BlockEnd(at);
+}
+
+absl::Status CheckLogFile(rocksdb::Env* env, std::string_view kind, const std::string& path) {
+  std::string bytes;
+  KVORUM_RETURN_IF_ERROR(
+      FromRocksDb(rocksdb::ReadFileToString(env, path, &bytes), fmt::format("read {}", path)));
+  const absl::Status status = CheckWal(bytes);
+  return status.ok()
+             ? status
+             : WithRemedy(MakeError(ErrorReason::CORRUPT_LOG,
+                                    fmt::format("{} {}: {}", kind, path, MessageOf(status))));
+}
+
 }  // namespace
 
 absl::Status CheckWal(std::string_view bytes) {
   size_t at = 0;
+  bool continues_record = false;
   while (at < bytes.size()) {
     if (const size_t left = kBlockBytes - at % kBlockBytes; left < kHeaderBytes) {
       at += left;
@@ -86,6 +138,14 @@ absl::Status CheckWal(std::string_view bytes) {
       break;
     }
     at = fragment->end;
+    continues_record = fragment->type == kFirst || fragment->type == kMiddle;
+  }
+  if (HasDamagedHeader(bytes, at)) {
+    return MakeError(ErrorReason::CORRUPT_LOG,
+                     fmt::format("the header of the complete record at byte {} is damaged", at));
+  }
+  if (IsCutOff(bytes, at, continues_record)) {
+    return absl::OkStatus();
   }
   for (size_t behind = at + 1; behind + kHeaderBytes <= bytes.size(); ++behind) {
     const std::optional<Fragment> fragment = FragmentAt(bytes, behind);
@@ -125,20 +185,21 @@ absl::Status CheckWals(rocksdb::Env* env, const std::string& directory) {
   }
   KVORUM_RETURN_IF_ERROR(FromRocksDb(listed, fmt::format("list {}", directory)));
   for (const std::string& name : names) {
-    if (!name.ends_with(".log")) {
-      continue;
-    }
-    const std::string path = directory + "/" + name;
-    std::string bytes;
-    KVORUM_RETURN_IF_ERROR(
-        FromRocksDb(rocksdb::ReadFileToString(env, path, &bytes), fmt::format("read {}", path)));
-    if (const absl::Status status = CheckWal(bytes); !status.ok()) {
-      const std::string_view what(status.message().data(), status.message().size());
-      return WithRemedy(
-          MakeError(ErrorReason::CORRUPT_LOG, fmt::format("write-ahead log {}: {}", path, what)));
+    if (name.ends_with(".log")) {
+      KVORUM_RETURN_IF_ERROR(CheckLogFile(env, "write-ahead log", directory + "/" + name));
     }
   }
   return absl::OkStatus();
+}
+
+absl::Status CheckRocksDbManifest(rocksdb::Env* env, const std::string& directory) {
+  std::string current;
+  const bool has_current = rocksdb::ReadFileToString(env, directory + "/CURRENT", &current).ok();
+  const std::string path = directory + "/" + current.substr(0, current.find('\n'));
+  if (!has_current || !current.starts_with("MANIFEST-") || !env->FileExists(path).ok()) {
+    return absl::OkStatus();  // opening it gives the better message
+  }
+  return CheckLogFile(env, "manifest", path);
 }
 
 }  // namespace kvorum

@@ -24,6 +24,10 @@ absl::Status CheckWal(std::string_view bytes);
 // Checks all write-ahead logs in `directory` and names the one that fails. Blocking.
 absl::Status CheckWals(rocksdb::Env* env, const std::string& directory);
 
+// Checks the current manifest, which has the same format. If RocksDB took damage for its end, it
+// would open an earlier state and delete the newer table files.
+absl::Status CheckRocksDbManifest(rocksdb::Env* env, const std::string& directory);
+
 // Returns the position of the first fragment whose type claims a recycled file, or the size of
 // `bytes` if there is none. Kvorum never recycles files, so such a fragment is damaged.
 size_t FindRecycledFragment(std::string_view bytes);

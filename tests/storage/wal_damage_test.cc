@@ -197,18 +197,20 @@ TEST_F(WalDamageTest, ABadLengthInTheLastBlockIsRefused) {
   EXPECT_EQ(OpenWithNewestWal(wal), kRefused);
 }
 
-// It looks like a write that never finished; only the guard knows better.
-TEST_F(WalDamageTest, ABadLengthOrTypeOfTheLastRecordIsQuarantined) {
+// The checksum shows that the record is complete. Without it, only the guard knows of the loss.
+TEST_F(WalDamageTest, ABadLengthOrTypeOfTheLastRecordIsNoticed) {
   const std::string wal = NewestWal();
   const Fragment last = FragmentsOf(wal).back();
   std::string longer = wal;
   longer[last.at + 5] = static_cast<char>(0x7f);
-  EXPECT_EQ(OpenWithNewestWal(longer), kQuarantined);
+  EXPECT_EQ(OpenWithNewestWalAndEarlyGuard(longer), kRefused);
+  EXPECT_EQ(OpenWithNewestWal(Flipped(longer, last.at)), kQuarantined);
   // These types belong to recycled files. RocksDB 11 would never return from reading them.
   for (const int type : {5, 6, 7, 8, 11, 131}) {
     std::string retyped = wal;
     retyped[last.at + 6] = static_cast<char>(type);
-    EXPECT_EQ(OpenWithNewestWal(retyped), kQuarantined) << type;
+    EXPECT_EQ(OpenWithNewestWalAndEarlyGuard(retyped), kRefused) << type;
+    EXPECT_EQ(OpenWithNewestWal(Flipped(retyped, last.at)), kQuarantined) << type;
   }
 }
 
@@ -276,6 +278,26 @@ TEST_F(ManyWalsDamageTest, AFlipInATableBelowTheFirstLevelIsRefused) {
               WriteFile(table, Flipped(bytes, bytes.size() / 3));
             }),
             kRefused);
+}
+
+TEST_F(ManyWalsDamageTest, ADamagedHeaderInAManifestIsRefusedAndDeletesNoTable) {
+  const std::string log = LogDirectory(original_->path());
+  const size_t tables = FilesEndingIn(log, ".sst").size();
+  ASSERT_GT(tables, 0u);
+  for (const std::string& database : {log, SnapshotDirectory(original_->path())}) {
+    const std::string current = ReadFile(database + "/CURRENT");
+    const std::string path = database + "/" + current.substr(0, current.size() - 1);
+    const std::string manifest = ReadFile(path);
+    for (const Fragment& fragment : FragmentsOf(manifest)) {
+      for (const size_t field : {5u, 6u}) {
+        WriteFile(path, Flipped(manifest, fragment.at + field));
+        ASSERT_FALSE(OpenAndRecover(OptionsFor(original_->path())).ok()) << fragment.at;
+        ASSERT_EQ(FilesEndingIn(log, ".sst").size(), tables) << fragment.at;
+      }
+    }
+    WriteFile(path, manifest);
+  }
+  EXPECT_EQ(OpenWithNewestWal(NewestWal()), kLoggedBatches);
 }
 
 TEST_F(ManyWalsDamageTest, AMissingTableFileIsRefused) {

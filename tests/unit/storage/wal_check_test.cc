@@ -41,6 +41,17 @@ TEST(WalCheckTest, AcceptsWholeAndTornLogs) {
   EXPECT_TRUE(CheckWal(wal + std::string(100000, 'x')).ok());
 }
 
+TEST(WalCheckTest, AcceptsATornWriteWhoseValueContainsRecords) {
+  const std::string batch =
+      std::string(12, '\0') + Fragment(kWhole, kBytes) + Fragment(kWhole, kBytes) + "end";
+  const std::string wal =
+      Fragment(kWhole, batch) + Fragment(kFirst, batch) + Fragment(kLast, batch);
+  for (size_t size = 0; size <= wal.size(); ++size) {
+    EXPECT_TRUE(CheckWal(wal.substr(0, size)).ok()) << size;
+  }
+  EXPECT_FALSE(CheckWal(Damaged(wal, 5)).ok()) << "a damaged length is not a torn write";
+}
+
 TEST(WalCheckTest, RefusesEveryFlippedByteBeforeAnotherRecord) {
   const std::string first = Fragment(kWhole, kBytes);
   for (size_t at = 0; at < first.size(); ++at) {
