@@ -264,10 +264,14 @@ void CommandContext::SayIfCut(const v1::PageResponse& page) const {
   }
 }
 
-bool CommandContext::Confirm(const std::string& what, bool is_sure) const {
+bool CommandContext::Confirm(const std::string& what, bool is_sure, bool script_needs_yes) const {
   err << "note: " << PlainText(what) << "\n";
   if (is_sure || &err != &std::cerr || ::isatty(STDIN_FILENO) == 0 ||
       ::isatty(STDERR_FILENO) == 0) {
+    if (!is_sure && script_needs_yes) {
+      err << "error: nothing was changed; add --yes to confirm\n";
+      return false;
+    }
     return true;
   }
   err << "Continue? [y/N] " << std::flush;

@@ -63,8 +63,8 @@ struct CommandContext {
   // Says so if a list goes on behind what was asked for.
   void SayIfCut(const v1::PageResponse& page) const;
   // Says `what` may surprise whoever runs the command, and asks on a terminal, unless `is_sure`.
-  // False: it is not wanted.
-  bool Confirm(const std::string& what, bool is_sure) const;
+  // False: it is not wanted. Without a terminal it returns true, unless `script_needs_yes`.
+  bool Confirm(const std::string& what, bool is_sure, bool script_needs_yes = false) const;
 };
 
 // What says how a cluster is reached, by the name of its flag: pointers into a CommandContext.

@@ -87,7 +87,7 @@ kvorumctl snapshot make --endpoints c1:7400,c2:7400,c3:7400
 # Show the current and supported levels
 kvorumctl feature list
 # Enable a new metadata level after upgrading all controllers
-kvorumctl feature upgrade metadata.version=6
+kvorumctl feature upgrade metadata.version=7
 # Check whether the cluster can return to an earlier level
 kvorumctl feature downgrade metadata.version=5 --dry-run
 

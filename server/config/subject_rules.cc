@@ -36,6 +36,32 @@ std::optional<std::string> TakeField(std::string_view& text) {
 
 bool IsDigit(char c) { return c >= '0' && c <= '9'; }
 
+// Returns true if RE2 accepts a part of `pattern` but gives it another meaning than Java does.
+bool DiffersInJava(std::string_view pattern) {
+  bool is_in_class = false;
+  while (!pattern.empty()) {
+    if (pattern.starts_with("\\v") ||
+        (is_in_class && (pattern[0] == '[' || pattern.starts_with("&&")))) {
+      return true;
+    }
+    if (!is_in_class && pattern.starts_with("(?") &&
+        pattern.substr(0, pattern.find_first_of(":)<")).find('U') != std::string_view::npos) {
+      return true;
+    }
+    if (TakePrefix(pattern, "\\Q")) {
+      pattern.remove_prefix(std::min(pattern.find("\\E"), pattern.size()));
+    } else if (TakePrefix(pattern, "[")) {
+      is_in_class = true;
+      TakePrefix(pattern, "^");
+      TakePrefix(pattern, "]");  // a literal in this position
+    } else {
+      is_in_class = is_in_class && pattern[0] != ']';
+      pattern.remove_prefix(pattern[0] == '\\' && pattern.size() > 1 ? 2 : 1);
+    }
+  }
+  return false;
+}
+
 // Expands $N and backslash escapes. A reference takes as many digits as still name a group, and one
 // that names no group stays as it is.
 std::string Expand(std::string_view replacement, const std::vector<re2::StringPiece>& groups) {
@@ -95,6 +121,11 @@ absl::StatusOr<SubjectRules::Rule> SubjectRules::TakeRule(std::string_view& text
     return InvalidRequest(
         fmt::format("{}; patterns use RE2 syntax, which has no look-around or back references",
                     rule.pattern->error()));
+  }
+  if (DiffersInJava(*pattern)) {
+    return InvalidRequest(
+        "nested classes, && in a class, \\v and the flag U mean something else in Java; list the "
+        "characters instead");
   }
   if (rule.replacement.find("${") != std::string::npos) {
     return InvalidRequest("a replacement must refer to groups by number, such as $1");

@@ -277,8 +277,9 @@ template <typename Response, typename Request>
 absl::StatusOr<ActiveController::Decided<Response>> ActiveController::Append(
     Now now, const Request& request, const Admission& admission,
     const std::optional<RequestIdentity>& identity) {
-  KVORUM_ASSIGN_OR_RETURN(CommandResult<Response> result,
-                          Decide<Response>(now, request, admission));
+  absl::StatusOr<CommandResult<Response>> decision = Decide<Response>(now, request, admission);
+  brokers_.NoteDecision(now, request, decision.status());
+  KVORUM_ASSIGN_OR_RETURN(CommandResult<Response> result, std::move(decision));
   if (!result.records.empty() && !request.options().validate_only()) {
     if (identity.has_value()) {
       std::string reply =

@@ -87,6 +87,9 @@ class ActiveController {
   // Takes a sign of life that the Kafka listener has seen. See BrokerSupervisor::ExtendFirstSession
   // and NoteRunning. Does nothing on a standby.
   void ExtendFirstSession(Now now, BrokerId broker);
+  void NoteRefusal(Now now, BrokerId broker, const absl::Status& why) {
+    brokers_.NoteRefusal(now, broker, why);
+  }
   void OnCommitted(Now now, ImagePtr committed);
   // Releases the committed image, so that it can be updated in place instead of copied. The next
   // call must be OnCommitted.

@@ -11,6 +11,7 @@
 
 #include "server/base/ids.h"
 #include "server/base/time.h"
+#include "server/controller/broker_refusals.h"
 #include "server/metadata/command.h"
 
 namespace kvorum::controller {
@@ -26,7 +27,8 @@ class BrokerSessions : public BrokerLiveness {
   // probes and of a broker's heartbeats.
   static constexpr Duration kRunningWindow = std::chrono::seconds(3);
 
-  explicit BrokerSessions(Duration session_timeout) : session_timeout_(session_timeout) {}
+  explicit BrokerSessions(Duration session_timeout)
+      : session_timeout_(session_timeout), refusals_(session_timeout) {}
 
   // Time for the BrokerLiveness questions. Never goes back.
   void Advance(TimePoint now) { now_ = now; }
@@ -37,6 +39,7 @@ class BrokerSessions : public BrokerLiveness {
     unfencings_.clear();
     told_log_ends_.clear();
     committed_ends_.clear();
+    refusals_.Clear();
   }
   void Remove(BrokerId broker) { sessions_.erase(broker); }
 
@@ -65,6 +68,10 @@ class BrokerSessions : public BrokerLiveness {
   }
   void NoteRunning(BrokerId broker);
   std::optional<std::vector<int32_t>> RunningKafkaBrokers() const override;
+
+  BrokerRefusals& refusals() { return refusals_; }
+  bool HasRival(BrokerId broker) const override { return refusals_.HasDuplicate(now_, broker); }
+  std::map<BrokerId, std::string> Refusals() const override { return refusals_.Reasons(now_); }
 
   // See LogEnds.
   void SetToldLogEnds(BrokerId broker) { told_log_ends_.insert(broker); }
@@ -137,6 +144,7 @@ class BrokerSessions : public BrokerLiveness {
   const Session* Find(BrokerId broker) const;
 
   Duration session_timeout_;
+  BrokerRefusals refusals_;
   TimePoint now_{};
   std::map<BrokerId, Session> sessions_;
   std::map<BrokerId, Offset> unfencings_;

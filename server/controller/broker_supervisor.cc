@@ -262,6 +262,11 @@ void BrokerSupervisor::OnHoldEnded(HoldId hold, HoldEnd how) {
   }
 }
 
+void BrokerSupervisor::NoteRefusal(Now now, BrokerId broker, const absl::Status& why) {
+  sessions_.refusals().Note(now.now, broker, MessageOf(why),
+                            GetErrorReason(why) == ErrorReason::DUPLICATE_BROKER_REGISTRATION);
+}
+
 // --- broker state changes ---
 
 void BrokerSupervisor::OnRegistrationChanged(Now now, BrokerId broker) {
@@ -270,6 +275,7 @@ void BrokerSupervisor::OnRegistrationChanged(Now now, BrokerId broker) {
   held_sessions_.End(broker, current == nullptr ? std::nullopt : std::optional(current->epoch));
   if (current == nullptr || sessions_.EpochOf(broker) != current->epoch) {
     sessions_.Remove(broker);
+    sessions_.refusals().Forget(broker);
     if (log_ends_.Knows(broker)) {
       ForgetLogEnds();  // the new incarnation may have shorter logs, so all report again
     } else if (current == nullptr && !log_ends_.empty()) {

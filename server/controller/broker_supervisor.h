@@ -66,6 +66,17 @@ class BrokerSupervisor {
   }
   // The Kafka listener has found the process of `broker` running.
   void NoteRunning(BrokerId broker) { sessions_.NoteRunning(broker); }
+  // Records why a process with the id `broker` could not register or fetch.
+  void NoteRefusal(Now now, BrokerId broker, const absl::Status& why);
+  // Does the same if `request` is a registration that has failed with `status`.
+  template <typename Request>
+  void NoteDecision(Now now, const Request& request, const absl::Status& status) {
+    if constexpr (std::is_same_v<Request, v1::RegisterBrokerRequest>) {
+      if (!status.ok() && !request.options().validate_only()) {
+        NoteRefusal(now, BrokerId(request.broker_id()), status);
+      }
+    }
+  }
   // A writer waits until the brokers have applied the log up to `end`.
   void NoteAwaitedWrite(Offset end) { awaited_end_ = std::max(awaited_end_, end); }
 

@@ -62,6 +62,7 @@ NodeConfig MakeNodeConfig(const ServerConfig& config, const MetaProperties& prop
     node.raft.advertised_address = {config.controller_advertised->host,
                                     config.controller_advertised->port};
   }
+  node.raft.starts_at_clock_epoch = node.kafka_endpoint.has_value();
   node.raft.is_observer_only = config.observer;
   node.raft.disk_stall_timeout = config.quorum_disk_stall_timeout;
   node.raft.loop_stall_timeout = config.quorum_loop_stall_timeout;

@@ -43,6 +43,10 @@ class BrokerLiveness {
   virtual bool IsLagging(BrokerId /*broker*/) const { return false; }
   // Returns true if the broker has rejected a record and has applied nothing since.
   virtual bool IsRejecting(BrokerId /*broker*/) const { return false; }
+  // Returns true if another process was recently refused because this broker's session is live.
+  virtual bool HasRival(BrokerId /*broker*/) const { return false; }
+  // Returns why running brokers cannot register or fetch.
+  virtual std::map<BrokerId, std::string> Refusals() const { return {}; }
   // Returns the ids of the brokers that a closed Kafka listener has recently found running. Returns
   // nullopt if it has found none, but has not looked for long enough.
   virtual std::optional<std::vector<int32_t>> RunningKafkaBrokers() const { return std::nullopt; }

@@ -6,6 +6,8 @@
 
 #include "server/base/errors.h"
 #include "server/base/overloaded.h"
+#include "server/metadata/configs/config_keys.h"
+#include "server/metadata/topics/election_rules.h"
 
 namespace kvorum {
 namespace {
@@ -52,26 +54,43 @@ int32_t LevelOfMoves(const TopicsImage& topics) {
   return level;
 }
 
+int32_t LevelOfOfflinePartitions(const TopicsImage& topics) {
+  for (const auto& [id, nothing] : topics.With(PartitionTrait::kLeaderless)) {
+    for (const auto& [index, partition] : topics.Find(id)->partitions) {
+      if ((partition.leader == kNoLeader && !partition.isr.empty()) ||
+          std::any_of(partition.directories.begin(), partition.directories.end(),
+                      IsEmptyReplicaMark)) {
+        return kElectionRulesLevel;
+      }
+    }
+  }
+  return kFirstLevel;
+}
+
 int32_t LevelOfConfigs(const ConfigsImage& configs) {
   constexpr auto kBroker = v1::CONFIG_RESOURCE_TYPE_BROKER;
   int32_t level = configs.configs.empty() ? kFirstLevel : kSettingsLevel;
   for (auto at =
            configs.configs.lower_bound(ConfigKey{.type = kBroker, .resource = {}, .name = {}});
        at != configs.configs.end() && at->key.type == kBroker; ++at) {
+    if (!at->key.resource.empty() && at->key.name == kMinInsyncReplicas) {
+      return kElectionRulesLevel;
+    }
     level = std::max<int32_t>(level, at->value->has_secret() ? kSecretsLevel : kSettingsLevel);
   }
   return level;
 }
 
 int32_t LevelOfBinding(const v1::AclBinding& binding) {
+  if (binding.operation() == v1::ACL_OPERATION_TWO_PHASE_COMMIT) {
+    return kTwoPhaseCommitLevel;
+  }
   return binding.resource_type() == v1::ACL_RESOURCE_TYPE_ENTRY ? kEntryAclsLevel : kSettingsLevel;
 }
 
 int32_t LevelOfAcls(const AclsImage& acls) {
-  if (acls.matches_ranges && acls.range_count > 0) {
-    return kAclRangesLevel;  // a lower level could store them, but they would stop matching
-  }
-  int32_t level = kFirstLevel;
+  // A lower level could store ranges, but they would stop matching.
+  int32_t level = acls.matches_ranges && acls.range_count > 0 ? kAclRangesLevel : kFirstLevel;
   for (const auto& [id, record] : acls.by_id) {
     level = std::max(level, LevelOfBinding(record->binding()));
   }
@@ -115,6 +134,8 @@ int32_t MinMetadataLevel(const v1::MetadataRecord& record) {
                      !record.partition_change().directories().empty()
                  ? kKafkaLevel
                  : LevelOfMove(record.partition_change());
+    case v1::MetadataRecord::kKafkaCluster:
+      return record.kafka_cluster().epoch() == 0 ? kKafkaLevel : kKafkaEpochLevel;
     case v1::MetadataRecord::kRemoveAccessControlEntry:
       return record.remove_access_control_entry().was_of_entries() ? kKafkaLevel : kSettingsLevel;
     case v1::MetadataRecord::kConfig:
@@ -175,7 +196,10 @@ int32_t MetadataLevelInUse(const MetadataImage& image) {
       [](const RequestsImage&) {},  // a downgrade drops their owners
       [&](const FeaturesImage& features) { add(LevelOfAll(features)); },
       [&](const BrokersImage& brokers) { add(LevelOfAll(brokers)); },
-      [&](const TopicsImage& topics) { add(LevelOfMoves(topics)); },
+      [&](const TopicsImage& topics) {
+        add(LevelOfMoves(topics));
+        add(LevelOfOfflinePartitions(topics));
+      },
       [&](const ConfigsImage& configs) { add(LevelOfConfigs(configs)); },
       [&](const AclsImage& acls) { add(LevelOfAcls(acls)); },
       [&](const EntriesImage& entries) {

@@ -93,18 +93,21 @@ enum MetadataLevel : int32_t {
   kReasonsLevel = 3,  // the reasons that mutations are sent with
   // Replicas that a move has added and, with another target, removes again.
   kMovesLevel = 4,
-  kNewTopicsLevel = 4,      // kMaxRecordsOfNewTopics in a batch
-  kSecretsLevel = 4,        // configs that may be secrets
-  kEntryAclsLevel = 4,      // access control of entries
-  kCallersLevel = 4,        // who asked for a mutation
-  kSessionsLevel = 5,       // sessions of clients, their entries, locks
-  kRequestOwnersLevel = 6,  // request ids that belong to a principal
-  kKafkaLevel = 6,          // the Kafka records, and the fields that Kafka brokers need
-  kBlocksLevel = 6,         // blocked principals
-  kAclRangesLevel = 6,      // CIDR ranges as the hosts of ACLs
+  kNewTopicsLevel = 4,       // kMaxRecordsOfNewTopics in a batch
+  kSecretsLevel = 4,         // configs that may be secrets
+  kEntryAclsLevel = 4,       // access control of entries
+  kCallersLevel = 4,         // who asked for a mutation
+  kSessionsLevel = 5,        // sessions of clients, their entries, locks
+  kRequestOwnersLevel = 6,   // request ids that belong to a principal
+  kKafkaLevel = 6,           // the Kafka records, and the fields that Kafka brokers need
+  kBlocksLevel = 6,          // blocked principals
+  kAclRangesLevel = 6,       // CIDR ranges as the hosts of ACLs
+  kElectionRulesLevel = 7,   // see ElectionRules
+  kKafkaEpochLevel = 7,      // KafkaClusterRecord.epoch
+  kTwoPhaseCommitLevel = 7,  // the ACL operation TWO_PHASE_COMMIT
 };
 inline constexpr int32_t kMinMetadataLevel = kFirstLevel;
-inline constexpr int32_t kMaxMetadataLevel = 6;
+inline constexpr int32_t kMaxMetadataLevel = 7;
 
 // What a cluster may hold from each level on, from the first: a downgrade below it would lose that.
 inline constexpr std::array kHeldFromLevel = {
@@ -116,6 +119,9 @@ inline constexpr std::array kHeldFromLevel = {
     "entries",
     "sessions, the numbers of locks",
     "blocked principals, ACLs for CIDR ranges, or Kafka support, which cannot be turned off",
+    "Kafka support that was enabled at this level, offline Kafka partitions, min.insync.replicas "
+    "of single brokers, ACLs for "
+    "TWO_PHASE_COMMIT",
 };
 static_assert(kHeldFromLevel.size() == kMaxMetadataLevel);
 

@@ -12,6 +12,7 @@
 #include "server/metadata/image_writer.h"
 #include "server/metadata/metadata_delta.h"
 #include "server/metadata/metadata_level.h"
+#include "server/metadata/topics/election_rules.h"
 
 namespace kvorum {
 namespace {
@@ -55,9 +56,9 @@ absl::Status Restore(const RestoreJumps& jumps, v1::PartitionRecord& record) {
                     record.partition_index(), record.leader_epoch(), record.partition_epoch()));
   }
   Partition partition = ToPartition(record);
-  if (partition.leader != kNoLeader) {
-    partition.last_known_leader = std::exchange(partition.leader, kNoLeader);
-  } else if (partition.last_known_leader == kNoLeader && !partition.elr.empty()) {
+  partition.last_known_leader = LastLeaderOf(partition);
+  partition.leader = kNoLeader;
+  if (partition.last_known_leader == kNoLeader && !partition.elr.empty()) {
     partition.last_known_leader = partition.elr.front();
   }
   // Replicas that were in sync at the time of the backup may not be now.

@@ -115,6 +115,10 @@ class ClientRequests {
   void HandleBrokerAlive(Now now, BrokerId broker) {
     ports_.controller.ExtendFirstSession(now, broker);
   }
+  // Reports why the Kafka listener refuses the fetches of a broker.
+  void HandleBrokerRefused(Now now, BrokerId broker, const absl::Status& why) {
+    ports_.controller.NoteRefusal(now, broker, why);
+  }
 
  private:
   // In a Kafka cluster a new voter needs a Kafka listener, and an id that no broker has.

@@ -86,9 +86,17 @@ v1::DataPlaneStatus DescribeDataPlane(const MetadataImage& image, const BrokerLi
     } else if (!broker->is_drained) {
       status.add_fenced_brokers(id.value());
     }
+    if (broker->is_drained) {
+      status.add_drained_brokers(id.value());
+    }
     if (liveness.IsRejecting(id) && liveness.HasLiveSession(id)) {
       status.add_rejecting_brokers(id.value());
     }
+  }
+  for (const auto& [id, reason] : liveness.Refusals()) {
+    v1::DataPlaneStatus::RefusedBroker& refused = *status.add_refused_brokers();
+    refused.set_broker_id(id.value());
+    refused.set_reason(reason);
   }
   const TopicsImage& topics = image.topics();
   status.set_partition_count(static_cast<int64_t>(topics.partition_count));

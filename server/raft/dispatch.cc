@@ -62,8 +62,9 @@ Epoch EpochOf(const RaftRequest& request) {
 bool IsSaneEpoch(const RaftState& state, Epoch epoch) {
   // A joiner has none to compare with, and a cluster that was restored from a backup is far ahead.
   const bool is_new = state.epoch == Epoch(0) && state.voters.newest().empty();
+  const Epoch base = std::max(state.epoch, ClockEpoch(state.now));
   return epoch >= Epoch(0) &&
-         (is_new || int64_t{epoch.value()} <= int64_t{state.epoch.value()} + kMaxEpochJump);
+         (is_new || int64_t{epoch.value()} <= int64_t{base.value()} + kMaxEpochJump);
 }
 
 // Begin- and EndQuorumEpoch name their sender as leader. Follows it if that is news; an error if it

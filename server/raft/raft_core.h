@@ -34,6 +34,8 @@ struct RaftConfig {
   std::optional<PeerAddress> advertised_address;
   // This replica is never to be a voter: it refuses the dial that comes before (AddVoter).
   bool is_observer_only = false;
+  // If true, the first election takes its epoch from the wall clock (raft rule E2).
+  bool starts_at_clock_epoch = false;
   Duration election_timeout = std::chrono::milliseconds(500);   // every draw: T + uniform[0, T)
   Duration fetch_timeout = std::chrono::milliseconds(1500);     // follower without a good fetch
   Duration fetch_max_wait = std::chrono::milliseconds(500);     // long poll; < fetch_timeout / 2

@@ -25,6 +25,13 @@ namespace kvorum::raft {
 // A far higher epoch than ours comes from a broken or hostile peer, and adopting it would use the
 // epochs up.
 inline constexpr int32_t kMaxEpochJump = 1'000'000;
+
+// Returns the seconds since the start of 2026, limited so that half of all epochs remain.
+inline Epoch ClockEpoch(Now now) {
+  constexpr int64_t kStartOf2026 = 1'767'225'600;
+  return Epoch(
+      static_cast<int32_t>(std::clamp<int64_t>(now.wall_ms / 1'000 - kStartOf2026, 0, 1 << 30)));
+}
 // Observers whose progress the leader remembers; those beyond it are served all the same.
 inline constexpr size_t kMaxTrackedObservers = 1024;
 inline constexpr Duration kObserverSessionTimeout = std::chrono::seconds(300);

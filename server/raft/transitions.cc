@@ -265,7 +265,8 @@ void BecomeCandidate(RaftState& state) {
   KVORUM_CHECK(RoleOf(state) == Role::kProspective, "candidate from role {}",
                RoleName(RoleOf(state)));
   LeftBehind left = LeaveRole(state);
-  EnterEpoch(state, state.epoch + 1);
+  const bool uses_clock = state.config.starts_at_clock_epoch && state.epoch == Epoch(0);
+  EnterEpoch(state, (uses_clock ? ClockEpoch(state.now) : state.epoch) + 1);
   state.voted_key = state.config.self;
   KVORUM_MUTANT(VoteForgotten, state.voted_key.reset());
   Candidate role{.tally = TallyWithSelf(state), .election_deadline = DrawElectionDeadline(state)};

@@ -82,10 +82,16 @@ CertificateFolder::Fault CertificateFolder::FindFault(const tls::Identity& found
                         "RSA keys of at least 2048 bits, and signatures with SHA-256 or better",
                         files_.certificate, why)};
   }
+  // Kafka's peers have their own trust stores, so ca.crt need not contain this certificate's CA.
+  tls::Identity trust = found;
+  if (use_ == Use::kServerOnly &&
+      !tls::FindRefusal(found.chain, found.authorities, tls::Role::kServer, now).empty()) {
+    trust.authorities = {found.chain.back()};
+  }
   for (const tls::Role role : {tls::Role::kServer, tls::Role::kClient}) {
     const std::string why = role == tls::Role::kClient && use_ == Use::kServerOnly
                                 ? ""
-                                : tls::VerifyPeer(found, found.chain, role, now).refusal;
+                                : tls::VerifyPeer(trust, found.chain, role, now).refusal;
     if (!why.empty()) {
       return {Severity::kRefused,
               fmt::format("{}: peers will refuse this certificate: {}", files_.certificate, why)};

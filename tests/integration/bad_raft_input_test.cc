@@ -4,6 +4,7 @@
 #include <fmt/format.h>
 #include <gtest/gtest.h>
 
+#include <ctime>
 #include <functional>
 #include <limits>
 #include <optional>
@@ -16,7 +17,9 @@ namespace {
 
 using Header = v1::RaftRequestHeader;
 
-constexpr int32_t kMaxEpochJump = 1'000'000;  // raft rule E2
+// The limit of raft rule E2 for a cluster at a low epoch, with an hour to spare.
+const int32_t kMaxEpochJump =
+    1'000'000 + static_cast<int32_t>(std::time(nullptr) - 1'767'225'600) + 3'600;
 constexpr int32_t kMaxInt32 = std::numeric_limits<int32_t>::max();
 constexpr int64_t kMaxInt64 = std::numeric_limits<int64_t>::max();
 

@@ -11,6 +11,7 @@
 
 #include "client/cli/cli.h"
 #include "client/cli/commands/acl_block.h"
+#include "client/cli/kafka_ids.h"
 #include "client/record_text.h"
 
 namespace kvorum::client::cli {
@@ -188,11 +189,12 @@ ExitCode List(const CommandContext& context, const AclArgs& args) {
       context, answer,
       Table({"ID", "PERMISSION", "PRINCIPAL", "HOST", "OPERATION", "RESOURCE", "PATTERN", "NAME"}),
       [&](Table& table) {
+        const bool is_kafka = IsKafkaCluster(context);
         for (const v1::Acl& acl : answer->acls()) {
           const v1::AclBinding& binding = acl.binding();
-          table.Add({acl.id(), EnumText(v1::AclPermission_Name(binding.permission())),
-                     binding.principal(), binding.host(),
-                     EnumText(v1::AclOperation_Name(binding.operation())),
+          table.Add({is_kafka ? ToKafkaId(acl.id()) : acl.id(),
+                     EnumText(v1::AclPermission_Name(binding.permission())), binding.principal(),
+                     binding.host(), EnumText(v1::AclOperation_Name(binding.operation())),
                      EnumText(v1::AclResourceType_Name(binding.resource_type())),
                      EnumText(v1::AclPatternType_Name(binding.pattern_type())),
                      binding.resource_name()});

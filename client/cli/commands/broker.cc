@@ -8,6 +8,7 @@
 
 #include "client/cli/cli.h"
 #include "client/cli/json.h"
+#include "client/cli/kafka_ids.h"
 
 namespace kvorum::client::cli {
 namespace {
@@ -104,11 +105,12 @@ ExitCode Get(const CommandContext& context, int32_t broker_id) {
       broker.replica_count(), broker.in_sync_count(), broker.leader_count(),
       CountText(broker.applied_offset()), answer->header().committed().offset(),
       AgeText(broker.last_heartbeat_age_ms()));
+  const bool is_kafka = !broker.log_dirs().empty() && IsKafkaCluster(context);
   for (const std::string& dir : broker.log_dirs()) {
     const auto is_in = [&dir](const auto& dirs) {
       return std::find(dirs.begin(), dirs.end(), dir) != dirs.end();
     };
-    context.out << Format("log dir      {}{}{}\n", dir,
+    context.out << Format("log dir      {}{}{}\n", is_kafka ? ToKafkaId(dir) : dir,
                           is_in(broker.offline_log_dirs()) ? " offline" : "",
                           is_in(broker.cordoned_log_dirs()) ? " cordoned" : "");
   }
@@ -162,15 +164,9 @@ ExitCode Undrain(const CommandContext& context, int32_t broker_id) {
   return context.ReportPropagation(answer->header());
 }
 
-// What goes wrong without that broker; empty: nothing, or it is not known.
-std::string LossWithout(const CommandContext& context, int32_t broker_id) {
-  v1::GetBrokerRequest request;
-  request.set_broker_id(broker_id);
-  const Result<v1::GetBrokerResponse> answer = context.client->GetBroker(std::move(request));
-  if (!answer.ok()) {
-    return "";  // the removal itself will say why
-  }
-  const v1::BrokerInfo& broker = answer->broker();
+// Describes what goes wrong without the broker. The result is empty if nothing does.
+std::string LossWithout(const v1::BrokerInfo& broker) {
+  const int32_t broker_id = broker.broker_id();
   std::string loss;
   if (!broker.fenced()) {
     loss = fmt::format("broker {} is active and will be disconnected until it registers again",
@@ -178,7 +174,8 @@ std::string LossWithout(const CommandContext& context, int32_t broker_id) {
   }
   if (broker.replica_count() > 0) {
     loss += fmt::format(
-        "{}broker {} still has replicas of {} partitions, which will be under-replicated. List "
+        "{}broker {} still has replicas of {} partitions, which will be under-replicated or "
+        "offline. List "
         "them with 'kvorumctl partition list --broker {}', and move them first with 'kvorumctl "
         "partition reassign'",
         loss.empty() ? "" : "; ", broker_id, broker.replica_count(), broker_id);
@@ -186,9 +183,24 @@ std::string LossWithout(const CommandContext& context, int32_t broker_id) {
   return loss;
 }
 
+bool ConfirmUnregistration(const CommandContext& context, int32_t broker_id, bool is_sure) {
+  v1::GetBrokerRequest request;
+  request.set_broker_id(broker_id);
+  const Result<v1::GetBrokerResponse> answer = context.client->GetBroker(std::move(request));
+  if (!answer.ok()) {
+    return true;  // the removal itself will say why
+  }
+  const v1::BrokerInfo& broker = answer->broker();
+  const std::string loss = LossWithout(broker);
+  if (!broker.fenced() && broker.replica_count() > 0 && IsKafkaCluster(context)) {
+    return context.Confirm(loss + ". A Kafka broker registers again only after a restart", is_sure,
+                           /*script_needs_yes=*/true);
+  }
+  return loss.empty() || context.Confirm(loss, is_sure);
+}
+
 ExitCode Unregister(const CommandContext& context, int32_t broker_id, bool is_sure) {
-  const std::string loss = LossWithout(context, broker_id);
-  if (!loss.empty() && !context.Confirm(loss, is_sure || context.dry_run)) {
+  if (!ConfirmUnregistration(context, broker_id, is_sure || context.dry_run)) {
     return ExitCode::kFailed;
   }
   v1::UnregisterBrokerRequest request;

@@ -8,6 +8,7 @@
 
 #include "client/cli/cli.h"
 #include "client/cli/input.h"
+#include "client/cli/kafka_ids.h"
 #include "client/record_text.h"
 
 namespace kvorum::client::cli {
@@ -76,6 +77,13 @@ ExitCode Alter(const CommandContext& context, const ConfigArgs& args) {
     context.err << "error: nothing to do: give KEY=VALUE, --append or --subtract\n";
     return ExitCode::kUsage;
   }
+  if ((args.broker_default || args.broker.has_value()) && !context.json() && args.names.empty() &&
+      IsKafkaCluster(context)) {
+    context.err
+        << "note: only a broker can check a config against its own file and state, such as "
+           "a thread count that more than doubles. If it refuses one, it ignores all later changes "
+           "until that config is unset. `kafka-configs --bootstrap-server` asks a broker first\n";
+  }
   return Finish(context, context.client->AlterConfigs(std::move(request)),
                 [&](const v1::AlterConfigsResponse::Result& result) {
                   return fmt::format("{} configs of {}",
@@ -121,6 +129,13 @@ ExitCode Get(const CommandContext& context, const ConfigArgs& args) {
       table.Add({"  " + synonym.name(), ValueText(synonym.value()),
                  EnumText(v1::ConfigSource_Name(synonym.source())), ""});
     }
+  }
+  for (const std::string& name : result.hidden_names()) {
+    table.Add(
+        {name, "(hidden)",
+         EnumText(v1::ConfigSource_Name(args.broker_default ? v1::CONFIG_SOURCE_CLUSTER_DEFAULT
+                                                            : v1::CONFIG_SOURCE_BROKER)),
+         ""});
   }
   table.Print(context.out);
   return ExitCode::kOk;

@@ -1,6 +1,7 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include <map>
 #include <memory>
 #include <set>
 #include <string>
@@ -36,6 +37,30 @@ std::string ValidateLevel(const std::string& text) {
   return ParseLevel(text, name, level) ? std::string() : fmt::format("{} is not NAME=LEVEL", text);
 }
 
+// Warns if the request makes a Kafka cluster follow a feature that is off.
+void NoteEndOfElr(const CommandContext& context, const v1::DescribeFeaturesResponse& before,
+                  const v1::UpdateFeaturesRequest& request) {
+  constexpr int32_t kFollowsFeatureLevel = 7;
+  std::map<std::string, int32_t> levels;
+  const auto tracks_elr = [&] {
+    return levels["kafka.metadata.version"] == 0 ||
+           levels["metadata.version"] < kFollowsFeatureLevel ||
+           levels["eligible.leader.replicas.version"] > 0;
+  };
+  for (const v1::FeatureInfo& feature : before.features()) {
+    levels[feature.name()] = feature.finalized_level();
+  }
+  const bool did_track = tracks_elr();
+  for (const v1::UpdateFeaturesRequest::Item& item : request.updates()) {
+    levels[item.name()] = item.level();
+  }
+  if (did_track && !tracks_elr() && !context.json()) {
+    context.err << "note: after this change, only the last in-sync replica of an offline partition "
+                   "can lead it, as with KRaft. To keep eligible leader replicas, run `kvorumctl "
+                   "feature upgrade eligible.leader.replicas.version=1`\n";
+  }
+}
+
 ExitCode Update(const CommandContext& context, const FeatureArgs& args,
                 v1::FeatureUpgradeType type) {
   v1::UpdateFeaturesRequest request;
@@ -52,6 +77,7 @@ ExitCode Update(const CommandContext& context, const FeatureArgs& args,
   request.set_accept_acl_ranges(args.accepts_acl_ranges);
   std::set<std::string> unchanged;
   if (const auto before = context.client->DescribeFeatures({}); before.ok()) {
+    NoteEndOfElr(context, *before, request);
     for (const v1::FeatureInfo& feature : before->features()) {
       for (const v1::UpdateFeaturesRequest::Item& item : request.updates()) {
         if (item.name() == feature.name() && item.level() == feature.finalized_level()) {

@@ -59,7 +59,7 @@ ExitCode EnableKafka(const CommandContext& context, const KafkaArgs& args) {
   if (context.json()) {
     return context.PrintJson(*answer);
   }
-  context.out << Format("Kafka {} for brokers of release {} and newer.\n",
+  context.out << Format("Kafka {} with the features of release {}.\n",
                         args.validate_only ? "can be enabled" : "is enabled", args.release)
               << fmt::format("Brokers cannot use the controllers' ids: {}.\n",
                              fmt::join(answer->controller_ids(), ", "));
@@ -110,7 +110,7 @@ void PrintBrokerProperties(const v1::DescribeKafkaResponse& kafka, const KafkaAr
     addresses.push_back((static_voters ? fmt::format("{}@", controller.node_id()) : "") +
                         KafkaAddress(controller));
   }
-  out << Format("# Add these lines to server.properties of each broker (Kafka {} or newer).\n",
+  out << Format("# Add these lines to server.properties of each broker (features of Kafka {}).\n",
                 kafka.release())
       << "# Give each broker a node.id of its own.\n"
       << fmt::format("# Brokers cannot use the controllers' ids: {}.\n", fmt::join(ids, ", "))

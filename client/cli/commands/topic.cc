@@ -8,6 +8,7 @@
 
 #include "client/cli/cli.h"
 #include "client/cli/input.h"
+#include "client/cli/kafka_ids.h"
 
 namespace kvorum::client::cli {
 namespace {
@@ -134,7 +135,7 @@ ExitCode Delete(const CommandContext& context, const TopicArgs& args) {
     request.add_topics()->set_name(name);
   }
   for (const std::string& id : args.ids) {
-    request.add_topics()->set_topic_id(id);
+    request.add_topics()->set_topic_id(FromKafkaId(id));
   }
   return Finish(
       context, context.client->DeleteTopics(std::move(request)),
@@ -194,9 +195,10 @@ ExitCode List(const CommandContext& context, const TopicArgs& args) {
       Table({"NAME", "ID", ">PARTITIONS", ">REPLICATION-FACTOR", ">LEADERLESS", ">UNDER-REPLICATED",
              ">REASSIGNING"}),
       [&](Table& table) {
+        const bool is_kafka = IsKafkaCluster(context);
         for (const v1::TopicInfo& topic : answer->topics()) {
-          table.Add({topic.name(), topic.topic_id(), CountText(topic.partition_count()),
-                     CountText(topic.replication_factor()),
+          table.Add({topic.name(), is_kafka ? ToKafkaId(topic.topic_id()) : topic.topic_id(),
+                     CountText(topic.partition_count()), CountText(topic.replication_factor()),
                      CountText(topic.leaderless_partition_count()),
                      CountText(topic.under_replicated_partition_count()),
                      CountText(topic.reassigning_partition_count())});
@@ -212,7 +214,7 @@ ExitCode Get(const CommandContext& context, const TopicArgs& args) {
         if (args.ids.empty()) {
           request.mutable_topic()->set_name(args.names.front());
         } else {
-          request.mutable_topic()->set_topic_id(args.ids.front());
+          request.mutable_topic()->set_topic_id(FromKafkaId(args.ids.front()));
         }
         *request.mutable_page() = page;
         return context.client->GetTopic(std::move(request));
@@ -230,7 +232,8 @@ ExitCode Get(const CommandContext& context, const TopicArgs& args) {
         const v1::TopicInfo& topic = answer->topic();
         context.out << Format(
             "topic {} id={} partitions={} replication-factor={} leaderless={}\n\n", topic.name(),
-            topic.topic_id(), topic.partition_count(), topic.replication_factor(),
+            IsKafkaCluster(context) ? ToKafkaId(topic.topic_id()) : topic.topic_id(),
+            topic.partition_count(), topic.replication_factor(),
             topic.leaderless_partition_count());
         for (const v1::PartitionInfo& partition : answer->partitions()) {
           table.Add({CountText(partition.partition_index()),

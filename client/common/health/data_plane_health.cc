@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <string>
 
 #include "client/common/health/findings.h"
@@ -45,7 +46,8 @@ void AddPartitionProblems(const v1::DataPlaneStatus& status, v1::HealthReport& r
                status.awaits_resume()
                    ? "Resume the cluster."
                    : "Run `kvorumctl partition list --offline` and start the brokers that hold "
-                     "the replicas.",
+                     "the replicas. If the last leader has lost its disk, see `kvorumctl partition "
+                     "elect --unclean`.",
                report);
   }
   if (status.awaits_resume()) {
@@ -67,11 +69,27 @@ void AddPartitionProblems(const v1::DataPlaneStatus& status, v1::HealthReport& r
 }
 
 void AddBrokerProblems(const v1::DataPlaneStatus& status, v1::HealthReport& report) {
-  if (!status.fenced_brokers().empty() && !status.awaits_resume()) {
+  google::protobuf::RepeatedField<int32_t> refused;
+  for (const v1::DataPlaneStatus::RefusedBroker& broker : status.refused_brokers()) {
+    refused.Add(broker.broker_id());
+  }
+  if (!refused.empty()) {
+    AddProblem(Kind::kBrokersRefused, Severity::kWarning,
+               fmt::format("{} running but refused: {}.", BrokersAre(refused),
+                           status.refused_brokers(0).reason()),
+               "Correct the refused process or stop it.", report);
+  }
+  const auto& fenced = status.fenced_brokers();
+  if (!fenced.empty() && !status.awaits_resume()) {
+    const bool are_running =
+        std::includes(refused.begin(), refused.end(), fenced.begin(), fenced.end());
     AddProblem(Kind::kBrokersFenced,
                status.active_broker_count() == 0 ? Severity::kCritical : Severity::kWarning,
                BrokersAre(status.fenced_brokers()) + " fenced.",
-               "Start each one, or drain or unregister it if it is no longer needed.", report);
+               are_running ? "Correct the cause of the refusal."
+                           : "Start each one that is stopped, or drain or unregister it if it is "
+                             "no longer needed.",
+               report);
   }
   if (!status.rejecting_brokers().empty()) {
     AddProblem(Kind::kBrokersRejecting, Severity::kWarning,
@@ -91,10 +109,13 @@ std::string DataPlaneSummary(const v1::DataPlaneStatus& status) {
   if (status.broker_count() == 0 && status.partition_count() == 0) {
     return "No brokers are registered.";
   }
-  return fmt::format("{} active, and {} online.",
+  return fmt::format("{} active, and {} online.{}",
                      ShareText(status.active_broker_count(), status.broker_count(), "broker"),
                      ShareText(status.partition_count() - status.offline_partition_count(),
-                               status.partition_count(), "partition"));
+                               status.partition_count(), "partition"),
+                     status.drained_brokers().empty()
+                         ? ""
+                         : fmt::format(" {} drained.", BrokersAre(status.drained_brokers())));
 }
 
 }  // namespace
@@ -106,7 +127,8 @@ void AssessDataPlane(const v1::DataPlaneStatus& status, v1::HealthReport& report
   AddBrokerProblems(status, report);
   *report.mutable_lagging_brokers() = status.lagging_brokers();
   const bool is_unavailable =
-      status.offline_partition_count() > 0 ||
+      (status.partition_count() > 0 &&
+       status.offline_partition_count() == status.partition_count()) ||
       (status.active_broker_count() == 0 && !status.fenced_brokers().empty());
   const bool has_problems = report.problems_size() > quorum_problems;
   SetState(is_unavailable ? kUnavailable

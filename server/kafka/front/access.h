@@ -108,6 +108,14 @@ void FillRefusal(const Request& request, const Error& error, typename Request::R
       response.results.push_back(
           {upsertion.user, error.code, MessageOfItem(error, response.results.size())});
     }
+  } else if constexpr (kIsOneOf<Request, AlterPartitionReassignmentsRequest>) {
+    for (const auto& topic : request.topics) {
+      response.topics.push_back({.name = topic.name});
+      for (const auto& partition : topic.partitions) {
+        response.topics.back().partitions.push_back(
+            {.index = partition.index, .error_code = error.code});
+      }
+    }
   } else if constexpr (kIsOneOf<Request, ElectLeadersRequest>) {
     for (const auto& topic : request.topics.value_or(std::vector<TopicPartitions>())) {
       response.topics.push_back({.name = topic.name});

@@ -69,9 +69,8 @@ void AddIsrChange(const Uuid& topic_id, const AlterPartitionRequest::Partition& 
 
 void Handle(const ExchangePtr<BrokerRegistrationRequest>& call) {
   const auto finish = [call](const Error& error) {
-    // The response has no room for the message. A duplicate is normal after a broker's crash.
-    if (!error.ok() && !call->needs_other_controller &&
-        !error.Is(ErrorReason::DUPLICATE_BROKER_REGISTRATION)) {
+    // The response has no room for the message.
+    if (!error.ok() && !call->needs_other_controller) {
       call->host.Warn(call->connection, fmt::format("broker {} cannot register: {}",
                                                     call->request.broker_id, *error.message));
     }

@@ -49,6 +49,13 @@ bool IsKraftPosition(const KafkaImage& kafka, OffsetAndEpoch position) {
          position.offset <= Offset(kafka.cluster->offset());
 }
 
+// Returns true if `position` precedes the epoch in which Kafka was enabled. This detects a former
+// cluster with the same id even after the log was trimmed.
+bool IsFromEarlierCluster(const KafkaImage& kafka, OffsetAndEpoch position) {
+  return kafka.is_enabled() && position.offset > Offset(0) &&
+         position.epoch.value() < kafka.cluster->epoch();
+}
+
 }  // namespace
 
 void FetchServer::OnConnected(ConnectionId connection) { snapshots_.OnConnected(connection); }
@@ -201,6 +208,9 @@ void FetchServer::Poll() {
 
 void FetchServer::Step(ConnectionId connection, Peer& peer) {
   if (std::optional<FetchResponse> response = Answer(connection, peer)) {
+    if (peer.fetch->refusal.has_value() && state_.is_active() && state_.is_open()) {
+      backend_.NoteRefused(BrokerId(peer.replica_id), InvalidRequest(peer.fetch->refusal->reason));
+    }
     std::exchange(peer.fetch, std::nullopt)->reply(*std::move(response));
   } else if (peer.fetch->deadline > host_.now().now) {  // else it waits for its lookup
     next_deadline_ = std::min(next_deadline_, peer.fetch->deadline);
@@ -216,6 +226,9 @@ std::optional<FetchResponse> FetchServer::Answer(ConnectionId connection, Peer& 
   if (!fetch.refusal.has_value()) {
     // Before any redirect, because a broker that has learned our epoch cannot return to KRaft.
     fetch.refusal = CheckKraftPosition(peer);
+  }
+  if (!fetch.refusal.has_value() && IsFromEarlierCluster(state_.image.kafka, fetch.position)) {
+    fetch.refusal = Refusal{.reason = ForeignPosition(peer.replica_id, fetch.position)};
   }
   if (fetch.refusal.has_value()) {
     // Held for the full wait, or the broker logs dozens of errors a second.
@@ -251,6 +264,7 @@ std::optional<FetchResponse> FetchServer::AnswerFromLog(ConnectionId connection,
   WaitingFetch& fetch = *peer.fetch;
   const OffsetAndEpoch end = state_.image.end;
   if (fetch.position == end) {
+    peer.observer.end = end.offset;  // a waiting broker has no lag
     const bool is_due = peer.sent_high_watermark != end.offset || host_.now().now >= fetch.deadline;
     return is_due ? std::optional(Deliver(peer, {.end = end.offset})) : std::nullopt;
   }

@@ -167,7 +167,8 @@ absl::Status Front::Start(const RequestHeader& header, Reader& reader, const Sen
                           .apis = {{kApi.key, kApi.min_version, kApi.max_version}}}));
       return absl::OkStatus();
     }
-    return InvalidRequest(
+    return MakeError(
+        ErrorReason::UNSUPPORTED_VERSION,
         fmt::format("unsupported version {} of {}; this controller supports {} to {}",
                     header.api_version, kApi.name, kApi.min_version, kApi.max_version));
   }
@@ -321,7 +322,7 @@ void Front::Forward(const ExchangePtr<EnvelopeRequest>& call) {
           : Dispatch<ForwardedRequests>(
                 frame, {call->connection, *client, respond, /*is_forwarded=*/true});
   if (!status.ok()) {
-    reject(GetErrorInfo(ErrorReason::INVALID_REQUEST).kafka_code, status);
+    reject(GetErrorInfo(GetErrorReason(status)).kafka_code, status);
   }
 }
 

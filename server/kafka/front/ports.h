@@ -53,6 +53,8 @@ class Backend {
                              publish::CommittedLog::ReadDone done) = 0;
   // See ClientRequests::HandleBrokerAlive.
   virtual void NoteAlive(BrokerId broker) = 0;
+  // Makes the reason for a refused Fetch visible in the health report.
+  virtual void NoteRefused(BrokerId /*broker*/, const absl::Status& /*why*/) {}
 };
 
 // The Kafka loop's surroundings: sockets and a clock in production, their models in the simulator.

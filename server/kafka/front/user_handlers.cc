@@ -59,7 +59,7 @@ void Handle(const ExchangePtr<AlterClientQuotasRequest>& call) {
 void Handle(const ExchangePtr<AlterUserScramCredentialsRequest>& call) {
   const AlterUserScramCredentialsRequest& request = call->request;
   ItemBatch batch(call, AdminCommand<v1::AlterUserScramCredentialsRequest>(*call),
-                  kMaxCredentialsPerRequest);
+                  kMaxCredentialsPerRequest / 2);
   Mentions<std::string_view> users;
   for (const auto& deletion : request.deletions) {
     users.Add(deletion.user);
@@ -68,33 +68,29 @@ void Handle(const ExchangePtr<AlterUserScramCredentialsRequest>& call) {
     users.Add(upsertion.user);
   }
   call->response.results.reserve(users.size());
-  // Returns the command for the user's change, or null if it is refused.
-  const auto add = [&](const std::string& user) -> v1::AlterUserScramCredentialsRequest* {
-    const int count = users.Take(user);
-    if (count == 0) {
-      return nullptr;
+  // The first change of a repeated user is passed twice. The command then reports a fault in that
+  // change before the repetition, as KRaft does.
+  const auto add = [&](const std::string& user, const auto& fill) {
+    if (const int count = users.Take(user); count > 0) {
+      auto& command = batch.AddFor(call->response.results.emplace_back(
+          AlterUserScramCredentialsResponse::Result{.user = user}));
+      fill(command);
+      if (count > 1) {
+        fill(command);
+      }
     }
-    auto& out = call->response.results.emplace_back(
-        AlterUserScramCredentialsResponse::Result{.user = user});
-    if (count > 1) {
-      Error(ErrorReason::DUPLICATE_RESOURCE, "change one credential of a user at a time")
-          .CopyTo(out);
-      return nullptr;
-    }
-    return &batch.AddFor(out);
   };
   // The command reports its deletions first.
   for (const auto& deletion : request.deletions) {
-    if (auto* command = add(deletion.user)) {
-      auto& added = *command->add_deletions();
+    add(deletion.user, [&deletion](auto& command) {
+      auto& added = *command.add_deletions();
       added.set_user(deletion.user);
       added.set_mechanism(static_cast<v1::ScramMechanism>(deletion.mechanism));
-    }
+    });
   }
   for (const auto& upsertion : request.upsertions) {
-    if (auto* command = add(upsertion.user)) {
-      FillUpsertion(upsertion, *command->add_upsertions());
-    }
+    add(upsertion.user,
+        [&upsertion](auto& command) { FillUpsertion(upsertion, *command.add_upsertions()); });
   }
   RunAndFinish(batch, call);
 }

@@ -31,7 +31,7 @@ void AddFeatureLevel(std::string_view name, int32_t level, ImportBuilder& builde
 
 void ImportFeatures(ImportBuilder& builder) {
   const auto& features = builder.log.state.features;
-  AddFeatureLevel(kMetadataVersionFeature, kKafkaLevel, builder);
+  AddFeatureLevel(kMetadataVersionFeature, kMaxMetadataLevel, builder);
   if (!features.contains(kMetadataVersionFeature)) {
     AddObstacle(builder.report, "The log has no metadata.version, so it never had a leader.",
                 "Name the directories of the controllers that served the cluster.");
@@ -152,8 +152,9 @@ Partition FromKraftPartition(const PartitionRecord& in, const KraftState& state)
   out.leader = BrokerId(in.leader);
   std::vector<int32_t> eligible = in.eligible_leader_replicas.value_or(std::vector<int32_t>());
   std::vector<int32_t> last_known = in.last_known_elr.value_or(std::vector<int32_t>());
-  if (out.leader == kNoLeader) {
-    // Without the ELR feature, KRaft keeps the last member in the ISR although it is fenced.
+  // A partition without a leader keeps at most one member in its ISR (metadata rule P7).
+  if (out.leader == kNoLeader &&
+      (in.isr.size() != 1 || state.features.contains(kKafkaElrFeature))) {
     eligible.insert(eligible.end(), in.isr.begin(), in.isr.end());
     last_known.insert(last_known.begin(), in.isr.begin(), in.isr.end());
     if (!last_known.empty() && Contains(out.replicas, BrokerId(last_known.front()))) {

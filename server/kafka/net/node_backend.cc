@@ -100,6 +100,12 @@ void NodeBackend::NoteAlive(BrokerId broker) {
   runner_.Tell([broker](Node& node, Now now) { node.requests().HandleBrokerAlive(now, broker); });
 }
 
+void NodeBackend::NoteRefused(BrokerId broker, const absl::Status& why) {
+  runner_.Tell([broker, why](Node& node, Now now) {
+    node.requests().HandleBrokerRefused(now, broker, why);
+  });
+}
+
 void NodeBackend::Flush() {
   if (!facts_.empty()) {
     post_([this, facts = std::exchange(facts_, {})]() mutable { on_facts_(std::move(facts)); });

@@ -14,10 +14,11 @@
 namespace kvorum {
 namespace {
 
-absl::Status ValidateText(std::string_view what, std::string_view text) {
-  if (text.empty() || text.size() > kMaxAclTextBytes || !IsPrintableUtf8(text)) {
+absl::Status ValidateText(std::string_view what, std::string_view text,
+                          size_t max_bytes = kMaxAclTextBytes) {
+  if (text.empty() || text.size() > max_bytes || !IsPrintableUtf8(text)) {
     return InvalidRequest(fmt::format("{} of {} bytes; give 1 to {} of printable UTF-8", what,
-                                      text.size(), kMaxAclTextBytes));
+                                      text.size(), max_bytes));
   }
   return absl::OkStatus();
 }
@@ -63,7 +64,7 @@ absl::Status ValidateEntries(const v1::AclBinding& binding) {
 }  // namespace
 
 absl::Status ValidateAclPrincipal(std::string_view principal) {
-  KVORUM_RETURN_IF_ERROR(ValidateText("principal", principal));
+  KVORUM_RETURN_IF_ERROR(ValidateText("principal", principal, kMaxAclPrincipalBytes));
   const size_t colon = principal.find(':');
   if (colon == std::string_view::npos || colon == 0 || colon + 1 == principal.size()) {
     return InvalidRequest(fmt::format("principal {} has no type; write it Type:name, as User:alice",
@@ -73,10 +74,10 @@ absl::Status ValidateAclPrincipal(std::string_view principal) {
 }
 
 absl::Status ValidateAclBinding(const v1::AclBinding& binding) {
-  KVORUM_RETURN_IF_ERROR(ValidateEnum("resource_type", binding.resource_type(),
+  KVORUM_RETURN_IF_ERROR(ValidateEnum("resource type", binding.resource_type(),
                                       v1::AclResourceType_IsValid(binding.resource_type()),
                                       v1::ACL_RESOURCE_TYPE_TOPIC));
-  KVORUM_RETURN_IF_ERROR(ValidateEnum("pattern_type", binding.pattern_type(),
+  KVORUM_RETURN_IF_ERROR(ValidateEnum("pattern type", binding.pattern_type(),
                                       v1::AclPatternType_IsValid(binding.pattern_type()),
                                       v1::ACL_PATTERN_TYPE_LITERAL));
   KVORUM_RETURN_IF_ERROR(ValidateEnum("operation", binding.operation(),
@@ -85,7 +86,7 @@ absl::Status ValidateAclBinding(const v1::AclBinding& binding) {
   KVORUM_RETURN_IF_ERROR(ValidateEnum("permission", binding.permission(),
                                       v1::AclPermission_IsValid(binding.permission()),
                                       v1::ACL_PERMISSION_DENY));
-  KVORUM_RETURN_IF_ERROR(ValidateText("resource_name", binding.resource_name()));
+  KVORUM_RETURN_IF_ERROR(ValidateText("resource name", binding.resource_name()));
   KVORUM_RETURN_IF_ERROR(ValidateAclPrincipal(binding.principal()));
   KVORUM_RETURN_IF_ERROR(ValidateText("host", binding.host()));
   switch (binding.resource_type()) {
@@ -99,10 +100,10 @@ absl::Status ValidateAclBinding(const v1::AclBinding& binding) {
 }
 
 absl::Status ValidateAclFilter(const v1::AclFilter& filter) {
-  KVORUM_RETURN_IF_ERROR(ValidateEnum("resource_type", filter.resource_type(),
+  KVORUM_RETURN_IF_ERROR(ValidateEnum("resource type", filter.resource_type(),
                                       v1::AclResourceType_IsValid(filter.resource_type()),
                                       v1::ACL_RESOURCE_TYPE_ANY));
-  KVORUM_RETURN_IF_ERROR(ValidateEnum("pattern_type", filter.pattern_type(),
+  KVORUM_RETURN_IF_ERROR(ValidateEnum("pattern type", filter.pattern_type(),
                                       v1::AclPatternType_IsValid(filter.pattern_type()),
                                       v1::ACL_PATTERN_TYPE_ANY));
   KVORUM_RETURN_IF_ERROR(ValidateEnum("operation", filter.operation(),
@@ -112,10 +113,10 @@ absl::Status ValidateAclFilter(const v1::AclFilter& filter) {
                                       v1::AclPermission_IsValid(filter.permission()),
                                       v1::ACL_PERMISSION_ANY));
   if (filter.has_resource_name()) {
-    KVORUM_RETURN_IF_ERROR(ValidateText("resource_name", filter.resource_name()));
+    KVORUM_RETURN_IF_ERROR(ValidateText("resource name", filter.resource_name()));
   }
   if (filter.has_principal()) {
-    KVORUM_RETURN_IF_ERROR(ValidateText("principal", filter.principal()));
+    KVORUM_RETURN_IF_ERROR(ValidateText("principal", filter.principal(), kMaxAclPrincipalBytes));
   }
   if (filter.has_host()) {
     KVORUM_RETURN_IF_ERROR(ValidateText("host", filter.host()));

@@ -1,6 +1,7 @@
 #include "server/metadata/acls/acl_host.h"
 
 #include <arpa/inet.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <charconv>
@@ -60,6 +61,17 @@ AclHost AclHost::Parse(std::string_view text) {
   return host.kind == Kind::kAddress || slash == std::string_view::npos
              ? host
              : ParseIpRange(text.substr(0, slash), text.substr(slash + 1));
+}
+
+std::string AclHost::JavaText() const {
+  if (IsIpv4(*this)) {
+    return fmt::format("{}.{}.{}.{}", address[12], address[13], address[14], address[15]);
+  }
+  std::string text;
+  for (size_t i = 0; i < address.size(); i += 2) {
+    text += fmt::format("{}{:x}", i == 0 ? "" : ":", address.at(i) << 8 | address.at(i + 1));
+  }
+  return text;
 }
 
 bool AclHost::Covers(const AclHost& caller) const {

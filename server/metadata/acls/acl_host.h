@@ -3,6 +3,7 @@
 #include <array>
 #include <compare>
 #include <cstdint>
+#include <string>
 #include <string_view>
 
 namespace kvorum {
@@ -25,6 +26,9 @@ struct AclHost {
   // Returns true if an ACL with this host applies to `caller`. As in Kafka, a range covers only
   // addresses of its own IP version.
   bool Covers(const AclHost& caller) const;
+
+  // Returns the address as Java prints it, which is the only spelling that Kafka matches.
+  std::string JavaText() const;
 
   friend constexpr auto operator<=>(const AclHost&, const AclHost&) = default;
 };

@@ -60,9 +60,14 @@ absl::Status CheckNewAclHost(const MetadataImage& image, std::string_view host) 
   return absl::OkStatus();
 }
 
-std::string AclHostWarning(const AclsImage& acls, std::string_view host) {
-  const AclHost::Kind kind = AclHost::Parse(host).kind;
-  if (kind == AclHost::Kind::kRange && !acls.matches_ranges) {
+std::string AclHostWarning(const MetadataImage& image, std::string_view host) {
+  const AclHost parsed = AclHost::Parse(host);
+  const AclHost::Kind kind = parsed.kind;
+  if (kind == AclHost::Kind::kAddress && image.kafka().is_enabled() && host != parsed.JavaText()) {
+    return fmt::format("Kafka brokers ignore host {}; write it as {}", ShownText(host),
+                       parsed.JavaText());
+  }
+  if (kind == AclHost::Kind::kRange && !image.acls().matches_ranges) {
     return fmt::format("host {} matches no client below {} {}", ShownText(host),
                        kMetadataVersionFeature, int32_t{kAclRangesLevel});
   }

@@ -18,7 +18,7 @@ inline constexpr int32_t kKafkaAclRangesLevel = 32;
 absl::Status CheckNewAclHost(const MetadataImage& image, std::string_view host);
 
 // Returns a warning if an ACL with this host matches no client, or else an empty string.
-std::string AclHostWarning(const AclsImage& acls, std::string_view host);
+std::string AclHostWarning(const MetadataImage& image, std::string_view host);
 
 // Returns INVALID_UPDATE_VERSION, listing the ACLs, if raising metadata.version to `level` would
 // make stored ranges take effect.

@@ -83,7 +83,7 @@ absl::StatusOr<CommandResult<v1::CreateAclsResponse>> Execute(
     const absl::StatusOr<Uuid> id = FindOrPlanAcl(context, binding, planned, result.records);
     if (id.ok()) {
       item.set_id(id->ToString());
-      item.set_warning(AclHostWarning(context.image.acls(), binding.host()));
+      item.set_warning(AclHostWarning(context.image, binding.host()));
     }
     *item.mutable_status() = ToItemStatus(id.status());
   }

@@ -12,6 +12,7 @@ inline constexpr int kMaxAclsPerRequest = 1'000;
 inline constexpr int kMaxAclFiltersPerRequest = 25;  // each looks at every entry
 inline constexpr size_t kMaxAclsDeletedPerRequest = 10'000;
 inline constexpr size_t kMaxAclTextBytes = 249;
+inline constexpr size_t kMaxAclPrincipalBytes = 1'024;  // a certificate's subject can be long
 // The only name a CLUSTER resource has (Kafka's Resource.CLUSTER_NAME).
 inline constexpr char kAclClusterName[] = "kafka-cluster";
 

@@ -95,7 +95,10 @@ void Authorizer::Ask(const Question& question, std::string_view principal,
       } else if (key.operation == question.operation ||
                  (!question.is_exact &&
                   (is_named || IsImpliedBy(question.operation, key.operation)))) {
-        answer.is_allowed = true;
+        // Kafka compares hosts as text.
+        answer.is_allowed = answer.is_allowed || !caller_.is_kafka ||
+                            host.kind != AclHost::Kind::kAddress ||
+                            key.host_text == host.JavaText();
       }
     }
   };

@@ -73,7 +73,7 @@ absl::StatusOr<CommandResult<v1::UnregisterBrokerResponse>> Execute(
   KVORUM_ASSIGN_OR_RETURN(const Broker* broker,
                           FindBroker(context.image.brokers(), request.broker_id()));
   CommandResult<v1::UnregisterBrokerResponse> result;
-  result.records = RemoveFromIsrs(context.image, broker->id, Departure::kUnclean);
+  result.records = EndIncarnation(context.image, *broker, {}, Departure::kUnclean);
   std::vector<v1::MetadataRecord> owned = RemoveOwnedEntries(context.image, broker->id);
   result.records.insert(result.records.end(), std::make_move_iterator(owned.begin()),
                         std::make_move_iterator(owned.end()));

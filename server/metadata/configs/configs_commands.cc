@@ -19,7 +19,7 @@
 #include "server/metadata/item_status.h"
 #include "server/metadata/record_codec.h"
 #include "server/metadata/request_checks.h"
-#include "server/metadata/topics/clear_eligible.h"
+#include "server/metadata/topics/rule_changes.h"
 #include "server/metadata/topics/topic_validation.h"
 
 namespace kvorum {
@@ -66,7 +66,12 @@ bool IsMissingResource(const absl::Status& status) {
 absl::StatusOr<std::vector<v1::MetadataRecord>> PlanResource(
     const CommandContext& context, const v1::AlterConfigsRequest::Item& item) {
   const bool is_kafka = context.image.kafka().is_enabled();
-  const absl::Status resource = ValidateConfigResource(context.image, item.resource());
+  absl::Status resource = ValidateConfigResource(context.image, item.resource());
+  // Kafka's tools also send broker configs, such as throttles, for the ids of the controllers.
+  if (!resource.ok() && GetErrorReason(resource) == ErrorReason::BROKER_ID_NOT_REGISTERED &&
+      context.image.kafka().FindVoter(std::stoi(item.resource().name())) != nullptr) {
+    resource = absl::OkStatus();
+  }
   // KRaft reports an invalid config before a resource that does not exist.
   if (!resource.ok() && !(is_kafka && IsMissingResource(resource))) {
     return resource;
@@ -215,14 +220,8 @@ absl::StatusOr<CommandResult<v1::AlterConfigsResponse>> Execute(
     RefuseAllIfAny(result);
   }
   KVORUM_RETURN_IF_ERROR(CheckFitsOneBatch(result.records));
-  std::vector<v1::MetadataRecord> cleared =
-      ClearEligibleWhereMinInsyncChanges(context.image, result.records);
-  if (!cleared.empty()) {
-    // The configs themselves stay in one commit, the last: it is cut from the back.
-    result.is_atomic = false;
-    result.records.insert(result.records.begin(), std::make_move_iterator(cleared.begin()),
-                          std::make_move_iterator(cleared.end()));
-  }
+  // The configs themselves stay in one commit, the last: it is cut from the back.
+  result.is_atomic = !PrependPartitionUpdates(context.image, result.records);
   return result;
 }
 

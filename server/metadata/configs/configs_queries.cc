@@ -114,8 +114,9 @@ absl::Status FillResult(const MetadataImage& image, const v1::DescribeConfigsReq
     const v1::ConfigResourceType type = item.resource().type();
     for (const v1::ConfigRecord* stored : StoredConfigsOf(image.configs(), item.resource())) {
       const ConfigKeyInfo* key = FindClusterConfigKey(image, type, stored->name());
-      if (key != nullptr && !stored->has_secret() &&
-          FindInKeyTable(ConfigKeysOf(type), key->name) == nullptr) {
+      if (stored->has_secret()) {
+        result.add_hidden_names(stored->name());
+      } else if (key != nullptr && FindInKeyTable(ConfigKeysOf(type), key->name) == nullptr) {
         *result.add_configs() = Describe(lookup, item.resource(), *key, request);
       }
     }

@@ -128,7 +128,8 @@ bool IsPerBrokerConfig(std::string_view name) {
            !name.ends_with(".num.network.threads");
   }
   return name == "listeners" || name == "listener.security.protocol.map" ||
-         name == "principal.builder.class" || name == kCordonedLogDirs;
+         name == "principal.builder.class" || name == kCordonedLogDirs ||
+         name.starts_with("ssl.") || name.starts_with("sasl.");
 }
 
 // Brokers replace invalid bytes, so the value could outgrow its record in their own snapshots.
@@ -261,7 +262,8 @@ absl::Status CheckKafkaOperation(const MetadataImage& image, const v1::ConfigRes
   if (is_deletion) {
     return absl::OkStatus();
   }
-  if (name.starts_with("ssl.") || name.starts_with("sasl.")) {
+  if (name.starts_with("ssl.keystore.") || name.starts_with("ssl.truststore.") ||
+      name == "ssl.key.password") {
     return RefuseKafkaConfig(
         name, "can be changed only for one listener; prefix it with listener.name.NAME.");
   }

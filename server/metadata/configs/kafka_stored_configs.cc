@@ -13,6 +13,7 @@
 #include "server/metadata/item_status.h"
 #include "server/metadata/quotas/quota_address.h"
 #include "server/metadata/request_checks.h"
+#include "server/metadata/topics/election_rules.h"
 
 namespace kvorum {
 namespace {
@@ -28,7 +29,8 @@ absl::Status CheckStoredConfig(const MetadataImage& image, const v1::ConfigResou
   operation.set_value(stored.has_secret() ? stored.secret() : stored.value());
   KVORUM_RETURN_IF_ERROR(CheckKafkaOperation(image, resource, operation));
   const bool is_broker = resource.type() == v1::CONFIG_RESOURCE_TYPE_BROKER;
-  if (is_broker && !resource.name().empty() && stored.name() == kMinInsyncReplicas) {
+  if (is_broker && !resource.name().empty() && stored.name() == kMinInsyncReplicas &&
+      ElectionRules::Of(image).tracks_eligible) {
     return refuse("cannot differ between brokers; delete it");
   }
   const ConfigKeyInfo* key = FindConfigKey(resource.type(), stored.name());

@@ -11,6 +11,7 @@
 #include "server/metadata/configs/config_keys.h"
 #include "server/metadata/configs/kafka_config_rules.h"
 #include "server/metadata/request_checks.h"
+#include "server/metadata/topics/election_rules.h"
 
 namespace kvorum {
 namespace {
@@ -187,7 +188,9 @@ absl::Status ResourcePlan::Add(std::string_view name,
     Change(name, std::nullopt);
     return absl::OkStatus();
   }
-  KVORUM_RETURN_IF_ERROR(CheckMayDiffer(resource_, *key, operation));
+  if (ElectionRules::Of(image_).tracks_eligible) {
+    KVORUM_RETURN_IF_ERROR(CheckMayDiffer(resource_, *key, operation));
+  }
   KVORUM_ASSIGN_OR_RETURN(std::optional<std::string> value,
                           NewValue(image_, resource_.type(), *key, Current(name), operation));
   Change(name, std::move(value));

@@ -16,6 +16,7 @@
 #include "server/metadata/item_status.h"
 #include "server/metadata/kafka/kafka_features.h"
 #include "server/metadata/request_checks.h"
+#include "server/metadata/topics/rule_changes.h"
 
 namespace kvorum {
 namespace {
@@ -159,13 +160,12 @@ absl::Status ValidateItem(const CommandContext& context, const FeatureItem& item
 absl::Status ValidateType(const FeatureItem& item) {
   const bool is_known = v1::FeatureUpgradeType_IsValid(item.upgrade_type()) &&
                         item.upgrade_type() != v1::FEATURE_UPGRADE_TYPE_UNSPECIFIED;
-  return is_known
-             ? absl::OkStatus()
-             : MakeError(
-                   ErrorReason::INVALID_REQUEST,
-                   fmt::format(
-                       "upgrade_type of {} is {}; use UPGRADE, SAFE_DOWNGRADE or UNSAFE_DOWNGRADE",
-                       ShownText(item.name()), static_cast<int>(item.upgrade_type())));
+  return is_known ? absl::OkStatus()
+                  : MakeError(
+                        ErrorReason::INVALID_REQUEST,
+                        fmt::format("the upgrade type of {} is {}; use UPGRADE, SAFE_DOWNGRADE or "
+                                    "UNSAFE_DOWNGRADE",
+                                    ShownText(item.name()), static_cast<int>(item.upgrade_type())));
 }
 
 }  // namespace
@@ -221,6 +221,8 @@ absl::StatusOr<CommandResult<v1::UpdateFeaturesResponse>> Execute(
   std::stable_partition(result.records.begin(), result.records.end(), [](const auto& record) {
     return record.feature_level().name() == kMetadataVersionFeature;
   });
+  PrependConfigsForElr(context.image, result.records);
+  result.is_atomic = !PrependPartitionUpdates(context.image, result.records);
   return result;
 }
 

@@ -38,10 +38,8 @@ absl::StatusOr<size_t> ParseKafkaRelease(std::string_view text) {
       return i;
     }
   }
-  return InvalidRequest(
-      fmt::format("release {} is not supported; use one of {}. Newer brokers run at the levels of "
-                  "an older release",
-                  ShownText(text), fmt::join(kKafkaReleases, ", ")));
+  return InvalidRequest(fmt::format("release {} is not supported; use one of {}", ShownText(text),
+                                    fmt::join(kKafkaReleases, ", ")));
 }
 
 absl::StatusOr<KafkaSetup> ParseKafkaSetup(const v1::EnableKafkaRequest& request) {
@@ -210,6 +208,9 @@ absl::Status PlanKafkaSetup(const CommandContext& context, const KafkaSetup& set
   record.set_generation(context.generation);
   record.set_offset(offset.value());
   record.set_listener_name(setup.listener_name);
+  if (context.image.features().metadata_level() >= kKafkaEpochLevel) {
+    record.set_epoch(context.image.provenance().last_epoch.value());
+  }
   return absl::OkStatus();
 }
 

@@ -68,15 +68,36 @@ absl::Status CheckKafkaFeatureLevel(const MetadataImage& image, std::string_view
                       irreversible));
     }
   }
-  if (name == kKafkaElrFeature && level > 0 &&
-      image.configs().Find({v1::CONFIG_RESOURCE_TYPE_BROKER, {}, kMinInsyncReplicas}) == nullptr) {
-    return MakeError(
-        ErrorReason::INVALID_UPDATE_VERSION,
-        fmt::format("'{0}' needs a cluster-wide {1}; set it first with `kafka-configs "
-                    "--alter --entity-type brokers --entity-default --add-config {1}=2`",
-                    name, kMinInsyncReplicas));
-  }
   return absl::OkStatus();
+}
+
+void PrependConfigsForElr(const MetadataImage& image, std::vector<v1::MetadataRecord>& features) {
+  const auto turns_elr_on = [](const v1::MetadataRecord& record) {
+    return record.feature_level().name() == kKafkaElrFeature && record.feature_level().level() > 0;
+  };
+  if (!image.kafka().is_enabled() || std::none_of(features.begin(), features.end(), turns_elr_on)) {
+    return;
+  }
+  constexpr auto kBroker = v1::CONFIG_RESOURCE_TYPE_BROKER;
+  const ConfigKey cluster_wide{kBroker, {}, kMinInsyncReplicas};
+  std::vector<v1::MetadataRecord> records;
+  if (image.configs().Find(cluster_wide) == nullptr) {
+    v1::ConfigRecord& config = *records.emplace_back().mutable_config();
+    config.set_resource_type(kBroker);
+    config.set_name(kMinInsyncReplicas);
+    config.set_value("1");
+  }
+  const auto& configs = image.configs().configs;
+  for (auto at = configs.upper_bound(cluster_wide); at != configs.end() && at->key.type == kBroker;
+       ++at) {
+    if (at->key.name == kMinInsyncReplicas) {
+      v1::RemoveConfigRecord& removal = *records.emplace_back().mutable_remove_config();
+      removal.set_resource_type(kBroker);
+      removal.set_resource_name(std::string(at->key.resource));
+      removal.set_name(kMinInsyncReplicas);
+    }
+  }
+  features.insert(features.begin(), records.begin(), records.end());
 }
 
 bool IsKafkaBroker(const Broker& broker) {

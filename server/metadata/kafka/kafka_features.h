@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <optional>
 #include <string_view>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "server/metadata/metadata_image.h"
@@ -19,8 +20,7 @@ inline constexpr char kKraftVersionFeature[] = "kraft.version";
 // The log that brokers fetch. They would open their copy of it as the topic of this name.
 inline constexpr std::string_view kKafkaMetadataTopic = "__cluster_metadata";
 
-// The releases whose features a cluster can finalize, oldest first. Newer brokers run at these
-// levels too.
+// The releases whose features a cluster can finalize, oldest first.
 inline constexpr std::array<std::string_view, 5> kKafkaReleases = {"4.0", "4.1", "4.2", "4.3",
                                                                    "4.4"};
 
@@ -65,6 +65,10 @@ std::optional<std::string_view> ToKafkaFeatureName(std::string_view name);
 // Returns INVALID_UPDATE_VERSION unless the controllers of a Kafka cluster can finalize this level.
 absl::Status CheckKafkaFeatureLevel(const MetadataImage& image, std::string_view name,
                                     int32_t level);
+
+// If `features` turn eligible leader replicas on, inserts the records that make min.insync.replicas
+// the same for all brokers. As in KRaft, a missing cluster-wide value is set to the default.
+void PrependConfigsForElr(const MetadataImage& image, std::vector<v1::MetadataRecord>& features);
 
 // Returns true if the broker has declared that it reads Kafka's metadata.
 bool IsKafkaBroker(const Broker& broker);

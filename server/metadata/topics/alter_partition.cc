@@ -30,32 +30,32 @@ absl::Status ValidateEpochs(const AlterationItem& item, const NamedPartition& na
   const Partition& partition = named.partition;
   if (item.leader_epoch() > partition.leader_epoch) {
     return RefusePartition(
-        ErrorReason::NOT_CONTROLLER, named.key,
+        ErrorReason::NOT_CONTROLLER, named,
         fmt::format("leader epoch {} is ahead of this controller's {}; find the active "
                     "controller",
                     item.leader_epoch(), partition.leader_epoch));
   }
   if (item.partition_epoch() > partition.partition_epoch) {
     return RefusePartition(
-        ErrorReason::NOT_CONTROLLER, named.key,
+        ErrorReason::NOT_CONTROLLER, named,
         fmt::format("partition epoch {} is ahead of this controller's {}; find the "
                     "active controller",
                     item.partition_epoch(), partition.partition_epoch));
   }
   if (item.leader_epoch() < partition.leader_epoch) {
     return RefusePartition(
-        ErrorReason::FENCED_LEADER_EPOCH, named.key,
+        ErrorReason::FENCED_LEADER_EPOCH, named,
         fmt::format("leader epoch {} is stale, the current one is {}; catch up with the metadata",
                     item.leader_epoch(), partition.leader_epoch));
   }
   if (partition.leader != sender) {
     return RefusePartition(
-        ErrorReason::INVALID_REQUEST, named.key,
+        ErrorReason::INVALID_REQUEST, named,
         fmt::format("broker {} does not lead it, {} does; only the leader changes it", sender,
                     partition.leader));
   }
   if (item.partition_epoch() < partition.partition_epoch) {
-    return RefusePartition(ErrorReason::INVALID_UPDATE_VERSION, named.key,
+    return RefusePartition(ErrorReason::INVALID_UPDATE_VERSION, named,
                            fmt::format("partition epoch {} is stale, the current one is {}; catch "
                                        "up with the metadata and retry",
                                        item.partition_epoch(), partition.partition_epoch));
@@ -70,7 +70,7 @@ absl::StatusOr<PartitionTarget> ValidateIsr(const AlterationItem& item, const Na
   for (const v1::IsrMember& member : item.new_isr()) {
     if (!members.insert(BrokerId{member.broker_id()}).second) {
       return RefusePartition(
-          ErrorReason::INVALID_REQUEST, named.key,
+          ErrorReason::INVALID_REQUEST, named,
           fmt::format("new_isr names broker {} twice; name it once", member.broker_id()));
     }
   }
@@ -84,13 +84,13 @@ absl::StatusOr<PartitionTarget> ValidateIsr(const AlterationItem& item, const Na
   }
   if (!members.empty()) {
     return RefusePartition(
-        ErrorReason::INVALID_REQUEST, named.key,
+        ErrorReason::INVALID_REQUEST, named,
         fmt::format("new_isr names broker {}, which holds no replica; name replicas only",
                     *members.begin()));
   }
   if (!Contains(target.isr, sender)) {
     return RefusePartition(
-        ErrorReason::INVALID_REQUEST, named.key,
+        ErrorReason::INVALID_REQUEST, named,
         fmt::format("new_isr lacks the leader, broker {}; the leader is always in sync", sender));
   }
   return target;
@@ -100,7 +100,7 @@ absl::StatusOr<PartitionTarget> ValidateIsr(const AlterationItem& item, const Na
 absl::Status ValidateRecovery(const PartitionTarget& target, const NamedPartition& named) {
   if (!v1::LeaderRecoveryState_IsValid(target.leader_recovery_state)) {
     return RefusePartition(
-        ErrorReason::INVALID_REQUEST, named.key,
+        ErrorReason::INVALID_REQUEST, named,
         fmt::format("leader_recovery_state has the unknown value {}; use RECOVERED or "
                     "RECOVERING",
                     static_cast<int>(target.leader_recovery_state)));
@@ -110,14 +110,14 @@ absl::Status ValidateRecovery(const PartitionTarget& target, const NamedPartitio
   }
   if (target.isr.size() > 1) {
     return RefusePartition(
-        ErrorReason::INVALID_REQUEST, named.key,
+        ErrorReason::INVALID_REQUEST, named,
         fmt::format("a recovering leader with {} in-sync replicas; only the leader can "
                     "be in sync until it has recovered",
                     target.isr.size()));
   }
   if (named.partition.leader_recovery_state == v1::LEADER_RECOVERY_STATE_RECOVERED) {
     return RefusePartition(
-        ErrorReason::INVALID_REQUEST, named.key,
+        ErrorReason::INVALID_REQUEST, named,
         "its leader has recovered and can't be recovering again; send RECOVERED");
   }
   return absl::OkStatus();
@@ -126,28 +126,27 @@ absl::Status ValidateRecovery(const PartitionTarget& target, const NamedPartitio
 // KIP-841: a broker that is fenced, or another incarnation, may not join.
 absl::Status ValidateEligible(const AlterationItem& item, const NamedPartition& named,
                               const BrokersImage& brokers) {
-  const PartitionKey& key = named.key;
   for (const v1::IsrMember& member : item.new_isr()) {
     const Broker* broker = brokers.Find(BrokerId{member.broker_id()});
     if (broker == nullptr) {
       return RefusePartition(
-          ErrorReason::INELIGIBLE_REPLICA, key,
+          ErrorReason::INELIGIBLE_REPLICA, named,
           fmt::format("broker {} of new_isr is not registered; leave it out", member.broker_id()));
     }
     if (!broker->is_active()) {
       return RefusePartition(
-          ErrorReason::INELIGIBLE_REPLICA, key,
+          ErrorReason::INELIGIBLE_REPLICA, named,
           fmt::format("broker {} of new_isr is {}; leave it out until it is back",
                       member.broker_id(), broker->is_fenced ? "fenced" : "shutting down"));
     }
     if (!broker->IsOnline(named.partition.DirectoryOf(broker->id))) {
       return RefusePartition(
-          ErrorReason::INELIGIBLE_REPLICA, key,
+          ErrorReason::INELIGIBLE_REPLICA, named,
           fmt::format("the replica on broker {} is in an offline log directory; leave it out",
                       broker->id));
     }
     if (member.broker_epoch() != -1 && BrokerEpoch{member.broker_epoch()} != broker->epoch) {
-      return RefusePartition(ErrorReason::INELIGIBLE_REPLICA, key,
+      return RefusePartition(ErrorReason::INELIGIBLE_REPLICA, named,
                              fmt::format("broker {} of new_isr has epoch {} but {} was sent; that "
                                          "incarnation is gone, leave it out",
                                          member.broker_id(), broker->epoch, member.broker_epoch()));
@@ -175,7 +174,7 @@ absl::StatusOr<v1::PartitionInfo> AlterOnePartition(const AlterationItem& item,
                           FindPartition(alteration.image.topics(), ref, item.partition_index()));
   if (!alteration.seen.insert(named.key).second) {
     // Items are decided on the image alone, so a second change would not see the first.
-    return RefusePartition(ErrorReason::INVALID_REQUEST, named.key,
+    return RefusePartition(ErrorReason::INVALID_REQUEST, named,
                            "it is named more than once in the request; name it once");
   }
   KVORUM_RETURN_IF_ERROR(ValidateEpochs(item, named, sender));
@@ -194,7 +193,7 @@ absl::StatusOr<v1::PartitionInfo> AlterOnePartition(const AlterationItem& item,
     // The change is written all the same: it completed a reassignment that removes the sender, or
     // moved the leadership off a broker that is being drained.
     return RefusePartition(
-        ErrorReason::NEW_LEADER_ELECTED, named.key,
+        ErrorReason::NEW_LEADER_ELECTED, named,
         fmt::format("the change was applied and broker {} now leads with epoch {}; follow it",
                     after.leader, after.leader_epoch));
   }

@@ -70,8 +70,7 @@ absl::Status ValidateElection(const v1::ElectLeadersRequest& request) {
   if (request.election_type() != v1::ELECTION_TYPE_PREFERRED &&
       request.election_type() != v1::ELECTION_TYPE_UNCLEAN) {
     return MakeError(ErrorReason::INVALID_REQUEST,
-                     fmt::format("election_type is {}; use ELECTION_TYPE_PREFERRED or "
-                                 "ELECTION_TYPE_UNCLEAN",
+                     fmt::format("the election type is {}; use PREFERRED or UNCLEAN",
                                  static_cast<int>(request.election_type())));
   }
   if (request.topics().empty() || request.topics_size() > kMaxTopicsPerRequest) {
@@ -90,7 +89,7 @@ bool IsNeeded(Election election, const Partition& partition) {
 absl::StatusOr<v1::PartitionInfo> ElectOne(const NamedPartition& named, Elections& elections) {
   if (!IsNeeded(elections.election, named.partition)) {
     return RefusePartition(
-        ErrorReason::ELECTION_NOT_NEEDED, named.key,
+        ErrorReason::ELECTION_NOT_NEEDED, named,
         fmt::format("broker {} leads it already; nothing to do", named.partition.leader));
   }
   PartitionTarget target(named.partition);
@@ -100,11 +99,11 @@ absl::StatusOr<v1::PartitionInfo> ElectOne(const NamedPartition& named, Election
   if (!record.has_value()) {
     if (elections.election == Election::kPreferred) {
       return RefusePartition(
-          ErrorReason::PREFERRED_LEADER_NOT_AVAILABLE, named.key,
+          ErrorReason::PREFERRED_LEADER_NOT_AVAILABLE, named,
           fmt::format("broker {} is not active, not in sync or drained; bring it back first",
                       named.partition.replicas.front()));
     }
-    return RefusePartition(ErrorReason::ELIGIBLE_LEADERS_NOT_AVAILABLE, named.key,
+    return RefusePartition(ErrorReason::ELIGIBLE_LEADERS_NOT_AVAILABLE, named,
                            "none of its replicas is on an active broker; start one");
   }
   const Partition after = Changed(named.partition, record->partition_change());

@@ -10,9 +10,10 @@
 
 namespace kvorum {
 
-absl::Status RefusePartition(ErrorReason reason, const PartitionKey& key, std::string_view why) {
-  return MakeError(reason,
-                   fmt::format("partition {} of topic {}: {}", key.index, key.topic_id, why));
+absl::Status RefusePartition(ErrorReason reason, const NamedPartition& named,
+                             std::string_view why) {
+  return MakeError(reason, fmt::format("partition {} of topic '{}': {}", named.key.index,
+                                       *named.topic.name, why));
 }
 
 absl::StatusOr<NamedPartition> FindPartition(const TopicsImage& topics, const v1::TopicRef& ref,
@@ -21,10 +22,11 @@ absl::StatusOr<NamedPartition> FindPartition(const TopicsImage& topics, const v1
   const PartitionKey key{topic->id, index};
   std::optional<Partition> partition = topic->partitions.Find(index);
   if (!partition.has_value()) {
-    return RefusePartition(
-        ErrorReason::UNKNOWN_TOPIC_OR_PARTITION, key,
-        fmt::format("the topic '{}' has {} partitions only; name 0 to {}", *topic->name,
-                    topic->partition_count(), topic->partition_count() - 1));
+    return MakeError(
+        ErrorReason::UNKNOWN_TOPIC_OR_PARTITION,
+        fmt::format(
+            "partition {} does not exist: the topic '{}' has {} partitions only; name 0 to {}",
+            index, *topic->name, topic->partition_count(), topic->partition_count() - 1));
   }
   return NamedPartition{key, *std::move(partition), *topic};
 }

@@ -25,6 +25,6 @@ struct NamedPartition {
 absl::StatusOr<NamedPartition> FindPartition(const TopicsImage& topics, const v1::TopicRef& ref,
                                              int32_t index);
 
-absl::Status RefusePartition(ErrorReason reason, const PartitionKey& key, std::string_view why);
+absl::Status RefusePartition(ErrorReason reason, const NamedPartition& named, std::string_view why);
 
 }  // namespace kvorum

@@ -28,7 +28,6 @@ class PartitionChangeBuilder {
     next_.isr = InOrder(target.isr);
     next_.leader_recovery_state = target.leader_recovery_state;
     stopped_uncleanly_ = target.stopped_uncleanly;
-    clears_eligible_ = target.clears_eligible;
     most_complete_ = target.most_complete;
     directory_ = target.directory;
   }
@@ -36,6 +35,7 @@ class PartitionChangeBuilder {
   std::optional<v1::MetadataRecord> Build() {
     CompleteReassignment();
     SetEligible();
+    KeepLastInSync();
     Elect();
     CompleteAfterElection();
     SetLastKnownLeader();
@@ -56,18 +56,23 @@ class PartitionChangeBuilder {
     return Filter(next_.replicas, [&part](BrokerId id) { return Contains(part, id); });
   }
 
-  // Done when every replica that is to stay is in sync, those that were there before too: else the
-  // next failure could leave none (KIP-455, KAFKA-15665).
+  // Metadata rule P4.
   bool CompleteReassignment() {
     if (!next_.is_reassigning()) {
       return false;
     }
     const BrokerList replicas = Without(next_.replicas, next_.removing);
-    if (!Without(replicas, next_.isr).empty()) {
+    const BrokerList isr = Without(next_.isr, next_.removing);
+    const bool waits_for_all =
+        active_.rules.move_waits_for_kept_replicas || next_.adding.size() < next_.removing.size();
+    const BrokerList awaited = waits_for_all ? replicas : Without(next_.adding, next_.removing);
+    if (isr.empty() || !Without(awaited, isr).empty() ||
+        !(IsOnline(isr.front()) ||
+          HasItsDirectory(active_.image.brokers(), current_, isr.front()))) {
       return false;
     }
     next_.replicas = replicas;
-    next_.isr = replicas;
+    next_.isr = isr;
     next_.adding.clear();
     next_.removing.clear();
     return true;
@@ -81,13 +86,13 @@ class PartitionChangeBuilder {
   void CompleteAfterElection() {
     KVORUM_MUTANT(MoveGoesOn, return;);
     if (CompleteReassignment()) {
-      next_.elr.clear();  // all are in sync
+      next_.elr = HasEnoughInSync() ? BrokerList() : InOrder(next_.elr);
     }
   }
 
   // KIP-966 "ELR invariants".
   void SetEligible() {
-    if (clears_eligible_ || HasEnoughInSync()) {
+    if (HasEnoughInSync()) {
       next_.elr.clear();
       return;
     }
@@ -99,10 +104,28 @@ class PartitionChangeBuilder {
     });
   }
 
-  Uuid DirectoryOf(BrokerId id) const {
-    return directory_.has_value() && directory_->first == id ? directory_->second
-                                                             : current_.DirectoryOf(id);
+  // Metadata rule P7. Eligible replicas can remain from the time when they were tracked.
+  void KeepLastInSync() {
+    if (active_.rules.tracks_eligible) {
+      return;
+    }
+    if (next_.isr.empty()) {
+      const BrokerList complete = current_.isr.empty() ? next_.elr : InOrder(current_.isr);
+      if (const BrokerId last = LastLeaderOf(current_); !complete.empty()) {
+        next_.isr = {Contains(complete, last) ? last : complete.front()};
+      }
+    }
+    next_.elr.clear();
   }
+
+  Uuid DirectoryOf(BrokerId id) const {
+    const Uuid directory = directory_.has_value() && directory_->first == id
+                               ? directory_->second
+                               : current_.DirectoryOf(id);
+    return ignores_empty_marks_ && IsEmptyReplicaMark(directory) ? Uuid() : directory;
+  }
+
+  bool IsMarkedEmpty(BrokerId id) const { return IsEmptyReplicaMark(DirectoryOf(id)); }
 
   // Returns true if the replica's broker is active and its log directory is online.
   bool IsOnline(BrokerId id) const {
@@ -148,7 +171,7 @@ class PartitionChangeBuilder {
         return {leader};
       }
     }
-    const BrokerId last = clears_eligible_ ? kNoLeader : current_.last_known_leader;
+    const BrokerId last = current_.last_known_leader;
     if (next_.isr.empty() && next_.elr.empty() && IsOnline(last) &&
         Contains(next_.replicas, last)) {
       return {last, /*is_clean=*/false};
@@ -159,16 +182,25 @@ class PartitionChangeBuilder {
           return {id, /*is_clean=*/false};
         }
       }
+      for (const BrokerId id : next_.replicas) {
+        if (active_.Contains(id) && IsMarkedEmpty(id)) {
+          return {id, /*is_clean=*/false};
+        }
+      }
     }
     return {};
   }
 
   void Elect() {
+    // The marks protect the records of other replicas, until a leader's log replaces them.
+    ignores_empty_marks_ = std::all_of(next_.replicas.begin(), next_.replicas.end(),
+                                       [this](BrokerId id) { return IsMarkedEmpty(id); });
     const Elected elected = ChooseLeader();
     next_.leader = elected.leader;
     if (elected.leader == kNoLeader) {
       return;
     }
+    ignores_empty_marks_ = true;
     if (!elected.is_clean) {
       next_.isr = {elected.leader};
       next_.elr.clear();
@@ -183,16 +215,12 @@ class PartitionChangeBuilder {
   }
 
   void SetLastKnownLeader() {
-    if (next_.leader != kNoLeader || clears_eligible_) {
-      next_.last_known_leader = kNoLeader;
-    } else if (current_.leader != kNoLeader) {
-      next_.last_known_leader = current_.leader;
-    } else if (most_complete_.has_value()) {
-      next_.last_known_leader = *most_complete_;
+    BrokerId last = next_.isr.empty() ? most_complete_.value_or(LastLeaderOf(current_)) : kNoLeader;
+    if (last != kNoLeader && !Contains(next_.replicas, last)) {
+      // An unclean cancellation has removed it. Without a successor, no replica would be awaited.
+      last = next_.elr.empty() ? next_.replicas.front() : next_.elr.front();
     }
-    if (!Contains(next_.replicas, next_.last_known_leader)) {
-      next_.last_known_leader = kNoLeader;
-    }
+    next_.last_known_leader = last;
   }
 
   v1::MetadataRecord ToRecord() const {
@@ -236,7 +264,7 @@ class PartitionChangeBuilder {
   const ActiveBrokers& active_;
   const Election election_;
   std::optional<BrokerId> stopped_uncleanly_;
-  bool clears_eligible_ = false;
+  bool ignores_empty_marks_ = false;
   std::optional<BrokerId> most_complete_;
   std::optional<std::pair<BrokerId, Uuid>> directory_;
   Partition next_;

@@ -7,6 +7,7 @@
 #include "kvorum/v1/record.pb.h"
 #include "server/base/ids.h"
 #include "server/metadata/metadata_image.h"
+#include "server/metadata/topics/election_rules.h"
 
 namespace kvorum {
 
@@ -16,6 +17,7 @@ struct ActiveBrokers {
   std::optional<BrokerId> leaving = std::nullopt;   // about to be fenced, to shut down, to go
   std::optional<BrokerId> arriving = std::nullopt;  // about to be active
   std::optional<BrokerId> draining = std::nullopt;  // about to be drained
+  ElectionRules rules = ElectionRules::Of(image);
 
   bool Contains(BrokerId id) const {
     return id == arriving || (id != leaving && image.brokers().IsActive(id));
@@ -50,8 +52,6 @@ struct PartitionTarget {
   v1::LeaderRecoveryState leader_recovery_state;
   // Came back without what it had acknowledged: it is not eligible to lead any more.
   std::optional<BrokerId> stopped_uncleanly;
-  // What they were kept for is not so any more: min.insync.replicas has changed (KIP-966).
-  bool clears_eligible = false;
   // Has most of it, as far as brokers tell, and so is to be taken for who led last.
   std::optional<BrokerId> most_complete;
   // A replica and its new value of Partition::DirectoryOf. The other replicas keep theirs.
@@ -69,11 +69,12 @@ struct PartitionNow {
 // The record that takes a partition from what it is to `target`, or nullopt if nothing changes; the
 // one place where leaders, in-sync and eligible replicas and epochs are chosen (Kafka's
 // PartitionChangeBuilder; KIP-455, KIP-704, KIP-841, KIP-966):
-// - A reassignment is completed once all replicas that are to stay are in sync, also if an election
-//   makes them so.
+// - A reassignment is completed once the replicas that it waits for are in sync, also if an
+//   election makes them so.
 // - A leader is active and in sync, or eligible if nobody is in sync; where neither is, the one
 //   known to have led last, which then must recover. Drained brokers lead where no other can.
 // - Fewer in-sync replicas than the minimum: those that leave stay eligible. Enough: none are.
+//   If eligible replicas are not tracked, the last member stays in the ISR instead.
 // - The partition epoch grows with every record, the leader epoch whenever a leader is set (to
 //   none, too), and when a replica is dropped.
 // - A replica in an offline log directory does not lead (KIP-858).

@@ -1,5 +1,6 @@
 #include "server/metadata/topics/partition_moves.h"
 
+#include <algorithm>
 #include <cstdint>
 #include <utility>
 
@@ -104,11 +105,16 @@ SweepStep RemoveDirectoriesFromIsrs(const MetadataImage& image, BrokerId broker,
 std::vector<v1::MetadataRecord> EndIncarnation(const MetadataImage& image, const Broker& broker,
                                                const std::vector<Uuid>& new_log_dirs,
                                                Departure departure) {
-  const bool loses_only_directory =
-      image.kafka().is_enabled() && broker.log_dirs.size() == 1 && broker.log_dirs != new_log_dirs;
+  // An unassigned replica was in the only directory, or in one of several that are all missing.
+  const std::vector<Uuid>& old = broker.log_dirs;
+  const bool keeps_none = std::find_first_of(old.begin(), old.end(), new_log_dirs.begin(),
+                                             new_log_dirs.end()) == old.end();
+  const bool is_known =
+      old.size() == 1 ? old != new_log_dirs : !old.empty() && keeps_none && !new_log_dirs.empty();
+  const Uuid implicit = image.kafka().is_enabled() && is_known ? old.front() : Uuid();
   const auto decide = [&](const PartitionNow& now) {
     const Uuid stored = now.partition.DirectoryOf(broker.id);
-    const Uuid directory = stored.is_zero() && loses_only_directory ? broker.log_dirs[0] : stored;
+    const Uuid directory = stored.is_zero() ? implicit : stored;
     const bool is_missing = !directory.is_zero() && !Contains(new_log_dirs, directory);
     std::optional<PartitionTarget> target =
         LeaveIsr(image, now, broker.id, is_missing ? Departure::kUnclean : departure);

@@ -36,7 +36,7 @@ struct Reassignments {
 };
 
 absl::Status InvalidTarget(const NamedPartition& named, std::string_view why) {
-  return RefusePartition(ErrorReason::INVALID_REPLICA_ASSIGNMENT, named.key, why);
+  return RefusePartition(ErrorReason::INVALID_REPLICA_ASSIGNMENT, named, why);
 }
 
 absl::StatusOr<BrokerList> ValidateTarget(const ReassignmentItem& item, const NamedPartition& named,
@@ -70,27 +70,26 @@ absl::StatusOr<BrokerList> ValidateTarget(const ReassignmentItem& item, const Na
   const size_t factor = named.partition.replication_factor();
   if (!request.may_change_factor && target.size() != factor) {
     return RefusePartition(
-        ErrorReason::INVALID_REPLICATION_FACTOR, named.key,
-        fmt::format("the target has {} replicas instead of {} and allow_replication_factor_change "
-                    "is false; keep their number, or allow it",
+        ErrorReason::INVALID_REPLICATION_FACTOR, named,
+        fmt::format("the target has {} replicas instead of {} and a change of the replication "
+                    "factor is not allowed; keep their number, or allow it",
                     target.size(), factor));
   }
   return target;
 }
 
-// What the in-sync replicas become when those outside `replicas` go. Somebody must be left of them,
-// or acknowledged records would go too.
-absl::StatusOr<BrokerList> KeepInSync(const NamedPartition& named, const BrokerList& replicas) {
-  const Partition& current = named.partition;
-  BrokerList isr = Filter(current.isr, [&replicas](BrokerId id) { return Contains(replicas, id); });
-  const bool keeps_eligible = current.isr.empty() && Without(current.elr, replicas).empty();
-  if (isr.empty() && !keeps_eligible) {
-    return InvalidTarget(
-        named,
-        "cancelling would leave no replica with all acknowledged data, which requires an unclean "
-        "election; wait until a replica that stays is in sync");
+// Returns true if no acknowledged record is lost when the replicas that are being added go.
+bool CancelKeepsRecords(const Partition& current, const BrokersImage& brokers) {
+  if (current.adding.empty()) {
+    return true;
   }
-  return isr;
+  if (current.leader != kNoLeader) {
+    return !Without(current.isr, current.adding).empty();
+  }
+  const BrokerList kept = Without(current.replicas, current.adding);
+  const BrokerId last = LastLeaderOf(current);
+  return Without(current.elr, kept).empty() && Contains(kept, last) &&
+         HasItsDirectory(brokers, current, last);
 }
 
 absl::StatusOr<PartitionTarget> PlanMove(const ReassignmentItem& item, const NamedPartition& named,
@@ -122,23 +121,26 @@ absl::StatusOr<PartitionTarget> PlanCancel(const ReassignmentItem& item,
                                            const Reassignments& request) {
   const Partition& current = named.partition;
   if (!item.replicas().empty()) {
-    return RefusePartition(ErrorReason::INVALID_REQUEST, named.key,
+    return RefusePartition(ErrorReason::INVALID_REQUEST, named,
                            "cancel is set and replicas are named too; leave them empty");
   }
   if (!current.is_reassigning()) {
-    return RefusePartition(ErrorReason::NO_REASSIGNMENT_IN_PROGRESS, named.key,
+    return RefusePartition(ErrorReason::NO_REASSIGNMENT_IN_PROGRESS, named,
                            "no reassignment is under way; nothing to cancel");
   }
   PartitionTarget target(current);
   target.replicas = Without(current.replicas, current.adding);
   target.adding.clear();
   target.removing.clear();
-  absl::StatusOr<BrokerList> isr = KeepInSync(named, target.replicas);
-  if (!isr.ok() && !IsUncleanElectionEnabled(request.image, named.topic)) {
-    return isr.status();
+  const bool is_clean = CancelKeepsRecords(current, request.image.brokers());
+  if (!is_clean && !IsUncleanElectionEnabled(request.image, named.topic)) {
+    return InvalidTarget(
+        named,
+        "cancelling would leave no replica with all acknowledged data, which requires an unclean "
+        "election; wait until a replica that stays is in sync");
   }
-  target.isr = isr.ok() ? *std::move(isr) : BrokerList();
-  target.election = isr.ok() ? Election::kOnline : Election::kUnclean;
+  target.isr = Without(current.isr, current.adding);
+  target.election = is_clean ? Election::kOnline : Election::kUnclean;
   return target;
 }
 
@@ -158,7 +160,7 @@ std::set<PartitionKey> RepeatedPartitions(const TopicsImage& topics,
 absl::StatusOr<v1::PartitionInfo> ReassignOne(const ReassignmentItem& item,
                                               const NamedPartition& named, Reassignments& request) {
   if (request.repeated.contains(named.key)) {
-    return RefusePartition(ErrorReason::INVALID_REQUEST, named.key,
+    return RefusePartition(ErrorReason::INVALID_REQUEST, named,
                            "it is named more than once in the request; name it once");
   }
   KVORUM_ASSIGN_OR_RETURN(const PartitionTarget target, item.cancel()

@@ -177,6 +177,24 @@ class Placer {
   size_t unfenced_count_ = 0;
 };
 
+// A continued stripe can repeat before every broker has led. This gives each new partition the
+// unfenced replica that is the preferred leader of the fewest recent partitions.
+void SpreadLeaders(const PartitionList& before, const BrokersImage& brokers,
+                   std::vector<BrokerList>& partitions) {
+  constexpr int32_t kRecentPartitions = 4'096;
+  std::map<BrokerId, int32_t> led;
+  for (auto next = before.From(before.size() - kRecentPartitions); next != before.end(); ++next) {
+    ++led[next->partition.replicas.front()];
+  }
+  for (BrokerList& replicas : partitions) {
+    const auto rank = [&](BrokerId id) { return std::pair(!brokers.IsActive(id), led[id]); };
+    std::iter_swap(replicas.begin(),
+                   std::min_element(replicas.begin(), replicas.end(),
+                                    [&](BrokerId a, BrokerId b) { return rank(a) < rank(b); }));
+    ++led[replicas.front()];
+  }
+}
+
 }  // namespace
 
 bool MayGetReplicas(const Broker& broker) {
@@ -197,7 +215,7 @@ absl::StatusOr<std::vector<BrokerList>> PlaceReplicas(const PlacementSpec& spec,
     return MakeError(
         ErrorReason::INVALID_REPLICATION_FACTOR,
         fmt::format("replication factor {} with {} brokers that may get replicas and a limit of "
-                    "{}; use 1 to {}, or add brokers",
+                    "{}; use 1 to {}, add brokers, or wait until a drain or shutdown has ended",
                     spec.replication_factor, placer.broker_count(), kMaxReplicas, limit));
   }
   if (spec.before != nullptr) {
@@ -207,6 +225,9 @@ absl::StatusOr<std::vector<BrokerList>> PlaceReplicas(const PlacementSpec& spec,
   partitions.reserve(static_cast<size_t>(spec.partition_count));
   for (int32_t i = 0; i < spec.partition_count; ++i) {
     partitions.push_back(placer.PlacePartition(static_cast<size_t>(spec.replication_factor)));
+  }
+  if (spec.before != nullptr) {
+    SpreadLeaders(*spec.before, brokers, partitions);
   }
   return partitions;
 }

@@ -1,6 +1,7 @@
-#include "server/metadata/topics/clear_eligible.h"
+#include "server/metadata/topics/rule_changes.h"
 
 #include <algorithm>
+#include <iterator>
 #include <memory>
 #include <optional>
 #include <utility>
@@ -12,46 +13,55 @@
 namespace kvorum {
 namespace {
 
-bool IsAboutMinInsync(const v1::MetadataRecord& record) {
-  return record.has_config() ? record.config().name() == kMinInsyncReplicas
-                             : record.remove_config().name() == kMinInsyncReplicas;
+bool CanChangePartitionRules(const v1::MetadataRecord& record) {
+  return record.has_feature_level() || record.config().name() == kMinInsyncReplicas ||
+         record.remove_config().name() == kMinInsyncReplicas;
+}
+
+void UpdatePartitionsOf(const Topic& topic, const ActiveBrokers& active,
+                        std::vector<v1::MetadataRecord>& changes) {
+  for (const auto& [index, current] : topic.partitions) {
+    if (current.elr.empty() && !current.is_reassigning()) {
+      continue;
+    }
+    if (auto change = ChangePartition({{topic.id, index}, current, topic}, PartitionTarget(current),
+                                      active)) {
+      changes.push_back(*std::move(change));
+    }
+  }
 }
 
 }  // namespace
 
-std::vector<v1::MetadataRecord> ClearEligibleWhereMinInsyncChanges(
-    const MetadataImage& image, const std::vector<v1::MetadataRecord>& configs) {
-  std::vector<v1::MetadataRecord> records;
-  if (std::none_of(configs.begin(), configs.end(), IsAboutMinInsync)) {
-    return records;
+bool PrependPartitionUpdates(const MetadataImage& image, std::vector<v1::MetadataRecord>& records) {
+  if (std::none_of(records.begin(), records.end(), CanChangePartitionRules)) {
+    return false;
   }
-  // What topics fall back to is known in one place: where records are replayed.
   MetadataDelta delta(image);
-  for (const v1::MetadataRecord& record : configs) {
+  for (const v1::MetadataRecord& record : records) {
     delta.Replay(record, image.provenance().end_offset);
   }
   const std::shared_ptr<const MetadataImage> after = delta.Apply(image.provenance());
-  const ActiveBrokers active{.image = image};
-  // Eligible leaders are only where fewer are in sync than must be.
-  for (const auto& [id, nothing] : image.topics().With(PartitionTrait::kAtMinIsr)) {
-    const Topic& topic = *image.topics().Find(id);
-    if (after->topics().Find(id)->min_insync_replicas == topic.min_insync_replicas) {
-      continue;
-    }
-    for (const auto& [index, current] : topic.partitions) {
-      if (current.elr.empty() && current.last_known_leader == kNoLeader) {
-        continue;
-      }
-      PartitionTarget target(current);
-      target.clears_eligible = true;
-      std::optional<v1::MetadataRecord> record =
-          ChangePartition({{id, index}, current, topic}, target, active);
-      if (record.has_value()) {
-        records.push_back(*std::move(record));
-      }
+  const ActiveBrokers active{.image = *after};
+  const bool has_new_rules = active.rules != ElectionRules::Of(image);
+  const TopicsImage& topics = image.topics();
+  std::vector<v1::MetadataRecord> changes;
+  // Only these topics can have eligible replicas.
+  const auto& at_minimum = topics.With(PartitionTrait::kAtMinIsr);
+  for (const auto& [id, nothing] : at_minimum) {
+    const Topic& topic = *after->topics().Find(id);
+    if (has_new_rules || topic.min_insync_replicas != topics.Find(id)->min_insync_replicas) {
+      UpdatePartitionsOf(topic, active, changes);
     }
   }
-  return records;
+  for (const auto& [id, nothing] : topics.With(PartitionTrait::kReassigning)) {
+    if (has_new_rules && !at_minimum.Contains(id)) {
+      UpdatePartitionsOf(*after->topics().Find(id), active, changes);
+    }
+  }
+  records.insert(records.begin(), std::make_move_iterator(changes.begin()),
+                 std::make_move_iterator(changes.end()));
+  return !changes.empty();
 }
 
 }  // namespace kvorum

@@ -7,11 +7,9 @@
 
 namespace kvorum {
 
-// What `configs`, records of configs that are about to be written, make of eligible leaders: where
-// they change the min.insync.replicas in effect, nobody out of sync is sure any more to have all
-// that was acknowledged (KIP-966; Kafka's ClearElrRecord, here with the resulting state of each
-// partition). To be written before `configs`; each prefix is a valid state.
-std::vector<v1::MetadataRecord> ClearEligibleWhereMinInsyncChanges(
-    const MetadataImage& image, const std::vector<v1::MetadataRecord>& configs);
+// Adapts partitions to the min.insync.replicas and the election rules that `records` put into
+// effect, by inserting partition changes before them. Returns true if it inserted any. The result
+// can then exceed one batch, and every prefix of it is a valid state.
+bool PrependPartitionUpdates(const MetadataImage& image, std::vector<v1::MetadataRecord>& records);
 
 }  // namespace kvorum

@@ -110,7 +110,7 @@ absl::StatusOr<const Topic*> ResolveTopic(const TopicsImage& topics, const v1::T
       if (topic == nullptr) {
         return MakeError(
             ErrorReason::UNKNOWN_TOPIC_OR_PARTITION,
-            fmt::format("no topic is named {}; create it first", ShownTopicName(ref.name())));
+            fmt::format("topic {} does not exist; create it first", ShownTopicName(ref.name())));
       }
       return topic;
     }

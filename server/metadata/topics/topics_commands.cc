@@ -70,8 +70,9 @@ absl::Status ValidateNewName(std::string_view name, const CommandContext& contex
   }
   KVORUM_RETURN_IF_ERROR(ValidateTopicName(name));
   if (topics.Find(name) != nullptr) {
-    return MakeError(ErrorReason::TOPIC_ALREADY_EXISTS,
-                     fmt::format("topic '{}' exists; use another name, or delete it first", name));
+    return MakeError(
+        ErrorReason::TOPIC_ALREADY_EXISTS,
+        fmt::format("topic '{}' already exists; use another name, or delete it first", name));
   }
   const std::optional<std::string> metric_name = MetricNameOf(name);
   if (!metric_name.has_value()) {
@@ -101,32 +102,31 @@ absl::StatusOr<std::vector<BrokerList>> PlanPartitions(const CommandContext& con
         topic.replication_factor() < -1 || topic.replication_factor() > 0) {
       return MakeError(
           ErrorReason::INVALID_REQUEST,
-          fmt::format("topic '{}' has assignments and also partition_count {} and "
-                      "replication_factor {}; leave both at -1 or 0",
+          fmt::format("topic '{}' has assignments and also a partition count of {} and "
+                      "a replication factor of {}; leave both at -1 or 0",
                       topic.name(), topic.partition_count(), topic.replication_factor()));
     }
     return ValidateAssignments(topic.assignments(), AssignmentRules{}, brokers);
   }
   if (topic.partition_count() < -1) {
-    return MakeError(ErrorReason::INVALID_PARTITIONS,
-                     fmt::format("topic '{}' has partition_count {}; use 1 or more, or -1 for the "
-                                 "default",
-                                 topic.name(), topic.partition_count()));
+    return MakeError(
+        ErrorReason::INVALID_PARTITIONS,
+        fmt::format("topic '{}' has a partition count of {}; use 1 or more, or -1 for the "
+                    "default",
+                    topic.name(), topic.partition_count()));
   }
   if (topic.replication_factor() < -1) {
-    return MakeError(ErrorReason::INVALID_REPLICATION_FACTOR,
-                     fmt::format("topic '{}' has replication_factor {}; use 1 or more, or -1 for "
-                                 "the default",
-                                 topic.name(), topic.replication_factor()));
+    return MakeError(
+        ErrorReason::INVALID_REPLICATION_FACTOR,
+        fmt::format("topic '{}' has a replication factor of {}; use 1 or more, or -1 for "
+                    "the default",
+                    topic.name(), topic.replication_factor()));
   }
   PlacementSpec spec{std::max(topic.partition_count(), 1), topic.replication_factor(), nullptr};
   if (spec.replication_factor <= 0) {
-    // Whoever is down for a while counts: the topic would have too few replicas for ever.
-    int32_t count = 0;
-    for (const auto& [id, broker] : brokers.brokers) {
-      count += MayGetReplicas(*broker) ? 1 : 0;
-    }
-    spec.replication_factor = std::min(kDefaultReplicationFactor, count);
+    // Every registered broker counts, because a topic keeps its factor after a restart or a drain.
+    spec.replication_factor =
+        std::min(kDefaultReplicationFactor, static_cast<int32_t>(brokers.brokers.size()));
   }
   return PlaceReplicas(spec, brokers, context.random);
 }
@@ -230,7 +230,7 @@ absl::StatusOr<std::vector<BrokerList>> PlanGrowth(const CommandContext& context
                                                    const Topic& topic) {
   if (item.new_partition_count() <= topic.partition_count()) {
     return MakeError(ErrorReason::INVALID_PARTITIONS,
-                     fmt::format("topic '{}' has {} partitions and new_partition_count is {}; "
+                     fmt::format("topic '{}' already has {} partitions, and {} were requested; "
                                  "partitions can only be added",
                                  item.name(), topic.partition_count(), item.new_partition_count()));
   }

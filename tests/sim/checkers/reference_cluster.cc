@@ -56,6 +56,9 @@ std::set<int32_t> ReferenceCluster::ActiveBrokers() const {
 ChangeCause ReferenceCluster::MakeCause() const {
   ChangeCause cause;
   cause.active = ActiveBrokers();
+  cause.move_waits_for_all = metadata_level() < 7;
+  cause.tracks_eligible =
+      metadata_level() < 7 || !is_kafka() || LevelOf("eligible.leader.replicas.version") > 0;
   for (const auto& [id, broker] : brokers_) {
     if (broker.is_drained) {
       cause.drained.insert(id);
@@ -84,14 +87,6 @@ bool ReferenceCluster::IsUncleanAllowed(const std::string& topic) const {
     }
   }
   return false;
-}
-
-std::map<std::string, size_t> ReferenceCluster::MinInsync() const {
-  std::map<std::string, size_t> in_effect;
-  for (const auto& [id, topic] : topics_) {
-    in_effect[topic.name] = MinInsyncOf(topic.name);
-  }
-  return in_effect;
 }
 
 // In sync are those that are active, the first of them leads.
@@ -153,6 +148,7 @@ void ReferenceCluster::Change(const v1::PartitionChangeRecord& record, ChangeCau
   RequireModel(partition != nullptr, "no partition for " + record.ShortDebugString());
   const std::string& topic = topics_.at(record.topic_id()).name;
   cause.min_insync = MinInsyncOf(topic);
+  cause.sets_directories = !record.directories().empty();
   ReferencePartition after = ToReferencePartition(record);
   if (after.replicas.empty()) {
     after.replicas = partition->replicas;
@@ -180,11 +176,8 @@ void ReferenceCluster::CreateTopic(const v1::NewTopic& request,
                                    const v1::CreateTopicsResponse::Result& result) {
   RequireModel(!HasTopic(result.name()), fmt::format("topic {} was created twice", result.name()));
   // Whoever is down comes back, so the default does not depend on who is.
-  const auto may_get = std::count_if(brokers_.begin(), brokers_.end(), [](const auto& broker) {
-    return !broker.second.is_drained && !broker.second.is_leaving;
-  });
   const auto factor = request.replication_factor() > 0 ? request.replication_factor()
-                                                       : std::min<int64_t>(3, may_get);
+                                                       : std::min<int64_t>(3, std::ssize(brokers_));
   RequireModel(result.replication_factor() == factor,
                fmt::format("topic {} has {} replicas, expected {}", result.name(),
                            result.replication_factor(), factor));
@@ -337,7 +330,9 @@ void ReferenceCluster::Unregister(int32_t broker) {
   cause.leaving = broker;
   cause.has_lost = true;
   for (const ReferencePartition* next = NextBefore();
-       next != nullptr && (Has(next->isr, broker) || Has(next->eligible, broker));
+       next != nullptr && (Has(next->isr, broker) || Has(next->eligible, broker) ||
+                           (Has(next->replicas, broker) && NextChange()->replicas().empty() &&
+                            !NextChange()->directories().empty()));
        next = NextBefore()) {
     cause.is_unclean_allowed = IsUncleanAllowed(topics_.at(NextChange()->topic_id()).name);
     TakeChange(cause);
@@ -349,35 +344,35 @@ void ReferenceCluster::Unregister(int32_t broker) {
 }
 
 void ReferenceCluster::RequireInNoList(int32_t broker) const {
+  const bool tracks_eligible = MakeCause().tracks_eligible;
   for (const auto& [id, topic] : topics_) {
     for (const ReferencePartition& partition : topic.partitions) {
-      RequireModel(!Has(partition.isr, broker) && !Has(partition.eligible, broker),
-                   fmt::format("broker {} may have lost what it had, and of {} there is {}", broker,
-                               topic.name, ToText(partition)));
+      const bool is_last_member = partition.leader == -1 && !tracks_eligible;
+      RequireModel(
+          (is_last_member || !Has(partition.isr, broker)) && !Has(partition.eligible, broker),
+          fmt::format("broker {} may have lost what it had, and of {} there is {}", broker,
+                      topic.name, ToText(partition)));
     }
   }
 }
 
-void ReferenceCluster::ClearEligible(const std::map<std::string, size_t>& before,
-                                     const std::map<std::string, size_t>& after) {
+void ReferenceCluster::AdaptPartitions() {
   ChangeCause cause = MakeCause();
-  cause.clears_eligible = true;
-  const auto is_changed = [&](const std::string& topic) {
-    return before.at(topic) != after.at(topic);
+  const auto is_outdated = [&](const Topic& topic, const ReferencePartition& partition) {
+    cause.min_insync = MinInsyncOf(topic.name);
+    return IsOutdated(partition, cause);
   };
-  for (const ReferencePartition* next = NextBefore();
-       next != nullptr && is_changed(topics_.at(NextChange()->topic_id()).name) &&
-       (!next->eligible.empty() || next->last_known_leader != -1);
-       next = NextBefore()) {
+  while (NextBefore() != nullptr &&
+         is_outdated(topics_.at(NextChange()->topic_id()), *NextBefore())) {
     TakeChange(cause);
     log_.Hit(Mark::kEligibleCleared);
   }
   for (const auto& [id, topic] : topics_) {
     for (const ReferencePartition& partition : topic.partitions) {
-      RequireModel(
-          !is_changed(topic.name) ||
-              (partition.eligible.empty() && partition.last_known_leader == -1),
-          fmt::format("min.insync.replicas of {} changed, and {}", topic.name, ToText(partition)));
+      if (is_outdated(topic, partition)) {
+        RequireModel(false, fmt::format("the rules of {} changed, but it has {}", topic.name,
+                                        ToText(partition)));
+      }
     }
   }
 }

@@ -53,11 +53,8 @@ class ReferenceCluster {
   void Unregister(int32_t broker);
   void UpdateFeatures(const v1::UpdateFeaturesRequest& request);
   void EnableKafka(const std::string& release);
-  // Before and after a change of configs, which has effects where it changes this: what is in
-  // effect for each topic.
-  std::map<std::string, size_t> MinInsync() const;
-  void ClearEligible(const std::map<std::string, size_t>& before,
-                     const std::map<std::string, size_t>& after);
+  // Takes the partition changes that a change of configs or features requires.
+  void AdaptPartitions();
 
   // A commit that belongs to no operation of DomainClient; what is none of these is passed over.
   void ApplyForeign(const std::vector<v1::MetadataRecord>& records, Offset from);

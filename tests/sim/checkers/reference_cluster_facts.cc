@@ -72,6 +72,7 @@ void ReferenceCluster::UpdateFeatures(const v1::UpdateFeaturesRequest& request) 
     }
   }
   std::erase_if(features_, [](const auto& feature) { return feature.second == 0; });
+  AdaptPartitions();
 }
 
 void ReferenceCluster::Apply(const v1::RegisterBrokerRecord& record, Offset offset) {
@@ -87,7 +88,8 @@ void ReferenceCluster::Apply(const v1::RegisterBrokerRecord& record, Offset offs
       fmt::format("broker {} was of epoch {}{}{}{} before {}", record.broker_id(), broker.epoch,
                   broker.is_fenced ? " fenced" : "", broker.is_leaving ? " leaving" : "",
                   broker.is_drained ? " drained" : "", record.ShortDebugString()));
-  if (!is_same) {
+  // An unregistered broker was checked when it was removed, under the rules of that time.
+  if (!is_same && !broker.incarnation.empty()) {
     RequireInNoList(record.broker_id());
   }
   broker.incarnation = record.incarnation_id();

@@ -110,7 +110,6 @@ class ReferenceModel::Applier {
   }
 
   void Do(const v1::AlterConfigsRequest& request, const v1::AlterConfigsResponse& response) {
-    const std::map<std::string, size_t> min_insync = model_.cluster_.MinInsync();
     for (int i = 0; i < request.resources_size(); ++i) {
       if (!IsOk(response.results(i).status())) {
         continue;
@@ -121,7 +120,7 @@ class ReferenceModel::Applier {
         Alter(operation, configs);
       }
     }
-    model_.cluster_.ClearEligible(min_insync, model_.cluster_.MinInsync());
+    model_.cluster_.AdaptPartitions();
   }
 
   void Do(const v1::AlterClientQuotasRequest& request,
@@ -228,6 +227,16 @@ class ReferenceModel::Applier {
   void Do(const v1::UpdateFeaturesRequest& request, const v1::UpdateFeaturesResponse& response) {
     for (const auto& result : response.results()) {
       Require(IsOk(result.status()), "a part of an update of features was refused");
+    }
+    for (const auto& update : request.updates()) {
+      if (update.name() == "eligible.leader.replicas.version" && update.level() > 0) {
+        model_.configs_[{v1::CONFIG_RESOURCE_TYPE_BROKER, ""}].emplace("min.insync.replicas", "1");
+        for (auto& [resource, configs] : model_.configs_) {
+          if (resource.first == v1::CONFIG_RESOURCE_TYPE_BROKER && !resource.second.empty()) {
+            configs.erase("min.insync.replicas");
+          }
+        }
+      }
     }
     model_.cluster_.UpdateFeatures(request);
     const int32_t level = model_.cluster_.metadata_level();

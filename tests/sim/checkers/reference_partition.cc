@@ -29,9 +29,12 @@ bool IsInOrder(const Ids& part, const Ids& replicas) {
   return part == Those(replicas, [&](int32_t id) { return Has(part, id); });
 }
 
-// KIP-455, KAFKA-15665: whoever is to stay is in sync.
-bool IsMoveDone(const ReferencePartition& partition) {
-  return partition.is_moving() && IsWithin(partition.Target(), partition.isr);
+// Metadata rule P4.
+bool IsMoveDone(const ReplicaMove& move, const Ids& isr, const ChangeCause& cause) {
+  const auto stays = [&](int32_t id) { return !Has(move.removing, id); };
+  const bool needs_all = cause.move_waits_for_all || move.adding.size() < move.removing.size();
+  return (!move.adding.empty() || !move.removing.empty()) && !Those(isr, stays).empty() &&
+         IsWithin(Those(needs_all ? move.replicas : move.adding, stays), isr);
 }
 
 class ChangeRules {
@@ -39,8 +42,9 @@ class ChangeRules {
   ChangeRules(const ReferencePartition& before, const ReferencePartition& after,
               const ChangeCause& cause)
       : before_(before), after_(after), cause_(cause) {
-    kept_ = Those(after.replicas,
-                  [&](int32_t id) { return Has(before.isr, id) && id != cause.leaving; });
+    kept_ = Those(after.replicas, [&](int32_t id) {
+      return before.leader != -1 && Has(before.isr, id) && id != cause.leaving;
+    });
     safe_ = SafeOf(after.replicas);
   }
 
@@ -67,7 +71,7 @@ class ChangeRules {
     }
     ReferencePartition same = before_;
     same.partition_epoch = after_.partition_epoch;
-    return after_ == same ? "a change changes something" : nullptr;
+    return after_ == same && !cause_.sets_directories ? "a change changes something" : nullptr;
   }
 
   const char* Lists() {
@@ -84,11 +88,13 @@ class ChangeRules {
     const ReplicaMove move = Move();
     if (after_.replicas == move.replicas && AreSameMembers(after_.adding, move.adding) &&
         AreSameMembers(after_.removing, move.removing)) {
-      return IsMoveDone(after_) ? "a move that is done ends" : nullptr;
+      return after_.leader != -1 && IsMoveDone(move, after_.isr, cause_)
+                 ? "a move that is done ends"
+                 : nullptr;
     }
     const Ids rest = Those(move.replicas, [&](int32_t id) { return !Has(move.removing, id); });
     const bool is_done = !after_.is_moving() && after_.replicas == rest;
-    return is_done && IsWithin(rest, after_.isr)
+    return is_done && IsMoveDone(move, after_.isr, cause_)
                ? nullptr
                : "replicas change as a move asks, and go when all that stay are in sync";
   }
@@ -107,19 +113,18 @@ class ChangeRules {
     }
     const bool may_lose_all =
         !cause_.move.has_value() || cause_.is_unclean_allowed ||
-        (before_.isr.empty() && IsWithin(before_.eligible, cause_.move->replicas));
+        IsWithin(before_.replicas, cause_.move->replicas) ||
+        (before_.leader == -1 && IsWithin(before_.eligible, cause_.move->replicas) &&
+         Has(cause_.move->replicas, LastLeader()));
     if (!may_lose_all) {
       return "a move leaves somebody who has everything";
     }
-    return after_.isr == (after_.leader == -1 ? Ids() : Ids{after_.leader})
+    return after_.isr == (after_.leader == -1 ? LastInSync() : Ids{after_.leader})
                ? nullptr
                : "where nobody is in sync, the elected one is alone";
   }
 
   const char* Leader() {
-    if ((after_.leader == -1) != after_.isr.empty()) {
-      return "somebody leads where somebody is in sync, and nowhere else";
-    }
     if (after_.leader != -1 && (!Has(after_.isr, after_.leader) || !IsActive(after_.leader))) {
       return "a leader is active and in sync";
     }
@@ -142,11 +147,11 @@ class ChangeRules {
   // after the election, if at all.
   const char* ElectedFromOutside() {
     const Ids replicas = Move().replicas;
-    const Ids eligible = cause_.clears_eligible ? Ids() : SafeOf(replicas);
+    const Ids eligible = LastInSync().empty() ? SafeOf(replicas) : LastInSync();
     if (const Ids may = MayLead(eligible); !may.empty()) {
       return after_.leader == may.front() ? nullptr : "the first who is eligible and active leads";
     }
-    const int32_t last = cause_.clears_eligible ? -1 : before_.last_known_leader;
+    const int32_t last = before_.last_known_leader;
     if (eligible.empty() && IsActive(last) && Has(replicas, last)) {
       is_unclean_ = true;
       return after_.leader == last ? nullptr : "without eligible ones who led last leads";
@@ -177,7 +182,7 @@ class ChangeRules {
   const char* Eligible() {
     const bool are_enough =
         after_.isr.size() >= std::min(cause_.min_insync, after_.replicas.size());
-    if (are_enough || is_unclean_ || cause_.clears_eligible) {
+    if (are_enough || is_unclean_ || !cause_.tracks_eligible) {
       return after_.eligible.empty() ? nullptr : "nobody is eligible but where too few are in sync";
     }
     return after_.eligible == Those(safe_, [this](int32_t id) { return !Has(after_.isr, id); })
@@ -186,12 +191,31 @@ class ChangeRules {
   }
 
   const char* LastKnownLeader() {
-    int32_t expected = before_.leader != -1 ? before_.leader : before_.last_known_leader;
-    if (after_.leader != -1 || cause_.clears_eligible || !Has(after_.replicas, expected)) {
-      expected = -1;
+    int32_t expected = after_.isr.empty() ? LastLeader() : -1;
+    if (expected != -1 && !Has(after_.replicas, expected)) {
+      expected = after_.eligible.empty() ? after_.replicas.front() : after_.eligible.front();
     }
     return after_.last_known_leader == expected ? nullptr
                                                 : "who led last is known while nobody leads";
+  }
+
+  int32_t LastLeader() const {
+    return before_.leader != -1  ? before_.leader
+           : before_.isr.empty() ? before_.last_known_leader
+                                 : before_.isr.front();
+  }
+
+  // Returns the ISR that the partition has if it gets no leader (metadata rule P7).
+  Ids LastInSync() const {
+    const Ids previous =
+        Those(Move().replicas, [this](int32_t id) { return Has(before_.isr, id); });
+    if (cause_.tracks_eligible) {
+      return Has(previous, cause_.leaving) ? Ids() : previous;
+    }
+    if (!before_.isr.empty() || safe_.empty()) {
+      return previous;
+    }
+    return {Has(safe_, LastLeader()) ? LastLeader() : safe_.front()};
   }
 
   ReplicaMove Move() const {
@@ -241,10 +265,22 @@ std::string BrokenRule(const ReferencePartition& before, const ReferencePartitio
              : fmt::format("{}: it was {} and became {}", broken, ToText(before), ToText(after));
 }
 
+bool IsOutdated(const ReferencePartition& partition, const ChangeCause& cause) {
+  const bool are_enough =
+      partition.isr.size() >= std::min(cause.min_insync, partition.replicas.size());
+  return (!partition.eligible.empty() && (are_enough || !cause.tracks_eligible)) ||
+         (partition.leader != -1 &&
+          IsMoveDone({partition.replicas, partition.adding, partition.removing}, partition.isr,
+                     cause));
+}
+
 std::string BrokenRule(const ReferencePartition& partition, const std::set<int32_t>& active) {
   const auto is_active = [&](int32_t id) { return active.contains(id); };
   const char* broken = nullptr;
-  if (!std::all_of(partition.isr.begin(), partition.isr.end(), is_active)) {
+  if (partition.leader == -1 && partition.isr.size() == 1) {
+    broken = is_active(partition.isr.front()) ? "the last member of the ISR leads when it is back"
+                                              : nullptr;
+  } else if (!std::all_of(partition.isr.begin(), partition.isr.end(), is_active)) {
     broken = "who is in sync is active";
   } else if (partition.isr.empty() != (partition.leader == -1)) {
     broken = "somebody leads where somebody is in sync";

@@ -33,13 +33,6 @@ struct ReferencePartition {
   bool is_recovering = false;
 
   bool is_moving() const { return !adding.empty() || !removing.empty(); }
-  // Who is a replica when no move is under way, or will be when it is done.
-  Ids Target() const {
-    Ids target;
-    std::copy_if(replicas.begin(), replicas.end(), std::back_inserter(target),
-                 [this](int32_t id) { return !Has(removing, id); });
-    return target;
-  }
   // Added for a target that another one has replaced: needs metadata.version 4.
   bool has_replaced() const {
     return std::any_of(adding.begin(), adding.end(),
@@ -85,7 +78,9 @@ struct ChangeCause {
   bool has_lost = false;          // it may lack what it once had
   bool is_leader_asking = false;  // its leader chose who is in sync
   bool is_unclean_allowed = false;
-  bool clears_eligible = false;     // min.insync.replicas is about to change
+  bool sets_directories = false;  // the model does not track them
+  bool tracks_eligible = true;
+  bool move_waits_for_all = true;
   std::optional<ReplicaMove> move;  // else the replicas stay who they are
 };
 
@@ -94,6 +89,9 @@ struct ChangeCause {
 // here builds a change.
 std::string BrokenRule(const ReferencePartition& before, const ReferencePartition& after,
                        const ChangeCause& cause);
+
+// Returns true if `partition` must change because of the minimum ISR or the rules in `cause`.
+bool IsOutdated(const ReferencePartition& partition, const ChangeCause& cause);
 
 // The same of a partition between changes, with the brokers as they are.
 std::string BrokenRule(const ReferencePartition& partition, const std::set<int32_t>& active);

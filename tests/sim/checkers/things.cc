@@ -91,6 +91,13 @@ void Change(const v1::PartitionChangeRecord& change, v1::PartitionRecord& partit
   if (!change.replicas().empty()) {
     *partition.mutable_replicas() = change.replicas();
   }
+  if (!change.replicas().empty() || !change.directories().empty()) {
+    *partition.mutable_directories() = change.directories();
+    if (std::all_of(change.directories().begin(), change.directories().end(),
+                    [](const std::string& id) { return id.empty(); })) {
+      partition.clear_directories();
+    }
+  }
   *partition.mutable_adding_replicas() = change.adding_replicas();
   *partition.mutable_removing_replicas() = change.removing_replicas();
   *partition.mutable_eligible_leader_replicas() = change.eligible_leader_replicas();

@@ -83,6 +83,7 @@ TEST(VerdictTest, TheAdviceDependsOnHowTheVoterAnswers) {
 
 TEST(VerdictTest, TheDataPlaneChangesNeitherTheExitCodeNorTheHealthField) {
   ControllerReply leader = SeenBy(2, 2);
+  leader.answer->mutable_data_plane()->set_partition_count(1);
   leader.answer->mutable_data_plane()->set_offline_partition_count(1);
   const QuorumReport report = ReportOf({SeenBy(1, 2), leader, SeenBy(3, 2)});
   EXPECT_THAT(Verdict(report), HasSubstr("data plane unavailable"));

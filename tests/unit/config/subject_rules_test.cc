@@ -33,10 +33,13 @@ TEST(SubjectRules, ReplacementFollowsJava) {
 }
 
 TEST(SubjectRules, RefusesWhatItCannotDoAsKafkaDoes) {
-  for (const char* rules : {"default", "RULE:a/b", "RULE:a/b/X", "RULE:(/b/", "RULE:(?<=a)b/c/",
-                            "RULE:(a)/${name}/", "DEFAULT DEFAULT", R"(RULE:a/b\)"}) {
+  for (const char* rules :
+       {"default", "RULE:a/b", "RULE:a/b/X", "RULE:(/b/", "RULE:(?<=a)b/c/", "RULE:(a)/${name}/",
+        "DEFAULT DEFAULT", "RULE:[a-z&&[^x]]/b/", "RULE:[a-c[x-z]]/b/", "RULE:[[:alpha:]]/b/",
+        "RULE:(?U)a/b/", R"(RULE:\v/b/)", R"(RULE:a/b\)"}) {
     EXPECT_EQ(Map(rules, "a"), "(invalid)") << rules;
   }
+  EXPECT_EQ(Map(R"(RULE:(?:OU)[\[a]&&[b]/c/)", "OU[&&b"), "c");
   EXPECT_EQ(Map("RULE:^CN=(.*)$/$1/L", "CN=JOSÉ"), "(refused)");
   EXPECT_EQ(Map("RULE:^CN=(.*)$/$1/", "CN=JOSÉ"), "JOSÉ");
 }

@@ -180,10 +180,26 @@ TEST(HealthTest, OfflinePartitionsAffectOnlyTheDataPlaneAndComeFirst) {
   view.mutable_data_plane()->set_offline_partition_count(7);
   const v1::HealthReport report = Assess(view);
   ASSERT_EQ(Brief(report), "degraded 1 partitions_offline voter_down brokers_fenced");
-  EXPECT_EQ(report.data_plane().state(), "unavailable");
+  EXPECT_EQ(report.data_plane().state(), "degraded");
   EXPECT_EQ(report.problems(0).area(), "data_plane");
   EXPECT_EQ(report.problems(1).area(), "quorum");
   EXPECT_THAT(report.problems(2).text(), HasSubstr("9, 10 and 2 more are fenced"));
+  view.mutable_data_plane()->set_partition_count(7);
+  EXPECT_EQ(Assess(view).data_plane().state(), "unavailable");
+}
+
+TEST(HealthTest, NamesDrainsAndDoesNotAskToStartARefusedBroker) {
+  View view = HealthyView();
+  view.mutable_data_plane()->add_drained_brokers(2);
+  EXPECT_THAT(Assess(view).data_plane().summary(), HasSubstr("Broker 2 is drained"));
+  view.mutable_data_plane()->add_fenced_brokers(3);
+  auto& refused = *view.mutable_data_plane()->add_refused_brokers();
+  refused.set_broker_id(3);
+  refused.set_reason("it is too old");
+  const v1::HealthReport report = Assess(view);
+  ASSERT_EQ(Brief(report), "healthy 1 brokers_refused brokers_fenced");
+  EXPECT_THAT(report.problems(0).text(), HasSubstr("it is too old"));
+  EXPECT_THAT(report.problems(1).fix(), ::testing::Not(HasSubstr("Start")));
 }
 
 TEST(HealthTest, OnlyARestoredClusterIsCalledRestored) {

@@ -6,6 +6,7 @@
 
 #include "server/base/random.h"
 #include "server/metadata/acls/acls_image.h"
+#include "server/metadata/acls/authorizer.h"
 
 namespace kvorum {
 namespace {
@@ -16,6 +17,30 @@ std::string DrawName(Random& random) {
     name += "abc"[random.Next() % 3];
   }
   return name;
+}
+
+TEST(KafkaAclHosts, OnlyJavasSpellingAllowsAKafkaClient) {
+  const auto allows = [](const std::string& host, const std::string& address, bool is_kafka) {
+    v1::AccessControlEntryRecord record;
+    record.set_id(std::string(Uuid::kBytes, 'a'));
+    v1::AclBinding& acl = *record.mutable_binding();
+    acl.set_principal("User:a");
+    acl.set_resource_type(v1::ACL_RESOURCE_TYPE_TOPIC);
+    acl.set_pattern_type(v1::ACL_PATTERN_TYPE_LITERAL);
+    acl.set_resource_name("t");
+    acl.set_operation(v1::ACL_OPERATION_ALL);
+    acl.set_permission(v1::ACL_PERMISSION_ALLOW);
+    acl.set_host(host);
+    AclsImage acls;
+    acls.Replay(record, Offset(1));
+    const Caller caller{.principal = "User:a", .address = address, .is_kafka = is_kafka};
+    return Authorizer(acls, caller).Allows(v1::ACL_OPERATION_CREATE, acl.resource_type(), "t");
+  };
+  EXPECT_TRUE(allows("2001:db8:0:0:0:0:0:7", "2001:db8::7", true));
+  EXPECT_TRUE(allows("192.0.2.1", "192.0.2.1", true));
+  EXPECT_FALSE(allows("2001:db8::7", "2001:db8::7", true));
+  EXPECT_FALSE(allows("::ffff:192.0.2.1", "192.0.2.1", true));
+  EXPECT_TRUE(allows("2001:db8::7", "2001:db8::7", false));
 }
 
 // A wrong "no ACL" would open the resource to everyone, so the index is compared with a full scan.

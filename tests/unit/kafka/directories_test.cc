@@ -142,7 +142,10 @@ TEST_F(KafkaDirectoriesTest, AssigningToAnOfflineDirectoryLeavesTheIsr) {
   Heartbeat(2, "d");
   EXPECT_THAT(Ids(Get(0).isr), ElementsAre(1, 2, 3));
   EXPECT_THAT(Assign(2, 0, 'd'), ItemIsOk());
-  EXPECT_THAT(Assign(1, 0, 'z'), ItemIsOk());
+  EXPECT_THAT(Assign(1, 0, 'z'), ItemHasReason(ErrorReason::STALE_BROKER_EPOCH));
+  v1::AssignReplicasToDirsRequest lost = Assignment(1, 0, 'z');
+  lost.mutable_partitions(0)->set_log_dir(kLostLogDir.ToBytes());
+  EXPECT_THAT(world_.Run(lost).value().results(0).status(), ItemIsOk());
   EXPECT_THAT(Ids(Get(0).isr), ElementsAre(3));
   EXPECT_THAT(Get(0).directories, ElementsAre(kLostLogDir, Dir('d'), Uuid()));
   EXPECT_THAT(Assign(2, 0, 'c'), ItemIsOk());
@@ -170,6 +173,13 @@ TEST_F(KafkaDirectoriesTest, ReplicasKeepTheirDirectoriesThroughReassignments) {
   EXPECT_THAT(Get(0).directories, ElementsAre(Dir('d'), Dir('a'), Uuid()));
   ASSERT_THAT(Move({3}), ItemIsOk());
   EXPECT_THAT(Get(0).directories, IsEmpty());
+}
+
+// The rival may have lost directory b, and created the replica again in a.
+TEST_F(KafkaDirectoriesTest, AReplicaDoesNotMoveWhileAnotherProcessTriesToRegister) {
+  world_.liveness().rivals = {BrokerId(1), BrokerId(2)};
+  EXPECT_THAT(Assign(1, 1, 'a'), ItemHasReason(ErrorReason::STALE_BROKER_EPOCH));
+  EXPECT_THAT(Assign(2, 1, 'c'), ItemIsOk());
 }
 
 TEST_F(KafkaDirectoriesTest, BadAssignmentsAreRefused) {
@@ -237,7 +247,8 @@ TEST(KafkaRandomDirectoriesTest, NoIsrHoldsAnOfflineReplicaAndASnapshotGivesTheS
             const Broker* broker = world.image().brokers().Find(replica);
             if (broker != nullptr && !broker->IsOnline(partition.DirectoryOf(replica))) {
               ++offline_replicas;
-              ASSERT_FALSE(Contains(partition.isr, replica)) << "seed " << seed;
+              ASSERT_FALSE(partition.leader != kNoLeader && Contains(partition.isr, replica))
+                  << "seed " << seed;
             }
           }
         }

@@ -113,7 +113,7 @@ TEST_F(KafkaRulesTest, FeaturesStayWithinWhatBrokersCanLoad) {
   EXPECT_THAT(SetLevel(kKafkaVersionFeature, 34), refused);
   EXPECT_THAT(SetLevel(kKraftVersionFeature, 1), refused);
   EXPECT_THAT(SetLevel(kMetadataVersionFeature, kSessionsLevel), refused);
-  EXPECT_THAT(SetLevel(kKafkaElrFeature, 1).message(), HasSubstr("kafka-configs"));
+  EXPECT_THAT(SetLevel(kKafkaElrFeature, 1), ItemIsOk());
   EXPECT_THAT(SetLevel(kKafkaVersionFeature, 29), ItemIsOk());
   EXPECT_THAT(SetLevel(kKafkaVersionFeature, 25), ItemIsOk());
 }

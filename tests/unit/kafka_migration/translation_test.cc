@@ -108,16 +108,15 @@ TEST_F(MoveTest, AnExportAndAnImportChangeOnlyTheCoordinatorsEpochs) {
   }
 }
 
-TEST_F(MoveTest, TheLastIsrMemberOfALeaderlessPartitionStaysEligible) {
+TEST_F(MoveTest, TheLastIsrMemberOfALeaderlessPartitionStaysInTheIsr) {
   WriteSegment(LogBytes()
                    .AddCluster()
                    .AddTopic("a", 10)
                    .Add(PartitionChangeRecord{.topic_id = Id(10), .isr = Ids{2}, .leader = -1})
                    .bytes);
   ASSERT_THAT(Import(), IsEmpty());
-  EXPECT_THAT(PartitionOf("a").isr, IsEmpty());
-  EXPECT_EQ(PartitionOf("a").elr, Brokers({2}));
-  EXPECT_EQ(PartitionOf("a").last_known_leader, BrokerId(2));
+  EXPECT_THAT(PartitionOf("a").elr, IsEmpty());
+  EXPECT_EQ(PartitionOf("a").isr, Brokers({2}));
   EXPECT_EQ(PartitionOf("a").leader_epoch, 1);
   const PartitionRecord exported = Export(backup_.image).topics.at(Id(10)).partitions.at(0);
   EXPECT_EQ(exported.isr, Ids{2});
@@ -221,11 +220,9 @@ TEST_F(MoveTest, ACheckListsEveryObstacle) {
                   HasSubstr("kafka-features upgrade"), HasSubstr("next.version"),
                   HasSubstr("Topic 'a_b' collides"),
                   HasSubstr("--entity-name 'a.b' --delete-config 'segment.bytes'"),
-                  HasSubstr("--delete-config 'colour'"),
-                  HasSubstr("--entity-name '1' --delete-config 'min.insync.replicas'"),
-                  HasSubstr("Add --min-insync-replicas"), HasSubstr("example.com"),
-                  HasSubstr("the ACL of 'User:a'"), HasSubstr("credential of 'bob'"),
-                  HasSubstr("--drop-delegation-tokens")));
+                  HasSubstr("--delete-config 'colour'"), HasSubstr("Add --min-insync-replicas"),
+                  HasSubstr("example.com"), HasSubstr("the ACL of 'User:a'"),
+                  HasSubstr("credential of 'bob'"), HasSubstr("--drop-delegation-tokens")));
 }
 
 TEST_F(MoveTest, TheOperatorDecidesOnTokensAndTheMinimumIsr) {

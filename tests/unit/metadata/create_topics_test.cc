@@ -89,11 +89,13 @@ TEST_F(CreateTopicsTest, TheDefaultReplicationFactorDoesNotDependOnWhoIsUp) {
   EXPECT_EQ(world_.partition("a", 0).isr.size(), 1u) << "the others join when they are back";
 }
 
-TEST_F(CreateTopicsTest, TheDefaultReplicationFactorIsNotMoreThanTheBrokersThatMayGetReplicas) {
+TEST_F(CreateTopicsTest, TheDefaultReplicationFactorIsNotLoweredByADrainOrAShutdown) {
   world_.Apply(DrainBroker(world_.image(), BrokerId{1}));
-  world_.Apply(DrainBroker(world_.image(), BrokerId{2}));
+  world_.Apply(BeginControlledShutdown(world_.image(), BrokerId{2}));
+  EXPECT_THAT(StatusOf({"a", -1, -1, {}}), ItemHasReason(ErrorReason::INVALID_REPLICATION_FACTOR));
+  world_.Fence(2);
   EXPECT_THAT(StatusOf({"a", -1, -1, {}}), ItemIsOk());
-  EXPECT_EQ(world_.topic("a").replication_factor(), 2);
+  EXPECT_EQ(world_.topic("a").replication_factor(), 3);
 }
 
 TEST_F(CreateTopicsTest, NoTopicsIsAnInvalidRequest) {

@@ -218,7 +218,8 @@ TEST_F(KafkaConfigsTest, AppendsToListsOfBrokersAndKeepsSecretsSecret) {
   request.mutable_resources(0)->mutable_resource()->set_name("1");
   const std::string described = world_.Read(request)->DebugString();
   EXPECT_THAT(described, testing::HasSubstr("JmxReporter,R"));
-  EXPECT_THAT(described, testing::Not(testing::HasSubstr("config.providers")));
+  EXPECT_THAT(described, testing::HasSubstr(R"(hidden_names: "config.providers")"));
+  EXPECT_THAT(described, testing::Not(testing::HasSubstr("a,b")));
 }
 
 TEST_F(KafkaConfigsTest, ReplaceDeletesUnnamedConfigsInEveryCluster) {

@@ -58,9 +58,11 @@ class FakeLiveness : public BrokerLiveness {
     return live.contains(broker) ? std::optional<int64_t>(250) : std::nullopt;
   }
   std::string LastRejection(BrokerId) const override { return rejection; }
+  bool HasRival(BrokerId broker) const override { return rivals.contains(broker); }
 
   std::set<BrokerId> live;
   std::set<BrokerId> gone;
+  std::set<BrokerId> rivals;
   std::map<BrokerId, Offset> applied;
   std::string rejection;
 };

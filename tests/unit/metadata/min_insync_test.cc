@@ -115,7 +115,7 @@ TEST_F(MinInsyncTest, PartitionsAtTheMinimumAreCountedAnew) {
 }
 
 // KIP-966: eligible means that nothing was acknowledged without it, by the minimum of then.
-TEST_F(MinInsyncTest, AChangeClearsEligibleLeadersAndTheLastKnownOne) {
+TEST_F(MinInsyncTest, AChangeClearsEligibleLeadersOnlyWhereWritesCanResume) {
   world_.AddTopic("t", {{1, 2, 3}, {1, 3, 2}}, 2);
   world_.AddTopic("other", {{1, 2}}, 2);
   world_.Fence(3);
@@ -133,9 +133,11 @@ TEST_F(MinInsyncTest, AChangeClearsEligibleLeadersAndTheLastKnownOne) {
   ASSERT_EQ(world_.partition("t", 1).leader, kNoLeader);
   ASSERT_EQ(world_.partition("t", 1).last_known_leader, BrokerId{1});
   SetTopic("t", "2");
-  EXPECT_THAT(Ids(world_.partition("t", 1).elr), IsEmpty());
-  EXPECT_EQ(world_.partition("t", 1).last_known_leader, kNoLeader);
+  EXPECT_THAT(Ids(world_.partition("t", 1).elr), ElementsAre(1));
+  EXPECT_EQ(world_.partition("t", 1).last_known_leader, BrokerId{1});
   EXPECT_EQ(world_.partition("t", 1).leader, kNoLeader) << "nobody is elected by it";
+  world_.Unfence(1);
+  EXPECT_EQ(world_.partition("t", 1).leader, BrokerId{1});
 }
 
 TEST_F(MinInsyncTest, AChangeOfTheDefaultClearsWhereItIsInEffect) {
@@ -145,6 +147,8 @@ TEST_F(MinInsyncTest, AChangeOfTheDefaultClearsWhereItIsInEffect) {
   world_.Fence(2);
   ASSERT_THAT(Ids(world_.partition("plain", 0).elr), ElementsAre(2));
   SetDefault("3");
+  EXPECT_THAT(Ids(world_.partition("plain", 0).elr), ElementsAre(2));
+  SetDefault("1");
   EXPECT_THAT(Ids(world_.partition("plain", 0).elr), IsEmpty());
   EXPECT_THAT(Ids(world_.partition("own", 0).elr), ElementsAre(2));
 }

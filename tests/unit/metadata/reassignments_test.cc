@@ -101,7 +101,8 @@ TEST_F(ReassignmentsTest, FewerReplicasWaitForEveryoneThatStays) {
 }
 
 // KAFKA-15665: else the failure of 4 would leave the partition without a leader.
-TEST_F(ReassignmentsTest, AsManyReplicasWaitForEveryoneThatStaysToo) {
+TEST_F(ReassignmentsTest, BelowLevel7AsManyReplicasWaitForEveryoneThatStaysToo) {
+  world_.Apply(BootstrapRecords(kElectionRulesLevel - 1));
   world_.ReportIsr("t", 0, {1});
   ASSERT_THAT(StatusOf(Move({4, 2, 3})), ItemIsOk());
   world_.ReportIsr("t", 0, {1, 4});

@@ -230,6 +230,8 @@ std::map<std::string, v1::MetadataRecord> SampleRecords() {
   kafka.set_listener_name("CONTROLLER");
   kafka.set_kraft_end_offset(300);
   kafka.set_kraft_last_epoch(7);
+  samples["kafka_cluster_with_epoch"] = samples["kafka_cluster"];
+  samples["kafka_cluster_with_epoch"].mutable_kafka_cluster()->set_epoch(8);
   v1::KafkaQuorumRecord& quorum = *samples["kafka_quorum"].mutable_kafka_quorum();
   quorum.set_listener_name("CONTROLLER");
   v1::KafkaVoter& voter = *quorum.add_voters();

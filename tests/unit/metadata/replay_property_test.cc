@@ -38,6 +38,10 @@ void CheckPartition(const MetadataImage& image, const Topic& topic, const Partit
     return image.brokers().IsActive(id) &&
            image.brokers().Find(id)->IsOnline(partition.DirectoryOf(id));
   };
+  if (image.kafka().is_enabled() && partition.leader == kNoLeader && partition.isr.size() == 1) {
+    ASSERT_FALSE(is_active(partition.isr.front())) << "the last member of the ISR leads (rule P7)";
+    return;
+  }
   for (const BrokerId id : partition.isr) {
     ASSERT_TRUE(is_active(id)) << "in sync but not active: " << id.value();
   }

@@ -174,6 +174,18 @@ TEST_F(TopicsTest, GrowthGoesOnWhereThePlacementLeftOff) {
   }
 }
 
+TEST_F(TopicsTest, GrowthInSmallStepsSpreadsTheLeaders) {
+  world_ = World();
+  world_.AddBrokers({1, 2, 3, 4, 5, 6, 7, 8, 9}, {"a", "b", "c"});
+  world_.AddTopic("g", {{1, 2, 3}});
+  for (int32_t count = 3; count <= 36; count += 3) {
+    ASSERT_THAT(GrowStatus(Grow("g", count)), ItemIsOk());
+  }
+  for (int32_t id = 1; id <= 9; ++id) {
+    EXPECT_EQ(world_.image().topics().LoadOf(BrokerId{id}).leaders, 4) << id;
+  }
+}
+
 TEST_F(TopicsTest, PartitionsCanOnlyBeAdded) {
   for (const int32_t count : {2, 1, 0, -1, INT32_MIN}) {
     EXPECT_THAT(GrowStatus(Grow("t", count)), ItemHasReason(ErrorReason::INVALID_PARTITIONS))

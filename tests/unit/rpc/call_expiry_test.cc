@@ -44,14 +44,19 @@ TEST(CallAgesTest, TellsOfEachCallInItsOrder) {
   EXPECT_THAT(old.Await(3), ElementsAre(7, 3, 5));
 }
 
-TEST(CallAgesTest, EndsWhileCallsAreYoung) {
-  CallExpiry ages(std::chrono::hours(1), [](uint64_t call) { ADD_FAILURE() << call; });
-  ages.Begin(1);
-}
-
-TEST(CallAgesTest, WithoutALimitNobodyIsOld) {
-  CallExpiry ages(Duration::zero(), [](uint64_t call) { ADD_FAILURE() << call; });
-  ages.Begin(1);
+TEST(CallAgesTest, ReportsNeitherAYoungCallNorOneWithoutALimit) {
+  OldCalls old;
+  {
+    const auto add = [&old](uint64_t call) { old.Add(call); };
+    CallExpiry young(std::chrono::hours(1), add);
+    CallExpiry unlimited(Duration::zero(), add);
+    CallExpiry later(std::chrono::milliseconds(100), add);
+    young.Begin(1);
+    unlimited.Begin(2);
+    later.Begin(3);
+    old.Await(1);
+  }
+  EXPECT_THAT(old.Await(1), ElementsAre(3));
 }
 
 }  // namespace

@@ -93,6 +93,18 @@ TEST_F(RenewalTest, AServerOnlyFolderNeedsNoClientUsage) {
   EXPECT_EQ(other.state().problem, "");
 }
 
+TEST_F(RenewalTest, AServerOnlyFolderNeedNotTrustItsOwnAuthority) {
+  const testing::TemporaryDirectory elsewhere("brokers");
+  tls::IdentityFiles files = tls::FilesIn(path_);
+  files.authorities =
+      tls::FilesIn(testing::TestAuthority(elsewhere.path()).Give("broker-1")).authorities;
+  CertificateFolder other(files, {}, nullptr, CertificateFolder::Use::kServerOnly);
+  other.Look(now_);
+  EXPECT_EQ(other.state().problem, "");
+  other.Look(now_ + days(36'500));
+  EXPECT_THAT(other.state().problem, HasSubstr("will refuse"));
+}
+
 TEST_F(RenewalTest, PublishesOnlyTheCheckedKeyAndCertificates) {
   const std::string stale_key = folder_.identity()->key_pem;
   authority_.Give("controller-1");
