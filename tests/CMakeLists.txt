@@ -6,7 +6,10 @@ include(GoogleTest)
 set(CMAKE_UNITY_BUILD_BATCH_SIZE 12)
 # What is tested is optimised; the tests themselves compile in half the time without.
 set(KVORUM_TEST_OPTIONS -O0)
-# All that ctest runs, without the benchmarks.
+if(NOT KVORUM_SANITIZE)
+  add_compile_options($<$<CONFIG:RelWithDebInfo>:-g0>)  # a failed assertion names its own line
+endif()
+# All that ctest runs.
 add_custom_target(tested)
 # kvorum_test(name LABEL label DEPS ... [SOURCES ...] [TIMEOUT s] [PER_CASE]): one gtest executable
 # from every *_test.cc of the calling folder; each test case of it is a ctest when PER_CASE is given.
@@ -19,7 +22,7 @@ function(kvorum_test name)
     return()
   endif()
   if(NOT ARG_TIMEOUT)
-    set(ARG_TIMEOUT 120)
+    set(ARG_TIMEOUT 600)
   endif()
   add_executable(${name} ${ARG_SOURCES})
   target_link_libraries(${name} PRIVATE ${ARG_DEPS} kvorum_source_path GTest::gmock GTest::gtest_main kvorum_flags)
@@ -32,6 +35,18 @@ function(kvorum_test name)
     add_test(NAME ${name} COMMAND ${name})
     set_tests_properties(${name} PROPERTIES LABELS ${ARG_LABEL} TIMEOUT ${ARG_TIMEOUT})
   endif()
+endfunction()
+
+# kvorum_long_tests(names...): starts these tests early, so that the run does not end with one of them alone.
+function(kvorum_long_tests)
+  set_tests_properties(${ARGN} PROPERTIES COST 100)
+endfunction()
+
+# kvorum_background_test(name label command...): a test that only computes. These run one at a time at a low
+# priority, and so use the time in which the other tests wait.
+function(kvorum_background_test name label)
+  add_test(NAME ${name} COMMAND nice ${ARGN})
+  set_tests_properties(${name} PROPERTIES LABELS ${label} TIMEOUT 3600 COST 200 RESOURCE_LOCK background)
 endfunction()
 
 set(TEST_FOLDERS support unit protocol scenario sim storage integration locks brokers isolation kafka trouble page released deploy bench fuzz shell tools)

@@ -6,6 +6,7 @@
 #   slow             noisy neighbour, torture and secured tests, container images and other long runs
 #   kafka            fault runs, migration and restore with Kafka brokers
 #   kafka-versions   a fault run with brokers of all supported releases
+#   upgrade          a rolling upgrade and rollback from metadata level 6, with Kafka brokers
 #   unsigned-char    the unit tests with -funsigned-char, as on arm64
 #   mutants          checks that the tests notice known bugs
 #   fuzz             ten seconds for each parser
@@ -14,8 +15,8 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-all=(asan tsan slow kafka kafka-versions unsigned-char mutants fuzz debian-12 debian-13 conda)
-usage() { sed -n '2,13s/^# \{0,1\}//p' tests/nightly.sh; }
+all=(asan tsan slow kafka kafka-versions upgrade unsigned-char mutants fuzz debian-12 debian-13 conda)
+usage() { sed -n '2,14s/^# \{0,1\}//p' tests/nightly.sh; }
 
 ctest_options=(--output-on-failure --no-tests=error)
 
@@ -61,8 +62,16 @@ run_part() {
             ;;
         kafka-versions)
             build release
-            KAFKA_VERSIONS=4.0.2,4.2.2,4.4.0 tests/kafka/fault_run.py build/release/bin 600
+            KAFKA_VERSIONS=4.0.2,4.2.2,$(<deploy/kafka/newest-version) tests/kafka/fault_run.py build/release/bin 600
             KAFKA_VERSIONS=4.1.2,4.3.2 tests/kafka/fault_run.py build/release/bin 120
+            ;;
+        upgrade)
+            build release
+            mkdir -p build/level-6
+            git archive 117bb96 | tar -x -C build/level-6
+            (cd build/level-6 && cmake --preset release >/dev/null &&
+                cmake --build --preset release --target kvorumd kvorumctl)
+            tests/kafka/upgrade_run.py build/release/bin build/level-6/build/release/bin
             ;;
         unsigned-char)
             build_variant unsigned-char -DCMAKE_CXX_FLAGS=-funsigned-char

@@ -6,7 +6,7 @@
 # newest supported release. Repeated and concurrent calls are safe.
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
-newest=4.4.0
+newest=$(<"$here/newest-version")
 tools=org.apache.kafka.tools
 
 # Each entry lists the main classes of a tool, because Kafka moves them between releases.

@@ -131,6 +131,24 @@ def grpc_topic(cluster):
     assert not cluster.partitions("by-grpc")
 
 
+def operator_view(cluster):
+    kvorum = cluster.controllers
+    topic_id = cluster.driver.wire(cluster.brokers[1].address, *messages.metadata(SOURCE))["topics"][0]["topicId"]
+    assert topic_id in kvorum.ctl_text("topic", "list")
+    assert f"{SOURCE} id={topic_id}" in kvorum.ctl_text("topic", "get", "--id", topic_id)
+    assert "already exists" in kvorum.try_ctl("topic", "create", SOURCE).stderr
+    refused = kvorum.try_ctl("broker", "unregister", "1")
+    assert refused.returncode == 1 and "--yes" in refused.stderr, refused
+    assert "only a broker can check" in kvorum.try_ctl("config", "set", "--broker", "1", "plugin.key=s3cret").stderr
+    assert re.search(r"plugin.key +\(hidden\)", kvorum.ctl_text("config", "get", "--broker", "1"))
+    kvorum.ctl("config", "unset", "--broker", "1", "plugin.key")
+
+    def has_no_lag():
+        quorum = cluster.quorum()
+        return [one["logEndOffset"] for one in quorum["observers"]] == [quorum["highWatermark"]] * 3
+    wait_for(lambda: all(has_no_lag() for _ in range(20)), "idle brokers to have no lag")
+
+
 def drain(cluster):
     cluster.wait_until_in_sync(SOURCE)
     drained = cluster.partitions(SOURCE)[0]["leaderId"]
@@ -172,7 +190,7 @@ def voter_changes(cluster):
 
 
 COMMON_STEPS = [check_forwarding, librdkafka, old_java_client, controller_failover, broker_restart, dump_log]
-KVORUM_STEPS = [broker_visibility, history, grpc_topic, drain, voter_changes, status]
+KVORUM_STEPS = [broker_visibility, history, grpc_topic, operator_view, drain, voter_changes, status]
 
 
 def main():

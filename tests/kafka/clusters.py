@@ -11,12 +11,12 @@ import messages
 from controllers import CLUSTER_ID, KafkaQuorum, Kraft, Kvorum, kafka_uuid
 from driver import Driver
 from harness import say, wait_for
-from installation import VERSIONS, KafkaSandbox, sandbox
+from installation import NEWEST, VERSIONS, KafkaSandbox, sandbox
 from messages import Json, Request, error_codes
 from security import Security
 
 # The newest release that Kvorum and all brokers of this run support.
-RELEASE = min("4.4", *(version[:3] for version in VERSIONS))
+RELEASE = min(NEWEST[:3], *(version[:3] for version in VERSIONS))
 ERROR_METRICS = ("metadata-load-error-count", "metadata-apply-error-count")
 
 
@@ -122,7 +122,7 @@ class Cluster:
         """Waits until all running brokers have applied everything that is committed now."""
         last = self.quorum()["highWatermark"] - 1
         for broker in self.running_brokers():
-            wait_for(lambda: broker.metric("last-applied-record-offset") >= last,
+            wait_for(lambda: bool(broker.metric("last-applied-record-offset") >= last),
                      f"broker {broker.id} to apply offset {last}", interval=0.005)
 
     def partitions(self, topic: str) -> list[Json]:

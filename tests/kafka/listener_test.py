@@ -10,6 +10,7 @@ import socket
 import ssl
 import struct
 import sys
+import time
 import unittest
 from pathlib import Path
 
@@ -17,8 +18,9 @@ from controllers import CLUSTER_ID, FIRST_ID, Kvorum
 from harness import run, wait_for
 from installation import sandbox
 
-FETCH, API_VERSIONS, CREATE_TOPICS = 1, 18, 19
+FETCH, API_VERSIONS, CREATE_TOPICS, ENVELOPE = 1, 18, 19, 58
 UNSUPPORTED_VERSION, INCONSISTENT_CLUSTER_ID = 35, 104
+START_OF_2026 = 1_767_225_600
 
 
 def frame(payload):
@@ -29,9 +31,9 @@ def request(key, version, body=b"", flexible=False):
     return frame(struct.pack(">hhih", key, version, 7, 1) + b"t" + (b"\0" if flexible else b"") + body)
 
 
-def fetch(cluster_id=CLUSTER_ID, replica=1):
-    """Returns the first request of a broker's Raft client, in version 17."""
-    partition = struct.pack(">iiqiqi", 0, 0, 0, 0, -1, 0) + b"\0"
+def fetch(cluster_id=CLUSTER_ID, replica=1, offset=0, epoch=0):
+    """Returns a request of a broker's Raft client, in version 17."""
+    partition = struct.pack(">iiqiqi", 0, epoch, offset, epoch, -1, 0) + b"\0"
     topics = b"\2" + (1).to_bytes(16, "big") + b"\2" + partition + b"\0"
     cluster = bytes([len(cluster_id) + 1]) + cluster_id.encode()
     tags = bytes([2, 0, len(cluster)]) + cluster + bytes([1, 13]) + struct.pack(">iq", replica, -1) + b"\0"
@@ -126,6 +128,28 @@ class ListenerTest(unittest.TestCase):
         self.kvorum.nodes[FIRST_ID].expect(" kafka .*another-cluster")
         self.assertEqual(self.fetch_error(replica=FIRST_ID), -1)
         self.kvorum.nodes[FIRST_ID].expect(f" kafka (?=.*{FIRST_ID})(?=.*controller).*")
+
+    def test_broker_of_a_wiped_cluster_with_the_same_id_is_not_even_redirected(self):
+        self.kvorum = Kvorum(self.box, 3, BIN_DIR)
+        self.start_serving()
+        old = self.kvorum.ctl("entry", "put", "key", "value")["header"]["committed"]
+        position = {"offset": int(old["offset"]), "epoch": int(old["epoch"])}
+        self.assertEqual(self.fetch_error(**position), 0)
+        self.kvorum.wipe()
+        wait_for(lambda: time.time() > START_OF_2026 + position["epoch"], "the clock to pass the old cluster's epoch")
+        self.start_serving()
+        self.kvorum.ctl("quorum", "transfer-leadership", str(FIRST_ID))
+        self.kvorum.ctl("entry", "put", "key", "value")
+        self.assertEqual(self.fetch_error(**position), -1)
+        wait_for(lambda: self.fetch_error(**position) and "Broker 1 is running but refused"
+                 in self.kvorum.ctl_text("status"), "the refusal in the status")
+
+    def test_forwarded_request_of_an_unknown_version_fails_its_envelope(self):
+        self.start_serving()
+        inner = request(CREATE_TOPICS, 99, flexible=True)[4:]
+        with self.connect() as connection:
+            response = exchange(connection, request(ENVELOPE, 0, bytes([len(inner) + 1]) + inner + b"\0\1\0", True))
+        self.assertEqual(struct.unpack_from(">h", response, 6)[0], UNSUPPORTED_VERSION)
 
     def test_brokers_are_refused_until_kafka_is_enabled(self):
         self.kvorum.init("--cluster-id", CLUSTER_ID)

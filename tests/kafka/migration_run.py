@@ -103,7 +103,7 @@ def move(cluster: Cluster, runbook: Runbook, traffic: Traffic, *steps: str) -> f
     traffic.wait_for_progress()
     # A fencing would come only when the first session of 9 s has expired.
     first = cluster.quorum()["highWatermark"]
-    wait_for(lambda: cluster.quorum()["highWatermark"] >= first + 24, "24 idle records", interval=0.5)
+    wait_for(lambda: bool(cluster.quorum()["highWatermark"] >= first + 24), "24 idle records", interval=0.5)
     after = describe(cluster)
     assert after == before, f"only before: {sorted(before - after)}\nonly after: {sorted(after - before)}"
     return pause
@@ -111,8 +111,8 @@ def move(cluster: Cluster, runbook: Runbook, traffic: Traffic, *steps: str) -> f
 
 def finish_reassignment(cluster: Cluster, topic: str) -> None:
     cluster.admin(messages.alter_configs((TOPIC, topic, [(DELETE, THROTTLE, None)])))
-    wait_for(lambda: cluster.partitions(topic)[0]["replicaNodes"] == [1, JBOD_BROKER], f"the reassignment of {topic}",
-             interval=0.3)
+    wait_for(lambda: bool(cluster.partitions(topic)[0]["replicaNodes"] == [1, JBOD_BROKER]),
+             f"the reassignment of {topic}", interval=0.3)
     assert inventory(cluster, "count", topic=topic) == RECORDS
 
 

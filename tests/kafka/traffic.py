@@ -20,7 +20,7 @@ class Traffic:
         """Waits until more records are acknowledged and more are copied."""
         before = self._cluster.driver.execute("traffic_progress")
         for count in ("acknowledged", "copied"):
-            wait_for(lambda: self._cluster.driver.execute("traffic_progress")[count] > before[count],
+            wait_for(lambda: bool(self._cluster.driver.execute("traffic_progress")[count] > before[count]),
                      f"more {count} records", timeout=180)
 
     def finish(self) -> None:

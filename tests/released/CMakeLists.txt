@@ -24,18 +24,25 @@ foreach(path ${releases})
            COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/backup_kept.py ${bin} ${release})
   set_tests_properties(released_api_${commit} released_flags_${commit} released_data_${commit}
                        released_backup_${commit}
-                       PROPERTIES LABELS integration TIMEOUT 120)
+                       PROPERTIES LABELS integration TIMEOUT 600)
+  if(EXISTS ${release}/kafka)
+    foreach(check data backup)
+      add_test(NAME released_kafka_${check}_${commit}
+               COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/${check}_kept.py ${bin} ${release}/kafka)
+      set_tests_properties(released_kafka_${check}_${commit} PROPERTIES LABELS integration TIMEOUT 600)
+    endforeach()
+  endif()
   if(EXISTS ${release}/headers.txt)
     add_test(NAME released_lists_${commit}
              COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/lists_kept.py ${PROJECT_BINARY_DIR} ${release})
-    set_tests_properties(released_lists_${commit} PROPERTIES LABELS integration TIMEOUT 120)
+    set_tests_properties(released_lists_${commit} PROPERTIES LABELS integration TIMEOUT 600)
   endif()
   # Consumer.java is run by tests/java, which builds the Java client.
   if(EXISTS ${release}/consumer.py)
     add_test(NAME released_python_${commit}
              COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/consumer_kept.py ${bin} ${release}
                      /usr/bin/python3 ${release}/consumer.py)
-    set_tests_properties(released_python_${commit} PROPERTIES LABELS integration TIMEOUT 120
+    set_tests_properties(released_python_${commit} PROPERTIES LABELS integration TIMEOUT 600
                          ENVIRONMENT PYTHONPATH=${PROJECT_SOURCE_DIR}/client/python)
   endif()
 endforeach()

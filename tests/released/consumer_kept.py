@@ -12,7 +12,8 @@ from programs import Controller, released_data
 
 def main(bin_dir: str, released_dir: str, *command: str) -> int:
     with released_data(Path(released_dir)) as data, Controller(Path(bin_dir), data) as controller:
-        return subprocess.run([*command, controller.endpoints], timeout=100, check=False).returncode
+        done = subprocess.run([*command, controller.endpoints], timeout=100, check=False)
+    return done.returncode
 
 
 if __name__ == "__main__":

@@ -47,15 +47,14 @@ class Controller(Sandbox, Controllers):
     If the directory is empty, the controller waits to be bootstrapped.
     """
 
-    def __init__(self, bin_dir: Path, data_dir: Path, has_kafka_listener: bool = False) -> None:
+    def __init__(self, bin_dir: Path, data_dir: Path) -> None:
         identity = data_dir / "meta.properties"
         self._node = int(re.findall(r"node\.id=(\d+)", identity.read_text())[0]) if identity.exists() else 1
         self._data_dir = data_dir
         Sandbox.__init__(self)
         # The brokers in the data are not running, and fencing them would change the answers.
         Controllers.__init__(self, self, bin_dir, [self._node], ["--broker-session-timeout-ms=600000"])
-        if has_kafka_listener:
-            self.listeners["kafka"] = {}
+        self.listeners["kafka"] = {}
 
     def data_dir(self, node: int) -> Path:
         return self._data_dir

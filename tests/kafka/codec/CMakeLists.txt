@@ -4,9 +4,8 @@ kvorum_binary(kafka_codec_tool SOURCES configs.cc facts.cc history.cc main.cc me
 target_compile_options(kafka_codec_tool PRIVATE ${KVORUM_TEST_OPTIONS})
 add_dependencies(tested kafka_codec_tool)
 
-foreach(check Messages Histories Configs)
+foreach(check Messages Histories Configs Coverage)
   string(TOLOWER ${check} name)
-  add_test(NAME kafka_codec_${name}
-           COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/codec_test.py ${CMAKE_RUNTIME_OUTPUT_DIRECTORY} ${check})
-  set_tests_properties(kafka_codec_${name} PROPERTIES LABELS kafka TIMEOUT 600)
+  kvorum_background_test(kafka_codec_${name} kafka
+                         ${CMAKE_CURRENT_SOURCE_DIR}/codec_test.py ${CMAKE_RUNTIME_OUTPUT_DIRECTORY} ${check})
 endforeach()

@@ -44,7 +44,7 @@ public final class Messages {
     try (Tool tool = new Tool("recode")) {
       Messages messages = new Messages(tool);
       for (String line : Tool.lines("codecs")) {
-        for (int sample = 0; sample < SAMPLES; sample++) {
+        for (int sample = 0; sample < SAMPLES && !line.startsWith("feature "); sample++) {
           messages.checkCodec(line.split(" "));
         }
       }

@@ -7,10 +7,11 @@ from pathlib import Path
 
 HERE = Path(__file__).resolve().parent
 sys.path.append(str(HERE.parent))
-from harness import run, say  # noqa: E402
+from harness import TOP, run, say  # noqa: E402
 from installation import NEWEST, VERSIONS, built_once, digest, kafka_bin  # noqa: E402
 
-CHECKS = ["Messages", "Histories", "Configs"]
+CHECKS = ["Messages", "Histories", "Configs", "Coverage"]
+IMAGE_FILES = ["deploy/compose.kafka.yaml", "deploy/kubernetes/kafka/kustomization.yaml"]
 
 
 def numbers(version):
@@ -28,7 +29,8 @@ def check_release(version, tool, checks):
     for check in checks:
         say(f"{check} with Kafka {version}")
         if subprocess.call(["java", "-Xmx400m", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Dlog4j2.level=OFF",
-                            f"-Dtool={tool}", f"-Dnewest={is_newest}", "-cp", f"{classes}:{libs}", check]):
+                            f"-Dtool={tool}", f"-Dnewest={is_newest}", f"-Domissions={HERE}/omissions.txt",
+                            "-cp", f"{classes}:{libs}", check]):
             failed.append(f"{check} with Kafka {version}")
     return failed
 
@@ -41,6 +43,7 @@ def main():
     checks = [arguments.check] if arguments.check else CHECKS
     tool = arguments.bin.resolve() / "kafka_codec_tool"
     failed = [name for version in VERSIONS for name in check_release(version, tool, checks)]
+    failed += [f"{file} does not use Kafka {NEWEST}" for file in IMAGE_FILES if NEWEST not in (TOP / file).read_text()]
     if failed:
         sys.exit("failed: " + ", ".join(failed))
 

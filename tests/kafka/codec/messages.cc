@@ -4,6 +4,7 @@
 #include "absl/strings/escaping.h"
 #include "server/kafka/wire/metadata_records.h"
 #include "server/kafka/wire/requests.h"
+#include "server/metadata/kafka/kafka_features.h"
 #include "tests/kafka/codec/tool.h"
 
 namespace kvorum::kafka {
@@ -86,6 +87,11 @@ void ListCodecs(std::ostream& out) {
   });
   ForEachRecord<ControlRecords>(
       [&out](auto& record) { out << "control " << record.kControlType << '\n'; });
+  for (const KafkaFeature& feature : kKafkaFeatures) {
+    out << "feature " << *ToKafkaFeatureName(feature.name) << ' ' << feature.min_level << ' '
+        << feature.max_level() << '\n';
+  }
+  out << "feature " << kKraftVersionFeature << " 1 1\n";
 }
 
 void RecodeMessages(std::istream& in, std::ostream& out) {

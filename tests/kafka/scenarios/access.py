@@ -67,6 +67,7 @@ def credentials() -> Iterator[Scenario]:
     one = credential("$")
     for title, upsertions in {
             "SHA-256": [one], "SHA-512": [credential("$", SHA_512)], "both mechanisms": [one, credential("$", SHA_512)],
+            "repeated with an empty name": [credential("")] * 2,
             "repeated": [one, one], "empty name": [credential("")], "name of 300 bytes": [credential("$" + "x" * 291)],
             "special characters": [credential("$=, é")], "unknown mechanism": [credential("$", 0)],
             "salt of 4 bytes": [credential("$", salt=4)], "some fail": [one, credential("$-bad", iterations=1)],

@@ -63,10 +63,10 @@ def upgrade() -> Iterator[Scenario]:
         alter_configs((BROKER, "1", [(SET, minimum, "2")])), see_configs(BROKER, "1"),
         alter_configs((BROKER, "1", [(DELETE, minimum, None)]))])
     yield Scenario("features: upgrade to 4.2", [
-        given(alter_configs((BROKER, "", [(SET, minimum, "1")]))),
+        given(alter_configs((BROKER, "", [(DELETE, minimum, None)]), (BROKER, "1", [(SET, minimum, "2")]))),
         update_features((METADATA, 27, UPGRADE), (ELR, 1, UPGRADE)), see_features,
         update_features((METADATA, 29, UPGRADE), ("share.version", 1, UPGRADE), ("streams.version", 1, UPGRADE)),
-        see_features, see_configs(BROKER, "")], BROKER_ONLY, required=True)
+        see_features, see_configs(BROKER, ""), see_configs(BROKER, "1")], BROKER_ONLY, required=True)
     for level in (28, 27, 25):
         for label, kind in (("safe", SAFE_DOWNGRADE), ("unsafe", UNSAFE_DOWNGRADE)):
             yield Scenario(f"features: validate {label} downgrade from 29 to {level}",

@@ -11,6 +11,7 @@ from scenarios.steps import BROKER_ONLY, CONTROLLER_ONLY, Scenario, Session, giv
 
 CORDONED = "cordoned.log.dirs"
 FIRST, SECOND, UNKNOWN = kafka_uuid(501), kafka_uuid(502), kafka_uuid(503)
+LOST = "AAAAAAAAAAAAAAAAAAAAAg"
 
 
 def see_replicas(session: Session) -> None:
@@ -36,7 +37,7 @@ def fail_a_directory(session: Session) -> None:
         broker.report(offlineLogDirs=[SECOND, UNKNOWN])
         see_replicas(session)
         assign(session, broker, SECOND, 2)
-        assign(session, broker, UNKNOWN, 3)
+        assign(session, broker, LOST, 3)
         see_replicas(session)
     session.prepare(("UnregisterBroker", {"brokerId": 5}))
 

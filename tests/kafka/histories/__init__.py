@@ -1,0 +1,1 @@
+"""Seeded histories that history_test.py plays against KRaft and Kvorum."""
