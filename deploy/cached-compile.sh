@@ -4,7 +4,9 @@
 #
 # -Werror is applied here, because the flag would give strict builds their own cache entries. This works on a
 # cache hit too, because ccache replays the compiler's warnings.
-export CCACHE_BASEDIR=$1 CCACHE_NOHASHDIR=1
+export CCACHE_BASEDIR=$1 CCACHE_NOHASHDIR=1 CCACHE_SLOPPINESS=locale CCACHE_IGNOREOPTIONS='--param=ggc-*'
+# The compiler is faster with huge pages.
+export GLIBC_TUNABLES=${GLIBC_TUNABLES:-glibc.malloc.hugetlb=1}
 shift
 
 arguments=()

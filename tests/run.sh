@@ -8,4 +8,6 @@ source tests/tools/phases.sh
 phase install deploy/install-deps.sh --test
 cmake --preset release >/dev/null
 phase build cmake --build --preset release
-phase tests tests/tools/run_ctest.py --preset release --label-exclude 'slow|lint' "$@"
+# Most tests wait for timeouts and for other processes, so two share each core. One more runs in the background.
+parallel=$(($(nproc) < 4 ? 2 * $(nproc) + 1 : 9))
+phase tests tests/tools/run_ctest.py --preset release --label-exclude 'slow|lint' --parallel $parallel "$@"

@@ -29,6 +29,11 @@ kvorum_binary(micro_bench SOURCES micro_bench.cc
               DEPS kvorum_publish kvorum_observability kvorum_storage_types benchmark::benchmark)
 kvorum_binary(partition_bench SOURCES partition_bench.cc partition_cluster.cc
               DEPS kvorum_node kvorum_load CLI11::CLI11)
-if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/kafka/CMakeLists.txt)
-  add_subdirectory(kafka)
-endif()
+
+# No test needs these, so only the target `benchmarks` builds them.
+get_directory_property(targets BUILDSYSTEM_TARGETS)
+set_target_properties(${targets} PROPERTIES EXCLUDE_FROM_ALL TRUE)
+add_custom_target(benchmarks)
+add_dependencies(benchmarks ${targets} kvorumd kvorumctl)
+
+add_subdirectory(kafka)

@@ -19,7 +19,7 @@ add_dependencies(tested scenario_steps small_broker)
 function(brokers_test name script)
   add_test(NAME ${name} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/${script}
                                 ${CMAKE_RUNTIME_OUTPUT_DIRECTORY} ${ARGN})
-  set_tests_properties(${name} PROPERTIES LABELS integration TIMEOUT 300 SKIP_RETURN_CODE 77)
+  set_tests_properties(${name} PROPERTIES LABELS integration TIMEOUT 1200 SKIP_RETURN_CODE 77)
 endfunction()
 
 brokers_test(broker_cpp_test broker_test.py $<TARGET_FILE:small_broker>)
@@ -33,4 +33,6 @@ foreach(subject client metadata lock scripted package lifecycle scenarios)
 endforeach()
 if(NOT KVORUM_SANITIZE)  # it tests no C++
   brokers_test(python_pypi_test python_pypi_test.py ${CMAKE_CURRENT_BINARY_DIR}/pip)
+  kvorum_long_tests(python_pypi_test)
 endif()
+kvorum_long_tests(broker_go_test)

@@ -9,7 +9,7 @@ mkdir -p "$2"
 cd "$2"
 rm -f ./*.go
 cp "$here"/../../client/examples/go/{*.go,go.mod,go.sum,generate.sh} .
-if ! timeout 120 go mod download; then
+if ! timeout 600 go mod download; then
     echo "skipped: cannot download the Go modules"
     exit 77
 fi
@@ -17,6 +17,8 @@ if [[ -n $(gofmt -l ./*.go) ]]; then
     gofmt -d ./*.go
     exit 1
 fi
+# -trimpath lets all checkouts share Go's build cache, and unoptimized code compiles faster.
+export GOFLAGS="${GOFLAGS-} -trimpath '-gcflags=all=-N -l -dwarf=false'"
 ./generate.sh "$here/../../protos"
 go build -buildvcs=false -o broker .
 exec "$here/broker_test.py" "$bin" "$PWD/broker"

@@ -9,7 +9,7 @@ mkdir -p "$2"
 work=$(cd "$2" && pwd)
 if ! cmp -s "$example/package-lock.json" "$work/installed"; then
     cp "$example"/package{,-lock}.json "$work"
-    if ! (cd "$work" && timeout 120 npm ci --ignore-scripts --no-audit --no-fund); then
+    if ! (cd "$work" && timeout 600 npm ci --ignore-scripts --no-audit --no-fund); then
         echo "skipped: npm cannot install @grpc/grpc-js"
         exit 77
     fi

@@ -8,24 +8,26 @@ list(REMOVE_ITEM tests ${timed} ${torture} ${CMAKE_CURRENT_SOURCE_DIR}/daemon_pr
 
 kvorum_library(kvorum_integration SOURCES ${helpers}
                DEPS kvorum_test_support kvorum_grpc GTest::gtest)
-kvorum_test(integration_test LABEL integration PER_CASE TIMEOUT 60 SOURCES ${tests}
+kvorum_test(integration_test LABEL integration PER_CASE TIMEOUT 600 SOURCES ${tests}
             DEPS kvorum_integration)
-kvorum_test(failover_time_test LABEL integration TIMEOUT 60 SOURCES ${timed}
+kvorum_test(failover_time_test LABEL integration TIMEOUT 600 SOURCES ${timed}
             DEPS kvorum_integration)
 set_tests_properties(failover_time_test PROPERTIES RUN_SERIAL TRUE)
-kvorum_test(daemon_process_test LABEL integration PER_CASE TIMEOUT 120
+kvorum_test(daemon_process_test LABEL integration PER_CASE TIMEOUT 600
             SOURCES daemon_process_test.cc DEPS kvorum_integration)
 add_dependencies(daemon_process_test kvorumd kvorumctl kvorum_thread_limit)
 # Many rounds in a run of its own; a few of the same among the others.
 add_executable(torture_test ${torture})
 add_dependencies(tested torture_test)
+target_compile_options(torture_test PRIVATE ${KVORUM_TEST_OPTIONS})
+target_compile_options(kvorum_integration PRIVATE ${KVORUM_TEST_OPTIONS})
 target_link_libraries(torture_test PRIVATE kvorum_integration GTest::gmock GTest::gtest_main
                                            kvorum_flags)
 foreach(subject PowerLoss Snapshot)
   add_test(NAME ${subject}Torture COMMAND torture_test --gtest_filter=${subject}TortureTest.*)
   set_tests_properties(${subject}Torture PROPERTIES LABELS slow TIMEOUT 3600 RUN_SERIAL TRUE)
   add_test(NAME ${subject}TortureShort COMMAND torture_test --gtest_filter=${subject}TortureTest.*)
-  set_tests_properties(${subject}TortureShort PROPERTIES LABELS integration TIMEOUT 180
+  set_tests_properties(${subject}TortureShort PROPERTIES LABELS integration TIMEOUT 600
                        ENVIRONMENT KVORUM_TORTURE_ROUNDS=8)
 endforeach()
 set_tests_properties(PowerLossTorture PowerLossTortureShort PROPERTIES
@@ -34,7 +36,7 @@ set_tests_properties(PowerLossTorture PowerLossTortureShort PROPERTIES
 foreach(test manual_test secured_manual_test)
   add_test(NAME ${test} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/${test}.py
                                 ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
-  set_tests_properties(${test} PROPERTIES LABELS integration TIMEOUT 600 SKIP_RETURN_CODE 77)
+  set_tests_properties(${test} PROPERTIES LABELS integration TIMEOUT 1200 SKIP_RETURN_CODE 77)
 endforeach()
 # The same with TLS and ACLs, but for what expects plaintext or the whole stream, which only brokers get.
 set(secured BrokerTest CliTest FailoverTest FilteredSubscriptionTest MembershipTest ObserverTest PartitionTest
@@ -49,7 +51,7 @@ set_tests_properties(secured_test PROPERTIES LABELS slow TIMEOUT 1200 RUN_SERIAL
                                              ENVIRONMENT KVORUM_TEST_SECURE=1)
 add_test(NAME secured_short_test
          COMMAND integration_test --gtest_filter=BrokerTest.*:FailoverTest.*:MembershipTest.*)
-set_tests_properties(secured_short_test PROPERTIES LABELS integration TIMEOUT 400
+set_tests_properties(secured_short_test PROPERTIES LABELS integration TIMEOUT 1200
                                                    ENVIRONMENT KVORUM_TEST_SECURE=1)
 # The same storm for longer, over a hundred brokers.
 add_test(NAME propagation_storm_test
@@ -64,3 +66,4 @@ set_tests_properties(restore_drill_test PROPERTIES LABELS slow TIMEOUT 600 RUN_S
 foreach(test integration_test failover_time_test torture_test)
   add_dependencies(${test} kvorumd kvorumctl demo_broker kvorum_wall_clock)
 endforeach()
+kvorum_long_tests(manual_test secured_short_test)

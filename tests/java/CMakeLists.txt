@@ -12,13 +12,13 @@ add_test(NAME broker_java_test
 set_tests_properties(java_build PROPERTIES FIXTURES_SETUP java)
 set_tests_properties(java_client_test broker_java_test PROPERTIES FIXTURES_REQUIRED java)
 set_tests_properties(java_build java_client_test broker_java_test
-                     PROPERTIES LABELS integration TIMEOUT 600)
+                     PROPERTIES LABELS integration TIMEOUT 1200)
 
 add_test(NAME java_central_test
          COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/central_test.py ${CMAKE_RUNTIME_OUTPUT_DIRECTORY}
                  ${CMAKE_CURRENT_BINARY_DIR}/central)
 set_tests_properties(java_central_test
-                     PROPERTIES LABELS integration TIMEOUT 600 SKIP_RETURN_CODE 77)
+                     PROPERTIES LABELS integration TIMEOUT 1200 SKIP_RETURN_CODE 77)
 
 file(GLOB consumers CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/tests/released/*/Consumer.java)
 foreach(consumer ${consumers})
@@ -28,5 +28,6 @@ foreach(consumer ${consumers})
            COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/released_test.sh ${CMAKE_RUNTIME_OUTPUT_DIRECTORY}
                    ${CMAKE_CURRENT_BINARY_DIR}/maven ${release})
   set_tests_properties(released_java_${commit}
-                       PROPERTIES FIXTURES_REQUIRED java LABELS integration TIMEOUT 120)
+                       PROPERTIES FIXTURES_REQUIRED java LABELS integration TIMEOUT 600)
 endforeach()
+kvorum_long_tests(java_build java_client_test java_central_test)

@@ -1,2 +1,2 @@
-kvorum_test(locks_test LABEL integration PER_CASE TIMEOUT 90 DEPS kvorum_integration)
+kvorum_test(locks_test LABEL integration PER_CASE TIMEOUT 600 DEPS kvorum_integration)
 add_dependencies(locks_test kvorumd kvorumctl)

@@ -6,5 +6,6 @@ if(NODE)
 else()
   add_test(NAME page_test COMMAND ${CMAKE_COMMAND} -E echo "skipped: there is no node")
 endif()
-set_tests_properties(page_test PROPERTIES LABELS integration TIMEOUT 480 SKIP_RETURN_CODE 77
+set_tests_properties(page_test PROPERTIES LABELS integration TIMEOUT 1200 SKIP_RETURN_CODE 77
                                           SKIP_REGULAR_EXPRESSION "^skipped: ")
+kvorum_long_tests(page_test)

@@ -7,32 +7,27 @@ kvorum_binary(kvorum_sim SOURCES ${SIM_SOURCES} ${SIM_KAFKA_SOURCES}
 add_dependencies(tested kvorum_sim)
 
 # The seeds are fixed, so that results are reproducible.
-function(kvorum_sim_test name)
-  add_test(NAME ${name} COMMAND ${ARGN})
-  set_tests_properties(${name} PROPERTIES LABELS sim TIMEOUT 1200)
-endfunction()
 function(kvorum_sim_seeds name count)
   if(KVORUM_SANITIZE)
     math(EXPR count "${count} / 20")  # a run takes many times as long
   endif()
-  kvorum_sim_test(${name} $<TARGET_FILE:kvorum_sim> --seeds ${count} --jobs 2 ${ARGN})
-  set_tests_properties(${name} PROPERTIES PROCESSORS 2)
+  kvorum_background_test(${name} sim $<TARGET_FILE:kvorum_sim> --seeds ${count} --jobs 2 ${ARGN})
 endfunction()
 kvorum_sim_seeds(sim_seeds 1500 --base 1)
 kvorum_sim_seeds(sim_short_runs 1000 --base 1000000 --seconds 8)
 kvorum_sim_seeds(sim_long_runs 100 --base 2000000 --seconds 180)
 set(exhaustive $<TARGET_FILE:kvorum_sim> --exhaustive --nodes 3 --ops 1 --crashes 1 --timeouts 1
                --depth 40)
+kvorum_background_test(sim_exhaustive sim ${exhaustive} --max-states 9000)
+kvorum_background_test(sim_exhaustive_diverged sim ${exhaustive} --diverged --max-states 9000)
 if(KVORUM_SANITIZE)
   kvorum_sim_seeds(sim_kafka 300 --base 1 --kafka)
-  kvorum_sim_test(sim_exhaustive ${exhaustive} --max-states 9000)
-  kvorum_sim_test(sim_exhaustive_diverged ${exhaustive} --diverged --max-states 9000)
 else()
   kvorum_sim_seeds(sim_kafka 300 --base 1 --kafka --require-marks)
   # These searches fail unless they are deep enough to commit and to truncate.
-  kvorum_sim_test(sim_exhaustive ${exhaustive} --max-states 180000 --must-commit)
-  kvorum_sim_test(sim_exhaustive_diverged ${exhaustive} --diverged --max-states 180000 --must-commit
-                  --must-truncate)
+  kvorum_background_test(sim_exhaustive_deep slow ${exhaustive} --max-states 180000 --must-commit)
+  kvorum_background_test(sim_exhaustive_diverged_deep slow ${exhaustive} --diverged --max-states 180000
+                         --must-commit --must-truncate)
 endif()
 if(KVORUM_MUTANTS)
   find_package(Python3 REQUIRED COMPONENTS Interpreter)
@@ -41,9 +36,9 @@ if(KVORUM_MUTANTS)
   set_tests_properties(sim_mutants PROPERTIES LABELS slow TIMEOUT 7200)
 endif()
 foreach(scenario slow_disks slow_loops hung_disk)
-  kvorum_sim_test(sim_${scenario} $<TARGET_FILE:kvorum_sim> --overload ${scenario} --seeds 5)
+  kvorum_background_test(sim_${scenario} sim $<TARGET_FILE:kvorum_sim> --overload ${scenario} --seeds 5)
 endforeach()
-kvorum_sim_test(sim_determinism ${CMAKE_CURRENT_SOURCE_DIR}/determinism_test.sh
-                $<TARGET_FILE:kvorum_sim>)
-kvorum_sim_test(sim_regressions $<TARGET_FILE:kvorum_sim> --regressions
-                ${CMAKE_CURRENT_SOURCE_DIR}/regressions.txt)
+kvorum_background_test(sim_determinism sim ${CMAKE_CURRENT_SOURCE_DIR}/determinism_test.sh
+                       $<TARGET_FILE:kvorum_sim>)
+kvorum_background_test(sim_regressions sim $<TARGET_FILE:kvorum_sim> --regressions
+                       ${CMAKE_CURRENT_SOURCE_DIR}/regressions.txt)

@@ -9,15 +9,14 @@ target_link_libraries(skipping_gtest PRIVATE GTest::gtest_main kvorum_flags)
 add_dependencies(tested skipping_gtest)
 add_test(NAME run_ctest_test COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/run_ctest_test.py
                                      $<TARGET_FILE:skipping_gtest>)
-set_tests_properties(run_ctest_test PROPERTIES LABELS unit TIMEOUT 300)
+set_tests_properties(run_ctest_test PROPERTIES LABELS unit TIMEOUT 1200)
 add_test(NAME check_reference COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/generate_reference.py
                                       --check ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
-set_tests_properties(check_reference PROPERTIES LABELS unit TIMEOUT 300)
+set_tests_properties(check_reference PROPERTIES LABELS unit TIMEOUT 1200)
 # With the names of the table; an integration test has those that a cluster serves.
 add_test(NAME check_monitoring COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/check_monitoring.py)
 set_tests_properties(check_monitoring PROPERTIES LABELS unit SKIP_RETURN_CODE 77)
-add_test(NAME subproject_test COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/subproject_test.sh)
-set_tests_properties(subproject_test PROPERTIES LABELS integration TIMEOUT 300)
+kvorum_background_test(subproject_test integration ${CMAKE_CURRENT_SOURCE_DIR}/subproject_test.sh)
 add_test(NAME subproject_whole_test COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/subproject_test.sh --whole)
 set_tests_properties(subproject_whole_test PROPERTIES LABELS slow TIMEOUT 1800)
 if(KVORUM_SANITIZE STREQUAL "thread")

@@ -24,12 +24,16 @@ if grep -rn -e '-Werror' "$work/prefix/lib" --include='*.cmake'; then
     fail "our warning flags are exported"
 fi
 
+# With all sources in one directory, ccache finds the objects of earlier runs.
+cp -r "$tests/unit/client/consumer" "$tests/released" "$work"
+launcher=
+! command -v ccache >/dev/null || launcher="$tests/../deploy/cached-compile.sh;$work"
 # Use the build's generator, because it may be the only one installed.
 generator=$(sed -n 's/^CMAKE_GENERATOR:INTERNAL=//p' "$build/CMakeCache.txt")
-quietly cmake -G "$generator" -S "$tests/unit/client/consumer" -B "$work/build" \
+quietly cmake -G "$generator" -S "$work/consumer" -B "$work/build" \
     -DCMAKE_PREFIX_PATH="$work/prefix" -DCMAKE_CXX_FLAGS="-O0 ${CXXFLAGS-}" \
-    -DCMAKE_CXX_COMPILER_LAUNCHER="${LAUNCHER-}" -DRELEASED_DIR="$tests/released"
-quietly cmake --build "$work/build"
+    -DCMAKE_CXX_COMPILER_LAUNCHER="$launcher" -DRELEASED_DIR="$work/released"
+quietly cmake --build "$work/build" --parallel 1
 "$work/build/consumer"
 for source in "$tests"/released/*/consumer.cc; do
     release=$(dirname "$source")

@@ -49,8 +49,8 @@ class LintTest(unittest.TestCase):
 
 class CacheTest(unittest.TestCase):
     SOURCES = {"a.h": "inline int Half(int number) { return number / 2; }\n",
-               "unlinted.h": "#define BODY return 1;\n",
-               "b.cc": '#include "unlinted.h"\nint One() { BODY }\n'}
+               "unlinted.inc": "#define BODY return 1;\n",
+               "b.cc": '#include "unlinted.inc"\nint One() { BODY }\n'}
 
     def setUp(self):
         self.work = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
@@ -74,7 +74,7 @@ class CacheTest(unittest.TestCase):
             self.assertIn("identifier-naming", self.lint_new_checkout({"a.h": "int Half(int Number);\n"}))
 
     def test_included_files_flags_and_configuration_are_part_of_the_key(self):
-        self.assertIn("return-type", self.lint_new_checkout({"unlinted.h": "#define BODY\n"}))
+        self.assertIn("return-type", self.lint_new_checkout({"unlinted.inc": "#define BODY\n"}))
         self.assertIn("clang-diagnostic-error", self.lint_new_checkout(flags="-Dnumber=1"))
         stricter = (lint.ROOT / ".clang-tidy").read_text().replace("lower_case", "UPPER_CASE")
         self.assertIn("identifier-naming", self.lint_new_checkout({".clang-tidy": stricter}))

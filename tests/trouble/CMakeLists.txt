@@ -1,5 +1,6 @@
 foreach(test dev_cluster_test broker_check_test)
   add_test(NAME ${test} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/${test}.py)
-  set_tests_properties(${test} PROPERTIES LABELS integration TIMEOUT 400 ENVIRONMENT_MODIFICATION
+  set_tests_properties(${test} PROPERTIES LABELS integration TIMEOUT 1200 ENVIRONMENT_MODIFICATION
                        "PATH=path_list_prepend:${CMAKE_RUNTIME_OUTPUT_DIRECTORY};PYTHONDONTWRITEBYTECODE=set:1")
 endforeach()
+kvorum_long_tests(broker_check_test)
