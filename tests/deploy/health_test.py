@@ -45,7 +45,8 @@ class HealthTest(unittest.TestCase):
 
     def lead_from_node_1(self):
         self.ctl("--timeout 30s status --wait healthy")
-        wait_for(lambda: self.cluster.try_ctl("quorum", "transfer-leadership", "1").returncode == 0, "node 1 leads")
+        wait_for(lambda: self.cluster.try_shell("kvorumctl quorum transfer-leadership 1").returncode == 0,
+                 "node 1 leads")
         self.ctl("--timeout 30s status --wait healthy")
 
     def ctl(self, arguments, code=0):

@@ -129,7 +129,8 @@ class RandomKafkaCommands {
           auto& item = *request.add_partitions();
           item.set_topic_id(topic.id.ToString());
           item.set_partition_index(index);
-          item.set_log_dir(Directory(id, Below(kDirectories)));
+          const Uuid chosen = *Uuid::FromBytes(Directory(id, Below(kDirectories)));
+          item.set_log_dir((Contains(broker->log_dirs, chosen) ? chosen : kLostLogDir).ToBytes());
           return random_.OneIn(4, 5);
         });
     (void)world().Run(request);
