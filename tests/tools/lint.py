@@ -65,7 +65,8 @@ def compiler_flags(build: Path) -> list[str]:
 
 def tidy_commands(files: list[str], build: Path, scratch: Path) -> Iterator[list[str]]:
     """Compiles each folder as one unit, because most of the time is spent on shared headers."""
-    flags = compiler_flags(build)
+    # Clang reports deprecated calls inside libstdc++ 12. The build reports those in our own code.
+    flags = [*compiler_flags(build), "-Wno-deprecated-declarations"]
     for members in by_folder(files):
         unit = scratch / f"{members[0].replace('/', '-')}.cc"
         # Several programs of a folder each have a main.
