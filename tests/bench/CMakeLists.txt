@@ -30,8 +30,9 @@ kvorum_binary(micro_bench SOURCES micro_bench.cc
 kvorum_binary(partition_bench SOURCES partition_bench.cc partition_cluster.cc
               DEPS kvorum_node kvorum_load CLI11::CLI11)
 
-# No test needs these, so only the target `benchmarks` builds them.
+# No test needs these, so only the target `benchmarks` builds them. clang-tidy needs the generated headers.
 get_directory_property(targets BUILDSYSTEM_TARGETS)
+list(REMOVE_ITEM targets kvorum_etcd_proto)
 set_target_properties(${targets} PROPERTIES EXCLUDE_FROM_ALL TRUE)
 add_custom_target(benchmarks)
 add_dependencies(benchmarks ${targets} kvorumd kvorumctl)
