@@ -106,12 +106,12 @@ TEST(BrokerTest, AnotherProcessWithTheSameIdWaitsUntilTheSessionOfTheFirstIsOver
   ASSERT_TRUE(first.Heartbeat(0).ok()) << "its session begins here";
 
   FakeBroker second(*client, 1);
-  const auto refused = second.TryRegister(milliseconds(100));
+  const auto refused = second.TryRegister();
   ASSERT_FALSE(refused.ok());
   EXPECT_EQ(refused.error().code, grpc::StatusCode::ALREADY_EXISTS);
   EXPECT_EQ(refused.error().reason, v1::DUPLICATE_BROKER_REGISTRATION);
 
-  ASSERT_TRUE(Eventually([&] { return second.TryRegister(milliseconds(100)).ok(); }, kSession * 4));
+  ASSERT_TRUE(Eventually([&] { return second.TryRegister().ok(); }));
   EXPECT_GT(second.epoch(), epoch);
   const auto stale = first.Heartbeat(0);
   ASSERT_FALSE(stale.ok());
@@ -129,13 +129,13 @@ TEST(BrokerTest, TheNextProcessTakesOverAtOnceWhenTheOneBeforeIsKilled) {
   ASSERT_TRUE(first.AwaitUnfenced()) << first.ReadLog();
   const auto client = cluster.MakeClient();
   FakeBroker second(*client, 1);
-  const auto refused = second.TryRegister(milliseconds(100));
+  const auto refused = second.TryRegister();
   ASSERT_FALSE(refused.ok());
   EXPECT_EQ(refused.error().reason, v1::DUPLICATE_BROKER_REGISTRATION);
 
   first.Kill();
   // The session would last ten minutes, so only the closed connection can let this succeed.
-  EXPECT_TRUE(Eventually([&] { return second.TryRegister(milliseconds(200)).ok(); }));
+  EXPECT_TRUE(Eventually([&] { return second.TryRegister().ok(); }));
 }
 
 TEST(BrokerTest, ABrokerWhoseCallRanIntoItsDeadlineIsNotReplaced) {
@@ -162,7 +162,7 @@ TEST(BrokerTest, ABrokerWhoseCallRanIntoItsDeadlineIsNotReplaced) {
   EXPECT_EQ(hold(cut).error_code(), grpc::StatusCode::DEADLINE_EXCEEDED) << "it stays open";
 
   FakeBroker second(*client, 1);
-  const auto refused = second.TryRegister(milliseconds(100));
+  const auto refused = second.TryRegister();
   ASSERT_FALSE(refused.ok());
   EXPECT_EQ(refused.error().reason, v1::DUPLICATE_BROKER_REGISTRATION);
 

@@ -14,7 +14,7 @@ FakeBroker::FakeBroker(client::ControllerClient& client, int32_t id, std::string
       rack_(std::move(rack)),
       incarnation_(fmt::format("{:016x}", client::RandomSeed())) {}
 
-client::Result<v1::RegisterBrokerResponse> FakeBroker::TryRegister(milliseconds timeout) {
+client::Result<v1::RegisterBrokerResponse> FakeBroker::TryRegister() {
   v1::RegisterBrokerRequest request;
   request.set_broker_id(id_);
   request.set_incarnation_id(incarnation_);
@@ -24,8 +24,15 @@ client::Result<v1::RegisterBrokerResponse> FakeBroker::TryRegister(milliseconds 
   endpoint->set_host("localhost");
   endpoint->set_port(9092);
   client::CallOptions call;
+  milliseconds timeout(100);
   call.timeout = timeout;
   auto answer = client_->RegisterBroker(request, call);
+  while (!answer.ok() && answer.error().reason != v1::DUPLICATE_BROKER_REGISTRATION &&
+         timeout < kPatience) {
+    timeout *= 2;
+    call.timeout = timeout;
+    answer = client_->RegisterBroker(request, call);
+  }
   if (answer.ok()) {
     epoch_ = answer->broker_epoch();
   }

@@ -18,8 +18,11 @@ class FakeBroker {
   int64_t epoch() const { return epoch_; }
   const std::string& incarnation() const { return incarnation_; }
 
-  bool Register() { return TryRegister(kPatience).ok(); }
-  client::Result<v1::RegisterBrokerResponse> TryRegister(milliseconds timeout);
+  bool Register() {
+    return Eventually([this] { return TryRegister().ok(); });
+  }
+  // Returns the first answer of the leader, even a refusal that the client would retry.
+  client::Result<v1::RegisterBrokerResponse> TryRegister();
   client::Result<v1::HeartbeatResponse> Heartbeat(int64_t applied_offset);
   // Says that it cannot apply the record at `offset`.
   bool Reject(int64_t offset, const std::string& why);

@@ -3,9 +3,11 @@
 #include <fmt/format.h>
 #include <signal.h>
 
+#include <chrono>
 #include <filesystem>
 #include <fstream>
 #include <sstream>
+#include <thread>
 #include <utility>
 
 #include "server/base/check.h"
@@ -71,8 +73,22 @@ void Cluster::SetFlags(int index, std::vector<std::string> flags) {
 }
 
 void Cluster::StartAll() {
+  std::vector<size_t> log_sizes;
   for (int i = 0; i < size(); ++i) {
+    log_sizes.push_back(ReadLog(i).size());
     Start(i);
+  }
+  const auto deadline = std::chrono::steady_clock::now() + std::chrono::minutes(2);
+  for (int i = 0; i < size(); ++i) {
+    const auto has_logged = [&](const char* text) {
+      return ReadLog(i).find(text, log_sizes[static_cast<size_t>(i)]) != std::string::npos;
+    };
+    while (process(i).is_running() && !has_logged("kvorumd ready") &&
+           !has_logged("kvorumd waiting")) {
+      KVORUM_CHECK(std::chrono::steady_clock::now() < deadline, "controller {} did not start: {}",
+                   i + 1, ReadLog(i));
+      std::this_thread::sleep_for(std::chrono::milliseconds(5));
+    }
   }
 }
 
