@@ -181,6 +181,21 @@ ExitCode Finish(const CommandContext& context, const Result<Response>& answer,
   return exit_code == ExitCode::kOk ? propagated : exit_code;
 }
 
+// Prints the answer to a write without items: the error, its JSON, or the line `done`.
+template <typename Response>
+ExitCode FinishWrite(const CommandContext& context, const Result<Response>& answer,
+                     const std::string& done) {
+  if (!answer.ok()) {
+    return context.Fail(answer.error());
+  }
+  if (context.json()) {
+    context.PrintJson(*answer);
+  } else {
+    context.out << done << "\n";
+  }
+  return context.ReportPropagation(answer->header());
+}
+
 // "a=b=c" → a and b=c.
 std::pair<std::string, std::string> SplitPair(const std::string& text);
 // For CLI11, which reports what it returns: a key, '=' and anything.

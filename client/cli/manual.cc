@@ -143,6 +143,18 @@ kvorumctl config set --topic orders retention.ms=7d
 # Return to the default retention
 kvorumctl config unset --topic orders retention.ms
 
+# List the policies with their rules
+kvorumctl policy list
+# Show one policy
+kvorumctl policy get production
+# Require three replicas, and forbid deletion
+kvorumctl policy set production --topics 'prod.*' --min-replicas 3 --protect
+# Log the topics that keep records for more than 30 days
+kvorumctl policy set retention --config 'retention.ms<=30d' --warn
+# Remove a policy and its protection
+kvorumctl policy delete production
+# Find the existing topics that violate a policy
+kvorumctl policy check
 # List the quotas of all users
 kvorumctl quota list --user '*'
 # Limit a user to producing 1 MiB per second
@@ -259,7 +271,7 @@ const Manual& KvorumctlManual() {
       .groups = {{"Cluster commands",
                   {"status", "cluster", "quorum", "backup", "snapshot", "feature", "kafka"}},
                  {"Broker and topic commands",
-                  {"topic", "partition", "broker", "config", "quota", "producer-id"}},
+                  {"topic", "partition", "broker", "config", "quota", "policy", "producer-id"}},
                  {"Key-value and coordination commands",
                   {"entry", "lock", "elect", "session", "commit", "watch"}},
                  {"Security commands", {"acl", "credential", "tls", "whoami"}},

@@ -42,6 +42,7 @@ constexpr Noun kNouns[] = {
     {KVORUM_VERBS(AddLockCommands)},
     {KVORUM_VERBS(AddConfigCommands), v1::THING_KIND_CONFIG},
     {KVORUM_VERBS(AddQuotaCommands), v1::THING_KIND_QUOTA},
+    {KVORUM_VERBS(AddPolicyCommands), v1::THING_KIND_POLICY},
     {KVORUM_VERBS(AddAclCommands), v1::THING_KIND_ACL},
     {KVORUM_VERBS(AddAclBlockCommands), v1::THING_KIND_BLOCK},
     {KVORUM_VERBS(AddCredentialCommands), v1::THING_KIND_CREDENTIAL},

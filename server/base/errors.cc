@@ -78,6 +78,8 @@ constexpr auto kErrors = std::to_array<ErrorInfo>({
      Outcome::kCommitted, 108},
     {ErrorReason::TOPIC_DELETION_DISABLED, StatusCode::kFailedPrecondition, Retry::kNo,
      Outcome::kNotExecuted, 73},
+    {ErrorReason::THROTTLING_QUOTA_EXCEEDED, StatusCode::kResourceExhausted, Retry::kNo,
+     Outcome::kNotExecuted, 89},
     {ErrorReason::UNKNOWN_KEY, StatusCode::kNotFound, Retry::kNo, Outcome::kNotExecuted},
     {ErrorReason::INVALID_KEY, StatusCode::kInvalidArgument, Retry::kNo, Outcome::kNotExecuted},
     {ErrorReason::VALUE_TOO_LARGE, StatusCode::kInvalidArgument, Retry::kNo, Outcome::kNotExecuted},

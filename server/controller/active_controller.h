@@ -18,6 +18,7 @@
 #include "server/controller/controller_config.h"
 #include "server/controller/deferred_replies.h"
 #include "server/controller/log_appender.h"
+#include "server/controller/mutation_quotas.h"
 #include "server/controller/partition_sweep.h"
 #include "server/controller/plan.h"
 #include "server/controller/request_context.h"
@@ -106,6 +107,7 @@ class ActiveController {
   size_t pending_replies() const { return replies_.size(); }
   // These counters cover all activations since the process started.
   int64_t expired_sessions() const { return brokers_.expired_sessions(); }
+  int64_t policy_warnings() const { return audit_.policy_warnings(); }
   int64_t unclean_elections() const;
 
  private:
@@ -119,7 +121,8 @@ class ActiveController {
   // The caller of a write and the result of authorizing it.
   struct Admission {
     const RequestContext& context;
-    const AuthorizationResult& judgement;
+    const AuthorizationResult& authorization;
+    CommandAccount& account;
   };
 
   // A write is processed in this order: validate its options, authorize it, look up the stored
@@ -150,6 +153,7 @@ class ActiveController {
   absl::Status CheckAdmits(Now now, TimePoint deadline) const;
 
   CommandContext MakeContext(Now now, const Caller* caller = nullptr);
+  CommandAccount MakeAccount(Now now, const RequestContext& context);
   void MaybeBootstrap(Now now);
   // In a Kafka cluster, tells the brokers about a change of the voters or their addresses.
   void MaybeUpdateKafkaQuorum(Now now);
@@ -170,6 +174,7 @@ class ActiveController {
   ClientSessions sessions_;
   RequestHistory requests_;
   AuditTrail audit_;
+  MutationQuotas mutation_quotas_;
   PartitionSweep balancing_;
   PartitionSweep unclean_elections_;
   int64_t other_unclean_elections_ = 0;  // in latest(), but from before this activation

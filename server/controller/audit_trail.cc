@@ -16,7 +16,8 @@ constexpr size_t kMaxLines = 100;
 bool IsAudited(const v1::MetadataRecord& record) {
   return record.has_access_control_entry() || record.has_remove_access_control_entry() ||
          record.has_user_scram_credential() || record.has_remove_user_scram_credential() ||
-         record.has_feature_level() || record.has_block() || record.has_remove_block();
+         record.has_feature_level() || record.has_block() || record.has_remove_block() ||
+         record.has_topic_policy() || record.has_remove_topic_policy();
 }
 
 std::string Describe(const v1::MetadataRecord& record, const MetadataImage& before) {
@@ -47,6 +48,15 @@ void AuditTrail::Note(const Caller* caller, const std::vector<v1::MetadataRecord
     waiting_.push_back(
         {waiting_.back().offset, fmt::format("{} and {} more; see `kvorumctl history`",
                                              ToLogText(caller), count - kMaxLines)});
+  }
+}
+
+void AuditTrail::NotePolicyWarnings(const Caller* caller, const std::vector<std::string>& warnings,
+                                    Offset offset) {
+  policy_warnings_ += static_cast<int64_t>(warnings.size());
+  for (size_t i = 0; i < warnings.size() && i < kMaxLines; ++i) {
+    waiting_.push_back(
+        {offset, fmt::format("{} offset={} warning: {}", ToLogText(caller), offset, warnings[i])});
   }
 }
 

@@ -13,9 +13,9 @@
 
 namespace kvorum::controller {
 
-// Reports who changed ACLs, credentials or features. Lines contain names, never secrets. A line is
-// emitted when its change commits or when its outcome becomes unknown. Owned by ActiveController;
-// loop thread only. Deterministic.
+// Reports who changed ACLs, credentials, policies or features. Lines contain names, never secrets.
+// A line is emitted when its change commits or when its outcome becomes unknown. Owned by
+// ActiveController; loop thread only. Deterministic.
 class AuditTrail {
  public:
   using Observer = std::function<void(const std::string& line)>;
@@ -25,6 +25,10 @@ class AuditTrail {
   // Queues lines for `records`, which are about to be applied to `before` and appended at `offset`.
   void Note(const Caller* caller, const std::vector<v1::MetadataRecord>& records,
             const MetadataImage& before, Offset offset);
+  // The same for the violations of policies in warning mode.
+  void NotePolicyWarnings(const Caller* caller, const std::vector<std::string>& warnings,
+                          Offset offset);
+  int64_t policy_warnings() const { return policy_warnings_; }  // since process start
   void OnCommitted(Offset committed_end);
   // Emits the queued lines with an unknown outcome, because the next leader decides it.
   void OnDeactivated();
@@ -37,6 +41,7 @@ class AuditTrail {
 
   Observer tell_ = [](const std::string&) {};
   std::deque<Line> waiting_;  // by offset
+  int64_t policy_warnings_ = 0;
 };
 
 }  // namespace kvorum::controller

@@ -11,6 +11,14 @@
 
 namespace kvorum {
 
+// A Kafka client, as its mutation quota identifies it.
+struct QuotaClient {
+  std::string user;
+  std::string client_id;
+  bool is_strict = false;        // its request version has an error code for an exceeded quota
+  int32_t throttle_time_ms = 0;  // the node loop sets it before it replies
+};
+
 // The properties of a request that are not in its message (Kafka: ControllerRequestContext). It is
 // filled in on arrival and passed to the handler.
 struct RequestContext {
@@ -18,6 +26,7 @@ struct RequestContext {
   CallerPtr caller = nullptr;
   std::string address = std::string();  // the client's, without the port; needed if caller is null
   std::shared_ptr<Cancellation> cancellation = nullptr;  // null if nothing cancels the request
+  std::shared_ptr<QuotaClient> quota_client = nullptr;   // null if no mutation quota applies
 
   // Returns the owner of the resources that the request holds. It borrows from this context.
   BudgetOwner owner() const { return BudgetOwnerOf(caller.get(), address); }

@@ -58,6 +58,14 @@ struct CommandPolicy {
   bool has_remote_storage = false;  // the Kafka brokers have tiered storage configured
 };
 
+// The effects of one command that are not records.
+struct CommandAccount {
+  // Charges created or deleted partitions to the caller's quota. It is null if there is no quota.
+  std::function<absl::Status(int32_t partitions)> charge_mutations;
+  // One message for each accepted item that violates a policy in warning mode.
+  std::vector<std::string> policy_warnings = {};
+};
+
 // What a mutating command may look at. Borrowed for the call.
 struct CommandContext {
   const MetadataImage& image;  // `latest`: with everything appended so far
@@ -73,6 +81,7 @@ struct CommandContext {
   CommandPolicy policy = {};
   const AccessPolicy* access = nullptr;  // null means that authorization is off
   const Caller* caller = nullptr;        // null if the caller is not authenticated
+  CommandAccount* account = nullptr;
 };
 
 // Decided facts and the reply, whose header is the node's to fill. Without records the reply waits

@@ -13,6 +13,7 @@
 #include "server/metadata/entries/entries_commands.h"
 #include "server/metadata/features/features_commands.h"
 #include "server/metadata/kafka/kafka_commands.h"
+#include "server/metadata/policies/policies_commands.h"
 #include "server/metadata/producer_ids/producer_ids_commands.h"
 #include "server/metadata/quotas/quotas_commands.h"
 #include "server/metadata/sessions/sessions_commands.h"
@@ -32,17 +33,17 @@ using CommandRequest =
                  v1::AllocateProducerIdsRequest, v1::DrainBrokerRequest, v1::UndrainBrokerRequest,
                  v1::ElectLeadersRequest, v1::AlterPartitionReassignmentsRequest, v1::CommitRequest,
                  v1::OpenSessionRequest, v1::CloseSessionRequest, v1::EnableKafkaRequest,
-                 v1::ResumeKafkaRequest, v1::AssignReplicasToDirsRequest>;
+                 v1::ResumeKafkaRequest, v1::SetPolicyRequest, v1::DeletePolicyRequest,
+                 v1::AssignReplicasToDirsRequest>;
 
 // Every request that reads it: those with a Query.
-using QueryRequest =
-    std::variant<v1::GetEntryRequest, v1::ListEntriesRequest, v1::ListBrokersRequest,
-                 v1::ListTopicsRequest, v1::GetTopicRequest, v1::DescribeConfigsRequest,
-                 v1::DescribeClientQuotasRequest, v1::DescribeAclsRequest, v1::ListBlocksRequest,
-                 v1::DescribeUserScramCredentialsRequest, v1::DescribeFeaturesRequest,
-                 v1::ListEntryNamespacesRequest, v1::GetBrokerRequest,
-                 v1::DescribePartitionsRequest, v1::ListPartitionReassignmentsRequest,
-                 v1::ListSessionsRequest, v1::DescribeKafkaRequest>;
+using QueryRequest = std::variant<
+    v1::GetEntryRequest, v1::ListEntriesRequest, v1::ListBrokersRequest, v1::ListTopicsRequest,
+    v1::GetTopicRequest, v1::DescribeConfigsRequest, v1::DescribeClientQuotasRequest,
+    v1::DescribeAclsRequest, v1::ListBlocksRequest, v1::DescribeUserScramCredentialsRequest,
+    v1::DescribeFeaturesRequest, v1::ListEntryNamespacesRequest, v1::GetBrokerRequest,
+    v1::DescribePartitionsRequest, v1::ListPartitionReassignmentsRequest, v1::ListSessionsRequest,
+    v1::ListPoliciesRequest, v1::CheckPoliciesRequest, v1::DescribeKafkaRequest>;
 
 // Their answers, in the same order. These are declared for their types only.
 template <typename... Requests>

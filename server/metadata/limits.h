@@ -15,6 +15,7 @@ struct MetadataLimits {
   size_t max_quota_entities = 100'000;  // that have limits
   size_t max_acls = 100'000;
   size_t max_blocks = 10'000;  // their DENY ACLs may exceed max_acls
+  size_t max_policies = 5'000;
   size_t max_scram_credentials = 100'000;
   size_t max_features = 1'000;  // with a finalized level
   size_t max_entry_namespaces = 1'000;

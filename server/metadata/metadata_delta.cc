@@ -70,63 +70,82 @@ void MetadataDelta::ReplayFeatureLevel(const v1::FeatureLevelRecord& record, Off
   }
 }
 
+void MetadataDelta::ReplayAndCountPartitions(const v1::PartitionRecord& record, Offset offset) {
+  ReplayInItsDomain(record, offset);
+  if (!Get<PoliciesImage>().totals.empty()) {
+    const Topic& topic = *Get<TopicsImage>().Find(Uuid::FromBytes(record.topic_id()).value());
+    Change<PoliciesImage>().CountPartitions(*topic.name, 1);
+  }
+}
+
+void MetadataDelta::ReplayRemoveTopic(const v1::RemoveTopicRecord& record, Offset offset) {
+  const Topic* topic = Get<TopicsImage>().Find(record.name());
+  if (topic != nullptr && !Get<PoliciesImage>().totals.empty()) {
+    Change<PoliciesImage>().CountPartitions(record.name(), -topic->partition_count());
+  }
+  ReplayInItsDomain(record, offset);
+  Change<ConfigsImage>().ForgetTopic(record, offset, Get<TopicsImage>());
+}
+
 void MetadataDelta::Replay(const v1::MetadataRecord& record, Offset offset) {
-  VisitRecord(record,
-              Overloaded{
-                  [](const v1::NoOpRecord&) {},
-                  [](const v1::WriteReasonRecord&) {},
-                  [&](const auto& inner) { ReplayInItsDomain(inner, offset); },
-                  // These records affect more than one domain.
-                  [&](const v1::RegisterBrokerRecord& inner) {
-                    const Broker* before = Get<BrokersImage>().Find(BrokerId{inner.broker_id()});
-                    const bool is_new_session =
-                        before != nullptr && before->epoch != BrokerEpoch{inner.broker_epoch()};
-                    ReplayInItsDomain(inner, offset);
-                    if (is_new_session) {
-                      Get<EntriesImage>().CheckOwnsNothing(BrokerId{inner.broker_id()}, offset);
-                    }
-                  },
-                  [&](const v1::UnregisterBrokerRecord& inner) {
-                    ReplayInItsDomain(inner, offset);
-                    Get<EntriesImage>().CheckOwnsNothing(BrokerId{inner.broker_id()}, offset);
-                  },
-                  [&](const v1::BrokerRegistrationChangeRecord& inner) {
-                    ReplayInItsDomain(inner, offset);
-                    if (inner.fenced()) {
-                      Get<EntriesImage>().CheckOwnsNothing(BrokerId{inner.broker_id()}, offset);
-                    }
-                  },
-                  [&](const v1::RemoveSessionRecord& inner) {
-                    ReplayInItsDomain(inner, offset);
-                    KVORUM_CHECK(Get<EntriesImage>().OfSession(inner.session_id()).empty(),
-                                 "offset {}: session {} ends before its entries", offset,
-                                 inner.session_id());
-                  },
-                  [&](const v1::FeatureLevelRecord& inner) { ReplayFeatureLevel(inner, offset); },
-                  [&](const v1::RemoveTopicRecord& inner) {
-                    ReplayInItsDomain(inner, offset);
-                    Change<ConfigsImage>().ForgetTopic(inner, offset, Get<TopicsImage>());
-                  },
-                  [&](const v1::BlockRecord& inner) {
-                    ReplayInItsDomain(inner, offset);
-                    Change<AclsImage>().SetHasBlockRecord(inner.principal(), true);
-                  },
-                  [&](const v1::RemoveBlockRecord& inner) {
-                    ReplayInItsDomain(inner, offset);
-                    Change<AclsImage>().SetHasBlockRecord(inner.principal(), false);
-                  },
-                  [&](const v1::EntryRecord& inner) {
-                    Change<EntriesImage>().Replay(inner, offset, Get<BrokersImage>());
-                  },
-                  [&](const v1::ConfigRecord& inner) {
-                    Change<ConfigsImage>().Replay(inner, offset, Get<TopicsImage>());
-                    FollowMinInsync(inner, &inner.value(), offset);
-                  },
-                  [&](const v1::RemoveConfigRecord& inner) {
-                    ReplayInItsDomain(inner, offset);
-                    FollowMinInsync(inner, nullptr, offset);
-                  },
-              });
+  VisitRecord(
+      record,
+      Overloaded{
+          [](const v1::NoOpRecord&) {},
+          [](const v1::WriteReasonRecord&) {},
+          [&](const auto& inner) { ReplayInItsDomain(inner, offset); },
+          // These records affect more than one domain.
+          [&](const v1::RegisterBrokerRecord& inner) {
+            const Broker* before = Get<BrokersImage>().Find(BrokerId{inner.broker_id()});
+            const bool is_new_session =
+                before != nullptr && before->epoch != BrokerEpoch{inner.broker_epoch()};
+            ReplayInItsDomain(inner, offset);
+            if (is_new_session) {
+              Get<EntriesImage>().CheckOwnsNothing(BrokerId{inner.broker_id()}, offset);
+            }
+          },
+          [&](const v1::UnregisterBrokerRecord& inner) {
+            ReplayInItsDomain(inner, offset);
+            Get<EntriesImage>().CheckOwnsNothing(BrokerId{inner.broker_id()}, offset);
+          },
+          [&](const v1::BrokerRegistrationChangeRecord& inner) {
+            ReplayInItsDomain(inner, offset);
+            if (inner.fenced()) {
+              Get<EntriesImage>().CheckOwnsNothing(BrokerId{inner.broker_id()}, offset);
+            }
+          },
+          [&](const v1::RemoveSessionRecord& inner) {
+            ReplayInItsDomain(inner, offset);
+            KVORUM_CHECK(Get<EntriesImage>().OfSession(inner.session_id()).empty(),
+                         "offset {}: session {} ends before its entries", offset,
+                         inner.session_id());
+          },
+          [&](const v1::FeatureLevelRecord& inner) { ReplayFeatureLevel(inner, offset); },
+          [&](const v1::PartitionRecord& inner) { ReplayAndCountPartitions(inner, offset); },
+          [&](const v1::RemoveTopicRecord& inner) { ReplayRemoveTopic(inner, offset); },
+          [&](const v1::TopicPolicyRecord& inner) {
+            Change<PoliciesImage>().Replay(inner, offset, Get<TopicsImage>());
+          },
+          [&](const v1::BlockRecord& inner) {
+            ReplayInItsDomain(inner, offset);
+            Change<AclsImage>().SetHasBlockRecord(inner.principal(), true);
+          },
+          [&](const v1::RemoveBlockRecord& inner) {
+            ReplayInItsDomain(inner, offset);
+            Change<AclsImage>().SetHasBlockRecord(inner.principal(), false);
+          },
+          [&](const v1::EntryRecord& inner) {
+            Change<EntriesImage>().Replay(inner, offset, Get<BrokersImage>());
+          },
+          [&](const v1::ConfigRecord& inner) {
+            Change<ConfigsImage>().Replay(inner, offset, Get<TopicsImage>());
+            FollowMinInsync(inner, &inner.value(), offset);
+          },
+          [&](const v1::RemoveConfigRecord& inner) {
+            ReplayInItsDomain(inner, offset);
+            FollowMinInsync(inner, nullptr, offset);
+          },
+      });
 }
 
 void MetadataDelta::Replay(v1::MetadataRecord&& record, Offset offset) {

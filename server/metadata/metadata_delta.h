@@ -80,6 +80,9 @@ class MetadataDelta {
   // Also tells the ACLs whether CIDR ranges match at the new level.
   // A downgrade also drops the owners of request ids, which would otherwise block it.
   void ReplayFeatureLevel(const v1::FeatureLevelRecord& record, Offset offset);
+  // These also update the partition totals of the policies.
+  void ReplayAndCountPartitions(const v1::PartitionRecord& record, Offset offset);
+  void ReplayRemoveTopic(const v1::RemoveTopicRecord& record, Offset offset);
 
   Domains::Each<ImageDelta> domains_;
 };

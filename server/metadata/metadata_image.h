@@ -12,6 +12,7 @@
 #include "server/metadata/entries/entries_image.h"
 #include "server/metadata/features/features_image.h"
 #include "server/metadata/kafka/kafka_image.h"
+#include "server/metadata/policies/policies_image.h"
 #include "server/metadata/producer_ids/producer_ids_image.h"
 #include "server/metadata/provenance.h"
 #include "server/metadata/quotas/quotas_image.h"
@@ -26,7 +27,7 @@ namespace kvorum {
 // derived from this list.
 using Domains = DomainList<FeaturesImage, BrokersImage, TopicsImage, ConfigsImage, QuotasImage,
                            ProducerIdsImage, AclsImage, CredentialsImage, EntriesImage,
-                           SessionsImage, BlocksImage, KafkaImage, RequestsImage>;
+                           SessionsImage, BlocksImage, KafkaImage, PoliciesImage, RequestsImage>;
 
 template <typename Image>
 using SharedImage = std::shared_ptr<const Image>;
@@ -63,6 +64,7 @@ class MetadataImage {
   const SessionsImage& sessions() const { return Get<SessionsImage>(); }
   const BlocksImage& blocks() const { return Get<BlocksImage>(); }
   const KafkaImage& kafka() const { return Get<KafkaImage>(); }
+  const PoliciesImage& policies() const { return Get<PoliciesImage>(); }
   const RequestsImage& requests() const { return Get<RequestsImage>(); }
 
   // Returns the sum of the hashes of all entities in O(1). It is equal on all nodes that have

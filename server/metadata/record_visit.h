@@ -77,6 +77,10 @@ decltype(auto) VisitRecord(const v1::MetadataRecord& record, Visitor&& visitor) 
       return visitor(record.block());
     case v1::MetadataRecord::kRemoveBlock:
       return visitor(record.remove_block());
+    case v1::MetadataRecord::kTopicPolicy:
+      return visitor(record.topic_policy());
+    case v1::MetadataRecord::kRemoveTopicPolicy:
+      return visitor(record.remove_topic_policy());
     case v1::MetadataRecord::RECORD_NOT_SET:
       break;
   }
@@ -105,6 +109,7 @@ enum MetadataLevel : int32_t {
   kElectionRulesLevel = 7,   // see ElectionRules
   kKafkaEpochLevel = 7,      // KafkaClusterRecord.epoch
   kTwoPhaseCommitLevel = 7,  // the ACL operation TWO_PHASE_COMMIT
+  kPoliciesLevel = 7,        // topic policies
 };
 inline constexpr int32_t kMinMetadataLevel = kFirstLevel;
 inline constexpr int32_t kMaxMetadataLevel = 7;
@@ -120,8 +125,7 @@ inline constexpr std::array kHeldFromLevel = {
     "sessions, the numbers of locks",
     "blocked principals, ACLs for CIDR ranges, or Kafka support, which cannot be turned off",
     "Kafka support that was enabled at this level, offline Kafka partitions, min.insync.replicas "
-    "of single brokers, ACLs for "
-    "TWO_PHASE_COMMIT",
+    "of single brokers, ACLs for TWO_PHASE_COMMIT, topic policies",
 };
 static_assert(kHeldFromLevel.size() == kMaxMetadataLevel);
 
@@ -178,6 +182,9 @@ constexpr RecordTraits TraitsOf(v1::MetadataRecord::RecordCase kind) {
     case v1::MetadataRecord::kBlock:
     case v1::MetadataRecord::kRemoveBlock:
       return {.since = kBlocksLevel, .is_private = true};
+    case v1::MetadataRecord::kTopicPolicy:
+    case v1::MetadataRecord::kRemoveTopicPolicy:
+      return {.since = kPoliciesLevel, .is_private = true};
   }
   return {};
 }

@@ -136,6 +136,8 @@ inline constexpr auto kMetrics = std::to_array<MetricInfo>({
      "last-applied-record-lag"},
     {"kvorum_broker_sessions_expired_total", kCounter, "",
      "Brokers fenced because their session expired", "TimedOutBrokerHeartbeatCount"},
+    {"kvorum_policy_warnings_total", kCounter, "",
+     "Accepted changes that violate a topic policy in warning mode"},
 
     // --- topics; all except the first two only on the active controller ---
     {"kvorum_topics", kGauge, "", "Topics", "GlobalTopicCount"},

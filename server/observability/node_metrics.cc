@@ -50,6 +50,7 @@ struct NodeMetrics {
   int64_t appended_records = 0;
   int64_t fetched_records = 0;
   int64_t expired_sessions = 0;
+  int64_t policy_warnings = 0;
   int64_t unclean_elections = 0;
 };
 
@@ -99,6 +100,7 @@ std::future<NodeMetrics> AskNode(NodeRunner& runner) {
          .appended_records = node.log_meter().appended_records(),
          .fetched_records = node.log_meter().fetched_records(),
          .expired_sessions = active.expired_sessions(),
+         .policy_warnings = active.policy_warnings(),
          .unclean_elections = active.unclean_elections()});
   });
   return answer->get_future();
@@ -235,6 +237,7 @@ void AddHealth(const v1::HealthReport& report, MetricSnapshot& page) {
 void AddController(const NodeMetrics& node, MetricSnapshot& page) {
   page.Add("kvorum_controller_active", node.controller.has_value() ? 1 : 0);
   page.Add("kvorum_broker_sessions_expired_total", ToDouble(node.expired_sessions));
+  page.Add("kvorum_policy_warnings_total", ToDouble(node.policy_warnings));
   page.Add("kvorum_unclean_elections_total", ToDouble(node.unclean_elections));
   if (!node.controller.has_value()) {
     return;

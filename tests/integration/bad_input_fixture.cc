@@ -123,6 +123,8 @@ const std::vector<std::string>& CommandMethods() {
                                     "kvorum.v1.AclService/UnblockPrincipal",
                                     "kvorum.v1.CredentialService/AlterUserScramCredentials",
                                     "kvorum.v1.FeatureService/UpdateFeatures",
+                                    "kvorum.v1.PolicyService/SetPolicy",
+                                    "kvorum.v1.PolicyService/DeletePolicy",
                                     "kvorum.v1.KafkaService/EnableKafka",
                                     "kvorum.v1.KafkaService/ResumeKafka",
                                     "kvorum.v1.KafkaService/AssignReplicasToDirs",
@@ -147,6 +149,8 @@ const std::vector<std::string>& QueryMethods() {
                                     "kvorum.v1.AclService/ListBlocks",
                                     "kvorum.v1.CredentialService/DescribeUserScramCredentials",
                                     "kvorum.v1.FeatureService/DescribeFeatures",
+                                    "kvorum.v1.PolicyService/ListPolicies",
+                                    "kvorum.v1.PolicyService/CheckPolicies",
                                     "kvorum.v1.KafkaService/DescribeKafka",
                                     "kvorum.v1.SessionService/ListSessions",
                                     "kvorum.v1.MaintenanceService/ListCommits"};

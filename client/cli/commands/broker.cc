@@ -150,18 +150,9 @@ ExitCode Undrain(const CommandContext& context, int32_t broker_id) {
   v1::UndrainBrokerRequest request;
   *request.mutable_options() = context.MakeWriteOptions();
   request.set_broker_id(broker_id);
-  const Result<v1::UndrainBrokerResponse> answer =
-      context.client->UndrainBroker(std::move(request));
-  if (!answer.ok()) {
-    return context.Fail(answer.error());
-  }
-  if (context.json()) {
-    context.PrintJson(*answer);
-    return context.ReportPropagation(answer->header());
-  }
-  context.out << Format("undrained broker {}; leader balancing will return its leaderships\n",
-                        broker_id);
-  return context.ReportPropagation(answer->header());
+  return FinishWrite(
+      context, context.client->UndrainBroker(std::move(request)),
+      Format("undrained broker {}; leader balancing will return its leaderships", broker_id));
 }
 
 // Describes what goes wrong without the broker. The result is empty if nothing does.
@@ -206,18 +197,9 @@ ExitCode Unregister(const CommandContext& context, int32_t broker_id, bool is_su
   v1::UnregisterBrokerRequest request;
   request.set_broker_id(broker_id);
   *request.mutable_options() = context.MakeWriteOptions();
-  const Result<v1::UnregisterBrokerResponse> answer =
-      context.client->UnregisterBroker(std::move(request));
-  if (!answer.ok()) {
-    return context.Fail(answer.error());
-  }
-  if (context.json()) {
-    context.PrintJson(*answer);
-  } else {
-    context.out << Format("{} broker {}\n", context.dry_run ? "would unregister" : "unregistered",
-                          broker_id);
-  }
-  return context.ReportPropagation(answer->header());
+  return FinishWrite(
+      context, context.client->UnregisterBroker(std::move(request)),
+      Format("{} broker {}", context.dry_run ? "would unregister" : "unregistered", broker_id));
 }
 
 }  // namespace

@@ -19,6 +19,7 @@
 #include "kvorum/v1/kafka.grpc.pb.h"
 #include "kvorum/v1/maintenance.grpc.pb.h"
 #include "kvorum/v1/metadata.grpc.pb.h"
+#include "kvorum/v1/policy.grpc.pb.h"
 #include "kvorum/v1/producer_id.grpc.pb.h"
 #include "kvorum/v1/quorum.grpc.pb.h"
 #include "kvorum/v1/quota.grpc.pb.h"
@@ -477,6 +478,26 @@ Result<v1::DescribeFeaturesResponse> ControllerClient::DescribeFeatures(
     v1::DescribeFeaturesRequest request, const CallOptions& call) {
   return Call(&v1::FeatureService::Stub::DescribeFeatures, CallKind::kRead, std::move(request),
               call);
+}
+
+Result<v1::SetPolicyResponse> ControllerClient::SetPolicy(v1::SetPolicyRequest request,
+                                                          const CallOptions& call) {
+  return Call(&v1::PolicyService::Stub::SetPolicy, CallKind::kWrite, std::move(request), call);
+}
+
+Result<v1::DeletePolicyResponse> ControllerClient::DeletePolicy(v1::DeletePolicyRequest request,
+                                                                const CallOptions& call) {
+  return Call(&v1::PolicyService::Stub::DeletePolicy, CallKind::kWrite, std::move(request), call);
+}
+
+Result<v1::ListPoliciesResponse> ControllerClient::ListPolicies(v1::ListPoliciesRequest request,
+                                                                const CallOptions& call) {
+  return Call(&v1::PolicyService::Stub::ListPolicies, CallKind::kRead, std::move(request), call);
+}
+
+Result<v1::CheckPoliciesResponse> ControllerClient::CheckPolicies(v1::CheckPoliciesRequest request,
+                                                                  const CallOptions& call) {
+  return Call(&v1::PolicyService::Stub::CheckPolicies, CallKind::kRead, std::move(request), call);
 }
 
 Result<v1::EnableKafkaResponse> ControllerClient::EnableKafka(v1::EnableKafkaRequest request,

@@ -85,6 +85,11 @@ class Methods:
     unblock_principal = Method(v1.UnblockPrincipalRequest, v1.UnblockPrincipalResponse, Kind.ONCE)
     list_blocks = Method(v1.ListBlocksRequest, v1.ListBlocksResponse, Kind.READ)
 
+    set_policy = Method(v1.SetPolicyRequest, v1.SetPolicyResponse, Kind.ONCE)
+    delete_policy = Method(v1.DeletePolicyRequest, v1.DeletePolicyResponse, Kind.ONCE)
+    list_policies = Method(v1.ListPoliciesRequest, v1.ListPoliciesResponse, Kind.READ)
+    check_policies = Method(v1.CheckPoliciesRequest, v1.CheckPoliciesResponse, Kind.READ)
+
     alter_user_scram_credentials = Method(
         v1.AlterUserScramCredentialsRequest, v1.AlterUserScramCredentialsResponse, Kind.ONCE)
     describe_user_scram_credentials = Method(

@@ -59,9 +59,11 @@ struct Call {
   std::string address = std::string();  // of the connection
   int refusals = 0;                     // by the authorizer
   Offset committed_end{};               // covers the commands that an ItemBatch has executed for it
+  std::shared_ptr<QuotaClient> quota_client = nullptr;
 
   RequestContext Context() const {
-    return {.deadline = deadline, .caller = caller, .address = address};
+    return {
+        .deadline = deadline, .caller = caller, .address = address, .quota_client = quota_client};
   }
 
   // Convert our errors. Both note if the error means that another controller must be asked.
@@ -80,7 +82,12 @@ struct Exchange : Call {
   typename Request::Response response;
   std::function<void(const Exchange&)> send;
 
-  void Finish() const { send(*this); }
+  void Finish() {
+    if constexpr (requires { response.throttle_time_ms; }) {
+      response.throttle_time_ms = quota_client == nullptr ? 0 : quota_client->throttle_time_ms;
+    }
+    send(*this);
+  }
 };
 template <typename Request>
 using ExchangePtr = std::shared_ptr<Exchange<Request>>;

@@ -27,6 +27,20 @@ absl::Status UnknownApi(int16_t key) {
   return InvalidRequest(fmt::format("unknown or unsupported API key {}", key));
 }
 
+// Returns null for the requests that controller_mutation_rate does not limit.
+template <typename Request>
+std::shared_ptr<QuotaClient> QuotaClientOf(const Call& call, const CallerPtr& client) {
+  constexpr int kFirstStrictVersion = kIsOneOf<Request, CreateTopicsRequest>   ? 6
+                                      : kIsOneOf<Request, DeleteTopicsRequest> ? 5
+                                                                               : 3;
+  if (!kIsOneOf<Request, CreateTopicsRequest, DeleteTopicsRequest, CreatePartitionsRequest>) {
+    return nullptr;
+  }
+  return std::make_shared<QuotaClient>(QuotaClient{
+      client == nullptr ? "ANONYMOUS" : client->principal.substr(client->principal.find(':') + 1),
+      call.client_id, call.version >= kFirstStrictVersion});
+}
+
 }  // namespace
 
 Front::Front(FrontConfig config, Backend& backend, Host& host, LoginHost* login_host,
@@ -194,6 +208,7 @@ absl::Status Front::Start(const RequestHeader& header, Reader& reader, const Sen
   };
   const auto exchange = std::make_shared<Exchange<Request>>(
       Exchange<Request>{std::move(call), std::move(request), {}, send});
+  exchange->quota_client = QuotaClientOf<Request>(*exchange, sender.client);
   if (Admit(*exchange)) {
     Route(exchange);
   }
@@ -302,8 +317,8 @@ void Front::Forward(const ExchangePtr<EnvelopeRequest>& call) {
     refuse(code);
   };
   // Anyone can name any principal on an insecure listener, so the history does not record it.
-  const absl::StatusOr<CallerPtr> client =
-      call->caller == nullptr ? CallerPtr() : ForwardedCaller(state_.config.access, call->request);
+  const absl::StatusOr<CallerPtr> named = ForwardedCaller(state_.config.access, call->request);
+  const absl::StatusOr<CallerPtr> client = call->caller == nullptr ? CallerPtr() : named;
   if (!client.ok()) {
     return reject(kPrincipalDeserializationFailure, client.status());
   }
@@ -319,8 +334,8 @@ void Front::Forward(const ExchangePtr<EnvelopeRequest>& call) {
       *client != nullptr && frame.size() > MaxRequestBytes(state_, **client)
           ? InvalidRequest(fmt::format("{} sent {} bytes, and its limit is {}",
                                        (*client)->principal, frame.size(), kMaxUserRequestBytes))
-          : Dispatch<ForwardedRequests>(
-                frame, {call->connection, *client, respond, /*is_forwarded=*/true});
+          : Dispatch<ForwardedRequests>(frame, {call->connection, *client, respond,
+                                                /*is_forwarded=*/true, named.value_or(nullptr)});
   if (!status.ok()) {
     reject(GetErrorInfo(GetErrorReason(status)).kafka_code, status);
   }

@@ -66,6 +66,9 @@ class Front {
     CallerPtr caller;
     Respond respond;
     bool is_forwarded = false;
+    // Selects the quota. Unlike `caller`, it is also taken from an Envelope on an insecure
+    // listener.
+    CallerPtr client = caller;
   };
 
   // Decodes and starts a request of one of the types in `List`. Returns the reason if it is

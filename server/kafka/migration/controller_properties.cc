@@ -251,8 +251,11 @@ class PropertyReview {
       AddObstacle(report_,
                   fmt::format("{} names the Java plug-in {}, which Kvorum cannot run.",
                               ShownText(full_name), ShownText(value)),
-                  "Run the controllers without it first, or remove it from the file given to "
-                  "--config if you can do without it.");
+                  name.ends_with(".policy.class.name")
+                      ? "Set its rules with `kvorumctl policy set` after the move. To accept the "
+                        "loss of the plug-in, remove it from the file given to --config."
+                      : "Run the controllers without it first, or remove it from the file given to "
+                        "--config if you can do without it.");
       return {Property::OUTCOME_UNSUPPORTED, "see the obstacle"};
     }
     if (const PropertyRule* rule = FindRule(kCarriedProperties, name);

@@ -64,6 +64,12 @@ std::vector<std::string> DescribeLeftBehind(const MetadataImage& image) {
   if (const size_t count = image.entries().entries.size(); count > 0) {
     notes.push_back(fmt::format("Entries and locks are not exported ({}).", count));
   }
+  if (const size_t count = image.policies().by_name.size(); count > 0) {
+    notes.push_back(
+        fmt::format("Topic policies are not exported ({}), so KRaft will not enforce them or "
+                    "protect topics from deletion.",
+                    count));
+  }
   for (const auto& [id, acl] : image.acls().by_id) {
     if (acl->binding().resource_type() == v1::ACL_RESOURCE_TYPE_ENTRY) {
       notes.emplace_back("ACLs for entries are not exported.");

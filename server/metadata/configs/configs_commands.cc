@@ -17,6 +17,7 @@
 #include "server/metadata/configs/kafka_config_rules.h"
 #include "server/metadata/configs/resource_plan.h"
 #include "server/metadata/item_status.h"
+#include "server/metadata/policies/policy_check.h"
 #include "server/metadata/record_codec.h"
 #include "server/metadata/request_checks.h"
 #include "server/metadata/topics/rule_changes.h"
@@ -192,6 +193,7 @@ absl::StatusOr<CommandResult<v1::AlterConfigsResponse>> Execute(
                     kMaxConfigOperationsPerRequest));
   }
   CommandResult<v1::AlterConfigsResponse> result;
+  PolicyCheck policies(context);
   auto count = static_cast<int64_t>(context.image.configs().configs.size());
   for (const v1::AlterConfigsRequest::Item& item : request.resources()) {
     v1::AlterConfigsResponse::Result& item_result = *result.response.add_results();
@@ -204,9 +206,10 @@ absl::StatusOr<CommandResult<v1::AlterConfigsResponse>> Execute(
             : PlanResource(context, item);
     if (records.ok()) {
       const int64_t growth = Growth(context.image, *records);
-      const absl::Status fits = growth > 0
-                                    ? CheckConfigCount(context, static_cast<size_t>(count + growth))
-                                    : absl::OkStatus();
+      absl::Status fits = growth > 0
+                              ? CheckConfigCount(context, static_cast<size_t>(count + growth))
+                              : absl::OkStatus();
+      fits = fits.ok() ? policies.ChangeConfigs(*records) : fits;
       if (fits.ok()) {
         count += growth;
         std::move(records->begin(), records->end(), std::back_inserter(result.records));

@@ -13,6 +13,7 @@
 #include "server/base/errors.h"
 #include "server/base/status_macros.h"
 #include "server/metadata/item_status.h"
+#include "server/metadata/policies/policy_check.h"
 #include "server/metadata/record_codec.h"
 #include "server/metadata/record_visit.h"
 #include "server/metadata/topics/named_partition.h"
@@ -30,6 +31,7 @@ using ReassignmentItem = v1::AlterPartitionReassignmentsRequest::Item;
 // One request under way.
 struct Reassignments {
   const MetadataImage& image;
+  PolicyCheck policies;
   bool may_change_factor;
   std::set<PartitionKey> repeated;  // named more than once: no order of the items is the right one
   CommandResult<v1::AlterPartitionReassignmentsResponse> result;
@@ -166,6 +168,10 @@ absl::StatusOr<v1::PartitionInfo> ReassignOne(const ReassignmentItem& item,
   KVORUM_ASSIGN_OR_RETURN(const PartitionTarget target, item.cancel()
                                                             ? PlanCancel(item, named, request)
                                                             : PlanMove(item, named, request));
+  if (!item.cancel()) {
+    KVORUM_RETURN_IF_ERROR(request.policies.Reassign(named.topic, named.partition,
+                                                     static_cast<size_t>(item.replicas_size())));
+  }
   const ActiveBrokers active{.image = request.image};
   auto record = ChangePartition(named.now(), target, active);
   if (!record.has_value()) {
@@ -186,6 +192,7 @@ absl::StatusOr<CommandResult<v1::AlterPartitionReassignmentsResponse>> Execute(
                                  request.partitions_size(), kMaxPartitionsPerRequest));
   }
   Reassignments reassignments{.image = context.image,
+                              .policies = PolicyCheck(context),
                               .may_change_factor = !request.has_allow_replication_factor_change() ||
                                                    request.allow_replication_factor_change(),
                               .repeated = RepeatedPartitions(context.image.topics(), request),

@@ -20,6 +20,7 @@
 #include "server/metadata/item_status.h"
 #include "server/metadata/kafka/kafka_features.h"
 #include "server/metadata/kafka/kafka_topics.h"
+#include "server/metadata/policies/policy_check.h"
 #include "server/metadata/record_codec.h"
 #include "server/metadata/record_visit.h"
 #include "server/metadata/topics/placement_explanation.h"
@@ -199,7 +200,7 @@ absl::StatusOr<Topic> PlanTopic(const CommandContext& context, const v1::NewTopi
 // Plans one topic of a request: its records and its result.
 // `new_configs` counts those of the whole request.
 absl::Status CreateOne(const CommandContext& context, const v1::NewTopic& request, bool explain,
-                       TopicLimits& limits, size_t& new_configs,
+                       TopicLimits& limits, PolicyCheck& policies, size_t& new_configs,
                        std::vector<v1::MetadataRecord>& records,
                        v1::CreateTopicsResponse::Result& result) {
   KVORUM_ASSIGN_OR_RETURN(const std::vector<BrokerList> partitions,
@@ -208,6 +209,7 @@ absl::Status CreateOne(const CommandContext& context, const v1::NewTopic& reques
                           PlanTopicConfigs(context, request, new_configs));
   KVORUM_ASSIGN_OR_RETURN(const Topic topic, PlanTopic(context, request));
   KVORUM_RETURN_IF_ERROR(limits.AddTopic(partitions.size()));
+  KVORUM_RETURN_IF_ERROR(policies.Create(topic, partitions, configs));
   *records.emplace_back().mutable_topic() = topic.ToRecord();
   AppendPartitions(context, topic.id, 0, partitions, records);
   new_configs += configs.size();
@@ -269,6 +271,7 @@ absl::StatusOr<CommandResult<v1::CreateTopicsResponse>> Execute(
   std::map<std::string, std::string> planned;  // metric name to name
   size_t new_configs = 0;
   TopicLimits limits(context);
+  PolicyCheck policies(context);
   for (const v1::NewTopic& topic : request.topics()) {
     v1::CreateTopicsResponse::Result& item = *result.response.add_results();
     item.set_name(topic.name());
@@ -276,11 +279,11 @@ absl::StatusOr<CommandResult<v1::CreateTopicsResponse>> Execute(
                               ? NamedTwice(topic.name())
                               : ValidateNewName(topic.name(), context, planned);
     if (status.ok() && context.image.kafka().is_enabled()) {
-      status = CreateOne(context, WithMinInsyncAsConfig(topic), request.explain(), limits,
+      status = CreateOne(context, WithMinInsyncAsConfig(topic), request.explain(), limits, policies,
                          new_configs, result.records, item);
     } else if (status.ok()) {
-      status =
-          CreateOne(context, topic, request.explain(), limits, new_configs, result.records, item);
+      status = CreateOne(context, topic, request.explain(), limits, policies, new_configs,
+                         result.records, item);
     }
     if (status.ok()) {
       planned[MetricNameOf(topic.name()).value_or(topic.name())] = topic.name();
@@ -322,6 +325,7 @@ absl::StatusOr<CommandResult<v1::DeleteTopicsResponse>> Execute(
     }
   }
   CommandResult<v1::DeleteTopicsResponse> result;
+  PolicyCheck policies(context);
   for (int i = 0; i < request.topics_size(); ++i) {
     v1::DeleteTopicsResponse::Result& item = *result.response.add_results();
     item.set_name(request.topics(i).name());
@@ -331,9 +335,8 @@ absl::StatusOr<CommandResult<v1::DeleteTopicsResponse>> Execute(
       const Topic& topic = **topics[static_cast<size_t>(i)];
       item.set_name(*topic.name);
       item.set_topic_id(topic.id.ToString());
-      if (times[topic.id] > 1) {
-        status = NamedTwice(*topic.name);
-      } else {
+      status = times[topic.id] > 1 ? NamedTwice(*topic.name) : policies.Delete(topic);
+      if (status.ok()) {
         if (context.image.kafka().is_enabled()) {
           RemoveTopicConfigs(context.image.configs(), *topic.name, result.records);
         }
@@ -369,6 +372,7 @@ absl::StatusOr<CommandResult<v1::CreatePartitionsResponse>> Execute(
 
   CommandResult<v1::CreatePartitionsResponse> result;
   TopicLimits limits(context);
+  PolicyCheck policies(context);
   const std::set<std::string_view> repeated = RepeatedNames(request.topics());
   for (const v1::CreatePartitionsRequest::Item& item : request.topics()) {
     v1::CreatePartitionsResponse::Result& item_result = *result.response.add_results();
@@ -380,6 +384,7 @@ absl::StatusOr<CommandResult<v1::CreatePartitionsResponse>> Execute(
     if (status.ok()) {
       absl::StatusOr<std::vector<BrokerList>> partitions = PlanGrowth(context, item, **topic);
       status = partitions.ok() ? limits.AddPartitions(partitions->size()) : partitions.status();
+      status = status.ok() ? policies.AddPartitions(**topic, *partitions) : status;
       if (status.ok()) {
         const int32_t first_index = (*topic)->partition_count();
         AppendPartitions(context, (*topic)->id, first_index, *partitions, result.records);

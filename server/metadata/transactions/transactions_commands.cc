@@ -30,7 +30,8 @@ using NoOperation =
     std::variant<v1::BlockPrincipalRequest, v1::UnblockPrincipalRequest, v1::RegisterBrokerRequest,
                  v1::AlterPartitionRequest, v1::AllocateProducerIdsRequest, v1::OpenSessionRequest,
                  v1::CloseSessionRequest, v1::EnableKafkaRequest, v1::ResumeKafkaRequest,
-                 v1::AssignReplicasToDirsRequest, v1::CommitRequest>;
+                 v1::SetPolicyRequest, v1::DeletePolicyRequest, v1::AssignReplicasToDirsRequest,
+                 v1::CommitRequest>;
 static_assert(std::variant_size_v<CommandRequest> ==
                   std::variant_size_v<std::variant<KVORUM_OPERATIONS>> +
                       std::variant_size_v<NoOperation>,
@@ -128,7 +129,8 @@ class TransactionPlan {
                           context_.principal,
                           context_.policy,
                           context_.access,
-                          context_.caller};
+                          context_.caller,
+                          context_.account};
   }
 
   Offset next_offset() const {

@@ -224,6 +224,14 @@ std::map<std::string, v1::MetadataRecord> SampleRecords() {
   samples["block"].mutable_block()->set_principal("User:alice");
   samples["block"].mutable_block()->add_acl_ids("0123456789abcdef");
   samples["remove_block"].mutable_remove_block()->set_principal("User:alice");
+  v1::TopicPolicyRecord& policy = *samples["topic_policy"].mutable_topic_policy();
+  policy.set_name("production");
+  policy.add_topics("prod.*");
+  policy.set_min_replicas(3);
+  policy.add_configs()->set_name("retention.ms");
+  policy.mutable_configs(0)->set_max(1000);
+  policy.set_protect(true);
+  samples["remove_topic_policy"].mutable_remove_topic_policy()->set_name("production");
   v1::KafkaClusterRecord& kafka = *samples["kafka_cluster"].mutable_kafka_cluster();
   kafka.set_generation(99);
   kafka.set_offset(330);

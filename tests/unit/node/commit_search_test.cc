@@ -243,6 +243,8 @@ const std::set<std::string> kNames = {
     "RemoveTopicRecord.name",
     "RemoveTopicRecord.topic_id",
     "RemoveUserScramCredentialRecord.user",
+    "TopicPolicyRecord.name",
+    "RemoveTopicPolicyRecord.name",
     "TopicRecord.name",
     "TopicRecord.topic_id",
     "UserScramCredentialRecord.user",

@@ -18,6 +18,7 @@
 #include "kvorum/v1/kafka.pb.h"
 #include "kvorum/v1/maintenance.pb.h"
 #include "kvorum/v1/metadata.pb.h"
+#include "kvorum/v1/policy.pb.h"
 #include "kvorum/v1/producer_id.pb.h"
 #include "kvorum/v1/quorum.pb.h"
 #include "kvorum/v1/quota.pb.h"
@@ -123,6 +124,14 @@ class ControllerClient {
                                                         const CallOptions& call = {});
   Result<v1::ListBlocksResponse> ListBlocks(v1::ListBlocksRequest request,
                                             const CallOptions& call = {});
+  Result<v1::SetPolicyResponse> SetPolicy(v1::SetPolicyRequest request,
+                                          const CallOptions& call = {});
+  Result<v1::DeletePolicyResponse> DeletePolicy(v1::DeletePolicyRequest request,
+                                                const CallOptions& call = {});
+  Result<v1::ListPoliciesResponse> ListPolicies(v1::ListPoliciesRequest request,
+                                                const CallOptions& call = {});
+  Result<v1::CheckPoliciesResponse> CheckPolicies(v1::CheckPoliciesRequest request,
+                                                  const CallOptions& call = {});
   Result<v1::AlterUserScramCredentialsResponse> AlterUserScramCredentials(
       v1::AlterUserScramCredentialsRequest request, const CallOptions& call = {});
   Result<v1::DescribeUserScramCredentialsResponse> DescribeUserScramCredentials(

@@ -79,6 +79,15 @@ import kvorum.v1.Metadata.AwaitAppliedResponse;
 import kvorum.v1.Metadata.CommitRequest;
 import kvorum.v1.Metadata.CommitResponse;
 import kvorum.v1.MetadataServiceGrpc;
+import kvorum.v1.Policy.CheckPoliciesRequest;
+import kvorum.v1.Policy.CheckPoliciesResponse;
+import kvorum.v1.Policy.DeletePolicyRequest;
+import kvorum.v1.Policy.DeletePolicyResponse;
+import kvorum.v1.Policy.ListPoliciesRequest;
+import kvorum.v1.Policy.ListPoliciesResponse;
+import kvorum.v1.Policy.SetPolicyRequest;
+import kvorum.v1.Policy.SetPolicyResponse;
+import kvorum.v1.PolicyServiceGrpc;
 import kvorum.v1.ProducerId.AllocateProducerIdsRequest;
 import kvorum.v1.ProducerId.AllocateProducerIdsResponse;
 import kvorum.v1.ProducerIdServiceGrpc;
@@ -345,6 +354,22 @@ public abstract class ControllerCalls {
 
   public GetTopicResponse getTopic(GetTopicRequest request) {
     return call(TopicServiceGrpc.getGetTopicMethod(), CallKind.REPEATABLE, request);
+  }
+
+  public SetPolicyResponse setPolicy(SetPolicyRequest request) {
+    return call(PolicyServiceGrpc.getSetPolicyMethod(), CallKind.WRITE, request);
+  }
+
+  public DeletePolicyResponse deletePolicy(DeletePolicyRequest request) {
+    return call(PolicyServiceGrpc.getDeletePolicyMethod(), CallKind.WRITE, request);
+  }
+
+  public ListPoliciesResponse listPolicies(ListPoliciesRequest request) {
+    return call(PolicyServiceGrpc.getListPoliciesMethod(), CallKind.REPEATABLE, request);
+  }
+
+  public CheckPoliciesResponse checkPolicies(CheckPoliciesRequest request) {
+    return call(PolicyServiceGrpc.getCheckPoliciesMethod(), CallKind.REPEATABLE, request);
   }
 
   public EnableKafkaResponse enableKafka(EnableKafkaRequest request) {

@@ -1,0 +1,243 @@
+// The part of ActiveController that authorizes, executes and appends commands.
+
+#include <fmt/format.h>
+
+#include <utility>
+
+#include "server/base/check.h"
+#include "server/base/errors.h"
+#include "server/base/mutants.h"
+#include "server/base/status_macros.h"
+#include "server/controller/active_controller.h"
+#include "server/controller/stored_reply.h"
+#include "server/controller/write_reason.h"
+#include "server/metadata/access/allowed_items.h"
+#include "server/metadata/commands.h"
+#include "server/metadata/metadata_level.h"
+#include "server/metadata/request_checks.h"
+
+namespace kvorum::controller {
+namespace {
+
+// Calls `visit` with each broker whose registration `request` may change.
+template <typename Request, typename Visitor>
+void VisitRegistrations(const Request& request, const Visitor& visit) {
+  if constexpr (requires { request.broker_id(); }) {
+    visit(BrokerId(request.broker_id()));
+  } else if constexpr (requires { request.operations(); }) {
+    for (const v1::Operation& operation : request.operations()) {
+      if (operation.has_unregister_broker()) {
+        visit(BrokerId(operation.unregister_broker().broker_id()));
+      }
+    }
+  }
+}
+
+template <typename Response>
+void HideExplanations(Response& response) {
+  if constexpr (requires { response.mutable_results(0)->clear_explanation(); }) {
+    for (auto& result : *response.mutable_results()) {
+      result.clear_explanation();
+    }
+  }
+}
+
+}  // namespace
+
+CommandContext ActiveController::MakeContext(Now now, const Caller* caller) {
+  return {.image = *plan_.latest(),
+          .next_offset = log_.log_end_offset(),
+          .wall_ms = now.wall_ms,
+          .random = random_,
+          .liveness = brokers_.sessions(),
+          .voters = [this] { return log_.voter_levels(); },
+          .limits = config_.limits,
+          .generation = generation_,
+          .principal = caller == nullptr ? std::string_view() : std::string_view(caller->principal),
+          .policy = config_.policy,
+          .access = &config_.access,
+          .caller = caller};
+}
+
+CommandAccount ActiveController::MakeAccount(Now now, const RequestContext& context) {
+  if (context.quota_client == nullptr || plan_.latest()->quotas().quotas.empty()) {
+    return {};
+  }
+  return {[this, now, client = context.quota_client](int32_t partitions) {
+    return mutation_quotas_.Charge(now.now, plan_.latest()->quotas(), partitions, *client);
+  }};
+}
+
+absl::Status ActiveController::CheckAdmits(Now now, TimePoint deadline) const {
+  if (replies_.size() >= config_.max_pending_replies) {
+    return MakeError(
+        ErrorReason::CLASS_SHED,
+        fmt::format("{} writes are in flight, which is this controller's limit; try again later",
+                    config_.max_pending_replies));
+  }
+  if (deadline <= now.now) {
+    // The caller has stopped waiting, and executing the request would only add to the overload.
+    absl::Status status = MakeError(ErrorReason::REQUEST_TIMED_OUT,
+                                    "the deadline passed before the request was processed");
+    SetErrorFact(status, "outcome", OutcomeName(Outcome::kNotExecuted));
+    return status;
+  }
+  return absl::OkStatus();
+}
+
+void ActiveController::HandleCommand(Now now, const Command& command, RequestContext context,
+                                     Done<CommandReply> done) {
+  brokers_.Advance(now.now);
+  context.deadline = DeadlineOr(now, context.deadline);
+  if (absl::Status status = CheckAdmits(now, context.deadline); !status.ok()) {
+    done(std::move(status));
+    return;
+  }
+  std::visit([&](const auto& request) { Write(now, request, context, std::move(done)); }, command);
+  sessions_.WakeWaiters(now);
+}
+
+template <typename Request>
+void ActiveController::Write(Now now, const Request& request, const RequestContext& context,
+                             Done<CommandReply> done) {
+  const v1::WriteOptions& options = request.options();
+  if (absl::Status status = CheckWriteOptions(options); !status.ok()) {
+    done(std::move(status));  // depends only on the request
+    return;
+  }
+  const absl::StatusOr<AppliedWait> wait = ParseAppliedWait(options);
+  const absl::StatusOr<std::optional<Uuid>> id = ParseRequestId(options);
+  if (!wait.ok() || !id.ok()) {
+    done(wait.ok() ? id.status() : wait.status());
+    return;
+  }
+  // Authorize against the plan, which orders writes and permission changes, so that permissions
+  // cannot change between the check and the write.
+  AuthorizationResult authorization =
+      Authorize(config_.access, AuthorizationContext(*plan_.latest()), context.caller, request);
+  KVORUM_MUTANT(JudgedByCommitted,
+                authorization = Authorize(config_.access, AuthorizationContext(*plan_.committed()),
+                                          context.caller, request));
+  const bool may_wait = authorization.status.ok() && !options.validate_only();
+  const auto reserved =
+      may_wait ? replies_.Reserve(*wait, context) : DeferredReplies::BrokerWaitPtr();
+  if (!reserved.ok()) {
+    done(reserved.status());
+    return;
+  }
+  using Response = decltype(kvorum::Execute(MakeContext(now), request)->response);
+  CommandAccount account = MakeAccount(now, context);
+  absl::StatusOr<Decided<Response>> decided =
+      FindOrAppend<Response>(now, request, {context, authorization, account}, *id);
+  if (GetErrorReason(decided.status()) == ErrorReason::DISK_SPACE_LOW) {
+    done(std::move(decided).status());  // holds whether or not the plan commits
+    return;
+  }
+  if (!decided.ok()) {
+    // The error depends on state that may be uncommitted, so the reply waits for the commit
+    // (Kafka's ControllerWriteEvent.run).
+    replies_.Send<CommandReply>(std::move(decided).status(), context.deadline, std::move(done));
+    return;
+  }
+  if (authorization.hides_explanations) {
+    HideExplanations(decided->response);
+  }
+  if (*reserved == nullptr) {
+    replies_.Send<CommandReply>(CommandReply(std::move(decided->response)), context.deadline,
+                                std::move(done));
+    return;
+  }
+  brokers_.NoteAwaitedWrite(decided->end.offset);
+  replies_.WhenApplied(
+      replies_.ToPosition(decided->end), *reserved,
+      WithPropagation(std::move(decided->response), authorization.hides_brokers, std::move(done)));
+}
+
+template <typename Response, typename Request>
+absl::StatusOr<ActiveController::Decided<Response>> ActiveController::FindOrAppend(
+    Now now, const Request& request, const Admission& admission, const std::optional<Uuid>& id) {
+  const AuthorizationResult& authorization = admission.authorization;
+  if (!id.has_value() || request.options().validate_only()) {
+    KVORUM_RETURN_IF_ERROR(authorization.status);
+    return Append<Response>(now, request, admission, std::nullopt);
+  }
+  const RequestIdentity identity = IdentityOf(*id, BodyHash(request), admission.context);
+  const auto found = requests_.Find(identity);
+  const v1::CompletedRequestRecord* completed = found.ok() ? *found : nullptr;
+  KVORUM_MUTANT(RetryTwice, completed = nullptr);
+  if (completed == nullptr) {
+    KVORUM_RETURN_IF_ERROR(requests_.CheckWithinWindow(now, identity, request.options()));
+    KVORUM_RETURN_IF_ERROR(authorization.status);
+    KVORUM_RETURN_IF_ERROR(found.status());
+    return Append<Response>(now, request, admission, identity);
+  }
+  // If the first attempt is not committed yet, the retry waits for the same commit.
+  Decided<Response> decided{{}, {Offset(completed->offset() + 1), Epoch(completed->epoch())}};
+  KVORUM_CHECK(decided.response.ParseFromString(completed->reply()),
+               "the reply stored for request {} is malformed", *id);
+  if (!authorization.status.ok() || !WasRefusedBefore(authorization.items, decided.response)) {
+    return MakeError(ErrorReason::OUTCOME_UNKNOWN,
+                     "the caller's permissions have changed since an earlier attempt of this "
+                     "request, so the outcome of that attempt cannot be returned");
+  }
+  RestoreRefusedItems(request, authorization.items, decided.response);
+  return decided;
+}
+
+template <typename Response, typename Request>
+absl::StatusOr<ActiveController::Decided<Response>> ActiveController::Append(
+    Now now, const Request& request, const Admission& admission,
+    const std::optional<RequestIdentity>& identity) {
+  absl::StatusOr<CommandResult<Response>> decision = Decide<Response>(now, request, admission);
+  brokers_.NoteDecision(now, request, decision.status());
+  KVORUM_ASSIGN_OR_RETURN(CommandResult<Response> result, std::move(decision));
+  if (!result.records.empty() && !request.options().validate_only()) {
+    if (identity.has_value()) {
+      std::string reply =
+          requests_.has_owners()  // older controllers cannot restore refused items
+              ? EncodeStoredReply<Request>(result.response, admission.authorization.items)
+              : result.response.SerializeAsString();
+      KVORUM_RETURN_IF_ERROR(requests_.Remember(now, *identity, std::move(reply), result.records));
+    }
+    audit_.NotePolicyWarnings(admission.context.caller.get(), admission.account.policy_warnings,
+                              log_.log_end_offset());
+    audit_.Note(admission.context.caller.get(), result.records, *plan_.latest(),
+                log_.log_end_offset());
+    sessions_.BeforeAppend(now.now, result.records);
+    plan_.AppendRecords(now, std::move(result.records), result.is_atomic);
+    VisitRegistrations(request,
+                       [&](BrokerId broker) { brokers_.OnRegistrationChanged(now, broker); });
+    if constexpr (std::is_same_v<Request, v1::EnableKafkaRequest>) {
+      MaybeUpdateKafkaQuorum(now);
+    }
+  }
+  return Decided<Response>{std::move(result.response), plan_.latest()->provenance().position()};
+}
+
+template <typename Response, typename Request>
+absl::StatusOr<CommandResult<Response>> ActiveController::Decide(Now now, const Request& request,
+                                                                 const Admission& admission) {
+  const v1::WriteOptions& options = request.options();
+  const MetadataImage& image = *plan_.latest();
+  if (absl::Status room = log_.CheckGrowth();
+      !room.ok() && !options.validate_only() && MayGrow(request, image)) {
+    return room;
+  }
+  if (options.has_if_unchanged_since()) {
+    KVORUM_RETURN_IF_ERROR(log_.CheckIsOnLog(options.if_unchanged_since()));
+  }
+  CommandContext context = MakeContext(now, admission.context.caller.get());
+  context.account = &admission.account;
+  KVORUM_ASSIGN_OR_RETURN(CommandResult<Response> result,
+                          ExecuteAllowed(admission.authorization.items, context, request));
+  if (options.has_if_unchanged_since()) {
+    KVORUM_RETURN_IF_ERROR(plan_.changes().CheckUnchanged(
+        result.records, image, Offset(options.if_unchanged_since().offset())));
+  }
+  AddReason(request, admission.context.caller.get(), image.features().metadata_level(),
+            result.records);
+  KVORUM_RETURN_IF_ERROR(CheckLevelAllows(result.records, image.features().metadata_level()));
+  return result;
+}
+
+}  // namespace kvorum::controller

@@ -1,0 +1,12 @@
+#pragma once
+
+#include "absl/status/statusor.h"
+#include "server/metadata/policies/policies_image.h"
+
+namespace kvorum {
+
+// Returns `policy` as it is stored. Returns INVALID_REQUEST if it is malformed or too large, or if
+// it contradicts itself or one of the `others`.
+absl::StatusOr<TopicPolicy> NormalPolicy(TopicPolicy policy, const PoliciesImage& others);
+
+}  // namespace kvorum
