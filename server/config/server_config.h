@@ -37,6 +37,7 @@ struct ServerConfig {
   int64_t kafka_default_partitions = 1;
   int64_t kafka_default_replication_factor = 0;  // 0: three, or fewer if there are fewer brokers
   bool kafka_early_fencing = true;
+  Duration kafka_silence_timeout = std::chrono::seconds(2);
   bool kafka_remote_storage = false;
   bool topic_deletion = true;
 

@@ -321,7 +321,12 @@ constexpr auto kSettings = std::to_array<Setting>({
         "of brokers if that is lower",
         0, 64),
     SwitchSetting<&C::kafka_early_fencing>(
-        "kafka-early-fencing", "Fence a Kafka broker as soon as its connections and port close"),
+        "kafka-early-fencing",
+        "Fence a Kafka broker before its session expires if its process or machine is lost"),
+    MillisSetting<&C::kafka_silence_timeout>(
+        "kafka-silence-timeout-ms",
+        "Fence a Kafka broker early if its machine answers no TCP packet for this time", 2'000,
+        kDayMs),
     SwitchSetting<&C::kafka_remote_storage>("kafka-remote-storage",
                                             "Allow remote.storage.enable on topics; set it only if "
                                             "every Kafka broker has tiered storage"),

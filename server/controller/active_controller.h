@@ -88,6 +88,9 @@ class ActiveController {
   // Takes a sign of life that the Kafka listener has seen. See BrokerSupervisor::ExtendFirstSession
   // and NoteRunning. Does nothing on a standby.
   void ExtendFirstSession(Now now, BrokerId broker);
+  void EndSession(Now now, BrokerId broker, BrokerEpoch epoch) {
+    brokers_.EndSession(now.now, broker, epoch);
+  }
   void NoteRefusal(Now now, BrokerId broker, const absl::Status& why) {
     brokers_.NoteRefusal(now, broker, why);
   }

@@ -25,19 +25,23 @@ void BrokerSessions::Touch(BrokerId broker, BrokerEpoch epoch,
     Begin(broker, epoch);
   }
   Session& session = sessions_[broker];
-  if (session.last_contact + session_timeout_ <= now_) {
+  if (IsExpired(session)) {
     // Nobody waited for it any more, so what was written since is not behind the old target.
     session.unfence_target.reset();
   }
   session.last_contact = now_;
   session.is_gone = false;
+  session.is_ended = false;
   if (applied_offset.has_value()) {
+    const bool has_advanced = applied_offset > session.applied_offset;
     // Reports may overtake each other; what was applied stays applied.
     session.applied_offset =
         std::max(session.applied_offset.value_or(*applied_offset), *applied_offset);
     session.is_lagging = !committed_ends_.empty() &&
                          committed_ends_.front().first + kLagLimit <= now_ &&
                          *session.applied_offset < committed_ends_.front().second;
+    session.stalled_since =
+        session.is_lagging && !has_advanced ? std::min(session.stalled_since, now_) : kNever;
   }
 }
 
@@ -66,6 +70,22 @@ void BrokerSessions::MarkGone(BrokerId broker, BrokerEpoch epoch) {
   if (it != sessions_.end() && it->second.epoch == epoch) {
     it->second.is_gone = true;
   }
+}
+
+void BrokerSessions::End(BrokerId broker, BrokerEpoch epoch) {
+  if (EpochOf(broker) == epoch) {
+    sessions_.at(broker).is_ended = true;
+  }
+}
+
+bool BrokerSessions::WasEnded(BrokerId broker) const {
+  const Session* session = Find(broker);
+  return session != nullptr && session->is_ended;
+}
+
+bool BrokerSessions::IsStalled(BrokerId broker) const {
+  const Session* session = Find(broker);
+  return session != nullptr && session->stalled_since <= now_ - kLagLimit;
 }
 
 void BrokerSessions::SetRejection(BrokerId broker, Offset offset, std::string message) {
@@ -129,7 +149,7 @@ std::optional<std::vector<int32_t>> BrokerSessions::RunningKafkaBrokers() const 
 
 void BrokerSessions::Excuse(Duration stall) {
   for (auto& [broker, session] : sessions_) {
-    if (session.last_contact + session_timeout_ <= now_) {
+    if (IsExpired(session)) {
       // What was written while it looked silent did not wait for it.
       session.unfence_target.reset();
     }
@@ -149,7 +169,7 @@ std::optional<BrokerEpoch> BrokerSessions::EpochOf(BrokerId broker) const {
 
 bool BrokerSessions::HasLiveSession(BrokerId broker) const {
   const Session* session = Find(broker);
-  return session != nullptr && session->last_contact + session_timeout_ > now_;
+  return session != nullptr && !IsExpired(*session);
 }
 
 bool BrokerSessions::IsKnownGone(BrokerId broker) const {

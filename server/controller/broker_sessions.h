@@ -52,6 +52,11 @@ class BrokerSessions : public BrokerLiveness {
   // The process of `epoch` is gone, as far as this controller can see. A sign of life takes it
   // back.
   void MarkGone(BrokerId broker, BrokerEpoch epoch);
+  // Makes the session count as expired, until the broker's next contact.
+  void End(BrokerId broker, BrokerEpoch epoch);
+  bool WasEnded(BrokerId broker) const;
+  // Returns true if the broker has reported the same outdated offset for kLagLimit.
+  bool IsStalled(BrokerId broker) const;
   // The broker cannot apply the record at `offset` (-1: a snapshot).
   void SetRejection(BrokerId broker, Offset offset, std::string message);
 
@@ -108,8 +113,7 @@ class BrokerSessions : public BrokerLiveness {
     std::optional<BrokerId> oldest;
     TimePoint oldest_contact = kNever;
     for (const auto& [broker, session] : sessions_) {
-      if (session.last_contact + session_timeout_ <= now_ &&
-          session.last_contact < oldest_contact && tracked(broker)) {
+      if (IsExpired(session) && session.last_contact < oldest_contact && tracked(broker)) {
         oldest = broker;
         oldest_contact = session.last_contact;
       }
@@ -139,9 +143,14 @@ class BrokerSessions : public BrokerLiveness {
     std::string last_rejection;
     Offset rejected_offset;
     std::optional<Offset> applied_at_rejection;  // set: there was one
+    bool is_ended = false;
+    TimePoint stalled_since = kNever;
   };
 
   const Session* Find(BrokerId broker) const;
+  bool IsExpired(const Session& session) const {
+    return session.is_ended || session.last_contact + session_timeout_ <= now_;
+  }
 
   Duration session_timeout_;
   BrokerRefusals refusals_;

@@ -11,6 +11,7 @@
 #include "server/base/errors.h"
 #include "server/base/mutants.h"
 #include "server/base/status_macros.h"
+#include "server/controller/stalled_brokers.h"
 #include "server/metadata/brokers/broker_fencing.h"
 #include "server/metadata/record_codec.h"
 #include "server/metadata/request_checks.h"
@@ -148,6 +149,7 @@ absl::StatusOr<v1::HeartbeatResponse> BrokerSupervisor::Heartbeat(
   }
   plan_.AppendIfAny(now, SetCordonedLogDirs(*plan_.latest(), request));
   NoteLogEnds(now, request);
+  plan_.AppendIfAny(now, UpdateStalledBrokers(*plan_.latest(), sessions_, id));
 
   const BrokerState before = StateOf(Planned(id));
   if (before == BrokerState::kControlledShutdown) {
@@ -230,7 +232,8 @@ HeartbeatFacts BrokerSupervisor::GatherFacts(const v1::HeartbeatRequest& request
       !broker.log_dirs.empty() && broker.offline_log_dirs.size() == broker.log_dirs.size();
   facts.wants_fence = request.want_fence() || is_diskless || IsHeldBack(broker.id);
   facts.wants_shutdown = request.want_shutdown();
-  facts.is_caught_up = IsCaughtUp(broker, applied) && applied >= target;
+  facts.is_caught_up = IsCaughtUp(broker, applied) && applied >= target &&
+                       !plan_.latest()->brokers().IsStalled(broker.id);
   facts.leads = plan_.latest()->topics().LoadOf(broker.id).leaders > 0;
   facts.moves_are_applied = state == BrokerState::kControlledShutdown && AreMovesApplied(broker.id);
   return facts;
@@ -356,6 +359,13 @@ void BrokerSupervisor::Unfence(Now now, BrokerId broker) {
   }
 }
 
+void BrokerSupervisor::EndSession(TimePoint now, BrokerId broker, BrokerEpoch epoch) {
+  if (next_check_ != kNever) {
+    sessions_.End(broker, epoch);
+    next_check_ = std::min(next_check_, now);
+  }
+}
+
 void BrokerSupervisor::CheckSessions(Now now) {
   // A controller that stalled this long could not process heartbeats, so the delay must not count
   // against the brokers (KAFKA-15019).
@@ -371,7 +381,7 @@ void BrokerSupervisor::CheckSessions(Now now) {
   });
   if (stale.has_value() && !pending_fence_.has_value()) {
     pending_fence_ = {.broker = *stale, .next = {}, .log_end = plan_.log().log_end_offset()};
-    ++expired_sessions_;
+    expired_sessions_ += sessions_.WasEnded(*stale) ? 0 : 1;
   }
   if (pending_fence_.has_value()) {
     ContinueFence(now);

@@ -84,6 +84,8 @@ class BrokerSupervisor {
   // Called after the plan has re-registered or unregistered `broker`.
   void OnRegistrationChanged(Now now, BrokerId broker);
   void OnCommitted() { sessions_.ForgetUnfencings(plan_.committed_end()); }
+  // Lets a session expire now, so that the next turn fences the broker. Does nothing on a standby.
+  void EndSession(TimePoint now, BrokerId broker, BrokerEpoch epoch);
   // Continues the current fence, or starts to fence the broker whose session expired first.
   void CheckSessions(Now now);
   TimePoint NextDeadline() const { return next_check_; }

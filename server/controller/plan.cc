@@ -4,6 +4,7 @@
 
 #include "server/base/check.h"
 #include "server/base/mutants.h"
+#include "server/metadata/kafka/batch_limit.h"
 #include "server/metadata/metadata_delta.h"
 #include "server/metadata/record_codec.h"
 
@@ -59,6 +60,20 @@ void Plan::AppendIfAny(Now now, std::vector<v1::MetadataRecord> records) {
 
 void Plan::AppendBatch(Now now, std::vector<v1::MetadataRecord> records) {
   OpenBatch batch;
+  // The partition changes of a result that is not atomic can be too large for Kafka brokers. The
+  // records that follow them stay together.
+  if (KafkaBatchBytes(*latest_, records) > kMaxKafkaBatchBytes) {
+    const auto rest = std::find_if(records.rbegin(), records.rend(), [](const auto& record) {
+                        return record.has_partition_change();
+                      }).base();
+    for (auto at = records.begin(); at != rest; ++at) {
+      Extend(now, {std::move(*at)}, batch);
+    }
+    records.erase(records.begin(), rest);
+    if (records.empty()) {
+      return Append(now, std::move(batch));
+    }
+  }
   Extend(now, std::move(records), batch);
   Append(now, std::move(batch));
 }
@@ -87,7 +102,9 @@ std::optional<PartitionKey> Plan::AppendSomeSteps(Now now, const DecideStep& dec
 
 void Plan::Extend(Now now, std::vector<v1::MetadataRecord> records, OpenBatch& batch) {
   std::string payload = EncodeRecords(records);
+  const size_t kafka_bytes = KafkaBatchBytes(*latest_, records);
   if (batch.count + records.size() > kMaxRecordsPerBatch ||
+      batch.kafka_bytes + kafka_bytes > kMaxKafkaBatchBytes ||
       batch.payload.size() + payload.size() > kMaxBatchBytes) {
     Append(now, std::exchange(batch, {}));
   }
@@ -95,6 +112,7 @@ void Plan::Extend(Now now, std::vector<v1::MetadataRecord> records, OpenBatch& b
   const absl::Status allowed = CheckLevelAllows(records, latest_->features().metadata_level());
   KVORUM_CHECK(allowed.ok(), "records at {}: {}", offset, allowed.ToString());
   batch.count += records.size();
+  batch.kafka_bytes += kafka_bytes;
   batch.payload = batch.payload.empty() ? std::move(payload) : std::move(batch.payload) + payload;
   for (size_t i = 0; i < records.size(); ++i) {
     changes_.Note(records[i], offset + static_cast<int64_t>(i), *latest_);

@@ -75,6 +75,7 @@ class Plan {
   struct OpenBatch {
     std::string payload;
     size_t count = 0;
+    size_t kafka_bytes = 0;
   };
 
   // Adds `records`, which must fit into one batch, to the plan and to `batch`. Appends `batch`

@@ -13,6 +13,7 @@
 #include "server/controller/write_reason.h"
 #include "server/metadata/access/allowed_items.h"
 #include "server/metadata/commands.h"
+#include "server/metadata/kafka/batch_limit.h"
 #include "server/metadata/metadata_level.h"
 #include "server/metadata/request_checks.h"
 
@@ -233,6 +234,11 @@ absl::StatusOr<CommandResult<Response>> ActiveController::Decide(Now now, const 
   if (options.has_if_unchanged_since()) {
     KVORUM_RETURN_IF_ERROR(plan_.changes().CheckUnchanged(
         result.records, image, Offset(options.if_unchanged_since().offset())));
+  }
+  if (result.is_atomic && KafkaBatchBytes(image, result.records) > kMaxKafkaBatchBytes) {
+    return MakeError(
+        ErrorReason::POLICY_VIOLATION,
+        "the request can exceed the 8 MiB that Kafka brokers accept in one batch; split it");
   }
   AddReason(request, admission.context.caller.get(), image.features().metadata_level(),
             result.records);

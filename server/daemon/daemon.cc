@@ -137,6 +137,7 @@ kafka::FrontConfig MakeKafkaConfig(const ServerConfig& config, const MetaPropert
       .default_partitions = static_cast<int32_t>(config.kafka_default_partitions),
       .default_replication_factor = static_cast<int32_t>(config.kafka_default_replication_factor),
       .broker_session_timeout = config.broker_session_timeout,
+      .silence_timeout = config.kafka_silence_timeout,
       .access = {.is_secured = config.security.has_tls(),
                  .policy = access,
                  .sasl_mechanisms = security.sasl_mechanisms,

@@ -70,6 +70,29 @@ void MetadataDelta::ReplayFeatureLevel(const v1::FeatureLevelRecord& record, Off
   }
 }
 
+template <typename Record, typename Items>
+void MetadataDelta::ReplayAndMarkBrokers(const Record& record, Offset offset, const Items& items,
+                                         std::set<BrokerId> BrokersImage::*marks) {
+  ReplayInItsDomain(record, offset);
+  std::set<BrokerId> ids;
+  for (const auto& item : items) {
+    ids.insert(BrokerId(item.broker_id()));
+  }
+  if (Get<BrokersImage>().*marks != ids) {
+    Change<BrokersImage>().*marks = std::move(ids);
+  }
+}
+
+void MetadataDelta::ReplayRegistration(const v1::RegisterBrokerRecord& record, Offset offset) {
+  const Broker* before = Get<BrokersImage>().Find(BrokerId{record.broker_id()});
+  const bool is_new_session =
+      before != nullptr && before->epoch != BrokerEpoch{record.broker_epoch()};
+  ReplayInItsDomain(record, offset);
+  if (is_new_session) {
+    Get<EntriesImage>().CheckOwnsNothing(BrokerId{record.broker_id()}, offset);
+  }
+}
+
 void MetadataDelta::ReplayAndCountPartitions(const v1::PartitionRecord& record, Offset offset) {
   ReplayInItsDomain(record, offset);
   if (!Get<PoliciesImage>().totals.empty()) {
@@ -95,14 +118,9 @@ void MetadataDelta::Replay(const v1::MetadataRecord& record, Offset offset) {
           [](const v1::WriteReasonRecord&) {},
           [&](const auto& inner) { ReplayInItsDomain(inner, offset); },
           // These records affect more than one domain.
-          [&](const v1::RegisterBrokerRecord& inner) {
-            const Broker* before = Get<BrokersImage>().Find(BrokerId{inner.broker_id()});
-            const bool is_new_session =
-                before != nullptr && before->epoch != BrokerEpoch{inner.broker_epoch()};
-            ReplayInItsDomain(inner, offset);
-            if (is_new_session) {
-              Get<EntriesImage>().CheckOwnsNothing(BrokerId{inner.broker_id()}, offset);
-            }
+          [&](const v1::RegisterBrokerRecord& inner) { ReplayRegistration(inner, offset); },
+          [&](const v1::StalledBrokersRecord& inner) {
+            ReplayAndMarkBrokers(inner, offset, inner.brokers(), &BrokersImage::stalled);
           },
           [&](const v1::UnregisterBrokerRecord& inner) {
             ReplayInItsDomain(inner, offset);

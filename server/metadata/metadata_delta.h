@@ -80,6 +80,11 @@ class MetadataDelta {
   // Also tells the ACLs whether CIDR ranges match at the new level.
   // A downgrade also drops the owners of request ids, which would otherwise block it.
   void ReplayFeatureLevel(const v1::FeatureLevelRecord& record, Offset offset);
+  // Replays a private record, and mirrors the broker ids of its `items` in BrokersImage.
+  template <typename Record, typename Items>
+  void ReplayAndMarkBrokers(const Record& record, Offset offset, const Items& items,
+                            std::set<BrokerId> BrokersImage::*marks);
+  void ReplayRegistration(const v1::RegisterBrokerRecord& record, Offset offset);
   // These also update the partition totals of the policies.
   void ReplayAndCountPartitions(const v1::PartitionRecord& record, Offset offset);
   void ReplayRemoveTopic(const v1::RemoveTopicRecord& record, Offset offset);

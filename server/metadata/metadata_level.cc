@@ -195,6 +195,7 @@ int32_t MetadataLevelInUse(const MetadataImage& image) {
       [&](const auto& domain) { add(LevelOfFirst(domain)); },
       [](const RequestsImage&) {},  // a downgrade drops their owners
       [&](const FeaturesImage& features) { add(LevelOfAll(features)); },
+      [&](const KafkaImage& kafka) { add(LevelOfAll(kafka)); },
       [&](const BrokersImage& brokers) { add(LevelOfAll(brokers)); },
       [&](const TopicsImage& topics) {
         add(LevelOfMoves(topics));

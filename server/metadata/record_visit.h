@@ -81,6 +81,8 @@ decltype(auto) VisitRecord(const v1::MetadataRecord& record, Visitor&& visitor) 
       return visitor(record.topic_policy());
     case v1::MetadataRecord::kRemoveTopicPolicy:
       return visitor(record.remove_topic_policy());
+    case v1::MetadataRecord::kStalledBrokers:
+      return visitor(record.stalled_brokers());
     case v1::MetadataRecord::RECORD_NOT_SET:
       break;
   }
@@ -110,6 +112,7 @@ enum MetadataLevel : int32_t {
   kKafkaEpochLevel = 7,      // KafkaClusterRecord.epoch
   kTwoPhaseCommitLevel = 7,  // the ACL operation TWO_PHASE_COMMIT
   kPoliciesLevel = 7,        // topic policies
+  kStalledBrokersLevel = 7,  // StalledBrokersRecord
 };
 inline constexpr int32_t kMinMetadataLevel = kFirstLevel;
 inline constexpr int32_t kMaxMetadataLevel = 7;
@@ -124,7 +127,8 @@ inline constexpr std::array kHeldFromLevel = {
     "entries",
     "sessions, the numbers of locks",
     "blocked principals, ACLs for CIDR ranges, or Kafka support, which cannot be turned off",
-    "Kafka support that was enabled at this level, offline Kafka partitions, min.insync.replicas "
+    "Kafka support that was enabled at this level, offline Kafka partitions, stalled brokers, "
+    "min.insync.replicas "
     "of single brokers, ACLs for TWO_PHASE_COMMIT, topic policies",
 };
 static_assert(kHeldFromLevel.size() == kMaxMetadataLevel);
@@ -185,6 +189,8 @@ constexpr RecordTraits TraitsOf(v1::MetadataRecord::RecordCase kind) {
     case v1::MetadataRecord::kTopicPolicy:
     case v1::MetadataRecord::kRemoveTopicPolicy:
       return {.since = kPoliciesLevel, .is_private = true};
+    case v1::MetadataRecord::kStalledBrokers:
+      return {.since = kStalledBrokersLevel, .is_private = true};
   }
   return {};
 }

@@ -115,6 +115,10 @@ class ClientRequests {
   void HandleBrokerAlive(Now now, BrokerId broker) {
     ports_.controller.ExtendFirstSession(now, broker);
   }
+  // Reports that the Kafka listener considers a broker lost.
+  void HandleBrokerLost(Now now, BrokerId broker, BrokerEpoch epoch) {
+    ports_.controller.EndSession(now, broker, epoch);
+  }
   // Reports why the Kafka listener refuses the fetches of a broker.
   void HandleBrokerRefused(Now now, BrokerId broker, const absl::Status& why) {
     ports_.controller.NoteRefusal(now, broker, why);

@@ -93,6 +93,11 @@ v1::DataPlaneStatus DescribeDataPlane(const MetadataImage& image, const BrokerLi
       status.add_rejecting_brokers(id.value());
     }
   }
+  for (const BrokerId id : image.brokers().stalled) {
+    if (liveness.HasLiveSession(id)) {
+      status.add_stalled_brokers(id.value());
+    }
+  }
   for (const auto& [id, reason] : liveness.Refusals()) {
     v1::DataPlaneStatus::RefusedBroker& refused = *status.add_refused_brokers();
     refused.set_broker_id(id.value());

@@ -126,7 +126,11 @@ void PrintBrokerProperties(const v1::DescribeKafkaResponse& kafka, const KafkaAr
   if (protocol != "PLAINTEXT") {
     PrintSecurityProperties(kafka.listener_name(), args.sasl_mechanism, out);
   }
-  out << "# Format each broker once, before its first start:\n"
+  out << "# Optional: with these timeouts, a broker waits 3 s for a lost machine instead of 30 s.\n"
+         "#controller.socket.timeout.ms=3000\n"
+         "#replica.socket.timeout.ms=3000\n"
+         "#replica.fetch.backoff.ms=100\n"
+      << "# Format each broker once, before its first start:\n"
       << Format("#   kafka-storage.sh format --config server.properties --cluster-id={}\n",
                 kafka.header().cluster_id());
 }

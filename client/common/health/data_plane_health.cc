@@ -79,6 +79,15 @@ void AddBrokerProblems(const v1::DataPlaneStatus& status, v1::HealthReport& repo
                            status.refused_brokers(0).reason()),
                "Correct the refused process or stop it.", report);
   }
+  if (!status.stalled_brokers().empty()) {
+    AddProblem(
+        Kind::kBrokersStalled, Severity::kWarning,
+        BrokersAre(status.stalled_brokers()) +
+            " sending heartbeats but receiving no metadata, and will get no new leaderships.",
+        "Check each broker's log and its certificate for the controller listener. A broker fetches "
+        "with a renewed certificate only after a restart.",
+        report);
+  }
   const auto& fenced = status.fenced_brokers();
   if (!fenced.empty() && !status.awaits_resume()) {
     const bool are_running =

@@ -39,6 +39,7 @@ enum class Kind {
   kBrokersFenced,
   kBrokersLagging,
   kBrokersRejecting,
+  kBrokersStalled,
   kBrokersRefused,
 };
 
@@ -48,7 +49,8 @@ inline constexpr auto kKindNames = std::to_array<std::string_view>(
     {"no_leader", "no_answer", "voter_down", "voter_empty", "voter_recovering", "voter_cloned",
      "voter_behind", "voter_address", "voter_disk_full", "awaits_resume", "unfencing_disabled",
      "partitions_offline", "partitions_under_min_isr", "partitions_under_replicated",
-     "brokers_fenced", "brokers_lagging", "brokers_rejecting", "brokers_refused"});
+     "brokers_fenced", "brokers_lagging", "brokers_rejecting", "brokers_stalled",
+     "brokers_refused"});
 static_assert(kKindNames.size() == static_cast<size_t>(Kind::kBrokersRefused) + 1);
 
 // Adds a problem after those of the same severity, so that critical problems come first.

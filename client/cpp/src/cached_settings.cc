@@ -58,6 +58,7 @@ SettingsState::Problem SettingsState::Apply(const v1::MetadataRecord& record) {
     case v1::MetadataRecord::kKafkaQuorum:
     case v1::MetadataRecord::kBlock:
     case v1::MetadataRecord::kRemoveBlock:
+    case v1::MetadataRecord::kStalledBrokers:
     case v1::MetadataRecord::kTopicPolicy:
     case v1::MetadataRecord::kRemoveTopicPolicy:
       return "record that is private to controllers";

@@ -33,6 +33,7 @@ struct FrontConfig {
   int32_t default_partitions = 1;
   int32_t default_replication_factor = 0;  // 0: Kvorum's own rule
   Duration broker_session_timeout{};
+  Duration silence_timeout = std::chrono::seconds(2);
   AccessConfig access{};
 };
 

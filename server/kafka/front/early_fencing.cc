@@ -1,7 +1,7 @@
 #include "server/kafka/front/early_fencing.h"
 
 #include <algorithm>
-#include <memory>
+#include <string>
 #include <utility>
 
 #include "server/base/errors.h"
@@ -9,21 +9,6 @@
 #include "server/metadata/topics/topic_settings.h"
 
 namespace kvorum::kafka {
-namespace {
-
-// Returns true if fencing `broker` would allow a replica that is not in sync to become a leader.
-bool RisksUncleanElection(const MetadataImage& image, BrokerId broker) {
-  bool is_at_risk = false;
-  image.topics().VisitHostedBy(
-      broker, PartitionKey(), [&](const Topic& topic, int32_t, const Partition& partition) {
-        is_at_risk = partition.leader == broker && partition.isr.size() == 1 &&
-                     partition.replicas.size() > 1 && IsUncleanElectionEnabled(image, topic);
-        return !is_at_risk;
-      });
-  return is_at_risk;
-}
-
-}  // namespace
 
 bool EarlyFencing::IsCurrent(BrokerId broker, const Watch& watch) const {
   const Broker* registered = state_.image.brokers->Find(broker);
@@ -33,11 +18,6 @@ bool EarlyFencing::IsCurrent(BrokerId broker, const Watch& watch) const {
 EarlyFencing::Watch* EarlyFencing::Find(BrokerId broker) {
   const auto found = watches_.find(broker);
   return found != watches_.end() && IsCurrent(broker, found->second) ? &found->second : nullptr;
-}
-
-EarlyFencing::Watch* EarlyFencing::Find(BrokerId broker, uint64_t id) {
-  Watch* watch = Find(broker);
-  return watch != nullptr && watch->id == id ? watch : nullptr;
 }
 
 bool EarlyFencing::IsConnected(const Watch& watch) const {
@@ -53,41 +33,56 @@ bool EarlyFencing::IsAnotherDisconnected(BrokerId broker) const {
   });
 }
 
-void EarlyFencing::OnFetch(ConnectionId connection, BrokerId broker,
-                           const RequestContext& context) {
-  if (fencing_host_ == nullptr || !state_.is_active() || !state_.is_open()) {
-    return;
+Duration EarlyFencing::ProbeSilence(const Watch& watch) {
+  if (host_.now().now - watch.last_request < kQuietTime) {
+    return Duration::zero();
   }
+  Duration shortest = Duration::max();
+  for (const ConnectionId connection : watch.connections) {
+    shortest = std::min(shortest, fencing_host_->ProbeSilence(connection).value_or(shortest));
+  }
+  return shortest == Duration::max() ? Duration::zero() : shortest;
+}
+
+EarlyFencing::Watch* EarlyFencing::NoteRequest(ConnectionId connection, BrokerId broker) {
   const Broker* registered = state_.image.brokers->Find(broker);
-  if (registered == nullptr) {
-    return;
+  if (fencing_host_ == nullptr || !state_.is_active() || !state_.is_open() ||
+      registered == nullptr) {
+    return nullptr;
   }
+  const TimePoint now = host_.now().now;
   Watch& watch = watches_[broker];
   if (watch.id == 0 || watch.epoch != registered->epoch) {
     watch = {.id = ++last_watch_id_,
              .epoch = registered->epoch,
-             .connections = std::move(watch.connections)};
+             .connections = std::move(watch.connections),
+             .last_fetch = now};
   }
-  watch.context = context;
   watch.connections.insert(connection);
-  if (registered->is_active() && !watch.is_probing && !watch.is_dead && probes_ < kMaxProbes &&
-      host_.now().now >= watch.next_survey) {
+  watch.last_request = now;
+  next_scan_ = std::min(next_scan_, now + kScanInterval);
+  if (registered->is_active() && !watch.is_probing && watch.failure == Failure::kNone &&
+      !prober_.is_busy() && now >= watch.next_survey) {
     Survey(broker, watch);
+  }
+  return &watch;
+}
+
+void EarlyFencing::OnFetch(ConnectionId connection, BrokerId broker) {
+  if (Watch* watch = NoteRequest(connection, broker)) {
+    watch->last_fetch = watch->last_request;
   }
 }
 
-void EarlyFencing::OnHeartbeat(ConnectionId connection, BrokerId broker, BrokerEpoch epoch,
-                               const RequestContext& context) {
-  if (const auto found = watches_.find(broker);
-      found != watches_.end() && found->second.epoch == epoch) {
-    found->second.is_dead = false;
+void EarlyFencing::OnHeartbeat(ConnectionId connection, BrokerId broker, BrokerEpoch epoch) {
+  if (Watch* watch = NoteRequest(connection, broker); watch != nullptr && watch->epoch == epoch) {
+    watch->failure = Failure::kNone;
   }
-  OnFetch(connection, broker, context);
 }
 
 void EarlyFencing::OnRegistration(BrokerId broker, const Uuid& incarnation) {
-  Watch* watch = Find(broker);
-  if (watch != nullptr && watch->is_dead && !IsConnected(*watch) &&
+  const Watch* watch = Find(broker);
+  if (watch != nullptr && watch->failure == Failure::kDisconnected && !IsConnected(*watch) &&
       state_.image.brokers->Find(broker)->incarnation != incarnation) {
     Fence(broker, *watch);
   }
@@ -96,32 +91,39 @@ void EarlyFencing::OnRegistration(BrokerId broker, const Uuid& incarnation) {
 void EarlyFencing::OnClosed(ConnectionId connection) {
   for (auto& [broker, watch] : watches_) {
     if (watch.connections.erase(connection) > 0) {
-      watch.check_at = std::min(watch.check_at, host_.now().now + kSettleTime);
-      next_check_ = std::min(next_check_, watch.check_at);
+      // A connection with a parked Fetch reports its end late, which must not restart the wait.
+      watch.last_close = watch.last_close > watch.last_request ? watch.last_close : host_.now().now;
+      ScheduleCheck(watch, kSettleTime);
     }
   }
 }
 
+void EarlyFencing::ScheduleCheck(Watch& watch, Duration delay) {
+  watch.check_at = std::min(watch.check_at, host_.now().now + delay);
+  next_check_ = std::min(next_check_, watch.check_at);
+}
+
 void EarlyFencing::Poll() {
+  const TimePoint now = host_.now().now;
   if (!state_.is_active() || leader_epoch_ != state_.leader.epoch) {
     leader_epoch_ = state_.leader.epoch;
     watches_.clear();
-    next_check_ = kNever;
+    next_check_ = next_scan_ = kNever;
+    undisturbed_since_ = now;
   }
-  const TimePoint now = host_.now().now;
+  if (now >= next_scan_) {
+    Scan();
+  }
   if (now < next_check_) {
     return;
   }
   next_check_ = kNever;
-  std::erase_if(watches_, [this](const auto& entry) {
-    return entry.second.connections.empty() && !IsCurrent(entry.first, entry.second);
-  });
   for (auto& [broker, watch] : watches_) {
     if (watch.check_at <= now && watch.is_probing) {
       watch.check_at = now + kSettleTime;
     } else if (watch.check_at <= now) {
       watch.check_at = kNever;
-      Check(broker, watch);
+      CheckPorts(broker, watch);
     }
     next_check_ = std::min(next_check_, watch.check_at);
   }
@@ -129,32 +131,18 @@ void EarlyFencing::Poll() {
 
 void EarlyFencing::ProbeAll(BrokerId broker, Watch& watch, const Endpoints& endpoints,
                             std::function<void(Watch&, ProbeOutcome)> done) {
-  struct Round {
-    size_t pending = 0;
-    ProbeOutcome outcome;
-    std::function<void(Watch&, ProbeOutcome)> done;
-  };
-  const auto round = std::make_shared<Round>(Round{endpoints.size(), {}, std::move(done)});
-  watch.is_probing = !endpoints.empty();
-  probes_ += endpoints.size();
-  for (const v1::Endpoint& endpoint : endpoints) {
-    const auto on_result = [this, broker, id = watch.id, round, endpoint](PortState port) {
-      --probes_;
-      if (port == PortState::kOpen) {
-        round->outcome.open.push_back(endpoint);
-      }
-      round->outcome.all_refused = round->outcome.all_refused && port == PortState::kRefused;
-      const auto probed = watches_.find(broker);
-      if (--round->pending > 0 || probed == watches_.end() || probed->second.id != id) {
-        return;
-      }
-      probed->second.is_probing = false;
-      if (IsCurrent(broker, probed->second)) {
-        round->done(probed->second, std::move(round->outcome));
-      }
-    };
-    fencing_host_->TryPort(endpoint.host(), static_cast<uint16_t>(endpoint.port()), on_result);
-  }
+  watch.is_probing = true;
+  prober_.Probe(endpoints,
+                [this, broker, id = watch.id, done = std::move(done)](ProbeOutcome outcome) {
+                  const auto probed = watches_.find(broker);
+                  if (probed == watches_.end() || probed->second.id != id) {
+                    return;
+                  }
+                  probed->second.is_probing = false;
+                  if (IsCurrent(broker, probed->second)) {
+                    done(probed->second, std::move(outcome));
+                  }
+                });
 }
 
 void EarlyFencing::Survey(BrokerId broker, Watch& watch) {
@@ -170,71 +158,153 @@ void EarlyFencing::Survey(BrokerId broker, Watch& watch) {
            });
 }
 
-void EarlyFencing::Check(BrokerId broker, Watch& watch) {
-  if (!IsCurrent(broker, watch) || watch.is_dead || watch.reachable.empty() || IsConnected(watch)) {
+void EarlyFencing::CheckPorts(BrokerId broker, Watch& watch) {
+  if (!IsCurrent(broker, watch) || watch.failure != Failure::kNone || watch.reachable.empty() ||
+      IsConnected(watch)) {
     return;
   }
   ProbeAll(broker, watch, watch.reachable,
            [this, broker](Watch& checked, const ProbeOutcome& outcome) {
-             if (outcome.all_refused && !IsConnected(checked)) {
-               OnDead(broker, checked);
+             // Without a refusal, the failure could also be in a proxy or in this controller's
+             // network.
+             const bool is_doubtful =
+                 IsAnotherDisconnected(broker) || undisturbed_since_ > checked.last_close;
+             if (!outcome.open.empty() || IsConnected(checked) ||
+                 (!outcome.all_refused && is_doubtful)) {
+               return;
+             }
+             if (outcome.all_refused || host_.now().now >= checked.last_close + kReconnectTime) {
+               OnDisconnected(broker, checked);
+             } else {
+               ScheduleCheck(checked, kScanInterval);
              }
            });
 }
 
 // A proxy that stops looks like the death of every broker behind it.
-void EarlyFencing::OnDead(BrokerId broker, Watch& watch) {
-  watch.is_dead = true;
-  const TimePoint now = host_.now().now;
+void EarlyFencing::OnDisconnected(BrokerId broker, Watch& watch) {
+  watch.failure = Failure::kDisconnected;
   if (IsAnotherDisconnected(broker)) {
     fencing_host_->OnNotFenced(broker, "another broker has lost its connections too");
-  } else if (now < next_fencing_) {
-    fencing_host_->OnNotFenced(broker, "a broker was fenced early within the last session timeout");
   } else {
-    next_fencing_ = now + state_.config.broker_session_timeout;
-    FenceIfSafe(broker, watch);
+    FenceIfSafe(broker, watch, Failure::kDisconnected);
   }
 }
 
-void EarlyFencing::FenceIfSafe(BrokerId broker, const Watch& watch) {
+void EarlyFencing::Scan() {
+  const TimePoint now = host_.now().now;
+  const Duration limit = state_.config.silence_timeout;
+  std::erase_if(watches_, [this](const auto& entry) {
+    return entry.second.connections.empty() && !IsCurrent(entry.first, entry.second);
+  });
+  int active = 0;
+  int responsive = 0;
+  int fetching = 0;
+  std::map<BrokerId, Failure> failed;
+  for (const auto& [id, broker] : state_.image.brokers->brokers) {
+    active += int{broker->is_active()};
+    const Watch* watch = Find(id);
+    if (watch == nullptr || watch->connections.empty()) {
+      continue;
+    }
+    const Duration silence = ProbeSilence(*watch);
+    const bool is_stalled = state_.image.brokers->IsStalled(id);
+    responsive += int{silence <= limit / 2};
+    fetching += int{!is_stalled && now - watch->last_fetch < 2 * kQuietTime};
+    if (silence > limit) {
+      failed[id] = Failure::kSilent;
+    } else if (is_stalled && now - watch->last_fetch > state_.config.broker_session_timeout) {
+      failed[id] = Failure::kNotFetching;
+    }
+  }
+  // A late scan means that this controller was paused, and has sent no keepalives meanwhile.
+  if (2 * responsive <= active || now - next_scan_ > 3 * kScanInterval) {
+    undisturbed_since_ = now;
+  }
+  next_scan_ = watches_.empty() ? kNever : now + kScanInterval;
+  for (const auto& [id, failure] : failed) {
+    Watch& watch = watches_.at(id);
+    if (watch.failure == Failure::kNone &&
+        (failure == Failure::kSilent ? now - undisturbed_since_ > limit : 2 * fetching > active)) {
+      FenceIfSafe(id, watch, failure);
+    }
+  }
+}
+
+bool EarlyFencing::IsStillFailed(const Watch& watch) {
+  switch (watch.failure) {
+    case Failure::kDisconnected:
+      return !IsConnected(watch);
+    case Failure::kSilent:
+      return std::min(ProbeSilence(watch), host_.now().now - undisturbed_since_) >
+             state_.config.silence_timeout;
+    case Failure::kNotFetching:
+      return host_.now().now - watch.last_fetch > state_.config.broker_session_timeout;
+    case Failure::kNone:
+      break;
+  }
+  return false;
+}
+
+std::string_view EarlyFencing::FindRisk(const MetadataImage& image, BrokerId broker,
+                                        Failure failure) const {
+  if (failure == Failure::kDisconnected && host_.now().now < next_fencing_) {
+    return "a broker was fenced early within the last session timeout";
+  }
+  // The image may not show yet that other brokers are being fenced too.
+  const auto has_failed = [this](BrokerId id) {
+    const auto watch = watches_.find(id);
+    return watch != watches_.end() && watch->second.failure != Failure::kNone;
+  };
+  std::string_view risk;
+  image.topics().VisitHostedBy(
+      broker, PartitionKey(), [&](const Topic& topic, int32_t, const Partition& partition) {
+        if (partition.leader == kNoLeader || !Contains(partition.isr, broker) ||
+            !std::ranges::all_of(partition.isr, has_failed)) {
+          return true;
+        }
+        if (failure == Failure::kNotFetching) {
+          risk = "it cannot fetch the metadata, but is the last in-sync replica of a partition";
+        } else if (partition.replicas.size() > partition.isr.size() &&
+                   IsUncleanElectionEnabled(image, topic)) {
+          risk =
+              "it is the last in-sync replica of a partition that allows unclean leader elections";
+        }
+        return risk.empty();
+      });
+  return risk;
+}
+
+// The read is linearizable, so it also proves that this controller reaches a majority of the
+// voters.
+void EarlyFencing::FenceIfSafe(BrokerId broker, Watch& watch, Failure failure) {
+  watch.failure = failure;
   const auto decide = [this, broker, id = watch.id](const absl::StatusOr<ImagePtr>& image) {
-    // The limit was reserved for this fencing, and applies only if it happens.
-    const TimePoint reserved = std::exchange(next_fencing_, TimePoint());
-    Watch* dead = Find(broker, id);
-    if (dead == nullptr || !dead->is_dead || IsConnected(*dead)) {
+    const Watch* failed = Find(broker);
+    if (failed == nullptr || failed->id != id || !IsStillFailed(*failed)) {
       return;
     }
-    if (!image.ok()) {
-      fencing_host_->OnNotFenced(broker, MessageOf(image.status()));
-    } else if (RisksUncleanElection(**image, broker)) {
-      fencing_host_->OnNotFenced(broker,
-                                 "it is the only in-sync replica of a partition that allows "
-                                 "unclean leader elections");
-    } else {
-      next_fencing_ = reserved;
-      Fence(broker, *dead);
+    const std::string risk = image.ok() ? std::string(FindRisk(**image, broker, failed->failure))
+                                        : MessageOf(image.status());
+    if (!risk.empty()) {
+      return fencing_host_->OnNotFenced(broker, risk);
     }
+    if (failed->failure == Failure::kDisconnected) {
+      next_fencing_ = host_.now().now + state_.config.broker_session_timeout;
+    }
+    Fence(broker, *failed);
   };
   backend_.ReadImage(BrokerHeartbeatRequest::kApi.name, decide);
 }
 
-// A heartbeat with both flags fences the broker and ends its session, so that its next incarnation
-// can register. If the broker is alive after all, its own next heartbeat unfences it.
-void EarlyFencing::Fence(BrokerId broker, Watch& watch) {
-  watch.is_dead = false;  // a repeated registration must not fence it again
-  v1::HeartbeatRequest last;
-  last.set_broker_id(broker.value());
-  last.set_broker_epoch(watch.epoch.value());
-  last.set_want_fence(true);
-  last.set_want_shutdown(true);
-  backend_.Report(BrokerHeartbeatRequest::kApi.name, std::move(last), watch.context,
-                  [this, broker](const absl::StatusOr<controller::BrokerReportReply>& reply) {
-                    if (reply.ok()) {
-                      fencing_host_->OnFenced(broker);
-                    } else {
-                      fencing_host_->OnNotFenced(broker, MessageOf(reply.status()));
-                    }
-                  });
+// If the broker is healthy after all, its next heartbeat unfences it.
+void EarlyFencing::Fence(BrokerId broker, const Watch& watch) {
+  backend_.EndSession(broker, watch.epoch);
+  fencing_host_->OnFenced(broker, watch.failure == Failure::kDisconnected
+                                      ? "its connections closed and its port accepts no connection"
+                                  : watch.failure == Failure::kSilent
+                                      ? "its machine has stopped answering"
+                                      : "it has stopped fetching the metadata");
 }
 
 }  // namespace kvorum::kafka

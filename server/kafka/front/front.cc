@@ -51,9 +51,9 @@ Front::Front(FrontConfig config, Backend& backend, Host& host, LoginHost* login_
       state_{.config = std::move(config)},
       logins_(state_, login_host),
       fetches_(state_, backend, host),
-      grace_(state_, backend, host),
-      resume_watch_(state_, backend, host),
-      early_fencing_(state_, backend, host, fencing_host),
+      prober_(host),
+      missing_(state_, backend, host, prober_),
+      early_fencing_(state_, backend, host, prober_, fencing_host),
       visibility_(state_, fetches_, host) {}
 
 void Front::OnFacts(std::vector<Fact> facts) {
@@ -104,8 +104,7 @@ Front::Standing Front::StandingOf(ConnectionId connection) const {
 
 void Front::OnTimer() {
   fetches_.Poll();
-  grace_.Poll();
-  resume_watch_.Poll();
+  missing_.Poll();
   early_fencing_.Poll();
   visibility_.Poll();
 }
@@ -247,6 +246,10 @@ void Front::Route(const ExchangePtr<Request>& call) {
   if constexpr (std::is_same_v<Request, FetchRequest>) {
     Fetch(call);
   } else if constexpr (std::is_same_v<Request, FetchSnapshotRequest>) {
+    if (request.cluster_id == state_.config.cluster_id &&
+        AuthorizeBroker(*call, BrokerId(request.replica_id)).ok()) {
+      early_fencing_.OnFetch(call->connection, BrokerId(request.replica_id));
+    }
     call->response = fetches_.FetchSnapshot(call->connection, request);
     call->Finish();
   } else if constexpr (kIsOneOf<Request, SaslHandshakeRequest, SaslAuthenticateRequest>) {
@@ -261,7 +264,7 @@ void Front::Route(const ExchangePtr<Request>& call) {
     Heartbeat(call);
   } else {
     if constexpr (std::is_same_v<Request, BrokerRegistrationRequest>) {
-      grace_.End(BrokerId(request.broker_id));
+      missing_.End(BrokerId(request.broker_id));
       if (request.cluster_id == state_.config.cluster_id) {
         early_fencing_.OnRegistration(BrokerId(request.broker_id), request.incarnation_id);
       }
@@ -274,9 +277,8 @@ void Front::Fetch(const ExchangePtr<FetchRequest>& call) {
   const FetchRequest& request = call->request;
   const BrokerId broker(request.replica.has_value() ? request.replica->id : -1);
   if (request.replica.has_value() && request.cluster_id == state_.config.cluster_id) {
-    grace_.NoteAlive(broker);
-    resume_watch_.NoteRunning(broker);
-    early_fencing_.OnFetch(call->connection, broker, call->Context());
+    missing_.NoteRunning(broker);
+    early_fencing_.OnFetch(call->connection, broker);
   }
   fetches_.Fetch(call->connection, request, call->Context(), [call](FetchResponse response) {
     call->response = std::move(response);
@@ -288,12 +290,11 @@ void Front::Fetch(const ExchangePtr<FetchRequest>& call) {
 void Front::Heartbeat(const ExchangePtr<BrokerHeartbeatRequest>& call) {
   const BrokerId broker(call->request.broker_id);
   if (state_.is_open()) {
-    grace_.End(broker);
-    early_fencing_.OnHeartbeat(call->connection, broker, BrokerEpoch(call->request.broker_epoch),
-                               call->Context());
+    missing_.End(broker);
+    early_fencing_.OnHeartbeat(call->connection, broker, BrokerEpoch(call->request.broker_epoch));
     return Handle(call);
   }
-  resume_watch_.NoteRunning(broker);
+  missing_.NoteRunning(broker);
   if (call->request.want_shutdown && state_.image.kafka.IsHeld(state_.config.generation)) {
     // The broker would otherwise wait five minutes for a controlled shutdown that cannot happen.
     call->response.should_shutdown = true;

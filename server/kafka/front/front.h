@@ -10,11 +10,10 @@
 #include "server/kafka/front/call.h"
 #include "server/kafka/front/cluster_state.h"
 #include "server/kafka/front/early_fencing.h"
-#include "server/kafka/front/failover_grace.h"
 #include "server/kafka/front/fetch_server.h"
 #include "server/kafka/front/logins.h"
+#include "server/kafka/front/missing_brokers.h"
 #include "server/kafka/front/ports.h"
-#include "server/kafka/front/resume_watch.h"
 #include "server/kafka/front/visibility_waits.h"
 #include "server/kafka/wire/broker_messages.h"
 
@@ -52,7 +51,7 @@ class Front {
 
   void OnTimer();
   TimePoint NextDeadline() const {
-    return std::min({fetches_.NextDeadline(), grace_.NextDeadline(), resume_watch_.NextDeadline(),
+    return std::min({fetches_.NextDeadline(), missing_.NextDeadline(),
                      early_fencing_.NextDeadline(), visibility_.NextDeadline()});
   }
 
@@ -95,8 +94,8 @@ class Front {
   ClusterState state_;
   Logins logins_;
   FetchServer fetches_;
-  FailoverGrace grace_;
-  ResumeWatch resume_watch_;
+  PortProber prober_;
+  MissingBrokers missing_;
   EarlyFencing early_fencing_;
   VisibilityWaits visibility_;
 };

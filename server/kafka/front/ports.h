@@ -53,8 +53,16 @@ class Backend {
                              publish::CommittedLog::ReadDone done) = 0;
   // See ClientRequests::HandleBrokerAlive.
   virtual void NoteAlive(BrokerId broker) = 0;
+  // See BrokerSupervisor::EndSession. It is called only if there is a FencingHost.
+  virtual void EndSession(BrokerId /*broker*/, BrokerEpoch /*epoch*/) {}
   // Makes the reason for a refused Fetch visible in the health report.
   virtual void NoteRefused(BrokerId /*broker*/, const absl::Status& /*why*/) {}
+};
+
+enum class PortState : uint8_t {
+  kOpen,
+  kRefused,  // the host is up, and no process listens on the port
+  kUnknown,  // no response in time, no route, or the name does not resolve
 };
 
 // The Kafka loop's surroundings: sockets and a clock in production, their models in the simulator.
@@ -72,14 +80,9 @@ class Host {
   virtual void Warn(ConnectionId connection, std::string_view problem) = 0;
   // Runs `work` on another thread.
   virtual void Encode(std::function<std::string()> work, std::function<void(std::string)> done) = 0;
-  // Calls `accepted` if the address accepts a TCP connection. Sends no bytes.
-  virtual void Probe(const std::string& host, uint16_t port, std::function<void()> accepted) = 0;
-};
-
-enum class PortState : uint8_t {
-  kOpen,
-  kRefused,  // the host is up, and no process listens on the port
-  kUnknown,  // no response in time, no route, or the name does not resolve
+  // Opens and closes a TCP connection without sending bytes. Always calls `done`.
+  virtual void TryPort(const std::string& host, uint16_t port,
+                       std::function<void(PortState)> done) = 0;
 };
 
 // The sockets and reports that only early fencing needs.
@@ -90,11 +93,11 @@ class FencingHost {
   // Returns true if the peer has closed the connection. Front::OnClosed can come much later,
   // because a connection is not read while its request waits.
   virtual bool HasHungUp(ConnectionId connection) const = 0;
-  // Opens and closes a TCP connection without sending bytes. Always calls `done`.
-  virtual void TryPort(const std::string& host, uint16_t port,
-                       std::function<void(PortState)> done) = 0;
+  // Returns the time since the peer's machine last sent a packet, and sends a TCP keepalive if that
+  // is a second or more. Returns nullopt if even a working machine could be silent.
+  virtual std::optional<Duration> ProbeSilence(ConnectionId connection) = 0;
   // These report what became of a broker that is considered dead.
-  virtual void OnFenced(BrokerId broker) = 0;
+  virtual void OnFenced(BrokerId broker, std::string_view reason) = 0;
   virtual void OnNotFenced(BrokerId broker, std::string_view reason) = 0;
 };
 

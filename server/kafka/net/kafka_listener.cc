@@ -319,19 +319,6 @@ class KafkaListener::Loop final : private Host, private LoginHost, private Fenci
       Post([done, bytes = work()]() mutable { done(std::move(bytes)); });
     });
   }
-  void Probe(const std::string& host, uint16_t port, std::function<void()> accepted) override {
-    TryPort(host, port, [accepted = std::move(accepted)](PortState state) {
-      if (state == PortState::kOpen) {
-        accepted();
-      }
-    });
-  }
-
-  // FencingHost
-  bool HasHungUp(ConnectionId id) const override {
-    const auto peer = peers_.find(id);
-    return peer == peers_.end() || peer->second.connection->stream().HasHungUp();
-  }
   void TryPort(const std::string& host, uint16_t port,
                std::function<void(PortState)> done) override {
     const auto finish = [this, done = std::move(done)](rpc::ProbeResult result) {
@@ -350,12 +337,18 @@ class KafkaListener::Loop final : private Host, private LoginHost, private Fenci
       finish(rpc::ProbeResult::kSilent);
     }
   }
-  void OnFenced(BrokerId broker) override {
+
+  // FencingHost
+  bool HasHungUp(ConnectionId id) const override {
+    const auto peer = peers_.find(id);
+    return peer == peers_.end() || peer->second.connection->stream().HasHungUp();
+  }
+  std::optional<Duration> ProbeSilence(ConnectionId id) override {
+    return HasHungUp(id) ? std::nullopt : peers_.at(id).connection->stream().ProbeSilence();
+  }
+  void OnFenced(BrokerId broker, std::string_view reason) override {
     ++early_fencings_;
-    LogWarning(
-        "kafka",
-        "fenced broker {} early, because its connections closed and its port refused a connection",
-        broker);
+    LogWarning("kafka", "fenced broker {} early, because {}", broker, reason);
   }
   void OnNotFenced(BrokerId broker, std::string_view reason) override {
     LogWarning("kafka", "broker {} appears to be dead, but is not fenced early: {}", broker,

@@ -100,6 +100,12 @@ void NodeBackend::NoteAlive(BrokerId broker) {
   runner_.Tell([broker](Node& node, Now now) { node.requests().HandleBrokerAlive(now, broker); });
 }
 
+void NodeBackend::EndSession(BrokerId broker, BrokerEpoch epoch) {
+  runner_.Tell([broker, epoch](Node& node, Now now) {
+    node.requests().HandleBrokerLost(now, broker, epoch);
+  });
+}
+
 void NodeBackend::NoteRefused(BrokerId broker, const absl::Status& why) {
   runner_.Tell([broker, why](Node& node, Now now) {
     node.requests().HandleBrokerRefused(now, broker, why);

@@ -30,6 +30,7 @@ class NodeBackend final : public Backend, public CommitListener {
   void ReadCommitted(OffsetAndEpoch from, size_t max_bytes,
                      publish::CommittedLog::ReadDone done) override;
   void NoteAlive(BrokerId broker) override;
+  void EndSession(BrokerId broker, BrokerEpoch epoch) override;
   void NoteRefused(BrokerId broker, const absl::Status& why) override;
 
   // CommitListener, on the node loop.

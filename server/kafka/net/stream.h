@@ -4,10 +4,12 @@
 
 #include <asio/ip/tcp.hpp>
 #include <functional>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
 
+#include "server/base/time.h"
 #include "server/kafka/net/tls_context.h"
 
 namespace kvorum::kafka {
@@ -33,6 +35,8 @@ class Stream {
   bool is_open() const { return socket_.is_open(); }
   // Returns true if the peer has closed or reset the connection. It does not read or block.
   bool HasHungUp() const;
+  // See FencingHost::ProbeSilence. REQUIRES: the stream is open.
+  std::optional<Duration> ProbeSilence() const;
   asio::any_io_executor executor() { return socket_.get_executor(); }
   const SSL* tls() const { return tls_.get(); }
   // Returns why TLS failed. It is empty if the peer only closed the connection.

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -55,7 +56,10 @@ struct BrokersImage {
   PersistentMap<BrokerId, std::shared_ptr<const Broker>> brokers;
   PersistentMap<Uuid, BrokerId> by_log_dir;
   uint64_t state_hash = 0;
+  // Mirrors StalledBrokersRecord for placement and elections, and is not in the state hash.
+  std::set<BrokerId> stalled;
 
+  bool IsStalled(BrokerId id) const { return stalled.contains(id); }
   // nullptr if `id` is not registered.
   const Broker* Find(BrokerId id) const {
     const auto* found = brokers.Find(id);

@@ -15,6 +15,7 @@
 #include "server/metadata/acls/acl_ranges.h"
 #include "server/metadata/item_status.h"
 #include "server/metadata/kafka/kafka_features.h"
+#include "server/metadata/policies/policy_check.h"
 #include "server/metadata/request_checks.h"
 #include "server/metadata/topics/rule_changes.h"
 
@@ -222,6 +223,7 @@ absl::StatusOr<CommandResult<v1::UpdateFeaturesResponse>> Execute(
     return record.feature_level().name() == kMetadataVersionFeature;
   });
   PrependConfigsForElr(context.image, result.records);
+  KVORUM_RETURN_IF_ERROR(PolicyCheck(context).ChangeConfigs(result.records));
   result.is_atomic = !PrependPartitionUpdates(context.image, result.records);
   return result;
 }

@@ -44,6 +44,13 @@ void KafkaImage::Replay(const v1::KafkaQuorumRecord& record, Offset offset) {
   ReplaceSingleton(v1::MetadataRecord::kKafkaQuorum, record, quorum, state_hash);
 }
 
+void KafkaImage::Replay(const v1::StalledBrokersRecord& record, Offset /*offset*/) {
+  ReplaceSingleton(v1::MetadataRecord::kStalledBrokers, record, stalled, state_hash);
+  if (record.brokers().empty()) {
+    state_hash -= EntityHash(v1::MetadataRecord::kStalledBrokers, *std::exchange(stalled, nullptr));
+  }
+}
+
 bool KafkaImage::Cursor::Next(v1::MetadataRecord& record) {
   if (cluster != nullptr) {
     *record.mutable_kafka_cluster() = *std::exchange(cluster, nullptr);
@@ -51,6 +58,10 @@ bool KafkaImage::Cursor::Next(v1::MetadataRecord& record) {
   }
   if (quorum != nullptr) {
     *record.mutable_kafka_quorum() = *std::exchange(quorum, nullptr);
+    return true;
+  }
+  if (stalled != nullptr) {
+    *record.mutable_stalled_brokers() = *std::exchange(stalled, nullptr);
     return true;
   }
   return false;
@@ -67,11 +78,18 @@ std::string KafkaImage::ToText() const {
       text += fmt::format("  kafka_voter {} {}:{}\n", voter.node_id(), voter.host(), voter.port());
     }
   }
+  for (const auto& broker : stalled_brokers().brokers()) {
+    text += fmt::format("  stalled_broker {} at {}\n", broker.broker_id(), broker.applied_offset());
+  }
   return text;
 }
 
 EntityId EntityOf(const v1::KafkaClusterRecord& /*record*/) {
   return Hash64("", v1::MetadataRecord::kKafkaCluster);
+}
+
+EntityId EntityOf(const v1::StalledBrokersRecord& /*record*/) {
+  return Hash64("", v1::MetadataRecord::kStalledBrokers);
 }
 
 EntityId EntityOf(const v1::KafkaQuorumRecord& /*record*/) {

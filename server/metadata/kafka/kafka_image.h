@@ -19,8 +19,9 @@ inline constexpr char kKafkaClosedMessage[] =
 
 // Records whether this is a Kafka cluster, and the voters that its brokers know.
 struct KafkaImage {
-  std::shared_ptr<const v1::KafkaClusterRecord> cluster;  // null unless Kafka is enabled
-  std::shared_ptr<const v1::KafkaQuorumRecord> quorum;    // null until a leader has written it
+  std::shared_ptr<const v1::KafkaClusterRecord> cluster;    // null unless Kafka is enabled
+  std::shared_ptr<const v1::KafkaQuorumRecord> quorum;      // null until a leader has written it
+  std::shared_ptr<const v1::StalledBrokersRecord> stalled;  // null if no broker is stalled
   uint64_t state_hash = 0;
 
   bool is_enabled() const { return cluster != nullptr; }
@@ -30,7 +31,11 @@ struct KafkaImage {
   }
   // Returns null if the brokers know no voter with this id.
   const v1::KafkaVoter* FindVoter(int32_t node_id) const;
+  const v1::StalledBrokersRecord& stalled_brokers() const {
+    return stalled == nullptr ? v1::StalledBrokersRecord::default_instance() : *stalled;
+  }
 
+  void Replay(const v1::StalledBrokersRecord& record, Offset offset);
   void Replay(const v1::KafkaClusterRecord& record, Offset offset);
   void Replay(const v1::KafkaQuorumRecord& record, Offset offset);
 
@@ -38,14 +43,16 @@ struct KafkaImage {
   struct Cursor {
     const v1::KafkaClusterRecord* cluster;
     const v1::KafkaQuorumRecord* quorum;
+    const v1::StalledBrokersRecord* stalled;
 
     bool Next(v1::MetadataRecord& record);
   };
-  Cursor Records() const { return {cluster.get(), quorum.get()}; }
+  Cursor Records() const { return {cluster.get(), quorum.get(), stalled.get()}; }
   std::string ToText() const;
 };
 
 EntityId EntityOf(const v1::KafkaClusterRecord& record);
+EntityId EntityOf(const v1::StalledBrokersRecord& record);
 EntityId EntityOf(const v1::KafkaQuorumRecord& record);
 
 }  // namespace kvorum

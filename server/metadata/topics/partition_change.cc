@@ -153,7 +153,8 @@ class PartitionChangeBuilder {
   // The first of the election's order that may lead and is drained or not, as asked.
   BrokerId FindLeader(bool drained) const {
     const auto may_lead = [&](BrokerId id) {
-      return MayLead(id) && active_.IsDrained(id) == drained;
+      const bool is_stalled = id != current_.leader && active_.image.brokers().IsStalled(id);
+      return MayLead(id) && (active_.IsDrained(id) || is_stalled) == drained;
     };
     if (election_ == Election::kPreferred && may_lead(next_.replicas.front())) {
       return next_.replicas.front();

@@ -176,7 +176,8 @@ v1::PartitionRecord MakeNewPartition(const Uuid& topic_id, int32_t index,
   }
   KVORUM_CHECK(!partition.isr.empty(), "partition {} of topic {} has no active replica", index,
                topic_id);
-  partition.leader = partition.isr.front();
+  partition.leader = std::ranges::min(partition.isr, {},
+                                      [&brokers](BrokerId id) { return brokers.IsStalled(id); });
   return partition.ToRecord(topic_id, index);
 }
 

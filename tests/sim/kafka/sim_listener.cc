@@ -168,14 +168,16 @@ void SimListener::Encode(std::function<std::string()> work, std::function<void(s
             [work = std::move(work), done = std::move(done)] { done(work()); });
 }
 
-void SimListener::Probe(const std::string& host, uint16_t /*port*/,
-                        std::function<void()> accepted) {
+void SimListener::TryPort(const std::string& host, uint16_t /*port*/,
+                          std::function<void(kafka::PortState)> done) {
+  kafka::PortState state = kafka::PortState::kUnknown;
   const auto broker = world_.listening_brokers.find(host);
   if (broker != world_.listening_brokers.end() &&
       !world_.IsCut(broker->second, process_.id().node)) {
     world_.log.Hit(Mark::kKafkaProbeAccepted);
-    PostAfter(world_.network_faults.max_delay, std::move(accepted));
+    state = kafka::PortState::kOpen;
   }
+  PostAfter(world_.network_faults.max_delay, [done = std::move(done), state] { done(state); });
 }
 
 void SimListener::Post(std::function<void()> task) {

@@ -42,6 +42,27 @@ class EarlyFencingTest : public FrontFixture {
     front->OnConnected(static_cast<ConnectionId>(10 + id));
     SendHeartbeat(id);
   }
+  // For 20 seconds, these brokers do not fetch, and report an outdated offset.
+  void Stall(const std::set<int32_t>& stalled) {
+    const int64_t offset = End().offset.value() - 1;
+    v1::PutEntryRequest put;
+    put.set_key("k");
+    Submit(put);
+    for (int second = 0; second < 20; ++second) {
+      for (const int32_t id : {1, 2, 3}) {
+        if (stalled.contains(id)) {
+          Ask(static_cast<ConnectionId>(10 + id),
+              BrokerHeartbeatRequest{
+                  .broker_id = id, .broker_epoch = EpochOf(id), .current_metadata_offset = offset});
+        } else {
+          Fetch(id);
+          SendHeartbeat(id);
+        }
+      }
+      Pass(std::chrono::seconds(1));
+      controller().HandleTimer(now);
+    }
+  }
   bool MayRegisterAgain(int32_t id) {
     const controller::CommandHeard heard = Submit(AsKafkaBroker(Registration(id, 'b')));
     Settle();
@@ -83,7 +104,7 @@ TEST_F(EarlyFencingTest, ABrokerThatWasAliveIsUnfencedByItsNextHeartbeat) {
   EXPECT_TRUE(committed->brokers().IsActive(BrokerId(1)));
 }
 
-TEST_F(EarlyFencingTest, NeedsARefusal) {
+TEST_F(EarlyFencingTest, NeedsARefusalIfOthersDisconnectToo) {
   Contact();
   Disconnect(1, PortState::kOpen);
   Disconnect(2, PortState::kUnknown);
@@ -91,6 +112,98 @@ TEST_F(EarlyFencingTest, NeedsARefusal) {
   EXPECT_EQ(around.probes[1], 2);
   EXPECT_EQ(around.fenced, Ids{});
   EXPECT_EQ(around.spared, Ids{});
+}
+
+TEST_F(EarlyFencingTest, FencesADisconnectedBrokerWhoseAddressHasVanished) {
+  Contact();
+  Disconnect(1, PortState::kUnknown);
+  Pass(std::chrono::milliseconds(600));
+  EXPECT_FALSE(IsFenced(1));
+  Pass(std::chrono::milliseconds(300));
+  EXPECT_TRUE(IsFenced(1));
+}
+
+TEST_F(EarlyFencingTest, FencesASilentMachineButNotAPausedProcess) {
+  Contact();
+  around.silent_since[1] = now.now;
+  Pass(std::chrono::milliseconds(1900));
+  EXPECT_FALSE(IsFenced(1));
+  Pass(std::chrono::milliseconds(300));
+  EXPECT_TRUE(IsFenced(1));
+  Pass(std::chrono::seconds(5));
+  EXPECT_EQ(around.fenced, Ids{1});
+  EXPECT_EQ(controller().expired_sessions(), 0);
+}
+
+TEST_F(EarlyFencingTest, SilenceDoesNotCountWhileMostBrokersAreSilent) {
+  Contact();
+  around.silent_since = {{1, now.now}, {2, now.now}};
+  Pass(std::chrono::seconds(4));
+  around.silent_since.erase(2);
+  Pass(std::chrono::milliseconds(1900));
+  EXPECT_EQ(around.fenced, Ids{});
+  Pass(std::chrono::milliseconds(300));
+  EXPECT_EQ(around.fenced, Ids{1});
+}
+
+TEST_F(EarlyFencingTest, SilenceDoesNotCountWhileTheControllerIsPaused) {
+  Contact();
+  around.silent_since[1] = now.now;
+  now.now += std::chrono::seconds(3);
+  Pass(std::chrono::milliseconds(1900));
+  EXPECT_EQ(around.fenced, Ids{});
+}
+
+TEST_F(EarlyFencingTest, ASilentMachineNeverCausesAnUncleanElection) {
+  CreateTopicWithOneInSyncReplica("true");
+  around.silent_since[1] = now.now;
+  Pass(std::chrono::seconds(3));
+  EXPECT_EQ(around.spared, Ids{1});
+  EXPECT_FALSE(IsFenced(1));
+}
+
+TEST_F(EarlyFencingTest, ABrokerThatCannotFetchStaysFencedUntilItCan) {
+  Stall({1});
+  EXPECT_TRUE(IsFenced(1));
+  EXPECT_EQ(around.fenced, Ids{1});
+  Contact();
+  EXPECT_FALSE(IsFenced(1));
+  EXPECT_FALSE(committed->brokers().IsStalled(BrokerId(1)));
+}
+
+TEST_F(EarlyFencingTest, TheLastInSyncReplicaIsNotFencedForNotFetching) {
+  CreateTopicWithOneInSyncReplica("false");
+  Stall({1});
+  EXPECT_FALSE(IsFenced(1));
+  EXPECT_FALSE(around.spared.empty());
+}
+
+TEST_F(EarlyFencingTest, IfMostBrokersCannotFetchTheyOnlyGetNoNewLeaderships) {
+  Stall({1, 2});
+  EXPECT_EQ(around.fenced, Ids{});
+  v1::CreateTopicsRequest create;
+  create.add_topics()->set_name("t");
+  create.mutable_topics(0)->set_partition_count(3);
+  Submit(create);
+  v1::ElectLeadersRequest elect;
+  elect.add_topics()->mutable_topic()->set_name("t");
+  Submit(elect);
+  Settle();
+  EXPECT_EQ(committed->topics().LoadOf(BrokerId(3)).leaders, 3);
+}
+
+TEST_F(EarlyFencingTest, AnOpenPortExtendsTheFirstSessionOnlyWhileAControllerMayHang) {
+  StartFront(&around, /*followed_another_leader=*/true);
+  v1::ReplicaStatus& absent = *around.quorum.add_voters();
+  absent.set_node_id(9001);
+  absent.set_last_heard_age_ms(-1);
+  const auto port = static_cast<int>(committed->kafka().FindVoter(9001)->port());
+  around.ports[port] = PortState::kRefused;
+  Pass(std::chrono::seconds(5));
+  EXPECT_TRUE(around.alive.empty());
+  around.ports[port] = PortState::kUnknown;
+  Pass(std::chrono::seconds(2));
+  EXPECT_EQ(around.alive.size(), 3U);
 }
 
 TEST_F(EarlyFencingTest, NeedsAllConnectionsClosed) {

@@ -45,28 +45,37 @@ class FrontFixture : public controller::ControllerFixture {
         tasks.emplace_back([done, reply] { done(reply); });
       });
     }
-    void DescribeQuorum(std::string_view, Done<v1::DescribeQuorumResponse>) override { FAIL(); }
+    void DescribeQuorum(std::string_view, Done<v1::DescribeQuorumResponse> done) override {
+      tasks.emplace_back([this, done] { done(quorum); });
+    }
     void ReadImage(std::string_view, Done<ImagePtr> done) override {
       tasks.emplace_back([this, done] { done(test.committed); });
     }
     void ReadCommitted(OffsetAndEpoch, size_t, publish::CommittedLog::ReadDone) override { FAIL(); }
-    void NoteAlive(BrokerId) override {}
+    void NoteAlive(BrokerId broker) override { alive.insert(broker.value()); }
+    void EndSession(BrokerId broker, BrokerEpoch epoch) override {
+      test.controller().EndSession(test.now, broker, epoch);
+      test.controller().HandleTimer(test.now);
+    }
 
     Now now() const override { return test.now; }
     void Send(ConnectionId connection, std::string) override { waiting.erase(connection); }
     void Close(ConnectionId, std::string_view reason) override { FAIL() << reason; }
     void Warn(ConnectionId, std::string_view) override {}
     void Encode(std::function<std::string()>, std::function<void(std::string)>) override { FAIL(); }
-    void Probe(const std::string&, uint16_t, std::function<void()>) override {}
 
     bool HasHungUp(ConnectionId connection) const override { return hung_up.contains(connection); }
+    std::optional<Duration> ProbeSilence(ConnectionId connection) override {
+      const auto since = silent_since.find(static_cast<int32_t>(connection % 10));
+      return since == silent_since.end() ? Duration::zero() : test.now.now - since->second;
+    }
     void TryPort(const std::string&, uint16_t port, std::function<void(PortState)> done) override {
       ++probes[port];
       if (!are_probes_stuck) {
         tasks.emplace_back([this, port, done] { done(ports[port]); });
       }
     }
-    void OnFenced(BrokerId broker) override { fenced.push_back(broker.value()); }
+    void OnFenced(BrokerId broker, std::string_view) override { fenced.push_back(broker.value()); }
     void OnNotFenced(BrokerId broker, std::string_view) override {
       spared.push_back(broker.value());
     }
@@ -75,8 +84,11 @@ class FrontFixture : public controller::ControllerFixture {
     std::vector<std::function<void()>> tasks;
     std::set<ConnectionId> waiting;  // for a response
     std::set<ConnectionId> hung_up;
-    std::map<int, PortState> ports;  // open by default
-    std::map<int, int> probes;       // by port
+    std::map<int, PortState> ports;             // open by default
+    std::map<int, int> probes;                  // by port
+    std::map<int32_t, TimePoint> silent_since;  // by broker
+    std::set<int32_t> alive;
+    v1::DescribeQuorumResponse quorum;
     bool are_probes_stuck = false;
     std::vector<int32_t> fenced;
     std::vector<int32_t> spared;
@@ -98,12 +110,15 @@ class FrontFixture : public controller::ControllerFixture {
     StartFront(&around);
   }
 
-  void StartFront(FencingHost* fencing_host) {
+  void StartFront(FencingHost* fencing_host, bool followed_another_leader = false) {
     front = std::make_unique<Front>(FrontConfig{.cluster_id = "c",
                                                 .generation = kGeneration,
                                                 .node_id = NodeId(9001),
                                                 .broker_session_timeout = std::chrono::seconds(9)},
                                     around, around, nullptr, fencing_host);
+    if (followed_another_leader) {
+      SetLeader(9002);
+    }
     SetLeader(9001);
     for (const ConnectionId connection : std::vector<ConnectionId>{1, 2, 3, 11, 12, 13, kClient}) {
       front->OnConnected(connection);

@@ -29,7 +29,7 @@ class HungNode : public Backend, public Host {
   void Close(ConnectionId, std::string_view reason) override { FAIL() << reason; }
   void Warn(ConnectionId, std::string_view problem) override { FAIL() << problem; }
   void Encode(std::function<std::string()>, std::function<void(std::string)>) override {}
-  void Probe(const std::string&, uint16_t, std::function<void()>) override {}
+  void TryPort(const std::string&, uint16_t, std::function<void(PortState)>) override {}
 
   Now time{};
   std::string response;

@@ -232,6 +232,7 @@ std::map<std::string, v1::MetadataRecord> SampleRecords() {
   policy.mutable_configs(0)->set_max(1000);
   policy.set_protect(true);
   samples["remove_topic_policy"].mutable_remove_topic_policy()->set_name("production");
+  samples["stalled_brokers"].mutable_stalled_brokers()->add_brokers()->set_broker_id(3);
   v1::KafkaClusterRecord& kafka = *samples["kafka_cluster"].mutable_kafka_cluster();
   kafka.set_generation(99);
   kafka.set_offset(330);
