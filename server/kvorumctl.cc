@@ -67,7 +67,10 @@ class ServerBackupInspector final : public BackupInspector {
          .properties_file = options.properties_file,
          .choices = {options.min_insync_replicas, options.drops_delegation_tokens},
          .is_check = options.is_check,
-         .now_ms = std::chrono::duration_cast<std::chrono::milliseconds>(now).count()});
+         .now_ms = std::chrono::duration_cast<std::chrono::milliseconds>(now).count(),
+         .is_recovery = options.is_recovery,
+         .listener_name = options.listener_name,
+         .older_backup = options.older_backup});
     return {std::move(result.report), std::move(result.backup)};
   }
 };

@@ -34,6 +34,10 @@ struct KraftImportOptions {
   std::optional<int32_t> min_insync_replicas;  // 0: none
   bool drops_delegation_tokens = false;
   bool is_check = false;
+  // These are for `kafka recover`.
+  bool is_recovery = false;
+  std::string listener_name;
+  std::vector<std::string> older_backup;  // the pieces of a valid file, or none
 };
 
 struct KraftImport {

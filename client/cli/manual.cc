@@ -99,6 +99,8 @@ kvorumctl kafka broker-config
 kvorumctl kafka import --check --config controller.properties /mnt/copy-1
 # Turn the directories of stopped KRaft controllers into a backup
 kvorumctl kafka import --config controller.properties --to kraft.backup c1 c2 c3
+# Rebuild empty controllers from copies of two brokers' metadata directories
+kvorumctl kafka recover broker-1 broker-2
 
 # List all brokers
 kvorumctl broker list

@@ -29,6 +29,7 @@ constexpr Noun kNouns[] = {
     {KVORUM_VERBS(AddRestoreCommands)},
     {KVORUM_VERBS(AddKafkaCommands)},
     {KVORUM_VERBS(AddKafkaImportCommand)},
+    {KVORUM_VERBS(AddKafkaRecoverCommand)},
     {KVORUM_VERBS(AddSnapshotCommands)},
     {KVORUM_VERBS(AddBackupCommands)},
     {KVORUM_VERBS(AddBrokerCommands), v1::THING_KIND_BROKER},

@@ -36,6 +36,15 @@ v1::HealthReport AssessSilence(const QuorumReport& report) {
     states.push_back(fmt::format("{} ({})", word.endpoint, word.silence));
   }
   const std::string asked = fmt::format("Asked {}.", fmt::join(states, ", "));
+  const auto has_brokers = [](const ControllerReply& reply) {
+    return reply.problem.find("kafka recover") != std::string::npos;
+  };
+  if (all_are_empty && std::ranges::any_of(report.controllers(), has_brokers)) {
+    return health::AssessWithoutView("Kafka brokers fetch from controllers that have no data",
+                                     asked,
+                                     "Check the mounts. If the data is lost, keep the brokers "
+                                     "running and run `kvorumctl kafka recover`.");
+  }
   if (all_are_empty) {
     return health::AssessWithoutView(
         "no cluster yet", asked,

@@ -12,6 +12,7 @@
 #include "server/kafka/migration/take_over.h"
 #include "server/offline/format.h"
 #include "server/offline/initial_voters.h"
+#include "server/security/access_policy.h"
 
 namespace kvorum {
 namespace {
@@ -138,7 +139,8 @@ Bootstrap::Bootstrap(const ServerConfig& config, std::shared_ptr<rpc::Security> 
     : config_(config),
       identity_(std::move(identity)),
       on_initialized_(std::move(on_initialized)),
-      listeners_(*this, std::move(security)) {}
+      listeners_(*this, security),
+      survey_(config_, security, AccessPolicyOf(config.security, listeners_.refusals())) {}
 
 absl::StatusOr<std::unique_ptr<Bootstrap>> Bootstrap::Start(const ServerConfig& config,
                                                             std::shared_ptr<rpc::Security> security,
@@ -149,10 +151,22 @@ absl::StatusOr<std::unique_ptr<Bootstrap>> Bootstrap::Start(const ServerConfig& 
   std::unique_ptr<Bootstrap> bootstrap(
       new Bootstrap(config, std::move(security), std::move(identity), std::move(on_initialized)));
   KVORUM_RETURN_IF_ERROR(bootstrap->listeners_.Start(config));
+  if (config.kafka_listener.has_value()) {
+    // Before a take-over, KRaft may still have the port.
+    bootstrap->survey_.Begin(*MetadataImage::Empty()).IgnoreError();
+  }
   return bootstrap;
 }
 
 absl::Status Bootstrap::Refusal() const {
+  v1::DescribeNodeResponse seen;
+  survey_.AddPositionsTo(seen);
+  if (std::any_of(seen.kafka_brokers().begin(), seen.kafka_brokers().end(),
+                  [](const v1::BrokerPosition& broker) { return broker.offset() > 0; })) {
+    return MakeError(ErrorReason::CLUSTER_NOT_INITIALIZED,
+                     "this controller has no data, but Kafka brokers that have metadata fetch from "
+                     "it. If all controllers have lost their data, run `kvorumctl kafka recover`");
+  }
   return MakeError(
       ErrorReason::CLUSTER_NOT_INITIALIZED,
       "this controller belongs to no cluster yet. For a new cluster, run `kvorumctl --endpoints … "
@@ -171,12 +185,19 @@ bool Bootstrap::is_initialized() const {
   return properties_.has_value();
 }
 
-void Bootstrap::Stop() { listeners_.Stop(); }
+void Bootstrap::Stop() {
+  listeners_.Stop();
+  survey_.Stop();
+}
 
 v1::DescribeNodeResponse Bootstrap::Describe() const {
   MutexLock lock(mutex_);
-  return properties_.has_value() ? DescribeMember(config_, *properties_, ClaimState::kConfirmed)
-                                 : DescribeSelf(config_, identity_->replica());
+  if (properties_.has_value()) {
+    return DescribeMember(config_, *properties_, ClaimState::kConfirmed);
+  }
+  v1::DescribeNodeResponse description = DescribeSelf(config_, identity_->replica());
+  survey_.AddPositionsTo(description);
+  return description;
 }
 
 absl::Status Bootstrap::CheckClusterName(const std::string& cluster_id) const {
@@ -259,6 +280,12 @@ absl::StatusOr<v1::InitializeResponse> Bootstrap::Restore(const v1::InitializeRe
   KVORUM_ASSIGN_OR_RETURN(const std::vector<InitialVoter> voters, VotersFrom(request));
   KVORUM_ASSIGN_OR_RETURN(const std::shared_ptr<const MetadataImage> image,
                           ImageFor(request.origin(), backup, GenerationFrom(request, voters)));
+  if (request.origin().only_surveys()) {
+    KVORUM_RETURN_IF_ERROR(request.origin().has_take_over()
+                               ? survey_.Begin(*backup.image)
+                               : InvalidRequest("origin.only_surveys needs origin.take_over"));
+    return v1::InitializeResponse();
+  }
   return BecomeVoter(request, [this, &image](const MetaProperties& properties) {
     return StoreFirstSnapshot(properties, config_.data_dir, image);
   });

@@ -7,6 +7,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "server/base/mutex.h"
+#include "server/bootstrap/broker_survey.h"
 #include "server/bootstrap/claim_store.h"
 #include "server/bootstrap/join.h"
 #include "server/bootstrap/waiting_listeners.h"
@@ -83,6 +84,7 @@ class Bootstrap final : public rpc::WaitingHost {
   std::optional<MetaProperties> properties_ GUARDED_BY(mutex_);  // once it is
 
   WaitingListeners listeners_;
+  BrokerSurvey survey_;
 };
 
 // How a controller describes itself that belongs to no cluster yet, and will be `replica`.

@@ -27,6 +27,8 @@ class WaitingListeners {
   // Closes the listeners after pending responses are sent.
   void Stop();
 
+  DenialObserver& refusals() { return refusals_; }
+
  private:
   rpc::WaitingHost& host_;
   const std::shared_ptr<rpc::Security> security_;

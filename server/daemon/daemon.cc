@@ -17,6 +17,7 @@
 #include "server/base/exit_codes.h"
 #include "server/base/log.h"
 #include "server/base/status_macros.h"
+#include "server/bootstrap/kafka_settings.h"
 #include "server/node/describe_quorum.h"
 #include "server/observability/node_metrics.h"
 #include "server/offline/format.h"
@@ -125,24 +126,6 @@ publish::PublisherConfig MakePublisherConfig(const ServerConfig& config,
   publisher.max_filters = static_cast<size_t>(config.stream_max_filters);
   publisher.buffer_max_bytes = static_cast<size_t>(config.stream_buffer_max_bytes);
   return publisher;
-}
-
-kafka::FrontConfig MakeKafkaConfig(const ServerConfig& config, const MetaProperties& properties,
-                                   const AccessPolicy& access) {
-  const KafkaSecuritySettings& security = config.security.kafka;
-  return {
-      .cluster_id = properties.cluster_id,
-      .generation = properties.generation,
-      .node_id = properties.node_id,
-      .default_partitions = static_cast<int32_t>(config.kafka_default_partitions),
-      .default_replication_factor = static_cast<int32_t>(config.kafka_default_replication_factor),
-      .broker_session_timeout = config.broker_session_timeout,
-      .silence_timeout = config.kafka_silence_timeout,
-      .access = {.is_secured = config.security.has_tls(),
-                 .policy = access,
-                 .sasl_mechanisms = security.sasl_mechanisms,
-                 .super_users = security.super_users,
-                 .allows_everyone_if_no_acl = security.allows_everyone_if_no_acl}};
 }
 
 }  // namespace
@@ -316,13 +299,9 @@ void Daemon::StartNode() {
   publish::PublisherConfig publisher = MakePublisherConfig(config_, properties_);
   publisher.access = access;
   if (config_.kafka_listener.has_value()) {
-    kafka_ = std::make_unique<kafka::KafkaListener>(
-        MakeKafkaConfig(config_, properties_, access),
-        kafka::KafkaListener::Options{
-            static_cast<size_t>(config_.kafka_max_connections), config_.kafka_early_fencing,
-            config_.security, security_->kafka_folder(),
-            [this](std::optional<rpc::Validity> first) { security_->SetFirstKafkaExpiry(first); }},
-        runner_, metrics_);
+    kafka_ = std::make_unique<kafka::KafkaListener>(MakeKafkaConfig(config_, properties_, access),
+                                                    MakeKafkaOptions(config_, security_), runner_,
+                                                    metrics_);
   }
   runner_.Start({.node = std::move(node),
                  .publisher = std::move(publisher),

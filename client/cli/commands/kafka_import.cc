@@ -1,4 +1,6 @@
 // Implements `kafka import`.
+#include "client/cli/commands/kafka_import.h"
+
 #include <array>
 #include <memory>
 #include <string>
@@ -46,13 +48,7 @@ void PrintImportTables(const v1::KafkaImportReport& report, std::ostream& out) {
 
 void PrintImportReport(const v1::KafkaImportReport& report, const KafkaImportArgs& args,
                        std::ostream& out) {
-  PrintImportTables(report, out);
-  for (const std::string& note : report.notes()) {
-    out << Format("Note: {}\n", note);
-  }
-  for (const v1::KafkaImportReport::Obstacle& obstacle : report.obstacles()) {
-    out << Format("Obstacle: {}\n  Remedy: {}\n", obstacle.problem(), obstacle.remedy());
-  }
+  PrintImportFindings(report, out);
   if (report.obstacles().empty()) {
     out << (args.options.is_check
                 ? "The cluster can be imported.\n"
@@ -99,6 +95,16 @@ ExitCode ImportKraftCluster(const CommandContext& context, KafkaImportArgs args)
 }
 
 }  // namespace
+
+void PrintImportFindings(const v1::KafkaImportReport& report, std::ostream& out) {
+  PrintImportTables(report, out);
+  for (const std::string& note : report.notes()) {
+    out << Format("Note: {}\n", note);
+  }
+  for (const v1::KafkaImportReport::Obstacle& obstacle : report.obstacles()) {
+    out << Format("Obstacle: {}\n  Remedy: {}\n", obstacle.problem(), obstacle.remedy());
+  }
+}
 
 void AddKafkaImportCommand(CLI::App& app, CommandContext& context) {
   CLI::App* command = app.get_subcommand("kafka")->add_subcommand(

@@ -2,29 +2,20 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
-#include <algorithm>
-#include <chrono>
 #include <memory>
 #include <optional>
 #include <string>
 #include <utility>
 #include <vector>
 
-#include "client/cli/agreement.h"
 #include "client/cli/backup_file.h"
 #include "client/cli/cli.h"
 #include "client/cli/commands/quorum_report.h"
-#include "client/cli/node_call.h"
-#include "kvorum/v1/cluster.grpc.pb.h"
+#include "client/cli/restore_target.h"
 
 namespace kvorum::client::cli {
 namespace {
 
-using Stub = v1::ClusterService::Stub;
-using std::chrono::steady_clock;
-
-// After the upload, a controller writes its snapshot and sends nothing until it has finished.
-constexpr std::chrono::minutes kStorePatience{5};
 constexpr char kUnfenceEnable[] = "broker.unfence.enable";
 
 struct RestoreArgs {
@@ -34,103 +25,6 @@ struct RestoreArgs {
   bool brokers_stopped = false;
   bool takes_over = false;
 };
-
-// The controllers in --endpoints, and the request that each of them receives.
-struct Target {
-  std::vector<std::string> endpoints;
-  v1::InitializeRequest cluster;
-};
-
-// The bytes of a backup. They are held in memory because a pipe can be read only once.
-using Pieces = std::vector<std::string>;
-
-Result<Target> FindTarget(const CommandContext& context, const RestoreArgs& args,
-                          const InspectedBackup& backup) {
-  Target target;
-  v1::InitializeRequest& cluster = target.cluster;
-  cluster.set_cluster_id(backup.head.cluster_id());
-  cluster.mutable_origin()->set_digest(backup.digest);
-  cluster.mutable_origin()->set_lets_brokers_serve(args.trusts_backup);
-  if (args.takes_over) {
-    *cluster.mutable_origin()->mutable_take_over() = backup.head.kraft_source();
-  }
-  const bool is_kafka = !args.takes_over && !backup.summary.kafka_release().empty();
-  if (is_kafka) {
-    cluster.mutable_origin()->set_restore_time_s(static_cast<uint32_t>(
-        std::chrono::system_clock::to_time_t(std::chrono::system_clock::now())));
-  }
-  const auto deadline = steady_clock::now() + context.timeout / 2;
-  for (const std::string& endpoint : context.endpoints->configured()) {
-    const auto node = DescribeMember(
-        context, endpoint, args.awaits_controllers ? std::optional(deadline) : std::nullopt);
-    if (!node.ok()) {
-      CallError error = node.error();
-      error.message += "; all controllers of the restored cluster must run: nothing was changed";
-      return error;
-    }
-    target.endpoints.push_back(endpoint);
-    if (is_kafka && node->initialized()) {
-      // An interrupted restore continues with its own time, which its generation holds.
-      cluster.mutable_origin()->set_restore_time_s(static_cast<uint32_t>(node->generation()));
-    }
-    // A controller that this restore has already initialized received the same list. One that
-    // belongs to another cluster rejects the request itself.
-    *cluster.add_voters() = node->self();
-  }
-  std::sort(cluster.mutable_voters()->begin(), cluster.mutable_voters()->end(),
-            [](const auto& a, const auto& b) { return a.node_id() < b.node_id(); });
-  return target;
-}
-
-// Sends the backup on an open call. A controller that already has it responds early.
-grpc::Status SendFile(const CommandContext& context, const Pieces& file, grpc::ClientContext& call,
-                      grpc::ClientWriter<v1::RestoreRequest>& stream,
-                      const v1::InitializeRequest& cluster) {
-  v1::RestoreRequest message;
-  *message.mutable_cluster() = cluster;
-  bool is_late = false;
-  for (const std::string& piece : file) {
-    const CallTimer::Limit limit(context.endpoints->call_timer(), call,
-                                 steady_clock::now() + context.timeout);
-    message.set_data(piece);
-    if (!stream.Write(message)) {
-      is_late = limit.is_over();
-      break;
-    }
-    message.clear_cluster();
-  }
-  const CallTimer::Limit limit(context.endpoints->call_timer(), call,
-                               steady_clock::now() + kStorePatience);
-  stream.WritesDone();
-  const grpc::Status status = stream.Finish();
-  return is_late || (!status.ok() && limit.is_over())
-             ? grpc::Status(grpc::StatusCode::DEADLINE_EXCEEDED,
-                            "the controller stopped accepting data")
-             : status;
-}
-
-std::optional<CallError> RestoreOne(const CommandContext& context, const std::string& endpoint,
-                                    const Pieces& file, const v1::InitializeRequest& cluster) {
-  CallPlan plan;
-  plan.kind = CallKind::kIdempotent;
-  plan.deadline = steady_clock::now() + context.timeout;
-  plan.pinned_endpoint = endpoint;
-  const Result<std::string> answered = RunCall(
-      *context.endpoints, plan,
-      [&](const std::shared_ptr<grpc::Channel>& channel, grpc::ClientContext& /*of_attempt*/) {
-        Stub stub(channel);
-        grpc::ClientContext call;
-        v1::InitializeResponse response;
-        const auto stream = stub.Restore(&call, &response);
-        return SendFile(context, file, call, *stream, cluster);
-      });
-  if (answered.ok()) {
-    return std::nullopt;
-  }
-  CallError error = answered.error();
-  error.message = Format("{}: {}", endpoint, error.message);
-  return error;
-}
 
 const char* NextStepText(const v1::BackupSummary& summary, const RestoreArgs& args) {
   if (!summary.kafka_release().empty()) {
@@ -159,7 +53,7 @@ std::string ResultText(const v1::BackupSummary& summary, const RestoreArgs& args
 }
 
 ExitCode Restore(const CommandContext& context, const RestoreArgs& args) {
-  Pieces file;
+  BackupPieces file;
   const Result<InspectedBackup> backup = ReadBackup(*context.backups, args.file, &file);
   if (!backup.ok()) {
     return context.Fail(backup.error());
@@ -171,28 +65,12 @@ ExitCode Restore(const CommandContext& context, const RestoreArgs& args) {
               "brokers delete every topic that a backup lacks"
             : "this file is from `kvorumctl kafka import`; add --take-over");
   }
-  const Result<Target> target = FindTarget(context, args, *backup);
+  const Result<RestoreTarget> target =
+      FindRestoreTarget(context, *backup, args.trusts_backup, args.awaits_controllers);
   if (!target.ok()) {
     return context.Fail(target.error());
   }
-  // Releases that lack this RPC cannot restore backups either.
-  std::optional<CallError> error =
-      AwaitAgreement(context, target->endpoints, [&](const std::string& endpoint) {
-        const auto answer =
-            AskNode(context, endpoint, &Stub::CheckInitialize, target->cluster, context.timeout);
-        return answer.ok() ? std::nullopt : std::optional(answer.error());
-      });
-  if (!error.has_value()) {
-    error = AskAll(target->endpoints, [&](const std::string& endpoint) {
-      return RestoreOne(context, endpoint, file, target->cluster);
-    });
-    if (error.has_value()) {
-      error->message +=
-          "\n"
-          "Run the same command again to resume";
-    }
-  }
-  if (error.has_value()) {
+  if (const std::optional<CallError> error = SendBackup(context, *target, file)) {
     return context.Fail(*error);
   }
   const auto leads = context.client->ListBrokers({});

@@ -8,6 +8,7 @@
 #include <variant>
 #include <vector>
 
+#include "kvorum/v1/backup.pb.h"
 #include "server/kafka/front/ports.h"
 #include "server/metadata/access/authorization.h"
 #include "server/publish/committed_state.h"
@@ -35,6 +36,8 @@ struct FrontConfig {
   Duration broker_session_timeout{};
   Duration silence_timeout = std::chrono::seconds(2);
   AccessConfig access{};
+  // Set only on a controller that has no data. It receives the position of each refused Fetch.
+  std::function<void(const v1::BrokerPosition&)> on_fetch_without_data = nullptr;
 };
 
 // The parts of a committed image that Front keeps. It leaves out those that change often, because
@@ -70,6 +73,7 @@ struct ClusterState {
   publish::LeaderView leader;
   publish::Freshness freshness{};
 
+  bool has_data() const { return config.on_fetch_without_data == nullptr; }
   bool is_leader() const { return leader.leader_id == config.node_id; }
   // Returns true once this leader has committed a record of its epoch. Only then is its committed
   // end known to be at least that of every earlier leader.
@@ -81,11 +85,15 @@ struct ClusterState {
   }
   // Returns true if Kafka is enabled, and the cluster was not restored or recovered since.
   bool is_open() const {
-    return image.kafka.is_enabled() && image.kafka.cluster->generation() == config.generation;
+    return has_data() && image.kafka.is_enabled() &&
+           image.kafka.cluster->generation() == config.generation;
   }
   // Returns why the listener is closed. The result is empty if it is open, or if this node is a
   // standby that may not have caught up.
   std::string_view why_closed() const {
+    if (!has_data()) {
+      return "this controller has no data; `kvorumctl status` shows the next step";
+    }
     if (image.kafka.is_enabled()) {
       return is_open() ? "" : kKafkaClosedMessage;
     }

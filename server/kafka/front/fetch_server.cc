@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "client/common/text/utf8.h"
 #include "server/base/errors.h"
 #include "server/base/mutants.h"
 #include "server/kafka/view/log_view.h"
@@ -34,6 +35,18 @@ const typename Request::Partition* OnlyPartition(const Request& request) {
   const bool is_one = request.topics.size() == 1 && request.topics[0].partitions.size() == 1;
   return is_one && request.topics[0].partitions[0].index == 0 ? &request.topics[0].partitions[0]
                                                               : nullptr;
+}
+
+v1::BrokerPosition PositionOf(const FetchRequest& request,
+                              const FetchRequest::Partition& partition) {
+  constexpr size_t kMaxClusterIdBytes = 100;
+  v1::BrokerPosition position;
+  position.set_broker_id(request.replica.has_value() ? request.replica->id : -1);
+  position.set_cluster_id(
+      std::string(CutText(request.cluster_id.value_or(""), kMaxClusterIdBytes)));
+  position.set_offset(partition.fetch_offset);
+  position.set_epoch(partition.last_fetched_epoch);
+  return position;
 }
 
 std::string ForeignPosition(int32_t broker, OffsetAndEpoch position) {
@@ -70,7 +83,7 @@ void FetchServer::OnCommit(const publish::CommittedUpdate& update) {
 
 std::optional<FetchServer::Refusal> FetchServer::CheckCluster(
     const std::optional<std::string>& cluster_id, int32_t replica_id) const {
-  if (cluster_id.has_value() && *cluster_id != state_.config.cluster_id) {
+  if (state_.has_data() && cluster_id.has_value() && *cluster_id != state_.config.cluster_id) {
     return Refusal{
         KafkaCode(ErrorReason::INCONSISTENT_CLUSTER_ID),
         fmt::format("broker {} has cluster id {}, but this cluster's id is {}; format it as "
@@ -176,6 +189,9 @@ void FetchServer::Fetch(ConnectionId connection, const FetchRequest& request,
       partition->fetch_offset < 0) {
     host_.Close(connection, "a Fetch must name one offset of the metadata log and nothing else");
     return;
+  }
+  if (!state_.has_data() && request.replica.has_value()) {
+    state_.config.on_fetch_without_data(PositionOf(request, *partition));
   }
   const TimePoint now = host_.now().now;
   Peer& peer = peers_[connection];

@@ -300,7 +300,7 @@ void Front::Heartbeat(const ExchangePtr<BrokerHeartbeatRequest>& call) {
     call->response.should_shutdown = true;
     return call->Finish();
   }
-  host_.Close(call->connection, state_.why_closed());
+  host_.Close(call->connection, state_.has_data() ? state_.why_closed() : "");
 }
 
 void Front::Forward(const ExchangePtr<EnvelopeRequest>& call) {

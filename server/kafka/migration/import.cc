@@ -1,18 +1,23 @@
 #include "server/kafka/migration/import.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <optional>
 #include <tuple>
 #include <utility>
 
+#include "absl/strings/ascii.h"
 #include "server/backup/backup.h"
 #include "server/backup/backup_writer.h"
 #include "server/base/check.h"
 #include "server/base/errors.h"
 #include "server/kafka/migration/findings.h"
 #include "server/kafka/migration/kraft_directory.h"
+#include "server/kafka/migration/recovery.h"
+#include "server/kafka/view/names.h"
+#include "server/metadata/configs/config_keys.h"
 #include "server/metadata/request_checks.h"
 
 namespace kvorum::kafka {
@@ -37,7 +42,7 @@ std::optional<KraftLog> ReadOrReport(const KraftDirectory& directory, Depth dept
   AddObstacle(report, MessageOf(log.status()) + ".",
               absl::IsUnimplemented(log.status())
                   ? "Use a release of Kvorum that supports this release of Kafka."
-                  : "Copy the directory again, or leave it out if the others are a majority.");
+                  : "Copy the directory again, or leave it out if the others suffice.");
   return std::nullopt;
 }
 
@@ -49,8 +54,8 @@ std::vector<ScannedDirectory> ScanDirectories(const ImportRequest& request,
     const absl::StatusOr<KraftDirectory> directory = OpenKraftDirectory(path);
     if (!directory.ok()) {
       AddObstacle(report, MessageOf(directory.status()) + ".",
-                  "Name a controller's metadata.log.dir, or a complete copy of it.");
-    } else if (directory->is_in_use && !request.is_check) {
+                  "Name a directory that holds meta.properties and __cluster_metadata-0.");
+    } else if (directory->is_in_use && !request.is_check && !request.is_recovery) {
       AddObstacle(report, fmt::format("Controller {} is running in {}.", directory->node_id, path),
                   "Stop all KRaft controllers, or add --check.");
     } else if (!scanned.empty() && scanned.front().directory.cluster_id != directory->cluster_id) {
@@ -134,10 +139,6 @@ v1::KraftSource DescribeSource(const std::vector<v1::KafkaVoter>& voters, const 
   for (const auto& [id, broker] : state.brokers) {
     source.add_broker_ids(id);
   }
-  if (voters.empty()) {
-    AddObstacle(report, "The quorum is static, but controller.quorum.voters is not set.",
-                "Give --config the file that the controllers run with.");
-  }
   for (const v1::KafkaVoter& voter : voters) {
     v1::KraftSource::Controller& controller = *source.add_controllers();
     controller.set_node_id(voter.node_id());
@@ -162,6 +163,27 @@ void CheckKraftClusterId(const std::string& id, v1::KafkaImportReport& report) {
   }
 }
 
+std::optional<KraftLog> ReadMostComplete(const std::vector<ScannedDirectory>& scanned,
+                                         v1::KafkaImportReport& report) {
+  std::optional<KraftLog> log =
+      scanned.empty() ? std::nullopt
+                      : ReadOrReport(scanned.front().directory, Depth::kRecords, report);
+  if (log.has_value()) {
+    report.mutable_notes()->Add(log->notes.begin(), log->notes.end());
+  }
+  return log;
+}
+
+v1::BackupHead HeadOf(const KraftDirectory& directory, int64_t made_ms,
+                      v1::KafkaImportReport& report) {
+  v1::BackupHead head;
+  head.set_cluster_id(directory.cluster_id);
+  head.set_node_id(directory.node_id);
+  head.set_made_ms(made_ms);
+  CheckKraftClusterId(head.cluster_id(), report);
+  return head;
+}
+
 // Writes the backup and reads it back, as a take-over will.
 void WriteBackup(v1::BackupHead head, const std::shared_ptr<const MetadataImage>& image,
                  ImportResult& result) {
@@ -181,9 +203,94 @@ void WriteBackup(v1::BackupHead head, const std::shared_ptr<const MetadataImage>
   *result.report.mutable_summary() = backup::Summarize(*loaded);
 }
 
+std::optional<backup::Backup> LoadOlderBackup(const ImportRequest& request,
+                                              const std::string& cluster_id,
+                                              v1::KafkaImportReport& report) {
+  if (request.older_backup.empty()) {
+    return std::nullopt;
+  }
+  backup::BackupLoader loader;
+  for (const std::string& piece : request.older_backup) {
+    loader.Add(piece).IgnoreError();  // Finish fails too
+  }
+  absl::StatusOr<backup::Backup> loaded = loader.Finish();
+  if (!loaded.ok() || loaded->head.cluster_id() != cluster_id) {
+    AddObstacle(report, "The backup belongs to another cluster.", "Omit --backup, or use another.");
+    return std::nullopt;
+  }
+  return *std::move(loaded);
+}
+
+// The lost controllers' files are not available, so this accepts whatever the log contains.
+ControllerProperties PropertiesInLog(const ImportRequest& request, const KraftState& state,
+                                     v1::KafkaImportReport& report) {
+  std::set<std::string> names = state.controller_listeners;
+  for (const VotersRecord::Voter& voter : state.voters.value_or(VotersRecord()).voters) {
+    for (const ControllerListener& listener : voter.listeners) {
+      names.insert(listener.name);
+    }
+  }
+  std::string name = absl::AsciiStrToUpper(request.listener_name);
+  name = name.empty() && names.size() == 1 ? *names.begin() : name;
+  // A broker exits if the voters lack its listener name.
+  if (name.empty() || !IsPrintableUtf8(name) ||
+      (state.voters.has_value() && !names.contains(name))) {
+    AddObstacle(
+        report,
+        fmt::format("The controller listeners in the log are [{}].", fmt::join(names, ", ")),
+        "Give --listener-name the first of the brokers' controller.listener.names.");
+  }
+  if (!state.acls.empty()) {
+    report.add_notes(
+        "The cluster has ACLs. The controllers enforce them only with TLS and --authorization=on.");
+  }
+  return {.listener_name = name, .uses_authorization = true, .has_remote_storage = true};
+}
+
+ImportResult RecoverFromBrokers(const ImportRequest& request) {
+  ImportResult result;
+  v1::KafkaImportReport& report = result.report;
+  const std::vector<ScannedDirectory> scanned = ScanDirectories(request, report);
+  std::optional<KraftLog> log = ReadMostComplete(scanned, report);
+  if (!log.has_value()) {
+    return result;
+  }
+  // The head has no current time, so that an interrupted recovery produces the same file again.
+  v1::BackupHead head = HeadOf(scanned.front().directory, log->last_append_time_ms, report);
+  const std::optional<backup::Backup> older = LoadOlderBackup(request, head.cluster_id(), report);
+  if (older.has_value()) {
+    PreferNewerBackup(*older, *log, report);
+  }
+  KraftState& state = log->state;
+  SkipUnfetchedChanges(state, report);
+  const ControllerProperties properties = PropertiesInLog(request, state, report);
+  *head.mutable_kraft_source() = DescribeSource(KraftVoters(state, properties), state, {}, report);
+  head.mutable_kraft_source()->set_is_recovery(true);
+  for (const auto& [id, broker] : state.brokers) {
+    if (!broker.fenced) {
+      report.add_unfenced_broker_ids(id);
+    }
+  }
+  ImportChoices choices = request.choices;
+  if (!state.configs[{kBrokerResource, ""}].contains(kMinInsyncReplicas)) {
+    choices.min_insync_replicas = 0;
+  }
+  ImportBuilder builder{*log, properties, choices, report};
+  ImportCluster(builder);
+  ImportSettings(builder);
+  if (report.obstacles().empty()) {
+    AddControllerMetadata(older.has_value() ? &*older : nullptr, builder);
+    WriteBackup(std::move(head), builder.Image(), result);
+  }
+  return result;
+}
+
 }  // namespace
 
 ImportResult ImportKraft(const ImportRequest& request) {
+  if (request.is_recovery) {
+    return RecoverFromBrokers(request);
+  }
   ImportResult result;
   v1::KafkaImportReport& report = result.report;
   const absl::StatusOr<Properties> file = ReadPropertiesFile(request.properties_file);
@@ -194,21 +301,17 @@ ImportResult ImportKraft(const ImportRequest& request) {
   }
   const ControllerProperties properties = ReviewProperties(*file, report);
   const std::vector<ScannedDirectory> scanned = ScanDirectories(request, report);
-  const std::optional<KraftLog> log =
-      scanned.empty() ? std::nullopt
-                      : ReadOrReport(scanned.front().directory, Depth::kRecords, report);
+  const std::optional<KraftLog> log = ReadMostComplete(scanned, report);
   if (!log.has_value()) {
     return result;
   }
-  report.mutable_notes()->Add(log->notes.begin(), log->notes.end());
-  v1::BackupHead head;
-  head.set_cluster_id(scanned.front().directory.cluster_id);
-  head.set_node_id(scanned.front().directory.node_id);
-  head.set_made_ms(request.now_ms);
-  CheckKraftClusterId(head.cluster_id(), report);
+  v1::BackupHead head = HeadOf(scanned.front().directory, request.now_ms, report);
   const std::vector<v1::KafkaVoter> voters = KraftVoters(log->state, properties);
   *head.mutable_kraft_source() = DescribeSource(voters, log->state, properties, report);
-  if (!request.is_check && !voters.empty()) {
+  if (voters.empty()) {
+    AddObstacle(report, "The quorum is static, but controller.quorum.voters is not set.",
+                "Give --config the file that the controllers run with.");
+  } else if (!request.is_check) {
     CheckMajority(voters, scanned, report);
   }
   ImportBuilder builder{*log, properties, request.choices, report};

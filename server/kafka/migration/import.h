@@ -16,6 +16,10 @@ struct ImportRequest {
   // Accepts any one directory, even that of a running controller, and returns no backup.
   bool is_check = false;
   int64_t now_ms = 0;
+  // The directories are brokers' copies of the log, and there is no properties file.
+  bool is_recovery = false;
+  std::string listener_name = {};              // for a recovery; if empty, it is taken from the log
+  std::vector<std::string> older_backup = {};  // for a recovery, the pieces of a valid file or none
 };
 
 struct ImportResult {

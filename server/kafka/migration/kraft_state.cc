@@ -146,6 +146,9 @@ class KraftApplier {
   void operator()(ZkMigrationStateRecord& /*in*/) { state_.has_zk_migration_state = true; }
   void operator()(RegisterControllerRecord& in) {
     state_.registered_controllers.insert(in.controller_id);
+    for (const BrokerListener& listener : in.listeners) {
+      state_.controller_listeners.insert(listener.name);
+    }
   }
   void operator()(UnregisterControllerRecord& in) {
     state_.registered_controllers.erase(in.controller_id);

@@ -32,6 +32,7 @@ struct KraftState {
   std::optional<ProducerIdsRecord> producer_ids;
   std::set<std::string> delegation_tokens;
   std::set<int32_t> registered_controllers;
+  std::set<std::string> controller_listeners;  // the names in those registrations
   bool has_zk_migration_state = false;
   std::optional<VotersRecord> voters;  // absent in a static quorum
 

@@ -37,7 +37,7 @@ absl::Status CheckTakeOver(const v1::KraftSource& source, const ServerConfig& co
           address->ToString(), known.host(), known.port()));
     }
   }
-  if (source.uses_tls() != config.security.has_tls()) {
+  if (!source.is_recovery() && source.uses_tls() != config.security.has_tls()) {
     return refuse(source.uses_tls()
                       ? "the brokers connect with TLS; restart it with --tls-directory"
                       : "it has TLS, but the brokers connect without it; roll them onto an SSL "

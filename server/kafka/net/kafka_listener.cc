@@ -23,6 +23,7 @@
 #include "server/base/log.h"
 #include "server/base/status_macros.h"
 #include "server/kafka/front/front.h"
+#include "server/kafka/net/absent_node.h"
 #include "server/kafka/net/admission.h"
 #include "server/kafka/net/connection.h"
 #include "server/kafka/net/node_backend.h"
@@ -59,15 +60,23 @@ PortState ToPortState(rpc::ProbeResult result) {
 
 class KafkaListener::Loop final : private Host, private LoginHost, private FencingHost {
  public:
-  Loop(FrontConfig config, const Options& options, NodeRunner& runner, RequestObserver& observer)
+  // `runner` and `observer` are null if there is no node.
+  Loop(FrontConfig config, const Options& options, NodeRunner* runner, RequestObserver* observer)
       : on_first_expiry_(options.on_first_expiry),
-        admission_(options, &runner.budgets()),
-        backend_(
-            runner, observer, [this](std::function<void()> task) { Post(std::move(task)); },
-            [this](std::vector<Fact> facts) { front_.OnFacts(std::move(facts)); }),
-        front_(std::move(config), backend_, *this, this, options.early_fencing ? this : nullptr) {}
+        admission_(options, runner == nullptr ? nullptr : &runner->budgets()),
+        node_(runner == nullptr
+                  ? nullptr
+                  : std::make_unique<NodeBackend>(
+                        *runner, *observer,
+                        [this](std::function<void()> task) { Post(std::move(task)); },
+                        [this](std::vector<Fact> facts) { front_.OnFacts(std::move(facts)); })),
+        front_(std::move(config), node_ == nullptr ? static_cast<Backend&>(absent_node_) : *node_,
+               *this, this, options.early_fencing ? this : nullptr) {}
 
-  CommitListener& feed() { return backend_; }
+  CommitListener& feed() { return *node_; }
+  void AdmitBy(const MetadataImage& image) {
+    Post([this, summary = ImageSummary(image)] { front_.OnFacts({summary}); });
+  }
   Numbers numbers() const {
     return {connection_count_, rejections_, handshake_failures_, early_fencings_};
   }
@@ -383,7 +392,8 @@ class KafkaListener::Loop final : private Host, private LoginHost, private Fenci
   asio::thread_pool hasher_{1};
   rpc::ConnectProbe probe_;
   rpc::HostLookup lookup_;
-  NodeBackend backend_;
+  AbsentNode absent_node_;
+  const std::unique_ptr<NodeBackend> node_;
   Front front_;
   std::vector<asio::ip::tcp::acceptor> acceptors_;
   std::map<ConnectionId, Peer> peers_;
@@ -400,11 +410,16 @@ class KafkaListener::Loop final : private Host, private LoginHost, private Fenci
 
 KafkaListener::KafkaListener(FrontConfig config, const Options& options, NodeRunner& runner,
                              RequestObserver& observer)
-    : loop_(std::make_unique<Loop>(std::move(config), options, runner, observer)) {}
+    : loop_(std::make_unique<Loop>(std::move(config), options, &runner, &observer)) {}
+
+KafkaListener::KafkaListener(FrontConfig config, const Options& options)
+    : loop_(std::make_unique<Loop>(std::move(config), options, nullptr, nullptr)) {}
 
 KafkaListener::~KafkaListener() { Stop(); }
 
 CommitListener& KafkaListener::feed() { return loop_->feed(); }
+
+void KafkaListener::AdmitBy(const MetadataImage& image) { loop_->AdmitBy(image); }
 
 absl::Status KafkaListener::Listen(const std::string& address) { return loop_->Listen(address); }
 

@@ -36,11 +36,15 @@ class KafkaListener {
 
   KafkaListener(FrontConfig config, const Options& options, NodeRunner& runner,
                 RequestObserver& observer);
+  // Creates a listener without a node. REQUIRES: config.on_fetch_without_data is set.
+  KafkaListener(FrontConfig config, const Options& options);
   ~KafkaListener();
   KafkaListener(const KafkaListener&) = delete;
   KafkaListener& operator=(const KafkaListener&) = delete;
 
   CommitListener& feed();
+  // Gives a listener without a node its users and ACLs. Any thread.
+  void AdmitBy(const MetadataImage& image);
   // Opens the port and starts the loop. `address` is host:port.
   absl::Status Listen(const std::string& address);
   // Closes all sockets and ends the loop. Later replies of the node are dropped. Idempotent.

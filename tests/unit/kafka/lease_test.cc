@@ -7,23 +7,15 @@
 #include <utility>
 
 #include "server/kafka/front/front.h"
+#include "server/kafka/net/absent_node.h"
 #include "server/kafka/wire/requests.h"
 
 namespace kvorum::kafka {
 namespace {
 
 // A node that answers nothing, with a clock that the test sets.
-class HungNode : public Backend, public Host {
+class HungNode : public AbsentNode, public Host {
  public:
-  void Execute(std::string_view, controller::Command, RequestContext,
-               Done<controller::CommandReply>) override {}
-  void Report(std::string_view, controller::BrokerReport, RequestContext,
-              Done<controller::BrokerReportReply>) override {}
-  void DescribeQuorum(std::string_view, Done<v1::DescribeQuorumResponse>) override {}
-  void ReadImage(std::string_view, Done<ImagePtr>) override {}
-  void ReadCommitted(OffsetAndEpoch, size_t, publish::CommittedLog::ReadDone) override {}
-  void NoteAlive(BrokerId) override {}
-
   Now now() const override { return time; }
   void Send(ConnectionId, std::string bytes) override { response = std::move(bytes); }
   void Close(ConnectionId, std::string_view reason) override { FAIL() << reason; }

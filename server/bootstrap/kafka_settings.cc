@@ -1,0 +1,30 @@
+#include "server/bootstrap/kafka_settings.h"
+
+namespace kvorum {
+
+kafka::FrontConfig MakeKafkaConfig(const ServerConfig& config, const MetaProperties& properties,
+                                   const AccessPolicy& access) {
+  const KafkaSecuritySettings& security = config.security.kafka;
+  return {
+      .cluster_id = properties.cluster_id,
+      .generation = properties.generation,
+      .node_id = properties.node_id,
+      .default_partitions = static_cast<int32_t>(config.kafka_default_partitions),
+      .default_replication_factor = static_cast<int32_t>(config.kafka_default_replication_factor),
+      .broker_session_timeout = config.broker_session_timeout,
+      .silence_timeout = config.kafka_silence_timeout,
+      .access = {.is_secured = config.security.has_tls(),
+                 .policy = access,
+                 .sasl_mechanisms = security.sasl_mechanisms,
+                 .super_users = security.super_users,
+                 .allows_everyone_if_no_acl = security.allows_everyone_if_no_acl}};
+}
+
+kafka::KafkaListener::Options MakeKafkaOptions(const ServerConfig& config,
+                                               const std::shared_ptr<rpc::Security>& security) {
+  return {static_cast<size_t>(config.kafka_max_connections), config.kafka_early_fencing,
+          config.security, security->kafka_folder(),
+          [security](std::optional<rpc::Validity> first) { security->SetFirstKafkaExpiry(first); }};
+}
+
+}  // namespace kvorum
