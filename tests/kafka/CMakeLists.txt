@@ -13,13 +13,17 @@ kafka_test(admin_test kafka 1800)
 kafka_test(history_test kafka 1800)
 kafka_test(cluster_test kafka 1800)
 kafka_test(fencing_test kafka 1800)
+kafka_test(policy_test kafka 1800)
+kafka_test(recovery_test kafka 1800)
+kafka_test(lost_machine_run slow 900)
+set_tests_properties(kafka_lost_machine_run PROPERTIES SKIP_RETURN_CODE 77)
 kafka_test(jbod_test slow 900)
 kafka_test(migration_test kafka 1800)
 kafka_test(fault_run slow 1500)
 kafka_test(pause_run slow 900)
 kafka_test(join_run slow 900)
 set_tests_properties(kafka_listener_test kafka_login_test PROPERTIES PROCESSORS 1)  # they start no JVM
-kvorum_long_tests(kafka_admin_test kafka_history_test kafka_cluster_test kafka_login_test)
+kvorum_long_tests(kafka_admin_test kafka_history_test kafka_cluster_test kafka_login_test kafka_recovery_test)
 foreach(scenario restore recover)
   add_test(NAME kafka_${scenario}_test COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/restore_test.py
                                                ${CMAKE_RUNTIME_OUTPUT_DIRECTORY} ${scenario})
@@ -34,7 +38,11 @@ add_test(NAME kafka_fencing_behind_proxies
          COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/fencing_test.py ${CMAKE_RUNTIME_OUTPUT_DIRECTORY} proxied)
 add_test(NAME kafka_long_histories
          COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/history_test.py ${CMAKE_RUNTIME_OUTPUT_DIRECTORY} --seeds 20 --rounds 4)
-set_tests_properties(kafka_permissions_on_kraft kafka_secured_fault_run kafka_fencing_behind_proxies kafka_long_histories
+add_test(NAME kafka_quota_on_kraft COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/policy_test.py kraft)
+add_test(NAME kafka_recovery_from_kraft COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/recovery_test.py
+                                                ${CMAKE_RUNTIME_OUTPUT_DIRECTORY} --from-kraft --security SSL)
+set_tests_properties(kafka_quota_on_kraft kafka_recovery_from_kraft
+                     kafka_permissions_on_kraft kafka_secured_fault_run kafka_fencing_behind_proxies kafka_long_histories
                      PROPERTIES LABELS slow TIMEOUT 1500 PROCESSORS 2)
 foreach(scenario dynamic static stale)
   add_test(NAME kafka_migration_run_${scenario}

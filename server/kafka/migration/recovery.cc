@@ -86,8 +86,8 @@ void SkipUnfetchedChanges(KraftState& state, v1::KafkaImportReport& report) {
 void AddControllerMetadata(const backup::Backup* backup, ImportBuilder& builder) {
   if (backup == nullptr) {
     return builder.report.add_notes(
-        "Brokers do not have Kvorum's topic policies, entries, blocks, drains and balancing "
-        "settings. They are lost unless you add --backup.");
+        "Brokers do not have Kvorum's topic policies, entries, blocks and drains. They are lost "
+        "unless you add --backup.");
   }
   const auto recovered = builder.Image();
   ImageCursor cursor(backup->image, Audience::kControllers);
@@ -103,10 +103,10 @@ void AddControllerMetadata(const backup::Backup* backup, ImportBuilder& builder)
     }
   }
   const int64_t age_ms = builder.log.last_append_time_ms - backup->head.last_append_time_ms();
-  builder.report.add_notes(fmt::format(
-      "Topic policies, entries, blocks, drains and balancing settings come from the backup, which "
-      "is {} minutes older than the rest.",
-      std::max<int64_t>(age_ms, 0) / 60'000));
+  builder.report.add_notes(
+      fmt::format("Topic policies, entries, blocks and drains come from the backup, which "
+                  "is {} minutes older than the rest.",
+                  std::max<int64_t>(age_ms, 0) / 60'000));
 }
 
 }  // namespace kvorum::kafka

@@ -186,6 +186,7 @@ TEST_F(EarlyFencingTest, IfMostBrokersCannotFetchTheyOnlyGetNoNewLeaderships) {
   create.mutable_topics(0)->set_partition_count(3);
   Submit(create);
   v1::ElectLeadersRequest elect;
+  elect.set_election_type(v1::ELECTION_TYPE_PREFERRED);
   elect.add_topics()->mutable_topic()->set_name("t");
   Submit(elect);
   Settle();

@@ -1,0 +1,111 @@
+#!/usr/bin/env python3
+"""Destroys all controllers under traffic, and recovers them from a running broker's metadata directory."""
+import shutil
+import signal
+from pathlib import Path
+
+import clusters
+import messages
+from controllers import CLUSTER_ID, Kvorum
+from harness import say, wait_for
+from placeholder_broker import PlaceholderBroker
+from security import MECHANISMS
+from traffic import COPY, SOURCE, Traffic
+
+LOG = "__cluster_metadata-0"
+
+
+def copy_metadata(cluster, broker, name):
+    source, copy = cluster.brokers[broker].log_dir, cluster.box.folder / name
+    shutil.copytree(source / LOG, copy / LOG, ignore=shutil.ignore_patterns("*.tmp"))
+    shutil.copy(source / "meta.properties", copy)
+    return copy
+
+
+def describe(cluster):
+    cluster.sync()
+    facts = cluster.driver.execute("describe", address=cluster.servers())
+    return {fact for fact in facts if SOURCE not in fact and COPY not in fact and "__" not in fact}
+
+
+def replace_controllers(cluster, bin_dir):
+    old = cluster.controllers
+    for process in old.nodes.values():
+        process.kill()
+    cluster.controllers = new = Kvorum(cluster.box, len(old.nodes), bin_dir)
+    new.kafka_addresses.update(old.kafka_addresses)
+    for node in new.addresses:
+        shutil.rmtree(new.data_dir(node), ignore_errors=True)
+        new.start(node)
+    return new
+
+
+def check_refusals(cluster, outdated, copies):
+    def refusal(*words):
+        result = cluster.controllers.try_ctl("kafka", "recover", *words)
+        assert result.returncode == 1, result
+        return result.stdout + result.stderr
+    damaged, foreign = copy_metadata(cluster, 1, "damaged"), copy_metadata(cluster, 1, "foreign")
+    with open(max(damaged.glob(f"{LOG}/*.log")), "r+b") as segment:
+        segment.seek(30)
+        segment.write(b"damage")
+    (foreign / "meta.properties").write_text((foreign / "meta.properties").read_text().replace(CLUSTER_ID, "other"))
+    assert "Copy the directory again" in refusal("--yes", damaged)
+    assert "the copy belongs to other" in refusal("--yes", "--dead=4", foreign)
+    assert "Broker 2 is ahead" in refusal("--yes", "--dead=4", outdated)
+    assert "--yes" in refusal("--dead=4", *copies)
+    silent = cluster.controllers.try_shell(
+        f"kvorumctl {' '.join(cluster.controllers.admin_flags())} kafka recover --yes {copies[0]}")
+    assert silent.returncode == 1 and "add --dead 4" in silent.stdout, silent
+
+
+def main():
+    parser = clusters.argument_parser(__doc__)
+    parser.add_argument("--from-kraft", action="store_true", help="lose a KRaft controller")
+    parser.add_argument("--security", choices=MECHANISMS, default="")
+    arguments = parser.parse_args()
+    source, size = ("kraft", 1) if arguments.from_kraft else (arguments.target, 3)
+    with clusters.cluster(f"recovery-{size}{arguments.security}", source, size, security=arguments.security) as cluster:
+        cluster.add_brokers(1, 2, 3)
+        traffic = Traffic(cluster, records_per_second=20)
+        flags = ["--dead=4"]
+        if not arguments.from_kraft:
+            cluster.controllers.ctl("policy", "set", "keep", "--protect")
+            cluster.controllers.ctl("backup", "save", cluster.box.folder / "backup")
+            flags.append(f"--backup={cluster.box.folder / 'backup'}")
+        outdated = copy_metadata(cluster, 1, "outdated")
+        dead = PlaceholderBroker(cluster, 4)  # it never fetches, so the reassignment never ends
+        cluster.admin(messages.create_topics(messages.topic("later", on=[[1, 2]], configs=[("retention.ms", "9")])))
+        cluster.admin(messages.reassign(("later", 0, [1, 4])))
+        cluster.admin(messages.alter_credentials(messages.credential("carol")))
+        before, old_epoch = describe(cluster), cluster.partitions("later")[0]["leaderEpoch"]
+        with dead.unfenced():
+            cluster.sync()
+
+        say("replacing the controllers")
+        kvorum = replace_controllers(cluster, Path(arguments.target))
+        if not arguments.security:
+            wait_for(lambda: "kafka recover" in kvorum.try_ctl("status").stdout, "status to name the recovery")
+        copies = [copy_metadata(cluster, node, f"copy-{node}") for node in cluster.brokers]
+        check_refusals(cluster, outdated, copies)
+        kvorum.ctl("kafka", "recover", "--dry-run", *flags, *copies)
+        assert not any((kvorum.data_dir(node) / "meta.properties").exists() for node in kvorum.nodes)
+        say(kvorum.ctl_text("kafka", "recover", "--yes", *flags, outdated, *copies))
+        kvorum.ctl("kafka", "recover", "--yes", *flags, outdated, *copies)  # repeating it changes nothing
+
+        wait_for(lambda: kvorum.ctl("broker", "get", "4")["broker"]["fenced"], "the dead broker's fence", interval=1)
+        assert describe(cluster) == before, describe(cluster) ^ before
+        assert cluster.partitions("later")[0]["leaderEpoch"] > old_epoch + 1000
+        assert len(kvorum.ctl("policy", "list")["policies"]) == (0 if arguments.from_kraft else 1)
+        say(f"traffic during the recovery: {cluster.driver.execute('traffic_progress')}")
+        say("checking that leaders can change their ISRs")
+        cluster.brokers[3].stop(signal.SIGKILL)
+        cluster.brokers[3].start()
+        cluster.brokers[3].wait_until_serving()
+        cluster.wait_until_in_sync(SOURCE, COPY)
+        traffic.wait_for_progress()
+        traffic.finish()
+
+
+if __name__ == "__main__":
+    main()
