@@ -31,7 +31,7 @@ def check_quota(cluster):
         answer = ask(cluster, request, version)
         say(f"{request[0]}: errors {error_codes(answer)}, throttled for {answer['throttleTimeMs']} ms")
         assert error_codes(answer) == errors and seconds / 2 <= answer["throttleTimeMs"] / 1000 <= seconds + 1, answer
-        cluster.driver.execute("disconnect")  # the broker mutes a throttled connection
+        cluster.driver.execute("disconnect", address=cluster.brokers[1].address)  # a throttled connection is muted
     cluster.admin(messages.delete_topics("old-client"))  # this client has another id
     cluster.admin(messages.alter_quotas(([("client-id", "tests")], [("controller_mutation_rate", None)])))
 
@@ -79,7 +79,7 @@ def check_policies(cluster):
     leader = kvorum.leader()
     assert kvorum.metrics(leader)["kvorum_policy_warnings_total"] == 1
     kvorum.nodes[leader].expect("topic 'orders' violates policy 'naming'")
-    assert "policy production" in kvorum.ctl_text("history", "--kind=policy")
+    assert 'policy "production"' in kvorum.ctl_text("history", "--kind=policy")
     policies = kvorum.ctl_text("policy", "list")
     for broker in cluster.running_brokers():
         broker.check_no_metadata_errors()

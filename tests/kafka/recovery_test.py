@@ -13,6 +13,8 @@ from security import MECHANISMS
 from traffic import COPY, SOURCE, Traffic
 
 LOG = "__cluster_metadata-0"
+OPEN_AUTHORIZER = [("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer"),
+                   ("super.users", "User:ANONYMOUS")]
 
 
 def copy_metadata(cluster, broker, name):
@@ -66,7 +68,7 @@ def main():
     arguments = parser.parse_args()
     source, size = ("kraft", 1) if arguments.from_kraft else (arguments.target, 3)
     with clusters.cluster(f"recovery-{size}{arguments.security}", source, size, security=arguments.security) as cluster:
-        cluster.add_brokers(1, 2, 3)
+        cluster.add_brokers(1, 2, 3, settings=() if arguments.security else OPEN_AUTHORIZER)
         traffic = Traffic(cluster, records_per_second=20)
         flags = ["--dead=4"]
         if not arguments.from_kraft:
