@@ -41,7 +41,9 @@ add_test(NAME kafka_long_histories
 add_test(NAME kafka_quota_on_kraft COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/policy_test.py kraft)
 add_test(NAME kafka_recovery_from_kraft COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/recovery_test.py
                                                 ${CMAKE_RUNTIME_OUTPUT_DIRECTORY} --from-kraft --security SSL)
-set_tests_properties(kafka_quota_on_kraft kafka_recovery_from_kraft
+add_test(NAME kafka_recovery_with_crash
+         COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/recovery_test.py ${CMAKE_RUNTIME_OUTPUT_DIRECTORY} --crash-leader)
+set_tests_properties(kafka_quota_on_kraft kafka_recovery_from_kraft kafka_recovery_with_crash
                      kafka_permissions_on_kraft kafka_secured_fault_run kafka_fencing_behind_proxies kafka_long_histories
                      PROPERTIES LABELS slow TIMEOUT 1500 PROCESSORS 2)
 foreach(scenario dynamic static stale)

@@ -76,15 +76,15 @@ def check_policies(cluster):
                  "kvorumctl policy set naming --allow-names 'source,copy' --except 'f*' --warn")
     check_refusals(cluster)
     check_ordinary_work(cluster)
-    leader = kvorum.leader()
-    assert kvorum.metrics(leader)["kvorum_policy_warnings_total"] == 1
-    kvorum.nodes[leader].expect("topic 'orders' violates policy 'naming'")
+    assert sum(kvorum.metrics(node)["kvorum_policy_warnings_total"] for node in kvorum.nodes) == 1
+    assert any(node.find("topic 'orders' violates policy 'naming'") for node in kvorum.nodes.values())
     assert 'policy "production"' in kvorum.ctl_text("history", "--kind=policy")
     policies = kvorum.ctl_text("policy", "list")
     for broker in cluster.running_brokers():
         broker.check_no_metadata_errors()
-        broker.process = broker.process.kill()
-    kvorum.nodes[leader].kill()
+        broker.process.kill()
+        broker.process = None
+    kvorum.nodes[kvorum.leader()].kill()
     kvorum.ctl("backup", "save", cluster.box.folder / "backup")
     kvorum.restore(cluster.box.folder / "backup")
     assert kvorum.ctl_text("policy", "list") == policies

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """Destroys all controllers under traffic, and recovers them from a running broker's metadata directory."""
+import os
 import shutil
 import signal
 from pathlib import Path
@@ -61,9 +62,19 @@ def check_refusals(cluster, outdated, copies):
     assert silent.returncode == 1 and "add --dead 4" in silent.stdout, silent
 
 
+def crash_and_lose_records(box, broker):
+    broker.stop(signal.SIGKILL)
+    segment = max(broker.log_dir.glob(f"{SOURCE}-0/*.log"))
+    assert segment.stat().st_size > 0
+    os.truncate(segment, segment.stat().st_size // 2)
+    name = f"broker-{broker.id}"  # Broker.start would ask the controllers for the properties
+    broker.process = box.start_kafka(name, broker.version, box.folder / f"{name}.properties")
+
+
 def main():
     parser = clusters.argument_parser(__doc__)
     parser.add_argument("--from-kraft", action="store_true", help="lose a KRaft controller")
+    parser.add_argument("--crash-leader", action="store_true", help="also crash a leader, which loses records")
     parser.add_argument("--security", choices=MECHANISMS, default="")
     arguments = parser.parse_args()
     source, size = ("kraft", 1) if arguments.from_kraft else (arguments.target, 3)
@@ -84,19 +95,23 @@ def main():
         with dead.unfenced():
             cluster.sync()
 
+        leader = cluster.brokers[cluster.partitions(SOURCE)[0]["leaderId"]]
         say("replacing the controllers")
         kvorum = replace_controllers(cluster, Path(arguments.target))
         if not arguments.security:
             wait_for(lambda: "kafka recover" in kvorum.try_ctl("status").stdout, "status to name the recovery")
         copies = [copy_metadata(cluster, node, f"copy-{node}") for node in cluster.brokers]
         check_refusals(cluster, outdated, copies)
+        if arguments.crash_leader:
+            crash_and_lose_records(cluster.box, leader)
         kvorum.ctl("kafka", "recover", "--dry-run", *flags, *copies)
         assert not any((kvorum.data_dir(node) / "meta.properties").exists() for node in kvorum.nodes)
         say(kvorum.ctl_text("kafka", "recover", "--yes", *flags, outdated, *copies))
         kvorum.ctl("kafka", "recover", "--yes", *flags, outdated, *copies)  # repeating it changes nothing
 
         wait_for(lambda: kvorum.ctl("broker", "get", "4")["broker"]["fenced"], "the dead broker's fence", interval=1)
-        assert describe(cluster) == before, describe(cluster) ^ before
+        leader.wait_until_serving()
+        assert arguments.crash_leader or describe(cluster) == before, describe(cluster) ^ before
         assert cluster.partitions("later")[0]["leaderEpoch"] > old_epoch + 1000
         assert len(kvorum.ctl("policy", "list")["policies"]) == (0 if arguments.from_kraft else 1)
         say(f"traffic during the recovery: {cluster.driver.execute('traffic_progress')}")
