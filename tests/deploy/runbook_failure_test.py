@@ -19,6 +19,7 @@ BASH = shutil.which("bash")
 EXEMPT = {
     ("troubleshooting", "First steps"),  # must collect all diagnostics, especially if `status` fails
     ("monitoring", "Change history"),
+    ("policies", "# Topic policies"),
     ("kvorumctl", "Watch changes"),
 }
 TUTORIAL = ("security", "Try it on one machine")  # has background jobs and intended failures

@@ -22,6 +22,9 @@ constexpr size_t kMaxPolicyWorkPerPage = 20'000;
 
 absl::StatusOr<const TopicPolicy*> ResolvePolicy(const MetadataImage& image,
                                                  std::string_view name) {
+  if (name.empty()) {
+    return InvalidRequest("the policy name is empty; name a policy");
+  }
   if (const TopicPolicy* policy = image.policies().Find(name)) {
     return policy;
   }

@@ -95,6 +95,7 @@ class RandomCommands {
         break;
       case 12:
         random_.OneIn(1, 2) ? ChangeAcls() : ChangeBlocks();
+        TogglePolicy();
         break;
       case 13:
         ChangeCredentials();
@@ -385,6 +386,18 @@ class RandomCommands {
     v1::UnblockPrincipalRequest unblock;
     unblock.set_principal(block.principal());
     EXPECT_TRUE(random_.OneIn(2, 3) ? world_.Run(block).ok() : world_.Run(unblock).ok());
+  }
+
+  // The policy only warns, so that the other commands still succeed.
+  void TogglePolicy() {
+    v1::SetPolicyRequest set;
+    set.mutable_policy()->set_name("p");
+    set.mutable_policy()->set_max_total_partitions(5);
+    set.mutable_policy()->set_warn(true);
+    v1::DeletePolicyRequest remove;
+    remove.set_name("p");
+    EXPECT_TRUE(world_.image().features().metadata_level() < kPoliciesLevel ||
+                world_.Run(remove).ok() || world_.Run(set).ok());
   }
 
   void ChangeAcls() {

@@ -237,9 +237,10 @@ TEST_P(ReplayPropertyTest, AllWaysToAnImageOfAKafkaClusterGiveTheSameImage) {
 
 // Otherwise the property above would say little.
 TEST(RandomCommandsTest, ReachEveryKindOfRecord) {
-  // The first and the last of these are the controller's to write.
+  // The controller writes these without a command.
   std::set<v1::MetadataRecord::RecordCase> reached = {v1::MetadataRecord::kNoOp,
-                                                      v1::MetadataRecord::kWriteReason};
+                                                      v1::MetadataRecord::kWriteReason,
+                                                      v1::MetadataRecord::kStalledBrokers};
   int transactions = 0;
   for (uint64_t seed = 1; seed <= 5; ++seed) {
     RandomCommands commands(seed);
