@@ -150,9 +150,13 @@ TEST_F(BootstrapTest, WhoWaitsServesNothingAndSaysSo) {
   EXPECT_THAT(get("/livez"), HasSubstr("\n200"));
   EXPECT_THAT(get("/readyz"), HasSubstr("\n503"));
   EXPECT_THAT(get("/metrics"), HasSubstr("\nkvorum_disk_state{state=\"waiting\"} 1\n"));
-  EXPECT_EQ(
-      Kvorumctl(cluster_.endpoint(0), {"--timeout", "1s", "entry", "put", "k", "v"}).exit_code,
-      kUnavailable);
+  // The timeout can end during an attempt, which leaves the client without that answer.
+  CommandResult put;
+  ASSERT_TRUE(Eventually([&] {
+    put = Kvorumctl(cluster_.endpoint(0), {"--timeout", "1s", "entry", "put", "k", "v"});
+    return !Contains(put.output, "Deadline Exceeded");
+  }));
+  EXPECT_EQ(put.exit_code, kUnavailable);
   const CommandResult shown = Kvorumctl(cluster_.endpoint(0), {"cluster", "describe"});
   EXPECT_THAT(shown.output, HasSubstr("waiting"));
   cluster_.process(0).Signal(SIGTERM);

@@ -304,7 +304,7 @@ TEST(PropagationTest, TheCommandLineWaitsAndShowsWhoLags) {
   ASSERT_TRUE(hangs.Register());
   ASSERT_TRUE(hangs.BecomeUnfenced());
   const std::string late =
-      run({"entry", "put", "b", "1", "--wait", "applied", "--timeout", "500ms"}, exit_code);
+      run({"entry", "put", "b", "1", "--wait", "applied", "--timeout", "2s"}, exit_code);
   EXPECT_THAT(late, HasSubstr("broker 2 has not applied it yet"));
   EXPECT_EQ(exit_code, 6);
   const std::string lag = run({"broker", "lag", "--output", "json"}, exit_code);

@@ -107,7 +107,12 @@ TEST_F(StatusTest, ASurvivorDoesNotNameTheLeaderThatIsGone) {
   const auto put = [&] { return Ask(survivor, {"--timeout", "1s", "entry", "put", "k", "v"}); };
   ASSERT_TRUE(Eventually([&] { return Contains(put().output, "LEADER_NOT_AVAILABLE"); }));
   for (int i = 0; i < 5; ++i) {  // one second each, to span several failed elections
-    const std::string output = put().output;
+    // The timeout can end during an attempt, which leaves the client without that answer.
+    std::string output;
+    ASSERT_TRUE(Eventually([&] {
+      output = put().output;
+      return !Contains(output, "Deadline Exceeded");
+    }));
     EXPECT_THAT(output, HasSubstr("no active controller is known"));
     EXPECT_THAT(output, Not(HasSubstr(cluster_.endpoint(leader_))));
   }
