@@ -45,8 +45,10 @@ class Side:
     def _keep_sessions(self) -> None:
         while not self._is_done.wait(1):
             with self._lock:
+                # Kvorum gives no leaderships to a broker whose offset does not advance.
+                offset = self.cluster.quorum()["highWatermark"] - 1
                 for heartbeat in self._heartbeats.values():
-                    self.ask(("BrokerHeartbeat", heartbeat))
+                    self.ask(("BrokerHeartbeat", {**heartbeat, "currentMetadataOffset": offset}))
 
     def ask(self, request: Request) -> Json:
         return self.cluster.driver.wire(self._controller, *request)
