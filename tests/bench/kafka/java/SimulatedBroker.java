@@ -27,9 +27,7 @@ final class SimulatedBroker {
     heartbeat.put("wantFence", fenced);
     do {
       if (!fenced) {
-        // A controller unfences only a broker that has caught up with the log.
-        JsonNode quorum = call("DescribeQuorum", ControllerLink.DESCRIBE_QUORUM);
-        heartbeat.put("currentMetadataOffset", quorum.findValue("highWatermark").asLong() - 1);
+        catchUp();
       }
     } while (isFencedAfterHeartbeat() != fenced);
   }
@@ -46,6 +44,7 @@ final class SimulatedBroker {
     try {
       while (true) {
         wait(HEARTBEAT_INTERVAL_MS);
+        catchUp();
         if (isFencedAfterHeartbeat() && !heartbeat.get("wantFence").asBoolean()) {
           unwantedFencings++;
           setFenced(false);
@@ -53,6 +52,15 @@ final class SimulatedBroker {
       }
     } catch (Exception e) {
       failure = e;
+    }
+  }
+
+  /** A broker that reports an old offset is not unfenced, and gets no leaderships from Kvorum. */
+  private void catchUp() throws Exception {
+    JsonNode quorum = call("DescribeQuorum", ControllerLink.DESCRIBE_QUORUM);
+    long committed = quorum.findValue("highWatermark").asLong();
+    if (committed > 0) {
+      heartbeat.put("currentMetadataOffset", committed - 1);
     }
   }
 
