@@ -36,7 +36,7 @@ constexpr Noun kNouns[] = {
     {KVORUM_VERBS(AddBrokerCheckCommand)},
     {KVORUM_VERBS(AddTopicCommands), v1::THING_KIND_TOPIC},
     {KVORUM_VERBS(AddPartitionCommands), v1::THING_KIND_PARTITION},
-    {KVORUM_VERBS(AddReassignCommands)},
+    {KVORUM_VERBS(AddReassignCommands), v1::THING_KIND_BALANCE},
     {KVORUM_VERBS(AddEntryCommands), v1::THING_KIND_ENTRY},
     {KVORUM_VERBS(AddImportCommand)},
     {KVORUM_VERBS(AddSessionCommands)},

@@ -152,6 +152,8 @@ constexpr auto kErrors = std::to_array<ErrorInfo>({
      Retry::kReadAgainFirst, Outcome::kNotExecuted, 83},
     {ErrorReason::NO_REASSIGNMENT_IN_PROGRESS, StatusCode::kFailedPrecondition, Retry::kNo,
      Outcome::kNotExecuted, 85},
+    {ErrorReason::UNSAFE_OPERATION, StatusCode::kFailedPrecondition, Retry::kNo,
+     Outcome::kNotExecuted},
     {ErrorReason::SESSION_EXPIRED, StatusCode::kNotFound, Retry::kNo, Outcome::kNotExecuted},
     {ErrorReason::ENTRY_LOCKED, StatusCode::kFailedPrecondition, Retry::kNo, Outcome::kNotExecuted},
     {ErrorReason::NOT_A_LOCK, StatusCode::kFailedPrecondition, Retry::kNo, Outcome::kNotExecuted},

@@ -122,6 +122,9 @@ void MetadataDelta::Replay(const v1::MetadataRecord& record, Offset offset) {
           [&](const v1::StalledBrokersRecord& inner) {
             ReplayAndMarkBrokers(inner, offset, inner.brokers(), &BrokersImage::stalled);
           },
+          [&](const v1::BalanceRecord& inner) {
+            ReplayAndMarkBrokers(inner, offset, inner.removals(), &BrokersImage::removing);
+          },
           [&](const v1::UnregisterBrokerRecord& inner) {
             ReplayInItsDomain(inner, offset);
             Get<EntriesImage>().CheckOwnsNothing(BrokerId{inner.broker_id()}, offset);

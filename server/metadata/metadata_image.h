@@ -5,6 +5,7 @@
 
 #include "server/metadata/acls/acls_image.h"
 #include "server/metadata/acls/blocks_image.h"
+#include "server/metadata/balance/balance_image.h"
 #include "server/metadata/brokers/brokers_image.h"
 #include "server/metadata/configs/configs_image.h"
 #include "server/metadata/credentials/credentials_image.h"
@@ -25,9 +26,10 @@ namespace kvorum {
 // All domains in snapshot order: a record depends only on earlier ones, and the domains that are
 // private to controllers come last. The image, delta, snapshots, state hash and text form are all
 // derived from this list.
-using Domains = DomainList<FeaturesImage, BrokersImage, TopicsImage, ConfigsImage, QuotasImage,
-                           ProducerIdsImage, AclsImage, CredentialsImage, EntriesImage,
-                           SessionsImage, BlocksImage, KafkaImage, PoliciesImage, RequestsImage>;
+using Domains =
+    DomainList<FeaturesImage, BrokersImage, TopicsImage, ConfigsImage, QuotasImage,
+               ProducerIdsImage, AclsImage, CredentialsImage, EntriesImage, SessionsImage,
+               BlocksImage, KafkaImage, PoliciesImage, BalanceImage, RequestsImage>;
 
 template <typename Image>
 using SharedImage = std::shared_ptr<const Image>;
@@ -65,6 +67,7 @@ class MetadataImage {
   const BlocksImage& blocks() const { return Get<BlocksImage>(); }
   const KafkaImage& kafka() const { return Get<KafkaImage>(); }
   const PoliciesImage& policies() const { return Get<PoliciesImage>(); }
+  const BalanceImage& balance() const { return Get<BalanceImage>(); }
   const RequestsImage& requests() const { return Get<RequestsImage>(); }
 
   // Returns the sum of the hashes of all entities in O(1). It is equal on all nodes that have

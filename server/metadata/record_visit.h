@@ -83,6 +83,8 @@ decltype(auto) VisitRecord(const v1::MetadataRecord& record, Visitor&& visitor) 
       return visitor(record.remove_topic_policy());
     case v1::MetadataRecord::kStalledBrokers:
       return visitor(record.stalled_brokers());
+    case v1::MetadataRecord::kBalance:
+      return visitor(record.balance());
     case v1::MetadataRecord::RECORD_NOT_SET:
       break;
   }
@@ -113,6 +115,7 @@ enum MetadataLevel : int32_t {
   kTwoPhaseCommitLevel = 7,  // the ACL operation TWO_PHASE_COMMIT
   kPoliciesLevel = 7,        // topic policies
   kStalledBrokersLevel = 7,  // StalledBrokersRecord
+  kBalanceLevel = 7,         // BalanceRecord
 };
 inline constexpr int32_t kMinMetadataLevel = kFirstLevel;
 inline constexpr int32_t kMaxMetadataLevel = 7;
@@ -129,7 +132,7 @@ inline constexpr std::array kHeldFromLevel = {
     "blocked principals, ACLs for CIDR ranges, or Kafka support, which cannot be turned off",
     "Kafka support that was enabled at this level, offline Kafka partitions, stalled brokers, "
     "min.insync.replicas "
-    "of single brokers, ACLs for TWO_PHASE_COMMIT, topic policies",
+    "of single brokers, ACLs for TWO_PHASE_COMMIT, topic policies, balancing goals or settings",
 };
 static_assert(kHeldFromLevel.size() == kMaxMetadataLevel);
 
@@ -191,6 +194,8 @@ constexpr RecordTraits TraitsOf(v1::MetadataRecord::RecordCase kind) {
       return {.since = kPoliciesLevel, .is_private = true};
     case v1::MetadataRecord::kStalledBrokers:
       return {.since = kStalledBrokersLevel, .is_private = true};
+    case v1::MetadataRecord::kBalance:
+      return {.since = kBalanceLevel, .is_private = true};
   }
   return {};
 }

@@ -61,6 +61,7 @@ SettingsState::Problem SettingsState::Apply(const v1::MetadataRecord& record) {
     case v1::MetadataRecord::kStalledBrokers:
     case v1::MetadataRecord::kTopicPolicy:
     case v1::MetadataRecord::kRemoveTopicPolicy:
+    case v1::MetadataRecord::kBalance:
       return "record that is private to controllers";
     // MetadataCache's own.
     case v1::MetadataRecord::kNoOp:

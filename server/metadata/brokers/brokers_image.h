@@ -58,6 +58,7 @@ struct BrokersImage {
   uint64_t state_hash = 0;
   // Mirrors StalledBrokersRecord for placement and elections, and is not in the state hash.
   std::set<BrokerId> stalled;
+  std::set<BrokerId> removing;  // mirrors BalanceRecord.removals in the same way
 
   bool IsStalled(BrokerId id) const { return stalled.contains(id); }
   // nullptr if `id` is not registered.
