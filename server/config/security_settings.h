@@ -1,9 +1,13 @@
 #pragma once
 
+#include <functional>
+#include <map>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "client/common/tls/stores.h"
 #include "server/config/subject_rules.h"
 
 namespace kvorum {
@@ -34,7 +38,7 @@ struct PrincipalRule {
   friend bool operator==(const PrincipalRule&, const PrincipalRule&) = default;
 };
 
-// The settings of the Kafka listener. They apply only if the controller has a TLS directory.
+// The settings of the Kafka listener. They apply only if the controller identifies its callers.
 struct KafkaSecuritySettings {
   std::string tls_directory;  // empty: the same as for gRPC clients
   bool accepts_certificates = true;
@@ -42,6 +46,33 @@ struct KafkaSecuritySettings {
   SubjectRules subject_rules;                // empty: principals are named as for gRPC clients
   std::vector<std::string> super_users;
   bool allows_everyone_if_no_acl = false;
+};
+
+// Whether a TLS server asks its clients for a certificate.
+enum class ClientCertificates { kIgnored, kOptional, kRequired };
+
+// The security of a controller that was started from KRaft's properties. Kafka's protocol and gRPC
+// then admit the same callers as KRaft, and no principal has a role because of its name. The SASL
+// mechanisms, mapping rules and super-users are in KafkaSecuritySettings.
+struct KraftSecurity {
+  tls::Credentials own;  // for the listener, and for connections to other controllers
+  ClientCertificates client_certificates = ClientCertificates::kIgnored;
+  std::map<std::string, std::string, std::less<>> plain_passwords;  // by user
+
+  bool uses_tls() const { return own.stores.has_value(); }
+  bool uses_sasl() const { return own.login.has_value(); }
+  // Returns true if a client needs neither a certificate nor a password. It is then User:ANONYMOUS.
+  bool admits_anonymous() const {
+    return !uses_sasl() && client_certificates != ClientCertificates::kRequired;
+  }
+  std::string_view protocol() const {
+    if (uses_sasl()) {
+      return uses_tls() ? "SASL_SSL" : "SASL_PLAINTEXT";
+    }
+    return uses_tls() ? "SSL" : "PLAINTEXT";
+  }
+
+  bool operator==(const KraftSecurity&) const = default;
 };
 
 // The settings for TLS, authentication and authorization, as explained in deploy/kvorumd.toml.
@@ -61,8 +92,15 @@ struct SecuritySettings {
   std::string controller_principal = "User:controller-*";  // without '*': all of them share one
 
   KafkaSecuritySettings kafka;
+  std::optional<KraftSecurity> kraft;  // replaces the TLS directories and the principal settings
 
-  bool has_tls() const { return !tls_directory.empty(); }
+  bool has_tls() const { return kraft.has_value() ? kraft->uses_tls() : !tls_directory.empty(); }
+  bool uses_kraft_sasl() const { return kraft.has_value() && kraft->uses_sasl(); }
+  // Returns true if callers have a principal, which can be User:ANONYMOUS.
+  bool identifies_callers() const {
+    return has_tls() || uses_kraft_sasl() ||
+           (kraft.has_value() && authorization != AuthorizationMode::kOff);
+  }
   bool accepts_plaintext() const { return !has_tls() || tls_mode != TlsMode::kRequire; }
   // Returns true if connections to other controllers use TLS.
   bool connects_with_tls() const { return has_tls() && tls_mode != TlsMode::kAllow; }

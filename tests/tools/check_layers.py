@@ -53,7 +53,7 @@ ARROWS = {
     "storage/memory": (["server/base", "storage", "storage/types"],
                        NO_GRPC + NO_ROCKSDB + NO_PROTOBUF + DETERMINISTIC),
     "storage/rocksdb": (["server/base", "storage", "storage/datadir", "storage/types"], NO_GRPC + NO_PROTOBUF),
-    "server/config": (["server/base", TEXT], NO_IO_LIBRARIES + NO_PROTOBUF),
+    "server/config": (["server/base", TEXT, f"{TLS}/stores.h"], NO_IO_LIBRARIES + NO_PROTOBUF),
     "server/raft": (["server/base", "storage/types"], PURE + NO_PROTOBUF),
     "server/metadata": (["server/base", "kvorum/v1", f"{TEXT}/utf8.h"], PURE),
     "server/controller": (["server/base", "server/metadata", "kvorum/v1"], PURE),
