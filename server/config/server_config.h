@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -40,6 +41,8 @@ struct ServerConfig {
   Duration kafka_silence_timeout = std::chrono::seconds(2);
   bool kafka_remote_storage = false;
   bool topic_deletion = true;
+  // The defaults and bounds of configs from a KRaft controller's file. This is not a setting.
+  std::map<std::string, std::string, std::less<>> kafka_static_configs;
 
   SecuritySettings security;
 

@@ -1,6 +1,6 @@
 file(GLOB format_sources CONFIGURE_DEPENDS wire/*.cc view/*.cc)
 kvorum_library(kvorum_kafka_view SOURCES ${format_sources} DEPS kvorum_metadata)
-file(GLOB migration_sources CONFIGURE_DEPENDS migration/*.cc)
+file(GLOB migration_sources CONFIGURE_DEPENDS migration/*.cc properties/*.cc)
 kvorum_library(kvorum_kafka_migration SOURCES ${migration_sources} DEPS kvorum_kafka_view kvorum_backup kvorum_config)
 file(GLOB front_sources CONFIGURE_DEPENDS front/*.cc)
 kvorum_library(kvorum_kafka_front SOURCES ${front_sources} DEPS kvorum_kafka_view kvorum_scram absl::btree)

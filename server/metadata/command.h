@@ -3,6 +3,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -56,6 +57,8 @@ class BrokerLiveness {
 struct CommandPolicy {
   bool allows_topic_deletion = true;
   bool has_remote_storage = false;  // the Kafka brokers have tiered storage configured
+  // The defaults and bounds of configs from a Kafka controller's file. Null if there is no file.
+  std::shared_ptr<const std::map<std::string, std::string, std::less<>>> static_configs = nullptr;
 };
 
 // The effects of one command that are not records.

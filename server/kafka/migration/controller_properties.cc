@@ -1,16 +1,21 @@
 #include "server/kafka/migration/controller_properties.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
-#include <array>
 #include <set>
 #include <string_view>
 #include <utility>
 
 #include "absl/strings/ascii.h"
 #include "client/common/text/value_parser.h"
+#include "server/base/errors.h"
+#include "server/config/settings.h"
 #include "server/kafka/migration/findings.h"
+#include "server/kafka/properties/mapped_settings.h"
+#include "server/kafka/properties/property_table.h"
+#include "server/kafka/properties/property_values.h"
 #include "server/metadata/request_checks.h"
 
 namespace kvorum::kafka {
@@ -20,101 +25,18 @@ using Property = v1::KafkaImportReport::Property;
 
 constexpr std::string_view kListenerPrefix = "listener.name.";
 
-// A name that ends in '.' is a prefix. In `detail`, {} stands for the value.
-struct PropertyRule {
-  std::string_view name;
-  std::string_view detail;
-};
-
-constexpr std::string_view kConvertStores = "convert to PEM for --kafka-tls-directory";
-
-constexpr auto kCarriedProperties = std::to_array<PropertyRule>({
-    {"advertised.listeners", "set --kafka-advertised"},
-    {"allow.everyone.if.no.acl.found", "set --kafka-allow-everyone-if-no-acl={}"},
-    {"authorizer.class.name", "set --authorization=on"},
-    {"auto.leader.rebalance.enable", "if it is false, set --leader-balance-interval-ms=0"},
-    {"broker.session.timeout.ms", "set --broker-session-timeout-ms={}"},
-    {"controller.listener.names", "the import stores the first name"},
-    {"default.replication.factor", "set --kafka-default-replication-factor={}"},
-    {"delete.topic.enable", "set --topic-deletion={}"},
-    {"leader.imbalance.check.interval.seconds", "set --leader-balance-interval-ms={}000"},
-    {"listener.security.protocol.map", "set --tls-directory if the controller listener has TLS"},
-    {"listeners", "set --kafka-listener"},
-    {"max.connections", "set --kafka-max-connections={}"},
-    {"min.insync.replicas", "as the cluster-wide config; see --min-insync-replicas"},
-    {"node.id", "set --node-id"},
-    {"num.partitions", "set --kafka-default-partitions={}"},
-    {"remote.log.storage.system.enable", "set --kafka-remote-storage={}"},
-    {"sasl.enabled.mechanisms", "list them in --kafka-authentication"},
-    {"ssl.client.auth", "set --kafka-authentication=mtls if the listener has no SASL"},
-    {"ssl.key.password", kConvertStores},
-    {"ssl.keystore.", kConvertStores},
-    {"ssl.principal.mapping.rules", "set --kafka-principal-mapping-rules='{}'"},
-    {"ssl.truststore.", kConvertStores},
-    {"super.users", "set --kafka-super-users='{}'"},
-    {"unclean.leader.election.enable", "as the cluster-wide config"},
-});
-
-constexpr std::string_view kOfQuorum = "it configures KRaft's own quorum or storage";
-constexpr std::string_view kOfProcess = "it configures Kafka's process";
-constexpr std::string_view kOfBrokers = "only brokers use it";
-
-constexpr auto kIrrelevantProperties = std::to_array<PropertyRule>({
-    {"controller.quorum.", kOfQuorum},
-    {"log.dir", kOfQuorum},
-    {"log.dirs", kOfQuorum},
-    {"metadata.", kOfQuorum},
-    {"process.roles", kOfQuorum},
-    {"sasl.mechanism.", kOfQuorum},
-    {"sasl.jaas.config", kOfQuorum},
-    {"ssl.endpoint.identification.algorithm", kOfQuorum},
-    {"background.threads", kOfProcess},
-    {"config.providers", kOfProcess},
-    {"config.providers.", kOfProcess},
-    {"early.start.listeners", kOfProcess},
-    {"num.io.threads", kOfProcess},
-    {"num.network.threads", kOfProcess},
-    {"queued.", kOfProcess},
-    {"socket.", kOfProcess},
-    {"auto.create.topics.enable", kOfBrokers},
-    {"broker.rack", kOfBrokers},
-    {"group.initial.rebalance.delay.ms", kOfBrokers},
-    {"inter.broker.", kOfBrokers},
-    {"log.", kOfBrokers},
-    {"message.max.bytes", kOfBrokers},
-    {"num.recovery.threads.per.data.dir", kOfBrokers},
-    {"num.replica.", kOfBrokers},
-    {"offsets.", kOfBrokers},
-    {"replica.", kOfBrokers},
-    {"security.inter.broker.protocol", kOfBrokers},
-    {"share.coordinator.", kOfBrokers},
-    {"transaction.", kOfBrokers},
-});
-
-// Properties that name Java classes, with the one class whose behavior Kvorum has.
-constexpr auto kPluginProperties = std::to_array<PropertyRule>({
-    {"alter.config.policy.class.name", ""},
-    {"authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer"},
-    {"client.quota.callback.class", ""},
-    {"create.topic.policy.class.name", ""},
-    {"principal.builder.class",
-     "org.apache.kafka.common.security.authenticator.DefaultKafkaPrincipalBuilder"},
-    {"sasl.server.callback.handler.class", ""},
-    {"ssl.engine.factory.class", ""},
-});
-
-template <size_t kSize>
-const PropertyRule* FindRule(const std::array<PropertyRule, kSize>& rules, std::string_view name) {
-  const auto found = std::find_if(rules.begin(), rules.end(), [name](const PropertyRule& rule) {
-    return rule.name.ends_with('.') ? name.starts_with(rule.name) : name == rule.name;
-  });
-  return found == rules.end() ? nullptr : &*found;
+// A line that has lost its continuation mark is read as a key, and may be part of a secret.
+bool LooksLikePropertyName(std::string_view name) {
+  return name.find('.') != std::string_view::npos &&
+         name.find_first_not_of(
+             "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-") ==
+             std::string_view::npos;
 }
 
 class PropertyReview {
  public:
-  PropertyReview(const Properties& properties, v1::KafkaImportReport& report)
-      : properties_(properties), report_(report) {}
+  PropertyReview(const Properties& properties, ReviewPurpose purpose, v1::KafkaImportReport& report)
+      : properties_(properties), is_start_(purpose == ReviewPurpose::kStart), report_(report) {}
 
   ControllerProperties Run() {
     result_.uses_authorization = !Get("authorizer.class.name").empty();
@@ -122,7 +44,17 @@ class PropertyReview {
     result_.allows_unclean_election = IsSameWord(Get("unclean.leader.election.enable"), "true");
     ReviewRoles();
     ReviewListener();
+    if (absl::StatusOr<StaticConfigs> configs = StaticConfigsOf(properties_); configs.ok()) {
+      result_.static_configs = *std::move(configs);
+    } else {
+      AddObstacle(report_, MessageOf(configs.status()) + ".", "Correct the value.");
+    }
+    size_t stray_lines = 0;
     for (const auto& [name, value] : properties_) {
+      if (!LooksLikePropertyName(name) && FindPropertyRule(name) == nullptr) {
+        ++stray_lines;
+        continue;
+      }
       Property& property = *report_.add_properties();
       property.set_name(IsPrintableUtf8(name) ? name : ShownText(name));
       const auto [outcome, detail] =
@@ -131,16 +63,18 @@ class PropertyReview {
       property.set_outcome(outcome);
       property.set_detail(detail);
     }
+    if (stray_lines > 0) {
+      unknown_.push_back(fmt::format("lines without a property name ({})", stray_lines));
+    }
+    Warn("these keys are unknown and are ignored", unknown_);
+    Warn("Kvorum does not support these properties, so they have no effect", without_effect_);
     return result_;
   }
 
  private:
   using Verdict = std::pair<Property::Outcome, std::string>;
 
-  std::string Get(std::string_view name) const {
-    const auto found = properties_.find(name);
-    return found == properties_.end() ? "" : found->second;
-  }
+  std::string Get(std::string_view name) const { return PropertyOr(properties_, name); }
   std::string OwnPrefix() const {
     return fmt::format("{}{}.", kListenerPrefix, absl::AsciiStrToLower(result_.listener_name));
   }
@@ -153,13 +87,23 @@ class PropertyReview {
     AddObstacle(report_, std::move(problem), std::move(remedy));
   }
 
+  void Warn(std::string_view what, const std::vector<std::string>& names) {
+    if (!names.empty()) {
+      result_.warnings.push_back(fmt::format("{}: {}", what, fmt::join(names, ", ")));
+    }
+  }
+
   void ReviewRoles() {
-    if (Get("process.roles") != "controller") {
+    const std::vector<std::string> roles = SplitList(Get("process.roles"));
+    const auto has_role = [&roles](std::string_view role) {
+      return std::count(roles.begin(), roles.end(), role) > 0;
+    };
+    result_.is_combined = has_role("controller") && has_role("broker");
+    if (!has_role("controller") || result_.is_combined) {
       Refuse("process.roles",
-             fmt::format("process.roles is {}, but only dedicated controllers can be replaced.",
+             fmt::format("process.roles is {}, but Kvorum replaces only controllers.",
                          ShownText(Get("process.roles"))),
-             "Give --config the file of a controller. Split combined nodes into brokers and "
-             "controllers first.");
+             "Use the file of a controller.");
     }
     if (const std::string voters = Get("controller.quorum.voters"); !voters.empty()) {
       auto parsed = ParseKafkaVoters(voters, /*has_directory_ids=*/false);
@@ -176,34 +120,31 @@ class PropertyReview {
     const std::vector<std::string> names = SplitList(Get("controller.listener.names"));
     if (names.empty() || !IsPrintableUtf8(names.front())) {
       return Refuse("controller.listener.names", "controller.listener.names is not set.",
-                    "Give --config the complete file of a controller.");
+                    "Use the complete file of a controller.");
     }
     result_.listener_name = absl::AsciiStrToUpper(names.front());
-    if (names.size() > 1) {
+    if (names.size() > 1 && !is_start_) {
       report_.add_notes(fmt::format(
           "Kvorum has one Kafka listener. Every broker's controller.listener.names must begin "
           "with {}.",
           result_.listener_name));
     }
-    const std::string& name = result_.listener_name;
-    const bool is_protocol = name == "SSL" || name == "SASL_SSL" || name == "SASL_PLAINTEXT";
-    std::string protocol = is_protocol ? name : "PLAINTEXT";
-    for (const std::string& item : SplitList(Get("listener.security.protocol.map"))) {
-      if (const size_t colon = item.find(':'); IsSameWord(Trim(item.substr(0, colon)), name)) {
-        protocol = absl::AsciiStrToUpper(std::string(Trim(item.substr(colon + 1))));
-      }
+    const std::string protocol =
+        ListenerProtocol(properties_, result_.listener_name).value_or("PLAINTEXT");
+    result_.uses_tls = protocol == "SSL" || protocol == "SASL_SSL";
+    if (!is_start_) {
+      ReviewProtocol(protocol);
     }
-    ReviewProtocol(protocol);
   }
 
+  // Checks that Kvorum's own settings can express the listener's security.
   void ReviewProtocol(const std::string& protocol) {
-    result_.uses_tls = protocol == "SSL" || protocol == "SASL_SSL";
     if (!result_.uses_tls && (protocol != "PLAINTEXT" || result_.uses_authorization)) {
       Refuse("listener.security.protocol.map",
              fmt::format("The controller listener uses {}, but Kvorum offers SASL and "
                          "authorization only over TLS.",
                          ShownText(protocol)),
-             "Add an SSL or SASL_SSL controller listener, and roll the brokers onto it.");
+             "Use `kvorumd kafka start`, or roll the brokers onto an SSL or SASL_SSL listener.");
     }
     if (const std::string key = ListenerKey("ssl.client.auth");
         protocol == "SSL" && !IsSameWord(Get(key), "required")) {
@@ -212,6 +153,21 @@ class PropertyReview {
     }
     if (protocol == "SASL_SSL") {
       ReviewMechanisms();
+    }
+    // Kafka applies only the listener's own ssl.client.auth to a SASL listener.
+    if (const std::string key = OwnPrefix() + "ssl.client.auth";
+        protocol == "SASL_SSL" && IsSameWord(Get(key), "required")) {
+      Refuse(key,
+             "The controller listener requires both a certificate and a password, but with "
+             "Kvorum's own settings a password suffices.",
+             fmt::format("Use `kvorumd kafka start`. To accept the loss, remove {} from the file "
+                         "given to --config.",
+                         key));
+    }
+    if (result_.uses_tls && result_.uses_authorization) {
+      report_.add_notes(
+          "With --authorization=on, kvorumd starts only if --super-users names an administrator's "
+          "certificate, and the controllers' own certificates must match --controller-principal.");
     }
     if (result_.uses_tls) {
       report_.add_notes(
@@ -246,42 +202,73 @@ class PropertyReview {
     } else if (name.starts_with(kListenerPrefix)) {
       return {Property::OUTCOME_IRRELEVANT, "it configures another listener"};
     }
-    const PropertyRule* plugin = FindRule(kPluginProperties, name);
-    if (plugin != nullptr && !value.empty() && value != plugin->detail) {
-      AddObstacle(report_,
-                  fmt::format("{} names the Java plug-in {}, which Kvorum cannot run.",
-                              ShownText(full_name), ShownText(value)),
-                  name.ends_with(".policy.class.name")
-                      ? "Set its rules with `kvorumctl policy set` after the move. To accept the "
-                        "loss of the plug-in, remove it from the file given to --config."
-                      : "Run the controllers without it first, or remove it from the file given to "
-                        "--config if you can do without it.");
-      return {Property::OUTCOME_UNSUPPORTED, "see the obstacle"};
+    if (name == kIgnorePluginsKey ||
+        (name.starts_with(kOwnSettingPrefix) &&
+         FindSetting(name.substr(kOwnSettingPrefix.size())) != nullptr)) {
+      return {Property::OUTCOME_CARRIED_OVER, "it is Kvorum's own setting"};
     }
-    if (const PropertyRule* rule = FindRule(kCarriedProperties, name);
-        rule != nullptr && !value.empty()) {
-      return {Property::OUTCOME_CARRIED_OVER,
-              fmt::format(fmt::runtime(rule->detail), IsPrintableUtf8(value) ? value : "VALUE")};
+    const PropertyRule* rule = FindPropertyRule(name);
+    if (rule == nullptr) {
+      unknown_.push_back(full_name);
+      return {Property::OUTCOME_IRRELEVANT, "neither Kafka nor Kvorum knows this key"};
     }
-    if (plugin != nullptr || value.empty()) {
-      return {Property::OUTCOME_IRRELEVANT, "it is empty or has its default value"};
+    if (value.empty() && rule->use != PropertyUse::kUsed) {
+      return {Property::OUTCOME_IRRELEVANT, "it is empty"};
     }
-    if (const PropertyRule* rule = FindRule(kIrrelevantProperties, name)) {
+    if (rule->use == PropertyUse::kIrrelevant) {
       return {Property::OUTCOME_IRRELEVANT, std::string(rule->detail)};
     }
-    return {Property::OUTCOME_UNSUPPORTED, "Kvorum has no such setting, so it has no effect"};
+    if (rule->use == PropertyUse::kUnsupported || IsIgnoredPlugin(*rule, full_name)) {
+      without_effect_.push_back(full_name);
+      return {Property::OUTCOME_UNSUPPORTED, fmt::format("it has no effect; {}", rule->detail)};
+    }
+    if ((rule->use == PropertyUse::kPlugin || rule->use == PropertyUse::kSecurityPlugin) &&
+        value != rule->builtin_class) {
+      RefusePlugin(*rule, full_name, value);
+      return {Property::OUTCOME_UNSUPPORTED, "see the obstacle"};
+    }
+    return is_start_ ? Verdict(Property::OUTCOME_CARRIED_OVER, UseOf(*rule)) : Advise(*rule, value);
+  }
+
+  static Verdict Advise(const PropertyRule& rule, const std::string& value) {
+    if (value.empty() || (rule.advice.empty() && rule.setting.empty())) {
+      return {Property::OUTCOME_IRRELEVANT, "only `kvorumd kafka start` needs it"};
+    }
+    const std::string shown = IsPrintableUtf8(value) ? value : "VALUE";
+    return {Property::OUTCOME_CARRIED_OVER, rule.setting.empty()
+                                                ? fmt::format(fmt::runtime(rule.advice), shown)
+                                                : fmt::format("set --{}={}", rule.setting, shown)};
+  }
+
+  bool IsIgnoredPlugin(const PropertyRule& rule, const std::string& name) const {
+    const std::vector<std::string> ignored = SplitList(Get(kIgnorePluginsKey));
+    return rule.use == PropertyUse::kPlugin && std::count(ignored.begin(), ignored.end(), name) > 0;
+  }
+
+  void RefusePlugin(const PropertyRule& rule, const std::string& name, const std::string& value) {
+    AddObstacle(report_,
+                fmt::format("{} names the Java plug-in {}, which Kvorum cannot run.", name,
+                            ShownText(value)),
+                rule.use == PropertyUse::kPlugin
+                    ? fmt::format("To accept its loss, add {}={}. After the move, {}.",
+                                  kIgnorePluginsKey, name, rule.detail)
+                    : "Run the controllers without it first.");
   }
 
   const Properties& properties_;
+  const bool is_start_;
   v1::KafkaImportReport& report_;
   ControllerProperties result_;
   std::set<std::string> refused_;
+  std::vector<std::string> unknown_;
+  std::vector<std::string> without_effect_;
 };
 
 }  // namespace
 
-ControllerProperties ReviewProperties(const Properties& properties, v1::KafkaImportReport& report) {
-  return PropertyReview(properties, report).Run();
+ControllerProperties ReviewProperties(const Properties& properties, ReviewPurpose purpose,
+                                      v1::KafkaImportReport& report) {
+  return PropertyReview(properties, purpose, report).Run();
 }
 
 }  // namespace kvorum::kafka

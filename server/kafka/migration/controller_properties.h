@@ -6,6 +6,7 @@
 #include "kvorum/v1/backup.pb.h"
 #include "kvorum/v1/record.pb.h"
 #include "server/kafka/migration/kafka_text.h"
+#include "server/metadata/configs/config_keys.h"
 
 namespace kvorum::kafka {
 
@@ -17,10 +18,19 @@ struct ControllerProperties {
   bool uses_authorization = false;
   bool has_remote_storage = false;
   bool allows_unclean_election = false;
+  bool is_combined = false;  // the node is a broker too
+  StaticConfigs static_configs = {};
+  std::vector<std::string> warnings = {};  // about keys that have no effect
+};
+
+enum class ReviewPurpose {
+  kImport,  // the controllers will run with Kvorum's own settings
+  kStart,   // they will run with this file, whose loader checks the listener's security
 };
 
 // Adds the outcome of every property to `report`, and an obstacle for each that prevents the move.
 // The report shows only values that cannot be secret.
-ControllerProperties ReviewProperties(const Properties& properties, v1::KafkaImportReport& report);
+ControllerProperties ReviewProperties(const Properties& properties, ReviewPurpose purpose,
+                                      v1::KafkaImportReport& report);
 
 }  // namespace kvorum::kafka

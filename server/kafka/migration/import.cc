@@ -299,7 +299,7 @@ ImportResult ImportKraft(const ImportRequest& request) {
                 "Give --config the properties file of a controller.");
     return result;
   }
-  const ControllerProperties properties = ReviewProperties(*file, report);
+  const ControllerProperties properties = ReviewProperties(*file, ReviewPurpose::kImport, report);
   const std::vector<ScannedDirectory> scanned = ScanDirectories(request, report);
   const std::optional<KraftLog> log = ReadMostComplete(scanned, report);
   if (!log.has_value()) {

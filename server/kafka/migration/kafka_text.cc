@@ -29,7 +29,9 @@ std::optional<v1::KafkaVoter> ParseKafkaVoter(std::string_view text, bool has_di
   }
   const size_t at = text.find('@');
   const int64_t node_id = ParseWhole(text.substr(0, at)).value.value_or(-1);
-  const absl::StatusOr<HostPort> address = ParseHostPort(text.substr(at + 1));
+  const size_t scheme = text.find("://");  // Kafka ignores a listener name
+  const absl::StatusOr<HostPort> address =
+      ParseHostPort(text.substr(scheme == std::string_view::npos ? at + 1 : scheme + 3));
   if (node_id < 0 || node_id > INT32_MAX || !address.ok() || address->port == 0) {
     return std::nullopt;
   }
@@ -52,28 +54,56 @@ bool EndsInLoneBackslash(std::string_view line) {
   return (line.size() - (line.find_last_not_of('\\') + 1)) % 2 == 1;
 }
 
+void AppendCodePoint(uint32_t code, std::string& out) {
+  const int more = code < 0x80 ? 0 : code < 0x800 ? 1 : code < 0x10000 ? 2 : 3;
+  out += static_cast<char>(more == 0 ? code : (0xff80U >> more) | (code >> (6 * more)));
+  for (int shift = 6 * (more - 1); shift >= 0; shift -= 6) {
+    out += static_cast<char>(0x80 | ((code >> shift) & 0x3f));
+  }
+}
+
+// Returns the UTF-16 code unit of the \uXXXX at the start of `text`, if there is one.
+std::optional<uint32_t> UnicodeEscapeAt(std::string_view text) {
+  uint32_t unit = 0;
+  return text.size() >= 6 && text.starts_with("\\u") &&
+                 std::from_chars(text.data() + 2, text.data() + 6, unit, 16).ptr == text.data() + 6
+             ? std::optional(unit)
+             : std::nullopt;
+}
+
 // Removes and decodes the characters of `line` up to the first unescaped one of `stops`.
 std::string TakeUnescaped(std::string_view& line, std::string_view stops) {
   constexpr std::string_view kLetters = "tnrf";
   constexpr std::string_view kControls = "\t\n\r\f";
   std::string out;
-  for (; !line.empty() && stops.find(line.front()) == std::string_view::npos;
-       line.remove_prefix(1)) {
-    if (line.front() != '\\' || line.size() == 1) {
-      out += line.front();
-      continue;
-    }
-    line.remove_prefix(1);
-    if (uint16_t code = 0; line.front() == 'u' && line.size() > 4) {
-      std::from_chars(line.data() + 1, line.data() + 5, code, 16);
-      out += code > 0 && code < 128 ? static_cast<char>(code) : '?';
-      line.remove_prefix(4);
+  while (!line.empty() && stops.find(line.front()) == std::string_view::npos) {
+    if (const std::optional<uint32_t> unit = UnicodeEscapeAt(line)) {
+      const uint32_t next = UnicodeEscapeAt(line.substr(6)).value_or(0);
+      const bool is_pair = *unit >> 10 == 0x36 && next >> 10 == 0x37;
+      const uint32_t alone = *unit >> 11 == 0x1b ? '?' : *unit;  // half of a pair has no UTF-8
+      AppendCodePoint(is_pair ? 0x10000 + ((*unit & 0x3ff) << 10 | (next & 0x3ff)) : alone, out);
+      line.remove_prefix(is_pair ? 12 : 6);
+    } else if (line.front() == '\\' && line.size() > 1 && line[1] != 'u') {
+      const size_t letter = kLetters.find(line[1]);
+      out += letter == std::string_view::npos ? line[1] : kControls[letter];
+      line.remove_prefix(2);
     } else {
-      const size_t letter = kLetters.find(line.front());
-      out += letter == std::string_view::npos ? line.front() : kControls[letter];
+      out += line.front();
+      line.remove_prefix(1);
     }
   }
   return out;
+}
+
+// Removes what Java's String.trim removes.
+std::string_view TrimAsJava(std::string_view text) {
+  while (!text.empty() && static_cast<uint8_t>(text.front()) <= ' ') {
+    text.remove_prefix(1);
+  }
+  while (!text.empty() && static_cast<uint8_t>(text.back()) <= ' ') {
+    text.remove_suffix(1);
+  }
+  return text;
 }
 
 }  // namespace
@@ -114,7 +144,16 @@ absl::StatusOr<std::vector<v1::KafkaVoter>> ParseKafkaVoters(std::string_view te
   return voters;
 }
 
-Properties ParseProperties(std::string_view text) {
+Properties ParseProperties(std::string_view text, PropertiesEncoding encoding) {
+  constexpr std::string_view kByteOrderMark = "\xef\xbb\xbf";
+  text.remove_prefix(text.starts_with(kByteOrderMark) ? kByteOrderMark.size() : 0);
+  std::string converted;
+  if (encoding == PropertiesEncoding::kLatin1) {
+    for (const char byte : text) {
+      AppendCodePoint(static_cast<uint8_t>(byte), converted);
+    }
+    text = converted;
+  }
   Properties properties;
   while (!text.empty()) {
     std::string joined(TakePhysicalLine(text));
@@ -127,9 +166,9 @@ Properties ParseProperties(std::string_view text) {
     }
     std::string_view line = joined;
     std::string key = TakeUnescaped(line, "=: \t\f");
-    line = Trim(line);
+    line.remove_prefix(std::min(line.find_first_not_of(kPropertyBlanks), line.size()));
     line.remove_prefix(line.starts_with('=') || line.starts_with(':') ? 1 : 0);
-    properties[std::move(key)] = Trim(TakeUnescaped(line, ""));
+    properties[std::move(key)] = TrimAsJava(TakeUnescaped(line, ""));
   }
   return properties;
 }

@@ -2,6 +2,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <span>
 #include <string>
 #include <string_view>
@@ -21,6 +22,9 @@ inline constexpr char kUnfenceEnable[] = "broker.unfence.enable";
 
 inline constexpr size_t kMaxConfigValueBytes = 32'767;  // Kafka's: a signed 16-bit length
 inline constexpr size_t kMaxSecretNameBytes = 512;
+
+// The defaults and bounds of configs in a Kafka controller's file, by the names in that file.
+using StaticConfigs = std::map<std::string, std::string, std::less<>>;
 
 // The syntax of all items of a list together. A string is checked as a single item.
 struct ConfigListForm {

@@ -1,0 +1,14 @@
+#pragma once
+
+#include "absl/status/statusor.h"
+#include "server/kafka/migration/kafka_text.h"
+
+namespace kvorum::kafka {
+
+// Replaces each ${provider:[path:]key} in the values, as Kafka's file, directory and env config
+// providers do. A variable of a provider that config.providers does not list stays as it is. It
+// fails if a variable has no value, where Kafka would use the variable's own text. The error begins
+// with the property's key.
+absl::StatusOr<Properties> ResolveConfigProviders(const Properties& properties);
+
+}  // namespace kvorum::kafka

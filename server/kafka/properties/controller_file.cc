@@ -1,0 +1,196 @@
+#include "server/kafka/properties/controller_file.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <cstdlib>
+#include <filesystem>
+#include <optional>
+#include <regex>
+#include <string_view>
+#include <utility>
+
+#include "absl/strings/ascii.h"
+#include "client/common/text/value_parser.h"
+#include "server/base/errors.h"
+#include "server/base/status_macros.h"
+#include "server/config/listeners.h"
+#include "server/kafka/migration/controller_properties.h"
+#include "server/kafka/migration/kraft_directory.h"
+#include "server/kafka/properties/config_providers.h"
+#include "server/kafka/properties/mapped_settings.h"
+#include "server/kafka/properties/property_values.h"
+
+namespace kvorum::kafka {
+namespace {
+
+absl::Status ApplyOverrides(const std::vector<std::string>& overrides, Properties& properties) {
+  for (size_t i = 0; i < overrides.size(); ++i) {
+    const std::string_view text = overrides[i];
+    const size_t equals = text.find('=');
+    if (equals == std::string_view::npos || equals == 0) {
+      return InvalidRequest(fmt::format("--override number {} is not KEY=VALUE", i + 1));
+    }
+    properties[std::string(Trim(text.substr(0, equals)))] = Trim(text.substr(equals + 1));
+  }
+  return absl::OkStatus();
+}
+
+absl::StatusOr<int32_t> NodeIdOf(const Properties& properties) {
+  KVORUM_ASSIGN_OR_RETURN(const std::optional<int64_t> node, WholeProperty(properties, "node.id"));
+  KVORUM_ASSIGN_OR_RETURN(const std::optional<int64_t> broker,
+                          WholeProperty(properties, "broker.id"));
+  const int64_t id = node.value_or(broker.value_or(-1));
+  if (id < 0 || id > INT32_MAX) {
+    return InvalidRequest(fmt::format("node.id must be set to a number from 0 to {}", INT32_MAX));
+  }
+  return static_cast<int32_t>(id);
+}
+
+absl::StatusOr<HostPort> AdvertisedAddress(const ControllerFile& file,
+                                           const ControllerFile::Listener& listener) {
+  KVORUM_ASSIGN_OR_RETURN(std::optional<HostPort> address,
+                          ListenerAddress(file.properties, "advertised.listeners", listener.name));
+  for (const v1::KafkaVoter& voter : file.static_voters) {
+    if (!address.has_value() && voter.node_id() == file.node_id && file.listeners.empty()) {
+      address = {voter.host(), static_cast<uint16_t>(voter.port())};
+    }
+  }
+  ServerConfig config;
+  config.client_listener = address.value_or(listener.address);
+  return ClientEndpoint(config);
+}
+
+absl::Status ReadListeners(ControllerFile& file) {
+  for (const std::string& name :
+       SplitList(PropertyOr(file.properties, "controller.listener.names"))) {
+    ControllerFile::Listener listener{.name = absl::AsciiStrToUpper(name)};
+    KVORUM_ASSIGN_OR_RETURN(const std::optional<HostPort> address,
+                            ListenerAddress(file.properties, "listeners", name));
+    if (!address.has_value()) {
+      continue;  // as in Kafka
+    }
+    listener.address = *address;
+    listener.protocol = ListenerProtocol(file.properties, listener.name).value_or("");
+    if (listener.protocol != "PLAINTEXT" && listener.protocol != "SSL" &&
+        listener.protocol != "SASL_PLAINTEXT" && listener.protocol != "SASL_SSL") {
+      return InvalidRequest(
+          fmt::format("listener.security.protocol.map must map {} to PLAINTEXT, SSL, "
+                      "SASL_PLAINTEXT or SASL_SSL",
+                      listener.name));
+    }
+    KVORUM_ASSIGN_OR_RETURN(listener.advertised, AdvertisedAddress(file, listener));
+    file.listeners.push_back(std::move(listener));
+  }
+  if (file.listeners.empty()) {
+    return InvalidRequest("listeners has no address for a name in controller.listener.names");
+  }
+  if (file.listeners.size() > 1) {
+    return InvalidRequest(fmt::format(
+        "controller.listener.names has {} listeners, but Kvorum serves only the first, {}. Move "
+        "every broker and tool to it, and remove the others from controller.listener.names and "
+        "listeners",
+        file.listeners.size(), file.listeners.front().name));
+  }
+  return absl::OkStatus();
+}
+
+absl::Status ReadBootstrapServers(ControllerFile& file) {
+  constexpr std::string_view kKey = "controller.quorum.bootstrap.servers";
+  for (const std::string& item : SplitList(PropertyOr(file.properties, kKey))) {
+    KVORUM_ASSIGN_OR_RETURN(file.bootstrap_servers.emplace_back(), ParseKafkaAddress(kKey, item));
+  }
+  if (file.bootstrap_servers.empty() && file.static_voters.empty()) {
+    return InvalidRequest(fmt::format("set {} or controller.quorum.voters", kKey));
+  }
+  return absl::OkStatus();
+}
+
+absl::Status MergeSettings(ControllerFile& file) {
+  const ControllerFile::Listener& listener = file.listeners.front();
+  ConfigInputs inputs;
+  KVORUM_ASSIGN_OR_RETURN(inputs.flags, MapSettings(file.properties));
+  inputs.flags["data-dir"] = std::filesystem::path(file.metadata_dir) / "kvorum";
+  inputs.flags["node-id"] = std::to_string(file.node_id);
+  inputs.flags["kafka-listener"] = listener.address.ToString();
+  // MergeConfig refuses listeners that share a port, so these two get their address afterwards.
+  inputs.flags["controller-listener"] = "0.0.0.0:0";
+  const bool shares_client_port = inputs.flags.emplace("client-listener", "0.0.0.0:0").second;
+  KVORUM_ASSIGN_OR_RETURN(file.settings, MergeConfig(inputs));
+  ServerConfig& config = file.settings.config;
+  config.controller_listener = listener.address;
+  config.controller_advertised = config.kafka_advertised = listener.advertised;
+  if (shares_client_port) {
+    config.client_listener = listener.address;
+    config.client_advertised = config.client_advertised.value_or(listener.advertised);
+  }
+  KVORUM_ASSIGN_OR_RETURN(config.kafka_static_configs, StaticConfigsOf(file.properties));
+  for (auto& [name, source] : file.settings.sources) {
+    source = ConfigSource::kFile;
+  }
+  return absl::OkStatus();
+}
+
+// Returns a warning if Kafka's start script would have loaded Prometheus' JMX exporter.
+std::optional<std::string> JmxExporterWarning() {
+  const std::regex agent(R"(-javaagent:[^ =]*(?:jmx|prometheus)[^ =]*=(?:([^ ]+?):)??(\d+):)",
+                         std::regex::icase);
+  for (const char* variable : {"KAFKA_OPTS", "KAFKA_JMX_OPTS", "EXTRA_ARGS"}) {
+    const char* options = std::getenv(variable);  // NOLINT(concurrency-mt-unsafe)
+    if (std::cmatch match; options != nullptr && std::regex_search(options, match, agent)) {
+      return fmt::format(
+          "{} loads a JMX exporter, which Kvorum cannot run. To serve /metrics on its port, add "
+          "kvorum.http-listener={}:{}",
+          variable, match[1].matched ? match[1].str() : "0.0.0.0", match[2].str());
+    }
+  }
+  return std::nullopt;
+}
+
+absl::Status InterpretProperties(const std::vector<std::string>& overrides, ControllerFile& file) {
+  KVORUM_RETURN_IF_ERROR(ApplyOverrides(overrides, file.properties));
+  KVORUM_ASSIGN_OR_RETURN(file.properties, ResolveConfigProviders(file.properties));
+  v1::KafkaImportReport report;
+  const ControllerProperties reviewed =
+      ReviewProperties(file.properties, ReviewPurpose::kStart, report);
+  std::vector<std::string> obstacles;
+  for (const v1::KafkaImportReport::Obstacle& obstacle : report.obstacles()) {
+    obstacles.push_back(obstacle.problem() + " " + obstacle.remedy());
+  }
+  if (!obstacles.empty()) {
+    return InvalidRequest(fmt::format("{}", fmt::join(obstacles, "\n")));
+  }
+  KVORUM_ASSIGN_OR_RETURN(file.node_id, NodeIdOf(file.properties));
+  file.metadata_dir = MetadataDirOf(file.properties);
+  file.static_voters = reviewed.static_voters;
+  KVORUM_RETURN_IF_ERROR(ReadListeners(file));
+  KVORUM_RETURN_IF_ERROR(ReadBootstrapServers(file));
+  KVORUM_RETURN_IF_ERROR(MergeSettings(file));
+  for (const std::string& warning : reviewed.warnings) {
+    file.settings.warnings.push_back(fmt::format("{}: {}", file.path, warning));
+  }
+  if (const std::optional<std::string> warning = JmxExporterWarning();
+      warning.has_value() && !file.settings.config.http_listener.has_value()) {
+    file.settings.warnings.push_back(*warning);
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace
+
+absl::StatusOr<ControllerFile> LoadControllerFile(const std::string& path,
+                                                  const std::vector<std::string>& overrides) {
+  absl::StatusOr<Properties> properties = ReadPropertiesFile(path);
+  if (!properties.ok()) {
+    return InvalidRequest(MessageOf(properties.status()));
+  }
+  ControllerFile file;
+  file.path = path;
+  file.properties = *std::move(properties);
+  if (const absl::Status status = InterpretProperties(overrides, file); !status.ok()) {
+    return InvalidRequest(fmt::format("{}: {}", path, MessageOf(status)));
+  }
+  return file;
+}
+
+}  // namespace kvorum::kafka
