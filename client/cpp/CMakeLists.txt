@@ -34,7 +34,7 @@ install(FILES ${headers}
 install(EXPORT KvorumTargets NAMESPACE Kvorum:: DESTINATION ${KVORUM_CMAKE_DIR} COMPONENT client)
 configure_package_config_file(KvorumConfig.cmake.in KvorumConfig.cmake
                               INSTALL_DESTINATION ${KVORUM_CMAKE_DIR})
-write_basic_package_version_file(KvorumConfigVersion.cmake COMPATIBILITY SameMinorVersion)
+write_basic_package_version_file(KvorumConfigVersion.cmake COMPATIBILITY SameMajorVersion)
 install(FILES ${CMAKE_CURRENT_BINARY_DIR}/KvorumConfig.cmake
               ${CMAKE_CURRENT_BINARY_DIR}/KvorumConfigVersion.cmake
         DESTINATION ${KVORUM_CMAKE_DIR} COMPONENT client)
