@@ -33,7 +33,7 @@ using CommandRequest =
                  v1::AllocateProducerIdsRequest, v1::DrainBrokerRequest, v1::UndrainBrokerRequest,
                  v1::ElectLeadersRequest, v1::AlterPartitionReassignmentsRequest, v1::CommitRequest,
                  v1::OpenSessionRequest, v1::CloseSessionRequest, v1::EnableKafkaRequest,
-                 v1::ResumeKafkaRequest, v1::SetPolicyRequest, v1::DeletePolicyRequest,
+                 v1::ResumeKafkaRequest, v1::HandBackRequest, v1::SetPolicyRequest, v1::DeletePolicyRequest,
                  v1::AssignReplicasToDirsRequest>;
 
 // Every request that reads it: those with a Query.

@@ -67,6 +67,7 @@ const std::map<std::string, Row> kAccessTable = {
     {"KafkaService/AssignReplicasToDirs", {"broker_id: 1", kBrokerOne}},
     {"KafkaService/DescribeKafka", {"", kBrokers}},
     {"KafkaService/EnableKafka", {"", kAdmin}},
+    {"KafkaService/HandBack", {"", kAdmin}},
     {"KafkaService/ResumeKafka", {"", kAdmin}},
     {"PolicyService/CheckPolicies", {"", kBrokers}},
     {"PolicyService/ListPolicies", {"", kBrokers}},

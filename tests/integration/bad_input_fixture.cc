@@ -127,6 +127,7 @@ const std::vector<std::string>& CommandMethods() {
                                     "kvorum.v1.PolicyService/DeletePolicy",
                                     "kvorum.v1.KafkaService/EnableKafka",
                                     "kvorum.v1.KafkaService/ResumeKafka",
+                                    "kvorum.v1.KafkaService/HandBack",
                                     "kvorum.v1.KafkaService/AssignReplicasToDirs",
                                     "kvorum.v1.ProducerIdService/AllocateProducerIds",
                                     "kvorum.v1.SessionService/OpenSession",

@@ -99,6 +99,7 @@ class Methods:
     describe_features = Method(v1.DescribeFeaturesRequest, v1.DescribeFeaturesResponse, Kind.READ)
 
     enable_kafka = Method(v1.EnableKafkaRequest, v1.EnableKafkaResponse, Kind.ONCE)
+    hand_back = Method(v1.HandBackRequest, v1.HandBackResponse, Kind.IDEMPOTENT)
     resume_kafka = Method(v1.ResumeKafkaRequest, v1.ResumeKafkaResponse, Kind.IDEMPOTENT)
     assign_replicas_to_dirs = Method(v1.AssignReplicasToDirsRequest, v1.AssignReplicasToDirsResponse, Kind.IDEMPOTENT)
     describe_kafka = Method(v1.DescribeKafkaRequest, v1.DescribeKafkaResponse, Kind.READ)

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <optional>
+#include <string>
 #include <vector>
 
 #include "absl/status/status.h"
@@ -20,6 +21,16 @@ absl::StatusOr<CommandResult<v1::EnableKafkaResponse>> Execute(
 absl::StatusOr<CommandResult<v1::ResumeKafkaResponse>> Execute(
     const CommandContext& context, const v1::ResumeKafkaRequest& request);
 
+// Ends the cluster with a final record, from which each controller creates a snapshot for KRaft.
+absl::StatusOr<CommandResult<v1::HandBackResponse>> Execute(const CommandContext& context,
+                                                            const v1::HandBackRequest& request);
+
+// Returns one sentence for each kind of metadata in `image` that KRaft cannot hold.
+std::vector<std::string> DescribeLeftBehind(const MetadataImage& image);
+
+// Returns INVALID_REQUEST if the running brokers could not use this KRaft controller.
+absl::Status CheckKraftController(const MetadataImage& image, const v1::KafkaVoter& controller);
+
 absl::StatusOr<v1::DescribeKafkaResponse> Query(const QueryContext& context,
                                                 const v1::DescribeKafkaRequest& request);
 
@@ -34,10 +45,12 @@ std::optional<v1::MetadataRecord> UpdateKafkaQuorum(const KafkaImage& kafka,
 
 inline bool MayGrow(const v1::EnableKafkaRequest&, const MetadataImage&) { return false; }
 inline bool MayGrow(const v1::ResumeKafkaRequest&, const MetadataImage&) { return false; }
+inline bool MayGrow(const v1::HandBackRequest&, const MetadataImage&) { return false; }
 
 // These requests name no resource that needs a permission of its own.
 inline void AppendPermissions(const v1::EnableKafkaRequest&, RequiredPermissions&) {}
 inline void AppendPermissions(const v1::ResumeKafkaRequest&, RequiredPermissions&) {}
+inline void AppendPermissions(const v1::HandBackRequest&, RequiredPermissions&) {}
 inline void AppendPermissions(const v1::DescribeKafkaRequest&, RequiredPermissions&) {}
 
 }  // namespace kvorum

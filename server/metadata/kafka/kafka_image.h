@@ -29,6 +29,10 @@ struct KafkaImage {
   bool IsHeld(uint64_t generation) const {
     return is_enabled() && cluster->generation() != generation;
   }
+  // Returns true if the final record of this generation was written.
+  bool IsHandedBack(uint64_t generation) const {
+    return is_enabled() && cluster->generation() == generation && cluster->final_offset() > 0;
+  }
   // Returns null if the brokers know no voter with this id.
   const v1::KafkaVoter* FindVoter(int32_t node_id) const;
   const v1::StalledBrokersRecord& stalled_brokers() const {

@@ -29,7 +29,7 @@ namespace {
 using NoOperation =
     std::variant<v1::BlockPrincipalRequest, v1::UnblockPrincipalRequest, v1::RegisterBrokerRequest,
                  v1::AlterPartitionRequest, v1::AllocateProducerIdsRequest, v1::OpenSessionRequest,
-                 v1::CloseSessionRequest, v1::EnableKafkaRequest, v1::ResumeKafkaRequest,
+                 v1::CloseSessionRequest, v1::EnableKafkaRequest, v1::ResumeKafkaRequest, v1::HandBackRequest,
                  v1::SetPolicyRequest, v1::DeletePolicyRequest, v1::AssignReplicasToDirsRequest,
                  v1::CommitRequest>;
 static_assert(std::variant_size_v<CommandRequest> ==

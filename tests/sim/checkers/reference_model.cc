@@ -261,6 +261,7 @@ class ReferenceModel::Applier {
 
   // Simulated clusters are never restored, and their Kafka brokers have one log directory.
   void Do(const v1::ResumeKafkaRequest&, const v1::ResumeKafkaResponse&) {}
+  void Do(const v1::HandBackRequest&, const v1::HandBackResponse&) {}
   void Do(const v1::AssignReplicasToDirsRequest&, const v1::AssignReplicasToDirsResponse&) {}
 
   void Do(const v1::CommitRequest& request, const v1::CommitResponse& response) {

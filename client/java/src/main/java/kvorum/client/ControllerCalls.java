@@ -64,6 +64,8 @@ import kvorum.v1.Kafka.DescribeKafkaRequest;
 import kvorum.v1.Kafka.DescribeKafkaResponse;
 import kvorum.v1.Kafka.EnableKafkaRequest;
 import kvorum.v1.Kafka.EnableKafkaResponse;
+import kvorum.v1.Kafka.HandBackRequest;
+import kvorum.v1.Kafka.HandBackResponse;
 import kvorum.v1.Kafka.ResumeKafkaRequest;
 import kvorum.v1.Kafka.ResumeKafkaResponse;
 import kvorum.v1.KafkaServiceGrpc;
