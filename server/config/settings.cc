@@ -10,6 +10,7 @@
 #include "client/common/text/edit_distance.h"
 #include "client/common/text/utf8.h"
 #include "client/common/text/value_parser.h"
+#include "server/base/cluster_id.h"
 #include "server/base/errors.h"
 #include "server/base/status_macros.h"
 #include "server/config/security_rows.h"
@@ -22,7 +23,6 @@ using std::chrono::milliseconds;
 constexpr size_t kMaxTextBytes = 4096;
 constexpr size_t kMaxShownBytes = 256;
 constexpr size_t kMaxBootstrapServers = 64;
-constexpr size_t kMaxClusterIdLength = 64;
 
 absl::StatusOr<int64_t> CheckRange(const Setting& setting, std::string_view text,
                                    const Reading<int64_t>& reading, std::string_view unit) {
@@ -171,17 +171,10 @@ absl::Status SetDataDir(const Setting& setting, std::string_view text, ServerCon
   return absl::OkStatus();
 }
 
-bool IsClusterIdCharacter(char c) {
-  return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '_' ||
-         c == '-';
-}
-
 absl::Status SetClusterId(const Setting& setting, std::string_view text, ServerConfig& config) {
   text = Unquote(text);
-  if (text.size() > kMaxClusterIdLength ||
-      !std::all_of(text.begin(), text.end(), IsClusterIdCharacter)) {
-    return RefuseValue(setting, text,
-                       fmt::format("1 to {} characters of [A-Za-z0-9_-]", kMaxClusterIdLength));
+  if (!text.empty() && !IsValidClusterId(text)) {
+    return RefuseValue(setting, text, kClusterIdRule);
   }
   config.cluster_id = std::string(text);
   return absl::OkStatus();

@@ -8,6 +8,7 @@
 
 #include "client/common/text/utf8.h"
 #include "client/common/text/value_parser.h"
+#include "server/base/cluster_id.h"
 #include "server/base/crc32c.h"
 #include "server/base/errors.h"
 #include "server/base/random.h"
@@ -17,13 +18,6 @@
 
 namespace kvorum {
 namespace {
-
-constexpr size_t kMaxClusterIdLength = 64;
-
-bool IsClusterIdCharacter(char c) {
-  return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '_' ||
-         c == '-';
-}
 
 // What the very same request made of this directory earlier: a container formats at each start.
 // nullopt: it is not formatted. AlreadyExists: by another request.
@@ -109,11 +103,9 @@ absl::StatusOr<MetaProperties> FormatToJoin(const FormatRequest& request) {
 }  // namespace
 
 absl::Status CheckClusterId(const std::string& cluster_id) {
-  if (cluster_id.empty() || cluster_id.size() > kMaxClusterIdLength ||
-      !std::all_of(cluster_id.begin(), cluster_id.end(), IsClusterIdCharacter)) {
+  if (!IsValidClusterId(cluster_id)) {
     return InvalidRequest(
-        fmt::format("cluster id \"{}\" must have 1 to {} characters of [A-Za-z0-9_-]", cluster_id,
-                    kMaxClusterIdLength));
+        fmt::format("cluster id \"{}\" must have {}", cluster_id, kClusterIdRule));
   }
   return absl::OkStatus();
 }

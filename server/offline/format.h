@@ -35,7 +35,7 @@ absl::StatusOr<std::optional<uint64_t>> ParseGeneration(std::string_view text);
 // without talking, and two clusters that share a name by mistake do not.
 uint64_t GenerationOf(const std::string& cluster_id, const std::vector<InitialVoter>& voters);
 
-// [A-Za-z0-9_-]{1,64}
+// Fails unless IsValidClusterId accepts it.
 absl::Status CheckClusterId(const std::string& cluster_id);
 
 // Prepares an empty data directory (cf. `kafka-storage format`). Changes nothing if the same
