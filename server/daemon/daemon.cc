@@ -18,6 +18,7 @@
 #include "server/base/log.h"
 #include "server/base/status_macros.h"
 #include "server/bootstrap/kafka_settings.h"
+#include "server/metadata/configs/config_keys.h"
 #include "server/node/describe_quorum.h"
 #include "server/observability/node_metrics.h"
 #include "server/offline/format.h"
@@ -44,8 +45,10 @@ NodeConfig MakeNodeConfig(const ServerConfig& config, const MetaProperties& prop
   if (const std::optional<HostPort> kafka = KafkaEndpoint(config)) {
     node.kafka_endpoint = {kafka->host, kafka->port};
   }
-  node.controller.policy = {.allows_topic_deletion = config.topic_deletion,
-                            .has_remote_storage = config.kafka_remote_storage};
+  node.controller.policy = {
+      .allows_topic_deletion = config.topic_deletion,
+      .has_remote_storage = config.kafka_remote_storage,
+      .static_configs = std::make_shared<StaticConfigs>(config.kafka_static_configs)};
   node.raft.cluster_id = properties.cluster_id;
   node.raft.generation = properties.generation;
   node.raft.self = {properties.node_id, properties.directory_id};

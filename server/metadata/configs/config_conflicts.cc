@@ -110,6 +110,11 @@ std::string_view PlannedConfigs::ValueOf(std::string_view name) const {
   const std::string* all = fallback.empty() || (is_broker && resource.name().empty())
                                ? nullptr
                                : image.Find({v1::CONFIG_RESOURCE_TYPE_BROKER, {}, fallback});
+  if (all == nullptr) {
+    const bool is_group = resource.type() == v1::CONFIG_RESOURCE_TYPE_GROUP;
+    all = FindStaticConfig(static_configs,
+                           is_group ? fmt::format("group.{}", name) : std::string(fallback));
+  }
   return all == nullptr ? key.default_value : std::string_view(*all);
 }
 

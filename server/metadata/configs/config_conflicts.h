@@ -26,8 +26,10 @@ struct PlannedConfigs {
   std::map<std::string_view, std::optional<std::string>> changes;
   // If true, a rule is also checked when the request deletes one of its configs.
   bool checks_deletions = false;
+  const StaticConfigs* static_configs = nullptr;
 
-  // Returns the effective value: the resource's own, else the cluster-wide one, else the default.
+  // Returns the effective value: the resource's own, else the cluster-wide one, else that of the
+  // controller's file, else the default.
   std::string_view ValueOf(std::string_view name) const;
   int64_t NumberOf(std::string_view name) const;
   // Returns true if the rules about this key must be checked.

@@ -26,6 +26,11 @@ inline constexpr size_t kMaxSecretNameBytes = 512;
 // The defaults and bounds of configs in a Kafka controller's file, by the names in that file.
 using StaticConfigs = std::map<std::string, std::string, std::less<>>;
 
+// Returns null if `configs` is null or lacks the name.
+inline const std::string* FindStaticConfig(const StaticConfigs* configs, std::string_view name) {
+  return configs != nullptr && configs->contains(name) ? &configs->find(name)->second : nullptr;
+}
+
 // The syntax of all items of a list together. A string is checked as a single item.
 struct ConfigListForm {
   bool (*is_met)(const std::vector<std::string_view>& items);

@@ -7,6 +7,7 @@
 #include <array>
 #include <charconv>
 #include <cstdint>
+#include <optional>
 #include <vector>
 
 #include "server/base/status_macros.h"
@@ -52,6 +53,20 @@ bool ParseJavaInt(std::string_view text, int32_t& number) {
   const char* end = text.data() + text.size();
   const auto [next, error] = std::from_chars(text.data(), end, number);
   return error == std::errc() && next == end;
+}
+
+// Returns the bound of a group config in the controller's file, if it has one. For example, the
+// "max" of streams.num.standby.replicas is group.streams.max.standby.replicas.
+std::optional<int64_t> StaticBound(const CommandPolicy& policy, std::string_view name,
+                                   std::string_view bound) {
+  const size_t dot = name.find('.');
+  std::string_view rest = name.substr(dot + 1);
+  rest.remove_prefix(rest.starts_with("num.") ? 4 : 0);
+  const std::string* text = FindStaticConfig(
+      policy.static_configs.get(), fmt::format("group.{}.{}.{}", name.substr(0, dot), bound, rest));
+  int32_t number = 0;
+  return text != nullptr && ParseJavaInt(*text, number) ? std::optional<int64_t>(number)
+                                                        : std::nullopt;
 }
 
 bool IsJavaCount(std::string_view text) {
@@ -213,12 +228,12 @@ std::string NormalKafkaValue(const ConfigKeyInfo& key, std::string_view value) {
 }
 
 absl::Status ValidateKafkaValue(v1::ConfigResourceType type, const ConfigKeyInfo& key,
-                                std::string_view value) {
+                                std::string_view value, const CommandPolicy& policy) {
   ConfigKeyInfo narrowed = key;
   for (const KafkaRange& range : kKafkaRanges) {
     if (range.name == key.name) {
-      narrowed.min = range.min;
-      narrowed.max = range.max;
+      narrowed.min = StaticBound(policy, key.name, "min").value_or(range.min);
+      narrowed.max = StaticBound(policy, key.name, "max").value_or(range.max);
     }
   }
   const absl::Status status = ValidateConfigValue(narrowed, value);
@@ -250,8 +265,8 @@ absl::Status CheckKafkaOperation(const MetadataImage& image, const v1::ConfigRes
   if (name == kCordonedLogDirs && !HasKafkaLevel(image, kKafkaCordonLevel)) {
     return RefuseKafkaConfig(
         name, fmt::format("needs level {} of Kafka's metadata.version; run `kafka-features upgrade "
-                          "--release-version 4.3`",
-                          kKafkaCordonLevel));
+                          "--feature metadata.version={}`",
+                          kKafkaCordonLevel, kKafkaCordonLevel));
   }
   if (name == kMinInsyncReplicas && image.features().LevelOf(kKafkaElrFeature) > 0 &&
       (is_deletion || !is_cluster_wide)) {

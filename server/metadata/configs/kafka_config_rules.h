@@ -29,7 +29,7 @@ std::string NormalKafkaValue(const ConfigKeyInfo& key, std::string_view value);
 
 // Like ValidateConfigValue, but with the narrower ranges and syntax of Kafka's brokers.
 absl::Status ValidateKafkaValue(v1::ConfigResourceType type, const ConfigKeyInfo& key,
-                                std::string_view value);
+                                std::string_view value, const CommandPolicy& policy);
 
 // Returns INVALID_CONFIG if this broker config cannot be changed in this way on this resource. The
 // message never shows the value.

@@ -18,8 +18,9 @@
 namespace kvorum {
 namespace {
 
-absl::Status CheckStoredConfig(const MetadataImage& image, const v1::ConfigResource& resource,
+absl::Status CheckStoredConfig(const CommandContext& context, const v1::ConfigResource& resource,
                                const v1::ConfigRecord& stored) {
+  const MetadataImage& image = context.image;
   const auto refuse = [&stored](std::string_view why) {
     return InvalidRequest(fmt::format("config {} {}", ShownText(stored.name()), why));
   };
@@ -40,16 +41,20 @@ absl::Status CheckStoredConfig(const MetadataImage& image, const v1::ConfigResou
   if (key == nullptr) {
     return absl::OkStatus();  // brokers ignore it
   }
-  const absl::Status status = ValidateKafkaValue(resource.type(), *key, operation.value());
+  const absl::Status status =
+      ValidateKafkaValue(resource.type(), *key, operation.value(), context.policy);
   return !status.ok() && stored.has_secret() ? refuse("has an invalid value; change or delete it")
                                              : status;
 }
 
 absl::Status CheckStoredResource(const CommandContext& context,
                                  const v1::ConfigResource& resource) {
-  PlannedConfigs all{.image = context.image.configs(), .resource = resource, .changes = {}};
+  PlannedConfigs all{.image = context.image.configs(),
+                     .resource = resource,
+                     .changes = {},
+                     .static_configs = context.policy.static_configs.get()};
   for (const v1::ConfigRecord* stored : StoredConfigsOf(all.image, resource)) {
-    KVORUM_RETURN_IF_ERROR(CheckStoredConfig(context.image, resource, *stored));
+    KVORUM_RETURN_IF_ERROR(CheckStoredConfig(context, resource, *stored));
     if (!stored->has_secret()) {
       all.changes.emplace(stored->name(), stored->value());
     }

@@ -28,11 +28,11 @@ absl::Status UnknownKey(const MetadataImage& image, v1::ConfigResourceType type,
 }
 
 // Returns `value` as it is stored, or the reason why this cluster does not accept it.
-absl::StatusOr<std::string> AcceptValue(const MetadataImage& image, v1::ConfigResourceType type,
+absl::StatusOr<std::string> AcceptValue(const CommandContext& context, v1::ConfigResourceType type,
                                         const ConfigKeyInfo& key, std::string_view value) {
-  const bool is_kafka = image.kafka().is_enabled();
+  const bool is_kafka = context.image.kafka().is_enabled();
   std::string normal = is_kafka ? NormalKafkaValue(key, value) : NormalConfigValue(key, value);
-  KVORUM_RETURN_IF_ERROR(is_kafka ? ValidateKafkaValue(type, key, normal)
+  KVORUM_RETURN_IF_ERROR(is_kafka ? ValidateKafkaValue(type, key, normal, context.policy)
                                   : ValidateConfigValue(key, normal));
   return normal;
 }
@@ -60,7 +60,7 @@ absl::StatusOr<std::string> EditList(const ConfigKeyInfo& key, std::string_view 
 }
 
 // Returns the value after `operation`, or nullopt if the config is deleted.
-absl::StatusOr<std::optional<std::string>> NewValue(const MetadataImage& image,
+absl::StatusOr<std::optional<std::string>> NewValue(const CommandContext& context,
                                                     v1::ConfigResourceType type,
                                                     const ConfigKeyInfo& key,
                                                     const std::string* current,
@@ -81,7 +81,7 @@ absl::StatusOr<std::optional<std::string>> NewValue(const MetadataImage& image,
       // Validate appended items first, so that an error quotes them as they were sent. Subtracted
       // items may be invalid, because they may have been stored before they were rejected.
       if (operation.operation() == v1::CONFIG_OPERATION_APPEND) {
-        KVORUM_RETURN_IF_ERROR(AcceptValue(image, type, key, operation.value()).status());
+        KVORUM_RETURN_IF_ERROR(AcceptValue(context, type, key, operation.value()).status());
       }
       KVORUM_ASSIGN_OR_RETURN(
           value, EditList(key, current != nullptr ? *current : key.default_value, operation));
@@ -94,7 +94,7 @@ absl::StatusOr<std::optional<std::string>> NewValue(const MetadataImage& image,
                       "or SUBTRACT",
                       static_cast<int>(operation.operation()), key.name));
   }
-  KVORUM_ASSIGN_OR_RETURN(value, AcceptValue(image, type, key, value));
+  KVORUM_ASSIGN_OR_RETURN(value, AcceptValue(context, type, key, value));
   return std::optional(std::move(value));
 }
 
@@ -192,7 +192,7 @@ absl::Status ResourcePlan::Add(std::string_view name,
     KVORUM_RETURN_IF_ERROR(CheckMayDiffer(resource_, *key, operation));
   }
   KVORUM_ASSIGN_OR_RETURN(std::optional<std::string> value,
-                          NewValue(image_, resource_.type(), *key, Current(name), operation));
+                          NewValue(context_, resource_.type(), *key, Current(name), operation));
   Change(name, std::move(value));
   return absl::OkStatus();
 }

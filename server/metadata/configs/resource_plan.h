@@ -22,7 +22,8 @@ class ResourcePlan {
         planned_{.image = context.image.configs(),
                  .resource = resource,
                  .changes = {},
-                 .checks_deletions = is_kafka_} {}
+                 .checks_deletions = is_kafka_,
+                 .static_configs = context.policy.static_configs.get()} {}
 
   // `name` is the name in `operation`, and must outlive the plan.
   absl::Status Add(std::string_view name, const v1::AlterConfigsRequest::Operation& operation);
