@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "client/flags/table.h"
 #include "client/shown_text.h"
 #include "client/status.h"
 #include "kvorum/v1/common.pb.h"
@@ -54,21 +55,6 @@ class JsonConversionError : public std::runtime_error {
 // Protobuf JSON with the field names of the .proto files and all fields present. Throws
 // JsonConversionError if the message has no JSON form, such as a duration that is out of range.
 std::string ToJson(const google::protobuf::Message& message, bool on_one_line);
-
-// Rows under fixed headings, columns as wide as their widest cell, two spaces apart.
-class Table {
- public:
-  // A heading that starts with '>' is of numbers: right-aligned, without the sign.
-  explicit Table(std::vector<std::string> headings);
-
-  // Texts may be anybody's: none begins a row of its own. REQUIRES: as many cells as headings.
-  void Add(std::vector<std::string> cells);
-  void Print(std::ostream& out) const;
-
- private:
-  std::vector<bool> right_;
-  std::vector<std::vector<std::string>> rows_;  // the first one: headings
-};
 
 // "-" when negative: the answering node does not know.
 std::string CountText(int64_t value);

@@ -38,7 +38,7 @@ ARROWS = {
     TLS: ([FILE, f"{TEXT}/value_parser.h"], NO_IO_LIBRARIES + NO_PROTOBUF),
     "client/common/scram": (["kvorum/v1"], NO_IO_LIBRARIES),
     HEALTH: (["kvorum/v1"], PURE),
-    "client/flags": ([TEXT, "client/shown_text.h"], NO_IO_LIBRARIES),
+    "client/flags": ([TEXT, "client/shown_text.h", "kvorum/v1"], NO_IO_LIBRARIES),
     # Headers without a .cc: the client library is installed without that folder.
     "client/cpp": ([TLS, "kvorum/v1", "google/rpc", f"{TEXT}/message_text.h", f"{TEXT}/utf8.h"],
                    NO_ROCKSDB + NO_SPDLOG + [r"<CLI/"]),

@@ -1,10 +1,7 @@
 // Implements `kafka import`.
-#include "client/cli/commands/kafka_import.h"
 
-#include <array>
 #include <memory>
 #include <string>
-#include <string_view>
 
 #include "client/cli/backup_file.h"
 #include "client/cli/cli.h"
@@ -12,6 +9,7 @@
 #include "client/cli/standard_output.h"
 #include "client/common/file/atomic_file.h"
 #include "client/common/text/value_parser.h"
+#include "client/flags/import_report.h"
 
 namespace kvorum::client::cli {
 namespace {
@@ -22,33 +20,9 @@ struct KafkaImportArgs {
   std::string file;
 };
 
-void PrintImportTables(const v1::KafkaImportReport& report, std::ostream& out) {
-  constexpr std::array<std::string_view, 4> kOutcomes = {"-", "carried over", "irrelevant",
-                                                         "unsupported"};
-  if (!report.properties().empty()) {
-    Table table({"PROPERTY", "OUTCOME", "DETAIL"});
-    for (const v1::KafkaImportReport::Property& property : report.properties()) {
-      table.Add(
-          {property.name(), std::string(kOutcomes.at(property.outcome())), property.detail()});
-    }
-    table.Print(out);
-    out << "\n";
-  }
-  if (!report.directories().empty()) {
-    Table table({"DIRECTORY", ">NODE", ">EPOCH", ">END", "CHOSEN"});
-    for (const v1::KafkaImportReport::Directory& directory : report.directories()) {
-      table.Add({directory.path(), Format("{}", directory.node_id()),
-                 Format("{}", directory.last_epoch()), Format("{}", directory.end_offset()),
-                 directory.is_chosen() ? "yes" : "-"});
-    }
-    table.Print(out);
-    out << "\n";
-  }
-}
-
 void PrintImportReport(const v1::KafkaImportReport& report, const KafkaImportArgs& args,
                        std::ostream& out) {
-  PrintImportFindings(report, out);
+  out << ImportReportText(report);
   if (report.obstacles().empty()) {
     out << (args.options.is_check
                 ? "The cluster can be imported.\n"
@@ -95,16 +69,6 @@ ExitCode ImportKraftCluster(const CommandContext& context, KafkaImportArgs args)
 }
 
 }  // namespace
-
-void PrintImportFindings(const v1::KafkaImportReport& report, std::ostream& out) {
-  PrintImportTables(report, out);
-  for (const std::string& note : report.notes()) {
-    out << Format("Note: {}\n", note);
-  }
-  for (const v1::KafkaImportReport::Obstacle& obstacle : report.obstacles()) {
-    out << Format("Obstacle: {}\n  Remedy: {}\n", obstacle.problem(), obstacle.remedy());
-  }
-}
 
 void AddKafkaImportCommand(CLI::App& app, CommandContext& context) {
   CLI::App* command = app.get_subcommand("kafka")->add_subcommand(

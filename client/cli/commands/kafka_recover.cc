@@ -10,8 +10,8 @@
 
 #include "client/cli/agreement.h"
 #include "client/cli/backup_file.h"
-#include "client/cli/commands/kafka_import.h"
 #include "client/cli/restore_target.h"
+#include "client/flags/import_report.h"
 
 namespace kvorum::client::cli {
 namespace {
@@ -115,7 +115,7 @@ void PrintRecoveryReport(const CommandContext& context, const v1::KafkaImportRep
     table.Print(context.out);
     context.out << "\n";
   }
-  PrintImportFindings(report, context.out);
+  context.out << ImportReportText(report);
   context.out << (report.obstacles().empty() ? SummaryText(report.summary()) : "");
 }
 
