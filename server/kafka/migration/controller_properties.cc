@@ -13,6 +13,7 @@
 #include "server/base/errors.h"
 #include "server/config/settings.h"
 #include "server/kafka/migration/findings.h"
+#include "server/kafka/properties/combined_node.h"
 #include "server/kafka/properties/mapped_settings.h"
 #include "server/kafka/properties/property_table.h"
 #include "server/kafka/properties/property_values.h"
@@ -68,6 +69,11 @@ class PropertyReview {
     }
     Warn("these keys are unknown and are ignored", unknown_);
     Warn("Kvorum does not support these properties, so they have no effect", without_effect_);
+    if (result_.allows_unclean_election) {
+      result_.warnings.emplace_back(
+          "unclean.leader.election.enable has an effect only as a cluster-wide or topic config; "
+          "set it with kafka-configs");
+    }
     return result_;
   }
 
@@ -99,11 +105,22 @@ class PropertyReview {
       return std::count(roles.begin(), roles.end(), role) > 0;
     };
     result_.is_combined = has_role("controller") && has_role("broker");
-    if (!has_role("controller") || result_.is_combined) {
+    if (!has_role("controller") || (result_.is_combined && is_start_)) {
       Refuse("process.roles",
-             fmt::format("process.roles is {}, but Kvorum replaces only controllers.",
+             fmt::format("process.roles is {}, but Kvorum cannot be a broker.",
                          ShownText(Get("process.roles"))),
-             "Use the file of a controller.");
+             result_.is_combined ? "Combined nodes move with `kvorumctl kafka import`, while the "
+                                   "whole cluster is stopped."
+                                 : "Use the file of a controller.");
+    }
+    if (result_.is_combined) {
+      report_.add_notes(
+          "This is a combined node. Stop every node before the import. Before a broker starts "
+          "again, move its __cluster_metadata-0 out of its log directories. The controllers need "
+          "ids that no broker has.");
+      for (const std::string& line : CombinedNodeChanges(properties_)) {
+        report_.add_notes(IsPrintableUtf8(line) ? line : ShownText(line));
+      }
     }
     if (const std::string voters = Get("controller.quorum.voters"); !voters.empty()) {
       auto parsed = ParseKafkaVoters(voters, /*has_directory_ids=*/false);

@@ -4,6 +4,7 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
+#include <filesystem>
 #include <optional>
 #include <tuple>
 #include <utility>
@@ -12,12 +13,17 @@
 #include "server/backup/backup.h"
 #include "server/backup/backup_writer.h"
 #include "server/base/check.h"
+#include "server/base/cluster_id.h"
 #include "server/base/errors.h"
+#include "server/base/status_macros.h"
 #include "server/kafka/migration/findings.h"
 #include "server/kafka/migration/kraft_directory.h"
 #include "server/kafka/migration/recovery.h"
+#include "server/kafka/properties/small_file.h"
 #include "server/kafka/view/names.h"
 #include "server/metadata/configs/config_keys.h"
+#include "server/metadata/kafka/kafka_features.h"
+#include "server/metadata/metadata_level.h"
 #include "server/metadata/request_checks.h"
 
 namespace kvorum::kafka {
@@ -25,7 +31,7 @@ namespace {
 
 using Depth = KraftLogReader::Depth;
 
-constexpr size_t kMaxKraftClusterIdBytes = 64;
+constexpr char kNoStaticVoters[] = "The quorum is static, but controller.quorum.voters is not set.";
 
 // A directory whose checksums are valid.
 struct ScannedDirectory {
@@ -44,6 +50,15 @@ std::optional<KraftLog> ReadOrReport(const KraftDirectory& directory, Depth dept
                   ? "Use a release of Kvorum that supports this release of Kafka."
                   : "Copy the directory again, or leave it out if the others suffice.");
   return std::nullopt;
+}
+
+void ListDirectory(const ScannedDirectory& one, bool is_chosen, v1::KafkaImportReport& report) {
+  v1::KafkaImportReport::Directory& shown = *report.add_directories();
+  shown.set_path(one.directory.path.string());
+  shown.set_node_id(one.directory.node_id);
+  shown.set_end_offset(one.end.offset.value());
+  shown.set_last_epoch(one.end.epoch.value());
+  shown.set_is_chosen(is_chosen);
 }
 
 // Returns the readable directories. The first has the most complete log, by Raft's order.
@@ -71,12 +86,7 @@ std::vector<ScannedDirectory> ScanDirectories(const ImportRequest& request,
     return std::tie(a.end.epoch, a.end.offset) > std::tie(b.end.epoch, b.end.offset);
   });
   for (const ScannedDirectory& one : scanned) {
-    v1::KafkaImportReport::Directory& shown = *report.add_directories();
-    shown.set_path(one.directory.path.string());
-    shown.set_node_id(one.directory.node_id);
-    shown.set_end_offset(one.end.offset.value());
-    shown.set_last_epoch(one.end.epoch.value());
-    shown.set_is_chosen(&one == &scanned.front());
+    ListDirectory(one, &one == &scanned.front(), report);
   }
   return scanned;
 }
@@ -144,21 +154,18 @@ v1::KraftSource DescribeSource(const std::vector<v1::KafkaVoter>& voters, const 
     controller.set_node_id(voter.node_id());
     controller.set_host(voter.host());
     controller.set_port(voter.port());
-    if (state.brokers.contains(voter.node_id())) {
-      AddObstacle(report,
-                  fmt::format("Node {} is both a broker and a controller.", voter.node_id()),
-                  "Move the quorum to dedicated controllers first.");
+    if (state.brokers.contains(voter.node_id()) && !properties.is_combined) {
+      AddObstacle(
+          report, fmt::format("Node {} is both a broker and a controller.", voter.node_id()),
+          "Stop the whole cluster, and run `kvorumctl kafka import` with the file of that node.");
     }
   }
   return source;
 }
 
 void CheckKraftClusterId(const std::string& id, v1::KafkaImportReport& report) {
-  constexpr char kAllowed[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_-";
-  if (id.size() > kMaxKraftClusterIdBytes || id.find_first_not_of(kAllowed) != std::string::npos) {
-    AddObstacle(report,
-                fmt::format("The cluster id {} is not 1 to {} letters, digits, '_' and '-'.",
-                            ShownText(id), kMaxKraftClusterIdBytes),
+  if (!IsValidClusterId(id)) {
+    AddObstacle(report, fmt::format("The cluster id {} is not {}.", ShownText(id), kClusterIdRule),
                 "Stop the cluster, and change cluster.id in every meta.properties.");
   }
 }
@@ -285,7 +292,92 @@ ImportResult RecoverFromBrokers(const ImportRequest& request) {
   return result;
 }
 
+// Adds the metadata of `log` to the report, and writes the backup unless there is an obstacle.
+void ImportLog(const KraftDirectory& directory, const KraftLog& log,
+               const ControllerProperties& properties, const ImportRequest& request,
+               ImportResult& result) {
+  v1::KafkaImportReport& report = result.report;
+  v1::BackupHead head = HeadOf(directory, request.now_ms, report);
+  *head.mutable_kraft_source() =
+      DescribeSource(KraftVoters(log.state, properties), log.state, properties, report);
+  if (!log.state.voters.has_value() && !properties.is_combined) {
+    report.add_notes(fmt::format(
+        "The first of every broker's controller.listener.names must be {}. KRaft's static quorum "
+        "accepts any name, but Kvorum announces the voters only under this one, and a broker with "
+        "another is fenced at the next failover.",
+        properties.listener_name));
+  }
+  ImportBuilder builder{log, properties, request.choices, report};
+  ImportCluster(builder);
+  ImportSettings(builder);
+  if (report.obstacles().empty()) {
+    WriteBackup(std::move(head), builder.Image(), result);
+  }
+  if (request.is_check) {
+    result.backup.clear();
+  }
+}
+
+// Gives a log without metadata the records that KRaft's first leader would append.
+absl::Status AdoptProposal(const KraftDirectory& directory, KraftLog& log) {
+  if (!log.proposal.features.contains(kMetadataVersionFeature)) {  // formatted before Kafka 4.4
+    const std::filesystem::path path = directory.path / "bootstrap.checkpoint";
+    KVORUM_ASSIGN_OR_RETURN(const std::string bytes, ReadSmallFile(path));
+    KraftLogReader reader(Depth::kRecords);
+    KVORUM_RETURN_IF_ERROR(reader.ReadSnapshot(path, {Offset(0), Epoch(0)}, bytes));
+    log.proposal = reader.Finish().proposal;
+  }
+  log.proposal.voters = std::move(log.state.voters);
+  log.state = std::exchange(log.proposal, {});
+  log.end.offset = std::max(log.end.offset, Offset(1));  // an image with records cannot end at 0
+  return absl::OkStatus();
+}
+
 }  // namespace
+
+ImportResult ImportOwnDirectory(const ControllerFile& file, bool is_check, int64_t now_ms) {
+  ImportResult result;
+  v1::KafkaImportReport& report = result.report;
+  const ControllerProperties properties =
+      ReviewProperties(file.properties, ReviewPurpose::kStart, report);
+  report.mutable_notes()->Add(file.settings.warnings.begin(), file.settings.warnings.end());
+  absl::StatusOr<KraftDirectory> directory = OpenKraftDirectory(file.metadata_dir);
+  if (!directory.ok()) {
+    AddObstacle(report, MessageOf(directory.status()) + ".",
+                fmt::format("Correct metadata.log.dir or log.dirs in {}. Format the directory with "
+                            "kafka-storage only if this is a new controller.",
+                            file.path));
+    return result;
+  }
+  if (directory->node_id != file.node_id) {
+    AddObstacle(report,
+                fmt::format("{} belongs to node {}, but node.id is {} in {}.", file.metadata_dir,
+                            directory->node_id, file.node_id, file.path),
+                "Correct node.id or the directory.");
+  }
+  std::optional<KraftLog> log = ReadOrReport(*directory, Depth::kRecords, report);
+  if (!log.has_value()) {
+    return result;
+  }
+  report.mutable_notes()->Add(log->notes.begin(), log->notes.end());
+  ListDirectory({*directory, log->end}, /*is_chosen=*/true, report);
+  result.directory = *directory;
+  result.end = log->end;
+  result.voters = KraftVoters(log->state, properties);
+  result.is_dynamic_quorum = log->state.voters.has_value() || properties.static_voters.empty();
+  if (!log->state.features.contains(kMetadataVersionFeature)) {
+    if (const absl::Status status = AdoptProposal(*directory, *log); !status.ok()) {
+      AddObstacle(report, fmt::format("The log has no metadata, and {}.", MessageOf(status)),
+                  "Format the directory again with kafka-storage.");
+      return result;
+    }
+  } else if (result.voters.empty()) {
+    AddObstacle(report, kNoStaticVoters, fmt::format("Set it in {}.", file.path));
+  }
+  ImportLog(*directory, *log, properties,
+            {.choices = {.keeps_file = true}, .is_check = is_check, .now_ms = now_ms}, result);
+  return result;
+}
 
 ImportResult ImportKraft(const ImportRequest& request) {
   if (request.is_recovery) {
@@ -305,24 +397,13 @@ ImportResult ImportKraft(const ImportRequest& request) {
   if (!log.has_value()) {
     return result;
   }
-  v1::BackupHead head = HeadOf(scanned.front().directory, request.now_ms, report);
   const std::vector<v1::KafkaVoter> voters = KraftVoters(log->state, properties);
-  *head.mutable_kraft_source() = DescribeSource(voters, log->state, properties, report);
   if (voters.empty()) {
-    AddObstacle(report, "The quorum is static, but controller.quorum.voters is not set.",
-                "Give --config the file that the controllers run with.");
+    AddObstacle(report, kNoStaticVoters, "Give --config the file that the controllers run with.");
   } else if (!request.is_check) {
     CheckMajority(voters, scanned, report);
   }
-  ImportBuilder builder{*log, properties, request.choices, report};
-  ImportCluster(builder);
-  ImportSettings(builder);
-  if (report.obstacles().empty()) {
-    WriteBackup(std::move(head), builder.Image(), result);
-  }
-  if (request.is_check) {
-    result.backup.clear();
-  }
+  ImportLog(scanned.front().directory, *log, properties, request, result);
   return result;
 }
 

@@ -17,6 +17,8 @@ struct ImportChoices {
   // The cluster-wide value to store if the log has none. 0 stores none.
   std::optional<int32_t> min_insync_replicas;
   bool drops_delegation_tokens = false;
+  // The controllers will run with KRaft's file, so its values replace the operator's decisions.
+  bool keeps_file = false;
 };
 
 // Builds Kvorum's image from KRaft's state. Every record is checked before it is replayed, and one

@@ -47,10 +47,11 @@ void ImportFeatures(ImportBuilder& builder) {
           fmt::format("Kvorum does not support level {} of feature {}.", level, ShownText(name)),
           "Downgrade it with kafka-features, or use a newer release of Kvorum.");
     } else if (level < feature->min_level) {
-      AddObstacle(builder.report,
-                  fmt::format("Feature {} has level {}, but Kvorum needs {} or more.", name, level,
-                              feature->min_level),
-                  "Run `kafka-features upgrade --release-version 4.0`.");
+      AddObstacle(
+          builder.report,
+          fmt::format("Feature {} has level {}, but Kvorum needs {} or more.", name, level,
+                      feature->min_level),
+          fmt::format("Run `kafka-features upgrade --feature {}={}`.", name, feature->min_level));
     } else {
       AddFeatureLevel(feature->name, level, builder);
     }

@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <array>
 #include <map>
+#include <memory>
 #include <set>
 #include <string>
 #include <string_view>
@@ -16,6 +17,7 @@
 #include "server/base/random.h"
 #include "server/kafka/migration/findings.h"
 #include "server/kafka/migration/import_builder.h"
+#include "server/kafka/properties/property_values.h"
 #include "server/kafka/view/names.h"
 #include "server/metadata/acls/acls_commands.h"
 #include "server/metadata/configs/config_keys.h"
@@ -96,7 +98,7 @@ class SettingsImport {
             .random = random_,
             .liveness = liveness_,
             .voters = [] { return std::vector<VoterLevels>(); },
-            .policy = {.has_remote_storage = builder_.properties.has_remote_storage}};
+            .policy = policy_};
   }
 
   // KRaft's controllers also read two cluster-wide values from their own files.
@@ -108,6 +110,12 @@ class SettingsImport {
                     fmt::format("The cluster-wide min.insync.replicas is already {}.",
                                 ShownText(stored->second)),
                     "Omit --min-insync-replicas, or change the config with kafka-configs.");
+      }
+    } else if (builder_.choices.keeps_file) {
+      // KRaft stores the value of its file when it turns this feature on.
+      if (state_.features.contains(kKafkaElrFeature)) {
+        values[kMinInsyncReplicas] =
+            PropertyOr(builder_.properties.static_configs, kMinInsyncReplicas, "1");
       }
     } else if (chosen > 0) {
       values[kMinInsyncReplicas] = std::to_string(*chosen);
@@ -121,7 +129,10 @@ class SettingsImport {
                   "Add --min-insync-replicas with the brokers' value. Use none only if every topic "
                   "sets its own and eligible leader replicas are off.");
     }
-    if (builder_.properties.allows_unclean_election && !values.contains(kUncleanElection)) {
+    // A new cluster cannot apply the remedy before it starts, so the file's warning must do.
+    const bool is_new = builder_.choices.keeps_file && state_.brokers.empty();
+    if (builder_.properties.allows_unclean_election && !values.contains(kUncleanElection) &&
+        !is_new) {
       AddObstacle(report_, "unclean.leader.election.enable is true only in the controllers' files.",
                   "Run `kafka-configs --alter --entity-type brokers --entity-default --add-config "
                   "unclean.leader.election.enable=true`.");
@@ -143,6 +154,18 @@ class SettingsImport {
       return report_.add_notes(fmt::format("The configs of the missing topic {} are left out.",
                                            ShownText(source.second)));
     }
+    // KRaft refuses every change to the configs of a broker that is not registered.
+    const int64_t id = ParseWhole(source.second).value.value_or(-1);
+    const bool is_frozen = source.first == kBrokerResource && !source.second.empty() &&
+                           (id > INT32_MAX || !state_.brokers.contains(static_cast<int32_t>(id)));
+    const auto refuse = [&](const std::string& problem, const std::string& remedy) {
+      if (is_frozen) {
+        report_.add_notes(fmt::format("{} Broker {} is not registered, so that is left out.",
+                                      problem, ShownText(source.second)));
+      } else {
+        AddObstacle(report_, problem, remedy);
+      }
+    };
     const CommandContext context = Context();
     ResourcePlan plan(context, resource);
     for (const auto& [name, value] : values) {
@@ -155,15 +178,15 @@ class SettingsImport {
         report_.add_notes(fmt::format("Config {} of topic {} is left out, as Kafka 4 ignores it.",
                                       name, source.second));
       } else if (const absl::Status status = plan.Add(name, operation); !status.ok()) {
-        AddObstacle(report_, fmt::format("Kvorum refuses a config: {}.", MessageOf(status)),
-                    fmt::format("Change it, or run `kafka-configs --alter {} --delete-config {}`.",
-                                entity, ShownText(name)));
+        refuse(fmt::format("Kvorum refuses a config: {}.", MessageOf(status)),
+               fmt::format("Change it, or run `kafka-configs --alter {} --delete-config {}`.",
+                           entity, ShownText(name)));
       }
     }
     const absl::StatusOr<std::vector<v1::MetadataRecord>> records = plan.Finish();
     if (!records.ok()) {
-      return AddObstacle(report_, fmt::format("Configs conflict: {}.", MessageOf(records.status())),
-                         fmt::format("Change them with `kafka-configs --alter {}`.", entity));
+      return refuse(fmt::format("Configs conflict: {}.", MessageOf(records.status())),
+                    fmt::format("Change them with `kafka-configs --alter {}`.", entity));
     }
     AddAll(*records);
   }
@@ -180,6 +203,14 @@ class SettingsImport {
         part.set_name(*name);
       }
       shown += fmt::format(" {}={}", type, name.has_value() ? ShownText(*name) : "<default>");
+    }
+    // The migration from ZooKeeper wrote such quotas, and KRaft refuses to delete them.
+    if (std::any_of(entity.begin(), entity.end(),
+                    [](const auto& part) { return part.second == ""; })) {
+      return report_.add_notes(fmt::format(
+          "The quota of{} has an empty name and is left out. If it was meant as a default, set it "
+          "again with --entity-default.",
+          shown));
     }
     for (const auto& [key, value] : limits) {
       auto& operation = *item.add_operations();
@@ -232,7 +263,8 @@ class SettingsImport {
             ShownText(principal), count));
       }
     }
-    if (!state_.acls.empty() && !builder_.properties.uses_authorization) {
+    if (!state_.acls.empty() && !builder_.properties.uses_authorization &&
+        !builder_.choices.keeps_file) {
       AddObstacle(
           report_, "The cluster has ACLs, but the controllers have no authorizer.",
           "Set authorizer.class.name on the controllers, with an SSL or SASL_SSL listener.");
@@ -265,10 +297,11 @@ class SettingsImport {
     if (count > 0 && builder_.choices.drops_delegation_tokens) {
       report_.add_notes(fmt::format("Delegation tokens are left out ({}).", count));
     } else if (count > 0) {
-      AddObstacle(report_,
-                  fmt::format("The cluster has delegation tokens ({}), which Kvorum lacks.", count),
-                  "Move their clients to SCRAM, then expire the tokens or add "
-                  "--drop-delegation-tokens.");
+      AddObstacle(
+          report_,
+          fmt::format("The cluster has delegation tokens ({}), which Kvorum lacks.", count),
+          fmt::format("Move their clients to SCRAM, then expire the tokens{}.",
+                      builder_.choices.keeps_file ? "" : " or add --drop-delegation-tokens"));
     }
   }
 
@@ -299,6 +332,9 @@ class SettingsImport {
   ImportBuilder& builder_;
   const KraftState& state_;
   v1::KafkaImportReport& report_;
+  const CommandPolicy policy_{
+      .has_remote_storage = builder_.properties.has_remote_storage,
+      .static_configs = std::make_shared<StaticConfigs>(builder_.properties.static_configs)};
   std::shared_ptr<const MetadataImage> base_;  // the image that the commands see
   Random random_{0};
   NoLiveness liveness_;

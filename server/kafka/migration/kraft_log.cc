@@ -78,9 +78,9 @@ absl::Status KraftLogReader::ReadSnapshot(const std::string& file, OffsetAndEpoc
       return Damage(place, "a batch of the snapshot is missing");
     }
     // The data in the snapshot at offset 0 is only a proposal, which the first leader appends.
-    if (batch->is_control || id.offset > Offset(0)) {
-      KVORUM_RETURN_IF_ERROR(Replay(place, *batch, place.offset));
-    }
+    KVORUM_RETURN_IF_ERROR(batch->is_control || id.offset > Offset(0)
+                               ? Replay(place, *batch, place.offset)
+                               : ReplayProposal(place, *batch));
     is_complete = batch->is_control && BeginsWith<SnapshotFooterRecord>(*batch);
     log_.last_append_time_ms = batch->timestamp_ms;
     place.byte += batch->size_bytes;
@@ -163,6 +163,13 @@ absl::Status KraftLogReader::Replay(Place place, const BatchView& batch, int64_t
     ++place.offset;
   }
   return absl::OkStatus();
+}
+
+absl::Status KraftLogReader::ReplayProposal(const Place& place, const BatchView& batch) {
+  std::swap(log_.state, log_.proposal);
+  absl::Status status = Replay(place, batch, place.offset);
+  std::swap(log_.state, log_.proposal);
+  return status;
 }
 
 absl::Status KraftLogReader::ReplayData(const Place& place, KraftRecord record) {

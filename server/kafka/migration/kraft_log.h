@@ -20,6 +20,7 @@ struct KraftLog {
   int64_t last_append_time_ms = 0;
   std::vector<std::string> notes;  // on everything that was left out
   KraftState state;                // empty if the records were not replayed
+  KraftState proposal;             // the data in the snapshot at offset 0
 };
 
 // Reads the bytes of a snapshot and then those of the segments that follow it, in order. An error
@@ -57,6 +58,7 @@ class KraftLogReader {
   absl::Status AddLogBatch(const Place& place, const BatchView& batch);
   // Replays the records from offset `first` on.
   absl::Status Replay(Place place, const BatchView& batch, int64_t first);
+  absl::Status ReplayProposal(const Place& place, const BatchView& batch);
   absl::Status ReplayData(const Place& place, KraftRecord record);
   void DropTransaction(std::string_view why);
 

@@ -158,6 +158,7 @@ absl::Status InterpretProperties(const std::vector<std::string>& overrides, Cont
     obstacles.push_back(obstacle.problem() + " " + obstacle.remedy());
   }
   if (!obstacles.empty()) {
+    obstacles.insert(obstacles.end(), report.notes().begin(), report.notes().end());
     return InvalidRequest(fmt::format("{}", fmt::join(obstacles, "\n")));
   }
   KVORUM_ASSIGN_OR_RETURN(file.node_id, NodeIdOf(file.properties));
