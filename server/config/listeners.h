@@ -42,6 +42,12 @@ HostPort ControllerEndpoint(const ServerConfig& config);
 // Returns the address advertised to Kafka brokers, or nullopt without a Kafka listener.
 std::optional<HostPort> KafkaEndpoint(const ServerConfig& config);
 
+// Returns true if Kafka's protocol shares its address with the controllers' gRPC.
+inline bool SharesKafkaPort(const ServerConfig& config) {
+  return config.kafka_listener == config.controller_listener &&
+         config.controller_listener.port != 0;
+}
+
 // Returns the host names under which this node can be reached.
 std::vector<std::string> NamesOf(const ServerConfig& config);
 

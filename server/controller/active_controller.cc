@@ -33,7 +33,7 @@ ActiveController::ActiveController(const ControllerConfig& config, uint64_t gene
       generation_(generation),
       log_(log),
       random_(random),
-      plan_(log, config.max_recent_changes, config.max_idle_interval),
+      plan_(log, config.max_recent_changes, config.max_idle_interval, generation),
       brokers_(config.broker_session_timeout, plan_,
                [this](BrokerId broker) { replies_.OnReport(broker); }),
       replies_(config_, generation, plan_, brokers_.sessions()),
@@ -140,6 +140,9 @@ void ActiveController::HandleAcquireLock(Now now, const v1::AcquireLockRequest& 
 
 absl::Status ActiveController::CheckReport(const BrokerReport& report,
                                            const RequestContext& context) const {
+  if (plan_.has_ended()) {
+    return MakeError(ErrorReason::NOT_CONTROLLER, kHandedBackMessage);
+  }
   return std::visit(
       [&](const auto& request) {
         return Authorize(config_.access, AuthorizationContext(*plan_.latest()), context.caller,
@@ -253,6 +256,9 @@ void ActiveController::HandleTimer(Now now) {
     return;
   }
   ExpireWaits(now);
+  if (plan_.has_ended()) {
+    return;
+  }
   if (now.now >= brokers_.NextDeadline()) {
     replies_.OnBrokersChanged();  // a rejoining broker may have become unreachable
     brokers_.CheckSessions(now);
@@ -274,6 +280,9 @@ TimePoint ActiveController::NextExpiry() const {
 }
 
 TimePoint ActiveController::NextDeadline() const {
+  if (plan_.has_ended()) {
+    return NextExpiry();
+  }
   return is_active() ? std::min({NextExpiry(), sessions_.NextSessionExpiry(),
                                  brokers_.NextDeadline(), plan_.next_idle_record(),
                                  balancing_.NextDeadline(), unclean_elections_.NextDeadline()})

@@ -101,6 +101,9 @@ std::optional<PartitionKey> Plan::AppendSomeSteps(Now now, const DecideStep& dec
 }
 
 void Plan::Extend(Now now, std::vector<v1::MetadataRecord> records, OpenBatch& batch) {
+  if (has_ended()) {
+    return;
+  }
   std::string payload = EncodeRecords(records);
   const size_t kafka_bytes = KafkaBatchBytes(*latest_, records);
   if (batch.count + records.size() > kMaxRecordsPerBatch ||

@@ -33,13 +33,20 @@ class Plan {
       std::function<SweepStep(const MetadataImage& image, const PartitionKey& from, size_t)>;
 
   // An idle record is due after `max_idle_interval` without a record. Zero disables idle records.
-  Plan(LogAppender& log, size_t max_recent_changes, Duration max_idle_interval)
-      : log_(log), max_idle_interval_(max_idle_interval), changes_(max_recent_changes) {}
+  Plan(LogAppender& log, size_t max_recent_changes, Duration max_idle_interval,
+       uint64_t generation = 0)
+      : log_(log),
+        max_idle_interval_(max_idle_interval),
+        generation_(generation),
+        changes_(max_recent_changes) {}
 
   // Starts from `committed`, which must hold all records before `epoch`.
   void Start(Now now, Epoch epoch, ImagePtr committed);
   void Stop();
   bool is_started() const { return latest_ != nullptr; }
+
+  // Returns true once a hand-back's final record is planned. All later records are dropped.
+  bool has_ended() const { return is_started() && latest_->kafka().IsHandedBack(generation_); }
 
   const LogAppender& log() const { return log_; }
   Epoch epoch() const { return epoch_; }  // of the current or last start
@@ -86,6 +93,7 @@ class Plan {
 
   LogAppender& log_;
   const Duration max_idle_interval_;
+  const uint64_t generation_;
   Epoch epoch_;
   ImagePtr latest_;
   ImagePtr committed_;

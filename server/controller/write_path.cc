@@ -70,6 +70,9 @@ CommandAccount ActiveController::MakeAccount(Now now, const RequestContext& cont
 }
 
 absl::Status ActiveController::CheckAdmits(Now now, TimePoint deadline) const {
+  if (plan_.has_ended()) {
+    return MakeError(ErrorReason::NOT_CONTROLLER, kHandedBackMessage);
+  }
   if (replies_.size() >= config_.max_pending_replies) {
     return MakeError(
         ErrorReason::CLASS_SHED,

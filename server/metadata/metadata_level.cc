@@ -135,7 +135,9 @@ int32_t MinMetadataLevel(const v1::MetadataRecord& record) {
                  ? kKafkaLevel
                  : LevelOfMove(record.partition_change());
     case v1::MetadataRecord::kKafkaCluster:
-      return record.kafka_cluster().epoch() == 0 ? kKafkaLevel : kKafkaEpochLevel;
+      return record.kafka_cluster().epoch() == 0 && record.kafka_cluster().kraft_voters().empty()
+                 ? kKafkaLevel
+                 : kKafkaEpochLevel;
     case v1::MetadataRecord::kRemoveAccessControlEntry:
       return record.remove_access_control_entry().was_of_entries() ? kKafkaLevel : kSettingsLevel;
     case v1::MetadataRecord::kConfig:

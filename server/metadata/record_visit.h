@@ -111,7 +111,7 @@ enum MetadataLevel : int32_t {
   kBlocksLevel = 6,          // blocked principals
   kAclRangesLevel = 6,       // CIDR ranges as the hosts of ACLs
   kElectionRulesLevel = 7,   // see ElectionRules
-  kKafkaEpochLevel = 7,      // KafkaClusterRecord.epoch
+  kKafkaEpochLevel = 7,      // KafkaClusterRecord.epoch and the fields after it
   kTwoPhaseCommitLevel = 7,  // the ACL operation TWO_PHASE_COMMIT
   kPoliciesLevel = 7,        // topic policies
   kStalledBrokersLevel = 7,  // StalledBrokersRecord

@@ -19,6 +19,7 @@
 
 #include "server/base/check.h"
 #include "server/base/log.h"
+#include "server/net/greeting.h"
 
 namespace kvorum::rpc {
 namespace {
@@ -28,7 +29,6 @@ constexpr auto kBetweenReports = std::chrono::seconds(60);
 constexpr auto kScanInterval = std::chrono::milliseconds(5000);
 constexpr size_t kFewConnections = 8;
 constexpr size_t kMaxEvents = 64;
-constexpr char kTlsHandshake = 0x16;  // TLS record type (RFC 8446, section 5.1)
 
 // Returns 0 if `fd` is closed.
 ino_t InodeOf(int fd) {
@@ -70,7 +70,7 @@ ConnectionAcceptor::ConnectionAcceptor(std::string name, ListeningSockets socket
       sockets_(std::move(sockets)),
       limits_(limits),
       handlers_(std::move(handlers)),
-      is_sorting_(handlers_.tls != nullptr),
+      is_sorting_(handlers_.tls != nullptr || handlers_.kafka != nullptr),
       stop_event_(::eventfd(0, EFD_CLOEXEC)),
       poll_(::epoll_create1(EPOLL_CLOEXEC)),
       budget_({"connections", "connections", limits.connections}, limits.budgets) {
@@ -93,8 +93,8 @@ ConnectionAcceptor::~ConnectionAcceptor() {
   ::close(stop_event_);
 }
 
-void ConnectionAcceptor::Watch(int fd) const {
-  epoll_event event{.events = EPOLLIN | EPOLLRDHUP, .data = {.fd = fd}};
+void ConnectionAcceptor::Watch(int fd, uint32_t flags) const {
+  epoll_event event{.events = EPOLLIN | EPOLLRDHUP | flags, .data = {.fd = fd}};
   ::epoll_ctl(poll_, EPOLL_CTL_ADD, fd, &event);
 }
 
@@ -109,7 +109,7 @@ void ConnectionAcceptor::Run() {
         return;
       }
       if (silent_.contains(fd)) {
-        Sort(fd);
+        Sort(fd, (event.events & (EPOLLRDHUP | EPOLLHUP)) != 0);
       } else {
         AcceptOne(fd);
       }
@@ -137,7 +137,9 @@ void ConnectionAcceptor::AcceptOne(int listener) {
       const SteadyTime until = std::chrono::steady_clock::now() + kFirstByteLimit;
       silent_[fd] = until;
       by_age_.emplace_back(fd, until);
-      Watch(fd);  // also reports data that has already arrived
+      // Edge-triggered, because an incomplete greeting stays readable. Data that has already
+      // arrived is reported too.
+      Watch(fd, EPOLLET);
     } else {
       handlers_.plaintext(fd);
     }
@@ -151,20 +153,26 @@ void ConnectionAcceptor::AcceptOne(int listener) {
   }
 }
 
-void ConnectionAcceptor::Sort(int fd) {
-  char first = 0;
-  const ssize_t count = ::recv(fd, &first, 1, MSG_PEEK | MSG_DONTWAIT);
-  if (count < 0 && (errno == EAGAIN || errno == EINTR)) {
+void ConnectionAcceptor::Sort(int fd, bool has_hung_up) {
+  std::array<char, kMaxGreetingBytes> bytes;
+  const ssize_t count = ::recv(fd, bytes.data(), bytes.size(), MSG_PEEK | MSG_DONTWAIT);
+  if (count < 0 && errno == EAGAIN) {
+    return;
+  }
+  const Greeting greeting =
+      ReadGreeting({bytes.data(), static_cast<size_t>(std::max<ssize_t>(count, 0))});
+  const bool is_known = count > 0 && (greeting.is_complete || handlers_.kafka == nullptr);
+  if (!is_known && count > 0 && !has_hung_up) {
     return;
   }
   ::epoll_ctl(poll_, EPOLL_CTL_DEL, fd, nullptr);
   silent_.erase(fd);
-  if (count <= 0) {
-    ::close(fd);  // for example, a port check that disconnects without sending
-  } else if (first == kTlsHandshake) {
-    handlers_.tls(fd);
+  const Handler& grpc = greeting.is_tls ? handlers_.tls : handlers_.plaintext;
+  const Handler& handler = greeting.is_http2 || handlers_.kafka == nullptr ? grpc : handlers_.kafka;
+  if (is_known && handler != nullptr) {
+    handler(fd);
   } else {
-    handlers_.plaintext(fd);
+    ::close(fd);  // for example, a port check that disconnects without sending
   }
 }
 

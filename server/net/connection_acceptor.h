@@ -46,11 +46,12 @@ class ConnectionAcceptor {
   // Takes ownership of the descriptor. Called on the acceptor's thread.
   using Handler = std::function<void(int fd)>;
 
-  // Handlers selected by a connection's first byte, which is not consumed. If `tls` is null, every
-  // connection goes to `plaintext` immediately.
+  // Handlers selected by a connection's first bytes, which are not consumed. If only `plaintext` is
+  // set, every connection goes there immediately.
   struct Sorted {
     Handler tls;
     Handler plaintext;
+    Handler kafka = nullptr;  // if set, it receives every connection that does not speak HTTP/2
   };
 
   // `name` identifies the listener in the log.
@@ -76,11 +77,11 @@ class ConnectionAcceptor {
   };
 
   void Run();
-  void Watch(int fd) const;
+  void Watch(int fd, uint32_t flags = 0) const;
   int WaitMs() const;
   void AcceptOne(int listener);
-  // Passes `fd` to the matching handler if its first byte has arrived.
-  void Sort(int fd);
+  // Passes `fd` to the matching handler if enough bytes have arrived.
+  void Sort(int fd, bool has_hung_up);
   void CloseSilent();
   // Charges `fd` to its address and returns true, or returns false if it must be rejected.
   bool Admit(int fd);

@@ -62,19 +62,24 @@ GrpcServer::~GrpcServer() { Shutdown(Duration::zero()); }
 
 absl::Status GrpcServer::Start(const Listeners& listeners) {
   grpc::EnableDefaultHealthCheckService(true);  // process-wide; gRPC has no other way
-  // Controllers first: whoever can reach the client listener finds a node that takes part.
-  KVORUM_ASSIGN_OR_RETURN(controller_server_, Listen(ControllerListener(listeners, security_),
-                                                     {&raft_, &peer_cluster_, &overview_}));
+  std::vector<grpc::Service*> services = {unary_.get(), &cluster_, &diagnosis_,
+                                          &pipeline_,   &streams_, &client_reflection_};
+  if (listeners.is_one_address()) {
+    services.insert(services.end(), {&raft_, &overview_});
+  } else {
+    // Controllers first: whoever can reach the client listener finds a node that takes part.
+    KVORUM_ASSIGN_OR_RETURN(controller_server_, Listen(ControllerListener(listeners, security_),
+                                                       {&raft_, &peer_cluster_, &overview_}));
+    health_.Attach(controller_server_->grpc().GetHealthCheckService());
+  }
   ListeningServer::Options for_clients = ClientListener(listeners, security_);
   for_clients.limits.budgets = &budgets_;
   for_clients.on_accepted = [this](int fd) { streams_.sockets().Add(Socket(fd)); };
-  KVORUM_ASSIGN_OR_RETURN(client_server_,
-                          Listen(for_clients, {unary_.get(), &cluster_, &diagnosis_, &pipeline_,
-                                               &streams_, &client_reflection_}));
-  health_.Attach(controller_server_->grpc().GetHealthCheckService());
+  KVORUM_ASSIGN_OR_RETURN(client_server_, Listen(for_clients, services));
   health_.Attach(client_server_->grpc().GetHealthCheckService());
   if (HasPollingThreads()) {
-    warmer_ = std::make_unique<PollerWarmer>(controller_server_->grpc());
+    warmer_ = std::make_unique<PollerWarmer>(
+        (controller_server_ == nullptr ? client_server_ : controller_server_)->grpc());
   }
   return absl::OkStatus();
 }

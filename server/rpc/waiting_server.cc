@@ -69,9 +69,11 @@ absl::StatusOr<std::unique_ptr<ListeningServer>> WaitingServer::ListenForControl
 
 absl::Status WaitingServer::Start(const Listeners& listeners) {
   grpc::EnableDefaultHealthCheckService(true);  // process-wide; gRPC has no other way
-  KVORUM_ASSIGN_OR_RETURN(controller_server_, ListenForControllers(listeners));
+  if (!listeners.is_one_address()) {
+    KVORUM_ASSIGN_OR_RETURN(controller_server_, ListenForControllers(listeners));
+    health_.Attach(controller_server_->grpc().GetHealthCheckService());
+  }
   KVORUM_ASSIGN_OR_RETURN(client_server_, ListenForClients(listeners));
-  health_.Attach(controller_server_->grpc().GetHealthCheckService());
   health_.Attach(client_server_->grpc().GetHealthCheckService());
   return absl::OkStatus();
 }

@@ -511,6 +511,11 @@ Result<v1::ResumeKafkaResponse> ControllerClient::ResumeKafka(v1::ResumeKafkaReq
               call);
 }
 
+Result<v1::HandBackResponse> ControllerClient::HandBack(v1::HandBackRequest request,
+                                                        const CallOptions& call) {
+  return Call(&v1::KafkaService::Stub::HandBack, CallKind::kIdempotent, std::move(request), call);
+}
+
 Result<v1::AssignReplicasToDirsResponse> ControllerClient::AssignReplicasToDirs(
     v1::AssignReplicasToDirsRequest request, const CallOptions& call) {
   return Call(&v1::KafkaService::Stub::AssignReplicasToDirs, CallKind::kIdempotent,

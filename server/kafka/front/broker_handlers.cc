@@ -94,14 +94,17 @@ void Handle(const ExchangePtr<BrokerRegistrationRequest>& call) {
          });
 }
 
+Offset AppliedEndOf(const BrokerHeartbeatRequest& request) {
+  // Kafka's offset is inclusive.
+  return Offset(std::clamp<int64_t>(request.current_metadata_offset, -1, INT64_MAX - 1) + 1);
+}
+
 void Handle(const ExchangePtr<BrokerHeartbeatRequest>& call) {
   const BrokerHeartbeatRequest& request = call->request;
   v1::HeartbeatRequest report;
   report.set_broker_id(request.broker_id);
   report.set_broker_epoch(request.broker_epoch);
-  // Kafka's offset is inclusive.
-  report.set_applied_offset(
-      std::clamp<int64_t>(request.current_metadata_offset, -1, INT64_MAX - 1) + 1);
+  report.set_applied_offset(AppliedEndOf(request).value());
   report.set_want_fence(request.want_fence);
   report.set_want_shutdown(request.want_shutdown);
   for (const Uuid& dir : request.offline_log_dirs.value_or(std::vector<Uuid>())) {

@@ -83,16 +83,19 @@ struct ClusterState {
     return leader.leader_id.has_value() && image.end.epoch == leader.epoch &&
            !freshness.is_stale(now);
   }
-  // Returns true if Kafka is enabled, and the cluster was not restored or recovered since.
+  // Returns true if Kafka is enabled, and the cluster was not restored, recovered or handed back.
   bool is_open() const {
-    return has_data() && image.kafka.is_enabled() &&
-           image.kafka.cluster->generation() == config.generation;
+    return has_data() && image.kafka.is_enabled() && !image.kafka.IsHeld(config.generation) &&
+           !image.kafka.IsHandedBack(config.generation);
   }
   // Returns why the listener is closed. The result is empty if it is open, or if this node is a
   // standby that may not have caught up.
   std::string_view why_closed() const {
     if (!has_data()) {
       return "this controller has no data; `kvorumctl status` shows the next step";
+    }
+    if (image.kafka.IsHandedBack(config.generation)) {
+      return kHandedBackMessage;
     }
     if (image.kafka.is_enabled()) {
       return is_open() ? "" : kKafkaClosedMessage;

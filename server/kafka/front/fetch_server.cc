@@ -11,6 +11,7 @@
 #include "server/kafka/view/log_view.h"
 #include "server/metadata/kafka/kafka_features.h"
 #include "server/metadata/request_checks.h"
+#include "server/metadata/restored_image.h"
 
 namespace kvorum::kafka {
 namespace {
@@ -81,6 +82,21 @@ void FetchServer::OnCommit(const publish::CommittedUpdate& update) {
   }
 }
 
+void FetchServer::OnHeartbeat(BrokerId broker, Offset applied_end) {
+  if (!std::exchange(awaits_heartbeat_, false)) {
+    return;
+  }
+  for (auto& [connection, peer] : peers_) {
+    if (peer.awaits_heartbeat && peer.replica_id == broker.value()) {
+      peer.applied_end = applied_end;
+      if (peer.fetch.has_value()) {
+        Step(connection, peer);
+      }
+    }
+    awaits_heartbeat_ = awaits_heartbeat_ || peer.awaits_heartbeat;
+  }
+}
+
 std::optional<FetchServer::Refusal> FetchServer::CheckCluster(
     const std::optional<std::string>& cluster_id, int32_t replica_id) const {
   if (state_.has_data() && cluster_id.has_value() && *cluster_id != state_.config.cluster_id) {
@@ -103,14 +119,27 @@ std::optional<FetchServer::Refusal> FetchServer::CheckCluster(
   return std::nullopt;
 }
 
-std::optional<FetchServer::Refusal> FetchServer::CheckKraftPosition(const Peer& peer) {
+std::optional<FetchServer::Refusal> FetchServer::CheckKraftPosition(Peer& peer) {
   const int32_t replica_id = peer.replica_id;
   const OffsetAndEpoch position = peer.fetch->position;
   const auto& cluster = state_.image.kafka.cluster;
+  peer.awaits_heartbeat = false;
   if (!IsKraftPosition(state_.image.kafka, position) ||
       std::pair(position.epoch.value(), position.offset.value()) <=
           std::pair(cluster->kraft_last_epoch(), cluster->kraft_end_offset())) {
     return std::nullopt;
+  }
+  // In a rolling take-over, the last KRaft controller can append records that never commit.
+  if (!cluster->kraft_voters().empty() &&
+      position.epoch.value() - cluster->kraft_last_epoch() < kEpochsSkipped) {
+    const std::optional<Offset> committed =
+        peer.fetch->high_watermark.has_value() ? peer.fetch->high_watermark : peer.applied_end;
+    peer.awaits_heartbeat = !committed.has_value();
+    awaits_heartbeat_ = awaits_heartbeat_ || peer.awaits_heartbeat;
+    if (!committed.has_value() ||
+        (*committed > Offset(0) && *committed <= Offset(cluster->kraft_end_offset()))) {
+      return std::nullopt;
+    }
   }
   Refusal refusal{
       .reason = fmt::format(
@@ -203,6 +232,9 @@ void FetchServer::Fetch(ConnectionId connection, const FetchRequest& request,
       .id = ++last_fetch_id_,
       .epoch = Epoch(partition->current_leader_epoch),
       .position = {Offset(partition->fetch_offset), Epoch(partition->last_fetched_epoch)},
+      .high_watermark = partition->high_watermark.has_value()
+                            ? std::optional(Offset(*partition->high_watermark))
+                            : std::nullopt,
       .max_bytes = ResponseLimit(request.max_bytes),
       .received = now,
       .deadline =
@@ -261,7 +293,7 @@ std::optional<FetchResponse> FetchServer::Answer(ConnectionId connection, Peer& 
     peer.knows_leader = peer.knows_leader || redirect->leader.leader_id >= 0;
     return MakeResponse({.error_code = redirect->error_code, .current_leader = redirect->leader});
   }
-  bool serves_log = state_.is_active();
+  bool serves_log = state_.is_active() && !peer.awaits_heartbeat;
   KVORUM_MUTANT(KafkaNewLeaderServesEarly, serves_log = true);
   if (serves_log) {
     if (std::optional<FetchResponse> response = AnswerFromLog(connection, peer)) {

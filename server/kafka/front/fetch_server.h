@@ -37,6 +37,9 @@ class FetchServer {
   void OnClosed(ConnectionId connection) { peers_.erase(connection); }
   void OnCommit(const publish::CommittedUpdate& update);
 
+  // Records the end of the log that a broker has applied, as its heartbeat reports it.
+  void OnHeartbeat(BrokerId broker, Offset applied_end);
+
   void Fetch(ConnectionId connection, const FetchRequest& request, RequestContext context,
              std::function<void(FetchResponse)> reply);
   FetchSnapshotResponse FetchSnapshot(ConnectionId connection, const FetchSnapshotRequest& request);
@@ -71,6 +74,7 @@ class FetchServer {
     uint64_t id = 0;
     Epoch epoch;
     OffsetAndEpoch position;
+    std::optional<Offset> high_watermark;  // absent before Kafka 4.1, and -1 if unknown
     size_t max_bytes = 0;
     TimePoint received;
     TimePoint deadline;
@@ -85,6 +89,8 @@ class FetchServer {
     bool knows_leader = false;  // it was told the leader's address on this connection
     Offset sent_high_watermark{-1};
     Offset confirmed_end{-1};
+    std::optional<Offset> applied_end;  // from a heartbeat, if `awaits_heartbeat`
+    bool awaits_heartbeat = false;      // its snapshot depends on how much it has applied
     Epoch observed_epoch{-1};
     Observer observer;
     std::optional<WaitingFetch> fetch;
@@ -92,8 +98,9 @@ class FetchServer {
 
   std::optional<Refusal> CheckCluster(const std::optional<std::string>& cluster_id,
                                       int32_t replica_id) const;
-  // Refuses a broker that has read more of KRaft's log than was imported, and tells the node.
-  std::optional<Refusal> CheckKraftPosition(const Peer& peer);
+  // Refuses a broker that may know committed records of KRaft that were not imported, and tells the
+  // node. It sets `awaits_heartbeat` if the Fetch does not show that.
+  std::optional<Refusal> CheckKraftPosition(Peer& peer);
   std::optional<Redirect> FindRedirect(const Peer& peer, Epoch epoch) const;
   LeaderAndEpoch CurrentLeader() const;
   template <typename Response>
@@ -114,6 +121,7 @@ class FetchServer {
   SnapshotCache snapshots_;
   std::map<ConnectionId, Peer> peers_;  // only connections that fetch
   uint64_t last_fetch_id_ = 0;
+  bool awaits_heartbeat_ = false;  // if false, no peer does
   TimePoint next_deadline_ = kNever;
 };
 

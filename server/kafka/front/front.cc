@@ -292,6 +292,9 @@ void Front::Heartbeat(const ExchangePtr<BrokerHeartbeatRequest>& call) {
   if (state_.is_open()) {
     missing_.End(broker);
     early_fencing_.OnHeartbeat(call->connection, broker, BrokerEpoch(call->request.broker_epoch));
+    if (AuthorizeBroker(*call, broker).ok()) {
+      fetches_.OnHeartbeat(broker, AppliedEndOf(call->request));
+    }
     return Handle(call);
   }
   missing_.NoteRunning(broker);

@@ -49,4 +49,7 @@ void Handle(const ExchangePtr<UpdateFeaturesRequest>& call);
 void Handle(const ExchangePtr<UnregisterBrokerRequest>& call);
 void Handle(const ExchangePtr<UnregisterControllerRequest>& call);
 
+// Returns the end of the metadata log that the broker has applied.
+Offset AppliedEndOf(const BrokerHeartbeatRequest& request);
+
 }  // namespace kvorum::kafka

@@ -1,38 +1,19 @@
 #include "server/kafka/migration/export.h"
 
-#include <fmt/format.h>
-
 #include <string_view>
 #include <utility>
 
-#include "client/common/text/value_parser.h"
 #include "server/base/errors.h"
 #include "server/base/status_macros.h"
 #include "server/kafka/migration/move_rules.h"
 #include "server/kafka/view/log_view.h"
-#include "server/metadata/configs/config_keys.h"
 #include "server/metadata/image_writer.h"
+#include "server/metadata/kafka/kafka_commands.h"
 #include "server/metadata/kafka/kafka_features.h"
 #include "server/metadata/metadata_delta.h"
 
 namespace kvorum::kafka {
 namespace {
-
-absl::Status CheckKraftController(const MetadataImage& image, const v1::KafkaVoter& controller) {
-  const int32_t id = controller.node_id();
-  if (image.brokers().Find(BrokerId(id)) != nullptr) {
-    return InvalidRequest(fmt::format("controller {} has the id of a broker; choose another", id));
-  }
-  const v1::KafkaVoter* known = image.kafka().FindVoter(id);
-  if (known != nullptr &&
-      (!IsSameWord(known->host(), controller.host()) || known->port() != controller.port())) {
-    return InvalidRequest(
-        fmt::format("brokers know controller {} at {}:{} and keep their connections by id; give "
-                    "the KRaft controller that address, or a new id",
-                    id, known->host(), known->port()));
-  }
-  return absl::OkStatus();
-}
 
 Partition ToKraftPartition(Partition partition, bool has_elr, const BrokersImage& brokers) {
   // KRaft would wait forever for such a replica to join the ISR.
@@ -59,38 +40,6 @@ Partition ToKraftPartition(Partition partition, bool has_elr, const BrokersImage
   return partition;
 }
 
-std::vector<std::string> DescribeLeftBehind(const MetadataImage& image) {
-  std::vector<std::string> notes;
-  if (const size_t count = image.entries().entries.size(); count > 0) {
-    notes.push_back(fmt::format("Entries and locks are not exported ({}).", count));
-  }
-  if (const size_t count = image.policies().by_name.size(); count > 0) {
-    notes.push_back(
-        fmt::format("Topic policies are not exported ({}), so KRaft will not enforce them or "
-                    "protect topics from deletion.",
-                    count));
-  }
-  for (const auto& [id, acl] : image.acls().by_id) {
-    if (acl->binding().resource_type() == v1::ACL_RESOURCE_TYPE_ENTRY) {
-      notes.emplace_back("ACLs for entries are not exported.");
-      break;
-    }
-  }
-  for (const auto& [id, broker] : image.brokers().brokers) {
-    if (broker->is_drained) {
-      notes.push_back(fmt::format("Broker {} is drained, but KRaft will let it lead again.", id));
-    }
-  }
-  for (const auto& [key, config] : image.configs().configs) {
-    if (key.name == kUnfenceEnable) {
-      notes.push_back(
-          fmt::format("KRaft lacks the config {} and will unfence every broker.", kUnfenceEnable));
-      break;
-    }
-  }
-  return notes;
-}
-
 }  // namespace
 
 absl::StatusOr<ExportedSnapshot> ExportToKraft(const std::shared_ptr<const MetadataImage>& image,
@@ -101,7 +50,13 @@ absl::StatusOr<ExportedSnapshot> ExportToKraft(const std::shared_ptr<const Metad
     KVORUM_RETURN_IF_ERROR(CheckKraftController(*image, controller));
     *quorum.mutable_kafka_quorum()->add_voters() = controller;
   }
-  KVORUM_ASSIGN_OR_RETURN(const Provenance provenance, JumpAhead(image->provenance()));
+  Provenance end = image->provenance();
+  // The logs of the controllers can differ after the final record, but their snapshots must not.
+  if (const v1::KafkaClusterRecord& cluster = *image->kafka().cluster; cluster.final_offset() > 0) {
+    end.end_offset = Offset(cluster.final_offset());
+    end.last_epoch = Epoch(cluster.final_epoch());
+  }
+  KVORUM_ASSIGN_OR_RETURN(const Provenance provenance, JumpAhead(end));
   const Offset last = provenance.end_offset - 1;
   const bool has_elr = image->features().LevelOf(kKafkaElrFeature) > 0;
   MetadataDelta delta(*MetadataImage::Empty());

@@ -1,8 +1,8 @@
 #include "server/kafka/net/kafka_listener.h"
 
-#include <fcntl.h>
 #include <fmt/format.h>
 #include <pthread.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <asio/io_context.hpp>
@@ -28,6 +28,7 @@
 #include "server/kafka/net/connection.h"
 #include "server/kafka/net/node_backend.h"
 #include "server/net/connect_probe.h"
+#include "server/net/connection_acceptor.h"
 #include "server/net/host_lookup.h"
 #include "server/net/listening_sockets.h"
 #include "server/runtime/clock.h"
@@ -36,7 +37,6 @@
 namespace kvorum::kafka {
 namespace {
 
-constexpr Duration kAcceptRetry = std::chrono::milliseconds(100);
 constexpr Duration kUpkeepInterval = std::chrono::seconds(2);
 constexpr Duration kLogInterval = std::chrono::seconds(10);
 // More problems within one log interval are counted in a single line.
@@ -82,23 +82,32 @@ class KafkaListener::Loop final : private Host, private LoginHost, private Fenci
   }
 
   absl::Status Listen(const std::string& address) {
-    KVORUM_ASSIGN_OR_RETURN(const ListeningSockets sockets,
+    KVORUM_ASSIGN_OR_RETURN(ListeningSockets sockets,
                             ListeningSockets::Open("kafka-listener", address));
-    acceptors_.reserve(sockets.fds().size());
-    for (const int fd : sockets.fds()) {
-      sockaddr_storage bound{};
-      socklen_t size = sizeof(bound);
-      ::getsockname(fd, reinterpret_cast<sockaddr*>(&bound), &size);
-      asio::error_code error;
-      acceptors_.emplace_back(io_).assign(
-          bound.ss_family == AF_INET6 ? asio::ip::tcp::v6() : asio::ip::tcp::v4(),
-          ::fcntl(fd, F_DUPFD_CLOEXEC, 0), error);
-      if (error) {
-        return absl::UnavailableError(
-            fmt::format("kafka-listener {}: {}", address, error.message()));
-      }
-      Accept(acceptors_.back());
+    Start();
+    // Admission limits the connections.
+    acceptor_ = std::make_unique<rpc::ConnectionAcceptor>(
+        "kafka-listener", std::move(sockets), rpc::ConnectionLimits{.connections = INT32_MAX},
+        [this](int fd) { Adopt(fd); });
+    return absl::OkStatus();
+  }
+
+  void Adopt(int fd) {
+    sockaddr_storage bound{};
+    socklen_t size = sizeof(bound);
+    ::getsockname(fd, reinterpret_cast<sockaddr*>(&bound), &size);
+    asio::ip::tcp::socket socket(io_);
+    asio::error_code error;
+    socket.assign(bound.ss_family == AF_INET6 ? asio::ip::tcp::v6() : asio::ip::tcp::v4(), fd,
+                  error);
+    if (error) {
+      ::close(fd);
+      return;
     }
+    asio::post(io_, [this, adopted = std::move(socket)]() mutable { Admit(std::move(adopted)); });
+  }
+
+  void Start() {
     Upkeep();
     thread_ = std::thread([this] {
       ::pthread_setname_np(::pthread_self(), "kv-kafka");
@@ -106,10 +115,10 @@ class KafkaListener::Loop final : private Host, private LoginHost, private Fenci
         ArmTimer();
       }
     });
-    return absl::OkStatus();
   }
 
   void Stop() {
+    acceptor_.reset();
     io_.stop();
     if (thread_.joinable()) {
       thread_.join();
@@ -119,7 +128,6 @@ class KafkaListener::Loop final : private Host, private LoginHost, private Fenci
     hasher_.stop();
     hasher_.join();
     encoder_.join();
-    acceptors_.clear();
     for (const auto& [id, peer] : std::exchange(peers_, {})) {
       peer.connection->Close("");
     }
@@ -135,20 +143,6 @@ class KafkaListener::Loop final : private Host, private LoginHost, private Fenci
   };
 
   void Post(std::function<void()> task) { asio::post(io_, std::move(task)); }
-
-  void Accept(asio::ip::tcp::acceptor& acceptor) {
-    acceptor.async_accept([this, &acceptor](const asio::error_code& error,
-                                            asio::ip::tcp::socket socket) {
-      if (!error) {
-        Admit(std::move(socket));
-        return Accept(acceptor);
-      }
-      // Most likely the process has no file descriptors left.
-      Report(fmt::format("cannot accept a connection: {}", error.message()));
-      const auto pause = std::make_shared<asio::steady_timer>(io_, kAcceptRetry);
-      pause->async_wait([this, &acceptor, pause](const asio::error_code&) { Accept(acceptor); });
-    });
-  }
 
   void Admit(asio::ip::tcp::socket socket) {
     asio::error_code ignored;
@@ -395,7 +389,7 @@ class KafkaListener::Loop final : private Host, private LoginHost, private Fenci
   AbsentNode absent_node_;
   const std::unique_ptr<NodeBackend> node_;
   Front front_;
-  std::vector<asio::ip::tcp::acceptor> acceptors_;
+  std::unique_ptr<rpc::ConnectionAcceptor> acceptor_;  // null if the port is shared
   std::map<ConnectionId, Peer> peers_;
   ConnectionId last_connection_ = 0;
   TimePoint armed_for_ = kNever;
@@ -422,6 +416,10 @@ CommitListener& KafkaListener::feed() { return loop_->feed(); }
 void KafkaListener::AdmitBy(const MetadataImage& image) { loop_->AdmitBy(image); }
 
 absl::Status KafkaListener::Listen(const std::string& address) { return loop_->Listen(address); }
+
+void KafkaListener::Start() { loop_->Start(); }
+
+void KafkaListener::Adopt(int fd) { loop_->Adopt(fd); }
 
 void KafkaListener::Stop() { loop_->Stop(); }
 

@@ -47,6 +47,10 @@ class KafkaListener {
   void AdmitBy(const MetadataImage& image);
   // Opens the port and starts the loop. `address` is host:port.
   absl::Status Listen(const std::string& address);
+  // Starts the loop without a port, for a listener that shares the port of gRPC.
+  void Start();
+  // Takes ownership of an accepted connection. Any thread.
+  void Adopt(int fd);
   // Closes all sockets and ends the loop. Later replies of the node are dropped. Idempotent.
   void Stop();
 

@@ -17,6 +17,9 @@ inline constexpr char kKafkaClosedMessage[] =
     "deleting topics; stop all brokers, copy their log directories, move each __cluster_metadata-0 "
     "aside, and run `kvorumctl cluster resume --brokers-stopped`";
 
+inline constexpr char kHandedBackMessage[] =
+    "this cluster was handed back to KRaft; restart its controllers with kafka-server-start.sh";
+
 // Records whether this is a Kafka cluster, and the voters that its brokers know.
 struct KafkaImage {
   std::shared_ptr<const v1::KafkaClusterRecord> cluster;    // null unless Kafka is enabled

@@ -120,4 +120,11 @@ Reactor* ClusterServiceImpl::Birth(Context* context, const Bytes* request, Bytes
       [this](const auto& message) { return host_.Birth(message); });
 }
 
+Reactor* ClusterServiceImpl::DescribeMove(Context* context, const Bytes* request, Bytes* response) {
+  return Reply<v1::DescribeMoveRequest>(
+      queries_, context, request, response,
+      [&](const auto&) { return security_->CheckCaller(*context, std::nullopt); },
+      [this](const auto& message) { return host_.DescribeMove(message); });
+}
+
 }  // namespace kvorum::rpc

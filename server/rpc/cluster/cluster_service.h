@@ -32,6 +32,10 @@ class ClusterHost {
   }
   virtual absl::StatusOr<v1::JoinResponse> Join(const v1::JoinRequest& request) = 0;
   virtual absl::StatusOr<v1::BirthResponse> Birth(const v1::BirthRequest& request) = 0;
+  virtual absl::StatusOr<v1::DescribeMoveResponse> DescribeMove(
+      const v1::DescribeMoveRequest& /*request*/) const {
+    return absl::UnimplementedError("this controller was not started by `kvorumd kafka start`");
+  }
 };
 
 // Owned by a server; called by gRPC's threads. The host is called only on the service's own
@@ -43,7 +47,8 @@ class ClusterServiceImpl final
                         v1::ClusterService::WithRawCallbackMethod_Initialize,
                         v1::ClusterService::WithRawCallbackMethod_Restore,
                         v1::ClusterService::WithRawCallbackMethod_Join,
-                        v1::ClusterService::WithRawCallbackMethod_Birth> {
+                        v1::ClusterService::WithRawCallbackMethod_Birth,
+                        v1::ClusterService::WithRawCallbackMethod_DescribeMove> {
  public:
   using Context = grpc::CallbackServerContext;
   using Reactor = grpc::ServerUnaryReactor;
@@ -62,6 +67,7 @@ class ClusterServiceImpl final
   grpc::ServerReadReactor<Bytes>* Restore(Context* context, Bytes* response) override;
   Reactor* Join(Context* context, const Bytes* request, Bytes* response) override;
   Reactor* Birth(Context* context, const Bytes* request, Bytes* response) override;
+  Reactor* DescribeMove(Context* context, const Bytes* request, Bytes* response) override;
 
  private:
   // Whether the caller may: anybody whom the listener knows, as `sender` of the request on that of

@@ -75,6 +75,7 @@ absl::StatusOr<std::unique_ptr<ListeningServer>> ListeningServer::Start(
   } else {
     handlers.plaintext = HandOver(builder, options, PlaintextServerCredentials());
   }
+  handlers.kafka = options.kafka;
   std::unique_ptr<ListeningServer> server(new ListeningServer);
   server->port_ = sockets.port();
   server->server_ = builder.BuildAndStart();

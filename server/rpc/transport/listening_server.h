@@ -19,6 +19,11 @@ struct Listeners {
   std::string client;
   std::string controller;
   size_t client_max_connections = 0;
+  // Set if Kafka's protocol shares the controllers' address. It receives those connections.
+  ConnectionAcceptor::Handler kafka = nullptr;
+
+  // If true, one server offers the services of both listeners.
+  bool is_one_address() const { return client == controller && !client.ends_with(":0"); }
 };
 
 // A gRPC server and the acceptor of its connections. Main thread only.
@@ -30,6 +35,7 @@ class ListeningServer {
     ConnectionLimits limits;
     std::shared_ptr<Security> security;
     std::function<void(int fd)> on_accepted = [](int) {};  // called before gRPC gets the socket
+    ConnectionAcceptor::Handler kafka = nullptr;             // as in Listeners
   };
   // Starts the server in `builder`. If it cannot listen, returns Unavailable with the listener, the
   // address and the reason.

@@ -58,7 +58,8 @@ ListeningServer::Options ClientListener(const Listeners& listeners,
           .limits = {.connections = listeners.client_max_connections,
                      .kept_descriptors = 256,
                      .lent_descriptors = 64},
-          .security = std::move(security)};
+          .security = std::move(security),
+          .kafka = listeners.is_one_address() ? listeners.kafka : nullptr};
 }
 
 ListeningServer::Options ControllerListener(const Listeners& listeners,
@@ -66,7 +67,8 @@ ListeningServer::Options ControllerListener(const Listeners& listeners,
   return {.kind = ListenerKind::kControllers,
           .address = listeners.controller,
           .limits = {.connections = 4096, .kept_descriptors = 128},
-          .security = std::move(security)};
+          .security = std::move(security),
+          .kafka = listeners.kafka};
 }
 
 void ApplyListenerOptions(grpc::ServerBuilder& builder, const ListeningServer::Options& listener) {

@@ -144,6 +144,7 @@ class ControllerClient {
                                               const CallOptions& call = {});
   Result<v1::ResumeKafkaResponse> ResumeKafka(v1::ResumeKafkaRequest request,
                                               const CallOptions& call = {});
+  Result<v1::HandBackResponse> HandBack(v1::HandBackRequest request, const CallOptions& call = {});
   Result<v1::AssignReplicasToDirsResponse> AssignReplicasToDirs(
       v1::AssignReplicasToDirsRequest request, const CallOptions& call = {});
   Result<v1::DescribeKafkaResponse> DescribeKafka(v1::DescribeKafkaRequest request,

@@ -382,6 +382,10 @@ public abstract class ControllerCalls {
     return call(KafkaServiceGrpc.getResumeKafkaMethod(), CallKind.REPEATABLE, request);
   }
 
+  public HandBackResponse handBack(HandBackRequest request) {
+    return call(KafkaServiceGrpc.getHandBackMethod(), CallKind.REPEATABLE, request);
+  }
+
   public AssignReplicasToDirsResponse assignReplicasToDirs(AssignReplicasToDirsRequest request) {
     return call(KafkaServiceGrpc.getAssignReplicasToDirsMethod(), CallKind.REPEATABLE, request);
   }
