@@ -28,6 +28,7 @@ constexpr Noun kNouns[] = {
     {KVORUM_VERBS(AddClusterCommands)},
     {KVORUM_VERBS(AddRestoreCommands)},
     {KVORUM_VERBS(AddKafkaCommands)},
+    {KVORUM_VERBS(AddKafkaHandBackCommand)},
     {KVORUM_VERBS(AddKafkaImportCommand)},
     {KVORUM_VERBS(AddKafkaRecoverCommand)},
     {KVORUM_VERBS(AddSnapshotCommands)},

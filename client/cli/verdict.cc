@@ -36,14 +36,15 @@ v1::HealthReport AssessSilence(const QuorumReport& report) {
     states.push_back(fmt::format("{} ({})", word.endpoint, word.silence));
   }
   const std::string asked = fmt::format("Asked {}.", fmt::join(states, ", "));
-  const auto has_brokers = [](const ControllerReply& reply) {
-    return reply.problem.find("kafka recover") != std::string::npos;
-  };
-  if (all_are_empty && std::ranges::any_of(report.controllers(), has_brokers)) {
+  if (all_are_empty && std::ranges::any_of(report.controllers(), &ControllerReply::has_brokers)) {
     return health::AssessWithoutView("Kafka brokers fetch from controllers that have no data",
                                      asked,
                                      "Check the mounts. If the data is lost, keep the brokers "
                                      "running and run `kvorumctl kafka recover`.");
+  }
+  if (std::ranges::any_of(report.controllers(), &ControllerReply::is_moving)) {
+    return health::AssessWithoutView("the controllers are moving from or to KRaft", asked,
+                                     "Follow the advice in the column PROBLEM.");
   }
   if (all_are_empty) {
     return health::AssessWithoutView(

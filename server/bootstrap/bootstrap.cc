@@ -1,6 +1,7 @@
 #include "server/bootstrap/bootstrap.h"
 
 #include <fmt/format.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <utility>
@@ -120,10 +121,14 @@ v1::DescribeNodeResponse DescribeMember(const ServerConfig& config,
   return out;
 }
 
-rpc::Listeners ListenersOf(const ServerConfig& config) {
+rpc::Listeners ListenersOf(const ServerConfig& config, rpc::ConnectionAcceptor::Handler kafka) {
+  if (kafka == nullptr) {
+    kafka = [](int fd) { ::close(fd); };
+  }
   return {.client = config.client_listener.ToString(),
           .controller = config.controller_listener.ToString(),
-          .client_max_connections = static_cast<size_t>(config.client_max_connections)};
+          .client_max_connections = static_cast<size_t>(config.client_max_connections),
+          .kafka = SharesKafkaPort(config) ? std::move(kafka) : nullptr};
 }
 
 bool MustWaitForCluster(const ServerConfig& config) {
@@ -316,10 +321,15 @@ void Bootstrap::OnFormatted(const MetaProperties& properties) {
 // --- ClusterMember ---
 
 ClusterMember::ClusterMember(const ServerConfig& config, const MetaProperties& properties,
-                             ClaimStore& births)
+                             ClaimStore& births, const rpc::ClusterHost* move_host)
     : births_(births),
+      move_host_(move_host),
       properties_(properties),
-      description_(DescribeMember(config, properties, ClaimState::kConfirmed)) {}
+      description_(DescribeMember(config, properties, ClaimState::kConfirmed)) {
+  if (move_host != nullptr) {
+    *description_.mutable_kraft_directory() = move_host->Describe().kraft_directory();
+  }
+}
 
 absl::StatusOr<v1::InitializeResponse> InitializeAgain(const MetaProperties& properties,
                                                        const v1::InitializeRequest& request) {

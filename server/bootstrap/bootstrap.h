@@ -25,8 +25,10 @@ namespace kvorum {
 // account: a voter that came back on an empty disk and formatted itself would have forgotten its
 // votes.
 
-// What this node listens on for gRPC.
-rpc::Listeners ListenersOf(const ServerConfig& config);
+// What this node listens on for gRPC. If Kafka's protocol shares a port with it, `kafka` receives
+// those connections. By default they are closed.
+rpc::Listeners ListenersOf(const ServerConfig& config,
+                           rpc::ConnectionAcceptor::Handler kafka = nullptr);
 
 // True for `run` with a node id on a directory that was never formatted.
 bool MustWaitForCluster(const ServerConfig& config);
@@ -101,8 +103,10 @@ absl::StatusOr<v1::InitializeResponse> InitializeAgain(const MetaProperties& pro
 // A controller that belongs to a cluster. Owned by Daemon; any thread.
 class ClusterMember final : public rpc::ClusterHost {
  public:
-  // `births` outlives this.
-  ClusterMember(const ServerConfig& config, const MetaProperties& properties, ClaimStore& births);
+  // `births` and `move_host` outlive this. `move_host` is null unless the controller runs in
+  // KRaft's directory.
+  ClusterMember(const ServerConfig& config, const MetaProperties& properties, ClaimStore& births,
+                const rpc::ClusterHost* move_host = nullptr);
 
   v1::DescribeNodeResponse Describe() const override { return description_; }
   absl::Status CheckInitialize(const v1::InitializeRequest& request) const override;
@@ -113,11 +117,17 @@ class ClusterMember final : public rpc::ClusterHost {
   absl::StatusOr<v1::BirthResponse> Birth(const v1::BirthRequest& request) override {
     return births_.Answer(request);
   }
+  absl::StatusOr<v1::DescribeMoveResponse> DescribeMove(
+      const v1::DescribeMoveRequest& request) const override {
+    return move_host_ == nullptr ? ClusterHost::DescribeMove(request)
+                                 : move_host_->DescribeMove(request);
+  }
 
  private:
   ClaimStore& births_;
+  const rpc::ClusterHost* const move_host_;
   const MetaProperties properties_;
-  const v1::DescribeNodeResponse description_;
+  v1::DescribeNodeResponse description_;
 };
 
 }  // namespace kvorum

@@ -21,6 +21,7 @@
 #include "server/base/status_macros.h"
 #include "server/cmd/dump_log.h"
 #include "server/cmd/kafka_export.h"
+#include "server/cmd/kafka_start.h"
 #include "server/cmd/manual.h"
 #include "server/cmd/print.h"
 #include "server/cmd/probe.h"
@@ -268,9 +269,30 @@ void AddRecover(CLI::App& app, RecoverFlags& flags, int& exit_code) {
   apply->callback([&flags, &exit_code] { exit_code = RecoverApply(flags.apply); });
 }
 
-void AddKafka(CLI::App& app, KafkaExportOptions& options, int& exit_code) {
-  CLI::App* kafka = app.add_subcommand("kafka", "Move a Kafka cluster to KRaft controllers");
+void AddKafkaFileCommands(CLI::App& kafka, KafkaFileOptions& options, int& exit_code) {
+  const auto add = [&](const char* name, const char* help, int (*run)(const KafkaFileOptions&)) {
+    CLI::App* command = kafka.add_subcommand(name, help);
+    command->add_option("file", options.path, "Read this properties file of a KRaft controller")
+        ->required();
+    command->add_option("--override", options.overrides, "Set KEY=VALUE; can be repeated")
+        ->allow_extra_args(false);
+    command->callback([&options, &exit_code, run] { exit_code = run(options); });
+    return command;
+  };
+  AddOutput(*add("check", "List the obstacles to replacing a KRaft controller, and change nothing",
+                 KafkaCheck),
+            options.json);
+  add("start", "Run in place of a KRaft controller, with its properties and its directory",
+      KafkaStart);
+  add("release", "Return a stopped controller's directory to a KRaft quorum that has a leader",
+      KafkaRelease);
+}
+
+void AddKafka(CLI::App& app, KafkaFileOptions& file_options, KafkaExportOptions& options,
+              int& exit_code) {
+  CLI::App* kafka = app.add_subcommand("kafka", "Replace KRaft controllers, or return to them");
   kafka->require_subcommand(1);
+  AddKafkaFileCommands(*kafka, file_options, exit_code);
   CLI::App* command = kafka->add_subcommand(
       "export", "Write a snapshot for new KRaft controllers, and keep these nodes from starting");
   AddDataDir(*command, options.data_dirs,
@@ -307,6 +329,7 @@ int WithCommands(const std::function<void(CLI::App& app, int& exit_code)>& parse
   DumpOptions dump_options;
   VerifyOptions verify_options;
   RecoverFlags recover_flags;
+  KafkaFileOptions kafka_file_options;
   KafkaExportOptions export_options;
   AddConfigured(app, "run",
                 "Run a controller. Flags override KVORUM_* variables, which override the settings "
@@ -320,7 +343,7 @@ int WithCommands(const std::function<void(CLI::App& app, int& exit_code)>& parse
   AddDumps(app, dump_options, exit_code);
   AddVerify(app, verify_options, exit_code);
   AddRecover(app, recover_flags, exit_code);
-  AddKafka(app, export_options, exit_code);
+  AddKafka(app, kafka_file_options, export_options, exit_code);
   AddConfigured(app, "config", "Print every setting, its value and where it came from",
                 config_flags, exit_code, PrintConfig);
   AddCheck(app, check_flags, question, exit_code);
@@ -335,7 +358,10 @@ int WithCommands(const std::function<void(CLI::App& app, int& exit_code)>& parse
 }
 
 int RunCommandLine(int argc, char** argv) {
-  if (argc > 1 && (argv[1] == std::string_view("run") || argv[1] == std::string_view("dev"))) {
+  const auto is_word = [argc, argv](int index, std::string_view word) {
+    return index < argc && argv[index] == word;
+  };
+  if (is_word(1, "run") || is_word(1, "dev") || (is_word(1, "kafka") && is_word(2, "start"))) {
     SignalWaiter::BlockHangup();  // before the settings are read
   }
   client::cli::PrepareOutput();

@@ -4,7 +4,6 @@
 #include <poll.h>
 #include <signal.h>
 #include <stdlib.h>
-#include <sys/resource.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -20,16 +19,15 @@
 #include "server/base/errors.h"
 #include "server/base/exit_codes.h"
 #include "server/base/log.h"
-#include "server/base/log_format.h"
 #include "server/bootstrap/bootstrap.h"
 #include "server/bootstrap/claim_waiter.h"
 #include "server/bootstrap/join.h"
 #include "server/bootstrap/observer_join.h"
 #include "server/cmd/print.h"
+#include "server/cmd/process.h"
 #include "server/cmd/signal_waiter.h"
 #include "server/daemon/service_manager.h"
 #include "server/offline/format.h"
-#include "server/rpc/compat/library_setup.h"
 
 namespace kvorum {
 namespace {
@@ -40,34 +38,6 @@ constexpr int32_t kDevNodeId = 1;
 constexpr std::chrono::milliseconds kJoinPause{200};
 
 constexpr std::chrono::hours kBetweenWarnings{24};
-
-// The time to hand over leadership, and then to close the listeners and the storage.
-std::chrono::seconds StopLimitOf(const ServerConfig& config) {
-  return std::chrono::ceil<std::chrono::seconds>(config.shutdown_timeout) +
-         std::chrono::seconds(10);
-}
-
-// Every connection is a descriptor; the soft limit of 1,024 is a default of long ago.
-void RaiseDescriptorLimit() {
-  rlimit limit{};
-  if (getrlimit(RLIMIT_NOFILE, &limit) == 0 && limit.rlim_cur < limit.rlim_max) {
-    limit.rlim_cur = limit.rlim_max;
-    setrlimit(RLIMIT_NOFILE, &limit);
-  }
-}
-
-// For whoever waits for it. A daemon serves on if nobody can read that.
-void PrintLine(const std::string& line) {
-  [[maybe_unused]] const ssize_t written =
-      ::write(STDOUT_FILENO, (line + "\n").data(), line.size() + 1);
-}
-
-// The process does what it can for now, also where that is to wait for others: had a service
-// manager to wait for a leader, it would never start the others.
-void Announce(const std::string& line) {
-  PrintLine(line);
-  TellServiceManager("READY=1\nSTATUS=" + line);
-}
 
 // A node that belongs to no cluster yet, until it is told one: nullopt. Otherwise the process ends,
 // with this exit code.
@@ -166,20 +136,6 @@ std::optional<int> JoinAsObserver(const ServerConfig& config,
   }
 }
 
-void WarnIfOpen(const ServerConfig& config) {
-  if (const std::string warning = OpenDoorWarning(config); !warning.empty()) {
-    LogWarning("tls", "{}", warning);
-  }
-}
-
-// Whose directory it is, once it is formatted; `config` gets what a joiner was told.
-absl::StatusOr<MetaProperties> Identify(ServerConfig& config) {
-  if (config.quorum_bootstrap_servers.empty()) {
-    config.quorum_bootstrap_servers = ReadToldServers(config.data_dir);
-  }
-  return ReadIdentity(config);
-}
-
 // `daemon`: a Daemon or a DevCluster.
 template <typename Served>
 int ServeUntilStopped(Served& daemon, const ServerConfig& config, const SignalWaiter& signals) {
@@ -194,21 +150,7 @@ int ServeUntilStopped(Served& daemon, const ServerConfig& config, const SignalWa
       daemon.LogState();
     }
   }
-  TellServiceManager("STOPPING=1");
-  LogInfo("node", "stopping; a second signal stops at once");
-  SignalWaiter::Release();
-  if (!daemon.Shutdown()) {
-    LogWarning("node", "the graceful shutdown took too long; exiting now");
-    std::_Exit(kExitOk);  // as safe as a crash: everything acknowledged is on disk
-  }
-  LogInfo("node", "stopped");
-  return kExitOk;
-}
-
-void PrepareProcess(const ServerConfig& config) {
-  RaiseDescriptorLimit();
-  rpc::SetUpLibraries();
-  SetLogLevel(config.log_level);
+  return StopServing([&daemon] { return daemon.Shutdown(); });
 }
 
 // `greeting` is printed once the daemon listens.
@@ -264,15 +206,6 @@ int Serve(LoadedConfig loaded, const std::string& greeting) {
     PrintLine(greeting);
   }
   return ServeUntilStopped(daemon, config, signals);
-}
-
-void StartLog(const LoadedConfig& loaded) {
-  if (loaded.config.logs_json) {
-    UseJsonLog();
-  }
-  for (const std::string& warning : loaded.warnings) {
-    LogWarning("config", "{}", warning);
-  }
 }
 
 // A directory below the system's temporary one, removed at the end.

@@ -201,13 +201,13 @@ void Daemon::Observers::OnCommitted(Duration took) { log_.OnCommitted(took); }
 void Daemon::Observers::OnAudited(const std::string& line) { log_.OnAudited(line); }
 
 Daemon::Daemon(ServerConfig config, MetaProperties properties, std::unique_ptr<ClaimStore> births,
-               std::shared_ptr<rpc::Security> security)
+               std::shared_ptr<rpc::Security> security, const rpc::ClusterHost* move_host)
     : config_(std::move(config)),
       properties_(std::move(properties)),
       client_endpoint_(ClientEndpoint(config_).ToString()),
       births_(std::move(births)),
       security_(std::move(security)),
-      cluster_member_(config_, properties_, *births_),
+      cluster_member_(config_, properties_, *births_, move_host),
       refusal_log_(metrics_),
       raft_observer_(properties_.node_id, metrics_),
       observers_(raft_observer_, health_),
@@ -216,14 +216,15 @@ Daemon::Daemon(ServerConfig config, MetaProperties properties, std::unique_ptr<C
       overview_(runner_, properties_.node_id, security_) {}
 
 Daemon::StartResult Daemon::Start(const ServerConfig& config, const MetaProperties& properties,
-                                  std::shared_ptr<rpc::Security> security) {
+                                  std::shared_ptr<rpc::Security> security,
+                                  const rpc::ClusterHost* move_host) {
   absl::StatusOr<std::unique_ptr<ClaimStore>> births =
       ClaimStore::Open(config.data_dir, properties);
   if (!births.ok()) {
     return {nullptr, births.status(), kExitBadDirectory};
   }
-  std::unique_ptr<Daemon> daemon(
-      new Daemon(WithFreePorts(config), properties, *std::move(births), std::move(security)));
+  std::unique_ptr<Daemon> daemon(new Daemon(WithFreePorts(config), properties, *std::move(births),
+                                            std::move(security), move_host));
   if (absl::Status status = daemon->OpenStorage(); !status.ok()) {
     const int exit_code = DirectoryExitCode(status, kExitStorageFailed);
     return {nullptr, std::move(status), exit_code};
@@ -325,6 +326,17 @@ bool Daemon::IsVoter(const ReplicaKey& replica) {
   return is_voter.wait_for(kInspectTimeout) != std::future_status::ready || is_voter.get();
 }
 
+std::shared_ptr<const MetadataImage> Daemon::FinalImage() {
+  using ImagePtr = std::shared_ptr<const MetadataImage>;
+  const auto answer = std::make_shared<std::promise<ImagePtr>>();
+  std::future<ImagePtr> image = answer->get_future();
+  runner_.Inspect([answer, generation = properties_.generation](Now, const Node& node) {
+    const bool is_final = node.committed_image()->kafka().IsHandedBack(generation);
+    answer->set_value(is_final ? node.committed_image() : nullptr);
+  });
+  return image.wait_for(kInspectTimeout) == std::future_status::ready ? image.get() : nullptr;
+}
+
 absl::Status Daemon::Listen() {
   births_->Join({.is_voter = [this](const ReplicaKey& replica) { return IsVoter(replica); },
                  .on_forgotten =
@@ -339,9 +351,12 @@ absl::Status Daemon::Listen() {
       [this] { return Diagnose(config_, cluster_member_.Describe(), Scrape().body); },
       [this](OverviewMaker::Done done) { overview_.AskOwn(std::move(done)); },
       config_.stream_stall_timeout);
-  KVORUM_RETURN_IF_ERROR(server_->Start(ListenersOf(config_)));
+  KVORUM_RETURN_IF_ERROR(
+      server_->Start(ListenersOf(config_, [this](int fd) { kafka_->Adopt(fd); })));
   address_monitor_.Start();
-  if (kafka_ != nullptr) {
+  if (SharesKafkaPort(config_)) {
+    kafka_->Start();
+  } else if (kafka_ != nullptr) {
     KVORUM_RETURN_IF_ERROR(kafka_->Listen(config_.kafka_listener->ToString()));
   }
   return config_.http_listener.has_value() ? ListenForHttp() : absl::OkStatus();

@@ -43,15 +43,20 @@ class Daemon {
   };
 
   // Recovers the log of a directory that belongs to `properties` (ReadIdentity) and begins to
-  // listen.
+  // listen. `move_host` is as in ClusterMember.
   static StartResult Start(const ServerConfig& config, const MetaProperties& properties,
-                           std::shared_ptr<rpc::Security> security);
+                           std::shared_ptr<rpc::Security> security,
+                           const rpc::ClusterHost* move_host = nullptr);
 
   Daemon(const Daemon&) = delete;
   Daemon& operator=(const Daemon&) = delete;
 
   std::string Describe() const { return ListenersText(config_, properties_.node_id); }
   const std::string& client_endpoint() const { return client_endpoint_; }
+
+  bool is_ready() const { return health_.is_ready(); }
+  // Returns the committed image if it has the final record of a hand-back, and null otherwise.
+  std::shared_ptr<const MetadataImage> FinalImage();
 
   // Logs the state of the node (SIGUSR1).
   void LogState();
@@ -83,7 +88,7 @@ class Daemon {
   };
 
   Daemon(ServerConfig config, MetaProperties properties, std::unique_ptr<ClaimStore> births,
-         std::shared_ptr<rpc::Security> security);
+         std::shared_ptr<rpc::Security> security, const rpc::ClusterHost* move_host);
 
   absl::Status OpenStorage();
   absl::Status CheckRole() const;  // of what was recovered

@@ -10,7 +10,9 @@
 
 #include "client/cli/connection.h"
 #include "client/cli/handshake.h"
+#include "client/cli/node_call.h"
 #include "client/common/health/health.h"
+#include "kvorum/v1/cluster.grpc.pb.h"
 
 namespace kvorum::client::cli {
 namespace {
@@ -23,6 +25,23 @@ constexpr std::chrono::milliseconds kFetchCountsFor{2250};
 // The leader repeats its address checks within this time.
 constexpr std::chrono::milliseconds kAddressRecheckTime{700};
 constexpr std::chrono::milliseconds kSettleInterval{100};
+
+void DescribeWaiting(const CommandContext& context, ControllerReply& reply) {
+  const Result<v1::DescribeNodeResponse> node =
+      AskNode(context, reply.endpoint, &v1::ClusterService::Stub::DescribeNode,
+              v1::DescribeNodeRequest(), std::min(context.timeout, kNodeTimeout));
+  if (!node.ok()) {
+    return;
+  }
+  reply.has_brokers =
+      std::any_of(node->kafka_brokers().begin(), node->kafka_brokers().end(),
+                  [](const v1::BrokerPosition& broker) { return broker.offset() > 0; });
+  if (node->has_kraft_directory()) {
+    reply.is_moving = true;
+    reply.silence = node->kraft_directory().is_handed_back() ? "handed back" : "waiting";
+    reply.problem = node->advice();
+  }
+}
 
 ControllerReply AskController(const CommandContext& context, const std::string& endpoint) {
   ControllerReply word;
@@ -38,6 +57,7 @@ ControllerReply AskController(const CommandContext& context, const std::string& 
   word.is_empty = error.reason == v1::CLUSTER_NOT_INITIALIZED;
   if (word.is_empty) {
     word.silence = "empty data directory";
+    DescribeWaiting(context, word);
   } else if (error.code == grpc::StatusCode::UNIMPLEMENTED) {
     word.silence = "not a client listener";
     word.problem = "this is not a client listener; check the port in --endpoints";

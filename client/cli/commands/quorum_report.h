@@ -19,6 +19,9 @@ struct ControllerReply {
   std::string problem;    // why there is no answer
   std::string silence;    // a short form of `problem`, such as "refused" or "no route"
   bool is_empty = false;  // it runs, but belongs to no cluster yet
+  // These are set only with `is_empty`.
+  bool is_moving = false;    // it runs in KRaft's directory, and `problem` says what it waits for
+  bool has_brokers = false;  // Kafka brokers that have metadata fetch from it
 };
 
 // The answers of all reachable controllers. Only the active controller with the highest epoch is

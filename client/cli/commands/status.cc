@@ -68,7 +68,7 @@ void PrintTable(const CommandContext& context, const QuorumReport& report) {
   for (const ControllerReply& word : report.controllers()) {
     if (!word.answer.has_value()) {
       // The controller's own error suggests `cluster init`, because it knows of no cluster.
-      const bool is_beside_cluster = word.is_empty && report.newest() != nullptr;
+      const bool is_beside_cluster = word.is_empty && !word.is_moving && report.newest() != nullptr;
       table.Add({"-", word.endpoint, word.is_empty ? "waiting" : "unreachable", "-", "-", "-", "-",
                  "-", "-", is_beside_cluster ? "its data directory is empty" : word.problem});
       continue;

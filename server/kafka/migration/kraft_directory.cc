@@ -24,7 +24,6 @@ namespace {
 
 namespace fs = std::filesystem;
 
-constexpr char kMetadataPartition[] = "__cluster_metadata-0";
 constexpr size_t kMaxPropertiesBytes = size_t{1} << 20;
 constexpr size_t kMaxLogFileBytes = size_t{2} << 30;  // Kafka's positions have 31 bits
 
@@ -89,6 +88,9 @@ struct LogFiles {
     const auto offset = ParseNameDigits<int64_t>(std::string_view(stem).substr(0, dash));
     const auto epoch = ParseNameDigits<int32_t>(std::string_view(stem).substr(dash + 1));
     const bool has_epoch = dash != std::string::npos;
+    if (path.filename() == kMoveMarkerFile) {
+      return absl::OkStatus();
+    }
     if (extension == ".part" && stem.ends_with(".checkpoint")) {
       unfinished_snapshots[stem] = path;
     } else if (extension == ".checkpoint" && offset.has_value() && has_epoch && epoch.has_value()) {

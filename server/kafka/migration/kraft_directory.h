@@ -13,6 +13,10 @@
 // Reads the files of a KRaft controller. All functions block, and none writes anything.
 namespace kvorum::kafka {
 
+inline constexpr char kMetadataPartition[] = "__cluster_metadata-0";
+// A file in that folder. KRaft exits without changing anything, because it cannot parse the name.
+inline constexpr char kMoveMarkerFile[] = "moved-to-kvorum.checkpoint";
+
 // A controller's metadata.log.dir, or a copy of it.
 struct KraftDirectory {
   std::filesystem::path path;

@@ -53,23 +53,38 @@ absl::Status CheckTakeOver(const v1::KraftSource& source, const ServerConfig& co
 
 absl::StatusOr<std::shared_ptr<const MetadataImage>> TakenOverImage(const MetadataImage& imported,
                                                                     uint64_t generation) {
+  v1::FirstState first;
+  KVORUM_ASSIGN_OR_RETURN(const Provenance ahead, JumpAhead(imported.provenance()));
+  first.set_epoch(ahead.last_epoch.value());
+  first.set_generation(generation);
+  first.mutable_source()->set_offset(imported.provenance().end_offset.value());
+  first.mutable_source()->set_epoch(imported.provenance().last_epoch.value());
+  return TakenOverImage(imported, first);
+}
+
+absl::StatusOr<std::shared_ptr<const MetadataImage>> TakenOverImage(const MetadataImage& imported,
+                                                                    const v1::FirstState& first) {
   if (!imported.kafka().is_enabled()) {
     return InvalidRequest("the backup does not hold a Kafka cluster");
   }
   // Two take-overs from one file must not share offsets. A broker that followed the first would
   // otherwise mistake the second's log for its own.
-  const auto spread = static_cast<int64_t>(Hash64("take-over", generation) %
+  const auto spread = static_cast<int64_t>(Hash64("take-over", first.generation()) %
                                            static_cast<uint64_t>(kOffsetsSkipped));
-  const Provenance& source = imported.provenance();
-  KVORUM_ASSIGN_OR_RETURN(const Provenance provenance, JumpAhead(source, spread));
+  KVORUM_ASSIGN_OR_RETURN(Provenance provenance, JumpAhead(imported.provenance(), spread));
+  provenance.last_epoch = Epoch(first.epoch());
   const Offset last = provenance.end_offset - 1;
   v1::MetadataRecord record;
   v1::KafkaClusterRecord& cluster = *record.mutable_kafka_cluster();
-  cluster.set_generation(generation);
+  cluster.set_generation(first.generation());
   cluster.set_offset(last.value());
   cluster.set_listener_name(imported.kafka().cluster->listener_name());
-  cluster.set_kraft_end_offset(source.end_offset.value());
-  cluster.set_kraft_last_epoch(source.last_epoch.value());
+  cluster.set_kraft_end_offset(first.source().offset());
+  cluster.set_kraft_last_epoch(first.source().epoch());
+  *cluster.mutable_kraft_voters() = first.voters();
+  if (first.source().offset() == 0) {
+    cluster.set_epoch(first.epoch());  // refuses the brokers of a lost cluster with the same id
+  }
   MetadataDelta delta(imported);
   delta.Replay(record, last);
   return delta.Apply(provenance);

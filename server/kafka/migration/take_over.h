@@ -6,6 +6,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "kvorum/v1/backup.pb.h"
+#include "kvorum/v1/move.pb.h"
 #include "server/config/server_config.h"
 #include "server/metadata/metadata_image.h"
 
@@ -19,5 +20,9 @@ absl::Status CheckTakeOver(const v1::KraftSource& source, const ServerConfig& co
 // and opens the Kafka listener to brokers that have not read beyond the imported log.
 absl::StatusOr<std::shared_ptr<const MetadataImage>> TakenOverImage(const MetadataImage& imported,
                                                                     uint64_t generation);
+
+// Returns the first image of a cluster whose controllers have agreed on `first`.
+absl::StatusOr<std::shared_ptr<const MetadataImage>> TakenOverImage(const MetadataImage& imported,
+                                                                    const v1::FirstState& first);
 
 }  // namespace kvorum::kafka

@@ -1,4 +1,4 @@
-// Ends a Kafka cluster, so that KRaft can continue it (metadata rule C12).
+// Ends a Kafka cluster, so that KRaft can continue it (metadata rule C13).
 #include <fmt/format.h>
 
 #include <set>
@@ -77,9 +77,8 @@ absl::Status CheckKraftController(const MetadataImage& image, const v1::KafkaVot
     return InvalidRequest(fmt::format("controller {} has the id of a broker; choose another", id));
   }
   const v1::KafkaVoter* known = image.kafka().FindVoter(id);
-  if (known != nullptr &&
-      (!absl::EqualsIgnoreCase(known->host(), controller.host()) ||
-       known->port() != controller.port())) {
+  if (known != nullptr && (!absl::EqualsIgnoreCase(known->host(), controller.host()) ||
+                           known->port() != controller.port())) {
     return InvalidRequest(
         fmt::format("brokers know controller {} at {}:{} and keep their connections by id; give "
                     "the KRaft controller that address, or a new id",
@@ -126,7 +125,8 @@ absl::StatusOr<CommandResult<v1::HandBackResponse>> Execute(const CommandContext
   if (!kafka.is_enabled() || kafka.IsHeld(context.generation) ||
       kafka.cluster->kraft_voters().empty()) {
     return InvalidRequest(
-        "this cluster was not created by `kvorumd kafka start`, or was restored since; move it with "
+        "this cluster was not created by `kvorumd kafka start`, or was restored since; move it "
+        "with "
         "`kvorumd kafka export`");
   }
   KVORUM_RETURN_IF_ERROR(CheckSameVoters(context, request));

@@ -35,7 +35,7 @@ class ListeningServer {
     ConnectionLimits limits;
     std::shared_ptr<Security> security;
     std::function<void(int fd)> on_accepted = [](int) {};  // called before gRPC gets the socket
-    ConnectionAcceptor::Handler kafka = nullptr;             // as in Listeners
+    ConnectionAcceptor::Handler kafka = nullptr;           // as in Listeners
   };
   // Starts the server in `builder`. If it cannot listen, returns Unavailable with the listener, the
   // address and the reason.

@@ -1,0 +1,346 @@
+#include "server/bootstrap/kraft_controller.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <chrono>
+#include <future>
+#include <utility>
+
+#include "server/base/errors.h"
+#include "server/base/log.h"
+#include "server/base/status_macros.h"
+#include "server/bootstrap/bootstrap.h"
+#include "server/kafka/client/kraft_probe.h"
+#include "server/kafka/migration/import.h"
+#include "server/offline/format.h"
+#include "server/raft/raft_state.h"
+#include "server/runtime/clock.h"
+
+namespace kvorum {
+namespace {
+
+constexpr size_t kMovePartBytes = size_t{1} << 20;
+constexpr Duration kMoveLookupLimit = std::chrono::seconds(2);
+constexpr Duration kMoveLogInterval = std::chrono::seconds(2);
+
+absl::Status ObstaclesOf(const v1::KafkaImportReport& report) {
+  std::vector<std::string> texts;
+  for (const v1::KafkaImportReport::Obstacle& obstacle : report.obstacles()) {
+    texts.push_back(obstacle.problem() + " " + obstacle.remedy());
+  }
+  return texts.empty() ? absl::OkStatus()
+                       : absl::FailedPreconditionError(fmt::format("{}", fmt::join(texts, " ")));
+}
+
+absl::StatusOr<kafka::MoveAgreement::Start> ReadMoveStart(const kafka::MoveDirectory& directory,
+                                                          const kafka::ImportResult& imported,
+                                                          const std::string& data_dir) {
+  kafka::MoveAgreement::Start start;
+  v1::MoveStatus& status = start.status;
+  status.set_cluster_id(imported.directory->cluster_id);
+  status.set_node_id(imported.directory->node_id);
+  status.set_directory_id(imported.directory->directory_id.ToBytes());
+  *status.mutable_kraft_end() =
+      kafka::MovePosition{imported.end.epoch.value(), imported.end.offset.value()}.ToProto();
+  status.mutable_voters()->Add(imported.voters.begin(), imported.voters.end());
+  status.set_can_stand(imported.report.obstacles().empty());
+  KVORUM_ASSIGN_OR_RETURN(start.marker, directory.ReadMarker());
+  KVORUM_ASSIGN_OR_RETURN(start.kraft_epoch, directory.ReadKraftEpoch());
+  start.kraft_epoch = std::max(start.kraft_epoch, imported.end.epoch.value());
+  start.has_data = !absl::IsNotFound(ReadMetaProperties(data_dir).status());
+  const absl::StatusOr<v1::MoveState> state = directory.ReadState();
+  if (!state.ok() && (!absl::IsNotFound(state.status()) || start.has_data)) {
+    return state.status();
+  }
+  *status.mutable_state() = state.value_or(v1::MoveState());
+  if (!start.marker.has_value() && status.state().promised_epoch() > 0) {
+    return absl::FailedPreconditionError(fmt::format(
+        "{}/{}/{} was deleted, so KRaft may have run on an outdated log; replace this disk",
+        imported.directory->path.string(), kafka::kMetadataPartition, kafka::kMoveMarkerFile));
+  }
+  return start;
+}
+
+absl::StatusOr<v1::MoveStatus> AskAddress(const HostPort& address, const std::string& dialled_host,
+                                          rpc::Security& security) {
+  return rpc::AskForMoveStatus({address.host, address.port},
+                               rpc::ResolveWithin(dialled_host, address.port, kMoveLookupLimit),
+                               security);
+}
+
+// A member answers in both protocols, and a waiting controller only in gRPC.
+bool RunsKraft(const HostPort& address, rpc::Security& security) {
+  return kafka::SpeaksKafka(address, security.settings()) &&
+         absl::IsUnavailable(AskAddress(address, address.host, security).status());
+}
+
+}  // namespace
+
+KraftController::KraftController(const kafka::ControllerFile& file, MoveStorage::Parts parts,
+                                 kafka::MoveAgreement::Start start)
+    : file_(file),
+      config_(file.settings.config),
+      security_(parts.security),
+      storage_(config_, std::move(parts)),
+      agreement_(std::move(start),
+                 {.random = &RandomSeed, .clock_epoch = raft::ClockEpoch(ReadClock()).value() + 1},
+                 storage_),
+      peers_(security_) {
+  Publish("this controller is starting");
+}
+
+absl::StatusOr<std::unique_ptr<KraftController>> KraftController::Open(
+    const kafka::ControllerFile& file, std::shared_ptr<rpc::Security> security) {
+  // A directory that is not formatted gets the import's explanation, and no lock file.
+  const bool is_formatted = kafka::OpenKraftDirectory(file.metadata_dir).ok();
+  MoveStorage::Parts parts{.security = std::move(security)};
+  if (is_formatted) {
+    KVORUM_ASSIGN_OR_RETURN(parts.directory, kafka::MoveDirectory::Lock(file.metadata_dir));
+  }
+  kafka::ImportResult imported =
+      kafka::ImportOwnDirectory(file, /*is_check=*/false, ReadClock().wall_ms);
+  if (!is_formatted || !imported.directory.has_value() ||
+      imported.directory->node_id != file.node_id) {
+    KVORUM_RETURN_IF_ERROR(ObstaclesOf(imported.report));
+    return absl::UnavailableError(file.metadata_dir + " changed during the start; start again");
+  }
+  KVORUM_ASSIGN_OR_RETURN(kafka::MoveAgreement::Start start,
+                          ReadMoveStart(*parts.directory, imported, file.settings.config.data_dir));
+  if (!start.marker.has_value()) {
+    KVORUM_RETURN_IF_ERROR(ObstaclesOf(imported.report));
+    for (const std::string& note : imported.report.notes()) {
+      LogInfo("move", "{}", note);
+    }
+  }
+  parts.cluster_id = imported.directory->cluster_id;
+  if (!start.status.state().has_decided()) {
+    parts.own_import = std::move(imported.backup);
+  }
+  return std::unique_ptr<KraftController>(
+      new KraftController(file, std::move(parts), std::move(start)));
+}
+
+std::vector<HostPort> KraftController::OtherAddresses() const {
+  const v1::MoveStatus& own = agreement_.status();
+  std::vector<HostPort> addresses;
+  const auto add = [&](const HostPort& address) {
+    if (address != file_.listeners.front().advertised &&
+        std::find(addresses.begin(), addresses.end(), address) == addresses.end()) {
+      addresses.push_back(address);
+    }
+  };
+  for (const auto* voters : {&own.voters(), &own.state().accepted().voters(),
+                             &own.state().decided().voters(), &own.state().hand_back().voters()}) {
+    for (const v1::KafkaVoter& voter : *voters) {
+      if (voter.node_id() != own.node_id()) {
+        add({voter.host(), static_cast<uint16_t>(voter.port())});
+      }
+    }
+  }
+  std::for_each(file_.bootstrap_servers.begin(), file_.bootstrap_servers.end(), add);
+  return addresses;
+}
+
+absl::Status KraftController::CheckMayWait() const {
+  if (agreement_.is_disabled() || agreement_.status().kraft_end().offset() > 0) {
+    return absl::OkStatus();
+  }
+  std::vector<std::pair<HostPort, std::future<bool>>> answers;
+  for (const HostPort& address : OtherAddresses()) {
+    answers.emplace_back(address, std::async([=, this] { return RunsKraft(address, *security_); }));
+  }
+  for (auto& [address, runs_kraft] : answers) {
+    if (runs_kraft.get()) {
+      return absl::FailedPreconditionError(fmt::format(
+          "{} has no metadata log, but KRaft runs at {}, and Kvorum cannot fetch from KRaft. Do "
+          "not "
+          "restart another controller. Make sure that the directory is on a persistent volume, and "
+          "run KRaft here until it has caught up",
+          file_.metadata_dir, address.ToString()));
+    }
+  }
+  return absl::OkStatus();
+}
+
+absl::Status KraftController::Listen() {
+  listeners_ = std::make_unique<WaitingListeners>(*this, security_);
+  return listeners_->Start(config_);
+}
+
+void KraftController::StopListening() {
+  if (listeners_ != nullptr) {
+    std::exchange(listeners_, nullptr)->Stop();
+  }
+}
+
+absl::Status KraftController::CheckOwnLogin() const {
+  constexpr int kAttempts = 5;  // on an overloaded machine, an attempt can time out
+  const HostPort& bound = config_.controller_listener;
+  // The advertised name may resolve only once this controller is ready.
+  const HostPort address{file_.listeners.front().advertised.host, bound.port};
+  absl::Status status = absl::DeadlineExceededError("");
+  for (int attempt = 0; attempt < kAttempts && absl::IsDeadlineExceeded(status); ++attempt) {
+    status =
+        AskAddress(address, bound.is_wildcard() ? "localhost" : bound.host, *security_).status();
+  }
+  return status.ok() ? status
+                     : absl::FailedPreconditionError(fmt::format(
+                           "{}: this controller cannot call its own listener, so the controllers "
+                           "could not call each other: {}",
+                           file_.path, MessageOf(status)));
+}
+
+std::vector<kafka::MovePeer> KraftController::CollectPeers(std::vector<std::string>& problems) {
+  for (const HostPort& address : OtherAddresses()) {
+    peers_.Watch({address.host, address.port});
+  }
+  const v1::MoveStatus& own = agreement_.status();
+  std::vector<kafka::MovePeer> peers;
+  for (rpc::MovePeers::Answer& answer : peers_.Answers()) {
+    const HostPort address{answer.address.host, answer.address.port};
+    if (!answer.status.ok()) {
+      const bool is_silent = absl::IsUnavailable(answer.status.status()) &&
+                             !security_->has_tls();  // with TLS, the message may name the cause
+      problems.push_back(
+          fmt::format("{} does not answer as Kvorum{}", address.ToString(),
+                      is_silent ? "" : fmt::format(" ({})", MessageOf(answer.status.status()))));
+    } else if (answer.status->cluster_id() != own.cluster_id()) {
+      problems.push_back(fmt::format("{} belongs to another cluster", address.ToString()));
+    } else if (answer.status->node_id() != own.node_id()) {
+      for (const v1::KafkaVoter& voter : answer.status->voters()) {
+        if (voter.node_id() != own.node_id()) {  // its log may have a newer voter set
+          peers_.Watch({voter.host(), static_cast<uint16_t>(voter.port())});
+        }
+      }
+      if (answer.status->kraft_end().offset() == 0 && own.kraft_end().offset() > 0) {
+        problems.push_back(fmt::format("{} has no metadata log", address.ToString()));
+      }
+      peers.push_back({address, *std::move(answer.status)});
+    }
+  }
+  return peers;
+}
+
+std::string KraftController::DescribeWait(const std::vector<kafka::MovePeer>& peers) const {
+  const v1::MoveStatus& own = agreement_.status();
+  if (agreement_.is_idle()) {
+    return agreement_.is_disabled()
+               ? "the cluster is being handed back to KRaft, and this controller waits until a "
+                 "majority has stored the snapshot"
+               : "the cluster was handed back; restart this controller with kafka-server-start.sh";
+  }
+  const int count = own.voters_size();
+  if (own.kraft_end().offset() > 0) {
+    return fmt::format(
+        "waiting to take over from KRaft, which needs {} of its {} voters; this controller reaches "
+        "{} more. {}",
+        count / 2 + 1, count, peers.size(),
+        agreement_.is_disabled() ? "KRaft cannot start from this directory"
+                                 : "KRaft can still start from this directory");
+  }
+  return count == 0 ? "waiting to join a cluster at controller.quorum.bootstrap.servers"
+                    : fmt::format(
+                          "waiting to join a cluster, or for all {} voters to found one; this "
+                          "controller reaches {} more",
+                          count, peers.size());
+}
+
+void KraftController::Publish(const std::string& advice) {
+  const MutexLock lock(mutex_);
+  status_ = agreement_.status();
+  is_handed_back_ = agreement_.is_idle() && !agreement_.is_disabled();
+  advice_ = advice;
+}
+
+void KraftController::Step() {
+  peers_.Pause(false);
+  std::vector<std::string> problems;
+  std::vector<kafka::MovePeer> peers = CollectPeers(problems);
+  // A sole voter must hear from the bootstrap servers before it founds a cluster.
+  if (agreement_.status().kraft_end().offset() == 0 && !agreement_.is_disabled() &&
+      !peers_.HasAskedAll()) {
+    return;
+  }
+  if (const absl::Status status = agreement_.Step(peers); !status.ok()) {
+    problems.insert(problems.begin(), MessageOf(status));
+  }
+  problems.insert(problems.begin(), DescribeWait(peers));
+  const std::string advice = fmt::format("{}", fmt::join(problems, ". "));
+  Publish(advice);
+  if (const TimePoint now = ReadSteadyTime();
+      advice != logged_ && now >= next_log_ && !agreement_.is_member()) {
+    next_log_ = now + kMoveLogInterval;
+    logged_ = advice;
+    LogWarning("move", "{}", advice);
+  }
+}
+
+bool KraftController::HasEnded(bool has_leader) {
+  peers_.Pause(has_leader);
+  std::vector<std::string> problems;
+  return agreement_.HasEnded(CollectPeers(problems));
+}
+
+absl::Status KraftController::HandBack(const std::shared_ptr<const MetadataImage>& image) {
+  KVORUM_ASSIGN_OR_RETURN(const v1::HandBackSnapshot snapshot, storage_.Export(image));
+  KVORUM_RETURN_IF_ERROR(agreement_.HandBack(snapshot));
+  Publish(DescribeWait({}));
+  return absl::OkStatus();
+}
+
+absl::Status KraftController::Release() {
+  std::vector<std::string> problems;
+  for (const HostPort& address : OtherAddresses()) {
+    absl::StatusOr<kafka::KraftLeader> leader =
+        kafka::AskKraftLeader(address, agreement_.status().cluster_id(), config_.security);
+    if (leader.ok() && !RunsKraft(address, *security_)) {
+      leader = absl::UnavailableError("it runs Kvorum");
+    }
+    if (leader.ok()) {
+      const kafka::MovePosition proof{leader->epoch, leader->high_watermark};
+      KVORUM_RETURN_IF_ERROR(agreement_.CheckRelease(proof));
+      KVORUM_RETURN_IF_ERROR(storage_.directory().RaiseKraftEpoch(leader->epoch, leader->node_id));
+      return agreement_.Release(proof);
+    }
+    problems.push_back(fmt::format("{}: {}", address.ToString(), MessageOf(leader.status())));
+  }
+  return absl::FailedPreconditionError(fmt::format(
+      "no KRaft leader proves that this directory may return to KRaft ({}). Unless KRaft has a "
+      "majority, start this controller with `kvorumd kafka start`",
+      fmt::join(problems, "; ")));
+}
+
+v1::DescribeNodeResponse KraftController::Describe() const {
+  const MutexLock lock(mutex_);
+  v1::DescribeNodeResponse description = DescribeSelf(
+      config_, {NodeId(file_.node_id), Uuid::FromBytes(status_.directory_id()).value_or(Uuid())});
+  description.set_advice(advice_);
+  v1::KraftDirectoryState& directory = *description.mutable_kraft_directory();
+  directory.set_path(file_.metadata_dir);
+  directory.set_directory_id(status_.directory_id());
+  directory.set_is_handed_back(is_handed_back_);
+  return description;
+}
+
+absl::StatusOr<v1::DescribeMoveResponse> KraftController::DescribeMove(
+    const v1::DescribeMoveRequest& request) const {
+  v1::DescribeMoveResponse response;
+  if (!request.digest().empty()) {
+    KVORUM_ASSIGN_OR_RETURN(
+        *response.mutable_data(),
+        storage_.directory().ReadFile(request.digest(), request.offset(), kMovePartBytes));
+    return response;
+  }
+  const MutexLock lock(mutex_);
+  *response.mutable_status() = status_;
+  return response;
+}
+
+absl::Status KraftController::Refusal() const {
+  const MutexLock lock(mutex_);
+  return MakeError(ErrorReason::CLUSTER_NOT_INITIALIZED, advice_);
+}
+
+}  // namespace kvorum

@@ -1,0 +1,87 @@
+#pragma once
+
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "server/base/mutex.h"
+#include "server/bootstrap/move_storage.h"
+#include "server/bootstrap/waiting_listeners.h"
+#include "server/kafka/move/agreement.h"
+#include "server/kafka/properties/controller_file.h"
+#include "server/rpc/cluster/move_peers.h"
+#include "server/rpc/waiting_server.h"
+
+namespace kvorum {
+
+// A controller that runs in KRaft's directory. It drives MoveAgreement, and answers calls while it
+// is not a member of a cluster. Owned by the command, and used on its main thread. The functions of
+// WaitingHost may be called on any thread.
+class KraftController final : public rpc::WaitingHost {
+ public:
+  // Locks and reads the directory. It fails for an obstacle to a take-over, unless the directory
+  // has left KRaft already. `file` must outlive the result.
+  static absl::StatusOr<std::unique_ptr<KraftController>> Open(
+      const kafka::ControllerFile& file, std::shared_ptr<rpc::Security> security);
+
+  const kafka::MoveAgreement& agreement() const { return agreement_; }
+
+  // Fails if this directory is empty and another controller runs KRaft, whose log it cannot fetch.
+  absl::Status CheckMayWait() const;
+  // Opens the port until StopListening. Returns Unavailable if it is taken.
+  absl::Status Listen();
+  void StopListening();
+  // Fails if this controller cannot call its own listener, as its peers must.
+  absl::Status CheckOwnLogin() const;
+
+  // Takes the next step of a move, and logs what it waits for.
+  void Step();
+  // Returns true if the peers show that this member's cluster has ended. They are asked only while
+  // it has no leader.
+  bool HasEnded(bool has_leader);
+  // Stores the snapshot for KRaft. REQUIRES: `image` has the final record, and the node is stopped.
+  absl::Status HandBack(const std::shared_ptr<const MetadataImage>& image);
+  // Enables the directory for KRaft, if a KRaft leader proves that this is safe.
+  absl::Status Release();
+
+  v1::DescribeNodeResponse Describe() const override EXCLUDES_LOCK(mutex_);
+  absl::StatusOr<v1::DescribeMoveResponse> DescribeMove(
+      const v1::DescribeMoveRequest& request) const override EXCLUDES_LOCK(mutex_);
+  absl::Status Refusal() const override EXCLUDES_LOCK(mutex_);
+  absl::Status CheckInitialize(const v1::InitializeRequest&) const override { return Refusal(); }
+  absl::StatusOr<v1::InitializeResponse> Initialize(const v1::InitializeRequest&) override {
+    return Refusal();
+  }
+  absl::StatusOr<v1::JoinResponse> Join(const v1::JoinRequest&) override { return Refusal(); }
+  absl::StatusOr<v1::BirthResponse> Birth(const v1::BirthRequest&) override { return Refusal(); }
+
+ private:
+  KraftController(const kafka::ControllerFile& file, MoveStorage::Parts parts,
+                  kafka::MoveAgreement::Start start);
+
+  // Returns the addresses of all other controllers that this one knows.
+  std::vector<HostPort> OtherAddresses() const;
+  // Returns the peers of this cluster that answer, and describes the others in `problems`.
+  std::vector<kafka::MovePeer> CollectPeers(std::vector<std::string>& problems);
+  std::string DescribeWait(const std::vector<kafka::MovePeer>& peers) const;
+  void Publish(const std::string& advice) EXCLUDES_LOCK(mutex_);
+
+  const kafka::ControllerFile& file_;
+  const ServerConfig& config_;
+  const std::shared_ptr<rpc::Security> security_;
+  MoveStorage storage_;
+  kafka::MoveAgreement agreement_;
+  rpc::MovePeers peers_;
+  std::string logged_;
+  TimePoint next_log_;
+
+  mutable Mutex mutex_;
+  v1::MoveStatus status_ GUARDED_BY(mutex_);
+  bool is_handed_back_ GUARDED_BY(mutex_) = false;
+  std::string advice_ GUARDED_BY(mutex_);
+
+  std::unique_ptr<WaitingListeners> listeners_;  // last, because its calls use the other members
+};
+
+}  // namespace kvorum

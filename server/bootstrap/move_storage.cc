@@ -1,0 +1,155 @@
+#include "server/bootstrap/move_storage.h"
+
+#include <fmt/format.h>
+
+#include <vector>
+
+#include "server/backup/backup.h"
+#include "server/base/crc32c.h"
+#include "server/base/errors.h"
+#include "server/base/log.h"
+#include "server/base/random.h"
+#include "server/base/status_macros.h"
+#include "server/bootstrap/join.h"
+#include "server/bootstrap/restore.h"
+#include "server/kafka/migration/export.h"
+#include "server/kafka/migration/take_over.h"
+#include "server/offline/format.h"
+#include "server/offline/initial_voters.h"
+#include "server/rpc/cluster/move_peers.h"
+
+namespace kvorum {
+namespace {
+
+// The directory ids are derived, because a voter that still runs KRaft cannot be asked for one.
+// MoveAgreement lets only one directory take each of them.
+absl::StatusOr<std::vector<InitialVoter>> InitialVotersOf(const v1::FirstState& first) {
+  std::vector<InitialVoter> voters;
+  for (const v1::KafkaVoter& voter : first.voters()) {
+    Random random(Hash64(fmt::format("voter {}", voter.node_id()), first.generation()));
+    voters.push_back({{NodeId(voter.node_id()), Uuid::FromRandom(random)},
+                      voter.host(),
+                      static_cast<uint16_t>(voter.port())});
+  }
+  KVORUM_RETURN_IF_ERROR(CheckAndSortVoters("KRaft's voters", voters));
+  return voters;
+}
+
+}  // namespace
+
+absl::StatusOr<v1::HandBackSnapshot> MoveStorage::Export(
+    const std::shared_ptr<const MetadataImage>& image) {
+  v1::HandBackSnapshot snapshot;
+  *snapshot.mutable_voters() = image->kafka().cluster->kraft_voters();
+  std::vector<v1::KafkaVoter> dynamic_voters;
+  if (!snapshot.voters(0).directory_id().empty()) {
+    dynamic_voters.assign(snapshot.voters().begin(), snapshot.voters().end());
+  }
+  KVORUM_ASSIGN_OR_RETURN(const kafka::ExportedSnapshot exported,
+                          kafka::ExportToKraft(image, dynamic_voters));
+  *snapshot.mutable_position() =
+      kafka::MovePosition{exported.id.epoch.value(), exported.id.offset.value()}.ToProto();
+  KVORUM_ASSIGN_OR_RETURN(*snapshot.mutable_file(), directory().StoreFile(exported.bytes));
+  return snapshot;
+}
+
+absl::Status MoveStorage::WriteMarker(kafka::MovePosition position) {
+  LogInfo("move", "disabling the directory for KRaft at epoch={} offset={}", position.epoch,
+          position.offset);
+  return directory().WriteMarker(position);
+}
+
+absl::Status MoveStorage::RemoveMarker() { return directory().RemoveMarker(); }
+
+absl::Status MoveStorage::SaveState(const v1::MoveState& state) {
+  return directory().SaveState(state);
+}
+
+absl::StatusOr<v1::MoveFile> MoveStorage::StoreImport() {
+  return directory().StoreFile(parts_.own_import);
+}
+
+absl::Status MoveStorage::Download(const kafka::MovePeer& peer, const v1::MoveFile& file) {
+  if (directory().HasFile(file)) {
+    return absl::OkStatus();
+  }
+  const absl::StatusOr<std::string> bytes =
+      rpc::DownloadMoveFile({peer.address.host, peer.address.port}, file, *parts_.security);
+  if (bytes.ok()) {
+    KVORUM_RETURN_IF_ERROR(directory().StoreFile(*bytes).status());
+  }
+  if (!bytes.ok() || !directory().HasFile(file)) {
+    return absl::UnavailableError(
+        fmt::format("cannot download the metadata from {}: {}", peer.address.ToString(),
+                    bytes.ok() ? "its digest is wrong" : MessageOf(bytes.status())));
+  }
+  return absl::OkStatus();
+}
+
+absl::Status MoveStorage::Install(const v1::FirstState& first, bool is_voter) {
+  parts_.own_import = std::string();
+  if (const auto existing = ReadMetaProperties(config_.data_dir);
+      existing.ok() && existing->generation == first.generation()) {
+    return absl::OkStatus();
+  }
+  KVORUM_RETURN_IF_ERROR(SetDataAside());
+  KVORUM_RETURN_IF_ERROR(is_voter ? InstallVoter(first) : InstallObserver(first));
+  if (!is_voter) {
+    LogWarning("move",
+               "joining as an observer, because this directory is not one of the original voters'. "
+               "If it replaces a lost disk, run `kvorumctl quorum replace-disk`; for a new "
+               "controller, `kvorumctl quorum add-voter`");
+  } else if (first.source().offset() == 0) {
+    LogInfo("move", "founded a new cluster in epoch={}", first.epoch());
+  } else {
+    LogInfo("move", "took over KRaft's log at epoch={} offset={}", first.source().epoch(),
+            first.source().offset());
+  }
+  return absl::OkStatus();
+}
+
+absl::Status MoveStorage::InstallVoter(const v1::FirstState& first) const {
+  backup::BackupLoader loader;
+  {
+    KVORUM_ASSIGN_OR_RETURN(const std::string bytes, directory().ReadWholeFile(first.backup()));
+    KVORUM_RETURN_IF_ERROR(loader.Add(bytes));
+  }
+  KVORUM_ASSIGN_OR_RETURN(const backup::Backup imported, loader.Finish());
+  KVORUM_ASSIGN_OR_RETURN(const auto image, kafka::TakenOverImage(*imported.image, first));
+  KVORUM_ASSIGN_OR_RETURN(std::vector<InitialVoter> voters, InitialVotersOf(first));
+  const auto fill = [this, &image](const MetaProperties& properties) {
+    return StoreFirstSnapshot(properties, config_.data_dir, image);
+  };
+  KVORUM_RETURN_IF_ERROR(Format({.data_dir = config_.data_dir,
+                                 .cluster_id = parts_.cluster_id,
+                                 .node_id = config_.node_id.value_or(-1),
+                                 .initial_voters = std::move(voters),
+                                 .generation = first.generation(),
+                                 .has_drawn_ids = true,
+                                 .fill = fill})
+                             .status());
+  EndRestore(config_.data_dir);
+  return absl::OkStatus();
+}
+
+absl::Status MoveStorage::InstallObserver(const v1::FirstState& first) const {
+  v1::JoinRequest request;
+  request.set_cluster_id(parts_.cluster_id);
+  request.set_generation(first.generation());
+  for (const v1::KafkaVoter& voter : first.voters()) {
+    v1::Endpoint& endpoint = *request.add_controllers();
+    endpoint.set_host(voter.host());
+    endpoint.set_port(voter.port());
+  }
+  KVORUM_RETURN_IF_ERROR(CreateDataDirectory(config_.data_dir));
+  const ReplicaKey self{NodeId(config_.node_id.value_or(-1)), *Uuid::Parse(RandomId())};
+  return FormatToFollow(config_, self, request).status();
+}
+
+absl::Status MoveStorage::GiveToKraft(const v1::HandBackSnapshot& snapshot) {
+  return directory().GiveToKraft(snapshot);
+}
+
+absl::Status MoveStorage::SetDataAside() { return directory().SetAside(config_.data_dir); }
+
+}  // namespace kvorum

@@ -1,0 +1,51 @@
+#pragma once
+
+#include <memory>
+#include <string>
+#include <utility>
+
+#include "absl/status/statusor.h"
+#include "server/config/server_config.h"
+#include "server/kafka/move/agreement.h"
+#include "server/kafka/move/move_directory.h"
+#include "server/metadata/metadata_image.h"
+#include "server/rpc/transport/security.h"
+
+namespace kvorum {
+
+// Applies the effects of a move to a KRaft controller's directory, and to Kvorum's data directory
+// within it. Owned by KraftController; main thread. All functions block.
+class MoveStorage final : public kafka::MoveEffects {
+ public:
+  struct Parts {
+    std::unique_ptr<kafka::MoveDirectory> directory;
+    std::string cluster_id;
+    std::string own_import;  // the backup of this directory's KRaft log; may be empty
+    std::shared_ptr<rpc::Security> security;
+  };
+  MoveStorage(const ServerConfig& config, Parts parts)
+      : config_(config), parts_(std::move(parts)) {}
+
+  const kafka::MoveDirectory& directory() const { return *parts_.directory; }
+
+  // Stores the snapshot for KRaft. REQUIRES: `image` has the final record.
+  absl::StatusOr<v1::HandBackSnapshot> Export(const std::shared_ptr<const MetadataImage>& image);
+
+  absl::Status WriteMarker(kafka::MovePosition position) override;
+  absl::Status RemoveMarker() override;
+  absl::Status SaveState(const v1::MoveState& state) override;
+  absl::StatusOr<v1::MoveFile> StoreImport() override;
+  absl::Status Download(const kafka::MovePeer& peer, const v1::MoveFile& file) override;
+  absl::Status Install(const v1::FirstState& first, bool is_voter) override;
+  absl::Status GiveToKraft(const v1::HandBackSnapshot& snapshot) override;
+  absl::Status SetDataAside() override;
+
+ private:
+  absl::Status InstallVoter(const v1::FirstState& first) const;
+  absl::Status InstallObserver(const v1::FirstState& first) const;
+
+  const ServerConfig& config_;
+  Parts parts_;
+};
+
+}  // namespace kvorum

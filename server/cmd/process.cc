@@ -1,0 +1,86 @@
+#include "server/cmd/process.h"
+
+#include <sys/resource.h>
+#include <unistd.h>
+
+#include <cstdlib>
+
+#include "server/admin/security_report.h"
+#include "server/base/exit_codes.h"
+#include "server/base/log.h"
+#include "server/base/log_format.h"
+#include "server/bootstrap/join.h"
+#include "server/daemon/daemon.h"
+#include "server/daemon/service_manager.h"
+#include "server/rpc/compat/library_setup.h"
+
+namespace kvorum {
+namespace {
+
+// The usual soft limit of 1,024 is too low for the connections.
+void RaiseDescriptorLimit() {
+  rlimit limit{};
+  if (getrlimit(RLIMIT_NOFILE, &limit) == 0 && limit.rlim_cur < limit.rlim_max) {
+    limit.rlim_cur = limit.rlim_max;
+    setrlimit(RLIMIT_NOFILE, &limit);
+  }
+}
+
+}  // namespace
+
+void StartLog(const LoadedConfig& loaded) {
+  if (loaded.config.logs_json) {
+    UseJsonLog();
+  }
+  for (const std::string& warning : loaded.warnings) {
+    LogWarning("config", "{}", warning);
+  }
+}
+
+void PrepareProcess(const ServerConfig& config) {
+  RaiseDescriptorLimit();
+  rpc::SetUpLibraries();
+  SetLogLevel(config.log_level);
+}
+
+void WarnIfOpen(const ServerConfig& config) {
+  if (const std::string warning = OpenDoorWarning(config); !warning.empty()) {
+    LogWarning("tls", "{}", warning);
+  }
+}
+
+absl::StatusOr<MetaProperties> Identify(ServerConfig& config) {
+  if (config.quorum_bootstrap_servers.empty()) {
+    config.quorum_bootstrap_servers = ReadToldServers(config.data_dir);
+  }
+  return ReadIdentity(config);
+}
+
+void PrintLine(const std::string& line) {
+  [[maybe_unused]] const ssize_t written =
+      ::write(STDOUT_FILENO, (line + "\n").data(), line.size() + 1);
+}
+
+void Announce(const std::string& line) {
+  PrintLine(line);
+  TellServiceManager("READY=1\nSTATUS=" + line);
+}
+
+std::chrono::seconds StopLimitOf(const ServerConfig& config) {
+  return std::chrono::ceil<std::chrono::seconds>(config.shutdown_timeout) +
+         std::chrono::seconds(10);
+}
+
+int StopServing(const std::function<bool()>& shut_down) {
+  TellServiceManager("STOPPING=1");
+  LogInfo("node", "stopping; a second signal stops at once");
+  SignalWaiter::Release();
+  if (!shut_down()) {
+    LogWarning("node", "the graceful shutdown took too long; exiting now");
+    std::_Exit(kExitOk);  // as safe as a crash: everything acknowledged is on disk
+  }
+  LogInfo("node", "stopped");
+  return kExitOk;
+}
+
+}  // namespace kvorum

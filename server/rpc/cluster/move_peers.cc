@@ -1,0 +1,159 @@
+#include "server/rpc/cluster/move_peers.h"
+
+#include <fmt/format.h>
+#include <grpc/support/time.h>
+#include <grpcpp/client_context.h>
+
+#include <chrono>
+
+#include "kvorum/v1/cluster.grpc.pb.h"
+#include "server/base/status_macros.h"
+#include "server/rpc/peer/peer_target.h"
+
+namespace kvorum::rpc {
+namespace {
+
+using MoveStub = v1::ClusterService::Stub;
+
+constexpr Duration kMoveStatusTimeout = std::chrono::seconds(2);
+constexpr Duration kMoveDownloadTimeout = std::chrono::seconds(10);  // of each part
+constexpr Duration kMovePollInterval = std::chrono::milliseconds(25);
+// KRaft logs a warning for each attempt.
+constexpr Duration kMoveRetryInterval = std::chrono::milliseconds(400);
+constexpr int64_t kMaxMoveFileBytes = int64_t{2} << 30;
+
+absl::StatusOr<std::unique_ptr<MoveStub>> OpenMoveStub(const raft::PeerAddress& address,
+                                                       const SocketAddresses& found,
+                                                       const Security& security) {
+  if (found.empty()) {
+    return absl::UnavailableError("its host name has no address");
+  }
+  return v1::ClusterService::NewStub(OpenPeerChannel(address, found, security));
+}
+
+absl::StatusOr<v1::DescribeMoveResponse> CallDescribeMove(MoveStub& stub,
+                                                          const v1::DescribeMoveRequest& request,
+                                                          Duration timeout, Security& security) {
+  grpc::ClientContext context;
+  context.set_deadline(gpr_time_from_nanos(timeout.count(), GPR_TIMESPAN));
+  v1::DescribeMoveResponse response;
+  if (const grpc::Status status = stub.DescribeMove(&context, request, &response); !status.ok()) {
+    return absl::Status(static_cast<absl::StatusCode>(status.error_code()), status.error_message());
+  }
+  KVORUM_RETURN_IF_ERROR(security.CheckAnswerer(context, NodeId(-1)));
+  return response;
+}
+
+absl::StatusOr<v1::MoveStatus> CallForStatus(MoveStub& stub, Security& security) {
+  KVORUM_ASSIGN_OR_RETURN(const v1::DescribeMoveResponse response,
+                          CallDescribeMove(stub, {}, kMoveStatusTimeout, security));
+  return response.status();
+}
+
+}  // namespace
+
+absl::StatusOr<v1::MoveStatus> AskForMoveStatus(const raft::PeerAddress& address,
+                                                const SocketAddresses& found, Security& security) {
+  KVORUM_ASSIGN_OR_RETURN(const auto stub, OpenMoveStub(address, found, security));
+  return CallForStatus(*stub, security);
+}
+
+absl::StatusOr<std::string> DownloadMoveFile(const raft::PeerAddress& address,
+                                             const v1::MoveFile& file, Security& security) {
+  if (file.size_bytes() > kMaxMoveFileBytes) {
+    return absl::OutOfRangeError("the metadata is larger than 2 GiB");
+  }
+  KVORUM_ASSIGN_OR_RETURN(
+      const auto stub,
+      OpenMoveStub(address, ResolveWithin(address.host, address.port, kMoveStatusTimeout),
+                   security));
+  std::string bytes;
+  v1::DescribeMoveRequest request;
+  request.set_digest(file.digest());
+  while (request.offset() < file.size_bytes()) {
+    KVORUM_ASSIGN_OR_RETURN(const v1::DescribeMoveResponse response,
+                            CallDescribeMove(*stub, request, kMoveDownloadTimeout, security));
+    if (response.data().empty()) {
+      return absl::DataLossError("the peer's file is incomplete");
+    }
+    bytes += response.data();
+    request.set_offset(static_cast<int64_t>(bytes.size()));
+  }
+  return bytes;
+}
+
+MovePeers::~MovePeers() {
+  std::map<Key, std::thread> threads;
+  {
+    const MutexLock lock(mutex_);
+    is_stopping_ = true;
+    threads.swap(threads_);
+  }
+  wake_.NotifyAll();
+  for (auto& [key, thread] : threads) {
+    thread.join();
+  }
+}
+
+void MovePeers::Watch(const raft::PeerAddress& address) {
+  const MutexLock lock(mutex_);
+  const Key key(address.host, address.port);
+  if (!threads_.contains(key) && threads_.size() < kMaxAddresses) {
+    threads_.emplace(key, [this, address] { Poll(address); });
+  }
+}
+
+void MovePeers::Pause(bool is_paused) {
+  const MutexLock lock(mutex_);
+  if (std::exchange(is_paused_, is_paused) != is_paused) {
+    answers_.clear();
+    wake_.NotifyAll();
+  }
+}
+
+std::vector<MovePeers::Answer> MovePeers::Answers() const {
+  const MutexLock lock(mutex_);
+  std::vector<Answer> answers;
+  answers.reserve(answers_.size());
+  for (const auto& [key, answer] : answers_) {
+    answers.push_back(answer);
+  }
+  return answers;
+}
+
+bool MovePeers::HasAskedAll() const {
+  const MutexLock lock(mutex_);
+  return answers_.size() == threads_.size();
+}
+
+bool MovePeers::Wait(Duration delay) {
+  const auto until = std::chrono::steady_clock::now() + delay;
+  const MutexLock lock(mutex_);
+  while (!is_stopping_ && wake_.WaitUntil(mutex_, until)) {
+  }
+  while (!is_stopping_ && is_paused_) {
+    wake_.Wait(mutex_);
+  }
+  return !is_stopping_;
+}
+
+void MovePeers::Poll(const raft::PeerAddress& address) {
+  absl::StatusOr<std::unique_ptr<MoveStub>> stub = absl::UnavailableError("not connected");
+  for (Duration delay{}; Wait(delay);) {
+    if (!stub.ok()) {
+      stub = OpenMoveStub(address, ResolveWithin(address.host, address.port, kMoveStatusTimeout),
+                          *security_);
+    }
+    Answer answer{address, stub.ok() ? CallForStatus(**stub, *security_) : stub.status()};
+    delay = answer.status.ok() ? kMovePollInterval : kMoveRetryInterval;
+    if (!answer.status.ok()) {
+      stub = answer.status.status();  // the host may return with another address
+    }
+    const MutexLock lock(mutex_);
+    if (!is_paused_) {
+      answers_.insert_or_assign(Key(address.host, address.port), std::move(answer));
+    }
+  }
+}
+
+}  // namespace kvorum::rpc
