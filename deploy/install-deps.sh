@@ -54,6 +54,8 @@ linters=(clang libclang-rt-dev llvm clang-format shellcheck flake8 checkstyle)
 command -v npm >/dev/null || testing+=(npm)
 # For the broker in Go.
 command -v go >/dev/null || testing+=(golang-go)
+# For the Kubernetes manifests. Debian 12's version is too old for them.
+[[ $system != "debian 13" ]] || command -v kubectl >/dev/null || testing+=(kubectl)
 
 case "${1:-}" in
     "") wanted=("${build[@]}") ;;
