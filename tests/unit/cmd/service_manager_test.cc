@@ -65,13 +65,17 @@ TEST(ServiceManagerTest, IsAskedForMoreTimeAgainAndAgainDuringALongStart) {
   EXPECT_EQ(manager.Hear(), "EXTEND_TIMEOUT_USEC=4000");
 }
 
-TEST(ServiceManagerTest, IsNotMissedWhereThereIsNone) {
+TEST(ServiceManagerTest, SendsNothingIfTheSocketIsUnsetOrTooLong) {
+  const std::string name = "@kvorum-unset-" + std::to_string(::getpid());
+  const Manager manager(name);
   ::unsetenv("NOTIFY_SOCKET");
-  TellServiceManager("READY=1");
+  TellServiceManager("STATUS=unset");
   const LongStart start;
-  ::setenv("NOTIFY_SOCKET", std::string(200, 'x').c_str(), 1);
+  ::setenv("NOTIFY_SOCKET", (name + std::string(200, 'x')).c_str(), 1);
+  TellServiceManager("STATUS=too long");
+  ::setenv("NOTIFY_SOCKET", name.c_str(), 1);
   TellServiceManager("READY=1");
-  ::unsetenv("NOTIFY_SOCKET");
+  EXPECT_EQ(manager.Hear(), "READY=1");
 }
 
 }  // namespace

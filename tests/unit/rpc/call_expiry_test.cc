@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "server/base/mutex.h"
+#include "server/runtime/clock.h"
 
 namespace kvorum::rpc {
 namespace {
@@ -42,6 +43,19 @@ TEST(CallAgesTest, TellsOfEachCallInItsOrder) {
   EXPECT_THAT(old.Await(2), ElementsAre(7, 3));
   ages.Begin(5);
   EXPECT_THAT(old.Await(3), ElementsAre(7, 3, 5));
+}
+
+TEST(CallAgesTest, ReportsACallOnlyAfterItsLimit) {
+  constexpr std::chrono::milliseconds kLimit{100};
+  OldCalls old;
+  CallExpiry ages(kLimit, [&old](uint64_t call) { old.Add(call); });
+  // The second call begins after an expiry, so a limit that is counted from construction fails.
+  for (const size_t call : {1U, 2U}) {
+    const TimePoint begin = ReadClock().now;
+    ages.Begin(call);
+    EXPECT_EQ(old.Await(call).back(), call);
+    EXPECT_GE(ReadClock().now - begin, kLimit);
+  }
 }
 
 TEST(CallAgesTest, ReportsNeitherAYoungCallNorOneWithoutALimit) {

@@ -25,24 +25,29 @@ struct LonelyCall {
   std::promise<void> answered;
 };
 
+bool IsCallAnswered(CallbackThreads& threads) {
+  auto call = std::make_shared<LonelyCall>(threads);
+  const std::future<void> answered = call->answered.get_future();
+  LonelyCall& started = *call;
+  started.stub.UnaryCall(&started.context, "/", grpc::StubOptions(), &started.request,
+                         &started.response, [call = std::move(call)](const grpc::Status& status) {
+                           EXPECT_FALSE(status.ok());
+                           call->answered.set_value();
+                         });
+  return answered.wait_for(std::chrono::seconds(10)) == std::future_status::ready;
+}
+
 TEST(CallbackThreadsTest, AnswerCallsAfterChannelsThatDiedInACallback) {
   CallbackThreads threads;
   for (int i = 0; i < 100; ++i) {
-    auto call = std::make_shared<LonelyCall>(threads);
-    std::future<void> answered = call->answered.get_future();
-    LonelyCall& started = *call;
-    started.stub.UnaryCall(&started.context, "/", grpc::StubOptions(), &started.request,
-                           &started.response, [call = std::move(call)](const grpc::Status& status) {
-                             EXPECT_FALSE(status.ok());
-                             call->answered.set_value();
-                           });
-    ASSERT_EQ(answered.wait_for(std::chrono::seconds(10)), std::future_status::ready) << i;
+    ASSERT_TRUE(IsCallAnswered(threads)) << i;
   }
 }
 
-TEST(CallbackThreadsTest, BeginAnewAfterTheyWereLetGo) {
+TEST(CallbackThreadsTest, AnswerCallsAfterEarlierThreadsWereStopped) {
   for (int i = 0; i < 20; ++i) {
     CallbackThreads threads;
+    ASSERT_TRUE(IsCallAnswered(threads)) << i;
   }
 }
 

@@ -312,9 +312,17 @@ TEST(EventLoopTest, APostInsideACallersTurnRunsAfterIt) {
   EventLoop loop("test", {});
   loop.Start(driver);
   std::promise<void> second;
-  loop.RunOrPost([&](Now) { loop.RunOrPost([&](Now) { second.set_value(); }); });
+  std::vector<int> ran;
+  loop.RunOrPost([&](Now) {
+    loop.RunOrPost([&](Now) {
+      ran.push_back(2);
+      second.set_value();
+    });
+    ran.push_back(1);
+  });
   second.get_future().wait();
   loop.Stop();
+  EXPECT_EQ(ran, (std::vector<int>{1, 2}));
 }
 
 TEST(EventLoopTest, KnowsHowLongItWasBusyOnWhicheverThread) {

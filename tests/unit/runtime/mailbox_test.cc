@@ -94,7 +94,11 @@ TEST_F(MailboxTest, WakesAConsumerThatWaitsWithoutDeadline) {
 // A timer that is due while another thread runs the turn fires when that turn is over.
 TEST_F(MailboxTest, ADeadlineThatPassesInABorrowedTurnEndsTheWaitWhenItIsReturned) {
   const TimePoint deadline = ReadClock().now + std::chrono::milliseconds(20);
-  std::thread consumer([&] { mailbox_.Take({.deadline = deadline}, urgent_, client_); });
+  std::atomic<bool> has_woken = false;
+  std::thread consumer([&] {
+    EXPECT_TRUE(mailbox_.Take({.deadline = deadline}, urgent_, client_));
+    has_woken = true;
+  });
   bool is_borrowed = false;
   while (!is_borrowed && ReadClock().now < deadline) {
     is_borrowed = mailbox_.TryBorrow();
@@ -103,6 +107,7 @@ TEST_F(MailboxTest, ADeadlineThatPassesInABorrowedTurnEndsTheWaitWhenItIsReturne
     while (ReadClock().now <= deadline + std::chrono::milliseconds(5)) {
       std::this_thread::yield();
     }
+    EXPECT_FALSE(has_woken);
     mailbox_.Return(kNever, true);
   }
   consumer.join();
@@ -110,10 +115,15 @@ TEST_F(MailboxTest, ADeadlineThatPassesInABorrowedTurnEndsTheWaitWhenItIsReturne
 
 // What the borrower's turn set is waited for by the one who slept meanwhile.
 TEST_F(MailboxTest, AnEarlierDeadlineOfABorrowedTurnIsKept) {
-  std::thread consumer([&] { mailbox_.Take({}, urgent_, client_); });
+  std::atomic<bool> has_woken = false;
+  std::thread consumer([&] {
+    EXPECT_TRUE(mailbox_.Take({}, urgent_, client_));
+    has_woken = true;
+  });
   while (!mailbox_.TryBorrow()) {
     std::this_thread::yield();
   }
+  EXPECT_FALSE(has_woken);
   mailbox_.Return(ReadClock().now + std::chrono::milliseconds(1), true);
   consumer.join();
 }
