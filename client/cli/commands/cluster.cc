@@ -210,8 +210,8 @@ ExitCode Init(const CommandContext& context, const InitArgs& args) {
     if (member.state.initialized()) {
       continue;
     }
-    const auto answer =
-        AskNode(context, member.endpoint, &Stub::Initialize, *request, context.timeout);
+    const auto answer = AskNode(context, member.endpoint, &Stub::Initialize, *request,
+                                context.timeout, NodeWork::kFormat);
     if (!answer.ok()) {
       CallError error = answer.error();
       error.message += ". Run the same command again to resume";

@@ -164,7 +164,7 @@ std::optional<CallError> TellCluster(const CommandContext& context,
     }
   }
   const auto joined = AskNode(context, newcomer.endpoint, &v1::ClusterService::Stub::Join, request,
-                              context.timeout);
+                              context.timeout, NodeWork::kFormat);
   if (joined.ok()) {
     context.err << Format("node {} joins cluster {} with disk {}\n", state.self().node_id(),
                           header.cluster_id(), joined->self().directory_id());
