@@ -1,4 +1,4 @@
-# What each needs, and where it is skipped: README.md.
+# README.md lists the prerequisites of the slow tests.
 function(kvorum_deploy_test name label script)
   add_test(NAME ${name} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/${script} ${ARGN})
   set_tests_properties(${name} PROPERTIES LABELS ${label} TIMEOUT 1200 SKIP_RETURN_CODE 77)
