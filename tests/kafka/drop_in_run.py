@@ -1,0 +1,145 @@
+#!/usr/bin/env python3
+"""Moves a KRaft cluster to Kvorum and back by restarts alone, under transactional traffic.
+
+With --lose, the controllers then restart from old copies of their directories and from newly formatted ones, and no
+broker may delete a topic or exit.
+"""
+import shutil
+import signal
+import time
+from pathlib import Path
+
+import clusters
+import messages
+from clusters import Broker, Cluster
+from drop_in import DropIn
+from harness import say, wait_for
+from installation import NEWEST, sandbox
+from security import MECHANISMS, Security
+from traffic import COPY, SOURCE, Traffic
+
+
+def leader_epochs(cluster: Cluster) -> list[tuple[int, int]]:
+    """Every broker leads one of these partitions, so equal epochs show that none was fenced."""
+    return [(partition["leaderId"], partition["leaderEpoch"]) for partition in cluster.partitions(SOURCE)]
+
+
+def await_control_plane(cluster: Cluster, name: str) -> None:
+    """Returns once a change has gone through a broker, and all brokers have applied it."""
+    cluster.sync()
+    cluster.admin(messages.create_topics(messages.topic(name, 1, 1)))
+    cluster.sync()
+
+
+def move_in(quorum: DropIn, cluster: Cluster, leader_last: bool, name: str) -> None:
+    leader = cluster.leader()
+    others = [node for node in quorum.kafka_addresses if node != leader]
+    first, second, third = [*others, leader] if leader_last else [leader, *others]
+    assert quorum.kvorumd("check", first).returncode == 0
+    quorum.stop(first)
+    quorum.start_kvorum(first).expect("KRaft can still start")
+    await_control_plane(cluster, f"{name}-waiting")
+    if not leader_last and cluster.leader() == third:
+        second, third = third, second
+    quorum.stop(second)
+    start = time.monotonic()
+    quorum.start_kvorum(second).expect("^kvorumd ready")
+    end = int(quorum.ctl("broker", "list")["header"]["applied"]["offset"])
+    for broker in cluster.running_brokers():
+        wait_for(lambda: broker.metric("last-applied-record-offset") >= end - 1, f"broker {broker.id} to follow")
+    say(f"the control plane paused for {time.monotonic() - start:.1f} s; the last KRaft controller "
+        f"{'led' if leader_last else 'followed'}")
+    quorum.stop(third)
+    quorum.start_kvorum(third).expect("^kvorumd ready")
+    await_control_plane(cluster, f"{name}-in")
+
+
+def move_out(quorum: DropIn, cluster: Cluster, name: str) -> None:
+    quorum.ctl_text("kafka", "hand-back", "--yes")
+    start = time.monotonic()
+    quorum.stop()
+    for node in quorum.kafka_addresses:
+        quorum.start(node)
+    await_control_plane(cluster, f"{name}-out")
+    say(f"KRaft serves {time.monotonic() - start:.1f} s after the hand-back")
+
+
+def check_brokers_survive(quorum: DropIn, cluster: Cluster, refusal: str) -> None:
+    """Starts Kvorum on directories that lack the newest topic, and waits until it has refused every broker."""
+    before = cluster.driver.wire(cluster.brokers[1].address, *messages.metadata("newest"))["topics"]
+    assert before[0]["partitions"], before
+    quorum.start_all_kvorum()
+    for broker in cluster.running_brokers():
+        wait_for(lambda: any(process.find(f"broker {broker.id} .*{refusal}") for process in quorum.nodes.values()),
+                 f"the refusal of broker {broker.id}")
+    first = cluster.quorum()["highWatermark"]
+    quorum.ctl_text("snapshot", "create")
+    wait_for(lambda: cluster.quorum()["highWatermark"] >= first + 10, "ten idle records", interval=0.5)
+    for broker in cluster.running_brokers():
+        broker.check_no_metadata_errors()
+        assert cluster.driver.wire(broker.address, *messages.metadata("newest"))["topics"] == before
+    quorum.stop(how=signal.SIGKILL)
+
+
+def lose_directories(quorum: DropIn, cluster: Cluster) -> None:
+    """The controllers run KRaft."""
+    quorum.stop()
+    for node in quorum.kafka_addresses:
+        shutil.copytree(quorum.directory(node), quorum.box.folder / f"copy-{node}")
+        quorum.start(node)
+    await_control_plane(cluster, "newest")
+    quorum.stop(how=signal.SIGKILL)
+    for node in quorum.kafka_addresses:
+        shutil.rmtree(quorum.directory(node))
+        (quorum.box.folder / f"copy-{node}").rename(quorum.directory(node))
+    check_brokers_survive(quorum, cluster, "beyond the import")
+    for node in quorum.kafka_addresses:
+        shutil.rmtree(quorum.directory(node))
+    quorum.format()
+    check_brokers_survive(quorum, cluster, "not in this cluster's log")
+
+
+def main() -> None:
+    parser = clusters.argument_parser(__doc__)
+    parser.add_argument("--version", default=NEWEST, help="of the brokers and of KRaft")
+    parser.add_argument("--static", action="store_true", help="use controller.quorum.voters")
+    parser.add_argument("--security", choices=MECHANISMS)
+    parser.add_argument("--moves", type=int, default=2, help="the first leaves KRaft's leader until last")
+    parser.add_argument("--lose", action="store_true")
+    arguments = parser.parse_args()
+    with sandbox("drop-in-run") as box:
+        # On a busy machine, three KRaft controllers need longer to start than a session lasts.
+        quorum = DropIn(box, 3, Path(arguments.target), arguments.version, arguments.static,
+                        {"broker.session.timeout.ms": "60000"})
+        if arguments.security:
+            box.security = Security(box.folder, arguments.security)
+            client = box.security.client(mechanism="PLAIN" if box.security.is_sasl else "SSL")
+            quorum.ctl_flags = ["--command-config", box.write_properties("client", dict(client))]
+        cluster = Cluster(box, quorum)
+        quorum.bootstrap("", 2)
+        for node in (1, 2, 3):
+            broker = cluster.brokers[node] = Broker(cluster, node, static_voters=False)
+            broker.version = arguments.version
+            broker.start()
+        for broker in cluster.running_brokers():
+            broker.wait_until_serving()
+        traffic = Traffic(cluster, records_per_second=50)
+        cluster.wait_until_in_sync(SOURCE, COPY)
+        before = leader_epochs(cluster)
+        for move in range(arguments.moves):
+            move_in(quorum, cluster, move % 2 == 0, f"move-{move}")
+            traffic.wait_for_progress()
+            move_out(quorum, cluster, f"move-{move}")
+            traffic.wait_for_progress()
+        assert leader_epochs(cluster) == before, "a broker was fenced"
+        for move in range(arguments.moves):
+            assert all(cluster.partitions(f"move-{move}-{step}") for step in ("waiting", "in", "out"))
+        traffic.finish()
+        if arguments.lose:
+            lose_directories(quorum, cluster)
+        for broker in cluster.running_brokers():
+            broker.check_no_metadata_errors()
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,151 @@
+#!/usr/bin/env python3
+"""Starts Kvorum on KRaft's own files: a new cluster, a move and its way back, and the guards.
+
+The brokers are only registrations. drop_in_run.py moves clusters with real brokers.
+"""
+import shutil
+import signal
+from pathlib import Path
+
+import clusters
+import messages
+from clusters import Cluster
+from drop_in import DropIn
+from harness import run, say, wait_for
+from installation import NEWEST, sandbox
+from placeholder_broker import PlaceholderBroker
+
+A, B, C = 9001, 9002, 9003
+
+
+def topics(quorum: DropIn) -> set[str]:
+    return {topic["name"] for topic in quorum.ctl("topic", "list")["topics"]}
+
+
+def create(cluster: Cluster, broker: PlaceholderBroker, name: str) -> None:
+    with broker.unfenced():
+        cluster.ask_controller(messages.create_topics(messages.topic(name, on=[[1]])))
+
+
+def checksums(directory: Path) -> str:
+    return run("sh", "-c", "find . -type f ! -name .lock | sort | xargs sha256sum", cwd=directory)
+
+
+def refusal(quorum: DropIn, verb: str, node: int, *flags: str) -> str:
+    """Runs a command that must fail without changing the directory."""
+    before = checksums(quorum.directory(node))
+    done = quorum.kvorumd(verb, node, *flags)
+    assert done.returncode != 0 and checksums(quorum.directory(node)) == before, done
+    return done.stdout + done.stderr
+
+
+def check_bad_input(quorum: DropIn) -> None:
+    assert "node.id" in refusal(quorum, "start", A, "--override", f"log.dirs={quorum.directory(B)}")
+    text = refusal(quorum, "start", A, "--override", "process.roles=broker,controller")
+    assert "process.roles" in text and str(quorum.file(A)) in text, text
+    assert "kafka-storage" in refusal(quorum, "start", A, "--override", f"log.dirs={quorum.box.folder}/missing")
+
+
+def found_cluster(quorum: DropIn) -> None:
+    for node in (A, B):
+        quorum.start_kvorum(node).expect("all 3 voters to found")
+    assert "moving" in quorum.try_ctl("status").stdout
+    assert not quorum.is_disabled(A) and not quorum.is_disabled(B)
+    quorum.start_kvorum(C, "--override", "ssl.keystore.filename=x", "--override", "zookeeper.connect=y")
+    quorum.nodes[C].expect(r"ssl\.keystore\.filename")
+    for process in quorum.nodes.values():
+        process.expect("^kvorumd ready")
+    assert "is running" in quorum.kvorumd("start", A).stderr
+
+
+def replace_volume(quorum: DropIn) -> None:
+    """A directory that was formatted again has the old directory id, but has forgotten its votes."""
+    quorum.stop(C, how=signal.SIGKILL)
+    shutil.rmtree(quorum.directory(C))
+    quorum.format(C)
+    quorum.start_kvorum(C).expect("joining as an observer")
+    quorum.nodes[C].expect("^kvorumd ready")
+    quorum.ctl_text("quorum", "replace-disk", str(C), "--at", quorum.kafka_addresses[C], "--yes")
+
+
+def hand_back_without(quorum: DropIn, absent: int) -> None:
+    quorum.stop(absent, how=signal.SIGKILL)
+    quorum.ctl_text("policy", "set", "small", "--max-partitions", "100")
+    assert "policies" in quorum.ctl_text("kafka", "hand-back", "--dry-run")
+    assert quorum.try_ctl("kafka", "hand-back").returncode != 0, "a script needs --yes"
+    assert quorum.is_disabled(A)
+    assert f"Controller {absent} does not answer" in quorum.ctl_text("kafka", "hand-back", "--yes")
+    assert [quorum.is_disabled(node) for node in (A, B, C)] == [node == absent for node in (A, B, C)]
+    # A container that restarts with the same image must not take the cluster over again.
+    quorum.stop()
+    for node in (A, B):
+        quorum.start_kvorum(node)
+    for node in (A, B):
+        quorum.nodes[node].expect("was handed back")
+    assert "no KRaft leader" in refusal(quorum, "release", absent)
+    quorum.stop()
+
+
+def return_to_kraft(quorum: DropIn, cluster: Cluster, broker: PlaceholderBroker) -> None:
+    before = checksums(quorum.directory(C))
+    for node in (A, B, C):
+        quorum.start(node)
+    assert quorum.nodes.pop(C).wait() != 0 and checksums(quorum.directory(C)) == before, "the marker stops KRaft"
+    create(cluster, broker, "on-kraft")
+    assert quorum.kvorumd("release", C).returncode == 0 and not quorum.is_disabled(C)
+    quorum.start(C)
+    wait_for(lambda: all(voter["logEndOffset"] > 0 for voter in cluster.quorum()["currentVoters"]), "all three voters")
+
+
+def check_empty_controller_stops_update(quorum: DropIn) -> None:
+    quorum.stop(C)
+    quorum.directory(C).rename(quorum.box.folder / "volume")
+    quorum.format(C)
+    assert "KRaft runs at" in refusal(quorum, "start", C)
+    shutil.rmtree(quorum.directory(C))
+    (quorum.box.folder / "volume").rename(quorum.directory(C))
+
+
+def take_over_with_kills(quorum: DropIn, cluster: Cluster, broker: PlaceholderBroker) -> None:
+    """C is stopped, and A and B run KRaft. C is killed after each of its durable writes in turn."""
+    checked = quorum.kvorumd("check", A)
+    assert checked.returncode == 0 and "can start as Kvorum" in checked.stdout, checked
+    quorum.start_kvorum(C).expect("KRaft can still start")
+    create(cluster, broker, "while-waiting")
+    quorum.stop(A, C, how=signal.SIGKILL)
+    quorum.start_kvorum(A)
+    # Each write ends with a rename. The last kills interrupt the creation of the data directory.
+    for _ in range(9):
+        assert quorum.start_kvorum(C, wrapper=("strace", "-f", "-o", "/dev/null", "-e", "trace=/^rename",
+                                               "-e", "inject=/^rename:signal=KILL:when=2")).wait() == -signal.SIGKILL
+    assert quorum.is_disabled(C) and (quorum.directory(C) / "kvorum.old.2").exists()
+    quorum.start_kvorum(C).expect("^kvorumd ready")
+    quorum.stop(B)
+    quorum.start_kvorum(B).expect("took over")
+
+
+def main() -> None:
+    bin_dir = Path(clusters.argument_parser(__doc__).parse_args().target)
+    with sandbox("drop-in") as box:
+        quorum = DropIn(box, 3, bin_dir, NEWEST)
+        cluster = Cluster(box, quorum)
+        quorum.format()
+        check_bad_input(quorum)
+        found_cluster(quorum)
+        broker = PlaceholderBroker(cluster, 1)
+        create(cluster, broker, "founded")
+        replace_volume(quorum)
+        say("founded a cluster, and replaced a volume")
+        hand_back_without(quorum, C)
+        return_to_kraft(quorum, cluster, broker)
+        say("KRaft runs")
+        check_empty_controller_stops_update(quorum)
+        take_over_with_kills(quorum, cluster, broker)
+        assert topics(quorum) == {"founded", "on-kraft", "while-waiting"}
+        create(cluster, broker, "taken-over")  # with the epoch that the broker got from the first cluster
+        wait_for(lambda: quorum.try_ctl("quorum", "describe").returncode == 0
+                 and quorum.ctl("quorum", "describe").get("current_fault_tolerance") == 1, "three healthy voters")
+
+
+if __name__ == "__main__":
+    main()
