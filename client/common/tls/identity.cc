@@ -14,13 +14,14 @@
 #include <utility>
 
 #include "client/common/tls/openssl_handles.h"
+#include "client/common/tls/store_formats.h"
 
 namespace kvorum::tls {
 namespace {
 
 constexpr std::streamsize kMaxFileBytes = 1 << 20;
 
-Reading<std::string> ReadPem(const std::string& path) {
+Reading<std::string> ReadFile(const std::string& path) {
   errno = 0;
   std::ifstream file(path, std::ios::binary);
   std::string text(kMaxFileBytes, '\0');
@@ -69,7 +70,7 @@ std::string FindKeyFault(const Identity& identity, const std::string& certificat
 // Each loader returns an error message with the path, or an empty string on success.
 std::string LoadCertificates(const std::string& path, std::string& pem,
                              std::vector<Certificate>& certificates) {
-  Reading<std::string> text = ReadPem(path);
+  Reading<std::string> text = ReadFile(path);
   if (!text.value.has_value()) {
     return fmt::format("{}: {}", path, text.why);
   }
@@ -83,7 +84,7 @@ std::string LoadCertificates(const std::string& path, std::string& pem,
 }
 
 std::string LoadKey(const IdentityFiles& files, Identity& identity) {
-  Reading<std::string> text = ReadPem(files.key);
+  Reading<std::string> text = ReadFile(files.key);
   if (!text.value.has_value()) {
     return fmt::format("{}: {}", files.key, text.why);
   }
@@ -94,16 +95,81 @@ std::string LoadKey(const IdentityFiles& files, Identity& identity) {
   return fault.empty() ? "" : fmt::format("{}: {}", files.key, fault);
 }
 
+std::string PemOfKey(const KeyHandle& key) {
+  const BioHandle pem(BIO_new(BIO_s_mem()));
+  PEM_write_bio_PKCS8PrivateKey(pem.get(), key.get(), nullptr, nullptr, 0, nullptr, nullptr);
+  return TextOf(pem);
+}
+
+std::string PemOfAll(const std::vector<X509Handle>& certificates) {
+  const BioHandle pem(BIO_new(BIO_s_mem()));
+  for (const X509Handle& certificate : certificates) {
+    PEM_write_bio_X509(pem.get(), certificate.get());
+  }
+  return TextOf(pem);
+}
+
 void EncodeAgain(Identity& identity) {
   const BioHandle certificates(BIO_new(BIO_s_mem()));
   for (const Certificate& certificate : identity.chain) {
     PEM_write_bio_X509(certificates.get(), certificate.parsed.get());
   }
-  const BioHandle key(BIO_new(BIO_s_mem()));
-  PEM_write_bio_PKCS8PrivateKey(key.get(), ReadKey(identity.key_pem).get(), nullptr, nullptr, 0,
-                                nullptr, nullptr);
   identity.certificate_pem = TextOf(certificates);
-  identity.key_pem = TextOf(key);
+  identity.key_pem = PemOfKey(ReadKey(identity.key_pem));
+}
+
+// Opens a key store, or a trust store if `key_password` is null.
+Reading<StoreContent> OpenStore(const Store& store, const std::string* key_password) {
+  const Reading<std::string> bytes =
+      store.path.empty() ? Reading<std::string>{store.text, ""} : ReadFile(store.path);
+  Reading<StoreContent> content = {{}, bytes.why};
+  if (bytes.value.has_value()) {
+    content = DecodeStore(*bytes.value, store.password, key_password);
+  }
+  const bool is_key_store = key_password != nullptr;
+  if (content.why == kWrongStorePassword) {
+    content.why +=
+        is_key_store ? "; check ssl.keystore.password" : "; check ssl.truststore.password";
+  } else if (content.value.has_value() && is_key_store && content.value->chain.empty()) {
+    content = {{}, "it holds no private key with its certificate"};
+  } else if (content.value.has_value() && !is_key_store && content.value->trusted.empty()) {
+    content = {{}, "it holds no trusted certificate; add one with keytool -importcert"};
+  }
+  if (!content.value.has_value()) {
+    const std::string path = store.path.empty() ? "" : fmt::format(" ({})", store.path);
+    content.why = fmt::format("{}{}: {}", store.origin, path, content.why);
+  }
+  return content;
+}
+
+// Returns the CA bundle of the operating system. OpenSSL's default is wrong if the library was
+// built for another distribution.
+std::string SystemAuthoritiesPath() {
+  for (const char* path : {X509_get_default_cert_file(), "/etc/pki/tls/certs/ca-bundle.crt"}) {
+    if (std::error_code ignored; std::filesystem::exists(path, ignored)) {
+      return path;
+    }
+  }
+  return "/etc/ssl/certs/ca-certificates.crt";
+}
+
+Reading<Identity> IdentityOfStores(const Stores& stores) {
+  Reading<StoresAsPem> pem = ReadStores(stores);
+  if (!pem.value.has_value()) {
+    return {{}, pem.why};
+  }
+  auto chain = ParseCertificates(pem.value->certificate_pem);
+  auto authorities = ParseCertificates(pem.value->authorities_pem);
+  if (!chain.value.has_value() || !authorities.value.has_value()) {
+    return {{}, stores.keys.origin + " is not set"};
+  }
+  Identity identity;
+  identity.certificate_pem = std::move(pem.value->certificate_pem);
+  identity.key_pem = std::move(pem.value->key_pem);
+  identity.authorities_pem = std::move(pem.value->authorities_pem);
+  identity.chain = *std::move(chain.value);
+  identity.authorities = *std::move(authorities.value);
+  return {std::move(identity), ""};
 }
 
 }  // namespace
@@ -121,6 +187,37 @@ IdentityFiles FilesIn(const std::string& directory) {
   return {folder / "tls.crt", folder / "tls.key", folder / "ca.crt"};
 }
 
+IdentityFiles FilesOf(const Stores& stores) {
+  const auto name = [](const Store& store) {
+    return store.path.empty() ? store.origin : store.path;
+  };
+  return {name(stores.keys), name(stores.keys), name(stores.trusted), stores};
+}
+
+Reading<StoresAsPem> ReadStores(const Stores& stores) {
+  StoresAsPem pem;
+  if (!stores.keys.empty()) {
+    const Reading<StoreContent> keys = OpenStore(
+        stores.keys, stores.key_password.empty() ? &stores.keys.password : &stores.key_password);
+    if (!keys.value.has_value()) {
+      return {{}, keys.why};
+    }
+    pem.certificate_pem = PemOfAll(keys.value->chain);
+    pem.key_pem = PemOfKey(keys.value->key);
+  }
+  Store trusted = stores.trusted;
+  if (trusted.empty()) {
+    trusted.path = SystemAuthoritiesPath();
+    trusted.origin += " is not set, so the system's CAs apply";
+  }
+  const Reading<StoreContent> authorities = OpenStore(trusted, nullptr);
+  if (!authorities.value.has_value()) {
+    return {{}, authorities.why};
+  }
+  pem.authorities_pem = PemOfAll(authorities.value->trusted);
+  return {std::move(pem), ""};
+}
+
 std::string StampOf(const IdentityFiles& files) {
   std::string stamp;
   for (const std::string& path : {files.certificate, files.key, files.authorities}) {
@@ -135,6 +232,9 @@ std::string StampOf(const IdentityFiles& files) {
 }
 
 Reading<Identity> ReadIdentity(const IdentityFiles& files) {
+  if (files.stores.has_value()) {
+    return IdentityOfStores(*files.stores);
+  }
   if (files.certificate.empty() || files.key.empty() || files.authorities.empty()) {
     return {{}, "no file is named for the certificate, for its key or for the trusted CA"};
   }

@@ -1,11 +1,13 @@
 #pragma once
 
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "client/common/text/value_parser.h"
 #include "client/common/tls/certificate.h"
 #include "client/common/tls/revocation.h"
+#include "client/common/tls/stores.h"
 
 namespace kvorum::tls {
 
@@ -14,11 +16,23 @@ struct IdentityFiles {
   std::string certificate;  // the leaf first, then the intermediate certificates
   std::string key;
   std::string authorities;  // the trusted CAs and their revocation lists
+  // If this is set, the identity is read from these stores, and the paths only name them.
+  std::optional<Stores> stores = std::nullopt;
 };
 
 // Returns the paths of tls.crt, tls.key and ca.crt in `directory`. Kubernetes and cert-manager use
 // these names.
 IdentityFiles FilesIn(const std::string& directory);
+IdentityFiles FilesOf(const Stores& stores);
+
+// The content of Kafka's stores. The first two are empty if there is no key store.
+struct StoresAsPem {
+  std::string certificate_pem;
+  std::string key_pem;
+  std::string authorities_pem;
+};
+// Reads and decrypts the stores in memory. An error names the property of the faulty store.
+Reading<StoresAsPem> ReadStores(const Stores& stores);
 
 // A process's certificate chain, the matching private key, and the CAs that it trusts.
 struct Identity {
