@@ -1,11 +1,13 @@
 #include "server/admin/security_report.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <optional>
 
 #include "server/config/listeners.h"
 #include "server/rpc/compat/library_setup.h"
+#include "server/security/kraft_warnings.h"
 #include "storage/datadir/meta_properties.h"
 
 namespace kvorum {
@@ -28,6 +30,9 @@ std::optional<NodeId> NodeIdOf(const ServerConfig& config) {
 
 std::string OpenDoorWarning(const ServerConfig& config) {
   const SecuritySettings& security = config.security;
+  if (security.kraft.has_value()) {
+    return fmt::format("{}", fmt::join(FindKraftWarnings(security), "; "));
+  }
   if (!security.accepts_plaintext()) {
     return "";
   }

@@ -5,6 +5,7 @@ namespace kvorum {
 kafka::FrontConfig MakeKafkaConfig(const ServerConfig& config, const MetaProperties& properties,
                                    const AccessPolicy& access) {
   const KafkaSecuritySettings& security = config.security.kafka;
+  const std::optional<KraftSecurity>& kraft = config.security.kraft;
   return {
       .cluster_id = properties.cluster_id,
       .generation = properties.generation,
@@ -13,18 +14,25 @@ kafka::FrontConfig MakeKafkaConfig(const ServerConfig& config, const MetaPropert
       .default_replication_factor = static_cast<int32_t>(config.kafka_default_replication_factor),
       .broker_session_timeout = config.broker_session_timeout,
       .silence_timeout = config.kafka_silence_timeout,
-      .access = {.is_secured = config.security.has_tls(),
+      .access = {.is_secured = config.security.identifies_callers(),
                  .policy = access,
                  .sasl_mechanisms = security.sasl_mechanisms,
                  .super_users = security.super_users,
-                 .allows_everyone_if_no_acl = security.allows_everyone_if_no_acl}};
+                 .allows_everyone_if_no_acl = security.allows_everyone_if_no_acl,
+                 .follows_kraft = kraft.has_value(),
+                 .plain_passwords = kraft.value_or(KraftSecurity()).plain_passwords}};
 }
 
 kafka::KafkaListener::Options MakeKafkaOptions(const ServerConfig& config,
                                                const std::shared_ptr<rpc::Security>& security) {
-  return {static_cast<size_t>(config.kafka_max_connections), config.kafka_early_fencing,
-          config.security, security->kafka_folder(),
-          [security](std::optional<rpc::Validity> first) { security->SetFirstKafkaExpiry(first); }};
+  return {static_cast<size_t>(config.kafka_max_connections),
+          config.kafka_early_fencing,
+          config.security,
+          security->kafka_folder(),
+          [security](std::optional<rpc::Validity> first) { security->SetFirstKafkaExpiry(first); },
+          [security](SharedImage<CredentialsImage> users) {
+            security->SetScramUsers(std::move(users));
+          }};
 }
 
 }  // namespace kvorum

@@ -40,6 +40,9 @@ absl::Status CheckKafka(const ServerConfig& config) {
                ? InvalidRequest("kafka-advertised needs kafka-listener")
                : absl::OkStatus();
   }
+  if (config.security.kraft.has_value()) {
+    return absl::OkStatus();  // Kafka's rules apply
+  }
   const KafkaSecuritySettings& kafka = config.security.kafka;
   const std::string_view needs_tls = !kafka.tls_directory.empty()     ? "kafka-tls-directory"
                                      : !kafka.sasl_mechanisms.empty() ? "kafka-authentication"
@@ -113,7 +116,7 @@ absl::Status CheckAuthorization(const SecuritySettings& security) {
     }
   }
   const std::string_view mode = AuthorizationModeName(security.authorization);
-  if (security.authorization == AuthorizationMode::kOff) {
+  if (security.authorization == AuthorizationMode::kOff || security.kraft.has_value()) {
     return absl::OkStatus();
   }
   if (!security.has_tls()) {

@@ -1,1 +1,2 @@
-kvorum_library(kvorum_security DEPS kvorum_config kvorum_metadata kvorum_certificates OpenSSL::SSL)
+kvorum_library(kvorum_security DEPS kvorum_config kvorum_metadata kvorum_certificates kvorum_scram
+                                    OpenSSL::SSL)

@@ -77,8 +77,13 @@ std::string PrincipalOf(std::string_view name, std::string_view other_spelling,
 // Adds the roles that the settings give to `principal`.
 void AddRoles(std::string_view principal, const SecuritySettings& settings,
               CertificateOwner& owner) {
-  if (std::ranges::find(settings.super_users, principal) != settings.super_users.end()) {
+  const std::vector<std::string>& super_users =
+      settings.kraft.has_value() ? settings.kafka.super_users : settings.super_users;
+  if (std::ranges::find(super_users, principal) != super_users.end()) {
     owner.is_super_user = true;
+  }
+  if (settings.kraft.has_value()) {
+    return;  // Kafka gives no role to a name
   }
   if (const std::optional<int32_t> id = IdIn(principal, settings.broker_principal)) {
     owner.broker_id = BrokerId(*id);
@@ -155,6 +160,18 @@ Reading<CertificateOwner> KafkaOwnerOf(const tls::Certificate& certificate,
   CertificateOwner owner;
   owner.principal = fmt::format("{}{}", kUser, *name);
   return {std::move(owner), ""};
+}
+
+bool CoversHostForJava(const tls::Certificate& certificate, const std::string& host) {
+  if (tls::CoversHost(certificate, host)) {
+    return true;
+  }
+  const bool is_address = host.find(':') != std::string::npos ||
+                          host.find_first_not_of("0123456789.") == std::string::npos;
+  tls::Certificate by_common_name = certificate;
+  by_common_name.addresses.clear();
+  by_common_name.uris.clear();
+  return !is_address && tls::CoversHost(by_common_name, host);
 }
 
 }  // namespace kvorum::rpc

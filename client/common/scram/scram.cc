@@ -99,6 +99,11 @@ std::string ScramServerSignature(const v1::UserScramCredentialRecord& stored,
   return Hmac(HashOf(stored.mechanism()), stored.server_key(), transcript);
 }
 
+bool IsSamePassword(const std::string& expected, const std::string& given) {
+  return expected.size() == given.size() &&
+         CRYPTO_memcmp(expected.data(), given.data(), given.size()) == 0;
+}
+
 std::string DrawSalt() {
   std::string salt(kSaltBytes, '\0');
   return RAND_bytes(Bytes(salt), static_cast<int>(salt.size())) == 1 ? salt : std::string();

@@ -27,6 +27,8 @@ bool IsScramProof(const v1::UserScramCredentialRecord& stored, const std::string
                   const std::string& proof);
 std::string ScramServerSignature(const v1::UserScramCredentialRecord& stored,
                                  const std::string& transcript);
+// Compares two passwords in a time that depends only on their lengths.
+bool IsSamePassword(const std::string& expected, const std::string& given);
 
 // The client's side of a login: its proof, and the signature that it expects from the server.
 struct ScramAnswer {

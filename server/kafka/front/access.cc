@@ -64,7 +64,8 @@ CallerPtr MakeCaller(const AccessConfig& config, std::string principal, std::str
              .is_super_user = is_super_user,
              .is_kafka = true,
              .is_allowed_without_acl = config.allows_everyone_if_no_acl,
-             .principal_alias = std::move(alias)});
+             .principal_alias = std::move(alias),
+             .may_be_broker_without_acl = config.follows_kraft});
 }
 
 absl::StatusOr<CallerPtr> ForwardedCaller(const AccessConfig& config,
@@ -92,6 +93,9 @@ absl::StatusOr<CallerPtr> ForwardedCaller(const AccessConfig& config,
 
 bool MayActAsBroker(const ClusterState& state, const Caller& caller,
                     std::optional<BrokerId> broker) {
+  if (state.config.access.follows_kraft && !state.config.access.policy.is_on()) {
+    return true;
+  }
   return Authorizer(*state.image.acls, caller)
       .AllowsToBe(broker.value_or(caller.broker_id.value_or(BrokerId(-1))));
 }

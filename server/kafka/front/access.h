@@ -29,6 +29,7 @@ absl::StatusOr<CallerPtr> ForwardedCaller(const AccessConfig& config,
 
 // Returns true if the caller may act as `broker`, or as some broker if that is nullopt. This is
 // enforced on a secured listener even with authorization off, because the log holds credentials.
+// A listener that follows KRaft enforces it only with an authorizer.
 bool MayActAsBroker(const ClusterState& state, const Caller& caller,
                     std::optional<BrokerId> broker = std::nullopt);
 size_t MaxRequestBytes(const ClusterState& state, const Caller& caller);

@@ -1,6 +1,8 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -19,11 +21,15 @@ namespace kvorum::kafka {
 
 // How the Kafka listener authenticates and authorizes.
 struct AccessConfig {
-  bool is_secured = false;  // every connection must authenticate
+  bool is_secured = false;  // every connection needs a principal
   AccessPolicy policy{};
   std::vector<std::string> sasl_mechanisms{};  // with Kafka's names
   std::vector<std::string> super_users{};
   bool allows_everyone_if_no_acl = false;
+  // Set if the controller was started from KRaft's properties. The listener then has none of
+  // Kvorum's stricter rules, and PLAIN knows only the users in `plain_passwords`.
+  bool follows_kraft = false;
+  std::map<std::string, std::string, std::less<>> plain_passwords{};
 };
 
 // The settings of the Kafka listener.

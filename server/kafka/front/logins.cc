@@ -17,6 +17,7 @@ constexpr std::string_view kMalformed =
     "the token is malformed, or asks for a delegation token, channel binding or another identity";
 constexpr std::string_view kNoCredential =
     "the user has no such SCRAM credential; create it with `kvorumctl credential set`";
+constexpr std::string_view kNoJaasUser = "the JAAS configuration has no such user";
 constexpr std::string_view kWrongPassword = "the password is wrong";
 
 v1::ScramMechanism ScramMechanismOf(std::string_view name) {
@@ -30,9 +31,16 @@ v1::ScramMechanism ScramMechanismOf(std::string_view name) {
 void Logins::OnConnected(ConnectionId connection, const Origin& origin) {
   Peer& peer = logins_[connection].peer;
   peer.address = origin.address;
+  const AccessConfig& access = state_.config.access;
+  if (access.follows_kraft && !access.sasl_mechanisms.empty()) {
+    return;  // a certificate does not replace the login
+  }
   if (!origin.principal.empty()) {
-    peer.caller = MakeCaller(state_.config.access, origin.principal, origin.address, origin.broker,
-                             origin.principal_alias);
+    peer.caller =
+        MakeCaller(access, origin.principal, origin.address, origin.broker, origin.principal_alias);
+  } else if (access.follows_kraft && access.is_secured) {
+    // If a certificate is required, the TLS handshake has refused a client without one.
+    peer.caller = MakeCaller(access, "User:ANONYMOUS", origin.address);
   }
 }
 
@@ -47,8 +55,9 @@ void Logins::Handle(const ExchangePtr<SaslHandshakeRequest>& call) {
   } else if (std::find(mechanisms.begin(), mechanisms.end(), wanted) == mechanisms.end()) {
     call->response.error_code = GetErrorInfo(ErrorReason::UNSUPPORTED_SASL_MECHANISM).kafka_code;
     host_->CloseAfterResponse(
-        call->connection,
-        fmt::format("the SASL mechanism {} is not in kafka-authentication", ShownText(wanted)));
+        call->connection, fmt::format("the SASL mechanism {} is not in {}", ShownText(wanted),
+                                      state_.config.access.follows_kraft ? "sasl.enabled.mechanisms"
+                                                                         : "kafka-authentication"));
   } else {
     // As in Kafka, the SASL user takes the place of the certificate's principal.
     login.peer.caller = nullptr;
@@ -88,12 +97,25 @@ std::vector<Logins::Credential> Logins::CredentialsOf(const Login& login) const 
   return found;
 }
 
+bool Logins::UsesJaas(const Login& login) const {
+  return state_.config.access.follows_kraft && login.mechanism == v1::SCRAM_MECHANISM_UNSPECIFIED;
+}
+
 void Logins::CheckPassword(const Authentication& call, Login& login) {
   std::optional<PlainToken> token = ParsePlain(call->request.token.data);
   if (!token.has_value()) {
     return Fail(call, login, kMalformed);
   }
   login.user = std::move(token->user);
+  if (UsesJaas(login)) {
+    const auto& passwords = state_.config.access.plain_passwords;
+    const auto known = passwords.find(login.user);
+    if (known == passwords.end()) {
+      return Fail(call, login, kNoJaasUser);
+    }
+    return IsSamePassword(known->second, token->password) ? Succeed(call, login)
+                                                          : Fail(call, login, kWrongPassword);
+  }
   const std::vector<Credential> credentials = CredentialsOf(login);
   if (credentials.empty()) {
     return Fail(call, login, kNoCredential);
@@ -163,7 +185,7 @@ void Logins::Succeed(const Authentication& call, Login& login) {
 
 void Logins::Fail(const Authentication& call, Login& login, std::string_view reason) {
   login.peer.caller = nullptr;
-  if (!state_.is_current(call->host.now().now)) {
+  if (!UsesJaas(login) && !state_.is_current(call->host.now().now)) {
     // The credential may be newer than this node's metadata. Clients give up after a failed login,
     // but they retry after a lost connection.
     return call->host.Close(call->connection, "");
@@ -183,7 +205,7 @@ std::string Logins::WhyRevoked(ConnectionId connection) const {
     return "";
   }
   // A changed password closes nothing, so that brokers keep working until they get the new one.
-  if (!login.user.empty() && CredentialsOf(login).empty()) {
+  if (!login.user.empty() && !UsesJaas(login) && CredentialsOf(login).empty()) {
     return fmt::format("the SCRAM credential of {} was deleted", caller->principal);
   }
   if (login.peer.acts_as_broker && !MayActAsBroker(state_, *caller)) {

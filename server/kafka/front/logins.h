@@ -15,7 +15,8 @@
 namespace kvorum::kafka {
 
 // Tracks who is at the other end of each connection, and runs the SASL exchanges. Passwords of both
-// PLAIN and SCRAM are checked against the stored SCRAM credentials. Owned by Front.
+// PLAIN and SCRAM are checked against the stored SCRAM credentials, unless the listener follows
+// KRaft, where PLAIN has its own users. Owned by Front.
 class Logins {
  public:
   struct Peer {
@@ -61,6 +62,8 @@ class Logins {
 
   // Returns the user's credentials that the login's mechanism can use.
   std::vector<Credential> CredentialsOf(const Login& login) const;
+  // Returns true if the login uses PLAIN with the users of the JAAS configuration.
+  bool UsesJaas(const Login& login) const;
   void CheckPassword(const Authentication& call, Login& login);
   void BeginScram(const Authentication& call, Login& login);
   void FinishScram(const Authentication& call, Login& login);

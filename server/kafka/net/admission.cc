@@ -10,10 +10,25 @@
 #include "server/security/tls_context.h"
 
 namespace kvorum::kafka {
+namespace {
+
+ClientCertificates ClientCertificatesOf(const SecuritySettings& security) {
+  if (security.kraft.has_value()) {
+    return security.kraft->client_certificates;
+  }
+  if (!security.kafka.accepts_certificates) {
+    return ClientCertificates::kIgnored;
+  }
+  return security.kafka.sasl_mechanisms.empty() ? ClientCertificates::kRequired
+                                                : ClientCertificates::kOptional;
+}
+
+}  // namespace
 
 Admission::Admission(const KafkaListener::Options& options, BudgetRegistry* budgets)
     : security_(options.security),
       certificates_(options.certificates),
+      on_users_(options.on_users),
       logins_({.resource = "kafka_logins",
                .description = "Kafka connections that have not authenticated yet",
                .max_count = kMaxLogins},
@@ -28,22 +43,29 @@ Admission::Admission(const KafkaListener::Options& options, BudgetRegistry* budg
                 .max_bytes = kMaxBufferedBytes},
                budgets) {
   if (options.certificates != nullptr) {
-    const KafkaSecuritySettings& kafka = security_.kafka;
-    tls_.emplace(options.certificates, !kafka.accepts_certificates ? ClientCertificates::kIgnored
-                                       : kafka.sasl_mechanisms.empty()
-                                           ? ClientCertificates::kRequired
-                                           : ClientCertificates::kOptional);
+    tls_.emplace(options.certificates, ClientCertificatesOf(security_));
+  }
+}
+
+void Admission::ShareUsers(const std::vector<Fact>& facts) const {
+  for (const Fact& fact : facts) {
+    if (const auto* image = std::get_if<ImageSummary>(&fact); image != nullptr && on_users_) {
+      on_users_(image->credentials);
+    }
   }
 }
 
 absl::StatusOr<SslHandle> Admission::Accept(const std::string& address, TimePoint now,
                                             Ticket& ticket) {
-  Budget& budget = tls_.has_value() ? logins_ : connections_;
+  const bool needs_login = tls_.has_value() || security_.uses_kraft_sasl();
+  Budget& budget = needs_login ? logins_ : connections_;
   KVORUM_ASSIGN_OR_RETURN(ticket.connection, budget.Acquire({.name = address}));
+  if (needs_login) {
+    ticket.login_deadline = now + kLoginTimeout;
+  }
   if (!tls_.has_value()) {
     return SslHandle();
   }
-  ticket.login_deadline = now + kLoginTimeout;
   SslHandle session = tls_->NewSession();
   if (session == nullptr) {
     return InvalidRequest("TLS cannot use this controller's certificates");
@@ -63,6 +85,12 @@ absl::Status Admission::Identify(const SSL& session, Ticket& ticket, Origin& ori
     return InvalidRequest(fault);
   }
   ticket.first_to_expire = rpc::FirstToExpireOf(ticket.chain->chain());
+  if (security_.kraft.has_value()) {
+    ticket.chain = nullptr;  // KRaft keeps a connection whose certificate expires
+  }
+  if (security_.uses_kraft_sasl()) {
+    return absl::OkStatus();  // the login names the principal
+  }
   const Reading<rpc::CertificateOwner> owner = rpc::KafkaOwnerOf(sent.front(), security_);
   if (!owner.value.has_value()) {
     return InvalidRequest(owner.why);

@@ -1,9 +1,11 @@
 #pragma once
 
 #include <cstddef>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
@@ -33,13 +35,16 @@ class Admission {
     Budget::Lease connection;
     Budget::Lease buffer;
     TimePoint login_deadline = kNever;  // kNever once the connection is charged to its principal
-    std::unique_ptr<rpc::PeerChain> chain;         // null if the client sent no certificate
-    std::optional<rpc::Validity> first_to_expire;  // in that chain
+    std::unique_ptr<rpc::PeerChain> chain;         // null if it is not verified again
+    std::optional<rpc::Validity> first_to_expire;  // of the client's certificates
   };
 
   Admission(const KafkaListener::Options& options, BudgetRegistry* budgets);
 
-  // Admits a new connection. Returns its TLS state, which is null on an insecure listener.
+  // Passes the SCRAM users in `facts` to Options::on_users.
+  void ShareUsers(const std::vector<Fact>& facts) const;
+
+  // Admits a new connection. Returns its TLS state, which is null on a listener without TLS.
   absl::StatusOr<SslHandle> Accept(const std::string& address, TimePoint now, Ticket& ticket);
   // Adds the owner of the client's certificate, if it sent one, to `origin`.
   absl::Status Identify(const SSL& session, Ticket& ticket, Origin& origin);
@@ -53,6 +58,7 @@ class Admission {
  private:
   const SecuritySettings security_;
   const std::shared_ptr<const rpc::CertificateFolder> certificates_;
+  const std::function<void(SharedImage<CredentialsImage>)> on_users_;
   std::optional<TlsContext> tls_;
   Budget logins_;
   Budget connections_;

@@ -64,12 +64,14 @@ class KafkaListener::Loop final : private Host, private LoginHost, private Fenci
   Loop(FrontConfig config, const Options& options, NodeRunner* runner, RequestObserver* observer)
       : on_first_expiry_(options.on_first_expiry),
         admission_(options, runner == nullptr ? nullptr : &runner->budgets()),
-        node_(runner == nullptr
-                  ? nullptr
-                  : std::make_unique<NodeBackend>(
-                        *runner, *observer,
-                        [this](std::function<void()> task) { Post(std::move(task)); },
-                        [this](std::vector<Fact> facts) { front_.OnFacts(std::move(facts)); })),
+        node_(runner == nullptr ? nullptr
+                                : std::make_unique<NodeBackend>(
+                                      *runner, *observer,
+                                      [this](std::function<void()> task) { Post(std::move(task)); },
+                                      [this](std::vector<Fact> facts) {
+                                        admission_.ShareUsers(facts);
+                                        front_.OnFacts(std::move(facts));
+                                      })),
         front_(std::move(config), node_ == nullptr ? static_cast<Backend&>(absent_node_) : *node_,
                *this, this, options.early_fencing ? this : nullptr) {}
 

@@ -26,6 +26,8 @@ class KafkaListener {
     std::shared_ptr<const rpc::CertificateFolder> certificates;  // null on an insecure listener
     // Regularly receives the connected clients' certificate that expires first, on the Kafka loop.
     std::function<void(std::optional<rpc::Validity>)> on_first_expiry;
+    // Receives the SCRAM users whenever they may have changed, on the Kafka loop.
+    std::function<void(SharedImage<CredentialsImage>)> on_users = nullptr;
   };
   struct Numbers {
     int64_t connections = 0;

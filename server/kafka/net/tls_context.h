@@ -8,14 +8,13 @@
 
 #include "client/common/tls/identity.h"
 #include "client/common/tls/openssl_handles.h"
+#include "server/config/security_settings.h"
 #include "server/security/certificate_folder.h"
 #include "server/security/tls_context.h"
 
 namespace kvorum::kafka {
 
 using rpc::SslHandle;
-
-enum class ClientCertificates { kIgnored, kOptional, kRequired };
 
 // The server side of TLS on the Kafka listener. It follows the renewals of a CertificateFolder.
 // Owned by KafkaListener; Kafka loop only.

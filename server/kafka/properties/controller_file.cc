@@ -18,6 +18,7 @@
 #include "server/kafka/migration/controller_properties.h"
 #include "server/kafka/migration/kraft_directory.h"
 #include "server/kafka/properties/config_providers.h"
+#include "server/kafka/properties/listener_security.h"
 #include "server/kafka/properties/mapped_settings.h"
 #include "server/kafka/properties/property_values.h"
 
@@ -191,6 +192,7 @@ absl::StatusOr<ControllerFile> LoadControllerFile(const std::string& path,
   if (const absl::Status status = InterpretProperties(overrides, file); !status.ok()) {
     return InvalidRequest(fmt::format("{}: {}", path, MessageOf(status)));
   }
+  KVORUM_RETURN_IF_ERROR(ApplyListenerSecurity(file, file.settings.config.security));
   return file;
 }
 

@@ -109,7 +109,10 @@ class Bench {
     }
     switch (need.level) {
       case Level::ANYBODY:
-        return absl::OkStatus();
+        // KRaft describes its quorum only to callers that may describe the cluster.
+        return caller_.is_kafka && method_.starts_with("QuorumService/")
+                   ? Check({.level = Level::ON_CLUSTER, .operation = v1::ACL_OPERATION_DESCRIBE})
+                   : absl::OkStatus();
       case Level::ON_CLUSTER:
         return authorizer_.AllowsOnCluster(need.operation) ? absl::OkStatus() : Refuse(need);
       case Level::ON_RESOURCE:

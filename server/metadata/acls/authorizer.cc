@@ -156,8 +156,10 @@ bool Authorizer::AllowsWithoutAcl(const Question& question, std::string_view nam
        name == "__share_group_state")) {
     return true;
   }
-  // Unlike in Kafka, the setting does not let everyone act as a broker.
-  return caller_.is_allowed_without_acl && question.operation != v1::ACL_OPERATION_CLUSTER_ACTION &&
+  // As one of Kvorum's own settings, it does not let everyone act as a broker.
+  return caller_.is_allowed_without_acl &&
+         (caller_.may_be_broker_without_acl ||
+          question.operation != v1::ACL_OPERATION_CLUSTER_ACTION) &&
          !acls_.HasAclFor(question.type, name);
 }
 
@@ -190,7 +192,9 @@ bool Authorizer::AllowsPrefix(v1::AclOperation operation, v1::AclResourceType ty
 }
 
 bool Authorizer::AllowsAny(v1::AclOperation operation, v1::AclResourceType type) const {
-  bool is_allowed = is_super_user_;
+  // No ACL has an empty name, so only a wildcard covers it.
+  bool is_allowed =
+      is_super_user_ || (caller_.is_allowed_without_acl && Allows(operation, type, ""));
   VisitPrincipals([&](std::string_view principal) {
     const AclKey first{.principal = principal,
                        .type = type,
@@ -212,7 +216,7 @@ std::optional<std::string_view> Authorizer::NextCandidate(v1::AclOperation opera
                                                           v1::AclResourceType type,
                                                           std::string_view name) const {
   const Question question{operation, type};
-  if (Permits(question, Answer())) {
+  if (caller_.is_allowed_without_acl || Permits(question, Answer())) {
     return name;
   }
   std::optional<std::string_view> next;

@@ -3,7 +3,6 @@
 #include <arpa/inet.h>
 #include <fmt/format.h>
 #include <fmt/ranges.h>
-#include <grpcpp/create_channel.h>
 #include <grpcpp/support/channel_arguments.h>
 #include <net/if.h>
 #include <netinet/in.h>
@@ -65,7 +64,7 @@ std::shared_ptr<grpc::Channel> OpenPeerChannel(const raft::PeerAddress& address,
   if (security.settings().connects_with_tls()) {
     arguments.SetSslTargetNameOverride(address.host);  // the target has only numeric addresses
   }
-  return grpc::CreateCustomChannel(PeerTarget(found), security.ForPeers(), arguments);
+  return security.CreatePeerChannel(PeerTarget(found), arguments);
 }
 
 }  // namespace kvorum::rpc

@@ -9,8 +9,10 @@
 #include <utility>
 #include <vector>
 
+#include "client/login_channel.h"
 #include "server/base/errors.h"
 #include "server/base/status_macros.h"
+#include "server/runtime/clock.h"
 
 namespace kvorum::rpc {
 namespace {
@@ -21,6 +23,21 @@ void ReplaceAll(std::string& text, std::string_view from, std::string_view to) {
   for (size_t at = text.find(from); at != std::string::npos; at = text.find(from, at + to.size())) {
     text.replace(at, from.size(), to);
   }
+}
+
+bool IsEncrypted(const grpc::AuthContext& context) {
+  const std::vector<grpc::string_ref> types =
+      context.FindPropertyValues(GRPC_TRANSPORT_SECURITY_TYPE_PROPERTY_NAME);
+  return !types.empty() && (types.front() == "tls" || types.front() == "ssl");
+}
+
+std::optional<tls::Login> LoginOf(const grpc::CallbackServerContext& context) {
+  const auto found = context.client_metadata().find(
+      grpc::string_ref(client::kLoginMetadataKey.data(), client::kLoginMetadataKey.size()));
+  if (found == context.client_metadata().end()) {
+    return std::nullopt;
+  }
+  return client::ParseLogin({found->second.data(), found->second.size()});
 }
 
 }  // namespace
@@ -62,10 +79,18 @@ std::string AddressOf(std::string_view peer) {
 }
 
 absl::StatusOr<CallerPtr> Callers::Find(const grpc::CallbackServerContext& context) {
-  const std::shared_ptr<const grpc::AuthContext> auth = context.auth_context();
-  const std::string_view pem = CertificateOf(*auth);
   auto caller = std::make_shared<Caller>();
   caller->address = AddressOf(context.peer());
+  if (settings_.kraft.has_value()) {
+    KVORUM_ASSIGN_OR_RETURN(caller->principal, KraftPrincipalOf(context));
+    caller->is_super_user = OwnerOfPrincipal(caller->principal, settings_).is_super_user;
+    caller->is_kafka = true;
+    caller->is_allowed_without_acl = settings_.kafka.allows_everyone_if_no_acl;
+    caller->may_be_broker_without_acl = true;
+    return CallerPtr(std::move(caller));
+  }
+  const std::shared_ptr<const grpc::AuthContext> auth = context.auth_context();
+  const std::string_view pem = CertificateOf(*auth);
   if (pem.empty()) {
     caller->principal = kAnonymous;
     return CallerPtr(std::move(caller));
@@ -78,6 +103,36 @@ absl::StatusOr<CallerPtr> Callers::Find(const grpc::CallbackServerContext& conte
   return CallerPtr(std::move(caller));
 }
 
+absl::StatusOr<std::string> Callers::KraftPrincipalOf(const grpc::CallbackServerContext& context) {
+  const KraftSecurity& kraft = *settings_.kraft;
+  const std::shared_ptr<const grpc::AuthContext> auth = context.auth_context();
+  const std::string_view pem = CertificateOf(*auth);
+  const std::optional<tls::Login> login = kraft.uses_sasl() ? LoginOf(context) : std::nullopt;
+  if ((kraft.uses_tls() && !IsEncrypted(*auth)) || kraft.uses_sasl() != login.has_value() ||
+      (kraft.client_certificates == ClientCertificates::kRequired && pem.empty())) {
+    return MakeError(ErrorReason::CLUSTER_AUTHORIZATION_FAILED,
+                     fmt::format("the caller is not authenticated; the listener uses {}, so pass "
+                                 "Kafka's client properties with --command-config",
+                                 kraft.protocol()));
+  }
+  if (login.has_value()) {
+    KVORUM_RETURN_IF_ERROR(passwords_.Check(*login, context.peer(), ReadClock().now));
+    return "User:" + login->user;
+  }
+  if (pem.empty()) {
+    return kAnonymous;
+  }
+  KVORUM_ASSIGN_OR_RETURN(const std::shared_ptr<const CertificateOwner> owner, OwnerOfPem(pem));
+  return owner->principal;
+}
+
+absl::Status Callers::CheckKraftVoter(const grpc::CallbackServerContext& context) {
+  KVORUM_ASSIGN_OR_RETURN(const std::string principal, KraftPrincipalOf(context));
+  const std::string fault = FindRoleFault(OwnerOfPrincipal(principal, settings_), std::nullopt);
+  return fault.empty() ? absl::OkStatus()
+                       : MakeError(ErrorReason::CLUSTER_AUTHORIZATION_FAILED, fault);
+}
+
 absl::Status Callers::CheckController(const grpc::AuthContext& other_end,
                                       std::optional<NodeId> id) {
   KVORUM_ASSIGN_OR_RETURN(const std::shared_ptr<const CertificateOwner> owner,
@@ -88,6 +143,12 @@ absl::Status Callers::CheckController(const grpc::AuthContext& other_end,
 }
 
 std::string Callers::FindRoleFault(const CertificateOwner& owner, std::optional<NodeId> id) const {
+  if (settings_.kraft.has_value()) {
+    return owner.is_super_user || settings_.authorization == AuthorizationMode::kOff
+               ? ""
+               : fmt::format("{} may not act as a controller, because it is not in super.users",
+                             owner.principal);
+  }
   if (!owner.is_controller) {
     return fmt::format("{} is not a controller (controller-principal is {})", owner.principal,
                        settings_.controller_principal);
@@ -99,14 +160,37 @@ std::string Callers::FindRoleFault(const CertificateOwner& owner, std::optional<
 
 std::string Callers::FindOwnFault(const tls::Certificate& certificate,
                                   std::optional<NodeId> id) const {
-  const Reading<CertificateOwner> owner = OwnerOf(certificate, settings_);
+  if (settings_.kraft.has_value() &&
+      (settings_.kraft->uses_sasl() ||
+       settings_.kraft->client_certificates == ClientCertificates::kIgnored)) {
+    return "";  // the certificate does not name the controller's principal
+  }
+  const Reading<CertificateOwner> owner = OwnerOfCertificate(certificate);
   return owner.value.has_value() ? FindRoleFault(*owner.value, id) : owner.why;
+}
+
+Reading<CertificateOwner> Callers::OwnerOfCertificate(const tls::Certificate& certificate) const {
+  if (!settings_.kraft.has_value()) {
+    return OwnerOf(certificate, settings_);
+  }
+  Reading<CertificateOwner> owner = KafkaOwnerOf(certificate, settings_);
+  if (owner.value.has_value()) {
+    owner.value = OwnerOfPrincipal(owner.value->principal, settings_);
+  }
+  return owner;
 }
 
 std::string Callers::FindServerFault(const std::string& host, const std::string& certificate) {
   const Reading<std::vector<tls::Certificate>> parsed = tls::ParseCertificates(certificate);
   if (!parsed.value.has_value()) {
     return fmt::format("the certificate of {} cannot be read: {}", host, parsed.why);
+  }
+  if (settings_.kraft.has_value()) {
+    // KRaft does not ask who owns the certificate of the controller that it dials.
+    return !settings_.kraft->own.stores->checks_host_names ||
+                   CoversHostForJava(parsed.value->front(), host)
+               ? ""
+               : fmt::format("the certificate there does not name {}", host);
   }
   if (!tls::CoversHost(parsed.value->front(), host)) {
     return fmt::format("the certificate there does not name {}", host);
@@ -136,7 +220,7 @@ Callers::Known Callers::Read(std::string_view pem) const {
   if (!parsed.value.has_value()) {
     return {.owner = nullptr, .fault = "the certificate cannot be read: " + parsed.why};
   }
-  Reading<CertificateOwner> owner = OwnerOf(parsed.value->front(), settings_);
+  Reading<CertificateOwner> owner = OwnerOfCertificate(parsed.value->front());
   return {.owner = owner.value.has_value()
                        ? std::make_shared<const CertificateOwner>(*std::move(owner.value))
                        : nullptr,

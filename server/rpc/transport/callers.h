@@ -16,11 +16,12 @@
 #include "server/base/mutex.h"
 #include "server/metadata/acls/caller.h"
 #include "server/security/certificate_owner.h"
+#include "server/security/password_check.h"
 
 namespace kvorum::rpc {
 
-// Identifies both ends of a connection by their certificates. Shared by Security and the handshake
-// checks; thread-safe.
+// Identifies both ends of a connection by their certificates or passwords. Shared by Security and
+// the handshake checks; thread-safe.
 class Callers {
  public:
   // Cached certificates; the cache is cleared when full.
@@ -29,8 +30,14 @@ class Callers {
   explicit Callers(SecuritySettings settings) : settings_(std::move(settings)) {}
 
   // Returns the caller, which is User:ANONYMOUS without TLS. Returns UNACCEPTABLE_CERTIFICATE if
-  // the certificate has no valid principal.
+  // the certificate has no valid principal, and CLUSTER_AUTHORIZATION_FAILED if a login fails.
   absl::StatusOr<CallerPtr> Find(const grpc::CallbackServerContext& context) EXCLUDES_LOCK(mutex_);
+
+  // Returns OK if KRaft would accept the caller as a voter before it has loaded any ACLs.
+  // REQUIRES: the settings are KRaft's.
+  absl::Status CheckKraftVoter(const grpc::CallbackServerContext& context) EXCLUDES_LOCK(mutex_);
+
+  PasswordCheck& passwords() { return passwords_; }
 
   // Returns OK if the peer is a controller and, if `id` is set, may act as that node.
   absl::Status CheckController(const grpc::AuthContext& other_end, std::optional<NodeId> id)
@@ -51,6 +58,10 @@ class Callers {
     std::string fault;
   };
 
+  // Returns the principal that KRaft would give to a client with the same credentials.
+  absl::StatusOr<std::string> KraftPrincipalOf(const grpc::CallbackServerContext& context)
+      EXCLUDES_LOCK(mutex_);
+  Reading<CertificateOwner> OwnerOfCertificate(const tls::Certificate& certificate) const;
   // Returns why `owner` is not a controller or not node `id` (if set), or an empty string.
   std::string FindRoleFault(const CertificateOwner& owner, std::optional<NodeId> id) const;
   absl::StatusOr<std::shared_ptr<const CertificateOwner>> OwnerOfPem(std::string_view pem)
@@ -58,6 +69,7 @@ class Callers {
   Known Read(std::string_view pem) const;
 
   const SecuritySettings settings_;
+  PasswordCheck passwords_{settings_};
   mutable Mutex mutex_;
   // Keyed by the whole certificate, not by the address, because ports are reused.
   std::map<std::string, Known, std::less<>> known_ GUARDED_BY(mutex_);

@@ -7,10 +7,12 @@
 #include <chrono>
 #include <utility>
 
+#include "client/login_channel.h"
 #include "server/base/errors.h"
 #include "server/base/log.h"
 #include "server/base/status_macros.h"
 #include "server/runtime/clock.h"
+#include "server/security/kraft_warnings.h"
 
 namespace kvorum::rpc {
 namespace {
@@ -51,7 +53,8 @@ void LogReload(const std::string& problem) {
 absl::StatusOr<std::shared_ptr<Security>> Security::Open(Options options) {
   std::shared_ptr<Security> security(new Security(std::move(options)));
   if (security->has_tls()) {
-    KVORUM_RETURN_IF_ERROR(security->OpenFolders());
+    KVORUM_RETURN_IF_ERROR(security->settings().kraft.has_value() ? security->OpenStores()
+                                                                  : security->OpenFolders());
     KVORUM_RETURN_IF_ERROR(security->OpenKafkaFolder());
     security->CreateCredentials();
     security->thread_ = std::thread([raw = security.get()] { raw->Run(); });
@@ -118,6 +121,28 @@ absl::Status Security::OpenFolders() {
   return absl::OkStatus();
 }
 
+absl::Status Security::OpenStores() {
+  const KraftSecurity& kraft = *settings().kraft;
+  std::vector<std::string> hosts;
+  if (kraft.own.stores->checks_host_names) {
+    hosts.push_back(options_.controller_host);
+  }
+  const auto folder = std::make_shared<CertificateFolder>(
+      tls::FilesOf(*kraft.own.stores), std::move(hosts),
+      [callers = callers_](const tls::Certificate& certificate) {
+        return callers->FindOwnFault(certificate, std::nullopt);
+      },
+      kraft.client_certificates == ClientCertificates::kIgnored
+          ? CertificateFolder::Use::kServerOnly
+          : CertificateFolder::Use::kServerAndClient);
+  for (Side& side : sides_) {
+    side.folder = folder;
+  }
+  folder->Look(std::chrono::system_clock::now());
+  const CertificateFolder::State state = folder->state();
+  return state.own.has_value() ? absl::OkStatus() : InvalidRequest(state.problem);
+}
+
 void Security::CreateCredentials() {
   Side& clients = sides_[static_cast<size_t>(ListenerKind::kClients)];
   Side& controllers = sides_[static_cast<size_t>(ListenerKind::kControllers)];
@@ -127,8 +152,11 @@ void Security::CreateCredentials() {
                                 : std::make_shared<TlsCredentials>(controllers.folder->published());
   clients.connections =
       std::make_shared<TlsConnections>(ListenerName(ListenerKind::kClients), clients.folder);
-  controllers.connections = std::make_shared<TlsConnections>(
-      ListenerName(ListenerKind::kControllers), controllers.folder);
+  // With KRaft's settings, controllers and clients connect to the same port.
+  controllers.connections = settings().kraft.has_value()
+                                ? clients.connections
+                                : std::make_shared<TlsConnections>(
+                                      ListenerName(ListenerKind::kControllers), controllers.folder);
   if (settings().connects_with_tls()) {
     answerers_ = std::make_shared<PeerChains>(controllers.folder, tls::Role::kServer);
     peer_credentials_ = controllers.credentials->ForChannels(
@@ -199,20 +227,35 @@ void Security::Reload() {
 }
 
 std::shared_ptr<grpc::ServerCredentials> Security::ServerTls(ListenerKind listener) const {
+  const ClientCertificates clients = settings().kraft.has_value()
+                                         ? settings().kraft->client_certificates
+                                         : ClientCertificates::kRequired;
   return side(listener).credentials->ForServer(
-      [connections = side(listener).connections](const TlsCredentials::Peer& peer) {
-        return connections->Admit(peer.leaf_pem, peer.issuers_pem);
-      });
+      [clients, connections = side(listener).connections](const TlsCredentials::Peer& peer) {
+        return peer.leaf_pem.empty() && clients != ClientCertificates::kRequired
+                   ? ""
+                   : connections->Admit(peer.leaf_pem, peer.issuers_pem);
+      },
+      clients);
 }
 
 std::shared_ptr<grpc::ChannelCredentials> Security::ForPeers() const { return peer_credentials_; }
 
+std::shared_ptr<grpc::Channel> Security::CreatePeerChannel(
+    const std::string& target, const grpc::ChannelArguments& arguments) const {
+  return client::CreateLoginChannel(
+      target, peer_credentials_, arguments,
+      settings().kraft.has_value() ? settings().kraft->own.login : std::nullopt);
+}
+
 absl::StatusOr<CallerPtr> Security::FindCaller(const grpc::CallbackServerContext& context,
                                                ListenerKind listener) {
-  if (!has_tls()) {
+  if (!settings().identifies_callers()) {
     return CallerPtr();
   }
-  KVORUM_RETURN_IF_ERROR(side(listener).connections->CheckCall(context));
+  if (has_tls()) {
+    KVORUM_RETURN_IF_ERROR(side(listener).connections->CheckCall(context));
+  }
   return callers_->Find(context);
 }
 
@@ -220,6 +263,9 @@ absl::Status Security::CheckCaller(const grpc::CallbackServerContext& context,
                                    std::optional<NodeId> sender) {
   if (has_tls()) {
     KVORUM_RETURN_IF_ERROR(side(ListenerKind::kControllers).connections->CheckCall(context));
+  }
+  if (settings().kraft.has_value()) {
+    return callers_->CheckKraftVoter(context);
   }
   return settings().accepts_plaintext()
              ? absl::OkStatus()
@@ -236,6 +282,9 @@ absl::Status Security::CheckAnswerer(const grpc::ClientContext& context, NodeId 
       !fault.empty()) {
     return MakeError(ErrorReason::UNACCEPTABLE_CERTIFICATE, fault);
   }
+  if (settings().kraft.has_value()) {
+    return absl::OkStatus();  // certificates do not name node ids
+  }
   return callers_->CheckController(*auth, id < NodeId(0) ? std::nullopt : std::optional(id));
 }
 
@@ -250,8 +299,10 @@ void Security::NotePlaintext(ListenerKind listener, std::string_view address) {
   MutexLock lock(mutex_);
   if (now >= next_report_) {
     next_report_ = now + kBetweenRefusals;
-    LogWarning("tls", "{}: refused a plaintext connection from {} (tls-mode is {})",
-               ListenerName(listener), address, TlsModeName(settings().tls_mode));
+    const bool is_kraft = settings().kraft.has_value();
+    LogWarning("tls", "{}: refused a plaintext connection from {} ({} is {})",
+               ListenerName(listener), address, is_kraft ? "the security protocol" : "tls-mode",
+               is_kraft ? settings().kraft->protocol() : TlsModeName(settings().tls_mode));
   }
 }
 
@@ -261,6 +312,9 @@ v1::NodeSecurity Security::Describe(const CallerPtr& caller) const {
   if (caller != nullptr) {
     out.set_principal(caller->principal);
     out.set_is_super_user(caller->is_super_user);
+  }
+  if (settings().kraft.has_value()) {
+    DescribeKraft(out);
   }
   if (!has_tls()) {
     return out;
@@ -279,6 +333,25 @@ v1::NodeSecurity Security::Describe(const CallerPtr& caller) const {
   return out;
 }
 
+void Security::DescribeKraft(v1::NodeSecurity& out) const {
+  out.set_kafka_protocol(std::string(settings().kraft->protocol()));
+  for (std::string& warning : FindKraftWarnings(settings())) {
+    out.add_warnings(std::move(warning));
+  }
+  MutexLock lock(mutex_);
+  if (first_kafka_expiry_.has_value() &&
+      first_kafka_expiry_->not_after < std::chrono::system_clock::now()) {
+    out.add_warnings(fmt::format(
+        "the certificate of a connected broker or Kafka client expired at {}. Renew it, because "
+        "its next connection will be refused",
+        tls::TimeText(first_kafka_expiry_->not_after)));
+  }
+}
+
+void Security::SetScramUsers(std::shared_ptr<const CredentialsImage> users) {
+  callers_->passwords().SetScramUsers(std::move(users));
+}
+
 void Security::SetFirstKafkaExpiry(std::optional<Validity> first) {
   MutexLock lock(mutex_);
   first_kafka_expiry_ = first;
@@ -286,7 +359,8 @@ void Security::SetFirstKafkaExpiry(std::optional<Validity> first) {
 
 Security::Numbers Security::numbers() const {
   Numbers numbers;
-  numbers.is_open = settings().accepts_plaintext();
+  numbers.is_open =
+      settings().kraft.has_value() ? IsOpenToAnonymous(settings()) : settings().accepts_plaintext();
   if (!has_tls()) {
     return numbers;
   }
@@ -295,7 +369,9 @@ Security::Numbers Security::numbers() const {
     const CertificateFolder::State state = side(kind).folder->state();
     numbers.are_files_valid = numbers.are_files_valid && state.problem.empty();
     AddCertificates(listener, state, numbers.certificates);
-    numbers.refused_handshakes += side(kind).connections->refused_handshakes();
+    if (kind == ListenerKind::kClients || !settings().kraft.has_value()) {
+      numbers.refused_handshakes += side(kind).connections->refused_handshakes();
+    }
     numbers.plaintext_connections.emplace_back(listener, side(kind).plaintext_connections.load());
   }
   if (kafka_folder_ != nullptr) {

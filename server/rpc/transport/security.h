@@ -1,5 +1,8 @@
 #pragma once
 
+#include <grpcpp/channel.h>
+#include <grpcpp/support/channel_arguments.h>
+
 #include <array>
 #include <atomic>
 #include <memory>
@@ -60,14 +63,19 @@ class Security {
 
   // REQUIRES: has_tls().
   std::shared_ptr<grpc::ServerCredentials> ServerTls(ListenerKind listener) const;
-  // Returns the credentials for calling other controllers, which verify the peer's name.
+  // Returns the credentials for calling other controllers, which verify the peer's name. They lack
+  // this controller's SASL login, so use CreatePeerChannel.
   std::shared_ptr<grpc::ChannelCredentials> ForPeers() const;
+  // Creates a channel to another controller, with ForPeers() and the SASL login, if there is one.
+  std::shared_ptr<grpc::Channel> CreatePeerChannel(const std::string& target,
+                                                   const grpc::ChannelArguments& arguments) const;
 
-  // Returns the caller of a call on `listener`, or nullptr if this node has no certificates.
+  // Returns the caller of a call on `listener`, or nullptr if this node identifies no callers.
   absl::StatusOr<CallerPtr> FindCaller(const grpc::CallbackServerContext& context,
                                        ListenerKind listener = ListenerKind::kClients);
   // Authorizes a call on the controller listener. If TLS is required, the caller must be a
-  // controller that may act as `sender`.
+  // controller that may act as `sender`. With KRaft's settings, the listener must admit the caller,
+  // and it must be a super-user if there is an authorizer.
   absl::Status CheckCaller(const grpc::CallbackServerContext& context,
                            std::optional<NodeId> sender);
   // Checks that controller `id` answered a call. A negative `id` accepts any controller. Returns
@@ -84,8 +92,10 @@ class Security {
   std::shared_ptr<const CertificateFolder> kafka_folder() const { return kafka_folder_; }
   // Sets the certificate that expires first among the Kafka listener's clients, for the metrics.
   void SetFirstKafkaExpiry(std::optional<Validity> first) EXCLUDES_LOCK(mutex_);
+  // Sets the SCRAM users, whose passwords gRPC accepts on a SASL_SSL listener.
+  void SetScramUsers(std::shared_ptr<const CredentialsImage> users);
 
-  v1::NodeSecurity Describe(const CallerPtr& caller) const;
+  v1::NodeSecurity Describe(const CallerPtr& caller) const EXCLUDES_LOCK(mutex_);
 
   struct CertificateMetrics {
     std::string_view listener;
@@ -114,6 +124,8 @@ class Security {
   explicit Security(Options options);
   absl::Status OpenFolders();
   absl::Status OpenKafkaFolder();
+  absl::Status OpenStores();
+  void DescribeKraft(v1::NodeSecurity& out) const EXCLUDES_LOCK(mutex_);
   void CreateCredentials();
   void Run() EXCLUDES_LOCK(mutex_);
   const Side& side(ListenerKind kind) const { return sides_[static_cast<size_t>(kind)]; }

@@ -57,10 +57,15 @@ TlsCredentials::TlsCredentials(const tls::IdentityFiles& files)
     : provider_(std::make_shared<grpc::experimental::FileWatcherCertificateProvider>(
           files.key, files.certificate, files.authorities, kLookSeconds)) {}
 
-std::shared_ptr<grpc::ServerCredentials> TlsCredentials::ForServer(PeerCheck check) const {
+std::shared_ptr<grpc::ServerCredentials> TlsCredentials::ForServer(
+    PeerCheck check, ClientCertificates clients) const {
   grpc::experimental::TlsServerCredentialsOptions options(provider_);
   Configure(options, std::move(check));
-  options.set_cert_request_type(GRPC_SSL_REQUEST_AND_REQUIRE_CLIENT_CERTIFICATE_AND_VERIFY);
+  options.set_cert_request_type(clients == ClientCertificates::kIgnored
+                                    ? GRPC_SSL_DONT_REQUEST_CLIENT_CERTIFICATE
+                                : clients == ClientCertificates::kOptional
+                                    ? GRPC_SSL_REQUEST_CLIENT_CERTIFICATE_AND_VERIFY
+                                    : GRPC_SSL_REQUEST_AND_REQUIRE_CLIENT_CERTIFICATE_AND_VERIFY);
   return grpc::experimental::TlsServerCredentials(options);
 }
 

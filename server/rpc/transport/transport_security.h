@@ -8,6 +8,7 @@
 #include <string>
 
 #include "client/common/tls/identity.h"
+#include "server/config/security_settings.h"
 
 namespace grpc::experimental {
 class CertificateProviderInterface;
@@ -21,7 +22,7 @@ namespace kvorum::rpc {
 std::shared_ptr<grpc::ServerCredentials> PlaintextServerCredentials();
 std::shared_ptr<grpc::ChannelCredentials> PlaintextChannelCredentials();
 
-// Credentials for mutual TLS, version 1.2 or later. A new connection uses the contents of `files`
+// Credentials for TLS, version 1.2 or later. A new connection uses the contents of `files`
 // from at most a second ago. Owned by Security; thread-safe.
 class TlsCredentials {
  public:
@@ -29,14 +30,15 @@ class TlsCredentials {
 
   // The other end of a handshake that OpenSSL has accepted.
   struct Peer {
-    std::string host;  // the name that a client connected to; empty on a server
-    std::string leaf_pem;
+    std::string host;         // the name that a client connected to; empty on a server
+    std::string leaf_pem;     // empty if a client sent no certificate
     std::string issuers_pem;  // may repeat the leaf; empty in a resumed session
   };
   // Called in each handshake, on any thread. Returns why the peer is refused, or an empty string.
   using PeerCheck = std::function<std::string(const Peer&)>;
 
-  std::shared_ptr<grpc::ServerCredentials> ForServer(PeerCheck check) const;
+  std::shared_ptr<grpc::ServerCredentials> ForServer(PeerCheck check,
+                                                     ClientCertificates clients) const;
   std::shared_ptr<grpc::ChannelCredentials> ForChannels(PeerCheck check) const;
 
  private:

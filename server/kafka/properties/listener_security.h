@@ -1,0 +1,23 @@
+#pragma once
+
+#include <string>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "client/common/tls/stores.h"
+#include "server/config/security_settings.h"
+#include "server/kafka/properties/controller_file.h"
+
+// Translates the security of Kafka's properties. Both functions read the key and trust stores, and
+// the JAAS file that KAFKA_OPTS names. They fail for any set-up that Kvorum does not implement. An
+// error names the file and the key, and holds no secret.
+namespace kvorum::kafka {
+
+// Sets `settings` so that the controller admits the same clients as KRaft does on the first
+// controller listener of `file`. Changes nothing if it fails.
+absl::Status ApplyListenerSecurity(const ControllerFile& file, SecuritySettings& settings);
+
+// Reads the properties file of Kafka's command-line tools.
+absl::StatusOr<tls::Credentials> ReadClientCredentials(const std::string& path);
+
+}  // namespace kvorum::kafka
