@@ -13,8 +13,10 @@
 #include "client/cli/run_cli.h"
 #include "client/flags/standard_streams.h"
 #include "server/backup/backup.h"
+#include "server/base/errors.h"
 #include "server/base/status_macros.h"
 #include "server/kafka/migration/import.h"
+#include "server/kafka/properties/listener_security.h"
 
 namespace kvorum::client::cli {
 namespace {
@@ -72,6 +74,11 @@ class ServerBackupInspector final : public BackupInspector {
          .listener_name = options.listener_name,
          .older_backup = options.older_backup});
     return {std::move(result.report), std::move(result.backup)};
+  }
+  absl::StatusOr<tls::Credentials> ReadCommandConfig(const std::string& path) const override {
+    absl::StatusOr<tls::Credentials> credentials = kafka::ReadClientCredentials(path);
+    return credentials.ok() ? credentials
+                            : absl::InvalidArgumentError(MessageOf(credentials.status()));
   }
 };
 

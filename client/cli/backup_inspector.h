@@ -9,6 +9,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "client/common/tls/stores.h"
 #include "kvorum/v1/backup.pb.h"
 
 namespace kvorum::client::cli {
@@ -45,8 +46,8 @@ struct KraftImport {
   std::string backup;  // the bytes of the file; empty for a check, or if there is an obstacle
 };
 
-// Gives the CLI access to the backup format, which belongs to the server. server/kvorumctl.cc
-// supplies the implementation, so that no client code depends on server code.
+// Gives the CLI access to the formats of backups and of Kafka's files, which belong to the server.
+// server/kvorumctl.cc supplies the implementation, so that no client code depends on server code.
 class BackupInspector {
  public:
   virtual ~BackupInspector() = default;
@@ -56,6 +57,8 @@ class BackupInspector {
   virtual std::unique_ptr<BackupScan> ScanContents() const = 0;
   // Builds a backup from the directories of KRaft controllers. It writes nothing.
   virtual KraftImport ImportKraft(const KraftImportOptions& options) const = 0;
+  // Reads the properties file of Kafka's command-line tools. The error holds no secret.
+  virtual absl::StatusOr<tls::Credentials> ReadCommandConfig(const std::string& path) const = 0;
 };
 
 }  // namespace kvorum::client::cli

@@ -1,3 +1,4 @@
+#include "client/cli/backup_inspector.h"
 #include "client/cli/cli.h"
 
 #include <fmt/format.h>
@@ -63,6 +64,10 @@ void AddGlobalOptions(CLI::App& app, CommandContext& context) {
       ->default_str("committed");
   app.add_option("--reason", context.reason, "Record this reason for a write in the log")
       ->envname("KVORUM_REASON");
+  app.add_option("--command-config", context.command_config,
+                 "Connect with the security in this properties file for Kafka's tools")
+      ->type_name("PATH")
+      ->envname("KVORUM_COMMAND_CONFIG");
   app.add_option("--timeout", context.timeout_text,
                  "Limit the duration of the command, for example 500ms, 10s or 1h30m")
       ->envname("KVORUM_TIMEOUT")
@@ -131,6 +136,29 @@ void NoteTypedFlags(const CLI::App& app, CommandContext& context) {
   }
 }
 
+// Reads the files that secure the connection, and adds those of --command-config to `context.tls`.
+// Returns the problem with them, or an empty string.
+std::string ReadCredentials(CommandContext& context) {
+  if (context.command_config.empty()) {
+    const std::string fault = context.tls == TlsOptions() ? "" : FindFileFault(context.tls);
+    return fault.empty() ? "" : "TLS: " + fault;
+  }
+  if (context.tls != TlsOptions{.server_name = context.tls.server_name}) {
+    return "--command-config cannot be combined with --tls-directory, --tls-ca, --tls-cert or "
+           "--tls-key, or with their variables";
+  }
+  if (context.backups == nullptr) {
+    return "--command-config is available only in kvorumctl";
+  }
+  absl::StatusOr<tls::Credentials> read =
+      context.backups->ReadCommandConfig(context.command_config);
+  if (!read.ok()) {
+    return fmt::format("--command-config: {}", std::string(read.status().message()));
+  }
+  context.tls.kafka = std::make_shared<const tls::Credentials>(*std::move(read));
+  return "";
+}
+
 ExitCode RunAction(CommandContext& context) {
   context.timeout = ParseDuration(context.timeout_text);
   if (context.timeout == milliseconds(0)) {
@@ -145,11 +173,11 @@ ExitCode RunAction(CommandContext& context) {
     return context.Refuse("--endpoints: " + endpoints.error().message);
   }
   std::optional<TlsOptions> tls;
-  if (context.tls != TlsOptions() && !context.is_offline) {
-    if (const std::string fault = FindFileFault(context.tls); !fault.empty()) {
-      return context.Refuse("TLS: " + fault);
+  if (!context.is_offline) {
+    if (const std::string fault = ReadCredentials(context); !fault.empty()) {
+      return context.Refuse(fault);
     }
-    tls = context.tls;
+    tls = context.tls == TlsOptions() ? std::nullopt : std::optional(context.tls);
   }
   context.endpoints = std::make_shared<Endpoints>(*endpoints, std::move(tls));
   ControllerClientOptions options;

@@ -28,6 +28,7 @@ struct CommandContext {
   std::string context_name;  // of the named context in use; empty: none
   OutputFormat format = OutputFormat::kTable;
   TlsOptions tls;           // without any, plaintext is spoken
+  std::string command_config;  // the path of Kafka's client properties; empty: none
   bool is_offline = false;  // the command calls nobody: how to do that may be wrong
 
   // Set once the command line is understood.
@@ -72,6 +73,7 @@ template <typename Context>
 auto ConnectionValues(Context& context) {
   auto& tls = context.tls;
   return std::map<std::string, decltype(&tls.directory)>{{"endpoints", &context.endpoints_text},
+{"command-config", &context.command_config},
                                                          {"tls-directory", &tls.directory},
                                                          {"tls-ca", &tls.authorities_file},
                                                          {"tls-cert", &tls.certificate_file},

@@ -214,6 +214,9 @@ Handshake TryHandshake(const std::string& endpoint, const tls::Identity* identit
 
 std::string FindTlsTrouble(const std::string& endpoint, const TlsOptions& options) {
   constexpr milliseconds kTimeout{500};
+  if (options.kafka != nullptr) {
+    return "";  // the trial handshake assumes mutual TLS with a check of the host name
+  }
   const bool speaks_tls = options != TlsOptions();
   const std::optional<tls::Identity> identity =
       speaks_tls ? tls::ReadIdentity(FilesOf(options)).value : std::nullopt;

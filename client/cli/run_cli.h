@@ -14,7 +14,7 @@ namespace kvorum::client::cli {
 class BackupInspector;
 
 // Runs one kvorumctl command. `args` excludes the program's name.
-// REQUIRES: `backups` is set if the command reads or saves a backup.
+// REQUIRES: `backups` is set if the command reads or saves a backup, or has --command-config.
 ExitCode RunCli(const std::vector<std::string>& args, std::ostream& out, std::ostream& err,
                 const BackupInspector* backups = nullptr);
 

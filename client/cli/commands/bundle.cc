@@ -73,7 +73,7 @@ std::string Answer(const CommandContext& context, const std::vector<std::string>
     title += " " + word;
   }
   std::ostringstream text;
-  const ExitCode code = RunCli(words, text, text);
+  const ExitCode code = RunCli(words, text, text, context.backups);
   if (code != ExitCode::kOk) {
     text << fmt::format("(exit code {})\n", static_cast<int>(code));
   }

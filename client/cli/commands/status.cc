@@ -1,10 +1,14 @@
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <chrono>
+#include <map>
 #include <memory>
 #include <string>
+#include <vector>
 
+#include "absl/strings/ascii.h"
 #include "client/cli/commands/quorum_report.h"
 #include "client/cli/json.h"
 #include "client/common/health/health.h"
@@ -21,6 +25,10 @@ constexpr std::chrono::milliseconds kStatusInterval{250};
 bool IsOpen(const v1::NodeSecurity& security) { return security.tls_mode() != "require"; }
 
 std::string SecurityText(const v1::NodeSecurity& security) {
+  if (!security.kafka_protocol().empty()) {
+    return absl::AsciiStrToLower(security.kafka_protocol()) +
+           (security.authorization() == "on" ? ", acls" : "");
+  }
   if (IsOpen(security)) {
     return security.tls_mode().empty() ? "insecure" : "insecure, tls " + security.tls_mode();
   }
@@ -33,16 +41,24 @@ std::string SecurityText(const v1::NodeSecurity& security) {
 // Prints security warnings. One insecure node makes the whole cluster insecure.
 void PrintWarnings(const CommandContext& context, const QuorumReport& report) {
   int open_count = 0;
+  std::map<std::string, std::vector<int32_t>> nodes_by_warning;
   for (const ControllerReply& word : report.controllers()) {
     if (!word.answer.has_value()) {
       continue;
     }
     const v1::NodeSecurity& security = word.answer->security();
-    open_count += IsOpen(security) ? 1 : 0;
+    open_count += IsOpen(security) && security.kafka_protocol().empty() ? 1 : 0;
+    for (const std::string& warning : security.warnings()) {
+      nodes_by_warning[warning].push_back(word.answer->header().node_id());
+    }
     if (!security.problem().empty()) {
       context.out << Format("WARNING: node {}: {}\n", word.answer->header().node_id(),
                             security.problem());
     }
+  }
+  for (const auto& [warning, nodes] : nodes_by_warning) {
+    context.out << Format("WARNING: {} {}: {}\n", nodes.size() == 1 ? "node" : "nodes",
+                          fmt::format("{}", fmt::join(nodes, ", ")), warning);
   }
   if (open_count > 0) {
     context.out << fmt::format(

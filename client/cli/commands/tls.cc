@@ -109,6 +109,10 @@ std::vector<std::string> Row(const CheckedController& checked) {
 }
 
 ExitCode Check(const CommandContext& context, const CheckArgs& args) {
+  if (context.tls.kafka != nullptr) {
+    return context.Refuse(
+        "tls check needs the --tls flags. To try --command-config, run `kvorumctl whoami`");
+  }
   std::vector<std::string> endpoints = context.endpoints->configured();
   if (!args.endpoints.empty()) {
     Result<std::vector<std::string>> named =

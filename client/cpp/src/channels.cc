@@ -2,7 +2,6 @@
 
 #include <arpa/inet.h>
 #include <grpcpp/completion_queue.h>
-#include <grpcpp/create_channel.h>
 
 #include <algorithm>
 #include <cstdlib>
@@ -217,7 +216,7 @@ std::shared_ptr<grpc::Channel> Channels::MakeChannel(
   args.SetInt(GRPC_ARG_USE_LOCAL_SUBCHANNEL_POOL, 1);
   args.SetMaxReceiveMessageSize(kMaxReceiveMessageBytes);
   security_.Configure(args);
-  return grpc::CreateCustomChannel(endpoint, credentials, args);
+  return security_.CreateChannel(endpoint, credentials, args);
 }
 
 std::shared_ptr<grpc::Channel> Channels::GetDirect(

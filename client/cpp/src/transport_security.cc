@@ -1,14 +1,52 @@
 #include "client/transport_security.h"
 
 #include <fmt/format.h>
+#include <grpcpp/security/tls_certificate_provider.h>
+#include <grpcpp/security/tls_certificate_verifier.h>
+#include <grpcpp/security/tls_credentials_options.h>
 
 #include <utility>
+#include <vector>
 
 #include "client/common/tls/identity.h"
+#include "client/login_channel.h"
 
 namespace kvorum::client {
+namespace {
+
+// gRPC 1.83 deprecates the only way in which 1.51 can set a certificate provider.
+#pragma GCC diagnostic push
+#pragma GCC diagnostic ignored "-Wdeprecated-declarations"
+std::shared_ptr<grpc::ChannelCredentials> CredentialsOfStores(const tls::StoresAsPem& pem,
+                                                              bool checks_host_names) {
+  if (checks_host_names) {
+    return grpc::SslCredentials({.pem_root_certs = pem.authorities_pem,
+                                 .pem_private_key = pem.key_pem,
+                                 .pem_cert_chain = pem.certificate_pem});
+  }
+  namespace experimental = grpc::experimental;
+  experimental::TlsChannelCredentialsOptions options;
+  std::vector<experimental::IdentityKeyCertPair> keys;
+  if (!pem.key_pem.empty()) {
+    keys.push_back({.private_key = pem.key_pem, .certificate_chain = pem.certificate_pem});
+    options.watch_identity_key_cert_pairs();
+  }
+  options.set_certificate_provider(
+      std::make_shared<experimental::StaticDataCertificateProvider>(pem.authorities_pem, keys));
+  options.watch_root_certs();
+  // This replaces only the check of the host name. OpenSSL still verifies the chain.
+  options.set_certificate_verifier(std::make_shared<experimental::NoOpCertificateVerifier>());
+  options.set_check_call_host(false);
+  return experimental::TlsCredentials(options);
+}
+#pragma GCC diagnostic pop
+
+}  // namespace
 
 tls::IdentityFiles FilesOf(const TlsOptions& options) {
+  if (options.kafka != nullptr) {
+    return tls::FilesOf(options.kafka->stores.value_or(tls::Stores()));
+  }
   tls::IdentityFiles files = tls::FilesIn(options.directory);
   const std::pair<const std::string&, std::string&> places[] = {
       {options.certificate_file, files.certificate},
@@ -30,11 +68,16 @@ std::string FindFileFault(const TlsOptions& options) {
 
 TransportSecurity::TransportSecurity(std::optional<TlsOptions> options)
     : options_(std::move(options)),
-      credentials_(options_.has_value() ? nullptr : grpc::InsecureChannelCredentials()) {}
+      credentials_(uses_tls() ? nullptr : grpc::InsecureChannelCredentials()) {}
+
+bool TransportSecurity::uses_tls() const {
+  return options_.has_value() &&
+         (options_->kafka == nullptr || options_->kafka->stores.has_value());
+}
 
 std::shared_ptr<grpc::ChannelCredentials> TransportSecurity::Refresh() {
   const std::lock_guard<std::mutex> lock(mutex_);
-  if (!options_.has_value()) {
+  if (!uses_tls()) {
     return credentials_;
   }
   const tls::IdentityFiles files = FilesOf(*options_);
@@ -43,6 +86,15 @@ std::shared_ptr<grpc::ChannelCredentials> TransportSecurity::Refresh() {
     return credentials_;
   }
   stamp_ = std::move(stamp);
+  if (files.stores.has_value()) {  // a key store is optional
+    const Reading<tls::StoresAsPem> pem = tls::ReadStores(*files.stores);
+    problem_ = pem.why;
+    if (pem.value.has_value()) {
+      not_after_ = tls::Time::max();
+      credentials_ = CredentialsOfStores(*pem.value, files.stores->checks_host_names);
+    }
+    return credentials_;
+  }
   Reading<tls::Identity> identity = tls::ReadIdentity(files);
   problem_ = identity.why;
   if (identity.value.has_value()) {
@@ -60,13 +112,27 @@ void TransportSecurity::Configure(grpc::ChannelArguments& arguments) const {
   }
 }
 
+std::shared_ptr<grpc::Channel> TransportSecurity::CreateChannel(
+    const std::string& endpoint, const std::shared_ptr<grpc::ChannelCredentials>& credentials,
+    const grpc::ChannelArguments& arguments) const {
+  const bool has_kafka = options_.has_value() && options_->kafka != nullptr;
+  return CreateLoginChannel(endpoint, credentials, arguments,
+                            has_kafka ? options_->kafka->login : std::nullopt);
+}
+
 std::string TransportSecurity::DescribeFailure(const std::string& endpoint) const {
-  if (!options_.has_value()) {
+  if (!uses_tls()) {
     return fmt::format("cannot connect to {}; is it running?", endpoint);
   }
   const std::lock_guard<std::mutex> lock(mutex_);
   if (!problem_.empty()) {
     return fmt::format("no TLS connection to {}: {}", endpoint, problem_);
+  }
+  if (options_->kafka != nullptr) {
+    return fmt::format(
+        "no TLS connection to {}; check that it is running, and the stores and the security "
+        "protocol in --command-config",
+        endpoint);
   }
   if (not_after_ < std::chrono::system_clock::now()) {
     return fmt::format("no TLS connection to {}: {} has expired", endpoint,

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <grpcpp/channel.h>
 #include <grpcpp/security/credentials.h>
 #include <grpcpp/support/channel_arguments.h>
 
@@ -10,8 +11,9 @@
 #include <string>
 
 namespace kvorum::tls {
+struct Credentials;
 struct IdentityFiles;
-}
+}  // namespace kvorum::tls
 
 namespace kvorum::client {
 
@@ -26,6 +28,8 @@ struct TlsOptions {
   std::string authorities_file;
   // The name to verify in controller certificates instead of the endpoint's host, as tunnels need.
   std::string server_name;
+  // For kvorumctl --command-config only. It replaces the files above, and can select plaintext.
+  std::shared_ptr<const tls::Credentials> kafka = nullptr;
 
   bool operator==(const TlsOptions&) const = default;
 };
@@ -36,8 +40,8 @@ std::string FindFileFault(const TlsOptions& options);
 
 tls::IdentityFiles FilesOf(const TlsOptions& options);
 
-// The only source of the client's channel credentials. With TLS options it never returns plaintext
-// credentials. Owned by Channels. Thread-safe.
+// The only source of the client's channel credentials. With TLS files or stores it never returns
+// plaintext credentials. Owned by Channels. Thread-safe.
 class TransportSecurity {
  public:
   explicit TransportSecurity(std::optional<TlsOptions> options);
@@ -47,11 +51,17 @@ class TransportSecurity {
   // credentials, or null if there were none.
   std::shared_ptr<grpc::ChannelCredentials> Refresh();
   void Configure(grpc::ChannelArguments& arguments) const;
+  // Creates a channel whose calls carry the SASL login, if there is one.
+  std::shared_ptr<grpc::Channel> CreateChannel(
+      const std::string& endpoint, const std::shared_ptr<grpc::ChannelCredentials>& credentials,
+      const grpc::ChannelArguments& arguments) const;
 
   // Returns a human-readable list of possible reasons why `endpoint` does not respond.
   std::string DescribeFailure(const std::string& endpoint) const;
 
  private:
+  bool uses_tls() const;
+
   const std::optional<TlsOptions> options_;
 
   mutable std::mutex mutex_;  // guards all below
