@@ -65,6 +65,14 @@ foreach(scenario dynamic static stale)
   set_tests_properties(kafka_migration_run_${scenario} PROPERTIES LABELS slow TIMEOUT 900 PROCESSORS 2)
 endforeach()
 
+add_test(NAME kafka_admission_test
+         COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/admission_test.py ${CMAKE_RUNTIME_OUTPUT_DIRECTORY} sasl-ssl)
+set_tests_properties(kafka_admission_test PROPERTIES LABELS kafka TIMEOUT 900 PROCESSORS 2)
+add_test(NAME kafka_admission_of_other_setups
+         COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/admission_test.py ${CMAKE_RUNTIME_OUTPUT_DIRECTORY} sasl-ssl-mutual
+                 sasl-plaintext allow-everyone ssl-required ssl-requested ssl-none plaintext-acls plaintext)
+set_tests_properties(kafka_admission_of_other_setups PROPERTIES LABELS slow TIMEOUT 1500 PROCESSORS 2)
+
 add_test(NAME kafka_reference_test COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/reference_test.py)
 set_tests_properties(kafka_reference_test PROPERTIES LABELS unit)
 

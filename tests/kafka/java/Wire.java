@@ -24,11 +24,13 @@ import org.apache.kafka.common.utils.Utils;
 
 /** Sends single requests of any version. Kafka's generated classes encode and decode them. */
 final class Wire {
+  private static final int TLS_ALERT = 21;
+
   private final Map<String, Socket> connections = new HashMap<>();
   private final Map<String, Object> client;
   private int correlationId;
 
-  /** `client` holds the security properties of a Kafka client, and is empty for plaintext. */
+  /** `client` holds the security properties of a Kafka client, and can be empty for plaintext. */
   Wire(Map<String, Object> client) {
     this.client = client;
   }
@@ -105,7 +107,7 @@ final class Wire {
     Socket socket = new Socket(Utils.getHost(address), Utils.getPort(address));
     socket.setSoTimeout(40_000);
     socket.setTcpNoDelay(true);
-    if (!client.isEmpty()) {
+    if (client.getOrDefault("security.protocol", "").toString().endsWith("SSL")) {
       try (var tls = new DefaultSslEngineFactory()) {
         tls.configure(new ConfigDef().withClientSslSupport().parse(client));
         socket = tls.sslContext().getSocketFactory()
@@ -130,7 +132,11 @@ final class Wire {
     int size = request.remaining();
     socket.getOutputStream().write(ByteBuffer.allocate(4 + size).putInt(size).put(request).array());
     var input = new DataInputStream(socket.getInputStream());
-    byte[] response = new byte[input.readInt()];
+    int responseSize = input.readInt();
+    if (responseSize >> 24 == TLS_ALERT) {
+      throw new IOException("the server answered a plaintext request with a TLS alert");
+    }
+    byte[] response = new byte[responseSize];
     input.readFully(response);
     return ByteBuffer.wrap(response);
   }
