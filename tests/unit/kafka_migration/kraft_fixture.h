@@ -99,6 +99,10 @@ class KraftFixture : public ::testing::Test {
     request_.properties_file = scratch_.path() + "/controller.properties";
     scratch_.Write(request_.properties_file, properties_);
     result_ = ImportKraft(request_);
+    return Obstacles();
+  }
+  // Returns the obstacles of `result_`, and loads its backup.
+  std::vector<std::string> Obstacles() {
     std::vector<std::string> obstacles;
     for (const auto& obstacle : result_.report.obstacles()) {
       EXPECT_NE(obstacle.remedy(), "");
@@ -123,7 +127,12 @@ class KraftFixture : public ::testing::Test {
     }
     return names;
   }
-  const auto& notes() const { return result_.report.notes(); }
+  // Leaves out the note that every static quorum gets.
+  std::vector<std::string> notes() const {
+    std::vector<std::string> all(result_.report.notes().begin(), result_.report.notes().end());
+    std::erase_if(all, [](const auto& note) { return note.starts_with("The first of every"); });
+    return all;
+  }
 
   fuzz::ScratchDirectory scratch_;
   std::string properties_ =

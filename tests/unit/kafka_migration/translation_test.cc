@@ -255,7 +255,7 @@ TEST_F(MoveTest, EveryPropertyHasAnOutcomeAndNoSecretIsShown) {
   EXPECT_EQ(PropertyNamed("metric.reporters").outcome(), Property::OUTCOME_UNSUPPORTED);
   EXPECT_THAT(result_.report.DebugString(), ::testing::Not(HasSubstr("hunter2")));
   for (const auto& [line, obstacle] : std::map<std::string, std::string>{
-           {"process.roles=broker,controller", "only dedicated controllers"},
+           {"process.roles=broker", "cannot be a broker"},
            {"listener.security.protocol.map=CONTROLLER:PLAINTEXT", "only over TLS"},
            {"listener.security.protocol.map=controller:SASL_PLAINTEXT", "only over TLS"},
            {"listener.security.protocol.map=CONTROLLER:SASL_SSL", "mechanism 'GSSAPI'"},
