@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <filesystem>
 #include <optional>
+#include <system_error>
 #include <tuple>
 #include <utility>
 
@@ -355,7 +356,12 @@ ImportResult ImportOwnDirectory(const ControllerFile& file, bool is_check, int64
                             directory->node_id, file.node_id, file.path),
                 "Correct node.id or the directory.");
   }
-  std::optional<KraftLog> log = ReadOrReport(*directory, Depth::kRecords, report);
+  // Kafka 4.0 formats the directory of a static quorum without a log.
+  std::error_code error;
+  std::optional<KraftLog> log =
+      std::filesystem::exists(directory->path / "__cluster_metadata-0", error) || error
+          ? ReadOrReport(*directory, Depth::kRecords, report)
+          : KraftLog{.end = {Offset(0), Epoch(0)}};
   if (!log.has_value()) {
     return result;
   }

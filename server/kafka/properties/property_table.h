@@ -24,7 +24,7 @@ struct PropertyRule {
   PropertyUse use;
   std::string_view names;        // separated by spaces
   std::string_view detail = {};  // what Kvorum does with them, or why it does nothing
-  // What to do when the controllers run with Kvorum's own settings. {} stands for the value.
+  // The advice for controllers that run with Kvorum's own settings. {} stands for the value.
   std::string_view advice = {};
   std::string_view setting = {};        // the setting of Kvorum that receives the value
   std::string_view builtin_class = {};  // of a plug-in, the one whose behavior Kvorum has

@@ -11,6 +11,8 @@ class OwnDirectoryTest : public KraftFixture {
     const std::string path = scratch_.path() + "/controller.properties";
     scratch_.Write(path, fmt::format("node.id=9001\nlisteners=CONTROLLER://:1\nlog.dirs={}\n{}",
                                      Directory(), properties_));
+    std::error_code is_not_empty;  // Kafka 4.0 formats a static quorum without this directory
+    std::filesystem::remove(Directory() + "/__cluster_metadata-0", is_not_empty);
     ControllerFile file = LoadControllerFile(path, {}).value();
     file.properties.merge(ParseProperties(unchecked));
     result_ = ImportOwnDirectory(file, request_.is_check, 1);
