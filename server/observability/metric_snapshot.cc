@@ -73,6 +73,10 @@ std::string MetricSnapshot::ToText(bool with_old_names) const {
     }
   }
   std::move(old.begin(), old.end(), std::back_inserter(shown));
+  if (kraft_values_.has_value()) {
+    std::vector<prometheus::MetricFamily> aliases = KraftMetrics(families_, *kraft_values_);
+    std::move(aliases.begin(), aliases.end(), std::back_inserter(shown));
+  }
   std::ostringstream text;
   prometheus::TextSerializer().Serialize(text, shown);
   return text.str();

@@ -4,11 +4,13 @@
 #include <prometheus/metric_family.h>
 #include <prometheus/registry.h>
 
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "server/observability/kraft_metrics.h"
 #include "server/observability/metric_table.h"
 
 namespace kvorum {
@@ -25,12 +27,15 @@ class MetricSnapshot {
                  std::string_view current);
   // Adds all metrics of `registry`. Their names must be in metric_table.h.
   void Add(const prometheus::Registry& registry);
+  // Makes the text include the metrics of kraft_metrics.h.
+  void AddKraftNames(const KraftValues& values) { kraft_values_ = values; }
 
   // Formats the values. `with_old_names` repeats them under the names of earlier releases.
   std::string ToText(bool with_old_names) const;
 
  private:
   std::vector<prometheus::MetricFamily> families_;
+  std::optional<KraftValues> kraft_values_;
 };
 
 }  // namespace kvorum

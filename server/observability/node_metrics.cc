@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "client/common/health/health.h"
+#include "server/metadata/kafka/kafka_features.h"
 #include "server/node/describe_quorum.h"
 #include "server/observability/budget_metrics.h"
 #include "server/observability/shown_broker_state.h"
@@ -253,6 +254,29 @@ void AddController(const NodeMetrics& node, MetricSnapshot& page) {
            ToDouble(topics.count(PartitionTrait::kNotPreferredLeader)));
 }
 
+KraftValues KraftValuesOf(const NodeMetrics& node) {
+  const MetadataImage& image = *node.image;
+  const Provenance& applied = image.provenance();
+  KraftValues values;
+  for (const auto& [id, broker] : image.brokers().brokers) {
+    ++(broker->is_fenced ? values.fenced_brokers : values.active_brokers);
+  }
+  values.offline_partitions = ToDouble(image.topics().count(PartitionTrait::kLeaderless));
+  values.preferred_replica_imbalance =
+      ToDouble(image.topics().count(PartitionTrait::kNotPreferredLeader));
+  values.last_applied_offset = ToDouble(applied.end_offset - 1);
+  values.metadata_version = image.features().LevelOf(kKafkaVersionFeature);
+  // An idle KRaft keeps this lag small with no-op records, so idle time must not count here.
+  const bool has_caught_up = node.raft.heard_leader_id.has_value() &&
+                             node.raft.high_watermark.has_value() &&
+                             applied.end_offset >= *node.raft.high_watermark;
+  if (!has_caught_up) {
+    values.applied_lag_ms =
+        ToDouble(std::max<int64_t>(0, node.now.wall_ms - applied.append_time_ms));
+  }
+  return values;
+}
+
 void AddPublisher(const PublisherMetrics& publisher, MetricSnapshot& page) {
   page.Add("kvorum_stream_subscribers", ToDouble(publisher.subscribers));
   page.Add("kvorum_stream_max_lag_records", ToDouble(publisher.max_lag));
@@ -274,6 +298,9 @@ void AddNode(NodeRunner& runner, MetricSnapshot& page) {
     AddReplicas(*node, page);
     AddDisk(*node, page);
     AddMetadata(*node, page);
+    if (node->image->kafka().is_enabled()) {
+      page.AddKraftNames(KraftValuesOf(*node));
+    }
   }
   if (const std::optional<PublisherMetrics> publisher = Await(std::move(publisher_answer), until)) {
     AddPublisher(*publisher, page);

@@ -9,6 +9,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <cstdlib>
 #include <fstream>
 #include <set>
@@ -38,6 +39,20 @@ are absent on other nodes. The old names are also exported unless `metrics-old-n
 |---|---|---|---|---|---|
 )";
 
+constexpr char kKraftHead[] = R"(
+## KRaft's names
+
+With Kafka enabled, every controller also serves these metrics under the names that the JMX exporter
+rules of Strimzi and Confluent produce. As in KRaft, standbys report them too, so use `max` to
+combine the counts of brokers and partitions.
+
+KRaft's windowed rates and latencies and its JVM metrics have no alias; use the equivalents above.
+`MetadataErrorCount` has none either, because a controller exits if it cannot apply a record.
+
+| Name | Confluent's name, if different | Description |
+|---|---|---|
+)";
+
 bool IsRewriting() { return std::getenv("KVORUM_REWRITE_GOLDEN") != nullptr; }
 
 std::string TypeText(prometheus::MetricType type) {
@@ -51,6 +66,10 @@ TEST(MetricTableTest, IsWhatPeopleRead) {
         info.old_type == info.type ? "" : fmt::format(" ({})", TypeText(info.old_type));
     page += fmt::format("| {} | {} | {} | {} | {} | {}{} |\n", info.name, TypeText(info.type),
                         info.labels, info.help, info.kafka, info.old_name, old_type);
+  }
+  page += kKraftHead;
+  for (const KraftAlias& alias : kKraftAliases) {
+    page += fmt::format("| {} | {} | {} |\n", alias.name, alias.other_name, alias.help);
   }
   const std::string path = SourcePath("docs/reference/metrics.md");
   if (IsRewriting()) {
@@ -96,6 +115,14 @@ TEST(MetricTableTest, NamesAreUniqueAndSayWhatTheyCount) {
     EXPECT_TRUE(info.name.starts_with("kvorum_") || info.name.starts_with("process_") ||
                 info.name == info.old_name)
         << info.name;
+  }
+}
+
+TEST(MetricTableTest, EveryKraftAliasHasOneSource) {
+  for (const KraftAlias& alias : kKraftAliases) {
+    const auto is_source = [&](const MetricInfo& info) { return info.name == alias.source; };
+    EXPECT_NE(std::any_of(kMetrics.begin(), kMetrics.end(), is_source), alias.value != nullptr)
+        << alias.name;
   }
 }
 
