@@ -21,6 +21,7 @@
 #include "server/base/status_macros.h"
 #include "server/cmd/dump_log.h"
 #include "server/cmd/kafka_export.h"
+#include "server/cmd/kafka_format.h"
 #include "server/cmd/kafka_start.h"
 #include "server/cmd/manual.h"
 #include "server/cmd/print.h"
@@ -293,6 +294,7 @@ void AddKafka(CLI::App& app, KafkaFileOptions& file_options, KafkaExportOptions&
   CLI::App* kafka = app.add_subcommand("kafka", "Replace KRaft controllers, or return to them");
   kafka->require_subcommand(1);
   AddKafkaFileCommands(*kafka, file_options, exit_code);
+  AddKafkaFormat(*kafka, exit_code);
   CLI::App* command = kafka->add_subcommand(
       "export", "Write a snapshot for new KRaft controllers, and keep these nodes from starting");
   AddDataDir(*command, options.data_dirs,

@@ -47,6 +47,8 @@ kvorumd recover apply --data-dir /var/lib/kvorum/data --yes-lose-data
 kvorumd kafka export --data-dir /mnt/copy-1 --data-dir /mnt/copy-2 --output-dir . --static-quorum
 # Let an exported node start again
 kvorumd kafka cancel-export --data-dir /var/lib/kvorum/data
+# Prepare the only controller of a new Kafka cluster
+kvorumd kafka format --config controller.properties --cluster-id prod --standalone
 
 # Print the version
 kvorumd version

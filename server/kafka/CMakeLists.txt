@@ -2,7 +2,7 @@ file(GLOB format_sources CONFIGURE_DEPENDS wire/*.cc view/*.cc)
 kvorum_library(kvorum_kafka_view SOURCES ${format_sources} DEPS kvorum_metadata)
 file(GLOB migration_sources CONFIGURE_DEPENDS migration/*.cc properties/*.cc)
 kvorum_library(kvorum_kafka_migration SOURCES ${migration_sources} DEPS kvorum_kafka_view kvorum_backup kvorum_config
-                                                                        kvorum_certificates)
+                                                                        kvorum_certificates kvorum_scram)
 file(GLOB move_sources CONFIGURE_DEPENDS move/*.cc)
 kvorum_library(kvorum_kafka_move SOURCES ${move_sources} DEPS kvorum_kafka_migration kvorum_storage)
 target_compile_options(kvorum_kafka_move PRIVATE ${KVORUM_COLD_CODE})
