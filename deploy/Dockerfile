@@ -1,6 +1,7 @@
 # The programs and their libraries come from deploy/environment.yml, as in the release archive.
 #   docker build -t kvorum -f deploy/Dockerfile .                            kvorumd and kvorumctl
 #   docker build -t kvorum-demo --target demo -f deploy/Dockerfile .         the demo broker, too
+#   docker build -t kvorum-kafka --target kafka -f deploy/Dockerfile .       replaces Kafka's image for controllers
 #   docker run --rm -p 7400:7400 kvorum dev                                  try it
 # For programs that are already built, deploy/image.sh replaces the first stage, which ends at the first empty line.
 FROM docker.io/library/debian:trixie-slim AS build
@@ -16,25 +17,38 @@ RUN deploy/conda.sh cmake --preset release -DKVORUM_BUILD_TESTS=OFF \
     && deploy/conda.sh deploy/bundle.py build/release/bin /bundle
 
 FROM docker.io/library/debian:trixie-slim AS controller
+# The health checks of Kafka containers often call nc or pgrep.
+RUN apt-get update -qq && apt-get install -y -qq --no-install-recommends netcat-openbsd procps >/dev/null \
+    && rm -rf /var/lib/apt/lists/*
 RUN useradd --system --uid 7400 --home-dir /var/lib/kvorum --shell /usr/sbin/nologin kvorum \
     && install -d -o kvorum -g kvorum -m 0700 /var/lib/kvorum
 COPY --from=build /bundle/licenses /usr/local/share/doc/kvorum/licenses
 COPY --from=build /bundle/lib /usr/local/lib
 COPY --from=build /bundle/bin/kvorumd /bundle/bin/kvorumctl /usr/local/bin/
 COPY LICENSE /usr/local/share/doc/kvorum/
-COPY deploy/container-entrypoint.sh deploy/backup.sh /usr/local/bin/
+COPY deploy/container-entrypoint.sh deploy/kafka-entrypoint.sh deploy/backup.sh /usr/local/bin/
+COPY deploy/kafka-image-layout.sh /usr/local/share/kvorum/
+RUN /usr/local/share/kvorum/kafka-image-layout.sh
 USER kvorum
 VOLUME /var/lib/kvorum
+# Compose keeps the anonymous volume of a Kafka container only if the new image declares the same path.
+VOLUME /var/lib/kafka/data
 # Brokers and clients; controllers; metrics and health.
 EXPOSE 7400 7401 7402
 # Check liveness, because some engines replace unhealthy containers and no controller is ready without a leader.
-HEALTHCHECK --start-period=10m --interval=10s --timeout=5s --retries=6 CMD ["kvorumd", "check", "live"]
-ENTRYPOINT ["/usr/local/bin/container-entrypoint.sh"]
+HEALTHCHECK --start-period=10m --interval=10s --timeout=5s --retries=6 \
+    CMD ["/usr/local/bin/kafka-entrypoint.sh", "health"]
+ENTRYPOINT ["/usr/local/bin/kafka-entrypoint.sh"]
 CMD ["controller"]
 
 FROM controller AS demo
 COPY --from=build /bundle/bin/demo_broker /usr/local/bin/
 HEALTHCHECK NONE
+
+# The volumes of Apache's and Confluent's images belong to user 1000.
+FROM controller AS kafka
+USER 1000:1000
+CMD ["/etc/kafka/docker/run"]
 
 # A build without --target uses the last stage.
 FROM controller

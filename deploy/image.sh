@@ -15,7 +15,7 @@ trap 'rm -rf "$context"' EXIT
 "$here/bundle.py" "$1" "$context/bundle"
 grep -q '^libgrpc ' "$context/bundle/licenses/README" ||
     echo "image: warning: these programs use Debian's gRPC, which has known vulnerabilities. See SECURITY.md." >&2
-install -D -t "$context/deploy" "$here"/{container-entrypoint,backup}.sh
+install -D -t "$context/deploy" "$here"/{container-entrypoint,kafka-entrypoint,kafka-image-layout,backup}.sh
 install -m 644 -t "$context" "$here/../LICENSE"
 sed -e '/^FROM .* AS build$/,/^$/d' -e 's/--from=build //' "$here/Dockerfile" >"$context/Dockerfile"
 

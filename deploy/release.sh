@@ -44,11 +44,14 @@ deploy/packages.sh "$out"
 archive=$(deploy/archive.sh "$out")
 
 image=kvorum-$version-image.tar.gz
+kafka_image=kvorum-kafka-$version-image.tar.gz
 if ((with_image)); then
     # Use the full name, because podman saves a short one as localhost/kvorum, which Docker does not
     # find as kvorum.
     deploy/image.sh build/conda/bin "docker.io/library/kvorum:$version"
     "$engine" save "docker.io/library/kvorum:$version" | gzip >"$out/$image"
+    deploy/image.sh build/conda/bin "docker.io/library/kvorum-kafka:$version" --target kafka
+    "$engine" save "docker.io/library/kvorum-kafka:$version" | gzip >"$out/$kafka_image"
 fi
 
 page() {
@@ -64,6 +67,7 @@ page() {
     echo "| \`${archive##*/}\` | the programs and their libraries for any x86-64 Linux with glibc 2.34 or later, systemd units, manifests for Kubernetes, alerts for Prometheus and a dashboard for Grafana |"
     echo "| \`kvorum_${version}_*.deb\`, \`kvorum-client_…\`, \`kvorum-dev_…\` | for $system: the controller, \`kvorumctl\`, the C++ client library. They use Debian's gRPC, which has known denial-of-service vulnerabilities; see \`SECURITY.md\` |"
     ((!with_image)) || echo "| \`$image\` | the image \`kvorum:$version\`: \`gunzip -k $image && docker load -i ${image%.gz}\` |"
+    ((!with_image)) || echo "| \`$kafka_image\` | the image \`kvorum-kafka:$version\`, which replaces Kafka's image for controllers |"
     echo "| \`SHA256SUMS\` | \`sha256sum --check --ignore-missing SHA256SUMS\` |"
     echo
     # The page's relative links do not resolve here, so keep only their text.
