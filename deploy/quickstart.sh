@@ -8,7 +8,7 @@
 #                    and kill the active controller (uses KAFKA_HOME, or fetches Kafka with Maven)
 #   --data-dir DIR   keep the data there (default: a temporary directory, removed at the end)
 #   --base-port P    clients on P, P+1, P+2; controllers on P+10 …; HTTP on P+20 … (default 7400)
-#                    With --kafka, also Kafka listeners on P+30 … and brokers on P+40 …
+#                    With --kafka, controllers use only P … and P+20 …, and brokers P+40 …
 set -euo pipefail
 caller_dir=$PWD
 cd "$(dirname "$0")/.."
@@ -54,12 +54,10 @@ done
     fail "--base-port $base_port: a number from 1 to 65513 is needed (22 ports above it are used)"
 
 port_offsets=(0 1 2 10 11 12 20 21 22)
-id_base=0
 if ((kafka)); then
     ((!secure)) || fail "--kafka cannot be combined with --secure; docs/kafka/security.md shows how to secure the Kafka listener"
     ((base_port <= 65493)) || fail "--base-port $base_port: with --kafka, the highest base port is 65493"
-    port_offsets+=(30 31 32 40 41 42)
-    id_base=9000 # Kafka brokers and controllers cannot share an id
+    port_offsets=(0 1 2 20 21 22 40 41 42)
 fi
 
 for offset in "${port_offsets[@]}"; do
@@ -123,29 +121,37 @@ if ((secure)) && [[ ! -e $certificates ]]; then
 fi
 host=127.0.0.1
 endpoints=""
-if [[ ! -e $data_dir/voters ]]; then
-    voters=""
-    for node in 1 2 3; do
-        voters+="${voters:+,}$((id_base + node))@$host:$((base_port + 9 + node)):$("$bin/kvorumd" random-id)"
-    done
-    echo "$voters" >"$data_dir/voters"
+if ((kafka)); then
+    source deploy/kafka/controllers.sh
+else
+    [[ ! -e $data_dir/controller-1.properties ]] ||
+        fail "$data_dir was created with --kafka; choose another --data-dir"
+    if [[ ! -e $data_dir/voters ]]; then
+        voters=""
+        for node in 1 2 3; do
+            voters+="${voters:+,}$node@$host:$((base_port + 9 + node)):$("$bin/kvorumd" random-id)"
+        done
+        echo "$voters" >"$data_dir/voters"
+    fi
+    voters=$(<"$data_dir/voters")
+    [[ $voters == 1@* ]] || fail "$data_dir was created with --kafka; choose another --data-dir"
+    [[ $voters == 1@$host:$((base_port + 10)):* ]] ||
+        fail "$data_dir was made with another --base-port: its voters are $voters"
 fi
-voters=$(<"$data_dir/voters")
-[[ $voters == $((id_base + 1))@* ]] ||
-    fail "$data_dir was created $( ((kafka)) && echo without || echo with) --kafka; choose another --data-dir"
-[[ $voters == $((id_base + 1))@$host:$((base_port + 10)):* ]] ||
-    fail "$data_dir was made with another --base-port: its voters are $voters"
 
 # Starts the first, second or third controller.
 start_controller() {
     local node=$1 dir=$data_dir/controller-$1 flags=()
+    if ((kafka)); then
+        start_kafka_controller "$node"
+        return
+    fi
     if [[ ! -e $dir/meta.properties ]]; then
         "$bin/kvorumd" format --data-dir "$dir" --cluster-id quickstart \
-            --node-id "$((id_base + node))" --initial-voters "$voters"
+            --node-id "$node" --initial-voters "$voters"
     fi
     ((secure)) && flags=(--tls-directory "$certificates/controller-$node"
         --authorization on --super-users User:admin)
-    ((kafka)) && flags=(--kafka-listener "$host:$((base_port + 29 + node))")
     setsid "$bin/kvorumd" run --data-dir "$dir" --client-listener "$host:$((base_port + node - 1))" \
         --controller-listener "$host:$((base_port + 9 + node))" \
         --http-listener "$host:$((base_port + 19 + node))" "${flags[@]}" \

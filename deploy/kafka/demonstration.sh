@@ -16,17 +16,6 @@ wait_until() {
     done
 }
 
-# Prints the newest release whose features both Kvorum and these brokers support.
-feature_release() {
-    case $(echo "$kafka_bin"/../libs/kafka_2.13-*.jar) in
-        */kafka_2.13-4.0.*) echo 4.0 ;;
-        */kafka_2.13-4.1.*) echo 4.1 ;;
-        */kafka_2.13-4.2.*) echo 4.2 ;;
-        */kafka_2.13-4.3.*) echo 4.3 ;;
-        *) echo 4.4 ;;
-    esac
-}
-
 start_broker() {
     local name=$data_dir/broker-$1
     cat >"$name.properties" <<EOF
@@ -34,6 +23,7 @@ $broker_config
 node.id=$1
 listeners=PLAINTEXT://$host:$((base_port + 39 + $1))
 log.dirs=$name
+min.insync.replicas=2
 
 # These settings keep a demonstration small and quick.
 offsets.topic.num.partitions=3
@@ -78,8 +68,11 @@ active_controller() {
 }
 
 echo
-echo "== Enable Kafka, and print the brokers' configuration"
-"${ctl[@]}" kafka enable --release "$(feature_release)" --min-insync-replicas 2
+echo "== The first controller runs as: kvorumd kafka start $data_dir/controller-1.properties"
+cat "$data_dir/controller-1.properties"
+
+echo
+echo "== The brokers' configuration"
 broker_config=$("${ctl[@]}" kafka broker-config)
 echo "$broker_config"
 
