@@ -95,7 +95,8 @@ Result<RestoreTarget> FindRestoreTarget(const CommandContext& context,
       return error;
     }
     target.endpoints.push_back(endpoint);
-    target.is_begun = target.is_begun || node->initialized();
+    target.is_begun =
+        target.is_begun || (node->initialized() && !node->kraft_directory().accepts_recovery());
     if (is_kafka && node->initialized()) {
       // An interrupted restore continues with its own time, which its generation holds.
       cluster.mutable_origin()->set_restore_time_s(static_cast<uint32_t>(node->generation()));

@@ -321,14 +321,18 @@ void Bootstrap::OnFormatted(const MetaProperties& properties) {
 // --- ClusterMember ---
 
 ClusterMember::ClusterMember(const ServerConfig& config, const MetaProperties& properties,
-                             ClaimStore& births, const rpc::ClusterHost* move_host)
+                             ClaimStore& births, rpc::ClusterHost* move_host)
     : births_(births),
       move_host_(move_host),
       properties_(properties),
-      description_(DescribeMember(config, properties, ClaimState::kConfirmed)) {
-  if (move_host != nullptr) {
-    *description_.mutable_kraft_directory() = move_host->Describe().kraft_directory();
+      description_(DescribeMember(config, properties, ClaimState::kConfirmed)) {}
+
+v1::DescribeNodeResponse ClusterMember::Describe() const {
+  v1::DescribeNodeResponse description = description_;
+  if (move_host_ != nullptr) {
+    *description.mutable_kraft_directory() = move_host_->Describe().kraft_directory();
   }
+  return description;
 }
 
 absl::StatusOr<v1::InitializeResponse> InitializeAgain(const MetaProperties& properties,
@@ -338,12 +342,14 @@ absl::StatusOr<v1::InitializeResponse> InitializeAgain(const MetaProperties& pro
 }
 
 absl::Status ClusterMember::CheckInitialize(const v1::InitializeRequest& request) const {
-  return InitializeAgain(properties_, request).status();
+  return move_host_ == nullptr ? InitializeAgain(properties_, request).status()
+                               : move_host_->CheckInitialize(request);
 }
 
 absl::StatusOr<v1::InitializeResponse> ClusterMember::Initialize(
     const v1::InitializeRequest& request) {
-  return InitializeAgain(properties_, request);
+  return move_host_ == nullptr ? InitializeAgain(properties_, request)
+                               : move_host_->Initialize(request);
 }
 
 }  // namespace kvorum

@@ -106,11 +106,15 @@ class ClusterMember final : public rpc::ClusterHost {
   // `births` and `move_host` outlive this. `move_host` is null unless the controller runs in
   // KRaft's directory.
   ClusterMember(const ServerConfig& config, const MetaProperties& properties, ClaimStore& births,
-                const rpc::ClusterHost* move_host = nullptr);
+                rpc::ClusterHost* move_host = nullptr);
 
-  v1::DescribeNodeResponse Describe() const override { return description_; }
+  v1::DescribeNodeResponse Describe() const override;
   absl::Status CheckInitialize(const v1::InitializeRequest& request) const override;
   absl::StatusOr<v1::InitializeResponse> Initialize(const v1::InitializeRequest& request) override;
+  absl::StatusOr<v1::InitializeResponse> Restore(const v1::InitializeRequest& request,
+                                                 const backup::Backup& backup) override {
+    return move_host_ == nullptr ? Initialize(request) : move_host_->Restore(request, backup);
+  }
   absl::StatusOr<v1::JoinResponse> Join(const v1::JoinRequest& request) override {
     return AnswerAsMember(description_, request);
   }
@@ -125,9 +129,9 @@ class ClusterMember final : public rpc::ClusterHost {
 
  private:
   ClaimStore& births_;
-  const rpc::ClusterHost* const move_host_;
+  rpc::ClusterHost* const move_host_;
   const MetaProperties properties_;
-  v1::DescribeNodeResponse description_;
+  const v1::DescribeNodeResponse description_;
 };
 
 }  // namespace kvorum

@@ -1,9 +1,12 @@
 #include "server/bootstrap/broker_survey.h"
 
+#include <unistd.h>
+
 #include <utility>
 
 #include "server/base/status_macros.h"
 #include "server/bootstrap/kafka_settings.h"
+#include "server/config/listeners.h"
 
 namespace kvorum {
 
@@ -14,8 +17,12 @@ absl::Status BrokerSurvey::Begin(const MetadataImage& candidate) {
     front.on_fetch_without_data = [this](const v1::BrokerPosition& position) { Record(position); };
     auto listener = std::make_unique<kafka::KafkaListener>(std::move(front),
                                                            MakeKafkaOptions(config_, security_));
-    KVORUM_RETURN_IF_ERROR(
-        listener->Listen(config_.kafka_listener.value_or(HostPort()).ToString()));
+    if (SharesKafkaPort(config_)) {
+      listener->Start();
+    } else {
+      KVORUM_RETURN_IF_ERROR(
+          listener->Listen(config_.kafka_listener.value_or(HostPort()).ToString()));
+    }
     listener_ = std::move(listener);
   }
   listener_->AdmitBy(candidate);
@@ -27,6 +34,15 @@ absl::Status BrokerSurvey::Begin(const MetadataImage& candidate) {
 void BrokerSurvey::Stop() {
   const MutexLock lock(listener_mutex_);
   listener_.reset();
+}
+
+void BrokerSurvey::Adopt(int fd) {
+  const MutexLock lock(listener_mutex_);
+  if (listener_ == nullptr) {
+    ::close(fd);
+  } else {
+    listener_->Adopt(fd);
+  }
 }
 
 void BrokerSurvey::Record(const v1::BrokerPosition& position) {

@@ -24,6 +24,8 @@ class BrokerSurvey {
   // by the users and ACLs of `candidate`. REQUIRES: kafka-listener is set.
   absl::Status Begin(const MetadataImage& candidate);
   void Stop();
+  // Takes a connection to a port that is shared with gRPC. It is closed before Begin.
+  void Adopt(int fd);
 
   void AddPositionsTo(v1::DescribeNodeResponse& description) const;
 

@@ -87,7 +87,8 @@ KraftController::KraftController(const kafka::ControllerFile& file, MoveStorage:
       agreement_(std::move(start),
                  {.random = &RandomSeed, .clock_epoch = raft::ClockEpoch(ReadClock()).value() + 1},
                  storage_),
-      peers_(security_) {
+      peers_(security_),
+      recovery_(config_, security_) {
   Publish("this controller is starting");
 }
 
@@ -166,13 +167,14 @@ absl::Status KraftController::CheckMayWait() const {
 
 absl::Status KraftController::Listen() {
   listeners_ = std::make_unique<WaitingListeners>(*this, security_);
-  return listeners_->Start(config_);
+  return listeners_->Start(config_, [this](int fd) { recovery_.survey().Adopt(fd); });
 }
 
 void KraftController::StopListening() {
   if (listeners_ != nullptr) {
     std::exchange(listeners_, nullptr)->Stop();
   }
+  recovery_.survey().Stop();
 }
 
 absl::Status KraftController::CheckOwnLogin() const {
@@ -225,6 +227,9 @@ std::vector<kafka::MovePeer> KraftController::CollectPeers(std::vector<std::stri
 
 std::string KraftController::DescribeWait(const std::vector<kafka::MovePeer>& peers) const {
   const v1::MoveStatus& own = agreement_.status();
+  if (recovery_.has_begun()) {
+    return "waiting for `kvorumctl kafka recover` to finish; a restart abandons the recovery";
+  }
   if (agreement_.is_idle()) {
     return agreement_.is_disabled()
                ? "the cluster is being handed back to KRaft, and this controller waits until a "
@@ -263,24 +268,38 @@ void KraftController::Step() {
       !peers_.HasAskedAll()) {
     return;
   }
-  if (const absl::Status status = agreement_.Step(peers); !status.ok()) {
+  if (const absl::Status status = recovery_.has_begun() ? ApplyRecovery() : agreement_.Step(peers);
+      !status.ok()) {
     problems.insert(problems.begin(), MessageOf(status));
   }
+  recovery_.Update(agreement_.MayRecover() && (recovery_.has_begun() || !agreement_.is_member()),
+                   agreement_.status());
   problems.insert(problems.begin(), DescribeWait(peers));
   const std::string advice = fmt::format("{}", fmt::join(problems, ". "));
   Publish(advice);
   if (const TimePoint now = ReadSteadyTime();
-      advice != logged_ && now >= next_log_ && !agreement_.is_member()) {
+      advice != logged_ && now >= next_log_ && !may_serve()) {
     next_log_ = now + kMoveLogInterval;
     logged_ = advice;
     LogWarning("move", "{}", advice);
   }
 }
 
-bool KraftController::HasEnded(bool has_leader) {
+absl::Status KraftController::ApplyRecovery() {
+  std::optional<KraftRecovery::Request> request = recovery_.TakeRequest();
+  if (!request.has_value()) {
+    return absl::OkStatus();
+  }
+  KVORUM_ASSIGN_OR_RETURN(*request->first.mutable_backup(),
+                          storage_.directory().StoreFile(request->backup));
+  return agreement_.Recover(std::move(request->first));
+}
+
+bool KraftController::HasEnded(bool has_leader, bool is_unused) {
+  recovery_.Update(agreement_.MayRecover() && is_unused, agreement_.status());
   peers_.Pause(has_leader);
   std::vector<std::string> problems;
-  return agreement_.HasEnded(CollectPeers(problems));
+  return recovery_.has_begun() || agreement_.HasEnded(CollectPeers(problems));
 }
 
 absl::Status KraftController::HandBack(const std::shared_ptr<const MetadataImage>& image) {
@@ -321,7 +340,24 @@ v1::DescribeNodeResponse KraftController::Describe() const {
   directory.set_path(file_.metadata_dir);
   directory.set_directory_id(status_.directory_id());
   directory.set_is_handed_back(is_handed_back_);
+  directory.set_accepts_recovery(recovery_.is_allowed());
+  recovery_.survey().AddPositionsTo(description);
   return description;
+}
+
+absl::StatusOr<v1::InitializeResponse> KraftController::Initialize(
+    const v1::InitializeRequest& request) {
+  KVORUM_RETURN_IF_ERROR(recovery_.Check(request));
+  if (recovery_.is_allowed()) {
+    return InvalidRequest("origin: Initialize cannot restore a backup; send it with Restore");
+  }
+  return v1::InitializeResponse();
+}
+
+absl::StatusOr<v1::InitializeResponse> KraftController::Restore(
+    const v1::InitializeRequest& request, const backup::Backup& backup) {
+  KVORUM_RETURN_IF_ERROR(recovery_.Restore(request, backup));
+  return v1::InitializeResponse();
 }
 
 absl::StatusOr<v1::DescribeMoveResponse> KraftController::DescribeMove(

@@ -6,6 +6,7 @@
 
 #include "absl/status/statusor.h"
 #include "server/base/mutex.h"
+#include "server/bootstrap/kraft_recovery.h"
 #include "server/bootstrap/move_storage.h"
 #include "server/bootstrap/waiting_listeners.h"
 #include "server/kafka/move/agreement.h"
@@ -26,6 +27,7 @@ class KraftController final : public rpc::WaitingHost {
       const kafka::ControllerFile& file, std::shared_ptr<rpc::Security> security);
 
   const kafka::MoveAgreement& agreement() const { return agreement_; }
+  bool may_serve() const { return agreement_.is_member() && !recovery_.has_begun(); }
 
   // Fails if this directory is empty and another controller runs KRaft, whose log it cannot fetch.
   absl::Status CheckMayWait() const;
@@ -37,9 +39,9 @@ class KraftController final : public rpc::WaitingHost {
 
   // Takes the next step of a move, and logs what it waits for.
   void Step();
-  // Returns true if the peers show that this member's cluster has ended. They are asked only while
-  // it has no leader.
-  bool HasEnded(bool has_leader);
+  // Returns true if this member must stop, because its peers show that its cluster has ended, or
+  // because a recovery replaces a cluster that `is_unused`. Peers are asked only without a leader.
+  bool HasEnded(bool has_leader, bool is_unused);
   // Stores the snapshot for KRaft. REQUIRES: `image` has the final record, and the node is stopped.
   absl::Status HandBack(const std::shared_ptr<const MetadataImage>& image);
   // Enables the directory for KRaft, if a KRaft leader proves that this is safe.
@@ -49,10 +51,12 @@ class KraftController final : public rpc::WaitingHost {
   absl::StatusOr<v1::DescribeMoveResponse> DescribeMove(
       const v1::DescribeMoveRequest& request) const override EXCLUDES_LOCK(mutex_);
   absl::Status Refusal() const override EXCLUDES_LOCK(mutex_);
-  absl::Status CheckInitialize(const v1::InitializeRequest&) const override { return Refusal(); }
-  absl::StatusOr<v1::InitializeResponse> Initialize(const v1::InitializeRequest&) override {
-    return Refusal();
+  absl::Status CheckInitialize(const v1::InitializeRequest& request) const override {
+    return recovery_.Check(request);
   }
+  absl::StatusOr<v1::InitializeResponse> Initialize(const v1::InitializeRequest& request) override;
+  absl::StatusOr<v1::InitializeResponse> Restore(const v1::InitializeRequest& request,
+                                                 const backup::Backup& backup) override;
   absl::StatusOr<v1::JoinResponse> Join(const v1::JoinRequest&) override { return Refusal(); }
   absl::StatusOr<v1::BirthResponse> Birth(const v1::BirthRequest&) override { return Refusal(); }
 
@@ -65,6 +69,8 @@ class KraftController final : public rpc::WaitingHost {
   // Returns the peers of this cluster that answer, and describes the others in `problems`.
   std::vector<kafka::MovePeer> CollectPeers(std::vector<std::string>& problems);
   std::string DescribeWait(const std::vector<kafka::MovePeer>& peers) const;
+  // Applies the recovery that the operator has confirmed, if there is one.
+  absl::Status ApplyRecovery();
   void Publish(const std::string& advice) EXCLUDES_LOCK(mutex_);
 
   const kafka::ControllerFile& file_;
@@ -73,6 +79,7 @@ class KraftController final : public rpc::WaitingHost {
   MoveStorage storage_;
   kafka::MoveAgreement agreement_;
   rpc::MovePeers peers_;
+  KraftRecovery recovery_;
   std::string logged_;
   TimePoint next_log_;
 

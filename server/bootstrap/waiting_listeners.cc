@@ -19,7 +19,8 @@ constexpr Duration kAnswerGrace = std::chrono::milliseconds(2000);
 
 }  // namespace
 
-absl::Status WaitingListeners::Start(const ServerConfig& config) {
+absl::Status WaitingListeners::Start(const ServerConfig& config,
+                                     rpc::ConnectionAcceptor::Handler kafka) {
   const auto scrape = [this, config] {
     MetricSnapshot page;
     metrics_.AddTo(page);
@@ -28,7 +29,7 @@ absl::Status WaitingListeners::Start(const ServerConfig& config) {
   server_ = std::make_unique<rpc::WaitingServer>(
       host_, health_, security_, SuperUserCheckOf(config.security, refusals_),
       [this, config, scrape] { return Diagnose(config, host_.Describe(), scrape().body); });
-  KVORUM_RETURN_IF_ERROR(server_->Start(ListenersOf(config)));
+  KVORUM_RETURN_IF_ERROR(server_->Start(ListenersOf(config, std::move(kafka))));
   if (!config.http_listener.has_value()) {
     return absl::OkStatus();
   }

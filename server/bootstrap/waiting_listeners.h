@@ -21,8 +21,8 @@ class WaitingListeners {
   WaitingListeners(rpc::WaitingHost& host, std::shared_ptr<rpc::Security> security)
       : host_(host), security_(std::move(security)) {}
 
-  // REQUIRES: no port of `config` is 0.
-  absl::Status Start(const ServerConfig& config);
+  // REQUIRES: no port of `config` is 0. `kafka` is as in ListenersOf.
+  absl::Status Start(const ServerConfig& config, rpc::ConnectionAcceptor::Handler kafka = nullptr);
 
   // Closes the listeners after pending responses are sent.
   void Stop();

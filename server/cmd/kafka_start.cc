@@ -44,7 +44,7 @@ class KraftProcess {
         signals_(signals) {}
 
   int Run() {
-    for (bool must_wait = !controller_.agreement().is_member();; must_wait = !must_wait) {
+    for (bool must_wait = !controller_.may_serve();; must_wait = !must_wait) {
       if (const std::optional<int> exit_code = must_wait ? WaitForMove() : Serve()) {
         return *exit_code;
       }
@@ -67,7 +67,7 @@ class KraftProcess {
         return kExitOk;
       }
       controller_.Step();
-    } while (!controller_.agreement().is_member());
+    } while (!controller_.may_serve());
     controller_.StopListening();
     return std::nullopt;
   }
@@ -88,15 +88,19 @@ class KraftProcess {
     Daemon& daemon = *started.daemon;
     Announce("kvorumd ready " + daemon.Describe());
     std::shared_ptr<const MetadataImage> final_image;
-    while (final_image == nullptr && !controller_.HasEnded(daemon.is_ready())) {
+    for (bool has_ended = false; !has_ended;) {
       if (const int signal = signals_.WaitFor(kMemberCheckInterval); IsStopSignal(signal)) {
         return StopServing([&daemon] { return daemon.Shutdown(); });
       } else if (signal != 0) {
         daemon.LogState();
       }
-      final_image = daemon.FinalImage();
+      if (const std::optional<Daemon::MoveFacts> facts = daemon.ReadMoveFacts()) {
+        final_image = facts->final_image;
+        has_ended =
+            final_image != nullptr || controller_.HasEnded(daemon.is_ready(), facts->is_unused);
+      }
     }
-    LogInfo("move", "the cluster was handed back to KRaft, so this controller stops serving");
+    LogInfo("move", "this controller stops serving, because of a hand-back or a recovery");
     if (!daemon.Shutdown()) {
       LogError("move", "the node did not stop in time; start this controller again");
       std::_Exit(kExitStorageFailed);  // its threads still run

@@ -201,7 +201,7 @@ void Daemon::Observers::OnCommitted(Duration took) { log_.OnCommitted(took); }
 void Daemon::Observers::OnAudited(const std::string& line) { log_.OnAudited(line); }
 
 Daemon::Daemon(ServerConfig config, MetaProperties properties, std::unique_ptr<ClaimStore> births,
-               std::shared_ptr<rpc::Security> security, const rpc::ClusterHost* move_host)
+               std::shared_ptr<rpc::Security> security, rpc::ClusterHost* move_host)
     : config_(std::move(config)),
       properties_(std::move(properties)),
       client_endpoint_(ClientEndpoint(config_).ToString()),
@@ -217,7 +217,7 @@ Daemon::Daemon(ServerConfig config, MetaProperties properties, std::unique_ptr<C
 
 Daemon::StartResult Daemon::Start(const ServerConfig& config, const MetaProperties& properties,
                                   std::shared_ptr<rpc::Security> security,
-                                  const rpc::ClusterHost* move_host) {
+                                  rpc::ClusterHost* move_host) {
   absl::StatusOr<std::unique_ptr<ClaimStore>> births =
       ClaimStore::Open(config.data_dir, properties);
   if (!births.ok()) {
@@ -326,15 +326,21 @@ bool Daemon::IsVoter(const ReplicaKey& replica) {
   return is_voter.wait_for(kInspectTimeout) != std::future_status::ready || is_voter.get();
 }
 
-std::shared_ptr<const MetadataImage> Daemon::FinalImage() {
-  using ImagePtr = std::shared_ptr<const MetadataImage>;
-  const auto answer = std::make_shared<std::promise<ImagePtr>>();
-  std::future<ImagePtr> image = answer->get_future();
+std::optional<Daemon::MoveFacts> Daemon::ReadMoveFacts() {
+  const auto answer = std::make_shared<std::promise<MoveFacts>>();
+  std::future<MoveFacts> facts = answer->get_future();
   runner_.Inspect([answer, generation = properties_.generation](Now, const Node& node) {
-    const bool is_final = node.committed_image()->kafka().IsHandedBack(generation);
-    answer->set_value(is_final ? node.committed_image() : nullptr);
+    const auto& image = node.committed_image();
+    bool is_unused = image->topics().by_id.empty();
+    for (const auto& [id, broker] : image->brokers().brokers) {
+      if (!(is_unused = is_unused && broker->is_fenced)) {
+        break;
+      }
+    }
+    answer->set_value({image->kafka().IsHandedBack(generation) ? image : nullptr, is_unused});
   });
-  return image.wait_for(kInspectTimeout) == std::future_status::ready ? image.get() : nullptr;
+  return facts.wait_for(kInspectTimeout) == std::future_status::ready ? std::optional(facts.get())
+                                                                      : std::nullopt;
 }
 
 absl::Status Daemon::Listen() {

@@ -2,6 +2,7 @@
 
 #include <atomic>
 #include <memory>
+#include <optional>
 #include <string>
 
 #include "absl/status/status.h"
@@ -46,7 +47,7 @@ class Daemon {
   // listen. `move_host` is as in ClusterMember.
   static StartResult Start(const ServerConfig& config, const MetaProperties& properties,
                            std::shared_ptr<rpc::Security> security,
-                           const rpc::ClusterHost* move_host = nullptr);
+                           rpc::ClusterHost* move_host = nullptr);
 
   Daemon(const Daemon&) = delete;
   Daemon& operator=(const Daemon&) = delete;
@@ -55,8 +56,13 @@ class Daemon {
   const std::string& client_endpoint() const { return client_endpoint_; }
 
   bool is_ready() const { return health_.is_ready(); }
-  // Returns the committed image if it has the final record of a hand-back, and null otherwise.
-  std::shared_ptr<const MetadataImage> FinalImage();
+  // What a controller in KRaft's directory must know of the committed image.
+  struct MoveFacts {
+    std::shared_ptr<const MetadataImage> final_image;  // set if it was handed back
+    bool is_unused = false;                            // it has no topic and no unfenced broker
+  };
+  // Returns nullopt if the node loop does not answer in time.
+  std::optional<MoveFacts> ReadMoveFacts();
 
   // Logs the state of the node (SIGUSR1).
   void LogState();
@@ -88,7 +94,7 @@ class Daemon {
   };
 
   Daemon(ServerConfig config, MetaProperties properties, std::unique_ptr<ClaimStore> births,
-         std::shared_ptr<rpc::Security> security, const rpc::ClusterHost* move_host);
+         std::shared_ptr<rpc::Security> security, rpc::ClusterHost* move_host);
 
   absl::Status OpenStorage();
   absl::Status CheckRole() const;  // of what was recovered

@@ -276,7 +276,12 @@ std::optional<FetchResponse> FetchServer::Answer(ConnectionId connection, Peer& 
     fetch.refusal = CheckKraftPosition(peer);
   }
   if (!fetch.refusal.has_value() && IsFromEarlierCluster(state_.image.kafka, fetch.position)) {
-    fetch.refusal = Refusal{.reason = ForeignPosition(peer.replica_id, fetch.position)};
+    fetch.refusal = Refusal{
+        .reason = fmt::format(
+            "broker {} fetches from offset {} of epoch {}, which is not in this cluster's log but "
+            "in that of an earlier cluster with the same id. If the controllers have lost their "
+            "data, keep the brokers running and use `kvorumctl kafka recover`",
+            peer.replica_id, fetch.position.offset, fetch.position.epoch)};
   }
   if (fetch.refusal.has_value()) {
     // Held for the full wait, or the broker logs dozens of errors a second.

@@ -389,6 +389,24 @@ absl::Status MoveAgreement::HandBack(const v1::HandBackSnapshot& snapshot) {
   return FinishInterruptedWork();
 }
 
+bool MoveAgreement::MayRecover() const {
+  return is_empty() && !state().has_hand_back() && IsNewCluster(state().decided()) &&
+         IsAmong(self_, self_.voters());
+}
+
+absl::Status MoveAgreement::Recover(v1::FirstState first) {
+  self_.clear_candidacy();
+  *first.mutable_voters() = self_.voters();
+  // The marker of a founded cluster protects no record, and may be beyond any later hand-back.
+  KVORUM_RETURN_IF_ERROR(effects_.WriteMarker(PositionIn(first.epoch(), first)));
+  marker_ = PositionIn(first.epoch(), first);
+  v1::MoveState next;
+  *next.mutable_decided() = std::move(first);
+  next.set_is_voter(true);
+  KVORUM_RETURN_IF_ERROR(Save(std::move(next)));
+  return FinishInterruptedWork();
+}
+
 absl::Status MoveAgreement::CheckRelease(MovePosition proof) const {
   if (marker_.has_value() && proof <= *marker_) {
     return absl::FailedPreconditionError(fmt::format(

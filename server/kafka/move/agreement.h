@@ -88,6 +88,12 @@ class MoveAgreement {
   bool HasEnded(const std::vector<MovePeer>& peers) const;
   // Stores the snapshot of a committed final record. REQUIRES: its file is stored.
   absl::Status HandBack(const v1::HandBackSnapshot& snapshot);
+  // Returns true if this voter has no metadata of its own, apart from a cluster that it founded.
+  bool MayRecover() const;
+  // Makes `first`, with this directory's voters, the decided state. The operator gives the same one
+  // to every voter. REQUIRES: MayRecover(), and its file is stored.
+  absl::Status Recover(v1::FirstState first);
+
   // Fails unless a KRaft quorum that has committed `proof` is beyond the marker.
   absl::Status CheckRelease(MovePosition proof) const;
   // Enables the directory for KRaft. REQUIRES: KRaft has committed `proof`, and the epoch in

@@ -49,7 +49,8 @@ void BackupUpload::Process(bool has_message) {
   const absl::Status status = request.ok() ? Take(*request) : request.status();
   if (!status.ok()) {
     End(status);
-  } else if (host_.Describe().initialized()) {
+  } else if (const v1::DescribeNodeResponse node = host_.Describe();
+             node.initialized() && !node.kraft_directory().accepts_recovery()) {
     End(host_.Initialize(*cluster_));  // the host was already restored from this backup
   } else {
     StartRead(&message_);
