@@ -2,7 +2,7 @@
 """Moves a KRaft cluster to Kvorum and back by restarts alone, under transactional traffic.
 
 With --lose, the controllers then restart from old copies of their directories and from newly formatted ones, and no
-broker may delete a topic or exit.
+broker may delete a topic or exit. Then they are recovered from a broker, and hand the cluster back.
 """
 import shutil
 import signal
@@ -15,6 +15,7 @@ from clusters import Broker, Cluster
 from drop_in import DropIn
 from harness import say, wait_for
 from installation import NEWEST, sandbox
+from recovery_test import copy_metadata
 from security import MECHANISMS, Security
 from traffic import COPY, SOURCE, Traffic
 
@@ -78,7 +79,17 @@ def check_brokers_survive(quorum: DropIn, cluster: Cluster, refusal: str) -> Non
     for broker in cluster.running_brokers():
         broker.check_no_metadata_errors()
         assert cluster.driver.wire(broker.address, *messages.metadata("newest"))["topics"] == before
-    quorum.stop(how=signal.SIGKILL)
+
+
+def recover(quorum: DropIn, cluster: Cluster) -> None:
+    """The controllers have founded an empty cluster."""
+    copies = [copy_metadata(cluster, node, f"broker-copy-{node}") for node in cluster.brokers]
+    quorum.ctl_text("kafka", "recover", "--dry-run", *copies)
+    for _ in range(2):  # repeating it changes nothing
+        quorum.ctl_text("kafka", "recover", "--yes", *copies)
+    await_control_plane(cluster, "recovered")
+    move_out(quorum, cluster, "recovered")
+    assert cluster.partitions("newest") and cluster.partitions("recovered")
 
 
 def lose_directories(quorum: DropIn, cluster: Cluster) -> None:
@@ -93,10 +104,12 @@ def lose_directories(quorum: DropIn, cluster: Cluster) -> None:
         shutil.rmtree(quorum.directory(node))
         (quorum.box.folder / f"copy-{node}").rename(quorum.directory(node))
     check_brokers_survive(quorum, cluster, "beyond the import")
+    quorum.stop(how=signal.SIGKILL)
     for node in quorum.kafka_addresses:
         shutil.rmtree(quorum.directory(node))
     quorum.format()
-    check_brokers_survive(quorum, cluster, "not in this cluster's log")
+    check_brokers_survive(quorum, cluster, "kafka recover")
+    recover(quorum, cluster)
 
 
 def main() -> None:

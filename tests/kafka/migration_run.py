@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Moves running clusters between KRaft and Kvorum with the commands of docs/kafka/migration.md.
+"""Moves running clusters between KRaft and Kvorum with the commands of docs/kafka/other-machines.md.
 
 dynamic  Kafka 4.4 with a dynamic quorum moves in and out under transactional load.
 static   The same with Kafka 4.0 and a static quorum.

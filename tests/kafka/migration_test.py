@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Imports the directory of a killed KRaft controller, takes over, exports, and starts KRaft again.
 
-It runs the commands of docs/kafka/migration.md, and checks their guards. The brokers are only registrations.
+It runs the commands of docs/kafka/other-machines.md, and checks their guards. The brokers are only registrations.
 """
 import signal
 from pathlib import Path

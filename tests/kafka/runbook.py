@@ -1,4 +1,4 @@
-"""Runs the commands of docs/kafka/migration.md as written, on controllers in local directories.
+"""Runs the commands of docs/kafka/other-machines.md as written, on controllers in local directories.
 
 Each machine is a directory. `ssh` runs its command there, and `systemctl` asks the test to start or stop a process.
 """
@@ -79,7 +79,7 @@ class Runbook:
         self.stop_signal = signal.SIGTERM
         self.folder = box.folder / "operator"
         self.folder.mkdir()
-        page = (TOP / "docs/kafka/migration.md").read_text()
+        page = (TOP / "docs/kafka/other-machines.md").read_text()
         self._blocks = {section.splitlines()[0]: blocks[0] for section in re.split(r"^#+ ", page, flags=re.MULTILINE)
                         if (blocks := re.findall(r"^```sh\n(.*?)^```", section, re.MULTILINE | re.DOTALL))}
         assert len(self._blocks) == page.count("```sh\n"), "a section has two blocks, or two have one heading"
