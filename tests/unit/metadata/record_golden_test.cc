@@ -258,6 +258,11 @@ std::map<std::string, v1::MetadataRecord> SampleRecords() {
   voter.set_directory_id(kTopicId);
   voter.set_host("c1");
   voter.set_port(9093);
+  samples["kafka_cluster_handed_back"] = samples["kafka_cluster"];
+  v1::KafkaClusterRecord& ended = *samples["kafka_cluster_handed_back"].mutable_kafka_cluster();
+  *ended.add_kraft_voters() = voter;
+  ended.set_final_offset(400);
+  ended.set_final_epoch(9);
   samples["kafka_partition_change"] = samples["partition_change"];
   samples["kafka_partition_change"].mutable_partition_change()->set_leader_epoch_raised(true);
   AddDirectorySamples(samples);

@@ -1,0 +1,91 @@
+// The guard against serving a snapshot to a broker that knows more of KRaft's log.
+#include <gtest/gtest.h>
+
+#include <memory>
+#include <optional>
+
+#include "server/kafka/front/fetch_server.h"
+#include "server/metadata/restored_image.h"
+#include "tests/unit/kafka/front_fixture.h"
+
+namespace kvorum::kafka {
+namespace {
+
+// The imported log ends at offset 100 of epoch 3, and broker 7 has read it up to offset 105.
+class KraftPositionTest : public FrontFixture {
+ protected:
+  enum class Result { kRefused, kRedirected, kHeld, kGetsSnapshot };
+
+  void TakeOver(bool is_rolling) {
+    auto cluster = std::make_shared<v1::KafkaClusterRecord>(*committed->kafka().cluster);
+    cluster->set_offset(1'000);
+    cluster->set_epoch(0);
+    cluster->set_kraft_end_offset(100);
+    cluster->set_kraft_last_epoch(3);
+    if (is_rolling) {
+      cluster->add_kraft_voters();
+    }
+    state_.config = {.cluster_id = "c", .generation = kGeneration, .node_id = NodeId(9001)};
+    state_.image = ImageSummary(*committed);
+    state_.image.kafka.cluster = cluster;
+    state_.leader = {NodeId(9001), kEpoch, End().offset, "", "host", 9093};
+  }
+
+  Result FetchWith(std::optional<int64_t> high_watermark, int32_t last_epoch = 3) {
+    FetchRequest request{.cluster_id = "c", .replica = FetchRequest::Replica{.id = 7}};
+    request.topics = {{Uuid({0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 1}),
+                       {{.current_leader_epoch = kEpoch.value(),
+                         .fetch_offset = 105,
+                         .last_fetched_epoch = last_epoch,
+                         .high_watermark = high_watermark}}}};
+    FetchResponse response;
+    server_.Fetch(1, request, {}, [&response](FetchResponse sent) { response = std::move(sent); });
+    if (response.error_code != 0) {
+      return Result::kRefused;
+    }
+    if (response.topics.at(0).partitions.at(0).error_code != 0) {
+      return Result::kRedirected;
+    }
+    return around.tasks.empty() ? Result::kHeld : Result::kGetsSnapshot;
+  }
+
+  ClusterState state_;
+  FetchServer server_{state_, around, around};
+};
+
+TEST_F(KraftPositionTest, UncommittedRecordsOfTheLastKraftLeaderAreHarmless) {
+  TakeOver(/*is_rolling=*/true);
+  EXPECT_EQ(FetchWith(100), Result::kRedirected);
+  EXPECT_EQ(FetchWith(100), Result::kGetsSnapshot);
+}
+
+TEST_F(KraftPositionTest, CommittedOrUnknownRecordsAreRefusedBeforeAnyRedirect) {
+  TakeOver(/*is_rolling=*/true);
+  EXPECT_EQ(FetchWith(101), Result::kRefused);
+  EXPECT_EQ(FetchWith(-1), Result::kRefused);
+  EXPECT_EQ(FetchWith(std::nullopt, 3 + kEpochsSkipped), Result::kRefused);
+}
+
+TEST_F(KraftPositionTest, OldBrokerGetsItsSnapshotAfterAHeartbeat) {
+  TakeOver(/*is_rolling=*/true);
+  EXPECT_EQ(FetchWith(std::nullopt), Result::kRedirected);
+  server_.OnHeartbeat(BrokerId(8), Offset(90));
+  EXPECT_EQ(FetchWith(std::nullopt), Result::kHeld);
+  server_.OnHeartbeat(BrokerId(7), Offset(100));
+  EXPECT_EQ(FetchWith(std::nullopt), Result::kGetsSnapshot);
+}
+
+TEST_F(KraftPositionTest, OldBrokerThatHasAppliedMoreIsRefused) {
+  TakeOver(/*is_rolling=*/true);
+  EXPECT_EQ(FetchWith(std::nullopt), Result::kRedirected);
+  server_.OnHeartbeat(BrokerId(7), Offset(101));
+  EXPECT_EQ(FetchWith(std::nullopt), Result::kRefused);
+}
+
+TEST_F(KraftPositionTest, ImportOfStoppedControllersRefusesEveryLaterPosition) {
+  TakeOver(/*is_rolling=*/false);
+  EXPECT_EQ(FetchWith(100), Result::kRefused);
+}
+
+}  // namespace
+}  // namespace kvorum::kafka
