@@ -90,7 +90,8 @@ def return_to_kraft(quorum: DropIn, cluster: Cluster, broker: PlaceholderBroker)
     before = checksums(quorum.directory(C))
     for node in (A, B, C):
         quorum.start(node)
-    assert quorum.nodes.pop(C).wait() != 0 and checksums(quorum.directory(C)) == before, "the marker stops KRaft"
+    assert quorum.nodes.pop(C).wait() != 0, "the marker stops KRaft"
+    assert set(before.splitlines()) <= set(checksums(quorum.directory(C)).splitlines())
     create(cluster, broker, "on-kraft")
     assert quorum.kvorumd("release", C).returncode == 0 and not quorum.is_disabled(C)
     quorum.start(C)

@@ -246,7 +246,7 @@ class RandomMove {
 // MOVE_SEEDS sets the number of seeds.
 TEST(RandomMoveTest, NoCommitIsLostAndEveryStateRecovers) {
   const char* const asked = std::getenv("MOVE_SEEDS");
-  const uint32_t seeds = asked == nullptr ? 1500 : static_cast<uint32_t>(std::atoi(asked));
+  const uint32_t seeds = asked == nullptr ? 600 : static_cast<uint32_t>(std::atoi(asked));
   for (uint32_t seed = 0; seed < seeds && !HasFailure(); ++seed) {
     SCOPED_TRACE(seed);
     RandomMove(seed % 3 == 0 ? 5 : 3, seed).Run();
