@@ -2,7 +2,7 @@
 # server serves each method without being told, and what lacks one does not compile.
 
 # Not answered by ClientRequests, and not called by ControllerClient: each has a class of its own.
-set(apart "^(Balance|Cluster|Diagnosis|MetadataStream|Overview|Pipeline|Raft)Service$")
+set(apart "^(Cluster|Diagnosis|MetadataStream|Overview|Pipeline|Raft)Service$")
 set(methods "")
 set(includes "")
 foreach(proto ${KVORUM_SERVICE_PROTOS})

@@ -33,6 +33,11 @@ using std::chrono::milliseconds;
 // The longest wait that a controller accepts.
 constexpr int64_t kMaxWaitSeconds = 300;
 
+bool MovesReplicas(std::string_view command) {
+  return command.starts_with("partition reassign") || command.starts_with("balance") ||
+         command.starts_with("broker remove") || command.starts_with("topic set-replicas");
+}
+
 void AddGlobalOptions(CLI::App& app, CommandContext& context) {
   app.require_subcommand(1);
   app.fallthrough();
@@ -338,9 +343,10 @@ ExitCode RunCli(const std::vector<std::string>& args, std::ostream& out, std::os
   if (const std::string fault = ApplyNamedContext(app, context); !fault.empty()) {
     return context.Refuse(fault);
   }
-  if (context.waits_until_finished &&
-      !PathPrefixOf(InnermostParsed(app)).starts_with("partition reassign")) {
-    return context.Refuse("--wait finished applies only to partition reassign and reassignments");
+  if (context.waits_until_finished && !MovesReplicas(PathPrefixOf(InnermostParsed(app)))) {
+    return context.Refuse(
+        "--wait finished applies only to partition reassign and reassignments, balance, broker "
+        "remove and topic set-replicas");
   }
   NoteTypedFlags(app, context);
   return CheckWritten(out, err, RunAction(context));

@@ -27,6 +27,8 @@ kvorumctl topic delete orders --dry-run
 kvorumctl topic grow orders --partitions 12
 # Add 3 partitions
 kvorumctl topic add-partitions orders --num 3
+# Give each partition three replicas, and wait for the copies
+kvorumctl topic set-replicas orders 3 --wait finished
 
 # Write a key
 kvorumctl entry put config/mode fast --namespace app
@@ -112,12 +114,35 @@ kvorumctl broker describe 3
 kvorumctl broker drain 3
 # Fail if the broker still leads a partition afterwards
 kvorumctl broker drain 3 --require-empty
+# Drain broker 3 only if it can stop now
+kvorumctl broker drain 3 --if-safe
+# Check that brokers 3 and 4 can stop together
+kvorumctl broker can-stop 3 4
+# Print the batches for a rolling restart
+kvorumctl broker can-stop --plan
+# Move all replicas off broker 3
+kvorumctl broker remove 3 --wait finished
 # Return broker 3 to service
 kvorumctl broker undrain 3
 # Remove broker 3 after moving its replicas
 kvorumctl broker unregister 3
 # Run your own broker against 'kvorumd dev --trouble 1' and check its behavior
 kvorumctl broker check --id 1 -- ./my-broker --id 1
+
+# Show the progress and each broker's load
+kvorumctl balance status
+# Show what a rebalance would move
+kvorumctl balance run --dry-run
+# Fill a new broker
+kvorumctl balance run --wait finished
+# Replace lost brokers and fill new ones automatically
+kvorumctl balance set --heal-after 30m --on-new-broker on --rate 100MB/s
+# Start no further moves
+kvorumctl balance pause
+# Continue after a pause
+kvorumctl balance resume
+# Drop all goals, and wait until the running moves are reverted
+kvorumctl balance cancel --wait finished
 
 # List the partitions that lack in-sync replicas
 kvorumctl partition list --under-replicated
@@ -273,7 +298,8 @@ const Manual& KvorumctlManual() {
       .groups = {{"Cluster commands",
                   {"status", "cluster", "quorum", "backup", "snapshot", "feature", "kafka"}},
                  {"Broker and topic commands",
-                  {"topic", "partition", "broker", "config", "quota", "policy", "producer-id"}},
+                  {"topic", "partition", "broker", "balance", "config", "quota", "policy",
+                   "producer-id"}},
                  {"Key-value and coordination commands",
                   {"entry", "lock", "elect", "session", "commit", "watch"}},
                  {"Security commands", {"acl", "credential", "tls", "whoami"}},

@@ -216,6 +216,16 @@ groups:
             Run `kvorumctl partition list --under-replicated` and start the missing brokers. If they are all running, check
             the disks and network of those that are out of sync.
 
+      - alert: KvorumBalancingStuck
+        expr: kvorum_balance_state{state="blocked"} == 1 or kvorum_balance_stalled_moves > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          runbook: docs/operations/troubleshooting.md#kvorumbalancingstuck
+          summary: "{{ $labels.job }}: balancing is blocked, or its moves make no progress"
+          description: >-
+            Run `kvorumctl balance status`, which names each problem and its remedy.
+
       - alert: KvorumRequestsFail
         expr: >-
           sum by (job, namespace, method, code)

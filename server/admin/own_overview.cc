@@ -16,6 +16,7 @@
 #include <vector>
 
 #include "client/common/text/utf8.h"
+#include "server/controller/balance_driver.h"
 #include "server/observability/shown_broker_state.h"
 #include "server/runtime/await.h"
 
@@ -53,6 +54,8 @@ struct NodeNews {
   DiskSpace disk;
   std::shared_ptr<const MetadataImage> image;
   std::vector<BrokerNews> brokers;  // by id; none on standbys
+  SizeReports sizes;
+  std::shared_ptr<const v1::BalanceStatus> balance;  // null if it is not in use
 };
 
 std::string Cut(const std::string& text) { return std::string(CutText(text, kMaxTextBytes)); }
@@ -63,6 +66,9 @@ std::future<NodeNews> AskNode(NodeRunner& runner) {
     NodeNews news{
         .wall_ms = now.wall_ms, .disk = node.disk_room().space(), .image = node.committed_image()};
     if (const BrokerLiveness* liveness = node.active_controller().liveness()) {
+      news.balance = node.active_controller().balance().status();
+      news.sizes = node.active_controller().balance().sizes();
+      news.sizes.Expire(now.now, news.image->brokers());
       for (const auto& [id, broker] : news.image->brokers().brokers) {
         news.brokers.push_back({id, liveness->AppliedOffset(id), liveness->HeartbeatAgeMs(id),
                                 liveness->LastRejection(id)});
@@ -145,6 +151,11 @@ void AddBrokers(const NodeNews& node, Overview& out) {
     }
     line.set_replica_count(ranked.load.replicas);
     line.set_in_sync_count(ranked.load.in_sync);
+    line.set_leader_count(ranked.load.leaders);
+    if (const BrokerSizes* sizes = node.sizes.Find(ranked.broker->id)) {
+      line.set_disk_size_bytes(sizes->size_bytes);
+      line.set_disk_used_bytes(sizes->used_bytes);
+    }
     if (ranked.news == nullptr) {
       continue;
     }
@@ -257,6 +268,9 @@ v1::GetOverviewResponse MakeOwnOverview(NodeRunner& runner, NodeId self) {
     out.set_end_offset(node->image->provenance().end_offset.value());
     AddBrokers(*node, out);
     AddPartitions(node->image->topics(), out);
+    if (node->balance != nullptr) {
+      *out.mutable_balance() = *node->balance;
+    }
   }
   Commits commits;
   for (CommitsAnswer& answer : commits_answers) {

@@ -40,6 +40,8 @@ struct ServerConfig {
   bool kafka_early_fencing = true;
   Duration kafka_silence_timeout = std::chrono::seconds(2);
   bool kafka_remote_storage = false;
+  std::string kafka_client_config;    // empty: plaintext
+  std::string kafka_client_listener;  // empty: chosen by its protocol
   bool topic_deletion = true;
   // The defaults and bounds of configs from a KRaft controller's file. This is not a setting.
   std::map<std::string, std::string, std::less<>> kafka_static_configs;

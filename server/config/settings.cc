@@ -95,6 +95,15 @@ constexpr Setting SwitchSetting(std::string_view name, std::string_view help) {
           .is_switch = true};
 }
 
+template <std::string ServerConfig::*kMember>
+constexpr Setting TextSetting(std::string_view name, std::string_view help) {
+  return {name, help, [](const ServerConfig& config) { return config.*kMember; },
+          [](const Setting& /*setting*/, std::string_view text, ServerConfig& config) {
+            config.*kMember = Unquote(text);
+            return absl::OkStatus();
+          }};
+}
+
 absl::StatusOr<HostPort> ParseAddress(const Setting& setting, std::string_view text) {
   absl::StatusOr<HostPort> address = ParseHostPort(Unquote(text));
   if (!address.ok()) {
@@ -323,6 +332,13 @@ constexpr auto kSettings = std::to_array<Setting>({
     SwitchSetting<&C::kafka_remote_storage>("kafka-remote-storage",
                                             "Allow remote.storage.enable on topics; set it only if "
                                             "every Kafka broker has tiered storage"),
+    TextSetting<&C::kafka_client_config>(
+        "kafka-client-config",
+        "Read disk sizes from Kafka brokers with this client.properties; empty: use plaintext"),
+    TextSetting<&C::kafka_client_listener>(
+        "kafka-client-listener",
+        "Read disk sizes on the Kafka brokers' listener of this name; empty: the first one with "
+        "the client's protocol"),
     SwitchSetting<&C::topic_deletion>(
         "topic-deletion",
         "Allow clients to delete topics, on every listener (delete.topic.enable)"),

@@ -1,1 +1,1 @@
-kvorum_library(kvorum_controller DEPS kvorum_metadata absl::btree)
+kvorum_library(kvorum_controller DEPS kvorum_metadata kvorum_balance absl::btree)

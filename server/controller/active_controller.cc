@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "server/base/errors.h"
+#include "server/controller/balance_driver.h"
 #include "server/metadata/commands.h"
 #include "server/metadata/features/features_commands.h"
 #include "server/metadata/image_writer.h"
@@ -42,7 +43,11 @@ ActiveController::ActiveController(const ControllerConfig& config, uint64_t gene
       balancing_(config.leader_balance_interval, config.leader_balance_max_changes,
                  &BalanceLeaders),
       unclean_elections_(config.unclean_election_interval, config.leader_balance_max_changes,
-                         &ElectUncleanly) {}
+                         &ElectUncleanly),
+      balance_(
+          std::make_unique<BalanceDriver>(plan_, [this](Now now) { return MakeContext(now); })) {}
+
+ActiveController::~ActiveController() = default;
 
 void ActiveController::Activate(Now now, Epoch epoch, ImagePtr committed) {
   other_unclean_elections_ = committed->topics().unclean_elections;
@@ -96,6 +101,7 @@ void ActiveController::Deactivate() {
   plan_.Stop();
   balancing_.Stop();
   unclean_elections_.Stop();
+  balance_->Stop();
   replies_.FailPending();
   audit_.OnDeactivated();
 }
@@ -270,6 +276,7 @@ void ActiveController::HandleTimer(Now now) {
       plan_.AppendIfAny(now, sweep->Step(now.now, *plan_.latest()));
     }
   }
+  balance_->HandleTimer(now);
   if (now.now >= plan_.next_idle_record()) {
     plan_.AppendBatch(now, {requests_.IdleRecord(now)});
   }
@@ -283,10 +290,11 @@ TimePoint ActiveController::NextDeadline() const {
   if (plan_.has_ended()) {
     return NextExpiry();
   }
-  return is_active() ? std::min({NextExpiry(), sessions_.NextSessionExpiry(),
-                                 brokers_.NextDeadline(), plan_.next_idle_record(),
-                                 balancing_.NextDeadline(), unclean_elections_.NextDeadline()})
-                     : kNever;
+  return is_active()
+             ? std::min({NextExpiry(), sessions_.NextSessionExpiry(), brokers_.NextDeadline(),
+                         plan_.next_idle_record(), balancing_.NextDeadline(),
+                         unclean_elections_.NextDeadline(), balance_->NextDeadline()})
+             : kNever;
 }
 
 }  // namespace kvorum::controller

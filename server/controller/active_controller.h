@@ -28,6 +28,8 @@
 
 namespace kvorum::controller {
 
+class BalanceDriver;
+
 // Does the leader's work: executes commands against the plan, appends their records, replies once
 // they are committed, and supervises the brokers. It exists on every node but acts only between
 // Activate and Deactivate. Owned by Node; loop thread only. Deterministic.
@@ -39,6 +41,7 @@ class ActiveController {
 
   ActiveController(const ControllerConfig& config, uint64_t generation, LogAppender& log,
                    Random random);
+  ~ActiveController();
 
   // Starts planning from `committed`. Called once the leadership of `epoch` is committed and
   // `committed` holds all earlier records (Kafka: maybeFireLeaderChange).
@@ -107,6 +110,8 @@ class ActiveController {
   // Returns the brokers' soft state for queries, or null on a standby.
   const BrokerLiveness* liveness() const { return is_active() ? &brokers_.sessions() : nullptr; }
   const ImagePtr& latest() const { return plan_.latest(); }  // null on standbys
+  BalanceDriver& balance() { return *balance_; }
+  const BalanceDriver& balance() const { return *balance_; }
   size_t pending_replies() const { return replies_.size(); }
   // These counters cover all activations since the process started.
   int64_t expired_sessions() const { return brokers_.expired_sessions(); }
@@ -180,6 +185,7 @@ class ActiveController {
   MutationQuotas mutation_quotas_;
   PartitionSweep balancing_;
   PartitionSweep unclean_elections_;
+  const std::unique_ptr<BalanceDriver> balance_;
   int64_t other_unclean_elections_ = 0;  // in latest(), but from before this activation
   int64_t past_unclean_elections_ = 0;   // from earlier activations
 };

@@ -9,6 +9,7 @@
 #include "server/base/mutants.h"
 #include "server/base/status_macros.h"
 #include "server/controller/active_controller.h"
+#include "server/controller/balance_driver.h"
 #include "server/controller/stored_reply.h"
 #include "server/controller/write_reason.h"
 #include "server/metadata/access/allowed_items.h"
@@ -57,7 +58,8 @@ CommandContext ActiveController::MakeContext(Now now, const Caller* caller) {
           .principal = caller == nullptr ? std::string_view() : std::string_view(caller->principal),
           .policy = config_.policy,
           .access = &config_.access,
-          .caller = caller};
+          .caller = caller,
+          .sizes = &balance_->sizes()};
 }
 
 CommandAccount ActiveController::MakeAccount(Now now, const RequestContext& context) {
@@ -96,6 +98,9 @@ void ActiveController::HandleCommand(Now now, const Command& command, RequestCon
   if (absl::Status status = CheckAdmits(now, context.deadline); !status.ok()) {
     done(std::move(status));
     return;
+  }
+  if (std::holds_alternative<v1::AlterBalanceRequest>(command)) {
+    balance_->ExpireSizes(now);
   }
   std::visit([&](const auto& request) { Write(now, request, context, std::move(done)); }, command);
   sessions_.WakeWaiters(now);

@@ -343,6 +343,8 @@ absl::Status Daemon::Listen() {
   address_monitor_.Start();
   if (kafka_ != nullptr) {
     KVORUM_RETURN_IF_ERROR(kafka_->Listen(config_.kafka_listener->ToString()));
+    sizes_ = std::make_unique<kafka::SizeCollector>(
+        runner_, kafka::SizeSource{config_.kafka_client_listener, config_.kafka_client_config});
   }
   return config_.http_listener.has_value() ? ListenForHttp() : absl::OkStatus();
 }
@@ -410,6 +412,7 @@ bool Daemon::Shutdown() {
     return false;
   }
   address_monitor_.Stop();
+  sizes_.reset();
   overview_.Stop();
   http_.reset();
   if (kafka_ != nullptr) {

@@ -10,6 +10,7 @@
 #include "server/bootstrap/bootstrap.h"
 #include "server/bootstrap/claim_store.h"
 #include "server/config/server_config.h"
+#include "server/kafka/client/size_collector.h"
 #include "server/kafka/net/kafka_listener.h"
 #include "server/node/ports.h"
 #include "server/observability/denial_log.h"
@@ -112,6 +113,7 @@ class Daemon {
   RecoveredState recovered_;
   std::unique_ptr<Storage> storage_;             // its completions go to runner_
   std::unique_ptr<kafka::KafkaListener> kafka_;  // null without kafka-listener
+  std::unique_ptr<kafka::SizeCollector> sizes_;  // likewise
   ClusterOverview overview_;
   AddressMonitor address_monitor_{runner_, security_};
   std::unique_ptr<rpc::GrpcServer> server_;

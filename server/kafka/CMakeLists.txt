@@ -10,3 +10,8 @@ file(GLOB net_sources CONFIGURE_DEPENDS net/*.cc)
 kvorum_library(kvorum_kafka SOURCES ${net_sources} DEPS kvorum_kafka_front kvorum_runtime kvorum_net
                                                       kvorum_security OpenSSL::SSL)
 target_include_directories(kvorum_kafka SYSTEM PRIVATE ${ASIO_INCLUDE_DIR})
+
+file(GLOB client_sources CONFIGURE_DEPENDS client/*.cc)
+kvorum_library(kvorum_kafka_client SOURCES ${client_sources} DEPS kvorum_kafka_migration kvorum_runtime kvorum_net
+                                                                kvorum_scram OpenSSL::SSL)
+target_compile_options(kvorum_kafka_client PRIVATE ${KVORUM_COLD_CODE})

@@ -21,6 +21,7 @@
 namespace kvorum {
 
 class RequiredPermissions;
+class SizeReports;
 struct AccessPolicy;
 
 // Soft state of the active controller about brokers, never in records (KIP-631). Implemented by the
@@ -85,6 +86,7 @@ struct CommandContext {
   const AccessPolicy* access = nullptr;  // null means that authorization is off
   const Caller* caller = nullptr;        // null if the caller is not authenticated
   CommandAccount* account = nullptr;
+  const SizeReports* sizes = nullptr;  // null if no sizes are known
 };
 
 // Decided facts and the reply, whose header is the node's to fill. Without records the reply waits

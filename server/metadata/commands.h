@@ -7,6 +7,7 @@
 #include "server/base/errors.h"
 #include "server/metadata/acls/acls_commands.h"
 #include "server/metadata/acls/blocks_commands.h"
+#include "server/metadata/balance/balance_commands.h"
 #include "server/metadata/brokers/brokers_commands.h"
 #include "server/metadata/configs/configs_commands.h"
 #include "server/metadata/credentials/credentials_commands.h"
@@ -33,8 +34,8 @@ using CommandRequest =
                  v1::AllocateProducerIdsRequest, v1::DrainBrokerRequest, v1::UndrainBrokerRequest,
                  v1::ElectLeadersRequest, v1::AlterPartitionReassignmentsRequest, v1::CommitRequest,
                  v1::OpenSessionRequest, v1::CloseSessionRequest, v1::EnableKafkaRequest,
-                 v1::ResumeKafkaRequest, v1::HandBackRequest, v1::SetPolicyRequest, v1::DeletePolicyRequest,
-                 v1::AssignReplicasToDirsRequest>;
+                 v1::ResumeKafkaRequest, v1::HandBackRequest, v1::SetPolicyRequest,
+                 v1::DeletePolicyRequest, v1::AlterBalanceRequest, v1::AssignReplicasToDirsRequest>;
 
 // Every request that reads it: those with a Query.
 using QueryRequest = std::variant<

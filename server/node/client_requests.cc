@@ -8,6 +8,7 @@
 
 #include "server/base/errors.h"
 #include "server/base/mutants.h"
+#include "server/controller/balance_driver.h"
 #include "server/metadata/thing_change.h"
 #include "server/node/describe_quorum.h"
 
@@ -364,6 +365,76 @@ void ClientRequests::HandleDownloadBackup(Now now, const v1::DownloadBackupReque
   WhenNewEnough(
       now, request.cluster_id(), request.options(), until,
       [give](const absl::StatusOr<controller::QueryReply>& reply) { give(reply.status()); });
+}
+
+template <typename Request, typename Response>
+void ClientRequests::AskBalanceDriver(
+    Now now, const Request& request, const RequestContext& context, Done<Response> done,
+    std::function<void(controller::BalanceDriver&, Done<Response>)> ask) {
+  if (absl::Status status = ports_.standing.CheckLeads(request.cluster_id()); !status.ok()) {
+    done(std::move(status));
+    return;
+  }
+  RequestContext until = context;
+  until.deadline = DeadlineOf(now, context);
+  // The linearizable read keeps a deposed leader from saying that a broker can stop.
+  WhenNewEnough(now, request.cluster_id(), {}, until,
+                [this, request, context, ask = std::move(ask),
+                 done = std::move(done)](const absl::StatusOr<controller::QueryReply>& reply) {
+                  absl::Status status = reply.status();
+                  status.Update(ports_.standing.CheckLeads(request.cluster_id()));
+                  if (status.ok()) {
+                    status = AuthorizeLocally(request, context).status;
+                  }
+                  if (status.ok()) {
+                    ask(ports_.controller.balance(), WithHeader(done));
+                  } else {
+                    done(std::move(status));
+                  }
+                });
+}
+
+void ClientRequests::HandleDescribeBalance(Now now, const v1::DescribeBalanceRequest& request,
+                                           const RequestContext& context,
+                                           Done<v1::DescribeBalanceResponse> done) {
+  AskBalanceDriver<v1::DescribeBalanceRequest, v1::DescribeBalanceResponse>(
+      now, request, context, std::move(done), [now, request](auto& driver, auto reply) {
+        driver.Describe(now, request, std::move(reply));
+      });
+}
+
+void ClientRequests::HandleCheckStop(Now now, const v1::CheckStopRequest& request,
+                                     const RequestContext& context,
+                                     Done<v1::CheckStopResponse> done) {
+  AskBalanceDriver<v1::CheckStopRequest, v1::CheckStopResponse>(
+      now, request, context, std::move(done),
+      [request](auto& driver, auto reply) { driver.CheckStop(request, std::move(reply)); });
+}
+
+void ClientRequests::HandleReportSizes(Now now, v1::ReportSizesRequest request,
+                                       const RequestContext& context,
+                                       Done<v1::ReportSizesResponse> done) {
+  absl::Status status = ports_.standing.CheckLeads(request.cluster_id());
+  if (status.ok()) {
+    status = AuthorizeLocally(request, context).status;
+  }
+  if (status.ok()) {
+    absl::StatusOr<BrokerSizes> sizes = BrokerSizes::Of(std::move(request));
+    status = sizes.ok()
+                 ? HandleBrokerSizes(now, std::make_shared<const BrokerSizes>(*std::move(sizes)))
+                 : sizes.status();
+  }
+  if (status.ok()) {
+    WithHeader(std::move(done))(v1::ReportSizesResponse());
+  } else {
+    done(std::move(status));
+  }
+}
+
+absl::Status ClientRequests::HandleBrokerSizes(Now now, std::shared_ptr<const BrokerSizes> sizes) {
+  return ports_.controller.is_active()
+             ? ports_.controller.balance().NoteSizes(now, std::move(sizes))
+             : ports_.standing.NotLeader();
 }
 
 }  // namespace kvorum

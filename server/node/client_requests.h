@@ -6,6 +6,7 @@
 
 #include "absl/status/statusor.h"
 #include "kvorum/v1/backup.pb.h"
+#include "kvorum/v1/balance.pb.h"
 #include "kvorum/v1/broker.pb.h"
 #include "kvorum/v1/maintenance.pb.h"
 #include "kvorum/v1/metadata.pb.h"
@@ -28,6 +29,8 @@
 #include "server/raft/raft_core.h"
 
 namespace kvorum {
+
+struct BrokerSizes;
 
 // The data from which a backup is written. Usable on any thread.
 struct BackupSource {
@@ -106,6 +109,16 @@ class ClientRequests {
   void HandleDownloadBackup(Now now, const v1::DownloadBackupRequest& request,
                             const RequestContext& context, Done<BackupSource> done);
 
+  // The active controller answers these two off this loop.
+  void HandleDescribeBalance(Now now, const v1::DescribeBalanceRequest& request,
+                             const RequestContext& context, Done<v1::DescribeBalanceResponse> done);
+  void HandleCheckStop(Now now, const v1::CheckStopRequest& request, const RequestContext& context,
+                       Done<v1::CheckStopResponse> done);
+  void HandleReportSizes(Now now, v1::ReportSizesRequest request, const RequestContext& context,
+                         Done<v1::ReportSizesResponse> done);
+  // Takes the sizes that a broker has reported, or that were read from a Kafka broker.
+  absl::Status HandleBrokerSizes(Now now, std::shared_ptr<const BrokerSizes> sizes);
+
   // Holds a call open (see v1::BrokerService.HoldSession). `hold` identifies it in HandleHoldEnded.
   void HandleHoldSession(Now now, const v1::HoldSessionRequest& request, controller::HoldId hold,
                          const RequestContext& context, Done<v1::HoldSessionResponse> done);
@@ -138,6 +151,11 @@ class ClientRequests {
   // Calls `go_on` once the applied state is as recent as `options` require.
   void WhenNewEnough(Now now, const std::string& cluster_id, const v1::ReadOptions& options,
                      const RequestContext& context, Done<controller::QueryReply> go_on);
+  // Calls `ask` once this node has confirmed its leadership and authorized the request.
+  template <typename Request, typename Response>
+  void AskBalanceDriver(Now now, const Request& request, const RequestContext& context,
+                        Done<Response> done,
+                        std::function<void(controller::BalanceDriver&, Done<Response>)> ask);
   v1::BackupHead HeadOfBackup(Now now) const;
   // Wraps `done` so that the reply gets this node's response header.
   template <typename T>

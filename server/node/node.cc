@@ -8,6 +8,7 @@
 #include "server/base/check.h"
 #include "server/base/errors.h"
 #include "server/base/mutants.h"
+#include "server/controller/balance_driver.h"
 #include "server/node/control_codec.h"
 
 namespace kvorum {
@@ -153,6 +154,10 @@ Node::Node(NodeConfig config, Ports ports, const RecoveredState& recovered, Rand
       [this](Duration elapsed) { ports_.observer.OnPropagated(elapsed); });
   controller_.SetAuditObserver(
       [this](const std::string& line) { ports_.observer.OnAudited(line); });
+  controller_.balance().SetBackground(
+      [this](std::function<void()> work, std::function<void(Now)> then) {
+        ports_.host.RunInBackground(std::move(work), std::move(then));
+      });
   if (!core_.snapshots().empty()) {
     snapshots_.Load(core_.snapshots().back());
   }

@@ -56,6 +56,11 @@ class NodeHost {
   // Continues a client request that has been waiting. A host with queues runs `task` when it is the
   // turn of `owner`, so that many requests that become ready together cannot occupy the loop.
   virtual void Resume(Now now, BudgetOwner /*owner*/, std::function<void(Now)> task) { task(now); }
+  // Runs `work`, which can take seconds, off the loop, and afterwards `then` on the loop.
+  virtual void RunInBackground(std::function<void()> work, std::function<void(Now)> then) {
+    work();
+    Post(std::move(then));
+  }
 
   // A write or a read of the log failed: the node does nothing any more. Production exits with
   // kExitStorageFailed.

@@ -138,6 +138,13 @@ inline constexpr auto kMetrics = std::to_array<MetricInfo>({
      "Brokers fenced because their session expired", "TimedOutBrokerHeartbeatCount"},
     {"kvorum_policy_warnings_total", kCounter, "",
      "Accepted changes that violate a topic policy in warning mode"},
+    {"kvorum_balance_state", kGauge, "state",
+     "1 for the state of balancing: idle, running, paused or blocked"},
+    {"kvorum_balance_running_moves", kGauge, "", "Replica moves that balancing is running"},
+    {"kvorum_balance_remaining_moves", kGauge, "", "Running and planned moves of balancing"},
+    {"kvorum_balance_remaining_bytes", kGauge, "", "Bytes that those moves have yet to copy"},
+    {"kvorum_balance_stalled_moves", kGauge, "",
+     "Moves that were cancelled in the last 30 minutes because they made no progress"},
 
     // --- topics; all except the first two only on the active controller ---
     {"kvorum_topics", kGauge, "", "Topics", "GlobalTopicCount"},

@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "client/common/health/health.h"
+#include "server/controller/balance_driver.h"
 #include "server/node/describe_quorum.h"
 #include "server/observability/budget_metrics.h"
 #include "server/observability/shown_broker_state.h"
@@ -36,6 +37,7 @@ struct ControllerMetrics {
   std::map<ShownBroker::State, int> brokers;
   std::vector<std::pair<BrokerId, int64_t>> broker_lags;  // of the brokers that have reported
   v1::DescribeQuorumResponse view;                        // the input of the health model
+  std::shared_ptr<const v1::BalanceStatus> balance;       // null if balancing is not in use
 };
 
 struct NodeMetrics {
@@ -67,6 +69,7 @@ std::optional<ControllerMetrics> AskController(Now now, const Node& node) {
     return std::nullopt;
   }
   ControllerMetrics numbers;
+  numbers.balance = node.active_controller().balance().status();
   const MetadataImage& image = *node.committed_image();
   numbers.view = DescribeQuorum(node.core().Describe(), node.peers(), now.now);
   numbers.view.mutable_header()->set_node_id(node.peers().self().node_id.value());
@@ -234,6 +237,16 @@ void AddHealth(const v1::HealthReport& report, MetricSnapshot& page) {
   page.Add("kvorum_brokers_lagging", report.lagging_brokers_size());
 }
 
+void AddBalance(const v1::BalanceStatus& status, MetricSnapshot& page) {
+  constexpr std::array<std::string_view, 4> kStates = {"idle", "running", "paused", "blocked"};
+  page.AddStates("kvorum_balance_state", kStates,
+                 kStates.at(std::max(status.state() - v1::BalanceStatus::STATE_IDLE, 0)));
+  page.Add("kvorum_balance_running_moves", status.running_size());
+  page.Add("kvorum_balance_remaining_moves", ToDouble(status.remaining_moves()));
+  page.Add("kvorum_balance_remaining_bytes", ToDouble(status.remaining_bytes()));
+  page.Add("kvorum_balance_stalled_moves", status.stalled_moves());
+}
+
 void AddController(const NodeMetrics& node, MetricSnapshot& page) {
   page.Add("kvorum_controller_active", node.controller.has_value() ? 1 : 0);
   page.Add("kvorum_broker_sessions_expired_total", ToDouble(node.expired_sessions));
@@ -244,6 +257,8 @@ void AddController(const NodeMetrics& node, MetricSnapshot& page) {
   }
   AddHealth(health::Assess(node.controller->view), page);
   AddBrokers(*node.controller, page);
+  const auto& balance = node.controller->balance;
+  AddBalance(balance == nullptr ? v1::BalanceStatus::default_instance() : *balance, page);
   const TopicsImage& topics = node.image->topics();
   page.Add("kvorum_offline_partitions", ToDouble(topics.count(PartitionTrait::kLeaderless)));
   page.Add("kvorum_under_replicated_partitions",

@@ -66,6 +66,12 @@ inline constexpr std::tuple kCallKinds = {
              RequestClass::kPatient},
     CallKind{Lane::kClient, RequestPool::kReads, &ClientRequests::HandleListCommits,
              RequestClass::kPatient},
+    CallKind{Lane::kClient, RequestPool::kReads, &ClientRequests::HandleDescribeBalance,
+             RequestClass::kPatient},
+    CallKind{Lane::kClient, RequestPool::kReads, &ClientRequests::HandleCheckStop,
+             RequestClass::kPatient},
+    CallKind{Lane::kClient, RequestPool::kWrites, &ClientRequests::HandleReportSizes,
+             RequestClass::kPatient},
     CallKind{Lane::kControl, RequestPool::kReads, &ClientRequests::HandleDownloadBackup,
              RequestClass::kPatient},
 };

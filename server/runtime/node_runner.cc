@@ -11,6 +11,18 @@
 
 namespace kvorum {
 
+namespace {
+
+// Drives a loop that only runs tasks.
+class TimerlessDriver final : public LoopDriver {
+ public:
+  TimePoint NextDeadline() const override { return kNever; }
+  void OnTimer(Now /*now*/) override {}
+  void OnTurnEnd(Now /*now*/) override {}
+};
+
+}  // namespace
+
 // Passes everything to two feeds.
 class NodeRunner::SharedFeed final : public CommitFeed {
  public:
@@ -62,6 +74,8 @@ void NodeRunner::Start(Parts parts) {
                   .observer = parts.observer},
       parts.recovered, Random(parts.seed), ReadClock());
   publisher_->Start();
+  static TimerlessDriver planner_driver;
+  planner_loop_.Start(planner_driver);
   loop_.Start(*this);
 }
 
@@ -107,6 +121,7 @@ bool NodeRunner::Shutdown(Duration limit) {
 }
 
 void NodeRunner::Stop() {
+  planner_loop_.Stop();
   loop_.Stop();
   if (publisher_ != nullptr) {
     publisher_->Stop();
@@ -125,6 +140,13 @@ void NodeRunner::Resume(Now now, BudgetOwner owner, std::function<void(Now)> tas
       PostResult::kAccepted) {
     (*shared)(now);
   }
+}
+
+void NodeRunner::RunInBackground(std::function<void()> work, std::function<void(Now)> then) {
+  planner_loop_.Post([this, work = std::move(work), then = std::move(then)](Now) mutable {
+    work();
+    loop_.Post(std::move(then));
+  });
 }
 
 void NodeRunner::OnStorageFailure(const absl::Status& status) {

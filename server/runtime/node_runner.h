@@ -132,6 +132,7 @@ class NodeRunner : public PeerResponses,
   void Post(std::function<void(Now)> task) override;
   void RunOrPost(std::function<void(Now)> task) override;
   void Resume(Now now, BudgetOwner owner, std::function<void(Now)> task) override;
+  void RunInBackground(std::function<void()> work, std::function<void(Now)> then) override;
   void OnStorageFailure(const absl::Status& status) override;
   void OnRetired(Retirement why) override;
 
@@ -160,6 +161,7 @@ class NodeRunner : public PeerResponses,
   CondVar shut_down_changed_;
   bool is_shut_down_ GUARDED_BY(mutex_) = false;
 
+  EventLoop planner_loop_{"kv-planner", {}};
   EventLoop loop_;  // last: its thread uses everything above
 };
 

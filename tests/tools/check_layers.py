@@ -28,6 +28,7 @@ NO_IO_LIBRARIES = NO_GRPC + NO_ROCKSDB + NO_SPDLOG
 TEXT = "client/common/text"
 TLS = "client/common/tls"
 HEALTH = "client/common/health"
+BALANCE = "client/common/balance"
 FILE = "client/common/file"
 
 # folder: (folders of ours it may include, patterns it must not contain)
@@ -38,6 +39,7 @@ ARROWS = {
     TLS: ([FILE, f"{TEXT}/value_parser.h"], NO_IO_LIBRARIES + NO_PROTOBUF),
     "client/common/scram": (["kvorum/v1"], NO_IO_LIBRARIES),
     HEALTH: (["kvorum/v1"], PURE),
+    BALANCE: ([], PURE + NO_PROTOBUF),
     "client/flags": ([TEXT, "client/shown_text.h", "kvorum/v1"], NO_IO_LIBRARIES),
     # Headers without a .cc: the client library is installed without that folder.
     "client/cpp": ([TLS, "kvorum/v1", "google/rpc", f"{TEXT}/message_text.h", f"{TEXT}/utf8.h"],
@@ -56,7 +58,7 @@ ARROWS = {
     "server/config": (["server/base", TEXT, f"{TLS}/stores.h"], NO_IO_LIBRARIES + NO_PROTOBUF),
     "server/raft": (["server/base", "storage/types"], PURE + NO_PROTOBUF),
     "server/metadata": (["server/base", "kvorum/v1", f"{TEXT}/utf8.h"], PURE),
-    "server/controller": (["server/base", "server/metadata", "kvorum/v1"], PURE),
+    "server/controller": (["server/base", "server/metadata", "kvorum/v1", BALANCE], PURE),
     "server/publish": (["server/base", "server/metadata", "kvorum/v1", TEXT], PURE),
     "server/backup": (["server/base", "server/metadata", "storage/types", "kvorum/v1"], PURE),
     "server/identity": (["server/base", "storage/types"], PURE + NO_PROTOBUF),
@@ -69,7 +71,8 @@ ARROWS = {
     "server/offline": (["server/base", "server/config", "server/raft", "server/node", "storage", "storage/datadir",
                         "storage/rocksdb", "kvorum/v1", TEXT], NO_IO_LIBRARIES),
     "server/observability": (["server/base", "server/runtime", "server/node", "server/raft", "server/metadata",
-                              "server/net", "kvorum/v1", TEXT, HEALTH], NO_GRPC + NO_ROCKSDB),
+                              "server/net", "server/controller/balance_driver.h", "kvorum/v1", TEXT, HEALTH],
+                             NO_GRPC + NO_ROCKSDB),
     "server/rpc": (["server/base", "server/runtime", "server/node/ports.h", "server/node/control_codec.h",
                     "server/publish/subscriber_sink.h", "server/controller/commands.h", "server/raft",
                     "server/config/security_settings.h", "server/metadata/acls/caller.h", "server/backup",
@@ -89,8 +92,12 @@ ARROWS = {
     "server/kafka/net": (["server/base", "server/kafka/wire", "server/kafka/front", "server/runtime", "server/net",
                           "server/security", "server/config/security_settings.h", "client/common/scram", TLS],
                          NO_IO_LIBRARIES),
+    "server/kafka/client": (["server/base", "server/kafka/wire", "server/kafka/migration/kafka_text.h", "server/net",
+                             "server/metadata", "server/controller", "server/runtime", "kvorum/v1",
+                             "client/common/scram", TLS], NO_IO_LIBRARIES + NO_ASIO),
     "server/admin": (["server/base", "server/config", "server/runtime", "server/node", "server/net", "server/rpc",
-                      "server/metadata", "server/observability", "storage/datadir", "kvorum/v1", TEXT, HEALTH],
+                      "server/metadata", "server/observability", "storage/datadir", "kvorum/v1", TEXT, HEALTH,
+                      "server/controller/balance_driver.h"],
                      NO_ROCKSDB + NO_SPDLOG),
     # It stands outside the controllers, as their client; only server/cmd may include it.
     "server/faults": (["server/base", "server/rpc", "client/cpp", "kvorum/v1", "kvorum/dev/v1"],

@@ -120,8 +120,19 @@ ExitCode Get(const CommandContext& context, int32_t broker_id) {
   return ExitCode::kOk;
 }
 
-ExitCode Drain(const CommandContext& context, int32_t broker_id, bool requires_empty) {
+struct DrainArgs {
+  int32_t broker_id = 0;
+  bool requires_empty = false;
+  bool if_safe = false;
+  bool accepts_outage = false;
+};
+
+ExitCode Drain(const CommandContext& context, const DrainArgs& args) {
+  const int32_t broker_id = args.broker_id;
+  const bool requires_empty = args.requires_empty;
   v1::DrainBrokerRequest request;
+  request.set_if_safe(args.if_safe);
+  request.set_accept_outage(args.accepts_outage);
   *request.mutable_options() = context.MakeWriteOptions();
   request.set_broker_id(broker_id);
   const Result<v1::DrainBrokerResponse> answer = context.client->DrainBroker(std::move(request));
@@ -144,6 +155,25 @@ ExitCode Drain(const CommandContext& context, int32_t broker_id, bool requires_e
       "See 'kvorumctl partition list --broker {}'\n",
       requires_empty ? "error" : "warning", broker_id, answer->remaining_leader_count(), broker_id);
   return requires_empty && code == ExitCode::kOk ? ExitCode::kConflict : code;
+}
+
+void AddDrainCommand(CLI::App& broker, CommandContext& context) {
+  const auto args = std::make_shared<DrainArgs>();
+  CLI::App* drain =
+      AddVerb(broker, context, "drain",
+              "Move leaderships off a broker, and stop giving it new leaderships and replicas",
+              Drain, args);
+  drain->add_option("ID,--id,--broker-id", args->broker_id, "Specify the broker id")
+      ->required()
+      ->check(AtLeast(0));
+  drain->add_flag("--require-empty", args->requires_empty,
+                  "Exit with code 4 if the broker still leads a partition. It stays drained");
+  CLI::Option* if_safe = drain->add_flag(
+      "--if-safe", args->if_safe, "Change nothing and exit with code 4 unless can-stop says yes");
+  drain
+      ->add_flag("--accept-outage", args->accepts_outage,
+                 "Accept an outage of partitions with no more replicas than their minimum ISR")
+      ->needs(if_safe);
 }
 
 ExitCode Undrain(const CommandContext& context, int32_t broker_id) {
@@ -255,20 +285,7 @@ void AddBrokerCommands(CLI::App& app, CommandContext& context) {
   lag->callback(
       [&context, limit] { context.action = [&context, limit] { return Lag(context, *limit); }; });
 
-  CLI::App* drain = broker->add_subcommand(
-      "drain", "Move leaderships off a broker, and stop giving it new leaderships and replicas");
-  const auto drained = std::make_shared<int32_t>(0);
-  drain->add_option("ID,--id,--broker-id", *drained, "Specify the broker id")
-      ->required()
-      ->check(AtLeast(0));
-  CLI::Option* empty =
-      drain->add_flag("--require-empty")
-          ->description("Exit with code 4 if the broker still leads a partition. It stays drained");
-  drain->callback([&context, drained, empty] {
-    context.action = [&context, drained, empty] {
-      return Drain(context, *drained, empty->count() > 0 && empty->as<bool>());
-    };
-  });
+  AddDrainCommand(*broker, context);
 
   struct Verb {
     const char* name;

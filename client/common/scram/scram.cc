@@ -39,17 +39,35 @@ bool AreEqual(std::string_view a, std::string_view b) {
   return a.size() == b.size() && CRYPTO_memcmp(a.data(), b.data(), a.size()) == 0;
 }
 
+std::string SaltPassword(const EVP_MD* hash, const std::string& password, const std::string& salt,
+                         int32_t iterations) {
+  std::string salted(static_cast<size_t>(EVP_MD_size(hash)), '\0');
+  PKCS5_PBKDF2_HMAC(password.data(), static_cast<int>(password.size()), Bytes(salt),
+                    static_cast<int>(salt.size()), iterations, hash,
+                    static_cast<int>(salted.size()), Bytes(salted));
+  return salted;
+}
+
 }  // namespace
 
 ScramKeys DeriveScramKeys(v1::ScramMechanism mechanism, const std::string& password,
                           const std::string& salt, int32_t iterations) {
+  return KeysOfSaltedPassword(mechanism,
+                              SaltPassword(HashOf(mechanism), password, salt, iterations));
+}
+
+ScramAnswer AnswerScram(v1::ScramMechanism mechanism, const std::string& password,
+                        const std::string& salt, int32_t iterations,
+                        const std::string& transcript) {
   const EVP_MD* hash = HashOf(mechanism);
-  const auto key_bytes = static_cast<size_t>(EVP_MD_size(hash));
-  std::string salted(key_bytes, '\0');
-  PKCS5_PBKDF2_HMAC(password.data(), static_cast<int>(password.size()), Bytes(salt),
-                    static_cast<int>(salt.size()), iterations, hash, static_cast<int>(key_bytes),
-                    Bytes(salted));
-  return KeysOfSaltedPassword(mechanism, salted);
+  const std::string salted = SaltPassword(hash, password, salt, iterations);
+  const ScramKeys keys = KeysOfSaltedPassword(mechanism, salted);
+  const std::string signature = Hmac(hash, keys.stored_key, transcript);
+  std::string proof = Hmac(hash, salted, "Client Key");
+  for (size_t i = 0; i < proof.size(); ++i) {
+    proof[i] = static_cast<char>(proof[i] ^ signature[i]);
+  }
+  return {proof, Hmac(hash, keys.server_key, transcript)};
 }
 
 ScramKeys KeysOfSaltedPassword(v1::ScramMechanism mechanism, const std::string& salted) {

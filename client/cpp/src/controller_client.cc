@@ -11,6 +11,7 @@
 #include "client/record_text.h"
 #include "client/write_pipeline.h"
 #include "kvorum/v1/acl.grpc.pb.h"
+#include "kvorum/v1/balance.grpc.pb.h"
 #include "kvorum/v1/broker.grpc.pb.h"
 #include "kvorum/v1/config.grpc.pb.h"
 #include "kvorum/v1/credential.grpc.pb.h"
@@ -477,6 +478,28 @@ Result<v1::UpdateFeaturesResponse> ControllerClient::UpdateFeatures(
 Result<v1::DescribeFeaturesResponse> ControllerClient::DescribeFeatures(
     v1::DescribeFeaturesRequest request, const CallOptions& call) {
   return Call(&v1::FeatureService::Stub::DescribeFeatures, CallKind::kRead, std::move(request),
+              call);
+}
+
+Result<v1::AlterBalanceResponse> ControllerClient::AlterBalance(v1::AlterBalanceRequest request,
+                                                                const CallOptions& call) {
+  return Call(&v1::BalanceService::Stub::AlterBalance, CallKind::kWrite, std::move(request), call);
+}
+
+Result<v1::DescribeBalanceResponse> ControllerClient::DescribeBalance(
+    v1::DescribeBalanceRequest request, const CallOptions& call) {
+  return Call(&v1::BalanceService::Stub::DescribeBalance, CallKind::kRead, std::move(request),
+              call);
+}
+
+Result<v1::CheckStopResponse> ControllerClient::CheckStop(v1::CheckStopRequest request,
+                                                          const CallOptions& call) {
+  return Call(&v1::BalanceService::Stub::CheckStop, CallKind::kRead, std::move(request), call);
+}
+
+Result<v1::ReportSizesResponse> ControllerClient::ReportSizes(v1::ReportSizesRequest request,
+                                                              const CallOptions& call) {
+  return Call(&v1::BalanceService::Stub::ReportSizes, CallKind::kIdempotent, std::move(request),
               call);
 }
 

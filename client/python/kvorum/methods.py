@@ -85,6 +85,11 @@ class Methods:
     unblock_principal = Method(v1.UnblockPrincipalRequest, v1.UnblockPrincipalResponse, Kind.ONCE)
     list_blocks = Method(v1.ListBlocksRequest, v1.ListBlocksResponse, Kind.READ)
 
+    alter_balance = Method(v1.AlterBalanceRequest, v1.AlterBalanceResponse, Kind.ONCE)
+    describe_balance = Method(v1.DescribeBalanceRequest, v1.DescribeBalanceResponse, Kind.READ)
+    check_stop = Method(v1.CheckStopRequest, v1.CheckStopResponse, Kind.READ)
+    report_sizes = Method(v1.ReportSizesRequest, v1.ReportSizesResponse, Kind.IDEMPOTENT)
+
     set_policy = Method(v1.SetPolicyRequest, v1.SetPolicyResponse, Kind.ONCE)
     delete_policy = Method(v1.DeletePolicyRequest, v1.DeletePolicyResponse, Kind.ONCE)
     list_policies = Method(v1.ListPoliciesRequest, v1.ListPoliciesResponse, Kind.READ)

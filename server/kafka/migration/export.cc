@@ -7,6 +7,7 @@
 #include "server/base/status_macros.h"
 #include "server/kafka/migration/move_rules.h"
 #include "server/kafka/view/log_view.h"
+#include "server/metadata/balance/throttles.h"
 #include "server/metadata/image_writer.h"
 #include "server/metadata/kafka/kafka_commands.h"
 #include "server/metadata/kafka/kafka_features.h"
@@ -44,6 +45,7 @@ Partition ToKraftPartition(Partition partition, bool has_elr, const BrokersImage
 
 absl::StatusOr<ExportedSnapshot> ExportToKraft(const std::shared_ptr<const MetadataImage>& image,
                                                const std::vector<v1::KafkaVoter>& controllers) {
+  KVORUM_RETURN_IF_ERROR(CheckNoThrottles(*image));
   v1::MetadataRecord quorum;
   quorum.mutable_kafka_quorum()->set_listener_name(image->kafka().cluster->listener_name());
   for (const v1::KafkaVoter& controller : controllers) {

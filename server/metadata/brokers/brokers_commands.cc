@@ -9,6 +9,7 @@
 
 #include "server/base/errors.h"
 #include "server/base/status_macros.h"
+#include "server/metadata/balance/stop_check.h"
 #include "server/metadata/brokers/broker_fencing.h"
 #include "server/metadata/entries/owned_entries.h"
 #include "server/metadata/paging.h"
@@ -88,6 +89,9 @@ absl::StatusOr<CommandResult<v1::DrainBrokerResponse>> Execute(
     const CommandContext& context, const v1::DrainBrokerRequest& request) {
   KVORUM_ASSIGN_OR_RETURN(const Broker* broker,
                           FindBroker(context.image.brokers(), request.broker_id()));
+  if (request.if_safe()) {
+    KVORUM_RETURN_IF_ERROR(CheckSafeToStop(context.image, broker->id, request.accept_outage()));
+  }
   CommandResult<v1::DrainBrokerResponse> result;
   result.records = DrainBroker(context.image, broker->id);
   int32_t moved = 0;

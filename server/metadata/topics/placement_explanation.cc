@@ -39,12 +39,16 @@ std::string WhyPlaced(const Broker& broker, const Share& share, const Placement&
                      share.replicas, placement.rack_count, share.leaders);
 }
 
-std::string WhyNotPlaced(const Broker& broker, const Placement& placement) {
+std::string WhyNotPlaced(const Broker& broker, const BrokersImage& brokers,
+                         const Placement& placement) {
   if (placement.is_assigned_by_hand) {
     return "not named in the request's assignments";
   }
   if (broker.is_drained) {
     return "drained: gets no new replicas until it is undrained";
+  }
+  if (brokers.removing.contains(broker.id)) {
+    return "being removed: gets no new replicas";
   }
   if (broker.IsCordoned()) {
     return "all its log directories are cordoned, so it gets no new replicas";
@@ -71,7 +75,7 @@ Placement Summarize(const std::vector<BrokerList>& partitions, bool is_assigned_
   placement.replication_factor = partitions.front().size();
   std::set<std::string> racks;
   for (const auto& [id, broker] : brokers.brokers) {
-    if (MayGetReplicas(*broker)) {
+    if (MayGetReplicas(*broker, brokers)) {
       placement.unfenced_count += broker->is_fenced ? 0 : 1;
       racks.insert(broker->rack);
     }
@@ -121,7 +125,7 @@ v1::PlacementExplanation ExplainPlacement(const std::vector<BrokerList>& partiti
     verdict.set_replica_count(share.replicas);
     verdict.set_leader_count(share.leaders);
     verdict.set_reason(share.replicas > 0 ? WhyPlaced(*broker, share, placement)
-                                          : WhyNotPlaced(*broker, placement));
+                                          : WhyNotPlaced(*broker, brokers, placement));
   }
   return explanation;
 }

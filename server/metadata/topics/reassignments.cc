@@ -64,6 +64,11 @@ absl::StatusOr<BrokerList> ValidateTarget(const ReassignmentItem& item, const Na
                                               "replicas; undrain it, or use another",
                                               raw_id));
     }
+    if (request.image.brokers().removing.contains(id) && !Contains(named.partition.replicas, id)) {
+      return InvalidTarget(named, fmt::format("broker {} of the target is being removed and gets "
+                                              "no new replicas; use another",
+                                              raw_id));
+    }
     if (broker->IsCordoned() && !Contains(named.partition.replicas, id)) {
       return InvalidTarget(named, CordonedBrokerMessage(id));
     }

@@ -78,7 +78,7 @@ class Placer {
   Placer(const BrokersImage& brokers, Random& random) : random_(random) {
     std::map<std::string, Rack> by_name;  // brokers without a rack share the one named ""
     for (const auto& [id, broker] : brokers.brokers) {
-      if (!MayGetReplicas(*broker)) {
+      if (!MayGetReplicas(*broker, brokers)) {
         continue;
       }
       Rack& rack = by_name[broker->rack];
@@ -197,8 +197,9 @@ void SpreadLeaders(const PartitionList& before, const BrokersImage& brokers,
 
 }  // namespace
 
-bool MayGetReplicas(const Broker& broker) {
-  return !broker.in_controlled_shutdown && !broker.is_drained && !broker.IsCordoned();
+bool MayGetReplicas(const Broker& broker, const BrokersImage& brokers) {
+  return !broker.in_controlled_shutdown && !broker.is_drained && !broker.IsCordoned() &&
+         !brokers.removing.contains(broker.id);
 }
 
 absl::StatusOr<std::vector<BrokerList>> PlaceReplicas(const PlacementSpec& spec,

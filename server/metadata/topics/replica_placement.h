@@ -19,8 +19,8 @@ struct PlacementSpec {
   const PartitionList* before = nullptr;  // those it has: their stripes are continued; borrowed
 };
 
-// Returns false if the broker is drained, cordoned or shutting down.
-bool MayGetReplicas(const Broker& broker);
+// Returns false if the broker is drained, cordoned, being removed or shutting down.
+bool MayGetReplicas(const Broker& broker, const BrokersImage& brokers);
 
 // One list of replicas per partition, preferred leader first. Striped over racks and brokers from
 // random starts, as Kafka's StripedReplicaPlacer, or from where the topic's partitions left off:

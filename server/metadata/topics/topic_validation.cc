@@ -47,6 +47,11 @@ absl::StatusOr<BrokerList> ValidateReplicas(const v1::ReplicaAssignment& assignm
                                                   "undrain it, or use another",
                                                   id));
     }
+    if (brokers.removing.contains(id)) {
+      return InvalidAssignment(
+          index,
+          fmt::format("broker {} is being removed and gets no new replicas; use another", id));
+    }
     if (broker->IsCordoned()) {
       return InvalidAssignment(index, CordonedBrokerMessage(id));
     }

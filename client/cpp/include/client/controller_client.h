@@ -10,6 +10,7 @@
 #include "client/retry.h"
 #include "client/status.h"
 #include "kvorum/v1/acl.pb.h"
+#include "kvorum/v1/balance.pb.h"
 #include "kvorum/v1/broker.pb.h"
 #include "kvorum/v1/config.pb.h"
 #include "kvorum/v1/credential.pb.h"
@@ -124,6 +125,14 @@ class ControllerClient {
                                                         const CallOptions& call = {});
   Result<v1::ListBlocksResponse> ListBlocks(v1::ListBlocksRequest request,
                                             const CallOptions& call = {});
+  Result<v1::AlterBalanceResponse> AlterBalance(v1::AlterBalanceRequest request,
+                                                const CallOptions& call = {});
+  Result<v1::DescribeBalanceResponse> DescribeBalance(v1::DescribeBalanceRequest request,
+                                                      const CallOptions& call = {});
+  Result<v1::CheckStopResponse> CheckStop(v1::CheckStopRequest request,
+                                          const CallOptions& call = {});
+  Result<v1::ReportSizesResponse> ReportSizes(v1::ReportSizesRequest request,
+                                              const CallOptions& call = {});
   Result<v1::SetPolicyResponse> SetPolicy(v1::SetPolicyRequest request,
                                           const CallOptions& call = {});
   Result<v1::DeletePolicyResponse> DeletePolicy(v1::DeletePolicyRequest request,

@@ -15,6 +15,15 @@ import kvorum.v1.AclOuterClass.ListBlocksResponse;
 import kvorum.v1.AclOuterClass.UnblockPrincipalRequest;
 import kvorum.v1.AclOuterClass.UnblockPrincipalResponse;
 import kvorum.v1.AclServiceGrpc;
+import kvorum.v1.Balance.AlterBalanceRequest;
+import kvorum.v1.Balance.AlterBalanceResponse;
+import kvorum.v1.Balance.CheckStopRequest;
+import kvorum.v1.Balance.CheckStopResponse;
+import kvorum.v1.Balance.DescribeBalanceRequest;
+import kvorum.v1.Balance.DescribeBalanceResponse;
+import kvorum.v1.Balance.ReportSizesRequest;
+import kvorum.v1.Balance.ReportSizesResponse;
+import kvorum.v1.BalanceServiceGrpc;
 import kvorum.v1.Broker.AcknowledgeMetadataRequest;
 import kvorum.v1.Broker.AcknowledgeMetadataResponse;
 import kvorum.v1.Broker.DrainBrokerRequest;
@@ -356,6 +365,22 @@ public abstract class ControllerCalls {
 
   public GetTopicResponse getTopic(GetTopicRequest request) {
     return call(TopicServiceGrpc.getGetTopicMethod(), CallKind.REPEATABLE, request);
+  }
+
+  public AlterBalanceResponse alterBalance(AlterBalanceRequest request) {
+    return call(BalanceServiceGrpc.getAlterBalanceMethod(), CallKind.WRITE, request);
+  }
+
+  public DescribeBalanceResponse describeBalance(DescribeBalanceRequest request) {
+    return call(BalanceServiceGrpc.getDescribeBalanceMethod(), CallKind.REPEATABLE, request);
+  }
+
+  public CheckStopResponse checkStop(CheckStopRequest request) {
+    return call(BalanceServiceGrpc.getCheckStopMethod(), CallKind.REPEATABLE, request);
+  }
+
+  public ReportSizesResponse reportSizes(ReportSizesRequest request) {
+    return call(BalanceServiceGrpc.getReportSizesMethod(), CallKind.REPEATABLE, request);
   }
 
   public SetPolicyResponse setPolicy(SetPolicyRequest request) {

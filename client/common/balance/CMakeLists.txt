@@ -1,0 +1,1 @@
+kvorum_library(kvorum_balance DEPS absl::inlined_vector)

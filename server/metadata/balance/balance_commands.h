@@ -1,0 +1,25 @@
+#pragma once
+
+#include "absl/status/statusor.h"
+#include "kvorum/v1/balance.pb.h"
+#include "server/metadata/command.h"
+
+namespace kvorum {
+
+// Produces a BalanceRecord, or no record if nothing changes.
+absl::StatusOr<CommandResult<v1::AlterBalanceResponse>> Execute(
+    const CommandContext& context, const v1::AlterBalanceRequest& request);
+
+// Pausing and cancelling must work while disks are full.
+inline bool MayGrow(const v1::AlterBalanceRequest& request, const MetadataImage&) {
+  return request.change().action() != v1::BalanceChange::ACTION_PAUSE &&
+         request.change().action() != v1::BalanceChange::ACTION_CANCEL;
+}
+
+void AppendPermissions(const v1::ReportSizesRequest& request, RequiredPermissions& needs);
+// These need nothing beyond the rule of their method.
+inline void AppendPermissions(const v1::AlterBalanceRequest&, RequiredPermissions&) {}
+inline void AppendPermissions(const v1::DescribeBalanceRequest&, RequiredPermissions&) {}
+inline void AppendPermissions(const v1::CheckStopRequest&, RequiredPermissions&) {}
+
+}  // namespace kvorum
