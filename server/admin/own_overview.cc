@@ -236,6 +236,17 @@ void AddCommits(Commits commits, Overview& out) {
   }
 }
 
+// The web UI has no authentication, so it must not reveal topics or racks over time.
+v1::BalanceStatus WithoutNames(v1::BalanceStatus status) {
+  status.clear_goals();
+  status.clear_problems();
+  status.clear_notes();
+  for (v1::BalanceStatus::Move& move : *status.mutable_running()) {
+    move.clear_topic();
+  }
+  return status;
+}
+
 void AddQuorum(v1::DescribeQuorumResponse quorum, Overview& out) {
   quorum.clear_security();
   if (quorum.observers_size() > kMaxObservers) {
@@ -269,7 +280,7 @@ v1::GetOverviewResponse MakeOwnOverview(NodeRunner& runner, NodeId self) {
     AddBrokers(*node, out);
     AddPartitions(node->image->topics(), out);
     if (node->balance != nullptr) {
-      *out.mutable_balance() = *node->balance;
+      *out.mutable_balance() = WithoutNames(*node->balance);
     }
   }
   Commits commits;

@@ -30,9 +30,8 @@ export function balanceSection({balance}) {
   return state && section('balance', 'Balancing',
       summary(badge(...state), ` ${count(balance.remainingMoves, 'move')} and ${bytes(number(balance.remainingBytes))} remain, ` +
                                `which take at least ${duration(number(balance.estimateMs))}.`),
-      [...balance.goals || [], ...balance.problems || [], ...balance.notes || []].map((line) => summary(line)),
+      summary('For topics, goals and problems, run ', el('code', {}, 'kvorumctl balance status'), '.'),
       table([
-        ['Partition', 'name', (move) => `${move.topic}:${number(move.partitionIndex)}`],
         ['From', '', (move) => move.replicas.join(', ')],
         ['To', '', (move) => move.target.join(', ')],
         ['Remaining', 'number', (move) => bytes(number(move.bytes))],
