@@ -123,6 +123,7 @@ const std::vector<std::string>& CommandMethods() {
                                     "kvorum.v1.AclService/UnblockPrincipal",
                                     "kvorum.v1.CredentialService/AlterUserScramCredentials",
                                     "kvorum.v1.FeatureService/UpdateFeatures",
+                                    "kvorum.v1.BalanceService/AlterBalance",
                                     "kvorum.v1.PolicyService/SetPolicy",
                                     "kvorum.v1.PolicyService/DeletePolicy",
                                     "kvorum.v1.KafkaService/EnableKafka",

@@ -129,6 +129,11 @@ class Night:
         ctl("topic", "delete", "orders")
         self.make_topic()
 
+    def empty_broker(self) -> None:
+        """These brokers report no sizes, so their replicas move only by count."""
+        ctl("topic", "set-replicas", "orders", "2", "--wait", "finished")
+        ctl("broker", "remove", "3", "--by-count", "--wait", "finished")
+
 
 # Page, section, and the method that prepares the machines, in the order in which they run.
 RUNBOOKS = (
@@ -146,7 +151,7 @@ RUNBOOKS = (
     ("membership", "Shrink to three controllers", None),
     ("membership", "Move a controller", None),
     ("brokers", "Restart a broker", Night.recreate_topic),
-    ("brokers", "Remove a broker", None),
+    ("brokers", "Remove a broker", Night.empty_broker),
     ("backup", "Test a backup", None),
 )
 TESTED_ELSEWHERE = ("docker", "kubernetes", "security")  # in tests/deploy, and by secured_manual_test.py

@@ -96,6 +96,7 @@ class RandomCommands {
       case 12:
         random_.OneIn(1, 2) ? ChangeAcls() : ChangeBlocks();
         TogglePolicy();
+        TogglePause();
         break;
       case 13:
         ChangeCredentials();
@@ -398,6 +399,15 @@ class RandomCommands {
     remove.set_name("p");
     EXPECT_TRUE(world_.image().features().metadata_level() < kPoliciesLevel ||
                 world_.Run(remove).ok() || world_.Run(set).ok());
+  }
+
+  void TogglePause() {
+    v1::AlterBalanceRequest request;
+    request.mutable_change()->set_action(world_.image().balance().state().paused()
+                                             ? v1::BalanceChange::ACTION_RESUME
+                                             : v1::BalanceChange::ACTION_PAUSE);
+    EXPECT_TRUE(world_.image().features().metadata_level() < kBalanceLevel ||
+                world_.Run(request).ok());
   }
 
   void ChangeAcls() {

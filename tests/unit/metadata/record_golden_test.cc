@@ -241,6 +241,17 @@ std::map<std::string, v1::MetadataRecord> SampleRecords() {
   policy.set_warn(true);
   policy.set_protect(true);
   samples["remove_topic_policy"].mutable_remove_topic_policy()->set_name("production");
+  v1::BalanceRecord& balance = *samples["balance"].mutable_balance();
+  balance.set_generation(99);
+  balance.set_paused(true);
+  balance.mutable_settings()->set_rate_bytes_per_second(1000);
+  balance.add_removals()->set_broker_id(3);
+  balance.add_factors()->set_replication_factor(2);
+  balance.mutable_rebalance()->set_by_count(true);
+  balance.add_moves()->add_target(4);
+  balance.set_own_leader_rate(1000);
+  balance.set_own_follower_rate(1000);
+  balance.add_known_brokers(4);
   samples["stalled_brokers"].mutable_stalled_brokers()->add_brokers()->set_broker_id(3);
   samples["stalled_brokers"].mutable_stalled_brokers()->mutable_brokers(0)->set_applied_offset(70);
   v1::KafkaClusterRecord& kafka = *samples["kafka_cluster"].mutable_kafka_cluster();

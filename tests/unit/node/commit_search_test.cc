@@ -356,7 +356,7 @@ TEST_F(CommitSearchTest, NoValueKeyOrSecretIsEverInAnAnswer) {
       request.mutable_page()->set_page_token(page->page().next_page_token());
     } while (!request.page().page_token().empty());
   }
-  EXPECT_THAT(told, SizeIs(12)) << "all kinds but the controllers' own";
+  EXPECT_THAT(told, SizeIs(13)) << "all kinds but the controllers' own";
 }
 
 }  // namespace

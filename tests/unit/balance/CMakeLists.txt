@@ -1,0 +1,1 @@
+kvorum_test(balance_test LABEL unit DEPS kvorum_controller kvorum_kafka_client)
