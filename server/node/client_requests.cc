@@ -328,6 +328,19 @@ void ClientRequests::HandleListCommits(Now now, const v1::ListCommitsRequest& re
                 });
 }
 
+void ClientRequests::HandleReadImage(Now now, Done<std::shared_ptr<const MetadataImage>> done) {
+  const RequestContext context{.deadline = now.now + default_timeout_ - kReplyMargin};
+  ports_.reads.AwaitCommitted(now, context, [this, done = std::move(done)](absl::Status status) {
+    status.Update(ports_.standing.CheckServes());
+    status.Update(ports_.standing.CheckNotSuperseded());
+    if (status.ok()) {
+      done(ports_.applier.image());
+    } else {
+      done(std::move(status));
+    }
+  });
+}
+
 v1::BackupHead ClientRequests::HeadOfBackup(Now now) const {
   const MetadataImage& image = *ports_.applier.image();
   v1::BackupHead head;

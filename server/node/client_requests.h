@@ -111,6 +111,9 @@ class ClientRequests {
                          const RequestContext& context, Done<v1::HoldSessionResponse> done);
   void HandleHoldEnded(Now now, controller::HoldId hold, controller::HoldEnd how);
 
+  // Returns the committed image as a linearizable read. Works on any node. It checks no permission,
+  // so the listener that calls it must authorize whatever it reveals.
+  void HandleReadImage(Now now, Done<std::shared_ptr<const MetadataImage>> done);
   // Reports that a Kafka broker is alive although it has sent this controller no heartbeat yet.
   void HandleBrokerAlive(Now now, BrokerId broker) {
     ports_.controller.ExtendFirstSession(now, broker);

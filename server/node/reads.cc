@@ -80,11 +80,25 @@ absl::Status Reads::CheckPermission(const AccessPolicy& policy, const Waiting& w
 }
 
 void Reads::Answer(Now now, controller::Query query, const RequestContext& context, Done done) {
-  if (absl::Status status = CheckQuery(query); !status.ok()) {
-    done(std::move(status));
+  Begin(now, {std::move(query), context, std::move(done)});
+}
+
+void Reads::AwaitCommitted(Now now, const RequestContext& context,
+                           std::function<void(absl::Status)> done) {
+  // The query only supplies the default options, and is never executed.
+  Begin(now,
+        {.query = v1::DescribeFeaturesRequest(),
+         .context = context,
+         .done = [done = std::move(done)](
+                     const absl::StatusOr<controller::QueryReply>& reply) { done(reply.status()); },
+         .only_waits = true});
+}
+
+void Reads::Begin(Now now, Waiting waiting) {
+  if (absl::Status status = CheckQuery(waiting.query); !status.ok()) {
+    waiting.done(std::move(status));
     return;
   }
-  Waiting waiting{std::move(query), context, std::move(done)};
   if (OptionsOf(waiting.query).consistency() == v1::CONSISTENCY_LOCAL) {
     if (!ports_.standing.has_caught_up()) {
       // After a restart nothing is known to be committed yet, so an empty answer would be wrong.
@@ -166,6 +180,10 @@ Reads::Waiting Reads::Unpark(Key key) {
 }
 
 void Reads::AnswerNow(Now now, const Waiting& waiting) {
+  if (waiting.only_waits) {
+    waiting.done(controller::QueryReply());
+    return;
+  }
   const v1::Position* min = MinPositionOf(waiting.query);
   // A position below the log start is covered by a snapshot, so it is certainly committed.
   if (min != nullptr && Offset(min->offset()) >= ports_.core.log_start_offset()) {

@@ -44,6 +44,9 @@ class Reads {
 
   // Answers `query` no later than the deadline in `context`.
   void Answer(Now now, controller::Query query, const RequestContext& context, Done done);
+  // Waits like a linearizable read, but returns no data and so needs no permission.
+  void AwaitCommitted(Now now, const RequestContext& context,
+                      std::function<void(absl::Status)> done);
   // Answers the reads that were waiting for the newly applied records.
   void OnApplied(Now now);
   void Expire(Now now);
@@ -56,6 +59,7 @@ class Reads {
     controller::Query query;
     RequestContext context;
     Done done;
+    bool only_waits = false;  // see AwaitCommitted
   };
   struct Parked {
     Waiting waiting;
@@ -64,6 +68,7 @@ class Reads {
   using Key = std::pair<Offset, uint64_t>;  // the offset that must be applied, and a unique number
 
   absl::Status CheckQuery(const controller::Query& query) const;
+  void Begin(Now now, Waiting waiting);
   // Answers once everything below `offset` and the query's minimum position are applied.
   void AnswerAt(Now now, Offset offset, Waiting waiting);
   // Calls AnswerAt for a read that has been waiting, either now or in its owner's turn.

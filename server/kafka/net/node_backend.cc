@@ -22,7 +22,7 @@ std::string_view MethodLabel(std::string_view api) {
   return by_api->at(api);
 }
 
-// Returns the context of the listener's own reads.
+// Returns the context in which the listener describes the quorum.
 RequestContext OwnContext() {
   static const auto* const listener = new CallerPtr(std::make_shared<const Caller>(
       Caller{.principal = "Kafka listener", .address = "", .is_super_user = true}));
@@ -71,20 +71,28 @@ void NodeBackend::ReadImage(std::string_view api, Done<ImagePtr> done) {
   }
 }
 
-// A backup is the node's way to hand out its image.
 void NodeBackend::ReadImageForAll(std::string_view api) {
   is_reading_image_ = true;
   const auto answer = [this, api, readers = std::exchange(image_readers_, {})](
-                          const absl::StatusOr<BackupSource>& source) {
+                          const absl::StatusOr<ImagePtr>& image) {
     is_reading_image_ = false;
     if (!image_readers_.empty()) {
       ReadImageForAll(api);
     }
     for (const Done<ImagePtr>& reader : readers) {
-      reader(source.ok() ? absl::StatusOr<ImagePtr>(source->image) : source.status());
+      reader(image);
     }
   };
-  Send<v1::DownloadBackupRequest, BackupSource>(api, {}, OwnContext(), answer);
+  const RequestMeter meter{observer_, MethodLabel(api), RequestClass::kPatient, ReadSteadyTime()};
+  runner_.Call(
+      Lane::kControl,
+      [this, meter, answer](const absl::StatusOr<ImagePtr>& image) {
+        meter.Count(image.status());
+        post_([answer, image] { answer(image); });
+      },
+      [](Node& node, Now now, auto reply) {
+        node.requests().HandleReadImage(now, std::move(reply));
+      });
 }
 
 void NodeBackend::ReadCommitted(OffsetAndEpoch from, size_t max_bytes,

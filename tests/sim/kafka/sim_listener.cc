@@ -121,10 +121,7 @@ void SimListener::DescribeQuorum(std::string_view /*api*/,
 
 void SimListener::ReadImage(std::string_view /*api*/, kafka::Done<kafka::ImagePtr> done) {
   process_.Post([this, done = OnThisLoop(std::move(done))](Now now) {
-    process_.node().requests().HandleDownloadBackup(
-        now, {}, {}, [done](const absl::StatusOr<BackupSource>& source) {
-          done(source.ok() ? absl::StatusOr<kafka::ImagePtr>(source->image) : source.status());
-        });
+    process_.node().requests().HandleReadImage(now, done);
   });
 }
 
