@@ -15,6 +15,8 @@
 #include <thread>
 #include <utility>
 
+#include "client/common/text/address_text.h"
+
 namespace kvorum::client::cli {
 namespace {
 
@@ -70,17 +72,14 @@ void SilenceGrpcLog() {
   }
 }
 
-std::string HostOf(const std::string& endpoint) {
-  const std::string host = endpoint.substr(0, endpoint.rfind(':'));
-  return host.starts_with('[') && host.ends_with(']') ? host.substr(1, host.size() - 2) : host;
-}
-
 Connection::Connection(const std::string& endpoint) {
   addrinfo hints{};
   hints.ai_socktype = SOCK_STREAM;
   addrinfo* found = nullptr;
-  const std::string port = endpoint.substr(endpoint.rfind(':') + 1);
-  if (::getaddrinfo(HostOf(endpoint).c_str(), port.c_str(), &hints, &found) != 0) {
+  const AddressParts parts = SplitHostPort(endpoint);
+  const std::string host(parts.host);
+  const std::string port(parts.port.value_or(""));
+  if (::getaddrinfo(host.c_str(), port.c_str(), &hints, &found) != 0) {
     why_ = "name unknown";
     return;
   }

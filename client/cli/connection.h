@@ -23,9 +23,6 @@ class Connection {
   std::string why_;
 };
 
-// Returns the host of "host:port", without the brackets of an IPv6 address.
-std::string HostOf(const std::string& endpoint);
-
 // Connects within one second, including DNS resolution. Returns null on a timeout.
 std::shared_ptr<const Connection> ConnectInTime(const std::string& endpoint);
 

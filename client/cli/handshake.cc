@@ -14,6 +14,7 @@
 #include <utility>
 
 #include "client/cli/connection.h"
+#include "client/common/text/address_text.h"
 #include "client/common/tls/openssl_handles.h"
 
 namespace kvorum::client::cli {
@@ -208,7 +209,8 @@ Handshake TryHandshake(const std::string& endpoint, const tls::Identity* identit
   }
   SetTimeout(connection->fd(), timeout);
   Attempt attempt(identity, handshake);
-  attempt.Run(connection->fd(), server_name.empty() ? HostOf(endpoint) : server_name);
+  attempt.Run(connection->fd(),
+              server_name.empty() ? std::string(SplitHostPort(endpoint).host) : server_name);
   return handshake;
 }
 

@@ -8,6 +8,7 @@
 #include <string_view>
 #include <utility>
 
+#include "client/common/text/address_text.h"
 #include "server/admin/page_files.h"
 #include "server/base/errors.h"
 #include "server/base/status_macros.h"
@@ -26,20 +27,12 @@ constexpr std::string_view kHeaders =
     "Referrer-Policy: no-referrer\r\n"
     "Cache-Control: no-store\r\n";
 
-// "[::1]:7402" -> "::1"
-std::string_view WithoutPort(std::string_view host) {
-  if (host.starts_with('[')) {
-    return host.substr(1, std::min(host.find(']'), host.size()) - 1);
-  }
-  return host.substr(0, host.rfind(':'));
-}
-
 bool IsSameHost(std::string_view a, std::string_view b) {
   return a.size() == b.size() && ::strncasecmp(a.data(), b.data(), a.size()) == 0;
 }
 
 bool IsThisServer(std::string_view host, const std::vector<std::string>& names) {
-  host = WithoutPort(host);
+  host = SplitHostPort(host).host;
   return IsSameHost(host, "localhost") || rpc::ParseNumeric(std::string(host), 0).has_value() ||
          std::any_of(names.begin(), names.end(),
                      [host](const std::string& name) { return IsSameHost(host, name); });

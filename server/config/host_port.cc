@@ -5,6 +5,7 @@
 #include <charconv>
 #include <optional>
 
+#include "client/common/text/address_text.h"
 #include "server/base/errors.h"
 
 namespace kvorum {
@@ -24,10 +25,7 @@ std::optional<uint16_t> ParsePort(std::string_view text) {
 
 }  // namespace
 
-std::string HostPort::ToString() const {
-  return host.find(':') == std::string::npos ? fmt::format("{}:{}", host, port)
-                                             : fmt::format("[{}]:{}", host, port);
-}
+std::string HostPort::ToString() const { return JoinHostPort(host, port); }
 
 bool HostPort::is_wildcard() const { return host == "0.0.0.0" || host == "::"; }
 
@@ -39,14 +37,11 @@ absl::StatusOr<HostPort> ParseHostPort(std::string_view text) {
   if (const size_t scheme = text.find("://"); scheme != std::string_view::npos) {
     return invalid(fmt::format("leave {} out", text.substr(0, scheme + 3)));
   }
-  const size_t colon = text.rfind(':');
-  if (colon == std::string_view::npos) {
+  const auto [host, port_text, has_brackets] = SplitHostPort(text);
+  if (!port_text.has_value()) {
     return invalid("the port is missing");
   }
-  std::string_view host = text.substr(0, colon);
-  if (host.size() >= 2 && host.front() == '[' && host.back() == ']') {
-    host = host.substr(1, host.size() - 2);
-  } else if (host.find(':') != std::string_view::npos) {
+  if (!has_brackets && host.find(':') != std::string_view::npos) {
     return invalid("write an IPv6 address in brackets, [::1]:7400");
   }
   if (host.empty() || host.size() > kMaxHostBytes) {
@@ -57,7 +52,7 @@ absl::StatusOr<HostPort> ParseHostPort(std::string_view text) {
       return invalid("the host may have letters, digits, '.', '-', '_' and ':' only");
     }
   }
-  const std::optional<uint16_t> port = ParsePort(text.substr(colon + 1));
+  const std::optional<uint16_t> port = ParsePort(*port_text);
   if (!port.has_value()) {
     return invalid(fmt::format("the port must be a number from 0 to {}", UINT16_MAX));
   }

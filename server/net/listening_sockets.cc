@@ -13,6 +13,7 @@
 #include <utility>
 
 #include "absl/status/status.h"
+#include "client/common/text/address_text.h"
 #include "server/base/log.h"
 
 namespace kvorum {
@@ -55,16 +56,13 @@ std::string Explain(int error) {
 
 // Resolves `address`, which is host:port.
 absl::StatusOr<std::vector<SocketAddress>> Resolve(const std::string& address) {
-  const size_t colon = std::min(address.rfind(':'), address.size());
-  std::string host = address.substr(0, colon);
-  if (host.starts_with('[') && host.ends_with(']')) {
-    host = host.substr(1, host.size() - 2);
-  }
+  const AddressParts parts = SplitHostPort(address);
+  const std::string host(parts.host);
   addrinfo hints{};
   hints.ai_socktype = SOCK_STREAM;
   hints.ai_flags = AI_NUMERICSERV | AI_PASSIVE;
   addrinfo* list = nullptr;
-  const std::string port = address.substr(std::min(colon + 1, address.size()));
+  const std::string port(parts.port.value_or(""));
   if (const int error = ::getaddrinfo(host.c_str(), port.c_str(), &hints, &list); error != 0) {
     return absl::UnavailableError(::gai_strerror(error));
   }

@@ -29,18 +29,19 @@ TEXT = "client/common/text"
 TLS = "client/common/tls"
 HEALTH = "client/common/health"
 FILE = "client/common/file"
+ADDRESS_TEXT = f"{TEXT}/address_text.h"
 
 # folder: (folders of ours it may include, patterns it must not contain)
 ARROWS = {
     TEXT: ([], NO_IO_LIBRARIES),
     FILE: ([], NO_IO_LIBRARIES + NO_PROTOBUF),
-    # Only the template Reading of the other folder, which is not installed.
-    TLS: ([FILE, f"{TEXT}/value_parser.h"], NO_IO_LIBRARIES + NO_PROTOBUF),
+    # Only the inline functions and the template Reading of the other folder, which is not installed.
+    TLS: ([FILE, ADDRESS_TEXT, f"{TEXT}/value_parser.h"], NO_IO_LIBRARIES + NO_PROTOBUF),
     "client/common/scram": (["kvorum/v1"], NO_IO_LIBRARIES),
     HEALTH: (["kvorum/v1"], PURE),
     "client/flags": ([TEXT, "client/shown_text.h", "kvorum/v1"], NO_IO_LIBRARIES),
     # Headers without a .cc: the client library is installed without that folder.
-    "client/cpp": ([TLS, "kvorum/v1", "google/rpc", f"{TEXT}/message_text.h", f"{TEXT}/utf8.h"],
+    "client/cpp": ([TLS, "kvorum/v1", "google/rpc", ADDRESS_TEXT, f"{TEXT}/message_text.h", f"{TEXT}/utf8.h"],
                    NO_ROCKSDB + NO_SPDLOG + [r"<CLI/"]),
     "client/cli": (["client/cpp", "client/flags", "client/common/scram", TEXT, TLS, "kvorum/v1", "kvorum/dev/v1",
                     "google/rpc", FILE, HEALTH],
@@ -66,7 +67,7 @@ ARROWS = {
                      "storage", "storage/types", "kvorum/v1", TEXT, "client/content_digest.h"], PURE),
     "server/runtime": (["server/base", "server/node", "server/raft", "server/controller", "server/publish",
                         "storage", "storage/types", "kvorum/v1"], NO_IO_LIBRARIES),
-    "server/net": (["server/base", "server/runtime/clock.h"], NO_IO_LIBRARIES + NO_PROTOBUF),
+    "server/net": (["server/base", "server/runtime/clock.h", ADDRESS_TEXT], NO_IO_LIBRARIES + NO_PROTOBUF),
     "server/offline": (["server/base", "server/config", "server/raft", "server/node", "storage", "storage/datadir",
                         "storage/rocksdb", "kvorum/v1", TEXT], NO_IO_LIBRARIES),
     "server/observability": (["server/base", "server/runtime", "server/node", "server/raft", "server/metadata",

@@ -10,6 +10,7 @@
 #include "absl/strings/ascii.h"
 #include "client/cli/cli.h"
 #include "client/cli/input.h"
+#include "client/common/text/address_text.h"
 #include "client/common/text/value_parser.h"
 
 namespace kvorum::client::cli {
@@ -69,12 +70,6 @@ ExitCode EnableKafka(const CommandContext& context, const KafkaArgs& args) {
   return ExitCode::kOk;
 }
 
-std::string KafkaAddress(const v1::DescribeKafkaResponse::Controller& controller) {
-  const bool is_ipv6 = controller.host().find(':') != std::string::npos;
-  return is_ipv6 ? Format("[{}]:{}", controller.host(), controller.port())
-                 : Format("{}:{}", controller.host(), controller.port());
-}
-
 void PrintSecurityProperties(const std::string& listener, const std::string& mechanism,
                              std::ostream& out) {
   const std::string prefix = "listener.name." + absl::AsciiStrToLower(listener);
@@ -108,7 +103,7 @@ void PrintBrokerProperties(const v1::DescribeKafkaResponse& kafka, const KafkaAr
   for (const v1::DescribeKafkaResponse::Controller& controller : kafka.controllers()) {
     ids.push_back(controller.node_id());
     addresses.push_back((static_voters ? fmt::format("{}@", controller.node_id()) : "") +
-                        KafkaAddress(controller));
+                        JoinHostPort(controller.host(), controller.port()));
   }
   out << Format("# Add these lines to server.properties of each broker (features of Kafka {}).\n",
                 kafka.release())

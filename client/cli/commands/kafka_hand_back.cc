@@ -11,6 +11,7 @@
 
 #include "client/cli/cli.h"
 #include "client/cli/node_call.h"
+#include "client/common/text/address_text.h"
 #include "kvorum/v1/cluster.grpc.pb.h"
 
 namespace kvorum::client::cli {
@@ -52,10 +53,9 @@ Result<HandBackPlan> PlanHandBack(const CommandContext& context) {
     named.set_node_id(voter.node_id());
     named.set_host(voter.controller_endpoint().host());
     named.set_port(voter.controller_endpoint().port());
-    const bool is_ipv6 = named.host().find(':') != std::string::npos;
-    const std::string endpoint = !voter.client_endpoint().empty() ? voter.client_endpoint()
-                                 : is_ipv6 ? Format("[{}]:{}", named.host(), named.port())
-                                           : Format("{}:{}", named.host(), named.port());
+    const std::string endpoint = voter.client_endpoint().empty()
+                                     ? JoinHostPort(named.host(), named.port())
+                                     : voter.client_endpoint();
     const Result<v1::DescribeNodeResponse> node = DescribeVoter(context, endpoint);
     if (!node.ok()) {
       plan.absent.push_back(voter.node_id());

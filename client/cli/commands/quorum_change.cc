@@ -9,6 +9,7 @@
 #include <string>
 
 #include "client/cli/cli.h"
+#include "client/common/text/address_text.h"
 
 namespace kvorum::client::cli {
 
@@ -146,22 +147,18 @@ std::string CatchUpText(const VoterArgs& args, const v1::DescribeQuorumResponse&
 }
 
 std::optional<v1::Endpoint> ParseEndpoint(const std::string& text) {
-  const size_t colon = text.rfind(':');
+  const AddressParts parts = SplitHostPort(text);
   v1::Endpoint endpoint;
   uint32_t port = 0;
-  if (colon == std::string::npos || colon == 0) {
+  if (!parts.port.has_value() || parts.host.empty()) {
     return std::nullopt;
   }
   const char* const last = text.data() + text.size();
-  const auto [end, error] = std::from_chars(text.data() + colon + 1, last, port);
+  const auto [end, error] = std::from_chars(parts.port->data(), last, port);
   if (error != std::errc() || end != last) {
     return std::nullopt;
   }
-  std::string host = text.substr(0, colon);
-  if (host.size() > 2 && host.front() == '[' && host.back() == ']') {
-    host = host.substr(1, host.size() - 2);
-  }
-  endpoint.set_host(host);
+  endpoint.set_host(std::string(parts.host));
   endpoint.set_port(port);
   return endpoint;
 }

@@ -9,6 +9,7 @@
 #include "client/cli/cli.h"
 #include "client/cli/commands/quorum_change.h"
 #include "client/cli/node_call.h"
+#include "client/common/text/address_text.h"
 
 namespace kvorum::client::cli {
 namespace {
@@ -47,11 +48,6 @@ struct Newcomer {
 
 CallError Objection(std::string message) {
   return LocalError(grpc::StatusCode::FAILED_PRECONDITION, std::move(message));
-}
-
-std::string EndpointText(const v1::Endpoint& endpoint) {
-  const bool is_v6 = endpoint.host().find(':') != std::string::npos;
-  return Format("{}{}{}:{}", is_v6 ? "[" : "", endpoint.host(), is_v6 ? "]" : "", endpoint.port());
 }
 
 template <typename Replicas>
@@ -255,7 +251,8 @@ ExitCode FailMidway(const CommandContext& context, CallError error) {
 ExitCode MakeVoter(const CommandContext& context, const Newcomer& newcomer, VoterArgs args) {
   args.directory_id = newcomer.directory_id();
   if (args.endpoint.empty()) {
-    args.endpoint = EndpointText(newcomer.state.self().controller_endpoint());
+    const v1::Endpoint& own = newcomer.state.self().controller_endpoint();
+    args.endpoint = JoinHostPort(own.host(), own.port());
   }
   const Result<v1::AddVoterResponse> added = AddVoter(context, args);
   if (!added.ok()) {

@@ -12,6 +12,7 @@
 #include <array>
 #include <utility>
 
+#include "client/common/text/address_text.h"
 #include "client/common/tls/openssl_handles.h"
 
 namespace kvorum::tls {
@@ -177,8 +178,7 @@ Reading<std::vector<Certificate>> ParseCertificates(std::string_view pem) {
 }
 
 bool CoversHost(const Certificate& certificate, const std::string& host) {
-  const bool has_brackets = host.starts_with('[') && host.ends_with(']');
-  const std::string bare = has_brackets ? host.substr(1, host.size() - 2) : host;
+  const std::string bare(BareHost(host));
   if (X509_check_ip_asc(certificate.parsed.get(), bare.c_str(), /*flags=*/0) == 1) {
     return true;
   }

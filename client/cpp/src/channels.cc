@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "absl/strings/ascii.h"
+#include "client/common/text/address_text.h"
 
 namespace kvorum::client {
 namespace {
@@ -42,10 +43,7 @@ constexpr microseconds kLongestLook{4000};
 
 // Returns true if `endpoint` is on this machine, where a proxy cannot reach it.
 bool IsLoopback(std::string_view endpoint) {
-  std::string host = absl::AsciiStrToLower(std::string(endpoint.substr(0, endpoint.rfind(':'))));
-  if (host.size() > 2 && host.front() == '[' && host.back() == ']') {
-    host = host.substr(1, host.size() - 2);
-  }
+  std::string host = absl::AsciiStrToLower(std::string(SplitHostPort(endpoint).host));
   in6_addr v6{};
   if (inet_pton(AF_INET6, host.c_str(), &v6) == 1) {
     const bool is_mapped = IN6_IS_ADDR_V4MAPPED(&v6) && v6.s6_addr[12] == 127;

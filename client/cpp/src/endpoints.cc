@@ -6,6 +6,8 @@
 #include <charconv>
 #include <utility>
 
+#include "client/common/text/address_text.h"
+
 namespace kvorum::client {
 namespace {
 
@@ -25,19 +27,16 @@ bool IsPort(std::string_view text) {
 
 // "host", "host:port", "[v6]" or "[v6]:port" with the port filled in; empty: malformed.
 std::string Normalize(std::string_view item) {
-  const bool is_v6 = item.starts_with('[');
-  const size_t host_end = is_v6 ? item.find(']') + 1 : std::min(item.find(':'), item.size());
-  const std::string_view host = item.substr(0, host_end);
-  const std::string_view port = item.substr(host_end);
+  const auto [host, port, has_brackets] = SplitHostPort(item);
   const bool is_text = std::all_of(item.begin(), item.end(), [](char c) {
     return static_cast<unsigned char>(c) > ' ' && c != '/' && c != '\x7f';
   });
-  const bool is_host = is_v6 ? host.size() > 2 : host.find_first_of("[]") == std::string_view::npos;
-  if (!is_text || !is_host || host.empty() ||
-      (!port.empty() && (port[0] != ':' || !IsPort(port.substr(1))))) {
+  const bool is_host = host.find_first_of(has_brackets ? "]" : "[]:") == std::string_view::npos;
+  if (!is_text || !is_host || host.empty() || (port.has_value() && !IsPort(*port))) {
     return "";
   }
-  return port.empty() ? fmt::format("{}:{}", std::string(item), kDefaultPort) : std::string(item);
+  return port.has_value() ? std::string(item)
+                          : fmt::format("{}:{}", std::string(item), kDefaultPort);
 }
 
 // Also without the quotes and line ends that an env file leaves in a variable.

@@ -9,6 +9,7 @@
 
 #include <algorithm>
 
+#include "client/common/text/address_text.h"
 #include "server/rpc/transport/transport_options.h"
 
 namespace kvorum::rpc {
@@ -57,10 +58,7 @@ std::shared_ptr<grpc::Channel> OpenPeerChannel(const raft::PeerAddress& address,
                                                const Security& security) {
   grpc::ChannelArguments arguments = PeerChannelArguments();
   // The authority is the host name that the listener, or a proxy in front of it, sees.
-  arguments.SetString(GRPC_ARG_DEFAULT_AUTHORITY,
-                      address.host.find(':') == std::string::npos
-                          ? fmt::format("{}:{}", address.host, address.port)
-                          : fmt::format("[{}]:{}", address.host, address.port));
+  arguments.SetString(GRPC_ARG_DEFAULT_AUTHORITY, JoinHostPort(address.host, address.port));
   if (security.settings().connects_with_tls()) {
     arguments.SetSslTargetNameOverride(address.host);  // the target has only numeric addresses
   }
