@@ -61,7 +61,7 @@ std::future<NodeNews> AskNode(NodeRunner& runner) {
   const auto answer = std::make_shared<std::promise<NodeNews>>();
   runner.Inspect([answer](Now now, const Node& node) {
     NodeNews news{
-        .wall_ms = now.wall_ms, .disk = node.disk_room().space(), .image = node.committed_image()};
+        .wall_ms = now.wall_ms, .disk = node.disk_space().space(), .image = node.committed_image()};
     if (const BrokerLiveness* liveness = node.active_controller().liveness()) {
       for (const auto& [id, broker] : news.image->brokers().brokers) {
         news.brokers.push_back({id, liveness->AppliedOffset(id), liveness->HeartbeatAgeMs(id),

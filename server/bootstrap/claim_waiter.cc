@@ -26,7 +26,7 @@ constexpr Duration kAskPause = std::chrono::milliseconds(50);
 // A superseded directory only announces its presence, so it can ask less often.
 constexpr Duration kTellPause = std::chrono::seconds(2);
 // A voter that is unreachable for this long is no longer waited for.
-constexpr Duration kPatience = std::chrono::seconds(10);
+constexpr Duration kPeerTimeout = std::chrono::seconds(10);
 // Nothing is logged at first, because voters that start together confirm each other quickly.
 constexpr Duration kSilentStart = std::chrono::seconds(2);
 
@@ -99,8 +99,8 @@ Duration ClaimWaiter::AskAgain() {
     awaited_ = awaited;
     waiting_since_ = now;
   }
-  if (state == ClaimState::kPending && now - waiting_since_ >= kPatience) {
-    LosePatience(awaited, now);
+  if (state == ClaimState::kPending && now - waiting_since_ >= kPeerTimeout) {
+    TimeOutPeers(awaited, now);
   }
   if (state == ClaimState::kSuperseded) {
     DrawNextIdentityOnce();
@@ -111,7 +111,7 @@ Duration ClaimWaiter::AskAgain() {
   return state == ClaimState::kSuperseded ? kTellPause : kAskPause;
 }
 
-void ClaimWaiter::LosePatience(const std::set<ReplicaKey>& awaited, TimePoint now) {
+void ClaimWaiter::TimeOutPeers(const std::set<ReplicaKey>& awaited, TimePoint now) {
   std::set<ReplicaKey> silent;
   {
     MutexLock lock(mutex_);

@@ -65,7 +65,7 @@ class ClaimWaiter final : public rpc::WaitingHost {
 
   void OnAnswer(const ReplicaKey& from, const absl::StatusOr<v1::BirthResponse>& answer)
       EXCLUDES_LOCK(mutex_);
-  void LosePatience(const std::set<ReplicaKey>& awaited, TimePoint now) EXCLUDES_LOCK(mutex_);
+  void TimeOutPeers(const std::set<ReplicaKey>& awaited, TimePoint now) EXCLUDES_LOCK(mutex_);
   void DrawNextIdentityOnce() EXCLUDES_LOCK(mutex_);
   void Log(ClaimState state, const std::set<ReplicaKey>& awaited);
   std::string Advice() const;

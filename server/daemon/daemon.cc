@@ -75,7 +75,7 @@ NodeConfig MakeNodeConfig(const ServerConfig& config, const MetaProperties& prop
   node.snapshots.max_interval = config.snapshot_max_interval;
   node.snapshots.retention_bytes = config.log_retention_bytes;
   node.snapshots.retention_age = config.log_retention_age;
-  node.disk_room.reserve_bytes = config.disk_reserve_bytes;
+  node.disk_space.reserve_bytes = config.disk_reserve_bytes;
   node.controller.broker_session_timeout = config.broker_session_timeout;
   node.controller.requests.max_count = static_cast<size_t>(config.request_id_max_count);
   node.controller.requests.max_bytes = static_cast<size_t>(config.request_id_max_bytes);

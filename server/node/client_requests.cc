@@ -35,27 +35,27 @@ template <typename Request>
 AuthorizationResult ClientRequests::AuthorizeLocally(const Request& request,
                                                      const RequestContext& context) const {
   const AuthorizationContext grounds(*ports_.applier.image());
-  if (ports_.standing.has_caught_up()) {
+  if (ports_.serving_state.has_caught_up()) {
     return Authorize(ports_.access, grounds, context.caller, request);
   }
   // The ACLs may be incomplete, so a denial is not logged and the caller is told to retry.
   AccessPolicy unheard = ports_.access;
   unheard.observer = nullptr;
-  AuthorizationResult judgement = Authorize(unheard, grounds, context.caller, request);
-  if (!judgement.status.ok()) {
-    judgement.status =
+  AuthorizationResult decision = Authorize(unheard, grounds, context.caller, request);
+  if (!decision.status.ok()) {
+    decision.status =
         MakeError(ErrorReason::LEADER_NOT_AVAILABLE,
                   "this controller has not loaded the current ACLs yet; try again shortly");
   }
-  return judgement;
+  return decision;
 }
 
 template <typename Request>
 absl::Status ClientRequests::CheckMayAsk(const Request& request,
                                          const RequestContext& context) const {
-  absl::Status status = ports_.standing.CheckCluster(request.cluster_id());
-  status.Update(ports_.standing.CheckServes());
-  status.Update(ports_.standing.CheckNotSuperseded());
+  absl::Status status = ports_.serving_state.CheckCluster(request.cluster_id());
+  status.Update(ports_.serving_state.CheckServes());
+  status.Update(ports_.serving_state.CheckNotSuperseded());
   return status.ok() ? AuthorizeLocally(request, context).status : status;
 }
 
@@ -64,7 +64,7 @@ ClientRequests::Done<T> ClientRequests::WithHeader(Done<T> done) const {
   return [this, done = std::move(done)](absl::StatusOr<T> reply) {
     // Merges, because the header can already report the progress of a write.
     const auto add = [this](auto& response) {
-      response.mutable_header()->MergeFrom(ports_.standing.MakeHeader());
+      response.mutable_header()->MergeFrom(ports_.serving_state.MakeHeader());
     };
     if constexpr (requires { reply->mutable_header(); }) {
       if (reply.ok()) {
@@ -80,7 +80,7 @@ ClientRequests::Done<T> ClientRequests::WithHeader(Done<T> done) const {
 void ClientRequests::HandleCommand(Now now, controller::Command command,
                                    const RequestContext& context,
                                    Done<controller::CommandReply> done) {
-  if (absl::Status status = ports_.standing.CheckLeads(controller::ClusterIdOf(command));
+  if (absl::Status status = ports_.serving_state.CheckLeads(controller::ClusterIdOf(command));
       !status.ok()) {
     done(std::move(status));
     return;
@@ -91,12 +91,12 @@ void ClientRequests::HandleCommand(Now now, controller::Command command,
 void ClientRequests::HandleAwaitApplied(Now now, const v1::AwaitAppliedRequest& request,
                                         const RequestContext& context,
                                         Done<v1::AwaitAppliedResponse> done) {
-  absl::Status status = ports_.standing.CheckLeads(request.cluster_id());
+  absl::Status status = ports_.serving_state.CheckLeads(request.cluster_id());
   const absl::StatusOr<controller::AppliedWait> wait = controller::ParseAppliedWait(request);
-  const AuthorizationResult judgement = AuthorizeLocally(request, context);
-  status.Update(judgement.status);
+  const AuthorizationResult decision = AuthorizeLocally(request, context);
+  status.Update(decision.status);
   if (status.ok()) {
-    status = wait.ok() ? ports_.standing.CheckIsOnLog(request.position()) : wait.status();
+    status = wait.ok() ? ports_.serving_state.CheckIsOnLog(request.position()) : wait.status();
   }
   if (!status.ok()) {
     done(std::move(status));
@@ -104,7 +104,7 @@ void ClientRequests::HandleAwaitApplied(Now now, const v1::AwaitAppliedRequest& 
   }
   ports_.controller.AwaitApplied(
       now, request.position(), *wait, context,
-      controller::WithPropagation(v1::AwaitAppliedResponse(), judgement.hides_brokers,
+      controller::WithPropagation(v1::AwaitAppliedResponse(), decision.hides_brokers,
                                   WithHeader(std::move(done))));
 }
 
@@ -120,14 +120,14 @@ void ClientRequests::HandleBrokerReport(Now now, controller::BrokerReport report
                                         const RequestContext& context,
                                         Done<controller::BrokerReportReply> done) {
   const std::string& cluster_id = controller::ClusterIdOf(report);
-  absl::Status status = ports_.standing.CheckLeads(cluster_id);
+  absl::Status status = ports_.serving_state.CheckLeads(cluster_id);
   if (status.ok()) {
     ports_.controller.HandleBrokerReport(now, report, context, WithHeader(std::move(done)));
     return;
   }
-  bool is_resting = ports_.controller.is_active() && ports_.standing.MustRest();
+  bool is_resting = ports_.controller.is_active() && ports_.serving_state.MustRest();
   KVORUM_MUTANT(RefusalIsSilence, is_resting = false);
-  if (ports_.standing.CheckCluster(cluster_id).ok() && is_resting) {
+  if (ports_.serving_state.CheckCluster(cluster_id).ok() && is_resting) {
     ports_.controller.NoteRefusedReport(now, report, context);
   }
   done(std::move(status));
@@ -136,7 +136,7 @@ void ClientRequests::HandleBrokerReport(Now now, controller::BrokerReport report
 void ClientRequests::HandleRenewSession(Now now, const v1::RenewSessionRequest& request,
                                         const RequestContext& context,
                                         Done<v1::RenewSessionResponse> done) {
-  if (absl::Status status = ports_.standing.CheckCluster(request.cluster_id()); !status.ok()) {
+  if (absl::Status status = ports_.serving_state.CheckCluster(request.cluster_id()); !status.ok()) {
     done(std::move(status));
     return;
   }
@@ -146,7 +146,7 @@ void ClientRequests::HandleRenewSession(Now now, const v1::RenewSessionRequest& 
 void ClientRequests::HandleAcquireLock(Now now, const v1::AcquireLockRequest& request,
                                        const RequestContext& context,
                                        Done<v1::AcquireLockResponse> done) {
-  if (absl::Status status = ports_.standing.CheckLeads(request.cluster_id()); !status.ok()) {
+  if (absl::Status status = ports_.serving_state.CheckLeads(request.cluster_id()); !status.ok()) {
     done(std::move(status));
     return;
   }
@@ -156,7 +156,7 @@ void ClientRequests::HandleAcquireLock(Now now, const v1::AcquireLockRequest& re
 void ClientRequests::HandleHoldSession(Now now, const v1::HoldSessionRequest& request,
                                        controller::HoldId hold, const RequestContext& context,
                                        Done<v1::HoldSessionResponse> done) {
-  if (absl::Status status = ports_.standing.CheckLeads(request.cluster_id()); !status.ok()) {
+  if (absl::Status status = ports_.serving_state.CheckLeads(request.cluster_id()); !status.ok()) {
     done(std::move(status));
     return;
   }
@@ -164,7 +164,7 @@ void ClientRequests::HandleHoldSession(Now now, const v1::HoldSessionRequest& re
 }
 
 void ClientRequests::HandleHoldEnded(Now now, controller::HoldId hold, controller::HoldEnd how) {
-  if (!ports_.standing.has_failed()) {
+  if (!ports_.serving_state.has_failed()) {
     ports_.controller.OnHoldEnded(now, hold, how);
   }
 }
@@ -172,7 +172,7 @@ void ClientRequests::HandleHoldEnded(Now now, controller::HoldId hold, controlle
 void ClientRequests::HandleDescribeQuorum(Now now, const v1::DescribeQuorumRequest& request,
                                           const RequestContext& context,
                                           Done<v1::DescribeQuorumResponse> done) {
-  absl::Status status = ports_.standing.CheckCluster(request.cluster_id());
+  absl::Status status = ports_.serving_state.CheckCluster(request.cluster_id());
   status.Update(AuthorizeLocally(request, context).status);
   if (!status.ok()) {
     done(std::move(status));
@@ -198,7 +198,7 @@ void ClientRequests::HandleDescribeQuorum(Now now, const v1::DescribeQuorumReque
 void ClientRequests::HandleDescribeCluster(Now, const v1::DescribeClusterRequest& request,
                                            const RequestContext& context,
                                            Done<v1::DescribeClusterResponse> done) {
-  absl::Status status = ports_.standing.CheckCluster(request.cluster_id());
+  absl::Status status = ports_.serving_state.CheckCluster(request.cluster_id());
   status.Update(AuthorizeLocally(request, context).status);
   if (!status.ok()) {
     done(std::move(status));
@@ -227,7 +227,7 @@ absl::Status ClientRequests::CheckKafkaVoter(NodeId node) const {
 
 void ClientRequests::HandleQuorumChange(Now now, const QuorumCommand& command,
                                         const RequestContext& context, Done<QuorumReply> done) {
-  absl::Status status = ports_.standing.CheckLeads(controller::ClusterIdOf(command));
+  absl::Status status = ports_.serving_state.CheckLeads(controller::ClusterIdOf(command));
   if (status.ok()) {
     status = std::visit(
         [&](const auto& request) { return AuthorizeLocally(request, context).status; }, command);
@@ -266,7 +266,7 @@ void ClientRequests::HandleTriggerSnapshot(Now now, const v1::TriggerSnapshotReq
   ports_.snapshots.Make(
       now, ports_.applier.image(), ports_.applier.chain_hash(),
       [this, done = WithHeader(std::move(done))](const absl::StatusOr<SnapshotManifest>& made) {
-        if (!made.ok() || ports_.standing.has_failed()) {
+        if (!made.ok() || ports_.serving_state.has_failed()) {
           done(made.ok() ? ServingState::ShuttingDown() : made.status());
           return;
         }
@@ -331,8 +331,8 @@ void ClientRequests::HandleListCommits(Now now, const v1::ListCommitsRequest& re
 void ClientRequests::HandleReadImage(Now now, Done<std::shared_ptr<const MetadataImage>> done) {
   const RequestContext context{.deadline = now.now + default_timeout_ - kReplyMargin};
   ports_.reads.AwaitCommitted(now, context, [this, done = std::move(done)](absl::Status status) {
-    status.Update(ports_.standing.CheckServes());
-    status.Update(ports_.standing.CheckNotSuperseded());
+    status.Update(ports_.serving_state.CheckServes());
+    status.Update(ports_.serving_state.CheckNotSuperseded());
     if (status.ok()) {
       done(ports_.applier.image());
     } else {
@@ -368,7 +368,7 @@ void ClientRequests::HandleDownloadBackup(Now now, const v1::DownloadBackupReque
   // but it can be the best one available.
   const v1::ReadOptions& options = request.options();
   if (options.consistency() == v1::CONSISTENCY_LOCAL && !options.has_min_position() &&
-      !ports_.standing.has_caught_up() && ports_.applier.applied_end() > Offset(0)) {
+      !ports_.serving_state.has_caught_up() && ports_.applier.applied_end() > Offset(0)) {
     give(absl::OkStatus());
     return;
   }

@@ -50,7 +50,7 @@ class ClientRequests {
     const raft::RaftCore& core;
     const CommitApplier& applier;
     const KnownPeers& peers;
-    const ServingState& standing;
+    const ServingState& serving_state;
     controller::ActiveController& controller;
     ReadOffsets& read_offsets;
     Reads& reads;
@@ -66,7 +66,7 @@ class ClientRequests {
   ClientRequests(Ports ports, Duration default_timeout)
       : ports_(std::move(ports)),
         default_timeout_(default_timeout),
-        renewals_({ports_.core, ports_.standing, ports_.controller, ports_.read_offsets}) {}
+        renewals_({ports_.core, ports_.serving_state, ports_.controller, ports_.read_offsets}) {}
 
   Renewals& renewals() { return renewals_; }
   void OnApplied() { downloads_.Reauthorize(ports_.access, *ports_.applier.image()); }

@@ -52,7 +52,7 @@ void CommitHistory::List(const v1::ListCommitsRequest& request, const RequestCon
     return;
   }
   ReadOldest(std::make_shared<Listing>(Listing{.search = *std::move(search),
-                                               .header = ports_.standing.MakeHeader(),
+                                               .header = ports_.serving_state.MakeHeader(),
                                                .deadline = context.deadline,
                                                .done = std::move(done),
                                                .lease = *std::move(lease)}));
@@ -86,7 +86,7 @@ void CommitHistory::Step(Now now, const std::shared_ptr<Listing>& listing) {
   const Offset end = listing->search.next();
   if (!listing->status.ok() || listing->search.is_done() || end <= start ||
       listing->bytes >= kListingBytes || now.now >= listing->deadline ||
-      ports_.standing.is_draining()) {
+      ports_.serving_state.is_draining()) {
     Finish(*listing);
     return;
   }

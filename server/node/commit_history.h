@@ -34,7 +34,7 @@ class CommitHistory {
     const raft::RaftCore& core;
     const RecentBatches& recent;
     const CommitApplier& applier;
-    const ServingState& standing;
+    const ServingState& serving_state;
     const EffectExecutor& executor;
   };
   CommitHistory(const Ports& ports, BudgetRegistry* budgets);

@@ -34,7 +34,7 @@ class Node::Appender : public controller::LogAppender {
     return node_.serving_state_.CheckIsOnLog(position);
   }
   absl::Status CheckGrowth() const override {
-    return node_.room_.CheckGrowth(node_.config_.raft.self, core_.voters());
+    return node_.disk_space_.CheckGrowth(node_.config_.raft.self, core_.voters());
   }
   void Append(Now now, Epoch epoch, int32_t record_count,
               std::shared_ptr<const std::string> payload) override {
@@ -78,10 +78,11 @@ class Node::Target : public EffectTarget {
     node_.read_offsets_.OnConfirmed(now, read);
   }
   void OnQuorumChangeDone(const raft::QuorumChangeDone& change) override {
-    const ServingState& standing = node_.serving_state_;
-    node_.quorum_changes_.Finish(
-        change, standing.MakeHeader(),
-        change.error == raft::ChangeError::kNotLeader ? standing.NotLeader() : absl::OkStatus());
+    const ServingState& serving_state = node_.serving_state_;
+    node_.quorum_changes_.Finish(change, serving_state.MakeHeader(),
+                                 change.error == raft::ChangeError::kNotLeader
+                                     ? serving_state.NotLeader()
+                                     : absl::OkStatus());
   }
   void OnLeadership(Now now, const raft::LeadershipChange& change) override {
     node_.OnLeadership(now, change);
@@ -121,7 +122,7 @@ Node::Node(NodeConfig config, Ports ports, const RecoveredState& recovered, Rand
       recent_(config_.recent_batches_max_bytes),
       applier_(ports.feed, GenesisChainHash(config_.raft.cluster_id)),
       peers_(config_.raft.self, config_.client_endpoint, config_.kafka_endpoint),
-      room_(config_.disk_room),
+      disk_space_(config_.disk_space),
       freshness_(config_.raft, core_, now.now),
       appender_(std::make_unique<Appender>(*this, core_)),
       controller_(config_.controller, config_.raft.generation, *appender_, random.Fork()),
@@ -132,7 +133,7 @@ Node::Node(NodeConfig config, Ports ports, const RecoveredState& recovered, Rand
       snapshots_(config_.snapshots,
                  {ports.storage, ports.host, core_, *snapshot_target_, step_raft_}, recovered),
       serving_state_(
-          {config_.raft, core_, applier_, controller_, peers_, room_, executor_, freshness_}),
+          {config_.raft, core_, applier_, controller_, peers_, disk_space_, executor_, freshness_}),
       read_offsets_({config_.raft, config_.client_endpoint, core_, serving_state_, ports.transport,
                      ports.host, step_raft_}),
       reads_({core_, applier_, controller_, serving_state_, read_offsets_,
@@ -183,7 +184,7 @@ void Node::HandleRaftRequest(Now now, raft::RaftRequest request,
     peers_.Learn(header.sender.node_id, header.sender, header, core_.voters());
     if (const auto* fetch = std::get_if<raft::FetchRequest>(&request);
         fetch != nullptr && core_.voters().Contains(header.sender)) {
-      room_.NoteVoter(header.sender, fetch->disk != raft::DiskState::kNoRoom);
+      disk_space_.NoteVoter(header.sender, fetch->disk != raft::DiskState::kNoRoom);
     }
   }
   const raft::RequestToken token =
@@ -196,7 +197,7 @@ void Node::HandleRaftResponse(Now now, NodeId from, raft::CorrelationId id,
   peers_.Learn(from, std::nullopt, HeaderOf(response), core_.voters());
   freshness_.OnResponse(now.now, response);
   raft::ResponseReceived answer{from, id, std::move(response)};
-  if (!held_answers_.Take(now.now, room_.level() == DiskLevel::kFull, answer)) {
+  if (!held_answers_.Take(now.now, disk_space_.level() == DiskLevel::kFull, answer)) {
     Step(now, std::move(answer));
   }
 }
@@ -354,7 +355,7 @@ TimePoint Node::NextDeadline() const {
                                                               : controller_.NextDeadline();
   const TimePoint of_upkeep = serving_state_.is_draining()
                                   ? kNever
-                                  : std::min(room_.NextCheck(), snapshots_.NextDeadline());
+                                  : std::min(disk_space_.NextCheck(), snapshots_.NextDeadline());
   return std::min({core_.NextDeadline(), of_controller, of_upkeep, held_answers_.NextDeadline(),
                    reads_.NextDeadline(), freshness_.NextDeadline(),
                    is_raft_stopping_ ? kNever : drain_deadline_});

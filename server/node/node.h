@@ -50,7 +50,7 @@ struct NodeConfig {
   controller::ControllerConfig controller;
   SnapshotConfig snapshots;
   PinnedPagesLimits pinned_pages;
-  DiskSpaceConfig disk_room;
+  DiskSpaceConfig disk_space;
   size_t recent_batches_max_bytes = 32 << 20;
   size_t apply_max_bytes = 4 << 20;  // batch bytes applied in one step
   // Client writes wait while more than this is not durable.
@@ -122,9 +122,9 @@ class Node {
   bool accepts_commands() const;
 
   const raft::RaftCore& core() const { return core_; }
-  const ServingState& standing() const { return serving_state_; }
+  const ServingState& serving_state() const { return serving_state_; }
   // Returns the free space of this disk and, on the leader, of the other voters.
-  const DiskSpaceMonitor& disk_room() const { return room_; }
+  const DiskSpaceMonitor& disk_space() const { return disk_space_; }
   // Returns true if this node is the leader and rejects writes that grow the metadata.
   bool is_read_only() const;
   const controller::ActiveController& active_controller() const { return controller_; }
@@ -164,7 +164,7 @@ class Node {
   RecentBatches recent_;
   CommitApplier applier_;
   KnownPeers peers_;
-  DiskSpaceMonitor room_;
+  DiskSpaceMonitor disk_space_;
   FreshnessTracker freshness_;
   std::unique_ptr<Appender> appender_;
   controller::ActiveController controller_;

@@ -15,14 +15,14 @@ constexpr Duration kHandOverDelay = std::chrono::seconds(3);
 }  // namespace
 
 bool Node::is_read_only() const {
-  return core_.is_leader() && !room_.CheckGrowth(config_.raft.self, core_.voters()).ok();
+  return core_.is_leader() && !disk_space_.CheckGrowth(config_.raft.self, core_.voters()).ok();
 }
 
 void Node::MaybeMeasureDisk(Now now) {
-  if (now.now < room_.NextCheck() || serving_state_.is_draining()) {
+  if (now.now < disk_space_.NextCheck() || serving_state_.is_draining()) {
     return;
   }
-  room_.BeginCheck();
+  disk_space_.BeginCheck();
   ports_.storage.MeasureSpace([this](absl::StatusOr<DiskSpace> space) {
     ports_.host.Post([this, space = std::move(space)](Now later) { OnDiskMeasured(later, space); });
   });
@@ -30,18 +30,18 @@ void Node::MaybeMeasureDisk(Now now) {
 
 void Node::OnDiskMeasured(Now now, const absl::StatusOr<DiskSpace>& space) {
   if (!space.ok()) {
-    room_.OnUnknown(now.now);
+    disk_space_.OnUnknown(now.now);
     return;
   }
   const auto& snapshots = core_.snapshots();
   const int64_t snapshot_bytes = snapshots.empty() ? 0 : snapshots.back().size_bytes;
-  if (room_.OnMeasured(now.now, *space, snapshot_bytes, config_.snapshots.max_log_bytes)) {
+  if (disk_space_.OnMeasured(now.now, *space, snapshot_bytes, config_.snapshots.max_log_bytes)) {
     next_hand_over_ = now.now + kHandOverDelay;
-    ports_.observer.OnDiskLevel(room_);
-    const bool has_room = room_.HasRoom(config_.raft.self, config_.raft.self);
+    ports_.observer.OnDiskLevel(disk_space_);
+    const bool has_room = disk_space_.HasRoom(config_.raft.self, config_.raft.self);
     executor_.SetHasRoom(has_room);
     peers_.NoteOwnDisk(now.now, has_room);
-    snapshots_.SetDiskLow(now, room_.level() != DiskLevel::kAmple);
+    snapshots_.SetDiskLow(now, disk_space_.level() != DiskLevel::kAmple);
   }
   MaybeLetOthersLead(now);
 }
@@ -50,7 +50,7 @@ void Node::MaybeLetOthersLead(Now now) {
   // Kafka brokers cannot follow a leader that has no Kafka listener.
   const bool lacks_kafka =
       applier_.image()->kafka().is_enabled() && !config_.kafka_endpoint.has_value();
-  if ((room_.level() < DiskLevel::kShort && !lacks_kafka) || !core_.is_leader() ||
+  if ((disk_space_.level() < DiskLevel::kShort && !lacks_kafka) || !core_.is_leader() ||
       core_.is_transferring() || serving_state_.is_draining() || now.now < next_hand_over_) {
     return;
   }
@@ -59,9 +59,9 @@ void Node::MaybeLetOthersLead(Now now) {
   const raft::ReplicaDescription* successor = nullptr;
   for (const raft::ReplicaDescription& replica : quorum.replicas) {
     if (!replica.is_voter || replica.key == config_.raft.self ||
-        !room_.HasRoom(config_.raft.self, replica.key) ||
+        !disk_space_.HasRoom(config_.raft.self, replica.key) ||
         replica.log_end_offset != core_.log_end_offset() ||
-        (room_.level() < DiskLevel::kShort &&
+        (disk_space_.level() < DiskLevel::kShort &&
          !peers_.KafkaEndpointOf(replica.key.node_id).has_value())) {
       continue;
     }

@@ -21,7 +21,7 @@ void ReadOffsets::Find(Now now, Done done) {
     ConfirmLeadership(now, std::move(done));
     return;
   }
-  if (absl::Status status = ports_.standing.CheckServes(); !status.ok()) {
+  if (absl::Status status = ports_.serving_state.CheckServes(); !status.ok()) {
     done(now, std::move(status));
     return;
   }
@@ -32,12 +32,12 @@ void ReadOffsets::Find(Now now, Done done) {
 // --- on the leader ---
 
 void ReadOffsets::ConfirmLeadership(Now now, Done done) {
-  if (absl::Status status = ports_.standing.CheckServes(); !status.ok()) {
+  if (absl::Status status = ports_.serving_state.CheckServes(); !status.ok()) {
     done(now, std::move(status));
     return;
   }
   if (!ports_.core.is_leader()) {
-    done(now, ports_.standing.NotLeader());
+    done(now, ports_.serving_state.NotLeader());
     return;
   }
   ++last_token_;
@@ -53,7 +53,7 @@ void ReadOffsets::OnConfirmed(Now now, const raft::ReadConfirmed& read) {
   if (read.confirmed) {
     done(now, read.read_offset);
   } else {
-    done(now, ports_.standing.NotLeader());
+    done(now, ports_.serving_state.NotLeader());
   }
 }
 
@@ -102,7 +102,7 @@ void ReadOffsets::MaybeSendBarrier(Now now) {
     return;
   }
   for (const Done& done : waiting) {
-    done(now, ports_.standing.NotLeader());
+    done(now, ports_.serving_state.NotLeader());
   }
 }
 
@@ -132,7 +132,7 @@ bool ReadOffsets::SendBarrier(v1::ReadBarrierRequest request, BarrierDone done) 
 
 void ReadOffsets::OnBarrier(Now now, const absl::StatusOr<v1::ReadBarrierResponse>& response) {
   is_barrier_in_flight_ = false;
-  if (ports_.standing.has_failed()) {
+  if (ports_.serving_state.has_failed()) {
     return;
   }
   const bool is_good = response.ok() && response->header().error() == v1::RAFT_ERROR_NONE &&
@@ -141,7 +141,7 @@ void ReadOffsets::OnBarrier(Now now, const absl::StatusOr<v1::ReadBarrierRespons
     if (is_good) {
       done(now, Offset(response->read_offset()));
     } else {
-      done(now, ports_.standing.NotLeader());
+      done(now, ports_.serving_state.NotLeader());
     }
   }
   MaybeSendBarrier(now);

@@ -29,7 +29,7 @@ class ReadOffsets {
     const raft::RaftConfig& config;
     const std::string& client_endpoint;  // as sent in headers to peers
     const raft::RaftCore& core;
-    const ServingState& standing;
+    const ServingState& serving_state;
     PeerTransport& transport;
     NodeHost& host;
     StepRaft step_raft;

@@ -52,12 +52,12 @@ bool IsCheap(const controller::Query& query) {
 }  // namespace
 
 absl::Status Reads::CheckQuery(const controller::Query& query) const {
-  KVORUM_RETURN_IF_ERROR(ports_.standing.CheckCluster(controller::ClusterIdOf(query)));
+  KVORUM_RETURN_IF_ERROR(ports_.serving_state.CheckCluster(controller::ClusterIdOf(query)));
   const v1::ReadOptions& options = OptionsOf(query);
   KVORUM_RETURN_IF_ERROR(CheckReadOptions(options));
-  KVORUM_RETURN_IF_ERROR(ports_.standing.CheckNotSuperseded());
+  KVORUM_RETURN_IF_ERROR(ports_.serving_state.CheckNotSuperseded());
   if (options.has_min_position()) {
-    KVORUM_RETURN_IF_ERROR(ports_.standing.CheckIsPosition(options.min_position()));
+    KVORUM_RETURN_IF_ERROR(ports_.serving_state.CheckIsPosition(options.min_position()));
   }
   return absl::OkStatus();
 }
@@ -100,7 +100,7 @@ void Reads::Begin(Now now, Waiting waiting) {
     return;
   }
   if (OptionsOf(waiting.query).consistency() == v1::CONSISTENCY_LOCAL) {
-    if (!ports_.standing.has_caught_up()) {
+    if (!ports_.serving_state.has_caught_up()) {
       // After a restart nothing is known to be committed yet, so an empty answer would be wrong.
       waiting.done(
           MakeError(ErrorReason::LEADER_NOT_AVAILABLE,
@@ -115,7 +115,7 @@ void Reads::Begin(Now now, Waiting waiting) {
     }
     // The permission may be in a commit that is not applied here yet, so catch up before refusing.
   } else if (!ports_.core.is_leader() && NeedsSoftState(waiting.query)) {
-    waiting.done(ports_.standing.NotLeader());
+    waiting.done(ports_.serving_state.NotLeader());
     return;
   }
   ports_.offsets.Find(
@@ -187,7 +187,7 @@ void Reads::AnswerNow(Now now, const Waiting& waiting) {
   const v1::Position* min = MinPositionOf(waiting.query);
   // A position below the log start is covered by a snapshot, so it is certainly committed.
   if (min != nullptr && Offset(min->offset()) >= ports_.core.log_start_offset()) {
-    absl::Status status = ports_.standing.CheckIsOnLog(*min);
+    absl::Status status = ports_.serving_state.CheckIsOnLog(*min);
     KVORUM_MUTANT(PositionUnchecked, status = absl::OkStatus());
     if (!status.ok()) {
       waiting.done(std::move(status));
@@ -223,19 +223,19 @@ absl::StatusOr<controller::QueryReply> Reads::AnswerFromImage(Now now, const Req
     }
   }
   // Later pages are also authorized with the current ACLs.
-  AuthorizationResult judgement =
+  AuthorizationResult decision =
       Authorize(ports_.access, AuthorizationContext(*newest, image->topics()), caller, request);
-  KVORUM_MUTANT(ReadsUnjudged, judgement = AuthorizationResult());
-  KVORUM_RETURN_IF_ERROR(judgement.status);
+  KVORUM_MUTANT(ReadsUnjudged, decision = AuthorizationResult());
+  KVORUM_RETURN_IF_ERROR(decision.status);
   std::optional<Authorizer> viewer;
-  if (judgement.hides_list) {
+  if (decision.hides_list) {
     viewer.emplace(newest->acls(), *caller);
   }
   const QueryContext context{*image, ports_.controller.liveness(),
-                             viewer.has_value() ? &*viewer : nullptr, &judgement.items};
+                             viewer.has_value() ? &*viewer : nullptr, &decision.items};
   KVORUM_ASSIGN_OR_RETURN(auto response,
                           kvorum::Query(context, unpinned.has_value() ? *unpinned : request));
-  *response.mutable_header() = ports_.standing.MakeHeader();
+  *response.mutable_header() = ports_.serving_state.MakeHeader();
   if constexpr (IsList<Request>) {
     const OffsetAndEpoch at = image->provenance().position();
     response.mutable_header()->mutable_applied()->set_epoch(at.epoch.value());

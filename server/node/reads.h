@@ -34,7 +34,7 @@ class Reads {
     const raft::RaftCore& core;
     const CommitApplier& applier;
     const controller::ActiveController& controller;  // supplies the leader's soft state
-    const ServingState& standing;
+    const ServingState& serving_state;
     ReadOffsets& offsets;
     const AccessPolicy& access;
     NodeHost& host;

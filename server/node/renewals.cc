@@ -31,7 +31,7 @@ void Renewals::Renew(Now now, const v1::RenewSessionRequest& request, const Requ
 void Renewals::RenewConfirmed(Now now, const v1::RenewSessionRequest& request,
                               const RequestContext& context, Done done) {
   if (!ports_.controller.is_active() || ports_.controller.epoch() != ports_.core.epoch()) {
-    done(ports_.standing.NotLeader());
+    done(ports_.serving_state.NotLeader());
   } else {
     ports_.controller.HandleRenewSession(now, request, context, std::move(done));
   }
@@ -67,7 +67,7 @@ void Renewals::AnswerBarrier(Now now, const v1::ReadBarrierRequest& request, Bar
 bool Renewals::Forward(const v1::RenewSessionRequest& request, const RequestContext& context,
                        const Done& done) {
   constexpr size_t kSessionIdBytes = 36;
-  if (!ports_.standing.CheckServes().ok() || !ports_.core.heard_leader_id().has_value() ||
+  if (!ports_.serving_state.CheckServes().ok() || !ports_.core.heard_leader_id().has_value() ||
       forwarded_.size() >= kMaxForwarded || request.session_id().size() != kSessionIdBytes) {
     return false;
   }
@@ -91,7 +91,7 @@ bool Renewals::Forward(const v1::RenewSessionRequest& request, const RequestCont
 void Renewals::OnLeaderAnswer(uint64_t id,
                               const absl::StatusOr<v1::ReadBarrierResponse>& response) {
   auto waiting = forwarded_.extract(id);
-  if (waiting.empty() || ports_.standing.has_failed()) {
+  if (waiting.empty() || ports_.serving_state.has_failed()) {
     return;
   }
   const bool is_answered = response.ok() && response->has_renewal();
@@ -103,7 +103,7 @@ void Renewals::OnLeaderAnswer(uint64_t id,
   } else {
     // This includes a denial: the leader may know from the client's certificate that it is a
     // super-user, which is not forwarded.
-    waiting.mapped()(ports_.standing.NotLeader());
+    waiting.mapped()(ports_.serving_state.NotLeader());
   }
 }
 

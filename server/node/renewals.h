@@ -29,7 +29,7 @@ class Renewals {
 
   struct Ports {
     const raft::RaftCore& core;
-    const ServingState& standing;
+    const ServingState& serving_state;
     controller::ActiveController& controller;
     ReadOffsets& read_offsets;
   };

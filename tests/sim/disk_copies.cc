@@ -52,7 +52,7 @@ SimProcess* DiskCopies::SteadyLeader() const {
       });
   // A leader that still counts its disk as full is about to hand over, too.
   const bool is_settled = is_newest && core.hears_leader() && !core.Describe().is_changing_voters &&
-                          leader->node().disk_room().level() < DiskLevel::kShort &&
+                          leader->node().disk_space().level() < DiskLevel::kShort &&
                           world_.CommittedVoters() == core.voters();
   return is_settled ? leader : nullptr;
 }

@@ -57,9 +57,9 @@ NodeConfig MakeNodeConfig(const World& world, const SimController& machine, uint
                       .max_kept = options.snapshots.max_kept,
                       .chunk_bytes = options.snapshots.chunk_bytes,
                       .retry_interval = std::chrono::milliseconds(500)};
-  config.disk_room = {.reserve_bytes = kSimDiskReserve,
-                      .check_interval = std::chrono::milliseconds(300),
-                      .calm_interval = std::chrono::milliseconds(1000)};
+  config.disk_space = {.reserve_bytes = kSimDiskReserve,
+                       .check_interval = std::chrono::milliseconds(300),
+                       .calm_interval = std::chrono::milliseconds(1000)};
   config.recent_batches_max_bytes = options.recent_batches_max_bytes;
   config.apply_max_bytes = options.apply_max_bytes;
   config.max_inflight_append_bytes = options.max_inflight_append_bytes;

@@ -89,7 +89,7 @@ void Front::OnClosed(ConnectionId connection) {
   early_fencing_.OnClosed(connection);
 }
 
-Front::Standing Front::StandingOf(ConnectionId connection) const {
+Front::Allowance Front::AllowanceOf(ConnectionId connection) const {
   const Logins::Peer& peer = logins_.PeerOf(connection);
   BudgetOwner owner = BudgetOwnerOf(peer.caller.get(), peer.address);
   if (!state_.config.access.is_secured) {

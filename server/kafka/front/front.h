@@ -25,7 +25,7 @@ namespace kvorum::kafka {
 class Front {
  public:
   // What a connection may hold at the moment.
-  struct Standing {
+  struct Allowance {
     bool is_authenticated = false;  // always true on an insecure listener
     BudgetOwner owner;              // valid until the next call of Front
     size_t max_request_bytes = 0;
@@ -43,7 +43,7 @@ class Front {
 
   void OnConnected(ConnectionId connection, const Origin& origin = {});
   // REQUIRES: the connection is open.
-  Standing StandingOf(ConnectionId connection) const;
+  Allowance AllowanceOf(ConnectionId connection) const;
   // Leads to one Host::Send or Host::Close. `frame` is a request without its size.
   // REQUIRES: the connection's previous request has been answered.
   void OnRequest(ConnectionId connection, std::string_view frame);

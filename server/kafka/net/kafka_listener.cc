@@ -191,23 +191,23 @@ class KafkaListener::Loop final : private Host, private LoginHost, private Fenci
         !why.empty()) {
       return InvalidRequest(why);
     }
-    const Front::Standing standing = front_.StandingOf(id);
-    return size <= standing.max_request_bytes
+    const Front::Allowance allowance = front_.AllowanceOf(id);
+    return size <= allowance.max_request_bytes
                ? absl::OkStatus()
                : InvalidRequest(fmt::format(
                      "the request has {} bytes, and the limit {} is {}", size,
-                     standing.is_authenticated ? "for this principal" : "before authentication",
-                     standing.max_request_bytes));
+                     allowance.is_authenticated ? "for this principal" : "before authentication",
+                     allowance.max_request_bytes));
   }
 
   // The response that completes a SASL exchange passes here, and so ends the login.
   absl::Status Reserve(ConnectionId id, size_t bytes) {
-    const Front::Standing standing = front_.StandingOf(id);
+    const Front::Allowance allowance = front_.AllowanceOf(id);
     Admission::Ticket& ticket = peers_.at(id).ticket;
-    if (standing.is_authenticated) {
-      KVORUM_RETURN_IF_ERROR(admission_.EndLogin(standing.owner, ticket));
+    if (allowance.is_authenticated) {
+      KVORUM_RETURN_IF_ERROR(admission_.EndLogin(allowance.owner, ticket));
     }
-    return admission_.Buffer(standing.owner, bytes, ticket);
+    return admission_.Buffer(allowance.owner, bytes, ticket);
   }
 
   // Large requests take turns by owner, with the sockets polled in between, so that a client with
@@ -217,7 +217,7 @@ class KafkaListener::Loop final : private Host, private LoginHost, private Fenci
       return front_.OnRequest(id, frame);
     }
     large_requests_.Push(
-        ReadSteadyTime(), std::hash<std::string_view>()(front_.StandingOf(id).owner.name),
+        ReadSteadyTime(), std::hash<std::string_view>()(front_.AllowanceOf(id).owner.name),
         [this, id, request = std::move(frame)](Now) {
           const auto peer = peers_.find(id);
           if (peer != peers_.end() && peer->second.connection->stream().is_open()) {

@@ -218,16 +218,16 @@ class Bench {
   mutable std::map<const v1::SessionRecord*, bool> owns_anonymous_;
 };
 
-void Hide(AnswerPart view, AuthorizationResult& judgement) {
+void Hide(AnswerPart view, AuthorizationResult& decision) {
   switch (view) {
     case AnswerPart::kList:
-      judgement.hides_list = true;
+      decision.hides_list = true;
       return;
     case AnswerPart::kExplanations:
-      judgement.hides_explanations = true;
+      decision.hides_explanations = true;
       return;
     case AnswerPart::kBrokers:
-      judgement.hides_brokers = true;
+      decision.hides_brokers = true;
       return;
   }
 }
@@ -339,19 +339,19 @@ AuthorizationResult AuthorizePermissions(const AccessPolicy& policy,
                                          const AuthorizationContext& grounds, const Caller* caller,
                                          const RequiredPermissions& needs) {
   const bool is_enforced = policy.authorization == Authorization::kOn;
-  AuthorizationResult judgement;
+  AuthorizationResult decision;
   if (!is_enforced && caller != nullptr && caller->is_kafka) {
-    return judgement;  // the Kafka listener has already logged what would be refused
+    return decision;  // the Kafka listener has already logged what would be refused
   }
   if (caller == nullptr) {
     Report(policy, caller, needs.method(), Permission());
-    judgement.status = is_enforced ? RefusalOf(caller, Permission()) : absl::OkStatus();
-    return judgement;
+    decision.status = is_enforced ? RefusalOf(caller, Permission()) : absl::OkStatus();
+    return decision;
   }
   if (grounds.acls.IsBlocked(*caller)) {
-    judgement.status = CheckNotBlocked(policy, grounds.acls, *caller, needs.method(),
-                                       needs.all().empty() ? Permission() : needs.all().front());
-    return judgement;
+    decision.status = CheckNotBlocked(policy, grounds.acls, *caller, needs.method(),
+                                      needs.all().empty() ? Permission() : needs.all().front());
+    return decision;
   }
   const Bench bench(policy, grounds, *caller, needs.method());
   int last_item = 0;
@@ -363,24 +363,24 @@ AuthorizationResult AuthorizePermissions(const AccessPolicy& policy,
       continue;
     }
     if (need.of.part == PermissionSource::Part::kView) {
-      Hide(need.of.view, judgement);
+      Hide(need.of.view, decision);
     } else if (is_item) {
-      judgement.items.emplace(need.of.index, status);
+      decision.items.emplace(need.of.index, status);
     } else {
-      judgement.status = status;
-      judgement.refused = need.of;
-      return judgement;
+      decision.status = status;
+      decision.refused = need.of;
+      return decision;
     }
   }
-  if (last_item >= kMaxItems && !judgement.items.empty()) {
-    const auto& [index, fault] = *judgement.items.begin();
-    judgement.status = RefuseForItem(index, fault);
+  if (last_item >= kMaxItems && !decision.items.empty()) {
+    const auto& [index, fault] = *decision.items.begin();
+    decision.status = RefuseForItem(index, fault);
   } else if (needs.is_too_much() && is_enforced) {
-    judgement.status = MakeError(
+    decision.status = MakeError(
         ErrorReason::POLICY_VIOLATION,
         fmt::format("the request names more than {} resources; split it", needs.all().size()));
   }
-  return judgement;
+  return decision;
 }
 
 }  // namespace kvorum

@@ -119,28 +119,28 @@ AuthorizationResult Authorize(const AccessPolicy& policy, const AuthorizationCon
       (caller != nullptr && caller->is_super_user && !grounds.acls.IsBlocked(*caller))) {
     return {};
   }
-  AuthorizationResult judgement =
+  AuthorizationResult decision =
       AuthorizePermissions(policy, grounds, caller.get(), RequiredPermissionsOf(request));
   if constexpr (requires {
                   request.operations();
                   request.preconditions();
                 }) {
-    const PermissionSource& of = judgement.refused;
-    if (!judgement.status.ok() && of.part != PermissionSource::Part::kRequest) {
-      judgement.status = RefuseTransaction(
+    const PermissionSource& of = decision.refused;
+    if (!decision.status.ok() && of.part != PermissionSource::Part::kRequest) {
+      decision.status = RefuseTransaction(
           request, of.part == PermissionSource::Part::kOperation ? kOperation : kPrecondition,
-          of.index, judgement.status);
+          of.index, decision.status);
     }
   }
   if constexpr (requires { request.all_or_nothing(); }) {
-    for (const auto& [index, fault] : judgement.items) {
+    for (const auto& [index, fault] : decision.items) {
       // A hidden topic id is not a denial, because it is answered like an unknown id.
-      if (request.all_or_nothing() && judgement.status.ok() && absl::IsPermissionDenied(fault)) {
-        judgement.status = RefuseForItem(index, fault);
+      if (request.all_or_nothing() && decision.status.ok() && absl::IsPermissionDenied(fault)) {
+        decision.status = RefuseForItem(index, fault);
       }
     }
   }
-  return judgement;
+  return decision;
 }
 
 }  // namespace kvorum

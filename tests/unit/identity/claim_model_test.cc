@@ -121,7 +121,7 @@ void Answer(size_t j, size_t i, World& world) {
   asker.heard[j] = answer;
 }
 
-void LosePatience(size_t i, World& world) {
+void TimeOutPeers(size_t i, World& world) {
   world.places[i].is_impatient = true;
   for (const ReplicaKey& other : OthersOf(i, world.size())) {
     world.places[i].birth.OnSilence(other);
@@ -159,7 +159,7 @@ void ForEachNext(const World& world, int max_wipes, const Visit& visit, const Se
         }
       }
     }
-    after(i, [=](World& next) { LosePatience(i, next); });
+    after(i, [=](World& next) { TimeOutPeers(i, next); });
     after(i, [=](World& next) { Restart(i, next.places[i].birth.record(), next); });
     if (world.wipes < max_wipes) {
       after(i, [=](World& next) { Wipe(i, next); });
@@ -291,7 +291,7 @@ void DoAnything(Random& random, World& world) {
   } else if (random.OneIn(1, 20)) {
     Restart(i, world.places[i].birth.record(), world);
   } else if (random.OneIn(1, 8)) {
-    LosePatience(i, world);
+    TimeOutPeers(i, world);
   } else {
     Ask(i, j, world);
     world.places[j].birth.OnStored();

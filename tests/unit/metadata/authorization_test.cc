@@ -76,7 +76,7 @@ void CheckAll(const std::variant<Requests...>* /*kinds*/) {
   (CheckRequest<Requests>(), ...);
 }
 
-TEST(JudgementTest, EveryRequestIsPermittedToWhomItsRuleSays) {
+TEST(AuthorizeTest, EveryRequestIsPermittedToWhomItsRuleSays) {
   CheckAll(static_cast<const CommandRequest*>(nullptr));
   CheckAll(static_cast<const QueryRequest*>(nullptr));
   CheckAll(static_cast<const std::variant<
@@ -87,7 +87,7 @@ TEST(JudgementTest, EveryRequestIsPermittedToWhomItsRuleSays) {
                v1::DownloadBackupRequest, v1::AwaitAppliedRequest>*>(nullptr));
 }
 
-TEST(JudgementTest, AConfigNeedsARightOnWhatItIsOf) {
+TEST(AuthorizeTest, AConfigNeedsARightOnWhatItIsOf) {
   const auto image = ImageOf(
       {AllowUser("alice", v1::ACL_OPERATION_ALTER_CONFIGS, v1::ACL_RESOURCE_TYPE_GROUP, "g")});
   v1::AlterConfigsRequest request;
@@ -97,16 +97,16 @@ TEST(JudgementTest, AConfigNeedsARightOnWhatItIsOf) {
     request.add_resources()->mutable_resource()->set_type(type);
     request.mutable_resources()->rbegin()->mutable_resource()->set_name("g");
   }
-  const AuthorizationResult judgement =
+  const AuthorizationResult decision =
       Authorize(kEnforced, AuthorizationContext(*image), UserCaller("alice"), request);
-  EXPECT_TRUE(judgement.status.ok()) << judgement.status;
-  ASSERT_EQ(judgement.items.size(), 3u);
-  EXPECT_EQ(GetErrorReason(judgement.items.at(0)), ErrorReason::TOPIC_AUTHORIZATION_FAILED);
-  EXPECT_EQ(GetErrorReason(judgement.items.at(2)), ErrorReason::CLUSTER_AUTHORIZATION_FAILED);
-  EXPECT_EQ(GetErrorReason(judgement.items.at(3)), ErrorReason::CLUSTER_AUTHORIZATION_FAILED);
+  EXPECT_TRUE(decision.status.ok()) << decision.status;
+  ASSERT_EQ(decision.items.size(), 3u);
+  EXPECT_EQ(GetErrorReason(decision.items.at(0)), ErrorReason::TOPIC_AUTHORIZATION_FAILED);
+  EXPECT_EQ(GetErrorReason(decision.items.at(2)), ErrorReason::CLUSTER_AUTHORIZATION_FAILED);
+  EXPECT_EQ(GetErrorReason(decision.items.at(3)), ErrorReason::CLUSTER_AUTHORIZATION_FAILED);
 }
 
-TEST(JudgementTest, OnlySuperUsersPutARestoredClusterBackOnHold) {
+TEST(AuthorizeTest, OnlySuperUsersPutARestoredClusterBackOnHold) {
   const auto original = ImageOf({AllowUser("alice", v1::ACL_OPERATION_ALL)});
   const MetadataImage resumed(Provenance{.end_offset = Offset(kOffsetsSkipped)},
                               original->images());
@@ -117,9 +117,9 @@ TEST(JudgementTest, OnlySuperUsersPutARestoredClusterBackOnHold) {
   item.mutable_operations(0)->set_operation(v1::CONFIG_OPERATION_SET);
   item.mutable_operations(0)->set_value("false");
   const auto is_allowed = [&](const MetadataImage& image, const CallerPtr& caller) {
-    const AuthorizationResult judgement =
+    const AuthorizationResult decision =
         Authorize(kEnforced, AuthorizationContext(image), caller, request);
-    return judgement.status.ok() && judgement.items.empty();
+    return decision.status.ok() && decision.items.empty();
   };
   EXPECT_TRUE(is_allowed(*original, UserCaller("alice")));
   EXPECT_FALSE(is_allowed(resumed, UserCaller("alice")));
@@ -129,7 +129,7 @@ TEST(JudgementTest, OnlySuperUsersPutARestoredClusterBackOnHold) {
 }
 
 // A restore brings back permissions that were revoked after the backup.
-TEST(JudgementTest, UntilARestoredClusterResumesOnlySuperUsersChangeIt) {
+TEST(AuthorizeTest, UntilARestoredClusterResumesOnlySuperUsersChangeIt) {
   const auto user = UserCaller("alice");
   const auto acls = ImageOf({AllowUser("alice", v1::ACL_OPERATION_ALL)});
   MetadataImage::Images images = acls->images();
@@ -161,7 +161,7 @@ TEST(JudgementTest, UntilARestoredClusterResumesOnlySuperUsersChangeIt) {
   }
 }
 
-TEST(JudgementTest, WhoNamesTooMuchIsNotLookedAtForever) {
+TEST(AuthorizeTest, WhoNamesTooMuchIsNotLookedAtForever) {
   const auto image = ImageOf({AllowUser("alice", v1::ACL_OPERATION_CREATE)});
   v1::CreateTopicsRequest request;
   for (int i = 0; i < 30'000; ++i) {

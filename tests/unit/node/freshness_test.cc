@@ -84,7 +84,7 @@ TEST_F(FreshnessTest, AnIdleClusterStaysCurrent) {
 }
 
 TEST_F(FreshnessTest, AnIdleSingleVoterStaysCurrent) {
-  cluster.base_config.disk_room.check_interval = seconds(60);
+  cluster.base_config.disk_space.check_interval = seconds(60);
   cluster.base_config.raft.bootstrap_voters = raft::VoterSet({TestVoter(1)});
   cluster.Start(1);
   cluster.Elect();
@@ -121,7 +121,7 @@ TEST_F(FreshnessTest, ACutOffLeaderCountsFromItsLastContactWithAMajority) {
 }
 
 TEST_F(FreshnessTest, AFollowerWithAFullDiskIsStaleOnceItMissesACommit) {
-  cluster.base_config.disk_room.reserve_bytes = 1'000'000;
+  cluster.base_config.disk_space.reserve_bytes = 1'000'000;
   Start();
   SetFreeBytes(follower, 0);
   ExpectAllCurrentFor(seconds(10));

@@ -20,7 +20,7 @@ constexpr int64_t kShortOfRoom = 500'000;
 class FullDisksTest : public testing::Test {
  protected:
   FullDisksTest() {
-    cluster.base_config.disk_room.reserve_bytes = kReserve;
+    cluster.base_config.disk_space.reserve_bytes = kReserve;
     cluster.base_config.snapshots.max_log_bytes = 1 << 30;
   }
   void StartAll() {

@@ -101,7 +101,7 @@ TEST_F(QuorumTest, SaysSoWhenItKnowsNoLeader) {
   EXPECT_EQ(cluster.Submit(1, PutRequest("key", "value"))->reason(),
             ErrorReason::LEADER_NOT_AVAILABLE);
   EXPECT_EQ(cluster.Query(1, GetRequest("key"))->reason(), ErrorReason::LEADER_NOT_AVAILABLE);
-  EXPECT_EQ(cluster.at(1).node().standing().MakeHeader().leader_id(), -1);
+  EXPECT_EQ(cluster.at(1).node().serving_state().MakeHeader().leader_id(), -1);
   EXPECT_EQ(Describe(1).high_watermark(), -1);
 }
 
