@@ -33,7 +33,7 @@ bool IsSameHost(std::string_view a, std::string_view b) {
 
 bool IsThisServer(std::string_view host, const std::vector<std::string>& names) {
   host = SplitHostPort(host).host;
-  return IsSameHost(host, "localhost") || rpc::ParseNumeric(std::string(host), 0).has_value() ||
+  return IsSameHost(host, "localhost") || ParseNumeric(std::string(host), 0).has_value() ||
          std::any_of(names.begin(), names.end(),
                      [host](const std::string& name) { return IsSameHost(host, name); });
 }

@@ -121,7 +121,7 @@ v1::DescribeNodeResponse DescribeMember(const ServerConfig& config,
   return out;
 }
 
-rpc::Listeners ListenersOf(const ServerConfig& config, rpc::ConnectionAcceptor::Handler kafka) {
+rpc::Listeners ListenersOf(const ServerConfig& config, ConnectionAcceptor::Handler kafka) {
   if (kafka == nullptr) {
     kafka = [](int fd) { ::close(fd); };
   }

@@ -27,8 +27,7 @@ namespace kvorum {
 
 // What this node listens on for gRPC. If Kafka's protocol shares a port with it, `kafka` receives
 // those connections. By default they are closed.
-rpc::Listeners ListenersOf(const ServerConfig& config,
-                           rpc::ConnectionAcceptor::Handler kafka = nullptr);
+rpc::Listeners ListenersOf(const ServerConfig& config, ConnectionAcceptor::Handler kafka = nullptr);
 
 // True for `run` with a node id on a directory that was never formatted.
 bool MustWaitForCluster(const ServerConfig& config);

@@ -66,7 +66,7 @@ absl::StatusOr<kafka::MoveAgreement::Start> ReadMoveStart(const kafka::MoveDirec
 absl::StatusOr<v1::MoveStatus> AskAddress(const HostPort& address, const std::string& dialled_host,
                                           rpc::Security& security) {
   return rpc::AskForMoveStatus({address.host, address.port},
-                               rpc::ResolveWithin(dialled_host, address.port, kMoveLookupLimit),
+                               ResolveWithin(dialled_host, address.port, kMoveLookupLimit),
                                security);
 }
 

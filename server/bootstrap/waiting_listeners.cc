@@ -20,7 +20,7 @@ constexpr Duration kAnswerGrace = std::chrono::milliseconds(2000);
 }  // namespace
 
 absl::Status WaitingListeners::Start(const ServerConfig& config,
-                                     rpc::ConnectionAcceptor::Handler kafka) {
+                                     ConnectionAcceptor::Handler kafka) {
   const auto scrape = [this, config] {
     MetricSnapshot page;
     metrics_.AddTo(page);

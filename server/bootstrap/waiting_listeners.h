@@ -22,7 +22,7 @@ class WaitingListeners {
       : host_(host), security_(std::move(security)) {}
 
   // REQUIRES: no port of `config` is 0. `kafka` is as in ListenersOf.
-  absl::Status Start(const ServerConfig& config, rpc::ConnectionAcceptor::Handler kafka = nullptr);
+  absl::Status Start(const ServerConfig& config, ConnectionAcceptor::Handler kafka = nullptr);
 
   // Closes the listeners after pending responses are sent.
   void Stop();

@@ -101,7 +101,7 @@ struct DevFlags {
 
 void AddDev(CLI::App& app, DevFlags& flags, int& exit_code) {
   const auto run = [&flags](const LoadedConfig& loaded) {
-    const auto kinds = trouble::KindsWithout(SplitList(flags.trouble_without));
+    const auto kinds = faults::KindsWithout(SplitList(flags.trouble_without));
     if (!kinds.ok()) {
       return UsageError("--trouble-without: " + std::string(kinds.status().message()));
     }
@@ -119,9 +119,8 @@ void AddDev(CLI::App& app, DevFlags& flags, int& exit_code) {
                                       "Inject faults in the order given by this seed, and observe "
                                       "brokers for `kvorumctl broker check`")
                           ->check(client::cli::AtLeast(0, INT64_MAX));
-  dev->add_option(
-         "--trouble-without", flags.trouble_without,
-         fmt::format("Skip these kinds of fault: {}", fmt::join(trouble::kKindNames, ", ")))
+  dev->add_option("--trouble-without", flags.trouble_without,
+                  fmt::format("Skip these kinds of fault: {}", fmt::join(faults::kKindNames, ", ")))
       ->needs(seed)
       ->join(',');
 }

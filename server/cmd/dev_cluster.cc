@@ -183,17 +183,17 @@ absl::Status DevCluster::FormatNodes() {
 }
 
 absl::Status DevCluster::HideBehindTrouble(std::vector<ServerConfig>& nodes) {
-  std::vector<trouble::NodePorts> ports;
+  std::vector<faults::NodePorts> ports;
   for (ServerConfig& node : nodes) {
     const rpc::Listeners advertised = ListenersOf(node);
     node.client_listener = {kLoopback, ReservePort()};
     node.controller_listener = {kLoopback, ReservePort()};
     ports.push_back({advertised, ListenersOf(node)});
   }
-  const trouble::Settings settings{*options_.trouble_seed, options_.trouble_kinds,
-                                   loaded_.config.broker_session_timeout};
+  const faults::Settings settings{*options_.trouble_seed, options_.trouble_kinds,
+                                  loaded_.config.broker_session_timeout};
   KVORUM_ASSIGN_OR_RETURN(fault_injector_,
-                          trouble::FaultInjector::Listen(settings, std::move(ports)));
+                          faults::FaultInjector::Listen(settings, std::move(ports)));
   return absl::OkStatus();
 }
 

@@ -15,7 +15,7 @@
 
 namespace kvorum {
 
-namespace trouble {
+namespace faults {
 class FaultInjector;
 }
 
@@ -27,7 +27,7 @@ inline constexpr int32_t kMaxDevControllers = 7;
 struct DevOptions {
   int32_t controller_count = 1;
   std::optional<int64_t> trouble_seed;
-  std::set<trouble::Kind> trouble_kinds;
+  std::set<faults::Kind> trouble_kinds;
 };
 
 // Returns INVALID_REQUEST if the options conflict with each other, the settings or the contents of
@@ -75,7 +75,7 @@ class DevCluster {
   std::vector<int> reserving_sockets_;
   std::vector<ServerConfig> nodes_;  // with the public ports
   std::vector<std::unique_ptr<Daemon>> daemons_;
-  std::unique_ptr<trouble::FaultInjector> fault_injector_;
+  std::unique_ptr<faults::FaultInjector> fault_injector_;
 };
 
 }  // namespace kvorum

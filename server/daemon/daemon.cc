@@ -212,7 +212,7 @@ Daemon::Daemon(ServerConfig config, MetaProperties properties, std::unique_ptr<C
       raft_observer_(properties_.node_id, metrics_),
       observers_(raft_observer_, health_),
       runner_(static_cast<size_t>(config_.request_queue_max)),
-      peers_(runner_, &rpc::ResolveHost, security_),
+      peers_(runner_, &ResolveHost, security_),
       overview_(runner_, properties_.node_id, security_) {}
 
 Daemon::StartResult Daemon::Start(const ServerConfig& config, const MetaProperties& properties,

@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <utility>
 
-namespace kvorum::trouble {
+namespace kvorum::faults {
 
 BrokerCheck::BrokerCheck(Duration session_timeout, bool is_announced)
     : is_announced_(is_announced), card_(session_timeout) {
@@ -249,4 +249,4 @@ dev::v1::CheckBrokerResponse BrokerCheck::Report(const std::set<Kind>& kinds) co
   return response;
 }
 
-}  // namespace kvorum::trouble
+}  // namespace kvorum::faults

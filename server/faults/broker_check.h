@@ -11,7 +11,7 @@
 #include "server/faults/scorecard.h"
 #include "server/faults/stream_check.h"
 
-namespace kvorum::trouble {
+namespace kvorum::faults {
 
 // Checks one broker process by its calls and their responses. StreamCheck checks its stream. It
 // reads no clock. Shared by FaultState and the interceptors, and guarded by FaultState::mutex.
@@ -95,4 +95,4 @@ class BrokerCheck {
   std::map<Kind, int64_t> step_counts_;
 };
 
-}  // namespace kvorum::trouble
+}  // namespace kvorum::faults

@@ -11,7 +11,7 @@
 #include "server/faults/stream_interceptor.h"
 #include "server/rpc/transport/status_codec.h"
 
-namespace kvorum::trouble {
+namespace kvorum::faults {
 namespace {
 
 // Intercepts any client call, and can delay or drop its responses.
@@ -275,4 +275,4 @@ std::unique_ptr<Interceptor> MakePeerTap(FaultState& stage, const CallFacts& cal
                                                             : std::make_unique<Interceptor>();
 }
 
-}  // namespace kvorum::trouble
+}  // namespace kvorum::faults

@@ -11,7 +11,7 @@
 #include "server/faults/call_interceptors.h"
 #include "server/rpc/transport/transport_options.h"
 
-namespace kvorum::trouble {
+namespace kvorum::faults {
 namespace {
 
 constexpr std::chrono::milliseconds kTick{50};
@@ -253,4 +253,4 @@ void FaultInjector::Tick() {
   }
 }
 
-}  // namespace kvorum::trouble
+}  // namespace kvorum::faults

@@ -13,7 +13,7 @@
 #include "server/faults/proxy.h"
 #include "server/rpc/transport/listening_server.h"
 
-namespace kvorum::trouble {
+namespace kvorum::faults {
 
 // The advertised and the actual listeners of one controller.
 struct NodePorts {
@@ -80,4 +80,4 @@ class FaultInjector {
   std::thread thread_;
 };
 
-}  // namespace kvorum::trouble
+}  // namespace kvorum::faults

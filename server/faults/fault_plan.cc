@@ -8,7 +8,7 @@
 
 #include "server/base/errors.h"
 
-namespace kvorum::trouble {
+namespace kvorum::faults {
 namespace {
 
 std::string WhatHappens(const Step& step) {
@@ -94,4 +94,4 @@ Step FaultPlan::Next() {
   return step;
 }
 
-}  // namespace kvorum::trouble
+}  // namespace kvorum::faults

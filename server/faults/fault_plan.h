@@ -11,7 +11,7 @@
 #include "absl/status/statusor.h"
 #include "server/base/random.h"
 
-namespace kvorum::trouble {
+namespace kvorum::faults {
 
 // The kinds of fault, which docs/development/fault-injection.md describes.
 enum class Kind {
@@ -68,4 +68,4 @@ class FaultPlan {
   int64_t step_count_ = 0;
 };
 
-}  // namespace kvorum::trouble
+}  // namespace kvorum::faults

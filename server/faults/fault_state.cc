@@ -1,6 +1,6 @@
 #include "server/faults/fault_state.h"
 
-namespace kvorum::trouble {
+namespace kvorum::faults {
 
 std::shared_ptr<BrokerCheck> FaultState::Watch(int32_t broker_id) {
   const auto found = brokers.find(broker_id);
@@ -31,4 +31,4 @@ bool FaultState::LoseAnswer() {
   return was_answer_lost;
 }
 
-}  // namespace kvorum::trouble
+}  // namespace kvorum::faults

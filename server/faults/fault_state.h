@@ -12,7 +12,7 @@
 #include "server/faults/broker_check.h"
 #include "server/faults/fault_plan.h"
 
-namespace kvorum::trouble {
+namespace kvorum::faults {
 
 struct Settings {
   int64_t seed = 0;
@@ -56,4 +56,4 @@ struct FaultState {
   bool must_rewind GUARDED_BY(mutex) = false;  // a new broker needs the plan from step 1
 };
 
-}  // namespace kvorum::trouble
+}  // namespace kvorum::faults

@@ -11,7 +11,7 @@
 
 #include "client/status.h"
 
-namespace kvorum::trouble {
+namespace kvorum::faults {
 
 // Inspects the messages of one proxied call and decides how to handle each. By default it forwards
 // them. Owned by the call, and used by one thread at a time.
@@ -55,4 +55,4 @@ inline v1::ErrorReason ReasonOf(const grpc::Status& status) {
   return status.ok() ? v1::UNKNOWN : client::ParseStatus(status).reason;
 }
 
-}  // namespace kvorum::trouble
+}  // namespace kvorum::faults

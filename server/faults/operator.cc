@@ -6,7 +6,7 @@
 
 #include "client/controller_client.h"
 
-namespace kvorum::trouble {
+namespace kvorum::faults {
 namespace {
 
 constexpr char kEntryNamespace[] = "kvorum-trouble";
@@ -86,4 +86,4 @@ absl::Status Operator::WriteLargeCommit() {
   return StatusOf(client_->Commit(std::move(request)));
 }
 
-}  // namespace kvorum::trouble
+}  // namespace kvorum::faults

@@ -11,7 +11,7 @@ namespace kvorum::client {
 class ControllerClient;
 }
 
-namespace kvorum::trouble {
+namespace kvorum::faults {
 
 // Sends the requests of `kvorumd dev` to its own controllers through the public API. Each call
 // blocks for at most a few seconds. Owned by FaultInjector. Not thread-safe.
@@ -38,4 +38,4 @@ class Operator {
   const std::unique_ptr<client::ControllerClient> client_;
 };
 
-}  // namespace kvorum::trouble
+}  // namespace kvorum::faults

@@ -10,7 +10,7 @@
 #include "server/rpc/transport/transport_options.h"
 #include "server/rpc/transport/transport_security.h"
 
-namespace kvorum::trouble {
+namespace kvorum::faults {
 namespace {
 
 std::string TakeBytes(grpc::ByteBuffer& buffer) {
@@ -241,4 +241,4 @@ grpc::ServerGenericBidiReactor* Proxy::CreateReactor(grpc::GenericCallbackServer
   return call.get();
 }
 
-}  // namespace kvorum::trouble
+}  // namespace kvorum::faults

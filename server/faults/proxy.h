@@ -12,7 +12,7 @@
 #include "server/rpc/compat/callback_threads.h"
 #include "server/rpc/transport/listening_server.h"
 
-namespace kvorum::trouble {
+namespace kvorum::faults {
 
 // Listens in place of one controller listener and forwards every gRPC call through an Interceptor.
 // It treats each call as two byte streams with one message in flight in each, so flow control works
@@ -42,4 +42,4 @@ class Proxy final : private grpc::CallbackGenericService {
   std::unique_ptr<rpc::ListeningServer> server_;
 };
 
-}  // namespace kvorum::trouble
+}  // namespace kvorum::faults

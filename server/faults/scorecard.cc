@@ -6,7 +6,7 @@
 #include <utility>
 #include <vector>
 
-namespace kvorum::trouble {
+namespace kvorum::faults {
 namespace {
 
 struct PointRow {
@@ -138,4 +138,4 @@ void Scorecard::Report(const std::set<Kind>& kinds, dev::v1::CheckBrokerResponse
   }
 }
 
-}  // namespace kvorum::trouble
+}  // namespace kvorum::faults

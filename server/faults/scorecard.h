@@ -10,7 +10,7 @@
 #include "server/base/time.h"
 #include "server/faults/fault_plan.h"
 
-namespace kvorum::trouble {
+namespace kvorum::faults {
 
 // The checks of a broker, in the order of the table in scorecard.cc.
 enum class Point {
@@ -96,4 +96,4 @@ class Scorecard {
 // Formats a duration, such as "9.0 s".
 std::string SecondsText(Duration duration);
 
-}  // namespace kvorum::trouble
+}  // namespace kvorum::faults

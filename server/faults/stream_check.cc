@@ -6,7 +6,7 @@
 #include <charconv>
 #include <string_view>
 
-namespace kvorum::trouble {
+namespace kvorum::faults {
 namespace {
 
 std::optional<size_t> ToldEntryCount(std::string_view subscriber_id) {
@@ -245,4 +245,4 @@ void StreamCheck::OnApplied(int64_t offset) {
   }
 }
 
-}  // namespace kvorum::trouble
+}  // namespace kvorum::faults

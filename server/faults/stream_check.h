@@ -11,7 +11,7 @@
 #include "kvorum/v1/stream.pb.h"
 #include "server/faults/scorecard.h"
 
-namespace kvorum::trouble {
+namespace kvorum::faults {
 
 // Returns how long a stream must be silent before its subscriber can be sure that it is dead.
 Duration SureSilence(const v1::Hello& hello);
@@ -91,4 +91,4 @@ class StreamCheck {
   std::map<EntryName, bool> pending_entries_;  // since the last end: whether each exists
 };
 
-}  // namespace kvorum::trouble
+}  // namespace kvorum::faults

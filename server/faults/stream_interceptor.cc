@@ -8,7 +8,7 @@
 #include "server/base/errors.h"
 #include "server/rpc/transport/status_codec.h"
 
-namespace kvorum::trouble {
+namespace kvorum::faults {
 namespace {
 
 constexpr char kOnPurpose[] = "made up by kvorumd dev --trouble";
@@ -177,4 +177,4 @@ void StreamInterceptor::OnEnd(const std::optional<grpc::Status>& status) {
   }
 }
 
-}  // namespace kvorum::trouble
+}  // namespace kvorum::faults

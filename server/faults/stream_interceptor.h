@@ -10,7 +10,7 @@
 #include "server/faults/fault_state.h"
 #include "server/faults/interceptor.h"
 
-namespace kvorum::trouble {
+namespace kvorum::faults {
 
 // Applies the faults in FaultState to one subscription, and reports delivered messages to the check
 // of its broker. Owned by the call, and used by one thread at a time.
@@ -47,4 +47,4 @@ class StreamInterceptor final : public Interceptor {
   int64_t number_ = 0;  // among the streams of `broker_`
 };
 
-}  // namespace kvorum::trouble
+}  // namespace kvorum::faults

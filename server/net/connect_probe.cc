@@ -14,7 +14,7 @@
 #include "server/base/check.h"
 #include "server/runtime/clock.h"
 
-namespace kvorum::rpc {
+namespace kvorum {
 
 // A non-blocking connection attempt. The destructor closes its socket.
 class ConnectProbe::Connecting {
@@ -183,4 +183,4 @@ void ConnectProbe::Run() {
   }
 }
 
-}  // namespace kvorum::rpc
+}  // namespace kvorum

@@ -8,7 +8,7 @@
 #include "server/base/time.h"
 #include "server/net/host_lookup.h"
 
-namespace kvorum::rpc {
+namespace kvorum {
 
 enum class ProbeResult {
   kConnected,  // somebody listens there
@@ -65,4 +65,4 @@ class ConnectProbe {
   std::thread thread_;
 };
 
-}  // namespace kvorum::rpc
+}  // namespace kvorum

@@ -21,7 +21,7 @@
 #include "server/base/log.h"
 #include "server/net/greeting.h"
 
-namespace kvorum::rpc {
+namespace kvorum {
 namespace {
 
 constexpr auto kBetweenReports = std::chrono::seconds(60);
@@ -240,4 +240,4 @@ void ConnectionAcceptor::Report(std::string_view what) {
   }
 }
 
-}  // namespace kvorum::rpc
+}  // namespace kvorum

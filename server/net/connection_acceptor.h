@@ -14,7 +14,7 @@
 #include "server/base/budget.h"
 #include "server/net/listening_sockets.h"
 
-namespace kvorum::rpc {
+namespace kvorum {
 
 // Limits the resources that one listener can use.
 struct ConnectionLimits {
@@ -110,4 +110,4 @@ class ConnectionAcceptor {
   std::thread thread_;
 };
 
-}  // namespace kvorum::rpc
+}  // namespace kvorum

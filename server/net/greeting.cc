@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <cstdint>
 
-namespace kvorum::rpc {
+namespace kvorum {
 namespace {
 
 // From RFC 8446, sections 4.1.2 and 5.1, and RFC 7301.
@@ -68,4 +68,4 @@ Greeting ReadGreeting(std::string_view bytes) {
   return {.is_tls = true, .is_http2 = OffersHttp2(bytes.substr(0, length)), .is_complete = true};
 }
 
-}  // namespace kvorum::rpc
+}  // namespace kvorum

@@ -3,7 +3,7 @@
 #include <cstddef>
 #include <string_view>
 
-namespace kvorum::rpc {
+namespace kvorum {
 
 // The size of a full TLS record with its header.
 inline constexpr size_t kMaxGreetingBytes = 5 + (size_t{16} << 10);
@@ -19,4 +19,4 @@ struct Greeting {
 // preface would be a size of more than 1 GiB, and Kafka's clients do not offer "h2".
 Greeting ReadGreeting(std::string_view bytes);
 
-}  // namespace kvorum::rpc
+}  // namespace kvorum

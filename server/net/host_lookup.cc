@@ -12,7 +12,7 @@
 #include <thread>
 #include <utility>
 
-namespace kvorum::rpc {
+namespace kvorum {
 namespace {
 
 SocketAddress CopyOf(const void* address, size_t size) {
@@ -110,4 +110,4 @@ SocketAddresses ResolveWithin(const std::string& host, uint16_t port, Duration l
                                                                           : SocketAddresses();
 }
 
-}  // namespace kvorum::rpc
+}  // namespace kvorum

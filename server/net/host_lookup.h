@@ -12,7 +12,7 @@
 #include "server/base/mutex.h"
 #include "server/base/time.h"
 
-namespace kvorum::rpc {
+namespace kvorum {
 
 // A numeric address and a port.
 struct SocketAddress {
@@ -61,4 +61,4 @@ class HostLookup {
 // Like ResolveHost, but blocks for at most `limit`.
 SocketAddresses ResolveWithin(const std::string& host, uint16_t port, Duration limit);
 
-}  // namespace kvorum::rpc
+}  // namespace kvorum

@@ -19,7 +19,7 @@
 namespace kvorum {
 namespace {
 
-struct SocketAddress {
+struct BindAddress {
   sockaddr_storage bytes{};
   socklen_t size = 0;
 
@@ -35,8 +35,8 @@ struct SocketAddress {
   }
 };
 
-SocketAddress EveryAddress(int family, in_port_t port) {
-  SocketAddress address;  // all zero: the wildcard of either family
+BindAddress EveryAddress(int family, in_port_t port) {
+  BindAddress address;  // all zero: the wildcard of either family
   address.bytes.ss_family = static_cast<sa_family_t>(family);
   address.size = family == AF_INET6 ? sizeof(sockaddr_in6) : sizeof(sockaddr_in);
   address.port() = port;
@@ -55,7 +55,7 @@ std::string Explain(int error) {
 }
 
 // Resolves `address`, which is host:port.
-absl::StatusOr<std::vector<SocketAddress>> Resolve(const std::string& address) {
+absl::StatusOr<std::vector<BindAddress>> Resolve(const std::string& address) {
   const AddressParts parts = SplitHostPort(address);
   const std::string host(parts.host);
   addrinfo hints{};
@@ -67,9 +67,9 @@ absl::StatusOr<std::vector<SocketAddress>> Resolve(const std::string& address) {
     return absl::UnavailableError(::gai_strerror(error));
   }
   const std::unique_ptr<addrinfo, decltype(&::freeaddrinfo)> owner(list, &::freeaddrinfo);
-  std::vector<SocketAddress> addresses;
+  std::vector<BindAddress> addresses;
   for (const addrinfo* entry = list; entry != nullptr; entry = entry->ai_next) {
-    SocketAddress& copy = addresses.emplace_back();
+    BindAddress& copy = addresses.emplace_back();
     std::memcpy(&copy.bytes, entry->ai_addr, entry->ai_addrlen);
     copy.size = entry->ai_addrlen;
   }
@@ -78,7 +78,7 @@ absl::StatusOr<std::vector<SocketAddress>> Resolve(const std::string& address) {
 
 // Returns a socket that listens on `address`, or a negated errno. Stores the bound port in
 // `address`.
-int ListenOn(SocketAddress& address) {
+int ListenOn(BindAddress& address) {
   const int fd = ::socket(address.bytes.ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
   if (fd < 0) {
     return -errno;
@@ -105,13 +105,13 @@ absl::StatusOr<ListeningSockets> ListeningSockets::Open(std::string_view listene
     return absl::UnavailableError(
         fmt::format("{} {} cannot be listened on: {}", listener, address, reason));
   };
-  absl::StatusOr<std::vector<SocketAddress>> addresses = Resolve(address);
+  absl::StatusOr<std::vector<BindAddress>> addresses = Resolve(address);
   if (!addresses.ok()) {
     return failed(std::string(addresses.status().message()));
   }
   ListeningSockets sockets;
   int first_error = 0;
-  const auto listen = [&](SocketAddress candidate) {
+  const auto listen = [&](BindAddress candidate) {
     if (candidate.port() == 0) {
       candidate.port() = htons(sockets.port_);
     }
@@ -124,7 +124,7 @@ absl::StatusOr<ListeningSockets> ListeningSockets::Open(std::string_view listene
     sockets.port_ = ntohs(candidate.port());
     return true;
   };
-  for (SocketAddress& candidate : *addresses) {
+  for (BindAddress& candidate : *addresses) {
     if (!candidate.is_wildcard()) {
       listen(candidate);
     } else if (!listen(EveryAddress(AF_INET6, candidate.port()))) {

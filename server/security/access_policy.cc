@@ -20,7 +20,7 @@ Authorization AuthorizationOf(AuthorizationMode mode) {
   return Authorization::kOn;
 }
 
-PrincipalRole RoleOfOwner(const rpc::CertificateOwner& owner) {
+PrincipalRole RoleOfOwner(const CertificateOwner& owner) {
   if (owner.is_super_user) {
     return PrincipalRole::kSuperUser;
   }
@@ -37,11 +37,11 @@ AccessPolicy AccessPolicyOf(const SecuritySettings& settings, DenialObserver& re
           .observer = &refusals,
           .find_role = [shared = std::make_shared<const SecuritySettings>(settings)](
                            std::string_view principal) {
-            return RoleOfOwner(rpc::OwnerOfPrincipal(principal, *shared));
+            return RoleOfOwner(OwnerOfPrincipal(principal, *shared));
           }};
 }
 
-rpc::SuperUserCheck SuperUserCheckOf(const SecuritySettings& settings, DenialObserver& refusals) {
+SuperUserCheck SuperUserCheckOf(const SecuritySettings& settings, DenialObserver& refusals) {
   return
       [policy = AccessPolicyOf(settings, refusals)](const Caller* caller, std::string_view method) {
         return AuthorizeSuperUser(policy, caller, method);

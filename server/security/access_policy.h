@@ -9,6 +9,6 @@ namespace kvorum {
 // Returns the authorization policy for `settings`. `refusals` is notified of denials and must
 // outlive the result.
 AccessPolicy AccessPolicyOf(const SecuritySettings& settings, DenialObserver& refusals);
-rpc::SuperUserCheck SuperUserCheckOf(const SecuritySettings& settings, DenialObserver& refusals);
+SuperUserCheck SuperUserCheckOf(const SecuritySettings& settings, DenialObserver& refusals);
 
 }  // namespace kvorum

@@ -16,7 +16,7 @@
 #include "server/base/log.h"
 #include "server/security/tls_context.h"
 
-namespace kvorum::rpc {
+namespace kvorum {
 namespace {
 
 constexpr std::chrono::hours kBetweenReminders{24};
@@ -237,4 +237,4 @@ CertificateFolder::State CertificateFolder::state() const {
   return result;
 }
 
-}  // namespace kvorum::rpc
+}  // namespace kvorum

@@ -12,7 +12,7 @@
 #include "server/base/mutex.h"
 #include "server/security/validity.h"
 
-namespace kvorum::rpc {
+namespace kvorum {
 
 // An in-memory file that can be read by path. Its content and modification time change atomically.
 class MemoryFile {
@@ -101,4 +101,4 @@ class CertificateFolder {
   std::string problem_ GUARDED_BY(mutex_);
 };
 
-}  // namespace kvorum::rpc
+}  // namespace kvorum

@@ -13,7 +13,7 @@
 #include "server/base/errors.h"
 #include "server/base/wildcard.h"
 
-namespace kvorum::rpc {
+namespace kvorum {
 namespace {
 
 constexpr std::string_view kUser = "User:";
@@ -174,4 +174,4 @@ bool CoversHostForJava(const tls::Certificate& certificate, const std::string& h
   return !is_address && tls::CoversHost(by_common_name, host);
 }
 
-}  // namespace kvorum::rpc
+}  // namespace kvorum

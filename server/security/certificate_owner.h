@@ -8,7 +8,7 @@
 #include "server/base/ids.h"
 #include "server/config/security_settings.h"
 
-namespace kvorum::rpc {
+namespace kvorum {
 
 // The identity and roles that a certificate grants.
 struct CertificateOwner {
@@ -38,4 +38,4 @@ bool CoversHostForJava(const tls::Certificate& certificate, const std::string& h
 // Returns the roles that `settings` give to a certificate with this principal.
 CertificateOwner OwnerOfPrincipal(std::string_view principal, const SecuritySettings& settings);
 
-}  // namespace kvorum::rpc
+}  // namespace kvorum

@@ -7,7 +7,7 @@
 #include "client/common/scram/scram.h"
 #include "server/base/errors.h"
 
-namespace kvorum::rpc {
+namespace kvorum {
 namespace {
 
 constexpr size_t kMaxRefusedConnections = 1'000;  // above it, those whose delay is over are erased
@@ -97,4 +97,4 @@ std::optional<bool> PasswordCheck::MatchesScram(const tls::Login& login) {
   return is_correct;
 }
 
-}  // namespace kvorum::rpc
+}  // namespace kvorum

@@ -13,7 +13,7 @@
 #include "server/config/security_settings.h"
 #include "server/metadata/credentials/credentials_image.h"
 
-namespace kvorum::rpc {
+namespace kvorum {
 
 // Checks the passwords of gRPC calls against the users of the Kafka listener. Those are the PLAIN
 // users of the JAAS configuration and, over TLS only, the SCRAM users of the metadata. Owned by
@@ -48,4 +48,4 @@ class PasswordCheck {
   std::map<std::string, TimePoint> refused_until_ GUARDED_BY(mutex_);  // by connection
 };
 
-}  // namespace kvorum::rpc
+}  // namespace kvorum

@@ -6,7 +6,7 @@
 #include <chrono>
 #include <utility>
 
-namespace kvorum::rpc {
+namespace kvorum {
 namespace {
 
 // A refused chain can become valid later, so its result is kept only briefly.
@@ -127,4 +127,4 @@ std::optional<Validity> PeerChains::FirstToExpire(tls::Time since) const {
   return first;
 }
 
-}  // namespace kvorum::rpc
+}  // namespace kvorum

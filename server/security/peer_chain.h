@@ -14,7 +14,7 @@
 #include "server/security/certificate_folder.h"
 #include "server/security/validity.h"
 
-namespace kvorum::rpc {
+namespace kvorum {
 
 // The certificates of a peer, which are verified again whenever the result may have changed. A
 // handshake is not enough, because a connection can outlive a certificate or its revocation.
@@ -83,4 +83,4 @@ class PeerChains {
   std::deque<tls::Certificate> issuers_ GUARDED_BY(mutex_);  // the most recent first
 };
 
-}  // namespace kvorum::rpc
+}  // namespace kvorum

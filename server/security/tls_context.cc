@@ -8,7 +8,7 @@
 
 #include "client/common/tls/openssl_handles.h"
 
-namespace kvorum::rpc {
+namespace kvorum {
 namespace {
 
 using ContextHandle = std::unique_ptr<SSL_CTX, tls::Freer<&SSL_CTX_free>>;
@@ -109,4 +109,4 @@ std::string FindHandshakeFault(const tls::Identity& identity) {
   return "the handshake does not complete";
 }
 
-}  // namespace kvorum::rpc
+}  // namespace kvorum

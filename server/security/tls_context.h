@@ -9,7 +9,7 @@
 #include "client/common/tls/identity.h"
 #include "client/common/tls/openssl_handles.h"
 
-namespace kvorum::rpc {
+namespace kvorum {
 
 using SslHandle = std::unique_ptr<SSL, tls::Freer<&SSL_free>>;
 
@@ -29,4 +29,4 @@ std::vector<tls::Certificate> PeerChainOf(const SSL* connection);
 // periods and usages, which tls::VerifyPeer checks.
 std::string FindHandshakeFault(const tls::Identity& identity);
 
-}  // namespace kvorum::rpc
+}  // namespace kvorum

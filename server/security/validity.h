@@ -5,7 +5,7 @@
 
 #include "client/common/tls/certificate.h"
 
-namespace kvorum::rpc {
+namespace kvorum {
 
 // The period in which a certificate is valid.
 struct Validity {
@@ -32,4 +32,4 @@ inline std::optional<Validity> FirstToExpireOf(std::span<const tls::Certificate>
   return first;
 }
 
-}  // namespace kvorum::rpc
+}  // namespace kvorum

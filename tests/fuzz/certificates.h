@@ -25,7 +25,7 @@ inline std::string CertificateFault(const tls::Certificate& certificate) {
       certificate.not_before < certificate.not_after) {
     return "ends as soon as it begins";
   }
-  const Reading<rpc::CertificateOwner> owner = rpc::OwnerOf(certificate, {});
+  const Reading<CertificateOwner> owner = OwnerOf(certificate, {});
   if (!owner.value.has_value()) {
     return owner.why.empty() ? "belongs to nobody without a cause" : "";
   }

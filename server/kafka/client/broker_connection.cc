@@ -56,7 +56,7 @@ absl::Status BrokerConnection::Open(const v1::Endpoint& endpoint, const ClientCo
 
 absl::Status BrokerConnection::Connect(const v1::Endpoint& endpoint) {
   std::string cause = "the host name does not resolve";
-  for (const rpc::SocketAddress& address : rpc::ResolveWithin(
+  for (const SocketAddress& address : ResolveWithin(
            endpoint.host(), static_cast<uint16_t>(endpoint.port()), std::chrono::seconds(1))) {
     socket_ = ::socket(address.storage.ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
     int error = errno;
@@ -103,7 +103,7 @@ absl::Status BrokerConnection::StartTls(const std::string& host, const ClientCon
       (config.verifies_host && SSL_set1_host(session, host.c_str()) != 1)) {
     return TlsFailure("cannot set up TLS");
   }
-  if (!rpc::ParseNumeric(host, 1).has_value()) {
+  if (!ParseNumeric(host, 1).has_value()) {
     std::string name = host;
     SSL_ctrl(session, SSL_CTRL_SET_TLSEXT_HOSTNAME, TLSEXT_NAMETYPE_host_name, name.data());
   }

@@ -74,24 +74,24 @@ absl::StatusOr<SslHandle> Admission::Accept(const std::string& address, TimePoin
 }
 
 absl::Status Admission::Identify(const SSL& session, Ticket& ticket, Origin& origin) {
-  const std::vector<tls::Certificate> sent = rpc::PeerChainOf(&session);
+  const std::vector<tls::Certificate> sent = PeerChainOf(&session);
   if (sent.empty()) {
     return absl::OkStatus();
   }
   // The handshake has not seen the revocation lists.
-  ticket.chain = std::make_unique<rpc::PeerChain>(certificates_, sent, tls::Role::kClient);
+  ticket.chain = std::make_unique<PeerChain>(certificates_, sent, tls::Role::kClient);
   if (const std::string fault = ticket.chain->FindFault(std::chrono::system_clock::now());
       !fault.empty()) {
     return InvalidRequest(fault);
   }
-  ticket.first_to_expire = rpc::FirstToExpireOf(ticket.chain->chain());
+  ticket.first_to_expire = FirstToExpireOf(ticket.chain->chain());
   if (security_.kraft.has_value()) {
     ticket.chain = nullptr;  // KRaft keeps a connection whose certificate expires
   }
   if (security_.uses_kraft_sasl()) {
     return absl::OkStatus();  // the login names the principal
   }
-  const Reading<rpc::CertificateOwner> owner = rpc::KafkaOwnerOf(sent.front(), security_);
+  const Reading<CertificateOwner> owner = KafkaOwnerOf(sent.front(), security_);
   if (!owner.value.has_value()) {
     return InvalidRequest(owner.why);
   }

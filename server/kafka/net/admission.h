@@ -35,8 +35,8 @@ class Admission {
     Budget::Lease connection;
     Budget::Lease buffer;
     TimePoint login_deadline = kNever;  // kNever once the connection is charged to its principal
-    std::unique_ptr<rpc::PeerChain> chain;         // null if it is not verified again
-    std::optional<rpc::Validity> first_to_expire;  // of the client's certificates
+    std::unique_ptr<PeerChain> chain;   // null if it is not verified again
+    std::optional<Validity> first_to_expire;  // of the client's certificates
   };
 
   Admission(const KafkaListener::Options& options, BudgetRegistry* budgets);
@@ -57,7 +57,7 @@ class Admission {
 
  private:
   const SecuritySettings security_;
-  const std::shared_ptr<const rpc::CertificateFolder> certificates_;
+  const std::shared_ptr<const CertificateFolder> certificates_;
   const std::function<void(SharedImage<CredentialsImage>)> on_users_;
   std::optional<TlsContext> tls_;
   Budget logins_;

@@ -49,11 +49,11 @@ std::string AddressOf(const asio::ip::address& address) {
              : address.to_string();
 }
 
-PortState ToPortState(rpc::ProbeResult result) {
-  if (result == rpc::ProbeResult::kConnected) {
+PortState ToPortState(ProbeResult result) {
+  if (result == ProbeResult::kConnected) {
     return PortState::kOpen;
   }
-  return result == rpc::ProbeResult::kRefused ? PortState::kRefused : PortState::kUnknown;
+  return result == ProbeResult::kRefused ? PortState::kRefused : PortState::kUnknown;
 }
 
 }  // namespace
@@ -88,9 +88,9 @@ class KafkaListener::Loop final : private Host, private LoginHost, private Fenci
                             ListeningSockets::Open("kafka-listener", address));
     Start();
     // Admission limits the connections.
-    acceptor_ = std::make_unique<rpc::ConnectionAcceptor>(
-        "kafka-listener", std::move(sockets), rpc::ConnectionLimits{.connections = INT32_MAX},
-        [this](int fd) { Adopt(fd); });
+    acceptor_ = std::make_unique<ConnectionAcceptor>("kafka-listener", std::move(sockets),
+                                                     ConnectionLimits{.connections = INT32_MAX},
+                                                     [this](int fd) { Adopt(fd); });
     return absl::OkStatus();
   }
 
@@ -272,9 +272,9 @@ class KafkaListener::Loop final : private Host, private LoginHost, private Fenci
                    problems - kMaxLogLines);
       }
     }
-    std::optional<rpc::Validity> first_to_expire;
+    std::optional<Validity> first_to_expire;
     for (const auto& [id, peer] : peers_) {
-      first_to_expire = rpc::Earlier(first_to_expire, peer.ticket.first_to_expire);
+      first_to_expire = Earlier(first_to_expire, peer.ticket.first_to_expire);
       if (std::string why = Admission::WhyExpired(time, peer.ticket); !why.empty()) {
         peer.connection->Close(std::move(why));
       }
@@ -326,20 +326,20 @@ class KafkaListener::Loop final : private Host, private LoginHost, private Fenci
   }
   void TryPort(const std::string& host, uint16_t port,
                std::function<void(PortState)> done) override {
-    const auto finish = [this, done = std::move(done)](rpc::ProbeResult result) {
+    const auto finish = [this, done = std::move(done)](ProbeResult result) {
       Post([done, result] { done(ToPortState(result)); });
     };
-    const auto connect = [this, finish](rpc::SocketAddresses addresses) {
+    const auto connect = [this, finish](SocketAddresses addresses) {
       probe_.Probe(std::move(addresses), finish);
     };
-    if (const std::optional<rpc::SocketAddress> address = rpc::ParseNumeric(host, port)) {
+    if (const std::optional<SocketAddress> address = ParseNumeric(host, port)) {
       connect({*address});
     } else if (!lookup_.Start(host, port, connect)) {
       Report(
           fmt::format("cannot probe the broker at {}:{}, because no thread is available for the "
                       "DNS lookup; raise the process's task limit",
                       host, port));
-      finish(rpc::ProbeResult::kSilent);
+      finish(ProbeResult::kSilent);
     }
   }
 
@@ -377,7 +377,7 @@ class KafkaListener::Loop final : private Host, private LoginHost, private Fenci
     return bytes;
   }
 
-  const std::function<void(std::optional<rpc::Validity>)> on_first_expiry_;
+  const std::function<void(std::optional<Validity>)> on_first_expiry_;
   Admission admission_;
   asio::io_context io_{1};
   asio::steady_timer front_timer_{io_};
@@ -386,12 +386,12 @@ class KafkaListener::Loop final : private Host, private LoginHost, private Fenci
   FairQueue large_requests_{/*pauses=*/true};
   asio::thread_pool encoder_{1};
   asio::thread_pool hasher_{1};
-  rpc::ConnectProbe probe_;
-  rpc::HostLookup lookup_;
+  ConnectProbe probe_;
+  HostLookup lookup_;
   AbsentNode absent_node_;
   const std::unique_ptr<NodeBackend> node_;
   Front front_;
-  std::unique_ptr<rpc::ConnectionAcceptor> acceptor_;  // null if the port is shared
+  std::unique_ptr<ConnectionAcceptor> acceptor_;  // null if the port is shared
   std::map<ConnectionId, Peer> peers_;
   ConnectionId last_connection_ = 0;
   TimePoint armed_for_ = kNever;

@@ -23,9 +23,9 @@ class KafkaListener {
     size_t max_connections = 0;
     bool early_fencing = false;
     SecuritySettings security;
-    std::shared_ptr<const rpc::CertificateFolder> certificates;  // null on an insecure listener
+    std::shared_ptr<const CertificateFolder> certificates;  // null on an insecure listener
     // Regularly receives the connected clients' certificate that expires first, on the Kafka loop.
-    std::function<void(std::optional<rpc::Validity>)> on_first_expiry;
+    std::function<void(std::optional<Validity>)> on_first_expiry;
     // Receives the SCRAM users whenever they may have changed, on the Kafka loop.
     std::function<void(SharedImage<CredentialsImage>)> on_users = nullptr;
   };

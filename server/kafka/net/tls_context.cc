@@ -11,7 +11,7 @@ void TlsContext::Load() {
   identity_ = folder_->identity();
   decltype(context_) context(SSL_CTX_new(TLS_server_method()));
   const std::string fault =
-      context == nullptr ? rpc::TakeTlsError() : rpc::UseIdentity(context.get(), *identity_);
+      context == nullptr ? TakeTlsError() : UseIdentity(context.get(), *identity_);
   if (!fault.empty()) {
     LogError("tls", "kafka-listener cannot use the certificates: {}", fault);
     return;
@@ -59,7 +59,7 @@ std::string ExplainTlsError(const SSL& session) {
       return "the peer refused this controller's certificate; its truststore must hold the CA, and "
              "the certificate must name the host that the peer dials";
     default:
-      return "TLS failed: " + rpc::TakeTlsError();
+      return "TLS failed: " + TakeTlsError();
   }
 }
 

@@ -14,13 +14,13 @@
 
 namespace kvorum::kafka {
 
-using rpc::SslHandle;
+using SslHandle;
 
 // The server side of TLS on the Kafka listener. It follows the renewals of a CertificateFolder.
 // Owned by KafkaListener; Kafka loop only.
 class TlsContext {
  public:
-  TlsContext(std::shared_ptr<const rpc::CertificateFolder> folder, ClientCertificates clients)
+  TlsContext(std::shared_ptr<const CertificateFolder> folder, ClientCertificates clients)
       : folder_(std::move(folder)), clients_(clients) {}
 
   // Returns the state for a new connection, or null if the certificates are unusable.
@@ -29,7 +29,7 @@ class TlsContext {
  private:
   void Load();
 
-  const std::shared_ptr<const rpc::CertificateFolder> folder_;
+  const std::shared_ptr<const CertificateFolder> folder_;
   const ClientCertificates clients_;
   std::shared_ptr<const tls::Identity> identity_;  // that Load used last
   std::unique_ptr<SSL_CTX, tls::Freer<&SSL_CTX_free>> context_;

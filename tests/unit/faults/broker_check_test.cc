@@ -7,7 +7,7 @@
 #include "gtest/gtest.h"
 #include "server/faults/fault_state.h"
 
-namespace kvorum::trouble {
+namespace kvorum::faults {
 namespace {
 
 template <typename Message>
@@ -148,4 +148,4 @@ TEST(TroubleStageTest, BrokersThatHaveEndedMakeRoomForOthers) {
 }
 
 }  // namespace
-}  // namespace kvorum::trouble
+}  // namespace kvorum::faults

@@ -1,7 +1,7 @@
 #include "gtest/gtest.h"
 #include "server/faults/fault_plan.h"
 
-namespace kvorum::trouble {
+namespace kvorum::faults {
 namespace {
 
 std::string FirstSteps(uint64_t seed) {
@@ -54,4 +54,4 @@ TEST(TroublePlanTest, TheLeaderGoesDownAndAFollowerFallsBehind) {
 }
 
 }  // namespace
-}  // namespace kvorum::trouble
+}  // namespace kvorum::faults

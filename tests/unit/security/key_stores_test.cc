@@ -116,10 +116,10 @@ TEST_F(KeyStores, ARenewedStoreIsUsedAndADamagedOneIsNot) {
   const std::string pack =
       "openssl pkcs12 -export -in tls.crt -inkey tls.key -passout pass:secret -out keys";
   Shell(pack);
-  rpc::CertificateFolder folder(FilesOf({.keys = StoreIn("keys", "secret"),
-                                         .key_password = "",
-                                         .trusted = StoreIn("ca.crt", "")}),
-                                {});
+  CertificateFolder folder(FilesOf({.keys = StoreIn("keys", "secret"),
+                                    .key_password = "",
+                                    .trusted = StoreIn("ca.crt", "")}),
+                           {});
   const auto look = [&] {
     folder.Look(std::chrono::system_clock::now());
     return folder.identity();
