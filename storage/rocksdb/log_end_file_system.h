@@ -4,10 +4,13 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 
+#include "server/base/mutex.h"
 #include "storage/rocksdb/wal_check.h"
 
 namespace kvorum {
@@ -22,6 +25,12 @@ class LogEndFileSystem : public rocksdb::FileSystemWrapper {
 
   const char* Name() const override { return "LogEndFileSystem"; }
 
+  // Takes the results of CheckWals, so that those files are not read again to find their ends.
+  void SetCheckedWals(CheckedWals wals) EXCLUDES_LOCK(mutex_) {
+    MutexLock lock(mutex_);
+    checked_ = std::move(wals);
+  }
+
   rocksdb::IOStatus NewSequentialFile(const std::string& path, const rocksdb::FileOptions& options,
                                       std::unique_ptr<rocksdb::FSSequentialFile>* result,
                                       rocksdb::IODebugContext* debug) override {
@@ -30,10 +39,16 @@ class LogEndFileSystem : public rocksdb::FileSystemWrapper {
     if (!status.ok() || !(name.ends_with(".log") || name.starts_with("MANIFEST-"))) {
       return status;
     }
-    std::string bytes;
-    status = rocksdb::ReadFileToString(target(), path, &bytes);
-    if (const size_t end = FindRecycledFragment(bytes); status.ok() && end < bytes.size()) {
-      *result = std::make_unique<Prefix>(std::move(*result), end);
+    std::optional<CheckedWal> log = TakeChecked(path);
+    uint64_t size = 0;
+    if (!log.has_value() || !target()->GetFileSize(path, options.io_options, &size, debug).ok() ||
+        size != log->size) {
+      std::string bytes;
+      status = rocksdb::ReadFileToString(target(), path, &bytes);
+      log = CheckedWal{.size = bytes.size(), .end = FindRecycledFragment(bytes)};
+    }
+    if (status.ok() && log->end < log->size) {
+      *result = std::make_unique<Prefix>(std::move(*result), log->end);
     }
     return status;
   }
@@ -55,6 +70,16 @@ class LogEndFileSystem : public rocksdb::FileSystemWrapper {
    private:
     size_t left_;
   };
+
+  // Returns each result only once, because the file can change after RocksDB has recovered it.
+  std::optional<CheckedWal> TakeChecked(const std::string& path) EXCLUDES_LOCK(mutex_) {
+    MutexLock lock(mutex_);
+    const auto entry = checked_.extract(path);
+    return entry.empty() ? std::nullopt : std::optional(entry.mapped());
+  }
+
+  Mutex mutex_;
+  CheckedWals checked_ GUARDED_BY(mutex_);
 };
 
 }  // namespace kvorum

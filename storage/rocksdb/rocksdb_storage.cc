@@ -79,9 +79,9 @@ RocksDbStorage::RocksDbStorage(RocksDbStorageOptions options)
       room_(options_.data_dir, options_.memtable_bytes),
       batch_(/*reserved_bytes=*/0, /*max_bytes=*/0, kProtectionBytesPerKey,
              /*default_cf_ts_sz=*/0) {
+  log_ends_ = std::make_shared<LogEndFileSystem>(PlainFileSystem(options_));
   env_ = rocksdb::NewCompositeEnv(std::make_shared<FailStopFileSystem>(
-      std::make_shared<LinkFallbackFileSystem>(
-          std::make_shared<LogEndFileSystem>(PlainFileSystem(options_))),
+      std::make_shared<LinkFallbackFileSystem>(log_ends_),
       [this](const absl::Status& status) { ReportFatal(status); },
       [this] {
         if (!options_.read_only && !room_.Check().ok()) {
@@ -116,7 +116,9 @@ absl::Status RocksDbStorage::OpenDatabases(bool create) {
   parts.memtable_bytes = room_.memtable_bytes();
   parts.snapshot_bytes_per_second = options_.snapshot_bytes_per_second;
   const auto plain = rocksdb::NewCompositeEnv(PlainFileSystem(options_));
-  KVORUM_RETURN_IF_ERROR(CheckWals(plain.get(), LogDirectory(options_.data_dir)));
+  KVORUM_ASSIGN_OR_RETURN(CheckedWals wals,
+                          CheckWals(plain.get(), LogDirectory(options_.data_dir)));
+  log_ends_->SetCheckedWals(std::move(wals));
   KVORUM_RETURN_IF_ERROR(CheckRocksDbManifest(plain.get(), LogDirectory(options_.data_dir)));
   KVORUM_RETURN_IF_ERROR(CheckRocksDbManifest(plain.get(), SnapshotDirectory(options_.data_dir)));
   const std::vector<Database::Family> log_families = {{kMetaFamily, MetaFamilyOptions()},

@@ -23,6 +23,8 @@
 
 namespace kvorum {
 
+class LogEndFileSystem;
+
 // Of everything below a data directory's meta.properties.
 inline constexpr uint32_t kStorageFormatVersion = 1;
 
@@ -80,6 +82,7 @@ class RocksDbStorage : public Storage {
   LogSpaceBudget room_;
   SnapshotPace pace_;
   std::atomic<bool> fatal_reported_ = false;
+  std::shared_ptr<LogEndFileSystem> log_ends_;  // a layer of env_
   std::unique_ptr<rocksdb::Env> env_;
   std::unique_ptr<Database> log_database_;
   std::unique_ptr<Database> snapshot_database_;

@@ -112,15 +112,16 @@ bool IsCutOff(std::string_view wal, size_t at, bool continues_record) {
   return is_plausible && end > wal.size() && end <= BlockEnd(at);
 }
 
-absl::Status CheckLogFile(rocksdb::Env* env, std::string_view kind, const std::string& path) {
+absl::StatusOr<CheckedWal> CheckLogFile(rocksdb::Env* env, std::string_view kind,
+                                        const std::string& path) {
   std::string bytes;
   KVORUM_RETURN_IF_ERROR(
       FromRocksDb(rocksdb::ReadFileToString(env, path, &bytes), fmt::format("read {}", path)));
-  const absl::Status status = CheckWal(bytes);
-  return status.ok()
-             ? status
-             : WithRemedy(MakeError(ErrorReason::CORRUPT_LOG,
-                                    fmt::format("{} {}: {}", kind, path, MessageOf(status))));
+  if (const absl::Status status = CheckWal(bytes); !status.ok()) {
+    return WithRemedy(MakeError(ErrorReason::CORRUPT_LOG,
+                                fmt::format("{} {}: {}", kind, path, MessageOf(status))));
+  }
+  return CheckedWal{.size = bytes.size(), .end = FindRecycledFragment(bytes)};
 }
 
 }  // namespace
@@ -177,19 +178,21 @@ size_t FindRecycledFragment(std::string_view bytes) {
   return bytes.size();
 }
 
-absl::Status CheckWals(rocksdb::Env* env, const std::string& directory) {
+absl::StatusOr<CheckedWals> CheckWals(rocksdb::Env* env, const std::string& directory) {
+  CheckedWals checked;
   std::vector<std::string> names;
   const rocksdb::Status listed = env->GetChildren(directory, &names);
   if (listed.IsNotFound()) {
-    return absl::OkStatus();  // opening it gives the better message
+    return checked;  // opening it gives the better message
   }
   KVORUM_RETURN_IF_ERROR(FromRocksDb(listed, fmt::format("list {}", directory)));
   for (const std::string& name : names) {
     if (name.ends_with(".log")) {
-      KVORUM_RETURN_IF_ERROR(CheckLogFile(env, "write-ahead log", directory + "/" + name));
+      const std::string path = directory + "/" + name;
+      KVORUM_ASSIGN_OR_RETURN(checked[path], CheckLogFile(env, "write-ahead log", path));
     }
   }
-  return absl::OkStatus();
+  return checked;
 }
 
 absl::Status CheckRocksDbManifest(rocksdb::Env* env, const std::string& directory) {
@@ -199,7 +202,7 @@ absl::Status CheckRocksDbManifest(rocksdb::Env* env, const std::string& director
   if (!has_current || !current.starts_with("MANIFEST-") || !env->FileExists(path).ok()) {
     return absl::OkStatus();  // opening it gives the better message
   }
-  return CheckLogFile(env, "manifest", path);
+  return CheckLogFile(env, "manifest", path).status();
 }
 
 }  // namespace kvorum

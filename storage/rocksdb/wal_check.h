@@ -3,10 +3,12 @@
 #include <rocksdb/env.h>
 
 #include <cstddef>
+#include <map>
 #include <string>
 #include <string_view>
 
 #include "absl/status/status.h"
+#include "absl/status/statusor.h"
 
 namespace kvorum {
 
@@ -21,8 +23,14 @@ namespace kvorum {
 // OK for a log that is readable to its end, or to its last write. DataLoss / CORRUPT_LOG otherwise.
 absl::Status CheckWal(std::string_view bytes);
 
+struct CheckedWal {
+  size_t size = 0;
+  size_t end = 0;  // the result of FindRecycledFragment
+};
+using CheckedWals = std::map<std::string, CheckedWal>;  // by path
+
 // Checks all write-ahead logs in `directory` and names the one that fails. Blocking.
-absl::Status CheckWals(rocksdb::Env* env, const std::string& directory);
+absl::StatusOr<CheckedWals> CheckWals(rocksdb::Env* env, const std::string& directory);
 
 // Checks the current manifest, which has the same format. If RocksDB took damage for its end, it
 // would open an earlier state and delete the newer table files.

@@ -5,6 +5,8 @@
 
 #include "server/base/crc32c.h"
 #include "server/base/errors.h"
+#include "storage/rocksdb/log_end_file_system.h"
+#include "tests/storage/storage_test_util.h"
 
 namespace kvorum {
 namespace {
@@ -79,6 +81,36 @@ TEST(WalCheckTest, FollowsFragmentsAcrossBlocks) {
   EXPECT_TRUE(CheckWal(wal + next).ok());
   EXPECT_FALSE(CheckWal(Damaged(wal, 10) + next).ok());
   EXPECT_FALSE(CheckWal(Damaged(wal, kBlockBytes + 10) + next).ok());
+}
+
+TEST(WalCheckTest, TheFileSystemUsesARecordedEndOnceAndOnlyForTheSameSize) {
+  const TempDir directory;
+  const std::string path = directory.path() + "/000004.log";
+  const std::string intact = Fragment(kWhole, kBytes);
+  const std::string recycled = Damaged(Damaged(intact, 6), 20);  // type 5, with a wrong checksum
+  rocksdb::Env* const env = rocksdb::Env::Default();
+  ASSERT_TRUE(rocksdb::WriteStringToFile(env, intact + recycled, path).ok());
+  LogEndFileSystem files(rocksdb::FileSystem::Default());
+  const auto read = [&] {
+    std::string bytes;
+    EXPECT_TRUE(rocksdb::ReadFileToString(&files, path, &bytes).ok());
+    return bytes;
+  };
+
+  const absl::StatusOr<CheckedWals> checked = CheckWals(env, directory.path());
+  ASSERT_TRUE(checked.ok()) << checked.status();
+  files.SetCheckedWals(*checked);
+  EXPECT_EQ(read(), intact);
+
+  // Only a file system that trusts the check misses this change.
+  ASSERT_TRUE(rocksdb::WriteStringToFile(env, intact + intact, path).ok());
+  files.SetCheckedWals(*checked);
+  EXPECT_EQ(read(), intact);
+  EXPECT_EQ(read(), intact + intact);
+
+  ASSERT_TRUE(rocksdb::WriteStringToFile(env, intact + intact + recycled, path).ok());
+  files.SetCheckedWals(*checked);
+  EXPECT_EQ(read(), intact + intact);
 }
 
 }  // namespace
