@@ -13,7 +13,7 @@ namespace {
 
 // Each value starts with this mark and the time at which it was sent.
 constexpr std::string_view kMark = "kvorum-bench-sent-at";
-constexpr auto kTrickleInterval = std::chrono::milliseconds(20);
+constexpr auto kPollInterval = std::chrono::milliseconds(20);
 constexpr int kFloodInFlight = 4;
 constexpr auto kSilenceTimeout = std::chrono::seconds(30);
 
@@ -119,7 +119,9 @@ Fan::~Fan() {
   }
 }
 
-Arrivals Fan::Trickle(Clock::duration duration) { return Measure(duration, kTrickleInterval); }
+Arrivals Fan::Trickle(Clock::duration duration, int rate) {
+  return Measure(duration, Clock::duration(std::chrono::seconds(1)) / rate);
+}
 
 Arrivals Fan::Flood(Clock::duration duration) { return Measure(duration, {}); }
 
@@ -137,7 +139,7 @@ Arrivals Fan::Measure(Clock::duration duration, Clock::duration interval) {
                                             std::ref(leader_), phase_begin_ + duration, interval);
   while (Clock::now() < phase_begin_ + duration ||
          writer.wait_for(std::chrono::seconds(0)) != std::future_status::ready) {
-    Turn(kTrickleInterval);
+    Turn(kPollInterval);
   }
   Arrivals writes = writer.get();
   // Late deliveries count too, because leaving them out would flatter a system that falls behind.

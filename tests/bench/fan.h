@@ -33,8 +33,8 @@ class Fan {
   ~Fan();
 
   // Each of these writes to the leader for `duration`, and then waits for all deliveries.
-  // Trickle sends 50 writes a second, whether or not the earlier ones have been answered.
-  Arrivals Trickle(Clock::duration duration);
+  // Trickle sends `rate` writes a second, whether or not the earlier ones have been answered.
+  Arrivals Trickle(Clock::duration duration, int rate);
   // Flood keeps four writes in flight.
   Arrivals Flood(Clock::duration duration);
 

@@ -1,5 +1,5 @@
-// Measures how long a write takes to reach each of many subscribers of one member, at 50 writes a
-// second: etcd's watchers, Kvorum's streams and optionally a bare gRPC server, with the same writer
+// Measures how long a write takes to reach each of many subscribers of one member, at a fixed write
+// rate: etcd's watchers, Kvorum's streams and optionally a bare gRPC server, with the same writer
 // and the same reader. Prints the medians over all rounds.
 
 #include <fmt/format.h>
@@ -28,6 +28,7 @@ namespace {
 
 struct Options {
   std::vector<int> subscribers = {1000};
+  int rate = 50;  // writes a second
   int rounds = 3;
   double seconds = 3;
   std::string node = "follower";
@@ -74,11 +75,11 @@ void Measure(const Options& options, System& system, int subscribers, Cell& cell
     cell.errors += arrivals.errors;
     return arrivals;
   };
-  checked(fan.Trickle(LoadOptions().warm_up));
+  checked(fan.Trickle(LoadOptions().warm_up, options.rate));
 
   const ThreadMeter server(member.pid);
   const ThreadMeter reader(getpid());
-  const Arrivals trickle = checked(fan.Trickle(duration));
+  const Arrivals trickle = checked(fan.Trickle(duration, options.rate));
   const auto messages = static_cast<double>(trickle.messages);
   cell.server_us.push_back(server.ReadTotal().cpu_us / messages);
   cell.reader_us.push_back(reader.ReadTotal().cpu_us / messages);
@@ -94,18 +95,19 @@ void Measure(const Options& options, System& system, int subscribers, Cell& cell
   if (options.slow_percent >= 0) {
     fan.Stall(options.slow_percent);
     checked(fan.Flood(duration));  // fills the buffers of the stalled subscribers
-    cell.p99_beside_slow.push_back(Percentile(checked(fan.Trickle(duration)).delivery_ms, 99));
+    cell.p99_beside_slow.push_back(
+        Percentile(checked(fan.Trickle(duration, options.rate)).delivery_ms, 99));
   }
 }
 
 void Print(const Options& options, const std::vector<Contender>& contenders, const Table& table) {
   fmt::print(
-      "Subscribers of one {}, {} per connection; 50 writes a second of {} bytes, fsync, 3 nodes on "
+      "Subscribers of one {}, {} per connection; {} writes a second of {} bytes, fsync, 3 nodes on "
       "loopback{}; medians of {} rounds of {} s\n"
       "Times are in ms. ratio: p99 relative to {}; server, reader: us of CPU for one message; KiB: "
       "server memory for one subscriber\n\n"
       "{:>11} {:<15}{:>10}{:>8}{:>8}{:>7}{:>15}{:>7}{:>11}{:>8}{:>8}{:>6}{}{}\n",
-      options.node, options.streams_per_connection, Value().size(),
+      options.node, options.streams_per_connection, options.rate, Value().size(),
       options.contenders.tls ? ", Kvorum with TLS and ACLs" : "", options.rounds, options.seconds,
       contenders.front().name, "subscribers", "system", "write p50", "p50", "p99", "ratio",
       "p99 range", "errors", "messages/s", "server", "reader", "KiB",
@@ -160,6 +162,8 @@ int main(int argc, char** argv) {
   CLI::App app("Measure the delivery of writes to many subscribers, beside etcd's watchers");
   app.add_option("--subscribers", options.subscribers, "Open this many streams (1000)")
       ->delimiter(',')
+      ->check(CLI::Range(1, 100'000));
+  app.add_option("--rate", options.rate, "Send this many writes a second (50)")
       ->check(CLI::Range(1, 100'000));
   app.add_option("--rounds", options.rounds, "Measure each point this many times (3)")
       ->check(CLI::Range(1, 99));
