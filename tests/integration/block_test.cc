@@ -92,6 +92,8 @@ TEST_F(BlockTest, IsListedAuditedAndUndoneForOnePrincipal) {
   }
   EXPECT_THAT(Ctl({"history", "--kind", "block"}), HasSubstr(R"(block of "User:bob")"));
   EXPECT_THAT(cluster_.ReadLog(0), HasSubstr("set block name=\"User:bob\""));
+  EXPECT_THAT(Ctl({"acl", "unblock", "User:bob", "--dry-run"}),
+              HasSubstr("would unblock User:bob"));
   EXPECT_THAT(Ctl({"acl", "unblock", "User:carol"}), HasSubstr("unblocked User:carol"));
   EXPECT_THAT(Ctl({"acl", "delete", "--principal", "User:dave", "--permission", "deny", "--yes"}),
               HasSubstr("unblocked User:dave"));

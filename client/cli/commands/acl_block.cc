@@ -95,7 +95,7 @@ Result<v1::UnblockPrincipalResponse> SendUnblock(const CommandContext& context,
 }
 
 ExitCode UnblockPrincipal(const CommandContext& context, const BlockArgs& args) {
-  const auto answer = SendUnblock(context, args.principal, /*validate_only=*/false);
+  const auto answer = SendUnblock(context, args.principal, context.dry_run);
   if (LacksBlockMethods(answer)) {
     return context.Refuse(
         fmt::format("the controller runs an older release; use `kvorumctl acl delete --principal "
@@ -110,10 +110,12 @@ ExitCode UnblockPrincipal(const CommandContext& context, const BlockArgs& args) 
     context.PrintJson(*answer);
   } else if (answer->was_blocked()) {
     for (const v1::Acl& acl : answer->deleted_acls()) {
-      context.out << PlainText(fmt::format("deleted {} {}", acl.id(), AclText(acl.binding())))
+      context.out << PlainText(fmt::format("{} {} {}", context.dry_run ? "would delete" : "deleted",
+                                           acl.id(), AclText(acl.binding())))
                   << "\n";
     }
-    context.out << "unblocked " << PlainText(args.principal) << "\n";
+    context.out << (context.dry_run ? "would unblock " : "unblocked ") << PlainText(args.principal)
+                << "\n";
   }
   if (!answer->was_blocked()) {
     context.err << "warning: " << PlainText(args.principal)
@@ -193,6 +195,7 @@ void AddAclBlockCommands(CLI::App& app, CommandContext& context) {
   CLI::App* unblock =
       AddVerb(acl, context, "unblock", "Unblock a principal and delete the DENY ACLs of its block",
               UnblockPrincipal, args);
+  AddDryRunFlag(*unblock, context);
   for (CLI::App* command : {block, unblock}) {
     command
         ->add_option("PRINCIPAL", args->principal,
