@@ -53,7 +53,7 @@ class ClientRequests {
     const raft::RaftCore& core;
     const CommitApplier& applier;
     const KnownPeers& peers;
-    const ServingState& standing;
+    const ServingState& serving_state;
     controller::ActiveController& controller;
     ReadOffsets& read_offsets;
     Reads& reads;
@@ -69,7 +69,7 @@ class ClientRequests {
   ClientRequests(Ports ports, Duration default_timeout)
       : ports_(std::move(ports)),
         default_timeout_(default_timeout),
-        renewals_({ports_.core, ports_.standing, ports_.controller, ports_.read_offsets}) {}
+        renewals_({ports_.core, ports_.serving_state, ports_.controller, ports_.read_offsets}) {}
 
   Renewals& renewals() { return renewals_; }
   void OnApplied() { downloads_.Reauthorize(ports_.access, *ports_.applier.image()); }
@@ -124,6 +124,9 @@ class ClientRequests {
                          const RequestContext& context, Done<v1::HoldSessionResponse> done);
   void HandleHoldEnded(Now now, controller::HoldId hold, controller::HoldEnd how);
 
+  // Returns the committed image as a linearizable read. Works on any node. It checks no permission,
+  // so the listener that calls it must authorize whatever it reveals.
+  void HandleReadImage(Now now, Done<std::shared_ptr<const MetadataImage>> done);
   // Reports that a Kafka broker is alive although it has sent this controller no heartbeat yet.
   void HandleBrokerAlive(Now now, BrokerId broker) {
     ports_.controller.ExtendFirstSession(now, broker);
