@@ -6,9 +6,6 @@ kvorum_library(kvorum_kafka_migration SOURCES ${migration_sources} DEPS kvorum_k
 file(GLOB move_sources CONFIGURE_DEPENDS move/*.cc)
 kvorum_library(kvorum_kafka_move SOURCES ${move_sources} DEPS kvorum_kafka_migration kvorum_storage)
 target_compile_options(kvorum_kafka_move PRIVATE ${KVORUM_COLD_CODE})
-file(GLOB client_sources CONFIGURE_DEPENDS client/*.cc)
-kvorum_library(kvorum_kafka_client SOURCES ${client_sources} DEPS kvorum_kafka_migration kvorum_net kvorum_security kvorum_scram OpenSSL::SSL)
-target_compile_options(kvorum_kafka_client PRIVATE ${KVORUM_COLD_CODE})
 file(GLOB front_sources CONFIGURE_DEPENDS front/*.cc)
 kvorum_library(kvorum_kafka_front SOURCES ${front_sources} DEPS kvorum_kafka_view kvorum_scram absl::btree)
 

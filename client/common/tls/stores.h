@@ -33,6 +33,7 @@ struct Stores {
 struct Login {
   std::string user;
   std::string password;
+  std::string mechanism = "PLAIN";  // of SASL; gRPC ignores it
 
   bool operator==(const Login&) const = default;
 };

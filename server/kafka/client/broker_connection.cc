@@ -10,12 +10,14 @@
 #include <memory>
 #include <system_error>
 #include <utility>
+#include <vector>
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
 #include "client/common/scram/scram.h"
+#include "client/common/tls/identity.h"
 #include "server/kafka/wire/frame.h"
 #include "server/kafka/wire/sasl_messages.h"
 #include "server/net/host_lookup.h"
@@ -36,6 +38,27 @@ absl::Status TlsFailure(std::string_view what) {
                                                   : fmt::format("{} ({})", what, reason));
 }
 
+bool UseStores(const tls::StoresAsPem& pem, SSL_CTX* context) {
+  using Certificates = std::vector<tls::Certificate>;
+  SSL_CTX_set_min_proto_version(context, TLS1_2_VERSION);
+  SSL_CTX_set_verify(context, SSL_VERIFY_PEER, nullptr);
+  X509_STORE* trusted = SSL_CTX_get_cert_store(context);
+  X509_STORE_set_flags(trusted, X509_V_FLAG_PARTIAL_CHAIN);  // Java trusts intermediate CAs too
+  bool is_ok = true;
+  for (const auto& one :
+       tls::ParseCertificates(pem.authorities_pem).value.value_or(Certificates())) {
+    is_ok = is_ok && X509_STORE_add_cert(trusted, one.parsed.get()) == 1;
+  }
+  const Certificates chain =
+      tls::ParseCertificates(pem.certificate_pem).value.value_or(Certificates());
+  for (size_t i = 0; i < chain.size(); ++i) {
+    is_ok = is_ok && (i == 0 ? SSL_CTX_use_certificate(context, chain[i].parsed.get())
+                             : SSL_CTX_add1_chain_cert(context, chain[i].parsed.get())) == 1;
+  }
+  return is_ok &&
+         (chain.empty() || SSL_CTX_use_PrivateKey(context, tls::ReadKey(pem.key_pem).get()) == 1);
+}
+
 std::map<std::string, std::string> ScramAttributes(const std::string& message) {
   std::map<std::string, std::string> attributes;
   for (const auto& part : absl::StrSplit(message, ',')) {
@@ -46,12 +69,12 @@ std::map<std::string, std::string> ScramAttributes(const std::string& message) {
 
 }  // namespace
 
-absl::Status BrokerConnection::Open(const v1::Endpoint& endpoint, const ClientConfig& config) {
+absl::Status BrokerConnection::Open(const v1::Endpoint& endpoint, const tls::Credentials& config) {
   KVORUM_RETURN_IF_ERROR(Connect(endpoint));
-  if (config.uses_tls) {
-    KVORUM_RETURN_IF_ERROR(StartTls(endpoint.host(), config));
+  if (config.stores.has_value()) {
+    KVORUM_RETURN_IF_ERROR(StartTls(endpoint.host(), *config.stores));
   }
-  return config.mechanism.empty() ? absl::OkStatus() : LogIn(config);
+  return config.login.has_value() ? LogIn(*config.login) : absl::OkStatus();
 }
 
 absl::Status BrokerConnection::Connect(const v1::Endpoint& endpoint) {
@@ -77,30 +100,20 @@ absl::Status BrokerConnection::Connect(const v1::Endpoint& endpoint) {
   return absl::UnavailableError("cannot connect: " + cause);
 }
 
-absl::Status BrokerConnection::StartTls(const std::string& host, const ClientConfig& config) {
+absl::Status BrokerConnection::StartTls(const std::string& host, const tls::Stores& stores) {
+  const Reading<tls::StoresAsPem> pem = tls::ReadStores(stores);
+  if (!pem.value.has_value()) {
+    return absl::UnavailableError(pem.why);
+  }
   const std::unique_ptr<SSL_CTX, tls::Freer<&SSL_CTX_free>> context(
       SSL_CTX_new(TLS_client_method()));
-  SSL_CTX* const tls = context.get();
-  if (tls == nullptr ||
-      (config.truststore.empty()
-           ? SSL_CTX_set_default_verify_paths(tls)
-           : SSL_CTX_load_verify_locations(tls, config.truststore.c_str(), nullptr)) != 1) {
-    return TlsFailure("cannot load ssl.truststore.location");
+  if (context == nullptr || !UseStores(*pem.value, context.get())) {
+    return TlsFailure("cannot use the key store or the trust store");
   }
-  SSL_CTX_set_min_proto_version(tls, TLS1_2_VERSION);
-  SSL_CTX_set_verify(tls, SSL_VERIFY_PEER, nullptr);
-  std::string key_password = config.key_password;  // without one, OpenSSL would prompt
-  SSL_CTX_set_default_passwd_cb_userdata(tls, key_password.data());
-  if (!config.keystore.empty() &&
-      (SSL_CTX_use_certificate_chain_file(tls, config.keystore.c_str()) != 1 ||
-       SSL_CTX_use_PrivateKey_file(tls, config.keystore.c_str(), SSL_FILETYPE_PEM) != 1)) {
-    return TlsFailure("cannot load ssl.keystore.location");
-  }
-  SSL_CTX_set_default_passwd_cb_userdata(tls, nullptr);
-  tls::BioHandle filter(BIO_new_ssl(tls, /*client=*/1));
+  tls::BioHandle filter(BIO_new_ssl(context.get(), /*client=*/1));
   SSL* session = nullptr;
   if (filter == nullptr || BIO_get_ssl(filter.get(), &session) != 1 ||
-      (config.verifies_host && SSL_set1_host(session, host.c_str()) != 1)) {
+      (stores.checks_host_names && SSL_set1_host(session, host.c_str()) != 1)) {
     return TlsFailure("cannot set up TLS");
   }
   if (!ParseNumeric(host, 1).has_value()) {
@@ -120,17 +133,17 @@ absl::Status BrokerConnection::StartTls(const std::string& host, const ClientCon
 }
 
 // RFC 4616 and RFC 5802.
-absl::Status BrokerConnection::LogIn(const ClientConfig& config) {
-  KVORUM_ASSIGN_OR_RETURN(const auto handshake, Call(SaslHandshakeRequest{config.mechanism}));
+absl::Status BrokerConnection::LogIn(const tls::Login& login) {
+  KVORUM_ASSIGN_OR_RETURN(const auto handshake, Call(SaslHandshakeRequest{login.mechanism}));
   if (handshake.error_code != 0) {
-    return absl::UnavailableError("its listener does not offer " + config.mechanism);
+    return absl::UnavailableError("its listener does not offer " + login.mechanism);
   }
-  if (config.mechanism == "PLAIN") {
-    return Authenticate('\0' + config.user + '\0' + config.password).status();
+  if (login.mechanism == "PLAIN") {
+    return Authenticate('\0' + login.user + '\0' + login.password).status();
   }
   const std::string nonce = absl::BytesToHexString(DrawSalt());
   const std::string first = fmt::format(
-      "n={},r={}", absl::StrReplaceAll(config.user, {{"=", "=3D"}, {",", "=2C"}}), nonce);
+      "n={},r={}", absl::StrReplaceAll(login.user, {{"=", "=3D"}, {",", "=2C"}}), nonce);
   KVORUM_ASSIGN_OR_RETURN(const std::string challenge, Authenticate("n,," + first));
   std::map<std::string, std::string> attributes = ScramAttributes(challenge);
   std::string salt;
@@ -143,9 +156,9 @@ absl::Status BrokerConnection::LogIn(const ClientConfig& config) {
   }
   const std::string last = "c=biws,r=" + attributes["r"];
   const ScramAnswer answer = AnswerScram(
-      config.mechanism == "SCRAM-SHA-512" ? v1::SCRAM_MECHANISM_SHA_512
-                                          : v1::SCRAM_MECHANISM_SHA_256,
-      config.password, salt, iterations, fmt::format("{},{},{}", first, challenge, last));
+      login.mechanism == "SCRAM-SHA-512" ? v1::SCRAM_MECHANISM_SHA_512
+                                         : v1::SCRAM_MECHANISM_SHA_256,
+      login.password, salt, iterations, fmt::format("{},{},{}", first, challenge, last));
   KVORUM_ASSIGN_OR_RETURN(const std::string outcome,
                           Authenticate(last + ",p=" + absl::Base64Escape(answer.proof)));
   return ScramAttributes(outcome)["v"] == absl::Base64Escape(answer.server_signature)

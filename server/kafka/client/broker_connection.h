@@ -8,15 +8,15 @@
 
 #include "absl/status/statusor.h"
 #include "client/common/tls/openssl_handles.h"
+#include "client/common/tls/stores.h"
 #include "kvorum/v1/common.pb.h"
 #include "server/base/status_macros.h"
-#include "server/kafka/client/client_config.h"
 #include "server/kafka/wire/api.h"
 
 namespace kvorum::kafka {
 
-// A blocking connection to a Kafka broker, for a few requests. All calls share one deadline, and
-// end early once `is_stopped` is true. The peer is not trusted. One thread.
+// A blocking connection to a Kafka broker or a KRaft controller, for a few requests. All calls
+// share one deadline, and end early once `is_stopped` is true. The peer is not trusted. One thread.
 class BrokerConnection {
  public:
   static constexpr auto kTimeLimit = std::chrono::seconds(5);
@@ -25,7 +25,7 @@ class BrokerConnection {
   explicit BrokerConnection(const std::atomic<bool>& is_stopped) : is_stopped_(is_stopped) {}
 
   // Connects and logs in. It uses only the protocol and the credentials of `config`.
-  absl::Status Open(const v1::Endpoint& endpoint, const ClientConfig& config);
+  absl::Status Open(const v1::Endpoint& endpoint, const tls::Credentials& config);
 
   // Sends `request` in its highest version.
   template <typename Request>
@@ -49,8 +49,8 @@ class BrokerConnection {
 
  private:
   absl::Status Connect(const v1::Endpoint& endpoint);
-  absl::Status StartTls(const std::string& host, const ClientConfig& config);
-  absl::Status LogIn(const ClientConfig& config);
+  absl::Status StartTls(const std::string& host, const tls::Stores& stores);
+  absl::Status LogIn(const tls::Login& login);
   absl::StatusOr<std::string> Authenticate(std::string token);
   absl::StatusOr<std::string> Exchange(const std::string& request);
   absl::StatusOr<std::string> Read(size_t size);

@@ -24,11 +24,11 @@ struct ControllerClusterRequest : DescribeClusterRequest {
 };
 
 absl::Status OpenAsController(BrokerConnection& connection, const HostPort& address,
-                              const SecuritySettings& /*security*/) {
+                              const SecuritySettings& security) {
   v1::Endpoint endpoint;
   endpoint.set_host(address.host);
   endpoint.set_port(address.port);
-  return connection.Open(endpoint, ClientConfig());
+  return connection.Open(endpoint, security.kraft.value_or(KraftSecurity()).own);
 }
 
 }  // namespace

@@ -9,6 +9,7 @@
 #include "absl/strings/match.h"
 #include "server/base/errors.h"
 #include "server/kafka/client/broker_connection.h"
+#include "server/kafka/client/client_config.h"
 
 namespace kvorum::kafka {
 namespace {
@@ -16,9 +17,9 @@ namespace {
 constexpr int16_t kClusterAuthorizationFailed = 31;
 
 absl::StatusOr<v1::Endpoint> ChooseListener(const Broker& broker, const SizeSource& source,
-                                            const ClientConfig& config) {
+                                            const tls::Credentials& config) {
   const auto found = std::ranges::find_if(broker.endpoints, [&](const v1::Endpoint& endpoint) {
-    return source.listener.empty() ? endpoint.security_protocol() == config.protocol()
+    return source.listener.empty() ? endpoint.security_protocol() == ProtocolOf(config)
                                    : absl::EqualsIgnoreCase(endpoint.name(), source.listener);
   });
   if (found == broker.endpoints.end()) {
@@ -69,7 +70,7 @@ v1::ReportSizesRequest ToSizeReport(const MetadataImage& image,
 absl::StatusOr<BrokerSizes> AskForSizes(const MetadataImage& image, const Broker& broker,
                                         const SizeSource& source,
                                         const std::atomic<bool>& is_stopped) {
-  ClientConfig config;
+  tls::Credentials config;
   if (!source.config_file.empty()) {  // read each time, so that credentials can be replaced
     KVORUM_ASSIGN_OR_RETURN(config, ReadClientConfig(source.config_file));
   }

@@ -335,12 +335,12 @@ absl::Status CheckNoOwnSecurity(const SecurityProperties& properties) {
   return absl::OkStatus();
 }
 
-absl::StatusOr<tls::Login> ClientLoginOf(const SecurityProperties& properties, bool uses_tls) {
+absl::StatusOr<tls::Login> ClientLoginOf(const SecurityProperties& properties, bool allows_scram) {
   const std::string mechanism = properties.Get("sasl.mechanism");
   if (mechanism != "PLAIN" && !IsScramMechanism(mechanism)) {
     return properties.Refuse("sasl.mechanism", "must be PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512");
   }
-  if (mechanism != "PLAIN" && !uses_tls) {
+  if (mechanism != "PLAIN" && !allows_scram) {
     return properties.Refuse("sasl.mechanism",
                              "must be PLAIN with SASL_PLAINTEXT, because kvorumctl would send the "
                              "SCRAM password unencrypted. Use a PLAIN user, or SASL_SSL");
@@ -352,6 +352,7 @@ absl::StatusOr<tls::Login> ClientLoginOf(const SecurityProperties& properties, b
     return properties.Refuse("sasl.jaas.config",
                              "or the JAAS file must have a username without ':' and a password");
   }
+  login.mechanism = mechanism;
   return login;
 }
 
@@ -377,7 +378,7 @@ absl::Status ApplyListenerSecurity(const ControllerFile& file, SecuritySettings&
   return absl::OkStatus();
 }
 
-absl::StatusOr<tls::Credentials> ReadClientCredentials(const std::string& path) {
+absl::StatusOr<tls::Credentials> ReadClientCredentials(const std::string& path, LoginUse use) {
   KVORUM_ASSIGN_OR_RETURN(const Properties written, ReadPropertiesFile(path));
   const absl::StatusOr<Properties> resolved = ResolveConfigProviders(written);
   if (!resolved.ok()) {
@@ -398,8 +399,9 @@ absl::StatusOr<tls::Credentials> ReadClientCredentials(const std::string& path) 
     }
   }
   if (protocol.starts_with("SASL_")) {
-    KVORUM_ASSIGN_OR_RETURN(credentials.login,
-                            ClientLoginOf(properties, credentials.stores.has_value()));
+    KVORUM_ASSIGN_OR_RETURN(
+        credentials.login,
+        ClientLoginOf(properties, credentials.stores.has_value() || use == LoginUse::kSasl));
   }
   return credentials;
 }

@@ -17,7 +17,11 @@ namespace kvorum::kafka {
 // controller listener of `file`. Changes nothing if it fails.
 absl::Status ApplyListenerSecurity(const ControllerFile& file, SecuritySettings& settings);
 
+// With gRPC, the password itself is sent, whatever the SASL mechanism is.
+enum class LoginUse { kGrpc, kSasl };
+
 // Reads the properties file of Kafka's command-line tools.
-absl::StatusOr<tls::Credentials> ReadClientCredentials(const std::string& path);
+absl::StatusOr<tls::Credentials> ReadClientCredentials(const std::string& path,
+                                                       LoginUse use = LoginUse::kGrpc);
 
 }  // namespace kvorum::kafka

@@ -9,6 +9,7 @@
 #include "absl/strings/match.h"
 #include "server/base/errors.h"
 #include "server/base/status_macros.h"
+#include "server/metadata/balance/throttles.h"
 #include "server/metadata/configs/config_keys.h"
 #include "server/metadata/kafka/kafka_commands.h"
 
@@ -129,6 +130,7 @@ absl::StatusOr<CommandResult<v1::HandBackResponse>> Execute(const CommandContext
         "with "
         "`kvorumd kafka export`");
   }
+  KVORUM_RETURN_IF_ERROR(CheckNoThrottles(context.image));
   KVORUM_RETURN_IF_ERROR(CheckSameVoters(context, request));
   CommandResult<v1::HandBackResponse> result;
   v1::KafkaClusterRecord& record = *result.records.emplace_back().mutable_kafka_cluster();

@@ -20,7 +20,9 @@ namespace {
 using testing::HasSubstr;
 
 constexpr const char* kPlainLogin =
-    "sasl.mechanism=PLAIN\nsasl.jaas.config=Module required username=u password=\"se cret\";\n";
+    "sasl.mechanism=PLAIN\nsasl.jaas.config=org.apache.kafka.common.security.plain."
+    "PlainLoginModule "
+    "required username=u password=\"se cret\";\n";
 
 // A broker whose registration names a socket of this test.
 class MockBrokerTest : public testing::Test {
@@ -105,13 +107,19 @@ TEST_F(MockBrokerTest, ARegistrationCannotDowngradeTheProtocol) {
 
 TEST(ClientConfigTest, SendsPlainOnlyToAVerifiedHost) {
   const std::string login = kPlainLogin;
-  const ClientConfig config = ParseClientConfig("security.protocol=sasl_ssl\n" + login).value();
-  EXPECT_EQ(config.user, "u");
-  EXPECT_EQ(config.password, "se cret");
+  const std::string path = ::testing::TempDir() + "client-" + std::to_string(::getpid());
+  const auto read = [&path](const std::string& text) {
+    std::ofstream(path) << text;
+    auto config = ReadClientConfig(path);
+    ::unlink(path.c_str());
+    return config;
+  };
+  const tls::Credentials config = read("security.protocol=sasl_ssl\n" + login).value();
+  EXPECT_EQ(config.login, (tls::Login{"u", "se cret", "PLAIN"}));
   for (const char* weak :
        {"security.protocol=SASL_PLAINTEXT\n",
         "security.protocol=SASL_SSL\nssl.endpoint.identification.algorithm=\n"}) {
-    EXPECT_THAT(MessageOf(ParseClientConfig(weak + login).status()), HasSubstr("PLAIN needs"));
+    EXPECT_THAT(MessageOf(read(weak + login).status()), HasSubstr("PLAIN needs"));
   }
 }
 

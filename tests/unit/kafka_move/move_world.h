@@ -161,10 +161,9 @@ class MoveWorld {
   // Returns true if the new record, which `storing` of the `electors` store, is committed.
   bool RunKraft(Nodes electors, size_t storing) {
     std::erase_if(electors, [&](int id) { return agreement(id) || directory(id).marker; });
-    const std::optional<SimLog> log =
-        Elect(electors, storing, ++last_id_, [](SimDirectory& disk) {
-          return std::pair(&disk.kraft, &disk.kraft_epoch);
-        });
+    const std::optional<SimLog> log = Elect(electors, storing, ++last_id_, [](SimDirectory& disk) {
+      return std::pair(&disk.kraft, &disk.kraft_epoch);
+    });
     if (log.has_value()) {
       proofs_.push_back(log->end);
     }
