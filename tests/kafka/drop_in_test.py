@@ -144,8 +144,8 @@ def main() -> None:
         take_over_with_kills(quorum, cluster, broker)
         assert topics(quorum) == {"founded", "on-kraft", "while-waiting"}
         create(cluster, broker, "taken-over")  # with the epoch that the broker got from the first cluster
-        wait_for(lambda: quorum.try_ctl("quorum", "describe").returncode == 0
-                 and quorum.ctl("quorum", "describe").get("current_fault_tolerance") == 1, "three healthy voters")
+        wait_for(lambda: "quorum healthy, fault tolerance 1" in quorum.try_ctl("status").stdout, "three healthy voters",
+                 interval=0.5)
 
 
 if __name__ == "__main__":
