@@ -235,6 +235,10 @@ class PropertyReview {
     if (rule->use == PropertyUse::kIrrelevant) {
       return {Property::OUTCOME_IRRELEVANT, std::string(rule->detail)};
     }
+    if (rule->use == PropertyUse::kRestricted) {  // the loader has checked the value for a start
+      return {is_start_ ? Property::OUTCOME_IRRELEVANT : Property::OUTCOME_UNSUPPORTED,
+              std::string(rule->detail)};
+    }
     if (rule->use == PropertyUse::kUnsupported || IsIgnoredPlugin(*rule, full_name)) {
       without_effect_.push_back(full_name);
       return {Property::OUTCOME_UNSUPPORTED, fmt::format("it has no effect; {}", rule->detail)};

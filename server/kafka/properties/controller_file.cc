@@ -159,8 +159,10 @@ absl::Status InterpretProperties(const std::vector<std::string>& overrides, Cont
     obstacles.push_back(obstacle.problem() + " " + obstacle.remedy());
   }
   if (!obstacles.empty()) {
-    obstacles.insert(obstacles.end(), report.notes().begin(), report.notes().end());
-    return InvalidRequest(fmt::format("{}", fmt::join(obstacles, "\n")));
+    for (const std::string& note : report.notes()) {
+      obstacles.push_back(note.ends_with('.') ? note : fmt::format("[{}]", note));
+    }
+    return InvalidRequest(fmt::format("{}", fmt::join(obstacles, " ")));
   }
   KVORUM_ASSIGN_OR_RETURN(file.node_id, NodeIdOf(file.properties));
   file.metadata_dir = MetadataDirOf(file.properties);

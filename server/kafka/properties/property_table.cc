@@ -200,12 +200,25 @@ constexpr auto kPropertyRules = std::to_array<PropertyRule>({
      .names = "kafka.metrics.reporters metric.reporters",
      .detail = "Kvorum serves its metrics on kvorum.http-listener"},
     {.use = PropertyUse::kUnsupported,
-     .names = "connections.max.reauth.ms max.connection.creation.rate max.connections.per.ip "
+     .names = "max.connection.creation.rate max.connections.per.ip "
               "max.connections.per.ip.overrides",
      .detail = "Kvorum has no such limit"},
     {.use = PropertyUse::kUnsupported,
-     .names = "ssl.cipher.suites ssl.enabled.protocols ssl.protocol",
-     .detail = "Kvorum offers TLS 1.2 and 1.3 with its own cipher suites"},
+     .names = "ssl.protocol",
+     .detail = "Kvorum accepts TLS 1.2 and 1.3"},
+    {.use = PropertyUse::kRestricted,
+     .names = "ssl.enabled.protocols",
+     .detail = "must include TLSv1.2, because Kvorum accepts TLS 1.2 and 1.3"},
+    {.use = PropertyUse::kRestricted,
+     .names = "ssl.cipher.suites",
+     .detail = "must be empty, because Kvorum uses OpenSSL's default suites"},
+    {.use = PropertyUse::kRestricted,
+     .names = "connections.max.reauth.ms",
+     .detail = "must be 0, because Kvorum does not expire SASL sessions"},
+    {.use = PropertyUse::kRestricted,
+     .names =
+         "sasl.client.callback.handler.class sasl.login.callback.handler.class sasl.login.class",
+     .detail = "must not name a Java class for the controllers' own login"},
     {.use = PropertyUse::kUnsupported,
      .names = "controller.quorum.auto.join.enable",
      .detail = "Kvorum does not add voters automatically"},
@@ -218,11 +231,11 @@ constexpr auto kPropertyRules = std::to_array<PropertyRule>({
      .detail = "Kvorum offers only released versions"},
     {.use = PropertyUse::kIrrelevant,
      .names =
-         "sasl.client.callback.handler.class sasl.kerberos.kinit.cmd "
+         "sasl.kerberos.kinit.cmd "
          "sasl.kerberos.min.time.before.relogin sasl.kerberos.principal.to.local.rules "
          "sasl.kerberos.service.name sasl.kerberos.ticket.renew.jitter "
-         "sasl.kerberos.ticket.renew.window.factor sasl.login.callback.handler.class "
-         "sasl.login.class sasl.login.connect.timeout.ms sasl.login.read.timeout.ms "
+         "sasl.kerberos.ticket.renew.window.factor "
+         "sasl.login.connect.timeout.ms sasl.login.read.timeout.ms "
          "sasl.login.refresh.buffer.seconds sasl.login.refresh.min.period.seconds "
          "sasl.login.refresh.window.factor sasl.login.refresh.window.jitter "
          "sasl.login.retry.backoff.max.ms sasl.login.retry.backoff.ms "
@@ -242,7 +255,7 @@ constexpr auto kPropertyRules = std::to_array<PropertyRule>({
          "sasl.oauthbearer.jwt.retriever.class sasl.oauthbearer.jwt.validator.class "
          "sasl.oauthbearer.scope sasl.oauthbearer.scope.claim.name sasl.oauthbearer.sub.claim.name"
          " sasl.oauthbearer.token.endpoint.url",
-     .detail = "only Kerberos, OAuth and Java login classes use it"},
+     .detail = "only Kerberos and OAuth use it"},
     {.use = PropertyUse::kIrrelevant,
      .names =
          "controller.performance.always.log.threshold.ms controller.performance.sample.period.ms "

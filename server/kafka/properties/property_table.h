@@ -15,6 +15,7 @@ enum class PropertyUse {
   kStatic,       // used as a default or bound when configs are validated
   kIrrelevant,   // it has no meaning for Kvorum
   kUnsupported,  // it has no effect, which a warning says
+  kRestricted,   // some values stop the start, if the listener's protocol uses the property
   kPlugin,       // it stops the start, unless kIgnorePluginsKey lists it
   kSecurityPlugin,  // it stops the start
 };

@@ -150,7 +150,7 @@ TEST_F(ControllerFileTest, UnknownKeysShareOneWarningThatShowsNoStrayLine) {
 TEST_F(ControllerFileTest, AnErrorNamesTheFileAndTheKey) {
   for (const auto& [lines, error] : std::map<std::string, std::string>{
            {"process.roles=broker", "process.roles is 'broker'"},
-           {"process.roles=controller,broker", "kafka import"},
+           {"process.roles=controller,broker", "[In the broker's file, set process.roles=broker]"},
            {"node.id=", "node.id must be set"},
            {"node.id=one", "node.id must be a whole number"},
            {"listeners=OTHER://:1", "listeners has no address"},

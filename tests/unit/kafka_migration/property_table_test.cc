@@ -44,6 +44,9 @@ TEST(PropertyTableTest, MatchesTheReferencePage) {
        "Timeouts and limits\n\nAn absent property leaves Kvorum's default. A value beyond the "
        "setting's range becomes the nearest one within it.\nKvorum also shortens its fetch timeout "
        "to below the session timeout, and its retry backoff to below the election timeout."},
+      {{PropertyUse::kRestricted},
+       "Restricted\n\nAnother value stops the start, if the listener's protocol uses the "
+       "property."},
       {{PropertyUse::kSecurityPlugin},
        "Security plug-ins\n\nAny class other than the one that is named here stops the start."},
       {{PropertyUse::kPlugin},
