@@ -20,7 +20,8 @@ kafka::FrontConfig MakeKafkaConfig(const ServerConfig& config, const MetaPropert
                  .super_users = security.super_users,
                  .allows_everyone_if_no_acl = security.allows_everyone_if_no_acl,
                  .follows_kraft = kraft.has_value(),
-                 .plain_passwords = kraft.value_or(KraftSecurity()).plain_passwords}};
+                 .plain_passwords = kraft.value_or(KraftSecurity()).plain_passwords},
+      .static_configs = config.kafka_static_configs};
 }
 
 kafka::KafkaListener::Options MakeKafkaOptions(const ServerConfig& config,

@@ -13,6 +13,7 @@
 #include "kvorum/v1/backup.pb.h"
 #include "server/kafka/front/ports.h"
 #include "server/metadata/access/authorization.h"
+#include "server/metadata/configs/config_keys.h"
 #include "server/publish/committed_state.h"
 #include "server/publish/committed_update.h"
 #include "server/publish/freshness.h"
@@ -44,6 +45,7 @@ struct FrontConfig {
   AccessConfig access{};
   // Set only on a controller that has no data. It receives the position of each refused Fetch.
   std::function<void(const v1::BrokerPosition&)> on_fetch_without_data = nullptr;
+  StaticConfigs static_configs = {};
 };
 
 // The parts of a committed image that Front keeps. It leaves out those that change often, because

@@ -57,6 +57,14 @@ std::string ForeignPosition(int32_t broker, OffsetAndEpoch position) {
       broker, position.offset, position.epoch, kKafkaMetadataTopic);
 }
 
+std::string LaterEpoch(int32_t broker, Epoch epoch) {
+  return fmt::format(
+      "broker {} knows epoch {}, which is ahead of this cluster's, so it has followed other "
+      "controllers since the import or backup that this cluster began with. Start again from their "
+      "metadata. To discard that instead, stop the broker and move its {}-0 aside",
+      broker, epoch, kKafkaMetadataTopic);
+}
+
 // Returns true if `position` is in the log of the KRaft quorum that this cluster took over.
 bool IsKraftPosition(const KafkaImage& kafka, OffsetAndEpoch position) {
   return kafka.is_enabled() && kafka.cluster->kraft_end_offset() > 0 &&
@@ -256,8 +264,13 @@ void FetchServer::Poll() {
 
 void FetchServer::Step(ConnectionId connection, Peer& peer) {
   if (std::optional<FetchResponse> response = Answer(connection, peer)) {
-    if (peer.fetch->refusal.has_value() && state_.is_active() && state_.is_open()) {
-      backend_.NoteRefused(BrokerId(peer.replica_id), InvalidRequest(peer.fetch->refusal->reason));
+    // The response to a later epoch stays a redirect, because this node may be a former leader.
+    const bool is_ahead = peer.fetch->epoch > state_.leader.epoch;
+    if ((peer.fetch->refusal.has_value() || is_ahead) && state_.is_active() && state_.is_open()) {
+      backend_.NoteRefused(BrokerId(peer.replica_id),
+                           InvalidRequest(peer.fetch->refusal.has_value()
+                                              ? peer.fetch->refusal->reason
+                                              : LaterEpoch(peer.replica_id, peer.fetch->epoch)));
     }
     std::exchange(peer.fetch, std::nullopt)->reply(*std::move(response));
   } else if (peer.fetch->deadline > host_.now().now) {  // else it waits for its lookup

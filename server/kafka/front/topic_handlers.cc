@@ -114,23 +114,27 @@ void FillNewTopic(const CreateTopicsRequest::Topic& topic, const FrontConfig& co
 
 // Returns every config of a new topic with the value that is in effect.
 std::vector<CreateTopicsResponse::Config> EffectiveConfigs(
-    const ConfigsImage& configs, const CreateTopicsRequest::Topic& topic) {
+    const ConfigsImage& configs, const StaticConfigs& file,
+    const CreateTopicsRequest::Topic& topic) {
+  constexpr int8_t kStaticBrokerConfig = 4;  // a source that only Kafka's protocol has
   const auto own = OwnConfigs(topic);
   std::vector<CreateTopicsResponse::Config> effective;
   for (const ConfigKeyInfo& key : ConfigKeysOf(v1::CONFIG_RESOURCE_TYPE_TOPIC)) {
     std::string value(KafkaDefaultOf(key));
-    v1::ConfigSource source = v1::CONFIG_SOURCE_STATIC_DEFAULT;
+    int8_t source = ToKafka(kConfigSources, v1::CONFIG_SOURCE_STATIC_DEFAULT);
     if (const auto set = own.find(key.name); set != own.end()) {
       value = set->second;
-      source = v1::CONFIG_SOURCE_TOPIC;
+      source = ToKafka(kConfigSources, v1::CONFIG_SOURCE_TOPIC);
     } else if (const std::string* of_cluster =
                    configs.Find({v1::CONFIG_RESOURCE_TYPE_BROKER, {}, key.broker_key})) {
       value = *of_cluster;
-      source = v1::CONFIG_SOURCE_CLUSTER_DEFAULT;
+      source = ToKafka(kConfigSources, v1::CONFIG_SOURCE_CLUSTER_DEFAULT);
+    } else if (const std::string* of_file = FindStaticConfig(&file, key.broker_key)) {
+      value = *of_file;
+      source = kStaticBrokerConfig;
     }
-    effective.push_back({.name = std::string(key.name),
-                         .value = std::move(value),
-                         .source = ToKafka(kConfigSources, source)});
+    effective.push_back(
+        {.name = std::string(key.name), .value = std::move(value), .source = source});
   }
   return effective;
 }
@@ -146,7 +150,8 @@ void FillCreated(Exchange<CreateTopicsRequest>& call, const CreateTopicsRequest:
   out.partition_count = result.partition_count();
   out.replication_factor = static_cast<int16_t>(result.replication_factor());
   if (call.version >= kFirstVersionWithConfigs) {
-    out.configs = EffectiveConfigs(*call.state.image.configs, topic);
+    out.configs =
+        EffectiveConfigs(*call.state.image.configs, call.state.config.static_configs, topic);
   }
 }
 

@@ -53,13 +53,19 @@ class FrontFixture : public controller::ControllerFixture {
     }
     void ReadCommitted(OffsetAndEpoch, size_t, publish::CommittedLog::ReadDone) override { FAIL(); }
     void NoteAlive(BrokerId broker) override { alive.insert(broker.value()); }
+    void NoteRefused(BrokerId broker, const absl::Status& why) override {
+      refused[broker.value()] = std::string(why.message());
+    }
     void EndSession(BrokerId broker, BrokerEpoch epoch) override {
       test.controller().EndSession(test.now, broker, epoch);
       test.controller().HandleTimer(test.now);
     }
 
     Now now() const override { return test.now; }
-    void Send(ConnectionId connection, std::string) override { waiting.erase(connection); }
+    void Send(ConnectionId connection, std::string bytes) override {
+      waiting.erase(connection);
+      last_sent = std::move(bytes);
+    }
     void Close(ConnectionId, std::string_view reason) override { FAIL() << reason; }
     void Warn(ConnectionId, std::string_view) override {}
     void Encode(std::function<std::string()>, std::function<void(std::string)>) override { FAIL(); }
@@ -88,6 +94,8 @@ class FrontFixture : public controller::ControllerFixture {
     std::map<int, int> probes;                  // by port
     std::map<int32_t, TimePoint> silent_since;  // by broker
     std::set<int32_t> alive;
+    std::map<int32_t, std::string> refused;  // by broker
+    std::string last_sent;
     v1::DescribeQuorumResponse quorum;
     bool are_probes_stuck = false;
     std::vector<int32_t> fenced;
@@ -114,7 +122,8 @@ class FrontFixture : public controller::ControllerFixture {
     front = std::make_unique<Front>(FrontConfig{.cluster_id = "c",
                                                 .generation = kGeneration,
                                                 .node_id = NodeId(9001),
-                                                .broker_session_timeout = std::chrono::seconds(9)},
+                                                .broker_session_timeout = std::chrono::seconds(9),
+                                                .static_configs = static_configs},
                                     around, around, nullptr, fencing_host);
     if (followed_another_leader) {
       SetLeader(9002);
@@ -165,18 +174,19 @@ class FrontFixture : public controller::ControllerFixture {
     Settle();
   }
   // Fetches from the committed end.
-  void Fetch(int32_t broker) {
+  void Fetch(int32_t broker, Epoch epoch = kEpoch) {
     FetchRequest fetch;
     fetch.cluster_id = "c";
     fetch.replica = {.id = broker};
     fetch.topics.resize(1);
     fetch.topics[0].id = Uuid({0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 1});
     FetchRequest::Partition& position = fetch.topics[0].partitions.emplace_back();
-    position.current_leader_epoch = position.last_fetched_epoch = kEpoch.value();
+    position.current_leader_epoch = position.last_fetched_epoch = epoch.value();
     position.fetch_offset = End().offset.value();
     Ask(static_cast<ConnectionId>(broker), fetch);
   }
 
+  StaticConfigs static_configs;
   Surroundings around{*this};
   std::unique_ptr<Front> front;
 };
