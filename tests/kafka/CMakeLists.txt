@@ -64,6 +64,11 @@ add_test(NAME kafka_balance_rate COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/balance_tes
 set_tests_properties(kafka_quota_on_kraft kafka_recovery_from_kraft kafka_recovery_with_crash kafka_balance_rate
                      kafka_permissions_on_kraft kafka_secured_fault_run kafka_fencing_behind_proxies kafka_long_histories
                      PROPERTIES LABELS slow TIMEOUT 1500 PROCESSORS 2)
+foreach(quorum static dynamic)
+  add_test(NAME kafka_combined_run_${quorum}
+           COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/combined_run.py ${CMAKE_RUNTIME_OUTPUT_DIRECTORY} ${quorum})
+  set_tests_properties(kafka_combined_run_${quorum} PROPERTIES LABELS slow TIMEOUT 900 PROCESSORS 2)
+endforeach()
 foreach(scenario dynamic static stale)
   add_test(NAME kafka_migration_run_${scenario}
            COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/migration_run.py ${CMAKE_RUNTIME_OUTPUT_DIRECTORY} ${scenario})
