@@ -38,14 +38,6 @@ struct ScramAnswer {
 ScramAnswer AnswerScram(v1::ScramMechanism mechanism, const std::string& password,
                         const std::string& salt, int32_t iterations, const std::string& transcript);
 
-// The client's side of a login: its proof, and the signature that it expects from the server.
-struct ScramAnswer {
-  std::string proof;
-  std::string server_signature;
-};
-ScramAnswer AnswerScram(v1::ScramMechanism mechanism, const std::string& password,
-                        const std::string& salt, int32_t iterations, const std::string& transcript);
-
 // 16 bytes from the system's generator; empty: it has none to give.
 std::string DrawSalt();
 
