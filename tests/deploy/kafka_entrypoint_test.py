@@ -6,7 +6,6 @@ Each container is a mount namespace with an overlay of this machine's root. That
 """
 import json
 import os
-import shutil
 import sys
 import tempfile
 import unittest
@@ -180,11 +179,11 @@ class KafkaEntrypointTest(unittest.TestCase):
         checked = Container(self.box, self.variables(), {DATA: volume}).execute(ENTRYPOINT, "check")
         self.assertEqual(checked.returncode, 0, checked.stdout + checked.stderr)
         kraft.stop()
+        run("chown", "-R", "1000", volume)  # again, for the files that KRaft has written since
         identity = (volume / "meta.properties").read_text()
         for path in "/tmp/kafka-logs", DATA:  # Apache's default and Confluent's
             copy = self.volume()
             run("cp", "-a", f"{volume}/.", copy)
-            run("chown", "-R", "1000", copy)
             process = Container(self.box, self.variables(), {DATA: self.volume(), path: copy}).start()
             self.assertEqual(self.cluster_id(), "moved")
             self.assertEqual((copy / "meta.properties").read_text(), identity)
@@ -192,8 +191,7 @@ class KafkaEntrypointTest(unittest.TestCase):
             process.expect(f"KAFKA_LOG_DIRS={path} ")
             self.assertEqual(process.stop(), 0)
         container = Container(self.box, self.variables(), {DATA: self.volume()})
-        shutil.copytree(volume, container.path("/tmp/kafka-logs"))
-        os.chown(container.path("/tmp/kafka-logs"), 1000, 1000)
+        run("cp", "-a", volume, container.path("/tmp/kafka-logs"))
         self.assertIn("KRaft's log in /tmp/kafka-logs is not on a volume",
                       container.execute(ENTRYPOINT, "controller").stderr)
 

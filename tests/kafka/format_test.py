@@ -92,7 +92,7 @@ class FormatTest(unittest.TestCase):
 
     def test_records_equal_those_of_kafkas_tool(self):
         flags = ["--release-version", "4.4", "--feature", "share.version=1", *USERS, "--initial-controllers",
-                 f"1@{self.address}:{kafka_uuid(1)},2@[::1]:9093:{kafka_uuid(2)}"]
+                 f"1@{self.address}:{kafka_uuid(1)},2@other.example:9093:{kafka_uuid(2)}"]
         self.assert_formats(*flags)
         theirs = self.box.folder / "theirs"
         self.configure(**{"log.dirs": theirs})
