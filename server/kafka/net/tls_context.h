@@ -14,8 +14,6 @@
 
 namespace kvorum::kafka {
 
-using SslHandle;
-
 // The server side of TLS on the Kafka listener. It follows the renewals of a CertificateFolder.
 // Owned by KafkaListener; Kafka loop only.
 class TlsContext {

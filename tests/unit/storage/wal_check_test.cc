@@ -84,7 +84,7 @@ TEST(WalCheckTest, FollowsFragmentsAcrossBlocks) {
 }
 
 TEST(WalCheckTest, TheFileSystemUsesARecordedEndOnceAndOnlyForTheSameSize) {
-  const TempDir directory;
+  const testing::TempDir directory;
   const std::string path = directory.path() + "/000004.log";
   const std::string intact = Fragment(kWhole, kBytes);
   const std::string recycled = Damaged(Damaged(intact, 6), 20);  // type 5, with a wrong checksum
