@@ -384,7 +384,7 @@ template <typename Request, typename Response>
 void ClientRequests::AskBalanceDriver(
     Now now, const Request& request, const RequestContext& context, Done<Response> done,
     std::function<void(controller::BalanceDriver&, Done<Response>)> ask) {
-  if (absl::Status status = ports_.standing.CheckLeads(request.cluster_id()); !status.ok()) {
+  if (absl::Status status = ports_.serving_state.CheckLeads(request.cluster_id()); !status.ok()) {
     done(std::move(status));
     return;
   }
@@ -395,7 +395,7 @@ void ClientRequests::AskBalanceDriver(
                 [this, request, context, ask = std::move(ask),
                  done = std::move(done)](const absl::StatusOr<controller::QueryReply>& reply) {
                   absl::Status status = reply.status();
-                  status.Update(ports_.standing.CheckLeads(request.cluster_id()));
+                  status.Update(ports_.serving_state.CheckLeads(request.cluster_id()));
                   if (status.ok()) {
                     status = AuthorizeLocally(request, context).status;
                   }
@@ -427,7 +427,7 @@ void ClientRequests::HandleCheckStop(Now now, const v1::CheckStopRequest& reques
 void ClientRequests::HandleReportSizes(Now now, v1::ReportSizesRequest request,
                                        const RequestContext& context,
                                        Done<v1::ReportSizesResponse> done) {
-  absl::Status status = ports_.standing.CheckLeads(request.cluster_id());
+  absl::Status status = ports_.serving_state.CheckLeads(request.cluster_id());
   if (status.ok()) {
     status = AuthorizeLocally(request, context).status;
   }
@@ -447,7 +447,7 @@ void ClientRequests::HandleReportSizes(Now now, v1::ReportSizesRequest request,
 absl::Status ClientRequests::HandleBrokerSizes(Now now, std::shared_ptr<const BrokerSizes> sizes) {
   return ports_.controller.is_active()
              ? ports_.controller.balance().NoteSizes(now, std::move(sizes))
-             : ports_.standing.NotLeader();
+             : ports_.serving_state.NotLeader();
 }
 
 }  // namespace kvorum
