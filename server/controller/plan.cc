@@ -60,21 +60,22 @@ void Plan::AppendIfAny(Now now, std::vector<v1::MetadataRecord> records) {
 
 void Plan::AppendBatch(Now now, std::vector<v1::MetadataRecord> records) {
   OpenBatch batch;
+  if (const size_t bytes = KafkaBatchBytes(*latest_, records); bytes <= kMaxKafkaBatchBytes) {
+    Extend(now, std::move(records), batch, bytes);
+    return Append(now, std::move(batch));
+  }
   // The partition changes of a result that is not atomic can be too large for Kafka brokers. The
   // records that follow them stay together.
-  if (KafkaBatchBytes(*latest_, records) > kMaxKafkaBatchBytes) {
-    const auto rest = std::find_if(records.rbegin(), records.rend(), [](const auto& record) {
-                        return record.has_partition_change();
-                      }).base();
-    for (auto at = records.begin(); at != rest; ++at) {
-      Extend(now, {std::move(*at)}, batch);
-    }
-    records.erase(records.begin(), rest);
-    if (records.empty()) {
-      return Append(now, std::move(batch));
-    }
+  const auto rest = std::find_if(records.rbegin(), records.rend(), [](const auto& record) {
+                      return record.has_partition_change();
+                    }).base();
+  for (auto at = records.begin(); at != rest; ++at) {
+    Extend(now, {std::move(*at)}, batch);
   }
-  Extend(now, std::move(records), batch);
+  records.erase(records.begin(), rest);
+  if (!records.empty()) {
+    Extend(now, std::move(records), batch);
+  }
   Append(now, std::move(batch));
 }
 
@@ -100,12 +101,14 @@ std::optional<PartitionKey> Plan::AppendSomeSteps(Now now, const DecideStep& dec
   return step.is_done ? std::nullopt : std::optional(step.next);
 }
 
-void Plan::Extend(Now now, std::vector<v1::MetadataRecord> records, OpenBatch& batch) {
+void Plan::Extend(Now now, std::vector<v1::MetadataRecord> records, OpenBatch& batch,
+                  std::optional<size_t> known_kafka_bytes) {
   if (has_ended()) {
     return;
   }
   std::string payload = EncodeRecords(records);
-  const size_t kafka_bytes = KafkaBatchBytes(*latest_, records);
+  const size_t kafka_bytes =
+      known_kafka_bytes.has_value() ? *known_kafka_bytes : KafkaBatchBytes(*latest_, records);
   if (batch.count + records.size() > kMaxRecordsPerBatch ||
       batch.kafka_bytes + kafka_bytes > kMaxKafkaBatchBytes ||
       batch.payload.size() + payload.size() > kMaxBatchBytes) {

@@ -86,8 +86,9 @@ class Plan {
   };
 
   // Adds `records`, which must fit into one batch, to the plan and to `batch`. Appends `batch`
-  // first if it cannot hold them.
-  void Extend(Now now, std::vector<v1::MetadataRecord> records, OpenBatch& batch);
+  // first if it cannot hold them. `known_kafka_bytes` saves measuring the records again.
+  void Extend(Now now, std::vector<v1::MetadataRecord> records, OpenBatch& batch,
+              std::optional<size_t> known_kafka_bytes = std::nullopt);
   void Append(Now now, OpenBatch batch);
   void ScheduleIdleRecord(Now now);
 

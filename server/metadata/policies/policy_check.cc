@@ -132,10 +132,12 @@ std::string PolicyCheck::Compare(const TopicPolicy& policy, const TopicFacts* be
                                  const TopicFacts& after) {
   const int64_t* stored = policies_.totals.Find(std::string_view(policy.name()));
   const int64_t total = stored == nullptr ? 0 : *stored + added_partitions_[policy.name()];
-  const std::vector<Violation> existing =
-      before == nullptr ? std::vector<Violation>() : FindViolations(policy, *before, total);
   const int32_t growth = after.partitions - (before == nullptr ? 0 : before->partitions);
-  for (const Violation& violation : FindViolations(policy, after, total + growth)) {
+  const std::vector<Violation> resulting = FindViolations(policy, after, total + growth);
+  const std::vector<Violation> existing = before == nullptr || resulting.empty()
+                                              ? std::vector<Violation>()
+                                              : FindViolations(policy, *before, total);
+  for (const Violation& violation : resulting) {
     if (std::ranges::none_of(existing, [&violation](const Violation& old) {
           return old.rule == violation.rule && old.excess >= violation.excess;
         })) {
@@ -147,13 +149,16 @@ std::string PolicyCheck::Compare(const TopicPolicy& policy, const TopicFacts* be
 
 absl::Status PolicyCheck::Enforce(const TopicPolicy& policy, const Topic* topic,
                                   std::string_view violation) {
+  if (policy.warn() && !warning_.empty()) {
+    return absl::OkStatus();
+  }
   std::string message = fmt::format("the change to {} violates policy '{}': {}",
                                     topic == nullptr ? "a topic" : "topic '" + *topic->name + "'",
                                     policy.name(), violation);
   if (!policy.warn()) {
     return MakeError(ErrorReason::POLICY_VIOLATION, message);
   }
-  warnings_.push_back(std::move(message));
+  warning_ = std::move(message);
   return absl::OkStatus();
 }
 
@@ -162,10 +167,10 @@ absl::Status PolicyCheck::Finish(absl::Status verdict, int32_t mutations) {
   if (account != nullptr && verdict.ok() && mutations > 0 && account->charge_mutations != nullptr) {
     verdict = account->charge_mutations(mutations);
   }
-  if (account != nullptr && verdict.ok() && !warnings_.empty()) {
-    account->policy_warnings.push_back(std::move(warnings_.front()));
+  if (account != nullptr && verdict.ok() && !warning_.empty()) {
+    account->policy_warnings.push_back(std::move(warning_));
   }
-  warnings_.clear();
+  warning_.clear();
   return verdict;
 }
 

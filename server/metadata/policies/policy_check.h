@@ -2,6 +2,7 @@
 
 #include <cstdint>
 #include <map>
+#include <string>
 #include <string_view>
 #include <vector>
 
@@ -35,14 +36,14 @@ class PolicyCheck {
   absl::Status ChangeDefault(std::string_view broker_key, const ConfigOverlay& changed);
   // Returns the refusal, or records a warning and returns OK. `topic` is null if it is hidden.
   absl::Status Enforce(const TopicPolicy& policy, const Topic* topic, std::string_view violation);
-  // Charges the mutation quota, and keeps the warnings if the item is accepted.
+  // Charges the mutation quota, and keeps the warning if the item is accepted.
   absl::Status Finish(absl::Status verdict, int32_t mutations);
 
   const CommandContext& context_;
   const PoliciesImage& policies_;
   ConfigOverlay configs_;
   std::map<std::string_view, int64_t> added_partitions_;  // by policy
-  std::vector<std::string> warnings_;                     // of the current item
+  std::string warning_;                                   // the first of the current item
 };
 
 }  // namespace kvorum
