@@ -12,14 +12,47 @@
 namespace kvorum {
 namespace {
 
+// Returns the longest text without wildcards, or the first of several.
+std::string_view LongestLiteral(std::string_view pattern) {
+  std::string_view longest;
+  for (size_t start = 0; start < pattern.size();) {
+    const std::string_view literal = LiteralPrefix(pattern.substr(start));
+    if (literal.size() > longest.size()) {
+      longest = literal;
+    }
+    start += literal.size() + 1;
+  }
+  return longest;
+}
+
+// Adds the policies of all entries whose text is a prefix of `text`.
+void CollectCandidates(const PoliciesImage::Index& index, std::string_view text,
+                       std::vector<const TopicPolicy*>& found) {
+  for (size_t length = 0;;) {
+    auto at = index.lower_bound(std::pair(text.substr(0, length), std::string_view()));
+    for (; at != index.end() && text.starts_with(at->key.first); ++at) {
+      found.push_back(at->value);
+    }
+    if (at == index.end() || at->key.first > text) {
+      return;
+    }
+    // The remaining prefixes are longer than the part that this entry shares with `text`.
+    const auto difference = std::ranges::mismatch(text, at->key.first).in1;
+    length = static_cast<size_t>(difference - text.begin()) + 1;
+  }
+}
+
 // Returns false if the policy does not exist.
 bool ErasePolicy(std::string_view name, PoliciesImage& image) {
+  image.counted_topic.clear();
   const TopicPolicy* policy = image.Find(name);
   if (policy == nullptr) {
     return false;
   }
   for (const std::string& pattern : policy->topics()) {
-    image.by_prefix.Erase(std::pair(LiteralPrefix(pattern), name));
+    const std::string_view literal = LongestLiteral(pattern);
+    (pattern.starts_with(literal) ? image.by_prefix : image.by_infix)
+        .Erase(std::pair(literal, name));
   }
   image.state_hash -= EntityHash(v1::MetadataRecord::kTopicPolicy, *policy);
   image.totals.Erase(name);
@@ -36,18 +69,13 @@ const TopicPolicy* PoliciesImage::Find(std::string_view name) const {
 
 std::vector<const TopicPolicy*> PoliciesImage::Selecting(std::string_view topic) const {
   std::vector<const TopicPolicy*> found;
-  for (size_t length = 0; length <= topic.size(); ++length) {
-    const std::string_view prefix = topic.substr(0, length);
-    auto at = by_prefix.lower_bound(std::pair(prefix, std::string_view()));
-    for (; at != by_prefix.end() && at->key.first == prefix; ++at) {
-      if (Selects(*at->value, topic)) {
-        found.push_back(at->value);
-      }
-    }
-    if (at == by_prefix.end() || !at->key.first.starts_with(prefix)) {
-      break;  // no longer prefix of this topic is in the index
+  CollectCandidates(by_prefix, topic, found);
+  for (size_t start = 0; start < topic.size(); ++start) {
+    if (infix_starts[static_cast<unsigned char>(topic[start])]) {
+      CollectCandidates(by_infix, topic.substr(start), found);
     }
   }
+  std::erase_if(found, [topic](const TopicPolicy* policy) { return !Selects(*policy, topic); });
   std::ranges::sort(found, {}, [](const auto* policy) { return std::string_view(policy->name()); });
   found.erase(std::unique(found.begin(), found.end()), found.end());
   return found;
@@ -60,7 +88,13 @@ void PoliciesImage::Replay(const TopicPolicy& record, Offset offset, const Topic
   const std::string_view name = policy->name();
   by_name.Exchange(name, policy);
   for (const std::string& pattern : policy->topics()) {
-    by_prefix.Exchange(std::pair(LiteralPrefix(pattern), name), policy.get());
+    const std::string_view literal = LongestLiteral(pattern);
+    if (pattern.starts_with(literal)) {
+      by_prefix.Exchange(std::pair(literal, name), policy.get());
+    } else {
+      by_infix.Exchange(std::pair(literal, name), policy.get());
+      infix_starts.set(static_cast<unsigned char>(literal.front()));
+    }
   }
   if (policy->max_total_partitions() > 0) {
     int64_t total = 0;
@@ -82,10 +116,18 @@ void PoliciesImage::CountPartitions(std::string_view topic, int64_t change) {
   if (IsExemptFromPolicies(topic)) {
     return;
   }
-  for (const TopicPolicy* policy : Selecting(topic)) {
-    const std::string_view name = policy->name();
-    if (const int64_t* total = totals.Find(name)) {
-      totals.Exchange(name, *total + change);
+  if (topic != counted_topic) {
+    counted_topic = topic;
+    counted_policies.clear();
+    for (const TopicPolicy* policy : Selecting(topic)) {
+      if (policy->max_total_partitions() > 0) {
+        counted_policies.emplace_back(policy->name());
+      }
+    }
+  }
+  for (const std::string_view name : counted_policies) {
+    if (int64_t* total = totals.FindMutable(name)) {
+      *total += change;
     }
   }
 }

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <bitset>
 #include <cstdint>
 #include <memory>
 #include <string>
@@ -17,11 +18,19 @@ namespace kvorum {
 struct PoliciesImage {
   // The keys of all maps view the texts of these records.
   PersistentMap<std::string_view, std::shared_ptr<const TopicPolicy>> by_name;
-  // Has an entry for the literal prefix of each pattern, with the name of its policy.
-  PersistentMap<std::pair<std::string_view, std::string_view>, const TopicPolicy*> by_prefix;
+  // Each pattern is indexed by its longest text without wildcards and the name of its policy. It is
+  // in `by_prefix` if it starts with that text, and otherwise in `by_infix`.
+  using Index = PersistentMap<std::pair<std::string_view, std::string_view>, const TopicPolicy*>;
+  Index by_prefix;
+  Index by_infix;
+  std::bitset<256> infix_starts;  // the first characters of all texts that were ever in `by_infix`
   // The partitions of the selected topics, for each policy that limits their total. They are
   // derived from the topics, and are not in the state hash.
   PersistentMap<std::string_view, int64_t> totals;
+  // Caches the keys of `totals` for the topic that was counted last, because each partition of a
+  // topic has its own record. Any change to a policy clears `counted_topic`.
+  std::string counted_topic;
+  std::vector<std::string_view> counted_policies;
   uint64_t state_hash = 0;
 
   // Returns null if the policy does not exist.

@@ -191,6 +191,46 @@ TEST_F(PoliciesTest, MatchesPatterns) {
   }
 }
 
+TEST_F(PoliciesTest, TheIndexFindsTheSamePoliciesAsAScan) {
+  size_t selections = 0;
+  for (unsigned seed = 1; seed <= 10; ++seed) {
+    std::mt19937 random(seed);
+    const auto text = [&random](std::string_view alphabet) {
+      std::string result(1 + random() % 6, ' ');
+      for (char& c : result) {
+        c = alphabet[random() % alphabet.size()];
+      }
+      return result;
+    };
+    PoliciesImage image;
+    for (int step = 0; step < 500; ++step) {
+      TopicPolicy policy;
+      policy.set_name(std::to_string(random() % 50));  // an existing policy is replaced
+      policy.add_topics(text("abc*?"));
+      policy.add_topics(text("abc*"));
+      image.Replay(policy, Offset(step), world.image().topics());
+      const std::string topic = text("abc");
+      std::vector<const TopicPolicy*> expected;
+      for (const auto& entry : image.by_name) {
+        if (Selects(*entry.value, topic)) {
+          expected.push_back(entry.value.get());
+        }
+      }
+      ASSERT_EQ(image.Selecting(topic), expected) << "seed " << seed << ", topic " << topic;
+      selections += expected.size();
+    }
+  }
+  EXPECT_GT(selections, 1000U);
+}
+
+TEST_F(PoliciesTest, ANewPolicyCountsThePartitionsOfTheLatestTopic) {
+  ASSERT_EQ(Set("max_total_partitions: 9", "earlier"), kOk);
+  ASSERT_EQ(Create("t"), kOk);
+  ASSERT_EQ(Set("max_total_partitions: 2"), kOk);
+  EXPECT_EQ(Grow("t", 2), kOk);
+  EXPECT_EQ(Grow("t", 3), kRefused);
+}
+
 TEST_F(PoliciesTest, RefusesInvalidAndContradictoryPolicies) {
   ASSERT_EQ(Set("topics: 'prod.*' min_replicas: 3", "other"), kOk);
   for (const char* rules :
