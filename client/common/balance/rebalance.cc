@@ -1,5 +1,5 @@
 #include <algorithm>
-#include <climits>
+#include <array>
 #include <cmath>
 #include <vector>
 
@@ -12,6 +12,7 @@ constexpr double kTolerance = 0.1;
 constexpr double kMinByteTolerance = 1 << 20;  // smaller differences are not worth a move
 constexpr double kMinGain = 1e-12;             // above the rounding errors
 constexpr int kCandidatesPerMove = 8;
+constexpr double kSpreadWeight = 0.25;  // of one replica of a topic, in mean partition sizes
 
 // The range in which one quantity of a broker counts as balanced.
 struct Band {
@@ -81,7 +82,7 @@ class Rebalancer {
     for (bool has_moved = true; has_moved;) {
       has_moved = false;
       for (const int32_t index : active_) {
-        shares_[index].is_exhausted.assign(shares_.size(), false);
+        shares_[index].is_exhausted.fill(std::vector<bool>(shares_.size()));
       }
       for (std::vector<int32_t> open = active_; !open.empty();) {
         std::erase_if(open, [this](int32_t index) { return !Improve(index); });
@@ -112,9 +113,10 @@ class Rebalancer {
     double weight = 0;  // the weights of the active brokers add up to 1
     Band bytes;
     Band replicas;
-    std::vector<int32_t> hosted;     // partitions, including some that have left
-    size_t next = 0;                 // where the search in `hosted` continues
-    std::vector<bool> is_exhausted;  // by broker: no move with it helped in this pass
+    std::vector<int32_t> hosted;  // partitions, including some that have left
+    size_t next = 0;              // where the search in `hosted` continues
+    // By direction and broker: no move with that broker has helped in this pass.
+    std::array<std::vector<bool>, 2> is_exhausted;
   };
 
   static bool IsHealthy(const Partition& partition) {
@@ -169,14 +171,20 @@ class Rebalancer {
 
   // Plans one move that brings broker `index` closer to its bands. Returns false if there is none.
   bool Improve(int32_t index) {
-    Share& share = shares_[index];
+    const Share& share = shares_[index];
     const double bytes = share.bytes.Excess(static_cast<double>(layout_.load(index).bytes));
     const double replicas = share.replicas.Excess(layout_.load(index).replicas);
-    if (bytes == 0 && replicas == 0) {
-      return false;
-    }
-    const bool is_by_bytes = std::abs(bytes) > std::abs(replicas);
-    const bool gives = (is_by_bytes ? bytes : replicas) > 0;
+    const auto improve = [&](bool is_by_bytes) {
+      const double excess = is_by_bytes ? bytes : replicas;
+      return excess != 0 && Exchange(index, is_by_bytes, /*gives=*/excess > 0);
+    };
+    const bool are_bytes_worse = std::abs(bytes) > std::abs(replicas);
+    return improve(are_bytes_worse) || improve(!are_bytes_worse);
+  }
+
+  // Moves a replica between broker `index` and the broker that differs most from it.
+  bool Exchange(int32_t index, bool is_by_bytes, bool gives) {
+    std::vector<bool>& is_exhausted = shares_[index].is_exhausted.at(gives ? 1 : 0);
     const auto level = [&](int32_t i) {
       const Load& load = layout_.load(i);
       return (is_by_bytes ? static_cast<double>(load.bytes) : load.replicas) / shares_[i].weight *
@@ -185,7 +193,7 @@ class Rebalancer {
     while (true) {
       int32_t partner = index;
       for (const int32_t other : active_) {
-        partner = !share.is_exhausted[other] && level(other) < level(partner) ? other : partner;
+        partner = !is_exhausted[other] && level(other) < level(partner) ? other : partner;
       }
       if (partner == index) {
         return false;
@@ -193,15 +201,28 @@ class Rebalancer {
       if (gives ? MoveOne(index, partner) : MoveOne(partner, index)) {
         return true;
       }
-      share.is_exhausted[partner] = true;
+      is_exhausted[partner] = true;
     }
   }
 
-  // Of the next few replicas whose move would help, moves the one that spreads its topic most.
+  // Returns the size of the replicas that would close the gaps in bytes and in counts together.
+  double IdealBytes(int32_t from, int32_t to) const {
+    const auto gap = [&](Band Share::*band, auto Load::*amount) {
+      return static_cast<double>(layout_.load(from).*amount) - (shares_[from].*band).mean -
+             static_cast<double>(layout_.load(to).*amount) + (shares_[to].*band).mean;
+    };
+    return std::max(gap(&Share::bytes, &Load::bytes), 0.0) /
+           std::max(gap(&Share::replicas, &Load::replicas), 1.0);
+  }
+
+  // Considers the next few replicas whose move would help, and moves the one with the best mix of
+  // a suitable size and a better spread of its topic.
   bool MoveOne(int32_t from, int32_t to) {
     Share& source = shares_[from];
     const double before = Distance(from, 0, 0) + Distance(to, 0, 0);
-    std::pair<int32_t, int32_t> best(INT_MIN, -1);  // (spread, partition)
+    const double ideal = IdealBytes(from, to);
+    const double usual = source.bytes.mean / source.replicas.mean;
+    std::pair<double, int32_t> best(-HUGE_VAL, -1);  // (score, partition)
     int candidates = 0;
     for (size_t left = source.hosted.size(); left > 0 && candidates < kCandidatesPerMove; --left) {
       const int32_t index = source.hosted[source.next++ % source.hosted.size()];
@@ -213,9 +234,11 @@ class Rebalancer {
           !layout_.CheckReceives(partition, to, consent_).has_value() &&
           Distance(from, -bytes, -1) + Distance(to, bytes, 1) < before - kMinGain) {
         ++candidates;
-        best = std::max(best, {layout_.TopicCount(partition.topic, from) -
-                                   layout_.TopicCount(partition.topic, to),
-                               index});
+        const int32_t spread =
+            layout_.TopicCount(partition.topic, from) - layout_.TopicCount(partition.topic, to);
+        const double misfit =
+            consent_.by_count ? 0 : std::abs(static_cast<double>(bytes) - ideal) / usual;
+        best = std::max(best, {kSpreadWeight * spread - misfit, index});
       }
     }
     if (candidates > 0) {
