@@ -5,7 +5,8 @@ import {brokerLink} from './route.js';
 
 const STATES = {STATE_RUNNING: ['', 'running'], STATE_PAUSED: ['warn', 'paused'], STATE_BLOCKED: ['bad', 'blocked']};
 
-const bar = (value, max, text) => [el('meter', {value: String(value), max: String(Math.max(max, 1)), 'aria-hidden': 'true'}), ' ', text];
+const bar = (value, max, text) =>
+  [el('meter', {value: String(value), max: String(Math.max(max, 1)), class: 'wide', 'aria-hidden': 'true'}), ' ', text];
 
 export function loadSection(overview) {
   const brokers = [...overview.brokers || []].sort((a, b) => number(a.brokerId) - number(b.brokerId));
