@@ -39,7 +39,7 @@ def check_no_throttles(cluster):
     kvorum = cluster.controllers
     configs = "".join(kvorum.ctl_text("config", "get", *resource) for resource in (
         ["--broker-default"], ["--topic", SOURCE], ["--topic", COPY], ["--topic", "bulk"]))
-    assert configs.count("throttled") == 1 and " 9:1" in configs.replace("=", " "), configs
+    assert configs.count("throttled") == 1 and '"9:1"' in configs, configs
 
 
 def fill(cluster, megabytes):
