@@ -68,10 +68,22 @@ def interrupt(machines, seconds):
         time.sleep(3 if is_connected else seconds)
 
 
+def lose_packets(hook, seconds):
+    """Drops a fifth of the packets that the controllers receive from the brokers, or send to them."""
+    match = "iifname" if hook == "input" else "oifname"
+    run("nft", "-f", "-", input=f"""table inet loss {{ chain random {{
+        type filter hook {hook} priority 0; {match} "switch" numgen random mod 5 == 0 counter drop; }}; }}""")
+    time.sleep(seconds)
+    assert "packets 0 " not in run("nft", "list", "table", "inet", "loss")
+    run("nft", "delete", "table", "inet", "loss")
+
+
 def check(kvorum, machines):
     for name, fault in (("a pause of the active controller", lambda: pause(kvorum.nodes[kvorum.leader()], 3)),
                         ("a broker's pause", lambda: pause(machines[0].process, 7)),
                         ("a short network break", lambda: interrupt(machines[1:2], 0.5)),
+                        ("packet loss from the brokers", lambda: lose_packets("input", 20)),
+                        ("packet loss to the brokers", lambda: lose_packets("output", 20)),
                         ("the controllers' isolation", lambda: interrupt(machines, 3))):
         fault()
         time.sleep(3)  # a mistaken fence would come within this time
