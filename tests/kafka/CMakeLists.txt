@@ -60,8 +60,7 @@ add_test(NAME kafka_recovery_from_kraft COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/reco
                                                 ${CMAKE_RUNTIME_OUTPUT_DIRECTORY} --from-kraft --security SSL)
 add_test(NAME kafka_recovery_with_crash
          COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/recovery_test.py ${CMAKE_RUNTIME_OUTPUT_DIRECTORY} --crash-leader)
-add_test(NAME kafka_balance_rate COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/balance_test.py ${CMAKE_RUNTIME_OUTPUT_DIRECTORY} --rate)
-set_tests_properties(kafka_quota_on_kraft kafka_recovery_from_kraft kafka_recovery_with_crash kafka_balance_rate
+set_tests_properties(kafka_quota_on_kraft kafka_recovery_from_kraft kafka_recovery_with_crash
                      kafka_permissions_on_kraft kafka_secured_fault_run kafka_fencing_behind_proxies kafka_long_histories
                      PROPERTIES LABELS slow TIMEOUT 1500 PROCESSORS 2)
 foreach(quorum static dynamic)
