@@ -193,7 +193,9 @@ class Setup:
                 channel.unary_unary(f"/kvorum.v1.{method}")(
                     b"", timeout=60, metadata=[("authorization", login)] if client.mechanism else [])
             except grpc.RpcError as error:
-                assert error.code() != grpc.StatusCode.UNIMPLEMENTED, method
+                if error.code() == grpc.StatusCode.UNIMPLEMENTED:
+                    assert method == "ClusterService/Birth", method  # a shared port does not serve it
+                    return False
                 return error.code() not in GRPC_REFUSALS
         return True
 
