@@ -103,6 +103,8 @@ kvorumctl kafka import --check --config controller.properties /mnt/copy-1
 kvorumctl kafka import --config controller.properties --to kraft.backup c1 c2 c3
 # Rebuild empty controllers from copies of two brokers' metadata directories
 kvorumctl kafka recover broker-1 broker-2
+# See what a return to KRaft would leave behind
+kvorumctl kafka hand-back --dry-run
 
 # List all brokers
 kvorumctl broker list

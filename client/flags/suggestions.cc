@@ -38,8 +38,9 @@ std::string CorrectTypo(const std::string& typed, const Words& names) {
   std::string nearest;
   size_t best = 2 + typed.size() / 8;
   for (const std::string& name : names) {
-    const bool is_close =
-        (typed.size() > 2 && name.starts_with(typed)) || SwapsTwoLetters(typed, name);
+    // `set` is a verb of its own, and does not abbreviate one that moves data.
+    const bool is_close = (typed.size() > 2 && typed != "set" && name.starts_with(typed)) ||
+                          SwapsTwoLetters(typed, name);
     const size_t distance = is_close ? 1 : EditDistance(typed, name);
     if (distance < best && typed.starts_with(name.front())) {
       best = distance;

@@ -184,7 +184,8 @@ int RunFormat(const FormatFlags& flags) {
 void AddFormat(CLI::App& app, FormatFlags& flags, int& exit_code) {
   CLI::App* command = app.add_subcommand("format", "Prepare a data directory (once per node)");
   AddDataDir(*command, flags.data_dir, "Format this directory");
-  command->add_option("--cluster-id", flags.cluster_id, "Set the cluster id: [A-Za-z0-9_-]{1,64}")
+  command
+      ->add_option("--cluster-id", flags.cluster_id, "Set the cluster id: [A-Za-z0-9_.+/=-]{1,64}")
       ->required();
   command->add_option("--node-id", flags.node_id, "Set the node id (0 or greater)")->required();
   CLI::Option* voters = command->add_option(

@@ -49,6 +49,12 @@ kvorumd kafka export --data-dir /mnt/copy-1 --data-dir /mnt/copy-2 --output-dir 
 kvorumd kafka cancel-export --data-dir /var/lib/kvorum/data
 # Prepare the only controller of a new Kafka cluster
 kvorumd kafka format --config controller.properties --cluster-id prod --standalone
+# Check a controller while KRaft still runs
+kvorumd kafka check controller.properties
+# Run in its place, and serve metrics
+kvorumd kafka start controller.properties --override kvorum.http-listener=0.0.0.0:9404
+# Let a controller that missed a hand-back run KRaft again
+kvorumd kafka release controller.properties
 
 # Print the version
 kvorumd version

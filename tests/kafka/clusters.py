@@ -3,6 +3,7 @@ import argparse
 import contextlib
 import itertools
 import re
+import shutil
 import signal
 from pathlib import Path
 from typing import Any, Callable, Iterator, Sequence
@@ -130,6 +131,13 @@ class Cluster:
         self.sync()
         answer = self.driver.wire(self.running_brokers()[0].address, *messages.metadata(topic))
         return sorted(answer["topics"][0]["partitions"], key=lambda partition: int(partition["partitionIndex"]))
+
+    def copy_metadata(self, broker: int, name: str) -> Path:
+        """Copies what `kafka recover` needs from a running broker into the folder `name`."""
+        source, copy, log = self.brokers[broker].log_dir, self.box.folder / name, "__cluster_metadata-0"
+        shutil.copytree(source / log, copy / log, ignore=shutil.ignore_patterns("*.tmp"))
+        shutil.copy(source / "meta.properties", copy)
+        return copy
 
     def wait_until_in_sync(self, *topics: str) -> None:
         for topic in topics:

@@ -15,7 +15,6 @@ from clusters import Broker, Cluster
 from drop_in import DropIn
 from harness import say, wait_for
 from installation import NEWEST, sandbox
-from recovery_test import copy_metadata
 from security import MECHANISMS, Security
 from traffic import COPY, SOURCE, Traffic
 
@@ -75,7 +74,7 @@ def check_brokers_survive(quorum: DropIn, cluster: Cluster, refusal: str) -> Non
                  f"the refusal of broker {broker.id}")
     first = cluster.quorum()["highWatermark"]
     quorum.ctl_text("snapshot", "create")
-    wait_for(lambda: cluster.quorum()["highWatermark"] >= first + 10, "ten idle records", interval=0.5)
+    wait_for(lambda: bool(cluster.quorum()["highWatermark"] >= first + 10), "ten idle records", interval=0.5)
     for broker in cluster.running_brokers():
         broker.check_no_metadata_errors()
         assert cluster.driver.wire(broker.address, *messages.metadata("newest"))["topics"] == before
@@ -83,7 +82,7 @@ def check_brokers_survive(quorum: DropIn, cluster: Cluster, refusal: str) -> Non
 
 def recover(quorum: DropIn, cluster: Cluster) -> None:
     """The controllers have founded an empty cluster."""
-    copies = [copy_metadata(cluster, node, f"broker-copy-{node}") for node in cluster.brokers]
+    copies = [cluster.copy_metadata(node, f"broker-copy-{node}") for node in cluster.brokers]
     quorum.ctl_text("kafka", "recover", "--dry-run", *copies)
     for _ in range(2):  # repeating it changes nothing
         quorum.ctl_text("kafka", "recover", "--yes", *copies)

@@ -18,13 +18,6 @@ OPEN_AUTHORIZER = [("authorizer.class.name", "org.apache.kafka.metadata.authoriz
                    ("super.users", "User:ANONYMOUS")]
 
 
-def copy_metadata(cluster, broker, name):
-    source, copy = cluster.brokers[broker].log_dir, cluster.box.folder / name
-    shutil.copytree(source / LOG, copy / LOG, ignore=shutil.ignore_patterns("*.tmp"))
-    shutil.copy(source / "meta.properties", copy)
-    return copy
-
-
 def describe(cluster):
     cluster.sync()
     facts = cluster.driver.execute("describe", address=cluster.servers())
@@ -48,7 +41,7 @@ def check_refusals(cluster, outdated, copies):
         result = cluster.controllers.try_ctl("kafka", "recover", *words)
         assert result.returncode == 1, result
         return result.stdout + result.stderr
-    damaged, foreign = copy_metadata(cluster, 1, "damaged"), copy_metadata(cluster, 1, "foreign")
+    damaged, foreign = cluster.copy_metadata(1, "damaged"), cluster.copy_metadata(1, "foreign")
     with open(max(damaged.glob(f"{LOG}/*.log")), "r+b") as segment:
         segment.seek(30)
         segment.write(b"damage")
@@ -86,7 +79,7 @@ def main():
             cluster.controllers.ctl("policy", "set", "keep", "--protect")
             cluster.controllers.ctl("backup", "save", cluster.box.folder / "backup")
             flags.append(f"--backup={cluster.box.folder / 'backup'}")
-        outdated = copy_metadata(cluster, 1, "outdated")
+        outdated = cluster.copy_metadata(1, "outdated")
         dead = PlaceholderBroker(cluster, 4)  # it never fetches, so the reassignment never ends
         cluster.admin(messages.create_topics(messages.topic("later", on=[[1, 2]], configs=[("retention.ms", "9")])))
         cluster.admin(messages.reassign(("later", 0, [1, 4])))
@@ -100,7 +93,7 @@ def main():
         kvorum = replace_controllers(cluster, Path(arguments.target))
         if not arguments.security:
             wait_for(lambda: "kafka recover" in kvorum.try_ctl("status").stdout, "status to name the recovery")
-        copies = [copy_metadata(cluster, node, f"copy-{node}") for node in cluster.brokers]
+        copies = [cluster.copy_metadata(node, f"copy-{node}") for node in cluster.brokers]
         check_refusals(cluster, outdated, copies)
         if arguments.crash_leader:
             crash_and_lose_records(cluster.box, leader)

@@ -173,7 +173,7 @@ TEST_F(FormatTest, RefusesANodeThatIsNotInTheList) {
 
 TEST_F(FormatTest, RefusesBadClusterIds) {
   for (const std::string& id : {std::string(), std::string(65, 'x'), std::string("a b"),
-                                std::string("a/b"), std::string("\xc3\xa9")}) {
+                                std::string("a;b"), std::string("\xc3\xa9")}) {
     EXPECT_FALSE(Format({.data_dir = directory_,
                          .cluster_id = id,
                          .node_id = 1,
