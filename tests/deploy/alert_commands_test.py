@@ -18,7 +18,7 @@ from harness import Controllers, Sandbox, wait_for
 RULES = Path(__file__).resolve().parents[2] / "deploy/prometheus/kvorum.rules.yaml"
 PROGRAMS = Path(sys.argv.pop(1))
 # Any other command must have --dry-run.
-HARMLESS = re.compile(r"kvorumctl (status|bundle|backup save|\w+ (list|describe|lag))\b")
+HARMLESS = re.compile(r"kvorumctl (status|bundle|backup save|\w+ (list|describe|lag|status))\b")
 
 
 def commands_in(text):
