@@ -326,12 +326,23 @@ class MoveSelector {
     round_.decisions.new_moves.push_back(ToStored(planned));
     round_.memory.progress[key] = {.bytes = bytes, .improved = input_.now, .seen = input_.now};
     if (input_.state.has_rebalance() && !added.empty()) {
+      if (round_.memory.arrived.empty()) {
+        round_.memory.bytes_at_first_move = TotalBytes();
+      }
       if (const BrokerList* earlier = round_.memory.arrived.Find(key)) {
         const BrokerList others = Without(*earlier, added);
         added.insert(added.end(), others.begin(), others.end());
       }
       round_.memory.arrived.Exchange(key, std::move(added));
     }
+  }
+
+  int64_t TotalBytes() const {
+    int64_t bytes = 0;
+    for (const balance::Partition& partition : view_.cluster.partitions) {
+      bytes += partition.bytes;
+    }
+    return bytes;
   }
 
   void FindReachedGoals() {
@@ -354,6 +365,13 @@ class MoveSelector {
       AddStatusLine(*status_.mutable_problems(), kWaitsForOthers);
     }
     round_.decisions.ends_rebalance = is_quiet && !plan_.lacks_sizes && !input_.state.paused();
+    // Replicas are pinned so that changing sizes cause no oscillation. While the sizes are
+    // constant, every move is an improvement, so the rebalance continues until none is left.
+    if (round_.decisions.ends_rebalance && !round_.memory.arrived.empty() &&
+        round_.memory.bytes_at_first_move == TotalBytes()) {
+      round_.memory.arrived = {};
+      round_.decisions.ends_rebalance = false;
+    }
   }
 
   void DescribeBrokers() {

@@ -36,6 +36,7 @@ struct BalanceMemory {
   std::map<PartitionKey, Progress> progress;  // of running and recent moves
   PersistentMap<PartitionKey, Skip> skipped;
   PersistentMap<PartitionKey, BrokerList> arrived;  // the replicas that this rebalance has moved
+  int64_t bytes_at_first_move = 0;                  // of all partitions, when `arrived` was empty
 };
 
 // A snapshot of the active controller. Usable on any thread.

@@ -27,7 +27,7 @@ foreach(bench write_bench stream_bench failover_bench)
 endforeach()
 kvorum_binary(micro_bench SOURCES micro_bench.cc
               DEPS kvorum_publish kvorum_observability kvorum_storage_types benchmark::benchmark)
-kvorum_binary(balance_bench SOURCES balance_bench.cc DEPS kvorum_balance kvorum_base benchmark::benchmark)
+kvorum_binary(balance_bench SOURCES balance_bench.cc DEPS kvorum_controller GTest::gmock benchmark::benchmark)
 kvorum_binary(partition_bench SOURCES partition_bench.cc partition_cluster.cc
               DEPS kvorum_node kvorum_load CLI11::CLI11)
 

@@ -45,7 +45,7 @@ ARROWS = {
     # Headers without a .cc: the client library is installed without that folder.
     "client/cpp": ([TLS, "kvorum/v1", "google/rpc", ADDRESS_TEXT, f"{TEXT}/message_text.h", f"{TEXT}/utf8.h"],
                    NO_ROCKSDB + NO_SPDLOG + [r"<CLI/"]),
-    "client/cli": (["client/cpp", "client/flags", "client/common/scram", TEXT, TLS, "kvorum/v1", "kvorum/dev/v1",
+    "client/cli": (["client/cpp", "client/flags", BALANCE, "client/common/scram", TEXT, TLS, "kvorum/v1", "kvorum/dev/v1",
                     "google/rpc", FILE, HEALTH],
                    NO_ROCKSDB + NO_SPDLOG),
     "client/examples": (["client/cpp", "kvorum/v1", "google/rpc"], NO_ROCKSDB + NO_SPDLOG),

@@ -35,14 +35,16 @@ struct ReplicaLayout {
 
   // Adds `partition` and counts it for its brokers.
   void Add(PlacedPartition partition);
+  // Adds `change` to the counts of the partition's brokers.
+  void Count(const PlacedPartition& partition, int change);
   // Returns true if every balanced broker has a rack. Racks are ignored otherwise.
   bool HasRacks() const;
 };
 
 // Returns a layout in which at most `max_changed` partitions differ. The goals, in order of
 // priority, are to clear the emptied brokers, to spread each partition over the racks, to even out
-// the replica counts, and to even out the preferred leaders. The algorithm is greedy and stops when
-// no single change helps.
+// the replica counts, and to even out the preferred leaders. It uses the controller's planner, with
+// exact counts and without sizes.
 ReplicaLayout Balance(ReplicaLayout layout, int max_changed);
 
 }  // namespace kvorum::client::cli

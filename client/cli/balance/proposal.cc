@@ -101,8 +101,9 @@ std::vector<std::string> FindShortfalls(const ReplicaLayout& after, int max_part
       notes.push_back(fmt::format(
           "broker {0} is {1} and keeps its replicas; --without {0} empties it", id, broker.state));
     } else if (broker.replicas > 0) {
-      notes.push_back(fmt::format("broker {} still has {} replicas{}", id, broker.replicas,
-                                  is_free ? ": too few other brokers are active" : ""));
+      notes.push_back(
+          fmt::format("broker {} still has {} replicas{}", id, broker.replicas,
+                      is_free ? ": too few other brokers in suitable racks are active" : ""));
     }
   }
   if (names_rack && !after.HasRacks()) {

@@ -51,6 +51,7 @@ struct Cluster {
   std::vector<Partition> partitions;
   double disk_limit = 0.8;
   std::optional<Consent> rebalance;  // present if a rebalance is requested
+  bool wants_exact_counts = false;   // otherwise counts within 10% of the mean are balanced
 };
 
 // The purpose of a move, in order of priority.

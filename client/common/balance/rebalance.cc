@@ -10,7 +10,7 @@ namespace {
 
 constexpr double kTolerance = 0.1;
 constexpr double kMinByteTolerance = 1 << 20;  // smaller differences are not worth a move
-constexpr double kMinGain = 1e-12;             // above the rounding errors
+constexpr double kMinGain = 1e-10;             // above the rounding errors
 constexpr int kCandidatesPerMove = 8;
 constexpr double kSpreadWeight = 0.25;  // of one replica of a topic, in mean partition sizes
 
@@ -19,12 +19,20 @@ struct Band {
   double mean = 1;
   double low = 0;
   double high = HUGE_VAL;
+  bool is_exact = false;
 
   // Returns the distance from the range, relative to the mean. It is negative below the range.
   double Excess(double value) const { return (value - std::clamp(value, low, high)) / mean; }
+  // Returns what a rebalance minimizes. Squares also even out brokers that cannot reach the mean.
+  double Cost(double value) const {
+    return is_exact ? (value - low) * (value - low) / mean : std::abs(Excess(value));
+  }
 };
 
-Band CountBand(double mean) {
+Band CountBand(double mean, bool is_exact) {
+  if (is_exact) {
+    return {.mean = std::max(mean, 1.0), .low = mean, .high = mean, .is_exact = true};
+  }
   return {.mean = std::max(mean, 1.0),
           .low = std::min(std::ceil(mean * (1 - kTolerance)), std::floor(mean)),
           .high = std::max(std::floor(mean * (1 + kTolerance)), std::ceil(mean))};
@@ -43,6 +51,7 @@ class Rebalancer {
   explicit Rebalancer(Layout& layout)
       : layout_(layout),
         consent_(layout.cluster().rebalance.value_or(Consent())),
+        is_exact_(layout.cluster().wants_exact_counts),
         shares_(layout.broker_count()) {
     for (int32_t i = 0; i < layout.broker_count(); ++i) {
       if (layout.broker(i).role == Role::kActive) {
@@ -98,7 +107,7 @@ class Rebalancer {
     }
     std::vector<Band> bands(shares_.size());
     for (const int32_t index : active_) {
-      bands[index] = CountBand(leaders * shares_[index].weight);
+      bands[index] = CountBand(leaders * shares_[index].weight, is_exact_);
     }
     for (bool has_changed = true; has_changed;) {
       has_changed = false;
@@ -150,7 +159,7 @@ class Rebalancer {
     for (const int32_t index : active_) {
       Share& share = shares_[index];
       share.weight = capacity(index) / total_capacity;
-      share.replicas = CountBand(replicas * share.weight);
+      share.replicas = CountBand(replicas * share.weight, is_exact_);
       if (!consent_.by_count) {
         share.bytes =
             ByteBand(bytes * share.weight, capacity(index) * layout_.cluster().disk_limit);
@@ -165,8 +174,8 @@ class Rebalancer {
 
   double Distance(int32_t index, int64_t more_bytes, int32_t more_replicas) const {
     const Load& load = layout_.load(index);
-    return std::abs(shares_[index].bytes.Excess(static_cast<double>(load.bytes + more_bytes))) +
-           std::abs(shares_[index].replicas.Excess(load.replicas + more_replicas));
+    return shares_[index].bytes.Cost(static_cast<double>(load.bytes + more_bytes)) +
+           shares_[index].replicas.Cost(load.replicas + more_replicas);
   }
 
   // Plans one move that brings broker `index` closer to its bands. Returns false if there is none.
@@ -220,6 +229,10 @@ class Rebalancer {
   bool MoveOne(int32_t from, int32_t to) {
     Share& source = shares_[from];
     const double before = Distance(from, 0, 0) + Distance(to, 0, 0);
+    // By count, all replicas weigh the same, so one test decides for all of them.
+    if (consent_.by_count && Distance(from, 0, -1) + Distance(to, 0, 1) >= before - kMinGain) {
+      return false;
+    }
     const double ideal = IdealBytes(from, to);
     const double usual = source.bytes.mean / source.replicas.mean;
     std::pair<double, int32_t> best(-HUGE_VAL, -1);  // (score, partition)
@@ -253,7 +266,7 @@ class Rebalancer {
     const auto gain = [&](int32_t broker, int32_t change) {
       const Band& band = bands[broker];
       const int32_t leaders = layout_.load(broker).leaders;
-      return (std::abs(band.Excess(leaders)) - std::abs(band.Excess(leaders + change))) * band.mean;
+      return (band.Cost(leaders) - band.Cost(leaders + change)) * band.mean;
     };
     const int32_t first = partition.replicas.front();
     if (!IsHealthy(partition) || layout_.broker(first).role != Role::kActive) {
@@ -273,6 +286,7 @@ class Rebalancer {
 
   Layout& layout_;
   const Consent consent_;
+  const bool is_exact_;
   std::vector<int32_t> active_;
   std::vector<Share> shares_;  // by broker
 };

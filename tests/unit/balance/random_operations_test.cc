@@ -142,19 +142,38 @@ TEST_P(BalancePropertyTest, EveryOperationEndsOrNamesItsObstacle) {
   CheckEnd(Settle());
 }
 
-// A rebalance moves each replica at most once. With partitions this large, that can leave a few
-// moves for the next one.
-TEST_P(BalancePropertyTest, RepeatedRebalancesComeToRest) {
+TEST_P(BalancePropertyTest, ASecondRebalanceWithUnchangedSizesMovesNothing) {
   CreateCluster();
   AddRandomBroker();
   after_tick = [this] { CheckInvariants(); };
-  for (int run = 0; run < 3; ++run) {
-    ASSERT_TRUE(Alter("action: ACTION_REBALANCE").ok());
-    EXPECT_EQ(Settle().state(), v1::BalanceStatus::STATE_IDLE);
-    EXPECT_GT(ReplicasOn(static_cast<int32_t>(brokers.size())), 0);
-  }
+  ASSERT_TRUE(Alter("action: ACTION_REBALANCE").ok());
+  EXPECT_EQ(Settle().state(), v1::BalanceStatus::STATE_IDLE);
+  EXPECT_GT(ReplicasOn(static_cast<int32_t>(brokers.size())), 0);
   ASSERT_TRUE(Alter("action: ACTION_REBALANCE").ok());
   EXPECT_EQ(Status().remaining_moves(), 0) << Status().DebugString();
+}
+
+TEST_P(BalancePropertyTest, NoReplicaMovesTwiceWhileSizesChange) {
+  CreateCluster();
+  AddRandomBroker();
+  std::set<std::pair<PartitionKey, BrokerId>> arrived;
+  after_tick = [&] {
+    for (const auto& [id, topic] : committed->topics().by_id) {
+      for (const auto& [index, partition] : topic.partitions) {
+        const PartitionKey key{id, index};
+        sizes[key] += random_.Between(1, 100'000);
+        for (const BrokerId broker : partition.adding) {
+          arrived.emplace(key, broker);
+        }
+        for (const BrokerId broker : partition.removing) {
+          ASSERT_FALSE(arrived.contains({key, broker})) << *topic.name << ":" << index;
+        }
+      }
+    }
+  };
+  ASSERT_TRUE(Alter("action: ACTION_REBALANCE").ok());
+  EXPECT_EQ(Settle().state(), v1::BalanceStatus::STATE_IDLE);
+  EXPECT_FALSE(arrived.empty());
 }
 
 INSTANTIATE_TEST_SUITE_P(Seeds, BalancePropertyTest, testing::Range<uint64_t>(1, 25));
