@@ -5,6 +5,8 @@
 #include <unistd.h>
 
 #include <CLI/CLI.hpp>
+#include <cerrno>
+#include <cstring>
 #include <fstream>
 #include <optional>
 #include <utility>
@@ -162,25 +164,23 @@ std::map<std::string, std::string> ReadEnvironment() {
   return variables;
 }
 
+}  // namespace
+
 absl::StatusOr<std::string> ReadConfigFile(const std::string& path) {
-  std::ifstream file(path, std::ios::binary);
   std::string text(kMaxConfigFileBytes + 1, '\0');
-  if (!file) {
-    return InvalidRequest(fmt::format("the configuration file {} cannot be read", path));
-  }
+  std::ifstream file(path, std::ios::binary);
   file.read(text.data(), static_cast<std::streamsize>(text.size()));
-  if (file.bad()) {
-    return InvalidRequest(fmt::format("the configuration file {} cannot be read", path));
-  }
-  text.resize(static_cast<size_t>(file.gcount()));
-  if (text.size() > kMaxConfigFileBytes) {
+  if (file.good()) {
     return InvalidRequest(fmt::format("the configuration file {} is larger than {} bytes", path,
                                       kMaxConfigFileBytes));
   }
+  if (!file.eof()) {
+    return InvalidRequest(
+        fmt::format("the configuration file {} cannot be read: {}", path, std::strerror(errno)));
+  }
+  text.resize(static_cast<size_t>(file.gcount()));
   return text;
 }
-
-}  // namespace
 
 std::string_view ConfigSourceName(ConfigSource source) {
   switch (source) {

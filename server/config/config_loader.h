@@ -60,4 +60,7 @@ class ConfigFlags {
   std::map<std::string, std::string> switches_;  // by key; empty if the flag was not given
 };
 
+// Returns the bytes of a file of at most kMaxConfigFileBytes. The error names the file.
+absl::StatusOr<std::string> ReadConfigFile(const std::string& path);
+
 }  // namespace kvorum

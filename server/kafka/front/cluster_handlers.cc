@@ -52,8 +52,16 @@ void DescribeReplicas(const v1::DescribeQuorumResponse& quorum, const FetchServe
   out.leader_id = quorum.header().leader_id();
   out.leader_epoch = quorum.header().leader_epoch();
   out.high_watermark = quorum.high_watermark();
+  out.error_message = call.response.error_message = "";
+  // KRaft reports no directory ids for the voters of a static quorum.
+  const auto& cluster = call.state.image.kafka.cluster;
+  const bool is_static = cluster != nullptr && !cluster->kraft_voters().empty() &&
+                         cluster->kraft_voters(0).directory_id().empty();
   for (const v1::ReplicaStatus& voter : quorum.voters()) {
     out.voters.push_back(DescribeVoter(voter, now_ms));
+    if (is_static) {
+      out.voters.back().directory_id = Uuid();
+    }
     if (const v1::KafkaVoter* known = call.state.image.kafka.FindVoter(voter.node_id())) {
       call.response.nodes.push_back({voter.node_id(),
                                      {{call.state.image.kafka.quorum->listener_name(),

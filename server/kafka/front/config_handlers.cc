@@ -142,7 +142,7 @@ DescribeConfigsResponse::Config ToKafkaConfig(const v1::ConfigEntry& entry) {
 }
 
 // A KRaft controller describes two broker resources: the cluster-wide defaults that are set, and
-// its own configuration. Here the latter is the cluster-wide value of every broker config.
+// its own configuration. Here the latter consists of the stored configs and the defaults.
 Error DescribeResource(Exchange<DescribeConfigsRequest>& call, const MetadataImage& image,
                        const DescribeConfigsRequest::Resource& resource,
                        DescribeConfigsResponse::Resource& out) {
@@ -170,7 +170,9 @@ Error DescribeResource(Exchange<DescribeConfigsRequest>& call, const MetadataIma
   query.set_include_documentation(call.request.include_documentation);
   v1::ConfigResource& named = *query.add_resources()->mutable_resource();
   named.set_type(FromKafka(kResourceTypes, resource.type));
-  named.set_name(is_broker ? "" : resource.name);
+  // Only a voter can have configs of its own.
+  const bool is_voter = image.kafka().FindVoter(call.state.config.node_id.value()) != nullptr;
+  named.set_name(is_broker && !is_voter ? "" : resource.name);
   const absl::StatusOr<v1::DescribeConfigsResponse> answer = Query({.image = image}, query);
   if (!answer.ok()) {
     return call.ErrorOf(answer.status());

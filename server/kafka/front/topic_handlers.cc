@@ -114,10 +114,11 @@ void FillNewTopic(const CreateTopicsRequest::Topic& topic, const FrontConfig& co
 
 // Returns every config of a new topic with the value that is in effect.
 std::vector<CreateTopicsResponse::Config> EffectiveConfigs(
-    const ConfigsImage& configs, const StaticConfigs& file,
-    const CreateTopicsRequest::Topic& topic) {
+    const ClusterState& state, const CreateTopicsRequest::Topic& topic) {
   constexpr int8_t kStaticBrokerConfig = 4;  // a source that only Kafka's protocol has
   const auto own = OwnConfigs(topic);
+  const ConfigsImage& configs = *state.image.configs;
+  const std::string self = fmt::format("{}", state.config.node_id);
   std::vector<CreateTopicsResponse::Config> effective;
   for (const ConfigKeyInfo& key : ConfigKeysOf(v1::CONFIG_RESOURCE_TYPE_TOPIC)) {
     std::string value(KafkaDefaultOf(key));
@@ -125,16 +126,29 @@ std::vector<CreateTopicsResponse::Config> EffectiveConfigs(
     if (const auto set = own.find(key.name); set != own.end()) {
       value = set->second;
       source = ToKafka(kConfigSources, v1::CONFIG_SOURCE_TOPIC);
+    } else if (const std::string* of_self =
+                   configs.Find({v1::CONFIG_RESOURCE_TYPE_BROKER, self, key.broker_key})) {
+      value = *of_self;
+      source = ToKafka(kConfigSources, v1::CONFIG_SOURCE_BROKER);
     } else if (const std::string* of_cluster =
                    configs.Find({v1::CONFIG_RESOURCE_TYPE_BROKER, {}, key.broker_key})) {
       value = *of_cluster;
       source = ToKafka(kConfigSources, v1::CONFIG_SOURCE_CLUSTER_DEFAULT);
-    } else if (const std::string* of_file = FindStaticConfig(&file, key.broker_key)) {
+    } else if (const std::string* of_file =
+                   FindStaticConfig(&state.config.static_configs, key.broker_key)) {
       value = *of_file;
       source = kStaticBrokerConfig;
     }
     effective.push_back(
         {.name = std::string(key.name), .value = std::move(value), .source = source});
+  }
+  // Internal configs are listed only if the topic sets them.
+  for (const auto& [name, value] : own) {
+    if (std::ranges::count(effective, name, &CreateTopicsResponse::Config::name) == 0) {
+      effective.push_back({.name = std::string(name),
+                           .value = std::string(value),
+                           .source = ToKafka(kConfigSources, v1::CONFIG_SOURCE_TOPIC)});
+    }
   }
   return effective;
 }
@@ -150,8 +164,7 @@ void FillCreated(Exchange<CreateTopicsRequest>& call, const CreateTopicsRequest:
   out.partition_count = result.partition_count();
   out.replication_factor = static_cast<int16_t>(result.replication_factor());
   if (call.version >= kFirstVersionWithConfigs) {
-    out.configs =
-        EffectiveConfigs(*call.state.image.configs, call.state.config.static_configs, topic);
+    out.configs = EffectiveConfigs(call.state, topic);
   }
 }
 

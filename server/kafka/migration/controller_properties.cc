@@ -71,8 +71,8 @@ class PropertyReview {
     Warn("Kvorum does not support these properties, so they have no effect", without_effect_);
     if (result_.allows_unclean_election) {
       result_.warnings.emplace_back(
-          "unclean.leader.election.enable has an effect only as a cluster-wide or topic config; "
-          "set it with kafka-configs");
+          "unclean.leader.election.enable is read from this file only when a cluster is founded; "
+          "afterwards, change the cluster-wide config with kafka-configs");
     }
     return result_;
   }

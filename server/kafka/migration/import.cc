@@ -17,10 +17,10 @@
 #include "server/base/cluster_id.h"
 #include "server/base/errors.h"
 #include "server/base/status_macros.h"
+#include "server/config/config_loader.h"
 #include "server/kafka/migration/findings.h"
 #include "server/kafka/migration/kraft_directory.h"
 #include "server/kafka/migration/recovery.h"
-#include "server/kafka/properties/small_file.h"
 #include "server/kafka/view/names.h"
 #include "server/metadata/configs/config_keys.h"
 #include "server/metadata/kafka/kafka_features.h"
@@ -323,7 +323,7 @@ void ImportLog(const KraftDirectory& directory, const KraftLog& log,
 absl::Status AdoptProposal(const KraftDirectory& directory, KraftLog& log) {
   if (!log.proposal.features.contains(kMetadataVersionFeature)) {  // formatted before Kafka 4.4
     const std::filesystem::path path = directory.path / "bootstrap.checkpoint";
-    KVORUM_ASSIGN_OR_RETURN(const std::string bytes, ReadSmallFile(path));
+    KVORUM_ASSIGN_OR_RETURN(const std::string bytes, ReadConfigFile(path));
     KraftLogReader reader(Depth::kRecords);
     KVORUM_RETURN_IF_ERROR(reader.ReadSnapshot(path, {Offset(0), Epoch(0)}, bytes));
     log.proposal = reader.Finish().proposal;

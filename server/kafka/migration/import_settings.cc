@@ -129,10 +129,13 @@ class SettingsImport {
                   "Add --min-insync-replicas with the brokers' value. Use none only if every topic "
                   "sets its own and eligible leader replicas are off.");
     }
-    // A new cluster cannot apply the remedy before it starts, so the file's warning must do.
-    const bool is_new = builder_.choices.keeps_file && state_.brokers.empty();
-    if (builder_.properties.allows_unclean_election && !values.contains(kUncleanElection) &&
-        !is_new) {
+    if (!builder_.properties.allows_unclean_election || values.contains(kUncleanElection)) {
+      return values;
+    }
+    // A new cluster cannot apply the remedy before it starts.
+    if (builder_.choices.keeps_file && state_.brokers.empty()) {
+      values[kUncleanElection] = "true";
+    } else {
       AddObstacle(report_, "unclean.leader.election.enable is true only in the controllers' files.",
                   "Run `kafka-configs --alter --entity-type brokers --entity-default --add-config "
                   "unclean.leader.election.enable=true`.");

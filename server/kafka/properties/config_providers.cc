@@ -13,8 +13,8 @@
 #include "client/common/text/value_parser.h"
 #include "server/base/errors.h"
 #include "server/base/status_macros.h"
+#include "server/config/config_loader.h"
 #include "server/kafka/properties/property_values.h"
-#include "server/kafka/properties/small_file.h"
 
 namespace kvorum::kafka {
 namespace {
@@ -57,7 +57,7 @@ absl::Status CheckAllowedPath(const Properties& properties, const std::string& p
 absl::StatusOr<std::string> ProvideFromFile(const Properties& properties,
                                             const ProviderVariable& variable) {
   KVORUM_RETURN_IF_ERROR(CheckAllowedPath(properties, variable.provider, variable.path));
-  KVORUM_ASSIGN_OR_RETURN(const std::string text, ReadSmallFile(variable.path));
+  KVORUM_ASSIGN_OR_RETURN(const std::string text, ReadConfigFile(variable.path));
   const Properties values = ParseProperties(text, PropertiesEncoding::kUtf8);
   const auto found = values.find(variable.key);
   if (found == values.end()) {
@@ -73,7 +73,7 @@ absl::StatusOr<std::string> ProvideFromDirectory(const Properties& properties,
     return InvalidRequest(
         fmt::format("write the variable as ${{{}:DIRECTORY:FILE}}", variable.provider));
   }
-  return ReadSmallFile(std::filesystem::path(variable.path) / variable.key);
+  return ReadConfigFile(std::filesystem::path(variable.path) / variable.key);
 }
 
 absl::StatusOr<std::string> ProvideFromEnvironment(const Properties& properties,

@@ -16,11 +16,11 @@
 #include "client/common/tls/subject.h"
 #include "server/base/errors.h"
 #include "server/base/status_macros.h"
+#include "server/config/config_loader.h"
 #include "server/kafka/migration/kraft_directory.h"
 #include "server/kafka/properties/config_providers.h"
 #include "server/kafka/properties/jaas.h"
 #include "server/kafka/properties/property_values.h"
-#include "server/kafka/properties/small_file.h"
 
 namespace kvorum::kafka {
 namespace {
@@ -116,7 +116,7 @@ absl::StatusOr<std::vector<JaasModule>> ReadJaasFile(const SecurityProperties& p
   if (!path.has_value()) {
     return refuse("KAFKA_OPTS names no file with -Djava.security.auth.login.config");
   }
-  const absl::StatusOr<std::string> text = ReadSmallFile(*path);
+  const absl::StatusOr<std::string> text = ReadConfigFile(*path);
   if (!text.ok()) {
     return refuse("the JAAS file cannot be read: " + MessageOf(text.status()));
   }

@@ -100,7 +100,8 @@ constexpr auto kPropertyRules = std::to_array<PropertyRule>({
      .advice = "as the cluster-wide config; see --min-insync-replicas"},
     {.use = PropertyUse::kUsed,
      .names = "unclean.leader.election.enable",
-     .detail = "if it is true, the cluster-wide config must be set too",
+     .detail = "if it is true, a new cluster stores it as the cluster-wide config, and an existing "
+               "one must have that config",
      .advice = "as the cluster-wide config"},
     {.use = PropertyUse::kStatic,
      .names =

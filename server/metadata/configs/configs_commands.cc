@@ -38,7 +38,7 @@ absl::Status CheckConfigCount(const CommandContext& context, size_t count) {
                                count, context.limits.max_configs));
 }
 
-absl::Status ValidateBrokerName(const BrokersImage& brokers, std::string_view name) {
+absl::Status ValidateBrokerName(const MetadataImage& image, std::string_view name) {
   if (name.empty()) {
     return absl::OkStatus();  // the default of all brokers
   }
@@ -51,7 +51,8 @@ absl::Status ValidateBrokerName(const BrokersImage& brokers, std::string_view na
                                  "for the default of all brokers",
                                  ShownText(name)));
   }
-  if (brokers.Find(BrokerId{id}) == nullptr) {
+  // Kafka's tools also send broker configs, such as throttles, for the ids of the controllers.
+  if (image.brokers().Find(BrokerId{id}) == nullptr && image.kafka().FindVoter(id) == nullptr) {
     return MakeError(ErrorReason::BROKER_ID_NOT_REGISTERED,
                      fmt::format("broker {} is not registered; register it first", id));
   }
@@ -68,11 +69,6 @@ absl::StatusOr<std::vector<v1::MetadataRecord>> PlanResource(
     const CommandContext& context, const v1::AlterConfigsRequest::Item& item) {
   const bool is_kafka = context.image.kafka().is_enabled();
   absl::Status resource = ValidateConfigResource(context.image, item.resource());
-  // Kafka's tools also send broker configs, such as throttles, for the ids of the controllers.
-  if (!resource.ok() && GetErrorReason(resource) == ErrorReason::BROKER_ID_NOT_REGISTERED &&
-      context.image.kafka().FindVoter(std::stoi(item.resource().name())) != nullptr) {
-    resource = absl::OkStatus();
-  }
   // KRaft reports an invalid config before a resource that does not exist.
   if (!resource.ok() && !(is_kafka && IsMissingResource(resource))) {
     return resource;
@@ -129,7 +125,7 @@ absl::Status ValidateConfigResource(const MetadataImage& image,
       return ResolveTopic(image.topics(), ref).status();
     }
     case v1::CONFIG_RESOURCE_TYPE_BROKER:
-      return ValidateBrokerName(image.brokers(), resource.name());
+      return ValidateBrokerName(image, resource.name());
     case v1::CONFIG_RESOURCE_TYPE_CLIENT_METRICS:
     case v1::CONFIG_RESOURCE_TYPE_GROUP: {
       const size_t max_bytes =

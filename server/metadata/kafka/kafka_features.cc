@@ -42,9 +42,10 @@ absl::Status CheckKafkaFeatureLevel(const MetadataImage& image, std::string_view
                                     int32_t level) {
   const KafkaFeature* feature = FindKafkaFeature(name);
   if (feature == nullptr) {
-    return MakeError(ErrorReason::INVALID_UPDATE_VERSION,
-                     fmt::format("the controllers of a Kafka cluster cannot change feature {}",
-                                 ShownText(name)));
+    return MakeError(
+        ErrorReason::INVALID_UPDATE_VERSION,
+        fmt::format("cannot change {}, because a Kafka cluster does not support this feature",
+                    ShownText(name)));
   }
   if (level < feature->min_level || level > feature->max_level()) {
     return MakeError(

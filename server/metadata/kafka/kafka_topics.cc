@@ -28,10 +28,16 @@ bool IsKafkaTopicId(const Uuid& id) {
   return static_cast<uint8_t>(id.bytes().front()) >> 2 != kBase64Dash;
 }
 
-int32_t FirstLeaderEpoch(const MetadataImage& image) {
+int32_t FirstLeaderEpoch(const MetadataImage& image, uint64_t generation) {
+  const KafkaImage& kafka = image.kafka();
+  if (!kafka.is_enabled() || !WasRestored(image.provenance())) {
+    return 0;
+  }
+  // A start from KRaft's directories makes the same jump as a restore, but loses no topic. Resuming
+  // after a restore clears KRaft's voters.
+  const bool lost_nothing = !kafka.cluster->kraft_voters().empty() && !kafka.IsHeld(generation);
   // The controllers' epoch has made the same jump as those of the restored partitions.
-  const Provenance& provenance = image.provenance();
-  return image.kafka().is_enabled() && WasRestored(provenance) ? provenance.last_epoch.value() : 0;
+  return lost_nothing ? 0 : image.provenance().last_epoch.value();
 }
 
 void RemoveTopicConfigs(const ConfigsImage& configs, std::string_view topic,

@@ -148,7 +148,8 @@ void AppendPartitions(const CommandContext& context, const Uuid& topic_id, int32
   for (const BrokerList& replicas : partitions) {
     *records.emplace_back().mutable_partition() =
         MakeNewPartition(topic_id, index, replicas, context.image.brokers());
-    records.back().mutable_partition()->set_leader_epoch(FirstLeaderEpoch(context.image));
+    records.back().mutable_partition()->set_leader_epoch(
+        FirstLeaderEpoch(context.image, context.generation));
     ++index;
   }
 }
