@@ -56,7 +56,8 @@ Result<BrokerPositions> SurveyBrokers(const CommandContext& context, const Recov
        now = std::chrono::steady_clock::now()) {
     context.endpoints->Pause(now + kSurveyPause);
     for (const std::string& endpoint : target.endpoints) {
-      const auto node = DescribeMember(context, endpoint, std::nullopt);
+      // A controller that has founded a cluster closes its port briefly when it gives that up.
+      const auto node = DescribeMember(context, endpoint, now + context.timeout / 2);
       if (!node.ok()) {
         return node.error();
       }
@@ -131,7 +132,7 @@ Result<RestoreTarget> PrepareRecovery(const CommandContext& context, const Recov
   const v1::BackupSummary& summary = candidate.report.summary();
   Result<RestoreTarget> target = FindRestoreTarget(
       context, {summary.head(), bytes.substr(bytes.size() - kDigestBytes), summary},
-      /*trusts_backup=*/false, /*awaits_controllers=*/false);
+      /*trusts_backup=*/false, /*awaits_controllers=*/true);
   if (target.ok() && !target->is_begun) {
     const auto positions = SurveyBrokers(context, args, candidate.report, *target, file);
     if (!positions.ok()) {

@@ -51,10 +51,14 @@ class GoalCheck {
 
   absl::Status CheckRemoval(BrokerId broker) const {
     absl::Status status;
+    std::pair<TopicId, size_t> checked;  // the result depends only on these
     context_.image.topics().VisitHostedBy(
         broker, {}, [&](const Topic& topic, int32_t /*index*/, const Partition& partition) {
           const size_t count = partition.replicas.size() - partition.removing.size();
-          status = CheckCopy(topic, count, count);
+          if (checked != std::pair(topic.id, count)) {
+            checked = {topic.id, count};
+            status = CheckCopy(topic, count, count);
+          }
           return status.ok();
         });
     return status;
