@@ -36,7 +36,7 @@ class Controllers:
     def _reserve_addresses(self, node: int) -> None:
         for addresses in self.listeners.values():
             if node not in addresses:
-                addresses[node] = self.box.free_address()
+                addresses[node] = self.box.free_address(f"controller-{node}")
 
     @property
     def endpoints(self) -> str:

@@ -17,8 +17,11 @@ class Sandbox(contextlib.ExitStack):
         self.folder = folder or Path(self.enter_context(tempfile.TemporaryDirectory(prefix="kvorum-test-")))
         self.processes: list[tuple[str, Process]] = []
 
-    def free_address(self) -> str:
-        """The socket stays bound without listening, so that no other test gets the port of a stopped node."""
+    def free_address(self, owner: str = "") -> str:
+        """The socket stays bound without listening, so that no other test gets the port of a stopped node.
+
+        `owner` names the process that will listen there. A subclass can give each process its own host.
+        """
         keeper = self.enter_context(socket.socket())
         keeper.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
         keeper.bind(("127.0.0.1", 0))

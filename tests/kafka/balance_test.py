@@ -46,6 +46,10 @@ def fill(cluster, megabytes):
     cluster.admin(messages.create_topics(messages.topic("bulk", on=[[1, 2], [2, 1]])))
     cluster.controllers.ctl("config", "set", "--topic", "bulk", OWN_THROTTLE)
     cluster.sync()
+    produce(cluster, megabytes)
+
+
+def produce(cluster, megabytes):
     run(kafka_bin() / "kafka-producer-perf-test", "--topic", "bulk", "--num-records", str(megabytes * 10),
         "--record-size", "100000", "--throughput", "-1", "--producer.config", write_client_config(cluster),
         "--producer-props", f"bootstrap.servers={cluster.servers()}")
@@ -68,10 +72,8 @@ def check_wrong_password_blocks_moves(cluster):
 def check_factor(cluster):
     """A throttled move survives a failover, is cancelled, and then completes at a higher rate."""
     kvorum = cluster.controllers
-    ctl(cluster, "balance", "set", "--rate", "10kB/s")
     assert "go from 2 to 3 replicas" in ctl(cluster, "topic", "set-replicas", "bulk", "3", "--dry-run")
-    ctl(cluster, "topic", "set-replicas", "bulk", "3")
-    wait_for(lambda: len(kvorum.ctl("partition", "reassignments")["reassignments"]) == 2, "the moves")
+    start_slow_moves(cluster)
     leader = kvorum.leader()
     kvorum.nodes[leader].kill()
     kvorum.start(leader)
@@ -107,6 +109,8 @@ def check_brokers(cluster):
     cluster.add_brokers(4)
     ctl(cluster, "balance", "run", *WAIT)
     assert kvorum.ctl("broker", "get", "4")["broker"]["replica_count"] > 0
+    ctl(cluster, "policy", "set", "production", "--topics", "*", "--min-replicas", "3", "--max-partitions", "200",
+        "--config", "min.insync.replicas>=2", "--config", "retention.ms<=30d", "--protect")
     ctl(cluster, "broker", "remove", "1", *WAIT)
     assert kvorum.ctl("broker", "get", "1")["broker"]["replica_count"] == 0
     ctl(cluster, "balance", "cancel")  # broker 1 may get replicas again
@@ -122,25 +126,72 @@ def check_brokers(cluster):
     check_no_throttles(cluster)
 
 
+def start_slow_moves(cluster):
+    ctl(cluster, "balance", "set", "--rate", "10kB/s")
+    ctl(cluster, "topic", "set-replicas", "bulk", "3")
+    wait_for(lambda: len(cluster.controllers.ctl("partition", "reassignments")["reassignments"]) == 2, "the moves")
+
+
+def check_disruptions(cluster):
+    """During slow moves, the destination dies, another moving topic is deleted, and the rate changes."""
+    start_slow_moves(cluster)
+    cluster.brokers[3].stop(signal.SIGKILL)
+    wait_for(lambda: status(cluster)["state"] == "STATE_BLOCKED" and not status(cluster)["running"], "the reverts")
+    assert replicas(cluster, "bulk") == [[1, 2], [1, 2]]
+    cluster.brokers[3].start()
+    wait_for(lambda: len(status(cluster)["running"]) == 2, "the moves to start again", timeout=240)
+    cluster.admin(messages.delete_topics("bulk"))
+    ctl(cluster, "balance", "status", *WAIT)
+    assert "throttled" not in cluster.controllers.ctl_text("config", "get", "--broker-default")
+    fill(cluster, 60)
+    start_slow_moves(cluster)
+    ctl(cluster, "balance", "set", "--rate", "50MB/s")
+    ctl(cluster, "balance", "status", *WAIT)
+    assert replicas(cluster, "bulk") == [[1, 2, 3], [1, 2, 3]]
+    check_no_throttles(cluster)
+
+
+def check_rolling_restart(cluster):
+    """Restarts each broker as soon as can-stop allows it. Broker 1 returns as a slow follower."""
+    kvorum = cluster.controllers
+    cluster.wait_until_in_sync(SOURCE, COPY, "bulk")
+    for node in map(int, ctl(cluster, "broker", "can-stop", "--plan").split()):
+        wait_for(lambda: kvorum.try_ctl("broker", "drain", str(node), "--if-safe").returncode == 0,
+                 f"permission to stop broker {node}", timeout=240, interval=0.1)
+        cluster.brokers[node].stop()
+        assert all(len(one["partition"]["isr"]) >= 2 for one in kvorum.ctl("partition", "list")["partitions"])
+        if node == 1:
+            produce(cluster, 30)
+            cluster.brokers[1].settings.update({"replica.fetch.response.max.bytes": 1, "replica.fetch.max.bytes": 1,
+                                                "replica.fetch.min.bytes": 1 << 30, "replica.fetch.wait.max.ms": 100})
+        cluster.brokers[node].start()
+        cluster.brokers[node].wait_until_serving()
+        ctl(cluster, "broker", "undrain", str(node))
+        if node == 1:
+            assert kvorum.try_ctl("broker", "can-stop", "2").returncode == 4, "broker 1 was not slow"
+
+
 def main():
     parser = clusters.argument_parser(__doc__)
     parser.add_argument("--rate", action="store_true", help="only measure the copy rate, which needs an idle machine")
+    parser.add_argument("--disrupt", action="store_true", help="only disrupt moves, and then restart all brokers")
     args = parser.parse_args()
     # The controllers run in the sandbox's folder.
     with clusters.cluster("balance", args.target, flags=["--kafka-client-config=sizes.properties"],
                           security="SCRAM-SHA-512") as cluster:
         cluster.add_brokers(1, 2, 3)
-        megabytes = 200 if args.rate else 20
+        megabytes = 200 if args.rate else 60 if args.disrupt else 20
         fill(cluster, megabytes)
         cluster.controllers.ctl("balance", "set", "--disk-limit", "90")
         if args.rate:
             check_rate(cluster, megabytes)
             return
         traffic = Traffic(cluster, records_per_second=20)
-        for check in (check_wrong_password_blocks_moves, check_factor, check_brokers):
+        for check in ((check_disruptions, check_rolling_restart) if args.disrupt else
+                      (check_wrong_password_blocks_moves, check_factor, check_brokers)):
             check(cluster)
             say(f"{check.__name__} passed")
-        traffic.finish()
+        traffic.finish(allows_failures=False)
 
 
 if __name__ == "__main__":

@@ -25,8 +25,8 @@ class Broker:
     def __init__(self, cluster: "Cluster", node: int, static_voters: bool) -> None:
         self._cluster, self.id, self._static_voters = cluster, node, static_voters
         self.version = VERSIONS[(node - 1) % len(VERSIONS)]
-        self.address = cluster.box.free_address()
-        self.users_address = cluster.box.free_address()  # takes SASL in a secured cluster
+        self.address = cluster.box.free_address(f"broker-{node}")
+        self.users_address = cluster.box.free_address(f"broker-{node}")  # takes SASL in a secured cluster
         self.log_dir = cluster.box.folder / f"broker-{node}"
         self.process: Any = None
         self.settings: dict[str, object] = {}  # further properties for the next start

@@ -19,7 +19,8 @@ def kafka_uuid(number: int) -> str:
 class KafkaQuorum(abc.ABC):
     def __init__(self, box: KafkaSandbox, size: int) -> None:
         self.box = box
-        self.kafka_addresses = {node: box.free_address() for node in range(FIRST_ID, FIRST_ID + size)}
+        self.kafka_addresses = {node: box.free_address(f"controller-{node}")
+                                for node in range(FIRST_ID, FIRST_ID + size)}
         self.nodes: dict[int, Any] = {}
 
     @abc.abstractmethod

@@ -33,11 +33,12 @@ class DropIn(Kraft):
     def is_disabled(self, node: int) -> bool:
         return (self.directory(node) / MARKER).exists()
 
-    def format(self, *nodes: int, min_insync_replicas: int = 2) -> None:
-        """Formats the directories of `nodes`, or of all controllers, with Kafka's own tool."""
+    def format(self, *nodes: int, min_insync_replicas: int = 2, with_kvorumd: bool = False) -> None:
+        """Formats the directories of `nodes`, or of all controllers, by default with Kafka's own tool."""
+        tool = (self.bin_dir / "kvorumd", "kafka") if with_kvorumd else (kafka_bin(self.version) / "kafka-storage",)
         voters = ",".join(f"{node}@{address}:{kafka_uuid(node)}" for node, address in self.kafka_addresses.items())
         for node in nodes or self.kafka_addresses:
-            run(kafka_bin(self.version) / "kafka-storage", "format", "--cluster-id", CLUSTER_ID,
+            run(*tool, "format", "--cluster-id", CLUSTER_ID,
                 "--config", self._properties(node, min_insync_replicas),
                 *(() if self.is_static else ("--initial-controllers", voters)),
                 *(self.box.security.kraft_format_flags() if self.box.security else ()))

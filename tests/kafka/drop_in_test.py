@@ -39,6 +39,20 @@ def refusal(quorum: DropIn, verb: str, node: int, *flags: str) -> str:
     return done.stdout + done.stderr
 
 
+def check_answers(cluster: Cluster) -> None:
+    """A new cluster answers as one that KRaft has founded."""
+    assert [one["partition"]["leader_epoch"] for one in
+            cluster.controllers.ctl("partition", "list", "--topic", "founded")["partitions"]] == [0]
+    own, name = (messages.BROKER, str(cluster.leader())), "log.cleaner.delete.retention.ms"
+    cluster.ask_controller(messages.alter_configs((*own, [(messages.SET, name, "34")])))
+    described = cluster.ask_controller(messages.describe_configs(own, keys=[name]))["results"][0]["configs"]
+    assert [config["value"] for config in described] == ["34"], described
+    topic = messages.topic("planned", on=[[1]], configs=[("internal.segment.bytes", "1000")])
+    created = cluster.ask_controller(messages.create_topics(topic, validate=True))["topics"][0]["configs"]
+    assert {("delete.retention.ms", "34"), ("internal.segment.bytes", "1000"),
+            ("unclean.leader.election.enable", "true")} <= {(one["name"], one["value"]) for one in created}, created
+
+
 def check_bad_input(quorum: DropIn) -> None:
     assert "node.id" in refusal(quorum, "start", A, "--override", f"log.dirs={quorum.directory(B)}")
     text = refusal(quorum, "start", A, "--override", "process.roles=broker,controller")
@@ -128,13 +142,15 @@ def take_over_with_kills(quorum: DropIn, cluster: Cluster, broker: PlaceholderBr
 def main() -> None:
     bin_dir = Path(clusters.argument_parser(__doc__).parse_args().target)
     with sandbox("drop-in") as box:
-        quorum = DropIn(box, 3, bin_dir, NEWEST)
+        quorum = DropIn(box, 3, bin_dir, NEWEST, settings={"unclean.leader.election.enable": "true"})
         cluster = Cluster(box, quorum)
         quorum.format()
         check_bad_input(quorum)
         found_cluster(quorum)
         broker = PlaceholderBroker(cluster, 1)
         create(cluster, broker, "founded")
+        with broker.unfenced():
+            check_answers(cluster)
         replace_volume(quorum)
         say("founded a cluster, and replaced a volume")
         hand_back_without(quorum, C)

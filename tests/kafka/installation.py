@@ -64,9 +64,9 @@ class KafkaSandbox(Sandbox):
 
 
 @contextlib.contextmanager
-def sandbox(name: str) -> Iterator[KafkaSandbox]:
+def sandbox(name: str, given: KafkaSandbox | None = None) -> Iterator[KafkaSandbox]:
     """Saves all logs in build/kafka/logs/NAME, and prints their last lines if the test fails."""
-    with KafkaSandbox() as box:
+    with given or KafkaSandbox() as box:
         try:
             yield box
         except Exception:

@@ -23,8 +23,13 @@ class Traffic:
             wait_for(lambda: bool(self._cluster.driver.execute("traffic_progress")[count] > before[count]),
                      f"more {count} records", timeout=180)
 
-    def finish(self) -> None:
+    def take_longest_wait(self) -> float:
+        """Returns the most seconds that a record has waited for its acknowledgement since the last call."""
+        return float(self._cluster.driver.execute("take_longest_wait"))
+
+    def finish(self, allows_failures: bool = True) -> None:
         """Checks that every acknowledged record is in both topics exactly once."""
         result = self._cluster.driver.execute("finish_traffic")
         say(f"traffic: {result}")
         assert result["acknowledged"] > 0 and not any(result["violations"].values()), result
+        assert allows_failures or result["failed_sends"] == 0, result

@@ -12,11 +12,13 @@ from pathlib import Path
 from typing import Callable, Collection
 
 sys.path.append(str(Path(__file__).resolve().parents[2] / "kafka"))
+import lost_machines  # noqa: E402
 import report  # noqa: E402
 import simulated_brokers  # noqa: E402
 import stock_brokers  # noqa: E402
-from installation import NEWEST  # noqa: E402
-from testbed import testbed  # noqa: E402
+from installation import NEWEST, sandbox  # noqa: E402
+from machines import network  # noqa: E402
+from testbed import Testbed  # noqa: E402
 
 ROWS = (*stock_brokers.ROWS, *simulated_brokers.ROWS)
 
@@ -46,10 +48,12 @@ def parse_options() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     add = parser.add_argument
     add("bin_dir", type=Path, help="use kvorumd and kvorumctl from this directory")
-    add("--rows", type=list_of(ROWS), default=ROWS, help=f"measure only these rows ({','.join(ROWS)})")
+    add("--rows", type=list_of(ROWS + lost_machines.ROWS), default=ROWS,
+        help=f"measure only these rows ({','.join(ROWS)}); as root, there are also {','.join(lost_machines.ROWS)}")
     add("--systems", type=list_of(report.SYSTEMS), default=list(report.SYSTEMS),
         help="measure only these systems (kraft,kvorum)")
-    add("--rounds", type=positive, help="take this many samples (failover and producer 5, hang 1, others 3)")
+    add("--rounds", type=positive, help="take this many samples (failover and producer 5, hang and lost machines 1, "
+                                        "others 3)")
     add("--partitions", type=positive, default=200_000, help="give the simulated brokers this many (200000)")
     add("--topics", type=positive, default=1000, help="create this many single topics (1000)")
     add("--in-flight", type=positive, default=64, help="keep this many config changes in flight (64)")
@@ -71,6 +75,18 @@ def parse_options() -> argparse.Namespace:
     return options
 
 
+def measure(options: argparse.Namespace, results: report.Results) -> None:
+    for group in (stock_brokers, simulated_brokers):
+        for system in options.systems if set(group.ROWS) & set(options.rows) else ():
+            with sandbox(f"bench-{group.__name__}-{system}") as box:
+                group.measure(Testbed(box, system, options, results))
+    for system in options.systems if set(lost_machines.ROWS) & set(options.rows) else ():
+        for is_tuned in (False, True):
+            with network(f"bench-lost_machines-{system}") as machines:
+                machines.guests = lost_machines.GUESTS
+                lost_machines.measure(Testbed(machines, system, options, results), machines, is_tuned)
+
+
 def main() -> None:
     options = parse_options()
     settings = {name: value for name, value in vars(options).items() if not isinstance(value, Path)}
@@ -78,10 +94,7 @@ def main() -> None:
                                "samples": {}, "notes": []}
     try:
         with contextlib.redirect_stdout(sys.stderr):
-            for group in (stock_brokers, simulated_brokers):
-                for system in options.systems if set(group.ROWS) & set(options.rows) else ():
-                    with testbed(group.__name__, system, options, results) as bed:
-                        group.measure(bed)
+            measure(options, results)
     except BaseException:
         results["notes"].append("the run failed, so the results are incomplete.")
         raise

@@ -17,6 +17,9 @@ class Row:
     target_value: float | None = None  # the most that Kvorum's value may be
 
 
+# The row, its title, and the most milliseconds until the fence.
+LOSSES = (("vanish", "Broker killed and its address gone", 1000), ("silent", "A broker's machine silent", 2500),
+          ("two", "Two of six machines silent", 2500), ("machine", "Active controller's machine silent", None))
 ROWS = (
     Row("failover", "Active controller killed, until a topic is created", "ms", 25),
     Row("producer", "Leader broker killed, longest wait of a producer", "ms", 20),
@@ -30,6 +33,11 @@ ROWS = (
     Row("restart.memory", "  After the restart", "MiB"),
     Row("hang", "Active controller hung, until a topic is created", "ms"),
     Row("hang.election", "  Until another controller is active", "ms"),
+    *(row for event, title, limit in LOSSES for row in (
+        Row(f"{event}.default", f"{title}, until the fence", "ms", target_value=limit),
+        Row(f"{event}.default.producer", "  Longest wait of a producer", "ms"),
+        Row(f"{event}.tuned", "  With the recommended timeouts, until the fence", "ms", target_value=limit),
+        Row(f"{event}.tuned.producer", "  With them, longest wait of a producer", "ms"))),
 )
 
 

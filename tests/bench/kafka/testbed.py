@@ -10,7 +10,7 @@ from clusters import RELEASE, Cluster
 from controllers import Kraft, Kvorum
 from driver import Driver
 from harness import say, wait_for
-from installation import KafkaSandbox, sandbox
+from installation import KafkaSandbox
 from report import SYSTEMS, Results
 
 CONTROLLERS = 3
@@ -80,9 +80,3 @@ class Testbed:
 
 def milliseconds_since(start: float) -> float:
     return (time.monotonic() - start) * 1000
-
-
-@contextlib.contextmanager
-def testbed(name: str, system: str, options: argparse.Namespace, results: Results) -> Iterator[Testbed]:
-    with sandbox(f"bench-{name}-{system}") as box:
-        yield Testbed(box, system, options, results)

@@ -80,6 +80,7 @@ public final class Driver {
           .fill(command.get("topic").asText(), command.get("count").asInt());
       case "count" -> new Inventory(address, client).count(command.get("topic").asText());
       case "traffic_progress" -> traffic.progress();
+      case "take_longest_wait" -> traffic.takeLongestWait();
       case "finish_traffic" -> traffic.finish();
       default -> throw new IllegalArgumentException("unknown command " + command);
     };

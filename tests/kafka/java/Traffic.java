@@ -37,6 +37,7 @@ final class Traffic {
   private final Set<String> acknowledged = ConcurrentHashMap.newKeySet();
   private final Map<TopicPartition, Long> copiedUpTo = new ConcurrentHashMap<>();
   private final AtomicLong failedSends = new AtomicLong();
+  private final AtomicLong longestWaitNanos = new AtomicLong();
   private final AtomicLong copied = new AtomicLong();
   private final AtomicLong copierRestarts = new AtomicLong();
   private final ScheduledExecutorService pacer = Executors.newSingleThreadScheduledExecutor();
@@ -63,6 +64,11 @@ final class Traffic {
   Map<String, Object> progress() {
     return Map.of("acknowledged", acknowledged.size(), "failed_sends", failedSends.get(),
         "copied", copied.get(), "copier_restarts", copierRestarts.get());
+  }
+
+  /** Returns the longest time for which a record has waited since the last call, in seconds. */
+  double takeLongestWait() {
+    return longestWaitNanos.getAndSet(0) / 1e9;
   }
 
   /** Stops the producer, lets the copier catch up, and checks both topics. */
@@ -101,7 +107,9 @@ final class Traffic {
   }
 
   private void send(String value) {
+    long start = System.nanoTime();
     producer.send(new ProducerRecord<>(source, value, value), (metadata, error) -> {
+      longestWaitNanos.accumulateAndGet(System.nanoTime() - start, Math::max);
       if (error == null) {
         acknowledged.add(value);
       } else {

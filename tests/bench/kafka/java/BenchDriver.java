@@ -33,7 +33,8 @@ public final class BenchDriver {
         return configs.run(command.get("seconds").asDouble());
       }
       case "close_config_clients" -> configs.close();
-      case "start_producer" -> producer = new ProducerProbe(addresses, topic);
+      case "start_producer" ->
+          producer = new ProducerProbe(addresses, topic, command.path("client"));
       case "finish_producer" -> {
         return producer.finish();
       }

@@ -1,3 +1,5 @@
+import com.fasterxml.jackson.databind.JsonNode;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.FutureTask;
@@ -5,7 +7,7 @@ import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.common.serialization.StringSerializer;
 
-/** Sends one record after another with acks=all and default settings, and times each. */
+/** Sends one record after another with acks=all, and times each. */
 final class ProducerProbe {
   private static final int WARM_UP_RECORDS = 50;
 
@@ -15,10 +17,11 @@ final class ProducerProbe {
   private volatile boolean finishing;
 
   /** Returns after the warm-up. */
-  ProducerProbe(List<String> brokers, String topic) throws Exception {
-    producer = new KafkaProducer<>(
-        Map.of("bootstrap.servers", String.join(",", brokers), "acks", "all"),
-        new StringSerializer(), new StringSerializer());
+  ProducerProbe(List<String> brokers, String topic, JsonNode properties) throws Exception {
+    var settings = new HashMap<String, Object>(
+        Map.of("bootstrap.servers", String.join(",", brokers), "acks", "all"));
+    properties.properties().forEach(one -> settings.put(one.getKey(), one.getValue().asText()));
+    producer = new KafkaProducer<>(settings, new StringSerializer(), new StringSerializer());
     record = new ProducerRecord<>(topic, "x".repeat(100));
     for (int i = 0; i < WARM_UP_RECORDS; i++) {
       producer.send(record).get();
