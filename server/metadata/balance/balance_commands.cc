@@ -51,7 +51,7 @@ class GoalCheck {
 
   absl::Status CheckRemoval(BrokerId broker) const {
     absl::Status status;
-    std::pair<TopicId, size_t> checked;  // the result depends only on these
+    std::pair<Uuid, size_t> checked;  // the result depends only on these
     context_.image.topics().VisitHostedBy(
         broker, {}, [&](const Topic& topic, int32_t /*index*/, const Partition& partition) {
           const size_t count = partition.replicas.size() - partition.removing.size();

@@ -82,8 +82,15 @@ Reactor* ClusterServiceImpl::CheckInitialize(Context* context, const Bytes* byte
       finish(status);
       return;
     }
-    CheckVotersAreThere(OtherVoters(request, host_.Describe().self().node_id()), kVoterCheckLimit,
-                        security_, finish);
+    const v1::DescribeNodeResponse self = host_.Describe();
+    // A controller that starts from KRaft's directory takes its voters from there. Their directory
+    // ids also change when a recovery replaces their cluster, so the request's may be outdated.
+    if (self.has_kraft_directory()) {
+      finish(absl::OkStatus());
+      return;
+    }
+    CheckVotersAreThere(OtherVoters(request, self.self().node_id()), kVoterCheckLimit, security_,
+                        finish);
   });
   return reactor;
 }
