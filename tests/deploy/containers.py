@@ -27,8 +27,8 @@ def require(*programs: str) -> None:
         sys.exit(SKIPPED)
 
 
-def build_kvorum(programs: Path, tag: str) -> None:
-    subprocess.run([ROOT / "deploy/image.sh", programs, tag, "--quiet"], check=True)
+def build_kvorum(programs: Path, tag: str, *flags: str) -> None:
+    subprocess.run([ROOT / "deploy/image.sh", programs, tag, "--quiet", *flags], check=True)
 
 
 def kafka_image() -> str:

@@ -48,6 +48,10 @@ class Process:
         assert len(self.find(pattern)) >= count, f"ended without {pattern!r}:\n{self}"
         return self.find(pattern)[count - 1]
 
+    def memory_mib(self, field: str = "VmRSS") -> int:
+        """Returns the resident size, or with VmHWM its peak."""
+        return int(re.findall(rf"{field}:\s+(\d+) kB", Path(f"/proc/{self.popen.pid}/status").read_text())[0]) // 1024
+
     def is_running(self) -> bool:
         return self.popen.poll() is None
 

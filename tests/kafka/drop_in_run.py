@@ -15,6 +15,7 @@ from clusters import Broker, Cluster
 from drop_in import DropIn
 from harness import say, wait_for
 from installation import NEWEST, sandbox
+from placeholder_broker import PlaceholderBroker
 from security import MECHANISMS, Security
 from traffic import COPY, SOURCE, Traffic
 
@@ -29,6 +30,16 @@ def await_control_plane(cluster: Cluster, name: str) -> None:
     cluster.sync()
     cluster.admin(messages.create_topics(messages.topic(name, 1, 1)))
     cluster.sync()
+
+
+def add_partitions(cluster: Cluster, count: int) -> None:
+    """Places them on brokers that are only registrations, so that they cost nothing but metadata."""
+    hosts = [PlaceholderBroker(cluster, node) for node in (11, 12, 13)]
+    with hosts[0].unfenced(), hosts[1].unfenced(), hosts[2].unfenced():
+        for number in range(count // 1000):
+            cluster.ask_controller(messages.create_topics(messages.topic(f"wide-{number}", 1000, 3)))
+    for host in hosts:
+        host.fence()
 
 
 def move_in(quorum: DropIn, cluster: Cluster, leader_last: bool, name: str) -> None:
@@ -48,7 +59,8 @@ def move_in(quorum: DropIn, cluster: Cluster, leader_last: bool, name: str) -> N
     for broker in cluster.running_brokers():
         wait_for(lambda: broker.metric("last-applied-record-offset") >= end - 1, f"broker {broker.id} to follow")
     say(f"the control plane paused for {time.monotonic() - start:.1f} s; the last KRaft controller "
-        f"{'led' if leader_last else 'followed'}")
+        f"{'led' if leader_last else 'followed'}; the import peaked at "
+        f"{max(quorum.nodes[node].memory_mib('VmHWM') for node in (first, second))} MiB")
     quorum.stop(third)
     quorum.start_kvorum(third).expect("^kvorumd ready")
     await_control_plane(cluster, f"{name}-in")
@@ -118,6 +130,7 @@ def main() -> None:
     parser.add_argument("--security", choices=MECHANISMS)
     parser.add_argument("--moves", type=int, default=2, help="the first leaves KRaft's leader until last")
     parser.add_argument("--lose", action="store_true")
+    parser.add_argument("--partitions", type=int, default=0, help="add this many; also raise KAFKA_HEAP_OPTS")
     arguments = parser.parse_args()
     with sandbox("drop-in-run") as box:
         # On a busy machine, three KRaft controllers need longer to start than a session lasts.
@@ -129,6 +142,8 @@ def main() -> None:
             quorum.ctl_flags = ["--command-config", box.write_properties("client", dict(client))]
         cluster = Cluster(box, quorum)
         quorum.bootstrap("", 2)
+        if arguments.partitions:
+            add_partitions(cluster, arguments.partitions)
         for node in (1, 2, 3):
             broker = cluster.brokers[node] = Broker(cluster, node, static_voters=False)
             broker.version = arguments.version

@@ -3,7 +3,6 @@
 
 Reports the time until the broker serves, and the controller's peak memory during that time.
 """
-import re
 import time
 from pathlib import Path
 
@@ -13,10 +12,6 @@ from harness import say
 from placeholder_broker import PlaceholderBroker
 
 PARTITIONS_PER_TOPIC = 1000
-
-
-def memory_mib(pid: int, field: str) -> int:
-    return int(re.findall(rf"{field}:\s+(\d+) kB", Path(f"/proc/{pid}/status").read_text())[0]) // 1024
 
 
 def main() -> None:
@@ -29,13 +24,13 @@ def main() -> None:
         with hosts[0].unfenced(), hosts[1].unfenced(), hosts[2].unfenced():
             for name in names:
                 cluster.ask_controller(messages.create_topics(messages.topic(name, PARTITIONS_PER_TOPIC, 3)))
-            pid = cluster.controllers.nodes[cluster.leader()].popen.pid
-            before, earlier_peak = memory_mib(pid, "VmRSS"), memory_mib(pid, "VmHWM")
+            active = cluster.controllers.nodes[cluster.leader()]
+            before, earlier_peak = active.memory_mib("VmRSS"), active.memory_mib("VmHWM")
             # Writing 5 resets the peak resident size of the process.
-            Path(f"/proc/{pid}/clear_refs").write_text("5")
+            Path(f"/proc/{active.popen.pid}/clear_refs").write_text("5")
             start = time.monotonic()
             cluster.add_brokers(1)
-            seconds, peak = time.monotonic() - start, memory_mib(pid, "VmHWM")
+            seconds, peak = time.monotonic() - start, active.memory_mib("VmHWM")
             say(f"the broker joined {len(names) * PARTITIONS_PER_TOPIC} partitions in {seconds:.1f} s, "
                 "including the start of its JVM")
             say(f"active controller's memory: {before} MiB before, peak {peak} MiB during the join, "

@@ -1,7 +1,6 @@
 """Starts three controllers of either system with their default settings, and collects the samples."""
 import argparse
 import contextlib
-import re
 import time
 from pathlib import Path
 from typing import Any, Iterator
@@ -74,8 +73,7 @@ class Testbed:
         time.sleep(SETTLE_S)
 
     def largest_resident_mib(self) -> float:
-        statuses = (Path(f"/proc/{node.popen.pid}/status").read_text() for node in self.controllers.nodes.values())
-        return max(int(re.findall(r"VmRSS:\s+(\d+) kB", status)[0]) for status in statuses) / 1024
+        return float(max(node.memory_mib() for node in self.controllers.nodes.values()))
 
 
 def milliseconds_since(start: float) -> float:
