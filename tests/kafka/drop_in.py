@@ -35,7 +35,8 @@ class DropIn(Kraft):
 
     def format(self, *nodes: int, min_insync_replicas: int = 2, with_kvorumd: bool = False) -> None:
         """Formats the directories of `nodes`, or of all controllers, by default with Kafka's own tool."""
-        tool = (self.bin_dir / "kvorumd", "kafka") if with_kvorumd else (kafka_bin(self.version) / "kafka-storage",)
+        tool: list[str | Path] = ([self.bin_dir / "kvorumd", "kafka"] if with_kvorumd
+                                  else [kafka_bin(self.version) / "kafka-storage"])
         voters = ",".join(f"{node}@{address}:{kafka_uuid(node)}" for node, address in self.kafka_addresses.items())
         for node in nodes or self.kafka_addresses:
             run(*tool, "format", "--cluster-id", CLUSTER_ID,
