@@ -176,7 +176,7 @@ absl::StatusOr<std::string> ReadConfigFile(const std::string& path) {
   }
   if (!file.eof()) {
     return InvalidRequest(
-        fmt::format("the configuration file {} cannot be read: {}", path, std::strerror(errno)));
+        fmt::format("cannot read the configuration file {}: {}", path, std::strerror(errno)));
   }
   text.resize(static_cast<size_t>(file.gcount()));
   return text;
