@@ -15,6 +15,7 @@ import tempfile
 from pathlib import Path
 
 import containers
+from harness import enter_network
 
 sys.path.insert(0, str(containers.ROOT / "tests/integration"))
 import typed_manual  # noqa: E402
@@ -47,15 +48,12 @@ def try_out(shell):
 
 
 def main():
-    containers.require("docker")
-    if subprocess.call(["docker", "compose", "version"]) != 0:
-        print("skipped: this test needs docker compose")
-        sys.exit(containers.SKIPPED)
+    containers.require_compose()
     programs = Path(sys.argv[1]).resolve()
     containers.build_kvorum(programs, "docker.io/library/kvorum:latest")
     image = containers.kafka_image()
     tools = subprocess.check_output([containers.ROOT / "deploy/kafka/fetch.sh"], text=True).strip()
-    containers.enter_network()
+    enter_network()
     with contextlib.ExitStack() as stack:
         work = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="kvorum-compose-")))
         (work / "deploy").symlink_to(containers.ROOT / "deploy")

@@ -7,7 +7,6 @@ leader and a volume, is rolled back, is upgraded again, and loses two and then a
 acknowledged write must be present. The test replaces the images kvorum:latest and kvorum-demo:latest.
 It needs root, Podman, and docker with its compose plugin (but no Docker engine), and exits with 77 without them.
 """
-import ctypes
 import os
 import re
 import shutil
@@ -16,7 +15,7 @@ import sys
 import tempfile
 from pathlib import Path
 
-from harness import USER_ENVIRONMENT, wait_for
+from harness import USER_ENVIRONMENT, enter_network, wait_for
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "integration"))
 import steady_writer  # noqa: E402
@@ -26,7 +25,6 @@ LIBRARY = "docker.io/library/"  # where Docker looks for a short name
 OLDER, NEWER = "kvorum:test-older", "kvorum:test-newer"
 PROJECT = f"kvorum-manual-{os.getpid()}"
 NODES = (1, 2, 3)
-CLONE_NEWNET = 0x40000000
 
 
 def run(*command: object) -> str:
@@ -45,13 +43,6 @@ def build_images(programs: Path, commit: str, older_programs: Path, context: Pat
     stage = re.sub(r"COPY --from=build .*", "COPY kvorumd kvorumctl /usr/local/bin/", stages[2])
     (context / "Dockerfile").write_text(f"FROM {stage}", encoding="utf-8")
     run("podman", "build", *flags, "--tag", LIBRARY + OLDER, context)
-
-
-def enter_network() -> None:
-    """Isolates the engine and its clients in a network namespace, because compose.yaml uses fixed ports."""
-    if ctypes.CDLL(None, use_errno=True).unshare(CLONE_NEWNET) != 0:
-        sys.exit(f"no network namespace: {os.strerror(ctypes.get_errno())}")
-    run("ip", "link", "set", "lo", "up")
 
 
 class Operator:

@@ -6,13 +6,12 @@ It needs root, Podman, and docker with its compose plugin (but no Docker engine)
 """
 import contextlib
 import os
-import subprocess
 import sys
 import tempfile
 from pathlib import Path
 
 import containers
-from harness import run, say, try_run, wait_for
+from harness import enter_network, run, say, wait_for
 
 IMAGE = "localhost/kvorum-test-switch:latest"
 PROJECT = f"kvorum-switch-{os.getpid()}"
@@ -28,15 +27,12 @@ class Stack:
         self.environment = {**os.environ, "DOCKER_HOST": address, "KAFKA_IMAGE": kafka_image,
                             "CONTROLLER_IMAGE": kafka_image}
 
-    def command(self, *words):
-        return ["docker", "compose", "--project-name", PROJECT, "--file", FILE, "--progress", "quiet", *words]
-
     def compose(self, *words):
-        return run(*self.command(*words), env=self.environment, input="")
+        return run("docker", "compose", "--project-name", PROJECT, "--file", FILE, "--progress", "quiet", *words,
+                   env=self.environment, input="")
 
     def ctl(self, *words):
-        return try_run(*self.command("exec", "-T", CONTROLLERS[0], "kvorumctl", "--endpoints", ENDPOINTS, *words),
-                       env=self.environment, input="")
+        return self.compose("exec", "-T", CONTROLLERS[0], "kvorumctl", "--endpoints", ENDPOINTS, *words)
 
     def wait_for_log(self, service, text):
         wait_for(lambda: text in self.compose("logs", service), f"{service} to log {text}", timeout=240, interval=1)
@@ -69,14 +65,13 @@ def lose_volumes(stack, work):
     stack.compose("up", "--detach", "--no-deps", *CONTROLLERS)
     for service in CONTROLLERS:
         stack.wait_for_log(service, "kvorumd ready")
-    assert "switched" not in stack.ctl("topic", "list").stdout
+    assert "switched" not in stack.ctl("topic", "list")
     (work / "copy").mkdir()
     for name in ("meta.properties", "__cluster_metadata-0"):
         stack.compose("cp", f"broker:/var/lib/kafka/data/{name}", work / "copy")
     run("chmod", "-R", "a+rX", work / "copy")
     stack.compose("cp", work / "copy", f"{CONTROLLERS[0]}:/tmp/copy")
-    recovery = stack.ctl("kafka", "recover", "--yes", "/tmp/copy")
-    assert recovery.returncode == 0, recovery
+    stack.ctl("kafka", "recover", "--yes", "/tmp/copy")
     stack.write("recovered")
     assert stack.read("switched") == "switched"
     assert stack.compose("logs", "broker").count("Kafka Server started") == 1
@@ -87,18 +82,15 @@ def found(stack):
     stack.compose("up", "--detach")
     stack.wait_for_log("broker", "Kafka Server started")
     stack.write("new")
-    assert stack.read("new") == "new" and "switched" not in stack.ctl("topic", "list").stdout
+    assert stack.read("new") == "new" and "switched" not in stack.ctl("topic", "list")
 
 
 def main():
-    containers.require("docker")
-    if subprocess.call(["docker", "compose", "version"]) != 0:
-        print("skipped: this test needs docker compose")
-        sys.exit(containers.SKIPPED)
+    containers.require_compose()
     containers.build_kvorum(Path(sys.argv[1]).resolve(), IMAGE, "--target", "kafka")
     kafka_image = containers.kafka_image()
     tools = Path(run(containers.ROOT / "deploy/kafka/fetch.sh").strip())
-    containers.enter_network()
+    enter_network()
     with contextlib.ExitStack() as cleanup:
         work = Path(cleanup.enter_context(tempfile.TemporaryDirectory(prefix="kvorum-switch-")))
         stack = Stack(containers.serve_docker_api(work, cleanup), kafka_image, tools)

@@ -1,7 +1,6 @@
-"""Builds the images of the container tests with Podman, and gives those tests a network of their own."""
+"""Builds the images of the container tests with Podman, and lets it serve Docker's API."""
 
 import contextlib
-import ctypes
 import os
 import shutil
 import signal
@@ -16,7 +15,6 @@ from harness import USER_ENVIRONMENT, wait_for
 
 ROOT = Path(__file__).resolve().parents[2]
 SKIPPED = 77
-CLONE_NEWNET = 0x40000000
 
 
 def require(*programs: str) -> None:
@@ -24,6 +22,14 @@ def require(*programs: str) -> None:
     missing = [program for program in ("podman", *programs) if not shutil.which(program)]
     if missing or os.geteuid() != 0:
         print(f"skipped: this test needs {', '.join(missing) or 'root'}")
+        sys.exit(SKIPPED)
+
+
+def require_compose() -> None:
+    """Also skips the test if docker lacks its compose plugin."""
+    require("docker")
+    if subprocess.call(["docker", "compose", "version"]) != 0:
+        print("skipped: this test needs docker compose")
         sys.exit(SKIPPED)
 
 
@@ -43,13 +49,6 @@ def kafka_image() -> str:
         flags = USER_ENVIRONMENT.get("KVORUM_BUILD_FLAGS", "").split()
         subprocess.run(["podman", "build", *flags, "--quiet", "--tag", tag, context], check=True)
     return tag
-
-
-def enter_network() -> None:
-    """Moves this process to a new network namespace, so that fixed ports and addresses collide with nothing."""
-    if ctypes.CDLL(None, use_errno=True).unshare(CLONE_NEWNET) != 0:
-        sys.exit(f"cannot create a network namespace: {os.strerror(ctypes.get_errno())}")
-    subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
 
 
 def repeat(action: Callable[[], None], stack: contextlib.ExitStack) -> None:

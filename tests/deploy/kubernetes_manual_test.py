@@ -14,6 +14,7 @@ import tempfile
 from pathlib import Path
 
 import containers
+from harness import enter_network
 import local_kubernetes
 
 sys.path.insert(0, str(containers.ROOT / "tests/integration"))
@@ -77,7 +78,7 @@ def main():
     programs, with_kafka = Path(sys.argv[1]).resolve(), sys.argv[2] == "kafka"
     containers.build_kvorum(programs, IMAGE)
     images = {"kvorum": IMAGE, KAFKA: containers.kafka_image() if with_kafka else ""}
-    containers.enter_network()
+    enter_network()
     with contextlib.ExitStack() as stack:
         work = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="kvorum-kubernetes-")))
         shutil.copytree(containers.ROOT / "deploy", work / "deploy")

@@ -1,7 +1,7 @@
 """A real Kubernetes API server and controller manager, with a minimal node that runs the pods in Podman.
 
 The node replaces the scheduler, kubelet, DNS and volume provisioner. It supports only what deploy/kubernetes uses, and
-enforces neither network policies nor resource requests. Call containers.enter_network() first, because the ports and
+enforces neither network policies nor resource requests. Call harness.enter_network() first, because the ports and
 addresses are fixed.
 """
 

@@ -49,7 +49,7 @@ class Process:
         return self.find(pattern)[count - 1]
 
     def memory_mib(self, field: str = "VmRSS") -> int:
-        """Returns the resident size, or with VmHWM its peak."""
+        """Returns a size from /proc/PID/status, by default the resident one."""
         return int(re.findall(rf"{field}:\s+(\d+) kB", Path(f"/proc/{self.popen.pid}/status").read_text())[0]) // 1024
 
     def is_running(self) -> bool:

@@ -9,7 +9,6 @@ import re
 import signal
 import sys
 import time
-from pathlib import Path
 
 import noise
 from tenants import BIN, CALL_TIMEOUT_S, Cluster, acl, outcome
@@ -64,8 +63,7 @@ def report_latency(quiet, noisy):
 
 def report_resources(cluster):
     for node, process in cluster.nodes.items():
-        status = Path(f"/proc/{process.popen.pid}/status").read_text(encoding="utf-8")
-        resident, mapped = (int(re.findall(rf"{field}:\s+(\d+)", status)[0]) >> 10 for field in ("VmHWM", "VmPeak"))
+        resident, mapped = process.memory_mib("VmHWM"), process.memory_mib("VmPeak")
         print(f"controller {node}: at most {resident} MiB resident and {mapped} MiB of address space")
     refusals = re.findall(r'^kvorum_limit_refusals_total\{resource="(\w+)"\} ([1-9]\S*)',
                           cluster.scrape(), re.MULTILINE)

@@ -1,15 +1,13 @@
 """Runs each broker and controller in a network namespace, so that a test can cut it off. It needs root."""
 import contextlib
-import ctypes
 import itertools
 import sys
 from pathlib import Path
 from typing import Any, Iterable, Iterator, Mapping
 
-from harness import Process, run
+from harness import Process, enter_network, run
 from installation import KafkaSandbox, kafka_bin, sandbox
 
-CLONE_NEWNET = 0x40000000
 NETWORK = "10.77.0"
 SKIPPED = 77
 
@@ -101,10 +99,12 @@ class Network(KafkaSandbox):
 def network(name: str) -> Iterator[Network]:
     """Moves the calling thread into a new network namespace permanently. Skips the test without root."""
     kafka_bin()  # downloads need the real network
-    if ctypes.CDLL(None).unshare(CLONE_NEWNET) != 0:
-        print("skipped: creating a network namespace needs root")
+    try:
+        enter_network()
+    except OSError as error:
+        print(f"skipped: {error}")
         sys.exit(SKIPPED)
-    for command in ("link set lo up", "link add name switch address 02:00:00:00:00:01 up type bridge",
+    for command in ("link add name switch address 02:00:00:00:00:01 up type bridge",
                     f"address add {NETWORK}.100/24 dev switch"):
         run("ip", *command.split())
     box = Network()

@@ -22,24 +22,22 @@ FETCHES = "tcp dport 9092 @ih,32,16 1"
 
 
 def build_history(cluster, partitions):
-    """Returns a broker that never fetches, so that the reassignment to it never ends."""
     cluster.admin(messages.create_topics(messages.topic("wide", partitions, 1),
                                          messages.topic("moving", on=[[1, 2]], configs=[("retention.ms", "9")]),
                                          messages.topic("shrinking", on=[[1, 2, 4]])))
-    dead = PlaceholderBroker(cluster, 5)
+    PlaceholderBroker(cluster, 5)  # it never fetches, so the reassignment to it never ends
     cluster.admin(messages.reassign(("moving", 0, [1, 5])))
     cluster.admin(messages.alter_credentials(messages.credential("carol")))
     cluster.admin(("CreateAcls", {"creations": [messages.acl("User:carol", "read", "topic", "wide")]}))
-    return dead
 
 
+@contextlib.contextmanager
 def cut_off_follower(cluster):
     """Keeps broker 4 from replicating, and writes a record that it lacks."""
-    stack = contextlib.ExitStack()
     leader = cluster.box.machine("broker-1")
-    stack.enter_context(cluster.box.machine("broker-4").dropping("output", f"ip daddr {leader.host}"))
-    cluster.driver.execute("fill", address=cluster.brokers[1].address, topic="shrinking", count=1)
-    return stack
+    with cluster.box.machine("broker-4").dropping("output", f"ip daddr {leader.host}"):
+        cluster.driver.execute("fill", address=cluster.brokers[1].address, topic="shrinking", count=1)
+        yield
 
 
 def wait_for_isr(cluster, expected):

@@ -5,6 +5,7 @@ import messages
 from controllers import FIRST_ID, Kvorum
 from harness import wait_for
 from machines import Network
+from stock_brokers import FIRST_KILL_S
 from testbed import Testbed, milliseconds_since
 
 ROWS = ("vanish", "silent", "two", "machine")
@@ -14,8 +15,6 @@ GUESTS = {f"broker-{node}": f"controller-{FIRST_ID + node - 1}" for node in (1, 
 BROKER_TIMEOUTS = (("controller.socket.timeout.ms", 3000), ("replica.socket.timeout.ms", 3000),
                    ("replica.fetch.backoff.ms", 100))
 PRODUCER_TIMEOUTS = {"request.timeout.ms": "2000"}
-# Kvorum fences early only after it has reached the broker's port, which it first tries after a heartbeat.
-FIRST_LOSS_S = 3
 
 
 class LostMachines:
@@ -38,7 +37,7 @@ class LostMachines:
         others = [node for node in BROKERS if node not in lost][:2]
         self._cluster.admin(messages.create_topics(messages.topic(topic, on=[[lost[0], *others]])))
         self._bed.settle()
-        time.sleep(FIRST_LOSS_S)
+        time.sleep(FIRST_KILL_S)
         self._bed.java.execute("start_producer", topic=topic, client=PRODUCER_TIMEOUTS if self._is_tuned else {},
                                addresses=[broker.address for broker in self._cluster.running_brokers()])
         machines = [self._box.machine(f"broker-{node}") for node in lost]
