@@ -62,7 +62,7 @@ TEST(SubscriptionTest, AWatcherMissesAndRepeatsNothingAcrossDeathsOfTheLeader) {
   client::MetadataCache cache;
   client::MetadataWatcherOptions options;
   options.first_endpoint = cluster.endpoint(leader);  // the first to die
-  client::MetadataWatcher watcher(EndpointsOf(cluster.endpoints()), options, cache);
+  client::MetadataWatcher watcher(ConnectedEndpointsOf(cluster, cluster.size()), options, cache);
   watcher.Start();
   WriteLoad load(cluster, 3, "load/");
   KillLeaders(cluster, load, 3);
@@ -258,14 +258,15 @@ TEST(SubscriptionTest, AnOrderlyStopSendsSubscribersElsewhere) {
   client::MetadataCache cache;
   client::MetadataWatcherOptions options;
   options.first_endpoint = cluster.endpoint(follower);
-  client::MetadataWatcher watcher(EndpointsOf(cluster.endpoints()), options, cache);
-  watcher.Start();
+  client::MetadataWatcher watcher(ConnectedEndpointsOf(cluster, cluster.size()), options, cache);
   const StreamReader of_follower(cluster.endpoint(follower));
   const StreamReader of_leader(cluster.endpoint(leader));
   const int64_t end = CommittedEnd(*client);
   ASSERT_TRUE(of_follower.AwaitOffset(end));
   ASSERT_TRUE(of_leader.AwaitOffset(end));
+  watcher.Start();
   ASSERT_TRUE(Eventually([&] { return cache.position().offset() >= end; }));
+  ASSERT_EQ(watcher.status().endpoint, cluster.endpoint(follower));
 
   EXPECT_EQ(cluster.Stop(follower), 0);
   EXPECT_TRUE(of_follower.Snapshot().told_to_go());

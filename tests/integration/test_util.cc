@@ -73,6 +73,17 @@ std::optional<CommonState> AwaitConvergence(Cluster& cluster, std::vector<int> i
   return converged ? common : std::nullopt;
 }
 
+std::shared_ptr<client::Endpoints> ConnectedEndpointsOf(const Cluster& cluster, int controllers) {
+  auto endpoints = EndpointsOf(cluster.endpoints());
+  for (int i = 0; i < controllers; ++i) {
+    EXPECT_TRUE(Eventually([&] {
+      const auto deadline = std::chrono::steady_clock::now() + client::kConnectSlice;
+      return endpoints->Connect(cluster.endpoint(i), deadline) != nullptr;
+    })) << cluster.endpoint(i);
+  }
+  return endpoints;
+}
+
 std::shared_ptr<client::Endpoints> EndpointsOf(const std::string& text,
                                                const std::string& directory) {
   auto parsed = client::ParseEndpoints(text);
