@@ -29,6 +29,9 @@ COPY LICENSE /usr/local/share/doc/kvorum/
 COPY deploy/container-entrypoint.sh deploy/kafka-entrypoint.sh deploy/backup.sh /usr/local/bin/
 COPY deploy/kafka-image-layout.sh /usr/local/share/kvorum/
 RUN /usr/local/share/kvorum/kafka-image-layout.sh
+# gRPC's own resolver waits for the host's name servers even after the engine has answered, so kvorumctl would
+# find no container on a host that cannot reach them.
+ENV GRPC_DNS_RESOLVER=native
 USER kvorum
 VOLUME /var/lib/kvorum
 # Compose keeps the anonymous volume of a Kafka container only if the new image declares the same path.
