@@ -19,3 +19,9 @@ file(GLOB client_sources CONFIGURE_DEPENDS client/*.cc)
 kvorum_library(kvorum_kafka_client SOURCES ${client_sources} DEPS kvorum_kafka_migration kvorum_runtime kvorum_net
                                                                 kvorum_scram OpenSSL::SSL)
 target_compile_options(kvorum_kafka_client PRIVATE ${KVORUM_COLD_CODE})
+
+if(KVORUM_SANITIZE AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
+  # With sanitizers, GCC warns inside std::regex, and about a fence that Asio adds to its mutex.
+  target_compile_options(kvorum_kafka_migration PRIVATE -Wno-maybe-uninitialized)
+  target_compile_options(kvorum_kafka PRIVATE -Wno-tsan)
+endif()
