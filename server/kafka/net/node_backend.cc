@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "server/kafka/wire/requests.h"
+#include "server/node/describe_quorum.h"
 #include "server/runtime/dispatcher.h"
 
 namespace kvorum::kafka {
@@ -20,13 +21,6 @@ std::string_view MethodLabel(std::string_view api) {
     return labels;
   }();
   return by_api->at(api);
-}
-
-// Returns the context in which the listener describes the quorum.
-RequestContext OwnContext() {
-  static const auto* const listener = new CallerPtr(std::make_shared<const Caller>(
-      Caller{.principal = "Kafka listener", .address = "", .is_super_user = true}));
-  return {.caller = *listener};
 }
 
 }  // namespace
@@ -61,7 +55,19 @@ void NodeBackend::Report(std::string_view api, controller::BrokerReport report,
 }
 
 void NodeBackend::DescribeQuorum(std::string_view api, Done<v1::DescribeQuorumResponse> done) {
-  Send(api, v1::DescribeQuorumRequest(), OwnContext(), std::move(done));
+  const RequestMeter meter{observer_, MethodLabel(api), RequestClass::kRead, ReadSteadyTime()};
+  runner_.Call(
+      Lane::kControl,
+      [this, meter, done](absl::StatusOr<v1::DescribeQuorumResponse> quorum) {
+        meter.Count(quorum.status());
+        post_([done, quorum = std::move(quorum)]() mutable { done(std::move(quorum)); });
+      },
+      [](const Node& node, Now now, auto reply) {
+        auto quorum = kvorum::DescribeQuorum(node.core().Describe(), node.peers(), now.now);
+        *quorum.mutable_header() = node.serving_state().MakeHeader();
+        quorum.set_active_controller(node.active_controller().is_active());
+        reply(std::move(quorum));
+      });
 }
 
 void NodeBackend::ReadImage(std::string_view api, Done<ImagePtr> done) {
