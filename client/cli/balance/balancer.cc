@@ -59,6 +59,7 @@ class Proposer {
     balance::Cluster cluster;
     cluster.rebalance = kByCount;
     cluster.wants_exact_counts = true;
+    cluster.awaits_resting_brokers = false;  // a proposal cannot wait
     const bool has_racks = layout_.HasRacks();
     for (const auto& [id, broker] : layout_.brokers) {
       cluster.brokers.push_back(

@@ -83,7 +83,10 @@ std::optional<Obstacle> Layout::CheckReceives(const Partition& moved, int32_t to
 
 int32_t Layout::ChooseDestination(const Partition& moved, const Replicas& replicas, int32_t from,
                                   Consent consent, Obstacle& obstacle) const {
-  const auto is_candidate = [&](int32_t to) { return !IsLeaving(to) && !Has(replicas, to); };
+  const Role last_role = cluster_.awaits_resting_brokers ? Role::kResting : Role::kActive;
+  const auto is_candidate = [&](int32_t to) {
+    return broker(to).role <= last_role && !Has(replicas, to);
+  };
   // A broker that is only full or resting does not justify a worse spread over the racks.
   int allowed = INT_MAX;
   for (int32_t to = 0; to < broker_count(); ++to) {

@@ -52,6 +52,8 @@ struct Cluster {
   double disk_limit = 0.8;
   std::optional<Consent> rebalance;  // present if a rebalance is requested
   bool wants_exact_counts = false;   // otherwise counts within 10% of the mean are balanced
+  // If true, a replica waits for a resting broker rather than move to a more crowded rack.
+  bool awaits_resting_brokers = true;
 };
 
 // The purpose of a move, in order of priority.

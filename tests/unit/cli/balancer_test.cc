@@ -76,6 +76,15 @@ TEST(BalancerTest, CopiesToANewBrokerItsShareOfEachTopicAndNoMore) {
   EXPECT_EQ(copies, (std::map<std::string, int>{{"a", 15}, {"b", 15}, {"c", 15}}));
 }
 
+TEST(BalancerTest, EmptiesABrokerIntoAnotherRackIfItsOwnHasOnlyRestingBrokers) {
+  ReplicaLayout before = RandomLayout(0, 6, 3, 3);
+  before.brokers[0].part = BrokerShare::Part::kEmptied;
+  before.brokers[3].part = BrokerShare::Part::kResting;
+  ReplicaLayout after = Balance(before, INT_MAX);
+  EXPECT_EQ(after.brokers[0].replicas, 0);
+  EXPECT_EQ(after.brokers[3].replicas, 0);
+}
+
 TEST(BalancerTest, EmptiesOnlyWhatMayMove) {
   ReplicaLayout before = RandomLayout(0, 6, 3, 0);
   before.brokers[0].part = BrokerShare::Part::kEmptied;
