@@ -109,6 +109,8 @@ def check_brokers(cluster):
     cluster.add_brokers(4)
     ctl(cluster, "balance", "run", *WAIT)
     assert kvorum.ctl("broker", "get", "4")["broker"]["replica_count"] > 0
+    kvorum.ctl_text("policy", "set", "production", "--topics", "*", "--min-replicas", "3", "--max-partitions", "200",
+                    "--config", "min.insync.replicas>=2", "--config", "retention.ms<=30d", "--protect")
     ctl(cluster, "broker", "remove", "1", *WAIT)
     assert kvorum.ctl("broker", "get", "1")["broker"]["replica_count"] == 0
     ctl(cluster, "balance", "cancel")  # broker 1 may get replicas again
@@ -189,7 +191,7 @@ def main():
                       (check_wrong_password_blocks_moves, check_factor, check_brokers)):
             check(cluster)
             say(f"{check.__name__} passed")
-        traffic.finish(allows_failures=not args.disrupt)
+        traffic.finish(allows_failures=False)
 
 
 if __name__ == "__main__":
