@@ -56,6 +56,7 @@ def move_in(quorum: DropIn, cluster: Cluster, leader_last: bool, name: str) -> N
     start = time.monotonic()
     quorum.start_kvorum(second).expect("^kvorumd ready")
     end = int(quorum.ctl("broker", "list")["header"]["applied"]["offset"])
+    say(f"Kvorum was active after {time.monotonic() - start:.1f} s")
     for broker in cluster.running_brokers():
         wait_for(lambda: broker.metric("last-applied-record-offset") >= end - 1, f"broker {broker.id} to follow")
     say(f"the control plane paused for {time.monotonic() - start:.1f} s; the last KRaft controller "
@@ -94,6 +95,7 @@ def check_brokers_survive(quorum: DropIn, cluster: Cluster, refusal: str) -> Non
 
 def recover(quorum: DropIn, cluster: Cluster) -> None:
     """The controllers have founded an empty cluster."""
+    wait_for(lambda: "kafka recover" in quorum.try_ctl("status").stdout, "the advice to recover")
     copies = [cluster.copy_metadata(node, f"broker-copy-{node}") for node in cluster.brokers]
     quorum.ctl_text("kafka", "recover", "--dry-run", *copies)
     for _ in range(2):  # repeating it changes nothing
