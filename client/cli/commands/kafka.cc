@@ -125,6 +125,8 @@ void PrintBrokerProperties(const v1::DescribeKafkaResponse& kafka, const KafkaAr
          "#controller.socket.timeout.ms=3000\n"
          "#replica.socket.timeout.ms=3000\n"
          "#replica.fetch.backoff.ms=100\n"
+         "#socket.connection.setup.timeout.ms=1000\n"
+         "#socket.connection.setup.timeout.max.ms=3000\n"
       << "# Format each broker once, before its first start:\n"
       << Format("#   kafka-storage.sh format --config server.properties --cluster-id={}\n",
                 kafka.header().cluster_id());

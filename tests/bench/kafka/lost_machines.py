@@ -12,9 +12,10 @@ ROWS = ("vanish", "silent", "two", "machine")
 BROKERS = range(1, 7)
 GUESTS = {f"broker-{node}": f"controller-{FIRST_ID + node - 1}" for node in (1, 2, 3)}
 # The optional group that `kvorumctl kafka broker-config` prints, and the producers' setting from the manual.
-BROKER_TIMEOUTS = (("controller.socket.timeout.ms", 3000), ("replica.socket.timeout.ms", 3000),
-                   ("replica.fetch.backoff.ms", 100))
-PRODUCER_TIMEOUTS = {"request.timeout.ms": "2000"}
+CONNECT_TIMEOUTS = {"socket.connection.setup.timeout.ms": "1000", "socket.connection.setup.timeout.max.ms": "3000"}
+BROKER_TIMEOUTS = (("controller.socket.timeout.ms", "3000"), ("replica.socket.timeout.ms", "3000"),
+                   ("replica.fetch.backoff.ms", "100"), *CONNECT_TIMEOUTS.items())
+PRODUCER_TIMEOUTS = {"request.timeout.ms": "2000", **CONNECT_TIMEOUTS}
 
 
 class LostMachines:
