@@ -71,7 +71,8 @@ def lose_volumes(stack, work):
         stack.compose("cp", f"broker:/var/lib/kafka/data/{name}", work / "copy")
     run("chmod", "-R", "a+rX", work / "copy")
     stack.compose("cp", work / "copy", f"{CONTROLLERS[0]}:/tmp/copy")
-    stack.ctl("kafka", "recover", "--yes", "/tmp/copy")
+    # The new containers have other addresses, and the broker caches the old ones for 30 seconds.
+    stack.ctl("--timeout", "240s", "kafka", "recover", "--yes", "/tmp/copy")
     stack.write("recovered")
     assert stack.read("switched") == "switched"
     assert stack.compose("logs", "broker").count("Kafka Server started") == 1
