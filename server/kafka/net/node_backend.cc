@@ -5,8 +5,8 @@
 #include <utility>
 
 #include "server/kafka/wire/requests.h"
-#include "server/node/describe_quorum.h"
 #include "server/runtime/dispatcher.h"
+#include "server/runtime/own_quorum.h"
 
 namespace kvorum::kafka {
 namespace {
@@ -62,12 +62,7 @@ void NodeBackend::DescribeQuorum(std::string_view api, Done<v1::DescribeQuorumRe
         meter.Count(quorum.status());
         post_([done, quorum = std::move(quorum)]() mutable { done(std::move(quorum)); });
       },
-      [](const Node& node, Now now, auto reply) {
-        auto quorum = kvorum::DescribeQuorum(node.core().Describe(), node.peers(), now.now);
-        *quorum.mutable_header() = node.serving_state().MakeHeader();
-        quorum.set_active_controller(node.active_controller().is_active());
-        reply(std::move(quorum));
-      });
+      [](const Node& node, Now now, auto reply) { reply(DescribeOwnQuorum(node, now)); });
 }
 
 void NodeBackend::ReadImage(std::string_view api, Done<ImagePtr> done) {
