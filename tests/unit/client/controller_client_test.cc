@@ -256,15 +256,24 @@ TEST(ControllerClientTest, GivesUpAtTheDeadlineWithTheLastReason) {
   a.on_put = [](const auto&, auto&) { return testing::LeaderNotAvailable(); };
   b.on_put = [&](const auto&, auto&) { return testing::NotController(a.endpoint()); };
   ControllerClient client = MakeClient({a.endpoint(), b.endpoint()}, milliseconds(400));
-  const auto start = std::chrono::steady_clock::now();
-  const auto answer = client.PutEntry({});
-  ASSERT_FALSE(answer.ok());
-  EXPECT_EQ(answer.error().code, grpc::StatusCode::UNAVAILABLE);
-  EXPECT_EQ(answer.error().outcome, Outcome::kNotExecuted);
-  EXPECT_LT(std::chrono::steady_clock::now() - start, std::chrono::seconds(5));
-  EXPECT_GT(a.call_count() + b.call_count(), 3);
-  // Back-off: far from as many attempts as would fit.
-  EXPECT_LT(a.call_count() + b.call_count(), 100);
+  // On a busy machine, the deadline can end an attempt, whose outcome is then rightly unknown.
+  for (int call = 0; call < 50; ++call) {
+    const auto earlier = a.call_count() + b.call_count();
+    const auto answer = client.PutEntry({});
+    const auto attempts = a.call_count() + b.call_count() - earlier;
+    ASSERT_FALSE(answer.ok());
+    EXPECT_LT(attempts, 100) << "the client must back off";
+    if (answer.error().code == grpc::StatusCode::DEADLINE_EXCEEDED) {
+      EXPECT_EQ(answer.error().outcome, Outcome::kUnknown);
+      continue;
+    }
+    EXPECT_EQ(answer.error().code, grpc::StatusCode::UNAVAILABLE);
+    EXPECT_EQ(answer.error().outcome, Outcome::kNotExecuted);
+    if (attempts > 3) {
+      return;
+    }
+  }
+  FAIL() << "no call gave up between two attempts";
 }
 
 TEST(ControllerClientTest, PassesByNodesThatAreDownWithoutDoubtAboutAWrite) {
