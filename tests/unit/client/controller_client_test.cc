@@ -259,7 +259,9 @@ TEST(ControllerClientTest, GivesUpAtTheDeadlineWithTheLastReason) {
   // On a busy machine, the deadline can end an attempt, whose outcome is then rightly unknown.
   for (int call = 0; call < 50; ++call) {
     const auto earlier = a.call_count() + b.call_count();
+    const auto start = std::chrono::steady_clock::now();
     const auto answer = client.PutEntry({});
+    EXPECT_LT(std::chrono::steady_clock::now() - start, std::chrono::seconds(5));
     const auto attempts = a.call_count() + b.call_count() - earlier;
     ASSERT_FALSE(answer.ok());
     EXPECT_LT(attempts, 100) << "the client must back off";
