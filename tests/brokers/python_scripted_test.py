@@ -34,10 +34,13 @@ class Script(grpc.GenericRpcHandler):
         if answer is LOST:
             context.abort(grpc.StatusCode.UNAVAILABLE, "lost\n\x1b[2J")
         if isinstance(answer, tuple):
-            code, reason = answer
-            info = kvorum.errors.ErrorInfo(domain="kvorum", reason=reason, metadata={"outcome": "not_executed"})
-            detail = {"type_url": "type.googleapis.com/google.rpc.ErrorInfo", "value": info.SerializeToString()}
-            status = kvorum.errors.Status(details=[detail]).SerializeToString()
+            code, reason, *delays = answer
+            facts = {"outcome": "not_executed", "retry": "same_node" if delays else "no"}
+            details = [kvorum.errors.ErrorInfo(domain="kvorum", reason=reason, metadata=facts),
+                       *(kvorum.errors.RetryInfo(retry_delay=delay) for delay in delays)]
+            status = kvorum.errors.Status(details=[
+                {"type_url": f"type.googleapis.com/google.rpc.{detail.DESCRIPTOR.name}",
+                 "value": detail.SerializeToString()} for detail in details]).SerializeToString()
             context.set_trailing_metadata([("grpc-status-details-bin", status)])
             context.abort(code, reason)
         yield (v1.SubscribeResponse(updates=answer) if isinstance(answer, list) else answer).SerializeToString()
@@ -168,6 +171,12 @@ class ScriptedTest(unittest.TestCase):
             self.connect(AddVoter=[LOST]).add_voter(v1.AddVoterRequest())
         self.assertEqual(str(lost.exception), r"OUTCOME_UNKNOWN (UNKNOWN): lost\n\x1b[2J")
         self.assertEqual((lost.exception.outcome, len(self.script.requests["AddVoter"])), ("unknown", 1))
+
+    def test_no_retry_starts_just_before_the_deadline(self):
+        busy = (grpc.StatusCode.UNAVAILABLE, "LEADER_NOT_AVAILABLE", {"seconds": 9, "nanos": 901_000_000})
+        with self.assertRaises(kvorum.CallError) as refused:
+            self.connect(Put=[busy]).put_entry(v1.PutEntryRequest(), timeout=10)
+        self.assertEqual((refused.exception.outcome, len(self.script.requests["Put"])), ("not_executed", 1))
 
     def test_a_wait_for_brokers_goes_on_under_the_next_leader(self):
         cut, done = ({"propagation": {"position": at(9), "outcome": outcome}}

@@ -17,6 +17,9 @@ constexpr milliseconds kInitialBackoff{4};  // an election takes two or three of
 constexpr milliseconds kMaxBackoff{250};
 // gRPC ends a call at its deadline. So much later the call is ended without it; see CallTimer.
 constexpr milliseconds kGrace{50};
+// A retry needs this much time, or a tenth of the call's. If the deadline ended it, an error that
+// is known would turn into an unknown outcome.
+constexpr Clock::duration kRetryReserve = milliseconds(100);
 // Least number of moves to another node before a pause, so that a hint is followed at once also
 // when a single endpoint is configured.
 constexpr size_t kMinFreeMoves = 2;
@@ -47,6 +50,7 @@ class CallLoop {
         plan_(plan),
         attempt_(attempt),
         backoff_(kInitialBackoff, kMaxBackoff, RandomSeed()),
+        last_retry_(plan.deadline - std::min(kRetryReserve, (plan.deadline - Clock::now()) / 10)),
         free_moves_(MaxFreeMoves()),
         first_lost_(plan.first_attempt) {}
 
@@ -175,22 +179,23 @@ class CallLoop {
   bool PauseIfNeeded(NextStep step, const CallError& error) {
     if (step == NextStep::kMoveOn && free_moves_ > 0) {
       --free_moves_;
-      return Clock::now() < plan_.deadline;
+      return Clock::now() < last_retry_;
     }
     free_moves_ = MaxFreeMoves();
     const milliseconds pause =
         std::max(backoff_.Next(), error.retry_delay.value_or(milliseconds(0)));
-    if (Clock::now() + pause >= plan_.deadline) {
+    if (Clock::now() + pause >= last_retry_) {
       return false;
     }
     endpoints_.Pause(Clock::now() + pause);
-    return true;
+    return Clock::now() < last_retry_;
   }
 
   Endpoints& endpoints_;
   const CallPlan& plan_;
   const Attempt& attempt_;
   Backoff backoff_;
+  const TimePoint last_retry_;  // no retry starts later
   size_t free_moves_;
   std::optional<TimePoint> first_lost_;  // the start of the first attempt with an unknown outcome
   int ages_sent_ = 0;

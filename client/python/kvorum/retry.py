@@ -11,6 +11,9 @@ from .endpoints import MAX_CONNECT_S, Endpoints
 from .errors import CallError
 
 ATTEMPT_S = 3.0  # a node that hangs must not take the whole time of a call
+# A retry needs this much time, or a tenth of the call's. If the deadline ended it, an error that is known would
+# turn into an unknown outcome.
+RETRY_RESERVE_S = 0.1
 TRANSPORT_CODES = ("UNAVAILABLE", "DEADLINE_EXCEEDED", "CANCELLED")
 
 
@@ -83,6 +86,7 @@ async def run_call(endpoints: Endpoints, plan: Plan) -> tuple[str, bytes]:
     moves = 0
     got_lost = False  # an attempt of a write may have been executed
     age = RetryAge(plan)
+    last_retry = plan.deadline - min(RETRY_RESERVE_S, (plan.deadline - time.monotonic()) / 10)
     while True:
         endpoint, start = plan.pinned or endpoints.preferred(), time.monotonic()
         try:
@@ -102,9 +106,11 @@ async def run_call(endpoints: Endpoints, plan: Plan) -> tuple[str, bytes]:
         moves, pause = moves + 1, 0.0
         if error.retry == "same_node" or moves > max(len(endpoints.configured), 2):
             moves, pause = 0, max(next(pauses), error.retry_delay)
-        if time.monotonic() + pause >= plan.deadline:
+        if time.monotonic() + pause >= last_retry:
             break
         await asyncio.sleep(pause)
+        if time.monotonic() >= last_retry:
+            break
     if error.reason == "REQUEST_ID_REUSED" and age.times_sent > 1:
         # An older controller may have executed a previous retry, with its age as part of the body.
         raise CallError("UNKNOWN", error.message, "OUTCOME_UNKNOWN", "unknown", "read_again_first")

@@ -58,7 +58,8 @@ inline grpc::Status MakeStatus(const FakeError& error) {
   std::ignore = details.add_details()->PackFrom(info);
   if (error.retry_delay_ms > 0) {
     google::rpc::RetryInfo retry;
-    retry.mutable_retry_delay()->set_nanos(error.retry_delay_ms * 1'000'000);
+    retry.mutable_retry_delay()->set_seconds(error.retry_delay_ms / 1000);
+    retry.mutable_retry_delay()->set_nanos(error.retry_delay_ms % 1000 * 1'000'000);
     std::ignore = details.add_details()->PackFrom(retry);
   }
   return {error.code, "no decision may hang on this text", details.SerializeAsString()};

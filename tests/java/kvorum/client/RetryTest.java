@@ -10,6 +10,8 @@ import static org.junit.Assert.assertNotEquals;
 import static org.junit.Assert.assertThrows;
 import static org.junit.Assert.assertTrue;
 
+import google.rpc.ErrorDetails.ErrorInfo;
+import google.rpc.ErrorDetails.RetryInfo;
 import io.grpc.Status;
 import io.grpc.Status.Code;
 import java.time.Duration;
@@ -90,6 +92,20 @@ public class RetryTest {
     assertEquals(Outcome.UNKNOWN, error.outcome());
     assertNotEquals(Code.UNAVAILABLE, error.code());
     assertTrue("it pauses between rounds", node.requests.size() < 50);
+  }
+
+  @Test
+  public void noRetryStartsJustBeforeTheDeadline() {
+    var info = ErrorInfo.newBuilder().setDomain("kvorum").setReason("LEADER_NOT_AVAILABLE");
+    info.putMetadata("outcome", "not_executed").putMetadata("retry", "same_node");
+    var delay = RetryInfo.newBuilder();
+    delay.getRetryDelayBuilder().setSeconds(9).setNanos(901_000_000);
+    node.answer(
+        PUT, ScriptedController.withDetails(Status.UNAVAILABLE, info.build(), delay.build()));
+    node.client.putEntry(putOf("connects"));
+    var error = refusal(() -> node.client.withTimeout(Duration.ofSeconds(10)).putEntry(putOf("k")));
+    assertEquals(Outcome.NOT_EXECUTED, error.outcome());
+    assertEquals(2, node.requests.size());
   }
 
   @Test

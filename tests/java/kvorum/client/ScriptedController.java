@@ -44,8 +44,15 @@ final class ScriptedController extends ExternalResource {
     for (int i = 0; i < details.length; i += 2) {
       info.putMetadata(details[i], details[i + 1]);
     }
+    return withDetails(status, info.build());
+  }
+
+  static StatusRuntimeException withDetails(Status status, Message... details) {
     var trailers = new Metadata();
-    var sent = StatusOuterClass.Status.newBuilder().addDetails(Any.pack(info.build()));
+    var sent = StatusOuterClass.Status.newBuilder();
+    for (Message detail : details) {
+      sent.addDetails(Any.pack(detail));
+    }
     trailers.put(KvorumException.DETAILS, sent.build().toByteArray());
     return status.asRuntimeException(trailers);
   }

@@ -27,8 +27,13 @@ final class CallLoop {
    */
   record Plan(CallKind kind, Deadline deadline, Duration attemptTimeout, String pinned) {}
 
+  // A retry needs this much time, or a tenth of the call's. If the deadline ended it, an error that
+  // is known would turn into an unknown outcome.
+  private static final long RETRY_RESERVE_MILLIS = 100;
+
   private final Endpoints endpoints;
   private final Plan plan;
+  private final Deadline lastRetry;
   private final Backoff backoff = new Backoff(20, 250);
   private int movesSincePause;
   private boolean mayBeExecuted;
@@ -38,6 +43,9 @@ final class CallLoop {
   CallLoop(Endpoints endpoints, Plan plan) {
     this.endpoints = endpoints;
     this.plan = plan;
+    long tenth = plan.deadline().timeRemaining(TimeUnit.MILLISECONDS) / 10;
+    lastRetry =
+        plan.deadline().offset(-Math.min(RETRY_RESERVE_MILLIS, tenth), TimeUnit.MILLISECONDS);
   }
 
   <Q extends Message, R extends Message> R run(MethodDescriptor<Q, R> method, Q request) {
@@ -160,14 +168,14 @@ final class CallLoop {
   private boolean pause(KvorumException error) {
     int freeMoves = Math.max(endpoints.configured().size(), 2);
     if (error.retry() != Retry.SAME_NODE && ++movesSincePause <= freeMoves) {
-      return !plan.deadline().isExpired();
+      return !lastRetry.isExpired();
     }
     movesSincePause = 0;
     Deadline end = Times.after(Times.max(backoff.next(), error.retryDelay()));
-    if (!end.isBefore(plan.deadline())) {
+    if (!end.isBefore(lastRetry)) {
       return false;
     }
     Times.sleepUntil(end);
-    return true;
+    return !lastRetry.isExpired();
   }
 }
