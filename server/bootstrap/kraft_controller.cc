@@ -263,7 +263,7 @@ void KraftController::Step() {
   peers_.Pause(false);
   std::vector<std::string> problems;
   std::vector<kafka::MovePeer> peers = CollectPeers(problems);
-  // A sole voter must hear from the bootstrap servers before it founds a cluster.
+  // A sole voter needs answers from the bootstrap servers before it founds a cluster.
   if (agreement_.status().kraft_end().offset() == 0 && !agreement_.is_disabled() &&
       !peers_.HasAskedAll()) {
     return;

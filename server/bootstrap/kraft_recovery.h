@@ -16,7 +16,7 @@ namespace kvorum {
 
 // Receives `kvorumctl kafka recover` on a controller that runs in KRaft's directory. The calls only
 // record the request, because the main thread must first stop a cluster that the controllers have
-// founded by themselves. Owned by KraftController. Thread-safe.
+// founded automatically. Owned by KraftController. Thread-safe.
 class KraftRecovery {
  public:
   // The first state lacks its file, whose contents are `backup`.

@@ -19,7 +19,7 @@ inline constexpr int kMaxBalanceMoves = 200;
 inline constexpr Duration kMoveStallTimeout = std::chrono::minutes(10);
 inline constexpr Duration kStalledMoveBackoff = std::chrono::minutes(30);
 
-// What one round of planning passes to the next. It is lost at a failover.
+// The state that one round of planning passes to the next. It is lost at a failover.
 struct BalanceMemory {
   struct Progress {
     int64_t bytes = -1;  // of the partition

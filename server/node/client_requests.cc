@@ -170,6 +170,16 @@ void ClientRequests::HandleHoldEnded(Now now, controller::HoldId hold, controlle
   }
 }
 
+v1::DescribeQuorumResponse ClientRequests::DescribeOwnQuorum(Now now) const {
+  v1::DescribeQuorumResponse quorum = DescribeQuorum(ports_.core.Describe(), ports_.peers, now.now);
+  quorum.set_active_controller(ports_.controller.is_active());
+  return quorum;
+}
+
+void ClientRequests::HandleReadQuorum(Now now, Done<v1::DescribeQuorumResponse> done) {
+  WithHeader(std::move(done))(DescribeOwnQuorum(now));
+}
+
 void ClientRequests::HandleDescribeQuorum(Now now, const v1::DescribeQuorumRequest& request,
                                           const RequestContext& context,
                                           Done<v1::DescribeQuorumResponse> done) {
@@ -179,10 +189,8 @@ void ClientRequests::HandleDescribeQuorum(Now now, const v1::DescribeQuorumReque
     done(std::move(status));
     return;
   }
-  v1::DescribeQuorumResponse response =
-      DescribeQuorum(ports_.core.Describe(), ports_.peers, now.now);
+  v1::DescribeQuorumResponse response = DescribeOwnQuorum(now);
   response.set_state_hash(fmt::format("{:016x}", ports_.applier.image()->StateHash()));
-  response.set_active_controller(ports_.controller.is_active());
   if (const BrokerLiveness* liveness = ports_.controller.liveness()) {
     const MetadataImage& image = *ports_.applier.image();
     AccessPolicy unlogged = ports_.access;  // omitting a field is not a refusal

@@ -124,9 +124,10 @@ class ClientRequests {
                          const RequestContext& context, Done<v1::HoldSessionResponse> done);
   void HandleHoldEnded(Now now, controller::HoldId hold, controller::HoldEnd how);
 
-  // Returns the committed image as a linearizable read. Works on any node. It checks no permission,
-  // so the listener that calls it must authorize whatever it reveals.
+  // These two work on any node. They check no permission, so the listener that calls them must
+  // authorize whatever it reveals. The committed image is a linearizable read.
   void HandleReadImage(Now now, Done<std::shared_ptr<const MetadataImage>> done);
+  void HandleReadQuorum(Now now, Done<v1::DescribeQuorumResponse> done);
   // Reports that a Kafka broker is alive although it has sent this controller no heartbeat yet.
   void HandleBrokerAlive(Now now, BrokerId broker) {
     ports_.controller.ExtendFirstSession(now, broker);
@@ -163,6 +164,7 @@ class ClientRequests {
   // Wraps `done` so that the reply gets this node's response header.
   template <typename T>
   Done<T> WithHeader(Done<T> done) const;
+  v1::DescribeQuorumResponse DescribeOwnQuorum(Now now) const;
 
   const Ports ports_;
   const Duration default_timeout_;

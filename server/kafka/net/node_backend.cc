@@ -6,7 +6,6 @@
 
 #include "server/kafka/wire/requests.h"
 #include "server/runtime/dispatcher.h"
-#include "server/runtime/own_quorum.h"
 
 namespace kvorum::kafka {
 namespace {
@@ -21,6 +20,15 @@ std::string_view MethodLabel(std::string_view api) {
     return labels;
   }();
   return by_api->at(api);
+}
+
+// Returns a callback for the node loop, which counts the reply and passes it to the Kafka loop.
+template <typename Reply>
+auto CountAndPost(const RequestMeter& meter, const NodeBackend::Post& post, Done<Reply> done) {
+  return [meter, &post, done = std::move(done)](absl::StatusOr<Reply> reply) {
+    meter.Count(reply.status());
+    post([done, reply = std::move(reply)]() mutable { done(std::move(reply)); });
+  };
 }
 
 }  // namespace
@@ -38,10 +46,7 @@ void NodeBackend::Send(std::string_view api, Request request, RequestContext con
   constexpr auto kKind = KindOf<Request>();
   const RequestMeter meter{observer_, MethodLabel(api), kKind.request_class, ReadSteadyTime()};
   Dispatch(runner_, kKind, meter, std::move(request), std::move(context),
-           [this, meter, done = std::move(done)](absl::StatusOr<Reply> reply) {
-             meter.Count(reply.status());
-             post_([done, reply = std::move(reply)]() mutable { done(std::move(reply)); });
-           });
+           CountAndPost<Reply>(meter, post_, std::move(done)));
 }
 
 void NodeBackend::Execute(std::string_view api, controller::Command command, RequestContext context,
@@ -56,13 +61,11 @@ void NodeBackend::Report(std::string_view api, controller::BrokerReport report,
 
 void NodeBackend::DescribeQuorum(std::string_view api, Done<v1::DescribeQuorumResponse> done) {
   const RequestMeter meter{observer_, MethodLabel(api), RequestClass::kRead, ReadSteadyTime()};
-  runner_.Call(
-      Lane::kControl,
-      [this, meter, done](absl::StatusOr<v1::DescribeQuorumResponse> quorum) {
-        meter.Count(quorum.status());
-        post_([done, quorum = std::move(quorum)]() mutable { done(std::move(quorum)); });
-      },
-      [](const Node& node, Now now, auto reply) { reply(DescribeOwnQuorum(node, now)); });
+  runner_.Call(Lane::kControl,
+               CountAndPost<v1::DescribeQuorumResponse>(meter, post_, std::move(done)),
+               [](Node& node, Now now, auto reply) {
+                 node.requests().HandleReadQuorum(now, std::move(reply));
+               });
 }
 
 void NodeBackend::ReadImage(std::string_view api, Done<ImagePtr> done) {
@@ -85,15 +88,10 @@ void NodeBackend::ReadImageForAll(std::string_view api) {
     }
   };
   const RequestMeter meter{observer_, MethodLabel(api), RequestClass::kPatient, ReadSteadyTime()};
-  runner_.Call(
-      Lane::kControl,
-      [this, meter, answer](const absl::StatusOr<ImagePtr>& image) {
-        meter.Count(image.status());
-        post_([answer, image] { answer(image); });
-      },
-      [](Node& node, Now now, auto reply) {
-        node.requests().HandleReadImage(now, std::move(reply));
-      });
+  runner_.Call(Lane::kControl, CountAndPost<ImagePtr>(meter, post_, answer),
+               [](Node& node, Now now, auto reply) {
+                 node.requests().HandleReadImage(now, std::move(reply));
+               });
 }
 
 void NodeBackend::ReadCommitted(OffsetAndEpoch from, size_t max_bytes,
