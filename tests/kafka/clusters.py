@@ -19,6 +19,9 @@ from security import Security
 # The newest release that Kvorum and all brokers of this run support.
 RELEASE = min(NEWEST[:3], *(version[:3] for version in VERSIONS))
 ERROR_METRICS = ("metadata-load-error-count", "metadata-apply-error-count")
+NETWORK_EXCEPTION, TOPIC_ALREADY_EXISTS, NOT_CONTROLLER = 13, 36, 41
+RETRIABLE = {NETWORK_EXCEPTION, NOT_CONTROLLER}
+UNKNOWN_BROKER_WRITE = ("AllocateProducerIds", {"brokerId": -1, "brokerEpoch": -1})  # has no effect
 
 
 class Broker:
@@ -105,12 +108,29 @@ class Cluster:
         return wait_for(ask, "an active controller", interval=0.05)
 
     def leader(self) -> int:
-        return int(self.quorum()["leaderId"])
+        """Returns the active controller."""
+        def find() -> int | None:
+            node = int(self.quorum()["leaderId"])
+            # KRaft's leader describes the quorum before it accepts writes.
+            if isinstance(self.controllers, Kraft) and error_codes(self.driver.wire(
+                    self.controllers.kafka_addresses[node], *UNKNOWN_BROKER_WRITE)) & RETRIABLE:
+                return None
+            return node
+        return wait_for(find, "an active controller")
 
     def ask_controller(self, request: Request) -> Json:
-        """Sends a request that must succeed to the active controller."""
-        answer = self.driver.wire(self.controllers.kafka_addresses[self.leader()], *request)
-        assert not error_codes(answer), f"{request[0]} failed: {str(answer)[:500]}"
+        """Sends a request that must succeed to the active controller, and follows a change of leader."""
+        accepted: set[int] = set()
+
+        def ask() -> Json:
+            answer = self.driver.wire(self.controllers.kafka_addresses[self.leader()], *request)
+            if NOT_CONTROLLER not in error_codes(answer):
+                return answer
+            say(f"{request[0]} is repeated, because the leader changed")
+            accepted.add(TOPIC_ALREADY_EXISTS)  # the next leader may commit the first attempt
+            return None
+        answer = wait_for(ask, f"a controller to accept {request[0]}")
+        assert error_codes(answer) <= accepted, f"{request[0]} failed: {str(answer)[:500]}"
         return answer
 
     def admin(self, request: Request) -> Json:

@@ -106,9 +106,6 @@ def return_to_kraft(quorum: DropIn, cluster: Cluster, broker: PlaceholderBroker)
         quorum.start(node)
     assert quorum.nodes.pop(C).wait() != 0, "the marker stops KRaft"
     assert set(before.splitlines()) <= set(checksums(quorum.directory(C)).splitlines())
-    # KRaft's leader describes the quorum shortly before it becomes the active controller.
-    wait_for(lambda: not messages.error_codes(cluster.driver.wire(
-        quorum.kafka_addresses[cluster.leader()], *messages.list_reassignments(None))), "KRaft to be active")
     create(cluster, broker, "on-kraft")
     assert quorum.kvorumd("release", C).returncode == 0 and not quorum.is_disabled(C)
     quorum.start(C)
