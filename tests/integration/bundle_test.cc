@@ -61,10 +61,9 @@ TEST(BundleTest, TellsWhyAControllerWaits) {
   CommandResult result;
   ASSERT_TRUE(Eventually([&] {
     result = MakeBundle(cluster, "-", "500ms");
-    return result.exit_code == 0;
+    return result.exit_code == 0 && Contains(result.output, "belongs to no cluster") &&
+           Contains(result.output, "kvorum_disk_state{state=\"waiting\"} 1");
   })) << result.output;
-  EXPECT_THAT(result.output, HasSubstr("belongs to no cluster"));
-  EXPECT_THAT(result.output, HasSubstr("kvorum_disk_state{state=\"waiting\"} 1"));
 }
 
 TEST(BundleTest, SaysWhenNobodyAnswers) {

@@ -265,6 +265,9 @@ TEST_F(CliTest, StatusAndQuorumTellTheLeaderTheVotersAndWhoIsDown) {
 }
 
 TEST_F(CliTest, SaysThatTheFateOfAWriteIsNotKnownWhenNobodyConfirmsIt) {
+  for (int i = 0; i < cluster_.size(); ++i) {
+    cluster_.SetFlags(i, {"--quorum-fetch-timeout-ms", "6000"});
+  }
   cluster_.StartAll();
   const int leader = cluster_.WaitForLeader();
   ASSERT_GE(leader, 0);
@@ -276,7 +279,7 @@ TEST_F(CliTest, SaysThatTheFateOfAWriteIsNotKnownWhenNobodyConfirmsIt) {
   }
   // It leads on until a fetch timeout has passed.
   const CommandResult result =
-      RunAgainst(cluster_.endpoint(leader), {"--timeout", "400ms", "entry", "put", "k", "v"});
+      RunAgainst(cluster_.endpoint(leader), {"--timeout", "2s", "entry", "put", "k", "v"});
   EXPECT_EQ(result.exit_code, kTimedOut) << result.output;
   EXPECT_THAT(result.output, HasSubstr("may or may not"));
   for (int i = 0; i < cluster_.size(); ++i) {

@@ -111,7 +111,7 @@ TEST_F(ObserverTest, ItsSubscribersGoOnElsewhereFromWhereTheyWere) {
   client::MetadataCache cache;
   client::MetadataWatcherOptions options;
   options.first_endpoint = cluster_->endpoint(observer_);
-  client::MetadataWatcher watcher(ConnectedEndpointsOf(*cluster_, observer_ + 1), options, cache);
+  client::MetadataWatcher watcher(ConnectedEndpointsOf(*cluster_), options, cache);
   watcher.Start();
   WriteLoad load(*cluster_, 3, "load/");
   ASSERT_TRUE(load.AwaitMore(100));

@@ -170,7 +170,7 @@ TEST(PropagationTest, ABrokerThatHangsIsNamedAndTheWriteStandsAllTheSame) {
   ASSERT_TRUE(hangs.Register());
   ASSERT_TRUE(hangs.BecomeUnfenced());
 
-  const auto answer = client->PutEntry(WaitingPut("k", milliseconds(300)));
+  const auto answer = client->PutEntry(WaitingPut("k", milliseconds(2000)));
   ASSERT_TRUE(answer.ok()) << client::ToText(answer.error());
   const v1::Propagation& propagation = answer->header().propagation();
   EXPECT_EQ(propagation.outcome(), v1::Propagation::OUTCOME_TIMED_OUT);

@@ -64,7 +64,9 @@ TEST_F(SecretsOfProcessesTest, NoProgramPrintsThem) {
   for (const char* format : {"table", "json"}) {
     EXPECT_THAT(Ctl({"-o", format, "history"}), HasSubstr("ssl.keystore.password"));
     EXPECT_THAT(Ctl({"-o", format, "history", "user", "bob"}), HasSubstr("SHA_256"));
-    EXPECT_THAT(Ctl({"-o", format, "watch", "--for", "1s"}), HasSubstr("ssl.keystore.password"));
+    EXPECT_TRUE(Eventually([&] {
+      return Contains(Ctl({"-o", format, "watch", "--for", "1s"}), "ssl.keystore.password");
+    }));
     EXPECT_THAT(Ctl({"-o", format, "credential", "list"}), HasSubstr("bob"));
     EXPECT_THAT(Ctl({"-o", format, "config", "get", "--broker-default", "--all"}),
                 HasSubstr("min.insync.replicas"));

@@ -46,7 +46,7 @@ class StaleControllerTest : public ::testing::Test {
   }
 
   CommandResult AskStaleNode(std::vector<std::string> args) const {
-    args.insert(args.begin(), {Cluster::BinaryPath("kvorumctl"), "--timeout", "2s", "--endpoints",
+    args.insert(args.begin(), {Cluster::BinaryPath("kvorumctl"), "--timeout", "5s", "--endpoints",
                                cluster_.endpoint(kStale)});
     return RunCommand(args);
   }

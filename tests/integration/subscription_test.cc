@@ -62,7 +62,7 @@ TEST(SubscriptionTest, AWatcherMissesAndRepeatsNothingAcrossDeathsOfTheLeader) {
   client::MetadataCache cache;
   client::MetadataWatcherOptions options;
   options.first_endpoint = cluster.endpoint(leader);  // the first to die
-  client::MetadataWatcher watcher(ConnectedEndpointsOf(cluster, cluster.size()), options, cache);
+  client::MetadataWatcher watcher(ConnectedEndpointsOf(cluster), options, cache);
   watcher.Start();
   WriteLoad load(cluster, 3, "load/");
   KillLeaders(cluster, load, 3);
@@ -258,7 +258,7 @@ TEST(SubscriptionTest, AnOrderlyStopSendsSubscribersElsewhere) {
   client::MetadataCache cache;
   client::MetadataWatcherOptions options;
   options.first_endpoint = cluster.endpoint(follower);
-  client::MetadataWatcher watcher(ConnectedEndpointsOf(cluster, cluster.size()), options, cache);
+  client::MetadataWatcher watcher(ConnectedEndpointsOf(cluster), options, cache);
   const StreamReader of_follower(cluster.endpoint(follower));
   const StreamReader of_leader(cluster.endpoint(leader));
   const int64_t end = CommittedEnd(*client);

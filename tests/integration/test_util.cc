@@ -73,9 +73,9 @@ std::optional<CommonState> AwaitConvergence(Cluster& cluster, std::vector<int> i
   return converged ? common : std::nullopt;
 }
 
-std::shared_ptr<client::Endpoints> ConnectedEndpointsOf(const Cluster& cluster, int controllers) {
+std::shared_ptr<client::Endpoints> ConnectedEndpointsOf(const Cluster& cluster) {
   auto endpoints = EndpointsOf(cluster.endpoints());
-  for (int i = 0; i < controllers; ++i) {
+  for (int i = 0; i < cluster.size(); ++i) {
     EXPECT_TRUE(Eventually([&] {
       const auto deadline = std::chrono::steady_clock::now() + client::kConnectSlice;
       return endpoints->Connect(cluster.endpoint(i), deadline) != nullptr;

@@ -57,9 +57,9 @@ std::optional<CommonState> AwaitConvergence(Cluster& cluster, std::vector<int> i
 std::shared_ptr<client::Endpoints> EndpointsOf(const std::string& text,
                                                const std::string& directory = CallerDirectory());
 
-// Returns endpoints that are connected to the first `controllers`. A client skips a controller that
-// needs over kConnectSlice to connect, so use these to assert which controller a client chose.
-std::shared_ptr<client::Endpoints> ConnectedEndpointsOf(const Cluster& cluster, int controllers);
+// Returns endpoints that are connected to all controllers. A client skips a controller that needs
+// over kConnectSlice to connect, so use these to assert which controller a client chose.
+std::shared_ptr<client::Endpoints> ConnectedEndpointsOf(const Cluster& cluster);
 
 using Entries = std::map<std::string, std::string>;
 

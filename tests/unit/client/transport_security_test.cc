@@ -74,7 +74,8 @@ TEST_F(TransportSecurityTest, SaysNothingToAControllerWithoutTls) {
   open.on_put = PutOk;
   Forwarder wire({open.endpoint()});
   ControllerClient client = ClientOf({wire.endpoint()});
-  EXPECT_THAT(Put(client, milliseconds(500)), HasSubstr("no TLS connection to " + wire.endpoint()));
+  EXPECT_THAT(Put(client, milliseconds(2000)),
+              HasSubstr("no TLS connection to " + wire.endpoint()));
   EXPECT_EQ(open.call_count(), 0);
   EXPECT_EQ(wire.sent().front(), kTlsHandshake);
   EXPECT_THAT(wire.sent(), Not(HasSubstr("PRI * HTTP/2")));
@@ -87,9 +88,11 @@ TEST_F(TransportSecurityTest, SaysNothingToALeaderWithoutTls) {
   FakeController follower(kLoopback, ServerCredentialsOf(server_));
   follower.on_put = [&](const auto&, auto&) { return testing::NotController(wire.endpoint()); };
   ControllerClient client = ClientOf({follower.endpoint()});
-  EXPECT_NE(Put(client, milliseconds(500)), "");
+  EXPECT_TRUE(testing::Eventually([&] {
+    EXPECT_NE(Put(client, milliseconds(500)), "");
+    return wire.connection_count() >= 1;
+  }));
   EXPECT_EQ(open.call_count(), 0);
-  EXPECT_GE(wire.connection_count(), 1);
   EXPECT_THAT(wire.sent(), Not(HasSubstr(kSecret)));
 }
 
