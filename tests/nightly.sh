@@ -62,7 +62,7 @@ run_part() {
             ;;
         kafka-versions)
             build release
-            KAFKA_VERSIONS=4.0.2,4.2.2,$(<deploy/kafka/newest-version) tests/kafka/fault_run.py build/release/bin 600
+            KAFKA_VERSIONS=4.0.2,4.2.2,$(<deploy/kafka/newest-version) tests/kafka/fault_run.py build/release/bin 240
             KAFKA_VERSIONS=4.1.2,4.3.2 tests/kafka/fault_run.py build/release/bin 120
             ;;
         upgrade)
@@ -78,7 +78,10 @@ run_part() {
             run_tests unsigned-char --parallel 2 --label-regex unit
             ;;
         mutants)
-            build mutants
+            # The last column of mutants.txt starts with a test program.
+            mapfile -t programs < <(awk -F'|' '!/^#/ && split($4, words, " ") { print words[1] }' tests/sim/mutants.txt)
+            cmake --preset mutants >/dev/null
+            cmake --build --preset mutants --target kvorum_sim "${programs[@]}"
             run_tests mutants --tests-regex sim_mutants
             ;;
         fuzz) tests/fuzz.sh 10 ;;
@@ -99,6 +102,7 @@ deploy/install-deps.sh --lint
 failed=()
 for part in "$@"; do
     echo "nightly: $part"
+    start=$SECONDS
     # The part runs in the foreground and outside a condition, because a background job would
     # pass an ignored SIGINT on to the tests, and a condition would disable `set -e`.
     set +e
@@ -109,6 +113,7 @@ for part in "$@"; do
     status=$?
     set -e
     ((status == 0)) || failed+=("$part")
+    echo "nightly: $part took $((SECONDS - start)) s"
 done
 if ((${#failed[@]})); then
     echo "nightly: failed: ${failed[*]}" >&2

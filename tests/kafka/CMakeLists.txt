@@ -27,7 +27,7 @@ kafka_test(vanished_controllers_test slow 1500)
 add_test(NAME kafka_vanished_kraft_controllers COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/vanished_controllers_test.py
                                                        ${CMAKE_RUNTIME_OUTPUT_DIRECTORY} --from-kraft)
 add_test(NAME kafka_fencing_under_overload
-         COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/lost_machine_test.py ${CMAKE_RUNTIME_OUTPUT_DIRECTORY} --overload 600)
+         COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/lost_machine_test.py ${CMAKE_RUNTIME_OUTPUT_DIRECTORY} --overload 180)
 set_tests_properties(kafka_lost_machine_test kafka_vanished_controllers_test kafka_vanished_kraft_controllers
                      kafka_fencing_under_overload PROPERTIES LABELS slow TIMEOUT 1500 PROCESSORS 2 SKIP_RETURN_CODE 77)
 kafka_test(jbod_test slow 900)

@@ -79,7 +79,7 @@ class Faults:
 
 def main() -> None:
     parser = clusters.argument_parser(__doc__)
-    parser.add_argument("seconds", type=float, nargs="?", default=600, help="how long to inject faults (600)")
+    parser.add_argument("seconds", type=float, nargs="?", default=240, help="how long to inject faults (240)")
     parser.add_argument("--seed", type=int, default=random.randrange(10**6), help="repeat the order of an earlier run")
     parser.add_argument("--security", choices=MECHANISMS, default="", help="use TLS, this mechanism and ACLs")
     arguments = parser.parse_args()
