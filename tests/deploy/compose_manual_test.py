@@ -15,7 +15,7 @@ import sys
 import tempfile
 from pathlib import Path
 
-from harness import USER_ENVIRONMENT, enter_network, wait_for
+from harness import USER_ENVIRONMENT, enter_network, run, wait_for
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "integration"))
 import steady_writer  # noqa: E402
@@ -25,10 +25,6 @@ LIBRARY = "docker.io/library/"  # where Docker looks for a short name
 OLDER, NEWER = "kvorum:test-older", "kvorum:test-newer"
 PROJECT = f"kvorum-manual-{os.getpid()}"
 NODES = (1, 2, 3)
-
-
-def run(*command: object) -> str:
-    return subprocess.check_output([str(word) for word in command], text=True, cwd=typed_manual.TOP)
 
 
 def build_images(programs: Path, commit: str, older_programs: Path, context: Path) -> None:
@@ -157,6 +153,7 @@ def main() -> None:
         print("skipped: it needs root, podman and docker compose")
         sys.exit(typed_manual.SKIPPED)
     programs, commit, older_programs = Path(sys.argv[1]).resolve(), sys.argv[2], Path(sys.argv[3]).resolve()
+    os.chdir(typed_manual.TOP)
     with tempfile.TemporaryDirectory(prefix="kvorum-manual-") as work:
         build_images(programs, commit, older_programs, Path(work, "older"))
         enter_network()

@@ -191,7 +191,7 @@ class Node:
             hosts.write("127.0.0.1 localhost\n" + "".join(lines))
 
     def environment(self, pod: Resource, container: Resource) -> dict[str, str]:
-        values = {"GRPC_DNS_RESOLVER": "native"}  # the default resolver waits for a name server
+        values: dict[str, str] = {}
         for variable in container.get("env", []):
             source = variable.get("valueFrom", {})
             if reference := source.get("configMapKeyRef"):

@@ -15,7 +15,7 @@ from clusters import Broker, Cluster
 from drop_in import DropIn
 from harness import say, wait_for
 from installation import NEWEST, sandbox
-from placeholder_broker import PlaceholderBroker
+from placeholder_broker import WIDE_PARTITIONS, wide_topics
 from security import MECHANISMS, Security
 from traffic import COPY, SOURCE, Traffic
 
@@ -30,16 +30,6 @@ def await_control_plane(cluster: Cluster, name: str) -> None:
     cluster.sync()
     cluster.admin(messages.create_topics(messages.topic(name, 1, 1)))
     cluster.sync()
-
-
-def add_partitions(cluster: Cluster, count: int) -> None:
-    """Places them on brokers that are only registrations, so that they cost nothing but metadata."""
-    hosts = [PlaceholderBroker(cluster, node) for node in (11, 12, 13)]
-    with hosts[0].unfenced(), hosts[1].unfenced(), hosts[2].unfenced():
-        for number in range(count // 1000):
-            cluster.ask_controller(messages.create_topics(messages.topic(f"wide-{number}", 1000, 3)))
-    for host in hosts:
-        host.fence()
 
 
 def move_in(quorum: DropIn, cluster: Cluster, leader_last: bool, name: str) -> None:
@@ -145,7 +135,8 @@ def main() -> None:
         cluster = Cluster(box, quorum)
         quorum.bootstrap("", 2)
         if arguments.partitions:
-            add_partitions(cluster, arguments.partitions)
+            with wide_topics(cluster, arguments.partitions // WIDE_PARTITIONS):
+                say(f"created {arguments.partitions} partitions")
         for node in (1, 2, 3):
             broker = cluster.brokers[node] = Broker(cluster, node, static_voters=False)
             broker.version = arguments.version

@@ -7,23 +7,16 @@ import time
 from pathlib import Path
 
 import clusters
-import messages
 from harness import say
-from placeholder_broker import PlaceholderBroker
-
-PARTITIONS_PER_TOPIC = 1000
+from placeholder_broker import WIDE_PARTITIONS, wide_topics
 
 
 def main() -> None:
     parser = clusters.argument_parser(__doc__)
     parser.add_argument("topics", type=int, nargs="?", default=100, help="how many topics of 1000 partitions (100)")
     arguments = parser.parse_args()
-    names = [f"topic-{number}" for number in range(arguments.topics)]
     with clusters.cluster("join", arguments.target) as cluster:
-        hosts = [PlaceholderBroker(cluster, node) for node in (11, 12, 13)]
-        with hosts[0].unfenced(), hosts[1].unfenced(), hosts[2].unfenced():
-            for name in names:
-                cluster.ask_controller(messages.create_topics(messages.topic(name, PARTITIONS_PER_TOPIC, 3)))
+        with wide_topics(cluster, arguments.topics) as names:
             active = cluster.controllers.nodes[cluster.leader()]
             before, earlier_peak = active.memory_mib("VmRSS"), active.memory_mib("VmHWM")
             # Writing 5 resets the peak resident size of the process.
@@ -31,12 +24,12 @@ def main() -> None:
             start = time.monotonic()
             cluster.add_brokers(1)
             seconds, peak = time.monotonic() - start, active.memory_mib("VmHWM")
-            say(f"the broker joined {len(names) * PARTITIONS_PER_TOPIC} partitions in {seconds:.1f} s, "
+            say(f"the broker joined {len(names) * WIDE_PARTITIONS} partitions in {seconds:.1f} s, "
                 "including the start of its JVM")
             say(f"active controller's memory: {before} MiB before, peak {peak} MiB during the join, "
                 f"peak {earlier_peak} MiB while the topics were created")
             for name in (names[0], names[-1]):
-                assert len(cluster.partitions(name)) == PARTITIONS_PER_TOPIC
+                assert len(cluster.partitions(name)) == WIDE_PARTITIONS
 
 
 if __name__ == "__main__":

@@ -8,6 +8,8 @@ from clusters import Cluster
 from controllers import CLUSTER_ID, kafka_uuid
 from harness import wait_for
 
+WIDE_PARTITIONS = 1000
+
 
 def registration(cluster: Cluster, node: int, log_dirs: Sequence[str] = ()) -> messages.Request:
     """Returns the registration of a broker that supports the controller's features and listens nowhere."""
@@ -52,3 +54,16 @@ class PlaceholderBroker:
 
     def fence(self) -> None:
         wait_for(lambda: self.report(wantFence=True), f"broker {self.id} to be fenced")
+
+
+@contextlib.contextmanager
+def wide_topics(cluster: Cluster, count: int) -> Iterator[list[str]]:
+    """Creates topics on three placeholders, which stay unfenced while the block runs. Yields their names."""
+    hosts = [PlaceholderBroker(cluster, node) for node in (11, 12, 13)]
+    names = [f"wide-{number}" for number in range(count)]
+    with hosts[0].unfenced(), hosts[1].unfenced(), hosts[2].unfenced():
+        for name in names:
+            cluster.ask_controller(messages.create_topics(messages.topic(name, WIDE_PARTITIONS, 3)))
+        yield names
+    for host in hosts:
+        host.fence()
