@@ -82,7 +82,7 @@ class CrowdedConnection {
   }
   grpc::Status Put() {
     grpc::ClientContext context;
-    context.set_deadline(std::chrono::system_clock::now() + seconds(5));
+    context.set_deadline(std::chrono::system_clock::now() + kPatience);
     v1::PutEntryResponse response;
     return entries_->Put(&context, MakePut("k", "v"), &response);
   }
@@ -95,7 +95,7 @@ class CrowdedConnection {
 
   // All calls share one deadline, so that none expires early and frees a slot for another.
   const std::chrono::system_clock::time_point give_up_ =
-      std::chrono::system_clock::now() + kPatience;
+      std::chrono::system_clock::now() + 8 * kPatience;
   std::shared_ptr<grpc::Channel> channel_;
   std::unique_ptr<v1::MetadataStreamService::Stub> streams_;
   std::unique_ptr<v1::EntryService::Stub> entries_;

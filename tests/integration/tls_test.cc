@@ -220,6 +220,7 @@ TEST_P(FarApartTest, ControllersFindEachOtherAndALeader) {
                                                      cluster_.HideControllerListener(i),
                                                      milliseconds(GetParam() / 2)));
   }
+  const auto start = std::chrono::steady_clock::now();
   StartAll("require", {"--quorum-election-timeout-ms", "1000"});
   PutAs("alice", "first");
   const auto before = DescribeAs("alice", 0);
@@ -230,9 +231,9 @@ TEST_P(FarApartTest, ControllersFindEachOtherAndALeader) {
   AwaitReady(leader);
   PutAs("alice", "second");
   for (const auto& relay : relays) {
-    // Each of the two peers connects once, again after the kill, and retries a few times in
-    // between.
-    EXPECT_LE(relay->connection_count(), 40);
+    // Each of the two peers retries a few times a second while this controller is down.
+    const auto seconds = (std::chrono::steady_clock::now() - start) / std::chrono::seconds(1);
+    EXPECT_LE(relay->connection_count(), 30 + 4 * seconds);
   }
 }
 

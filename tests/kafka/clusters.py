@@ -19,6 +19,7 @@ from security import Security
 # The newest release that Kvorum and all brokers of this run support.
 RELEASE = min(NEWEST[:3], *(version[:3] for version in VERSIONS))
 ERROR_METRICS = ("metadata-load-error-count", "metadata-apply-error-count")
+START_TIMEOUT_S = 240
 NETWORK_EXCEPTION, TOPIC_ALREADY_EXISTS, NOT_CONTROLLER = 13, 36, 41
 RETRIABLE = {NETWORK_EXCEPTION, NOT_CONTROLLER}
 UNKNOWN_BROKER_WRITE = ("AllocateProducerIds", {"brokerId": -1, "brokerEpoch": -1})  # has no effect
@@ -45,6 +46,7 @@ class Broker:
             "auto.create.topics.enable": "false", "group.initial.rebalance.delay.ms": 0,
             "offsets.topic.num.partitions": 3, "transaction.state.log.num.partitions": 3,
             "log.cleaner.dedupe.buffer.size": 4 << 20, "num.network.threads": 1, "num.io.threads": 2,
+            "initial.broker.registration.timeout.ms": START_TIMEOUT_S * 1000,
             **(box.security.broker(self.id, self.address, self.users_address) if box.security else {}),
             **self.settings,
         }, self._cluster.controllers.broker_config(self._static_voters))
@@ -55,7 +57,7 @@ class Broker:
             assert self.process.popen.poll() is None, f"broker {self.id} exited:\n{self.process}"
             answer = self._cluster.driver.wire(self.address, *messages.describe_cluster())
             return any(broker["brokerId"] == self.id for broker in answer.get("brokers", ()))
-        wait_for(serves, f"broker {self.id} to serve", timeout=240, interval=0.2)
+        wait_for(serves, f"broker {self.id} to serve", timeout=START_TIMEOUT_S, interval=0.2)
 
     def metric(self, name: str) -> int:
         assert self.process.popen.poll() is None, f"broker {self.id} exited:\n{self.process}"
