@@ -131,7 +131,7 @@ class Cluster:
             say(f"{request[0]} is repeated, because the leader changed")
             accepted.add(TOPIC_ALREADY_EXISTS)  # the next leader may commit the first attempt
             return None
-        answer = wait_for(ask, f"a controller to accept {request[0]}")
+        answer: Json = wait_for(ask, f"a controller to accept {request[0]}")
         assert error_codes(answer) <= accepted, f"{request[0]} failed: {str(answer)[:500]}"
         return answer
 

@@ -9,7 +9,7 @@ from pathlib import Path
 import clusters
 from controllers import Kvorum
 from harness import say, wait_for
-from machines import network
+from machine_network import network
 from traffic import Traffic
 
 BROKERS = range(1, 7)

@@ -12,7 +12,7 @@ import clusters
 import messages
 from drop_in import DropIn
 from harness import say, wait_for
-from machines import network
+from machine_network import network
 from placeholder_broker import PlaceholderBroker
 from recovery_test import OPEN_AUTHORIZER, describe
 from traffic import COPY, SOURCE, Traffic

@@ -17,7 +17,7 @@ import report  # noqa: E402
 import simulated_brokers  # noqa: E402
 import stock_brokers  # noqa: E402
 from installation import NEWEST, sandbox  # noqa: E402
-from machines import network  # noqa: E402
+from machine_network import network  # noqa: E402
 from testbed import Testbed  # noqa: E402
 
 ROWS = (*stock_brokers.ROWS, *simulated_brokers.ROWS)

@@ -4,7 +4,7 @@ import time
 import messages
 from controllers import FIRST_ID, Kvorum
 from harness import wait_for
-from machines import Network
+from machine_network import Network
 from stock_brokers import FIRST_KILL_S
 from testbed import Testbed, milliseconds_since
 
