@@ -15,7 +15,9 @@
 #include "tests/fuzz/host_port.h"
 #include "tests/fuzz/http_request.h"
 #include "tests/fuzz/initial_voters.h"
+#include "tests/fuzz/jaas.h"
 #include "tests/fuzz/kafka_request.h"
+#include "tests/fuzz/key_store.h"
 #include "tests/fuzz/kraft_log.h"
 #include "tests/fuzz/meta_properties.h"
 #include "tests/fuzz/page_token.h"
@@ -54,6 +56,8 @@ std::span<const Parser> Parsers() {
       {"saved_text", SavedTextFault},
       {"password", PasswordFault},
       {"command_line", CommandLineFault},
+      {"jaas", JaasFault},
+      {"key_store", KeyStoreFault},
       // from networks
       {"raft_message", RaftMessageFault},
       {"certificates", CertificatesFault},
