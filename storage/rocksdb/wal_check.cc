@@ -28,6 +28,8 @@ constexpr uint8_t kWhole = 1;
 constexpr uint8_t kFirst = 2;
 constexpr uint8_t kMiddle = 3;
 constexpr uint8_t kLast = 4;
+// A write batch begins with a 64-bit sequence number and a 32-bit count, whose top bytes are 0.
+constexpr std::array<size_t, 3> kZeroBytes = {6, 7, 11};
 
 uint8_t ByteAt(std::string_view bytes, size_t at) { return static_cast<uint8_t>(bytes[at]); }
 
@@ -77,27 +79,9 @@ bool BeginsRecord(const Fragment& fragment) {
   return fragment.type == kWhole || fragment.type == kFirst;
 }
 
-// Returns true if the unreadable fragment at `at` is complete, and only its length or type is
-// wrong.
-bool HasDamagedHeader(std::string_view wal, size_t at) {
-  const size_t limit = std::min(BlockEnd(at), wal.size());
-  for (size_t end = at + kHeaderBytes; end <= limit; ++end) {
-    const bool is_boundary = end == at + kHeaderBytes + LengthAt(wal, at) ||
-                             end + kHeaderBytes > limit || FragmentAt(wal, end).has_value();
-    for (uint8_t type = kWhole; is_boundary && type <= kLast; ++type) {
-      if (ChecksumFits(wal, at, type, end)) {
-        return true;
-      }
-    }
-  }
-  return false;
-}
-
 // Returns true if the file ends inside the fragment at `at`, and its header is not just garbage.
 // The remaining bytes are then user data, which can look like records.
 bool IsCutOff(std::string_view wal, size_t at, bool continues_record) {
-  // A write batch begins with a 64-bit sequence number and a 32-bit count, whose top bytes are 0.
-  constexpr std::array<size_t, 3> kZeroBytes = {6, 7, 11};
   const size_t body = at + kHeaderBytes;
   if (body + kZeroBytes.back() >= wal.size()) {
     return false;
@@ -110,6 +94,24 @@ bool IsCutOff(std::string_view wal, size_t at, bool continues_record) {
           : BeginsRecord({type}) &&
                 std::ranges::all_of(kZeroBytes, [&](size_t i) { return wal[body + i] == 0; });
   return is_plausible && end > wal.size() && end <= BlockEnd(at);
+}
+
+// Returns true if the unreadable fragment at `at` is complete, and only its length or type is
+// wrong.
+bool HasDamagedHeader(std::string_view wal, size_t at) {
+  const size_t limit = std::min(BlockEnd(at), wal.size());
+  for (size_t end = at + kHeaderBytes; end <= limit; ++end) {
+    // The next write can be torn, even before it can be recognized.
+    const bool is_boundary = end == at + kHeaderBytes + LengthAt(wal, at) ||
+                             end + kHeaderBytes + kZeroBytes.back() >= limit ||
+                             FragmentAt(wal, end).has_value() || IsCutOff(wal, end, false);
+    for (uint8_t type = kWhole; is_boundary && type <= kLast; ++type) {
+      if (ChecksumFits(wal, at, type, end)) {
+        return true;
+      }
+    }
+  }
+  return false;
 }
 
 absl::StatusOr<CheckedWal> CheckLogFile(rocksdb::Env* env, std::string_view kind,

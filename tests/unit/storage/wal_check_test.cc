@@ -54,6 +54,13 @@ TEST(WalCheckTest, AcceptsATornWriteWhoseValueContainsRecords) {
   EXPECT_FALSE(CheckWal(Damaged(wal, 5)).ok()) << "a damaged length is not a torn write";
 }
 
+TEST(WalCheckTest, RefusesADamagedLengthBeforeATornWrite) {
+  const std::string record = Fragment(kWhole, std::string(12, '\0') + std::string(kBytes));
+  for (size_t size = 0; size <= record.size(); ++size) {
+    EXPECT_FALSE(CheckWal(Damaged(record, 5) + record.substr(0, size)).ok()) << size;
+  }
+}
+
 TEST(WalCheckTest, RefusesEveryFlippedByteBeforeAnotherRecord) {
   const std::string first = Fragment(kWhole, kBytes);
   for (size_t at = 0; at < first.size(); ++at) {
