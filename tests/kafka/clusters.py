@@ -120,6 +120,9 @@ class Cluster:
             return node
         return wait_for(find, "an active controller")
 
+    def wait_for_all_voters(self) -> None:
+        wait_for(lambda: all(voter["logEndOffset"] > 0 for voter in self.quorum()["currentVoters"]), "all voters")
+
     def ask_controller(self, request: Request) -> Json:
         """Sends a request that must succeed to the active controller, and follows a change of leader."""
         accepted: set[int] = set()

@@ -134,6 +134,7 @@ def main() -> None:
             quorum.ctl_flags = ["--command-config", box.write_properties("client", dict(client))]
         cluster = Cluster(box, quorum)
         quorum.bootstrap("", 2)
+        cluster.wait_for_all_voters()  # a 4.0 broker that starts before KRaft has a leader can fail to reach it
         if arguments.partitions:
             with wide_topics(cluster, arguments.partitions // WIDE_PARTITIONS):
                 say(f"created {arguments.partitions} partitions")

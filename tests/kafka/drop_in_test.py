@@ -109,7 +109,7 @@ def return_to_kraft(quorum: DropIn, cluster: Cluster, broker: PlaceholderBroker)
     create(cluster, broker, "on-kraft")
     assert quorum.kvorumd("release", C).returncode == 0 and not quorum.is_disabled(C)
     quorum.start(C)
-    wait_for(lambda: all(voter["logEndOffset"] > 0 for voter in cluster.quorum()["currentVoters"]), "all three voters")
+    cluster.wait_for_all_voters()
 
 
 def check_empty_controller_stops_update(quorum: DropIn) -> None:
