@@ -25,7 +25,7 @@ namespace kvorum {
 // account: a voter that came back on an empty disk and formatted itself would have forgotten its
 // votes.
 
-// The gRPC listeners of this node. If Kafka's protocol shares a port with one, `kafka` receives
+// What this node listens on for gRPC. If Kafka's protocol shares a port with it, `kafka` receives
 // those connections. By default they are closed.
 rpc::Listeners ListenersOf(const ServerConfig& config, ConnectionAcceptor::Handler kafka = nullptr);
 

@@ -57,7 +57,7 @@ class Daemon {
   const std::string& client_endpoint() const { return client_endpoint_; }
 
   bool is_ready() const { return health_.is_ready(); }
-  // The parts of the committed image that a controller in KRaft's directory needs.
+  // What a controller in KRaft's directory must know of the committed image.
   struct MoveFacts {
     std::shared_ptr<const MetadataImage> final_image;  // set if it was handed back
     bool is_unused = false;                            // it has no topic and no unfenced broker
