@@ -24,8 +24,8 @@ def check_forwarding(cluster):
     for broker in cluster.running_brokers():
         name = f"probe-{next(probe_numbers)}"
         answer = cluster.driver.wire(broker.address, *messages.create_topics(messages.topic(name, 1, 1)))
-        # A broker repeats a request whose answer it lost, so the topic may exist already (error 36).
-        assert messages.error_codes(answer) <= {36}, f"broker {broker.id}: {answer}"
+        # A broker repeats a request whose answer it lost, so the topic may exist already.
+        assert messages.error_codes(answer) <= {messages.TOPIC_ALREADY_EXISTS}, f"broker {broker.id}: {answer}"
         assert cluster.partitions(name)
 
 

@@ -13,14 +13,13 @@ from controllers import CLUSTER_ID, KafkaQuorum, Kraft, Kvorum, kafka_uuid
 from driver import Driver
 from harness import say, wait_for
 from installation import NEWEST, VERSIONS, KafkaSandbox, sandbox
-from messages import Json, Request, error_codes
+from messages import NETWORK_EXCEPTION, NOT_CONTROLLER, TOPIC_ALREADY_EXISTS, Json, Request, error_codes
 from security import Security
 
 # The newest release that Kvorum and all brokers of this run support.
 RELEASE = min(NEWEST[:3], *(version[:3] for version in VERSIONS))
 ERROR_METRICS = ("metadata-load-error-count", "metadata-apply-error-count")
 START_TIMEOUT_S = 240
-NETWORK_EXCEPTION, TOPIC_ALREADY_EXISTS, NOT_CONTROLLER = 13, 36, 41
 RETRIABLE = {NETWORK_EXCEPTION, NOT_CONTROLLER}
 UNKNOWN_BROKER_WRITE = ("AllocateProducerIds", {"brokerId": -1, "brokerEpoch": -1})  # has no effect
 

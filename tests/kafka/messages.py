@@ -11,6 +11,7 @@ SET, DELETE, APPEND, SUBTRACT = range(4)
 PREFERRED, UNCLEAN = range(2)
 UPGRADE, SAFE_DOWNGRADE, UNSAFE_DOWNGRADE = 1, 2, 3
 SHA_256, SHA_512 = 1, 2
+UNKNOWN_TOPIC_OR_PARTITION, NETWORK_EXCEPTION, TOPIC_ALREADY_EXISTS, NOT_CONTROLLER = 3, 13, 36, 41
 # The position of each name is its number in Kafka's protocol.
 ACL_RESOURCES = ("unknown", "any", "topic", "group", "cluster", "transactional_id")
 ACL_PATTERNS = ("unknown", "any", "match", "literal", "prefixed")
@@ -152,5 +153,5 @@ def error_codes(answer: Json) -> set[int]:
         return {code for item in answer for code in error_codes(item)}
     if not isinstance(answer, dict):
         return set()
-    own = 13 if "disconnected" in answer else answer.get("errorCode", 0)
+    own = NETWORK_EXCEPTION if "disconnected" in answer else answer.get("errorCode", 0)
     return ({own} | error_codes(list(answer.values()))) - {0}

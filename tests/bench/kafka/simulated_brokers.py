@@ -4,6 +4,7 @@ from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
 import messages
+from messages import TOPIC_ALREADY_EXISTS, UNKNOWN_TOPIC_OR_PARTITION
 from placeholder_broker import registration
 from testbed import Testbed, milliseconds_since
 
@@ -13,7 +14,6 @@ REPLICAS = 3
 PARTITIONS_PER_TOPIC = 1000
 TOPICS_PER_REQUEST = 5  # KRaft refuses a request that writes more than 10,000 records
 WARM_UP_TOPICS = 20
-TOPIC_ALREADY_EXISTS, UNKNOWN_TOPIC_OR_PARTITION = 36, 3
 
 
 class SimulatedBrokers:
