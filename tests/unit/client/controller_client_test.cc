@@ -178,8 +178,7 @@ TEST(ControllerClientTest, ReportsAWriteThatStaysLostAsUnknownAndNotAsUnavailabl
   ControllerClient client = MakeClient({leader.endpoint()}, milliseconds(3000));
   const auto answer = client.PutEntry({});
   ASSERT_FALSE(answer.ok());
-  EXPECT_THAT(answer.error().code,
-              ::testing::AnyOf(grpc::StatusCode::UNKNOWN, grpc::StatusCode::DEADLINE_EXCEEDED));
+  EXPECT_EQ(answer.error().code, grpc::StatusCode::UNKNOWN);
   EXPECT_EQ(answer.error().reason, v1::OUTCOME_UNKNOWN);
   EXPECT_EQ(answer.error().outcome, Outcome::kUnknown);
   EXPECT_GT(leader.call_count(), 1);
