@@ -42,7 +42,7 @@ absl::StatusOr<v1::HandBackSnapshot> MoveStorage::Export(
   v1::HandBackSnapshot snapshot;
   *snapshot.mutable_voters() = image->kafka().cluster->kraft_voters();
   std::vector<v1::KafkaVoter> dynamic_voters;
-  if (!snapshot.voters(0).directory_id().empty()) {
+  if (!HasStaticQuorum(*image->kafka().cluster)) {
     dynamic_voters.assign(snapshot.voters().begin(), snapshot.voters().end());
   }
   KVORUM_ASSIGN_OR_RETURN(const kafka::ExportedSnapshot exported,

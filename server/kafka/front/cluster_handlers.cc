@@ -55,8 +55,7 @@ void DescribeReplicas(const v1::DescribeQuorumResponse& quorum, const FetchServe
   out.error_message = call.response.error_message = "";
   // KRaft reports no directory ids for the voters of a static quorum.
   const auto& cluster = call.state.image.kafka.cluster;
-  const bool is_static = cluster != nullptr && !cluster->kraft_voters().empty() &&
-                         cluster->kraft_voters(0).directory_id().empty();
+  const bool is_static = cluster != nullptr && HasStaticQuorum(*cluster);
   for (const v1::ReplicaStatus& voter : quorum.voters()) {
     out.voters.push_back(DescribeVoter(voter, now_ms));
     if (is_static) {

@@ -25,7 +25,7 @@ absl::StatusOr<v1::KafkaVoter> ToKraftVoter(const v1::KafkaClusterRecord& cluste
   for (const v1::KafkaVoter& known : cluster.kraft_voters()) {
     former = known.node_id() == voter.node_id() ? &known : former;
   }
-  if (cluster.kraft_voters(0).directory_id().empty()) {
+  if (HasStaticQuorum(cluster)) {
     if (former == nullptr) {
       return InvalidRequest(
           fmt::format("controller {} is not in controller.quorum.voters of the static quorum, so "

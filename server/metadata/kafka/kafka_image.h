@@ -20,6 +20,12 @@ inline constexpr char kKafkaClosedMessage[] =
 inline constexpr char kHandedBackMessage[] =
     "this cluster was handed back to KRaft; restart its controllers with kafka-server-start.sh";
 
+// Returns true if the cluster came from a KRaft quorum that controller.quorum.voters defined. The
+// voters of such a quorum have no directory ids.
+inline bool HasStaticQuorum(const v1::KafkaClusterRecord& cluster) {
+  return !cluster.kraft_voters().empty() && cluster.kraft_voters(0).directory_id().empty();
+}
+
 // Records whether this is a Kafka cluster, and the voters that its brokers know.
 struct KafkaImage {
   std::shared_ptr<const v1::KafkaClusterRecord> cluster;    // null unless Kafka is enabled
