@@ -2,13 +2,13 @@
 # Runs the README's two commands as a newcomer would: a fresh clone of HEAD in a container of plain
 # Debian, which has nothing that a developer's machine has gathered. Says how long each took.
 #   tests/tools/plain_debian.sh              both commands
-#   tests/tools/plain_debian.sh quickstart   from the clone to the live stream only
+#   tests/tools/plain_debian.sh quickstart   the first command only
 # Needs podman or docker, and the image debian:bookworm-slim or a registry that has it.
 # DEBIAN_RELEASE=trixie selects Debian 13.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 
-commands=('deploy/quickstart.sh --once')
+commands=('deploy/quickstart.sh --kafka --once')
 case "${1:-}" in
     "") commands+=('tests/run.sh') ;;
     quickstart) ;;
