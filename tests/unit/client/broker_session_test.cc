@@ -202,8 +202,8 @@ TEST_F(BrokerSessionTest, RegistersANewIncarnationWhenItsEpochIsStale) {
     valid_epoch_ = kEpoch + 2;
   }
   EXPECT_TRUE(Eventually([&] { return session.epoch() == kEpoch + 2; }));
-  EXPECT_EQ(told_epoch.load(), kEpoch + 2);
   session.Stop();
+  EXPECT_EQ(told_epoch.load(), kEpoch + 2);
   EXPECT_EQ(incarnation_count(), 2u);
   EXPECT_EQ(session.status().registration_count, 2);
 }
