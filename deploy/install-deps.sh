@@ -45,7 +45,7 @@ testing=(
     zsh fish zookeeper
     python3-grpcio python3-protobuf mypy python3-typeshed
     python3-pip python3-setuptools python3-venv python3-wheel
-    etcd-server etcd-client xfsprogs prometheus lintian python3-yaml iproute2 nftables socat
+    etcd-server etcd-client e2fsprogs xfsprogs prometheus lintian python3-yaml iproute2 nftables socat
     valgrind chromium strace debootstrap
 )
 linters=(clang libclang-rt-dev llvm clang-format shellcheck flake8 checkstyle)
