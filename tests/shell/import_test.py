@@ -33,7 +33,7 @@ class ImportTest(ShellCase):
                                  "--advertise-client-urls", client, "--listen-peer-urls", peer,
                                  "--initial-advertise-peer-urls", peer, "--initial-cluster", f"default={peer}")
         self.addCleanup(etcd.kill)
-        etcd.expect("serving insecure client requests")
+        etcd.expect("ready to serve client requests")
         os.environ["ETCDCTL_ENDPOINTS"] = client
 
     def test_etcd_is_copied_and_nothing_is_lost_unasked(self):
