@@ -26,7 +26,8 @@ class Authority:
     def __init__(self, folder: Path) -> None:
         self.folder, self.certificate = folder, folder / "ca.crt"
         folder.mkdir()
-        self._request("-subj", f"/O=Acme/CN={folder.name}", "-keyout", folder / "ca.key", "-out", self.certificate)
+        self._request("-subj", f"/O=Acme/CN={folder.name}", "-keyout", folder / "ca.key", "-out", self.certificate,
+                      "-addext", "keyUsage=critical,keyCertSign,cRLSign")
 
     @staticmethod
     def _request(*arguments: str | Path) -> None:
