@@ -17,7 +17,7 @@ install(DIRECTORY ${PROJECT_SOURCE_DIR}/docs DESTINATION share/doc/kvorum
         COMPONENT daemon EXCLUDE_FROM_ALL)
 install(FILES ${here}/../systemd/kvorum.sysusers DESTINATION lib/sysusers.d RENAME kvorum.conf
         COMPONENT daemon EXCLUDE_FROM_ALL)
-install(DIRECTORY ${here}/../systemd/ DESTINATION /lib/systemd/system COMPONENT daemon
+install(DIRECTORY ${here}/../systemd/ DESTINATION lib/systemd/system COMPONENT daemon
         EXCLUDE_FROM_ALL FILES_MATCHING PATTERN "*.service" PATTERN "*.timer")
 install(PROGRAMS ${here}/../backup.sh ${here}/../restore-drill.sh DESTINATION lib/kvorum
         COMPONENT daemon EXCLUDE_FROM_ALL)
@@ -44,7 +44,7 @@ set(CPACK_GENERATOR DEB)
 set(CPACK_COMPONENTS_ALL daemon tool client)
 set(CPACK_COMPONENTS_GROUPING IGNORE)
 set(CPACK_DEB_COMPONENT_INSTALL ON)
-set(CPACK_SET_DESTDIR ON)  # for /etc and /lib
+set(CPACK_SET_DESTDIR ON)  # for /etc
 set(CPACK_INSTALL_PREFIX /usr)
 set(CPACK_STRIP_FILES ON)
 set(CPACK_PRE_BUILD_SCRIPTS ${here}/finish.cmake)

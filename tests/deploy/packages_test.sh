@@ -19,8 +19,8 @@ has() {
     done
 }
 
-has kvorum /usr/bin/kvorumd /lib/systemd/system/kvorum.service /usr/lib/sysusers.d/kvorum.conf \
-    /etc/kvorum/kvorumd.toml /usr/share/doc/kvorum/kvorumd.toml /lib/systemd/system/kvorum-backup.timer \
+has kvorum /usr/bin/kvorumd /usr/lib/systemd/system/kvorum.service /usr/lib/sysusers.d/kvorum.conf \
+    /etc/kvorum/kvorumd.toml /usr/share/doc/kvorum/kvorumd.toml /usr/lib/systemd/system/kvorum-backup.timer \
     /usr/share/doc/kvorum/docs/operations/troubleshooting.md \
     /usr/lib/kvorum/backup.sh /usr/share/kvorum/prometheus/kvorum.rules.yaml /usr/share/kvorum/grafana/kvorum.json
 has kvorum-client /usr/bin/kvorumctl /usr/share/bash-completion/completions/kvorumctl \
