@@ -46,6 +46,14 @@ def ctl(*words: str) -> str:
                           env=ENVIRONMENT).stdout
 
 
+def poll(*words: str) -> str:
+    """Like `ctl`, but returns nothing if the command fails, as it does when a controller is slow to answer."""
+    try:
+        return ctl(*words)
+    except subprocess.CalledProcessError:
+        return ""
+
+
 class Night:
     """Prepares the machines for each runbook, usually by causing a failure."""
 
@@ -63,7 +71,7 @@ class Night:
             self.machines.write(host, "systemd/system/broker.service",
                                 BROKER_UNIT.format(number=number, endpoints=ENDPOINTS))
             self.machines.on(host, "systemctl start broker")
-        wait_for(lambda: ctl("broker", "list").count(" active ") == len(BROKERS), "all brokers are active")
+        wait_for(lambda: poll("broker", "list").count(" active ") == len(BROKERS), "all brokers are active")
         self.make_topic()
         self.writer = steady_writer.Writer(ENVIRONMENT)
         self.writer.start()
@@ -79,8 +87,8 @@ class Night:
         self.machines.on(host, f"KVORUM_ENDPOINTS={host}:7400 {typed_manual.TOP}/deploy/backup.sh {BACKUP_DIRECTORY}")
 
     def silence_of(self, node_id: int) -> int:
-        quorum = json.loads(ctl("-o", "json", "quorum", "describe"))
-        return max(int(voter.get("last_heard_age_ms", 0)) for voter in quorum["voters"] if voter["node_id"] == node_id)
+        voters = json.loads(poll("-o", "json", "quorum", "describe") or "{}").get("voters", [])
+        return sum(int(voter.get("last_heard_age_ms", 0)) for voter in voters if voter["node_id"] == node_id)
 
     def unmount_disk(self) -> None:
         """All hosts save a backup, which soon becomes outdated. Then host-b restarts without its disk."""
