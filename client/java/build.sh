@@ -18,9 +18,15 @@ fi
 export MAVEN_OPTS="-XX:TieredStopAtLevel=1 ${MAVEN_OPTS-}"
 cd "$here"
 grpc=1.41.3 protobuf=3.21.12
+# Each Debian release has one version of a plugin, and aliases with lower numbers.
+plugins=()
+for name in antrun compiler install jar resources surefire; do
+    versions=(/usr/share/maven-repo/org/apache/maven/plugins/maven-"$name"-plugin/[0-9]*)
+    plugins+=("-D$name.plugin.version=$(printf '%s\n' "${versions[@]##*/}" | sort -V | tail -1)")
+done
 mvn --batch-mode --quiet --settings "$here/debian-settings.xml" -Doutput="$output" \
     -Dmaven.repo.local="$output/repository" -Dgrpc.version=$grpc -Dprotobuf.version=$protobuf \
-    -Dprotoc=protoc "${@:2}" install
+    -Dprotoc=protoc "${plugins[@]}" "${@:2}" install
 # Maven installs pom.xml unchanged, but projects that use this repository need Debian's versions.
 sed -i -e "s|<grpc.version>[^<]*|<grpc.version>$grpc|" \
     -e "s|<protobuf.version>[^<]*|<protobuf.version>$protobuf|" \

@@ -9,10 +9,15 @@
     <license><name>Apache-2.0</name></license>
   </licenses>
 
-  <!-- build.sh overrides the two versions with Debian's. protobuf is the one that gRPC uses. -->
+  <!-- build.sh overrides these versions with Debian's. protobuf is the one that gRPC uses. -->
   <properties>
     <grpc.version>1.86.0</grpc.version>
     <protobuf.version>3.25.9</protobuf.version>
+    <antrun.plugin.version>3.1.0</antrun.plugin.version>
+    <compiler.plugin.version>3.10.1</compiler.plugin.version>
+    <install.plugin.version>3.1.0</install.plugin.version>
+    <jar.plugin.version>3.3.0</jar.plugin.version>
+    <resources.plugin.version>3.3.0</resources.plugin.version>
     <protoc.grpc>/usr/bin/grpc_java_plugin</protoc.grpc>
     <protoc.include>.</protoc.include>
     <protos>${project.basedir}/../../protos</protos>
@@ -50,12 +55,11 @@
   </dependencies>
 
   <build>
-    <!-- Plugin versions are those of Debian 12, so that build.sh needs no network. -->
     <directory>${output}</directory>
     <plugins>
       <plugin>
         <artifactId>maven-antrun-plugin</artifactId>
-        <version>3.1.0</version>
+        <version>${antrun.plugin.version}</version>
         <executions>
           <execution>
             <id>protoc</id>
@@ -99,7 +103,7 @@
       </plugin>
       <plugin>
         <artifactId>maven-compiler-plugin</artifactId>
-        <version>3.10.1</version>
+        <version>${compiler.plugin.version}</version>
         <executions>
           <execution>
             <id>default-compile</id>
@@ -110,15 +114,24 @@
               </compileSourceRoots>
               <showWarnings>true</showWarnings>
               <proc>none</proc>
-              <!-- The two exceptions are about the libraries' jars. -->
-              <compilerArgs><arg>-Xlint:all,-path,-classfile</arg></compilerArgs>
+              <!-- The exceptions are about the libraries' jars and protoc's code. -->
+              <compilerArgs><arg>-Xlint:all,-path,-classfile,-serial</arg></compilerArgs>
             </configuration>
           </execution>
         </executions>
       </plugin>
-      <plugin><artifactId>maven-resources-plugin</artifactId><version>3.3.0</version></plugin>
-      <plugin><artifactId>maven-jar-plugin</artifactId><version>3.3.0</version></plugin>
-      <plugin><artifactId>maven-install-plugin</artifactId><version>3.1.0</version></plugin>
+      <plugin>
+        <artifactId>maven-resources-plugin</artifactId>
+        <version>${resources.plugin.version}</version>
+      </plugin>
+      <plugin>
+        <artifactId>maven-jar-plugin</artifactId>
+        <version>${jar.plugin.version}</version>
+      </plugin>
+      <plugin>
+        <artifactId>maven-install-plugin</artifactId>
+        <version>${install.plugin.version}</version>
+      </plugin>
     </plugins>
   </build>
 
