@@ -14,9 +14,13 @@ import threading
 import unittest
 from pathlib import Path
 
+import grpc
+
 from from_clone import BIN, kvorum, v1
 from harness import CALL_TIMEOUT_S, Quorum, run, wait_for
 
+# Debian 13's python3-grpcio waits for its own poller thread before a fork, with or without this client.
+FORK_HANGS = grpc.__version__.startswith("1.51.") and sys.version_info >= (3, 13)
 # Runs in a new process, because this one has clients of other tests.
 FORKING = """
 import os, signal, sys, traceback
@@ -135,6 +139,7 @@ class LifecycleTest(unittest.TestCase):
         self.assertIsInstance(logs.records[0].exc_info[1], KeyError)
         self.assertFalse(self.sessions())
 
+    @unittest.skipIf(FORK_HANGS, "this gRPC hangs in fork while a channel is open")
     def test_inherited_objects_raise_after_a_fork_and_release_nothing(self):
         self.assertEqual(self.run_forking("""
 with kvorum.Client(sys.argv[1]) as client, kvorum.Cache(client) as cache, kvorum.Lock(client, "lock") as lock:
