@@ -17,6 +17,7 @@ import subprocess
 import sys
 import time
 import unittest
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from controllers import FIRST_ID, Kvorum
@@ -57,8 +58,9 @@ class Client:
         self.connection = connection
 
     def send(self, data):
-        with contextlib.suppress(ssl.SSLError):
-            return exchange(self.connection, data)
+        # Python 3.13 leaves a broken pipe in the thread's OpenSSL error queue, and reports it for the next connection.
+        with contextlib.suppress(ssl.SSLError), ThreadPoolExecutor(1) as thread:
+            return thread.submit(exchange, self.connection, data).result()
         return b""
 
     def is_open(self):
