@@ -4,7 +4,6 @@ import asyncio
 import os
 import re
 import shutil
-import signal
 import threading
 import time
 import unittest
@@ -53,7 +52,7 @@ class FailoverTest(unittest.TestCase):
         with self.assertRaisesRegex(kvorum.CallError, "NOT_CONTROLLER") as refused:
             client.put_entry(create("pinned"), endpoint=follower)
         self.assertEqual(refused.exception.number("leader_id"), leader)
-        self.leader.popen.send_signal(signal.SIGSTOP)
+        self.leader.freeze()
         self.assertNotEqual(client.put_entry(create("after")).header.node_id, leader)
 
 

@@ -57,7 +57,7 @@ class LockTest(unittest.TestCase):
         self.start()
         holder = self.quorum.spawn(sys.executable, "-c", HOLDER, TOP / "client/python", self.quorum.endpoints)
         number = int(holder.expect(r"number (\d+)"))
-        holder.popen.send_signal(signal.SIGSTOP)
+        holder.freeze()
         with kvorum.Lock(self.client, "lock") as lock:
             self.assertGreater(lock.number, number)
             print(file=holder.popen.stdin, flush=True)
@@ -69,7 +69,7 @@ class LockTest(unittest.TestCase):
         with kvorum.Session(self.client, ttl=3) as session:
             self.assertFalse(session.wait_lost(3.5))
             self.assertEqual([each.session_id for each in self.sessions()], [session.id])
-            self.quorum.nodes[1].popen.send_signal(signal.SIGSTOP)
+            self.quorum.nodes[1].freeze()
             self.assertTrue(session.wait_lost(3))
             self.quorum.nodes[1].popen.send_signal(signal.SIGCONT)
         with kvorum.Session(self.client, ttl=100) as session:

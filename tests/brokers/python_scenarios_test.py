@@ -155,7 +155,7 @@ class Steps(contextlib.ExitStack):
     def step_freeze(self):
         self.callback(self.step_thaw)
         for node in self.quorum.nodes.values():
-            node.popen.send_signal(signal.SIGSTOP)
+            node.freeze()
 
     def step_thaw(self):
         for node in self.quorum.nodes.values():

@@ -1,5 +1,7 @@
 """Runs commands and background processes."""
+import os
 import re
+import signal
 import subprocess
 import threading
 from pathlib import Path
@@ -60,6 +62,12 @@ class Process:
         self._reader.join(timeout)
         assert not self._reader.is_alive(), f"still running after {timeout} s:\n{self}"
         return self.popen.wait()
+
+    def freeze(self) -> None:
+        """Sends SIGSTOP and waits until all threads have stopped, which can take a while on a busy machine."""
+        self.popen.send_signal(signal.SIGSTOP)
+        if self.popen.returncode is None:
+            os.waitid(os.P_PID, self.popen.pid, os.WSTOPPED | os.WEXITED | os.WNOWAIT)
 
     def stop(self) -> int:
         """Shuts the process down gracefully, and returns the exit code."""

@@ -1,6 +1,5 @@
 #!/usr/bin/python3
 """One user fills a shared resource. The others are still served, and the resource is released afterwards."""
-import signal
 import threading
 import unittest
 
@@ -60,7 +59,7 @@ class IsolationTest(unittest.TestCase):
         self.assert_released_on_cancel("lock_waits", [
             self.alice.start("AcquireLock", session_id=each, wait_timeout=FIVE_MINUTES, **lock) for each in waiters])
 
-        self.cluster.start_broker(1).popen.send_signal(signal.SIGSTOP)
+        self.cluster.start_broker(1).freeze()
         wait = {"wait": v1.WAIT_APPLIED_BY_ALL, "wait_timeout": FIVE_MINUTES}
         put = {"namespace": "alice", "key": "k", "options": wait}
         position = self.bob.call("Put", namespace="bob", key="k").header.committed

@@ -6,7 +6,6 @@ token must keep working. The quiet user's latency is printed, but not checked.
 """
 import argparse
 import re
-import signal
 import sys
 import time
 
@@ -72,7 +71,7 @@ def report_resources(cluster):
 
 def run(cluster, names, options):
     cluster.admin.call("CreateAcls", acls=[acl("stalled-backups", "CLUSTER", "kafka-cluster")])
-    cluster.start_broker(1).popen.send_signal(signal.SIGSTOP)  # keeps the waits for brokers open
+    cluster.start_broker(1).freeze()  # keeps the waits for brokers open
     epoch = cluster.admin.call("DescribeQuorum").header.leader_epoch
     tenant = cluster.tenant("quiet")
     tenant.fill("quiet", 3, 1)

@@ -23,7 +23,7 @@ class Faults:
         self._cluster, self.random = cluster, random.Random(seed)
 
     def _pause(self, process: Any) -> None:
-        process.popen.send_signal(signal.SIGSTOP)
+        process.freeze()
         time.sleep(self.random.uniform(1, 13))
         process.popen.send_signal(signal.SIGCONT)
 

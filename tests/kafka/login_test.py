@@ -346,7 +346,7 @@ class LoginTest(unittest.TestCase):
         self.start()
         clients = [self.connect("greedy") for _ in range(60)] + [self.connect("alice")]
         self.assertTrue(all(client.is_open() for client in clients))
-        self.node.popen.send_signal(signal.SIGSTOP)
+        self.node.freeze()
         for number, client in enumerate(clients):
             # Nagle's algorithm would hold back the end of the last request for 40 ms.
             client.connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)

@@ -23,7 +23,7 @@ def wait_until_fenced(kvorum, expected):
 
 
 def pause(process, seconds):
-    process.popen.send_signal(signal.SIGSTOP)
+    process.freeze()
     time.sleep(seconds)
     process.popen.send_signal(signal.SIGCONT)
 

@@ -41,7 +41,7 @@ def main() -> None:
         fencings = 0
         for number in range(1, arguments.rounds + 1):
             before, leader = leader_epochs(cluster), cluster.leader()
-            cluster.controllers.nodes[leader].popen.send_signal(signal.SIGSTOP)
+            cluster.controllers.nodes[leader].freeze()
             time.sleep(arguments.seconds)
             cluster.controllers.nodes[leader].popen.send_signal(signal.SIGCONT)
             wait_for_heartbeats(cluster)

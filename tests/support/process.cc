@@ -122,6 +122,10 @@ bool Process::is_running() {
 void Process::Signal(int signal) {
   if (is_running()) {
     kill(pid_, signal);
+    if (signal == SIGSTOP) {
+      siginfo_t info{};
+      waitid(P_PID, static_cast<id_t>(pid_), &info, WSTOPPED | WEXITED | WNOWAIT);
+    }
   }
 }
 
