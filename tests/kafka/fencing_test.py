@@ -70,15 +70,15 @@ def created_means_visible(cluster, topics):
 
 
 def pause(cluster):
-    paused = cluster.brokers[3].process.popen
-    paused.send_signal(signal.SIGSTOP)
+    paused = cluster.brokers[3].process
+    paused.freeze()
     end = time.monotonic() + 5
     for request in (messages.create_topics(messages.topic("paused", on=[[1]])),
                     messages.create_partitions(("paused", 2, [[1]]))):
         assert timed_request(cluster, request)[1], f"{request[0]} did not wait for the paused broker"
     time.sleep(max(0.0, end - time.monotonic()))
     assert not fenced_brokers(cluster)
-    paused.send_signal(signal.SIGCONT)
+    paused.popen.send_signal(signal.SIGCONT)
     assert count(cluster, EARLY) == 0
 
 
