@@ -88,7 +88,8 @@ class Night:
 
     def silence_of(self, node_id: int) -> int:
         voters = json.loads(poll("-o", "json", "quorum", "describe") or "{}").get("voters", [])
-        return sum(int(voter.get("last_heard_age_ms", 0)) for voter in voters if voter["node_id"] == node_id)
+        ages = [int(voter.get("last_heard_age_ms", 0)) for voter in voters if voter["node_id"] == node_id]
+        return max(ages, default=0)
 
     def unmount_disk(self) -> None:
         """All hosts save a backup, which soon becomes outdated. Then host-b restarts without its disk."""
