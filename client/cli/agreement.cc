@@ -1,5 +1,6 @@
 #include "client/cli/agreement.h"
 
+#include <algorithm>
 #include <chrono>
 #include <future>
 
@@ -9,6 +10,7 @@ namespace kvorum::client::cli {
 namespace {
 
 constexpr std::chrono::milliseconds kAgreementPause{250};
+constexpr std::chrono::milliseconds kVoterPause{25};
 
 }  // namespace
 
@@ -65,6 +67,30 @@ std::optional<CallError> AwaitAgreement(const CommandContext& context,
           "\nNothing was changed. Start each controller with a controller-advertised that the "
           "others can reach, then run this again";
       return error;
+    }
+    context.endpoints->Pause(next);
+  }
+}
+
+void AwaitVoters(const CommandContext& context) {
+  const auto deadline = std::chrono::steady_clock::now() + context.timeout / 2;
+  while (true) {
+    const Result<v1::DescribeQuorumResponse> quorum = context.client->DescribeQuorumOfLeader();
+    if (!quorum.ok()) {
+      return;
+    }
+    const auto missing =
+        std::find_if(quorum->voters().begin(), quorum->voters().end(),
+                     [](const v1::ReplicaStatus& voter) { return voter.last_fetch_age_ms() < 0; });
+    if (missing == quorum->voters().end()) {
+      return;
+    }
+    const auto next = std::chrono::steady_clock::now() + kVoterPause;
+    if (next >= deadline) {
+      context.err << Format(
+          "warning: controller {} has not contacted the leader yet. Run `kvorumctl status`\n",
+          missing->node_id());
+      return;
     }
     context.endpoints->Pause(next);
   }

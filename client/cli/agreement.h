@@ -30,4 +30,9 @@ std::optional<CallError> AwaitAgreement(const CommandContext& context,
                                         const std::vector<std::string>& endpoints,
                                         const AskEndpoint& ask);
 
+// Waits until every voter of a new cluster has fetched from the leader. A majority elects a leader
+// while the others still start, but commands such as `kafka enable` need all voters. Prints a
+// warning and returns after half of the command's timeout, because the cluster works without them.
+void AwaitVoters(const CommandContext& context);
+
 }  // namespace kvorum::client::cli

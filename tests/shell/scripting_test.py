@@ -8,7 +8,7 @@ import subprocess
 import unittest
 from pathlib import Path
 
-from harness import wait_for
+from harness import Controllers, Sandbox, wait_for
 from shell_case import BIN, ShellCase
 
 
@@ -82,6 +82,21 @@ class ScriptingTest(ShellCase):
         self.ctl(f"cluster init --from-backup saved --endpoints {address}", 5)  # by now, the first has tried too
         self.start_empty("restored", address)
         self.assertEqual(restore.wait(), 0, restore)
+
+    def test_init_and_restore_wait_for_a_controller_that_starts_late(self):
+        self.ctl("backup save for-three")
+        for flags in ((), ("--from-backup", "for-three")):
+            with self.subTest(flags), Sandbox() as box:
+                new = Controllers(box, BIN)
+                for node in new.addresses:
+                    new.start(node)
+                init = box.spawn("kvorumctl", "cluster", "init", "--endpoints", new.endpoints, "--timeout=16s", *flags)
+                # The command initializes the controllers in order, so controller 1 has answered by now.
+                new.nodes[2].expect("initialized for cluster")
+                new.nodes[1].kill()
+                self.assertEqual(init.wait(), 0, init)
+                fetch_age = int(new.ctl("quorum", "describe")["voters"][0]["last_fetch_age_ms"])
+                self.assertEqual(bool(init.find("controller 1 has not contacted")), fetch_age < 0, init)
 
     def test_the_log_can_be_json(self):
         address = self.quorum.free_address()

@@ -224,6 +224,7 @@ ExitCode Init(const CommandContext& context, const InitArgs& args) {
   if (!leads.ok()) {
     return ReportNoLeader(context, accepted.cluster_id());
   }
+  AwaitVoters(context);
   if (context.json()) {
     return context.PrintJson(accepted);
   }

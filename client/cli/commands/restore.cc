@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "client/cli/agreement.h"
 #include "client/cli/backup_file.h"
 #include "client/cli/cli.h"
 #include "client/cli/commands/quorum_report.h"
@@ -81,6 +82,7 @@ ExitCode Restore(const CommandContext& context, const RestoreArgs& args) {
         backup->head.cluster_id(), Verdict(AskControllers(context)));
     return ExitCode::kUnhealthy;
   }
+  AwaitVoters(context);
   const v1::BackupSummary summary = backup->summary;
   if (context.json()) {
     return context.PrintJson(summary);
