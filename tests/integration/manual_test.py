@@ -108,7 +108,7 @@ class Night:
         """Fills two of the three disks with unrelated files."""
         for host in ("host-b", "host-c"):
             self.machines.on(host, "mkdir -p /var/lib/cores; cat /dev/zero >/var/lib/cores/core.4711 || true")
-        wait_for(lambda: "Only deletions work" in ctl("status"), "the leader knows of the full disks")
+        wait_for(lambda: "Only deletions work" in poll("status"), "the leader knows of the full disks")
 
     def lose_two_disks(self) -> None:
         """Two of three disks are lost. Node 1 is the leader, so it has every acknowledged write."""

@@ -84,13 +84,13 @@ class StockBrokers:
         for _ in self._bed.rounds(1):
             self._warm_up(len(BROKERS))
             leader = self._cluster.leader()
-            process = self._bed.controllers.nodes[leader].popen
+            process = self._bed.controllers.nodes[leader]
             with ThreadPoolExecutor() as pool, self._bed.timed("hang"):
-                process.send_signal(signal.SIGSTOP)
+                process.freeze()
                 election = pool.submit(self._time_election, leader)
                 self._create_topic()
             self._bed.record("hang.election", election.result())
-            process.send_signal(signal.SIGCONT)
+            process.popen.send_signal(signal.SIGCONT)
 
     def _time_election(self, hung: int) -> float:
         start = time.monotonic()
