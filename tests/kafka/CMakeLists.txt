@@ -91,6 +91,13 @@ add_test(NAME kafka_admission_of_other_setups
                  sasl-plaintext allow-everyone ssl-required ssl-requested ssl-none plaintext-acls plaintext)
 set_tests_properties(kafka_admission_of_other_setups PROPERTIES LABELS slow TIMEOUT 1500 PROCESSORS 2)
 
+# The tests above start many JVMs, so ctest creates the archive of their classes first.
+get_property(jvm_tests DIRECTORY PROPERTY TESTS)
+list(REMOVE_ITEM jvm_tests kafka_listener_test kafka_login_test)
+set_tests_properties(${jvm_tests} PROPERTIES FIXTURES_REQUIRED kafka_classes)
+add_test(NAME kafka_class_archive COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/class_archive.py)
+set_tests_properties(kafka_class_archive PROPERTIES LABELS kafka TIMEOUT 900 COST 1000 FIXTURES_SETUP kafka_classes)
+
 add_test(NAME kafka_reference_test COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/reference_test.py)
 set_tests_properties(kafka_reference_test PROPERTIES LABELS unit)
 
