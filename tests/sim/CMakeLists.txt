@@ -7,23 +7,32 @@ kvorum_binary(kvorum_sim SOURCES ${SIM_SOURCES} ${SIM_KAFKA_SOURCES}
 add_dependencies(tested kvorum_sim)
 
 # The seeds are fixed, so that results are reproducible.
-function(kvorum_sim_seeds name count)
+function(kvorum_sim_seeds name label count)
   if(KVORUM_SANITIZE)
     math(EXPR count "${count} / 20")  # a run takes many times as long
   endif()
-  kvorum_background_test(${name} sim $<TARGET_FILE:kvorum_sim> --seeds ${count} --jobs 2 ${ARGN})
+  kvorum_background_test(${name} ${label} $<TARGET_FILE:kvorum_sim> --seeds ${count} --jobs 2 ${ARGN})
 endfunction()
-kvorum_sim_seeds(sim_seeds 1500 --base 1)
-kvorum_sim_seeds(sim_short_runs 1000 --base 1000000 --seconds 8)
-kvorum_sim_seeds(sim_long_runs 100 --base 2000000 --seconds 180)
+
+# CI runs the first third of the seeds, and the nightly tests run the others.
+function(kvorum_sim_series name count base)
+  math(EXPR quick "${count} / 3")
+  math(EXPR rest "${count} - ${quick}")
+  math(EXPR next "${base} + ${quick}")
+  kvorum_sim_seeds(sim_${name} sim ${quick} --base ${base} ${ARGN})
+  kvorum_sim_seeds(sim_more_${name} slow ${rest} --base ${next} ${ARGN})
+endfunction()
+kvorum_sim_series(seeds 1500 1)
+kvorum_sim_series(short_runs 1000 1000000 --seconds 8)
+kvorum_sim_series(long_runs 100 2000000 --seconds 180)
 set(exhaustive $<TARGET_FILE:kvorum_sim> --exhaustive --nodes 3 --ops 1 --crashes 1 --timeouts 1
                --depth 40)
 kvorum_background_test(sim_exhaustive sim ${exhaustive} --max-states 9000)
 kvorum_background_test(sim_exhaustive_diverged sim ${exhaustive} --diverged --max-states 9000)
 if(KVORUM_SANITIZE)
-  kvorum_sim_seeds(sim_kafka 300 --base 1 --kafka)
+  kvorum_sim_seeds(sim_kafka sim 300 --base 1 --kafka)
 else()
-  kvorum_sim_seeds(sim_kafka 300 --base 1 --kafka --require-marks)
+  kvorum_sim_seeds(sim_kafka sim 300 --base 1 --kafka --require-marks)
   # These searches fail unless they are deep enough to commit and to truncate.
   kvorum_background_test(sim_exhaustive_deep slow ${exhaustive} --max-states 180000 --must-commit)
   kvorum_background_test(sim_exhaustive_diverged_deep slow ${exhaustive} --diverged --max-states 180000
