@@ -16,6 +16,10 @@ endfunction()
 
 # CI runs the first third of the seeds, and the nightly tests run the others.
 function(kvorum_sim_series name count base)
+  if(KVORUM_SANITIZE)  # these runs are nightly, and exclude the label slow
+    kvorum_sim_seeds(sim_${name} sim ${count} --base ${base} ${ARGN})
+    return()
+  endif()
   math(EXPR quick "${count} / 3")
   math(EXPR rest "${count} - ${quick}")
   math(EXPR next "${base} + ${quick}")
