@@ -48,7 +48,8 @@ drop_in_run(scram --security SCRAM-SHA-512)
 kafka_test(fault_run slow 1500)
 kafka_test(pause_run slow 900)
 kafka_test(join_run slow 900)
-set_tests_properties(kafka_listener_test kafka_login_test PROPERTIES PROCESSORS 1)  # they start no JVM
+set(tests_without_jvm kafka_listener_test kafka_login_test)
+set_tests_properties(${tests_without_jvm} PROPERTIES PROCESSORS 1)
 kvorum_long_tests(kafka_admin_test kafka_history_test kafka_cluster_test kafka_login_test kafka_recovery_test)
 foreach(scenario restore recover)
   add_test(NAME kafka_${scenario}_test COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/restore_test.py
@@ -93,7 +94,7 @@ set_tests_properties(kafka_admission_of_other_setups PROPERTIES LABELS slow TIME
 
 # The tests above start many JVMs, so ctest creates the archive of their classes first.
 get_property(jvm_tests DIRECTORY PROPERTY TESTS)
-list(REMOVE_ITEM jvm_tests kafka_listener_test kafka_login_test)
+list(REMOVE_ITEM jvm_tests ${tests_without_jvm})
 set_tests_properties(${jvm_tests} PROPERTIES FIXTURES_REQUIRED kafka_classes)
 add_test(NAME kafka_class_archive COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/class_archive.py)
 set_tests_properties(kafka_class_archive PROPERTIES LABELS kafka TIMEOUT 900 COST 1000 FIXTURES_SETUP kafka_classes)

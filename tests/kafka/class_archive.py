@@ -8,9 +8,10 @@ from pathlib import Path
 
 from controllers import CLUSTER_ID
 from harness import run
-from installation import KafkaSandbox, kafka_bin, sandbox
+from installation import KafkaSandbox, built_once, kafka_bin, sandbox
 
 HOME = kafka_bin().parent
+ARCHIVE = HOME / "classes.jsa"
 JAVA = f"{os.environ['JAVA_HOME']}/bin/java" if os.environ.get("JAVA_HOME") else "java"
 
 
@@ -35,19 +36,18 @@ def record_classes(box: KafkaSandbox) -> list[str]:
                               for line in file.read_text().splitlines() if " source: " not in line))
 
 
-def main() -> None:
-    archive, stamp = HOME / "classes.jsa", HOME / "classes.jdk"
-    jdk = run(JAVA, "--full-version")
-    if archive.exists() and stamp.exists() and stamp.read_text() == jdk:
-        return
-    archive.unlink(missing_ok=True)
+def create_archive(directory: Path) -> None:
     with sandbox("class-archive") as box:
-        classes, partial = box.folder / "classes", HOME / f"classes.{os.getpid()}"
+        classes = box.folder / "classes"
         classes.write_text("\n".join(record_classes(box)) + "\n")
-        run(JAVA, "-Xshare:dump", f"-XX:SharedClassListFile={classes}", f"-XX:SharedArchiveFile={partial}",
-            "-cp", f"{HOME}/libs/*")
-    partial.replace(archive)
-    stamp.write_text(jdk)
+        run(JAVA, "-Xshare:dump", f"-XX:SharedClassListFile={classes}",
+            f"-XX:SharedArchiveFile={directory / ARCHIVE.name}", "-cp", f"{HOME}/libs/*")
+
+
+def main() -> None:
+    jdk = run(JAVA, "--full-version").split()[-1]
+    ARCHIVE.unlink(missing_ok=True)
+    ARCHIVE.symlink_to(built_once(f"{HOME.name}/classes-{jdk}", create_archive) / ARCHIVE.name)
 
 
 if __name__ == "__main__":
