@@ -4,6 +4,7 @@ import re
 import signal
 import subprocess
 import threading
+import time
 from pathlib import Path
 from typing import Any
 
@@ -68,6 +69,12 @@ class Process:
         self.popen.send_signal(signal.SIGSTOP)
         if self.popen.returncode is None:
             os.waitid(os.P_PID, self.popen.pid, os.WSTOPPED | os.WEXITED | os.WNOWAIT)
+
+    def pause(self, seconds: float) -> None:
+        """Freezes the process for this long, and then lets it continue."""
+        self.freeze()
+        time.sleep(seconds)
+        self.popen.send_signal(signal.SIGCONT)
 
     def stop(self) -> int:
         """Shuts the process down gracefully, and returns the exit code."""

@@ -23,9 +23,7 @@ class Faults:
         self._cluster, self.random = cluster, random.Random(seed)
 
     def _pause(self, process: Any) -> None:
-        process.freeze()
-        time.sleep(self.random.uniform(1, 13))
-        process.popen.send_signal(signal.SIGCONT)
+        process.pause(self.random.uniform(1, 13))
 
     def _restart_controllers(self, nodes: list[int], how: signal.Signals) -> None:
         for node in nodes:

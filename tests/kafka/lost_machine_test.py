@@ -2,7 +2,6 @@
 """Runs stock brokers on separate machines, and checks which failures cause an early fencing. It needs root."""
 import contextlib
 import os
-import signal
 import time
 from pathlib import Path
 
@@ -20,12 +19,6 @@ def wait_until_fenced(kvorum, expected):
     wait_for(lambda: [one["broker_id"] for one in kvorum.ctl("broker", "list")["brokers"] if one["fenced"]] == expected,
              f"exactly the brokers {expected} to be fenced", timeout=60)
     return time.monotonic() - start
-
-
-def pause(process, seconds):
-    process.freeze()
-    time.sleep(seconds)
-    process.popen.send_signal(signal.SIGCONT)
 
 
 def interrupt(machines, seconds):
@@ -62,9 +55,9 @@ def check(cluster):
     kvorum, box = cluster.controllers, cluster.box
     machines = [box.machine(f"broker-{node}") for node in BROKERS]
     for name, fault in (
-            ("a pause of the active controller", lambda: pause(kvorum.nodes[kvorum.leader()], 3)),
+            ("a pause of the active controller", lambda: kvorum.nodes[kvorum.leader()].pause(3)),
             ("its isolation", lambda: interrupt([box.machine(f"controller-{kvorum.leader()}")], 5)),
-            ("a broker's pause", lambda: pause(cluster.brokers[1].process, 7)),
+            ("a broker's pause", lambda: cluster.brokers[1].process.pause(7)),
             ("a short network break", lambda: interrupt(machines[1:2], 0.5)),
             ("packet loss from the brokers", lambda: lose_packets(machines, "output", 20)),
             ("packet loss to the brokers", lambda: lose_packets(machines, "input", 20)),

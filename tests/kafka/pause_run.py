@@ -1,7 +1,5 @@
 #!/usr/bin/env python3
 """Pauses the active controller repeatedly, and checks that none of five brokers on bootstrap servers is fenced."""
-import signal
-import time
 
 import clusters
 import messages
@@ -41,9 +39,7 @@ def main() -> None:
         fencings = 0
         for number in range(1, arguments.rounds + 1):
             before, leader = leader_epochs(cluster), cluster.leader()
-            cluster.controllers.nodes[leader].freeze()
-            time.sleep(arguments.seconds)
-            cluster.controllers.nodes[leader].popen.send_signal(signal.SIGCONT)
+            cluster.controllers.nodes[leader].pause(arguments.seconds)
             wait_for_heartbeats(cluster)
             fenced = [broker for broker, old, new in zip(BROKERS, before, leader_epochs(cluster)) if new != old]
             say(f"round {number}: paused {leader}, now {cluster.leader()} leads, fenced brokers: {fenced or 'none'}")
