@@ -33,6 +33,6 @@ foreach(subject client metadata lock scripted package lifecycle scenarios)
 endforeach()
 if(NOT KVORUM_SANITIZE)  # it tests no C++
   brokers_test(python_pypi_test python_pypi_test.py ${CMAKE_CURRENT_BINARY_DIR}/pip)
-  kvorum_long_tests(python_pypi_test)
+  set_tests_properties(python_pypi_test PROPERTIES LABELS slow)
 endif()
 kvorum_long_tests(broker_go_test)

@@ -17,8 +17,7 @@ set_tests_properties(java_build java_client_test broker_java_test
 add_test(NAME java_central_test
          COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/central_test.py ${CMAKE_RUNTIME_OUTPUT_DIRECTORY}
                  ${CMAKE_CURRENT_BINARY_DIR}/central)
-set_tests_properties(java_central_test
-                     PROPERTIES LABELS integration TIMEOUT 1200 SKIP_RETURN_CODE 77)
+set_tests_properties(java_central_test PROPERTIES LABELS slow TIMEOUT 1200 SKIP_RETURN_CODE 77)
 
 file(GLOB consumers CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/tests/released/*/Consumer.java)
 foreach(consumer ${consumers})
@@ -30,4 +29,4 @@ foreach(consumer ${consumers})
   set_tests_properties(released_java_${commit}
                        PROPERTIES FIXTURES_REQUIRED java LABELS integration TIMEOUT 600)
 endforeach()
-kvorum_long_tests(java_build java_client_test java_central_test)
+kvorum_long_tests(java_build java_client_test)
