@@ -91,8 +91,8 @@ class ScriptingTest(ShellCase):
                 for node in new.addresses:
                     new.start(node)
                 init = box.spawn("kvorumctl", "cluster", "init", "--endpoints", new.endpoints, "--timeout=16s", *flags)
-                # The command initializes the controllers in order, so controller 1 has answered by now.
-                new.nodes[2].expect("initialized for cluster")
+                # A controller opens its storage after it has answered the command, and before it joins.
+                new.nodes[1].expect("recovered log_start")
                 new.nodes[1].kill()
                 self.assertEqual(init.wait(), 0, init)
                 fetch_age = int(new.ctl("quorum", "describe")["voters"][0]["last_fetch_age_ms"])
