@@ -49,7 +49,7 @@ testing=(
     valgrind chromium strace debootstrap
 )
 linters=(clang libclang-rt-dev llvm clang-format shellcheck flake8 checkstyle)
-[[ $system == "debian 12" ]] && linters+=(clang-tidy-22) || linters+=(clang-tidy)
+[[ $system == "debian "1[23] ]] && linters+=(clang-tidy-22) || linters+=(clang-tidy)
 # For buf, the page's test and the broker in Node.js. Debian's would displace one from elsewhere.
 command -v npm >/dev/null || testing+=(npm)
 # For the broker in Go.
