@@ -35,6 +35,6 @@ install(EXPORT KvorumTargets NAMESPACE Kvorum:: DESTINATION ${KVORUM_CMAKE_DIR} 
 configure_package_config_file(KvorumConfig.cmake.in KvorumConfig.cmake
                               INSTALL_DESTINATION ${KVORUM_CMAKE_DIR})
 write_basic_package_version_file(KvorumConfigVersion.cmake COMPATIBILITY SameMajorVersion)
-install(FILES ${CMAKE_CURRENT_BINARY_DIR}/KvorumConfig.cmake
+install(FILES KvorumRe2.cmake ${CMAKE_CURRENT_BINARY_DIR}/KvorumConfig.cmake
               ${CMAKE_CURRENT_BINARY_DIR}/KvorumConfigVersion.cmake
         DESTINATION ${KVORUM_CMAKE_DIR} COMPONENT client)

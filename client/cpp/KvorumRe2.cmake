@@ -1,0 +1,15 @@
+# Defines re2::re2. Include it before gRPC, which otherwise asks pkg-config if RE2 has no CMake package.
+# On Debian 13, pkg-config takes half a minute to resolve RE2's dependencies, each time CMake runs.
+if(NOT TARGET re2::re2)
+  find_package(re2 CONFIG QUIET)
+endif()
+if(NOT TARGET re2::re2)
+  find_library(KVORUM_RE2_LIBRARY NAMES libre2.so)
+  find_path(KVORUM_RE2_INCLUDE_DIR re2/re2.h)
+  if(KVORUM_RE2_LIBRARY AND KVORUM_RE2_INCLUDE_DIR)
+    add_library(re2::re2 INTERFACE IMPORTED)
+    target_include_directories(re2::re2 INTERFACE ${KVORUM_RE2_INCLUDE_DIR})
+    target_compile_options(re2::re2 INTERFACE -pthread)
+    target_link_libraries(re2::re2 INTERFACE ${KVORUM_RE2_LIBRARY} -pthread)
+  endif()
+endif()
