@@ -48,8 +48,8 @@ testing=(
     etcd-server etcd-client e2fsprogs xfsprogs prometheus lintian python3-yaml iproute2 nftables socat
     valgrind chromium strace debootstrap
 )
-linters=(clang libclang-rt-dev llvm clang-format shellcheck flake8 checkstyle)
-[[ $system == "debian "1[23] ]] && linters+=(clang-tidy-22) || linters+=(clang-tidy)
+linters=(clang libclang-rt-dev llvm shellcheck flake8 checkstyle)
+[[ $system == "debian "1[23] ]] && linters+=(clang-{format,tidy}-22) || linters+=(clang-{format,tidy})
 # For buf, the page's test and the broker in Node.js. Debian's would displace one from elsewhere.
 command -v npm >/dev/null || testing+=(npm)
 # For the broker in Go.

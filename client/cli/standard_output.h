@@ -14,8 +14,8 @@ inline bool IsStandardOutput(const std::string& path) {
     return true;
   }
   // A regular file that is named directly is still replaced atomically, and gets a private mode.
-  struct stat named {};
-  struct stat output {};
+  struct stat named{};
+  struct stat output{};
   return ::lstat(path.c_str(), &named) == 0 && !S_ISREG(named.st_mode) &&
          ::stat(path.c_str(), &named) == 0 && ::fstat(STDOUT_FILENO, &output) == 0 &&
          named.st_dev == output.st_dev && named.st_ino == output.st_ino;

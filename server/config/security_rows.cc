@@ -164,7 +164,7 @@ std::string GetPrincipalMap(const ServerConfig& config) {
   return text;
 }
 
-template <std::string S::*kMember>
+template <std::string S::* kMember>
 constexpr Setting PrincipalSetting(std::string_view name, std::string_view help) {
   return {name, help, [](const ServerConfig& config) { return config.security.*kMember; },
           [](const Setting& setting, std::string_view text, ServerConfig& config) {

@@ -18,16 +18,17 @@ class ThingChange;
 // applied indicates a corrupt log or a bug and aborts the process. Each record type also has a
 // `ChangeOf(record)` that describes it for histories (thing_change.h).
 template <typename Image>
-concept Domain = std::default_initializable<Image> && std::copyable<Image> &&
+concept Domain =
+    std::default_initializable<Image> && std::copyable<Image> &&
     requires(const Image image, typename Image::Cursor cursor, v1::MetadataRecord record) {
-  // The sum of a hash of each entity (entity_hash.h).
-  { image.state_hash } -> std::convertible_to<uint64_t>;
-  // Yields the records that rebuild the image, in a fixed order, for snapshots and streams.
-  { image.Records() } -> std::same_as<typename Image::Cursor>;
-  { cursor.Next(record) } -> std::same_as<bool>;
-  // Returns one human-readable line for each entity.
-  { image.ToText() } -> std::same_as<std::string>;
-};
+      // The sum of a hash of each entity (entity_hash.h).
+      { image.state_hash } -> std::convertible_to<uint64_t>;
+      // Yields the records that rebuild the image, in a fixed order, for snapshots and streams.
+      { image.Records() } -> std::same_as<typename Image::Cursor>;
+      { cursor.Next(record) } -> std::same_as<bool>;
+      // Returns one human-readable line for each entity.
+      { image.ToText() } -> std::same_as<std::string>;
+    };
 
 // Identifies the entity that a record writes to, for WriteOptions.if_unchanged_since. An entity is
 // as coarse as the data that a caller reads before it writes. A collision can cause a needless

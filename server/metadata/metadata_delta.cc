@@ -13,9 +13,8 @@ namespace kvorum {
 namespace {
 
 template <typename Image, typename Record>
-concept Replays = requires(Image image, const Record& record, Offset offset) {
-  image.Replay(record, offset);
-};
+concept Replays =
+    requires(Image image, const Record& record, Offset offset) { image.Replay(record, offset); };
 
 template <typename Image, typename Record>
 void ReplayIfIts(ImageDelta<Image>& domain, const Record& record, Offset offset) {
@@ -72,7 +71,7 @@ void MetadataDelta::ReplayFeatureLevel(const v1::FeatureLevelRecord& record, Off
 
 template <typename Record, typename Items>
 void MetadataDelta::ReplayAndMarkBrokers(const Record& record, Offset offset, const Items& items,
-                                         std::set<BrokerId> BrokersImage::*marks) {
+                                         std::set<BrokerId> BrokersImage::* marks) {
   ReplayInItsDomain(record, offset);
   std::set<BrokerId> ids;
   for (const auto& item : items) {

@@ -32,7 +32,7 @@ constexpr size_t kMaxEvents = 64;
 
 // Returns 0 if `fd` is closed.
 ino_t InodeOf(int fd) {
-  struct stat status {};
+  struct stat status{};
   return ::fstat(fd, &status) == 0 ? status.st_ino : 0;
 }
 

@@ -34,9 +34,7 @@ const v1::Position* MinPositionOf(const controller::Query& query) {
 }
 
 template <typename Request>
-concept IsList = requires(const Request& request) {
-  request.page().page_token();
-};
+concept IsList = requires(const Request& request) { request.page().page_token(); };
 
 // Returns true if the answer includes soft state, which only the active controller has.
 bool NeedsSoftState(const controller::Query& query) {

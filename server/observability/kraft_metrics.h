@@ -27,7 +27,7 @@ struct KraftAlias {
   std::string_view help;
   // The value is that of `source`, which is a row of metric_table.h, or else that of `value`.
   std::string_view source;
-  double KraftValues::*value = nullptr;
+  double KraftValues::* value = nullptr;
 };
 
 // docs/reference/metrics.md is generated from this table.

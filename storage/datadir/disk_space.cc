@@ -17,7 +17,7 @@ constexpr int64_t kPlentyBytes = int64_t{1} << 30;
 }  // namespace
 
 absl::StatusOr<DiskSpace> MeasureDisk(const std::string& directory) {
-  struct statvfs info {};
+  struct statvfs info{};
   if (::statvfs(directory.c_str(), &info) != 0) {
     return ErrnoStatus("measure the disk of", directory);
   }

@@ -34,7 +34,7 @@ TEST_F(RestoreTest, ABackupHasEveryWriteThatWasAcknowledgedBeforeItBegan) {
       Kvorumctl(cluster.endpoint((leader + 1) % 3), {"backup", "save", file_});
   ASSERT_EQ(saved.exit_code, 0) << saved.output;
   load.Stop();
-  struct stat file {};
+  struct stat file{};
   ASSERT_EQ(::stat(file_.c_str(), &file), 0);
   EXPECT_EQ(file.st_mode & 0777, 0600U) << "it has keys of users in it";
   EXPECT_FALSE(std::filesystem::exists(file_ + ".part"));

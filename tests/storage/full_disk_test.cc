@@ -41,7 +41,7 @@ std::vector<std::string> Chunks(size_t count) {
 int64_t BytesBelow(const std::string& directory) {
   int64_t bytes = 0;
   for (const auto& entry : std::filesystem::recursive_directory_iterator(directory)) {
-    struct stat info {};
+    struct stat info{};
     if (::lstat(entry.path().c_str(), &info) == 0) {
       bytes += info.st_blocks * 512;
     }

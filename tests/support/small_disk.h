@@ -35,7 +35,7 @@ class SmallDisk {
   const std::string& path() const { return path_; }
 
   int64_t free_bytes() const {
-    struct statvfs info {};
+    struct statvfs info{};
     ::statvfs(path_.c_str(), &info);
     return static_cast<int64_t>(info.f_bavail * info.f_frsize);
   }

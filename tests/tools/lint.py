@@ -26,8 +26,10 @@ from tidy_cache import TidyCache
 
 ROOT = Path(__file__).resolve().parents[2]
 TOOLS = ("clang-format", "clang-tidy", "shellcheck", "flake8", "mypy", "checkstyle")
-# Version 22 is much faster than earlier ones, because it does not examine system headers.
-CLANG_TIDY = "clang-tidy-22" if shutil.which("clang-tidy-22") else "clang-tidy"
+# Debian 12 and 13 both have version 22. Other versions format differently, and earlier ones examine system headers,
+# which is much slower.
+PROGRAMS = {tool: f"{tool}-22" if shutil.which(f"{tool}-22") else tool for tool in TOOLS}
+CLANG_TIDY = PROGRAMS["clang-tidy"]
 CPP = (".h", ".cc")
 MAX_FILE_LINES = 500
 MAX_FUNCTION_LINES = 60  # .clang-tidy and checkstyle.xml say the same of C++ and Java
@@ -87,7 +89,7 @@ def mypy_settings(scratch: Path) -> Path:
 def commands(files: list[str], build: Path, scratch: Path) -> Iterator[list[str]]:
     if cpp := [file for file in files if file.endswith(CPP)]:
         yield from tidy_commands(cpp, build, scratch)
-        yield ["clang-format", "--dry-run", "--Werror", *cpp]
+        yield [PROGRAMS["clang-format"], "--dry-run", "--Werror", *cpp]
     if java := [file for file in files if file.endswith(".java")]:
         yield ["checkstyle", "-c", "tests/tools/checkstyle.xml", *java]
     if shell := [file for file in files if file.endswith(".sh")]:
@@ -134,7 +136,7 @@ def run(command: list[str], cache: TidyCache) -> str:
 def check(files: list[str], build: Path, skip: str = "") -> Iterator[str]:
     """Yields the problems found in the files."""
     yield from filter(None, map(too_long, files))
-    skip = skip.replace("clang-tidy", CLANG_TIDY)
+    skip = PROGRAMS.get(skip, "")
     with tempfile.TemporaryDirectory() as scratch, ThreadPoolExecutor(os.cpu_count()) as pool:
         cache = TidyCache(ROOT, Path(scratch))
         wanted = (command for command in commands(files, build, Path(scratch)) if command[0] != skip)
@@ -148,7 +150,7 @@ def main() -> int:
     parser.add_argument("--skip", default="", choices=TOOLS, metavar="TOOL")
     parser.add_argument("files", nargs="*")
     arguments = parser.parse_args()
-    if missing := [tool for tool in TOOLS if not shutil.which(tool.replace("clang-tidy", CLANG_TIDY))]:
+    if missing := [tool for tool in TOOLS if not shutil.which(PROGRAMS[tool])]:
         print(f"missing: {', '.join(missing)}; deploy/install-deps.sh --lint installs them")
         return 1
     if not (arguments.build / "compile_commands.json").exists():

@@ -216,7 +216,7 @@ class Rebalancer {
 
   // Returns the size of the replicas that would close the gaps in bytes and in counts together.
   double IdealBytes(int32_t from, int32_t to) const {
-    const auto gap = [&](Band Share::*band, auto Load::*amount) {
+    const auto gap = [&](Band Share::* band, auto Load::* amount) {
       return static_cast<double>(layout_.load(from).*amount) - (shares_[from].*band).mean -
              static_cast<double>(layout_.load(to).*amount) + (shares_[to].*band).mean;
     };

@@ -43,7 +43,7 @@ std::optional<fs::path> FollowLinks(fs::path path) {
     if (not_a_link) {
       break;
     }
-    struct statfs system {};
+    struct statfs system{};
     if (::statfs(DirectoryOf(path).c_str(), &system) == 0 && system.f_type == PROC_SUPER_MAGIC) {
       return std::nullopt;
     }
@@ -71,7 +71,7 @@ absl::StatusOr<std::unique_ptr<AtomicFile>> AtomicFile::Open(const std::string& 
   }
   // The kernel follows the links first, so it rejects loops and the links that
   // fs.protected_symlinks forbids.
-  struct stat old {};
+  struct stat old{};
   const bool exists = ::stat(path.c_str(), &old) == 0;
   if (!exists && errno != ENOENT) {
     return ErrnoError("write", path);
@@ -103,7 +103,7 @@ absl::Status AtomicFile::OpenStream() {
 
 absl::Status AtomicFile::OpenPart(mode_t mode) {
   part_ = path_ + ".part";
-  struct stat named {};
+  struct stat named{};
   if (::lstat(part_.c_str(), &named) == 0 && !S_ISREG(named.st_mode)) {
     return absl::FailedPreconditionError(
         fmt::format("{} is needed as a temporary file. Remove it or use another name.", part_));
@@ -113,7 +113,7 @@ absl::Status AtomicFile::OpenPart(mode_t mode) {
     return ErrnoError("write", part_);
   }
   // Another process may have committed the file between open and flock.
-  struct stat opened {};
+  struct stat opened{};
   if (::flock(fd, LOCK_EX | LOCK_NB) != 0 || ::fstat(fd, &opened) != 0 ||
       ::stat(part_.c_str(), &named) != 0 || opened.st_ino != named.st_ino) {
     ::close(fd);

@@ -50,12 +50,12 @@ constexpr auto kSizes = std::to_array<Unit>({{"b", 1},
                                              {"bytes", 1},
                                              {"kib", kKiB},
                                              {"ki", kKiB},
-                                             {"mib", kKiB* kKiB},
-                                             {"mi", kKiB* kKiB},
-                                             {"gib", kKiB* kKiB* kKiB},
-                                             {"gi", kKiB* kKiB* kKiB},
-                                             {"tib", kKiB* kKiB* kKiB* kKiB},
-                                             {"ti", kKiB* kKiB* kKiB* kKiB}});
+                                             {"mib", kKiB * kKiB},
+                                             {"mi", kKiB * kKiB},
+                                             {"gib", kKiB * kKiB * kKiB},
+                                             {"gi", kKiB * kKiB * kKiB},
+                                             {"tib", kKiB * kKiB * kKiB * kKiB},
+                                             {"ti", kKiB * kKiB * kKiB * kKiB}});
 
 // Consumes and returns the leading digits of `text`, skipping single underscores between them.
 std::string TakeDigits(std::string_view& text) {

@@ -89,7 +89,7 @@ std::string LoadKey(const IdentityFiles& files, Identity& identity) {
     return fmt::format("{}: {}", files.key, text.why);
   }
   identity.key_pem = *std::move(text.value);
-  struct stat info {};
+  struct stat info{};
   identity.is_key_open = ::stat(files.key.c_str(), &info) == 0 && (info.st_mode & S_IROTH) != 0;
   const std::string fault = FindKeyFault(identity, files.certificate);
   return fault.empty() ? "" : fmt::format("{}: {}", files.key, fault);
@@ -221,7 +221,7 @@ Reading<StoresAsPem> ReadStores(const Stores& stores) {
 std::string StampOf(const IdentityFiles& files) {
   std::string stamp;
   for (const std::string& path : {files.certificate, files.key, files.authorities}) {
-    struct stat info {};
+    struct stat info{};
     if (::stat(path.c_str(), &info) == 0) {
       stamp += fmt::format("{}:{}:{}:{}.{:09d}", info.st_dev, info.st_ino, info.st_size,
                            info.st_ctim.tv_sec, info.st_ctim.tv_nsec);

@@ -57,7 +57,7 @@ bool IsLockHeld(const fs::path& path) {
   if (fd < 0) {
     return false;
   }
-  struct flock lock {};
+  struct flock lock{};
   lock.l_type = F_WRLCK;
   lock.l_whence = SEEK_SET;
   const bool is_held = ::fcntl(fd, F_OFD_GETLK, &lock) == 0 && lock.l_type != F_UNLCK;

@@ -215,10 +215,12 @@ bool MoveAgreement::MayEnable(const Peers& peers) const {
 bool MoveAgreement::HasWon(const Peers& peers) const {
   const v1::MoveStatus::Candidacy& candidacy = self_.candidacy();
   return self_.has_candidacy() && state().accepted_epoch() < candidacy.epoch() &&
-         HasQuorum(voters(), is_empty(), peers, [&](const v1::MoveStatus& peer) {
-           return peer.state().promised_epoch() == candidacy.epoch() &&
-                  peer.state().voted_for() == candidacy.token();
-         });
+         HasQuorum(
+             voters(), is_empty(), peers,
+             [&](const v1::MoveStatus& peer) {
+               return peer.state().promised_epoch() == candidacy.epoch() &&
+                      peer.state().voted_for() == candidacy.token();
+             });
 }
 
 // The pre-vote. It keeps a controller that waits alone from disabling its directory.

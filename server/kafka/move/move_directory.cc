@@ -75,7 +75,7 @@ absl::StatusOr<std::unique_ptr<MoveDirectory>> MoveDirectory::Lock(const std::st
   }
   std::unique_ptr<MoveDirectory> directory(new MoveDirectory(path, fd));
   // This kind conflicts with Java's FileChannel lock, and survives closing other descriptors.
-  struct flock lock {};
+  struct flock lock{};
   lock.l_type = F_WRLCK;
   lock.l_whence = SEEK_SET;
   if (::fcntl(fd, F_OFD_SETLK, &lock) == 0) {

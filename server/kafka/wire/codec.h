@@ -96,7 +96,7 @@ class Reader : public FieldVisitor<Reader> {
     }
   }
   template <typename T>
-  requires requires(T& message, Reader& io) { T::Fields(message, io); }
+    requires requires(T& message, Reader& io) { T::Fields(message, io); }
   void Field(T& message) {
     T::Fields(message, *this);
     for (uint32_t left = format().is_flexible ? Varint() : 0; left > 0 && error_.empty(); --left) {
@@ -194,7 +194,7 @@ class Writer : public FieldVisitor<Writer> {
     }
   }
   template <typename T>
-  requires requires(const T& message, Writer& io) { T::Fields(message, io); }
+    requires requires(const T& message, Writer& io) { T::Fields(message, io); }
   void Field(const T& message) {
     T::Fields(message, *this);
     if (!format().is_flexible) {

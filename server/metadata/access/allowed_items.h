@@ -35,9 +35,7 @@ inline void NameItem(const v1::AlterConfigsRequest::Item& item,
 }
 
 template <typename Request>
-concept IsAuthorizedByItem = requires(Request& request) {
-  ItemsOf(request);
-};
+concept IsAuthorizedByItem = requires(Request& request) { ItemsOf(request); };
 
 // Executes `request` without the `refused` items. Returns results for all items in request order.
 template <IsAuthorizedByItem Request>

@@ -99,7 +99,7 @@ size_t BytesAfterEviction(const RequestRetention& retention) {
 }
 
 // Evicts from the largest holders in one dimension until the total is within `target`.
-void EvictLargest(RemovalPlan& plan, size_t Amount::*dimension, Amount target) {
+void EvictLargest(RemovalPlan& plan, size_t Amount::* dimension, Amount target) {
   ptrdiff_t holders = std::ranges::count_if(
       plan.shares(), [](const OwnerShare& share) { return share.evicted != nullptr; });
   plan.RemoveWhile([dimension](const OwnerShare& share) { return share.held.*dimension; },

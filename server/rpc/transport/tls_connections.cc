@@ -27,7 +27,7 @@ std::string SourceOf(std::string_view peer) {
 }
 
 ino_t InodeOf(int fd) {
-  struct stat info {};
+  struct stat info{};
   return ::fstat(fd, &info) == 0 && S_ISSOCK(info.st_mode) ? info.st_ino : 0;
 }
 

@@ -118,7 +118,9 @@ TEST(BudgetTest, LeaseCanBeResizedMovedAndOutliveItsBudget) {
 
 TEST(BudgetTest, ReportListsOnlyTheLargestConsumersOfLiveBudgets) {
   BudgetRegistry registry;
-  { const Budget gone(Waits(1), &registry); }
+  {
+    const Budget gone(Waits(1), &registry);
+  }
   Budget budget(Waits(1'000), &registry);
   std::vector<Budget::Lease> held;
   for (size_t i = 1; i <= 20; ++i) {

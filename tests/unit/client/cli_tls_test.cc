@@ -176,7 +176,7 @@ TEST_F(CliTlsTest, DevelopmentCertificatesWorkWithEachOther) {
   for (const char* client : {"/admin", "/broker-1", "/reader"}) {
     EXPECT_EQ(Check(folder + "/controller-1", folder + client).exit_code, ExitCode::kOk) << client;
   }
-  struct stat info {};
+  struct stat info{};
   ASSERT_EQ(::stat((folder + "/ca.key").c_str(), &info), 0);
   EXPECT_EQ(info.st_mode & 0777, 0600);
   const Heard again = Type({"tls", "dev-certificates", folder});

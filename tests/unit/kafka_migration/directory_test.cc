@@ -181,7 +181,7 @@ TEST_F(KraftDirectoryTest, ADynamicQuorumKnowsItsVotersByDirectoryId) {
 TEST_F(KraftDirectoryTest, OnlyACheckAcceptsARunningController) {
   WriteSegment(LogBytes().AddCluster().bytes);
   const int fd = ::open((Directory() + "/.lock").c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600);
-  struct flock lock {};
+  struct flock lock{};
   lock.l_type = F_WRLCK;
   ASSERT_EQ(::fcntl(fd, F_OFD_SETLK, &lock), 0);
   EXPECT_THAT(Import(), ElementsAre(HasSubstr("Controller 9001 is running")));

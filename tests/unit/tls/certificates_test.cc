@@ -67,7 +67,7 @@ TEST_F(IdentityTest, IsReadAsItWasSaved) {
 }
 
 TEST_F(IdentityTest, KeyIsTheOwnersAlone) {
-  struct stat info {};
+  struct stat info{};
   ASSERT_EQ(::stat(files_.key.c_str(), &info), 0);
   EXPECT_EQ(info.st_mode & 0777, 0600);
   std::filesystem::permissions(files_.key, std::filesystem::perms::others_read,
