@@ -51,9 +51,8 @@ class MembershipTest : public ::testing::Test {
   // The committed voters by the leader's word.
   std::vector<int> Voters() {
     std::vector<int> ids;
-    const int leader = cluster_->WaitForLeader();
-    const auto seen = leader < 0 ? std::nullopt : cluster_->Describe(leader);
-    if (seen.has_value()) {
+    const auto seen = cluster_->MakeClient()->DescribeQuorumOfLeader();
+    if (seen.ok()) {
       for (const v1::QuorumVoter& voter : seen->committed_voters()) {
         ids.push_back(voter.node_id());
       }

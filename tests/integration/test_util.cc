@@ -7,6 +7,7 @@
 #include <cctype>
 #include <condition_variable>
 #include <fstream>
+#include <future>
 #include <iterator>
 #include <numeric>
 #include <utility>
@@ -46,8 +47,13 @@ std::optional<CommonState> AwaitConvergence(Cluster& cluster, std::vector<int> i
   std::optional<CommonState> common;
   const bool converged = Eventually([&] {
     common.reset();
+    // Ask all at once, because an idle leader appends a record twice a second.
+    std::vector<std::future<std::optional<v1::DescribeQuorumResponse>>> answers;
     for (const int index : indexes) {
-      const std::optional<v1::DescribeQuorumResponse> answer = cluster.Describe(index);
+      answers.push_back(std::async(std::launch::async, &Cluster::Describe, &cluster, index));
+    }
+    for (auto& pending : answers) {
+      const std::optional<v1::DescribeQuorumResponse> answer = pending.get();
       if (!answer.has_value() || answer->header().leader_id() < 0) {
         return false;
       }
