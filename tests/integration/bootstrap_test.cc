@@ -179,10 +179,8 @@ TEST_F(BootstrapTest, ItKeepsItsDirectoryIdOverARestartAndDrawsAnotherOnAnotherD
 TEST_F(BootstrapTest, AHalfDoneInitIsFinishedByRunningItAgain) {
   ASSERT_NO_FATAL_FAILURE(StartAllWaiting());
   ASSERT_TRUE(Initialize(0, ListOf({0, 1, 2})).status.ok());
-  ASSERT_TRUE(Eventually([&] {
-    const auto state = DescribeSelf(0);
-    return state.has_value() && state->initialized();
-  }));
+  // DescribeNode would not do: it says "initialized" before the controller reopens its ports.
+  ASSERT_TRUE(Eventually([&] { return cluster_.Describe(0).has_value(); }));
   cluster_.Kill(1);  // before it heard of it
   ASSERT_NO_FATAL_FAILURE(StartWaiting(1));
   const CommandResult result = Init();

@@ -155,6 +155,7 @@ TEST_F(ReplaceDiskTest, TheSameCommandGoesOnAfterEachStep) {
   // The command was interrupted after the old disk had been removed from the voters.
   ASSERT_NO_FATAL_FAILURE(LoseDisk(lost));
   ASSERT_TRUE(Join(lost, JoinRequestOf(leader)).status.ok());
+  ASSERT_TRUE(Eventually([&] { return cluster_.Describe(lost).has_value(); }));
   const CommandResult removed = Quorum("remove-voter", lost, {"--yes"});
   ASSERT_EQ(removed.exit_code, 0) << removed.output;
   const CommandResult finished = Quorum("replace-disk", lost);
