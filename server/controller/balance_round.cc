@@ -1,6 +1,7 @@
 #include "server/controller/balance_round.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <array>

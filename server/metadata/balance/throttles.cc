@@ -1,6 +1,7 @@
 #include "server/metadata/balance/throttles.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <map>
