@@ -68,7 +68,8 @@ def compiler_flags(build: Path) -> list[str]:
 def tidy_commands(files: list[str], build: Path, scratch: Path) -> Iterator[list[str]]:
     """Compiles each folder as one unit, because most of the time is spent on shared headers."""
     # Clang reports deprecated calls inside libstdc++ 12. The build reports those in our own code.
-    flags = [*compiler_flags(build), "-Wno-deprecated-declarations"]
+    # The build also checks format strings. Clang cannot evaluate those in the chrono.h of Debian 13's fmt.
+    flags = [*compiler_flags(build), "-Wno-deprecated-declarations", "-DFMT_CONSTEVAL="]
     for members in by_folder(files):
         unit = scratch / f"{members[0].replace('/', '-')}.cc"
         # Several programs of a folder each have a main.
@@ -157,6 +158,7 @@ def main() -> int:
         print(f"{arguments.build} is not built: cmake --preset release && cmake --build --preset release")
         return 1
     files = [os.path.relpath(file, ROOT) for file in arguments.files] or new_files()
+    os.environ.setdefault("GLIBC_TUNABLES", "glibc.malloc.hugetlb=1")  # clang-tidy is faster with huge pages
     failed = 0
     for complaint in check(files, arguments.build.resolve(), arguments.skip):
         print(complaint, flush=True)

@@ -1,7 +1,7 @@
 #include "client/common/tls/certificate.h"
 
 #include <arpa/inet.h>
-#include <fmt/format.h>
+#include <fmt/chrono.h>
 #include <openssl/crypto.h>
 #include <openssl/ec.h>
 #include <openssl/err.h>
@@ -10,7 +10,6 @@
 
 #include <algorithm>
 #include <array>
-#include <ctime>
 #include <utility>
 
 #include "client/common/text/address_text.h"
@@ -261,12 +260,8 @@ bool EndsSoon(const Certificate& certificate, Time now) {
 }
 
 std::string TimeText(Time time) {
-  // clang-tidy 22 cannot compile the formatter for std::tm in Debian 13's fmt.
-  const std::time_t seconds = std::chrono::system_clock::to_time_t(time);
-  std::tm utc{};
-  gmtime_r(&seconds, &utc);
-  return fmt::format("{:04}-{:02}-{:02} {:02}:{:02} UTC", utc.tm_year + 1900, utc.tm_mon + 1,
-                     utc.tm_mday, utc.tm_hour, utc.tm_min);
+  return fmt::format("{:%Y-%m-%d %H:%M} UTC",
+                     fmt::gmtime(std::chrono::system_clock::to_time_t(time)));
 }
 
 }  // namespace kvorum::tls
