@@ -3,7 +3,7 @@
 #
 # Usage: tests/nightly.sh [PART ...]    default: all parts
 #   asan, tsan       the tests under a sanitizer
-#   slow             noisy neighbour, torture and secured tests, container images and other long runs
+#   slow             noisy neighbour, torture and secured tests, packages, images, and a build of the benchmarks
 #   kafka            fault runs, migration and restore with Kafka brokers
 #   kafka-versions   a fault run with brokers of all supported releases
 #   upgrade          a rolling upgrade and rollback from metadata level 6, with Kafka brokers
@@ -54,6 +54,7 @@ run_part() {
         asan | tsan) tests/sanitizers.sh "$1" ;;
         slow)
             build release
+            cmake --build --preset release --target benchmarks
             run_tests release --label-regex slow --exclude-regex '^kafka_'
             ;;
         kafka)

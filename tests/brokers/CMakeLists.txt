@@ -35,4 +35,4 @@ if(NOT KVORUM_SANITIZE)  # it tests no C++
   brokers_test(python_pypi_test python_pypi_test.py ${CMAKE_CURRENT_BINARY_DIR}/pip)
   set_tests_properties(python_pypi_test PROPERTIES LABELS slow)
 endif()
-kvorum_long_tests(broker_go_test)
+set_tests_properties(broker_go_test PROPERTIES LABELS slow)  # it compiles gRPC for Go
