@@ -1,3 +1,5 @@
+#include <fmt/format.h>
+
 #include "server/kafka/migration/export.h"
 #include "server/metadata/balance/stop_check.h"
 #include "server/metadata/restored_image.h"
@@ -72,8 +74,10 @@ TEST_F(BalanceGuardsTest, RestartPlanHasOneBatchForEachRack) {
   EXPECT_EQ(plan.verdict(), Verdict::VERDICT_YES);
   ASSERT_EQ(plan.batches_size(), 3);
   for (const auto& batch : plan.batches()) {
-    EXPECT_EQ(batch.broker_ids_size(), 2);
-    EXPECT_EQ(Check(batch.DebugString() + "accept_outage: true").verdict(), Verdict::VERDICT_YES);
+    ASSERT_EQ(batch.broker_ids_size(), 2);
+    const std::string request = fmt::format("broker_ids: [{}, {}] accept_outage: true",
+                                            batch.broker_ids(0), batch.broker_ids(1));
+    EXPECT_EQ(Check(request).verdict(), Verdict::VERDICT_YES);
   }
 }
 
