@@ -68,7 +68,7 @@ def compiler_flags(build: Path) -> list[str]:
 def tidy_commands(files: list[str], build: Path, scratch: Path) -> Iterator[list[str]]:
     """Compiles each folder as one unit, because most of the time is spent on shared headers."""
     # Clang reports deprecated calls inside libstdc++ 12. The build reports those in our own code.
-    # The build also checks format strings. Clang cannot evaluate those in the chrono.h of Debian 13's fmt.
+    # The build also checks format strings. Clang cannot evaluate those that Debian 13's fmt uses for times.
     flags = [*compiler_flags(build), "-Wno-deprecated-declarations", "-DFMT_CONSTEVAL="]
     for members in by_folder(files):
         unit = scratch / f"{members[0].replace('/', '-')}.cc"
