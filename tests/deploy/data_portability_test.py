@@ -71,7 +71,7 @@ class Cluster(Controllers):
             self.start_nodes()
             self.check_entries()
             self.write()
-            self.ctl("snapshot", "make")
+            self.ctl_text("snapshot", "make")
             self.write()  # This entry is only in the write-ahead log.
             self.kill_all()
             present = self.state_tables()
