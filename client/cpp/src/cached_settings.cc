@@ -20,7 +20,9 @@ const std::string* CachedSettings::FindConfig(v1::ConfigResourceType type,
 
 CachedSettings& SettingsState::Mutable() {
   // Snapshots are taken under the cache's lock, so a count of one cannot grow meanwhile.
-  if (settings_.use_count() > 1) {
+  // use_count() alone is a relaxed load. Releasing the temporary copy orders the reads of a thread
+  // that has dropped its snapshot before the writes that follow.
+  if (std::shared_ptr(settings_).use_count() > 2) {
     settings_ = std::make_shared<CachedSettings>(*settings_);
   }
   return *settings_;
