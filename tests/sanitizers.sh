@@ -27,7 +27,6 @@ for preset in "${presets[@]}"; do
   unset GTEST_FILTER
   if [[ $preset == tsan ]]; then
     labels+='|sim'  # a simulated cluster is one thread
-    leave_out+='|ClientClockTest|ThreadShortageTest'  # their library takes the place of tsan_grpc in LD_PRELOAD
     # Starts threads in a fork of a process that has some, which this sanitizer does not survive.
     export GTEST_FILTER=-FullDiskTest.AStartEndsWithASentenceIfThereIsNoRoom
   fi

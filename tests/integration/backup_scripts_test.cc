@@ -17,6 +17,7 @@
 
 #include "tests/integration/fake_broker.h"
 #include "tests/integration/restore_fixture.h"
+#include "tests/support/preloading.h"
 #include "tests/support/source_path.h"
 
 namespace kvorum::testing {
@@ -121,7 +122,7 @@ TEST_F(BackupScriptsTest, OldBackupsGoWhileTheClockMovesOn) {
     return RunScript(
         "backup.sh", {backups},
         {"KVORUM_ENDPOINTS=" + endpoints, "KVORUM_TIMEOUT=5s",
-         "LD_PRELOAD=" + Cluster::BinaryPath("kvorum_wall_clock.so"), "KVORUM_CLOCK_STEP=" + step});
+         "LD_PRELOAD=" + PreloadWith("kvorum_wall_clock.so"), "KVORUM_CLOCK_STEP=" + step});
   };
   const CommandResult first = run(0, cluster.endpoints());
   ASSERT_EQ(first.exit_code, 0) << first.output;

@@ -17,6 +17,7 @@
 #include "kvorum/v1/stream.grpc.pb.h"
 #include "tests/integration/raw_call.h"
 #include "tests/integration/test_util.h"
+#include "tests/support/preloading.h"
 #include "tests/support/unusual_certificates.h"
 
 namespace kvorum::testing {
@@ -64,9 +65,7 @@ class CertificateValidityTest : public ::testing::Test {
   // Starts the controller with a wall clock that `clock_step_` advances.
   void SetUp() override {
     ::setenv("KVORUM_CLOCK_STEP", clock_step_.c_str(), 1);
-    ::setenv("LD_PRELOAD", Cluster::BinaryPath("kvorum_wall_clock.so").c_str(), 1);
-    cluster_.StartAll();
-    ::unsetenv("LD_PRELOAD");
+    WithPreload("kvorum_wall_clock.so", [&] { cluster_.StartAll(); });
     ASSERT_GE(cluster_.WaitForLeader(), 0) << cluster_.ReadLog(0);
   }
 

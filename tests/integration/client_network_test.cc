@@ -7,6 +7,7 @@
 
 #include "tests/integration/demo_broker_process.h"
 #include "tests/integration/test_util.h"
+#include "tests/support/preloading.h"
 
 namespace kvorum::testing {
 namespace {
@@ -17,7 +18,7 @@ TEST(ClientClockTest, ABrokerWhoseClockIsSetBackAnHourLeavesALeaderThatHangs) {
   const int frozen = cluster.WaitForLeader();
   const std::string step = cluster.path() + "/clock-step";
   DemoBrokerProcess broker(cluster, 5);
-  broker.AddToEnvironment("LD_PRELOAD=" + Cluster::BinaryPath("kvorum_wall_clock.so"));
+  broker.AddToEnvironment("LD_PRELOAD=" + PreloadWith("kvorum_wall_clock.so"));
   broker.AddToEnvironment("KVORUM_CLOCK_STEP=" + step);
   broker.Start();
   ASSERT_TRUE(broker.AwaitUnfenced());

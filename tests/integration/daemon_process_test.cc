@@ -18,6 +18,7 @@
 #include "server/rpc/compat/polling_threads.h"
 #include "tests/integration/raw_call.h"
 #include "tests/integration/test_util.h"
+#include "tests/support/preloading.h"
 
 namespace kvorum::testing {
 namespace {
@@ -147,10 +148,8 @@ class ThreadShortageTest : public ::testing::Test {
   // Runs `start` so that the processes that it creates are subject to UseUpThreads().
   template <typename Start>
   void StartLimited(const Start& start) {
-    ::setenv("LD_PRELOAD", Cluster::BinaryPath("kvorum_thread_limit.so").c_str(), 1);
     ::setenv("KVORUM_NO_THREADS", marker_.c_str(), 1);
-    start();
-    ::unsetenv("LD_PRELOAD");
+    WithPreload("kvorum_thread_limit.so", start);
   }
   void UseUpThreads() const { std::ofstream(marker_) << "\n"; }
 
