@@ -207,7 +207,10 @@ int main() {
       std::string verb;
       stream >> id >> verb;
       const std::vector<std::string> words{std::istream_iterator<std::string>(stream), {}};
-      std::printf("%s %s\n", id.c_str(), kvorum::client::Run(verb, words).c_str());
+      const std::string result = kvorum::client::Run(verb, words);
+      // The lock orders this step before those that the runner sends after reading its result.
+      const std::lock_guard<std::mutex> lock(kvorum::client::state_mutex);
+      std::printf("%s %s\n", id.c_str(), result.c_str());
       std::fflush(stdout);
     }).detach();
   }
