@@ -40,6 +40,10 @@ if(KVORUM_SANITIZE)
                       -fno-sanitize-recover=all -D_GLIBCXX_ASSERTIONS)
   # With it protobuf's headers lay out map fields as its Debian package does not.
   add_compile_options(-U__SANITIZE_THREAD__)
+  if(KVORUM_SANITIZE MATCHES "thread")
+    # libstdc++ derives this from that macro. Without it, shared_ptr causes false reports.
+    add_compile_definitions(_GLIBCXX_TSAN=1)
+  endif()
   add_link_options(-fsanitize=${KVORUM_SANITIZE})
 endif()
 
