@@ -49,14 +49,18 @@ run_in_conda() {
     return "$status"
 }
 
+run_slow() {
+    local status=0
+    build release
+    cmake --build --preset release --target benchmarks || status=1
+    run_tests release --label-regex slow --exclude-regex '^kafka_' || status=1
+    return "$status"
+}
+
 run_part() {
     case $1 in
         asan | tsan) tests/sanitizers.sh "$1" ;;
-        slow)
-            build release
-            cmake --build --preset release --target benchmarks
-            run_tests release --label-regex slow --exclude-regex '^kafka_'
-            ;;
+        slow) run_slow ;;
         kafka)
             build release
             run_tests release --label-regex slow --tests-regex '^kafka_'
