@@ -25,13 +25,6 @@ PROJECT = f"kvorum-kafka-{os.getpid()}"
 RETRY_S = 120
 
 
-def check_health():
-    """Runs the health checks that Podman would leave to systemd."""
-    listed = ["podman", "ps", "--quiet", f"--filter=name={PROJECT}-controller", "--filter=health=starting"]
-    for container in subprocess.check_output(listed, text=True).split():
-        subprocess.run(["podman", "healthcheck", "run", container], capture_output=True, check=False)
-
-
 def try_out(shell):
     for block in typed_manual.read_runbooks("docker")["Run Kafka brokers"]:
         shell.type_block(block)
@@ -66,7 +59,7 @@ def main():
         shell.type_command('docker() { command docker "$@" </dev/null; }')
         compose = ["docker", "--host", address, "compose", "-p", PROJECT]
         stack.callback(subprocess.call, [*compose, "--progress", "quiet", "down", "--volumes", "--timeout", "0"])
-        containers.repeat(check_health, stack)
+        containers.repeat(lambda: containers.check_health(PROJECT), stack)
         stack.callback(containers.end_group, shell.bash.pid)
         try:
             try_out(shell)

@@ -6,6 +6,7 @@ With --containers, it uses podman-compose or docker compose and the images built
 the image's entry point for each service in a separate network namespace, which needs root but no engine.
 Exits with 77 if a prerequisite is missing.
 """
+import contextlib
 import json
 import os
 import re
@@ -18,9 +19,11 @@ from pathlib import Path
 from typing import Protocol
 
 import yaml
+from containers import check_health, repeat, serve_docker_api
 
 ROOT = Path(__file__).resolve().parents[2]
 FILE = ROOT / "deploy/compose.yaml"
+PROJECT = "kvorum-test"
 SKIPPED = 77
 BRIDGE = "services"
 # A private mount namespace makes the service names resolve only inside the services.
@@ -40,12 +43,15 @@ class Engine(Protocol):
 
 
 class Containers:
-    def __init__(self) -> None:
+    def __init__(self, work: Path, cleanup: contextlib.ExitStack) -> None:
         docker = subprocess.run(["docker", "compose", "version"], capture_output=True, check=False).returncode == 0
         if not docker and not shutil.which("podman-compose"):
             skip("neither podman-compose nor docker compose is installed")
+        if docker and shutil.which("podman"):  # deploy/image.sh prefers Podman, so the images are there
+            os.environ["DOCKER_HOST"] = serve_docker_api(work, cleanup)
+            repeat(lambda: check_health(PROJECT), cleanup)
         program = ["docker", "compose"] if docker else ["podman-compose"]
-        self.compose = [*program, "-p", "kvorum-test", "-f", str(FILE)]
+        self.compose = [*program, "-p", PROJECT, "-f", str(FILE)]
 
     def up(self) -> None:
         subprocess.run([*self.compose, "up", "-d"], check=True)
@@ -165,10 +171,10 @@ def main() -> None:
     containers = "--containers" in sys.argv
     if not containers:
         enter_network()
-    with tempfile.TemporaryDirectory(prefix="kvorum-compose-") as work:
+    with tempfile.TemporaryDirectory(prefix="kvorum-compose-") as work, contextlib.ExitStack() as cleanup:
         engine: Engine
         if containers:
-            engine = Containers()
+            engine = Containers(Path(work), cleanup)
         else:
             engine = Networks(programs, Path(work))
         try:

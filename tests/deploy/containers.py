@@ -69,6 +69,13 @@ def repeat(action: Callable[[], None], stack: contextlib.ExitStack) -> None:
     stack.callback(stopping.set)
 
 
+def check_health(project: str) -> None:
+    """Runs the health checks that Podman would leave to systemd."""
+    listed = ["podman", "ps", "--quiet", f"--filter=name={project}-controller", "--filter=health=starting"]
+    for container in subprocess.check_output(listed, text=True).split():
+        subprocess.run(["podman", "healthcheck", "run", container], capture_output=True, check=False)
+
+
 def end_group(leader: int) -> None:
     """Ends a shell of this test, with the commands that it still runs."""
     with contextlib.suppress(ProcessLookupError):
