@@ -19,12 +19,10 @@ from pathlib import Path
 from typing import Protocol
 
 import yaml
-from containers import check_health, repeat, serve_docker_api
+from containers import ROOT, SKIPPED, check_health, repeat, serve_docker_api
 
-ROOT = Path(__file__).resolve().parents[2]
 FILE = ROOT / "deploy/compose.yaml"
 PROJECT = "kvorum-test"
-SKIPPED = 77
 BRIDGE = "services"
 # A private mount namespace makes the service names resolve only inside the services.
 ENTER = 'mount --bind "$1" /etc/hosts && hostname "$2" && shift 2 && exec "$@"'
