@@ -19,7 +19,9 @@ esac
 directory=$1
 shift
 here=$(dirname "$(readlink -f "$0")")
-PATH=$PATH:$here:$here/../build/release/bin # in the archive of a release, and in a checkout
+built=$here/../build/release/bin
+[[ ! $here/../build/quick/bin/kvorumctl -nt $built/kvorumctl ]] || built=$here/../build/quick/bin
+PATH=$PATH:$here:$built # in the archive of a release, and in a checkout
 
 # Use the time in the name, which sorts correctly and does not depend on file timestamps.
 time_format=%Y-%m-%dT%H-%M-%SZ

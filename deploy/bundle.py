@@ -183,7 +183,8 @@ def create(programs: Path, target: Path) -> None:
             copy_bundle(programs.parent, tree)
         else:
             bundle(programs, tree)
-        run(tree / "bin/kvorumd", "--version")
+        if "unoptimized" in run(tree / "bin/kvorumd", "--version"):
+            raise BundleError(f"The programs in {programs} are not optimized. Build them with the release preset.")
         tree.rename(target)
 
 

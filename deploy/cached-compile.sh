@@ -9,6 +9,19 @@ export CCACHE_BASEDIR=$1 CCACHE_NOHASHDIR=1 CCACHE_SLOPPINESS=locale CCACHE_IGNO
 export GLIBC_TUNABLES=${GLIBC_TUNABLES:-glibc.malloc.hugetlb=1}
 shift
 
+# A precompiled header contains the checkout's path, so it is never cached. ccache identifies it by the checksum of
+# its preprocessed text instead, which all checkouts share.
+if [[ " $* " == *" -emit-pch "* ]]; then
+    set -eo pipefail
+    "$@"
+    output=${*: -3:1} # the command ends with: -o OUTPUT -c SOURCE
+    command=("${@:1:$#-4}")
+    "${command[@]/#-emit-pch/-E}" -E -P -dD "${@: -1}" | sha256sum >"$output.sum"
+    exit
+elif [[ " $* " == *" -include-pch "* ]]; then
+    export CCACHE_PCH_EXTSUM=1 CCACHE_SLOPPINESS=locale,pch_defines,time_macros,include_file_mtime,include_file_ctime
+fi
+
 arguments=()
 for argument; do
     [[ $argument == -Werror ]] || arguments+=("$argument")

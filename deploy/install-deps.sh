@@ -1,8 +1,10 @@
 #!/usr/bin/env bash
 # Installs the packages that Kvorum needs on Debian 12 or 13, with apt.
 #   deploy/install-deps.sh            to build and run
-#   deploy/install-deps.sh --test     also what the tests and benchmarks use
+#   deploy/install-deps.sh --core     also what tests/run.sh uses by default
+#   deploy/install-deps.sh --test     also what all tests and benchmarks use
 #   deploy/install-deps.sh --lint     also the linters, and clang for the fuzzer
+#   deploy/install-deps.sh --clang    only the compiler that the quick preset prefers
 #   deploy/install-deps.sh --java     only what builds and runs the Java client
 #   deploy/install-deps.sh --kafka    only what fetches and runs Apache Kafka
 #   deploy/install-deps.sh --runtime  only the libraries that a build with Debian's packages links
@@ -40,13 +42,12 @@ java=(
     libgrpc-java libprotobuf-java libnetty-java libperfmark-java libgoogle-gson-java
     libgoogle-common-protos-java libanimal-sniffer-java libvavr0-java
 )
+core=(default-jdk-headless maven openssl curl iproute2 procps strace python3-grpcio python3-protobuf)
 testing=(
-    "${java[@]}" junit4 openssl curl
-    zsh fish zookeeper
-    python3-grpcio python3-protobuf mypy python3-typeshed
+    "${core[@]}" "${java[@]}" junit4 zsh fish zookeeper mypy python3-typeshed
     python3-pip python3-setuptools python3-venv python3-wheel
-    etcd-server etcd-client e2fsprogs xfsprogs prometheus lintian python3-yaml iproute2 nftables socat
-    valgrind chromium strace debootstrap
+    etcd-server etcd-client e2fsprogs xfsprogs prometheus lintian python3-yaml nftables socat
+    valgrind chromium debootstrap
 )
 linters=(clang libclang-rt-dev llvm shellcheck flake8 checkstyle)
 [[ $system == "debian "1[23] ]] && linters+=(clang-{format,tidy}-22) || linters+=(clang-{format,tidy})
@@ -59,13 +60,15 @@ command -v go >/dev/null || testing+=(golang-go)
 
 case "${1:-}" in
     "") wanted=("${build[@]}") ;;
+    --core) wanted=("${build[@]}" "${core[@]}") ;;
     --test) wanted=("${build[@]}" "${testing[@]}") ;;
     --lint) wanted=("${build[@]}" "${testing[@]}" "${linters[@]}") ;;
+    --clang) wanted=(clang-22) ;;
     --java) wanted=("${java[@]}") ;;
     --kafka) wanted=(default-jre-headless maven) ;;
     --runtime) wanted=("${runtime[@]}") ;;
     *)
-        echo "usage: $0 [--test | --lint | --java | --kafka | --runtime]" >&2
+        echo "usage: $0 [--core | --test | --lint | --clang | --java | --kafka | --runtime]" >&2
         exit 2
         ;;
 esac
@@ -86,7 +89,7 @@ if [[ $system != debian\ 1[23] ]]; then
     elif [[ ${1-} == --kafka || ${1-} == --java ]]; then
         echo "install-deps: install a JDK, version 17 or later, and Maven." >&2
         exit 1
-    elif ((in_conda)) && [[ ${1-} == --test || ${1-} == --lint ]]; then
+    elif ((in_conda)) && [[ ${1-} == --core || ${1-} == --test || ${1-} == --lint ]]; then
         echo "install-deps: tests skip or fail without the equivalents of these Debian packages: ${missing[*]}" >&2
         exit 0
     elif [[ ${KVORUM_USE_APT-} != 1 ]]; then

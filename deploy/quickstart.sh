@@ -6,6 +6,8 @@
 #   --secure         with TLS and ACLs: certificates for all, and a user who may only read
 #   --kafka          run three stock Kafka brokers instead of the demo brokers, produce and consume,
 #                    and kill the active controller (uses KAFKA_HOME, or fetches Kafka with Maven)
+#   --release        build optimized programs, which takes about three times as long
+#   --bin-dir DIR    use the programs in DIR instead of building them
 #   --data-dir DIR   keep the data there (default: a temporary directory, removed at the end)
 #   --base-port P    clients on P, P+1, P+2; controllers on P+10 …; HTTP on P+20 … (default 7400)
 #                    With --kafka, controllers use only P … and P+20 …, and brokers P+40 …
@@ -13,7 +15,7 @@ set -euo pipefail
 caller_dir=$PWD
 cd "$(dirname "$0")/.."
 
-usage() { sed -n '2,11s/^# \{0,1\}//p' "$0"; }
+usage() { sed -n '2,13s/^# \{0,1\}//p' "$0"; }
 fail() {
     temporary=0 # the logs it may name are worth keeping
     echo "quickstart: $*" >&2
@@ -23,6 +25,8 @@ fail() {
 once=0
 secure=0
 kafka=0
+preset=quick
+bin=""
 data_dir=""
 base_port=7400
 while (($# > 0)); do
@@ -30,6 +34,12 @@ while (($# > 0)); do
         --once) once=1 ;;
         --secure) secure=1 ;;
         --kafka) kafka=1 ;;
+        --release) preset=release ;;
+        --bin-dir)
+            bin=${2:?--bin-dir needs a directory}
+            [[ $bin == /* ]] || bin=$caller_dir/$bin
+            shift
+            ;;
         --data-dir)
             data_dir=${2:?--data-dir needs a directory}
             [[ $data_dir == /* ]] || data_dir=$caller_dir/$data_dir
@@ -67,15 +77,23 @@ for offset in "${port_offsets[@]}"; do
     fi
 done
 
-deploy/install-deps.sh
+programs=(kvorumd kvorumctl)
+((kafka)) || programs+=(demo_broker)
+for program in "${programs[@]}"; do
+    [[ -z $bin || -x $bin/$program ]] || fail "$bin has no $program; install it there, or omit --bin-dir to build it"
+done
 if ((kafka)); then
     deploy/install-deps.sh --kafka
-    kafka_bin=$(deploy/kafka/fetch.sh)
+    exec {download}< <(deploy/kafka/fetch.sh) # runs during the build
 fi
-echo "building (the first time takes some minutes) ..."
-cmake --preset release >/dev/null
-cmake --build --preset release --target kvorumd kvorumctl demo_broker
-bin=$PWD/build/release/bin
+if [[ -z $bin ]]; then
+    echo "building (the first time takes some minutes) ..."
+    deploy/build.sh "$preset" "${programs[@]}"
+    bin=$PWD/build/$preset/bin
+fi
+if ((kafka)); then
+    read -r -u "$download" kafka_bin || fail "Kafka could not be downloaded; the reason is above"
+fi
 
 temporary=0
 if [[ -z $data_dir ]]; then

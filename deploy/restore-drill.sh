@@ -22,7 +22,9 @@ if (($# != 1)) || [[ $1 == -* ]]; then
 fi
 backup=$(readlink -f -- "$1")
 here=$(dirname "$(readlink -f "$0")")
-PATH=$PATH:$here:$here/../build/release/bin # in the archive of a release, and in a checkout
+built=$here/../build/release/bin
+[[ ! $here/../build/quick/bin/kvorumctl -nt $built/kvorumctl ]] || built=$here/../build/quick/bin
+PATH=$PATH:$here:$built # in the archive of a release, and in a checkout
 # The caller's settings for another cluster must not apply to these controllers.
 for name in "${!KVORUM_@}"; do
     unset "$name"

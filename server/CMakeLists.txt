@@ -1,6 +1,9 @@
 # In dependency order: a folder includes only folders before it.
-foreach(folder base config raft metadata controller publish backup identity security node runtime net
-               offline observability rpc kafka admin faults bootstrap daemon cmd)
+foreach(folder base config raft metadata controller publish backup identity security)
+  add_subdirectory(${folder})
+endforeach()
+kvorum_precompile(kvorum_node_precompiled HEADERS server/runtime/node_runner.h DEPS kvorum_client_headers kvorum_base)
+foreach(folder node runtime net offline observability rpc kafka admin faults bootstrap daemon cmd)
   add_subdirectory(${folder})
 endforeach()
 # No daemon with known bugs, not even by accident.

@@ -9,6 +9,7 @@ set(KVORUM_TEST_OPTIONS -O0)
 if(NOT KVORUM_SANITIZE)
   add_compile_options($<$<CONFIG:RelWithDebInfo>:-g0>)  # a failed assertion names its own line
 endif()
+kvorum_precompile(kvorum_test_precompiled HEADERS gmock/gmock.h gtest/gtest.h DEPS GTest::gmock)
 # All that ctest runs.
 add_custom_target(tested)
 # kvorum_test(name LABEL label DEPS ... [SOURCES ...] [TIMEOUT s] [PER_CASE]): one gtest executable
@@ -24,8 +25,7 @@ function(kvorum_test name)
   if(NOT ARG_TIMEOUT)
     set(ARG_TIMEOUT 600)
   endif()
-  add_executable(${name} ${ARG_SOURCES})
-  target_link_libraries(${name} PRIVATE ${ARG_DEPS} kvorum_source_path GTest::gmock GTest::gtest_main kvorum_flags)
+  kvorum_binary(${name} SOURCES ${ARG_SOURCES} DEPS ${ARG_DEPS} kvorum_source_path GTest::gmock GTest::gtest_main)
   target_compile_options(${name} PRIVATE ${KVORUM_TEST_OPTIONS})
   add_dependencies(tested ${name})
   if(ARG_PER_CASE)
@@ -47,6 +47,16 @@ endfunction()
 function(kvorum_background_test name label)
   add_test(NAME ${name} COMMAND nice ${ARGN})
   set_tests_properties(${name} PROPERTIES LABELS ${label} TIMEOUT 3600 COST 200 RESOURCE_LOCK background)
+  kvorum_extended_tests(${name})
+endfunction()
+
+# kvorum_extended_tests([names...]): leaves these tests, or all of the calling folder, out of the default run of
+# tests/run.sh. They need further tools, compute much or depend on speed, and CI runs them on the optimized build.
+function(kvorum_extended_tests)
+  if(NOT ARGN)
+    get_directory_property(ARGN TESTS)
+  endif()
+  set_property(TEST ${ARGN} APPEND PROPERTY LABELS extended)
 endfunction()
 
 set(TEST_FOLDERS support unit protocol scenario sim storage integration locks brokers isolation kafka trouble page released deploy bench fuzz shell tools)
@@ -64,3 +74,17 @@ foreach(folder ${TEST_FOLDERS})
     add_subdirectory(${folder})
   endif()
 endforeach()
+
+# The programs that each group of tests needs.
+if(TARGET integration_test)
+  set(extended_only kvorum_sim kafka_codec_tool failover_time_test torture_test)
+  get_target_property(core tested MANUALLY_ADDED_DEPENDENCIES)
+  list(REMOVE_ITEM core ${extended_only})
+  add_custom_target(core_tests)
+  add_dependencies(core_tests ${core})
+  add_custom_target(extended_tests)
+  add_dependencies(extended_tests ${extended_only} released_api small_broker)
+  if(TARGET kvorum_etcd_proto)  # the linter needs its headers
+    add_dependencies(extended_tests kvorum_etcd_proto)
+  endif()
+endif()

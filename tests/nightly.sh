@@ -2,6 +2,7 @@
 # Runs the tests that take too long for CI, and reports which parts failed.
 #
 # Usage: tests/nightly.sh [PART ...]    default: all parts
+#   optimized        all tests of CI on the optimized build
 #   asan, tsan       the tests under a sanitizer
 #   slow             noisy neighbour, torture and secured tests, packages, images, and a build of the benchmarks
 #   kafka            fault runs, migration and restore with Kafka brokers
@@ -15,8 +16,8 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-all=(asan tsan slow kafka kafka-versions upgrade unsigned-char mutants fuzz debian-12 debian-13 conda)
-usage() { sed -n '2,14s/^# \{0,1\}//p' tests/nightly.sh; }
+all=(optimized asan tsan slow kafka kafka-versions upgrade unsigned-char mutants fuzz debian-12 debian-13 conda)
+usage() { sed -n '2,15s/^# \{0,1\}//p' tests/nightly.sh; }
 
 ctest_options=(--output-on-failure --no-tests=error)
 
@@ -59,6 +60,7 @@ run_slow() {
 
 run_part() {
     case $1 in
+        optimized) tests/run.sh --all --no-tests=error ;;
         asan | tsan) tests/sanitizers.sh "$1" ;;
         slow) run_slow ;;
         kafka)

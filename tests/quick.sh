@@ -24,14 +24,13 @@ if ! grep -qxF -- "$folder" < <(printf '%s\n' "${folders[@]}"); then
 fi
 shift
 
-build=$PWD/build/release
-deploy/install-deps.sh
-cmake --preset release >/dev/null
+build=$PWD/build/quick
+deploy/build.sh quick kvorum_protos
 targets=("$folder/all")
 # CMake does not know which programs a test script runs. Such tests are given the build or program directory.
 if grep -rqF --include=CTestTestfile.cmake -e "$build\"" -e "$build/bin\"" -e "$build/bin;" "$build/$folder"; then
     targets+=(server/all client/all)
 fi
-cmake --build --preset release --target "${targets[@]}"
+cmake --build --preset quick --target "${targets[@]}"
 tests/tools/run_ctest.py --test-dir "$build/$folder" --output-on-failure --no-tests=error --label-exclude slow \
     --parallel 2 "$@"

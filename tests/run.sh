@@ -1,13 +1,44 @@
 #!/usr/bin/env bash
-# The test command: installs what is missing, builds the release preset, and runs every test but the
-# slow ones and the linters. Arguments go to ctest, for example: tests/run.sh -L unit
+# Installs the missing tools, builds and runs tests. Slow tests and linters are never included.
+#
+# Usage: tests/run.sh [--release] [--all | --extended] [CTEST_OPTION ...]
+#   (default)    the C++ unit and process tests, the Python client, and one switch with stock Kafka
+#   --release    use the optimized build
+#   --extended   the other tests, on the optimized build
+#   --all        both groups, on the optimized build
+# A selection, such as -L kafka or -R NAME, searches both groups.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 source tests/tools/phases.sh
 
-phase install deploy/install-deps.sh --test
-cmake --preset release >/dev/null
-phase build cmake --build --preset release
+preset=quick
+group=core
+options=()
+for argument; do
+    case $argument in
+        -h | --help) sed -n '2,9s/^# \{0,1\}//p' tests/run.sh && exit 0 ;;
+        --release) preset=release ;;
+        --all | --extended) preset=release group=${argument#--} ;;
+        -L | -R | -I | --label-regex* | --tests-regex* | --tests-information*)
+            [[ $group != core ]] || group=all
+            options+=("$argument")
+            ;;
+        *) options+=("$argument") ;;
+    esac
+done
+case $group in
+    core) tools=--core target=core_tests labels=(--label-exclude 'slow|lint|extended') ;;
+    extended) tools=--test target=extended_tests labels=(--label-exclude 'slow|lint' --label-regex extended) ;;
+    all) tools=--test target=all labels=(--label-exclude 'slow|lint') ;;
+esac
+
+phase install deploy/install-deps.sh "$tools"
+# Kafka downloads during the build. If that fails, the first test that needs it reports the reason.
+deploy/kafka/fetch.sh "$(<deploy/kafka/newest-version)" >/dev/null 2>&1 &
+phase build deploy/build.sh "$preset" "$target"
+wait
 # Most tests wait for timeouts and for other processes, so two share each core. One more runs in the background.
 parallel=$(($(nproc) < 4 ? 2 * $(nproc) + 1 : 9))
-phase tests tests/tools/run_ctest.py --preset release --label-exclude 'slow|lint' --parallel $parallel "$@"
+phase tests tests/tools/run_ctest.py --preset "$preset" "${labels[@]}" --parallel $parallel "${options[@]}"
+[[ $group != core ]] || echo "tests/run.sh --all adds the simulator, the comparisons with KRaft, the Java client, the web UI,
+the runbooks, the deployment files and the checks of earlier releases. It installs more tools, and takes much longer."

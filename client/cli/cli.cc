@@ -25,6 +25,7 @@
 #include "client/common/text/value_parser.h"
 #include "client/flags/command_tree.h"
 #include "client/flags/number_options.h"
+#include "client/flags/version.h"
 
 namespace kvorum::client::cli {
 namespace {
@@ -113,13 +114,14 @@ void ReadVariablesAsMeant(CLI::App& app) {
 }
 
 void AddVersion(CLI::App& app, CommandContext& context) {
-  app.set_version_flag("--version", "kvorumctl " KVORUM_VERSION, "Print the version and exit");
+  app.set_version_flag("--version", VersionLine("kvorumctl " KVORUM_VERSION),
+                       "Print the version and exit");
   CLI::App* version = app.add_subcommand("version", "Print the version of kvorumctl");
   version->callback([&context] {
     context.is_offline = true;
     context.action = [&context] {
       context.out << (context.json() ? JsonLine({{"version", KVORUM_VERSION}})
-                                     : fmt::format("kvorumctl {}\n", KVORUM_VERSION));
+                                     : VersionLine("kvorumctl " KVORUM_VERSION) + "\n");
       return ExitCode::kOk;
     };
   });

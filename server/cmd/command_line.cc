@@ -17,6 +17,7 @@
 #include "client/flags/command_line.h"
 #include "client/flags/number_options.h"
 #include "client/flags/standard_streams.h"
+#include "client/flags/version.h"
 #include "server/base/exit_codes.h"
 #include "server/base/status_macros.h"
 #include "server/cmd/dump_log.h"
@@ -349,9 +350,10 @@ int WithCommands(const std::function<void(CLI::App& app, int& exit_code)>& parse
   AddConfigured(app, "config", "Print every setting, its value and where it came from",
                 config_flags, exit_code, PrintConfig);
   AddCheck(app, check_flags, question, exit_code);
-  app.set_version_flag("--version", "kvorumd " KVORUM_VERSION, "Print the version and exit");
+  app.set_version_flag("--version", client::cli::VersionLine("kvorumd " KVORUM_VERSION),
+                       "Print the version and exit");
   app.add_subcommand("version", "Print the version")->callback([] {
-    Print("kvorumd {}\n", KVORUM_VERSION);
+    Print("{}\n", client::cli::VersionLine("kvorumd " KVORUM_VERSION));
   });
   client::cli::InstallHelp(app, KvorumdManual());
   ReadNumbersAsWritten(app);

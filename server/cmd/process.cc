@@ -5,6 +5,7 @@
 
 #include <cstdlib>
 
+#include "client/flags/version.h"
 #include "server/admin/security_report.h"
 #include "server/base/exit_codes.h"
 #include "server/base/log.h"
@@ -41,6 +42,9 @@ void PrepareProcess(const ServerConfig& config) {
   RaiseDescriptorLimit();
   rpc::SetUpLibraries();
   SetLogLevel(config.log_level);
+  if (!client::cli::kIsOptimizedBuild) {
+    LogInfo("node", "this is an unoptimized build; use the release preset in production");
+  }
 }
 
 void WarnIfOpen(const ServerConfig& config) {

@@ -1,3 +1,7 @@
+if(CMAKE_BUILD_TYPE STREQUAL "Debug")  # an unoptimized benchmark would mislead
+  return()
+endif()
+
 add_library(kvorum_etcd_proto STATIC etcd_kv.proto)
 target_link_libraries(kvorum_etcd_proto PUBLIC protobuf::libprotobuf gRPC::grpc++)
 target_include_directories(kvorum_etcd_proto SYSTEM PUBLIC ${CMAKE_CURRENT_BINARY_DIR})

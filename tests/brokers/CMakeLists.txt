@@ -36,3 +36,4 @@ if(NOT KVORUM_SANITIZE)  # it tests no C++
   set_tests_properties(python_pypi_test PROPERTIES LABELS slow)
 endif()
 set_tests_properties(broker_go_test PROPERTIES LABELS slow)  # it compiles gRPC for Go
+kvorum_extended_tests(broker_node_test python_package_test)

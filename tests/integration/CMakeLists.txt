@@ -10,6 +10,7 @@ kvorum_library(kvorum_integration SOURCES ${helpers}
                DEPS kvorum_test_support kvorum_grpc GTest::gtest)
 kvorum_test(integration_test LABEL integration PER_CASE TIMEOUT 600 SOURCES ${tests}
             DEPS kvorum_integration)
+target_compile_definitions(integration_test PRIVATE KVORUM_IS_DEBUG=$<CONFIG:Debug>)
 kvorum_test(failover_time_test LABEL integration TIMEOUT 600 SOURCES ${timed}
             DEPS kvorum_integration)
 set_tests_properties(failover_time_test PROPERTIES RUN_SERIAL TRUE)
@@ -67,3 +68,4 @@ foreach(test integration_test failover_time_test torture_test)
   add_dependencies(${test} kvorumd kvorumctl demo_broker kvorum_wall_clock)
 endforeach()
 kvorum_long_tests(manual_test secured_short_test)
+kvorum_extended_tests(failover_time_test PowerLossTortureShort SnapshotTortureShort manual_test secured_manual_test)

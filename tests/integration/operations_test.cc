@@ -299,7 +299,8 @@ TEST(OperationsTest, BothProgramsSayTheirVersion) {
   for (const std::string program : {"kvorumd", "kvorumctl"}) {
     const CommandResult flag = RunCommand({Cluster::BinaryPath(program), "--version"});
     EXPECT_EQ(flag.exit_code, 0) << flag.output;
-    EXPECT_THAT(flag.output, ::testing::MatchesRegex(program + " [0-9]+\\.[0-9]+\\.[0-9]+\n"));
+    const std::string end = KVORUM_IS_DEBUG ? " \\(unoptimized build\\)\n" : "\n";
+    EXPECT_THAT(flag.output, ::testing::MatchesRegex(program + " [0-9]+\\.[0-9]+\\.[0-9]+" + end));
     EXPECT_EQ(RunCommand({Cluster::BinaryPath(program), "version"}).output, flag.output);
   }
 }

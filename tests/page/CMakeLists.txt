@@ -9,3 +9,4 @@ endif()
 set_tests_properties(page_test PROPERTIES LABELS integration TIMEOUT 1200 SKIP_RETURN_CODE 77
                                           SKIP_REGULAR_EXPRESSION "^skipped: ")
 kvorum_long_tests(page_test)
+kvorum_extended_tests()

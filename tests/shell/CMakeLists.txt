@@ -3,3 +3,4 @@ foreach(test files commands completion import partitions scripting)
   set_tests_properties(shell_${test}_test PROPERTIES LABELS integration TIMEOUT 1200 ENVIRONMENT
                        "BIN_DIR=${CMAKE_RUNTIME_OUTPUT_DIRECTORY}")
 endforeach()
+kvorum_extended_tests()
