@@ -16,6 +16,6 @@ if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/main.cc AND NOT KVORUM_MUTANTS)
   install(TARGETS kvorumd RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR} COMPONENT daemon)
 endif()
 
-kvorum_binary(kvorumctl SOURCES kvorumctl.cc DEPS kvorum_cli kvorum_backup kvorum_kafka_migration)
+kvorum_binary(kvorumctl SOURCES kvorumctl.cc DEPS kvorum_cli kvorum_backup kvorum_kraft_files)
 target_compile_options(kvorumctl PRIVATE ${KVORUM_COLD_CODE})
 install(TARGETS kvorumctl RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR} COMPONENT client)

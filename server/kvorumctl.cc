@@ -15,7 +15,7 @@
 #include "server/backup/backup.h"
 #include "server/base/errors.h"
 #include "server/base/status_macros.h"
-#include "server/kafka/migration/import.h"
+#include "server/kafka/kraft_files/import.h"
 #include "server/kafka/properties/listener_security.h"
 
 namespace kvorum::client::cli {
@@ -72,7 +72,8 @@ class ServerBackupInspector final : public BackupInspector {
          .now_ms = std::chrono::duration_cast<std::chrono::milliseconds>(now).count(),
          .is_recovery = options.is_recovery,
          .listener_name = options.listener_name,
-         .older_backup = options.older_backup});
+         .older_backup = options.older_backup,
+         .history_of = options.history_of});
     return {std::move(result.report), std::move(result.backup)};
   }
   absl::StatusOr<tls::Credentials> ReadCommandConfig(const std::string& path) const override {

@@ -128,6 +128,7 @@ absl::Status LogVerifier::AddDecoded(Offset key, const RecordBatch& batch) {
   }
   end_ = EndOf(batch);
   state_.batch_ends.push_back(end_);
+  state_.last_append_time_ms = batch.append_time_ms;
   batch_bytes_.push_back(static_cast<uint32_t>(batch.encoded_size()));
   if (batch.is_control) {
     state_.control_batches.push_back(batch);

@@ -77,7 +77,7 @@ endforeach()
 
 # The programs that each group of tests needs.
 if(TARGET integration_test)
-  set(extended_only kvorum_sim kafka_codec_tool failover_time_test torture_test)
+  set(extended_only birth_test kvorum_sim kafka_codec_tool failover_time_test torture_test)
   get_target_property(core tested MANUALLY_ADDED_DEPENDENCIES)
   list(REMOVE_ITEM core ${extended_only})
   add_custom_target(core_tests)

@@ -7,7 +7,8 @@
 #   slow             noisy neighbour, torture and secured tests, packages, images, and a build of the benchmarks
 #   kafka            fault runs, migration and restore with Kafka brokers
 #   kafka-versions   a fault run with brokers of all supported releases
-#   upgrade          a rolling upgrade and rollback from metadata level 6, with Kafka brokers
+#   kafka-suite      Kafka's own integration tests
+#   upgrade          a rolling upgrade and rollback from metadata levels 6 and 7, with Kafka brokers
 #   unsigned-char    the unit tests with -funsigned-char, as on arm64
 #   mutants          checks that the tests notice known bugs
 #   fuzz             ten seconds for each parser
@@ -16,8 +17,8 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-all=(optimized asan tsan slow kafka kafka-versions upgrade unsigned-char mutants fuzz debian-12 debian-13 conda)
-usage() { sed -n '2,15s/^# \{0,1\}//p' tests/nightly.sh; }
+all=(optimized asan tsan slow kafka kafka-versions kafka-suite upgrade unsigned-char mutants fuzz debian-12 debian-13 conda)
+usage() { sed -n '2,16s/^# \{0,1\}//p' tests/nightly.sh; }
 
 ctest_options=(--output-on-failure --no-tests=error)
 
@@ -33,6 +34,13 @@ build() {
 build_variant() {
     cmake --preset release -B "build/$1" "${@:2}" >/dev/null
     cmake --build "build/$1" --target tested
+}
+
+# Builds the programs of commit $1 in build/$2.
+build_earlier_release() {
+    mkdir -p "build/$2"
+    git archive "$1" | tar -x -C "build/$2"
+    (cd "build/$2" && cmake --preset release >/dev/null && cmake --build --preset release --target kvorumd kvorumctl)
 }
 
 run_in_conda() {
@@ -72,13 +80,16 @@ run_part() {
             KAFKA_VERSIONS=4.0.2,4.2.2,$(<deploy/kafka/newest-version) tests/kafka/fault_run.py build/release/bin 240
             KAFKA_VERSIONS=4.1.2,4.3.2 tests/kafka/fault_run.py build/release/bin 120
             ;;
+        kafka-suite)
+            deploy/build.sh release
+            tests/kafka/suite/run.py build/release/bin
+            ;;
         upgrade)
             build release
-            mkdir -p build/level-6
-            git archive 117bb96 | tar -x -C build/level-6
-            (cd build/level-6 && cmake --preset release >/dev/null &&
-                cmake --build --preset release --target kvorumd kvorumctl)
+            build_earlier_release 117bb96 level-6
             tests/kafka/upgrade_run.py build/release/bin build/level-6/build/release/bin
+            build_earlier_release edc1e13 level-7
+            tests/kafka/life_cycle_run.py build/release/bin --old build/level-7/build/release/bin
             ;;
         unsigned-char)
             build_variant unsigned-char -DCMAKE_CXX_FLAGS=-funsigned-char

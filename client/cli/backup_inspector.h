@@ -39,6 +39,7 @@ struct KraftImportOptions {
   bool is_recovery = false;
   std::string listener_name;
   std::vector<std::string> older_backup;  // the pieces of a valid file, or none
+  std::optional<int32_t> history_of;
 };
 
 struct KraftImport {

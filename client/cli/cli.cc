@@ -1,4 +1,3 @@
-#include "client/cli/backup_inspector.h"
 #include "client/cli/cli.h"
 
 #include <fmt/format.h>
@@ -15,6 +14,7 @@
 #include <system_error>
 #include <utility>
 
+#include "client/cli/backup_inspector.h"
 #include "client/cli/handshake.h"
 #include "client/cli/json.h"
 #include "client/cli/manual.h"

@@ -95,9 +95,10 @@ Result<RestoreTarget> FindRestoreTarget(const CommandContext& context,
       return error;
     }
     target.endpoints.push_back(endpoint);
-    target.is_begun =
-        target.is_begun || (node->initialized() && !node->kraft_directory().accepts_recovery());
-    if (is_kafka && node->initialized()) {
+    const bool is_unused = node->kraft_directory().accepts_recovery();
+    target.is_begun = target.is_begun || (node->initialized() && !is_unused);
+    target.has_unused_cluster = target.has_unused_cluster || is_unused;
+    if (is_kafka && node->initialized() && !is_unused) {
       // An interrupted restore continues with its own time, which its generation holds.
       cluster.mutable_origin()->set_restore_time_s(static_cast<uint32_t>(node->generation()));
     }

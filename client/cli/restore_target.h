@@ -14,7 +14,8 @@ namespace kvorum::client::cli {
 struct RestoreTarget {
   std::vector<std::string> endpoints;
   v1::InitializeRequest cluster;
-  bool is_begun = false;  // an earlier run has restored this backup on some of them
+  bool is_begun = false;            // an earlier run has restored this backup on some of them
+  bool has_unused_cluster = false;  // which the controllers have founded automatically
 };
 
 // The bytes of a backup. They are held in memory because a pipe can be read only once.

@@ -115,6 +115,11 @@ std::string HealthText(const QuorumReport& report) {
                    problem.severity() == "critical" ? "CRITICAL:" : "WARNING:", problem.text(),
                    problem.fix());
   }
+  if (report.newest() != nullptr && report.newest()->data_plane().lacks_kafka_history()) {
+    text +=
+        "Note:       Brokers with a foreign metadata log are refused only until the log is "
+        "trimmed. For a lasting guard, run `kvorumctl feature upgrade metadata.version=8`.\n";
+  }
   return text;
 }
 

@@ -79,7 +79,9 @@ Words Reword(CLI::App& app, const Words& args) {
       }
       break;
     }
-    const size_t equals = arg.starts_with("--") ? arg.find('=') : std::string::npos;
+    // Both --name=VALUE and -n=VALUE give a value.
+    const bool may_join = arg.starts_with("--") || (arg.starts_with('-') && arg.find('=') == 2);
+    const size_t equals = may_join ? arg.find('=') : std::string::npos;
     const std::string name = arg.substr(0, equals);
     CLI::Option* option = arg.starts_with('-') ? FindNearestOption(*command, name) : nullptr;
     for (CLI::App* named : command->get_subcommands(

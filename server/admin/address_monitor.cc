@@ -124,7 +124,8 @@ void AddressMonitor::Check(Target& target) {
   const AddressFailure result{.address = voter.address,
                               .cause = check.cause,
                               .has_empty_directory = check.has_empty_directory,
-                              .since = began};
+                              .since = began,
+                              .other_directory_id = check.other_directory_id};
   runner_.Tell(
       [id = voter.key.node_id, result](Node& node, Now) { RecordCheck(id, result, node.peers()); });
 }

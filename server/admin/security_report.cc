@@ -13,10 +13,6 @@
 namespace kvorum {
 namespace {
 
-bool IsLoopback(const HostPort& address) {
-  return address.host == "localhost" || address.host == "::1" || address.host.starts_with("127.");
-}
-
 // Returns nullopt if the node id has not been assigned yet.
 std::optional<NodeId> NodeIdOf(const ServerConfig& config) {
   const absl::StatusOr<MetaProperties> properties = ReadMetaProperties(config.data_dir);
@@ -38,7 +34,7 @@ std::string OpenDoorWarning(const ServerConfig& config) {
   }
   std::string open;
   for (const auto& [name, address] : ListenersIn(config)) {
-    if (name != "http-listener" && !IsLoopback(*address)) {
+    if (name != "http-listener" && !address->is_loopback()) {
       open += (open.empty() ? "" : " or ") + address->ToString();
     }
   }

@@ -5,13 +5,13 @@
 namespace kvorum {
 
 // Completes a sentence such as "the id must be ...".
-inline constexpr std::string_view kClusterIdRule = "1 to 64 characters of [A-Za-z0-9_.+/=-]";
+inline constexpr std::string_view kClusterIdRule = "1 to 64 characters of [A-Za-z0-9_.+/=()-]";
 
-// Kafka accepts any text as a cluster id, and many ids are made with plain base64. The characters
-// here need no quotes in a shell.
+// Kafka accepts any text as a cluster id. Many ids are made with plain base64, and an early
+// official image made ids such as Some(abc).
 inline bool IsValidClusterId(std::string_view id) {
   constexpr std::string_view kAllowed =
-      "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_.+/=-";
+      "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_.+/=()-";
   return !id.empty() && id.size() <= 64 && id.find_first_not_of(kAllowed) == std::string_view::npos;
 }
 

@@ -10,7 +10,7 @@
 #include "server/base/log.h"
 #include "server/base/status_macros.h"
 #include "server/bootstrap/restore.h"
-#include "server/kafka/migration/take_over.h"
+#include "server/kafka/kraft_files/take_over.h"
 #include "server/offline/format.h"
 #include "server/offline/initial_voters.h"
 #include "server/security/access_policy.h"
@@ -42,7 +42,8 @@ absl::StatusOr<InitialVoter> FromProto(const v1::ClusterVoter& voter) {
                       static_cast<uint16_t>(endpoint.port())};
 }
 
-// The voters of a request that is well-formed.
+}  // namespace
+
 absl::StatusOr<std::vector<InitialVoter>> VotersFrom(const v1::InitializeRequest& request) {
   KVORUM_RETURN_IF_ERROR(CheckClusterId(request.cluster_id()));
   if (request.voters().empty() || request.voters_size() > static_cast<int>(kMaxInitialVoters)) {
@@ -60,6 +61,8 @@ absl::StatusOr<std::vector<InitialVoter>> VotersFrom(const v1::InitializeRequest
   }
   return voters;
 }
+
+namespace {
 
 // The same on all who are sent the same.
 uint64_t GenerationFrom(const v1::InitializeRequest& request,
@@ -249,29 +252,20 @@ absl::Status Bootstrap::CheckInitialize(const v1::InitializeRequest& request) co
 }
 
 absl::StatusOr<v1::InitializeResponse> Bootstrap::BecomeVoter(
-    const v1::InitializeRequest& request,
-    const std::function<absl::Status(const MetaProperties&)>& fill) {
+    const v1::InitializeRequest& request, const std::shared_ptr<const MetadataImage>& image) {
   KVORUM_ASSIGN_OR_RETURN(const std::vector<InitialVoter> voters, VotersFrom(request));
   MutexLock lock(mutex_);
   KVORUM_ASSIGN_OR_RETURN(const std::optional<v1::InitializeResponse> done, Check(request, voters));
   if (done.has_value()) {
     return *done;
   }
-  if (request.has_origin() && fill == nullptr) {
+  if (request.has_origin() && image == nullptr) {
     return InvalidRequest(
         "origin: Initialize cannot restore a backup; send the backup with Restore");
   }
-  KVORUM_RETURN_IF_ERROR(RemoveUnfinishedRestore(config_.data_dir));
   KVORUM_ASSIGN_OR_RETURN(const MetaProperties properties,
-                          Format({.data_dir = config_.data_dir,
-                                  .cluster_id = request.cluster_id(),
-                                  .node_id = identity_->replica().node_id.value(),
-                                  .initial_voters = voters,
-                                  .generation = GenerationFrom(request, voters),
-                                  .directory_id = {},
-                                  .has_drawn_ids = true,
-                                  .fill = fill}));
-  EndRestore(config_.data_dir);
+                          InstallFirstState(config_, request.cluster_id(),
+                                            GenerationFrom(request, voters), voters, image));
   OnFormatted(properties);
   return Accepted(properties);
 }
@@ -291,9 +285,7 @@ absl::StatusOr<v1::InitializeResponse> Bootstrap::Restore(const v1::InitializeRe
                                : InvalidRequest("origin.only_surveys needs origin.take_over"));
     return v1::InitializeResponse();
   }
-  return BecomeVoter(request, [this, &image](const MetaProperties& properties) {
-    return StoreFirstSnapshot(properties, config_.data_dir, image);
-  });
+  return BecomeVoter(request, image);
 }
 
 absl::StatusOr<v1::JoinResponse> Bootstrap::Join(const v1::JoinRequest& request) {
@@ -330,7 +322,9 @@ ClusterMember::ClusterMember(const ServerConfig& config, const MetaProperties& p
 v1::DescribeNodeResponse ClusterMember::Describe() const {
   v1::DescribeNodeResponse description = description_;
   if (move_host_ != nullptr) {
-    *description.mutable_kraft_directory() = move_host_->Describe().kraft_directory();
+    const v1::DescribeNodeResponse of_kafka = move_host_->Describe();
+    *description.mutable_kraft_directory() = of_kafka.kraft_directory();
+    description.mutable_self()->set_kafka_directory_id(of_kafka.self().kafka_directory_id());
   }
   return description;
 }

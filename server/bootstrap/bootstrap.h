@@ -29,6 +29,9 @@ namespace kvorum {
 // those connections. By default they are closed.
 rpc::Listeners ListenersOf(const ServerConfig& config, ConnectionAcceptor::Handler kafka = nullptr);
 
+// Validates `request`, and returns its voters by id.
+absl::StatusOr<std::vector<InitialVoter>> VotersFrom(const v1::InitializeRequest& request);
+
 // True for `run` with a node id on a directory that was never formatted.
 bool MustWaitForCluster(const ServerConfig& config);
 
@@ -70,10 +73,10 @@ class Bootstrap final : public rpc::WaitingHost {
       const v1::InitializeRequest& request, const std::vector<InitialVoter>& voters) const
       REQUIRES_LOCK(mutex_);
   absl::Status CheckClusterName(const std::string& cluster_id) const;
-  // Initialize and Restore. `fill`: see FormatRequest.
+  // Initialize and Restore. `image` is as in InstallFirstState.
   absl::StatusOr<v1::InitializeResponse> BecomeVoter(
-      const v1::InitializeRequest& request,
-      const std::function<absl::Status(const MetaProperties&)>& fill) EXCLUDES_LOCK(mutex_);
+      const v1::InitializeRequest& request, const std::shared_ptr<const MetadataImage>& image)
+      EXCLUDES_LOCK(mutex_);
   // The directory is formatted, as `properties` says.
   void OnFormatted(const MetaProperties& properties) REQUIRES_LOCK(mutex_);
   absl::Status CheckSelf(const std::vector<InitialVoter>& voters) const;

@@ -13,7 +13,7 @@
 #include "server/base/status_macros.h"
 #include "server/bootstrap/bootstrap.h"
 #include "server/kafka/client/kraft_probe.h"
-#include "server/kafka/migration/import.h"
+#include "server/kafka/kraft_files/import.h"
 #include "server/offline/format.h"
 #include "server/raft/raft_state.h"
 #include "server/runtime/clock.h"
@@ -24,6 +24,36 @@ namespace {
 constexpr size_t kMovePartBytes = size_t{1} << 20;
 constexpr Duration kMoveLookupLimit = std::chrono::seconds(2);
 constexpr Duration kMoveLogInterval = std::chrono::seconds(2);
+// A member that has not heard from its node for this long no longer vouches for a leader.
+constexpr Duration kLeaderEpochLifetime = std::chrono::seconds(1);
+
+using RecoveryPermission = KraftRecovery::Permission;
+
+// Returns what an import of a member's directory would find, or nullopt if the log must be read.
+std::optional<kafka::ImportResult> RecallImport(const kafka::ControllerFile& file,
+                                                const kafka::KraftDirectory& kraft,
+                                                const kafka::MoveDirectory& directory) {
+  const v1::MoveState state = directory.ReadState().value_or(v1::MoveState());
+  if (!state.has_decided() || !state.has_kraft_end() || kraft.node_id != file.node_id ||
+      !directory.ReadMarker().value_or(std::nullopt).has_value()) {
+    return std::nullopt;
+  }
+  const auto& voters = state.kraft_voters();
+  const bool is_dynamic = !voters.empty() && !voters[0].directory_id().empty();
+  return kafka::ImportResult{
+      .directory = kraft,
+      .end = {Offset(state.kraft_end().offset()), Epoch(state.kraft_end().epoch())},
+      .voters = is_dynamic ? std::vector<v1::KafkaVoter>(voters.begin(), voters.end())
+                           : file.static_voters};
+}
+
+v1::KafkaVoter VoterAt(NodeId id, const std::string& host, uint16_t port) {
+  v1::KafkaVoter voter;
+  voter.set_node_id(id.value());
+  voter.set_host(host);
+  voter.set_port(port);
+  return voter;
+}
 
 absl::Status ObstaclesOf(const v1::KafkaImportReport& report) {
   std::vector<std::string> texts;
@@ -88,21 +118,28 @@ KraftController::KraftController(const kafka::ControllerFile& file, MoveStorage:
                  {.random = &RandomSeed, .clock_epoch = raft::ClockEpoch(ReadClock()).value() + 1},
                  storage_),
       peers_(security_),
-      recovery_(config_, security_) {
+      recovery_(config_, file.listeners.front().name, security_) {
+  recovery_.Update(
+      agreement_.MayRecover() ? RecoveryPermission::kUnknown : RecoveryPermission::kRefused,
+      OwnStatus());
   Publish("this controller is starting");
 }
 
 absl::StatusOr<std::unique_ptr<KraftController>> KraftController::Open(
     const kafka::ControllerFile& file, std::shared_ptr<rpc::Security> security) {
   // A directory that is not formatted gets the import's explanation, and no lock file.
-  const bool is_formatted = kafka::OpenKraftDirectory(file.metadata_dir).ok();
+  const absl::StatusOr<kafka::KraftDirectory> kraft = kafka::OpenKraftDirectory(file.metadata_dir);
   MoveStorage::Parts parts{.security = std::move(security)};
-  if (is_formatted) {
+  std::optional<kafka::ImportResult> recalled;
+  if (kraft.ok()) {
     KVORUM_ASSIGN_OR_RETURN(parts.directory, kafka::MoveDirectory::Lock(file.metadata_dir));
+    recalled = RecallImport(file, *kraft, *parts.directory);
   }
   kafka::ImportResult imported =
-      kafka::ImportOwnDirectory(file, /*is_check=*/false, ReadClock().wall_ms);
-  if (!is_formatted || !imported.directory.has_value() ||
+      recalled.has_value()
+          ? *std::move(recalled)
+          : kafka::ImportOwnDirectory(file, /*is_check=*/false, ReadClock().wall_ms);
+  if (!kraft.ok() || !imported.directory.has_value() ||
       imported.directory->node_id != file.node_id) {
     KVORUM_RETURN_IF_ERROR(ObstaclesOf(imported.report));
     return absl::UnavailableError(file.metadata_dir + " changed during the start; start again");
@@ -132,7 +169,7 @@ std::vector<HostPort> KraftController::OtherAddresses() const {
       addresses.push_back(address);
     }
   };
-  for (const auto* voters : {&own.voters(), &own.state().accepted().voters(),
+  for (const auto* voters : {&members_, &own.voters(), &own.state().accepted().voters(),
                              &own.state().decided().voters(), &own.state().hand_back().voters()}) {
     for (const v1::KafkaVoter& voter : *voters) {
       if (voter.node_id() != own.node_id()) {
@@ -140,7 +177,8 @@ std::vector<HostPort> KraftController::OtherAddresses() const {
       }
     }
   }
-  std::for_each(file_.bootstrap_servers.begin(), file_.bootstrap_servers.end(), add);
+  std::for_each(config_.quorum_bootstrap_servers.begin(), config_.quorum_bootstrap_servers.end(),
+                add);
   return addresses;
 }
 
@@ -216,7 +254,14 @@ std::vector<kafka::MovePeer> KraftController::CollectPeers(std::vector<std::stri
           peers_.Watch({voter.host(), static_cast<uint16_t>(voter.port())});
         }
       }
-      if (answer.status->kraft_end().offset() == 0 && own.kraft_end().offset() > 0) {
+      if (answer.status->leader_epoch() > 0) {
+        members_ = answer.status->members();
+      } else if (answer.status->has_leader_epoch() && answer.status->state().has_decided()) {
+        problems.push_back(
+            fmt::format("{} belongs to a cluster that has no leader; if a majority of its disks is "
+                        "lost, see `kvorumd recover`",
+                        address.ToString()));
+      } else if (answer.status->kraft_end().offset() == 0 && own.kraft_end().offset() > 0) {
         problems.push_back(fmt::format("{} has no metadata log", address.ToString()));
       }
       peers.push_back({address, *std::move(answer.status)});
@@ -228,7 +273,7 @@ std::vector<kafka::MovePeer> KraftController::CollectPeers(std::vector<std::stri
 std::string KraftController::DescribeWait(const std::vector<kafka::MovePeer>& peers) const {
   const v1::MoveStatus& own = agreement_.status();
   if (recovery_.has_begun()) {
-    return "waiting for `kvorumctl kafka recover` to finish; a restart abandons the recovery";
+    return "waiting for `kvorumctl kafka recover` or a restore to finish; a restart abandons it";
   }
   if (agreement_.is_idle()) {
     return agreement_.is_disabled()
@@ -252,9 +297,17 @@ std::string KraftController::DescribeWait(const std::vector<kafka::MovePeer>& pe
                           count, peers.size());
 }
 
-void KraftController::Publish(const std::string& advice) {
+v1::MoveStatus KraftController::OwnStatus() const {
+  v1::MoveStatus status = agreement_.status();
+  *status.mutable_members() = members_;
+  return status;
+}
+
+void KraftController::Publish(const std::string& advice, int32_t leader_epoch) {
   const MutexLock lock(mutex_);
-  status_ = agreement_.status();
+  status_ = OwnStatus();
+  status_.set_leader_epoch(leader_epoch);
+  published_ = ReadSteadyTime();
   is_handed_back_ = agreement_.is_idle() && !agreement_.is_disabled();
   advice_ = advice;
 }
@@ -272,8 +325,9 @@ void KraftController::Step() {
       !status.ok()) {
     problems.insert(problems.begin(), MessageOf(status));
   }
-  recovery_.Update(agreement_.MayRecover() && (recovery_.has_begun() || !agreement_.is_member()),
-                   agreement_.status());
+  recovery_.Update(
+      agreement_.MayRecover() ? RecoveryPermission::kAllowed : RecoveryPermission::kRefused,
+      OwnStatus());
   problems.insert(problems.begin(), DescribeWait(peers));
   const std::string advice = fmt::format("{}", fmt::join(problems, ". "));
   Publish(advice);
@@ -292,14 +346,62 @@ absl::Status KraftController::ApplyRecovery() {
   }
   KVORUM_ASSIGN_OR_RETURN(*request->first.mutable_backup(),
                           storage_.directory().StoreFile(request->backup));
-  return agreement_.Recover(std::move(request->first));
+  return agreement_.Recover(request->first);
 }
 
-bool KraftController::HasEnded(bool has_leader, bool is_unused) {
-  recovery_.Update(agreement_.MayRecover() && is_unused, agreement_.status());
-  peers_.Pause(has_leader);
+absl::Status KraftController::PrepareMember(ServerConfig& config) {
+  const std::string& name = file_.listeners.front().name;
+  if (const std::string& stored = agreement_.status().state().listener_name();
+      !stored.empty() && stored != name) {
+    return InvalidRequest(fmt::format(
+        "{}: controller.listener.names is {}, but the log announces the controllers as {}, and a "
+        "broker with another name exits. Keep that name in every file. To secure the listener, "
+        "change only its protocol in listener.security.protocol.map",
+        file_.path, name, stored));
+  }
+  KVORUM_ASSIGN_OR_RETURN(const MetaProperties properties, ReadMetaProperties(config.data_dir));
+  std::vector<v1::KafkaVoter> voters;
+  for (const InitialVoter& voter : properties.initial_voters) {
+    // No Kafka directory has this id, so even an older release never takes the voter's place.
+    voters.push_back(VoterAt(voter.key.node_id, voter.host, voter.port));
+    voters.back().set_directory_id(voter.key.directory_id.ToBytes());
+  }
+  KVORUM_RETURN_IF_ERROR(agreement_.SyncWithData(properties.generation, voters, name));
+  has_applied_log_ = false;
+  unused_hash_.reset();
+  if (agreement_.MayRecover()) {
+    if (const auto first = storage_.LoadImage(agreement_.status().state().decided()); first.ok()) {
+      unused_hash_ = ClientStateHash(**first);
+    }
+  }
+  config.quorum_bootstrap_servers = OtherAddresses();
+  config.kafka_directory_id = Uuid::FromBytes(agreement_.status().directory_id());
+  Publish("");
+  return absl::OkStatus();
+}
+
+bool KraftController::HasEnded(const MemberFacts& facts) {
+  members_.Clear();
+  for (const auto& [id, voter] : facts.raft.voters.voters()) {
+    *members_.Add() = VoterAt(id, voter.address.host, voter.address.port);
+  }
+  Publish("", facts.is_ready && facts.final_image == nullptr ? facts.raft.epoch.value() : 0);
+  // After a restart, the image lacks the end of the log until a leader has committed it again.
+  const bool is_empty = facts.raft.log_end.offset == Offset(0);
+  has_applied_log_ =
+      has_applied_log_ || (facts.applied_end > Offset(0) &&
+                           (facts.is_ready || facts.applied_end >= facts.raft.log_end.offset));
+  const bool is_unused = is_empty || (has_applied_log_ && unused_hash_ == facts.client_state_hash);
+  const bool is_used = !unused_hash_.has_value() || (has_applied_log_ && !is_unused);
+  recovery_.Update(is_used     ? RecoveryPermission::kRefused
+                   : is_unused ? RecoveryPermission::kAllowed
+                               : RecoveryPermission::kUnknown,
+                   OwnStatus());
+  agreement_.set_disposable(is_unused);
+  peers_.Pause(facts.is_ready);
   std::vector<std::string> problems;
-  return recovery_.has_begun() || agreement_.HasEnded(CollectPeers(problems));
+  return facts.final_image != nullptr || (is_unused && recovery_.has_begun()) ||
+         agreement_.HasEnded(CollectPeers(problems));
 }
 
 absl::Status KraftController::HandBack(const std::shared_ptr<const MetadataImage>& image) {
@@ -336,6 +438,9 @@ v1::DescribeNodeResponse KraftController::Describe() const {
   v1::DescribeNodeResponse description = DescribeSelf(
       config_, {NodeId(file_.node_id), Uuid::FromBytes(status_.directory_id()).value_or(Uuid())});
   description.set_advice(advice_);
+  if (status_.voters().empty() || !status_.voters(0).directory_id().empty()) {
+    description.mutable_self()->set_kafka_directory_id(status_.directory_id());
+  }
   v1::KraftDirectoryState& directory = *description.mutable_kraft_directory();
   directory.set_path(file_.metadata_dir);
   directory.set_directory_id(status_.directory_id());
@@ -371,6 +476,9 @@ absl::StatusOr<v1::DescribeMoveResponse> KraftController::DescribeMove(
   }
   const MutexLock lock(mutex_);
   *response.mutable_status() = status_;
+  if (ReadSteadyTime() > published_ + kLeaderEpochLifetime) {
+    response.mutable_status()->set_leader_epoch(0);
+  }
   return response;
 }
 

@@ -7,10 +7,11 @@
 #include "absl/status/statusor.h"
 #include "server/base/mutex.h"
 #include "server/bootstrap/kraft_recovery.h"
+#include "server/bootstrap/member_facts.h"
 #include "server/bootstrap/move_storage.h"
 #include "server/bootstrap/waiting_listeners.h"
-#include "server/kafka/move/agreement.h"
 #include "server/kafka/properties/controller_file.h"
+#include "server/kafka/take_over/agreement.h"
 #include "server/rpc/cluster/move_peers.h"
 #include "server/rpc/waiting_server.h"
 
@@ -39,9 +40,11 @@ class KraftController final : public rpc::WaitingHost {
 
   // Takes the next step of a move, and logs what it waits for.
   void Step();
-  // Returns true if this member must stop, because its peers show that its cluster has ended, or
-  // because a recovery replaces a cluster that `is_unused`. Peers are asked only without a leader.
-  bool HasEnded(bool has_leader, bool is_unused);
+  // Completes the settings of a member. It fails if the controller listener was renamed.
+  absl::Status PrepareMember(ServerConfig& config);
+  // Returns true if this member must stop, because its cluster has ended, or is unused and is being
+  // replaced. Peers are asked only without a leader.
+  bool HasEnded(const MemberFacts& facts);
   // Stores the snapshot for KRaft. REQUIRES: `image` has the final record, and the node is stopped.
   absl::Status HandBack(const std::shared_ptr<const MetadataImage>& image);
   // Enables the directory for KRaft, if a KRaft leader proves that this is safe.
@@ -71,7 +74,8 @@ class KraftController final : public rpc::WaitingHost {
   std::string DescribeWait(const std::vector<kafka::MovePeer>& peers) const;
   // Applies the recovery that the operator has confirmed, if there is one.
   absl::Status ApplyRecovery();
-  void Publish(const std::string& advice) EXCLUDES_LOCK(mutex_);
+  v1::MoveStatus OwnStatus() const;
+  void Publish(const std::string& advice, int32_t leader_epoch = 0) EXCLUDES_LOCK(mutex_);
 
   const kafka::ControllerFile& file_;
   const ServerConfig& config_;
@@ -80,11 +84,15 @@ class KraftController final : public rpc::WaitingHost {
   kafka::MoveAgreement agreement_;
   rpc::MovePeers peers_;
   KraftRecovery recovery_;
+  google::protobuf::RepeatedPtrField<v1::KafkaVoter> members_;  // as last seen here or by a peer
+  std::optional<uint64_t> unused_hash_;  // ClientStateHash of a founded cluster's first state
+  bool has_applied_log_ = false;         // at some time since this member started
   std::string logged_;
   TimePoint next_log_;
 
   mutable Mutex mutex_;
   v1::MoveStatus status_ GUARDED_BY(mutex_);
+  TimePoint published_ GUARDED_BY(mutex_);
   bool is_handed_back_ GUARDED_BY(mutex_) = false;
   std::string advice_ GUARDED_BY(mutex_);
 

@@ -14,9 +14,9 @@
 
 namespace kvorum {
 
-// Receives `kvorumctl kafka recover` on a controller that runs in KRaft's directory. The calls only
-// record the request, because the main thread must first stop a cluster that the controllers have
-// founded automatically. Owned by KraftController. Thread-safe.
+// Receives `kvorumctl kafka recover` and `cluster init --from-backup` on a controller that runs in
+// KRaft's directory. The calls only record the request, because the main thread must first stop a
+// cluster that the controllers have founded automatically. Owned by KraftController. Thread-safe.
 class KraftRecovery {
  public:
   // The first state lacks its file, whose contents are `backup`.
@@ -25,10 +25,18 @@ class KraftRecovery {
     std::string backup;
   };
 
-  KraftRecovery(const ServerConfig& config, std::shared_ptr<rpc::Security> security);
+  enum class Permission {
+    kRefused,
+    kUnknown,  // the founded cluster's log has records that are not applied yet
+    kAllowed,
+  };
+
+  KraftRecovery(const ServerConfig& config, std::string listener_name,
+                std::shared_ptr<rpc::Security> security);
 
   // Sets whether a recovery may replace the controller's state, and the status that it shows.
-  void Update(bool is_allowed, const v1::MoveStatus& status) EXCLUDES_LOCK(mutex_);
+  void Update(Permission permission, const v1::MoveStatus& status) EXCLUDES_LOCK(mutex_);
+  // Returns false if the controller is known to have metadata.
   bool is_allowed() const EXCLUDES_LOCK(mutex_);
   // Returns true from the first survey until the next Update that forbids a recovery.
   bool has_begun() const EXCLUDES_LOCK(mutex_);
@@ -44,12 +52,13 @@ class KraftRecovery {
 
  private:
   const ServerConfig& config_;
+  const std::string listener_name_;
   Metrics metrics_;
   DenialLog refusals_{metrics_};
   BrokerSurvey survey_;
 
   mutable Mutex mutex_;
-  bool is_allowed_ GUARDED_BY(mutex_) = false;
+  Permission permission_ GUARDED_BY(mutex_) = Permission::kUnknown;
   bool has_begun_ GUARDED_BY(mutex_) = false;
   v1::MoveStatus status_ GUARDED_BY(mutex_);
   std::optional<Request> request_ GUARDED_BY(mutex_);

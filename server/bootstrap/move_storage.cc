@@ -12,8 +12,9 @@
 #include "server/base/status_macros.h"
 #include "server/bootstrap/join.h"
 #include "server/bootstrap/restore.h"
-#include "server/kafka/migration/export.h"
-#include "server/kafka/migration/take_over.h"
+#include "server/kafka/kraft_files/export.h"
+#include "server/kafka/kraft_files/take_over.h"
+#include "server/metadata/restored_image.h"
 #include "server/offline/format.h"
 #include "server/offline/initial_voters.h"
 #include "server/rpc/cluster/move_peers.h"
@@ -97,8 +98,11 @@ absl::Status MoveStorage::Install(const v1::FirstState& first, bool is_voter) {
   if (!is_voter) {
     LogWarning("move",
                "joining as an observer, because this directory is not one of the original voters'. "
-               "If it replaces a lost disk, run `kvorumctl quorum replace-disk`; for a new "
-               "controller, `kvorumctl quorum add-voter`");
+               "It becomes a voter once it has caught up if controller.quorum.voters names it, or "
+               "with controller.quorum.auto.join.enable. Otherwise run `kafka-metadata-quorum "
+               "add-controller`");
+  } else if (first.is_supplied()) {
+    LogInfo("move", "installed the metadata of a restore or a recovery in epoch={}", first.epoch());
   } else if (first.source().offset() == 0) {
     LogInfo("move", "founded a new cluster in epoch={}", first.epoch());
   } else {
@@ -108,28 +112,23 @@ absl::Status MoveStorage::Install(const v1::FirstState& first, bool is_voter) {
   return absl::OkStatus();
 }
 
-absl::Status MoveStorage::InstallVoter(const v1::FirstState& first) const {
+absl::StatusOr<std::shared_ptr<const MetadataImage>> MoveStorage::LoadImage(
+    const v1::FirstState& first) const {
   backup::BackupLoader loader;
   {
     KVORUM_ASSIGN_OR_RETURN(const std::string bytes, directory().ReadWholeFile(first.backup()));
     KVORUM_RETURN_IF_ERROR(loader.Add(bytes));
   }
-  KVORUM_ASSIGN_OR_RETURN(const backup::Backup imported, loader.Finish());
-  KVORUM_ASSIGN_OR_RETURN(const auto image, kafka::TakenOverImage(*imported.image, first));
-  KVORUM_ASSIGN_OR_RETURN(std::vector<InitialVoter> voters, InitialVotersOf(first));
-  const auto fill = [this, &image](const MetaProperties& properties) {
-    return StoreFirstSnapshot(properties, config_.data_dir, image);
-  };
-  KVORUM_RETURN_IF_ERROR(Format({.data_dir = config_.data_dir,
-                                 .cluster_id = parts_.cluster_id,
-                                 .node_id = config_.node_id.value_or(-1),
-                                 .initial_voters = std::move(voters),
-                                 .generation = first.generation(),
-                                 .has_drawn_ids = true,
-                                 .fill = fill})
-                             .status());
-  EndRestore(config_.data_dir);
-  return absl::OkStatus();
+  KVORUM_ASSIGN_OR_RETURN(const backup::Backup loaded, loader.Finish());
+  return first.restore_time_s() == 0
+             ? kafka::TakenOverImage(*loaded.image, first)
+             : RestoredImage(loaded.image, RestoredBrokers::kHeldBack, first.restore_time_s());
+}
+
+absl::Status MoveStorage::InstallVoter(const v1::FirstState& first) const {
+  KVORUM_ASSIGN_OR_RETURN(const auto image, LoadImage(first));
+  KVORUM_ASSIGN_OR_RETURN(const std::vector<InitialVoter> voters, InitialVotersOf(first));
+  return InstallFirstState(config_, parts_.cluster_id, first.generation(), voters, image).status();
 }
 
 absl::Status MoveStorage::InstallObserver(const v1::FirstState& first) const {

@@ -6,8 +6,8 @@
 
 #include "absl/status/statusor.h"
 #include "server/config/server_config.h"
-#include "server/kafka/move/agreement.h"
-#include "server/kafka/move/move_directory.h"
+#include "server/kafka/take_over/agreement.h"
+#include "server/kafka/take_over/move_directory.h"
 #include "server/metadata/metadata_image.h"
 #include "server/rpc/transport/security.h"
 
@@ -28,6 +28,8 @@ class MoveStorage final : public kafka::MoveEffects {
 
   const kafka::MoveDirectory& directory() const { return *parts_.directory; }
 
+  // Returns the image with which the cluster of `first` begins.
+  absl::StatusOr<std::shared_ptr<const MetadataImage>> LoadImage(const v1::FirstState& first) const;
   // Stores the snapshot for KRaft. REQUIRES: `image` has the final record.
   absl::StatusOr<v1::HandBackSnapshot> Export(const std::shared_ptr<const MetadataImage>& image);
 

@@ -13,10 +13,11 @@
 #include "server/base/crc32c.h"
 #include "server/base/errors.h"
 #include "server/base/status_macros.h"
-#include "server/kafka/migration/take_over.h"
+#include "server/kafka/kraft_files/take_over.h"
 #include "server/metadata/image_writer.h"
 #include "server/metadata/restored_image.h"
 #include "server/node/control_codec.h"
+#include "server/offline/format.h"
 #include "server/offline/offline_replica.h"
 #include "storage/datadir/guard_file.h"
 #include "storage/datadir/small_file.h"
@@ -59,6 +60,17 @@ absl::StatusOr<SnapshotManifest> WriteSnapshotNow(
       std::move(manifest), [chunker] { return chunker->Next(); },
       [&made](absl::StatusOr<SnapshotManifest> result) { made.set_value(std::move(result)); });
   return made.get_future().get();
+}
+
+// The restore counts as unfinished until the directory is formatted too.
+absl::Status StoreFirstSnapshot(const MetaProperties& properties, const std::string& data_dir,
+                                const std::shared_ptr<const MetadataImage>& image) {
+  KVORUM_RETURN_IF_ERROR(WriteFileAtOnce(data_dir, UnfinishedPath(data_dir),
+                                         "# Of no use once meta.properties is there.\n"));
+  KVORUM_ASSIGN_OR_RETURN(const std::unique_ptr<RocksDbStorage> storage,
+                          RocksDbStorage::Open(StorageOptionsFor(data_dir, properties)));
+  KVORUM_RETURN_IF_ERROR(storage->Recover().status());
+  return InstallImage(*storage, properties, image, Epoch(0));
 }
 
 }  // namespace
@@ -113,19 +125,25 @@ absl::Status RemoveUnfinishedRestore(const std::string& data_dir) {
   return SyncDirectory(data_dir);
 }
 
-void EndRestore(const std::string& data_dir) {
+absl::StatusOr<MetaProperties> InstallFirstState(
+    const ServerConfig& config, const std::string& cluster_id, uint64_t generation,
+    const std::vector<InitialVoter>& voters, const std::shared_ptr<const MetadataImage>& image) {
+  KVORUM_RETURN_IF_ERROR(RemoveUnfinishedRestore(config.data_dir));
+  FormatRequest request{.data_dir = config.data_dir,
+                        .cluster_id = cluster_id,
+                        .node_id = config.node_id.value_or(-1),
+                        .initial_voters = voters,
+                        .generation = generation,
+                        .has_drawn_ids = true};
+  if (image != nullptr) {
+    request.fill = [&](const MetaProperties& properties) {
+      return StoreFirstSnapshot(properties, config.data_dir, image);
+    };
+  }
+  KVORUM_ASSIGN_OR_RETURN(const MetaProperties properties, Format(request));
   std::error_code error;  // a leftover marker is harmless
-  std::filesystem::remove(UnfinishedPath(data_dir), error);
-}
-
-absl::Status StoreFirstSnapshot(const MetaProperties& properties, const std::string& data_dir,
-                                const std::shared_ptr<const MetadataImage>& image) {
-  KVORUM_RETURN_IF_ERROR(WriteFileAtOnce(data_dir, UnfinishedPath(data_dir),
-                                         "# Of no use once meta.properties is there.\n"));
-  KVORUM_ASSIGN_OR_RETURN(const std::unique_ptr<RocksDbStorage> storage,
-                          RocksDbStorage::Open(StorageOptionsFor(data_dir, properties)));
-  KVORUM_RETURN_IF_ERROR(storage->Recover().status());
-  return InstallImage(*storage, properties, image, Epoch(0));
+  std::filesystem::remove(UnfinishedPath(config.data_dir), error);
+  return properties;
 }
 
 absl::Status InstallImage(Storage& storage, const MetaProperties& properties,

@@ -3,11 +3,13 @@
 #include <cstdint>
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "kvorum/v1/cluster.pb.h"
 #include "server/backup/backup.h"
+#include "server/config/server_config.h"
 #include "server/metadata/metadata_image.h"
 #include "storage/datadir/meta_properties.h"
 #include "storage/storage.h"
@@ -35,13 +37,12 @@ absl::StatusOr<std::shared_ptr<const MetadataImage>> ImageFor(const v1::Origin& 
 // Blocking.
 absl::Status RemoveUnfinishedRestore(const std::string& data_dir);
 
-// Removes the marker of an unfinished restore once the directory is formatted. Blocking.
-void EndRestore(const std::string& data_dir);
-
-// Stores `image` as the first snapshot of an empty storage that was formatted for `properties`. The
-// restore counts as unfinished until the directory is formatted too.
-absl::Status StoreFirstSnapshot(const MetaProperties& properties, const std::string& data_dir,
-                                const std::shared_ptr<const MetadataImage>& image);
+// Formats the data directory of an initial voter, whose log begins with `image`, or is empty if
+// that is null. Every kind of first state is installed this way. Blocking.
+absl::StatusOr<MetaProperties> InstallFirstState(const ServerConfig& config,
+                                                 const std::string& cluster_id, uint64_t generation,
+                                                 const std::vector<InitialVoter>& voters,
+                                                 const std::shared_ptr<const MetadataImage>& image);
 
 // Replaces the log with a snapshot of `image`, whose voters are the initial ones of `properties`.
 // The quorum state gets the image's epoch, or `known_epoch` if that is higher.

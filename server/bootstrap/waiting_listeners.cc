@@ -40,6 +40,7 @@ absl::Status WaitingListeners::Start(const ServerConfig& config,
          return HttpEndpoint::Answer{.status = 503, .body = MessageOf(host_.Refusal()) + "\n"};
        }},
       {"/metrics", [scrape](const auto&) { return scrape(); }}};
+  pages["/voterz"] = pages["/readyz"];
   if (HasHttpPage(config)) {
     AddPage(
         [this] {

@@ -15,6 +15,7 @@
 
 #include "client/common/text/value_parser.h"
 #include "client/flags/command_line.h"
+#include "client/flags/hand_back_flags.h"
 #include "client/flags/number_options.h"
 #include "client/flags/standard_streams.h"
 #include "client/flags/version.h"
@@ -60,7 +61,9 @@ void AddDataDir(CLI::App& command, Value& data_dir, const std::string& help) {
     for (const std::string& warning : warnings) {
       PrintError(warning);
     }
-    return *path;
+    // Kafka's metadata directory holds the data directory.
+    const std::string inner = *path + "/kvorum";
+    return HoldsNode(inner) && HoldsNode(*path) && !ReadMetaProperties(*path).ok() ? inner : *path;
   });
 }
 
@@ -88,9 +91,9 @@ void AddCheck(CLI::App& app, ConfigFlags& flags, std::string& question, int& exi
                 exit_code, probe)
       ->add_option("question", question,
                    "live: check that it is running; ready: check that it leads or reaches a leader "
-                   "and has caught up")
+                   "and has caught up; voter: check that it is also a committed voter")
       ->required()
-      ->check(CLI::IsMember({"live", "ready"}));
+      ->check(CLI::IsMember({"live", "ready", "voter"}));
 }
 
 struct DevFlags {
@@ -186,7 +189,8 @@ void AddFormat(CLI::App& app, FormatFlags& flags, int& exit_code) {
   CLI::App* command = app.add_subcommand("format", "Prepare a data directory (once per node)");
   AddDataDir(*command, flags.data_dir, "Format this directory");
   command
-      ->add_option("--cluster-id", flags.cluster_id, "Set the cluster id: [A-Za-z0-9_.+/=-]{1,64}")
+      ->add_option("--cluster-id", flags.cluster_id,
+                   "Set the cluster id: [A-Za-z0-9_.+/=()-]{1,64}")
       ->required();
   command->add_option("--node-id", flags.node_id, "Set the node id (0 or greater)")->required();
   CLI::Option* voters = command->add_option(
@@ -309,6 +313,7 @@ void AddKafka(CLI::App& app, KafkaFileOptions& file_options, KafkaExportOptions&
       ->add_flag("--static-quorum", options.is_static_quorum,
                  "Export for controllers that use controller.quorum.voters")
       ->excludes(controllers);
+  client::cli::AddHandBackFlags(*command, options.overrides);
   command->callback([&options, &exit_code] { exit_code = KafkaExport(options); });
   CLI::App* cancel = kafka->add_subcommand(
       "cancel-export",

@@ -12,8 +12,9 @@
 #include "server/cmd/print.h"
 #include "server/cmd/recover.h"
 #include "server/cmd/verify.h"
-#include "server/kafka/migration/export.h"
-#include "server/kafka/migration/kafka_text.h"
+#include "server/kafka/kraft_files/export.h"
+#include "server/kafka/kraft_files/kafka_text.h"
+#include "server/metadata/kafka/history_guard.h"
 #include "server/offline/offline_replica.h"
 #include "storage/datadir/export_marker.h"
 #include "storage/datadir/small_file.h"
@@ -48,7 +49,8 @@ absl::StatusOr<std::string> ChooseExportSource(const std::vector<std::string>& d
 }
 
 absl::StatusOr<kafka::ExportedSnapshot> MakeKraftSnapshot(
-    const OfflineReplica& replica, const std::vector<v1::KafkaVoter>& controllers) {
+    const OfflineReplica& replica, const std::vector<v1::KafkaVoter>& controllers,
+    const v1::HandBackOverrides& overrides) {
   KVORUM_ASSIGN_OR_RETURN(const std::shared_ptr<const MetadataImage> image,
                           LoadFinalImage(replica));
   if (!image->kafka().is_enabled()) {
@@ -59,6 +61,7 @@ absl::StatusOr<kafka::ExportedSnapshot> MakeKraftSnapshot(
         "this cluster was restored or recovered, and running brokers would delete the topics that "
         "it lacks; finish with `kvorumctl cluster resume --brokers-stopped` first");
   }
+  KVORUM_RETURN_IF_ERROR(CheckSafeForKraft(*image, /*liveness=*/nullptr, overrides));
   return kafka::ExportToKraft(image, controllers);
 }
 
@@ -98,7 +101,7 @@ absl::Status RunKafkaExport(const KafkaExportOptions& options) {
   KVORUM_ASSIGN_OR_RETURN(const std::string source, ChooseExportSource(options.data_dirs));
   KVORUM_ASSIGN_OR_RETURN(const OfflineReplica replica, OfflineReplica::Open(source));
   KVORUM_ASSIGN_OR_RETURN(const kafka::ExportedSnapshot snapshot,
-                          MakeKraftSnapshot(replica, controllers));
+                          MakeKraftSnapshot(replica, controllers, options.overrides));
   const std::string path =
       std::filesystem::path(options.output_dir) / kafka::SnapshotFileName(snapshot.id);
   KVORUM_RETURN_IF_ERROR(WriteExport(options, path, snapshot.bytes));

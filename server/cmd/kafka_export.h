@@ -3,6 +3,8 @@
 #include <string>
 #include <vector>
 
+#include "kvorum/v1/kafka.pb.h"
+
 namespace kvorum {
 
 struct KafkaExportOptions {
@@ -10,6 +12,7 @@ struct KafkaExportOptions {
   std::string output_dir;
   std::string initial_controllers;  // as kafka-storage takes them
   bool is_static_quorum = false;
+  v1::HandBackOverrides overrides;
 };
 
 // Implements `kvorumd kafka export` and returns its exit code.

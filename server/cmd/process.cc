@@ -7,10 +7,12 @@
 
 #include "client/flags/version.h"
 #include "server/admin/security_report.h"
+#include "server/base/errors.h"
 #include "server/base/exit_codes.h"
 #include "server/base/log.h"
 #include "server/base/log_format.h"
 #include "server/bootstrap/join.h"
+#include "server/cmd/print.h"
 #include "server/daemon/daemon.h"
 #include "server/daemon/service_manager.h"
 #include "server/rpc/compat/library_setup.h"
@@ -73,6 +75,32 @@ void Announce(const std::string& line) {
 std::chrono::seconds StopLimitOf(const ServerConfig& config) {
   return std::chrono::ceil<std::chrono::seconds>(config.shutdown_timeout) +
          std::chrono::seconds(10);
+}
+
+int FailWith(int exit_code, const absl::Status& status) {
+  PrintError(MessageOf(status));
+  return exit_code;
+}
+
+bool WaitForStop(const ServerConfig& config, const SignalWaiter& signals,
+                 const std::function<void()>& log_state, const std::function<bool()>& has_ended) {
+  constexpr std::chrono::milliseconds kWarningInterval = std::chrono::hours(24);
+  constexpr std::chrono::milliseconds kCheckInterval{200};
+  auto last_warning = std::chrono::steady_clock::now();
+  while (has_ended == nullptr || !has_ended()) {
+    const int signal = signals.WaitFor(has_ended == nullptr ? kWarningInterval : kCheckInterval);
+    if (IsStopSignal(signal)) {
+      return true;
+    }
+    if (signal != 0) {
+      log_state();
+    }
+    if (const auto now = std::chrono::steady_clock::now(); now >= last_warning + kWarningInterval) {
+      last_warning = now;
+      WarnIfOpen(config);
+    }
+  }
+  return false;
 }
 
 int StopServing(const std::function<bool()>& shut_down) {

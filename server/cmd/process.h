@@ -37,6 +37,14 @@ std::chrono::seconds StopLimitOf(const ServerConfig& config);
 
 inline bool IsStopSignal(int signal) { return signal == SIGTERM || signal == SIGINT; }
 
+// Prints the error, and returns `exit_code`.
+int FailWith(int exit_code, const absl::Status& status);
+
+// Returns true after a stop signal, or false once the optional `has_ended` returns true.
+bool WaitForStop(const ServerConfig& config, const SignalWaiter& signals,
+                 const std::function<void()>& log_state,
+                 const std::function<bool()>& has_ended = nullptr);
+
 // Calls `shut_down` and returns the exit code. It ends the process if `shut_down` returns false.
 int StopServing(const std::function<bool()>& shut_down);
 

@@ -19,10 +19,7 @@
 #include "server/base/errors.h"
 #include "server/base/exit_codes.h"
 #include "server/base/log.h"
-#include "server/bootstrap/bootstrap.h"
-#include "server/bootstrap/claim_waiter.h"
-#include "server/bootstrap/join.h"
-#include "server/bootstrap/observer_join.h"
+#include "server/cmd/life_cycle.h"
 #include "server/cmd/print.h"
 #include "server/cmd/process.h"
 #include "server/cmd/signal_waiter.h"
@@ -33,180 +30,6 @@ namespace kvorum {
 namespace {
 
 constexpr int32_t kDevNodeId = 1;
-
-// Between two rounds of asking the controllers.
-constexpr std::chrono::milliseconds kJoinPause{200};
-
-constexpr std::chrono::hours kBetweenWarnings{24};
-
-// A node that belongs to no cluster yet, until it is told one: nullopt. Otherwise the process ends,
-// with this exit code.
-std::optional<int> WaitForCluster(const ServerConfig& config,
-                                  const std::shared_ptr<rpc::Security>& security,
-                                  const SignalWaiter& signals) {
-  const auto bootstrap =
-      Bootstrap::Start(config, security, [] { SignalWaiter::Raise(SignalWaiter::kInitialized); });
-  if (!bootstrap.ok()) {
-    PrintError(std::string(bootstrap.status().message()));
-    return absl::IsUnavailable(bootstrap.status()) ? kExitPortTaken
-                                                   : DirectoryExitCode(bootstrap.status());
-  }
-  Announce("kvorumd waiting " + (*bootstrap)->Text());
-  LogWarning(
-      "node",
-      "{} is empty, so this node belongs to no cluster and cannot serve requests. For a new "
-      "cluster run `kvorumctl cluster init`; to join one, `kvorumctl quorum add-voter`. If the "
-      "node had data, mount its disk; if the disk is lost, run `kvorumctl quorum replace-disk`",
-      config.data_dir);
-  while (!(*bootstrap)->is_initialized()) {
-    const int signal = signals.Wait();
-    if (signal == SIGTERM || signal == SIGINT) {
-      (*bootstrap)->Stop();
-      return kExitOk;
-    }
-    LogInfo("node", "waiting to be initialized: {}", (*bootstrap)->Text());
-  }
-  (*bootstrap)->Stop();
-  return std::nullopt;
-}
-
-// A node whose disk may not vote yet, until it may: nullopt. Otherwise the process ends, with this
-// exit code.
-std::optional<int> WaitForBirth(const ServerConfig& config, const MetaProperties& properties,
-                                const std::shared_ptr<rpc::Security>& security,
-                                const SignalWaiter& signals) {
-  const auto wait = ClaimWaiter::Start(config, properties, security,
-                                       [] { SignalWaiter::Raise(SignalWaiter::kInitialized); });
-  if (!wait.ok()) {
-    PrintError(std::string(wait.status().message()));
-    return absl::IsUnavailable(wait.status()) ? kExitPortTaken : kExitBadDirectory;
-  }
-  // It listens, and whoever starts the others only after this line must not wait for ever.
-  Announce("kvorumd ready " + ListenersText(config, properties.node_id));
-  while (!(*wait)->is_born() && !(*wait)->has_joined()) {
-    const auto pause = std::chrono::ceil<std::chrono::milliseconds>((*wait)->AskAgain());
-    const int signal = signals.WaitFor(pause);
-    if (signal == SIGTERM || signal == SIGINT) {
-      (*wait)->Stop();
-      return kExitOk;
-    }
-  }
-  (*wait)->Stop();
-  // What said that it is born may be pending still; to the node it would mean something else.
-  if (const int signal = signals.WaitFor(std::chrono::milliseconds::zero());
-      signal == SIGTERM || signal == SIGINT) {
-    return kExitOk;
-  }
-  if ((*wait)->is_born()) {
-    LogInfo("node", "node={} identity confirmed by the other controllers", properties.node_id);
-  }
-  return std::nullopt;
-}
-
-// An observer that has no directory yet, until a controller has told it what it follows: nullopt.
-// Otherwise the process ends, with this exit code.
-std::optional<int> JoinAsObserver(const ServerConfig& config,
-                                  const std::shared_ptr<rpc::Security>& security,
-                                  const SignalWaiter& signals) {
-  const auto fail = [](const absl::Status& status) {
-    PrintError(std::string(status.message()));
-    return DirectoryExitCode(status);
-  };
-  const auto join = ObserverJoin::Start(config, security);
-  if (!join.ok()) {
-    return fail(join.status());
-  }
-  Announce("kvorumd waiting " + (*join)->Text());
-  std::string logged;
-  while (true) {
-    const absl::Status status = (*join)->Try();
-    if (status.ok()) {
-      return std::nullopt;
-    }
-    if (!absl::IsUnavailable(status)) {
-      return fail(status);
-    }
-    if (logged != status.message()) {
-      logged = std::string(status.message());
-      LogWarning("node", "waiting for a controller: {}", logged);
-    }
-    if (const int signal = signals.WaitFor(kJoinPause); signal == SIGTERM || signal == SIGINT) {
-      return kExitOk;
-    }
-  }
-}
-
-// `daemon`: a Daemon or a DevCluster.
-template <typename Served>
-int ServeUntilStopped(Served& daemon, const ServerConfig& config, const SignalWaiter& signals) {
-  while (true) {
-    const int signal = signals.WaitFor(kBetweenWarnings);
-    if (signal == SIGTERM || signal == SIGINT) {
-      break;
-    }
-    if (signal == 0) {
-      WarnIfOpen(config);
-    } else {
-      daemon.LogState();
-    }
-  }
-  return StopServing([&daemon] { return daemon.Shutdown(); });
-}
-
-// `greeting` is printed once the daemon listens.
-int Serve(LoadedConfig loaded, const std::string& greeting) {
-  SignalWaiter signals(StopLimitOf(loaded.config));
-  PrepareProcess(loaded.config);
-  ServerConfig config = WithFreePorts(loaded.config);
-  loaded.config = config;
-  config.as_told = DescribeConfig(loaded);
-  const auto opened = rpc::Security::Open(SecurityOptionsOf(config));
-  if (!opened.ok()) {
-    PrintError(MessageOf(opened.status()));
-    return kExitUsage;
-  }
-  const std::shared_ptr<rpc::Security>& security = *opened;
-  signals.OnHangup([&security] { security->Reload(); });
-  WarnIfOpen(config);
-  if (MustWaitForCluster(config)) {
-    if (const std::optional<int> exit_code = WaitForCluster(config, security, signals)) {
-      return *exit_code;
-    }
-  }
-  if (MustJoinAsObserver(config)) {
-    if (const std::optional<int> exit_code = JoinAsObserver(config, security, signals)) {
-      return *exit_code;
-    }
-  }
-  absl::StatusOr<MetaProperties> properties = Identify(config);
-  const bool must_be_born = properties.ok() && MustWaitForBirth(config, *properties);
-  if (must_be_born) {
-    if (const std::optional<int> exit_code = WaitForBirth(config, *properties, security, signals)) {
-      return *exit_code;
-    }
-    properties = Identify(config);  // another one, if it was told to join
-  }
-  if (!properties.ok()) {
-    PrintError(std::string(properties.status().message()));
-    return kExitBadDirectory;
-  }
-  const Daemon::StartResult started = [&] {
-    const LongStart verifying;
-    return Daemon::Start(config, *properties, security);
-  }();
-  if (started.daemon == nullptr) {
-    PrintError(std::string(started.status.message()));
-    return started.exit_code;
-  }
-  Daemon& daemon = *started.daemon;
-  if (!must_be_born) {
-    Announce("kvorumd ready " + daemon.Describe());
-  }
-  if (!greeting.empty()) {
-    PrintLine(greeting);
-  }
-  return ServeUntilStopped(daemon, config, signals);
-}
 
 // A directory below the system's temporary one, removed at the end.
 class TemporaryDirectory {
@@ -293,7 +116,8 @@ int ServeDevCluster(const LoadedConfig& loaded, const DevOptions& options, bool 
       PrintLine("trouble: " + line);
     }
   });
-  return ServeUntilStopped(cluster, loaded.config, signals);
+  WaitForStop(loaded.config, signals, [&cluster] { cluster.LogState(); });
+  return StopServing([&cluster] { return cluster.Shutdown(); });
 }
 
 }  // namespace
@@ -304,7 +128,8 @@ int Run(const LoadedConfig& loaded) {
     PrintError("data-dir is not set; name the directory of this node, or try `kvorumd dev`");
     return kExitUsage;
   }
-  return Serve(loaded, "");
+  LoadedConfig settings = loaded;
+  return RunController(settings);
 }
 
 int RunDev(const LoadedConfig& asked, const DevOptions& options) {
@@ -349,7 +174,7 @@ int RunDev(const LoadedConfig& asked, const DevOptions& options) {
     return DirectoryExitCode(status);
   }
   const std::string greeting = DevGreeting(config, temporary != nullptr);
-  return Serve(std::move(loaded), greeting);
+  return RunController(loaded, /*kafka_file=*/nullptr, greeting);
 }
 
 }  // namespace kvorum

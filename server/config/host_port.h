@@ -17,6 +17,9 @@ struct HostPort {
   std::string ToString() const;
   // True if the host stands for "every address of this machine", which nobody can connect to.
   bool is_wildcard() const;
+  bool is_loopback() const {
+    return host == "localhost" || host == "::1" || host.starts_with("127.");
+  }
 
   friend bool operator==(const HostPort&, const HostPort&) = default;
 };

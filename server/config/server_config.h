@@ -9,6 +9,7 @@
 #include "absl/status/status.h"
 #include "server/base/log.h"
 #include "server/base/time.h"
+#include "server/base/uuid.h"
 #include "server/config/host_port.h"
 #include "server/config/security_settings.h"
 
@@ -45,6 +46,10 @@ struct ServerConfig {
   bool topic_deletion = true;
   // The defaults and bounds of configs from a KRaft controller's file. This is not a setting.
   std::map<std::string, std::string, std::less<>> kafka_static_configs;
+  // Nor are these, which say who may vote according to Kafka's files.
+  std::optional<Uuid> kafka_directory_id;
+  std::map<int32_t, HostPort> static_voters;
+  bool auto_join = false;
 
   SecuritySettings security;
 

@@ -10,6 +10,7 @@
 #include "server/metadata/commands.h"
 #include "server/metadata/features/features_commands.h"
 #include "server/metadata/image_writer.h"
+#include "server/metadata/kafka/kraft_voters.h"
 #include "server/metadata/metadata_level.h"
 
 namespace kvorum::controller {
@@ -61,16 +62,28 @@ void ActiveController::Activate(Now now, Epoch epoch, ImagePtr committed) {
   balancing_.Start(now.now);
   unclean_elections_.Start(now.now);
   MaybeBootstrap(now);
-  MaybeUpdateKafkaQuorum(now);
+  UpdateKafkaRecords(now);
 }
 
-void ActiveController::MaybeUpdateKafkaQuorum(Now now) {
+void ActiveController::UpdateKafkaRecords(Now now) {
   if (!plan_.latest()->kafka().is_enabled()) {
     return;
   }
-  if (auto record = UpdateKafkaQuorum(plan_.latest()->kafka(), log_.voter_levels())) {
+  if (NeedsAncestry(*plan_.latest(), generation_, plan_.epoch())) {
+    if (const EpochSpans spans = log_.epoch_spans(); !spans.empty()) {
+      plan_.AppendBatch(now, {RecordAncestry(plan_.latest()->kafka(), spans)});
+    }
+  }
+  const std::vector<VoterLevels> voters = log_.voter_levels();
+  if (auto record = UpdateKafkaQuorum(plan_.latest()->kafka(), voters)) {
     plan_.AppendBatch(now, {*std::move(record)});
   }
+  plan_.AppendIfAny(now, UpdateKraftVoters(*plan_.latest(), generation_, voters));
+}
+
+// A deposed leader takes its successor's brokers for foreign ones, but cannot commit this record.
+void ActiveController::NoteBrokerLog(Now now, const BrokerLog& log) {
+  plan_.AppendIfAny(now, UpdateRefusals(plan_.latest()->kafka(), log));
 }
 
 void ActiveController::MaybeBootstrap(Now now) {
@@ -270,7 +283,7 @@ void ActiveController::HandleTimer(Now now) {
     brokers_.CheckSessions(now);
   }
   sessions_.ExpireSessions(now);
-  MaybeUpdateKafkaQuorum(now);
+  UpdateKafkaRecords(now);
   for (PartitionSweep* sweep : {&balancing_, &unclean_elections_}) {
     if (now.now >= sweep->NextDeadline()) {
       plan_.AppendIfAny(now, sweep->Step(now.now, *plan_.latest()));

@@ -97,6 +97,8 @@ class ActiveController {
   void NoteRefusal(Now now, BrokerId broker, const absl::Status& why) {
     brokers_.NoteRefusal(now, broker, why);
   }
+  // Records that a Kafka broker's log is foreign or empty. REQUIRES: is_active().
+  void NoteBrokerLog(Now now, const BrokerLog& log);
   void OnCommitted(Now now, ImagePtr committed);
   // Releases the committed image, so that it can be updated in place instead of copied. The next
   // call must be OnCommitted.
@@ -164,7 +166,7 @@ class ActiveController {
   CommandAccount MakeAccount(Now now, const RequestContext& context);
   void MaybeBootstrap(Now now);
   // In a Kafka cluster, tells the brokers about a change of the voters or their addresses.
-  void MaybeUpdateKafkaQuorum(Now now);
+  void UpdateKafkaRecords(Now now);
   TimePoint DeadlineOr(Now now, TimePoint deadline) const {
     return deadline == kNever ? now.now + config_.default_command_timeout : deadline;
   }

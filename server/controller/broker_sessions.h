@@ -74,6 +74,12 @@ class BrokerSessions : public BrokerLiveness {
   void NoteRunning(BrokerId broker);
   std::optional<std::vector<int32_t>> RunningKafkaBrokers() const override;
 
+  // `end` is the committed end at this controller's activation.
+  void SetActivationEnd(Offset end) { activation_end_ = end; }
+  bool FollowsLeader(BrokerId broker) const override {
+    return HasLiveSession(broker) && AppliedOffset(broker) >= activation_end_;
+  }
+
   BrokerRefusals& refusals() { return refusals_; }
   bool HasRival(BrokerId broker) const override { return refusals_.HasDuplicate(now_, broker); }
   std::map<BrokerId, std::string> Refusals() const override { return refusals_.Reasons(now_); }
@@ -159,6 +165,7 @@ class BrokerSessions : public BrokerLiveness {
   std::map<BrokerId, Offset> unfencings_;
   std::set<BrokerId> told_log_ends_;
   TimePoint watch_start_{};
+  Offset activation_end_;
   std::map<BrokerId, TimePoint> last_seen_running_;
   // Samples of the committed end, oldest first. Only the first can be older than kLagLimit.
   std::deque<std::pair<TimePoint, Offset>> committed_ends_;

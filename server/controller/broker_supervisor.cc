@@ -29,6 +29,7 @@ void BrokerSupervisor::Start(TimePoint now) {
   sessions_.Advance(now);
   started_ = now;
   sessions_.BeginWatch();
+  sessions_.SetActivationEnd(plan_.committed_end());
   awaited_end_ = plan_.committed_end();
   for (const auto& [id, broker] : plan_.latest()->brokers().brokers) {
     bool has_grace = !broker->is_fenced;

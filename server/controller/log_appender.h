@@ -9,6 +9,7 @@
 #include "kvorum/v1/common.pb.h"
 #include "server/base/ids.h"
 #include "server/base/time.h"
+#include "server/metadata/kafka/history_guard.h"
 #include "server/metadata/metadata_level.h"
 
 namespace kvorum::controller {
@@ -20,6 +21,8 @@ class LogAppender {
   virtual Offset log_end_offset() const = 0;
   // Returns the levels that each voter reports. If the result is empty, voters are not checked.
   virtual std::vector<VoterLevels> voter_levels() const { return {}; }
+  // Returns the epochs of the retained log. If the result is empty, no ancestry is recorded.
+  virtual EpochSpans epoch_spans() const { return {}; }
   // Returns OK if the log contains a position with that generation, epoch and offset.
   virtual absl::Status CheckIsOnLog(const v1::Position& /*position*/) const {
     return absl::OkStatus();

@@ -216,8 +216,9 @@ absl::StatusOr<ActiveController::Decided<Response>> ActiveController::Append(
     plan_.AppendRecords(now, std::move(result.records), result.is_atomic);
     VisitRegistrations(request,
                        [&](BrokerId broker) { brokers_.OnRegistrationChanged(now, broker); });
-    if constexpr (std::is_same_v<Request, v1::EnableKafkaRequest>) {
-      MaybeUpdateKafkaQuorum(now);
+    if constexpr (std::is_same_v<Request, v1::EnableKafkaRequest> ||
+                  std::is_same_v<Request, v1::ResumeKafkaRequest>) {
+      UpdateKafkaRecords(now);
     }
   }
   return Decided<Response>{std::move(result.response), plan_.latest()->provenance().position()};

@@ -45,6 +45,11 @@ NodeConfig MakeNodeConfig(const ServerConfig& config, const MetaProperties& prop
   if (const std::optional<HostPort> kafka = KafkaEndpoint(config)) {
     node.kafka_endpoint = {kafka->host, kafka->port};
   }
+  node.promotion.kafka_directory_id = config.kafka_directory_id;
+  node.promotion.auto_join = config.auto_join;
+  for (const auto& [id, address] : config.static_voters) {
+    node.promotion.static_voters[NodeId(id)] = {address.host, address.port};
+  }
   node.controller.policy = {
       .allows_topic_deletion = config.topic_deletion,
       .has_remote_storage = config.kafka_remote_storage,
@@ -317,34 +322,25 @@ void Daemon::StartNode() {
                  .listener = kafka_ == nullptr ? nullptr : &kafka_->feed()});
 }
 
-bool Daemon::IsVoter(const ReplicaKey& replica) {
-  const auto answer = std::make_shared<std::promise<bool>>();
-  std::future<bool> is_voter = answer->get_future();
-  runner_.Inspect([answer, replica](Now, const Node& node) {
-    answer->set_value(MayBeVoter(node.core().Describe(), replica));
-  });
-  return is_voter.wait_for(kInspectTimeout) != std::future_status::ready || is_voter.get();
-}
-
-std::optional<Daemon::MoveFacts> Daemon::ReadMoveFacts() {
-  const auto answer = std::make_shared<std::promise<MoveFacts>>();
-  std::future<MoveFacts> facts = answer->get_future();
-  runner_.Inspect([answer, generation = properties_.generation](Now, const Node& node) {
+std::optional<MemberFacts> Daemon::ReadFacts() {
+  const auto answer = std::make_shared<std::promise<MemberFacts>>();
+  std::future<MemberFacts> facts = answer->get_future();
+  runner_.Inspect([this, answer](Now, const Node& node) {
     const auto& image = node.committed_image();
-    bool is_unused = image->topics().by_id.empty();
-    for (const auto& [id, broker] : image->brokers().brokers) {
-      if (!(is_unused = is_unused && broker->is_fenced)) {
-        break;
-      }
-    }
-    answer->set_value({image->kafka().IsHandedBack(generation) ? image : nullptr, is_unused});
+    answer->set_value({node.core().Describe(), is_ready(), image->provenance().end_offset,
+                       ClientStateHash(*image),
+                       image->kafka().IsHandedBack(properties_.generation) ? image : nullptr});
   });
   return facts.wait_for(kInspectTimeout) == std::future_status::ready ? std::optional(facts.get())
                                                                       : std::nullopt;
 }
 
 absl::Status Daemon::Listen() {
-  births_->Join({.is_voter = [this](const ReplicaKey& replica) { return IsVoter(replica); },
+  births_->Join({.is_voter =
+                     [this](const ReplicaKey& replica) {
+                       const std::optional<MemberFacts> facts = ReadFacts();
+                       return !facts.has_value() || MayBeVoter(facts->raft, replica);
+                     },
                  .on_forgotten =
                      [this](const ReplicaKey& replica) {
                        runner_.Tell([replica](Node& node, Now now) {
@@ -364,6 +360,8 @@ absl::Status Daemon::Listen() {
     kafka_->Start();
   } else if (kafka_ != nullptr) {
     KVORUM_RETURN_IF_ERROR(kafka_->Listen(config_.kafka_listener->ToString()));
+  }
+  if (kafka_ != nullptr) {
     sizes_ = std::make_unique<kafka::SizeCollector>(
         runner_, kafka::SizeSource{config_.kafka_client_listener, config_.kafka_client_config});
   }
@@ -378,6 +376,15 @@ absl::Status Daemon::ListenForHttp() {
          return health_.is_ready()
                     ? HttpEndpoint::Answer{.body = "ok\n"}
                     : HttpEndpoint::Answer{.status = 503, .body = "no leader is known\n"};
+       }},
+      {"/voterz",
+       [this](const auto&) {
+         const std::optional<MemberFacts> facts = ReadFacts();
+         const ReplicaKey self{properties_.node_id, properties_.directory_id};
+         return facts.has_value() && facts->is_ready && facts->raft.committed_voters.Contains(self)
+                    ? HttpEndpoint::Answer{.body = "ok\n"}
+                    : HttpEndpoint::Answer{.status = 503,
+                                           .body = "not a voter of a working quorum\n"};
        }},
       {"/metrics", [this](const auto&) { return Scrape(); }}};
   if (HasHttpPage(config_)) {

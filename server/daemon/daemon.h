@@ -10,6 +10,7 @@
 #include "server/admin/cluster_overview.h"
 #include "server/bootstrap/bootstrap.h"
 #include "server/bootstrap/claim_store.h"
+#include "server/bootstrap/member_facts.h"
 #include "server/config/server_config.h"
 #include "server/kafka/client/size_collector.h"
 #include "server/kafka/net/kafka_listener.h"
@@ -57,13 +58,8 @@ class Daemon {
   const std::string& client_endpoint() const { return client_endpoint_; }
 
   bool is_ready() const { return health_.is_ready(); }
-  // What a controller in KRaft's directory must know of the committed image.
-  struct MoveFacts {
-    std::shared_ptr<const MetadataImage> final_image;  // set if it was handed back
-    bool is_unused = false;                            // it has no topic and no unfenced broker
-  };
-  // Returns nullopt if the node loop does not answer in time.
-  std::optional<MoveFacts> ReadMoveFacts();
+  // Returns nullopt if the node loop does not answer in time. Any thread may call it.
+  std::optional<MemberFacts> ReadFacts();
 
   // Logs the state of the node (SIGUSR1).
   void LogState();
@@ -99,8 +95,6 @@ class Daemon {
 
   absl::Status OpenStorage();
   absl::Status CheckRole() const;  // of what was recovered
-  // Asks the node; any thread. True if it can't tell.
-  bool IsVoter(const ReplicaKey& replica);
   void StartNode();
   absl::Status Listen();
   absl::Status ListenForHttp();

@@ -1,11 +1,11 @@
 file(GLOB format_sources CONFIGURE_DEPENDS wire/*.cc view/*.cc)
 kvorum_library(kvorum_kafka_view SOURCES ${format_sources} DEPS kvorum_metadata)
-file(GLOB migration_sources CONFIGURE_DEPENDS migration/*.cc properties/*.cc)
-kvorum_library(kvorum_kafka_migration SOURCES ${migration_sources} DEPS kvorum_kafka_view kvorum_backup kvorum_config
+file(GLOB file_sources CONFIGURE_DEPENDS kraft_files/*.cc properties/*.cc)
+kvorum_library(kvorum_kraft_files SOURCES ${file_sources} DEPS kvorum_kafka_view kvorum_backup kvorum_config
                                                                         kvorum_certificates kvorum_scram)
-file(GLOB move_sources CONFIGURE_DEPENDS move/*.cc)
-kvorum_library(kvorum_kafka_move SOURCES ${move_sources} DEPS kvorum_kafka_migration kvorum_storage)
-target_compile_options(kvorum_kafka_move PRIVATE ${KVORUM_COLD_CODE})
+file(GLOB take_over_sources CONFIGURE_DEPENDS take_over/*.cc)
+kvorum_library(kvorum_take_over SOURCES ${take_over_sources} DEPS kvorum_kraft_files kvorum_storage)
+target_compile_options(kvorum_take_over PRIVATE ${KVORUM_COLD_CODE})
 file(GLOB front_sources CONFIGURE_DEPENDS front/*.cc)
 kvorum_library(kvorum_kafka_front SOURCES ${front_sources} DEPS kvorum_kafka_view kvorum_scram absl::btree)
 
@@ -16,12 +16,12 @@ kvorum_library(kvorum_kafka SOURCES ${net_sources} DEPS kvorum_kafka_front kvoru
 target_include_directories(kvorum_kafka SYSTEM PRIVATE ${ASIO_INCLUDE_DIR})
 
 file(GLOB client_sources CONFIGURE_DEPENDS client/*.cc)
-kvorum_library(kvorum_kafka_client SOURCES ${client_sources} DEPS kvorum_kafka_migration kvorum_runtime kvorum_net
+kvorum_library(kvorum_kafka_client SOURCES ${client_sources} DEPS kvorum_kraft_files kvorum_runtime kvorum_net
                                                                 kvorum_scram OpenSSL::SSL)
 target_compile_options(kvorum_kafka_client PRIVATE ${KVORUM_COLD_CODE})
 
 if(KVORUM_SANITIZE AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   # With sanitizers, GCC warns inside std::regex, and about a fence that Asio adds to its mutex.
-  target_compile_options(kvorum_kafka_migration PRIVATE -Wno-maybe-uninitialized)
+  target_compile_options(kvorum_kraft_files PRIVATE -Wno-maybe-uninitialized)
   target_compile_options(kvorum_kafka PRIVATE -Wno-tsan)
 endif()

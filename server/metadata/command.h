@@ -47,6 +47,8 @@ class BrokerLiveness {
   virtual bool IsRejecting(BrokerId /*broker*/) const { return false; }
   // Returns true if another process was recently refused because this broker's session is live.
   virtual bool HasRival(BrokerId /*broker*/) const { return false; }
+  // Returns true if the broker is alive and has applied a record of this controller's epoch.
+  virtual bool FollowsLeader(BrokerId broker) const { return HasLiveSession(broker); }
   // Returns why running brokers cannot register or fetch.
   virtual std::map<BrokerId, std::string> Refusals() const { return {}; }
   // Returns the ids of the brokers that a closed Kafka listener has recently found running. Returns

@@ -7,6 +7,7 @@
 #include "absl/status/status.h"
 #include "kvorum/v1/record.pb.h"
 #include "server/base/ids.h"
+#include "server/base/kafka_profile.h"
 #include "server/metadata/metadata_image.h"
 #include "server/metadata/record_visit.h"
 
@@ -29,6 +30,7 @@ struct VoterLevels {
   NodeId node_id;
   std::optional<LevelRange> levels;
   std::optional<v1::KafkaVoter> kafka = std::nullopt;  // set if it has reported a Kafka listener
+  std::optional<KafkaProfile> profile = std::nullopt;  // set if it has reported Kafka's files
 };
 
 // The lowest level whose readers know `record` with all its fields. A new field of an old kind is

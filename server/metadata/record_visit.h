@@ -83,6 +83,8 @@ decltype(auto) VisitRecord(const v1::MetadataRecord& record, Visitor&& visitor) 
       return visitor(record.remove_topic_policy());
     case v1::MetadataRecord::kStalledBrokers:
       return visitor(record.stalled_brokers());
+    case v1::MetadataRecord::kKafkaHistory:
+      return visitor(record.kafka_history());
     case v1::MetadataRecord::kBalance:
       return visitor(record.balance());
     case v1::MetadataRecord::RECORD_NOT_SET:
@@ -116,9 +118,10 @@ enum MetadataLevel : int32_t {
   kPoliciesLevel = 7,        // topic policies
   kStalledBrokersLevel = 7,  // StalledBrokersRecord
   kBalanceLevel = 7,         // BalanceRecord
+  kKafkaHistoryLevel = 8,    // KafkaHistoryRecord
 };
 inline constexpr int32_t kMinMetadataLevel = kFirstLevel;
-inline constexpr int32_t kMaxMetadataLevel = 7;
+inline constexpr int32_t kMaxMetadataLevel = 8;
 
 // What a cluster may hold from each level on, from the first: a downgrade below it would lose that.
 inline constexpr std::array kHeldFromLevel = {
@@ -133,6 +136,7 @@ inline constexpr std::array kHeldFromLevel = {
     "Kafka support that was enabled at this level, offline Kafka partitions, stalled brokers, "
     "min.insync.replicas "
     "of single brokers, ACLs for TWO_PHASE_COMMIT, topic policies, balancing goals or settings",
+    "the history of a Kafka cluster, which cannot be deleted",
 };
 static_assert(kHeldFromLevel.size() == kMaxMetadataLevel);
 
@@ -196,6 +200,8 @@ constexpr RecordTraits TraitsOf(v1::MetadataRecord::RecordCase kind) {
       return {.since = kStalledBrokersLevel, .is_private = true};
     case v1::MetadataRecord::kBalance:
       return {.since = kBalanceLevel, .is_private = true};
+    case v1::MetadataRecord::kKafkaHistory:
+      return {.since = kKafkaHistoryLevel, .is_private = true};
   }
   return {};
 }

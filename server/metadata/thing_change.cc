@@ -61,6 +61,7 @@ ThingChange DescribeChange(const v1::MetadataRecord& record, TopicNameOf topic_n
       [](const v1::LockNumberRecord&) {},
       [](const v1::KafkaClusterRecord&) {},
       [](const v1::KafkaQuorumRecord&) {},
+      [](const v1::KafkaHistoryRecord&) {},
       [](const v1::StalledBrokersRecord&) {},
       // A partition is described by its topic's name, which its record does not contain.
       [&](const v1::TopicRecord& r) {

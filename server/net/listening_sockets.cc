@@ -1,5 +1,6 @@
 #include "server/net/listening_sockets.h"
 
+#include <fcntl.h>
 #include <fmt/format.h>
 #include <netdb.h>
 #include <netinet/in.h>
@@ -9,12 +10,16 @@
 #include <algorithm>
 #include <cerrno>
 #include <cstring>
+#include <map>
 #include <memory>
+#include <optional>
 #include <utility>
 
 #include "absl/status/status.h"
 #include "client/common/text/address_text.h"
 #include "server/base/log.h"
+#include "server/base/mutex.h"
+#include "server/base/status_macros.h"
 
 namespace kvorum {
 namespace {
@@ -97,9 +102,54 @@ int ListenOn(BindAddress& address) {
   return -error;
 }
 
+struct KeptPorts {
+  Mutex mutex;
+  std::optional<std::map<std::string, ListeningSockets>> by_address GUARDED_BY(mutex);
+};
+
+KeptPorts& Kept() {
+  static KeptPorts kept;
+  return kept;
+}
+
 }  // namespace
 
+PortKeeper::PortKeeper() {
+  const MutexLock lock(Kept().mutex);
+  Kept().by_address.emplace();
+}
+
+PortKeeper::~PortKeeper() {
+  const MutexLock lock(Kept().mutex);
+  Kept().by_address.reset();
+}
+
 absl::StatusOr<ListeningSockets> ListeningSockets::Open(std::string_view listener,
+                                                        const std::string& address) {
+  KeptPorts& kept = Kept();
+  const MutexLock lock(kept.mutex);
+  if (!kept.by_address.has_value() || address.ends_with(":0")) {
+    return Bind(listener, address);
+  }
+  if (!kept.by_address->contains(address)) {
+    KVORUM_ASSIGN_OR_RETURN(ListeningSockets bound, Bind(listener, address));
+    kept.by_address->emplace(address, std::move(bound));
+  }
+  const ListeningSockets& original = kept.by_address->at(address);
+  ListeningSockets copy;
+  copy.port_ = original.port_;
+  for (const int fd : original.fds_) {
+    const int duplicate = ::fcntl(fd, F_DUPFD_CLOEXEC, 0);
+    if (duplicate < 0) {
+      return absl::UnavailableError(
+          fmt::format("{} {} cannot be listened on: {}", listener, address, Explain(errno)));
+    }
+    copy.fds_.push_back(duplicate);
+  }
+  return copy;
+}
+
+absl::StatusOr<ListeningSockets> ListeningSockets::Bind(std::string_view listener,
                                                         const std::string& address) {
   const auto failed = [&](const std::string& reason) {
     return absl::UnavailableError(

@@ -28,9 +28,22 @@ class ListeningSockets {
 
  private:
   ListeningSockets() = default;
+  static absl::StatusOr<ListeningSockets> Bind(std::string_view listener,
+                                               const std::string& address);
 
   std::vector<int> fds_;
   uint16_t port_ = 0;
+};
+
+// While it exists, every port that the process listens on stays open, and the next Open of its
+// address gets it back. Connections wait in the kernel's queue between two listeners. A process has
+// at most one at a time.
+class PortKeeper {
+ public:
+  PortKeeper();
+  ~PortKeeper();
+  PortKeeper(const PortKeeper&) = delete;
+  PortKeeper& operator=(const PortKeeper&) = delete;
 };
 
 }  // namespace kvorum

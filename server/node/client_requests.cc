@@ -241,17 +241,26 @@ void ClientRequests::HandleQuorumChange(Now now, const QuorumCommand& command,
     status = std::visit(
         [&](const auto& request) { return AuthorizeLocally(request, context).status; }, command);
   }
-  if (const auto* add = std::get_if<v1::AddVoterRequest>(&command); add != nullptr && status.ok()) {
-    status = CheckKafkaVoter(NodeId(add->voter().node_id()));
-  }
   if (!status.ok()) {
     done(std::move(status));
     return;
   }
+  ChangeQuorum(now, command, context, ToLogText(context.caller.get()), std::move(done));
+}
+
+void ClientRequests::ChangeQuorum(Now now, const QuorumCommand& command,
+                                  const RequestContext& context, const std::string& actor,
+                                  Done<QuorumReply> done) {
+  if (const auto* add = std::get_if<v1::AddVoterRequest>(&command)) {
+    if (absl::Status status = CheckKafkaVoter(NodeId(add->voter().node_id())); !status.ok()) {
+      done(std::move(status));
+      return;
+    }
+  }
   if (const std::string change = ToLogText(command); !change.empty()) {
     // Raft's voter records have no field for the caller, so the change goes to the audit log.
-    done = [this, done = std::move(done), line = ToLogText(context.caller.get()) + " " + change](
-               absl::StatusOr<QuorumReply> reply) {
+    done = [this, done = std::move(done),
+            line = actor + " " + change](absl::StatusOr<QuorumReply> reply) {
       const bool is_unknown = GetErrorReason(reply.status()) == ErrorReason::OUTCOME_UNKNOWN;
       if (reply.ok() || is_unknown) {
         ports_.observer.OnAudited(line + (is_unknown ? " (outcome unknown)" : ""));

@@ -140,6 +140,15 @@ class ClientRequests {
   void HandleBrokerRefused(Now now, BrokerId broker, const absl::Status& why) {
     ports_.controller.NoteRefusal(now, broker, why);
   }
+  // Reports that the Kafka listener has found a broker's log foreign or empty in `epoch`.
+  void HandleBrokerLog(Now now, Epoch epoch, const BrokerLog& log) {
+    if (ports_.serving_state.IsActiveController() && ports_.core.epoch() == epoch) {
+      ports_.controller.NoteBrokerLog(now, log);
+    }
+  }
+  // Makes an authorized change, and names `actor` in the audit log. REQUIRES: this node is active.
+  void ChangeQuorum(Now now, const QuorumCommand& command, const RequestContext& context,
+                    const std::string& actor, Done<QuorumReply> done);
 
  private:
   // In a Kafka cluster a new voter needs a Kafka listener, and an id that no broker has.

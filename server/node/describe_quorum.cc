@@ -40,6 +40,9 @@ v1::ReplicaStatus MakeStatus(const raft::ReplicaDescription& replica, TimePoint 
 void AddWhatPeersSaid(const KnownPeers& peers, TimePoint now, v1::ReplicaStatus& replica) {
   const NodeId id(replica.node_id());
   replica.set_client_endpoint(peers.EndpointOf(id));
+  if (const auto profile = peers.ProfileOf({id, *Uuid::Parse(replica.directory_id())})) {
+    replica.set_kafka_directory_id(profile->directory_id.ToString());
+  }
   const auto& disks = peers.disks();
   const auto disk = std::find_if(disks.begin(), disks.end(), [&](const auto& known) {
     return known.first.node_id == id &&
@@ -68,6 +71,7 @@ void AddAddressProblem(const KnownPeers& peers, TimePoint now, v1::ReplicaStatus
     problem.set_cause(failure.cause);
     problem.set_age_ms(std::max<int64_t>(0, AgeMs(failure.since, now)));
     problem.set_empty_data_directory(failure.has_empty_directory);
+    problem.set_other_directory_id(failure.other_directory_id);
   }
 }
 
@@ -109,6 +113,8 @@ v1::DataPlaneStatus DescribeDataPlane(const MetadataImage& image, const BrokerLi
   status.set_under_replicated_partition_count(topics.count(PartitionTrait::kUnderReplicated));
   status.set_under_min_isr_partition_count(topics.count(PartitionTrait::kUnderMinIsr));
   status.set_unfencing_disabled(AreBrokersHeldBack(image.configs()));
+  status.set_lacks_kafka_history(image.kafka().is_enabled() &&
+                                 image.features().metadata_level() < kKafkaHistoryLevel);
   status.set_kafka_listener_held(image.kafka().IsHeld(generation));
   status.set_awaits_resume(status.kafka_listener_held() ||
                            (status.unfencing_disabled() && WasRestored(image.provenance())));

@@ -52,9 +52,11 @@ void EffectExecutor::Run(Now now, raft::Effects effects) {
   // 2. Requests and answers. 3. An answer may need the log first.
   for (raft::SendRequest& send : effects.sends) {
     Introduce(HeaderOf(send.request));
-    if (auto* fetch = std::get_if<raft::FetchRequest>(&send.request);
-        fetch != nullptr && !has_room_ && !fetch->is_quarantined) {
-      fetch->disk = raft::DiskState::kNoRoom;
+    if (auto* fetch = std::get_if<raft::FetchRequest>(&send.request)) {
+      fetch->kafka_profile = profile_;
+      if (!has_room_ && !fetch->is_quarantined) {
+        fetch->disk = raft::DiskState::kNoRoom;
+      }
     }
     ports_.transport.Send(std::move(send));
   }

@@ -60,6 +60,7 @@ class EffectExecutor {
 
   // Said with every fetch: this node's disk has room for more.
   void SetHasRoom(bool has_room) { has_room_ = has_room; }
+  void SetProfile(const std::optional<KafkaProfile>& profile) { profile_ = profile; }
 
   // Bytes of batches submitted and not yet durable.
   size_t inflight_bytes() const { return inflight_bytes_; }
@@ -97,6 +98,7 @@ class EffectExecutor {
   raft::RequestToken last_token_{0};
   std::map<raft::RequestToken, ReplyDone> waiting_;
   size_t inflight_bytes_ = 0;
+  std::optional<KafkaProfile> profile_;
   bool has_room_ = true;
   bool failed_ = false;
 };

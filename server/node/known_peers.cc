@@ -46,6 +46,20 @@ void KnownPeers::LearnEndpoint(NodeId peer, const std::optional<ReplicaKey>& key
   }
 }
 
+void KnownPeers::NoteProfile(const ReplicaKey& replica, const std::optional<KafkaProfile>& profile,
+                             const raft::VoterSet& voters) {
+  if (!profile.has_value()) {
+    profiles_.erase(replica);
+  } else if (profiles_.size() < kMaxKnownDisks || voters.Contains(replica)) {
+    profiles_[replica] = *profile;
+  }
+}
+
+std::optional<KafkaProfile> KnownPeers::ProfileOf(const ReplicaKey& replica) const {
+  const auto it = profiles_.find(replica);
+  return it == profiles_.end() ? std::nullopt : std::optional(it->second);
+}
+
 void KnownPeers::NoteDisk(TimePoint now, const ReplicaKey& replica, raft::DiskState disk) {
   if (disks_.contains(replica) || disks_.size() < kMaxKnownDisks) {
     disks_[replica] = {disk, now};
@@ -76,6 +90,7 @@ std::vector<VoterLevels> KnownPeers::LevelsOf(const raft::VoterSet& voters) cons
   for (const auto& [id, voter] : voters.voters()) {
     const auto known = levels_.find(id);
     levels.push_back({id, known == levels_.end() ? std::nullopt : std::optional(known->second)});
+    levels.back().profile = ProfileOf(voter.key);
     if (const std::optional<raft::PeerAddress> address = KafkaEndpointOf(id)) {
       v1::KafkaVoter& kafka = levels.back().kafka.emplace();
       kafka.set_node_id(id.value());

@@ -27,6 +27,7 @@ struct AddressFailure {
   std::string cause;
   bool has_empty_directory = false;  // the node answers there, but has joined no cluster
   TimePoint since;                   // of the first of the consecutive failed checks
+  std::string other_directory_id{};  // set if the node answers there with this data directory
 };
 using AddressFailures = std::map<NodeId, AddressFailure>;
 
@@ -49,6 +50,9 @@ class KnownPeers {
                        std::max(header.max_metadata_level, kMinMetadataLevel)};
     }
   }
+  void NoteProfile(const ReplicaKey& replica, const std::optional<KafkaProfile>& profile,
+                   const raft::VoterSet& voters);
+  std::optional<KafkaProfile> ProfileOf(const ReplicaKey& replica) const;
   void NoteDisk(TimePoint now, const ReplicaKey& replica, raft::DiskState disk);
   // Records whether the local disk has enough free space.
   void NoteOwnDisk(TimePoint now, bool has_room);
@@ -74,6 +78,7 @@ class KnownPeers {
   std::map<NodeId, raft::PeerAddress> kafka_endpoints_;  // of nodes in endpoints_
   std::map<NodeId, LevelRange> levels_;                  // of voters
   std::map<ReplicaKey, NotedDisk> disks_;
+  std::map<ReplicaKey, KafkaProfile> profiles_;
   AddressFailures address_failures_;
 };
 

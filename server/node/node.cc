@@ -31,6 +31,20 @@ class Node::Appender : public controller::LogAppender {
   std::vector<VoterLevels> voter_levels() const override {
     return node_.peers_.LevelsOf(core_.voters());
   }
+  EpochSpans epoch_spans() const override {
+    EpochSpans spans;
+    Offset start = core_.log_start_offset();
+    // The epoch of the snapshot at the log's start counts, even if none of its records is left.
+    for (Offset at = std::max(start, Offset(1)); at <= core_.log_end_offset(); at = start + 1) {
+      const raft::EpochEnd end = core_.EndOfEpoch(*core_.EpochBelow(at));
+      v1::EpochSpan& span = *spans.Add();
+      span.set_epoch(end.epoch.value());
+      span.set_start_offset(start.value());
+      span.set_end_offset(end.end_offset.value());
+      start = end.end_offset;
+    }
+    return spans;
+  }
   absl::Status CheckIsOnLog(const v1::Position& position) const override {
     return node_.serving_state_.CheckIsOnLog(position);
   }
@@ -159,6 +173,8 @@ Node::Node(NodeConfig config, Ports ports, const RecoveredState& recovered, Rand
       [this](std::function<void()> work, std::function<void(Now)> then) {
         ports_.host.RunInBackground(std::move(work), std::move(then));
       });
+  peers_.NoteProfile(config_.raft.self, promotions_.profile(), core_.voters());
+  executor_.SetProfile(promotions_.profile());
   if (!core_.snapshots().empty()) {
     snapshots_.Load(core_.snapshots().back());
   }
@@ -187,14 +203,26 @@ void Node::HandleRaftRequest(Now now, raft::RaftRequest request,
   KVORUM_MUTANT(HintsOverheard, is_for_us = true);
   if (header.cluster_id == config_.raft.cluster_id && is_for_us && core_.IsOfKnownProcess(header)) {
     peers_.Learn(header.sender.node_id, header.sender, header, core_.voters());
-    if (const auto* fetch = std::get_if<raft::FetchRequest>(&request);
-        fetch != nullptr && core_.voters().Contains(header.sender)) {
-      disk_space_.NoteVoter(header.sender, fetch->disk != raft::DiskState::kNoRoom);
+    if (const auto* fetch = std::get_if<raft::FetchRequest>(&request)) {
+      if (core_.voters().Contains(header.sender)) {
+        disk_space_.NoteVoter(header.sender, fetch->disk != raft::DiskState::kNoRoom);
+      }
+      peers_.NoteProfile(header.sender, fetch->kafka_profile, core_.voters());
+      MaybePromote(now, *fetch);
     }
   }
   const raft::RequestToken token =
       executor_.AddRequest(freshness_.InformSuperseded(header, std::move(done)));
   Step(now, raft::RequestReceived{token, std::move(request)});
+}
+
+void Node::MaybePromote(Now now, const raft::FetchRequest& fetch) {
+  if (!fetch.kafka_profile.has_value() || !serving_state_.IsActiveController()) {
+    return;
+  }
+  if (const auto step = promotions_.NextStep(now.now, fetch, core_, peers_)) {
+    requests_.ChangeQuorum(now, *step, {}, "automatic promotion", [](const auto& /*reply*/) {});
+  }
 }
 
 void Node::HandleRaftResponse(Now now, NodeId from, raft::CorrelationId id,
@@ -415,6 +443,10 @@ void Node::PublishLeader() {
   }
   const bool is_ready =
       serving_state_.has_caught_up() && core_.hears_leader() && !serving_state_.is_draining();
+  if (is_ready && promotions_.profile().has_value()) {
+    promotions_.OnCaughtUp(core_.voters(), applier_.image()->kafka());
+    executor_.SetProfile(promotions_.profile());
+  }
   if (is_ready != is_ready_) {
     is_ready_ = is_ready;
     ports_.observer.OnReadiness(is_ready);

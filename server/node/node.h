@@ -31,6 +31,7 @@
 #include "server/node/log_meter.h"
 #include "server/node/pinned_pages.h"
 #include "server/node/ports.h"
+#include "server/node/promotions.h"
 #include "server/node/quorum_changes.h"
 #include "server/node/read_offsets.h"
 #include "server/node/reads.h"
@@ -47,6 +48,7 @@ struct NodeConfig {
   raft::RaftConfig raft;        // encoders are filled in by Node
   std::string client_endpoint;  // this node's client listener, host:port, for leader hints
   std::optional<raft::PeerAddress> kafka_endpoint;  // the advertised Kafka listener, if it has one
+  PromotionConfig promotion;
   controller::ControllerConfig controller;
   SnapshotConfig snapshots;
   PinnedPagesLimits pinned_pages;
@@ -156,6 +158,7 @@ class Node {
   void MaybeActivate(Now now);
   void MaybeFinishDraining(Now now);
   void PublishLeader();
+  void MaybePromote(Now now, const raft::FetchRequest& fetch);
 
   const StepRaft step_raft_ = [this](Now now, raft::Event event) { Step(now, std::move(event)); };
   NodeConfig config_;
@@ -181,6 +184,7 @@ class Node {
   CommitHistory history_;
   ClientRequests requests_;
   DelayedFetchResponses held_answers_;
+  Promotions promotions_{config_.promotion, config_.raft};
   LogMeter log_meter_{[this](Duration took) { ports_.observer.OnCommitted(took); }};
 
   bool is_apply_due_ = false;  // at the end of the turn

@@ -64,7 +64,7 @@ bool IsSaneEpoch(const RaftState& state, Epoch epoch) {
   const bool is_new = state.epoch == Epoch(0) && state.voters.newest().empty();
   const Epoch base = std::max(state.epoch, ClockEpoch(state.now));
   return epoch >= Epoch(0) &&
-         (is_new || int64_t{epoch.value()} <= int64_t{base.value()} + kMaxEpochJump);
+         (is_new || epoch.value() <= base.value() + RecoveredLogAge(state) + kMaxEpochJump);
 }
 
 // Begin- and EndQuorumEpoch name their sender as leader. Follows it if that is news; an error if it

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "server/base/ids.h"
+#include "server/base/kafka_profile.h"
 #include "server/raft/voter_set.h"
 #include "storage/types/record_batch.h"
 #include "storage/types/snapshot_manifest.h"
@@ -129,7 +130,8 @@ struct FetchRequest {
   // The requester's disk forgot something: this fetch acknowledges nothing (raft rule
   // D2).
   bool is_quarantined = false;
-  DiskState disk = DiskState::kUnknown;  // the requester's own
+  DiskState disk = DiskState::kUnknown;         // the requester's own
+  std::optional<KafkaProfile> kafka_profile{};  // filled in and read by Node
 };
 
 // Largest epoch at or below the one asked for, and where it ends.

@@ -289,6 +289,8 @@ SnapshotManifest RaftCore::MakeManifest(const SnapshotId& id, uint64_t chain_has
   return manifest;
 }
 
+EpochEnd RaftCore::EndOfEpoch(Epoch epoch) const { return state_->log.EndOffsetForEpoch(epoch); }
+
 std::optional<Epoch> RaftCore::EpochBelow(Offset offset) const {
   return state_->log.EpochBelow(offset);
 }

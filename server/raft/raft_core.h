@@ -34,7 +34,7 @@ struct RaftConfig {
   std::optional<PeerAddress> advertised_address;
   // This replica is never to be a voter: it refuses the dial that comes before (AddVoter).
   bool is_observer_only = false;
-  // If true, the first election takes its epoch from the wall clock (raft rule E2).
+  // If true, the wall clock raises the epoch of the first election (raft rules E2 and E12).
   bool starts_at_clock_epoch = false;
   Duration election_timeout = std::chrono::milliseconds(500);   // every draw: T + uniform[0, T)
   Duration fetch_timeout = std::chrono::milliseconds(1500);     // follower without a good fetch
@@ -159,6 +159,8 @@ class RaftCore {
 
   // Epoch of the record at `offset` - 1 (0 at offset 0); nullopt outside [log start, log end].
   std::optional<Epoch> EpochBelow(Offset offset) const;
+  // See LogShape::EndOffsetForEpoch.
+  EpochEnd EndOfEpoch(Epoch epoch) const;
 
   const RaftState& state() const;  // for invariants, tests and the simulator
 

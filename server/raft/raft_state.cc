@@ -69,6 +69,10 @@ RaftState::RaftState(RaftConfig raft_config, const RecoveredState& recovered, Ra
   // Storage refuses such a directory (storage rule R1): the votes were lost.
   KVORUM_CHECK(epoch >= log.last_epoch(), "persisted epoch {} below the log's {}", epoch,
                log.last_epoch());
+  recovered_end = log.end_position();
+  recovered_append_time_ms = recovered.batch_ends.empty() && !recovered.snapshots.empty()
+                                 ? recovered.snapshots.back().last_append_time_ms
+                                 : recovered.last_append_time_ms;
   RecoverSnapshots(*this, recovered);
   for (const RecordBatch& batch : recovered.control_batches) {
     if (std::optional<VoterSet> set = config.decode_control(*batch.payload)) {
@@ -112,6 +116,15 @@ std::optional<NodeId> HeardLeader(const RaftState& state) {
   const bool is_heard = follower != nullptr && state.now.now < follower->fetch_deadline &&
                         (follower->has_fetched || !follower->is_in_doubt);
   return is_heard ? std::optional(follower->leader_id()) : std::nullopt;
+}
+
+int64_t RecoveredLogAge(const RaftState& state) {
+  KVORUM_MUTANT(OldCopyReusesEpoch, return 0);
+  if (!state.config.starts_at_clock_epoch || state.recovered_append_time_ms <= 0 ||
+      state.log.end_position() != state.recovered_end) {
+    return 0;
+  }
+  return std::max<int64_t>(0, (state.now.wall_ms - state.recovered_append_time_ms) / 1'000);
 }
 
 std::optional<PeerAddress> OwnAddress(const RaftState& state) {

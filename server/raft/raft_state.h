@@ -264,6 +264,9 @@ struct RaftState {
 
   std::map<NodeId, PeerConnection> peers;
   std::map<NodeId, MovedVoter> moved_voters;
+  // The last record on the disk when this process started.
+  OffsetAndEpoch recovered_end;
+  int64_t recovered_append_time_ms = 0;
   std::map<ReplicaKey, VoterProcess> processes;  // of the other voters
   // Another process counts as this replica for somebody: this one does not campaign before then,
   // nor does it vote if there is a leader.
@@ -322,6 +325,8 @@ DiskState DiskOf(const RaftState& state);
 
 // Where this node tells others to reach it; nullopt: neither settings nor the voter set say so.
 std::optional<PeerAddress> OwnAddress(const RaftState& state);
+// Returns the age of the last record in seconds if raft rule E12 applies, and otherwise 0.
+int64_t RecoveredLogAge(const RaftState& state);
 
 // T + uniform[0, T): spreads elections apart (Raft §5.2).
 TimePoint DrawElectionDeadline(RaftState& state);

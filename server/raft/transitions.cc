@@ -266,7 +266,11 @@ void BecomeCandidate(RaftState& state) {
                RoleName(RoleOf(state)));
   LeftBehind left = LeaveRole(state);
   const bool uses_clock = state.config.starts_at_clock_epoch && state.epoch == Epoch(0);
-  EnterEpoch(state, (uses_clock ? ClockEpoch(state.now) : state.epoch) + 1);
+  // Half of the limit, so that a voter with a lower epoch or a slow clock still accepts the jump.
+  const int64_t aged =
+      state.log.last_epoch().value() + std::min<int64_t>(RecoveredLogAge(state), kMaxEpochJump / 2);
+  const Epoch least(static_cast<int32_t>(std::min<int64_t>(aged, INT32_MAX - kMaxEpochJump)));
+  EnterEpoch(state, std::max(uses_clock ? ClockEpoch(state.now) : state.epoch, least) + 1);
   state.voted_key = state.config.self;
   KVORUM_MUTANT(VoteForgotten, state.voted_key.reset());
   Candidate role{.tally = TallyWithSelf(state), .election_deadline = DrawElectionDeadline(state)};

@@ -38,6 +38,7 @@ struct RecoveredState {
   std::vector<SnapshotManifest> snapshots;   // frozen, oldest first
   // Encoded, of the log that begins at its start and at the end of each snapshot.
   std::map<Offset, int64_t> log_bytes_from;
+  int64_t last_append_time_ms = 0;       // of the last batch; 0 if the log is empty
   std::optional<Quarantine> quarantine;  // stays over restarts until StorageWrite ends it
   std::optional<Retirement> retirement;  // for ever: nothing may run on this disk
 };

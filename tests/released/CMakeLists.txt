@@ -25,13 +25,14 @@ foreach(path ${releases})
   set_tests_properties(released_api_${commit} released_flags_${commit} released_data_${commit}
                        released_backup_${commit}
                        PROPERTIES LABELS integration TIMEOUT 600)
-  if(EXISTS ${release}/kafka)
+  file(GLOB variants RELATIVE ${release} ${release}/kafka ${release}/drop-in)
+  foreach(variant ${variants})
     foreach(check data backup)
-      add_test(NAME released_kafka_${check}_${commit}
-               COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/${check}_kept.py ${bin} ${release}/kafka)
-      set_tests_properties(released_kafka_${check}_${commit} PROPERTIES LABELS integration TIMEOUT 600)
+      add_test(NAME released_${variant}_${check}_${commit}
+               COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/${check}_kept.py ${bin} ${release}/${variant})
+      set_tests_properties(released_${variant}_${check}_${commit} PROPERTIES LABELS integration TIMEOUT 600)
     endforeach()
-  endif()
+  endforeach()
   if(EXISTS ${release}/headers.txt)
     add_test(NAME released_lists_${commit}
              COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/lists_kept.py ${PROJECT_BINARY_DIR} ${release})

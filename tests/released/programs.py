@@ -1,5 +1,6 @@
 """Helpers that run Kvorum's programs for the checks in this directory."""
 import re
+import shutil
 import subprocess
 import tarfile
 import tempfile
@@ -7,7 +8,7 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import Iterator
 
-from harness import Controllers, Sandbox
+from harness import Controllers, Process, Sandbox
 
 PROGRAMS = ("kvorumd", "kvorumctl", "demo_broker")
 
@@ -38,6 +39,8 @@ def released_data(released: Path) -> Iterator[Path]:
             archive.extractall(directory)
         data = Path(directory) / "data"
         data.chmod(0o700)
+        for file in released.glob("*.properties"):
+            shutil.copy(file, directory)
         yield data
 
 
@@ -58,6 +61,16 @@ class Controller(Sandbox, Controllers):
 
     def data_dir(self, node: int) -> Path:
         return self._data_dir
+
+    def launch(self, node: int, *flags: str) -> Process:
+        """Uses Kafka's properties if they are beside the directory."""
+        file, address = self._data_dir.parent / "controller.properties", self.addresses[node]
+        if not file.exists():
+            return super().launch(node, *flags)
+        self.nodes[node] = self.spawn(self.bin_dir / "kvorumd", "kafka", "start", file,
+                                      f"--override=listeners=CONTROLLER://{address}",
+                                      f"--override=controller.quorum.bootstrap.servers={address}", cwd=file.parent)
+        return self.nodes[node]
 
     def __enter__(self) -> "Controller":
         self.start(self._node)

@@ -42,6 +42,7 @@ NodeConfig MakeNodeConfig(const World& world, const SimController& machine, uint
   config.raft.fetch_max_bytes = options.fetch_max_bytes;
   config.client_endpoint = machine.client_endpoint();
   if (options.kafka) {
+    config.raft.starts_at_clock_epoch = true;
     config.kafka_endpoint = {machine.address().host, kSimKafkaPort};
   }
   config.controller.broker_session_timeout = options.broker_session_timeout;

@@ -86,6 +86,7 @@ class PowerLossFs : public rocksdb::FileSystemWrapper {
   bool HasPower();
   void Record(const NameChange& change);
   void Append(const InodePtr& inode, const rocksdb::Slice& data);
+  using FileSystemWrapper::Truncate;
   void Truncate(const InodePtr& inode, size_t size);
   void Sync(const InodePtr& inode, size_t bytes);
   void SyncDirectory(const std::string& path);

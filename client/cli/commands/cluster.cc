@@ -283,7 +283,7 @@ void AddClusterCommands(CLI::App& app, CommandContext& context) {
                                            "which must have empty data directories");
   const auto args = std::make_shared<InitArgs>();
   init->add_option("--cluster-id", args->cluster_id,
-                   "Set the cluster id: [A-Za-z0-9_.+/=-]{1,64} (default: random)");
+                   "Set the cluster id: [A-Za-z0-9_.+/=()-]{1,64} (default: random)");
   init->add_flag("--if-needed,--if-not-exists", args->is_if_needed,
                  "Succeed if the cluster already exists, and wait up to half of --timeout for "
                  "controllers to start");

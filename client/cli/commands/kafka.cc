@@ -128,7 +128,8 @@ void PrintBrokerProperties(const v1::DescribeKafkaResponse& kafka, const KafkaAr
          "#socket.connection.setup.timeout.ms=1000\n"
          "#socket.connection.setup.timeout.max.ms=3000\n"
       << "# Format each broker once, before its first start:\n"
-      << Format("#   kafka-storage.sh format --config server.properties --cluster-id={}\n",
+      << Format("#   kafka-storage.sh format --config server.properties --cluster-id={0}{1}{0}\n",
+                kafka.header().cluster_id().find_first_of("()") == std::string::npos ? "" : "'",
                 kafka.header().cluster_id());
 }
 

@@ -12,6 +12,7 @@
 #include "client/cli/cli.h"
 #include "client/cli/node_call.h"
 #include "client/common/text/address_text.h"
+#include "client/flags/hand_back_flags.h"
 #include "kvorum/v1/cluster.grpc.pb.h"
 
 namespace kvorum::client::cli {
@@ -21,6 +22,7 @@ constexpr std::chrono::milliseconds kHandBackProbeLimit{1500};
 constexpr std::chrono::milliseconds kHandBackPause{100};
 
 struct HandBackArgs {
+  v1::HandBackOverrides overrides;
   bool is_sure = false;
 };
 
@@ -119,6 +121,7 @@ ExitCode HandBackToKraft(const CommandContext& context, const HandBackArgs& args
     return context.Fail(plan.error());
   }
   v1::HandBackRequest request = plan->request;
+  *request.mutable_overrides() = args.overrides;
   request.mutable_options()->set_validate_only(true);
   const Result<v1::HandBackResponse> checked = context.client->HandBack(request);
   if (!checked.ok()) {
@@ -165,6 +168,7 @@ void AddKafkaHandBackCommand(CLI::App& app, CommandContext& context) {
   CLI::App* command = AddVerb(*app.get_subcommand("kafka"), context, "hand-back",
                               "Return the cluster to KRaft, in the controllers' own directories",
                               HandBackToKraft, args);
+  AddHandBackFlags(*command, args->overrides);
   command->add_flag("--yes", args->is_sure, "Skip the confirmation");
   AddDryRunFlag(*command, context);
 }

@@ -24,16 +24,33 @@ struct RecoverArgs {
   KraftImportOptions options;
   std::string backup_file;
   std::vector<int32_t> dead;
+  std::vector<int32_t> excluded;
   bool is_sure = false;
 };
 
 using BrokerPositions = std::map<int32_t, v1::BrokerPosition>;
 
+bool IsExcluded(const v1::KafkaImportReport& report, const RecoverArgs& args, int32_t broker) {
+  const auto& others = report.excluded_broker_ids();
+  return std::count(others.begin(), others.end(), broker) > 0 ||
+         std::ranges::count(args.excluded, broker) > 0;
+}
+
+bool IsInCopies(const v1::KafkaImportReport& report, const v1::BrokerPosition& position) {
+  return position.offset() == 0 || std::any_of(report.epochs().begin(), report.epochs().end(),
+                                               [&](const v1::EpochSpan& span) {
+                                                 return span.epoch() == position.epoch() &&
+                                                        span.start_offset() <= position.offset() &&
+                                                        position.offset() <= span.end_offset();
+                                               });
+}
+
 std::set<int32_t> SilentBrokers(const v1::KafkaImportReport& report, const RecoverArgs& args,
                                 const BrokerPositions& positions) {
   std::set<int32_t> silent;
   for (const int32_t id : report.unfenced_broker_ids()) {
-    if (!positions.contains(id) && std::ranges::count(args.dead, id) == 0) {
+    if (!positions.contains(id) && std::ranges::count(args.dead, id) == 0 &&
+        !IsExcluded(report, args, id)) {
       silent.insert(id);
     }
   }
@@ -56,7 +73,7 @@ Result<BrokerPositions> SurveyBrokers(const CommandContext& context, const Recov
        now = std::chrono::steady_clock::now()) {
     context.endpoints->Pause(now + kSurveyPause);
     for (const std::string& endpoint : target.endpoints) {
-      // A controller that has founded a cluster closes its port briefly when it gives that up.
+      // A controller that has founded a cluster closes its connections when it gives that up.
       const auto node = DescribeMember(context, endpoint, now + context.timeout / 2);
       if (!node.ok()) {
         return node.error();
@@ -82,15 +99,29 @@ void ReviewPositions(const BrokerPositions& positions, const RecoverArgs& args,
   };
   for (const auto& [id, position] : positions) {
     *report.add_brokers() = position;
+    if (IsExcluded(report, args, id)) {
+      continue;
+    }
     if (position.cluster_id() != head.cluster_id()) {
       refuse(Format("Broker {} belongs to cluster {}, but the copy belongs to {}.", id,
                     position.cluster_id(), head.cluster_id()),
              "Use a copy from this cluster's brokers, or stop that broker.");
-    } else if (std::pair(position.epoch(), position.offset()) >
-               std::pair(head.end().epoch(), head.end().offset())) {
-      refuse(Format("Broker {} is ahead of every copy, so the recovery could delete topics.", id),
-             Format("Make sure that the old controllers are stopped, and add a new copy of broker "
-                    "{}'s metadata directory.",
+    } else if (!IsInCopies(report, position)) {
+      const bool is_ahead = std::pair(position.epoch(), position.offset()) >
+                            std::pair(head.end().epoch(), head.end().offset());
+      refuse(
+          Format("Broker {} is {} every copy, so it may have topics that they lack.", id,
+                 is_ahead ? "ahead of" : "outside the log of"),
+          Format(
+              "Make sure that the old controllers are stopped, and add a new copy of broker "
+              "{0}'s metadata directory. To leave that broker refused instead, add --exclude {0}.",
+              id));
+    } else if (position.leader_epoch() > report.first_epoch()) {
+      refuse(Format("Broker {} knows epoch {} from other controllers, so it would ignore the "
+                    "recovered ones.",
+                    id, position.leader_epoch()),
+             Format("Add --exclude {}. After the recovery, stop that broker and move its "
+                    "__cluster_metadata-0 aside.",
                     id));
     }
   }
@@ -203,6 +234,16 @@ void AddKafkaRecoverCommand(CLI::App& app, CommandContext& context) {
   command->add_option("--dead", args->dead, "Do not wait for these brokers, for example 4,5")
       ->delimiter(',')
       ->allow_extra_args(false)
+      ->check(AtLeast(0));
+  command
+      ->add_option("--exclude", args->excluded,
+                   "Recover without these running brokers, which stay refused if they know more")
+      ->delimiter(',')
+      ->allow_extra_args(false)
+      ->check(AtLeast(0));
+  command
+      ->add_option("--history-of", args->options.history_of,
+                   "Keep this broker's history if the copies are from different ones")
       ->check(AtLeast(0));
   command->add_option("--listener-name", args->options.listener_name,
                       "Match the brokers' controller.listener.names (default: as in the log)");

@@ -102,6 +102,10 @@ Result<Newcomer> LookForNewcomer(const CommandContext& context,
       is_somebody_silent = IsSilence(state.error());
       return state.error();
     }
+    if (state->has_kraft_directory() && !state->initialized()) {  // it joins automatically
+      is_somebody_silent = true;
+      return Objection(Format("{} has not joined yet: {}", args.at, state->advice()));
+    }
     if (state->self().node_id() != node_id) {
       return Objection(Format("{} is node {}, not node {}: nothing was changed", args.at,
                               state->self().node_id(), node_id));
@@ -182,6 +186,9 @@ std::optional<CallError> AwaitCaughtUp(const CommandContext& context, const Newc
     std::string text = quorum.ok() ? "" : ToText(quorum.error());
     if (quorum.ok()) {
       const v1::ReplicaStatus* replica = FindDisk(((*quorum).*replicas)(), newcomer.directory_id());
+      if (replica == nullptr) {  // the leader may have promoted it automatically
+        replica = FindDisk(quorum->voters(), newcomer.directory_id());
+      }
       const int64_t age = replica == nullptr ? -1 : replica->last_caught_up_age_ms();
       if (age >= 0 && age < kCaughtUpLately.count()) {
         return std::nullopt;
@@ -232,7 +239,7 @@ std::optional<CallError> CheckLost(const CommandContext& context, const v1::Repl
   check.directory_id = lost.directory_id();
   check.dry_run = true;
   const Result<v1::RemoveVoterResponse> answer = RemoveVoter(context, check);
-  if (answer.ok()) {
+  if (answer.ok() || answer.error().reason == v1::VOTER_NOT_FOUND) {
     return ConfirmMajority(context);
   }
   CallError error = answer.error();
@@ -247,6 +254,9 @@ ExitCode FailMidway(const CommandContext& context, CallError error) {
   return context.Fail(error);
 }
 
+ExitCode SayIsVoter(const CommandContext& context, const v1::DescribeQuorumResponse& quorum,
+                    const Newcomer& newcomer);
+
 // Adds a running controller as a voter. This is the last step of add-voter and replace-disk.
 ExitCode MakeVoter(const CommandContext& context, const Newcomer& newcomer, VoterArgs args) {
   args.directory_id = newcomer.directory_id();
@@ -255,6 +265,12 @@ ExitCode MakeVoter(const CommandContext& context, const Newcomer& newcomer, Vote
     args.endpoint = JoinHostPort(own.host(), own.port());
   }
   const Result<v1::AddVoterResponse> added = AddVoter(context, args);
+  if (!added.ok() && added.error().reason == v1::DUPLICATE_VOTER) {
+    if (const auto quorum = AskLeader(context);
+        quorum.ok() && FindDisk(quorum->voters(), args.directory_id) != nullptr) {
+      return SayIsVoter(context, *quorum, newcomer);
+    }
+  }
   if (!added.ok()) {
     return FailMidway(context, added.error());
   }

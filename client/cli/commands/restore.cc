@@ -71,6 +71,14 @@ ExitCode Restore(const CommandContext& context, const RestoreArgs& args) {
   if (!target.ok()) {
     return context.Fail(target.error());
   }
+  if (target->has_unused_cluster) {
+    // Every voter stops serving that cluster before any installs the backup.
+    RestoreTarget first_phase = *target;
+    first_phase.cluster.mutable_origin()->set_only_surveys(true);
+    if (const std::optional<CallError> error = SendBackup(context, first_phase, file)) {
+      return context.Fail(*error);
+    }
+  }
   if (const std::optional<CallError> error = SendBackup(context, *target, file)) {
     return context.Fail(*error);
   }

@@ -74,10 +74,12 @@ void AddBrokerProblems(const v1::DataPlaneStatus& status, v1::HealthReport& repo
     refused.Add(broker.broker_id());
   }
   if (!refused.empty()) {
-    AddProblem(Kind::kBrokersRefused, Severity::kWarning,
-               fmt::format("{} running but refused: {}.", BrokersAre(refused),
-                           status.refused_brokers(0).reason()),
-               "Correct the refused process or stop it.", report);
+    AddProblem(
+        Kind::kBrokersRefused, Severity::kWarning,
+        fmt::format("{} running but refused: {}.", BrokersAre(refused),
+                    status.refused_brokers(0).reason()),
+        "Follow the advice above. The log of the active controller has each broker's reason.",
+        report);
   }
   if (!status.stalled_brokers().empty()) {
     AddProblem(

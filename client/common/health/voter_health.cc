@@ -69,6 +69,14 @@ std::string DurationText(int64_t ms) {
                             : fmt::format("{} min", ms / kMinuteMs);
 }
 
+// Returns `own_setting`, or its equivalent if the voter runs with Kafka's properties.
+std::string_view AddressSetting(const v1::ReplicaStatus& voter, std::string_view own_setting) {
+  return voter.kafka_directory_id().empty() ? own_setting
+                                            : "controller.quorum.voters or advertised.listeners "
+                                              "(KAFKA_CONTROLLER_QUORUM_VOTERS or "
+                                              "KAFKA_ADVERTISED_LISTENERS in a container)";
+}
+
 std::string ReplaceDiskFix(int32_t node_id) {
   return fmt::format(
       "Mount its original disk. If that disk is lost, preview the replacement with "
@@ -96,6 +104,12 @@ void AddDownVoter(const v1::ReplicaStatus& voter, const Contact& contact, Severi
   const int32_t id = voter.node_id();
   if (contact.result == Contact::kEmpty || voter.address_problem().empty_data_directory()) {
     AddProblem(Kind::kVoterEmpty, severity, EmptyVoterText(id), ReplaceDiskFix(id), report);
+    return;
+  }
+  if (!voter.address_problem().other_directory_id().empty()) {
+    AddProblem(Kind::kVoterEmpty, severity,
+               fmt::format("Node {} is running on a new data directory, which is not a voter.", id),
+               ReplaceDiskFix(id), report);
     return;
   }
   const std::string silence =
@@ -137,8 +151,9 @@ void AddConnectedVoter(const v1::DescribeQuorumResponse& leader, const v1::Repli
                            "({}). An election that needs its vote would fail.",
                            id, voter.controller_endpoint().host(),
                            voter.controller_endpoint().port(), voter.address_problem().cause()),
-               "If it has moved, set controller-advertised to its new address and restart it, "
-               "which updates the voter set. Otherwise, check DNS and the firewall.",
+               fmt::format("If it has moved, set its new address in {} and restart it, "
+                           "which updates the voter set. Otherwise, check DNS and the firewall.",
+                           AddressSetting(voter, "controller-advertised")),
                report);
   }
 }
@@ -157,7 +172,9 @@ void AddVoterWarnings(const v1::ReplicaStatus& voter, VoterCondition condition,
     AddProblem(Kind::kNoAnswer, Severity::kWarning,
                fmt::format("Node {} is in contact with the leader, but does not answer here ({}).",
                            voter.node_id(), contact.cause),
-               "Check its client-advertised setting and the network from this host.", report);
+               fmt::format("Check its address in {}, and the network from this host.",
+                           AddressSetting(voter, "client-advertised")),
+               report);
   }
 }
 

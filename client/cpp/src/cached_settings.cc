@@ -58,6 +58,7 @@ SettingsState::Problem SettingsState::Apply(const v1::MetadataRecord& record) {
     case v1::MetadataRecord::kLockNumber:
     case v1::MetadataRecord::kKafkaCluster:
     case v1::MetadataRecord::kKafkaQuorum:
+    case v1::MetadataRecord::kKafkaHistory:
     case v1::MetadataRecord::kBlock:
     case v1::MetadataRecord::kRemoveBlock:
     case v1::MetadataRecord::kStalledBrokers:

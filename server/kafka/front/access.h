@@ -61,7 +61,8 @@ Error AuthorizeRequest(Call& call, const Request& request) {
   } else if constexpr (kIsOneOf<Request, CreateAclsRequest, DeleteAclsRequest, ElectLeadersRequest,
                                 AlterPartitionReassignmentsRequest, UpdateFeaturesRequest,
                                 AlterUserScramCredentialsRequest, DescribeClusterRequest,
-                                UnregisterBrokerRequest, UnregisterControllerRequest>) {
+                                UnregisterBrokerRequest, UnregisterControllerRequest,
+                                AddRaftVoterRequest, RemoveRaftVoterRequest>) {
     return Authorize(call, v1::ACL_OPERATION_ALTER);
   } else if constexpr (kIsOneOf<Request, AlterClientQuotasRequest>) {
     return Authorize(call, v1::ACL_OPERATION_ALTER_CONFIGS);

@@ -32,16 +32,17 @@ void AddFeatures(const ClusterState& state, int16_t version, ApiVersionsResponse
     add(*ToKafkaFeatureName(feature.name), feature.min_level, feature.max_level(),
         state.image.features->LevelOf(feature.name));
   }
-  add(kKraftVersionFeature, 0, kKraftLevel, kKraftLevel);
+  const bool is_static = state.is_open() && HasStaticQuorum(*state.image.kafka.cluster);
+  add(kKraftVersionFeature, 0, kKraftLevel, is_static ? 0 : kKraftLevel);
   if (state.is_open()) {
     response.finalized_features_epoch = state.image.end.offset.value() - 1;
   }
 }
 
-DescribeQuorumResponse::Replica DescribeVoter(const v1::ReplicaStatus& voter, int64_t now_ms) {
+DescribeQuorumResponse::Replica DescribeVoter(const v1::ReplicaStatus& voter,
+                                              const Uuid& directory_id, int64_t now_ms) {
   const auto time_of = [now_ms](int64_t age_ms) { return age_ms < 0 ? -1 : now_ms - age_ms; };
-  return {voter.node_id(), Uuid::Parse(voter.directory_id()).value_or(Uuid()),
-          voter.log_end_offset(), time_of(voter.last_fetch_age_ms()),
+  return {voter.node_id(), directory_id, voter.log_end_offset(), time_of(voter.last_fetch_age_ms()),
           time_of(voter.last_caught_up_age_ms())};
 }
 
@@ -53,14 +54,10 @@ void DescribeReplicas(const v1::DescribeQuorumResponse& quorum, const FetchServe
   out.leader_epoch = quorum.header().leader_epoch();
   out.high_watermark = quorum.high_watermark();
   out.error_message = call.response.error_message = "";
-  // KRaft reports no directory ids for the voters of a static quorum.
-  const auto& cluster = call.state.image.kafka.cluster;
-  const bool is_static = cluster != nullptr && HasStaticQuorum(*cluster);
+  const KafkaImage& kafka = call.state.image.kafka;
   for (const v1::ReplicaStatus& voter : quorum.voters()) {
-    out.voters.push_back(DescribeVoter(voter, now_ms));
-    if (is_static) {
-      out.voters.back().directory_id = Uuid();
-    }
+    out.voters.push_back(
+        DescribeVoter(voter, KafkaDirectoryId(kafka, voter, /*is_voter=*/true), now_ms));
     if (const v1::KafkaVoter* known = call.state.image.kafka.FindVoter(voter.node_id())) {
       call.response.nodes.push_back({voter.node_id(),
                                      {{call.state.image.kafka.quorum->listener_name(),
@@ -68,7 +65,8 @@ void DescribeReplicas(const v1::DescribeQuorumResponse& quorum, const FetchServe
     }
   }
   for (const v1::ReplicaStatus& observer : quorum.observers()) {
-    out.observers.push_back(DescribeVoter(observer, now_ms));
+    out.observers.push_back(
+        DescribeVoter(observer, KafkaDirectoryId(kafka, observer, /*is_voter=*/false), now_ms));
   }
   for (const auto& [id, broker] : fetches.Observers()) {
     out.observers.push_back({id, broker.directory_id, broker.end.value(), broker.last_fetch_ms,
@@ -76,7 +74,6 @@ void DescribeReplicas(const v1::DescribeQuorumResponse& quorum, const FetchServe
   }
 }
 
-// kraft.version is 1 from the start and is not stored, so setting it to 1 needs no command.
 v1::UpdateFeaturesRequest FeaturesCommand(const Exchange<UpdateFeaturesRequest>& call) {
   auto command = AdminCommand<v1::UpdateFeaturesRequest>(call, call.request.validate_only);
   std::map<std::string_view, const UpdateFeaturesRequest::Update*> updates;  // the last one counts
@@ -84,9 +81,6 @@ v1::UpdateFeaturesRequest FeaturesCommand(const Exchange<UpdateFeaturesRequest>&
     updates[update.feature] = &update;
   }
   for (const auto& [name, update] : updates) {
-    if (name == kKraftVersionFeature && update->level == kKraftLevel) {
-      continue;
-    }
     v1::UpdateFeaturesRequest::Item& item = *command.add_updates();
     item.set_name(std::string(FromKafkaFeatureName(name)));
     item.set_level(update->level);
@@ -239,8 +233,8 @@ void Handle(const ExchangePtr<UnregisterControllerRequest>& call) {
     error = call->ErrorOf(MakeError(ErrorReason::NOT_CONTROLLER, "this controller is not active"));
   } else if (image.kafka.FindVoter(id) != nullptr) {
     error = {ErrorReason::INVALID_REQUEST,
-             fmt::format("controller {0} is a voter; `kvorumctl quorum remove-voter {0}` removes "
-                         "and unregisters it",
+             fmt::format("controller {0} is a voter; `kafka-metadata-quorum remove-controller` or "
+                         "`kvorumctl quorum remove-voter {0}` removes and unregisters it",
                          id)};
   } else if (image.features->LevelOf(kKafkaVersionFeature) < kKafkaUnregisterControllerLevel) {
     error = {ErrorReason::UNSUPPORTED_VERSION,

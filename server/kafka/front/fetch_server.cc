@@ -23,6 +23,9 @@ constexpr int32_t kMaxFetchBytes = 8 << 20;
 constexpr size_t kMaxLookupBytes = size_t{1} << 20;
 // Brokers retry a redirect at once, so one that names no leader is held for this long.
 constexpr Duration kLeaderWait = std::chrono::milliseconds(50);
+// A broker keeps its connections by node id. If controllers have exchanged addresses, only a closed
+// connection makes it look the leader's name up again.
+constexpr int kMaxIgnoredRedirects = 10;
 
 int16_t KafkaCode(ErrorReason reason) { return GetErrorInfo(reason).kafka_code; }
 
@@ -47,35 +50,17 @@ v1::BrokerPosition PositionOf(const FetchRequest& request,
       std::string(CutText(request.cluster_id.value_or(""), kMaxClusterIdBytes)));
   position.set_offset(partition.fetch_offset);
   position.set_epoch(partition.last_fetched_epoch);
+  position.set_leader_epoch(partition.current_leader_epoch);
   return position;
-}
-
-std::string ForeignPosition(int32_t broker, OffsetAndEpoch position) {
-  return fmt::format(
-      "broker {} fetches from offset {} of epoch {}, which is not in this cluster's log; stop it. "
-      "Its {}-0 directory belongs to another cluster, or dates from before a restore or recovery",
-      broker, position.offset, position.epoch, kKafkaMetadataTopic);
 }
 
 std::string LaterEpoch(int32_t broker, Epoch epoch) {
   return fmt::format(
       "broker {} knows epoch {}, which is ahead of this cluster's, so it has followed other "
-      "controllers since the import or backup that this cluster began with. Start again from their "
-      "metadata. To discard that instead, stop the broker and move its {}-0 aside",
+      "controllers since the import or backup that this cluster began with. Put their disks back, "
+      "or run `kvorumctl kafka recover` on empty controllers. To discard that instead, stop the "
+      "broker and move its {}-0 aside",
       broker, epoch, kKafkaMetadataTopic);
-}
-
-// Returns true if `position` is in the log of the KRaft quorum that this cluster took over.
-bool IsKraftPosition(const KafkaImage& kafka, OffsetAndEpoch position) {
-  return kafka.is_enabled() && kafka.cluster->kraft_end_offset() > 0 &&
-         position.offset <= Offset(kafka.cluster->offset());
-}
-
-// Returns true if `position` precedes the epoch in which Kafka was enabled. This detects a former
-// cluster with the same id even after the log was trimmed.
-bool IsFromEarlierCluster(const KafkaImage& kafka, OffsetAndEpoch position) {
-  return kafka.is_enabled() && position.offset > Offset(0) &&
-         position.epoch.value() < kafka.cluster->epoch();
 }
 
 }  // namespace
@@ -127,46 +112,52 @@ std::optional<FetchServer::Refusal> FetchServer::CheckCluster(
   return std::nullopt;
 }
 
-std::optional<FetchServer::Refusal> FetchServer::CheckKraftPosition(Peer& peer) {
-  const int32_t replica_id = peer.replica_id;
-  const OffsetAndEpoch position = peer.fetch->position;
-  const auto& cluster = state_.image.kafka.cluster;
-  peer.awaits_heartbeat = false;
-  if (!IsKraftPosition(state_.image.kafka, position) ||
-      std::pair(position.epoch.value(), position.offset.value()) <=
-          std::pair(cluster->kraft_last_epoch(), cluster->kraft_end_offset())) {
-    return std::nullopt;
+BrokerLog FetchServer::LogOf(const Peer& peer) {
+  const std::optional<Offset>& known = peer.fetch->high_watermark;
+  return {BrokerId(peer.replica_id), peer.observer.directory_id, peer.fetch->position,
+          known.has_value() ? std::max(*known, Offset(0)) : peer.applied_end};
+}
+
+void FetchServer::CheckHistory(Peer& peer) {
+  WaitingFetch& fetch = *peer.fetch;
+  // This leader has delivered the position, so the refusal of a clone does not apply to it.
+  const bool is_delivered =
+      fetch.position == OffsetAndEpoch{peer.delivered_end, peer.observed_epoch};
+  const HistoryVerdict verdict =
+      is_delivered || !state_.is_open()
+          ? HistoryVerdict()
+          : JudgeBrokerLog(state_.image.kafka, state_.image.end, LogOf(peer));
+  const bool is_ahead = verdict.kind == HistoryVerdict::kAhead;
+  fetch.is_foreign = verdict.kind == HistoryVerdict::kForeign || (is_ahead && state_.is_active());
+  fetch.is_undecided = is_ahead || verdict.kind == HistoryVerdict::kAwaitsHistory;
+  peer.awaits_heartbeat = verdict.kind == HistoryVerdict::kAwaitsCommitted;
+  awaits_heartbeat_ = awaits_heartbeat_ || peer.awaits_heartbeat;
+  // The response to a later epoch stays a redirect, because this node may be a former leader.
+  if (fetch.is_foreign && !(is_ahead && fetch.epoch > state_.leader.epoch)) {
+    fetch.refusal = Refusal{.reason = verdict.reason};
   }
-  // In a rolling take-over, the last KRaft controller can append records that never commit.
-  if (!cluster->kraft_voters().empty() &&
-      position.epoch.value() - cluster->kraft_last_epoch() < kEpochsSkipped) {
-    const std::optional<Offset> committed =
-        peer.fetch->high_watermark.has_value() ? peer.fetch->high_watermark : peer.applied_end;
-    peer.awaits_heartbeat = !committed.has_value();
-    awaits_heartbeat_ = awaits_heartbeat_ || peer.awaits_heartbeat;
-    if (!committed.has_value() ||
-        (*committed > Offset(0) && *committed <= Offset(cluster->kraft_end_offset()))) {
-      return std::nullopt;
-    }
+}
+
+void FetchServer::ReportRefusal(const Peer& peer) {
+  const WaitingFetch& fetch = *peer.fetch;
+  const BrokerLog log = LogOf(peer);
+  const std::string reason =
+      fetch.refusal.has_value() ? fetch.refusal->reason : LaterEpoch(peer.replica_id, fetch.epoch);
+  backend_.NoteRefused(log.broker, InvalidRequest(reason));
+  if (!fetch.is_foreign) {
+    return;
   }
-  Refusal refusal{
-      .reason = fmt::format(
-          "broker {} has read KRaft's log beyond the import, which ends at offset {} of epoch {}, "
-          "so a snapshot could make it delete topics. Import again into empty controllers. To "
-          "discard the later metadata instead, stop the broker and move its {}-0 aside",
-          replica_id, cluster->kraft_end_offset(), cluster->kraft_last_epoch(),
-          kKafkaMetadataTopic)};
-  if (const Broker* broker = state_.image.brokers->Find(BrokerId(replica_id));
-      broker != nullptr && state_.is_leader()) {
+  backend_.NoteBrokerLog(state_.leader.epoch, log);
+  if (const Broker* broker = state_.image.brokers->Find(log.broker);
+      broker != nullptr && IsImportedPosition(state_.image.kafka, log.end)) {
     v1::AcknowledgeMetadataRequest report;
-    report.set_broker_id(replica_id);
+    report.set_broker_id(peer.replica_id);
     report.set_broker_epoch(broker->epoch.value());
-    report.set_applied_offset(position.offset.value());
-    report.mutable_rejected()->set_offset(position.offset.value());
-    report.mutable_rejected()->set_message(refusal.reason);
+    report.set_applied_offset(log.end.offset.value());
+    report.mutable_rejected()->set_offset(log.end.offset.value());
+    report.mutable_rejected()->set_message(reason);
     backend_.Report("Fetch", std::move(report), peer.context, [](const auto& /*reply*/) {});
   }
-  return refusal;
 }
 
 LeaderAndEpoch FetchServer::CurrentLeader() const {
@@ -176,9 +167,12 @@ LeaderAndEpoch FetchServer::CurrentLeader() const {
 std::optional<FetchServer::Redirect> FetchServer::FindRedirect(const Peer& peer,
                                                                Epoch epoch) const {
   const publish::LeaderView& leader = state_.leader;
+  // A foreign broker that has learned this epoch could no longer follow its own controllers.
+  const bool hides_epoch =
+      epoch < leader.epoch && peer.fetch.has_value() && peer.fetch->is_undecided;
   // A broker dies if it is told of a leader without an address. The lease expires if the node loop
   // hangs, so that brokers look for the next leader.
-  if (epoch > leader.epoch || !state_.is_open() || !leader.leader_id.has_value() ||
+  if (epoch > leader.epoch || hides_epoch || !state_.is_open() || !leader.leader_id.has_value() ||
       leader.leader_kafka_host.empty() || state_.freshness.is_stale(host_.now().now)) {
     // This error makes the broker try its bootstrap servers. After NOT_LEADER_OR_FOLLOWER or
     // UNKNOWN_LEADER_EPOCH, it would keep asking a former leader that is cut off from the quorum.
@@ -232,6 +226,11 @@ void FetchServer::Fetch(ConnectionId connection, const FetchRequest& request,
   }
   const TimePoint now = host_.now().now;
   Peer& peer = peers_[connection];
+  if (peer.ignored_redirects >= kMaxIgnoredRedirects && !state_.is_leader()) {
+    host_.Close(connection,
+                "the broker ignores redirects, so it may have an outdated address of the leader");
+    return;
+  }
   peer.replica_id = request.replica.has_value() ? request.replica->id : -1;
   peer.context = std::move(context);
   peer.observer.directory_id = partition->directory_id.value_or(Uuid());
@@ -264,13 +263,9 @@ void FetchServer::Poll() {
 
 void FetchServer::Step(ConnectionId connection, Peer& peer) {
   if (std::optional<FetchResponse> response = Answer(connection, peer)) {
-    // The response to a later epoch stays a redirect, because this node may be a former leader.
-    const bool is_ahead = peer.fetch->epoch > state_.leader.epoch;
-    if ((peer.fetch->refusal.has_value() || is_ahead) && state_.is_active() && state_.is_open()) {
-      backend_.NoteRefused(BrokerId(peer.replica_id),
-                           InvalidRequest(peer.fetch->refusal.has_value()
-                                              ? peer.fetch->refusal->reason
-                                              : LaterEpoch(peer.replica_id, peer.fetch->epoch)));
+    if ((peer.fetch->refusal.has_value() || peer.fetch->epoch > state_.leader.epoch) &&
+        state_.is_active() && state_.is_open()) {
+      ReportRefusal(peer);
     }
     std::exchange(peer.fetch, std::nullopt)->reply(*std::move(response));
   } else if (peer.fetch->deadline > host_.now().now) {  // else it waits for its lookup
@@ -285,16 +280,7 @@ std::optional<FetchResponse> FetchServer::Answer(ConnectionId connection, Peer& 
     fetch.refusal = CheckCluster(std::nullopt, peer.replica_id);  // the voters may have changed
   }
   if (!fetch.refusal.has_value()) {
-    // Before any redirect, because a broker that has learned our epoch cannot return to KRaft.
-    fetch.refusal = CheckKraftPosition(peer);
-  }
-  if (!fetch.refusal.has_value() && IsFromEarlierCluster(state_.image.kafka, fetch.position)) {
-    fetch.refusal = Refusal{
-        .reason = fmt::format(
-            "broker {} fetches from offset {} of epoch {}, which is not in this cluster's log but "
-            "in that of an earlier cluster with the same id. If the controllers have lost their "
-            "data, keep the brokers running and use `kvorumctl kafka recover`",
-            peer.replica_id, fetch.position.offset, fetch.position.epoch)};
+    CheckHistory(peer);
   }
   if (fetch.refusal.has_value()) {
     // Held for the full wait, or the broker logs dozens of errors a second.
@@ -308,10 +294,12 @@ std::optional<FetchResponse> FetchServer::Answer(ConnectionId connection, Peer& 
     if (redirect->leader.leader_id < 0 && now < fetch.deadline) {
       return std::nullopt;
     }
+    const bool is_repeated = redirect->leader.leader_id >= 0 && fetch.epoch == state_.leader.epoch;
+    peer.ignored_redirects = is_repeated ? peer.ignored_redirects + 1 : 0;
     peer.knows_leader = peer.knows_leader || redirect->leader.leader_id >= 0;
     return MakeResponse({.error_code = redirect->error_code, .current_leader = redirect->leader});
   }
-  bool serves_log = state_.is_active() && !peer.awaits_heartbeat;
+  bool serves_log = state_.is_active() && !peer.awaits_heartbeat && !fetch.is_undecided;
   KVORUM_MUTANT(KafkaNewLeaderServesEarly, serves_log = true);
   if (serves_log) {
     if (std::optional<FetchResponse> response = AnswerFromLog(connection, peer)) {
@@ -322,8 +310,7 @@ std::optional<FetchResponse> FetchServer::Answer(ConnectionId connection, Peer& 
     return std::nullopt;
   }
   // Without records and with a high watermark of -1, the response changes nothing.
-  return fetch.refusal.has_value() ? FetchResponse{.error_code = fetch.refusal->error_code}
-                                   : MakeResponse({});
+  return MakeResponse({});
 }
 
 std::optional<FetchResponse> FetchServer::AnswerFromLog(ConnectionId connection, Peer& peer) {
@@ -335,20 +322,17 @@ std::optional<FetchResponse> FetchServer::AnswerFromLog(ConnectionId connection,
     return is_due ? std::optional(Deliver(peer, {.end = end.offset})) : std::nullopt;
   }
   const bool is_new =
-      fetch.position.offset == Offset(0) || IsKraftPosition(state_.image.kafka, fetch.position);
-  // No broker can have received an offset from before Kafka was enabled, or an uncommitted one.
-  if (!is_new && (fetch.position.offset <= Offset(state_.image.kafka.cluster->offset()) ||
-                  fetch.position.offset >= end.offset || fetch.position.epoch > end.epoch)) {
-    fetch.refusal = Refusal{.reason = ForeignPosition(peer.replica_id, fetch.position)};
-    host_.Warn(connection, fetch.refusal->reason);
-    return std::nullopt;
-  }
+      fetch.position.offset == Offset(0) || IsImportedPosition(state_.image.kafka, fetch.position);
   if (is_new || fetch.lookup == Lookup::kBelowLogStart) {
     const std::optional<OffsetAndEpoch> id =
         snapshots_.Offer(connection, is_new ? OffsetAndEpoch() : fetch.position);
     // The node can hand out an image before its commits have reached this loop.
     if (!id.has_value() || id->offset > end.offset) {
       return std::nullopt;
+    }
+    if (fetch.position.offset == Offset(0) &&
+        !state_.image.kafka.known_history().refusals().empty()) {
+      backend_.NoteBrokerLog(state_.leader.epoch, LogOf(peer));
     }
     return MakeResponse({.snapshot_id = SnapshotPosition{id->offset.value(), id->epoch.value()}});
   }
@@ -387,8 +371,7 @@ void FetchServer::LookUp(ConnectionId connection, WaitingFetch& fetch) {
         } else if (GetErrorFacts(updates.status()).contains(publish::kLogStartFact)) {
           waiting.lookup = Lookup::kBelowLogStart;
         } else {
-          waiting.refusal =
-              Refusal{.reason = ForeignPosition(peer->second.replica_id, waiting.position)};
+          waiting.refusal = Refusal{.reason = ForeignLogMessage(LogOf(peer->second))};
         }
         Step(connection, peer->second);
       });
@@ -398,6 +381,7 @@ FetchResponse FetchServer::Deliver(Peer& peer, LogTail::Range range) {
   const Offset end = state_.image.end.offset;
   FetchResponse::Partition partition{.records = Bytes{std::move(range.bytes)}};
   peer.observed_epoch = state_.leader.epoch;
+  peer.delivered_end = range.end;
   peer.observer.end = peer.fetch->position.offset;
   peer.observer.last_fetch_ms = host_.now().wall_ms;
   KVORUM_MUTANT(KafkaHighWatermarkEarly, partition.high_watermark = end.value());

@@ -37,7 +37,8 @@ class FetchServer {
   void OnClosed(ConnectionId connection) { peers_.erase(connection); }
   void OnCommit(const publish::CommittedUpdate& update);
 
-  // Records the end of the log that a broker has applied, as its heartbeat reports it.
+  // Records the end of the log that a broker has applied, as its heartbeat reports it. That is 0
+  // for a broker that is starting.
   void OnHeartbeat(BrokerId broker, Offset applied_end);
 
   void Fetch(ConnectionId connection, const FetchRequest& request, RequestContext context,
@@ -80,7 +81,9 @@ class FetchServer {
     TimePoint deadline;
     std::function<void(FetchResponse)> reply;
     std::optional<Refusal> refusal;
-    Lookup lookup = Lookup::kNone;        // of a position that is not in the tail
+    bool is_foreign = false;
+    bool is_undecided = false;      // this node cannot tell yet whether the position is foreign
+    Lookup lookup = Lookup::kNone;  // of a position that is not in the tail
     std::optional<LogTail::Range> found;  // by that lookup
   };
   struct Peer {
@@ -89,6 +92,8 @@ class FetchServer {
     bool knows_leader = false;  // it was told the leader's address on this connection
     Offset sent_high_watermark{-1};
     Offset confirmed_end{-1};
+    Offset delivered_end{-1};
+    int ignored_redirects = 0;
     std::optional<Offset> applied_end;  // from a heartbeat, if `awaits_heartbeat`
     bool awaits_heartbeat = false;      // its snapshot depends on how much it has applied
     Epoch observed_epoch{-1};
@@ -98,9 +103,12 @@ class FetchServer {
 
   std::optional<Refusal> CheckCluster(const std::optional<std::string>& cluster_id,
                                       int32_t replica_id) const;
-  // Refuses a broker that may know committed records of KRaft that were not imported, and tells the
-  // node. It sets `awaits_heartbeat` if the Fetch does not show that.
-  std::optional<Refusal> CheckKraftPosition(Peer& peer);
+  static BrokerLog LogOf(const Peer& peer);
+  // Applies the history guard. It sets the Fetch's refusal or `is_undecided`, or
+  // `awaits_heartbeat`.
+  void CheckHistory(Peer& peer);
+  // Tells the active controller why the Fetch that is being answered was not served.
+  void ReportRefusal(const Peer& peer);
   std::optional<Redirect> FindRedirect(const Peer& peer, Epoch epoch) const;
   LeaderAndEpoch CurrentLeader() const;
   template <typename Response>

@@ -192,7 +192,7 @@ absl::Status Front::Start(const RequestHeader& header, Reader& reader, const Sen
   // Fetches and heartbeats have their own answers for a closed listener.
   constexpr bool kIsAlwaysServed =
       kIsOneOf<Request, ApiVersionsRequest, SaslHandshakeRequest, SaslAuthenticateRequest,
-               FetchRequest, FetchSnapshotRequest, BrokerHeartbeatRequest>;
+               FetchRequest, FetchSnapshotRequest, BrokerHeartbeatRequest, VoteRequest>;
   if (!kIsAlwaysServed && !state_.is_open()) {
     return InvalidRequest(state_.why_closed());  // without a reason, nothing is logged
   }
@@ -293,7 +293,8 @@ void Front::Heartbeat(const ExchangePtr<BrokerHeartbeatRequest>& call) {
     missing_.End(broker);
     early_fencing_.OnHeartbeat(call->connection, broker, BrokerEpoch(call->request.broker_epoch));
     if (AuthorizeBroker(*call, broker).ok()) {
-      fetches_.OnHeartbeat(broker, AppliedEndOf(call->request));
+      fetches_.OnHeartbeat(broker,
+                           call->request.want_fence ? Offset(0) : AppliedEndOf(call->request));
     }
     return Handle(call);
   }

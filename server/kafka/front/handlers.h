@@ -49,6 +49,13 @@ void Handle(const ExchangePtr<UpdateFeaturesRequest>& call);
 void Handle(const ExchangePtr<UnregisterBrokerRequest>& call);
 void Handle(const ExchangePtr<UnregisterControllerRequest>& call);
 
+// voter_handlers.cc
+void Handle(const ExchangePtr<AddRaftVoterRequest>& call);
+void Handle(const ExchangePtr<RemoveRaftVoterRequest>& call);
+void Handle(const ExchangePtr<VoteRequest>& call);
+// Returns the directory id by which Kafka's tools know a controller. REQUIRES: Kafka is enabled.
+Uuid KafkaDirectoryId(const KafkaImage& kafka, const v1::ReplicaStatus& replica, bool is_voter);
+
 // Returns the end of the metadata log that the broker has applied.
 Offset AppliedEndOf(const BrokerHeartbeatRequest& request);
 

@@ -6,6 +6,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <variant>
 #include <vector>
 
 #include "absl/status/statusor.h"
@@ -13,6 +14,7 @@
 #include "server/base/time.h"
 #include "server/controller/commands.h"
 #include "server/controller/request_context.h"
+#include "server/metadata/kafka/history_guard.h"
 #include "server/metadata/metadata_image.h"
 #include "server/publish/committed_log.h"
 
@@ -57,6 +59,12 @@ class Backend {
   virtual void EndSession(BrokerId /*broker*/, BrokerEpoch /*epoch*/) {}
   // Makes the reason for a refused Fetch visible in the health report.
   virtual void NoteRefused(BrokerId /*broker*/, const absl::Status& /*why*/) {}
+  // See ClientRequests::HandleBrokerLog.
+  virtual void NoteBrokerLog(Epoch /*epoch*/, const BrokerLog& /*log*/) {}
+  using VoterChange = std::variant<v1::AddVoterRequest, v1::RemoveVoterRequest>;
+  virtual void ChangeVoters(std::string_view /*api*/, VoterChange /*change*/,
+                            RequestContext /*context*/,
+                            std::function<void(absl::Status)> /*done*/) {}
 };
 
 enum class PortState : uint8_t {

@@ -119,6 +119,19 @@ void NodeBackend::NoteRefused(BrokerId broker, const absl::Status& why) {
   });
 }
 
+void NodeBackend::NoteBrokerLog(Epoch epoch, const BrokerLog& log) {
+  runner_.Tell(
+      [epoch, log](Node& node, Now now) { node.requests().HandleBrokerLog(now, epoch, log); });
+}
+
+void NodeBackend::ChangeVoters(std::string_view api, VoterChange change, RequestContext context,
+                               std::function<void(absl::Status)> done) {
+  Send<QuorumCommand, QuorumReply>(
+      api, std::visit([](const auto& request) { return QuorumCommand(request); }, change),
+      std::move(context),
+      [done = std::move(done)](const absl::StatusOr<QuorumReply>& reply) { done(reply.status()); });
+}
+
 void NodeBackend::Flush() {
   if (!facts_.empty()) {
     post_([this, facts = std::exchange(facts_, {})]() mutable { on_facts_(std::move(facts)); });

@@ -32,6 +32,9 @@ class NodeBackend final : public Backend, public CommitListener {
   void NoteAlive(BrokerId broker) override;
   void EndSession(BrokerId broker, BrokerEpoch epoch) override;
   void NoteRefused(BrokerId broker, const absl::Status& why) override;
+  void NoteBrokerLog(Epoch epoch, const BrokerLog& log) override;
+  void ChangeVoters(std::string_view api, VoterChange change, RequestContext context,
+                    std::function<void(absl::Status)> done) override;
 
   // CommitListener, on the node loop.
   void OnCommit(publish::CommittedUpdate update) override {

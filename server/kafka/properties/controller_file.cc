@@ -2,7 +2,10 @@
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
+#include <netdb.h>
+#include <unistd.h>
 
+#include <array>
 #include <cstdlib>
 #include <filesystem>
 #include <optional>
@@ -15,8 +18,8 @@
 #include "server/base/errors.h"
 #include "server/base/status_macros.h"
 #include "server/config/listeners.h"
-#include "server/kafka/migration/controller_properties.h"
-#include "server/kafka/migration/kraft_directory.h"
+#include "server/kafka/kraft_files/controller_properties.h"
+#include "server/kafka/kraft_files/kraft_directory.h"
 #include "server/kafka/properties/config_providers.h"
 #include "server/kafka/properties/listener_security.h"
 #include "server/kafka/properties/mapped_settings.h"
@@ -48,18 +51,41 @@ absl::StatusOr<int32_t> NodeIdOf(const Properties& properties) {
   return static_cast<int32_t>(id);
 }
 
-absl::StatusOr<HostPort> AdvertisedAddress(const ControllerFile& file,
-                                           const ControllerFile::Listener& listener) {
-  KVORUM_ASSIGN_OR_RETURN(std::optional<HostPort> address,
-                          ListenerAddress(file.properties, "advertised.listeners", listener.name));
-  for (const v1::KafkaVoter& voter : file.static_voters) {
-    if (!address.has_value() && voter.node_id() == file.node_id && file.listeners.empty()) {
-      address = {voter.host(), static_cast<uint16_t>(voter.port())};
+// Returns the name that Java's InetAddress.getLocalHost().getCanonicalHostName() does.
+std::string CanonicalHostName() {
+  std::array<char, NI_MAXHOST> name{};
+  ::gethostname(name.data(), name.size() - 1);
+  for (const int family : {AF_INET, AF_INET6}) {
+    const addrinfo hints{.ai_family = family, .ai_socktype = SOCK_STREAM};
+    if (addrinfo* found = nullptr; ::getaddrinfo(name.data(), nullptr, &hints, &found) == 0) {
+      std::array<char, NI_MAXHOST> full{};
+      const int error =
+          ::getnameinfo(found->ai_addr, found->ai_addrlen, full.data(), full.size(), nullptr, 0, 0);
+      ::freeaddrinfo(found);
+      return error == 0 ? full.data() : name.data();
     }
   }
-  ServerConfig config;
-  config.client_listener = address.value_or(listener.address);
-  return ClientEndpoint(config);
+  return name.data();
+}
+
+absl::StatusOr<HostPort> AdvertisedAddress(const ControllerFile& file,
+                                           const ControllerFile::Listener& listener) {
+  KVORUM_ASSIGN_OR_RETURN(const std::optional<HostPort> advertised,
+                          ListenerAddress(file.properties, "advertised.listeners", listener.name));
+  HostPort address = advertised.value_or(listener.address);
+  for (const v1::KafkaVoter& voter : file.static_voters) {
+    const HostPort listed{voter.host(), static_cast<uint16_t>(voter.port())};
+    // KRaft never calls itself, so a controller's own entry can be one that others cannot use.
+    const bool is_placeholder = advertised.has_value() && !advertised->is_loopback() &&
+                                (listed.is_loopback() || listed.is_wildcard());
+    if (voter.node_id() == file.node_id && !is_placeholder) {
+      address = listed;
+    }
+  }
+  if (address.is_wildcard()) {
+    address.host = CanonicalHostName();
+  }
+  return address;
 }
 
 absl::Status ReadListeners(ControllerFile& file) {
@@ -126,6 +152,17 @@ absl::Status MergeSettings(ControllerFile& file) {
     config.client_advertised = config.client_advertised.value_or(listener.advertised);
   }
   KVORUM_ASSIGN_OR_RETURN(config.kafka_static_configs, StaticConfigsOf(file.properties));
+  KVORUM_ASSIGN_OR_RETURN(const std::optional<bool> auto_join,
+                          BooleanProperty(file.properties, "controller.quorum.auto.join.enable"));
+  config.auto_join = auto_join.value_or(false);
+  std::vector<HostPort>& servers = config.quorum_bootstrap_servers;
+  servers.insert(servers.end(), file.bootstrap_servers.begin(), file.bootstrap_servers.end());
+  for (const v1::KafkaVoter& voter : file.static_voters) {
+    config.static_voters[voter.node_id()] = {voter.host(), static_cast<uint16_t>(voter.port())};
+    if (voter.node_id() != file.node_id) {
+      servers.push_back(config.static_voters[voter.node_id()]);
+    }
+  }
   for (auto& [name, source] : file.settings.sources) {
     source = ConfigSource::kFile;
   }

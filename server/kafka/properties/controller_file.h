@@ -8,7 +8,7 @@
 #include "kvorum/v1/record.pb.h"
 #include "server/config/config_loader.h"
 #include "server/config/host_port.h"
-#include "server/kafka/migration/kafka_text.h"
+#include "server/kafka/kraft_files/kafka_text.h"
 
 namespace kvorum::kafka {
 
@@ -18,8 +18,8 @@ struct ControllerFile {
     std::string name;      // in upper case
     std::string protocol;  // PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL
     HostPort address;      // to bind; an empty host becomes 0.0.0.0
-    // From advertised.listeners, else from this node's entry in the static voters, else `address`.
-    // The machine's host name replaces a wildcard.
+    // From this node's entry in the static voters, else from advertised.listeners, else `address`.
+    // The machine's canonical name replaces a wildcard.
     HostPort advertised;
   };
 

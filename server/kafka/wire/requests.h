@@ -9,6 +9,7 @@
 #include "server/kafka/wire/log_messages.h"
 #include "server/kafka/wire/sasl_messages.h"
 #include "server/kafka/wire/topic_messages.h"
+#include "server/kafka/wire/voter_messages.h"
 
 namespace kvorum::kafka {
 
@@ -39,7 +40,8 @@ using AllRequests = RequestList<
     AlterUserScramCredentialsRequest, DescribeQuorumRequest, AlterPartitionRequest,
     UpdateFeaturesRequest, EnvelopeRequest, FetchSnapshotRequest, DescribeClusterRequest,
     BrokerRegistrationRequest, BrokerHeartbeatRequest, UnregisterBrokerRequest,
-    AllocateProducerIdsRequest, AssignReplicasToDirsRequest, UnregisterControllerRequest>;
+    AllocateProducerIdsRequest, AssignReplicasToDirsRequest, UnregisterControllerRequest,
+    VoteRequest, AddRaftVoterRequest, RemoveRaftVoterRequest>;
 
 // The requests that an Envelope may carry.
 using ForwardedRequests =
@@ -48,6 +50,7 @@ using ForwardedRequests =
                 IncrementalAlterConfigsRequest, AlterPartitionReassignmentsRequest,
                 ListPartitionReassignmentsRequest, AlterClientQuotasRequest,
                 AlterUserScramCredentialsRequest, DescribeQuorumRequest, UpdateFeaturesRequest,
-                UnregisterBrokerRequest, AllocateProducerIdsRequest, UnregisterControllerRequest>;
+                UnregisterBrokerRequest, AllocateProducerIdsRequest, UnregisterControllerRequest,
+                AddRaftVoterRequest, RemoveRaftVoterRequest>;
 
 }  // namespace kvorum::kafka

@@ -15,6 +15,7 @@
 #include "server/metadata/acls/acl_ranges.h"
 #include "server/metadata/item_status.h"
 #include "server/metadata/kafka/kafka_features.h"
+#include "server/metadata/kafka/kraft_voters.h"
 #include "server/metadata/policies/policy_check.h"
 #include "server/metadata/request_checks.h"
 #include "server/metadata/topics/rule_changes.h"
@@ -185,6 +186,7 @@ absl::StatusOr<CommandResult<v1::UpdateFeaturesResponse>> Execute(
   }
   CommandResult<v1::UpdateFeaturesResponse> result;
   size_t count = features.levels.size();
+  std::vector<v1::MetadataRecord> private_records;  // they must end their batch
   for (const FeatureItem& item : request.updates()) {
     v1::UpdateFeaturesResponse::Result& item_result = *result.response.add_results();
     item_result.set_name(item.name());
@@ -193,6 +195,11 @@ absl::StatusOr<CommandResult<v1::UpdateFeaturesResponse>> Execute(
       status.Update(MakeError(
           ErrorReason::INVALID_REQUEST,
           fmt::format("feature {} is named more than once; name it once", ShownText(item.name()))));
+    }
+    if (status.ok() && item.name() == kKraftVersionFeature && context.image.kafka().is_enabled()) {
+      *item_result.mutable_status() =
+          ToItemStatus(SetKraftVersion(context, item.level(), private_records));
+      continue;
     }
     if (status.ok()) {
       status = ValidateItem(context, item, metadata_level);
@@ -217,12 +224,13 @@ absl::StatusOr<CommandResult<v1::UpdateFeaturesResponse>> Execute(
     }
     *item_result.mutable_status() = ToItemStatus(status);
   }
+  result.records.insert(result.records.end(), private_records.begin(), private_records.end());
   RefuseAllIfAny(result);
   // The language first: what follows in the same batch may need it.
   std::stable_partition(result.records.begin(), result.records.end(), [](const auto& record) {
     return record.feature_level().name() == kMetadataVersionFeature;
   });
-  PrependConfigsForElr(context.image, result.records);
+  PrependConfigsForElr(context.image, context.policy.static_configs.get(), result.records);
   KVORUM_RETURN_IF_ERROR(PolicyCheck(context).ChangeConfigs(result.records));
   result.is_atomic = !PrependPartitionUpdates(context.image, result.records);
   return result;

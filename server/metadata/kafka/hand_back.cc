@@ -1,5 +1,6 @@
 // Ends a Kafka cluster, so that KRaft can continue it (metadata rule C13).
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <set>
 #include <string>
@@ -11,7 +12,9 @@
 #include "server/base/status_macros.h"
 #include "server/metadata/balance/throttles.h"
 #include "server/metadata/configs/config_keys.h"
+#include "server/metadata/kafka/history_guard.h"
 #include "server/metadata/kafka/kafka_commands.h"
+#include "server/metadata/kafka/kafka_features.h"
 
 namespace kvorum {
 namespace {
@@ -19,25 +22,21 @@ namespace {
 constexpr size_t kMaxVoterHostBytes = 255;
 
 // Returns the voter as KRaft needs it: with a directory id only in a dynamic quorum.
-absl::StatusOr<v1::KafkaVoter> ToKraftVoter(const v1::KafkaClusterRecord& cluster,
-                                            v1::KafkaVoter voter) {
-  const v1::KafkaVoter* former = nullptr;
-  for (const v1::KafkaVoter& known : cluster.kraft_voters()) {
-    former = known.node_id() == voter.node_id() ? &known : former;
+absl::StatusOr<v1::KafkaVoter> ToKraftVoter(const KafkaImage& kafka, v1::KafkaVoter voter) {
+  const bool is_static = HasStaticQuorum(*kafka.cluster);
+  const v1::KafkaVoter* stored = FindKafkaVoter(kafka.cluster->kraft_voters(), voter.node_id());
+  if (is_static) {
+    voter.clear_directory_id();
+  } else if (voter.directory_id().empty() && stored != nullptr) {
+    voter.set_directory_id(stored->directory_id());
   }
-  if (HasStaticQuorum(cluster)) {
-    if (former == nullptr) {
-      return InvalidRequest(
-          fmt::format("controller {} is not in controller.quorum.voters of the static quorum, so "
-                      "the brokers would not find it; remove it from the quorum first",
-                      voter.node_id()));
-    }
-    return *former;
+  const v1::KafkaVoter* announced = kafka.FindVoter(voter.node_id());
+  if (const v1::KafkaVoter* known =
+          announced == nullptr && voter.host().empty() ? stored : announced) {
+    voter.set_host(known->host());
+    voter.set_port(known->port());
   }
-  if (voter.directory_id().empty() && former != nullptr) {
-    voter.set_directory_id(former->directory_id());
-  }
-  if (voter.directory_id().size() != Uuid::kBytes || voter.host().empty() ||
+  if ((!is_static && voter.directory_id().size() != Uuid::kBytes) || voter.host().empty() ||
       voter.host().size() > kMaxVoterHostBytes || voter.port() == 0 || voter.port() > UINT16_MAX) {
     return InvalidRequest(
         fmt::format("the Kafka address or directory id of controller {} is unknown; start it with "
@@ -47,24 +46,40 @@ absl::StatusOr<v1::KafkaVoter> ToKraftVoter(const v1::KafkaClusterRecord& cluste
   return voter;
 }
 
+// Returns the first release that enables all finalized levels, or else the newest one.
+std::string_view OldestKafkaRelease(const FeaturesImage& features) {
+  size_t release = 0;
+  for (const KafkaFeature& feature : kKafkaFeatures) {
+    while (release + 1 < kKafkaReleases.size() &&
+           feature.level_by_release[release] < features.LevelOf(feature.name)) {
+      ++release;
+    }
+  }
+  return kKafkaReleases[release];
+}
+
 absl::Status CheckSameVoters(const CommandContext& context, const v1::HandBackRequest& request) {
   std::multiset<int32_t> named;
   for (const v1::KafkaVoter& voter : request.voters()) {
     named.insert(voter.node_id());
   }
   std::multiset<int32_t> current;
+  uint64_t hash = 0;
   for (const VoterLevels& voter : context.voters()) {
     current.insert(voter.node_id.value());
+    hash += StaticVoterHash(voter.node_id.value());
   }
   if (named != current) {
     return InvalidRequest("voters: must name each current voter once");
   }
-  const auto& former = context.image.kafka().cluster->kraft_voters();
-  for (const v1::KafkaVoter& voter : former) {
-    if (voter.directory_id().empty() && !current.contains(voter.node_id())) {
+  for (const VoterLevels& voter : context.voters()) {
+    if (HasStaticQuorum(*context.image.kafka().cluster) && voter.profile.has_value() &&
+        voter.profile->static_voters_hash != hash) {
       return InvalidRequest(fmt::format(
-          "controller {} of the static quorum is no longer a voter; add it to the quorum first",
-          voter.node_id()));
+          "the voters of this static quorum are {}, but controller {} runs with other ones in "
+          "controller.quorum.voters. Correct its file and restart it, or make the quorum dynamic "
+          "with `kafka-features upgrade --feature kraft.version=1`",
+          fmt::join(current, ", "), voter.node_id));
     }
   }
   return absl::OkStatus();
@@ -123,21 +138,23 @@ std::vector<std::string> DescribeLeftBehind(const MetadataImage& image) {
 absl::StatusOr<CommandResult<v1::HandBackResponse>> Execute(const CommandContext& context,
                                                             const v1::HandBackRequest& request) {
   const KafkaImage& kafka = context.image.kafka();
-  if (!kafka.is_enabled() || kafka.IsHeld(context.generation) ||
-      kafka.cluster->kraft_voters().empty()) {
+  if (kafka.IsHeld(context.generation)) {
+    return InvalidRequest(kKafkaClosedMessage);
+  }
+  if (!kafka.is_enabled() || kafka.cluster->kraft_voters().empty()) {
     return InvalidRequest(
-        "this cluster was not created by `kvorumd kafka start`, or was restored since; move it "
-        "with "
+        "these controllers were not started by `kvorumd kafka start`; move the cluster with "
         "`kvorumd kafka export`");
   }
   KVORUM_RETURN_IF_ERROR(CheckNoThrottles(context.image));
   KVORUM_RETURN_IF_ERROR(CheckSameVoters(context, request));
+  KVORUM_RETURN_IF_ERROR(CheckSafeForKraft(context.image, &context.liveness, request.overrides()));
   CommandResult<v1::HandBackResponse> result;
   v1::KafkaClusterRecord& record = *result.records.emplace_back().mutable_kafka_cluster();
   record = *kafka.cluster;
   record.clear_kraft_voters();
   for (const v1::KafkaVoter& voter : request.voters()) {
-    KVORUM_ASSIGN_OR_RETURN(v1::KafkaVoter kraft_voter, ToKraftVoter(*kafka.cluster, voter));
+    KVORUM_ASSIGN_OR_RETURN(v1::KafkaVoter kraft_voter, ToKraftVoter(kafka, voter));
     KVORUM_RETURN_IF_ERROR(CheckKraftController(context.image, kraft_voter));
     *record.add_kraft_voters() = std::move(kraft_voter);
   }
@@ -146,6 +163,13 @@ absl::StatusOr<CommandResult<v1::HandBackResponse>> Execute(const CommandContext
   for (std::string& note : DescribeLeftBehind(context.image)) {
     result.response.add_notes(std::move(note));
   }
+  if (HasStaticQuorum(record)) {
+    result.response.add_notes(
+        "The quorum is static, so every broker needs these controllers in "
+        "controller.quorum.voters.");
+  }
+  result.response.add_notes(fmt::format("KRaft must be Kafka {} or later.",
+                                        OldestKafkaRelease(context.image.features())));
   return result;
 }
 

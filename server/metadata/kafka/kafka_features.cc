@@ -72,7 +72,8 @@ absl::Status CheckKafkaFeatureLevel(const MetadataImage& image, std::string_view
   return absl::OkStatus();
 }
 
-void PrependConfigsForElr(const MetadataImage& image, std::vector<v1::MetadataRecord>& features) {
+void PrependConfigsForElr(const MetadataImage& image, const StaticConfigs* defaults,
+                          std::vector<v1::MetadataRecord>& features) {
   const auto turns_elr_on = [](const v1::MetadataRecord& record) {
     return record.feature_level().name() == kKafkaElrFeature && record.feature_level().level() > 0;
   };
@@ -86,7 +87,8 @@ void PrependConfigsForElr(const MetadataImage& image, std::vector<v1::MetadataRe
     v1::ConfigRecord& config = *records.emplace_back().mutable_config();
     config.set_resource_type(kBroker);
     config.set_name(kMinInsyncReplicas);
-    config.set_value("1");
+    const std::string* in_file = FindStaticConfig(defaults, kMinInsyncReplicas);
+    config.set_value(in_file == nullptr ? "1" : *in_file);
   }
   const auto& configs = image.configs().configs;
   for (auto at = configs.upper_bound(cluster_wide); at != configs.end() && at->key.type == kBroker;

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "absl/status/status.h"
+#include "server/metadata/configs/config_keys.h"
 #include "server/metadata/metadata_image.h"
 
 namespace kvorum {
@@ -67,8 +68,10 @@ absl::Status CheckKafkaFeatureLevel(const MetadataImage& image, std::string_view
                                     int32_t level);
 
 // If `features` turn eligible leader replicas on, inserts the records that make min.insync.replicas
-// the same for all brokers. As in KRaft, a missing cluster-wide value is set to the default.
-void PrependConfigsForElr(const MetadataImage& image, std::vector<v1::MetadataRecord>& features);
+// the same for all brokers. As in KRaft, a missing cluster-wide value is set to that of the
+// controller's file, `defaults`, which can be null.
+void PrependConfigsForElr(const MetadataImage& image, const StaticConfigs* defaults,
+                          std::vector<v1::MetadataRecord>& features);
 
 // Returns true if the broker has declared that it reads Kafka's metadata.
 bool IsKafkaBroker(const Broker& broker);

@@ -24,14 +24,11 @@ void ReplaceSingleton(v1::MetadataRecord::RecordCase kind, const Record& record,
 }  // namespace
 
 const v1::KafkaVoter* KafkaImage::FindVoter(int32_t node_id) const {
-  if (quorum != nullptr) {
-    for (const v1::KafkaVoter& voter : quorum->voters()) {
-      if (voter.node_id() == node_id) {
-        return &voter;
-      }
-    }
-  }
-  return nullptr;
+  return quorum == nullptr ? nullptr : FindKafkaVoter(quorum->voters(), node_id);
+}
+
+void KafkaImage::Replay(const v1::KafkaHistoryRecord& record, Offset /*offset*/) {
+  ReplaceSingleton(v1::MetadataRecord::kKafkaHistory, record, history, state_hash);
 }
 
 void KafkaImage::Replay(const v1::KafkaClusterRecord& record, Offset /*offset*/) {
@@ -64,6 +61,10 @@ bool KafkaImage::Cursor::Next(v1::MetadataRecord& record) {
     *record.mutable_stalled_brokers() = *std::exchange(stalled, nullptr);
     return true;
   }
+  if (history != nullptr) {
+    *record.mutable_kafka_history() = *std::exchange(history, nullptr);
+    return true;
+  }
   return false;
 }
 
@@ -81,7 +82,19 @@ std::string KafkaImage::ToText() const {
   for (const auto& broker : stalled_brokers().brokers()) {
     text += fmt::format("  stalled_broker {} at {}\n", broker.broker_id(), broker.applied_offset());
   }
+  for (const v1::EpochSpan& span : known_history().epochs()) {
+    text += fmt::format("  kafka_epoch {} from {} to {}\n", span.epoch(), span.start_offset(),
+                        span.end_offset());
+  }
+  for (const auto& refusal : known_history().refusals()) {
+    text += fmt::format("  refused_broker {} at {} of epoch {}\n", refusal.broker_id(),
+                        refusal.offset(), refusal.epoch());
+  }
   return text;
+}
+
+EntityId EntityOf(const v1::KafkaHistoryRecord& /*record*/) {
+  return Hash64("", v1::MetadataRecord::kKafkaHistory);
 }
 
 EntityId EntityOf(const v1::KafkaClusterRecord& /*record*/) {

@@ -26,11 +26,23 @@ inline bool HasStaticQuorum(const v1::KafkaClusterRecord& cluster) {
   return !cluster.kraft_voters().empty() && cluster.kraft_voters(0).directory_id().empty();
 }
 
+// Returns null if none of `voters` has this id.
+template <typename Voters>
+const v1::KafkaVoter* FindKafkaVoter(const Voters& voters, int32_t node_id) {
+  for (const v1::KafkaVoter& voter : voters) {
+    if (voter.node_id() == node_id) {
+      return &voter;
+    }
+  }
+  return nullptr;
+}
+
 // Records whether this is a Kafka cluster, and the voters that its brokers know.
 struct KafkaImage {
   std::shared_ptr<const v1::KafkaClusterRecord> cluster;    // null unless Kafka is enabled
   std::shared_ptr<const v1::KafkaQuorumRecord> quorum;      // null until a leader has written it
   std::shared_ptr<const v1::StalledBrokersRecord> stalled;  // null if no broker is stalled
+  std::shared_ptr<const v1::KafkaHistoryRecord> history;    // null below level 8
   uint64_t state_hash = 0;
 
   bool is_enabled() const { return cluster != nullptr; }
@@ -44,12 +56,16 @@ struct KafkaImage {
   }
   // Returns null if the brokers know no voter with this id.
   const v1::KafkaVoter* FindVoter(int32_t node_id) const;
+  const v1::KafkaHistoryRecord& known_history() const {
+    return history == nullptr ? v1::KafkaHistoryRecord::default_instance() : *history;
+  }
   const v1::StalledBrokersRecord& stalled_brokers() const {
     return stalled == nullptr ? v1::StalledBrokersRecord::default_instance() : *stalled;
   }
 
   void Replay(const v1::StalledBrokersRecord& record, Offset offset);
   void Replay(const v1::KafkaClusterRecord& record, Offset offset);
+  void Replay(const v1::KafkaHistoryRecord& record, Offset offset);
   void Replay(const v1::KafkaQuorumRecord& record, Offset offset);
 
   // Yields the records that recreate the image, which it borrows.
@@ -57,15 +73,17 @@ struct KafkaImage {
     const v1::KafkaClusterRecord* cluster;
     const v1::KafkaQuorumRecord* quorum;
     const v1::StalledBrokersRecord* stalled;
+    const v1::KafkaHistoryRecord* history;
 
     bool Next(v1::MetadataRecord& record);
   };
-  Cursor Records() const { return {cluster.get(), quorum.get(), stalled.get()}; }
+  Cursor Records() const { return {cluster.get(), quorum.get(), stalled.get(), history.get()}; }
   std::string ToText() const;
 };
 
 EntityId EntityOf(const v1::KafkaClusterRecord& record);
 EntityId EntityOf(const v1::StalledBrokersRecord& record);
+EntityId EntityOf(const v1::KafkaHistoryRecord& record);
 EntityId EntityOf(const v1::KafkaQuorumRecord& record);
 
 }  // namespace kvorum

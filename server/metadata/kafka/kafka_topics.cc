@@ -34,8 +34,10 @@ int32_t FirstLeaderEpoch(const MetadataImage& image, uint64_t generation) {
     return 0;
   }
   // A start from KRaft's directories makes the same jump as a restore, but loses no topic. Resuming
-  // after a restore clears KRaft's voters.
-  const bool lost_nothing = !kafka.cluster->kraft_voters().empty() && !kafka.IsHeld(generation);
+  // after a restore clears the marks of a take-over and of a founding.
+  const v1::KafkaClusterRecord& cluster = *kafka.cluster;
+  const bool lost_nothing = !cluster.kraft_voters().empty() && !kafka.IsHeld(generation) &&
+                            (cluster.kraft_end_offset() > 0 || cluster.epoch() > 0);
   // The controllers' epoch has made the same jump as those of the restored partitions.
   return lost_nothing ? 0 : image.provenance().last_epoch.value();
 }

@@ -2,6 +2,7 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include <algorithm>
 #include <optional>
 #include <utility>
 #include <vector>
@@ -76,6 +77,13 @@ absl::StatusOr<CommandResult<v1::ResumeKafkaResponse>> Execute(
   record.set_generation(context.generation);
   record.set_offset(offset.value());
   record.set_listener_name(kafka.cluster->listener_name());
+  // A dynamic quorum stays dynamic even if its files still have controller.quorum.voters.
+  const std::vector<VoterLevels> voters = context.voters();
+  if (!HasStaticQuorum(*kafka.cluster) &&
+      std::any_of(voters.begin(), voters.end(),
+                  [](const auto& voter) { return voter.profile.has_value(); })) {
+    *record.mutable_kraft_voters() = kafka.cluster->kraft_voters();
+  }
   return result;
 }
 

@@ -73,7 +73,7 @@ absl::Status ValidateNewName(std::string_view name, const CommandContext& contex
   if (topics.Find(name) != nullptr) {
     return MakeError(
         ErrorReason::TOPIC_ALREADY_EXISTS,
-        fmt::format("topic '{}' already exists; use another name, or delete it first", name));
+        fmt::format("Topic '{}' already exists. Use another name, or delete it first", name));
   }
   const std::optional<std::string> metric_name = MetricNameOf(name);
   if (!metric_name.has_value()) {

@@ -9,6 +9,7 @@
 #include "kvorum/v1/cluster.grpc.pb.h"
 #include "server/base/status_macros.h"
 #include "server/rpc/peer/peer_target.h"
+#include "server/runtime/clock.h"
 
 namespace kvorum::rpc {
 namespace {
@@ -20,6 +21,7 @@ constexpr Duration kMoveDownloadTimeout = std::chrono::seconds(10);  // of each 
 constexpr Duration kMovePollInterval = std::chrono::milliseconds(25);
 // KRaft logs a warning for each attempt.
 constexpr Duration kMoveRetryInterval = std::chrono::milliseconds(400);
+constexpr Duration kMoveLookupInterval = std::chrono::seconds(3);
 constexpr int64_t kMaxMoveFileBytes = int64_t{2} << 30;
 
 absl::StatusOr<std::unique_ptr<MoveStub>> OpenMoveStub(const raft::PeerAddress& address,
@@ -50,6 +52,23 @@ absl::StatusOr<v1::MoveStatus> CallForStatus(MoveStub& stub, Security& security)
   return response.status();
 }
 
+absl::StatusOr<std::string> CallForFile(MoveStub& stub, const v1::MoveFile& file,
+                                        Security& security) {
+  std::string bytes;
+  v1::DescribeMoveRequest request;
+  request.set_digest(file.digest());
+  while (request.offset() < file.size_bytes()) {
+    KVORUM_ASSIGN_OR_RETURN(const v1::DescribeMoveResponse response,
+                            CallDescribeMove(stub, request, kMoveDownloadTimeout, security));
+    if (response.data().empty()) {
+      return absl::DataLossError("the peer's file is incomplete");
+    }
+    bytes += response.data();
+    request.set_offset(static_cast<int64_t>(bytes.size()));
+  }
+  return bytes;
+}
+
 }  // namespace
 
 absl::StatusOr<v1::MoveStatus> AskForMoveStatus(const raft::PeerAddress& address,
@@ -63,21 +82,11 @@ absl::StatusOr<std::string> DownloadMoveFile(const raft::PeerAddress& address,
   if (file.size_bytes() > kMaxMoveFileBytes) {
     return absl::OutOfRangeError("the metadata is larger than 2 GiB");
   }
-  KVORUM_ASSIGN_OR_RETURN(
-      const auto stub,
-      OpenMoveStub(address, ResolveWithin(address.host, address.port, kMoveStatusTimeout),
-                   security));
-  std::string bytes;
-  v1::DescribeMoveRequest request;
-  request.set_digest(file.digest());
-  while (request.offset() < file.size_bytes()) {
-    KVORUM_ASSIGN_OR_RETURN(const v1::DescribeMoveResponse response,
-                            CallDescribeMove(*stub, request, kMoveDownloadTimeout, security));
-    if (response.data().empty()) {
-      return absl::DataLossError("the peer's file is incomplete");
+  absl::StatusOr<std::string> bytes = absl::UnavailableError("its host name has no address");
+  for (const SocketAddress& one : ResolveWithin(address.host, address.port, kMoveStatusTimeout)) {
+    if (!bytes.ok()) {
+      bytes = CallForFile(**OpenMoveStub(address, {one}, security), file, security);
     }
-    bytes += response.data();
-    request.set_offset(static_cast<int64_t>(bytes.size()));
   }
   return bytes;
 }
@@ -115,8 +124,8 @@ std::vector<MovePeers::Answer> MovePeers::Answers() const {
   const MutexLock lock(mutex_);
   std::vector<Answer> answers;
   answers.reserve(answers_.size());
-  for (const auto& [key, answer] : answers_) {
-    answers.push_back(answer);
+  for (const auto& [key, of_name] : answers_) {
+    answers.insert(answers.end(), of_name.begin(), of_name.end());
   }
   return answers;
 }
@@ -137,21 +146,38 @@ bool MovePeers::Wait(Duration delay) {
   return !is_stopping_;
 }
 
+// A name can stand for several controllers, including this one, so each of its addresses is asked.
 void MovePeers::Poll(const raft::PeerAddress& address) {
-  absl::StatusOr<std::unique_ptr<MoveStub>> stub = absl::UnavailableError("not connected");
+  std::vector<std::unique_ptr<MoveStub>> stubs;
+  TimePoint next_lookup{};
   for (Duration delay{}; Wait(delay);) {
-    if (!stub.ok()) {
-      stub = OpenMoveStub(address, ResolveWithin(address.host, address.port, kMoveStatusTimeout),
-                          *security_);
+    if (stubs.empty() || ReadSteadyTime() >= next_lookup) {
+      stubs.clear();
+      for (const SocketAddress& one :
+           ResolveWithin(address.host, address.port, kMoveStatusTimeout)) {
+        stubs.push_back(*OpenMoveStub(address, {one}, *security_));
+      }
+      next_lookup = kNever;
     }
-    Answer answer{address, stub.ok() ? CallForStatus(**stub, *security_) : stub.status()};
-    delay = answer.status.ok() ? kMovePollInterval : kMoveRetryInterval;
-    if (!answer.status.ok()) {
-      stub = answer.status.status();  // the host may return with another address
+    std::vector<Answer> answers;
+    absl::Status failure = absl::UnavailableError("its host name has no address");
+    std::erase_if(stubs, [&](const std::unique_ptr<MoveStub>& stub) {
+      absl::StatusOr<v1::MoveStatus> status = CallForStatus(*stub, *security_);
+      if (!status.ok()) {
+        failure = status.status();
+        return true;
+      }
+      answers.push_back({address, std::move(status)});
+      return false;
+    });
+    next_lookup = std::min(next_lookup, ReadSteadyTime() + kMoveLookupInterval);
+    delay = answers.empty() ? kMoveRetryInterval : kMovePollInterval;
+    if (answers.empty()) {
+      answers.push_back({address, failure});
     }
     const MutexLock lock(mutex_);
     if (!is_paused_) {
-      answers_.insert_or_assign(Key(address.host, address.port), std::move(answer));
+      answers_.insert_or_assign(Key(address.host, address.port), std::move(answers));
     }
   }
 }

@@ -64,7 +64,7 @@ class MovePeers {
   bool is_stopping_ GUARDED_BY(mutex_) = false;
   bool is_paused_ GUARDED_BY(mutex_) = false;
   std::map<Key, std::thread> threads_ GUARDED_BY(mutex_);
-  std::map<Key, Answer> answers_ GUARDED_BY(mutex_);
+  std::map<Key, std::vector<Answer>> answers_ GUARDED_BY(mutex_);
 };
 
 }  // namespace kvorum::rpc

@@ -57,7 +57,8 @@ VoterCheck Identify(const v1::ClusterVoter& voter, const std::shared_ptr<grpc::C
   }
   return {.cause =
               fmt::format("that is node {} with directory {}", self.node_id(), self.directory_id()),
-          .has_empty_directory = self.node_id() == voter.node_id() && !response.initialized()};
+          .has_empty_directory = self.node_id() == voter.node_id() && !response.initialized(),
+          .other_directory_id = self.node_id() == voter.node_id() ? self.directory_id() : ""};
 }
 
 // Returns what is wrong with `voter`, or an empty string if it was found. Blocks.

@@ -17,6 +17,7 @@ namespace kvorum::rpc {
 struct VoterCheck {
   std::string cause;                 // empty if the voter was found
   bool has_empty_directory = false;  // the node answers, but has joined no cluster
+  std::string other_directory_id{};  // set if the node answers with this data directory
 };
 
 // Checks that `voter` answers at its controller endpoint, and blocks for at most `limit`. It opens

@@ -6,7 +6,7 @@ from pathlib import Path
 from typing import Any, Iterator
 
 from clusters import RELEASE, Cluster
-from controllers import Kraft, Kvorum
+from controllers import Kraft, kvorum_quorum
 from driver import Driver
 from harness import say, wait_for
 from installation import KafkaSandbox
@@ -29,7 +29,7 @@ class Testbed:
     def __init__(self, box: KafkaSandbox, system: str, options: argparse.Namespace, results: Results) -> None:
         self.options, self._system, self._results = options, system, results
         self.controllers = (Kraft(box, CONTROLLERS, dict(options.kraft_property), KRAFT_JVM) if system == "kraft"
-                            else Kvorum(box, CONTROLLERS, options.bin_dir, options.kvorumd_flag))
+                            else kvorum_quorum(box, CONTROLLERS, options.bin_dir, options.kvorumd_flag))
         self.addresses = list(self.controllers.kafka_addresses.values())
         self.cluster = Cluster(box, self.controllers)
         self.java = Driver(box, "BenchDriver", Path(__file__).parent.glob("java/*.java"))

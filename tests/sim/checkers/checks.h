@@ -27,8 +27,7 @@ namespace kvorum::sim {
 class Checks {
  public:
   explicit Checks(World& world)
-      : world_(world),
-        election_(world),
+      : election_(world),
         log_(world),
         commit_(world),
         image_(world),
@@ -80,7 +79,6 @@ class Checks {
   void Sweep();
 
  private:
-  World& world_;
   ElectionChecker election_;
   LogChecker log_;
   CommitChecker commit_;

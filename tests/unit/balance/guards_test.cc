@@ -1,6 +1,6 @@
 #include <fmt/format.h>
 
-#include "server/kafka/migration/export.h"
+#include "server/kafka/kraft_files/export.h"
 #include "server/metadata/balance/stop_check.h"
 #include "server/metadata/restored_image.h"
 #include "tests/unit/balance/balance_fixture.h"

@@ -66,7 +66,10 @@ class FrontFixture : public controller::ControllerFixture {
       waiting.erase(connection);
       last_sent = std::move(bytes);
     }
-    void Close(ConnectionId, std::string_view reason) override { FAIL() << reason; }
+    void Close(ConnectionId connection, std::string_view reason) override {
+      ASSERT_TRUE(allows_close) << reason;
+      closed.insert(connection);
+    }
     void Warn(ConnectionId, std::string_view) override {}
     void Encode(std::function<std::string()>, std::function<void(std::string)>) override { FAIL(); }
 
@@ -90,6 +93,8 @@ class FrontFixture : public controller::ControllerFixture {
     std::vector<std::function<void()>> tasks;
     std::set<ConnectionId> waiting;  // for a response
     std::set<ConnectionId> hung_up;
+    bool allows_close = false;
+    std::set<ConnectionId> closed;
     std::map<int, PortState> ports;             // open by default
     std::map<int, int> probes;                  // by port
     std::map<int32_t, TimePoint> silent_since;  // by broker

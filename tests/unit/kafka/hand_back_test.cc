@@ -18,6 +18,7 @@ class HandBackTest : public ControllerFixture {
  protected:
   void SetUp() override {
     config.bootstrap_metadata_level = kMaxMetadataLevel;
+    overrides_.set_allow_empty_cluster(true);
     log.voters = {KafkaController(9001), KafkaController(9002)};
     Activate();
     Submit(EnableKafka());
@@ -48,6 +49,7 @@ class HandBackTest : public ControllerFixture {
   }
   absl::Status HandBack(const std::vector<v1::KafkaVoter>& voters) {
     v1::HandBackRequest request;
+    *request.mutable_overrides() = overrides_;
     request.mutable_voters()->Add(voters.begin(), voters.end());
     const CommandHeard heard = Submit(request);
     CommitAll();
@@ -57,6 +59,7 @@ class HandBackTest : public ControllerFixture {
   const std::string old_id_ = std::string(16, 'o');
   const std::string new_id_ = std::string(16, 'n');
   int64_t broker_epoch_ = 0;
+  v1::HandBackOverrides overrides_;
 };
 
 TEST_F(HandBackTest, NothingIsWrittenAfterTheFinalRecord) {
@@ -82,6 +85,23 @@ TEST_F(HandBackTest, DynamicQuorumGetsTheCurrentDirectoryIds) {
   EXPECT_EQ(committed->kafka().cluster->kraft_voters(1).directory_id(), old_id_);
 }
 
+TEST_F(HandBackTest, EachRiskToTheBrokersNeedsItsOwnOverride) {
+  SetKraftVoters(old_id_);
+  const auto refusal = [this] { return MessageOf(HandBack({Voter(9001, ""), Voter(9002, "")})); };
+  overrides_.Clear();
+  controller().NoteRefusal(now, BrokerId(7), InvalidRequest("foreign"));
+  EXPECT_THAT(refusal(), HasSubstr("--stopped-brokers 7"));
+  overrides_.add_stopped_brokers(7);
+  EXPECT_THAT(refusal(), HasSubstr("--allow-empty-cluster"));
+  v1::CreateTopicsRequest create;
+  create.add_topics()->set_name("orders");
+  create.mutable_topics(0)->set_partition_count(1);
+  Submit(create);
+  EXPECT_THAT(refusal(), HasSubstr("do not follow this leader: 1"));
+  Beat(1, broker_epoch_, committed->provenance().end_offset);
+  EXPECT_EQ(refusal(), "");
+}
+
 TEST_F(HandBackTest, StaticQuorumStaysStatic) {
   SetKraftVoters("");
   ASSERT_TRUE(HandBack({Voter(9001, new_id_), Voter(9002, new_id_)}).ok());
@@ -92,6 +112,7 @@ TEST_F(HandBackTest, RefusesAQuorumThatKraftCouldNotRun) {
   EXPECT_THAT(MessageOf(HandBack({Voter(9001, ""), Voter(9002, "")})), HasSubstr("kafka export"));
   SetKraftVoters("");
   EXPECT_THAT(MessageOf(HandBack({Voter(9001, "")})), HasSubstr("each current voter"));
+  log.voters[0].profile = {.static_voters_hash = StaticVoterHash(9001) + StaticVoterHash(9002)};
   log.voters.push_back(KafkaController(9003));
   EXPECT_THAT(MessageOf(HandBack({Voter(9001, ""), Voter(9002, ""), Voter(9003, new_id_)})),
               HasSubstr("controller.quorum.voters"));

@@ -31,11 +31,12 @@ class KraftPositionTest : public FrontFixture {
     state_.leader = {NodeId(9001), kEpoch, End().offset, "", "host", 9093};
   }
 
-  Result FetchWith(std::optional<int64_t> high_watermark, int32_t last_epoch = 3) {
+  Result FetchWith(std::optional<int64_t> high_watermark, int32_t last_epoch = 3,
+                   int64_t offset = 105) {
     FetchRequest request{.cluster_id = "c", .replica = FetchRequest::Replica{.id = 7}};
     request.topics = {{Uuid({0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 1}),
                        {{.current_leader_epoch = kEpoch.value(),
-                         .fetch_offset = 105,
+                         .fetch_offset = offset,
                          .last_fetched_epoch = last_epoch,
                          .high_watermark = high_watermark}}}};
     FetchResponse response;
@@ -62,8 +63,24 @@ TEST_F(KraftPositionTest, UncommittedRecordsOfTheLastKraftLeaderAreHarmless) {
 TEST_F(KraftPositionTest, CommittedOrUnknownRecordsAreRefusedBeforeAnyRedirect) {
   TakeOver(/*is_rolling=*/true);
   EXPECT_EQ(FetchWith(101), Result::kRefused);
-  EXPECT_EQ(FetchWith(-1), Result::kRefused);
+  EXPECT_EQ(FetchWith(-1, 3, 101 + kMaxUncommittedTail), Result::kRefused);
   EXPECT_EQ(FetchWith(std::nullopt, 3 + kEpochsSkipped), Result::kRefused);
+}
+
+TEST_F(KraftPositionTest, StartingBrokerWithAShortTailIsServed) {
+  TakeOver(/*is_rolling=*/true);
+  EXPECT_EQ(FetchWith(-1), Result::kRedirected);
+  EXPECT_EQ(FetchWith(-1), Result::kGetsSnapshot);
+}
+
+TEST_F(KraftPositionTest, FollowerClosesAConnectionThatIgnoresRedirects) {
+  around.allows_close = true;
+  SetLeader(9002);
+  int redirects = 0;
+  for (; around.closed.empty() && redirects < 100; ++redirects) {
+    Fetch(1);
+  }
+  EXPECT_EQ(redirects, 11);
 }
 
 TEST_F(KraftPositionTest, OldBrokerGetsItsSnapshotAfterAHeartbeat) {

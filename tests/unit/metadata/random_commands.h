@@ -201,8 +201,8 @@ class RandomCommands {
 
   int32_t AnyBroker() { return static_cast<int32_t>(random_.Below(6)); }
   std::string AnyTopic() {
-    static constexpr const char* kNames[] = {"a", "b", "c.d", "c_d", "e.f", "g"};
-    return kNames[random_.Below(6)];
+    static constexpr const char* kTopicPool[] = {"a", "b", "c.d", "c_d", "e.f", "g"};
+    return kTopicPool[random_.Below(6)];
   }
 
   void Drain() {

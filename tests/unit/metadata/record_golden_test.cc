@@ -254,6 +254,15 @@ std::map<std::string, v1::MetadataRecord> SampleRecords() {
   balance.add_known_brokers(4);
   samples["stalled_brokers"].mutable_stalled_brokers()->add_brokers()->set_broker_id(3);
   samples["stalled_brokers"].mutable_stalled_brokers()->mutable_brokers(0)->set_applied_offset(70);
+  v1::KafkaHistoryRecord& history = *samples["kafka_history"].mutable_kafka_history();
+  history.set_is_recovered(true);
+  history.add_epochs()->set_epoch(3);
+  history.mutable_epochs(0)->set_start_offset(10);
+  history.mutable_epochs(0)->set_end_offset(20);
+  history.add_refusals()->set_broker_id(4);
+  history.mutable_refusals(0)->set_directory_id(std::string(16, 'd'));
+  history.mutable_refusals(0)->set_offset(30);
+  history.mutable_refusals(0)->set_epoch(3);
   v1::KafkaClusterRecord& kafka = *samples["kafka_cluster"].mutable_kafka_cluster();
   kafka.set_generation(99);
   kafka.set_offset(330);

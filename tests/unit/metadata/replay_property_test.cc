@@ -238,9 +238,9 @@ TEST_P(ReplayPropertyTest, AllWaysToAnImageOfAKafkaClusterGiveTheSameImage) {
 // Otherwise the property above would say little.
 TEST(RandomCommandsTest, ReachEveryKindOfRecord) {
   // The controller writes these without a command.
-  std::set<v1::MetadataRecord::RecordCase> reached = {v1::MetadataRecord::kNoOp,
-                                                      v1::MetadataRecord::kWriteReason,
-                                                      v1::MetadataRecord::kStalledBrokers};
+  std::set<v1::MetadataRecord::RecordCase> reached = {
+      v1::MetadataRecord::kNoOp, v1::MetadataRecord::kWriteReason,
+      v1::MetadataRecord::kStalledBrokers, v1::MetadataRecord::kKafkaHistory};
   int transactions = 0;
   for (uint64_t seed = 1; seed <= 5; ++seed) {
     RandomCommands commands(seed);

@@ -83,6 +83,7 @@ class EffectExecutorTest : public testing::Test,
   void OnQuorumChangeDone(const raft::QuorumChangeDone&) override {
     seen.push_back("quorum change done");
   }
+  using NodeObserver::OnSnapshotDamaged;
   void OnSnapshotDamaged(Now, const SnapshotId& id, const absl::Status&) override {
     seen.push_back(fmt::format("snapshot {} damaged", id));
   }

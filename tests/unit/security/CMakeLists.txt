@@ -1,1 +1,1 @@
-kvorum_test(security_test LABEL unit DEPS kvorum_rpc kvorum_kafka_migration kvorum_test_support)
+kvorum_test(security_test LABEL unit DEPS kvorum_rpc kvorum_kraft_files kvorum_test_support)

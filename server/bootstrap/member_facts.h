@@ -1,0 +1,28 @@
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <vector>
+
+#include "server/metadata/metadata_image.h"
+#include "server/raft/raft_core.h"
+
+namespace kvorum {
+
+// What the life cycle of a controller needs to know about its running node.
+struct MemberFacts {
+  raft::RaftDescription raft;
+  bool is_ready = false;  // it has caught up with a leader that has its majority
+  Offset applied_end;
+  uint64_t client_state_hash = 0;
+  std::shared_ptr<const MetadataImage> final_image;  // set if the cluster was handed back
+};
+
+// Returns a hash of everything that clients can write. Brokers' registrations do not count.
+inline uint64_t ClientStateHash(const MetadataImage& image) {
+  return image.topics().by_id.size() + image.configs().state_hash + image.quotas().state_hash +
+         image.acls().state_hash + image.credentials().state_hash + image.entries().state_hash +
+         image.blocks().state_hash + image.policies().state_hash + image.balance().state_hash;
+}
+
+}  // namespace kvorum

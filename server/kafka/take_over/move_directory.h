@@ -1,0 +1,65 @@
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "kvorum/v1/move.pb.h"
+#include "server/kafka/take_over/agreement.h"
+
+namespace kvorum::kafka {
+
+// The files of a move in a KRaft controller's metadata directory. README.md lists them. It holds
+// Kafka's lock on the directory. All functions block. ReadFile may be called on any thread.
+class MoveDirectory {
+ public:
+  // Returns FailedPrecondition if KRaft or Kvorum runs in `path`.
+  static absl::StatusOr<std::unique_ptr<MoveDirectory>> Lock(const std::string& path);
+  ~MoveDirectory();
+  MoveDirectory(const MoveDirectory&) = delete;
+  MoveDirectory& operator=(const MoveDirectory&) = delete;
+
+  // Returns nullopt if the directory is enabled for KRaft.
+  absl::StatusOr<std::optional<MovePosition>> ReadMarker() const;
+  absl::Status WriteMarker(MovePosition position) const;
+  absl::Status RemoveMarker() const;
+
+  // Returns NotFound if no state was saved.
+  absl::StatusOr<v1::MoveState> ReadState() const;
+  // Also deletes the files that `state` does not name.
+  absl::Status SaveState(const v1::MoveState& state) const;
+
+  absl::StatusOr<v1::MoveFile> StoreFile(std::string_view bytes) const;
+  bool HasFile(const v1::MoveFile& file) const;
+  // Returns at most `limit` bytes from `offset` on.
+  absl::StatusOr<std::string> ReadFile(const std::string& digest, int64_t offset,
+                                       size_t limit) const;
+  // Returns DataLoss if the contents do not match the digest.
+  absl::StatusOr<std::string> ReadWholeFile(const v1::MoveFile& file) const;
+
+  // Returns the epoch in KRaft's quorum-state, or 0 if there is no such file.
+  absl::StatusOr<int32_t> ReadKraftEpoch() const;
+  // Makes KRaft start as a follower of `leader_id`, unless it knows `epoch` or a later one.
+  absl::Status RaiseKraftEpoch(int32_t epoch, int32_t leader_id) const;
+  absl::Status GiveToKraft(const v1::HandBackSnapshot& snapshot) const;
+
+  // Renames `data_dir` to the first free name of the form <data_dir>.old.<number>, if it exists.
+  absl::Status SetAside(const std::string& data_dir) const;
+
+ private:
+  MoveDirectory(const std::string& path, int lock_fd);
+
+  absl::Status WriteIn(const std::string& folder, const std::string& name,
+                       std::string_view bytes) const;
+
+  const std::string path_;
+  const std::string log_folder_;
+  const std::string move_folder_;
+  const int lock_fd_;
+};
+
+}  // namespace kvorum::kafka

@@ -1,0 +1,73 @@
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "kvorum/v1/kafka.pb.h"
+#include "server/metadata/command.h"
+#include "server/metadata/kafka/kafka_image.h"
+
+// A running Kafka broker deletes every topic that its next snapshot lacks, so it must never receive
+// a history that lacks its own (metadata rules C14 to C16). All functions are pure.
+namespace kvorum {
+
+// Positions before the oldest remembered epoch are treated like those from before level 8.
+inline constexpr int kMaxHistoryEpochs = 1'000;
+inline constexpr int kMaxStoredRefusals = 2'000;
+// A KRaft leader resigns a few seconds after it loses its majority, and appends few records until
+// then.
+inline constexpr int64_t kMaxUncommittedTail = 100;
+
+// A broker's copy of the metadata log, as its requests describe it.
+struct BrokerLog {
+  BrokerId broker;
+  Uuid directory_id;
+  OffsetAndEpoch end;
+  // The end that it knows to be committed: 0 if it is starting, and nullopt if it has not said.
+  std::optional<Offset> committed = std::nullopt;
+};
+
+struct HistoryVerdict {
+  enum Kind {
+    kServe,
+    kForeign,
+    kAhead,            // it is beyond the image, and so foreign if that is the active controller's
+    kAwaitsHistory,    // the image lacks the history record of its own epoch
+    kAwaitsCommitted,  // it depends on BrokerLog::committed
+  };
+  Kind kind = kServe;
+  std::string reason = {};  // with the remedy, for kForeign and kAhead
+};
+
+// Decides whether a cluster whose committed log ends at `end` may serve the broker.
+// REQUIRES: kafka.is_enabled().
+HistoryVerdict JudgeBrokerLog(const KafkaImage& kafka, OffsetAndEpoch end, const BrokerLog& log);
+
+// Returns true if `position` precedes the take-over or the recovery that began this cluster.
+bool IsImportedPosition(const KafkaImage& kafka, OffsetAndEpoch position);
+std::string ForeignLogMessage(const BrokerLog& log);
+
+using EpochSpans = google::protobuf::RepeatedPtrField<v1::EpochSpan>;
+
+// Returns true if a prefix of the log that `spans` describe ends at `position`.
+bool ContainsPosition(const EpochSpans& spans, OffsetAndEpoch position);
+// Adds the spans of another part of the same log, and keeps the newest kMaxHistoryEpochs.
+void MergeSpans(const EpochSpans& more, EpochSpans& spans);
+
+// Returns true if the leader of `epoch` has yet to write RecordAncestry.
+bool NeedsAncestry(const MetadataImage& image, uint64_t generation, Epoch epoch);
+// `log` describes the leader's retained log, and is not empty.
+v1::MetadataRecord RecordAncestry(const KafkaImage& kafka, const EpochSpans& log);
+// Returns the record that stores the refusal of a foreign log, or that ends the broker's refusals
+// if its log is empty. Returns none if nothing changes.
+std::vector<v1::MetadataRecord> UpdateRefusals(const KafkaImage& kafka, const BrokerLog& log);
+
+// Fails if KRaft, which has no such guard, could destroy the brokers' records after a hand-back or
+// an export. If `liveness` is null, only the stored facts are checked.
+absl::Status CheckSafeForKraft(const MetadataImage& image, const BrokerLiveness* liveness,
+                               const v1::HandBackOverrides& overrides);
+
+}  // namespace kvorum

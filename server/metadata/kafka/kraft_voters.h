@@ -1,0 +1,22 @@
+#pragma once
+
+#include <cstdint>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "server/metadata/command.h"
+
+// Maintains KafkaClusterRecord.kraft_voters, which holds the kind of quorum and the directory ids
+// that Kafka's tools and a hand-back use (metadata rule C17). Both functions are pure.
+namespace kvorum {
+
+// Returns the record that makes them match `voters`, or none if they do.
+std::vector<v1::MetadataRecord> UpdateKraftVoters(const MetadataImage& image, uint64_t generation,
+                                                  const std::vector<VoterLevels>& voters);
+
+// Adds the record that sets kraft.version to `level`, unless it has that level.
+// REQUIRES: Kafka is enabled.
+absl::Status SetKraftVersion(const CommandContext& context, int32_t level,
+                             std::vector<v1::MetadataRecord>& records);
+
+}  // namespace kvorum

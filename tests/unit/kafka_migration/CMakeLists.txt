@@ -1,1 +1,0 @@
-kvorum_test(kafka_migration_unit_test LABEL unit DEPS kvorum_kafka_migration kvorum_kafka_front)

@@ -1,0 +1,1 @@
+kvorum_test(kraft_files_unit_test LABEL unit DEPS kvorum_kraft_files kvorum_kafka_front)
