@@ -11,6 +11,7 @@ import sys
 import tomllib
 
 import clusters
+from controllers import USES_OWN_SETTINGS, Kraft
 from harness import say
 from installation import HERE, NEWEST, VERSIONS, digest
 from messages import error_codes
@@ -19,12 +20,17 @@ from reference import Reference
 from scenarios import access, cluster, configs, directories, partitions, topics
 from scenarios.steps import comparable, create_marker_topic
 
-FLAGS = ["--kafka-default-replication-factor", "1", "--leader-balance-interval-ms", "0"]
+FLAGS = ["--kafka-default-replication-factor=1", "--leader-balance-interval-ms=0"] if USES_OWN_SETTINGS else []
+# Both sides run on this file. Its values are not the defaults, so that a property without effect shows.
+SETTINGS = {} if USES_OWN_SETTINGS else {
+    **Kraft.TEST_SETTINGS, "num.partitions": "2", "default.replication.factor": "2", "log.retention.hours": "100",
+    "log.segment.bytes": "50000000", "message.max.bytes": "2000000", "compression.type": "lz4"}
 
 
 def run_scenarios(name, target, only=""):
     results = {}
-    with clusters.cluster(name, target, controllers=1, release="4.0", min_insync_replicas=1, flags=FLAGS) as running:
+    with clusters.cluster(name, target, controllers=1, release="4.0", min_insync_replicas=1 if USES_OWN_SETTINGS else 2,
+                          flags=FLAGS, settings=SETTINGS) as running:
         running.add_brokers(1, 2, static_voters=[2])
         PlaceholderBroker(running, 3)
         create_marker_topic(running)
@@ -45,6 +51,7 @@ def run_scenarios(name, target, only=""):
 def kraft_reference():
     shared = [file for file in HERE.glob("*.py") if not file.name.endswith(("_test.py", "_run.py"))]
     key = digest([HERE / "admin_test.py", *shared, *HERE.glob("scenarios/*.py"), *HERE.glob("java/*.java")])
+    key += "-defaults" if USES_OWN_SETTINGS else ""
     return Reference(f"admin-{'-'.join(VERSIONS)}-{key}", lambda: run_scenarios("admin-kraft", "kraft"), comparable)
 
 

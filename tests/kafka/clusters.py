@@ -6,10 +6,10 @@ import re
 import shutil
 import signal
 from pathlib import Path
-from typing import Any, Callable, Iterator, Sequence
+from typing import Any, Callable, Iterator, Mapping, Sequence
 
 import messages
-from controllers import CLUSTER_ID, KafkaQuorum, Kraft, Kvorum, kafka_uuid
+from controllers import CLUSTER_ID, KafkaQuorum, Kraft, Kvorum, kafka_uuid, kvorum_quorum
 from driver import Driver
 from harness import say, wait_for
 from installation import NEWEST, VERSIONS, KafkaSandbox, sandbox
@@ -172,18 +172,22 @@ class Cluster:
 
 @contextlib.contextmanager
 def cluster(name: str, target: str, controllers: int = 3, release: str = RELEASE, min_insync_replicas: int = 2,
-            flags: Sequence[str] = (), *, security: str = "",
+            flags: Sequence[str] = (), *, security: str = "", settings: Mapping[str, str] | None = None,
+            has_own_settings: bool = False,
             configure: Callable[[Security], object] = lambda _: None) -> Iterator[Cluster]:
     """Starts controllers, and checks the brokers' metadata error counts at the end.
 
     `target` is "kraft" or the directory of Kvorum's programs. `flags` go to kvorumd. `security` is one of
     security.MECHANISMS, or empty for plaintext. `configure` can change its settings before anything starts.
+    `settings` go into the controllers' properties files. With `has_own_settings`, Kvorum always runs without those.
     """
     with sandbox(name) as box:
         if security:
             box.security = Security(box.folder, security)
             configure(box.security)
-        quorum = Kraft(box, controllers) if target == "kraft" else Kvorum(box, controllers, Path(target), flags)
+        quorum = (Kraft(box, controllers, {**Kraft.TEST_SETTINGS, **(settings or {})}) if target == "kraft" else
+                  Kvorum(box, controllers, Path(target), flags) if has_own_settings else
+                  kvorum_quorum(box, controllers, Path(target), flags, settings))
         started = Cluster(box, quorum)
         quorum.bootstrap(release, min_insync_replicas)
         say(f"controller {started.leader()} of {type(quorum).__name__} is active")

@@ -1,15 +1,18 @@
-"""The two kinds of controller quorum that brokers can run on. Both number their nodes from 9001."""
+"""The kinds of controller quorum that brokers can run on. All number their nodes from 9001."""
 import abc
 import base64
+import os
+import shutil
 from pathlib import Path
 from typing import Any, Mapping, Sequence
 
-from harness import Controllers, run
+from harness import Controllers, Process, run
 from installation import NEWEST, KafkaSandbox, kafka_bin
 from security import password_of
 
 FIRST_ID = 9001
 CLUSTER_ID = "a3ZvcnVtLWthZmthLXRlcw"
+USES_OWN_SETTINGS = os.environ.get("CONTROLLER_COMMAND") == "run"
 
 
 def kafka_uuid(number: int) -> str:
@@ -31,9 +34,26 @@ class KafkaQuorum(abc.ABC):
     def bootstrap(self, release: str, min_insync_replicas: int) -> None:
         """Starts all controllers and creates a cluster with the features of a Kafka release."""
 
-    @abc.abstractmethod
+    def quorum_property(self, is_static: bool) -> tuple[str, str]:
+        if is_static:
+            return "controller.quorum.voters", ",".join(f"{node}@{at}" for node, at in self.kafka_addresses.items())
+        return "controller.quorum.bootstrap.servers", ",".join(self.kafka_addresses.values())
+
     def broker_config(self, static_voters: bool) -> str:
         """Returns the lines that point a broker at this quorum."""
+        return ("process.roles=broker\ncontroller.listener.names=CONTROLLER\n"
+                "listener.security.protocol.map=CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT\n"
+                + "=".join(self.quorum_property(static_voters)))
+
+    def write_controller_file(self, node: int, settings: Mapping[str, object], is_static: bool = False) -> Path:
+        return self.box.write_properties(f"controller-{node}", {
+            "process.roles": "controller", "node.id": node, "log.dirs": self.box.folder / f"controller-{node}",
+            "listeners": f"CONTROLLER://{self.kafka_addresses[node]}", "controller.listener.names": "CONTROLLER",
+            **dict([self.quorum_property(is_static)]), **settings,
+            **(self.box.security.kraft_controller(node) if self.box.security else {})})
+
+    def initial_controllers(self) -> str:
+        return ",".join(f"{node}@{address}:{kafka_uuid(node)}" for node, address in self.kafka_addresses.items())
 
 
 class Kraft(KafkaQuorum):
@@ -44,36 +64,22 @@ class Kraft(KafkaQuorum):
         super().__init__(box, size)
         self._settings, self._environment = settings, environment
 
-    def _properties(self, node: int, min_insync_replicas: int) -> Path:
-        return self.box.write_properties(f"controller-{node}", {
-            "process.roles": "controller", "node.id": node, "log.dirs": self.box.folder / f"controller-{node}",
-            "listeners": f"CONTROLLER://{self.kafka_addresses[node]}", "controller.listener.names": "CONTROLLER",
-            "controller.quorum.bootstrap.servers": ",".join(self.kafka_addresses.values()),
-            "min.insync.replicas": min_insync_replicas, **self._settings,
-            **(self.box.security.kraft_controller(node) if self.box.security else {})})
-
     def start(self, node: int) -> None:
         name = f"controller-{node}"
         self.nodes[node] = self.box.start_kafka(name, NEWEST, self.box.folder / f"{name}.properties", self._environment)
 
     def bootstrap(self, release: str, min_insync_replicas: int) -> None:
-        voters = ",".join(f"{node}@{address}:{kafka_uuid(node)}" for node, address in self.kafka_addresses.items())
         for node in self.kafka_addresses:
-            run(kafka_bin() / "kafka-storage", "format", "--config", self._properties(node, min_insync_replicas),
-                "--cluster-id", CLUSTER_ID, "--release-version", release, "--initial-controllers", voters,
+            file = self.write_controller_file(node, {"min.insync.replicas": min_insync_replicas, **self._settings})
+            run(kafka_bin() / "kafka-storage", "format", "--config", file, "--cluster-id", CLUSTER_ID,
+                "--release-version", release, "--initial-controllers", self.initial_controllers(),
                 *(self.box.security.kraft_format_flags() if self.box.security else ()))
         for node in self.kafka_addresses:
             self.start(node)
 
-    def broker_config(self, static_voters: bool) -> str:
-        quorum = "bootstrap.servers=" + ",".join(self.kafka_addresses.values())
-        if static_voters:
-            quorum = "voters=" + ",".join(f"{node}@{address}" for node, address in self.kafka_addresses.items())
-        return ("process.roles=broker\ncontroller.listener.names=CONTROLLER\n"
-                f"listener.security.protocol.map=CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT\ncontroller.quorum.{quorum}")
-
 
 class Kvorum(Controllers, KafkaQuorum):
+    """Controllers that `kvorumd run` starts with Kvorum's own settings."""
     box: KafkaSandbox
 
     def __init__(self, box: KafkaSandbox, size: int, bin_dir: Path, flags: Sequence[str] = ()) -> None:
@@ -108,3 +114,64 @@ class Kvorum(Controllers, KafkaQuorum):
                               *(["--sasl-mechanism", security.mechanism] if security and security.is_sasl else []))
         assert f"CONTROLLER:{security.protocol if security else 'PLAINTEXT'}," in lines, lines
         return lines.replace("PASSWORD", password_of("kafka"))
+
+
+class KafkaStart(Kvorum):
+    """Controllers that `kvorumd kafka start` runs on Kafka's files. Each flag, --NAME=VALUE, becomes an override."""
+
+    def __init__(self, box: KafkaSandbox, size: int, bin_dir: Path, flags: Sequence[str] = (),
+                 settings: Mapping[str, object] | None = None) -> None:
+        super().__init__(box, size, bin_dir, flags)
+        self.addresses = self.kafka_addresses
+        self.listeners = {"kafka": self.kafka_addresses, "http": self.listeners["http"]}
+        self.settings, self.is_static, self.release = dict(settings or {}), False, "4.0"
+
+    def data_dir(self, node: int) -> Path:
+        return self.box.folder / f"controller-{node}"
+
+    def file(self, node: int) -> Path:
+        """Writes the file for the current addresses and settings."""
+        self._reserve_addresses(node)
+        return self.write_controller_file(node, self.settings, self.is_static)
+
+    def format(self, node: int, *flags: str) -> None:
+        """Replaces the directory. By default, it is that of an initial voter."""
+        shutil.rmtree(self.data_dir(node), ignore_errors=True)
+        self.kvorumd("kafka", "format", "-c", str(self.file(node)), "-t", CLUSTER_ID, "-r", self.release,
+                     *(() if self.is_static else flags or ("--initial-controllers", self.initial_controllers())),
+                     *(self.box.security.kraft_format_flags() if self.box.security else ()))
+
+    def launch(self, node: int, *flags: str) -> Process:
+        """If the directory is missing, it is formatted to join the quorum."""
+        if not self.data_dir(node).exists():
+            self.format(node, "--no-initial-controllers")
+        own = [f"--http-listener={self.listeners['http'][node]}", *self.flags, *flags]
+        self.nodes[node] = self.box.spawn(
+            *self.launcher, self.bin_dir / "kvorumd", "kafka", "start", self.file(node),
+            *(f"--override=kvorum.{flag[2:]}{'' if '=' in flag else '=true'}" for flag in own),
+            name=f"controller-{node}", cwd=self.box.folder)
+        return self.nodes[node]
+
+    def start_kraft(self, node: int) -> None:
+        self.nodes[node] = self.box.start_kafka(f"kraft-{node}", NEWEST, self.file(node))
+
+    def admin_flags(self) -> Sequence[str]:
+        file, security = self.box.folder / "kvorumctl.properties", self.box.security
+        if security and not file.exists():
+            self.box.write_properties(file.stem, security.client(mechanism="PLAIN" if security.is_sasl else "SSL"))
+        return [f"--command-config={file}"] if security else []
+
+    def bootstrap(self, release: str, min_insync_replicas: int) -> None:
+        self.release, self.settings["min.insync.replicas"] = release, min_insync_replicas
+        self.format_and_start()
+
+    def broker_config(self, static_voters: bool) -> str:
+        return KafkaQuorum.broker_config(self, static_voters or self.is_static)
+
+
+def kvorum_quorum(box: KafkaSandbox, size: int, bin_dir: Path, flags: Sequence[str] = (),
+                  settings: Mapping[str, object] | None = None) -> Kvorum:
+    """Returns controllers on Kafka's files, or with CONTROLLER_COMMAND=run, on Kvorum's own settings."""
+    if USES_OWN_SETTINGS:
+        return Kvorum(box, size, bin_dir, flags)
+    return KafkaStart(box, size, bin_dir, flags, settings)

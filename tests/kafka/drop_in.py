@@ -4,7 +4,7 @@ import signal
 from pathlib import Path
 from typing import Any, Mapping, Sequence
 
-from controllers import CLUSTER_ID, Kraft, kafka_uuid
+from controllers import CLUSTER_ID, Kraft
 from harness import Process, run, try_run
 from installation import NEWEST, KafkaSandbox, kafka_bin
 
@@ -19,9 +19,6 @@ class DropIn(Kraft):
         super().__init__(box, size)
         self.bin_dir, self.version, self.is_static = bin_dir, version, is_static
         self._settings = {**self.TEST_SETTINGS, **(settings or {})}
-        if is_static:
-            voters = ",".join(f"{node}@{address}" for node, address in self.kafka_addresses.items())
-            self._settings |= {"controller.quorum.voters": voters, "controller.quorum.bootstrap.servers": ""}
         self.ctl_flags: list[str | Path] = []
 
     def file(self, node: int) -> Path:
@@ -37,11 +34,11 @@ class DropIn(Kraft):
         """Formats the directories of `nodes`, or of all controllers, by default with Kafka's own tool."""
         tool: list[str | Path] = ([self.bin_dir / "kvorumd", "kafka"] if with_kvorumd
                                   else [kafka_bin(self.version) / "kafka-storage"])
-        voters = ",".join(f"{node}@{address}:{kafka_uuid(node)}" for node, address in self.kafka_addresses.items())
+        settings = {"min.insync.replicas": min_insync_replicas, **self._settings}
         for node in nodes or self.kafka_addresses:
             run(*tool, "format", "--cluster-id", CLUSTER_ID,
-                "--config", self._properties(node, min_insync_replicas),
-                *(() if self.is_static else ("--initial-controllers", voters)),
+                "--config", self.write_controller_file(node, settings, self.is_static),
+                *(() if self.is_static else ("--initial-controllers", self.initial_controllers())),
                 *(self.box.security.kraft_format_flags() if self.box.security else ()))
 
     def bootstrap(self, release: str, min_insync_replicas: int) -> None:

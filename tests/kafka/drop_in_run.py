@@ -58,7 +58,7 @@ def move_in(quorum: DropIn, cluster: Cluster, leader_last: bool, name: str) -> N
 
 
 def move_out(quorum: DropIn, cluster: Cluster, name: str) -> None:
-    quorum.ctl_text("kafka", "hand-back", "--yes")
+    quorum.ctl_text("kafka", "hand-back", "--yes", "--stopped-brokers=11,12,13")  # those of --partitions
     start = time.monotonic()
     quorum.stop()
     for node in quorum.kafka_addresses:

@@ -85,10 +85,12 @@ def replace_volume(quorum: DropIn) -> None:
 def hand_back_without(quorum: DropIn, absent: int) -> None:
     quorum.stop(absent, how=signal.SIGKILL)
     quorum.ctl_text("policy", "set", "small", "--max-partitions", "100")
-    assert "policies" in quorum.ctl_text("kafka", "hand-back", "--dry-run")
-    assert quorum.try_ctl("kafka", "hand-back").returncode != 0, "a script needs --yes"
+    assert "--stopped-brokers 1" in quorum.try_ctl("kafka", "hand-back", "--yes").stderr
+    hand_back = ("kafka", "hand-back", "--stopped-brokers", "1")
+    assert "policies" in quorum.ctl_text(*hand_back, "--dry-run")
+    assert quorum.try_ctl(*hand_back).returncode != 0, "a script needs --yes"
     assert quorum.is_disabled(A)
-    assert f"Controller {absent} does not answer" in quorum.ctl_text("kafka", "hand-back", "--yes")
+    assert f"Controller {absent} does not answer" in quorum.ctl_text(*hand_back, "--yes")
     assert [quorum.is_disabled(node) for node in (A, B, C)] == [node == absent for node in (A, B, C)]
     # A container that restarts with the same image must not take the cluster over again.
     quorum.stop()
@@ -151,6 +153,7 @@ def main() -> None:
         create(cluster, broker, "founded")
         with broker.unfenced():
             check_answers(cluster)
+        wait_for(lambda: broker.report(wantShutDown=True), "the broker to shut down")
         replace_volume(quorum)
         say("founded a cluster, and replaced a volume")
         hand_back_without(quorum, C)

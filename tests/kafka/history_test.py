@@ -11,7 +11,7 @@ from pathlib import Path
 
 import clusters
 import messages
-from controllers import Kraft, Kvorum
+from controllers import USES_OWN_SETTINGS, Kraft, kvorum_quorum
 from harness import say
 from histories.history import History
 from histories.side import Side
@@ -28,7 +28,8 @@ STEPS_PER_ROUND = 20
 
 def start_side(stack, name, target):
     box = stack.enter_context(sandbox(name))
-    quorum = Kraft(box, 1, KRAFT_SETTINGS) if target == "kraft" else Kvorum(box, 1, Path(target), KVORUM_FLAGS)
+    quorum = (Kraft(box, 1, KRAFT_SETTINGS) if target == "kraft" else
+              kvorum_quorum(box, 1, Path(target), KVORUM_FLAGS if USES_OWN_SETTINGS else (), KRAFT_SETTINGS))
     cluster = clusters.Cluster(box, quorum)
     quorum.bootstrap(clusters.RELEASE, 2)
     cluster.add_brokers(1)

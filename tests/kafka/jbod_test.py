@@ -107,7 +107,7 @@ def replace_directory(cluster, disks):
 def main():
     target = clusters.argument_parser(__doc__).parse_args().target
     with clusters.cluster("jbod", target, controllers=1, release="4.0",
-                          flags=["--leader-balance-interval-ms", "0"]) as cluster:
+                          flags=["--leader-balance-interval-ms=0"]) as cluster:
         cluster.brokers[1] = clusters.Broker(cluster, 1, static_voters=False)
         disks = TwoDisks(cluster.brokers[1])
         disks.broker.start()

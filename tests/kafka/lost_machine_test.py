@@ -6,7 +6,7 @@ import time
 from pathlib import Path
 
 import clusters
-from controllers import Kvorum
+from controllers import kvorum_quorum
 from harness import say, wait_for
 from machine_network import network
 from traffic import Traffic
@@ -80,7 +80,7 @@ def main():
     arguments = parser.parse_args()
     with network("lost-machine") as box:
         # No session expires, so every fence is an early one.
-        kvorum = Kvorum(box, 3, Path(arguments.target), ["--broker-session-timeout-ms=300000"])
+        kvorum = kvorum_quorum(box, 3, Path(arguments.target), ["--broker-session-timeout-ms=300000"])
         cluster = clusters.Cluster(box, kvorum)
         kvorum.bootstrap(clusters.RELEASE, 2)
         cluster.add_brokers(*BROKERS)

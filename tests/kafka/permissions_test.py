@@ -7,12 +7,13 @@ import sys
 
 import clusters
 import messages
-from controllers import CLUSTER_ID, kafka_uuid
+from controllers import CLUSTER_ID, USES_OWN_SETTINGS, kafka_uuid
 from harness import say, wait_for
 from messages import BROKER, CLIENT_METRICS, GROUP, SET, TOPIC, acl, acl_filter, error_codes
 from placeholder_broker import PlaceholderBroker
 
 REFUSALS = {29, 30, 31}
+VOTER = {"clusterId": CLUSTER_ID, "voterId": 7, "voterDirectoryId": kafka_uuid(7)}
 SENDER = {"brokerId": 7, "brokerEpoch": 1}
 METADATA_TOPIC_ID = "A" * 21 + "Q"
 ELSEWHERE = "192.0.2.7"
@@ -55,6 +56,10 @@ REQUESTS = {
     "UpdateFeatures": (57, "alter", messages.update_features(("group.version", 1, messages.UPGRADE), validate=True)),
     "UnregisterBroker": (64, "alter", messages.unregister_broker(7)),
     "UnregisterController": (94, "alter", ("UnregisterController", {"controllerId": 7})),
+    "AddRaftVoter": (80, "alter", ("AddRaftVoter", {
+        **VOTER, "timeoutMs": 100, "listeners": [], "ackWhenCommitted": True})),
+    "RemoveRaftVoter": (81, "alter", ("RemoveRaftVoter", VOTER)),
+    "Vote": (52, "broker", ("Vote", {"clusterId": CLUSTER_ID, "voterId": 7, "topics": []})),
     "AlterClientQuotas": (49, "alter configs", messages.alter_quotas(
         ([("user", "other")], [("producer_byte_rate", 5)]), validate=True)),
     "alter broker configs": (44, "alter configs", configs(BROKER, "")),
@@ -73,7 +78,7 @@ REQUESTS = {
     "describe group configs": (32, "describe group configs", messages.describe_configs((GROUP, "app"))),
 }
 ENVELOPE, SASL = 58, {17, 36}
-NEVER_FORWARDED = {1, 18, 29, 32, 56, 59, 60, 62, 63, 73}
+NEVER_FORWARDED = {1, 18, 29, 32, 52, 56, 59, 60, 62, 63, 73}
 
 EVERYTHING = {need for _, need, _ in REQUESTS.values()}
 DELETE = {"delete name", "delete id", "see topic"}
@@ -209,8 +214,8 @@ class Matrix:
             self.expect("the entry's ACL remains", "app/key" in self.cluster.controllers.ctl_text("acl", "list"), True)
 
     def check_allow_everyone(self):
-        """An ACL of any principal on a resource ends the open access. Kvorum never opens the brokers' requests."""
-        opened = EVERYTHING if self.is_kraft else EVERYTHING - {"broker"}
+        """An ACL of any principal on a resource ends the open access. `run` never opens the brokers' requests."""
+        opened = EVERYTHING if self.is_kraft or not USES_OWN_SETTINGS else EVERYTHING - {"broker"}
         self.check("nobody", opened)
         misses = [("topic", "app-kept2"), ("topic", "app-kept2", "prefixed"), ("topic", "aa", "prefixed"),
                   ("topic", "app-"), ("transactional_id", "*")]

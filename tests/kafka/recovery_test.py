@@ -7,7 +7,7 @@ from pathlib import Path
 
 import clusters
 import messages
-from controllers import CLUSTER_ID, Kvorum
+from controllers import CLUSTER_ID, USES_OWN_SETTINGS, kvorum_quorum
 from harness import say, wait_for
 from placeholder_broker import PlaceholderBroker
 from security import MECHANISMS
@@ -28,10 +28,12 @@ def replace_controllers(cluster, bin_dir):
     old = cluster.controllers
     for process in old.nodes.values():
         process.kill()
-    cluster.controllers = new = Kvorum(cluster.box, len(old.nodes), bin_dir)
+    cluster.controllers = new = kvorum_quorum(cluster.box, len(old.nodes), bin_dir)
     new.kafka_addresses.update(old.kafka_addresses)
     for node in new.addresses:
         shutil.rmtree(new.data_dir(node), ignore_errors=True)
+        if not USES_OWN_SETTINGS:
+            new.format(node)
         new.start(node)
     return new
 
@@ -47,7 +49,8 @@ def check_refusals(cluster, outdated, copies):
         segment.write(b"damage")
     (foreign / "meta.properties").write_text((foreign / "meta.properties").read_text().replace(CLUSTER_ID, "other"))
     assert "Copy the directory again" in refusal("--yes", damaged)
-    assert "the copy belongs to other" in refusal("--yes", "--dead=4", foreign)
+    wrong_cluster = "the copy belongs to other" if USES_OWN_SETTINGS else "not for other"
+    assert wrong_cluster in refusal("--yes", "--dead=4", foreign)
     assert "Broker 2 is ahead" in refusal("--yes", "--dead=4", outdated)
     assert "--yes" in refusal("--dead=4", *copies)
     silent = cluster.controllers.try_shell(
@@ -98,7 +101,8 @@ def main():
         if arguments.crash_leader:
             crash_and_lose_records(cluster.box, leader)
         kvorum.ctl("kafka", "recover", "--dry-run", *flags, *copies)
-        assert not any((kvorum.data_dir(node) / "meta.properties").exists() for node in kvorum.nodes)
+        installed = "meta.properties" if USES_OWN_SETTINGS else "kvorum.old.1"
+        assert not any((kvorum.data_dir(node) / installed).exists() for node in kvorum.nodes)
         say(kvorum.ctl_text("kafka", "recover", "--yes", *flags, outdated, *copies))
         kvorum.ctl("kafka", "recover", "--yes", *flags, outdated, *copies)  # repeating it changes nothing
 

@@ -45,7 +45,8 @@ def check_direct_clients(cluster):
 
 def main():
     target = clusters.argument_parser(__doc__).parse_args().target
-    with clusters.cluster("security", target, 1, flags=FLAGS, security="SCRAM-SHA-512") as cluster:
+    with clusters.cluster("security", target, 1, flags=FLAGS, security="SCRAM-SHA-512",
+                          has_own_settings=True) as cluster:
         start_brokers(cluster)
         security, broker = cluster.box.security, cluster.brokers[3]
         admin = cluster.box.write_properties("admin", security.client())

@@ -48,7 +48,7 @@ def main() -> None:
     parser.add_argument("old", type=Path, help="the programs of a release whose highest metadata level is 6")
     arguments = parser.parse_args()
     new = Path(arguments.target)
-    with clusters.cluster("upgrade", str(arguments.old), release="4.0") as cluster:
+    with clusters.cluster("upgrade", str(arguments.old), release="4.0", has_own_settings=True) as cluster:
         kvorum = cluster.controllers
         assert isinstance(kvorum, Kvorum)
         cluster.add_brokers(1, 2, 3)

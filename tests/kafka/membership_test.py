@@ -1,0 +1,181 @@
+#!/usr/bin/env python3
+"""Membership follows Kafka's files. The brokers are models, and only the test of a late controller starts KRaft.
+
+Usage: membership_test.py BIN_DIR [TEST ...]
+"""
+import json
+import shutil
+import socket
+import sys
+import threading
+import time
+import unittest
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+from random import Random
+
+from harness import try_run, wait_for
+from installation import sandbox
+from life import disasters
+from life.brokers import LOG
+from life.world import Origin, World
+
+BIN_DIR = Path(sys.argv.pop(1))
+A, B, C = 9001, 9002, 9003
+
+
+class MembershipTest(unittest.TestCase):
+    def new_world(self, origin):
+        self.world = World(self.enterContext(sandbox(self.id().rpartition(".")[2])), BIN_DIR, Origin.parse(origin))
+        self.quorum = self.world.quorum
+
+    def found(self, origin):
+        self.new_world(origin)
+        self.world.found()
+        self.world.check()
+
+    def test_a_script_that_waits_for_the_port_replaces_all_machines(self):
+        self.found("static,3")
+        for name in ("wide-1", "wide-2", "wide-3", "wide-4"):
+            self.quorum.ctl("topic", "create", name, "--partitions", "5000", "--replication-factor", "2")
+            self.world.topics.add(name)
+        done = threading.Event()
+
+        def keep_writing():
+            while not done.wait(0.1):
+                self.world.write()
+        with ThreadPoolExecutor(1) as pool:
+            writes = pool.submit(keep_writing)
+            try:
+                for node in self.world.voters:
+                    self.world.wipe(node)
+                    self.world.start(node)
+                    time.sleep(5)  # the script under test waits for nothing else
+            finally:
+                done.set()
+            writes.result()
+        self.world.check()
+        self.assertTrue(all(self.quorum.get(node, "/voterz") for node in self.world.voters))
+
+    def test_two_wiped_voters_form_no_majority(self):
+        self.found("static,3")
+        self.quorum.kill_all()
+        self.world.wipe(A, B)
+        self.world.start(A, B)
+        self.quorum.nodes[A].expect("all 3 voters to found one; this controller reaches 1 more")
+        self.world.start(C)
+        for node in (A, B):
+            self.quorum.nodes[node].expect("has no leader; if a majority of its disks is lost")
+            self.assertFalse(self.quorum.nodes[node].find("kvorumd ready"))
+            self.assertIsNone(self.quorum.get(node, "/voterz"))
+        self.world.check_brokers()
+
+    def test_a_removed_voter_asks_again_only_after_a_restart(self):
+        self.found("auto-join,3")
+        self.world.remove_controller(C, self.world.directory_id(C))
+        for _ in range(20):
+            self.world.write()
+        self.assertEqual(len(self.quorum.ctl("quorum", "describe")["voters"]), 2)
+        self.world.restart(C)
+        self.world.check()
+
+    def test_status_names_a_new_directory_and_its_remedy_works(self):
+        self.found("dynamic,3")
+        self.world.wipe(C)
+        self.quorum.launch(C).expect("kvorumd ready")
+        wait_for(lambda: f"Node {C} is running on a new data directory" in self.quorum.try_ctl("status").stdout)
+        self.quorum.ctl("quorum", "replace-disk", "--node-id", str(C), "--yes")
+        self.world.check()
+
+    def test_a_voter_that_lost_only_kvorums_subdirectory_votes_again(self):
+        self.found("dynamic,3")
+        self.quorum.nodes[C].kill()
+        shutil.rmtree(self.quorum.data_dir(C) / "kvorum")
+        self.quorum.launch(C).expect("joining as an observer")
+        self.world.check()
+
+    def test_static_voters_win_over_the_sample_files_advertised_listener(self):
+        self.new_world("static,3")
+        self.quorum.settings["advertised.listeners"] = f"CONTROLLER://{self.world.box.free_address()}"
+        self.world.found()
+        self.world.restart(*self.world.voters)
+        self.world.check()
+
+    def test_a_member_refuses_a_renamed_listener_and_ignores_krafts_log(self):
+        self.found("static,1")
+        self.quorum.nodes[A].stop()
+        done = try_run(BIN_DIR / "kvorumd", "kafka", "start", self.quorum.file(A), "--override",
+                       "controller.listener.names=OTHER", "--override", f"listeners=OTHER://{self.quorum.addresses[A]}")
+        self.assertIn("controller.listener.names is OTHER", done.stderr)
+        (self.quorum.data_dir(A) / LOG / f"{0:020}.log").write_bytes(b"damaged" * 100)
+        (self.quorum.data_dir(A) / LOG / "unknown.log").touch()
+        self.world.start(A)
+        self.world.check()
+
+    def test_a_used_cluster_is_never_replaced_even_without_a_leader(self):
+        self.found("static,3")
+        restore = ("cluster", "init", "--from-backup", self.world.backups[0][0])
+        self.assertIn("has metadata", self.quorum.try_ctl(*restore).stderr)
+        self.quorum.kill_all()
+        self.world.start(A)
+        alone = try_run(BIN_DIR / "kvorumctl", "--endpoints", self.quorum.addresses[A], "--timeout=4s", *restore)
+        self.assertIn("needs a leader", alone.stderr)
+        self.world.start(B, C)
+        self.world.check()
+
+    def test_observers_follow_a_recovery_and_the_port_stays_open(self):
+        self.found("dynamic,3")
+        self.world.wipe(A, B, C)
+        self.quorum.format(A, "--standalone")
+        self.world.start(A, B, C)
+        self.quorum.wait_until_ready()
+        copies = [broker.copy_metadata(self.world.new_path()) for broker in self.world.brokers.values()]
+        command = self.world.box.spawn(BIN_DIR / "kvorumctl", "--endpoints", self.quorum.addresses[A], "--timeout=60s",
+                                       "kafka", "recover", "--yes", *copies)
+        host, port = self.quorum.addresses[A].split(":")
+        wait_for(lambda: socket.create_connection((host, int(port))).close() or not command.is_running(), interval=0.01)
+        self.assertEqual(command.wait(), 0, command)
+        for node in (B, C):
+            self.world.add_controller(node)
+        self.world.check()
+
+    def test_a_recovery_names_the_topics_that_a_history_lacks(self):
+        self.found("static,1")
+        disasters.start_empty(self.world, Random(0))
+        newcomer = self.world.add_broker()
+        wait_for(lambda: " active " in self.quorum.try_ctl("broker", "list").stdout)
+        copies = [broker.copy_metadata(self.world.new_path()) for broker in self.world.brokers.values()]
+        report = json.loads(self.quorum.try_ctl("-o", "json", "kafka", "recover", "--yes", *copies).stdout)
+        self.assertIn("topic-1", report["obstacles"][0]["problem"])
+        # Even the wrong choice deletes nothing, because the other history's brokers stay refused.
+        self.quorum.try_ctl("kafka", "recover", "--dry-run", "--history-of=3", *copies)
+        self.quorum.ctl("kafka", "recover", "--yes", "--history-of=3", *copies[:2],
+                        newcomer.copy_metadata(self.world.new_path()))
+        disasters.check_guards(self.world, newcomer)
+
+    def test_a_late_kraft_controller_keeps_its_epoch_and_joins(self):
+        self.new_world("dynamic,3")
+        self.quorum.settings |= {"controller.quorum.election.timeout.ms": 300, "min.insync.replicas": 2}
+        for node in self.world.voters:
+            self.quorum.format(node)
+        self.world.start_kraft()
+        self.world.add_broker()
+        self.world.add_broker()
+        self.world.write()
+        self.world.restart(A, B)
+        self.world.write()
+        state = self.quorum.data_dir(C) / LOG / "quorum-state"
+
+        def epoch_after(idle_records):
+            end = int(self.quorum.ctl("quorum", "describe")["high_watermark"]) + idle_records
+            wait_for(lambda: int(self.quorum.ctl("quorum", "describe")["high_watermark"]) >= end, interval=0.5)
+            return json.loads(state.read_text())["leaderEpoch"]
+        self.assertEqual(epoch_after(14), epoch_after(8))
+        self.quorum.nodes[C].kill()
+        state.write_text(json.dumps({**json.loads(state.read_text()), "leaderEpoch": 5_000_000}))
+        self.world.start(C)
+        self.world.check()
+
+
+if __name__ == "__main__":
+    unittest.main()
