@@ -34,7 +34,7 @@ class DropIn(Kraft):
         """Formats the directories of `nodes`, or of all controllers, by default with Kafka's own tool."""
         tool: list[str | Path] = ([self.bin_dir / "kvorumd", "kafka"] if with_kvorumd
                                   else [kafka_bin(self.version) / "kafka-storage"])
-        settings = {"min.insync.replicas": min_insync_replicas, **self._settings}
+        settings = {"min.insync.replicas": str(min_insync_replicas), **self._settings}
         for node in nodes or self.kafka_addresses:
             run(*tool, "format", "--cluster-id", CLUSTER_ID,
                 "--config", self.write_controller_file(node, settings, self.is_static),

@@ -43,7 +43,7 @@ class KraftOnMachines(Kraft):
 
     def bootstrap(self, release: str, min_insync_replicas: int) -> None:
         for node in self.kafka_addresses:
-            settings = {"min.insync.replicas": min_insync_replicas, **self._settings}
+            settings = {"min.insync.replicas": str(min_insync_replicas), **self._settings}
             lines = self.write_controller_file(node, settings).read_text().splitlines()
             lines += [f"log.dirs={machine(self.box, node) / 'kraft'}", "metadata.log.segment.ms=2000",
                       "metadata.log.max.record.bytes.between.snapshots=3000"]

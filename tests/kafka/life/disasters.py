@@ -26,7 +26,7 @@ def resume(world: World) -> None:
     world.check_brokers()
     for broker in world.brokers.values():
         broker.stop()
-    wait_for(lambda: world.quorum.try_ctl("cluster", "resume", "--brokers-stopped").returncode == 0,
+    wait_for(lambda: bool(world.quorum.try_ctl("cluster", "resume", "--brokers-stopped").returncode == 0),
              "the cluster to resume", TIMEOUT_S, 0.5)
     for broker in world.brokers.values():
         broker.start()

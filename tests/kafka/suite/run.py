@@ -95,7 +95,7 @@ def resolve(names: list[str], jars: list[Path]) -> dict[str, Path]:
         if jar.name.endswith("-test.jar"):
             files |= dict.fromkeys(zipfile.ZipFile(jar).namelist(), jar)
     classes = {file.removesuffix(".class").replace("/", "."): files[file] for file in files if file.endswith(".class")}
-    selectors = {}
+    selectors: dict[str, Path] = {}
     for name in names:
         wanted, mark, method = name.partition("#")
         found = {known + mark + method: classes[known] for known in classes if f".{known}".endswith(f".{wanted}")}

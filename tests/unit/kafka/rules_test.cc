@@ -111,7 +111,9 @@ TEST_F(KafkaRulesTest, FeaturesStayWithinWhatBrokersCanLoad) {
   EXPECT_THAT(SetLevel(kKafkaVersionFeature, 0), refused);
   EXPECT_THAT(SetLevel(kKafkaVersionFeature, 24), refused);
   EXPECT_THAT(SetLevel(kKafkaVersionFeature, 34), refused);
-  EXPECT_THAT(SetLevel(kKraftVersionFeature, 1), refused);
+  EXPECT_THAT(SetLevel(kKraftVersionFeature, 0), refused);
+  EXPECT_THAT(SetLevel(kKraftVersionFeature, 1), ItemIsOk());
+  EXPECT_THAT(SetLevel(kKraftVersionFeature, 2), refused);
   EXPECT_THAT(SetLevel(kMetadataVersionFeature, kSessionsLevel), refused);
   EXPECT_THAT(SetLevel(kKafkaElrFeature, 1), ItemIsOk());
   EXPECT_THAT(SetLevel(kKafkaVersionFeature, 29), ItemIsOk());

@@ -1,5 +1,6 @@
 #include "server/kafka/properties/controller_file.h"
 
+#include <netdb.h>
 #include <unistd.h>
 
 #include <cstdlib>
@@ -86,11 +87,24 @@ TEST_F(ControllerFileTest, TheKeysOfKafkasExampleLoadWithoutAWarning) {
   EXPECT_THAT(file_.bootstrap_servers, ElementsAre(advertised));
 }
 
+// Returns the name itself if it does not resolve.
+std::string FirstAddressOf(const std::string& name) {
+  const addrinfo hints{.ai_family = AF_INET};
+  addrinfo* found = nullptr;
+  if (::getaddrinfo(name.c_str(), nullptr, &hints, &found) != 0) {
+    return name;
+  }
+  std::string address(found->ai_addr->sa_data, sizeof found->ai_addr->sa_data);
+  ::freeaddrinfo(found);
+  return address;
+}
+
 TEST_F(ControllerFileTest, FindsTheListenerAndItsAdvertisedAddress) {
   std::string host(256, '\0');
   ASSERT_EQ(::gethostname(host.data(), host.size()), 0);
   ASSERT_EQ(Load(""), "");
-  EXPECT_EQ(file_.listeners[0].advertised.host, host.substr(0, host.find('\0')));
+  EXPECT_EQ(FirstAddressOf(file_.listeners[0].advertised.host),
+            FirstAddressOf(host.substr(0, host.find('\0'))));
   const std::string lines =
       "controller.listener.names=quorum,unbound\nlisteners=Quorum://[::]:1\nmetadata.log.dir=/m\n"
       "listener.security.protocol.map=X:SSL, quorum:plaintext\n"
@@ -103,6 +117,9 @@ TEST_F(ControllerFileTest, FindsTheListenerAndItsAdvertisedAddress) {
   EXPECT_EQ(file_.listeners[0].advertised, (HostPort{"c1", 2}));
   EXPECT_EQ(file_.metadata_dir, "/m");
   ASSERT_EQ(Load(lines, {"advertised.listeners=quorum://outside:4"}), "");
+  EXPECT_EQ(file_.listeners[0].advertised, (HostPort{"c1", 2}));
+  ASSERT_EQ(Load(lines, {"advertised.listeners=quorum://outside:4", "controller.quorum.voters="}),
+            "");
   EXPECT_EQ(file_.listeners[0].advertised, (HostPort{"outside", 4}));
 }
 

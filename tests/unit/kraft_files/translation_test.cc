@@ -103,8 +103,10 @@ TEST_F(MoveTest, AnExportAndAnImportChangeOnlyTheCoordinatorsEpochs) {
     EXPECT_EQ(image().provenance().end_offset, before->provenance().end_offset + kOffsetsSkipped);
     EXPECT_EQ(PartitionOf("__transaction_state").leader_epoch, epoch + 2);
     EXPECT_EQ(PartitionOf("moving"), *before->topics().Find("moving")->partitions.Find(0));
-    EXPECT_EQ(image().StateHash() - image().topics().state_hash,
-              before->StateHash() - before->topics().state_hash);
+    // The Kafka part holds only the epochs of the imported log.
+    EXPECT_FALSE(image().kafka().is_enabled());
+    EXPECT_EQ(image().StateHash() - image().topics().state_hash - image().kafka().state_hash,
+              before->StateHash() - before->topics().state_hash - before->kafka().state_hash);
   }
 }
 

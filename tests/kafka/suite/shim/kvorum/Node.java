@@ -119,8 +119,8 @@ public final class Node {
     if (protocol != SecurityProtocol.PLAINTEXT) {
       refuse("the harness's " + protocol + " controller listener");
     }
-    for (String plugin :
-        List.of("create.topic.policy.class.name", "alter.config.policy.class.name")) {
+    var plugins = List.of("create.topic.policy.class.name", "alter.config.policy.class.name");
+    for (String plugin : plugins) {
       if (config.originals().get(plugin) != null) {
         refuse(plugin);
       }
