@@ -105,6 +105,10 @@ class FormatTest(unittest.TestCase):
         self.assertCountEqual(*(re.findall("^[^#].*", (directory / "meta.properties").read_text(), re.MULTILINE)
                                 for directory in (self.directory, theirs)))
 
+    def test_cluster_id_of_an_early_official_image(self):
+        run(BIN_DIR / "kvorumd", "kafka", "format", "-c", self.file, "-t=Some(abc)", "--standalone")
+        self.assertIn("cluster.id=Some(abc)", (self.directory / "meta.properties").read_text().splitlines())
+
     def test_bad_flags_change_nothing(self):
         self.assert_refused("--standalone")
         self.assert_refused("cluster", "-s", cluster_id="not an id")
