@@ -102,10 +102,6 @@ Result<Newcomer> LookForNewcomer(const CommandContext& context,
       is_somebody_silent = IsSilence(state.error());
       return state.error();
     }
-    if (state->has_kraft_directory() && !state->initialized()) {  // it joins automatically
-      is_somebody_silent = true;
-      return Objection(Format("{} has not joined yet: {}", args.at, state->advice()));
-    }
     if (state->self().node_id() != node_id) {
       return Objection(Format("{} is node {}, not node {}: nothing was changed", args.at,
                               state->self().node_id(), node_id));
@@ -130,10 +126,18 @@ Result<Newcomer> LookForNewcomer(const CommandContext& context,
 // listen while it starts, or while it switches from waiting for a cluster to serving.
 Result<Newcomer> FindNewcomer(const CommandContext& context,
                               const v1::DescribeQuorumResponse& quorum, const JoinArgs& args) {
-  const auto deadline = SteadyClock::now() + std::min(context.timeout / 2, kStartPatience);
+  const auto start = SteadyClock::now();
+  auto deadline = start + std::min(context.timeout / 2, kStartPatience);
   for (bool is_first = true;; is_first = false) {
     bool is_somebody_silent = false;
     Result<Newcomer> newcomer = LookForNewcomer(context, quorum, args, is_somebody_silent);
+    if (newcomer.ok() && newcomer->state.has_kraft_directory() && !newcomer->state.initialized()) {
+      // A controller on Kafka's files joins automatically.
+      newcomer = Objection(
+          Format("{} has not joined yet: {}", newcomer->endpoint, newcomer->state.advice()));
+      is_somebody_silent = true;
+      deadline = start + context.timeout / 2;
+    }
     const auto next = SteadyClock::now() + kLookPause;
     if (newcomer.ok() || !is_somebody_silent || next >= deadline) {
       return newcomer;
