@@ -39,9 +39,9 @@ def replace_controllers(cluster, bin_dir):
 
 
 def check_refusals(cluster, outdated, copies):
-    def refusal(*words):
+    def refusal(*words, code=1):
         result = cluster.controllers.try_ctl("kafka", "recover", *words)
-        assert result.returncode == 1, result
+        assert result.returncode == code, result
         return result.stdout + result.stderr
     damaged, foreign = cluster.copy_metadata(1, "damaged"), cluster.copy_metadata(1, "foreign")
     with open(max(damaged.glob(f"{LOG}/*.log")), "r+b") as segment:
@@ -50,7 +50,7 @@ def check_refusals(cluster, outdated, copies):
     (foreign / "meta.properties").write_text((foreign / "meta.properties").read_text().replace(CLUSTER_ID, "other"))
     assert "Copy the directory again" in refusal("--yes", damaged)
     wrong_cluster = "the copy belongs to other" if USES_OWN_SETTINGS else "not for other"
-    assert wrong_cluster in refusal("--yes", "--dead=4", foreign)
+    assert wrong_cluster in refusal("--yes", "--dead=4", foreign, code=1 if USES_OWN_SETTINGS else 4)
     assert "Broker 2 is ahead" in refusal("--yes", "--dead=4", outdated)
     assert "--yes" in refusal("--dead=4", *copies)
     silent = cluster.controllers.try_shell(

@@ -9,6 +9,7 @@
 #include "server/kafka/front/handlers.h"
 #include "server/kafka/front/item_batch.h"
 #include "server/kafka/view/names.h"
+#include "server/metadata/configs/config_keys.h"
 #include "server/metadata/configs/configs_commands.h"
 #include "server/metadata/topics/topic_validation.h"
 
@@ -141,6 +142,16 @@ DescribeConfigsResponse::Config ToKafkaConfig(const v1::ConfigEntry& entry) {
   return config;
 }
 
+// Replaces the built-in default of a topic's config if the controller's properties have another.
+void ApplyStaticDefault(const StaticConfigs& properties, DescribeConfigsResponse::Config& config) {
+  const ConfigKeyInfo* key = FindConfigKey(v1::CONFIG_RESOURCE_TYPE_TOPIC, config.name);
+  if (const std::string* value =
+          key == nullptr ? nullptr : FindStaticConfig(&properties, key->broker_key)) {
+    config.value = *value;
+    config.source = kStaticBrokerConfig;
+  }
+}
+
 // A KRaft controller describes two broker resources: the cluster-wide defaults that are set, and
 // its own configuration. Here the latter consists of the stored configs and the defaults.
 Error DescribeResource(Exchange<DescribeConfigsRequest>& call, const MetadataImage& image,
@@ -186,6 +197,9 @@ Error DescribeResource(Exchange<DescribeConfigsRequest>& call, const MetadataIma
         !is_broker || !resource.name.empty() || entry.source() == v1::CONFIG_SOURCE_CLUSTER_DEFAULT;
     if (is_listed && (keys.empty() || keys.contains(entry.name()))) {
       out.configs.push_back(ToKafkaConfig(entry));
+      if (resource.type == kTopicResource && entry.source() == v1::CONFIG_SOURCE_STATIC_DEFAULT) {
+        ApplyStaticDefault(call.state.config.static_configs, out.configs.back());
+      }
     }
   }
   return call.ErrorOf(answer->results(0).status());

@@ -7,6 +7,9 @@
 
 namespace kvorum::kafka {
 
+// The config source of a value in the controller's properties. Only Kafka's protocol has it.
+inline constexpr int8_t kStaticBrokerConfig = 4;
+
 // A handler translates a request into commands or reads, fills the response, and calls Finish()
 // exactly once. Handlers hold no rules about the metadata: those are in server/metadata.
 

@@ -115,7 +115,6 @@ void FillNewTopic(const CreateTopicsRequest::Topic& topic, const FrontConfig& co
 // Returns every config of a new topic with the value that is in effect.
 std::vector<CreateTopicsResponse::Config> EffectiveConfigs(
     const ClusterState& state, const CreateTopicsRequest::Topic& topic) {
-  constexpr int8_t kStaticBrokerConfig = 4;  // a source that only Kafka's protocol has
   const auto own = OwnConfigs(topic);
   const ConfigsImage& configs = *state.image.configs;
   const std::string self = fmt::format("{}", state.config.node_id);
