@@ -244,7 +244,9 @@ RaftError CheckProcess(RaftState& state, const RaftRequest& request, Epoch epoch
 
 bool IsOfKnownProcess(const RaftState& state, const RequestHeader& header) {
   const VoterProcess* known = FindProcess(state, header.sender);
-  return known == nullptr || (!IsOther(*known, header.start) && !known->is_put_back);
+  // The restarts of a removed voter are not tracked.
+  return known == nullptr || (!known->is_put_back && (!IsOther(*known, header.start) ||
+                                                      !Voters(state).Contains(header.sender)));
 }
 
 void NoteAnswer(RaftState& state, NodeId from, CorrelationId id, const ResponseHeader& header) {
