@@ -223,6 +223,9 @@ class Matrix:
                  ([("topic", "app-kept")], {"create topic", *DELETE}), ([APP_TOPICS], set())]
         for number, (resources, permissions) in enumerate(steps):
             self.create_acls(*(acl(f"User:step-{number}", "describe", *resource) for resource in resources))
+            if number == 0 and "broker" in opened and not self.is_kraft:
+                wait_for(lambda: "disconnected" in self.send(messages.api_versions(), "nobody"),
+                         "Kvorum to close the connection that acted as a broker")
             self.check("nobody", permissions)
 
 
