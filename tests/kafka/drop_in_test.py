@@ -51,8 +51,9 @@ def check_answers(cluster: Cluster) -> None:
     created = cluster.ask_controller(messages.create_topics(topic, validate=True))["topics"][0]["configs"]
     assert {("delete.retention.ms", "34"), ("internal.segment.bytes", "1000"),
             ("unclean.leader.election.enable", "true")} <= {(one["name"], one["value"]) for one in created}, created
-    again = cluster.ask_controller(messages.create_topics(messages.topic("founded", on=[[1]])))["topics"][0]
-    assert "Topic 'founded' already exists." in again["errorMessage"], again
+    again = cluster.driver.wire(cluster.controllers.kafka_addresses[cluster.leader()],
+                                *messages.create_topics(messages.topic("founded", on=[[1]])))
+    assert "Topic 'founded' already exists." in again["topics"][0]["errorMessage"], again
 
 
 def check_bad_input(quorum: DropIn) -> None:

@@ -85,7 +85,8 @@ def grow_and_shrink(quorum: KafkaStart, _: Cluster) -> None:
 
 
 def remove_broker(quorum: KafkaStart, cluster: Cluster) -> None:
-    quorum.ctl_text("broker", "remove", "4", "--wait")
+    run(quorum.bin_dir / "kvorumctl", "--endpoints", quorum.endpoints, "--timeout", "240s",
+        "broker", "remove", "4", "--wait", "finished")
     cluster.brokers.pop(4).stop()
 
 
