@@ -50,7 +50,12 @@ def separate(quorum: KafkaStart, cluster: Cluster, node: int) -> None:
     broker.start()
     wait_for(lambda: has_caught_up_as_observer(cluster, controller, end), f"controller {controller} to catch up")
     broker.wait_until_serving()
-    run(*tool, "--command-config", quorum.file(controller), "add-controller")
+
+    def add() -> bool:
+        """A broker can forward the request to a former leader."""
+        try_run(*tool, "--command-config", quorum.file(controller), "add-controller")
+        return any(voter["replicaId"] == controller for voter in cluster.quorum()["currentVoters"])
+    wait_for(add, f"controller {controller} to become a voter")
     cluster.wait_until_in_sync(SOURCE, COPY)
 
 
