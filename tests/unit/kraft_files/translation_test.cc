@@ -88,6 +88,14 @@ TEST_F(MoveTest, TheImportKeepsIdsEpochsAndMovesInProgress) {
   EXPECT_THAT(notes(), Contains(AllOf(HasSubstr("User:alice"), HasSubstr("gRPC"))));
 }
 
+// Leaves out the topics, and the epochs of the imported log.
+uint64_t HashOfUnchangedState(const MetadataImage& image) {
+  KafkaImage kafka = image.kafka();
+  kafka.Replay(v1::KafkaHistoryRecord(), Offset(0));
+  return image.StateHash() - image.topics().state_hash - image.kafka().state_hash +
+         kafka.state_hash;
+}
+
 TEST_F(MoveTest, AnExportAndAnImportChangeOnlyTheCoordinatorsEpochs) {
   WriteSegment(RichLog().bytes);
   ASSERT_THAT(Import(), IsEmpty());
@@ -103,10 +111,7 @@ TEST_F(MoveTest, AnExportAndAnImportChangeOnlyTheCoordinatorsEpochs) {
     EXPECT_EQ(image().provenance().end_offset, before->provenance().end_offset + kOffsetsSkipped);
     EXPECT_EQ(PartitionOf("__transaction_state").leader_epoch, epoch + 2);
     EXPECT_EQ(PartitionOf("moving"), *before->topics().Find("moving")->partitions.Find(0));
-    // The Kafka part holds only the epochs of the imported log.
-    EXPECT_FALSE(image().kafka().is_enabled());
-    EXPECT_EQ(image().StateHash() - image().topics().state_hash - image().kafka().state_hash,
-              before->StateHash() - before->topics().state_hash - before->kafka().state_hash);
+    EXPECT_EQ(HashOfUnchangedState(image()), HashOfUnchangedState(*before));
   }
 }
 
