@@ -43,6 +43,23 @@ grpc::Status SendFile(const CommandContext& context, const BackupPieces& file,
              : status;
 }
 
+// Repeats an idempotent call briefly if its connection fails. Controllers on Kafka's files close
+// their connections when they found a cluster, and when they give it up for the backup.
+template <typename Call>
+auto RetryAfterDisconnect(const CommandContext& context, const Call& call) {
+  constexpr std::chrono::milliseconds kWindow{3'000};
+  constexpr std::chrono::milliseconds kRetryPause{100};
+  auto answer = call();
+  const auto deadline = steady_clock::now() + std::min(kWindow, context.timeout / 4);
+  while (!answer.ok() && !answer.error().from_server() && steady_clock::now() < deadline &&
+         (answer.error().code == grpc::StatusCode::UNAVAILABLE ||
+          answer.error().code == grpc::StatusCode::CANCELLED)) {
+    context.endpoints->Pause(steady_clock::now() + kRetryPause);
+    answer = call();
+  }
+  return answer;
+}
+
 std::optional<CallError> RestoreOne(const CommandContext& context, const std::string& endpoint,
                                     const BackupPieces& file,
                                     const v1::InitializeRequest& cluster) {
@@ -50,15 +67,17 @@ std::optional<CallError> RestoreOne(const CommandContext& context, const std::st
   plan.kind = CallKind::kIdempotent;
   plan.deadline = steady_clock::now() + context.timeout;
   plan.pinned_endpoint = endpoint;
-  const Result<std::string> answered = RunCall(
-      *context.endpoints, plan,
-      [&](const std::shared_ptr<grpc::Channel>& channel, grpc::ClientContext& /*of_attempt*/) {
-        Stub stub(channel);
-        grpc::ClientContext call;
-        v1::InitializeResponse response;
-        const auto stream = stub.Restore(&call, &response);
-        return SendFile(context, file, call, *stream, cluster);
-      });
+  const Result<std::string> answered = RetryAfterDisconnect(context, [&] {
+    return RunCall(
+        *context.endpoints, plan,
+        [&](const std::shared_ptr<grpc::Channel>& channel, grpc::ClientContext& /*of_attempt*/) {
+          Stub stub(channel);
+          grpc::ClientContext call;
+          v1::InitializeResponse response;
+          const auto stream = stub.Restore(&call, &response);
+          return SendFile(context, file, call, *stream, cluster);
+        });
+  });
   if (answered.ok()) {
     return std::nullopt;
   }
@@ -87,8 +106,10 @@ Result<RestoreTarget> FindRestoreTarget(const CommandContext& context,
   }
   const auto deadline = steady_clock::now() + context.timeout / 2;
   for (const std::string& endpoint : context.endpoints->configured()) {
-    const auto node = DescribeMember(context, endpoint,
-                                     awaits_controllers ? std::optional(deadline) : std::nullopt);
+    const auto node = RetryAfterDisconnect(context, [&] {
+      return DescribeMember(context, endpoint,
+                            awaits_controllers ? std::optional(deadline) : std::nullopt);
+    });
     if (!node.ok()) {
       CallError error = node.error();
       error.message += "; all controllers of the restored cluster must run: nothing was changed";
@@ -111,8 +132,9 @@ Result<RestoreTarget> FindRestoreTarget(const CommandContext& context,
   // Releases that lack this RPC cannot restore backups either.
   const std::optional<CallError> error =
       AwaitAgreement(context, target.endpoints, [&](const std::string& endpoint) {
-        const auto answer =
-            AskNode(context, endpoint, &Stub::CheckInitialize, cluster, context.timeout);
+        const auto answer = RetryAfterDisconnect(context, [&] {
+          return AskNode(context, endpoint, &Stub::CheckInitialize, cluster, context.timeout);
+        });
         return answer.ok() ? std::nullopt : std::optional(answer.error());
       });
   if (error.has_value()) {
