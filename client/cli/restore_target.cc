@@ -43,17 +43,23 @@ grpc::Status SendFile(const CommandContext& context, const BackupPieces& file,
              : status;
 }
 
-// Repeats an idempotent call briefly if its connection fails. Controllers on Kafka's files close
-// their connections when they found a cluster, and when they give it up for the backup.
+// Controllers on Kafka's files close their connections when they found a cluster, and when they
+// give it up for the backup. After founding it, they briefly have no leader.
+bool IsTransientRestoreError(const CallError& error) {
+  return error.from_server() ? error.reason == v1::VOTER_UNREACHABLE
+                             : error.code == grpc::StatusCode::UNAVAILABLE ||
+                                   error.code == grpc::StatusCode::CANCELLED;
+}
+
+// REQUIRES: `call` is idempotent.
 template <typename Call>
-auto RetryAfterDisconnect(const CommandContext& context, const Call& call) {
+auto RetryBriefly(const CommandContext& context, const Call& call) {
   constexpr std::chrono::milliseconds kWindow{3'000};
   constexpr std::chrono::milliseconds kRetryPause{100};
   auto answer = call();
   const auto deadline = steady_clock::now() + std::min(kWindow, context.timeout / 4);
-  while (!answer.ok() && !answer.error().from_server() && steady_clock::now() < deadline &&
-         (answer.error().code == grpc::StatusCode::UNAVAILABLE ||
-          answer.error().code == grpc::StatusCode::CANCELLED)) {
+  while (!answer.ok() && IsTransientRestoreError(answer.error()) &&
+         steady_clock::now() < deadline) {
     context.endpoints->Pause(steady_clock::now() + kRetryPause);
     answer = call();
   }
@@ -67,7 +73,7 @@ std::optional<CallError> RestoreOne(const CommandContext& context, const std::st
   plan.kind = CallKind::kIdempotent;
   plan.deadline = steady_clock::now() + context.timeout;
   plan.pinned_endpoint = endpoint;
-  const Result<std::string> answered = RetryAfterDisconnect(context, [&] {
+  const Result<std::string> answered = RetryBriefly(context, [&] {
     return RunCall(
         *context.endpoints, plan,
         [&](const std::shared_ptr<grpc::Channel>& channel, grpc::ClientContext& /*of_attempt*/) {
@@ -106,7 +112,7 @@ Result<RestoreTarget> FindRestoreTarget(const CommandContext& context,
   }
   const auto deadline = steady_clock::now() + context.timeout / 2;
   for (const std::string& endpoint : context.endpoints->configured()) {
-    const auto node = RetryAfterDisconnect(context, [&] {
+    const auto node = RetryBriefly(context, [&] {
       return DescribeMember(context, endpoint,
                             awaits_controllers ? std::optional(deadline) : std::nullopt);
     });
@@ -132,7 +138,7 @@ Result<RestoreTarget> FindRestoreTarget(const CommandContext& context,
   // Releases that lack this RPC cannot restore backups either.
   const std::optional<CallError> error =
       AwaitAgreement(context, target.endpoints, [&](const std::string& endpoint) {
-        const auto answer = RetryAfterDisconnect(context, [&] {
+        const auto answer = RetryBriefly(context, [&] {
           return AskNode(context, endpoint, &Stub::CheckInitialize, cluster, context.timeout);
         });
         return answer.ok() ? std::nullopt : std::optional(answer.error());
