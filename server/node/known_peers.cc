@@ -50,9 +50,14 @@ void KnownPeers::NoteProfile(const ReplicaKey& replica, const std::optional<Kafk
                              const raft::VoterSet& voters) {
   if (!profile.has_value()) {
     profiles_.erase(replica);
-  } else if (profiles_.size() < kMaxKnownDisks || voters.Contains(replica)) {
-    profiles_[replica] = *profile;
+    return;
   }
+  if (profiles_.size() >= kMaxKnownDisks) {  // running observers return with their next fetch
+    std::erase_if(profiles_, [&](const auto& known) {
+      return known.first != self_ && !voters.Contains(known.first);
+    });
+  }
+  profiles_[replica] = *profile;
 }
 
 std::optional<KafkaProfile> KnownPeers::ProfileOf(const ReplicaKey& replica) const {

@@ -133,6 +133,11 @@ TimePoint Snapshots::NextDeadline() const {
 
 void Snapshots::MaybeMake(Now now, const std::shared_ptr<const MetadataImage>& image,
                           uint64_t chain_hash) {
+  if (const std::optional<Unsynced> asked = std::exchange(unsynced_, std::nullopt)) {
+    for (Done& done : std::exchange(waiting_, {})) {
+      Make(now, asked->image, asked->chain_hash, std::move(done));
+    }
+  }
   const int64_t bytes = applied_bytes_ - snapshot_bytes_;
   if (last_made_ == kNever && bytes > 0) {
     last_made_ = now.now;
@@ -180,10 +185,12 @@ void Snapshots::Make(Now now, const std::shared_ptr<const MetadataImage>& image,
   }
   if (is_making_) {
     waiting_.push_back(std::move(done));
+  } else if (!is_loading() && image->provenance().end_offset > newest_end()) {
+    unsynced_ = unsynced_.value_or(Unsynced{image, chain_hash});
+    waiting_.push_back(std::move(done));
   } else {
     done(MakeError(ErrorReason::LEADER_NOT_AVAILABLE,
-                   "this controller has nothing committed that is also durable on its own disk; "
-                   "try again shortly"));
+                   "this controller has not loaded the metadata yet; try again shortly"));
   }
 }
 

@@ -105,6 +105,12 @@ class Snapshots {
   bool is_making_ = false;
   bool is_held_up_ = false;  // due, but the own disk is behind what is applied: its writes decide
   std::vector<Done> waiting_;
+  // The image that `waiting_` asked for, until this node's own disk has synced its end.
+  struct Unsynced {
+    std::shared_ptr<const MetadataImage> image;
+    uint64_t chain_hash = 0;
+  };
+  std::optional<Unsynced> unsynced_;
   int64_t applied_bytes_ = 0;   // of log batches, since the start of the process
   int64_t snapshot_bytes_ = 0;  // of those, contained in the newest snapshot
   // Of those, below each snapshot; of what was there before, below zero.

@@ -78,6 +78,21 @@ class SnapshotsTest : public testing::Test {
   int last_key_ = 0;
 };
 
+TEST_F(SnapshotsTest, ARequestWaitsUntilTheOwnDiskHasTheCommittedRecords) {
+  cluster.StartAll();
+  const int32_t leader = cluster.Elect();
+  cluster.at(leader).disk_is_slow = true;
+  Put(leader, 1);
+  const Offset committed = core(leader).log_end_offset();
+  ASSERT_LT(core(leader).durable_end_offset(), committed);
+  const SnapshotAnswer answer = Trigger(leader);
+  EXPECT_TRUE(core(leader).snapshots().empty());
+  cluster.at(leader).disk_is_slow = false;
+  cluster.Settle();
+  ASSERT_TRUE(answer->is_ok()) << answer->status();
+  EXPECT_EQ(core(leader).snapshots().back().id.offset, committed);
+}
+
 TEST_F(SnapshotsTest, TriggeredOneHoldsEverythingApplied) {
   cluster.StartAll();
   const int32_t leader = cluster.Elect();
