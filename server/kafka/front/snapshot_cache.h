@@ -1,5 +1,6 @@
 #pragma once
 
+#include <algorithm>
 #include <functional>
 #include <optional>
 #include <string>
@@ -21,7 +22,10 @@ class SnapshotCache {
   SnapshotCache(Backend& backend, Host& host, std::function<void()> on_ready)
       : backend_(backend), host_(host), on_ready_(std::move(on_ready)) {}
 
-  void OnConnected(ConnectionId connection) { newest_connection_ = connection; }
+  // TLS handshakes can finish in another order than that of their connections.
+  void OnConnected(ConnectionId connection) {
+    newest_connection_ = std::max(newest_connection_, connection);
+  }
 
   // Returns the id of a snapshot that is ahead of `position` and was taken after `connection` was
   // opened, because a starting broker sets aside every log that its first image lacks. If there is

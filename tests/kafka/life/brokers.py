@@ -1,6 +1,7 @@
 """Two kinds of broker with one interface: a model that consists of requests, and stock Kafka."""
 import abc
 import base64
+import collections
 import os
 import random
 import shutil
@@ -94,6 +95,7 @@ class ModelBroker(Broker):
         self._directory_id = base64.urlsafe_b64decode(kafka_uuid(node) + "==")
         self._lock, self._stopped = threading.Lock(), threading.Event()
         self._client = client_of(quorum.box, f"kafka-{node}")
+        self._outcomes: collections.deque[object] = collections.deque(maxlen=6)
         quorum.box.callback(self.stop)
 
     def start(self) -> None:
@@ -111,6 +113,10 @@ class ModelBroker(Broker):
         self._stopped.set()
         self._thread.join()
         self._client.close()
+
+    def __repr__(self) -> str:
+        return (f"broker {self.id} with the log {self._start} to {self._end()}, committed up to {self._committed}, "
+                f"in epoch {self._epoch}; its last outcomes were {list(self._outcomes)}")
 
     def topics(self) -> set[str]:
         assert self._thread.is_alive(), f"broker {self.id} died of an impossible response"
@@ -138,7 +144,8 @@ class ModelBroker(Broker):
                 self._fetch(self._leader or random.choice(list(self.quorum.kafka_addresses.values())))
                 if self._leader:
                     self._report()
-            except OSError:
+            except OSError as error:
+                self._outcomes.append(error)
                 self._leader = ""
 
     def _fetch(self, address: str) -> None:
@@ -148,11 +155,12 @@ class ModelBroker(Broker):
             pack("iiibii", 200, 0, 8 << 20, 0, 0, -1) + array(pack("qq", 0, 1) + array(partition) + END) + array()
             + text("") + tags(text(CLUSTER_ID), pack("iq", self.id, -1) + END)))
         self._leader = ""
-        if answer.unpack("ihi")[1]:
-            return
+        if refusal := answer.unpack("ihi")[1]:
+            return self._outcomes.append((address, refusal))
         error, committed = answer.unpack("18x4xhq16x5x")
         records, fields = answer.take(answer.count()), answer.tags()
         epoch = fields[1].unpack("ii")[1] if 1 in fields else -1
+        self._outcomes.append((address, error, epoch, committed, len(records), sorted(fields)))
         answer.tags()
         if epoch < self._epoch:
             return

@@ -147,7 +147,7 @@ class World:
                  error_at=5 + len(text(name)), accepted=(0, 36))
         self.topics.add(name)
         for broker in self.brokers.values():
-            wait_for(lambda: name in broker.topics(), f"broker {broker.id} to follow", TIMEOUT_S)
+            wait_for(lambda: name in broker.topics(), (name, "to reach", broker), TIMEOUT_S)
 
     def check_brokers(self, *spared: Broker) -> None:
         for broker in self.brokers.values():
