@@ -10,10 +10,7 @@ set -euo pipefail
 readonly mounted_file=/mnt/shared/config/server.properties
 readonly secrets=/etc/kafka/secrets
 readonly default_cluster_id=5L6g3nShT-eMCtK--X86sw # of Apache's image
-readonly new_directory=/var/lib/kafka/data
-readonly known_directories=("$new_directory" /tmp/kafka-logs /bitnami/kafka/data /opt/kafka/data)
 
-declare -A settings=() stored=()
 file=""      # the controller's properties
 directory="" # its metadata directory
 overrides=() # the flag that selects `directory`, if the properties do not name it
@@ -24,30 +21,12 @@ fail() {
     exit 1
 }
 
-# Usage: read_properties FILE ARRAY
-# Only this script's own decisions use the result. kvorumd reads the file itself.
-read_properties() {
-    local -n properties=$2
-    local line rest value continued='(^|[^\])(\\\\)*\\$'
-    [[ -f $1 && -r $1 ]] || fail "cannot read $1 as user $UID. Check the path and the permissions."
-    while read -r line || [[ $line ]]; do
-        [[ $line != [#!]* ]] || continue
-        while [[ $line =~ $continued ]]; do
-            read -r rest || true
-            line=${line%?}$rest
-        done
-        if [[ $line =~ ^([^=:[:space:]]+)[[:space:]]*[=:]?[[:space:]]*(.*)$ ]]; then
-            value=${BASH_REMATCH[2]}
-            # shellcheck disable=SC2034 # it refers to the caller's array
-            properties["${BASH_REMATCH[1]}"]=${value//\\/}
-        fi
-    done < <(tr -d '\r' <"$1")
-}
-
 # Prints a property for each KAFKA_* variable. In a name, _ stands for a dot, __ for _ and ___ for a hyphen.
 print_variables() {
     local variable key
     while IFS= read -rd '' variable; do
+        # An empty variable must not hide the value from the secrets folder.
+        [[ ! $variable =~ ^KAFKA_SSL_[A-Z]+_(LOCATION|PASSWORD)=$ ]] || continue
         key=${variable%%=*}
         case $key in
             KAFKA_VERSION | KAFKA_HOME | KAFKA_OPTS | KAFKA_*_OPTS | KAFKA_*LOG4J_* | KAFKA_JMX_*) ;;
@@ -63,7 +42,7 @@ print_variables() {
     done < <(env -0 | sort -z)
 }
 
-# Prints the TLS properties that variables define through files in the secrets folder, unless they are already set.
+# Prints the TLS properties that variables define through files in the secrets folder.
 print_secrets() {
     local pair variable key path
     for pair in KEYSTORE_FILENAME:keystore.location KEYSTORE_CREDENTIALS:keystore.password \
@@ -71,7 +50,7 @@ print_secrets() {
         KEY_CREDENTIALS:key.password; do
         variable=KAFKA_SSL_${pair%:*} key=ssl.${pair#*:}
         path=$secrets/${!variable:-}
-        if [[ -z ${!variable:-} || ${settings[$key]:-} ]]; then
+        if [[ -z ${!variable:-} ]]; then
             continue
         elif [[ ! -r $path ]]; then
             # Kafka's images start too, because brokers and controllers often share their variables.
@@ -91,15 +70,15 @@ write_properties() {
         [[ -w $folder ]] && break
     done
     file=$folder/kvorum.properties
-    [[ ! -e $mounted_file ]] || read_properties "$mounted_file" settings
+    [[ ! -e $mounted_file ]] || [[ -f $mounted_file && -r $mounted_file ]] ||
+        fail "cannot read $mounted_file as user $UID. Check the path and the permissions."
     install -m 600 /dev/null "$file"
     {
-        [[ ! -e $mounted_file ]] || cat "$mounted_file"
+        print_secrets
+        [[ ! -e $mounted_file ]] || LC_ALL=C sed '1s/^\xef\xbb\xbf//' "$mounted_file" # without a byte-order mark
         printf '\n\n'
         print_variables
     } >>"$file"
-    read_properties "$file" settings
-    print_secrets >>"$file"
 }
 
 refuse_bitnami() {
@@ -109,14 +88,6 @@ refuse_bitnami() {
             "KAFKA_KRAFT_CLUSTER_ID to CLUSTER_ID. Keep the volume at /bitnami/kafka, and run as its owner."
 }
 
-refuse_other_roles() {
-    local roles=${settings[process.roles]:-}
-    [[ ${roles,,} != *broker* ]] ||
-        fail "process.roles (KAFKA_PROCESS_ROLES) is $roles, but this image has no broker. Keep Kafka's image for" \
-            "brokers. To move combined nodes to separate controllers, see docs/kafka/migration.md."
-    [[ $roles ]] || fail "process.roles is not set. Set KAFKA_PROCESS_ROLES=controller, or mount $mounted_file."
-}
-
 # Prints the path $1, or its nearest parent that exists.
 existing_part() {
     local path=$1
@@ -124,45 +95,7 @@ existing_part() {
     echo "$path"
 }
 
-# Reads the meta.properties of directory $1 into `stored`. Returns 1 only if that file is known not to exist.
-is_formatted() {
-    local visible
-    visible=$(existing_part "$1")
-    [[ ! -d $visible || -x $visible ]] ||
-        fail "user $UID cannot look into $visible, which may hold this node's data. Run the container as its" \
-            "owner, user $(stat -c %u "$visible")."
-    [[ -e $1/meta.properties ]] || return 1
-    stored=()
-    read_properties "$1/meta.properties" stored
-}
-
-# Sets `directory` and `overrides`. Formatting next to the real data would create an empty cluster with the old id.
-choose_directory() {
-    local candidate found=()
-    directory=${settings[metadata.log.dir]:-${settings[log.dirs]:-${settings[log.dir]:-}}}
-    directory=${directory%%,*}
-    directory=${directory%"${directory##*[! ]}"}
-    [[ $directory != *\$\{* ]] ||
-        fail "the metadata directory $directory comes from a config provider. Write the path itself in $file."
-    if [[ $directory ]]; then
-        is_formatted "$directory" && return
-        for candidate in "${known_directories[@]}"; do
-            if is_formatted "$candidate" && [[ ${stored[node.id]:-} == "${settings[node.id]:-}" ]]; then
-                fail "$directory is not formatted, but $candidate has the data of node ${stored[node.id]:-}." \
-                    "Set KAFKA_LOG_DIRS=$candidate, or remove that data."
-            fi
-        done
-        return
-    fi
-    for candidate in "${known_directories[@]}"; do
-        if is_formatted "$candidate"; then found+=("$candidate"); fi
-    done
-    ((${#found[@]} < 2)) ||
-        fail "several directories have a meta.properties: ${found[*]}. Set KAFKA_LOG_DIRS to the one that KRaft uses."
-    directory=${found[0]:-$new_directory}
-    overrides=(--override "log.dirs=$directory")
-    say "using $directory. Set KAFKA_LOG_DIRS=$directory before you return to Kafka's image."
-}
+is_formatted() { [[ -e $directory/meta.properties ]]; }
 
 is_on_volume() {
     local type target visible
@@ -190,17 +123,22 @@ refuse_unusable_directory() {
     fi
 }
 
-# Checks the role, and chooses and checks the metadata directory. `settings` must be complete.
+# Sets `directory` and `overrides`, and checks the directory. The arguments are flags of `kvorumd kafka directory`.
 prepare() {
-    refuse_other_roles
-    choose_directory
+    local answer
+    answer=$(kvorumd kafka directory "$file" "$@") || exit 1
+    directory=${answer#* }
+    if [[ $answer == chosen* ]]; then
+        overrides=(--override "log.dirs=$directory")
+        say "using $directory. Set KAFKA_LOG_DIRS=$directory before you return to Kafka's image."
+    fi
     refuse_unusable_directory
 }
 
 prepare_from_variables() {
     refuse_bitnami
     write_properties
-    prepare
+    prepare ${CLUSTER_ID:+"--cluster-id=$CLUSTER_ID"}
     ((${#overrides[@]} == 0)) || echo "log.dirs=$directory" >>"$file"
 }
 
@@ -211,20 +149,22 @@ start() {
     exec -a kafka.Kafka kvorumd kafka start "$@"
 }
 
+# Usage: run [NAME=VALUE]...
 run() {
+    local word
+    for word in "$@"; do
+        if [[ $word == ?*=* ]]; then export "${word?}"; fi
+    done
     prepare_from_variables
-    if ! is_formatted "$directory"; then
+    if ! is_formatted; then
         kvorumd kafka format --config "$file" --cluster-id="${CLUSTER_ID:-$default_cluster_id}" --ignore-formatted
-    elif [[ ${CLUSTER_ID:-} && $CLUSTER_ID != "${stored[cluster.id]:-}" ]]; then
-        fail "CLUSTER_ID is $CLUSTER_ID, but $directory/meta.properties has cluster.id=${stored[cluster.id]:-}." \
-            "Correct the variable, or mount the right volume."
     fi
     start "$file"
 }
 
 check() {
     prepare_from_variables
-    is_formatted "$directory" ||
+    is_formatted ||
         fail "$directory has no KRaft log. Run the check with --volumes-from the controller's container. If you" \
             "did, the log is not on a volume, and replacing the container would lose it. Move it to a volume first."
     exec kvorumd kafka check "$file" "$@"
@@ -232,15 +172,12 @@ check() {
 
 # Prepares for one of Kafka's scripts, whose properties are in `file`. The arguments are its flags.
 prepare_from_file() {
-    local word previous=""
-    read_properties "$file" settings
+    local word previous="" flags=()
     for word in "$@"; do
-        if [[ $previous == --override || $word == --override=* ]] && [[ ${word#--override=} =~ ^([^=]+)=(.*)$ ]]; then
-            settings["${BASH_REMATCH[1]}"]=${BASH_REMATCH[2]}
-        fi
+        if [[ $previous == --override || $word == --override=* ]]; then flags+=(--override "${word#--override=}"); fi
         previous=$word
     done
-    prepare
+    prepare "${flags[@]}"
 }
 
 # Usage: server_start FILE [--override KEY=VALUE]...
@@ -289,7 +226,7 @@ has_kafka_configuration() {
 
 name=${0##*/}
 case ${name%.sh}:${1:-} in
-    run:*) run ;;
+    run:*) run "$@" ;;
     kafka-server-start:*) server_start "$@" ;;
     kafka-storage:*) storage "$@" ;;
     *:check) check "${@:2}" ;;

@@ -21,7 +21,8 @@ kafka::FrontConfig MakeKafkaConfig(const ServerConfig& config, const MetaPropert
                  .allows_everyone_if_no_acl = security.allows_everyone_if_no_acl,
                  .follows_kraft = kraft.has_value(),
                  .plain_passwords = kraft.value_or(KraftSecurity()).plain_passwords},
-      .static_configs = config.kafka_static_configs};
+      .static_configs = config.kafka_static_configs,
+      .file_properties = config.kafka_file_properties};
 }
 
 kafka::KafkaListener::Options MakeKafkaOptions(const ServerConfig& config,
@@ -33,7 +34,8 @@ kafka::KafkaListener::Options MakeKafkaOptions(const ServerConfig& config,
           [security](std::optional<Validity> first) { security->SetFirstKafkaExpiry(first); },
           [security](SharedImage<CredentialsImage> users) {
             security->SetScramUsers(std::move(users));
-          }};
+          },
+          [security](const std::string& reason) { security->gate().NoteRefusal(reason); }};
 }
 
 }  // namespace kvorum

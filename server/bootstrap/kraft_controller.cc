@@ -12,6 +12,7 @@
 #include "server/base/log.h"
 #include "server/base/status_macros.h"
 #include "server/bootstrap/bootstrap.h"
+#include "server/bootstrap/preflight.h"
 #include "server/kafka/client/kraft_probe.h"
 #include "server/kafka/kraft_files/import.h"
 #include "server/offline/format.h"
@@ -93,17 +94,14 @@ absl::StatusOr<kafka::MoveAgreement::Start> ReadMoveStart(const kafka::MoveDirec
   return start;
 }
 
-absl::StatusOr<v1::MoveStatus> AskAddress(const HostPort& address, const std::string& dialled_host,
-                                          rpc::Security& security) {
-  return rpc::AskForMoveStatus({address.host, address.port},
-                               ResolveWithin(dialled_host, address.port, kMoveLookupLimit),
-                               security);
-}
-
 // A member answers in both protocols, and a waiting controller only in gRPC.
 bool RunsKraft(const HostPort& address, rpc::Security& security) {
   return kafka::SpeaksKafka(address, security.settings()) &&
-         absl::IsUnavailable(AskAddress(address, address.host, security).status());
+         absl::IsUnavailable(
+             rpc::AskForMoveStatus({address.host, address.port},
+                                   ResolveWithin(address.host, address.port, kMoveLookupLimit),
+                                   security)
+                 .status());
 }
 
 }  // namespace
@@ -148,6 +146,12 @@ absl::StatusOr<std::unique_ptr<KraftController>> KraftController::Open(
                           ReadMoveStart(*parts.directory, imported, file.settings.config.data_dir));
   if (!start.marker.has_value()) {
     KVORUM_RETURN_IF_ERROR(ObstaclesOf(imported.report));
+  }
+  PreflightResult preflight = RunPreflight(file, parts.security, {}, imported);
+  if (!start.marker.has_value()) {
+    if (const absl::Status status = ObstaclesOf(imported.report); !status.ok()) {
+      return InvalidRequest(fmt::format("{}: {}", file.path, MessageOf(status)));
+    }
     for (const std::string& note : imported.report.notes()) {
       LogInfo("move", "{}", note);
     }
@@ -156,8 +160,10 @@ absl::StatusOr<std::unique_ptr<KraftController>> KraftController::Open(
   if (!start.status.state().has_decided()) {
     parts.own_import = std::move(imported.backup);
   }
-  return std::unique_ptr<KraftController>(
+  std::unique_ptr<KraftController> controller(
       new KraftController(file, std::move(parts), std::move(start)));
+  controller->admission_.Configure(std::move(preflight.stored), preflight.cluster);
+  return controller;
 }
 
 std::vector<HostPort> KraftController::OtherAddresses() const {
@@ -205,7 +211,9 @@ absl::Status KraftController::CheckMayWait() const {
 
 absl::Status KraftController::Listen() {
   listeners_ = std::make_unique<WaitingListeners>(*this, security_);
-  return listeners_->Start(config_, [this](int fd) { recovery_.survey().Adopt(fd); });
+  ServerConfig config = config_;
+  admission_.Restrict(config);
+  return listeners_->Start(config, [this](int fd) { recovery_.survey().Adopt(fd); });
 }
 
 void KraftController::StopListening() {
@@ -215,21 +223,11 @@ void KraftController::StopListening() {
   recovery_.survey().Stop();
 }
 
-absl::Status KraftController::CheckOwnLogin() const {
-  constexpr int kAttempts = 5;  // on an overloaded machine, an attempt can time out
-  const HostPort& bound = config_.controller_listener;
-  // The advertised name may resolve only once this controller is ready.
-  const HostPort address{file_.listeners.front().advertised.host, bound.port};
-  absl::Status status = absl::DeadlineExceededError("");
-  for (int attempt = 0; attempt < kAttempts && absl::IsDeadlineExceeded(status); ++attempt) {
-    status =
-        AskAddress(address, bound.is_wildcard() ? "localhost" : bound.host, *security_).status();
+void KraftController::SetListenerConfigs(kafka::Properties stored) {
+  if (const absl::Status status = storage_.directory().SaveListenerConfigs(stored); !status.ok()) {
+    LogWarning("config", "cannot save the listener's configs: {}", MessageOf(status));
   }
-  return status.ok() ? status
-                     : absl::FailedPreconditionError(fmt::format(
-                           "{}: this controller cannot call its own listener, so the controllers "
-                           "could not call each other: {}",
-                           file_.path, MessageOf(status)));
+  admission_.Configure(std::move(stored), agreement_.status().state());
 }
 
 std::vector<kafka::MovePeer> KraftController::CollectPeers(std::vector<std::string>& problems) {
@@ -313,6 +311,7 @@ void KraftController::Publish(const std::string& advice, int32_t leader_epoch) {
 }
 
 void KraftController::Step() {
+  admission_.Poll();
   peers_.Pause(false);
   std::vector<std::string> problems;
   std::vector<kafka::MovePeer> peers = CollectPeers(problems);
@@ -366,6 +365,8 @@ absl::Status KraftController::PrepareMember(ServerConfig& config) {
     voters.push_back(VoterAt(voter.key.node_id, voter.host, voter.port));
     voters.back().set_directory_id(voter.key.directory_id.ToBytes());
   }
+  SetListenerConfigs(admission_.stored());
+  admission_.Restrict(config);
   KVORUM_RETURN_IF_ERROR(agreement_.SyncWithData(properties.generation, voters, name));
   has_applied_log_ = false;
   unused_hash_.reset();
@@ -381,6 +382,12 @@ absl::Status KraftController::PrepareMember(ServerConfig& config) {
 }
 
 bool KraftController::HasEnded(const MemberFacts& facts) {
+  admission_.Poll();
+  // An image that is still catching up could bring a retired trust store back.
+  if (kafka::Properties stored = kafka::StoredAdmissionConfigs(file_, *facts.configs);
+      facts.is_ready && stored != admission_.stored()) {
+    SetListenerConfigs(std::move(stored));
+  }
   members_.Clear();
   for (const auto& [id, voter] : facts.raft.voters.voters()) {
     *members_.Add() = VoterAt(id, voter.address.host, voter.address.port);

@@ -6,6 +6,7 @@
 
 #include "absl/status/statusor.h"
 #include "server/base/mutex.h"
+#include "server/bootstrap/kraft_admission.h"
 #include "server/bootstrap/kraft_recovery.h"
 #include "server/bootstrap/member_facts.h"
 #include "server/bootstrap/move_storage.h"
@@ -35,8 +36,6 @@ class KraftController final : public rpc::WaitingHost {
   // Opens the port until StopListening. Returns Unavailable if it is taken.
   absl::Status Listen();
   void StopListening();
-  // Fails if this controller cannot call its own listener, as its peers must.
-  absl::Status CheckOwnLogin() const;
 
   // Takes the next step of a move, and logs what it waits for.
   void Step();
@@ -74,6 +73,7 @@ class KraftController final : public rpc::WaitingHost {
   std::string DescribeWait(const std::vector<kafka::MovePeer>& peers) const;
   // Applies the recovery that the operator has confirmed, if there is one.
   absl::Status ApplyRecovery();
+  void SetListenerConfigs(kafka::Properties stored);
   v1::MoveStatus OwnStatus() const;
   void Publish(const std::string& advice, int32_t leader_epoch = 0) EXCLUDES_LOCK(mutex_);
 
@@ -84,6 +84,7 @@ class KraftController final : public rpc::WaitingHost {
   kafka::MoveAgreement agreement_;
   rpc::MovePeers peers_;
   KraftRecovery recovery_;
+  KraftAdmission admission_{file_, security_};
   google::protobuf::RepeatedPtrField<v1::KafkaVoter> members_;  // as last seen here or by a peer
   std::optional<uint64_t> unused_hash_;  // ClientStateHash of a founded cluster's first state
   bool has_applied_log_ = false;         // at some time since this member started

@@ -35,6 +35,7 @@ absl::StatusOr<v1::FirstState> FirstStateOf(const v1::InitializeRequest& request
     voter.set_port(named.controller_endpoint().port());
     voters_hash += Hash64(voter.SerializeAsString());
   }
+  first.set_enforces_admission(true);
   first.set_generation(GenerationOfRestored(voters_hash, request.origin()));
   first.set_is_supplied(true);
   first.set_restore_time_s(request.origin().has_take_over() ? 0

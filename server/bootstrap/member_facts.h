@@ -9,13 +9,14 @@
 
 namespace kvorum {
 
-// What the life cycle of a controller needs to know about its running node.
+// The state of a running node that the controller's life cycle depends on.
 struct MemberFacts {
   raft::RaftDescription raft;
   bool is_ready = false;  // it has caught up with a leader that has its majority
   Offset applied_end;
   uint64_t client_state_hash = 0;
   std::shared_ptr<const MetadataImage> final_image;  // set if the cluster was handed back
+  SharedImage<ConfigsImage> configs;
 };
 
 // Returns a hash of everything that clients can write. Brokers' registrations do not count.

@@ -22,6 +22,7 @@
 #include "server/base/exit_codes.h"
 #include "server/base/status_macros.h"
 #include "server/cmd/dump_log.h"
+#include "server/cmd/kafka_directory.h"
 #include "server/cmd/kafka_export.h"
 #include "server/cmd/kafka_format.h"
 #include "server/cmd/kafka_start.h"
@@ -285,9 +286,14 @@ void AddKafkaFileCommands(CLI::App& kafka, KafkaFileOptions& options, int& exit_
     command->callback([&options, &exit_code, run] { exit_code = run(options); });
     return command;
   };
-  AddOutput(*add("check", "List the obstacles to replacing a KRaft controller, and change nothing",
-                 KafkaCheck),
-            options.json);
+  CLI::App* check =
+      add("check", "List the obstacles to replacing a KRaft controller, and change nothing",
+          KafkaCheck);
+  AddOutput(*check, options.json);
+  check
+      ->add_option("--broker-config", options.broker_files,
+                   "Also try the login of the broker with this properties file; can be repeated")
+      ->allow_extra_args(false);
   add("start", "Run in place of a KRaft controller, with its properties and its directory",
       KafkaStart);
   add("release", "Return a stopped controller's directory to a KRaft quorum that has a leader",
@@ -300,6 +306,7 @@ void AddKafka(CLI::App& app, KafkaFileOptions& file_options, KafkaExportOptions&
   kafka->require_subcommand(1);
   AddKafkaFileCommands(*kafka, file_options, exit_code);
   AddKafkaFormat(*kafka, exit_code);
+  AddKafkaDirectory(*kafka, exit_code);
   CLI::App* command = kafka->add_subcommand(
       "export", "Write a snapshot for new KRaft controllers, and keep these nodes from starting");
   AddDataDir(*command, options.data_dirs,

@@ -13,7 +13,9 @@
 #include "server/base/errors.h"
 #include "server/base/exit_codes.h"
 #include "server/base/log.h"
+#include "server/base/status_macros.h"
 #include "server/bootstrap/kraft_controller.h"
+#include "server/bootstrap/preflight.h"
 #include "server/cmd/life_cycle.h"
 #include "server/cmd/print.h"
 #include "server/cmd/process.h"
@@ -24,17 +26,34 @@
 
 namespace kvorum {
 
+namespace {
+
+absl::StatusOr<kafka::ControllerFile> LoadForProcess(const KafkaFileOptions& options) {
+  KVORUM_ASSIGN_OR_RETURN(kafka::ControllerFile file,
+                          kafka::LoadControllerFile(options.path, options.overrides));
+  KVORUM_RETURN_IF_ERROR(KraftAdmission::LimitProcess(file));
+  return file;
+}
+
+}  // namespace
+
 int KafkaCheck(const KafkaFileOptions& options) {
-  const auto file = kafka::LoadControllerFile(options.path, options.overrides);
+  const auto file = LoadForProcess(options);
   if (!file.ok()) {
     return FailWith(kExitUsage, file.status());
   }
-  if (const auto security = rpc::Security::Open(SecurityOptionsOf(file->settings.config));
-      !security.ok()) {
+  ServerConfig quiet = file->settings.config;
+  quiet.log_level = LogLevel::kWarning;
+  PrepareProcess(quiet);
+  const auto security = rpc::Security::Open(SecurityOptionsOf(file->settings.config));
+  if (!security.ok()) {
     return FailWith(kExitUsage, security.status());
   }
-  const v1::KafkaImportReport report =
-      kafka::ImportOwnDirectory(*file, /*is_check=*/true, ReadClock().wall_ms).report;
+  kafka::ImportResult imported =
+      kafka::ImportOwnDirectory(*file, /*is_check=*/true, ReadClock().wall_ms);
+  RunPreflight(*file, *security, {.is_check = true, .broker_files = options.broker_files},
+               imported);
+  const v1::KafkaImportReport& report = imported.report;
   if (options.json) {
     PrintJsonLine(report);
   } else {
@@ -46,8 +65,7 @@ int KafkaCheck(const KafkaFileOptions& options) {
 }
 
 int KafkaStart(const KafkaFileOptions& options) {
-  absl::StatusOr<kafka::ControllerFile> file =
-      kafka::LoadControllerFile(options.path, options.overrides);
+  absl::StatusOr<kafka::ControllerFile> file = LoadForProcess(options);
   if (!file.ok()) {
     return FailWith(kExitUsage, file.status());
   }
@@ -56,7 +74,7 @@ int KafkaStart(const KafkaFileOptions& options) {
 }
 
 int KafkaRelease(const KafkaFileOptions& options) {
-  const auto file = kafka::LoadControllerFile(options.path, options.overrides);
+  const auto file = LoadForProcess(options);
   if (!file.ok()) {
     return FailWith(kExitUsage, file.status());
   }

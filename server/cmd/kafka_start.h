@@ -9,8 +9,9 @@ namespace kvorum {
 
 struct KafkaFileOptions {
   std::string path;
-  std::vector<std::string> overrides;  // KEY=VALUE
-  bool json = false;                   // for the check
+  std::vector<std::string> overrides;     // KEY=VALUE
+  bool json = false;                      // for the check
+  std::vector<std::string> broker_files;  // likewise
 };
 
 // Prints the obstacles to a take-over, and changes nothing.

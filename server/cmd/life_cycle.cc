@@ -40,12 +40,12 @@ class LifeCycle {
       : config_(config), security_(std::move(security)), signals_(signals) {}
 
   int Run(const kafka::ControllerFile* kafka_file, const std::string& greeting) {
-    std::optional<int> exit_code;
-    if (kafka_file != nullptr) {
-      exit_code = OpenKraftDirectory(*kafka_file);
-    } else if (MustWaitForCluster(config_)) {
+    std::optional<int> exit_code =
+        kafka_file == nullptr ? std::nullopt : OpenKraftDirectory(*kafka_file);
+    ports_.emplace();  // only now, so that it does not keep the port of a trial login
+    if (kafka_file == nullptr && MustWaitForCluster(config_)) {
       exit_code = WaitForCluster();
-    } else if (MustJoinAsObserver(config_)) {
+    } else if (kafka_file == nullptr && MustJoinAsObserver(config_)) {
       exit_code = JoinAsObserver();
     }
     for (bool must_wait = kraft_ != nullptr && !kraft_->may_serve(); !exit_code.has_value();
@@ -64,7 +64,8 @@ class LifeCycle {
     auto opened = KraftController::Open(file, security_);
     if (const absl::Status status = opened.ok() ? (*opened)->CheckMayWait() : opened.status();
         !status.ok()) {
-      return FailWith(DirectoryExitCode(status), status);
+      return FailWith(absl::IsInvalidArgument(status) ? kExitUsage : DirectoryExitCode(status),
+                      status);
     }
     kraft_ = *std::move(opened);
     return std::nullopt;
@@ -114,11 +115,6 @@ class LifeCycle {
   std::optional<int> WaitForMove() {
     if (const absl::Status status = kraft_->Listen(); !status.ok()) {
       return FailWith(kExitPortTaken, status);
-    }
-    if (!kraft_->agreement().is_disabled()) {
-      if (const absl::Status status = kraft_->CheckOwnLogin(); !status.ok()) {
-        return FailWith(kExitUsage, status);
-      }
     }
     Announce("kvorumd waiting " + ListenersText(config_, NodeId(config_.node_id.value_or(-1))));
     do {
@@ -215,7 +211,7 @@ class LifeCycle {
   const ServerConfig& config_;
   const std::shared_ptr<rpc::Security> security_;
   const SignalWaiter& signals_;
-  std::optional<PortKeeper> ports_{std::in_place};
+  std::optional<PortKeeper> ports_;
   std::unique_ptr<KraftController> kraft_;  // null unless it runs in KRaft's directory
 };
 

@@ -51,6 +51,23 @@ struct KafkaSecuritySettings {
 // Whether a TLS server asks its clients for a certificate.
 enum class ClientCertificates { kIgnored, kOptional, kRequired };
 
+// The client addresses that may connect.
+struct AddressRules {
+  bool admits_others = true;
+  std::map<std::string, bool> admits_host = {};
+
+  bool operator==(const AddressRules&) const = default;
+};
+
+// The versions and cipher suites that TLS may use.
+struct TlsLimits {
+  bool allows_tls12 = true;
+  bool allows_tls13 = true;
+  std::vector<std::string> suites = {};  // by their standard names; empty: OpenSSL's defaults
+
+  bool operator==(const TlsLimits&) const = default;
+};
+
 // The security of a controller that was started from KRaft's properties. Kafka's protocol and gRPC
 // then admit the same callers as KRaft, and no principal has a role because of its name. The SASL
 // mechanisms, mapping rules and super-users are in KafkaSecuritySettings.
@@ -58,6 +75,7 @@ struct KraftSecurity {
   tls::Credentials own;  // for the listener, and for connections to other controllers
   ClientCertificates client_certificates = ClientCertificates::kIgnored;
   std::map<std::string, std::string, std::less<>> plain_passwords;  // by user
+  TlsLimits tls_limits = {};
 
   bool uses_tls() const { return own.stores.has_value(); }
   bool uses_sasl() const { return own.login.has_value(); }

@@ -46,6 +46,8 @@ struct ServerConfig {
   bool topic_deletion = true;
   // The defaults and bounds of configs from a KRaft controller's file. This is not a setting.
   std::map<std::string, std::string, std::less<>> kafka_static_configs;
+  // All properties of that file, with nullopt for a secret value.
+  std::map<std::string, std::optional<std::string>> kafka_file_properties;
   // Nor are these, which say who may vote according to Kafka's files.
   std::optional<Uuid> kafka_directory_id;
   std::map<int32_t, HostPort> static_voters;

@@ -34,7 +34,7 @@ absl::StatusOr<int64_t> CheckRange(const Setting& setting, std::string_view text
                                  unit, reading.why.empty() ? "" : "; ", reading.why));
 }
 
-template <Duration ServerConfig::*kMember>
+template <Duration ServerConfig::* kMember>
 constexpr Setting MillisSetting(std::string_view name, std::string_view help, int64_t min,
                                 int64_t max) {
   return {name,
@@ -56,7 +56,7 @@ constexpr Setting MillisSetting(std::string_view name, std::string_view help, in
           max};
 }
 
-template <int64_t ServerConfig::*kMember>
+template <int64_t ServerConfig::* kMember>
 constexpr Setting NumberSetting(std::string_view name, std::string_view help, int64_t min,
                                 int64_t max) {
   return {name,
@@ -76,7 +76,7 @@ constexpr Setting NumberSetting(std::string_view name, std::string_view help, in
           max};
 }
 
-template <bool ServerConfig::*kMember>
+template <bool ServerConfig::* kMember>
 constexpr Setting SwitchSetting(std::string_view name, std::string_view help) {
   return {.name = name,
           .help = help,
@@ -95,7 +95,7 @@ constexpr Setting SwitchSetting(std::string_view name, std::string_view help) {
           .is_switch = true};
 }
 
-template <std::string ServerConfig::*kMember>
+template <std::string ServerConfig::* kMember>
 constexpr Setting TextSetting(std::string_view name, std::string_view help) {
   return {name, help, [](const ServerConfig& config) { return config.*kMember; },
           [](const Setting& /*setting*/, std::string_view text, ServerConfig& config) {
@@ -113,7 +113,7 @@ absl::StatusOr<HostPort> ParseAddress(const Setting& setting, std::string_view t
   return address;
 }
 
-template <HostPort ServerConfig::*kMember>
+template <HostPort ServerConfig::* kMember>
 constexpr Setting AddressSetting(std::string_view name, std::string_view help) {
   return {name, help, [](const ServerConfig& config) { return (config.*kMember).ToString(); },
           [](const Setting& setting, std::string_view text, ServerConfig& config) {
@@ -126,7 +126,7 @@ constexpr Setting AddressSetting(std::string_view name, std::string_view help) {
 }
 
 // An address that may be left out: empty, "off" or "none".
-template <std::optional<HostPort> ServerConfig::*kMember>
+template <std::optional<HostPort> ServerConfig::* kMember>
 constexpr Setting OptionalAddressSetting(std::string_view name, std::string_view help) {
   return {name, help,
           [](const ServerConfig& config) {
@@ -300,7 +300,8 @@ constexpr auto kSettings = std::to_array<Setting>({
         "http-listener",
         "Serve /metrics, /livez, /readyz and the web UI on this host:port; off: disabled"),
     {"http-page",
-     "Serve the web UI on http-listener; auto: unless authorization is on, because the UI has no "
+     "Serve the web UI on http-listener; auto: unless authorization is on or Kafka's properties "
+     "restrict the clients, because the UI has no "
      "authentication",
      GetHttpPage, SetHttpPage},
     SwitchSetting<&C::metrics_old_names>("metrics-old-names",

@@ -137,8 +137,17 @@ absl::StatusOr<SubjectRules::Rule> SubjectRules::TakeRule(std::string_view& text
 absl::StatusOr<SubjectRules> SubjectRules::Parse(std::string_view text) {
   SubjectRules parsed;
   parsed.text_ = std::string(text);
-  while (!(text = Trim(text)).empty()) {
+  constexpr size_t kMaxRulesBytes = size_t{64} << 10;
+  constexpr int kMaxInstructions = 500'000;
+  if (text.size() > kMaxRulesBytes) {
+    return InvalidRequest("the rules are longer than 64 KiB");
+  }
+  for (int instructions = 0; !(text = Trim(text)).empty();) {
     KVORUM_ASSIGN_OR_RETURN(Rule rule, TakeRule(text));
+    instructions += rule.pattern == nullptr ? 0 : rule.pattern->ProgramSize();
+    if (instructions > kMaxInstructions) {
+      return InvalidRequest("the patterns are too large; lower their repetition counts");
+    }
     parsed.rules_.push_back(std::move(rule));
     text = Trim(text);
     if (!text.empty() && !TakePrefix(text, ",")) {

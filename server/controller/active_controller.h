@@ -97,6 +97,9 @@ class ActiveController {
   void NoteRefusal(Now now, BrokerId broker, const absl::Status& why) {
     brokers_.NoteRefusal(now, broker, why);
   }
+  void NoteEarlyFencing(BrokerId broker, const std::string& text) {
+    brokers_.NoteEarlyFencing(broker, text);
+  }
   // Records that a Kafka broker's log is foreign or empty. REQUIRES: is_active().
   void NoteBrokerLog(Now now, const BrokerLog& log);
   void OnCommitted(Now now, ImagePtr committed);

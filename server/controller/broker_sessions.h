@@ -133,6 +133,14 @@ class BrokerSessions : public BrokerLiveness {
   std::optional<Offset> AppliedOffset(BrokerId broker) const override;
   std::optional<int64_t> HeartbeatAgeMs(BrokerId broker) const override;
   std::string LastRejection(BrokerId broker) const override;
+  std::string EarlyFencingOf(BrokerId broker) const override {
+    return Find(broker) == nullptr ? "" : Find(broker)->early_fencing;
+  }
+  void SetEarlyFencing(BrokerId broker, const std::string& text) {
+    if (Find(broker) != nullptr) {
+      sessions_.at(broker).early_fencing = text;
+    }
+  }
   // Of the record that the broker cannot apply (-1: a snapshot); nullopt: none, or it has applied
   // more since.
   std::optional<Offset> RejectedOffset(BrokerId broker) const;
@@ -151,6 +159,7 @@ class BrokerSessions : public BrokerLiveness {
     std::optional<Offset> applied_at_rejection;  // set: there was one
     bool is_ended = false;
     TimePoint stalled_since = kNever;
+    std::string early_fencing = {};
   };
 
   const Session* Find(BrokerId broker) const;

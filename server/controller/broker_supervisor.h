@@ -41,6 +41,9 @@ class BrokerSupervisor {
 
   void Advance(TimePoint now) { sessions_.Advance(now); }
   const BrokerSessions& sessions() const { return sessions_; }
+  void NoteEarlyFencing(BrokerId broker, const std::string& text) {
+    sessions_.SetEarlyFencing(broker, text);
+  }
 
   // --- broker reports. REQUIRES: the plan is started ---
   absl::StatusOr<BrokerReportReply> HandleReport(Now now, const BrokerReport& report);

@@ -329,7 +329,8 @@ std::optional<MemberFacts> Daemon::ReadFacts() {
     const auto& image = node.committed_image();
     answer->set_value({node.core().Describe(), is_ready(), image->provenance().end_offset,
                        ClientStateHash(*image),
-                       image->kafka().IsHandedBack(properties_.generation) ? image : nullptr});
+                       image->kafka().IsHandedBack(properties_.generation) ? image : nullptr,
+                       std::get<SharedImage<ConfigsImage>>(image->images())});
   });
   return facts.wait_for(kInspectTimeout) == std::future_status::ready ? std::optional(facts.get())
                                                                       : std::nullopt;

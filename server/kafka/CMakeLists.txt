@@ -17,11 +17,10 @@ target_include_directories(kvorum_kafka SYSTEM PRIVATE ${ASIO_INCLUDE_DIR})
 
 file(GLOB client_sources CONFIGURE_DEPENDS client/*.cc)
 kvorum_library(kvorum_kafka_client SOURCES ${client_sources} DEPS kvorum_kraft_files kvorum_runtime kvorum_net
-                                                                kvorum_scram OpenSSL::SSL)
+                                                                kvorum_scram kvorum_security OpenSSL::SSL)
 target_compile_options(kvorum_kafka_client PRIVATE ${KVORUM_COLD_CODE})
 
 if(KVORUM_SANITIZE AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
-  # With sanitizers, GCC warns inside std::regex, and about a fence that Asio adds to its mutex.
-  target_compile_options(kvorum_kraft_files PRIVATE -Wno-maybe-uninitialized)
+  # With sanitizers, GCC warns about a fence that Asio adds to its mutex.
   target_compile_options(kvorum_kafka PRIVATE -Wno-tsan)
 endif()

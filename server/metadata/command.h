@@ -39,6 +39,8 @@ class BrokerLiveness {
   virtual std::optional<int64_t> HeartbeatAgeMs(BrokerId broker) const = 0;
   // What the broker last said it could not apply; empty: nothing.
   virtual std::string LastRejection(BrokerId broker) const = 0;
+  // Returns the value of BrokerInfo.early_fencing.
+  virtual std::string EarlyFencingOf(BrokerId /*broker*/) const { return {}; }
   // The broker is held back, and has said how far all its logs go.
   virtual bool HasToldLogEnds(BrokerId /*broker*/) const { return false; }
   // Returns true if the broker's last report was behind the lag target.

@@ -132,9 +132,13 @@ int ConnectionAcceptor::WaitMs() const {
 
 void ConnectionAcceptor::AcceptOne(int listener) {
   const int fd = ::accept4(listener, nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC);
-  if (fd >= 0 && Admit(fd)) {
+  if (fd >= 0 && handlers_.admits != nullptr && !handlers_.admits(fd)) {
+    ::close(fd);
+  } else if (fd >= 0 && Admit(fd)) {
     if (is_sorting_) {
-      const SteadyTime until = std::chrono::steady_clock::now() + kFirstByteLimit;
+      const SteadyTime until =
+          std::chrono::steady_clock::now() +
+          (handlers_.kafka == nullptr ? kFirstByteLimit : kKafkaFirstByteLimit);
       silent_[fd] = until;
       by_age_.emplace_back(fd, until);
       // Edge-triggered, because an incomplete greeting stays readable. Data that has already

@@ -42,6 +42,8 @@ class ConnectionAcceptor {
   static constexpr auto kPause = std::chrono::milliseconds(100);
   // How long to wait for the first byte, if it selects the handler.
   static constexpr auto kFirstByteLimit = std::chrono::seconds(5);
+  static constexpr auto kKafkaFirstByteLimit =
+      std::chrono::seconds(60);  // Kafka's clients may idle
 
   // Takes ownership of the descriptor. Called on the acceptor's thread.
   using Handler = std::function<void(int fd)>;
@@ -52,6 +54,7 @@ class ConnectionAcceptor {
     Handler tls;
     Handler plaintext;
     Handler kafka = nullptr;  // if set, it receives every connection that does not speak HTTP/2
+    std::function<bool(int fd)> admits = nullptr;  // if it returns false, the connection is closed
   };
 
   // `name` identifies the listener in the log.

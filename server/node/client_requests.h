@@ -136,6 +136,10 @@ class ClientRequests {
   void HandleBrokerLost(Now now, BrokerId broker, BrokerEpoch epoch) {
     ports_.controller.EndSession(now, broker, epoch);
   }
+  // Reports the value of BrokerInfo.early_fencing.
+  void HandleEarlyFencing(BrokerId broker, const std::string& text) {
+    ports_.controller.NoteEarlyFencing(broker, text);
+  }
   // Reports why the Kafka listener refuses the fetches of a broker.
   void HandleBrokerRefused(Now now, BrokerId broker, const absl::Status& why) {
     ports_.controller.NoteRefusal(now, broker, why);

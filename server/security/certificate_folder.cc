@@ -12,6 +12,7 @@
 #include <utility>
 
 #include "client/common/tls/issue.h"
+#include "client/common/tls/java_trust.h"
 #include "server/base/check.h"
 #include "server/base/log.h"
 #include "server/security/tls_context.h"
@@ -121,6 +122,17 @@ std::string CertificateFolder::FindLostName(const tls::Certificate& found,
   return check_owner_ && check_owner_(current).empty() ? check_owner_(found) : "";
 }
 
+void CertificateFolder::SetFiles(tls::IdentityFiles files) {
+  {
+    MutexLock looking(look_mutex_);
+    if (files.stores == files_.stores) {
+      return;
+    }
+    files_ = std::move(files);
+  }
+  Look(std::chrono::system_clock::now());
+}
+
 void CertificateFolder::Look(tls::Time now) {
   MutexLock looking(look_mutex_);
   const std::shared_ptr<const tls::Identity> current = identity();
@@ -172,7 +184,7 @@ void CertificateFolder::Publish(tls::Identity found) {
 
 void CertificateFolder::LogWarnings(const tls::Identity& found) const {
   for (const std::string& host : hosts_) {
-    if (!tls::CoversHost(found.leaf(), host)) {
+    if (!(found.follows_java ? tls::CoversHostForJava : tls::CoversHost)(found.leaf(), host)) {
       LogWarning("tls",
                  "{} does not name {}, the advertised host, so peers will refuse this node. Add "
                  "the host to the certificate, or set client-advertised and controller-advertised",

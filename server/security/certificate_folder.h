@@ -45,6 +45,9 @@ class CertificateFolder {
   // and problems.
   void Look(tls::Time now) EXCLUDES_LOCK(look_mutex_) EXCLUDES_LOCK(mutex_);
 
+  // Reads other files from now on.
+  void SetFiles(tls::IdentityFiles files) EXCLUDES_LOCK(look_mutex_) EXCLUDES_LOCK(mutex_);
+
   // Returns the identity in use, which is a new object after every change, or null if none was
   // ever loaded.
   std::shared_ptr<const tls::Identity> identity() const EXCLUDES_LOCK(mutex_);
@@ -83,7 +86,7 @@ class CertificateFolder {
   void LogWarnings(const tls::Identity& found) const;
   void RemindOfEnd(tls::Time now) REQUIRES_LOCK(look_mutex_) EXCLUDES_LOCK(mutex_);
 
-  const tls::IdentityFiles files_;
+  tls::IdentityFiles files_;  // used only under `look_mutex_`
   const std::vector<std::string> hosts_;
   const OwnerCheck check_owner_;
   const Use use_;

@@ -18,6 +18,7 @@ namespace {
 
 constexpr std::string_view kUser = "User:";
 constexpr size_t kMaxNameBytes = 249;
+constexpr size_t kMaxKraftNameBytes = 1'000;
 
 std::vector<std::string> FieldsOf(const tls::Certificate& certificate, PrincipalSource source) {
   switch (source) {
@@ -34,12 +35,12 @@ std::vector<std::string> FieldsOf(const tls::Certificate& certificate, Principal
 }
 
 // Returns why `name` is not a valid principal name, or an empty string.
-std::string_view FaultOfName(std::string_view name) {
-  if (name.empty()) {
+std::string_view FaultOfName(std::string_view name, bool follows_kraft = false) {
+  if (name.empty() && !follows_kraft) {
     return "is empty";
   }
-  if (name.size() > kMaxNameBytes) {
-    return "is longer than 249 bytes";
+  if (name.size() > (follows_kraft ? kMaxKraftNameBytes : kMaxNameBytes)) {
+    return follows_kraft ? "is longer than 1,000 bytes" : "is longer than 249 bytes";
   }
   if (!IsUtf8(name) || std::any_of(name.begin(), name.end(), absl::ascii_iscntrl) ||
       name.find("\xc2\x85") != std::string_view::npos) {  // U+0085 is also a line break
@@ -154,24 +155,13 @@ Reading<CertificateOwner> KafkaOwnerOf(const tls::Certificate& certificate,
             fmt::format("kafka-principal-mapping-rules cannot map the subject {:?}: {}",
                         CutText(subject, kMaxNameBytes), MessageOf(name.status()))};
   }
-  if (const std::string_view fault = FaultOfName(*name); !fault.empty()) {
+  if (const std::string_view fault = FaultOfName(*name, settings.kraft.has_value());
+      !fault.empty()) {
     return {{}, fmt::format("the name from kafka-principal-mapping-rules {}", fault)};
   }
   CertificateOwner owner;
   owner.principal = fmt::format("{}{}", kUser, *name);
   return {std::move(owner), ""};
-}
-
-bool CoversHostForJava(const tls::Certificate& certificate, const std::string& host) {
-  if (tls::CoversHost(certificate, host)) {
-    return true;
-  }
-  const bool is_address = host.find(':') != std::string::npos ||
-                          host.find_first_not_of("0123456789.") == std::string::npos;
-  tls::Certificate by_common_name = certificate;
-  by_common_name.addresses.clear();
-  by_common_name.uris.clear();
-  return !is_address && tls::CoversHost(by_common_name, host);
 }
 
 }  // namespace kvorum

@@ -31,10 +31,6 @@ Reading<CertificateOwner> OwnerOf(const tls::Certificate& certificate,
 Reading<CertificateOwner> KafkaOwnerOf(const tls::Certificate& certificate,
                                        const SecuritySettings& settings);
 
-// Returns true if `certificate` is valid for `host` by Java's rule. Unlike gRPC, Java uses the
-// common name if the certificate has only IP addresses or URIs as its alternative names.
-bool CoversHostForJava(const tls::Certificate& certificate, const std::string& host);
-
 // Returns the roles that `settings` give to a certificate with this principal.
 CertificateOwner OwnerOfPrincipal(std::string_view principal, const SecuritySettings& settings);
 

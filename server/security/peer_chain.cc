@@ -36,7 +36,12 @@ std::string PeerChain::FindFault(tls::Time now) {
   verified_with_ = own;
   if (result.refusal.empty()) {
     fault_.clear();
-    verified_until_ = FirstToExpireOf(result.path)->not_after;
+    verified_until_ = tls::Time::max();
+    for (const tls::Certificate& certificate : result.path) {
+      if (!own->follows_java || &certificate != &result.path.back()) {
+        verified_until_ = std::min(verified_until_, certificate.not_after);
+      }
+    }
   } else {
     fault_ =
         fmt::format("the certificate of {} is refused: {}", chain_.front().subject, result.refusal);
@@ -82,8 +87,10 @@ PeerChains::Known& PeerChains::Lookup(std::string_view leaf_pem) {
 std::string PeerChains::Admit(std::string_view leaf_pem, std::string_view issuers_pem,
                               tls::Time now) {
   std::shared_ptr<PeerChain> peer;
+  bool is_new = false;
   {
     MutexLock lock(mutex_);
+    is_new = !known_.contains(leaf_pem);
     peer = Lookup(leaf_pem).peer;
   }
   const std::vector<tls::Certificate> presented = ParseOrEmpty(issuers_pem);
@@ -91,6 +98,10 @@ std::string PeerChains::Admit(std::string_view leaf_pem, std::string_view issuer
     peer->SetIssuers(presented);
   }
   std::string fault = peer->FindFault(now);
+  if (!fault.empty() && is_new) {  // unknown clients must not fill the cache
+    MutexLock lock(mutex_);
+    known_.erase(std::string(leaf_pem));
+  }
   if (fault.empty() && !presented.empty()) {
     const std::vector<tls::Certificate> verified = peer->chain();
     MutexLock lock(mutex_);

@@ -147,12 +147,14 @@ class KafkaEntrypointTest(unittest.TestCase):
             "/mnt/shared/config": self.volume({"server.properties": mounted + "node.id=7\nlog.dirs=/tmp/\\\n  mine"}),
             "/etc/kafka/secrets": self.volume({"node.jks": "", "password": "store-secret\n"}),
         })
-        process = container.start("/etc/kafka/docker/run")
+        process = container.start("/etc/kafka/docker/run", "KAFKA_ARGUMENT=2")
         self.assertEqual(self.cluster_id(), DEFAULT_CLUSTER_ID)
         self.assertIn("node.id=1\n", container.path("/tmp/mine/meta.properties").read_text())
-        self.assertEqual(container.path(GENERATED).read_text().split("mine\n\n")[1].splitlines(), [
-            "a.b_c-d=x=y", "node.id=1", "with-hyphen=1", "ssl.keystore.location=/etc/kafka/secrets/node.jks",
-            "ssl.keystore.password=store-secret"])
+        generated = container.path(GENERATED).read_text()
+        self.assertEqual(generated.split("mine\n\n")[1].splitlines(),
+                         ["a.b_c-d=x=y", "argument=2", "node.id=1", "with-hyphen=1"])
+        self.assertEqual(generated.splitlines()[:2],
+                         ["ssl.keystore.location=/etc/kafka/secrets/node.jks", "ssl.keystore.password=store-secret"])
         self.assertEqual(container.path(GENERATED).stat().st_mode & 0o777, 0o600)
         process.expect("warning: /tmp/mine is not on a volume")
         process.expect("warning: KAFKA_SSL_KEY_CREDENTIALS is ignored")

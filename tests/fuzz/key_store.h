@@ -18,8 +18,10 @@ inline std::string KeyStoreFault(std::string_view bytes) {
   const auto has_gap = [](const auto& certificates) {
     return std::ranges::any_of(certificates, [](const auto& one) { return one == nullptr; });
   };
-  return has_gap(store.value->chain) || has_gap(store.value->trusted) ? "a certificate is null"
-                                                                      : "";
+  return std::ranges::any_of(store.value->keys, has_gap, &tls::StoreKey::chain) ||
+                 has_gap(store.value->trusted)
+             ? "a certificate is null"
+             : "";
 }
 
 }  // namespace kvorum::fuzz

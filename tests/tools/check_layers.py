@@ -63,8 +63,8 @@ ARROWS = {
     "server/publish": (["server/base", "server/metadata", "kvorum/v1", TEXT], PURE),
     "server/backup": (["server/base", "server/metadata", "storage/types", "kvorum/v1"], PURE),
     "server/identity": (["server/base", "storage/types"], PURE + NO_PROTOBUF),
-    "server/security": (["server/base", "server/config", "server/metadata", "client/common/scram", TEXT, TLS],
-                        NO_IO_LIBRARIES),
+    "server/security": (["server/base", "server/config", "server/metadata", "client/common/scram", TEXT, TLS,
+                         "kvorum/v1"], NO_IO_LIBRARIES),
     "server/node": (["server/base", "server/raft", "server/controller", "server/publish", "server/metadata",
                      "storage", "storage/types", "kvorum/v1", TEXT, "client/content_digest.h"], PURE),
     "server/runtime": (["server/base", "server/node", "server/raft", "server/controller", "server/publish",
@@ -98,7 +98,7 @@ ARROWS = {
                          NO_IO_LIBRARIES),
     "server/kafka/client": (["server/base", "server/kafka/wire", "server/kafka/properties", "server/net",
                              "server/config", "server/metadata", "server/controller", "server/runtime", "kvorum/v1",
-                             "client/common/scram", TLS], NO_IO_LIBRARIES + NO_ASIO),
+                             "client/common/scram", "server/security/tls_context.h", TLS], NO_IO_LIBRARIES + NO_ASIO),
     "server/admin": (["server/base", "server/config", "server/runtime", "server/node", "server/net", "server/rpc",
                       "server/metadata", "server/observability", "storage/datadir", "kvorum/v1", TEXT, HEALTH,
                       "server/security/kraft_warnings.h",
@@ -110,8 +110,8 @@ ARROWS = {
 }
 # The folders that assemble a process may include every server folder above them but server/faults.
 for name in ("server/bootstrap", "server/daemon"):
-    ARROWS[name] = ([below for below in ARROWS if not below.startswith(("client", "server/faults"))] + ["kvorum/v1"],
-                    NO_ROCKSDB + NO_SPDLOG)
+    ARROWS[name] = ([below for below in ARROWS if not below.startswith(("client", "server/faults"))]
+                    + ["kvorum/v1", TLS], NO_ROCKSDB + NO_SPDLOG)
 ARROWS["server/cmd"] = ([below for below in ARROWS if not below.startswith("client")]
                         + ["kvorum/v1", TEXT, TLS, "client/flags", "client/shown_text.h"], [])
 ENTRY_POINTS = ["server/main.cc", "server/aligned_alloc.cc", "server/kvorumctl.cc"]

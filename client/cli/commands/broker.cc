@@ -114,6 +114,12 @@ ExitCode Get(const CommandContext& context, int32_t broker_id) {
                           is_in(broker.offline_log_dirs()) ? " offline" : "",
                           is_in(broker.cordoned_log_dirs()) ? " cordoned" : "");
   }
+  if (is_kafka && !broker.fenced()) {
+    context.out << Format("fencing      early fencing {}\n",
+                          broker.early_fencing().empty()
+                              ? "is off, or has not probed this broker yet"
+                              : broker.early_fencing());
+  }
   if (!broker.last_rejection().empty()) {
     context.out << Format("rejected     {}\n", broker.last_rejection());
   }

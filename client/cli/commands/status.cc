@@ -51,6 +51,11 @@ void PrintWarnings(const CommandContext& context, const QuorumReport& report) {
     for (const std::string& warning : security.warnings()) {
       nodes_by_warning[warning].push_back(word.answer->header().node_id());
     }
+    if (!security.last_refusal().empty()) {
+      context.out << Format("Refused connections on node {}: {}. The latest: {}\n",
+                            word.answer->header().node_id(), security.refusal_count(),
+                            security.last_refusal());
+    }
     if (!security.problem().empty()) {
       context.out << Format("WARNING: node {}: {}\n", word.answer->header().node_id(),
                             security.problem());

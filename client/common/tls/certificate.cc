@@ -177,6 +177,11 @@ Reading<std::vector<Certificate>> ParseCertificates(std::string_view pem) {
   return {{}, pem.starts_with('\x30') ? "it is DER; write it as PEM" : "it holds no certificate"};
 }
 
+Certificate CertificateOf(X509* x509) {
+  X509_up_ref(x509);
+  return ReadFacts(X509Handle(x509));
+}
+
 bool CoversHost(const Certificate& certificate, const std::string& host) {
   const std::string bare(BareHost(host));
   if (X509_check_ip_asc(certificate.parsed.get(), bare.c_str(), /*flags=*/0) == 1) {
@@ -223,7 +228,8 @@ std::string FindKeyWarning(const Certificate& certificate) {
 }
 
 Verification Verify(const std::vector<Certificate>& chain,
-                    const std::vector<Certificate>& authorities, Role role, Time now) {
+                    const std::vector<Certificate>& authorities, Role role, Time now,
+                    void (*set_rules)(X509_STORE_CTX*)) {
   const std::unique_ptr<X509_STORE, Freer<&X509_STORE_free>> store(X509_STORE_new());
   for (const Certificate& authority : authorities) {
     X509_STORE_add_cert(store.get(), authority.parsed.get());
@@ -237,7 +243,11 @@ Verification Verify(const std::vector<Certificate>& chain,
   }
   const std::unique_ptr<X509_STORE_CTX, Freer<&X509_STORE_CTX_free>> context(X509_STORE_CTX_new());
   X509_STORE_CTX_init(context.get(), store.get(), chain.front().parsed.get(), others.get());
-  X509_STORE_CTX_set_default(context.get(), role == Role::kServer ? "ssl_server" : "ssl_client");
+  if (set_rules != nullptr) {
+    set_rules(context.get());
+  } else {
+    X509_STORE_CTX_set_default(context.get(), role == Role::kServer ? "ssl_server" : "ssl_client");
+  }
   X509_STORE_CTX_set_time(context.get(), /*flags=*/0, std::chrono::system_clock::to_time_t(now));
   const bool is_accepted = X509_verify_cert(context.get()) == 1;
   ERR_clear_error();

@@ -9,6 +9,7 @@
 #include "client/common/text/value_parser.h"
 
 struct x509_st;  // OpenSSL's X509
+struct x509_store_ctx_st;
 
 namespace kvorum::tls {
 
@@ -35,6 +36,9 @@ struct Certificate {
 // Parses the certificates of a PEM text in order, ignoring other content. Fails if there are none.
 Reading<std::vector<Certificate>> ParseCertificates(std::string_view pem);
 
+// Returns the fields of `x509`, and shares its ownership.
+Certificate CertificateOf(x509_st* x509);
+
 // Returns true if `certificate` is valid for `host`, which is a DNS name or an IP address.
 bool CoversHost(const Certificate& certificate, const std::string& host);
 
@@ -55,9 +59,10 @@ struct Verification {
 };
 
 // Verifies `chain` (leaf first) against `authorities` for a peer in `role` at `now`. REQUIRES:
-// `chain` is not empty.
+// `chain` is not empty. `set_rules` replaces OpenSSL's rules for that role.
 Verification Verify(const std::vector<Certificate>& chain,
-                    const std::vector<Certificate>& authorities, Role role, Time now);
+                    const std::vector<Certificate>& authorities, Role role, Time now,
+                    void (*set_rules)(x509_store_ctx_st*) = nullptr);
 // Returns only the refusal of Verify.
 std::string FindRefusal(const std::vector<Certificate>& chain,
                         const std::vector<Certificate>& authorities, Role role, Time now);

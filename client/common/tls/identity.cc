@@ -11,8 +11,10 @@
 #include <fstream>
 #include <string_view>
 #include <system_error>
+#include <tuple>
 #include <utility>
 
+#include "client/common/tls/java_trust.h"
 #include "client/common/tls/openssl_handles.h"
 #include "client/common/tls/store_formats.h"
 
@@ -130,7 +132,7 @@ Reading<StoreContent> OpenStore(const Store& store, const std::string* key_passw
   if (content.why == kWrongStorePassword) {
     content.why +=
         is_key_store ? "; check ssl.keystore.password" : "; check ssl.truststore.password";
-  } else if (content.value.has_value() && is_key_store && content.value->chain.empty()) {
+  } else if (content.value.has_value() && is_key_store && content.value->keys.empty()) {
     content = {{}, "it holds no private key with its certificate"};
   } else if (content.value.has_value() && !is_key_store && content.value->trusted.empty()) {
     content = {{}, "it holds no trusted certificate; add one with keytool -importcert"};
@@ -153,6 +155,41 @@ std::string SystemAuthoritiesPath() {
   return "/etc/ssl/certs/ca-certificates.crt";
 }
 
+void AddRevocations(std::string_view pem, Identity& identity) {
+  std::vector<Certificate> issuers = identity.authorities;
+  issuers.insert(issuers.end(), identity.chain.begin() + 1, identity.chain.end());
+  identity.revocations = ParseRevocations(pem, issuers);
+}
+
+std::vector<Certificate> CertificatesOf(const std::vector<X509Handle>& all) {
+  std::vector<Certificate> certificates;
+  for (const X509Handle& one : all) {
+    certificates.push_back(CertificateOf(one.get()));
+  }
+  return certificates;
+}
+
+// Java chooses a key for each handshake. This chooses one for all: a key that the trust store
+// accepts, and among those the one that a Java server presents.
+const StoreKey& ChooseKey(const std::vector<StoreKey>& keys,
+                          const std::vector<X509Handle>& trusted) {
+  const std::vector<Certificate> authorities = CertificatesOf(trusted);
+  const auto rank = [&](const StoreKey& key) {
+    const auto is_valid = [&](Role role) {
+      return VerifyAsJava(CertificatesOf(key.chain), authorities, role,
+                          std::chrono::system_clock::now())
+          .refusal.empty();
+    };
+    uint32_t hash = 0;  // Java's default key manager iterates over a HashMap of aliases
+    for (const char letter : key.alias) {
+      hash = 31 * hash + static_cast<unsigned char>(letter);
+    }
+    return std::tuple(!is_valid(Role::kClient), !is_valid(Role::kServer),
+                      EVP_PKEY_is_a(key.key.get(), "EC") == 0, (hash ^ hash >> 16) % 16);
+  };
+  return *std::ranges::min_element(keys, {}, rank);
+}
+
 Reading<Identity> IdentityOfStores(const Stores& stores) {
   Reading<StoresAsPem> pem = ReadStores(stores);
   if (!pem.value.has_value()) {
@@ -169,6 +206,22 @@ Reading<Identity> IdentityOfStores(const Stores& stores) {
   identity.authorities_pem = std::move(pem.value->authorities_pem);
   identity.chain = *std::move(chain.value);
   identity.authorities = *std::move(authorities.value);
+  identity.follows_java = true;
+  if (!stores.revocation_file.empty()) {
+    const Reading<std::string> lists = ReadFile(stores.revocation_file);
+    AddRevocations(lists.value.value_or(""), identity);
+    if (!identity.revocations.fault.empty() || identity.revocations.lists.empty()) {
+      const std::string why = lists.why + identity.revocations.fault;
+      return {{},
+              fmt::format("{}: {}", stores.revocation_file,
+                          why.empty() ? "it holds no revocation list (PEM)" : why)};
+    }
+    const BioHandle text(BIO_new(BIO_s_mem()));
+    for (const RevocationList& list : identity.revocations.lists) {
+      PEM_write_bio_X509_CRL(text.get(), list.parsed.get());
+    }
+    identity.authorities_pem += TextOf(text);
+  }
   return {std::move(identity), ""};
 }
 
@@ -196,14 +249,13 @@ IdentityFiles FilesOf(const Stores& stores) {
 
 Reading<StoresAsPem> ReadStores(const Stores& stores) {
   StoresAsPem pem;
+  Reading<StoreContent> keys;
   if (!stores.keys.empty()) {
-    const Reading<StoreContent> keys = OpenStore(
-        stores.keys, stores.key_password.empty() ? &stores.keys.password : &stores.key_password);
+    keys = OpenStore(stores.keys,
+                     stores.key_password.empty() ? &stores.keys.password : &stores.key_password);
     if (!keys.value.has_value()) {
       return {{}, keys.why};
     }
-    pem.certificate_pem = PemOfAll(keys.value->chain);
-    pem.key_pem = PemOfKey(keys.value->key);
   }
   Store trusted = stores.trusted;
   if (trusted.empty()) {
@@ -213,6 +265,11 @@ Reading<StoresAsPem> ReadStores(const Stores& stores) {
   const Reading<StoreContent> authorities = OpenStore(trusted, nullptr);
   if (!authorities.value.has_value()) {
     return {{}, authorities.why};
+  }
+  if (keys.value.has_value()) {
+    const StoreKey& key = ChooseKey(keys.value->keys, authorities.value->trusted);
+    pem.certificate_pem = PemOfAll(key.chain);
+    pem.key_pem = PemOfKey(key.key);
   }
   pem.authorities_pem = PemOfAll(authorities.value->trusted);
   return {std::move(pem), ""};
@@ -250,15 +307,14 @@ Reading<Identity> ReadIdentity(const IdentityFiles& files) {
     return {{}, std::move(fault)};
   }
   EncodeAgain(identity);
-  std::vector<Certificate> issuers = identity.authorities;
-  issuers.insert(issuers.end(), identity.chain.begin() + 1, identity.chain.end());
-  identity.revocations = ParseRevocations(identity.authorities_pem, issuers);
+  AddRevocations(identity.authorities_pem, identity);
   return {std::move(identity), ""};
 }
 
 Verification VerifyPeer(const Identity& own, const std::vector<Certificate>& chain, Role role,
                         Time now) {
-  Verification result = Verify(chain, own.authorities, role, now);
+  Verification result = own.follows_java ? VerifyAsJava(chain, own.authorities, role, now)
+                                         : Verify(chain, own.authorities, role, now);
   if (result.refusal.empty()) {
     result.refusal = FindRevoked(result.path, own.revocations);
   }

@@ -45,7 +45,8 @@ struct Identity {
   std::vector<Certificate> chain;        // never empty
   std::vector<Certificate> authorities;  // never empty
   Revocations revocations;
-  bool is_key_open = false;  // the key file is world-readable
+  bool is_key_open = false;   // the key file is world-readable
+  bool follows_java = false;  // it comes from Kafka's stores
 
   const Certificate& leaf() const { return chain.front(); }
 };

@@ -14,6 +14,7 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/escaping.h"
+#include "client/common/tls/iteration_budget.h"
 
 namespace kvorum::tls {
 namespace {
@@ -21,6 +22,9 @@ namespace {
 constexpr char kWrongKeyPassword[] =
     "the private key cannot be decrypted; check ssl.key.password, or convert the key to AES";
 constexpr char kDamagedStore[] = "the store is damaged";
+constexpr size_t kMaxStoreKeys = 64;
+constexpr size_t kMaxChainLength = 16;
+constexpr char kTooManyKeys[] = "it holds more than 64 private keys; remove the unused ones";
 constexpr size_t kSha1Bytes = SHA_DIGEST_LENGTH;
 
 using EncryptedKeyHandle = std::unique_ptr<X509_SIG, Freer<&X509_SIG_free>>;
@@ -72,7 +76,10 @@ std::optional<std::string> DecryptRc2(const X509_ALGOR& algorithm, std::string_v
 
 // Decrypts with one of the password-based algorithms of PKCS 5 and PKCS 12.
 std::optional<std::string> Decrypt(const X509_ALGOR& algorithm, std::string_view data,
-                                   const std::string& password) {
+                                   const std::string& password, IterationBudget& budget) {
+  if (!budget.Spend(algorithm)) {
+    return std::nullopt;
+  }
   const int id = OBJ_obj2nid(algorithm.algorithm);
   if (id == NID_pbe_WithSHA1And40BitRC2_CBC || id == NID_pbe_WithSHA1And128BitRC2_CBC) {
     return DecryptRc2(algorithm, data, password, id == NID_pbe_WithSHA1And40BitRC2_CBC ? 5 : 16);
@@ -92,14 +99,15 @@ std::optional<std::string> Decrypt(const X509_ALGOR& algorithm, std::string_view
 KeyHandle KeyOfDer(std::string_view der) { return KeyHandle(FromDer(&d2i_AutoPrivateKey, der)); }
 
 // Returns null if `encrypted` is null or the password is wrong.
-KeyHandle DecryptKey(const X509_SIG* encrypted, const std::string& password) {
+KeyHandle DecryptKey(const X509_SIG* encrypted, const std::string& password,
+                     IterationBudget& budget) {
   if (encrypted == nullptr) {
     return nullptr;
   }
   const X509_ALGOR* algorithm = nullptr;
   const ASN1_OCTET_STRING* data = nullptr;
   X509_SIG_get0(encrypted, &algorithm, &data);
-  return KeyOfDer(Decrypt(*algorithm, ViewOf(data), password).value_or(""));
+  return KeyOfDer(Decrypt(*algorithm, ViewOf(data), password, budget).value_or(""));
 }
 
 X509Handle Share(const X509Handle& certificate) {
@@ -108,12 +116,14 @@ X509Handle Share(const X509Handle& certificate) {
 }
 
 // Returns the certificate of `key` and then its issuers, as far as `all` has them.
-std::vector<X509Handle> ChainOf(const KeyHandle& key, std::vector<X509Handle> all) {
+std::vector<X509Handle> ChainOf(const KeyHandle& key, const std::vector<X509Handle>& certificates) {
+  std::vector<X509Handle> all;
+  std::ranges::transform(certificates, std::back_inserter(all), &Share);
   std::vector<X509Handle> chain;
   auto next = std::find_if(all.begin(), all.end(), [&](const X509Handle& certificate) {
     return key != nullptr && X509_check_private_key(certificate.get(), key.get()) == 1;
   });
-  while (next != all.end()) {
+  while (next != all.end() && chain.size() < kMaxChainLength) {
     chain.push_back(std::move(*next));
     std::erase_if(all, [&](const X509Handle& other) {
       return other == nullptr || X509_cmp(other.get(), chain.back().get()) == 0;
@@ -125,11 +135,26 @@ std::vector<X509Handle> ChainOf(const KeyHandle& key, std::vector<X509Handle> al
   return chain;
 }
 
+// Removes the keys that could not be decrypted. Returns false if that was all of them.
+bool DropLockedKeys(StoreContent& content) {
+  return std::erase_if(content.keys, [](const StoreKey& key) { return key.key == nullptr; }) == 0 ||
+         !content.keys.empty();
+}
+
+// Gives each key its chain, and drops the keys that have no certificate.
+void AddChains(const std::vector<X509Handle>& certificates, StoreContent& content) {
+  for (StoreKey& key : content.keys) {
+    key.chain = ChainOf(key.key, certificates);
+  }
+  std::erase_if(content.keys, [](const StoreKey& key) { return key.chain.empty(); });
+}
+
 // PEM
 
 // Kafka accepts any white space inside a block, because a properties file drops the line breaks of
 // continuation lines.
-Reading<StoreContent> DecodePem(std::string_view text, const std::string* key_password) {
+Reading<StoreContent> DecodePem(std::string_view text, const std::string* key_password,
+                                IterationBudget& budget) {
   constexpr std::string_view kBegin = "-----BEGIN ";
   constexpr std::string_view kDashes = "-----";
   StoreContent content;
@@ -149,17 +174,18 @@ Reading<StoreContent> DecodePem(std::string_view text, const std::string* key_pa
         return {{}, fmt::format("certificate {} is damaged", certificates.size())};
       }
       content.trusted.push_back(Share(certificates.back()));
-    } else if (label.ends_with("PRIVATE KEY") && key_password != nullptr && !content.key) {
+    } else if (label.ends_with("PRIVATE KEY") && key_password != nullptr && content.keys.empty()) {
       const bool is_encrypted = label.starts_with("ENCRYPTED");
-      content.key = is_encrypted ? DecryptKey(EncryptedKeyHandle(FromDer(&d2i_X509_SIG, der)).get(),
-                                              *key_password)
-                                 : KeyOfDer(der);
-      if (content.key == nullptr) {
+      content.keys.emplace_back().key =
+          is_encrypted ? DecryptKey(EncryptedKeyHandle(FromDer(&d2i_X509_SIG, der)).get(),
+                                    *key_password, budget)
+                       : KeyOfDer(der);
+      if (content.keys.back().key == nullptr) {
         return {{}, is_encrypted ? kWrongKeyPassword : "the private key is damaged"};
       }
     }
   }
-  content.chain = ChainOf(content.key, std::move(certificates));
+  AddChains(certificates, content);
   return {std::move(content), ""};
 }
 
@@ -244,11 +270,10 @@ Reading<StoreContent> DecodeJks(std::string_view bytes, const std::string& passw
   JksFields fields(body);
   fields.Take(8);  // the magic number and the version
   StoreContent content;
-  std::string_view encrypted_key;
   for (uint64_t entries = fields.Number(4); entries > 0 && fields.ok(); --entries) {
     const bool is_key = fields.Number(4) == kKeyEntry;
-    fields.Take(fields.Number(2));  // the alias
-    fields.Take(8);                 // the creation time
+    const std::string alias(fields.Take(fields.Number(2)));
+    fields.Take(8);  // the creation time
     const std::string_view key = is_key ? fields.Take(fields.Number(4)) : "";
     std::vector<X509Handle> chain;
     for (uint64_t count = is_key ? fields.Number(4) : 1; count > 0 && fields.ok(); --count) {
@@ -257,9 +282,11 @@ Reading<StoreContent> DecodeJks(std::string_view bytes, const std::string& passw
     if (fields.ok() && !chain.empty()) {
       content.trusted.push_back(Share(chain.front()));
     }
-    if (is_key && encrypted_key.empty() && key_password != nullptr) {
-      encrypted_key = key;
-      content.chain = std::move(chain);
+    if (is_key && key_password != nullptr && !chain.empty()) {
+      if (content.keys.size() == kMaxStoreKeys) {
+        return {{}, kTooManyKeys};
+      }
+      content.keys.push_back({alias, DecryptJksKey(key, *key_password), std::move(chain)});
     }
   }
   if (!fields.ok()) {
@@ -270,11 +297,8 @@ Reading<StoreContent> DecodeJks(std::string_view bytes, const std::string& passw
       !bytes.ends_with(Sha1(JavaCharacters(password) + "Mighty Aphrodite" + std::string(body)))) {
     return {{}, kWrongStorePassword};
   }
-  if (!encrypted_key.empty()) {
-    content.key = DecryptJksKey(encrypted_key, *key_password);
-    if (content.key == nullptr) {
-      return {{}, kWrongKeyPassword};
-    }
+  if (!DropLockedKeys(content)) {
+    return {{}, kWrongKeyPassword};
   }
   return {std::move(content), ""};
 }
@@ -290,7 +314,7 @@ struct BagsFreer {
 using Bags = std::unique_ptr<STACK_OF(PKCS12_SAFEBAG), BagsFreer>;
 
 // Returns null if the safe cannot be decrypted.
-Bags OpenSafe(PKCS7* safe, const std::string& password) {
+Bags OpenSafe(PKCS7* safe, const std::string& password, IterationBudget& budget) {
   if (OBJ_obj2nid(safe->type) != NID_pkcs7_encrypted) {
     return Bags(safe->d.ptr == nullptr ? nullptr : PKCS12_unpack_p7data(safe));
   }
@@ -300,7 +324,7 @@ Bags OpenSafe(PKCS7* safe, const std::string& password) {
     return nullptr;
   }
   const std::string der =
-      Decrypt(*content->algorithm, ViewOf(content->enc_data), password).value_or("");
+      Decrypt(*content->algorithm, ViewOf(content->enc_data), password, budget).value_or("");
   const unsigned char* bytes = BytesOf(der);
   return Bags(reinterpret_cast<STACK_OF(PKCS12_SAFEBAG)*>(ASN1_item_d2i(
       nullptr, &bytes, static_cast<long>(der.size()), ASN1_ITEM_rptr(PKCS12_SAFEBAGS))));
@@ -315,22 +339,36 @@ bool IsTrustedByJava(const PKCS12_SAFEBAG* bag) {
          PKCS12_SAFEBAG_get0_attr(bag, NID_localKeyID) != nullptr;
 }
 
+StoreKey KeyOfBag(PKCS12_SAFEBAG* bag, const std::string& password, IterationBudget& budget) {
+  StoreKey key;
+  if (char* alias = PKCS12_get_friendlyname(bag)) {
+    key.alias = absl::AsciiStrToLower(alias);
+    OPENSSL_free(alias);
+  }
+  key.key = PKCS12_SAFEBAG_get_nid(bag) == NID_keyBag
+                ? KeyHandle(EVP_PKCS82PKEY(PKCS12_SAFEBAG_get0_p8inf(bag)))
+                : DecryptKey(PKCS12_SAFEBAG_get0_pkcs8(bag), password, budget);
+  return key;
+}
+
 Reading<StoreContent> DecodePkcs12(PKCS12* store, const std::string& password,
-                                   const std::string* key_password) {
+                                   const std::string* key_password, IterationBudget& budget) {
+  const ASN1_INTEGER* iterations = nullptr;
+  PKCS12_get0_mac(nullptr, nullptr, nullptr, &iterations, store);
   if (!password.empty() && PKCS12_mac_present(store) == 1 &&
-      PKCS12_verify_mac(store, password.c_str(), -1) != 1) {
+      (!budget.Spend(iterations) || PKCS12_verify_mac(store, password.c_str(), -1) != 1)) {
     return {{}, kWrongStorePassword};
   }
   const std::unique_ptr<STACK_OF(PKCS7), BagsFreer> safes(PKCS12_unpack_authsafes(store));
   StoreContent content;
   std::vector<X509Handle> certificates;
   for (int i = 0; i < sk_PKCS7_num(safes.get()); ++i) {  // the count is -1 for null
-    const Bags bags = OpenSafe(sk_PKCS7_value(safes.get(), i), password);
+    const Bags bags = OpenSafe(sk_PKCS7_value(safes.get(), i), password, budget);
     if (bags == nullptr) {
       return {{}, password.empty() ? kWrongStorePassword : "its encryption is not supported"};
     }
     for (int j = 0; j < sk_PKCS12_SAFEBAG_num(bags.get()); ++j) {
-      const PKCS12_SAFEBAG* bag = sk_PKCS12_SAFEBAG_value(bags.get(), j);
+      PKCS12_SAFEBAG* bag = sk_PKCS12_SAFEBAG_value(bags.get(), j);
       const int type = PKCS12_SAFEBAG_get_nid(bag);
       if (X509Handle certificate{PKCS12_SAFEBAG_get1_cert(bag)}) {
         if (IsTrustedByJava(bag)) {
@@ -338,30 +376,31 @@ Reading<StoreContent> DecodePkcs12(PKCS12* store, const std::string& password,
         }
         certificates.push_back(std::move(certificate));
       } else if ((type == NID_keyBag || type == NID_pkcs8ShroudedKeyBag) &&
-                 key_password != nullptr && content.key == nullptr) {
-        content.key = type == NID_keyBag
-                          ? KeyHandle(EVP_PKCS82PKEY(PKCS12_SAFEBAG_get0_p8inf(bag)))
-                          : DecryptKey(PKCS12_SAFEBAG_get0_pkcs8(bag), *key_password);
-        if (content.key == nullptr) {
-          return {{}, kWrongKeyPassword};
+                 key_password != nullptr) {
+        if (content.keys.size() == kMaxStoreKeys) {
+          return {{}, kTooManyKeys};
         }
+        content.keys.push_back(KeyOfBag(bag, *key_password, budget));
       }
     }
   }
-  content.chain = ChainOf(content.key, std::move(certificates));
+  if (!DropLockedKeys(content)) {
+    return {{}, kWrongKeyPassword};
+  }
+  AddChains(certificates, content);
   return {std::move(content), ""};
 }
 
 Reading<StoreContent> DecodeByFormat(std::string_view bytes, const std::string& password,
-                                     const std::string* key_password) {
+                                     const std::string* key_password, IterationBudget& budget) {
   if (bytes.starts_with("\xfe\xed\xfe\xed")) {
     return DecodeJks(bytes, password, key_password);
   }
   if (const std::unique_ptr<PKCS12, Freer<&PKCS12_free>> store{FromDer(&d2i_PKCS12, bytes)}) {
-    return DecodePkcs12(store.get(), password, key_password);
+    return DecodePkcs12(store.get(), password, key_password, budget);
   }
   if (bytes.find("-----BEGIN ") != std::string_view::npos) {
-    return DecodePem(bytes, key_password);
+    return DecodePem(bytes, key_password, budget);
   }
   return {{}, "it is not a JKS, PKCS 12 or PEM store; convert it with keytool -importkeystore"};
 }
@@ -370,8 +409,16 @@ Reading<StoreContent> DecodeByFormat(std::string_view bytes, const std::string& 
 
 Reading<StoreContent> DecodeStore(std::string_view bytes, const std::string& password,
                                   const std::string* key_password) {
-  Reading<StoreContent> content = DecodeByFormat(bytes, password, key_password);
+  constexpr size_t kMaxPasswordBytes = 1'024;  // JKS hashes it once for every 20 bytes of a key
+  if (key_password != nullptr && key_password->size() > kMaxPasswordBytes) {
+    return {{}, "the password is longer than 1,024 bytes"};
+  }
+  IterationBudget budget;
+  Reading<StoreContent> content = DecodeByFormat(bytes, password, key_password, budget);
   ERR_clear_error();
+  if (budget.is_exceeded()) {
+    return {{}, "its encryption needs more than 2,000,000 iterations in all; export it with fewer"};
+  }
   return content;
 }
 

@@ -26,6 +26,7 @@ struct Stores {
   std::string key_password;  // empty: the password of `keys`
   Store trusted;             // empty: the CAs of the operating system
   bool checks_host_names = true;
+  std::string revocation_file = {};  // PEM revocation lists; empty: none
 
   bool operator==(const Stores&) const = default;
 };

@@ -9,21 +9,45 @@
 #include <vector>
 
 #include "client/common/tls/identity.h"
+#include "client/common/tls/java_trust.h"
 #include "client/login_channel.h"
 
 namespace kvorum::client {
 namespace {
+
+// Accepts the servers that Kafka's tools accept with the same properties.
+class JavaVerifier final : public grpc::experimental::ExternalCertificateVerifier {
+ public:
+  JavaVerifier(const std::string& authorities_pem, bool checks_host_names)
+      : authorities_(Parse(authorities_pem)), checks_host_names_(checks_host_names) {}
+
+  bool Verify(grpc::experimental::TlsCustomVerificationCheckRequest* request,
+              std::function<void(grpc::Status)> /*done*/, grpc::Status* result) override {
+    const auto text = [](grpc::string_ref ref) { return std::string(ref.begin(), ref.end()); };
+    const std::string fault = tls::FindServerRefusal(
+        Parse(text(request->peer_cert()) + text(request->peer_cert_full_chain())), authorities_,
+        checks_host_names_ ? text(request->target_name()) : "");
+    *result = fault.empty() ? grpc::Status::OK
+                            : grpc::Status(grpc::StatusCode::UNAUTHENTICATED,
+                                           "the server's certificate is refused: " + fault);
+    return true;  // the check completed synchronously
+  }
+  void Cancel(grpc::experimental::TlsCustomVerificationCheckRequest* /*request*/) override {}
+
+ private:
+  static std::vector<tls::Certificate> Parse(const std::string& pem) {
+    return tls::ParseCertificates(pem).value.value_or(std::vector<tls::Certificate>());
+  }
+
+  const std::vector<tls::Certificate> authorities_;
+  const bool checks_host_names_;
+};
 
 // gRPC 1.83 deprecates the only way in which 1.51 can set a certificate provider.
 #pragma GCC diagnostic push
 #pragma GCC diagnostic ignored "-Wdeprecated-declarations"
 std::shared_ptr<grpc::ChannelCredentials> CredentialsOfStores(const tls::StoresAsPem& pem,
                                                               bool checks_host_names) {
-  if (checks_host_names) {
-    return grpc::SslCredentials({.pem_root_certs = pem.authorities_pem,
-                                 .pem_private_key = pem.key_pem,
-                                 .pem_cert_chain = pem.certificate_pem});
-  }
   namespace experimental = grpc::experimental;
   experimental::TlsChannelCredentialsOptions options;
   std::vector<experimental::IdentityKeyCertPair> keys;
@@ -34,8 +58,9 @@ std::shared_ptr<grpc::ChannelCredentials> CredentialsOfStores(const tls::StoresA
   options.set_certificate_provider(
       std::make_shared<experimental::StaticDataCertificateProvider>(pem.authorities_pem, keys));
   options.watch_root_certs();
-  // This replaces only the check of the host name. OpenSSL still verifies the chain.
-  options.set_certificate_verifier(std::make_shared<experimental::NoOpCertificateVerifier>());
+  options.set_verify_server_certs(false);  // the verifier does it instead of OpenSSL
+  options.set_certificate_verifier(experimental::ExternalCertificateVerifier::Create<JavaVerifier>(
+      pem.authorities_pem, checks_host_names));
   options.set_check_call_host(false);
   return experimental::TlsCredentials(options);
 }

@@ -18,9 +18,11 @@
 #include "absl/strings/str_split.h"
 #include "client/common/scram/scram.h"
 #include "client/common/tls/identity.h"
+#include "client/common/tls/java_trust.h"
 #include "server/kafka/wire/frame.h"
 #include "server/kafka/wire/sasl_messages.h"
 #include "server/net/host_lookup.h"
+#include "server/security/tls_context.h"
 
 namespace kvorum::kafka {
 namespace {
@@ -38,17 +40,10 @@ absl::Status TlsFailure(std::string_view what) {
                                                   : fmt::format("{} ({})", what, reason));
 }
 
-bool UseStores(const tls::StoresAsPem& pem, SSL_CTX* context) {
+bool UseKeyStore(const tls::StoresAsPem& pem, SSL_CTX* context) {
   using Certificates = std::vector<tls::Certificate>;
   SSL_CTX_set_min_proto_version(context, TLS1_2_VERSION);
-  SSL_CTX_set_verify(context, SSL_VERIFY_PEER, nullptr);
-  X509_STORE* trusted = SSL_CTX_get_cert_store(context);
-  X509_STORE_set_flags(trusted, X509_V_FLAG_PARTIAL_CHAIN);  // Java trusts intermediate CAs too
   bool is_ok = true;
-  for (const auto& one :
-       tls::ParseCertificates(pem.authorities_pem).value.value_or(Certificates())) {
-    is_ok = is_ok && X509_STORE_add_cert(trusted, one.parsed.get()) == 1;
-  }
   const Certificates chain =
       tls::ParseCertificates(pem.certificate_pem).value.value_or(Certificates());
   for (size_t i = 0; i < chain.size(); ++i) {
@@ -107,13 +102,12 @@ absl::Status BrokerConnection::StartTls(const std::string& host, const tls::Stor
   }
   const std::unique_ptr<SSL_CTX, tls::Freer<&SSL_CTX_free>> context(
       SSL_CTX_new(TLS_client_method()));
-  if (context == nullptr || !UseStores(*pem.value, context.get())) {
-    return TlsFailure("cannot use the key store or the trust store");
+  if (context == nullptr || !UseKeyStore(*pem.value, context.get())) {
+    return TlsFailure("cannot use the key store");
   }
   tls::BioHandle filter(BIO_new_ssl(context.get(), /*client=*/1));
   SSL* session = nullptr;
-  if (filter == nullptr || BIO_get_ssl(filter.get(), &session) != 1 ||
-      (stores.checks_host_names && SSL_set1_host(session, host.c_str()) != 1)) {
+  if (filter == nullptr || BIO_get_ssl(filter.get(), &session) != 1) {
     return TlsFailure("cannot set up TLS");
   }
   if (!ParseNumeric(host, 1).has_value()) {
@@ -123,13 +117,15 @@ absl::Status BrokerConnection::StartTls(const std::string& host, const tls::Stor
   BIO_push(filter.get(), bio_.release());
   bio_ = std::move(filter);
   while (BIO_do_handshake(bio_.get()) != 1) {
-    if (const auto result = SSL_get_verify_result(session); result != X509_V_OK) {
-      return TlsFailure(
-          fmt::format("its certificate is not trusted: {}", X509_verify_cert_error_string(result)));
-    }
     KVORUM_RETURN_IF_ERROR(AwaitRetry());
   }
-  return absl::OkStatus();
+  const std::string refusal =
+      tls::FindServerRefusal(PeerChainOf(session),
+                             tls::ParseCertificates(pem.value->authorities_pem)
+                                 .value.value_or(std::vector<tls::Certificate>()),
+                             stores.checks_host_names ? host : "");
+  return refusal.empty() ? absl::OkStatus()
+                         : absl::UnavailableError("its certificate is not trusted: " + refusal);
 }
 
 // RFC 4616 and RFC 5802.

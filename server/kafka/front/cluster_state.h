@@ -46,6 +46,7 @@ struct FrontConfig {
   // Set only on a controller that has no data. It receives the position of each refused Fetch.
   std::function<void(const v1::BrokerPosition&)> on_fetch_without_data = nullptr;
   StaticConfigs static_configs = {};
+  std::map<std::string, std::optional<std::string>> file_properties = {};  // nullopt: secret
 };
 
 // The parts of a committed image that Front keeps. It leaves out those that change often, because

@@ -152,8 +152,32 @@ void ApplyStaticDefault(const StaticConfigs& properties, DescribeConfigsResponse
   }
 }
 
+// Adds the controller's file to its own configs. A stored config takes precedence.
+void DescribeFile(const Exchange<DescribeConfigsRequest>& call,
+                  const std::set<std::string_view>& keys,
+                  std::vector<DescribeConfigsResponse::Config>& configs) {
+  const int8_t default_source = ToKafka(kConfigSources, v1::CONFIG_SOURCE_STATIC_DEFAULT);
+  for (const auto& [name, value] : call.state.config.file_properties) {
+    if (!keys.empty() && !keys.contains(name)) {
+      continue;
+    }
+    auto config = std::ranges::find(configs, name, &DescribeConfigsResponse::Config::name);
+    if (config == configs.end()) {
+      config = configs.insert(config, {.name = name, .read_only = true, .source = default_source});
+    }
+    if (config->source == default_source) {
+      config->value = value;
+      config->source = kStaticBrokerConfig;
+      config->is_sensitive = !value.has_value();
+    }
+    if (call.request.include_synonyms) {
+      config->synonyms.push_back({name, value, kStaticBrokerConfig});
+    }
+  }
+}
+
 // A KRaft controller describes two broker resources: the cluster-wide defaults that are set, and
-// its own configuration. Here the latter consists of the stored configs and the defaults.
+// its own configuration. Here the latter consists of the stored configs, the file and the defaults.
 Error DescribeResource(Exchange<DescribeConfigsRequest>& call, const MetadataImage& image,
                        const DescribeConfigsRequest::Resource& resource,
                        DescribeConfigsResponse::Resource& out) {
@@ -201,6 +225,9 @@ Error DescribeResource(Exchange<DescribeConfigsRequest>& call, const MetadataIma
         ApplyStaticDefault(call.state.config.static_configs, out.configs.back());
       }
     }
+  }
+  if (is_broker && !resource.name.empty()) {
+    DescribeFile(call, keys, out.configs);
   }
   return call.ErrorOf(answer->results(0).status());
 }

@@ -1,5 +1,7 @@
 #include "server/kafka/front/early_fencing.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <string>
 #include <utility>
@@ -9,6 +11,21 @@
 #include "server/metadata/topics/topic_settings.h"
 
 namespace kvorum::kafka {
+
+namespace {
+
+std::string DescribeSurvey(const Endpoints& reachable) {
+  if (reachable.empty()) {
+    return "cannot detect a crash, because the controller reaches none of its ports";
+  }
+  std::string ports;
+  for (const v1::Endpoint& endpoint : reachable) {
+    ports += fmt::format("{}{}:{}", ports.empty() ? "" : " or ", endpoint.host(), endpoint.port());
+  }
+  return fmt::format("detects a crash, unless a load balancer keeps {} open", ports);
+}
+
+}  // namespace
 
 bool EarlyFencing::IsCurrent(BrokerId broker, const Watch& watch) const {
   const Broker* registered = state_.image.brokers->Find(broker);
@@ -147,7 +164,8 @@ void EarlyFencing::ProbeAll(BrokerId broker, Watch& watch, const Endpoints& endp
 
 void EarlyFencing::Survey(BrokerId broker, Watch& watch) {
   ProbeAll(broker, watch, state_.image.brokers->Find(broker)->endpoints,
-           [this](Watch& surveyed, ProbeOutcome outcome) {
+           [this, broker](Watch& surveyed, ProbeOutcome outcome) {
+             backend_.NoteEarlyFencing(broker, DescribeSurvey(outcome.open));
              surveyed.reachable = std::move(outcome.open);
              const bool is_reached = !surveyed.reachable.empty();
              surveyed.next_survey =

@@ -7,6 +7,19 @@
 
 namespace kvorum::kafka {
 
+namespace {
+
+// Omits loopback listeners if there are others, because they would lead to this machine.
+Endpoints PreferRemote(const Endpoints& all) {
+  Endpoints remote = all;
+  std::erase_if(remote, [](const v1::Endpoint& one) {
+    return one.host() == "localhost" || one.host() == "::1" || one.host().starts_with("127.");
+  });
+  return remote.empty() ? all : remote;
+}
+
+}  // namespace
+
 void MissingBrokers::Poll() {
   const TimePoint now = host_.now().now;
   has_seen_leader_ =
@@ -27,8 +40,10 @@ void MissingBrokers::Poll() {
   }
   for (const auto& [id, broker] : state_.image.brokers->brokers) {
     if (is_held() || missing_.contains(id)) {
-      prober_.Probe(broker->endpoints, [this, probed = id](const ProbeOutcome& outcome) {
-        if (!outcome.open.empty()) {
+      const Endpoints ports = is_held() ? broker->endpoints : PreferRemote(broker->endpoints);
+      prober_.Probe(ports, [this, probed = id](const ProbeOutcome& outcome) {
+        // A load balancer accepts connections for a dead broker, so one refusal outweighs it.
+        if (!outcome.open.empty() && (is_held() || !outcome.any_refused)) {
           NoteRunning(probed);
         }
       });

@@ -23,6 +23,7 @@ void PortProber::Probe(const Endpoints& endpoints, std::function<void(ProbeOutco
         round->outcome.open.push_back(endpoint);
       }
       round->outcome.all_refused = round->outcome.all_refused && port == PortState::kRefused;
+      round->outcome.any_refused = round->outcome.any_refused || port == PortState::kRefused;
       if (--round->pending == 0) {
         round->done(std::move(round->outcome));
       }

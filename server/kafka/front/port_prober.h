@@ -14,6 +14,7 @@ using Endpoints = std::vector<v1::Endpoint>;
 struct ProbeOutcome {
   Endpoints open;
   bool all_refused = true;
+  bool any_refused = false;
 };
 
 // Finds out whether a process listens on its ports. Owned by Front.

@@ -57,6 +57,8 @@ class Backend {
   virtual void NoteAlive(BrokerId broker) = 0;
   // See BrokerSupervisor::EndSession. It is called only if there is a FencingHost.
   virtual void EndSession(BrokerId /*broker*/, BrokerEpoch /*epoch*/) {}
+  // Sets BrokerInfo.early_fencing.
+  virtual void NoteEarlyFencing(BrokerId /*broker*/, const std::string& /*text*/) {}
   // Makes the reason for a refused Fetch visible in the health report.
   virtual void NoteRefused(BrokerId /*broker*/, const absl::Status& /*why*/) {}
   // See ClientRequests::HandleBrokerLog.

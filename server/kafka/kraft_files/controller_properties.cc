@@ -149,6 +149,7 @@ class PropertyReview {
     }
     const std::string protocol =
         ListenerProtocol(properties_, result_.listener_name).value_or("PLAINTEXT");
+    uses_sasl_ = protocol.starts_with("SASL_");
     result_.uses_tls = protocol == "SSL" || protocol == "SASL_SSL";
     if (!is_start_) {
       ReviewProtocol(protocol);
@@ -168,6 +169,12 @@ class PropertyReview {
         protocol == "SSL" && !IsSameWord(Get(key), "required")) {
       Refuse(key, "The SSL controller listener admits brokers without a certificate.",
              "Give every broker a certificate, and set ssl.client.auth=required.");
+    }
+    if (Get("max.connections.per.ip") == "0") {
+      Refuse("max.connections.per.ip",
+             "KRaft admits only listed addresses, but Kvorum's own settings have no such list.",
+             "Use `kvorumd kafka start`, or a firewall. For the latter, remove "
+             "max.connections.per.ip from the file given to --config.");
     }
     if (protocol == "SASL_SSL") {
       ReviewMechanisms();
@@ -220,7 +227,7 @@ class PropertyReview {
     } else if (name.starts_with(kListenerPrefix)) {
       return {Property::OUTCOME_IRRELEVANT, "it configures another listener"};
     }
-    if (name == kIgnorePluginsKey ||
+    if (name == kIgnorePluginsKey || name == kRevocationListsKey || name == kEnforceAdmissionKey ||
         (name.starts_with(kOwnSettingPrefix) &&
          FindSetting(name.substr(kOwnSettingPrefix.size())) != nullptr)) {
       return {Property::OUTCOME_CARRIED_OVER, "it is Kvorum's own setting"};
@@ -235,6 +242,12 @@ class PropertyReview {
     }
     if (rule->use == PropertyUse::kIrrelevant) {
       return {Property::OUTCOME_IRRELEVANT, std::string(rule->detail)};
+    }
+    if (rule->use == PropertyUse::kSecurityPlugin && IsOfOtherProtocol(name)) {
+      return {Property::OUTCOME_IRRELEVANT, "the listener's protocol does not use it"};
+    }
+    if (rule->use == PropertyUse::kAdmission && !is_start_) {
+      return {Property::OUTCOME_UNSUPPORTED, "only `kvorumd kafka start` enforces it"};
     }
     if (rule->use == PropertyUse::kRestricted) {  // the loader has checked the value for a start
       return {is_start_ ? Property::OUTCOME_IRRELEVANT : Property::OUTCOME_UNSUPPORTED,
@@ -262,9 +275,14 @@ class PropertyReview {
                                                 : fmt::format("set --{}={}", rule.setting, shown)};
   }
 
+  bool IsOfOtherProtocol(std::string_view name) const {
+    return (name.starts_with("sasl.") && !uses_sasl_) ||
+           (name.starts_with("ssl.") && !result_.uses_tls);
+  }
+
   bool IsIgnoredPlugin(const PropertyRule& rule, const std::string& name) const {
-    const std::vector<std::string> ignored = SplitList(Get(kIgnorePluginsKey));
-    return rule.use == PropertyUse::kPlugin && std::count(ignored.begin(), ignored.end(), name) > 0;
+    return rule.use == PropertyUse::kPlugin &&
+           std::ranges::count(SplitList(Get(kIgnorePluginsKey)), name) > 0;
   }
 
   void RefusePlugin(const PropertyRule& rule, const std::string& name, const std::string& value) {
@@ -281,6 +299,7 @@ class PropertyReview {
   const bool is_start_;
   v1::KafkaImportReport& report_;
   ControllerProperties result_;
+  bool uses_sasl_ = false;
   std::set<std::string> refused_;
   std::vector<std::string> unknown_;
   std::vector<std::string> without_effect_;

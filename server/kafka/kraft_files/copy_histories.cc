@@ -58,7 +58,7 @@ bool Continues(const ScannedDirectory& later, const ScannedDirectory& earlier,
       earlier.log.end.offset.value() == later.log.epochs[0].start_offset()) {
     return TopicsOnlyIn(TopicsOfCopy(earlier, report), TopicsOfCopy(later, report)).empty();
   }
-  const std::vector<uint64_t>& hashes = later.log.batch_hashes;
+  const auto& hashes = later.log.batch_hashes;
   return std::find(hashes.rbegin(), hashes.rend(), earlier.log.batch_hashes.back()) !=
          hashes.rend();
 }

@@ -75,7 +75,8 @@ std::vector<ScannedDirectory> ScanDirectories(const ImportRequest& request,
                   fmt::format("{} and {} belong to different clusters.",
                               scanned.front().directory.path.string(), path),
                   "Name the directories of one cluster.");
-    } else if (auto log = ReadOrReport(*directory, Depth::kChecksums, report)) {
+    } else if (auto log = ReadOrReport(
+                   *directory, request.is_recovery ? Depth::kHashes : Depth::kChecksums, report)) {
       scanned.push_back({*directory, *std::move(log)});
     }
   }
@@ -318,7 +319,9 @@ void ImportLog(const KraftDirectory& directory, const KraftLog& log,
   ImportCluster(builder);
   ImportSettings(builder);
   if (report.obstacles().empty()) {
-    WriteBackup(std::move(head), builder.Image(), result);
+    result.image = builder.Image();
+    WriteBackup(std::move(head), result.image, result);
+    result.backup_bytes = result.backup.size();
   }
   if (request.is_check) {
     result.backup.clear();

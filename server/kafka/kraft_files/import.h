@@ -9,6 +9,7 @@
 #include "server/kafka/kraft_files/import_builder.h"
 #include "server/kafka/kraft_files/kraft_directory.h"
 #include "server/kafka/properties/controller_file.h"
+#include "server/metadata/metadata_image.h"
 
 namespace kvorum::kafka {
 
@@ -37,6 +38,8 @@ struct ImportResult {
   // empty in a directory that was formatted to join a dynamic quorum.
   std::vector<v1::KafkaVoter> voters = {};
   bool is_dynamic_quorum = false;
+  std::shared_ptr<const MetadataImage> image = nullptr;  // null if there is an obstacle
+  size_t backup_bytes = 0;                               // also for a check
 };
 
 // Turns the directories of KRaft controllers into a backup. Every failure is an obstacle in the

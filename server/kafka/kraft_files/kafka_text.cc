@@ -160,9 +160,10 @@ Properties ParseProperties(std::string_view text, PropertiesEncoding encoding) {
     if (joined.empty() || joined.front() == '#' || joined.front() == '!') {
       continue;
     }
-    while (EndsInLoneBackslash(joined)) {
+    for (std::string_view last = joined; EndsInLoneBackslash(last);) {
       joined.pop_back();
-      joined += TakePhysicalLine(text);
+      last = TakePhysicalLine(text);
+      joined += last;
     }
     std::string_view line = joined;
     std::string key = TakeUnescaped(line, "=: \t\f");

@@ -4,10 +4,12 @@
 #include <fmt/format.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <charconv>
 #include <cstdio>
 #include <cstring>
+#include <fstream>
 #include <iterator>
 #include <map>
 #include <memory>
@@ -25,6 +27,7 @@ namespace {
 namespace fs = std::filesystem;
 
 constexpr size_t kMaxPropertiesBytes = size_t{1} << 20;
+constexpr size_t kMaxPropertyCount = 10'000;
 constexpr size_t kMaxLogFileBytes = size_t{2} << 30;  // Kafka's positions have 31 bits
 
 absl::Status Unreadable(const fs::path& path, std::string_view why) {
@@ -49,6 +52,26 @@ absl::StatusOr<std::string> ReadWholeFile(const fs::path& path, size_t max_bytes
     }
   }
   return bytes;
+}
+
+absl::Status ReadSegmentFile(const fs::path& path, int64_t base_offset, bool is_last,
+                             KraftLogReader& reader) {
+  std::error_code error;
+  const size_t size = fs::file_size(path, error);  // a running KRaft may append more
+  std::ifstream file(path, std::ios::binary);
+  if (error || !file.is_open()) {
+    return Unreadable(path, error ? error.message() : std::strerror(errno));
+  }
+  std::string window;
+  const auto read = [&](size_t position) -> absl::StatusOr<std::string_view> {
+    window.resize(std::min(size - position, KraftLogReader::kWindowBytes));
+    if (!file.seekg(static_cast<std::streamoff>(position))
+             .read(window.data(), std::ssize(window))) {
+      return Unreadable(path, "a read failed, or the file was truncated meanwhile");
+    }
+    return std::string_view(window);
+  };
+  return reader.ReadSegment(path, base_offset, read, is_last);
 }
 
 // Asks whether Java's FileChannel lock is held, without taking it.
@@ -120,7 +143,11 @@ absl::StatusOr<LogFiles> ListLogFiles(const fs::path& directory) {
 
 absl::StatusOr<Properties> ReadPropertiesFile(const fs::path& path) {
   KVORUM_ASSIGN_OR_RETURN(const std::string text, ReadWholeFile(path, kMaxPropertiesBytes));
-  return ParseProperties(text);
+  Properties properties = ParseProperties(text);
+  if (properties.size() > kMaxPropertyCount) {
+    return Unreadable(path, "it has more than 10,000 properties");
+  }
+  return properties;
 }
 
 absl::StatusOr<KraftDirectory> OpenKraftDirectory(const std::string& path) {
@@ -157,8 +184,7 @@ absl::StatusOr<KraftLog> ReadKraftLog(const KraftDirectory& directory,
   for (auto at = files.segments.begin(); at != files.segments.end(); ++at) {
     const bool is_last = std::next(at) == files.segments.end();
     if (is_last || std::next(at)->first > start.offset.value()) {
-      KVORUM_ASSIGN_OR_RETURN(const std::string bytes, ReadWholeFile(at->second, kMaxLogFileBytes));
-      KVORUM_RETURN_IF_ERROR(reader.ReadSegment(at->second, at->first, bytes, is_last));
+      KVORUM_RETURN_IF_ERROR(ReadSegmentFile(at->second, at->first, is_last, reader));
     }
   }
   KraftLog log = reader.Finish();

@@ -96,34 +96,61 @@ absl::Status KraftLogReader::ReadSnapshot(const std::string& file, OffsetAndEpoc
 
 absl::Status KraftLogReader::ReadSegment(const std::string& file, int64_t base_offset,
                                          std::string_view bytes, bool is_last) {
+  return ReadSegment(
+      file, base_offset, [bytes](size_t position) { return bytes.substr(position, kWindowBytes); },
+      is_last);
+}
+
+absl::Status KraftLogReader::SkipTornTail(const Place& place, const ReadWindow& read,
+                                          const absl::Status& fault) {
+  size_t size = 0;
+  for (bool has_more = true; has_more;) {
+    KVORUM_ASSIGN_OR_RETURN(const std::string_view part, read(place.byte + size));
+    has_more = part.size() == kWindowBytes;
+    // Only zeros can be longer than a window.
+    if (!IsTornTail(part, size == 0 && !has_more ? fault : absl::DataLossError(""))) {
+      return Locate(place, fault);
+    }
+    size += part.size();
+  }
+  log_.notes.push_back(fmt::format(
+      "{}: the last {} bytes are a partly written batch and are left out.", TextOf(place), size));
+  return absl::OkStatus();
+}
+
+absl::Status KraftLogReader::ReadSegment(const std::string& file, int64_t base_offset,
+                                         const ReadWindow& read, bool is_last) {
   files_.push_back(file);
   Place place{.file = files_.size() - 1, .offset = base_offset};
   if (base_offset > kMaxKraftOffset || (base_offset > log_.end.offset.value() && !is_superseded_)) {
     return Damage(place, fmt::format("the records from offset {} up to this segment are missing",
                                      log_.end.offset));
   }
-  while (place.byte < bytes.size()) {
-    const std::string_view rest = bytes.substr(place.byte);
-    const absl::StatusOr<BatchView> batch = ReadBatch(rest);
-    if (!batch.ok() && is_last && IsTornTail(rest, batch.status())) {
-      log_.notes.push_back(
-          fmt::format("{}: the last {} bytes are a partly written batch and are left out.",
-                      TextOf(place), rest.size()));
-      break;
+  std::string_view rest;
+  for (bool has_more = true;;) {
+    if (has_more && rest.size() < kWindowBytes / 2) {
+      KVORUM_ASSIGN_OR_RETURN(rest, read(place.byte));
+      has_more = rest.size() == kWindowBytes;
     }
-    KVORUM_RETURN_IF_ERROR(Locate(place, batch.status()));
+    if (rest.empty()) {
+      return absl::OkStatus();
+    }
+    const absl::StatusOr<BatchView> batch = ReadBatch(rest);
+    if (!batch.ok()) {
+      return is_last ? SkipTornTail(place, read, batch.status()) : Locate(place, batch.status());
+    }
     if (batch->base_offset != place.offset) {
       return Damage(place, fmt::format("the batch claims offset {}", batch->base_offset));
     }
     KVORUM_RETURN_IF_ERROR(AddLogBatch(place, *batch));
     ExtendEpochs(batch->epoch, batch->base_offset, batch->base_offset + batch->count);
-    if (depth_ == Depth::kChecksums) {
+    if (depth_ == Depth::kHashes) {
       log_.batch_hashes.push_back(Hash64(rest.substr(0, batch->size_bytes), 0));
     }
     place.byte += batch->size_bytes;
     place.offset += batch->count;
+    rest.remove_prefix(batch->size_bytes);
   }
-  return absl::OkStatus();
 }
 
 void KraftLogReader::ExtendEpochs(int32_t epoch, int64_t start, int64_t end) {
@@ -170,7 +197,7 @@ absl::Status KraftLogReader::AddLogBatch(const Place& place, const BatchView& ba
 }
 
 absl::Status KraftLogReader::Replay(Place place, const BatchView& batch, int64_t first) {
-  if (depth_ == Depth::kChecksums) {
+  if (depth_ != Depth::kRecords) {
     return absl::OkStatus();
   }
   const absl::StatusOr<std::vector<RecordView>> records = ReadRecords(batch);

@@ -2,6 +2,8 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <deque>
+#include <functional>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -19,11 +21,11 @@ namespace kvorum::kafka {
 struct KraftLog {
   OffsetAndEpoch end;  // exclusive
   int64_t last_append_time_ms = 0;
-  std::vector<std::string> notes;      // on everything that was left out
-  KraftState state;                    // empty if the records were not replayed
-  KraftState proposal;                 // the data in the snapshot at offset 0
-  EpochSpans epochs;                   // of the snapshot and of the segments that were read
-  std::vector<uint64_t> batch_hashes;  // of those segments; empty if the records were replayed
+  std::vector<std::string> notes;     // on everything that was left out
+  KraftState state;                   // empty if the records were not replayed
+  KraftState proposal;                // the data in the snapshot at offset 0
+  EpochSpans epochs;                  // of the snapshot and of the segments that were read
+  std::deque<uint64_t> batch_hashes;  // of those segments; only at Depth::kHashes
 };
 
 // Reads the bytes of a snapshot and then those of the segments that follow it, in order. An error
@@ -31,13 +33,19 @@ struct KraftLog {
 // record, and DataLoss otherwise. Pure; one thread.
 class KraftLogReader {
  public:
-  enum class Depth { kChecksums, kRecords };
+  enum class Depth { kChecksums, kHashes, kRecords };
 
   explicit KraftLogReader(Depth depth) : depth_(depth) {}
 
   absl::Status ReadSnapshot(const std::string& file, OffsetAndEpoch id, std::string_view bytes);
   // Only the last segment may end in a partly written batch.
   absl::Status ReadSegment(const std::string& file, int64_t base_offset, std::string_view bytes,
+                           bool is_last);
+  // The same for a segment that is read in parts. `read` returns kWindowBytes from a position on,
+  // or fewer at the end. They stay valid until its next call.
+  static constexpr size_t kWindowBytes = size_t{32} << 20;  // KRaft's batches have at most 8 MiB
+  using ReadWindow = std::function<absl::StatusOr<std::string_view>(size_t position)>;
+  absl::Status ReadSegment(const std::string& file, int64_t base_offset, const ReadWindow& read,
                            bool is_last);
   // Call it once, last.
   KraftLog Finish();
@@ -58,6 +66,8 @@ class KraftLogReader {
   absl::Status Locate(const Place& place, const absl::Status& status) const;
   absl::Status Damage(const Place& place, const std::string& what) const;
 
+  // Returns `fault`, with its place, unless the rest of the segment is a partly written batch.
+  absl::Status SkipTornTail(const Place& place, const ReadWindow& read, const absl::Status& fault);
   void ExtendEpochs(int32_t epoch, int64_t start, int64_t end);
   // Drops the batches before the snapshot from the ancestry, unless they lead to the snapshot.
   void AnchorEpochs();

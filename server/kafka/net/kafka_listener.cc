@@ -63,6 +63,7 @@ class KafkaListener::Loop final : private Host, private LoginHost, private Fenci
   // `runner` and `observer` are null if there is no node.
   Loop(FrontConfig config, const Options& options, NodeRunner* runner, RequestObserver* observer)
       : on_first_expiry_(options.on_first_expiry),
+        on_refusal_(options.on_refusal),
         admission_(options, runner == nullptr ? nullptr : &runner->budgets()),
         node_(runner == nullptr ? nullptr
                                 : std::make_unique<NodeBackend>(
@@ -248,7 +249,10 @@ class KafkaListener::Loop final : private Host, private LoginHost, private Fenci
 
   void OnClosed(ConnectionId id, std::string_view reason) {
     if (const Peer& peer = peers_.at(id); !reason.empty()) {
-      handshake_failures_ += peer.is_ready ? 0 : 1;
+      if (!peer.is_ready) {
+        ++handshake_failures_;
+        on_refusal_(fmt::format("{}: {}", peer.name, reason));
+      }
       Report(fmt::format("closed the connection from {}: {}", peer.name, reason));
     }
     peers_.erase(id);
@@ -378,6 +382,7 @@ class KafkaListener::Loop final : private Host, private LoginHost, private Fenci
   }
 
   const std::function<void(std::optional<Validity>)> on_first_expiry_;
+  const std::function<void(const std::string&)> on_refusal_;
   Admission admission_;
   asio::io_context io_{1};
   asio::steady_timer front_timer_{io_};

@@ -28,6 +28,8 @@ class KafkaListener {
     std::function<void(std::optional<Validity>)> on_first_expiry;
     // Receives the SCRAM users whenever they may have changed, on the Kafka loop.
     std::function<void(SharedImage<CredentialsImage>)> on_users = nullptr;
+    // Receives the address and the reason of each failed handshake, on the Kafka loop.
+    std::function<void(const std::string&)> on_refusal = [](const std::string&) {};
   };
   struct Numbers {
     int64_t connections = 0;

@@ -113,6 +113,11 @@ void NodeBackend::EndSession(BrokerId broker, BrokerEpoch epoch) {
   });
 }
 
+void NodeBackend::NoteEarlyFencing(BrokerId broker, const std::string& text) {
+  runner_.Tell(
+      [broker, text](Node& node, Now) { node.requests().HandleEarlyFencing(broker, text); });
+}
+
 void NodeBackend::NoteRefused(BrokerId broker, const absl::Status& why) {
   runner_.Tell([broker, why](Node& node, Now now) {
     node.requests().HandleBrokerRefused(now, broker, why);

@@ -3,9 +3,37 @@
 #include <fmt/format.h>
 #include <openssl/err.h>
 
+#include "client/common/tls/java_trust.h"
 #include "server/base/log.h"
 
 namespace kvorum::kafka {
+
+namespace {
+
+int VerifyClientAsJava(X509_STORE_CTX* store, void* /*argument*/) {
+  std::vector<tls::Certificate> chain = {tls::CertificateOf(X509_STORE_CTX_get0_cert(store))};
+  const STACK_OF(X509)* sent = X509_STORE_CTX_get0_untrusted(store);
+  for (int i = 0; i < sk_X509_num(sent); ++i) {
+    chain.push_back(tls::CertificateOf(sk_X509_value(sent, i)));
+  }
+  std::vector<tls::Certificate> authorities;
+  STACK_OF(X509)* trusted = X509_STORE_get1_all_certs(X509_STORE_CTX_get0_store(store));
+  while (const tls::X509Handle authority{sk_X509_pop(trusted)}) {
+    authorities.push_back(tls::CertificateOf(authority.get()));
+  }
+  sk_X509_free(trusted);
+  if (tls::VerifyAsJava(chain, authorities, tls::Role::kClient, std::chrono::system_clock::now())
+          .refusal.empty()) {
+    return 1;
+  }
+  // OpenSSL's own check provides the reason. It is laxer than Java's only about usages.
+  if (X509_verify_cert(store) == 1) {
+    X509_STORE_CTX_set_error(store, X509_V_ERR_INVALID_PURPOSE);
+  }
+  return 0;
+}
+
+}  // namespace
 
 void TlsContext::Load() {
   identity_ = folder_->identity();
@@ -18,6 +46,10 @@ void TlsContext::Load() {
   }
   SSL_CTX_set_options(context.get(), SSL_OP_NO_RENEGOTIATION);
   SSL_CTX_set_mode(context.get(), SSL_MODE_RELEASE_BUFFERS);
+  if (identity_->follows_java) {
+    SSL_CTX_set_dh_auto(context.get(), 1);
+    SSL_CTX_set_cert_verify_callback(context.get(), &VerifyClientAsJava, nullptr);
+  }
   if (clients_ != ClientCertificates::kIgnored) {
     const bool is_required = clients_ == ClientCertificates::kRequired;
     SSL_CTX_set_verify(context.get(),

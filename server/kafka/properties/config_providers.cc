@@ -1,11 +1,13 @@
 #include "server/kafka/properties/config_providers.h"
 
 #include <fmt/format.h>
+#include <re2/re2.h>
 
 #include <algorithm>
 #include <cstdlib>
 #include <filesystem>
-#include <regex>
+#include <map>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -20,6 +22,10 @@ namespace kvorum::kafka {
 namespace {
 
 constexpr std::string_view kProviderPackage = "org.apache.kafka.common.config.provider.";
+
+constexpr size_t kMaxVariables = 1'000;
+constexpr size_t kMaxParameterBytes = 4'096;
+constexpr size_t kMaxProvidedBytes = size_t{4} << 20;  // of the files that are read and the values
 
 struct ProviderVariable {
   std::string provider;
@@ -54,95 +60,131 @@ absl::Status CheckAllowedPath(const Properties& properties, const std::string& p
              : InvalidRequest(fmt::format("{} does not allow {}", key, path.string()));
 }
 
-absl::StatusOr<std::string> ProvideFromFile(const Properties& properties,
-                                            const ProviderVariable& variable) {
-  KVORUM_RETURN_IF_ERROR(CheckAllowedPath(properties, variable.provider, variable.path));
-  KVORUM_ASSIGN_OR_RETURN(const std::string text, ReadConfigFile(variable.path));
-  const Properties values = ParseProperties(text, PropertiesEncoding::kUtf8);
-  const auto found = values.find(variable.key);
-  if (found == values.end()) {
-    return InvalidRequest(fmt::format("{} has no key {}", variable.path, variable.key));
+// Resolves the variables of one file, within the limits above.
+class VariableResolver {
+ public:
+  explicit VariableResolver(const Properties& properties) : properties_(properties) {
+    for (std::string& name : SplitList(PropertyOr(properties, "config.providers"))) {
+      providers_.insert(std::move(name));
+    }
   }
-  return found->second;
-}
 
-absl::StatusOr<std::string> ProvideFromDirectory(const Properties& properties,
-                                                 const ProviderVariable& variable) {
-  KVORUM_RETURN_IF_ERROR(CheckAllowedPath(properties, variable.provider, variable.path));
-  if (variable.path.empty() || variable.key.find('/') != std::string::npos) {
+  absl::StatusOr<std::string> Resolve(std::string_view text) {
+    std::string resolved;
+    while (true) {
+      const size_t open = text.find("${");
+      const size_t close = text.find('}', open);
+      if (close == std::string_view::npos) {
+        return std::string(Trim(resolved.append(text)));
+      }
+      const ProviderVariable variable =
+          SplitProviderVariable(text.substr(open + 2, close - open - 2));
+      if (providers_.contains(variable.provider)) {
+        KVORUM_ASSIGN_OR_RETURN(const std::string value, Provide(variable));
+        KVORUM_RETURN_IF_ERROR(Charge(value.size()));
+        resolved.append(text.substr(0, open)).append(value);
+      } else {
+        resolved += text.substr(0, close + 1);
+      }
+      text.remove_prefix(close + 1);
+    }
+  }
+
+ private:
+  absl::Status Charge(size_t bytes) {
+    bytes_ += bytes;
+    return bytes_ <= kMaxProvidedBytes
+               ? absl::OkStatus()
+               : InvalidRequest("the config providers' files and values exceed 4 MiB");
+  }
+
+  absl::StatusOr<std::string> Provide(const ProviderVariable& variable) {
+    if (++variables_ > kMaxVariables) {
+      return InvalidRequest("the file has more than 1,000 variables");
+    }
+    const std::string key = fmt::format("config.providers.{}.class", variable.provider);
+    const std::string name = PropertyOr(properties_, key);
+    const std::string kind =
+        name.starts_with(kProviderPackage) ? name.substr(kProviderPackage.size()) : "";
+    if (kind == "FileConfigProvider") {
+      return FromFile(variable);
+    }
+    if (kind == "DirectoryConfigProvider") {
+      return FromDirectory(variable);
+    }
+    if (kind == "EnvVarConfigProvider") {
+      return FromEnvironment(variable);
+    }
     return InvalidRequest(
-        fmt::format("write the variable as ${{{}:DIRECTORY:FILE}}", variable.provider));
+        fmt::format("{} must be Kafka's FileConfigProvider, DirectoryConfigProvider or "
+                    "EnvVarConfigProvider, because Kvorum cannot run Java classes",
+                    key));
   }
-  return ReadConfigFile(std::filesystem::path(variable.path) / variable.key);
-}
 
-absl::StatusOr<std::string> ProvideFromEnvironment(const Properties& properties,
-                                                   const ProviderVariable& variable) {
-  const std::string key =
-      fmt::format("config.providers.{}.param.allowlist.pattern", variable.provider);
-  try {
-    if (const std::string pattern = PropertyOr(properties, key);
-        !pattern.empty() && !std::regex_match(variable.key, std::regex(pattern))) {
+  absl::StatusOr<std::string> FromFile(const ProviderVariable& variable) {
+    KVORUM_RETURN_IF_ERROR(CheckAllowedPath(properties_, variable.provider, variable.path));
+    const auto [file, is_new] = files_.try_emplace(variable.path);
+    if (is_new) {
+      KVORUM_ASSIGN_OR_RETURN(const std::string text, ReadConfigFile(variable.path));
+      KVORUM_RETURN_IF_ERROR(Charge(text.size()));
+      file->second = ParseProperties(text, PropertiesEncoding::kUtf8);
+    }
+    const auto found = file->second.find(variable.key);
+    if (found == file->second.end()) {
+      return InvalidRequest(fmt::format("{} has no key {}", variable.path, variable.key));
+    }
+    return found->second;
+  }
+
+  absl::StatusOr<std::string> FromDirectory(const ProviderVariable& variable) const {
+    KVORUM_RETURN_IF_ERROR(CheckAllowedPath(properties_, variable.provider, variable.path));
+    if (variable.path.empty() || variable.key.find('/') != std::string::npos) {
+      return InvalidRequest(
+          fmt::format("write the variable as ${{{}:DIRECTORY:FILE}}", variable.provider));
+    }
+    return ReadConfigFile(std::filesystem::path(variable.path) / variable.key);
+  }
+
+  absl::StatusOr<std::string> FromEnvironment(const ProviderVariable& variable) const {
+    const std::string key =
+        fmt::format("config.providers.{}.param.allowlist.pattern", variable.provider);
+    re2::RE2::Options options(re2::RE2::Quiet);
+    options.set_max_mem(int64_t{128} << 10);
+    const re2::RE2 pattern(PropertyOr(properties_, key, ".*"), options);
+    if (!pattern.ok()) {
+      return InvalidRequest(fmt::format(
+          "{} is not a supported regular expression; use RE2's syntax, which has no look-around",
+          key));
+    }
+    if (!re2::RE2::FullMatch(variable.key, pattern)) {
       return InvalidRequest(fmt::format("{} does not allow {}", key, variable.key));
     }
-  } catch (const std::regex_error&) {
-    return InvalidRequest(fmt::format("{} is not a supported regular expression", key));
-  }
-  const char* value = std::getenv(variable.key.c_str());  // NOLINT(concurrency-mt-unsafe)
-  if (value == nullptr) {
-    return InvalidRequest(fmt::format("the environment variable {} is not set", variable.key));
-  }
-  return std::string(value);
-}
-
-absl::StatusOr<std::string> Provide(const Properties& properties,
-                                    const ProviderVariable& variable) {
-  const std::string key = fmt::format("config.providers.{}.class", variable.provider);
-  const std::string name = PropertyOr(properties, key);
-  const std::string kind =
-      name.starts_with(kProviderPackage) ? name.substr(kProviderPackage.size()) : "";
-  if (kind == "FileConfigProvider") {
-    return ProvideFromFile(properties, variable);
-  }
-  if (kind == "DirectoryConfigProvider") {
-    return ProvideFromDirectory(properties, variable);
-  }
-  if (kind == "EnvVarConfigProvider") {
-    return ProvideFromEnvironment(properties, variable);
-  }
-  return InvalidRequest(
-      fmt::format("{} must be Kafka's FileConfigProvider, DirectoryConfigProvider or "
-                  "EnvVarConfigProvider, because Kvorum cannot run Java classes",
-                  key));
-}
-
-absl::StatusOr<std::string> ResolveVariables(const Properties& properties, std::string_view text) {
-  const std::vector<std::string> providers = SplitList(PropertyOr(properties, "config.providers"));
-  std::string resolved;
-  while (true) {
-    const size_t open = text.find("${");
-    const size_t close = text.find('}', open);
-    if (close == std::string_view::npos) {
-      return std::string(Trim(resolved.append(text)));
+    const char* value = std::getenv(variable.key.c_str());  // NOLINT(concurrency-mt-unsafe)
+    if (value == nullptr) {
+      return InvalidRequest(fmt::format("the environment variable {} is not set", variable.key));
     }
-    const ProviderVariable variable =
-        SplitProviderVariable(text.substr(open + 2, close - open - 2));
-    if (std::count(providers.begin(), providers.end(), variable.provider) == 0) {
-      resolved += text.substr(0, close + 1);
-    } else {
-      KVORUM_ASSIGN_OR_RETURN(const std::string value, Provide(properties, variable));
-      resolved.append(text.substr(0, open)).append(value);
-    }
-    text.remove_prefix(close + 1);
+    return std::string(value);
   }
-}
+
+  const Properties& properties_;
+  std::set<std::string> providers_;
+  std::map<std::string, Properties> files_;
+  size_t variables_ = 0;
+  size_t bytes_ = 0;
+};
 
 }  // namespace
 
 absl::StatusOr<Properties> ResolveConfigProviders(const Properties& properties) {
+  for (const auto& [key, value] : properties) {
+    if (key.starts_with("config.providers") && value.size() > kMaxParameterBytes) {
+      return InvalidRequest(fmt::format("{} is longer than 4,096 bytes", key));
+    }
+  }
+  VariableResolver resolver(properties);
   Properties resolved;
   for (const auto& [key, value] : properties) {
-    absl::StatusOr<std::string> text = ResolveVariables(properties, value);
+    absl::StatusOr<std::string> text = resolver.Resolve(value);
     if (!text.ok()) {
       return InvalidRequest(fmt::format("{}: {}", key, MessageOf(text.status())));
     }

@@ -9,7 +9,6 @@
 #include <cstdlib>
 #include <filesystem>
 #include <optional>
-#include <regex>
 #include <string_view>
 #include <utility>
 
@@ -21,8 +20,10 @@
 #include "server/kafka/kraft_files/controller_properties.h"
 #include "server/kafka/kraft_files/kraft_directory.h"
 #include "server/kafka/properties/config_providers.h"
+#include "server/kafka/properties/java_options.h"
 #include "server/kafka/properties/listener_security.h"
 #include "server/kafka/properties/mapped_settings.h"
+#include "server/kafka/properties/property_table.h"
 #include "server/kafka/properties/property_values.h"
 
 namespace kvorum::kafka {
@@ -44,7 +45,7 @@ absl::StatusOr<int32_t> NodeIdOf(const Properties& properties) {
   KVORUM_ASSIGN_OR_RETURN(const std::optional<int64_t> node, WholeProperty(properties, "node.id"));
   KVORUM_ASSIGN_OR_RETURN(const std::optional<int64_t> broker,
                           WholeProperty(properties, "broker.id"));
-  const int64_t id = node.value_or(broker.value_or(-1));
+  const int64_t id = node.value_or(-1) == -1 ? broker.value_or(-1) : *node;
   if (id < 0 || id > INT32_MAX) {
     return InvalidRequest(fmt::format("node.id must be set to a number from 0 to {}", INT32_MAX));
   }
@@ -95,7 +96,7 @@ absl::Status ReadListeners(ControllerFile& file) {
     KVORUM_ASSIGN_OR_RETURN(const std::optional<HostPort> address,
                             ListenerAddress(file.properties, "listeners", name));
     if (!address.has_value()) {
-      continue;  // as in Kafka
+      continue;
     }
     listener.address = *address;
     listener.protocol = ListenerProtocol(file.properties, listener.name).value_or("");
@@ -169,25 +170,27 @@ absl::Status MergeSettings(ControllerFile& file) {
   return absl::OkStatus();
 }
 
-// Returns a warning if Kafka's start script would have loaded Prometheus' JMX exporter.
-std::optional<std::string> JmxExporterWarning() {
-  const std::regex agent(R"(-javaagent:[^ =]*(?:jmx|prometheus)[^ =]*=(?:([^ ]+?):)??(\d+):)",
-                         std::regex::icase);
-  for (const char* variable : {"KAFKA_OPTS", "KAFKA_JMX_OPTS", "EXTRA_ARGS"}) {
-    const char* options = std::getenv(variable);  // NOLINT(concurrency-mt-unsafe)
-    if (std::cmatch match; options != nullptr && std::regex_search(options, match, agent)) {
-      return fmt::format(
-          "{} loads a JMX exporter, which Kvorum cannot run. To serve /metrics on its port, add "
-          "kvorum.http-listener={}:{}",
-          variable, match[1].matched ? match[1].str() : "0.0.0.0", match[2].str());
-    }
+// Returns true unless `key` is known to hold no secret, as Kafka decides it.
+bool IsSensitiveKey(std::string_view key) {
+  if (constexpr std::string_view kPrefix = "listener.name."; key.starts_with(kPrefix)) {
+    key.remove_prefix(key.find('.', kPrefix.size()) + 1);
   }
-  return std::nullopt;
+  constexpr auto kSecretEndings = std::to_array<std::string_view>(
+      {"password", "passphrase", "secret", ".key", ".jaas.config", ".chain", ".certificates"});
+  return FindPropertyRule(key) == nullptr || key.starts_with("config.providers.") ||
+         std::ranges::any_of(kSecretEndings,
+                             [key](std::string_view end) { return key.ends_with(end); });
 }
 
-absl::Status InterpretProperties(const std::vector<std::string>& overrides, ControllerFile& file) {
-  KVORUM_RETURN_IF_ERROR(ApplyOverrides(overrides, file.properties));
-  KVORUM_ASSIGN_OR_RETURN(file.properties, ResolveConfigProviders(file.properties));
+absl::Status InterpretProperties(ControllerFile& file) {
+  constexpr ptrdiff_t kMaxListItems = 64;
+  for (const char* key : {"controller.listener.names", "listeners", "advertised.listeners",
+                          "listener.security.protocol.map", "controller.quorum.voters",
+                          "controller.quorum.bootstrap.servers"}) {
+    if (std::ranges::count(PropertyOr(file.properties, key), ',') >= kMaxListItems) {
+      return InvalidRequest(fmt::format("{} has more than {} items", key, kMaxListItems));
+    }
+  }
   v1::KafkaImportReport report;
   const ControllerProperties reviewed =
       ReviewProperties(file.properties, ReviewPurpose::kStart, report);
@@ -202,15 +205,22 @@ absl::Status InterpretProperties(const std::vector<std::string>& overrides, Cont
     return InvalidRequest(fmt::format("{}", fmt::join(obstacles, " ")));
   }
   KVORUM_ASSIGN_OR_RETURN(file.node_id, NodeIdOf(file.properties));
+  KVORUM_ASSIGN_OR_RETURN(file.enforces_admission,
+                          BooleanProperty(file.properties, kEnforceAdmissionKey));
   file.metadata_dir = MetadataDirOf(file.properties);
   file.static_voters = reviewed.static_voters;
   KVORUM_RETURN_IF_ERROR(ReadListeners(file));
   KVORUM_RETURN_IF_ERROR(ReadBootstrapServers(file));
   KVORUM_RETURN_IF_ERROR(MergeSettings(file));
+  for (const v1::KafkaImportReport::Property& property : report.properties()) {
+    const std::string& key = property.name();
+    file.settings.config.kafka_file_properties[key] =
+        IsSensitiveKey(key) ? std::nullopt : std::optional(PropertyOr(file.properties, key));
+  }
   for (const std::string& warning : reviewed.warnings) {
     file.settings.warnings.push_back(fmt::format("{}: {}", file.path, warning));
   }
-  if (const std::optional<std::string> warning = JmxExporterWarning();
+  if (const std::optional<std::string> warning = FindMonitoringWarning();
       warning.has_value() && !file.settings.config.http_listener.has_value()) {
     file.settings.warnings.push_back(*warning);
   }
@@ -219,16 +229,30 @@ absl::Status InterpretProperties(const std::vector<std::string>& overrides, Cont
 
 }  // namespace
 
-absl::StatusOr<ControllerFile> LoadControllerFile(const std::string& path,
-                                                  const std::vector<std::string>& overrides) {
+std::string ControllerFile::Listener::prefix() const {
+  return fmt::format("listener.name.{}.", absl::AsciiStrToLower(name));
+}
+
+absl::StatusOr<Properties> LoadProperties(const std::string& path,
+                                          const std::vector<std::string>& overrides) {
   absl::StatusOr<Properties> properties = ReadPropertiesFile(path);
   if (!properties.ok()) {
     return InvalidRequest(MessageOf(properties.status()));
   }
+  const absl::Status status = ApplyOverrides(overrides, *properties);
+  properties = status.ok() ? ResolveConfigProviders(*properties) : status;
+  if (!properties.ok()) {
+    return InvalidRequest(fmt::format("{}: {}", path, MessageOf(properties.status())));
+  }
+  return properties;
+}
+
+absl::StatusOr<ControllerFile> LoadControllerFile(const std::string& path,
+                                                  const std::vector<std::string>& overrides) {
   ControllerFile file;
   file.path = path;
-  file.properties = *std::move(properties);
-  if (const absl::Status status = InterpretProperties(overrides, file); !status.ok()) {
+  KVORUM_ASSIGN_OR_RETURN(file.properties, LoadProperties(path, overrides));
+  if (const absl::Status status = InterpretProperties(file); !status.ok()) {
     return InvalidRequest(fmt::format("{}: {}", path, MessageOf(status)));
   }
   KVORUM_RETURN_IF_ERROR(ApplyListenerSecurity(file, file.settings.config.security));

@@ -21,6 +21,9 @@ struct ControllerFile {
     // From this node's entry in the static voters, else from advertised.listeners, else `address`.
     // The machine's canonical name replaces a wildcard.
     HostPort advertised;
+
+    // Returns the prefix of the keys that apply only to this listener.
+    std::string prefix() const;
   };
 
   std::string path;
@@ -30,8 +33,13 @@ struct ControllerFile {
   std::vector<Listener> listeners;  // in the order of controller.listener.names; never empty
   std::vector<v1::KafkaVoter> static_voters;
   std::vector<HostPort> bootstrap_servers;
+  std::optional<bool> enforces_admission;  // nullopt: as the cluster has recorded it
   LoadedConfig settings;
 };
+
+// Reads any of Kafka's properties files, and applies the overrides and the config providers.
+absl::StatusOr<Properties> LoadProperties(const std::string& path,
+                                          const std::vector<std::string>& overrides);
 
 // Reads the file at `path`, the files of its config providers and the environment. Each override is
 // KEY=VALUE. It fails if the file is invalid or has an obstacle. The error names the file and the

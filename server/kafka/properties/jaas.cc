@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <sstream>
 #include <utility>
 
 #include "absl/strings/ascii.h"
@@ -157,33 +156,10 @@ absl::StatusOr<JaasSections> ParseJaasFile(std::string_view text) {
     KVORUM_RETURN_IF_ERROR(tokens.Expect('{'));
     while (!tokens.Take('}')) {
       KVORUM_ASSIGN_OR_RETURN(modules.emplace_back(), TakeModule(tokens));
-      for (const auto& [key, value] : modules.back().options) {
-        if (value.find('}', value.find("${")) != std::string::npos) {
-          return tokens.Missing("values without ${...}, which needs Java's system properties,");
-        }
-      }
     }
     KVORUM_RETURN_IF_ERROR(tokens.Expect(';'));
   }
   return sections;
-}
-
-std::optional<std::string> JaasFileIn(std::string_view java_options) {
-  constexpr std::string_view kOption = "-Djava.security.auth.login.config=";
-  std::optional<std::string> path;
-  std::istringstream words{std::string(java_options)};
-  for (std::string word; words >> word;) {
-    if (word.starts_with(kOption)) {
-      path = word.substr(kOption.size());
-    }
-  }
-  // A second '=' tells Java to ignore its other login configurations.
-  for (const std::string_view prefix : {"=", "file://", "file:"}) {
-    if (path.has_value() && path->starts_with(prefix)) {
-      path->erase(0, prefix.size());
-    }
-  }
-  return path;
 }
 
 }  // namespace kvorum::kafka

@@ -21,10 +21,7 @@ using JaasSections = std::map<std::string, std::vector<JaasModule>, std::less<>>
 // Parses the value of sasl.jaas.config, which has exactly one module.
 absl::StatusOr<JaasModule> ParseJaasModule(std::string_view text);
 
-// Parses a JAAS file. It refuses values with ${...}, which Java would replace by system properties.
+// Parses a JAAS file.
 absl::StatusOr<JaasSections> ParseJaasFile(std::string_view text);
-
-// Returns the file that -Djava.security.auth.login.config names in the options of a JVM.
-std::optional<std::string> JaasFileIn(std::string_view java_options);
 
 }  // namespace kvorum::kafka

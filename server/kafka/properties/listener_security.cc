@@ -20,6 +20,8 @@
 #include "server/kafka/kraft_files/kraft_directory.h"
 #include "server/kafka/properties/config_providers.h"
 #include "server/kafka/properties/jaas.h"
+#include "server/kafka/properties/java_options.h"
+#include "server/kafka/properties/property_table.h"
 #include "server/kafka/properties/property_values.h"
 
 namespace kvorum::kafka {
@@ -97,10 +99,17 @@ absl::StatusOr<tls::Stores> StoresOf(const SecurityProperties& properties) {
   if (!stores.keys.text.empty()) {
     stores.keys.text += "\n" + properties.Get("ssl.keystore.certificate.chain");
   }
+  stores.revocation_file = properties.Get(kRevocationListsKey);
   stores.key_password = properties.Get("ssl.key.password");
   stores.checks_host_names =
       !properties.Get("ssl.endpoint.identification.algorithm", "https").empty();
   return stores;
+}
+
+bool NeedsSystemProperty(const JaasModule& module) {
+  return std::ranges::any_of(module.options, [](const auto& option) {
+    return option.second.find('}', option.second.find("${")) != std::string::npos;
+  });
 }
 
 // Returns the modules of the first of `sections` that the JAAS file has. `inline_name` is the key
@@ -108,8 +117,7 @@ absl::StatusOr<tls::Stores> StoresOf(const SecurityProperties& properties) {
 absl::StatusOr<std::vector<JaasModule>> ReadJaasFile(const SecurityProperties& properties,
                                                      std::string_view inline_name,
                                                      const std::vector<std::string>& sections) {
-  const char* options = std::getenv("KAFKA_OPTS");  // NOLINT(concurrency-mt-unsafe)
-  const std::optional<std::string> path = JaasFileIn(options == nullptr ? "" : options);
+  const std::optional<std::string> path = FindJaasFile();
   const auto refuse = [&](std::string_view problem) {
     return properties.Refuse(inline_name, fmt::format("is not set, and {}", problem));
   };
@@ -126,6 +134,11 @@ absl::StatusOr<std::vector<JaasModule>> ReadJaasFile(const SecurityProperties& p
   }
   for (const std::string& name : sections) {
     if (const auto found = file->find(name); found != file->end() && !found->second.empty()) {
+      if (std::ranges::any_of(found->second, &NeedsSystemProperty)) {
+        return refuse(fmt::format(
+            "section {} of {} has a value with ${{...}}, which needs Java's system properties",
+            name, *path));
+      }
       return found->second;
     }
   }
@@ -184,13 +197,12 @@ absl::Status ApplyTls(const SecurityProperties& properties, bool uses_sasl,
     return properties.Refuse("ssl.truststore.location",
                              "must be set, because ssl.client.auth asks for certificates");
   }
-  if (!IsAmong(SplitList(properties.Get("ssl.enabled.protocols", "TLSv1.2")), "TLSv1.2")) {
-    return properties.Refuse("ssl.enabled.protocols",
-                             "must include TLSv1.2, because Kvorum accepts TLS 1.2 and 1.3");
-  }
-  if (!properties.Get("ssl.cipher.suites").empty()) {
-    return properties.Refuse("ssl.cipher.suites",
-                             "is not supported. Remove it to accept OpenSSL's default suites");
+  const std::vector<std::string> versions = SplitList(properties.Get("ssl.enabled.protocols"));
+  kraft.tls_limits = {.allows_tls12 = versions.empty() || IsAmong(versions, "TLSv1.2"),
+                      .allows_tls13 = versions.empty() || IsAmong(versions, "TLSv1.3"),
+                      .suites = SplitList(properties.Get("ssl.cipher.suites"))};
+  if (!kraft.tls_limits.allows_tls12 && !kraft.tls_limits.allows_tls13) {
+    return properties.Refuse("ssl.enabled.protocols", "must include TLSv1.2 or TLSv1.3");
   }
   constexpr std::string_view kRules = "ssl.principal.mapping.rules";
   const std::string text = properties.Get(kRules);
@@ -210,11 +222,13 @@ absl::Status CheckSaslOptions(const SecurityProperties& properties,
                                "may list only PLAIN, SCRAM-SHA-256 and SCRAM-SHA-512. Its default "
                                "is GSSAPI, which is not supported");
     }
-    for (const std::string& prefix : {absl::AsciiStrToLower(mechanism) + ".", std::string()}) {
-      const std::string limit = prefix + "connections.max.reauth.ms";
-      if (properties.Get(limit, "0") != "0") {
-        return properties.Refuse(limit, "must be 0, because Kvorum does not expire SASL sessions");
-      }
+    std::string limit = "connections.max.reauth.ms";
+    if (const std::string own = absl::AsciiStrToLower(mechanism) + "." + limit;
+        properties.HasPrefixed(own)) {
+      limit = own;
+    }
+    if (properties.Get(limit, "0") != "0") {
+      return properties.Refuse(limit, "must be 0, because Kvorum does not expire SASL sessions");
     }
   }
   constexpr std::string_view kOwnMechanism = "sasl.mechanism.controller.protocol";
@@ -314,9 +328,14 @@ absl::Status CheckOwnLogin(const ControllerFile& file, const SecurityProperties&
   if (settings.authorization == AuthorizationMode::kOn &&
       !IsAmong(settings.kafka.super_users, "User:" + *user)) {
     return properties.Refuse(
-        "super.users", fmt::format("must list User:{}, because controllers have to accept each "
-                                   "other before they know any ACL",
-                                   *user));
+        "super.users",
+        fmt::format("must list User:{}, because controllers have to accept each other before they "
+                    "know any ACL{}",
+                    *user,
+                    *user == "ANONYMOUS"
+                        ? ". That would give every client all permissions, whatever its host is, "
+                          "so authenticate the listener with certificates or SASL instead"
+                        : ""));
   }
   return absl::OkStatus();
 }
@@ -361,7 +380,7 @@ absl::StatusOr<tls::Login> ClientLoginOf(const SecurityProperties& properties, b
 absl::Status ApplyListenerSecurity(const ControllerFile& file, SecuritySettings& settings) {
   const ControllerFile::Listener& listener = file.listeners.front();
   const std::string name = absl::AsciiStrToLower(listener.name);
-  const SecurityProperties properties(file.path, file.properties, "listener.name." + name + ".");
+  const SecurityProperties properties(file.path, file.properties, listener.prefix());
   KVORUM_RETURN_IF_ERROR(CheckNoOwnSecurity(properties));
   SecuritySettings result;
   result.kraft.emplace();
@@ -378,13 +397,44 @@ absl::Status ApplyListenerSecurity(const ControllerFile& file, SecuritySettings&
   return absl::OkStatus();
 }
 
-absl::StatusOr<tls::Credentials> ReadClientCredentials(const std::string& path, LoginUse use) {
-  KVORUM_ASSIGN_OR_RETURN(const Properties written, ReadPropertiesFile(path));
-  const absl::StatusOr<Properties> resolved = ResolveConfigProviders(written);
-  if (!resolved.ok()) {
-    return InvalidRequest(fmt::format("{}: {}", path, MessageOf(resolved.status())));
+absl::StatusOr<tls::Stores> ListenerStoresOf(const std::string& origin,
+                                             const Properties& properties,
+                                             const std::string& prefix) {
+  return StoresOf(SecurityProperties(origin, properties, prefix));
+}
+
+absl::StatusOr<tls::Credentials> ReadBrokerCredentials(const std::string& path,
+                                                       const ControllerFile::Listener& listener) {
+  KVORUM_ASSIGN_OR_RETURN(const Properties written, LoadProperties(path, {}));
+  const SecurityProperties properties(path, written, listener.prefix());
+  const std::vector<std::string> names = SplitList(properties.Get("controller.listener.names"));
+  if (names.empty() || absl::AsciiStrToUpper(names.front()) != listener.name) {
+    return properties.Refuse("controller.listener.names", "must begin with " + listener.name);
   }
-  const SecurityProperties properties(path, *resolved, "");
+  if (ListenerProtocol(written, listener.name) != listener.protocol) {
+    return properties.Refuse("listener.security.protocol.map",
+                             fmt::format("must map {} to {}", listener.name, listener.protocol));
+  }
+  tls::Credentials credentials;
+  if (listener.protocol.ends_with("SSL")) {
+    KVORUM_ASSIGN_OR_RETURN(credentials.stores, StoresOf(properties));
+  }
+  if (listener.protocol.starts_with("SASL_")) {
+    const std::string mechanism = properties.Get("sasl.mechanism.controller.protocol", "GSSAPI");
+    KVORUM_ASSIGN_OR_RETURN(
+        const std::vector<JaasModule> modules,
+        ModulesOf(properties,
+                  properties.Prefixed(absl::AsciiStrToLower(mechanism) + ".sasl.jaas.config"),
+                  {absl::AsciiStrToLower(listener.name) + ".KafkaServer", "KafkaServer"}));
+    credentials.login = LoginIn(modules);
+    credentials.login->mechanism = mechanism;
+  }
+  return credentials;
+}
+
+absl::StatusOr<tls::Credentials> ReadClientCredentials(const std::string& path, LoginUse use) {
+  KVORUM_ASSIGN_OR_RETURN(const Properties written, LoadProperties(path, {}));
+  const SecurityProperties properties(path, written, "");
   const std::string protocol =
       absl::AsciiStrToUpper(properties.Get("security.protocol", "PLAINTEXT"));
   if (!IsAmong({"PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL"}, protocol)) {

@@ -8,14 +8,23 @@
 #include "server/config/security_settings.h"
 #include "server/kafka/properties/controller_file.h"
 
-// Translates the security of Kafka's properties. Both functions read the key and trust stores, and
-// the JAAS file that KAFKA_OPTS names. They fail for any set-up that Kvorum does not implement. An
-// error names the file and the key, and holds no secret.
+// Translates the security of Kafka's properties. The functions read the key and trust stores, and
+// the JAAS file that Java's options name. They fail for any set-up that Kvorum does not implement.
+// An error names the file and the key, and holds no secret.
 namespace kvorum::kafka {
 
 // Sets `settings` so that the controller admits the same clients as KRaft does on the first
 // controller listener of `file`. Changes nothing if it fails.
 absl::Status ApplyListenerSecurity(const ControllerFile& file, SecuritySettings& settings);
+
+// Returns the stores of the listener whose keys have `prefix`. Errors begin with `origin`.
+absl::StatusOr<tls::Stores> ListenerStoresOf(const std::string& origin,
+                                             const Properties& properties,
+                                             const std::string& prefix);
+
+// Returns the credentials with which the broker whose file is at `path` connects to `listener`.
+absl::StatusOr<tls::Credentials> ReadBrokerCredentials(const std::string& path,
+                                                       const ControllerFile::Listener& listener);
 
 // With gRPC, the password itself is sent, whatever the SASL mechanism is.
 enum class LoginUse { kGrpc, kSasl };

@@ -205,18 +205,24 @@ constexpr auto kPropertyRules = std::to_array<PropertyRule>({
      .names = "kafka.metrics.reporters metric.reporters",
      .detail = "Kvorum serves its metrics on kvorum.http-listener"},
     {.use = PropertyUse::kUnsupported,
-     .names = "max.connection.creation.rate max.connections.per.ip "
-              "max.connections.per.ip.overrides",
+     .names = "max.connection.creation.rate",
      .detail = "Kvorum has no such limit"},
-    {.use = PropertyUse::kUnsupported,
+    {.use = PropertyUse::kAdmission,
+     .names = "max.connections.per.ip max.connections.per.ip.overrides",
+     .detail = "an address whose limit is 0 is refused; other limits are not applied"},
+    {.use = PropertyUse::kIrrelevant,
      .names = "ssl.protocol",
-     .detail = "Kvorum accepts TLS 1.2 and 1.3"},
+     .detail = "ssl.enabled.protocols selects the versions"},
+    {.use = PropertyUse::kAdmission,
+     .names = "ssl.cipher.suites ssl.enabled.protocols",
+     .detail = "limits TLS for Kafka's protocol and for gRPC"},
     {.use = PropertyUse::kRestricted,
-     .names = "ssl.enabled.protocols",
-     .detail = "must include TLSv1.2, because Kvorum accepts TLS 1.2 and 1.3"},
+     .names = "security.providers ssl.provider ssl.trustmanager.algorithm",
+     .detail = "must not replace Java's own rules for TLS"},
     {.use = PropertyUse::kRestricted,
-     .names = "ssl.cipher.suites",
-     .detail = "must be empty, because Kvorum uses OpenSSL's default suites"},
+     .names = "sasl.server.max.receive.size socket.request.max.bytes",
+     .detail =
+         "without TLS, must be below 1,347,569,952, which is how KRaft reads gRPC's first bytes"},
     {.use = PropertyUse::kRestricted,
      .names = "connections.max.reauth.ms",
      .detail = "must be 0, because Kvorum does not expire SASL sessions"},
@@ -273,12 +279,11 @@ constexpr auto kPropertyRules = std::to_array<PropertyRule>({
          "kafka.metrics.polling.interval.secs metrics.num.samples metrics.recording.level "
          "metrics.sample.window.ms num.io.threads num.network.threads queued.max.request.bytes "
          "queued.max.requests quota.window.num quota.window.size.seconds request.timeout.ms "
-         "sasl.server.max.receive.size security.providers server.max.startup.time.ms "
+         "server.max.startup.time.ms "
          "socket.connection.setup.timeout.max.ms socket.connection.setup.timeout.ms "
-         "socket.listen.backlog.size socket.receive.buffer.bytes socket.request.max.bytes "
+         "socket.listen.backlog.size socket.receive.buffer.bytes "
          "socket.send.buffer.bytes ssl.allow.dn.changes ssl.allow.san.changes "
-         "ssl.keymanager.algorithm ssl.provider ssl.secure.random.implementation "
-         "ssl.trustmanager.algorithm",
+         "ssl.keymanager.algorithm ssl.secure.random.implementation",
      .detail = "it configures Kafka's process"},
     {.use = PropertyUse::kIrrelevant,
      .names =

@@ -13,6 +13,7 @@ enum class PropertyUse {
   kUsed,
   kLimit,        // used, and a value beyond the range of its setting becomes the nearest one within
   kStatic,       // used as a default or bound when configs are validated
+  kAdmission,    // used, but Kvorum's own settings have no equivalent
   kIrrelevant,   // it has no meaning for Kvorum
   kUnsupported,  // it has no effect, which a warning says
   kRestricted,   // some values stop the start, if the listener's protocol uses the property
@@ -33,6 +34,8 @@ struct PropertyRule {
 
 inline constexpr std::string_view kOwnSettingPrefix = "kvorum.";
 inline constexpr std::string_view kIgnorePluginsKey = "kvorum.ignore-plugins";
+inline constexpr std::string_view kRevocationListsKey = "kvorum.revocation-lists";
+inline constexpr std::string_view kEnforceAdmissionKey = "kvorum.enforce-admission";
 
 std::span<const PropertyRule> PropertyRules();
 

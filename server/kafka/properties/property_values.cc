@@ -20,7 +20,8 @@ std::string PropertyOr(const Properties& properties, std::string_view key,
 absl::StatusOr<std::optional<int64_t>> WholeProperty(const Properties& properties,
                                                      std::string_view key) {
   const std::string text = PropertyOr(properties, key);
-  const std::optional<int64_t> number = ParseWhole(text).value;
+  const std::optional<int64_t> number =
+      ParseWhole(text.substr(text.starts_with('+') && !text.starts_with("+-") ? 1 : 0)).value;
   if (!text.empty() && !number.has_value()) {
     return InvalidRequest(fmt::format("{} must be a whole number", key));
   }

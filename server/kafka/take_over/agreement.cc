@@ -317,6 +317,7 @@ absl::Status MoveAgreement::Propose() {
   if (!state().has_accepted()) {
     first.set_epoch(self_.candidacy().epoch());
     first.set_generation(inputs_.random() | 1);
+    first.set_enforces_admission(true);
     *first.mutable_source() = self_.kraft_end();
     *first.mutable_voters() = self_.voters();
     KVORUM_ASSIGN_OR_RETURN(*first.mutable_backup(), effects_.StoreImport());

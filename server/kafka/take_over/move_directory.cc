@@ -25,6 +25,7 @@ namespace kvorum::kafka {
 namespace {
 
 constexpr char kStateFile[] = "state";
+constexpr char kListenerConfigsFile[] = "listener-configs";
 constexpr char kQuorumStateFile[] = "quorum-state";
 constexpr size_t kMaxStateBytes = size_t{1} << 20;
 
@@ -146,7 +147,7 @@ absl::StatusOr<v1::MoveState> MoveDirectory::ReadState() const {
 absl::Status MoveDirectory::SaveState(const v1::MoveState& state) const {
   const std::string body = state.SerializeAsString();
   KVORUM_RETURN_IF_ERROR(WriteIn(move_folder_, kStateFile, DigestOf(body) + body));
-  const std::set<std::string> kept = {kStateFile,
+  const std::set<std::string> kept = {kStateFile, kListenerConfigsFile,
                                       absl::BytesToHexString(state.accepted().backup().digest()),
                                       absl::BytesToHexString(state.decided().backup().digest()),
                                       absl::BytesToHexString(state.hand_back().file().digest())};
@@ -158,6 +159,36 @@ absl::Status MoveDirectory::SaveState(const v1::MoveState& state) const {
     }
   }
   return absl::OkStatus();
+}
+
+absl::StatusOr<Properties> MoveDirectory::ReadListenerConfigs() const {
+  const std::string path = fmt::format("{}/{}", move_folder_, kListenerConfigsFile);
+  const absl::StatusOr<std::string> bytes = ReadSmallFile(path, kMaxStateBytes);
+  Properties configs;
+  if (absl::IsNotFound(bytes.status())) {
+    return configs;
+  }
+  KVORUM_RETURN_IF_ERROR(bytes.status());
+  google::protobuf::Struct values;
+  if (!values.ParseFromString(*bytes)) {
+    return absl::DataLossError(path + " is damaged; delete it");
+  }
+  for (const auto& [name, value] : values.fields()) {
+    configs[name] = value.string_value();
+  }
+  return configs;
+}
+
+absl::Status MoveDirectory::SaveListenerConfigs(const Properties& configs) const {
+  if (const absl::StatusOr<Properties> saved = ReadListenerConfigs();
+      saved.ok() && *saved == configs) {
+    return absl::OkStatus();
+  }
+  google::protobuf::Struct values;
+  for (const auto& [name, value] : configs) {
+    (*values.mutable_fields())[name].set_string_value(value);
+  }
+  return WriteIn(move_folder_, kListenerConfigsFile, values.SerializeAsString());
 }
 
 absl::StatusOr<v1::MoveFile> MoveDirectory::StoreFile(std::string_view bytes) const {

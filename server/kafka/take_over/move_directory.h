@@ -9,6 +9,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "kvorum/v1/move.pb.h"
+#include "server/kafka/kraft_files/kafka_text.h"
 #include "server/kafka/take_over/agreement.h"
 
 namespace kvorum::kafka {
@@ -19,6 +20,8 @@ class MoveDirectory {
  public:
   // Returns FailedPrecondition if KRaft or Kvorum runs in `path`.
   static absl::StatusOr<std::unique_ptr<MoveDirectory>> Lock(const std::string& path);
+  // Does not take the lock, so use the result only for reading.
+  static MoveDirectory Inspect(const std::string& path) { return {path, -1}; }
   ~MoveDirectory();
   MoveDirectory(const MoveDirectory&) = delete;
   MoveDirectory& operator=(const MoveDirectory&) = delete;
@@ -32,6 +35,11 @@ class MoveDirectory {
   absl::StatusOr<v1::MoveState> ReadState() const;
   // Also deletes the files that `state` does not name.
   absl::Status SaveState(const v1::MoveState& state) const;
+
+  // A copy of the listener's stored configs, which a start needs before it can reach a leader. It
+  // is empty if none was saved.
+  absl::StatusOr<Properties> ReadListenerConfigs() const;
+  absl::Status SaveListenerConfigs(const Properties& configs) const;
 
   absl::StatusOr<v1::MoveFile> StoreFile(std::string_view bytes) const;
   bool HasFile(const v1::MoveFile& file) const;

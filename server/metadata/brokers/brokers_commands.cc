@@ -61,6 +61,7 @@ v1::BrokerInfo ToInfo(const Broker& broker, const QueryContext& context) {
     info.set_applied_offset(liveness->AppliedOffset(broker.id).value_or(Offset{-1}).value());
     info.set_last_heartbeat_age_ms(liveness->HeartbeatAgeMs(broker.id).value_or(-1));
     info.set_last_rejection(liveness->LastRejection(broker.id));
+    info.set_early_fencing(liveness->EarlyFencingOf(broker.id));
     info.set_told_log_ends(liveness->HasToldLogEnds(broker.id));
     info.set_lagging(!broker.is_fenced && liveness->IsLagging(broker.id));
   }

@@ -8,6 +8,7 @@
 
 #include "kvorum/v1/cluster.grpc.pb.h"
 #include "server/base/status_macros.h"
+#include "server/rpc/cluster/port_owner.h"
 #include "server/rpc/peer/peer_target.h"
 #include "server/runtime/clock.h"
 
@@ -19,7 +20,6 @@ using MoveStub = v1::ClusterService::Stub;
 constexpr Duration kMoveStatusTimeout = std::chrono::seconds(2);
 constexpr Duration kMoveDownloadTimeout = std::chrono::seconds(10);  // of each part
 constexpr Duration kMovePollInterval = std::chrono::milliseconds(25);
-// KRaft logs a warning for each attempt.
 constexpr Duration kMoveRetryInterval = std::chrono::milliseconds(400);
 constexpr Duration kMoveLookupInterval = std::chrono::seconds(3);
 constexpr int64_t kMaxMoveFileBytes = int64_t{2} << 30;
@@ -30,7 +30,12 @@ absl::StatusOr<std::unique_ptr<MoveStub>> OpenMoveStub(const raft::PeerAddress& 
   if (found.empty()) {
     return absl::UnavailableError("its host name has no address");
   }
-  return v1::ClusterService::NewStub(OpenPeerChannel(address, found, security));
+  for (const SocketAddress& one : found) {
+    if (FindPortOwner(one, security.has_tls()) == PortOwner::kOther) {
+      return v1::ClusterService::NewStub(OpenPeerChannel(address, {one}, security));
+    }
+  }
+  return absl::UnavailableError("it is down, or runs KRaft");
 }
 
 absl::StatusOr<v1::DescribeMoveResponse> CallDescribeMove(MoveStub& stub,
@@ -85,7 +90,8 @@ absl::StatusOr<std::string> DownloadMoveFile(const raft::PeerAddress& address,
   absl::StatusOr<std::string> bytes = absl::UnavailableError("its host name has no address");
   for (const SocketAddress& one : ResolveWithin(address.host, address.port, kMoveStatusTimeout)) {
     if (!bytes.ok()) {
-      bytes = CallForFile(**OpenMoveStub(address, {one}, security), file, security);
+      const auto stub = OpenMoveStub(address, {one}, security);
+      bytes = stub.ok() ? CallForFile(**stub, file, security) : stub.status();
     }
   }
   return bytes;
@@ -151,16 +157,20 @@ void MovePeers::Poll(const raft::PeerAddress& address) {
   std::vector<std::unique_ptr<MoveStub>> stubs;
   TimePoint next_lookup{};
   for (Duration delay{}; Wait(delay);) {
+    absl::Status failure = absl::UnavailableError("its host name has no address");
     if (stubs.empty() || ReadSteadyTime() >= next_lookup) {
       stubs.clear();
       for (const SocketAddress& one :
            ResolveWithin(address.host, address.port, kMoveStatusTimeout)) {
-        stubs.push_back(*OpenMoveStub(address, {one}, *security_));
+        if (auto stub = OpenMoveStub(address, {one}, *security_); stub.ok()) {
+          stubs.push_back(*std::move(stub));
+        } else {
+          failure = stub.status();
+        }
       }
       next_lookup = kNever;
     }
     std::vector<Answer> answers;
-    absl::Status failure = absl::UnavailableError("its host name has no address");
     std::erase_if(stubs, [&](const std::unique_ptr<MoveStub>& stub) {
       absl::StatusOr<v1::MoveStatus> status = CallForStatus(*stub, *security_);
       if (!status.ok()) {

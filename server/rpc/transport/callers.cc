@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "client/common/tls/java_trust.h"
 #include "client/login_channel.h"
 #include "server/base/errors.h"
 #include "server/base/status_macros.h"
@@ -188,7 +189,7 @@ std::string Callers::FindServerFault(const std::string& host, const std::string&
   if (settings_.kraft.has_value()) {
     // KRaft does not ask who owns the certificate of the controller that it dials.
     return !settings_.kraft->own.stores->checks_host_names ||
-                   CoversHostForJava(parsed.value->front(), host)
+                   tls::CoversHostForJava(parsed.value->front(), host)
                ? ""
                : fmt::format("the certificate there does not name {}", host);
   }

@@ -10,6 +10,7 @@
 
 #include "server/base/status_macros.h"
 #include "server/net/listening_sockets.h"
+#include "server/rpc/transport/callers.h"
 #include "server/rpc/transport/transport_options.h"
 
 namespace kvorum::rpc {
@@ -76,6 +77,11 @@ absl::StatusOr<std::unique_ptr<ListeningServer>> ListeningServer::Start(
     handlers.plaintext = HandOver(builder, options, PlaintextServerCredentials());
   }
   handlers.kafka = options.kafka;
+  if (options.checks_addresses) {
+    handlers.admits = [security = options.security](int fd) {
+      return security->gate().Admits(AddressOf(PeerUriOf(fd)));
+    };
+  }
   std::unique_ptr<ListeningServer> server(new ListeningServer);
   server->port_ = sockets.port();
   server->server_ = builder.BuildAndStart();

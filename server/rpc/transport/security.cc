@@ -146,7 +146,8 @@ absl::Status Security::OpenStores() {
 void Security::CreateCredentials() {
   Side& clients = sides_[static_cast<size_t>(ListenerKind::kClients)];
   Side& controllers = sides_[static_cast<size_t>(ListenerKind::kControllers)];
-  clients.credentials = std::make_shared<TlsCredentials>(clients.folder->published());
+  clients.credentials =
+      std::make_shared<TlsCredentials>(clients.folder->published(), !settings().kraft.has_value());
   controllers.credentials = controllers.folder == clients.folder
                                 ? clients.credentials
                                 : std::make_shared<TlsCredentials>(controllers.folder->published());
@@ -216,6 +217,10 @@ void Security::Run() {
   }
 }
 
+void Security::SetStores(const tls::Stores& stores) {
+  sides_.front().folder->SetFiles(tls::FilesOf(stores));
+}
+
 void Security::Reload() {
   if (!has_tls()) {
     LogInfo("tls", "no certificates to reload, because tls-directory is not set");
@@ -231,10 +236,15 @@ std::shared_ptr<grpc::ServerCredentials> Security::ServerTls(ListenerKind listen
                                          ? settings().kraft->client_certificates
                                          : ClientCertificates::kRequired;
   return side(listener).credentials->ForServer(
-      [clients, connections = side(listener).connections](const TlsCredentials::Peer& peer) {
-        return peer.leaf_pem.empty() && clients != ClientCertificates::kRequired
-                   ? ""
-                   : connections->Admit(peer.leaf_pem, peer.issuers_pem);
+      [clients, connections = side(listener).connections,
+       gate = gate_](const TlsCredentials::Peer& peer) {
+        std::string fault = peer.leaf_pem.empty() && clients != ClientCertificates::kRequired
+                                ? ""
+                                : connections->Admit(peer.leaf_pem, peer.issuers_pem);
+        if (!fault.empty()) {
+          gate->NoteRefusal(fault);
+        }
+        return fault;
       },
       clients);
 }
@@ -316,6 +326,7 @@ v1::NodeSecurity Security::Describe(const CallerPtr& caller) const {
   if (settings().kraft.has_value()) {
     DescribeKraft(out);
   }
+  gate_->Describe(out);
   if (!has_tls()) {
     return out;
   }
@@ -337,6 +348,15 @@ void Security::DescribeKraft(v1::NodeSecurity& out) const {
   out.set_kafka_protocol(std::string(settings().kraft->protocol()));
   for (std::string& warning : FindKraftWarnings(settings())) {
     out.add_warnings(std::move(warning));
+  }
+  if (has_tls() && !settings().kraft->own.stores->trusted.empty()) {
+    if (const tls::Time end = sides_.front().folder->state().authority->not_after;
+        end < std::chrono::system_clock::now()) {
+      out.add_warnings(
+          fmt::format("a certificate in the trust store expired at {}. It is still trusted, as in "
+                      "Java, so replace or remove it",
+                      tls::TimeText(end)));
+    }
   }
   MutexLock lock(mutex_);
   if (first_kafka_expiry_.has_value() &&

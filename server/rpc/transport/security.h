@@ -22,6 +22,7 @@
 #include "server/rpc/transport/tls_connections.h"
 #include "server/rpc/transport/transport_security.h"
 #include "server/security/certificate_folder.h"
+#include "server/security/gate.h"
 
 namespace kvorum::rpc {
 
@@ -60,6 +61,11 @@ class Security {
 
   // Reads the certificate files now instead of at the next periodic check. Does not block.
   void Reload() EXCLUDES_LOCK(mutex_);
+
+  // Replaces the key store and the trust store. gRPC follows within a second. REQUIRES: KRaft's
+  // settings, with TLS.
+  void SetStores(const tls::Stores& stores);
+  Gate& gate() const { return *gate_; }
 
   // REQUIRES: has_tls().
   std::shared_ptr<grpc::ServerCredentials> ServerTls(ListenerKind listener) const;
@@ -132,6 +138,7 @@ class Security {
 
   const Options options_;
   const std::shared_ptr<Callers> callers_;
+  const std::shared_ptr<Gate> gate_ = std::make_shared<Gate>();
   std::array<Side, 2> sides_;                        // by ListenerKind; they may share their folder
   std::shared_ptr<CertificateFolder> kafka_folder_;  // may be that of the clients
   std::shared_ptr<grpc::ChannelCredentials> peer_credentials_;

@@ -53,19 +53,26 @@ std::shared_ptr<grpc::ChannelCredentials> PlaintextChannelCredentials() {
   return grpc::InsecureChannelCredentials();
 }
 
-TlsCredentials::TlsCredentials(const tls::IdentityFiles& files)
+TlsCredentials::TlsCredentials(const tls::IdentityFiles& files, bool uses_openssl_rules)
     : provider_(std::make_shared<grpc::experimental::FileWatcherCertificateProvider>(
-          files.key, files.certificate, files.authorities, kLookSeconds)) {}
+          files.key, files.certificate, files.authorities, kLookSeconds)),
+      uses_openssl_rules_(uses_openssl_rules) {}
 
 std::shared_ptr<grpc::ServerCredentials> TlsCredentials::ForServer(
     PeerCheck check, ClientCertificates clients) const {
   grpc::experimental::TlsServerCredentialsOptions options(provider_);
   Configure(options, std::move(check));
-  options.set_cert_request_type(clients == ClientCertificates::kIgnored
-                                    ? GRPC_SSL_DONT_REQUEST_CLIENT_CERTIFICATE
-                                : clients == ClientCertificates::kOptional
-                                    ? GRPC_SSL_REQUEST_CLIENT_CERTIFICATE_AND_VERIFY
-                                    : GRPC_SSL_REQUEST_AND_REQUIRE_CLIENT_CERTIFICATE_AND_VERIFY);
+  if (clients == ClientCertificates::kIgnored) {
+    options.set_cert_request_type(GRPC_SSL_DONT_REQUEST_CLIENT_CERTIFICATE);
+  } else if (clients == ClientCertificates::kOptional) {
+    options.set_cert_request_type(uses_openssl_rules_
+                                      ? GRPC_SSL_REQUEST_CLIENT_CERTIFICATE_AND_VERIFY
+                                      : GRPC_SSL_REQUEST_CLIENT_CERTIFICATE_BUT_DONT_VERIFY);
+  } else {
+    options.set_cert_request_type(
+        uses_openssl_rules_ ? GRPC_SSL_REQUEST_AND_REQUIRE_CLIENT_CERTIFICATE_AND_VERIFY
+                            : GRPC_SSL_REQUEST_AND_REQUIRE_CLIENT_CERTIFICATE_BUT_DONT_VERIFY);
+  }
   return grpc::experimental::TlsServerCredentials(options);
 }
 
@@ -73,6 +80,7 @@ std::shared_ptr<grpc::ChannelCredentials> TlsCredentials::ForChannels(PeerCheck 
   grpc::experimental::TlsChannelCredentialsOptions options;
   options.set_certificate_provider(provider_);
   Configure(options, std::move(check));
+  options.set_verify_server_certs(uses_openssl_rules_);
   options.set_check_call_host(false);  // each channel has one host, which `check` verifies
   return grpc::experimental::TlsCredentials(options);
 }

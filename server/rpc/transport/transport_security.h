@@ -26,7 +26,8 @@ std::shared_ptr<grpc::ChannelCredentials> PlaintextChannelCredentials();
 // from at most a second ago. Owned by Security; thread-safe.
 class TlsCredentials {
  public:
-  explicit TlsCredentials(const tls::IdentityFiles& files);
+  // If `uses_openssl_rules` is false, only the PeerCheck verifies a peer's chain.
+  explicit TlsCredentials(const tls::IdentityFiles& files, bool uses_openssl_rules = true);
 
   // The other end of a handshake that OpenSSL has accepted.
   struct Peer {
@@ -43,6 +44,7 @@ class TlsCredentials {
 
  private:
   const std::shared_ptr<grpc::experimental::CertificateProviderInterface> provider_;
+  const bool uses_openssl_rules_;
 };
 
 }  // namespace kvorum::rpc

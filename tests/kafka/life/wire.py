@@ -82,8 +82,8 @@ def batches(data: bytes) -> Iterator[Batch]:
 class Client:
     """Keeps a connection to the address that it used last. Every failure raises OSError."""
 
-    def __init__(self, tls: ssl.SSLContext | None) -> None:
-        self._tls, self._address = tls, ""
+    def __init__(self, tls: ssl.SSLContext | None, source: str = "") -> None:
+        self._tls, self._source, self._address = tls, source, ""
         self._link = socket.socket()
 
     def close(self) -> None:
@@ -98,18 +98,19 @@ class Client:
             data += part
         return data
 
-    def ask(self, address: str, key: int, version: int, body: bytes) -> Reader:
+    def ask(self, address: str, key: int, version: int, body: bytes, is_flexible: bool = True) -> Reader:
+        tags_size = int(is_flexible)
         try:
             if address != self._address:
                 self.close()
                 host, port = address.split(":")
-                self._link = socket.create_connection((host, int(port)), timeout=10)
+                self._link = socket.create_connection((host, int(port)), timeout=10, source_address=(self._source, 0))
                 if self._tls:
                     self._link = self._tls.wrap_socket(self._link, server_hostname=host)
                 self._address = address
-            request = pack("hhih", key, version, 0, -1) + END + body
+            request = pack("hhih", key, version, 0, -1) + END * tags_size + body
             self._link.sendall(pack("i", len(request)) + request)
-            return Reader(self._receive(struct.unpack(">i", self._receive(4))[0])[5:])
+            return Reader(self._receive(struct.unpack(">i", self._receive(4))[0])[4 + tags_size:])
         except OSError:
             self.close()
             raise

@@ -22,11 +22,13 @@ constexpr char kPageHead[] = R"(# Kafka's controller properties
 `kvorumd kafka start FILE` and `kvorumd kafka check FILE` read the properties file of a KRaft controller. This page
 lists the server properties of Kafka 4.0 and 4.4. See also [the move from KRaft](migration.md).
 
-- The file has Java's syntax and at most 1 MiB. Like Kafka, Kvorum reads it as ISO 8859-1.
+- The file has Java's syntax and at most 1 MiB and 10,000 properties. Like Kafka, Kvorum reads it as ISO 8859-1.
 - `--override KEY=VALUE` replaces a line. `KVORUM_*` variables are not read.
-- The `file`, `directory` and `env` config providers work. A variable without a value stops the start.
+- The `file`, `directory` and `env` config providers work. A variable without a value stops the start. A file can have 1,000
+  variables, whose files and values have at most 4 MiB. `allowlist.pattern` has RE2's syntax.
 - `kvorum.SETTING=VALUE` sets one of [Kvorum's settings](../reference/configuration.md), and wins over Kafka's property. KRaft ignores
   such lines. The ids, the data directory, `observer`, and the Kafka and controller addresses cannot be set this way.
+- `kvorum.revocation-lists` and `kvorum.enforce-admission` are described under [security](security.md#with-krafts-properties).
 - No HTTP port opens unless `kvorum.http-listener` is set.
 - Unknown keys are ignored, and one warning lists them. Keys of other listeners are ignored without a warning.
 )";
@@ -38,7 +40,7 @@ struct PageSection {
 
 TEST(PropertyTableTest, MatchesTheReferencePage) {
   const std::vector<PageSection> sections = {
-      {{PropertyUse::kUsed, PropertyUse::kStatic},
+      {{PropertyUse::kUsed, PropertyUse::kAdmission, PropertyUse::kStatic},
        "Used\n\nIf `default.replication.factor` is absent, it is 1, as in Kafka."},
       {{PropertyUse::kLimit},
        "Timeouts and limits\n\nAn absent property leaves Kvorum's default. A value beyond the "

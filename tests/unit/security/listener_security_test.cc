@@ -82,6 +82,13 @@ TEST_F(ListenerSecurity, TheListenersJaasSectionWinsAndInlineWinsOverBoth) {
   testing::WriteFile(path, section("KafkaServer", "all") + section("quorum.KafkaServer", "own"));
   EXPECT_THAT(users(testing::kPlainLines), ElementsAre(Pair("own", "p")));
   EXPECT_THAT(users(sasl_), ElementsAre(Pair("alice", "a-secret"), Pair("kafka", "k-secret")));
+  testing::WriteFile(path, section("KafkaServer", "all") + "Unused { B optional k=\"${p}\"; };");
+  EXPECT_THAT(users(testing::kPlainLines), ElementsAre(Pair("all", "p")));
+  testing::WriteFile(path, "KafkaServer { B optional k=\"${p}\"; };");
+  EXPECT_THAT(testing::LoadSecurity(directory_.path(), "SASL_PLAINTEXT", testing::kPlainLines)
+                  .status()
+                  .ToString(),
+              ::testing::HasSubstr("system properties"));
 }
 
 TEST_F(ListenerSecurity, AnUnsupportedSetUpNamesTheFileAndTheKeyButNoSecret) {
@@ -98,8 +105,7 @@ TEST_F(ListenerSecurity, AnUnsupportedSetUpNamesTheFileAndTheKeyButNoSecret) {
       {"SSL", stores_ + "ssl.keystore.type=PKCS11", "ssl.keystore.type"},
       {"SSL", stores_ + "ssl.keystore.key=secret", "ssl.keystore.key"},
       {"SSL", stores_ + "ssl.client.auth=true", "ssl.client.auth"},
-      {"SSL", stores_ + "ssl.enabled.protocols=TLSv1.3", "ssl.enabled.protocols"},
-      {"SSL", stores_ + "ssl.cipher.suites=TLS_AES_256_GCM_SHA384", "ssl.cipher.suites"},
+      {"SSL", stores_ + "ssl.enabled.protocols=TLSv1.1", "ssl.enabled.protocols"},
       {"SSL", mutual + "ssl.truststore.location=", "ssl.truststore.location"},
       {"SSL", mutual + "ssl.principal.mapping.rules=RULE:x", "ssl.principal.mapping.rules"},
       {"SSL", mutual + "ssl.principal.mapping.rules=RULE:x/y/", "has no rule for"},
@@ -161,8 +167,7 @@ TEST(Jaas, ParsesCommentsQuotesAndEscapes) {
                            "a.B required k=;", "a.B required; a.B required;", "/*"}) {
     EXPECT_FALSE(ParseJaasModule(text).ok()) << text;
   }
-  for (const char* text : {"A { a.B required; }", "A { a.B required;", "A {}; A {};",
-                           "A { B optional k=\"${p}\"; };"}) {
+  for (const char* text : {"A { a.B required; }", "A { a.B required;", "A {}; A {};"}) {
     EXPECT_FALSE(ParseJaasFile(text).ok()) << text;
   }
 }

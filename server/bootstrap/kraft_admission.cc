@@ -1,0 +1,138 @@
+#include "server/bootstrap/kraft_admission.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+#include <netdb.h>
+
+#include <algorithm>
+#include <array>
+
+#include "server/base/log.h"
+#include "server/kafka/properties/property_table.h"
+#include "server/net/host_lookup.h"
+#include "server/runtime/clock.h"
+#include "server/security/tls_limits.h"
+
+namespace kvorum {
+namespace {
+
+// Returns true for the only limit with which release 0.2 started.
+bool IsOnlyTls12(const TlsLimits& limits) { return !limits.allows_tls13 && limits.suites.empty(); }
+
+// Returns the one address that Java's InetAddress.getByName chooses, or an empty string.
+std::string JavaAddressOf(const std::string& host, Duration limit) {
+  SocketAddresses found;
+  if (const std::optional<SocketAddress> numeric = ParseNumeric(host, 1)) {
+    found = {*numeric};
+  } else if (limit > Duration::zero()) {
+    found = ResolveWithin(host, 1, limit);
+  }
+  const auto first = std::ranges::min_element(
+      found, {}, [](const SocketAddress& one) { return one.storage.ss_family != AF_INET; });
+  std::array<char, NI_MAXHOST> text{};
+  if (first != found.end()) {
+    ::getnameinfo(first->get(), first->size, text.data(), text.size(), nullptr, 0, NI_NUMERICHOST);
+  }
+  const std::string address = text.data();
+  const bool is_ipv4 = address.find('.') != std::string::npos;  // possibly as ::ffff:10.0.0.1
+  return address.substr(is_ipv4 ? address.rfind(':') + 1 : 0);
+}
+
+}  // namespace
+
+bool KraftAdmission::IsEnforced(const kafka::ControllerFile& file, const v1::MoveState& cluster) {
+  return file.enforces_admission.value_or(!cluster.has_decided() ||
+                                          cluster.decided().enforces_admission());
+}
+
+absl::Status KraftAdmission::LimitProcess(const kafka::ControllerFile& file) {
+  const TlsLimits& limits = file.settings.config.security.kraft->tls_limits;
+  const v1::MoveState state =
+      kafka::MoveDirectory::Inspect(file.metadata_dir).ReadState().value_or(v1::MoveState());
+  return IsOnlyTls12(limits) && !IsEnforced(file, state) ? absl::OkStatus()
+                                                         : LimitTlsOfProcess(limits);
+}
+
+void KraftAdmission::Configure(kafka::Properties stored, const v1::MoveState& cluster) {
+  stored_ = std::move(stored);
+  is_enforced_ = IsEnforced(file_, cluster);
+  rules_ = kafka::AdmissionRulesOf(file_, stored_);
+  // After a faulty change, the file's stores must not return, because they may have a retired CA.
+  if (const auto& own = security_->settings().kraft->own.stores;
+      own.has_value() && (rules_.stores.has_value() || rules_.stored_problems.empty())) {
+    security_->SetStores(is_enforced_ ? rules_.stores.value_or(*own) : *own);
+  }
+  resolved_.clear();
+  Publish(std::chrono::seconds(5));
+}
+
+void KraftAdmission::Poll() {
+  if (ReadSteadyTime() >= next_lookup_) {
+    Publish(std::chrono::milliseconds(500));
+  }
+}
+
+bool KraftAdmission::ExposesWebUi() const {
+  const ServerConfig& config = file_.settings.config;
+  return config.http_listener.has_value() && !config.http_page.has_value() && HasHttpPage(config) &&
+         (!config.security.kraft->admits_anonymous() || rules_.addresses != AddressRules());
+}
+
+void KraftAdmission::Restrict(ServerConfig& config) const {
+  if (is_enforced_ && ExposesWebUi()) {
+    config.http_page = false;
+  }
+  if (is_enforced_ && rules_.max_connections.has_value()) {
+    config.kafka_max_connections =
+        std::clamp<int64_t>(*rules_.max_connections, 1, config.kafka_max_connections);
+  }
+}
+
+std::vector<std::string> KraftAdmission::IgnoredRules() const {
+  std::vector<std::string> ignored;
+  for (const auto& [is_set, name] :
+       {std::pair(rules_.addresses != AddressRules(), "max.connections.per.ip"),
+        std::pair(rules_.stores.has_value(), "the key or trust store in the stored configs"),
+        std::pair(rules_.max_connections.has_value(), "the listener's max.connections"),
+        std::pair(IsOnlyTls12(security_->settings().kraft->tls_limits), "ssl.enabled.protocols"),
+        std::pair(ExposesWebUi(), "hiding the web UI from unauthenticated clients")}) {
+    if (is_set && !is_enforced_) {
+      ignored.emplace_back(name);
+    }
+  }
+  return ignored;
+}
+
+void KraftAdmission::Publish(Duration lookup_time) {
+  std::vector<std::string> warnings = rules_.file_problems;
+  warnings.insert(warnings.end(), rules_.stored_problems.begin(), rules_.stored_problems.end());
+  if (const std::vector<std::string> ignored = IgnoredRules(); !ignored.empty()) {
+    warnings.push_back(
+        fmt::format("these rules are not enforced: {}. Make sure that they admit every broker and "
+                    "controller, and then set {}=true",
+                    fmt::join(ignored, "; "), kafka::kEnforceAdmissionKey));
+  }
+  const AddressRules listed = is_enforced_ ? rules_.addresses : AddressRules();
+  AddressRules numeric{.admits_others = listed.admits_others};
+  const TimePoint deadline = ReadSteadyTime() + lookup_time;
+  next_lookup_ = kNever;
+  for (const auto& [host, admits] : listed.admits_host) {
+    std::string& address = resolved_[host];
+    address = address.empty() ? JavaAddressOf(host, deadline - ReadSteadyTime()) : address;
+    if (!address.empty()) {
+      numeric.admits_host[address] = admits;
+    } else if (std::exchange(next_lookup_, ReadSteadyTime() + std::chrono::seconds(3)) == kNever) {
+      warnings.push_back(
+          fmt::format("{:?} in max.connections.per.ip.overrides does not resolve yet", host));
+    }
+  }
+  for (const std::string& warning : warnings) {
+    if (std::ranges::count(warnings_, warning) == 0) {
+      LogWarning("config", "{}", warning);
+    }
+  }
+  warnings_ = warnings;
+  security_->gate().Configure(std::move(numeric), std::move(warnings));
+}
+
+}  // namespace kvorum

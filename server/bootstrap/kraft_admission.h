@@ -1,0 +1,52 @@
+#pragma once
+
+#include <map>
+#include <memory>
+#include <string>
+
+#include "server/kafka/properties/admission_rules.h"
+#include "server/kafka/take_over/move_directory.h"
+#include "server/rpc/transport/security.h"
+
+namespace kvorum {
+
+// Keeps the listener's rules in line with the file and the stored configs. A cluster that release
+// 0.2 created has ignored some of them, so there they only cause warnings until the operator
+// enables them. Main thread only.
+class KraftAdmission {
+ public:
+  // Applies the rules that cannot change later. See LimitTlsOfProcess.
+  static absl::Status LimitProcess(const kafka::ControllerFile& file);
+
+  // Returns false if the rules that release 0.2 ignored only cause warnings.
+  static bool IsEnforced(const kafka::ControllerFile& file, const v1::MoveState& cluster);
+
+  // `file` must outlive this.
+  KraftAdmission(const kafka::ControllerFile& file, std::shared_ptr<rpc::Security> security)
+      : file_(file), security_(std::move(security)) {}
+
+  const kafka::Properties& stored() const { return stored_; }
+
+  // `cluster` is the state of this controller, or of a member of the cluster that it joins.
+  void Configure(kafka::Properties stored, const v1::MoveState& cluster);
+  // Looks up the listed host names that have not resolved yet. Call it regularly.
+  void Poll();
+  // Applies the rules that are settings.
+  void Restrict(ServerConfig& config) const;
+
+ private:
+  bool ExposesWebUi() const;
+  std::vector<std::string> IgnoredRules() const;
+  void Publish(Duration lookup_time);
+
+  const kafka::ControllerFile& file_;
+  std::shared_ptr<rpc::Security> security_;
+  kafka::Properties stored_;
+  bool is_enforced_ = true;
+  kafka::AdmissionRules rules_;
+  std::map<std::string, std::string> resolved_;  // numeric addresses by host name
+  std::vector<std::string> warnings_;
+  TimePoint next_lookup_ = kNever;
+};
+
+}  // namespace kvorum

@@ -1,0 +1,247 @@
+#include "server/bootstrap/preflight.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <filesystem>
+#include <future>
+#include <map>
+
+#include "server/admin/security_report.h"
+#include "server/base/errors.h"
+#include "server/bootstrap/kraft_admission.h"
+#include "server/bootstrap/trial_listener.h"
+#include "server/kafka/kraft_files/findings.h"
+#include "server/kafka/properties/java_options.h"
+#include "server/kafka/properties/property_values.h"
+#include "server/net/listening_sockets.h"
+#include "server/rpc/cluster/move_peers.h"
+#include "server/rpc/cluster/port_owner.h"
+
+namespace kvorum {
+namespace {
+
+struct PeerSurvey {
+  std::string problem;  // empty if its port answers
+  v1::MoveStatus status = {};
+};
+
+PeerSurvey SurveyPeer(const HostPort& address, rpc::Security& security) {
+  const SocketAddresses found = ResolveWithin(address.host, address.port, std::chrono::seconds(2));
+  if (std::ranges::all_of(found, [](const SocketAddress& one) {
+        return rpc::FindPortOwner(one, /*uses_tls=*/true) == rpc::PortOwner::kNone;
+      })) {
+    return {found.empty() ? "does not resolve" : "accepts no connection"};
+  }
+  return {"", rpc::AskForMoveStatus({address.host, address.port}, found, security)
+                  .value_or(v1::MoveStatus())};
+}
+
+class Preflight {
+ public:
+  Preflight(const kafka::ControllerFile& file, std::shared_ptr<rpc::Security> security,
+            const PreflightOptions& options, kafka::ImportResult& imported)
+      : file_(file), security_(std::move(security)), options_(options), imported_(imported) {}
+
+  PreflightResult Run() {
+    ReadDirectory();
+    const kafka::AdmissionRules rules = kafka::AdmissionRulesOf(file_, result_.stored);
+    switch_problems_ = rules.stored_problems;
+    if (!has_left_kraft_ && imported_.end.offset > Offset(0)) {
+      CheckDisk();
+      CheckRequestLimit();
+      CheckAddressQuotas();
+    }
+    // A start waits for its peers only if their answers can change the outcome.
+    const bool needs_peers = options_.is_check || rules.stores.has_value() ||
+                             !switch_problems_.empty() || !rules.file_problems.empty();
+    if (!has_left_kraft_ && needs_peers) {
+      AskPeers();
+    }
+    const bool is_enforced = KraftAdmission::IsEnforced(file_, result_.cluster);
+    if (rules.stores.has_value() && is_enforced && (!has_left_kraft_ || options_.is_check)) {
+      UseStores(*rules.stores);
+    }
+    for (const std::string& problem : rules.file_problems) {
+      Add(is_enforced && !has_left_kraft_, problem);
+    }
+    for (const std::string& problem : switch_problems_) {
+      Add(!is_on_kvorum(), problem);
+    }
+    if (!has_left_kraft_ || options_.is_check) {
+      CheckLogins(!has_left_kraft_ && !(is_on_kvorum() && rules.stores.has_value()));
+    }
+    if (options_.is_check) {
+      CheckMetrics();
+    }
+    return result_;
+  }
+
+ private:
+  bool is_on_kvorum() const { return has_left_kraft_ || result_.cluster.has_decided(); }
+
+  // The first sentence of `text` is the problem, and the rest is its remedy.
+  void Add(bool is_obstacle, const std::string& text) {
+    const size_t end = text.find(". ");
+    if (is_obstacle) {
+      kafka::AddObstacle(
+          imported_.report, text.substr(0, end) + ".",
+          end == std::string::npos ? "Correct it under KRaft first." : text.substr(end + 2) + ".");
+    } else {
+      imported_.report.add_notes(text + ".");
+    }
+  }
+
+  void ReadDirectory() {
+    const auto directory = kafka::MoveDirectory::Inspect(file_.metadata_dir);
+    has_left_kraft_ = directory.ReadMarker().value_or(std::nullopt).has_value();
+    if (has_left_kraft_) {
+      result_.cluster = directory.ReadState().value_or(v1::MoveState());
+    }
+    if (result_.cluster.has_kraft_end()) {
+      result_.stored = directory.ReadListenerConfigs().value_or(kafka::Properties());
+    } else if (imported_.image != nullptr) {
+      result_.stored = kafka::StoredAdmissionConfigs(file_, imported_.image->configs());
+    }
+  }
+
+  void CheckDisk() {
+    // The import, another controller's import and two snapshots, beside RocksDB's own files.
+    const uintmax_t needed = (uintmax_t{32} << 20) + 4 * imported_.backup_bytes;
+    std::error_code error;
+    const uintmax_t available = std::filesystem::space(file_.metadata_dir, error).available;
+    if (!error && available < needed) {
+      switch_problems_.push_back(
+          fmt::format("{} has {} MiB free, and the switch needs {}. Enlarge the volume",
+                      file_.metadata_dir, available >> 20, needed >> 20));
+    }
+  }
+
+  // A waiting controller sends no gRPC to KRaft, but kvorumctl and the new members do.
+  void CheckRequestLimit() {
+    constexpr int64_t kPrefaceAsSize = 0x50524920;  // "PRI "
+    const char* key = security_->settings().uses_kraft_sasl() ? "sasl.server.max.receive.size"
+                                                              : "socket.request.max.bytes";
+    if (!security_->has_tls() &&
+        kafka::WholeProperty(file_.properties, key).value_or(0) >= kPrefaceAsSize) {
+      switch_problems_.push_back(fmt::format(
+          "{} lets KRaft take a gRPC call for a request of 1.3 GB, and run out of memory. Restart "
+          "all KRaft controllers with a value of at most 1073741824 first",
+          key));
+    }
+  }
+
+  void CheckAddressQuotas() {
+    for (const auto& [key, quota] : image().quotas().quotas) {
+      const auto rate = quota->limits.find("connection_creation_rate");
+      if (rate != quota->limits.end() && rate->second < 1) {
+        switch_problems_.emplace_back(
+            "A quota has connection_creation_rate=0, which Kvorum does not apply. Delete it, and "
+            "exclude the address with max.connections.per.ip.overrides");
+        return;
+      }
+    }
+  }
+
+  void AskPeers() {
+    std::map<std::string, std::shared_future<PeerSurvey>> surveys;
+    const auto ask = [&](const HostPort& address) {
+      auto& survey = surveys[address.ToString()];
+      if (!survey.valid()) {
+        survey = std::async([address, this] { return SurveyPeer(address, *security_); });
+      }
+      return address.ToString();
+    };
+    std::ranges::for_each(file_.settings.config.quorum_bootstrap_servers, ask);
+    std::map<int32_t, std::string> voters;
+    for (const v1::KafkaVoter& voter : imported_.voters) {
+      if (voter.node_id() != file_.node_id) {
+        voters[voter.node_id()] = ask({voter.host(), static_cast<uint16_t>(voter.port())});
+      }
+    }
+    for (const auto& [address, survey] : surveys) {
+      const v1::MoveStatus& status = survey.get().status;
+      if (status.cluster_id() == imported_.directory->cluster_id && status.state().has_decided()) {
+        result_.cluster = status.state();
+      }
+    }
+    for (const auto& [id, address] : voters) {
+      if (const std::string& problem = surveys[address].get().problem; !problem.empty()) {
+        // The restart of a running controller could cost KRaft its majority.
+        Add(options_.is_check && imported_.directory->is_in_use && !is_on_kvorum(),
+            fmt::format("Voter {} at {} {}. Make sure that it runs, and that this command uses the "
+                        "controller's network",
+                        id, address, problem));
+      }
+    }
+  }
+
+  void UseStores(const tls::Stores& stores) {
+    rpc::Security::Options options = SecurityOptionsOf(file_.settings.config);
+    options.settings.kraft->own.stores = stores;
+    if (auto opened = rpc::Security::Open(std::move(options)); opened.ok()) {
+      security_ = *std::move(opened);
+    } else {
+      switch_problems_.push_back(
+          MessageOf(opened.status()) +
+          ". Correct or delete that config with `kafka-configs --bootstrap-controller`");
+    }
+  }
+
+  void CheckLogins(bool needs_own_login) {
+    if (const absl::Status status = TryOwnLogin(file_, security_); !status.ok()) {
+      const std::string problem = security_->Describe(nullptr).problem();
+      Add(needs_own_login,
+          fmt::format("This controller cannot call its own listener, so the controllers could not "
+                      "call each other: {}. Give it a certificate or a login that the listener "
+                      "accepts, as a super-user if there is an authorizer",
+                      problem.empty() ? MessageOf(status) : problem));
+    }
+    for (const std::string& path : options_.broker_files) {
+      const absl::Status status = TryBrokerLogin(path, file_, image(), security_);
+      Add(!status.ok(),
+          status.ok() ? fmt::format("The broker of {} can log in", path)
+                      : fmt::format("The broker of {} cannot log in: {}. Correct its settings, or "
+                                    "renew its certificate, and restart it before the switch",
+                                    path, MessageOf(status)));
+    }
+  }
+
+  void CheckMetrics() {
+    const std::optional<HostPort>& http = file_.settings.config.http_listener;
+    if (http.has_value()) {
+      // A running controller may hold the port for its exporter.
+      const HostPort tried{http->host, imported_.directory->is_in_use ? uint16_t{0} : http->port};
+      if (const auto bound = ListeningSockets::Open("kvorum.http-listener", tried.ToString());
+          !bound.ok()) {
+        Add(true, MessageOf(bound.status()) + ". Choose another address");
+      }
+    } else if (!kafka::FindMonitoringWarning().has_value()) {
+      Add(false, "No metrics will be served. " + kafka::MetricsAdvice("HOST:PORT"));
+    }
+  }
+
+  const MetadataImage& image() const {
+    return imported_.image == nullptr ? *empty_ : *imported_.image;
+  }
+
+  const kafka::ControllerFile& file_;
+  std::shared_ptr<rpc::Security> security_;
+  const PreflightOptions& options_;
+  kafka::ImportResult& imported_;
+  const std::shared_ptr<const MetadataImage> empty_ = MetadataImage::Empty();
+  PreflightResult result_;
+  bool has_left_kraft_ = false;
+  std::vector<std::string> switch_problems_;  // obstacles only while KRaft runs the cluster
+};
+
+}  // namespace
+
+PreflightResult RunPreflight(const kafka::ControllerFile& file,
+                             const std::shared_ptr<rpc::Security>& security,
+                             const PreflightOptions& options, kafka::ImportResult& imported) {
+  return imported.directory.has_value() ? Preflight(file, security, options, imported).Run()
+                                        : PreflightResult();
+}
+
+}  // namespace kvorum

@@ -1,0 +1,31 @@
+#pragma once
+
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "server/kafka/kraft_files/import.h"
+#include "server/kafka/take_over/move_directory.h"
+#include "server/rpc/transport/security.h"
+
+namespace kvorum {
+
+struct PreflightOptions {
+  bool is_check = false;
+  std::vector<std::string> broker_files = {};  // whose logins are tried
+};
+
+struct PreflightResult {
+  kafka::Properties stored;  // see StoredAdmissionConfigs
+  v1::MoveState cluster;     // of this controller, or of a member of the cluster that it joins
+};
+
+// The test that both `kvorumd kafka check` and `start` run after the import. It covers the stored
+// configs, Java's options, the controller's own login and its surroundings, and adds its findings
+// to the report. Once Kvorum runs the cluster, stored configs and surroundings are no obstacles.
+// It blocks, and writes nothing.
+PreflightResult RunPreflight(const kafka::ControllerFile& file,
+                             const std::shared_ptr<rpc::Security>& security,
+                             const PreflightOptions& options, kafka::ImportResult& imported);
+
+}  // namespace kvorum

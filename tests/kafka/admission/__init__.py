@@ -1,0 +1,1 @@
+"""Certificates, clients and controllers for the tests of admission rules."""
