@@ -43,6 +43,12 @@ class PropertyReview {
     result_.uses_authorization = !Get("authorizer.class.name").empty();
     result_.has_remote_storage = IsSameWord(Get("remote.log.storage.system.enable"), "true");
     result_.allows_unclean_election = IsSameWord(Get("unclean.leader.election.enable"), "true");
+    for (const auto& [key, limit] :
+         {std::pair("kvorum.max-acls", &result_.limits.max_acls),
+          std::pair("kvorum.max-topics", &result_.limits.max_topics),
+          std::pair("kvorum.max-partitions", &result_.limits.max_partitions)}) {
+      *limit = std::max(*limit, static_cast<size_t>(ParseWhole(Get(key)).value.value_or(0)));
+    }
     ReviewRoles();
     ReviewListener();
     if (absl::StatusOr<StaticConfigs> configs = StaticConfigsOf(properties_); configs.ok()) {

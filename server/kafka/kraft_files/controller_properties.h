@@ -7,6 +7,7 @@
 #include "kvorum/v1/record.pb.h"
 #include "server/kafka/kraft_files/kafka_text.h"
 #include "server/metadata/configs/config_keys.h"
+#include "server/metadata/limits.h"
 
 namespace kvorum::kafka {
 
@@ -21,6 +22,7 @@ struct ControllerProperties {
   bool is_combined = false;  // the node is a broker too
   StaticConfigs static_configs = {};
   std::vector<std::string> warnings = {};  // about keys that have no effect
+  MetadataLimits limits = {};
 };
 
 enum class ReviewPurpose {

@@ -250,7 +250,10 @@ ControllerProperties PropertiesInLog(const ImportRequest& request, const KraftSt
     report.add_notes(
         "The cluster has ACLs. The controllers enforce them only with TLS and --authorization=on.");
   }
-  return {.listener_name = name, .uses_authorization = true, .has_remote_storage = true};
+  return {.listener_name = name,
+          .uses_authorization = true,
+          .has_remote_storage = true,
+          .limits = {.max_topics = SIZE_MAX, .max_partitions = SIZE_MAX, .max_acls = SIZE_MAX}};
 }
 
 ImportResult RecoverFromBrokers(const ImportRequest& request) {

@@ -162,7 +162,8 @@ class SettingsImport {
     const bool is_frozen = source.first == kBrokerResource && !source.second.empty() &&
                            (id > INT32_MAX || !state_.brokers.contains(static_cast<int32_t>(id)));
     const auto refuse = [&](const std::string& problem, const std::string& remedy) {
-      if (is_frozen) {
+      // A controller's own configs can decide whom it admits.
+      if (is_frozen && !state_.registered_controllers.contains(static_cast<int32_t>(id))) {
         report_.add_notes(fmt::format("{} Broker {} is not registered, so that is left out.",
                                       problem, ShownText(source.second)));
       } else {
@@ -313,10 +314,11 @@ class SettingsImport {
       if (count > limit) {
         AddObstacle(report_,
                     fmt::format("The cluster has {} {}; the limit is {}.", count, what, limit),
-                    "Delete some of them.");
+                    "Delete some of them. kvorum.max-acls, kvorum.max-topics and "
+                    "kvorum.max-partitions in the file raise those three limits.");
       }
     };
-    const MetadataLimits limits;
+    const MetadataLimits& limits = builder_.properties.limits;
     check("topics", image.topics().by_id.size(), limits.max_topics);
     check("partitions", image.topics().partition_count, limits.max_partitions);
     check("configs", image.configs().configs.size(), limits.max_configs);
