@@ -18,9 +18,10 @@ import simulated_brokers  # noqa: E402
 import stock_brokers  # noqa: E402
 from installation import NEWEST, sandbox  # noqa: E402
 from machine_network import network  # noqa: E402
+from security import Security  # noqa: E402
 from testbed import Testbed  # noqa: E402
 
-ROWS = (*stock_brokers.ROWS, *simulated_brokers.ROWS)
+ROWS = (*stock_brokers.ROWS, *simulated_brokers.ROWS, *simulated_brokers.OWN_CLUSTER_ROWS)
 
 
 def list_of(choices: Collection[str]) -> Callable[[str], list[str]]:
@@ -52,8 +53,11 @@ def parse_options() -> argparse.Namespace:
         help=f"measure only these rows ({','.join(ROWS)}); as root, there are also {','.join(lost_machines.ROWS)}")
     add("--systems", type=list_of(report.SYSTEMS), default=list(report.SYSTEMS),
         help="measure only these systems (kraft,kvorum)")
-    add("--rounds", type=positive, help="take this many samples (failover and producer 5, hang and lost machines 1, "
-                                        "others 3)")
+    add("--rounds", type=positive, help="take this many samples (failover and producer 5, topic and configs 3, "
+                                        "others 1)")
+    add("--brokers", type=positive, default=300, help="simulate this many brokers, from 9 to 2000 (300)")
+    add("--fetch-mib", type=int, choices=(1, 8), default=1, help="fetch as brokers from Kafka 4.3 on (1), or before")
+    add("--tls", action="store_true", help="give the simulated brokers and their controllers TLS and ACLs")
     add("--partitions", type=positive, default=200_000, help="give the simulated brokers this many (200000)")
     add("--topics", type=positive, default=1000, help="create this many single topics (1000)")
     add("--in-flight", type=positive, default=64, help="keep this many config changes in flight (64)")
@@ -66,6 +70,8 @@ def parse_options() -> argparse.Namespace:
         help="pass a flag to kvorumd, as in --kvorumd-flag=--max-partitions=20000000")
     add("--json", type=Path, metavar="FILE", help="also write all samples to this file, which chart.py reads")
     options = parser.parse_args()
+    if not 9 <= options.brokers <= 2000:
+        parser.error("--brokers must be from 9 to 2000")
     if options.partitions % simulated_brokers.PARTITIONS_PER_TOPIC:
         parser.error(f"--partitions must be a multiple of {simulated_brokers.PARTITIONS_PER_TOPIC}")
     if "kvorum" in options.systems and not (options.bin_dir / "kvorumd").is_file():
@@ -76,15 +82,20 @@ def parse_options() -> argparse.Namespace:
 
 
 def measure(options: argparse.Namespace, results: report.Results) -> None:
-    for group in (stock_brokers, simulated_brokers):
-        for system in options.systems if set(group.ROWS) & set(options.rows) else ():
-            with sandbox(f"bench-{group.__name__}-{system}") as box:
-                group.measure(Testbed(box, system, options, results))
+    for system in options.systems if set(stock_brokers.ROWS) & set(options.rows) else ():
+        with sandbox(f"bench-stock_brokers-{system}") as box:
+            stock_brokers.measure(Testbed(box, system, options, results).with_clients())
+    for rows in (simulated_brokers.ROWS, *zip(simulated_brokers.OWN_CLUSTER_ROWS)):
+        for system in options.systems if set(rows) & set(options.rows) else ():
+            with sandbox(f"bench-{rows[0]}-{system}") as box:
+                box.security = Security(box.folder, "SSL") if options.tls else None
+                bed = Testbed(box, system, options, results, simulated_brokers.RELEASE, "switch" in rows)
+                simulated_brokers.measure(bed, rows[0])
     for system in options.systems if set(lost_machines.ROWS) & set(options.rows) else ():
         for is_tuned in (False, True):
             with network(f"bench-lost_machines-{system}") as machines:
                 machines.guests = lost_machines.GUESTS
-                lost_machines.measure(Testbed(machines, system, options, results), machines, is_tuned)
+                lost_machines.measure(Testbed(machines, system, options, results).with_clients(), machines, is_tuned)
 
 
 def main() -> None:

@@ -20,17 +20,24 @@ class Row:
 # The row, its title, and the most milliseconds until the fence.
 LOSSES = (("vanish", "Broker killed and its address gone", 1000), ("silent", "A broker's machine silent", 2500),
           ("two", "Two of six machines silent", 2500), ("machine", "Active controller's machine silent", None))
+FLEET_WORK = (("create", "Creating {partitions:,} partitions on {brokers:,} brokers"),
+              ("trickle", "Config changes at 100 a second"), ("fence", "One broker restarts"),
+              ("bulk", "One request creates 9,900 partitions"), ("rack", "A rack returns, until all ISRs are full"),
+              ("cold", "All brokers start without metadata"), ("behind", "Two thirds of the brokers return, far behind"),
+              ("restart", "Restarting all controllers, {partitions:,} partitions"),
+              ("switch", "KRaft's controllers are replaced in turn"))
 ROWS = (
     Row("failover", "Active controller killed, until a topic is created", "ms", 25),
     Row("producer", "Leader broker killed, longest wait of a producer", "ms", 20),
     Row("topic", "Creating a topic, until all brokers know it", "ms", 2),
     Row("topic.missed", "  Topics that a broker lacked after the answer", "of 1,000", target_value=1),
     Row("configs", "Config changes, {in_flight} in flight", "/s", 5),
-    Row("create", "Creating {partitions:,} partitions", "ms", 7),
-    Row("fence", "Fencing one of ten brokers, {partitions:,} partitions", "ms", 20),
-    Row("restart", "Restarting all controllers, {partitions:,} partitions", "ms", 30),
-    Row("memory", "Controller memory, {partitions:,} partitions", "MiB", 6),
-    Row("restart.memory", "  After the restart", "MiB"),
+    Row("change", "One change, until {brokers:,} brokers have it", "ms", 1),
+    *(row for key, title in FLEET_WORK for row in (
+        Row(key, title, "ms", 1), Row(f"{key}.cpu", "  CPU of the controllers", "ms", 4),
+        Row(f"{key}.sent", "  Sent to the brokers", "kB", 0.953))),
+    Row("memory", "Controller memory, {partitions:,} partitions", "MiB"),
+    Row("memory.peak", "Peak controller memory, {brokers:,} brokers", "MiB", 3),
     Row("hang", "Active controller hung, until a topic is created", "ms"),
     Row("hang.election", "  Until another controller is active", "ms"),
     *(row for event, title, limit in LOSSES for row in (

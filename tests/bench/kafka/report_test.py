@@ -9,7 +9,7 @@ import report
 
 
 def results(**samples):
-    return {"settings": {"partitions": 200000, "in_flight": 64, "kafka": "4.4.0", "cores": 2},
+    return {"settings": {"partitions": 200000, "brokers": 300, "in_flight": 64, "kafka": "4.4.0", "cores": 2},
             "samples": samples, "notes": []}
 
 
@@ -24,7 +24,8 @@ class ReportTest(unittest.TestCase):
                          [["2,500 ms", "100 ms", "25.0", "25", "met"], ["600/s", "300/s", "0.5", "5", "missed"]])
 
     def test_a_narrow_miss_is_not_rounded_to_its_target(self):
-        self.assertEqual(cells(kraft={"fence": [1999]}, kvorum={"fence": [100]})[0][2:], ["19.9", "20", "missed"])
+        self.assertEqual(cells(kraft={"producer": [1999]}, kvorum={"producer": [100]})[0][2:],
+                         ["19.9", "20", "missed"])
 
     def test_only_an_absolute_target_is_judged_without_kraft(self):
         self.assertEqual(cells(kvorum={"topic": [20], "topic.missed": [2]}),

@@ -1,108 +1,168 @@
-"""Measures the rows with many partitions, on ten brokers that only register and send heartbeats."""
+"""Measures the rows with hundreds of brokers, which fetch, time out and retry as Kafka's do. See fleet/main.go."""
+import contextlib
+import json
+import subprocess
 import time
 from concurrent.futures import ThreadPoolExecutor
-from typing import Any
+from pathlib import Path
+from typing import Any, Iterator
 
-import messages
-from messages import TOPIC_ALREADY_EXISTS, UNKNOWN_TOPIC_OR_PARTITION
-from placeholder_broker import registration
+from controllers import CLUSTER_ID
+from harness import run
 from testbed import Testbed, milliseconds_since
 
-ROWS = ("create", "fence", "restart", "memory")
-BROKERS = range(1, 11)
-REPLICAS = 3
-PARTITIONS_PER_TOPIC = 1000
-TOPICS_PER_REQUEST = 5  # KRaft refuses a request that writes more than 10,000 records
-WARM_UP_TOPICS = 20
+ROWS = ("create", "memory", "change", "trickle", "fence", "bulk", "rack", "cold", "restart")
+OWN_CLUSTER_ROWS = ("behind", "switch")  # each needs a new cluster
+RELEASE = "4.1"
+PARTITIONS_PER_TOPIC = 50
 
 
-class SimulatedBrokers:
+class UnfinishedError(Exception):
+    """The brokers did not reach a state within the time limit."""
+
+
+class Fleet:
     def __init__(self, bed: Testbed) -> None:
-        self._bed, self._java = bed, bed.java
-        self._topics: list[str] = []
-        self._java.execute("connect_to_controllers", addresses=bed.addresses)
-        for node in BROKERS:
-            self._java.execute("simulate_broker", id=node, addresses=bed.addresses,
-                               registration=registration(bed.cluster, node)[1])
+        self.bed, self.everyone, box = bed, list(range(bed.options.brokers)), bed.controllers.box
+        self.peak_mib, self._ended_cpu = 0.0, 0.0
+        run("go", "build", "-buildvcs=false", "-o", box.folder / "fleet", cwd=Path(__file__).with_name("fleet"))
+        self._driver: Any = subprocess.Popen(
+            [box.folder / "fleet", f"-controllers={','.join(bed.addresses)}", f"-cluster={CLUSTER_ID}",
+             f"-port={box.free_address().split(':')[1]}", f"-brokers={bed.options.brokers}",
+             f"-fetch={bed.options.fetch_mib << 20}",
+             f"-tls={box.security.authority.issue('admin') if box.security else ''}"],
+            stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
+        box.callback(self._driver.kill)
+        self.step("start", brokers=self.everyone, gapMs=10)
 
-    def _call(self, request: tuple[str, Any], error_of_retry: int) -> Any:
-        """Accepts `error_of_retry` from a repeated request, because its first attempt can have succeeded."""
-        answer = self._java.execute("call_controller", api=request[0], body=request[1])
-        assert messages.error_codes(answer) <= {error_of_retry}, f"{request[0]} failed: {str(answer)[:500]}"
+    def do(self, command: str, **arguments: object) -> Any:
+        print(json.dumps({"do": command, **arguments}), file=self._driver.stdin, flush=True)
+        answer = json.loads(self._driver.stdout.readline())
+        if not answer["ok"]:
+            raise UnfinishedError(answer["state"])
         return answer
 
-    def _committed_records(self) -> int:
-        return int(self._bed.cluster.quorum()["highWatermark"])
+    def step(self, command: str, **arguments: object) -> None:
+        """Also waits until exactly the running brokers are active and in sync, and have all changes."""
+        self.do(command, **arguments)
+        self.do("settle")
 
-    def _requests(self) -> list[list[str]]:
-        return [self._topics[at:at + TOPICS_PER_REQUEST] for at in range(0, len(self._topics), TOPICS_PER_REQUEST)]
+    def fill(self) -> None:
+        self.step("create", prefix="t", count=self.bed.options.partitions // PARTITIONS_PER_TOPIC, each=40,
+                  partitions=PARTITIONS_PER_TOPIC, gently=True)
 
-    def create(self, prefix: str, topics: int) -> float:
-        """Replaces all topics, and returns the time that the creation took."""
-        for names in self._requests():
-            self._call(messages.delete_topics(*names), UNKNOWN_TOPIC_OR_PARTITION)
-        self._topics = [f"{prefix}-{number}" for number in range(topics)]
-        self._bed.settle()
-        before, start = self._committed_records(), time.monotonic()
-        for names in self._requests():
-            batch = (messages.topic(name, PARTITIONS_PER_TOPIC, REPLICAS) for name in names)
-            self._call(messages.create_topics(*batch), TOPIC_ALREADY_EXISTS)
-        elapsed = milliseconds_since(start)
-        assert self._committed_records() - before >= topics * PARTITIONS_PER_TOPIC, "partitions are uncommitted"
-        self._bed.settle()
-        return elapsed
+    def _cpu_seconds(self, node: int) -> float:
+        """Also updates the peak of the memory."""
+        pid = self.bed.controllers.nodes[node].popen.pid
+        peak_kib = Path(f"/proc/{pid}/status").read_text().split("VmHWM:")[1].split()[0]
+        self.peak_mib = max(self.peak_mib, int(peak_kib) / 1024)
+        return time.clock_gettime(~pid << 3 | 2)  # Linux's CPU clock of that process
 
-    def fence(self) -> float:
-        """Returns the time that fencing a broker took, and unfences it."""
-        before, start = self._committed_records(), time.monotonic()
-        self._java.execute("set_fenced", id=BROKERS[0], fenced=True)
-        elapsed = milliseconds_since(start)
-        changes = self._committed_records() - before
-        share = len(self._topics) * PARTITIONS_PER_TOPIC * REPLICAS / len(BROKERS)
-        assert changes > 0.9 * share, f"only {changes} of about {share:.0f} partition changes are committed"
-        self._java.execute("set_fenced", id=BROKERS[0], fenced=False)
-        return elapsed
+    def end_controller(self, node: int, gracefully: bool) -> None:
+        self._ended_cpu += self._cpu_seconds(node)
+        process = self.bed.controllers.nodes[node]
+        (process.stop if gracefully else process.kill)()
 
-    def restart(self, new_topic: str) -> float:
-        """Kills all controllers, and returns the time from their start until one has created a topic."""
-        nodes = self._bed.controllers.nodes
-        self._bed.settle()
-        for process in nodes.values():
-            process.popen.kill()
-        for process in nodes.values():
-            process.wait()
-        with ThreadPoolExecutor(len(nodes)) as pool:
-            start = time.monotonic()
-            starts = pool.map(self._bed.controllers.start, list(nodes))
-            answer = self._bed.call_each_controller(
-                self._bed.addresses, messages.create_topics(messages.topic(new_topic, 1, REPLICAS)))
-            elapsed = milliseconds_since(start)
-            list(starts)
-        assert messages.error_codes(answer) <= {TOPIC_ALREADY_EXISTS}, answer
-        same_names = (messages.topic(name, 1, 1) for name in self._topics)
-        again = self._call(messages.create_topics(*same_names, validate=True), TOPIC_ALREADY_EXISTS)
-        assert all(topic["errorCode"] for topic in again["topics"]), "the restart lost topics"
-        return elapsed
+    @contextlib.contextmanager
+    def measured(self, row: str) -> Iterator[None]:
+        def cpu() -> float:
+            return self._ended_cpu + sum(map(self._cpu_seconds, self.bed.controllers.nodes))
+        time.sleep(1)  # for the work that the previous row has left
+        self.do("stats")
+        start, cpu_before = time.monotonic(), cpu()
+        try:
+            yield
+        except UnfinishedError as error:
+            raise UnfinishedError(f"row {row}: {error}") from error
+        self.bed.record(row, milliseconds_since(start))
+        self.bed.record(f"{row}.cpu", (cpu() - cpu_before) * 1000)
+        counters = self.do("stats")["stats"]
+        self.bed.record(f"{row}.sent", counters["bytes"] / 1000)
+        for name, count in counters.items():
+            if name.endswith(("fenced", "timeouts")) or name.endswith("disconnects") and row not in ("restart", "switch"):
+                self.bed.note(f"row {row} had {count} {name}.")
 
 
-def measure(bed: Testbed) -> None:
-    rows, topics = bed.options.rows, bed.options.partitions // PARTITIONS_PER_TOPIC
-    brokers = SimulatedBrokers(bed)
-    brokers.create("warm-up", min(topics, WARM_UP_TOPICS))
-    brokers.fence()
-    for number in bed.rounds(3) if "create" in rows or "fence" in rows else range(1):
-        with bed.noting_elections(f"round {number + 1} of creating and fencing"):
-            elapsed = brokers.create(f"round-{number}", topics)
-            if "create" in rows:
-                bed.record("create", elapsed)
-            # Later rounds would also count the garbage of deleted topics.
-            if "memory" in rows and number == 0:
-                bed.record("memory", bed.largest_resident_mib())
-            if "fence" in rows:
-                bed.record("fence", brokers.fence())
-    for number in bed.rounds(3) if "restart" in rows else ():
-        bed.record("restart", brokers.restart(f"restart-{number}"))
-        bed.settle()
-        bed.record("restart.memory", bed.largest_resident_mib())
-    if fencings := bed.java.execute("unwanted_fencings"):
-        bed.note(f"simulated brokers were fenced {fencings} times although they sent heartbeats.")
+def change(fleet: Fleet) -> None:
+    for _ in range(30):
+        time.sleep(0.2)
+        with fleet.bed.timed("change"):
+            fleet.do("config", prefix="t")
+
+
+def trickle(fleet: Fleet) -> None:
+    topics = min(1000, fleet.bed.options.partitions // PARTITIONS_PER_TOPIC)
+    with fleet.measured("trickle"):
+        fleet.do("config", prefix="t", count=topics, clients=32, gapMs=10)
+
+
+def fence(fleet: Fleet) -> None:
+    with fleet.measured("fence"):
+        fleet.step("stop", brokers=[0])
+        fleet.step("start", brokers=[0])
+
+
+def bulk(fleet: Fleet) -> None:
+    with fleet.measured("bulk"):
+        fleet.step("create", prefix="bulk", count=9, each=9, partitions=1100)
+        fleet.do("delete", prefix="bulk", count=9, each=9)
+
+
+def rack(fleet: Fleet) -> None:
+    fleet.step("kill", brokers=fleet.everyone[::3])
+    with fleet.measured("rack"):
+        fleet.step("start", brokers=fleet.everyone[::3], unclean=True)
+
+
+def cold(fleet: Fleet) -> None:
+    fleet.step("kill", brokers=fleet.everyone)
+    with fleet.measured("cold"):
+        fleet.step("start", brokers=fleet.everyone, empty=True)
+
+
+def restart(fleet: Fleet) -> None:
+    nodes = list(fleet.bed.controllers.nodes)
+    with fleet.measured("restart"), ThreadPoolExecutor(len(nodes)) as pool:
+        for node in nodes:
+            fleet.end_controller(node, gracefully=False)
+        list(pool.map(fleet.bed.controllers.start, nodes))
+        fleet.step("config", prefix="t")
+
+
+def behind(fleet: Fleet) -> None:
+    away = fleet.everyone[len(fleet.everyone) // 3:]
+    fleet.step("stop", brokers=away)
+    fleet.fill()
+    with fleet.measured("behind"):
+        fleet.step("start", brokers=away)
+
+
+def switch(fleet: Fleet) -> None:
+    fleet.fill()
+    with fleet.measured("switch"):
+        for node in list(fleet.bed.controllers.nodes):
+            fleet.end_controller(node, gracefully=True)
+            fleet.bed.replace_kraft(node)
+            fleet.step("config", prefix="t")
+
+
+def share_one_cluster(fleet: Fleet) -> None:
+    bed = fleet.bed
+    with fleet.measured("create") if "create" in bed.options.rows else contextlib.nullcontext():
+        fleet.fill()
+    if "memory" in bed.options.rows:
+        bed.record("memory", bed.largest_resident_mib())
+    try:
+        for row in (change, trickle, fence, bulk, rack, cold, restart):
+            for _ in bed.rounds(1) if row.__name__ in bed.options.rows else ():
+                row(fleet)
+    finally:
+        if fleet.peak_mib:
+            bed.record("memory.peak", fleet.peak_mib)
+
+
+def measure(bed: Testbed, first_row: str) -> None:
+    try:
+        {"behind": behind, "switch": switch}.get(first_row, share_one_cluster)(Fleet(bed))
+    except UnfinishedError as error:
+        bed.note(f"the brokers did not settle within 2 minutes, so this cluster's later rows are missing: {error}.")

@@ -1,6 +1,7 @@
 """Starts three controllers of either system with their default settings, and collects the samples."""
 import argparse
 import contextlib
+import functools
 import time
 from pathlib import Path
 from typing import Any, Iterator
@@ -26,15 +27,37 @@ KRAFT_JVM = ("KAFKA_HEAP_OPTS=-Xmx1G -Xms1G",
 class Testbed:
     """One running quorum, the JVM that generates its load, and the place for its samples."""
 
-    def __init__(self, box: KafkaSandbox, system: str, options: argparse.Namespace, results: Results) -> None:
+    def __init__(self, box: KafkaSandbox, system: str, options: argparse.Namespace, results: Results,
+                 release: str = RELEASE, starts_on_kraft: bool = False) -> None:
         self.options, self._system, self._results = options, system, results
-        self.controllers = (Kraft(box, CONTROLLERS, dict(options.kraft_property), KRAFT_JVM) if system == "kraft"
+        self.controllers = (Kraft(box, CONTROLLERS, dict(options.kraft_property), KRAFT_JVM)
+                            if system == "kraft" or starts_on_kraft
                             else kvorum_quorum(box, CONTROLLERS, options.bin_dir, options.kvorumd_flag))
         self.addresses = list(self.controllers.kafka_addresses.values())
-        self.cluster = Cluster(box, self.controllers)
-        self.java = Driver(box, "BenchDriver", Path(__file__).parent.glob("java/*.java"))
-        self.controllers.bootstrap(RELEASE, MIN_INSYNC_REPLICAS)
+        self.controllers.bootstrap(release, MIN_INSYNC_REPLICAS)
+
+    @functools.cached_property
+    def cluster(self) -> Cluster:
+        return Cluster(self.controllers.box, self.controllers)
+
+    @functools.cached_property
+    def java(self) -> Driver:
+        return Driver(self.controllers.box, "BenchDriver", Path(__file__).parent.glob("java/*.java"))
+
+    def replace_kraft(self, node: int) -> None:
+        """Starts the measured system on the files of a stopped KRaft controller."""
+        box = self.controllers.box
+        if self._system == "kraft":
+            self.controllers.start(node)
+        else:
+            self.controllers.nodes[node] = box.spawn(self.options.bin_dir / "kvorumd", "kafka", "start",
+                                                     box.folder / f"controller-{node}.properties")
+
+    def with_clients(self) -> "Testbed":
+        """Starts the JVMs of the clients, so that no sample includes their start."""
+        assert self.java
         self.settle()
+        return self
 
     def rounds(self, default: int) -> range:
         return range(self.options.rounds or default)

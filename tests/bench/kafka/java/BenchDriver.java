@@ -1,17 +1,13 @@
 import com.fasterxml.jackson.databind.JsonNode;
 import java.util.ArrayList;
-import java.util.HashMap;
 import java.util.List;
-import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 
-/** Runs the clients and the simulated brokers of kafka_bench, with the protocol of Driver. */
+/** Runs the clients of kafka_bench, with the protocol of Driver. */
 public final class BenchDriver {
-  private final Map<Integer, SimulatedBroker> simulated = new HashMap<>();
   private TopicCreator creator;
   private ConfigLoad configs;
   private ProducerProbe producer;
-  private ControllerLink link;
 
   public static void main(String[] arguments) throws Exception {
     Driver.serve(new BenchDriver()::execute);
@@ -20,7 +16,6 @@ public final class BenchDriver {
   private Object execute(JsonNode command) throws Exception {
     List<String> addresses = texts(command.path("addresses"));
     String topic = command.path("topic").asText();
-    int id = command.path("id").asInt();
     switch (command.get("op").asText()) {
       case "connect_to_brokers" -> creator = new TopicCreator(addresses);
       case "create_topic" -> creator.create(topic);
@@ -38,18 +33,8 @@ public final class BenchDriver {
       case "finish_producer" -> {
         return producer.finish();
       }
-      case "connect_to_controllers" -> link = new ControllerLink(addresses);
-      case "call_controller" -> {
-        return link.call(command.get("api").asText(), command.get("body"));
-      }
       case "call_each_controller" -> {
         return firstAnswer(addresses, command.get("api").asText(), command.get("body"));
-      }
-      case "simulate_broker" ->
-          simulated.put(id, new SimulatedBroker(addresses, command.get("registration")));
-      case "set_fenced" -> simulated.get(id).setFenced(command.get("fenced").asBoolean());
-      case "unwanted_fencings" -> {
-        return simulated.values().stream().mapToInt(SimulatedBroker::unwantedFencings).sum();
       }
       default -> throw new IllegalArgumentException("unknown command " + command);
     }

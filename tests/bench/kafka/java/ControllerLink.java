@@ -21,16 +21,10 @@ final class ControllerLink implements AutoCloseable {
 
   private final Wire wire = new Wire(Map.of());
   private final List<String> addresses;
-  private final long minPauseMs;
   private String leader;
 
   ControllerLink(List<String> addresses) {
-    this(addresses, MIN_PAUSE_MS);
-  }
-
-  ControllerLink(List<String> addresses, long minPauseMs) {
     this.addresses = addresses;
-    this.minPauseMs = minPauseMs;
   }
 
   /**
@@ -52,7 +46,7 @@ final class ControllerLink implements AutoCloseable {
       if (elapsedMs > TIMEOUT_MS) {
         throw new TimeoutException("no controller executed " + api);
       }
-      Thread.sleep(Math.max(minPauseMs, elapsedMs / 100));
+      Thread.sleep(Math.max(MIN_PAUSE_MS, elapsedMs / 100));
     }
   }
 
