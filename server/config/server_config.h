@@ -67,6 +67,7 @@ struct ServerConfig {
 
   int64_t max_topics = 2'000'000;
   int64_t max_partitions = 10'000'000;
+  int64_t max_acls = 100'000;
   int64_t request_id_max_count = 100'000;
   int64_t request_id_max_bytes = int64_t{64} << 20;
   Duration request_id_retention = std::chrono::minutes(15);

@@ -343,6 +343,7 @@ constexpr auto kSettings = std::to_array<Setting>({
     SwitchSetting<&C::topic_deletion>(
         "topic-deletion",
         "Allow clients to delete topics, on every listener (delete.topic.enable)"),
+    NumberSetting<&C::max_acls>("max-acls", "Limit the ACLs of the cluster", 1, 10'000'000),
     NumberSetting<&C::max_topics>("max-topics", "Limit the topics of the cluster", 1, 100'000'000),
     NumberSetting<&C::max_partitions>("max-partitions", "Limit the partitions of the cluster", 1,
                                       1'000'000'000),

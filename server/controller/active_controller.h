@@ -67,6 +67,9 @@ class ActiveController {
 
   // Sets the observer that gets a line for each committed change to ACLs, credentials or features.
   void SetAuditObserver(AuditTrail::Observer tell) { audit_.SetObserver(std::move(tell)); }
+  void SetFenceObserver(BrokerSupervisor::FenceObserver tell) {
+    brokers_.SetFenceObserver(std::move(tell));
+  }
 
   // --- requests. REQUIRES: is_active() ---
   // Handles a call that a broker keeps open. `done` runs when either side has ended the call.
@@ -97,6 +100,7 @@ class ActiveController {
   void NoteRefusal(Now now, BrokerId broker, const absl::Status& why) {
     brokers_.NoteRefusal(now, broker, why);
   }
+  void NoteListenerPulse(Now now, Duration delay) { brokers_.NoteListenerPulse(now.now, delay); }
   void NoteEarlyFencing(BrokerId broker, const std::string& text) {
     brokers_.NoteEarlyFencing(broker, text);
   }

@@ -12,6 +12,7 @@
 #include "server/base/ids.h"
 #include "server/base/time.h"
 #include "server/controller/broker_refusals.h"
+#include "server/controller/listener_pulse.h"
 #include "server/metadata/command.h"
 
 namespace kvorum::controller {
@@ -133,6 +134,8 @@ class BrokerSessions : public BrokerLiveness {
   std::optional<Offset> AppliedOffset(BrokerId broker) const override;
   std::optional<int64_t> HeartbeatAgeMs(BrokerId broker) const override;
   std::string LastRejection(BrokerId broker) const override;
+  ListenerPulse& pulse() { return pulse_; }
+  Duration ListenerOverload() const override { return pulse_.overload(); }
   std::string EarlyFencingOf(BrokerId broker) const override {
     return Find(broker) == nullptr ? "" : Find(broker)->early_fencing;
   }
@@ -169,6 +172,7 @@ class BrokerSessions : public BrokerLiveness {
 
   Duration session_timeout_;
   BrokerRefusals refusals_;
+  ListenerPulse pulse_;
   TimePoint now_{};
   std::map<BrokerId, Session> sessions_;
   std::map<BrokerId, Offset> unfencings_;

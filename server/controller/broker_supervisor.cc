@@ -160,6 +160,11 @@ absl::StatusOr<v1::HeartbeatResponse> BrokerSupervisor::Heartbeat(
   const HeartbeatFacts facts = GatherFacts(request, before);
   const BrokerState after = NextState(before, facts);
   EnterState(now, id, before, after);
+  if (before != BrokerState::kFenced && Planned(id).is_fenced) {
+    on_fence_(id, facts.wants_shutdown   ? "it is shutting down"
+                  : request.want_fence() ? "it asked to be fenced"
+                                         : "all its log directories are offline");
+  }
   if (before == BrokerState::kFenced && (facts.wants_fence || facts.wants_shutdown)) {
     sessions_.ClearUnfenceTarget(id);  // it is not rejoining
   }
@@ -367,6 +372,14 @@ void BrokerSupervisor::EndSession(TimePoint now, BrokerId broker, BrokerEpoch ep
   }
 }
 
+void BrokerSupervisor::NoteListenerPulse(TimePoint now, Duration delay) {
+  sessions_.pulse().Note(now, delay);
+  if (delay > ListenerPulse::kTolerance) {
+    sessions_.Advance(now);
+    sessions_.Excuse(delay);
+  }
+}
+
 void BrokerSupervisor::CheckSessions(Now now) {
   // A controller that stalled this long could not process heartbeats, so the delay must not count
   // against the brokers (KAFKA-15019).
@@ -380,9 +393,13 @@ void BrokerSupervisor::CheckSessions(Now now) {
     const Broker* broker = plan_.latest()->brokers().Find(id);
     return broker != nullptr && !broker->is_fenced;
   });
-  if (stale.has_value() && !pending_fence_.has_value()) {
+  if (stale.has_value() && !pending_fence_.has_value() &&
+      (sessions_.WasEnded(*stale) || !sessions_.pulse().IsOverdue(now.now))) {
     pending_fence_ = {.broker = *stale, .next = {}, .log_end = plan_.log().log_end_offset()};
     expired_sessions_ += sessions_.WasEnded(*stale) ? 0 : 1;
+    on_fence_(*stale, sessions_.WasEnded(*stale)
+                          ? "its session was ended early"
+                          : "it sent no heartbeat within the session timeout");
   }
   if (pending_fence_.has_value()) {
     ContinueFence(now);

@@ -41,6 +41,9 @@ class BrokerSupervisor {
 
   void Advance(TimePoint now) { sessions_.Advance(now); }
   const BrokerSessions& sessions() const { return sessions_; }
+  using FenceObserver = std::function<void(BrokerId, std::string_view reason)>;
+  void SetFenceObserver(FenceObserver tell) { on_fence_ = std::move(tell); }
+  void NoteListenerPulse(TimePoint now, Duration delay);
   void NoteEarlyFencing(BrokerId broker, const std::string& text) {
     sessions_.SetEarlyFencing(broker, text);
   }
@@ -131,6 +134,7 @@ class BrokerSupervisor {
   const Duration check_interval_;
   Plan& plan_;
   const std::function<void(BrokerId)> on_report_;
+  FenceObserver on_fence_ = [](BrokerId, std::string_view) {};
   BrokerSessions sessions_;
   HeldSessions held_sessions_;
   LogEnds log_ends_;

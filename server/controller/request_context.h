@@ -27,6 +27,7 @@ struct RequestContext {
   std::string address = std::string();  // the client's, without the port; needed if caller is null
   std::shared_ptr<Cancellation> cancellation = nullptr;  // null if nothing cancels the request
   std::shared_ptr<QuotaClient> quota_client = nullptr;   // null if no mutation quota applies
+  bool may_run_in_place = true;  // on the caller's thread, if the node loop is idle
 
   // Returns the owner of the resources that the request holds. It borrows from this context.
   BudgetOwner owner() const { return BudgetOwnerOf(caller.get(), address); }

@@ -84,6 +84,7 @@ NodeConfig MakeNodeConfig(const ServerConfig& config, const MetaProperties& prop
   node.controller.broker_session_timeout = config.broker_session_timeout;
   node.controller.requests.max_count = static_cast<size_t>(config.request_id_max_count);
   node.controller.requests.max_bytes = static_cast<size_t>(config.request_id_max_bytes);
+  node.controller.limits.max_acls = static_cast<size_t>(config.max_acls);
   node.controller.limits.max_topics = static_cast<size_t>(config.max_topics);
   node.controller.limits.max_partitions = static_cast<size_t>(config.max_partitions);
   node.controller.requests.max_age_ms =
@@ -202,6 +203,10 @@ void Daemon::Observers::OnDiskLevel(const DiskSpaceMonitor& room) { log_.OnDiskL
 void Daemon::Observers::OnPropagated(Duration elapsed) { log_.OnPropagated(elapsed); }
 
 void Daemon::Observers::OnCommitted(Duration took) { log_.OnCommitted(took); }
+
+void Daemon::Observers::OnFencing(BrokerId broker, std::string_view reason) {
+  log_.OnFencing(broker, reason);
+}
 
 void Daemon::Observers::OnAudited(const std::string& line) { log_.OnAudited(line); }
 
@@ -407,6 +412,9 @@ HttpEndpoint::Answer Daemon::Scrape() {
   page.Add("kvorum_kafka_tls_handshake_failures_total",
            static_cast<double>(kafka.handshake_failures));
   page.Add("kvorum_kafka_early_fencings_total", static_cast<double>(kafka.early_fencings));
+  page.Add("kvorum_kafka_loop_busy_seconds_total",
+           std::chrono::duration<double>(kafka.busy_time).count());
+  page.Add("kvorum_kafka_loop_delay_seconds", std::chrono::duration<double>(kafka.delay).count());
   page.Add("kvorum_log_bytes", BytesOfFiles(LogDirectory(config_.data_dir)));
   return AnswerScrape(config_, *security_, cluster_member_.Describe(), std::move(page));
 }

@@ -83,6 +83,7 @@ class Daemon {
     void OnDiskLevel(const DiskSpaceMonitor& room) override;
     void OnPropagated(Duration elapsed) override;
     void OnCommitted(Duration took) override;
+    void OnFencing(BrokerId broker, std::string_view reason) override;
     void OnAudited(const std::string& line) override;
 
    private:

@@ -13,6 +13,7 @@
 #include "kvorum/v1/record.pb.h"
 #include "server/base/ids.h"
 #include "server/base/random.h"
+#include "server/base/time.h"
 #include "server/metadata/acls/authorizer.h"
 #include "server/metadata/limits.h"
 #include "server/metadata/metadata_image.h"
@@ -39,6 +40,8 @@ class BrokerLiveness {
   virtual std::optional<int64_t> HeartbeatAgeMs(BrokerId broker) const = 0;
   // What the broker last said it could not apply; empty: nothing.
   virtual std::string LastRejection(BrokerId broker) const = 0;
+  // Returns the delay of the Kafka listener if it is overloaded, and otherwise zero.
+  virtual Duration ListenerOverload() const { return {}; }
   // Returns the value of BrokerInfo.early_fencing.
   virtual std::string EarlyFencingOf(BrokerId /*broker*/) const { return {}; }
   // The broker is held back, and has said how far all its logs go.

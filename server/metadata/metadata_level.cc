@@ -127,9 +127,16 @@ int32_t MinMetadataLevel(const v1::MetadataRecord& record) {
                  ? kKafkaLevel
                  : kFirstLevel;
     case v1::MetadataRecord::kPartition:
+      if (!record.partition().only_directories().empty()) {
+        return kKafkaHintsLevel;
+      }
       return record.partition().directories().empty() ? LevelOfMove(record.partition())
                                                       : kKafkaLevel;
     case v1::MetadataRecord::kPartitionChange:
+      if (record.partition_change().unchanged_fields() != 0 ||
+          !record.partition_change().only_directories().empty()) {
+        return kKafkaHintsLevel;
+      }
       return record.partition_change().leader_epoch_raised() ||
                      !record.partition_change().directories().empty()
                  ? kKafkaLevel

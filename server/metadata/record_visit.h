@@ -118,6 +118,7 @@ enum MetadataLevel : int32_t {
   kPoliciesLevel = 7,        // topic policies
   kStalledBrokersLevel = 7,  // StalledBrokersRecord
   kBalanceLevel = 7,         // BalanceRecord
+  kKafkaHintsLevel = 8,      // the hints in partition records
   kKafkaHistoryLevel = 8,    // KafkaHistoryRecord
 };
 inline constexpr int32_t kMinMetadataLevel = kFirstLevel;

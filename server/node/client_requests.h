@@ -136,6 +136,10 @@ class ClientRequests {
   void HandleBrokerLost(Now now, BrokerId broker, BrokerEpoch epoch) {
     ports_.controller.EndSession(now, broker, epoch);
   }
+  // See controller::ListenerPulse.
+  void HandleListenerPulse(Now now, Duration delay) {
+    ports_.controller.NoteListenerPulse(now, delay);
+  }
   // Reports the value of BrokerInfo.early_fencing.
   void HandleEarlyFencing(BrokerId broker, const std::string& text) {
     ports_.controller.NoteEarlyFencing(broker, text);

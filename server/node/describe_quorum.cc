@@ -113,6 +113,7 @@ v1::DataPlaneStatus DescribeDataPlane(const MetadataImage& image, const BrokerLi
   status.set_under_replicated_partition_count(topics.count(PartitionTrait::kUnderReplicated));
   status.set_under_min_isr_partition_count(topics.count(PartitionTrait::kUnderMinIsr));
   status.set_unfencing_disabled(AreBrokersHeldBack(image.configs()));
+  status.set_kafka_listener_delay_ms(liveness.ListenerOverload() / std::chrono::milliseconds(1));
   status.set_lacks_kafka_history(image.kafka().is_enabled() &&
                                  image.features().metadata_level() < kKafkaHistoryLevel);
   status.set_kafka_listener_held(image.kafka().IsHeld(generation));

@@ -167,6 +167,9 @@ Node::Node(NodeConfig config, Ports ports, const RecoveredState& recovered, Rand
   KVORUM_CHECK(rules.ok(), "{}", rules.ToString());
   controller_.SetPropagationObserver(
       [this](Duration elapsed) { ports_.observer.OnPropagated(elapsed); });
+  controller_.SetFenceObserver([this](BrokerId broker, std::string_view reason) {
+    ports_.observer.OnFencing(broker, reason);
+  });
   controller_.SetAuditObserver(
       [this](const std::string& line) { ports_.observer.OnAudited(line); });
   controller_.balance().SetBackground(

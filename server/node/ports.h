@@ -105,6 +105,7 @@ class NodeObserver {
   virtual void OnCommitted(Duration) {}
   // Somebody changed what decides who may do what, or the quorum, as `line` says. On the leader.
   virtual void OnAudited(const std::string& /*line*/) {}
+  virtual void OnFencing(BrokerId /*broker*/, std::string_view /*reason*/) {}
 };
 
 }  // namespace kvorum

@@ -123,6 +123,10 @@ inline constexpr auto kMetrics = std::to_array<MetricInfo>({
      ""},
     {"kvorum_kafka_early_fencings_total", kCounter, "",
      "Kafka brokers fenced before their session expired, because their process was gone", ""},
+    {"kvorum_kafka_loop_busy_seconds_total", kCounter, "",
+     "CPU time of the Kafka listener's thread; a rate near 1 means that it is saturated", ""},
+    {"kvorum_kafka_loop_delay_seconds", kGauge, "",
+     "Time that an event recently waited for the Kafka listener's thread", ""},
     {"kvorum_authorization_refused_total", kCounter, "method",
      "Requests or request items for which the caller lacks permission, including those allowed by "
      "authorization = \"log\"",

@@ -116,6 +116,10 @@ void RaftObserver::OnDiskLevel(const DiskSpaceMonitor& room) {
       room.space().size_bytes);
 }
 
+void RaftObserver::OnFencing(BrokerId broker, std::string_view reason) {
+  LogInfo("controller", "fencing broker {}, because {}", broker, reason);
+}
+
 void RaftObserver::OnAudited(const std::string& line) { LogInfo("audit", "{}", line); }
 
 }  // namespace kvorum

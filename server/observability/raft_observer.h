@@ -22,6 +22,7 @@ class RaftObserver : public NodeObserver {
   void OnDiskLevel(const DiskSpaceMonitor& room) override;
   void OnPropagated(Duration elapsed) override { metrics_.ObservePropagation(elapsed); }
   void OnCommitted(Duration took) override { metrics_.ObserveCommit(took); }
+  void OnFencing(BrokerId broker, std::string_view reason) override;
   void OnAudited(const std::string& line) override;
 
  private:

@@ -179,8 +179,9 @@ void Enqueue(NodeRunner& runner, const Kind& kind, Lane lane, const RequestMeter
   thread_local uint32_t calls = 0;
   const TimePoint queued = calls++ % 16 == 0 ? meter.begin : TimePoint();
   const uint64_t owner = NodeRunner::KeyOf(context.owner());
+  EventLoop::Turn turn = runner.ShareTurn(context.may_run_in_place);
   runner.Call(
-      lane, std::move(done),
+      turn, lane, std::move(done),
       [handle = kind.handle, request = std::move(request), context = std::move(context), queued,
        &observer = meter.observer](Node& node, Now now, auto reply) mutable {
         if (queued != TimePoint()) {

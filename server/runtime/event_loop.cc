@@ -34,9 +34,9 @@ void EventLoop::Stop() {
   }
 }
 
-EventLoop::Turn::Turn(EventLoop& loop)
+EventLoop::Turn::Turn(EventLoop& loop, bool may_borrow)
     : loop_(loop),
-      is_borrowed_(loop.mailbox_.TryBorrow()),
+      is_borrowed_(may_borrow && loop.mailbox_.TryBorrow()),
       now_(is_borrowed_ ? ReadClock() : Now()),
       may_run_(is_borrowed_) {}
 

@@ -49,7 +49,7 @@ class EventLoop {
   // REQUIRES: the caller holds no lock that the driver or a task takes.
   class Turn {
    public:
-    explicit Turn(EventLoop& loop);
+    explicit Turn(EventLoop& loop, bool may_borrow = true);
     ~Turn();
     Turn(const Turn&) = delete;
     Turn& operator=(const Turn&) = delete;

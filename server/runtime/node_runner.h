@@ -76,7 +76,7 @@ class NodeRunner : public PeerResponses,
   static uint64_t KeyOf(BudgetOwner owner) { return std::hash<std::string_view>()(owner.name); }
 
   // The same for requests that arrived together: they share a turn, and so a sync and a fetch.
-  EventLoop::Turn ShareTurn() { return EventLoop::Turn(loop_); }
+  EventLoop::Turn ShareTurn(bool may_borrow = true) { return EventLoop::Turn(loop_, may_borrow); }
   template <typename Done, typename Handler>
   void Call(EventLoop::Turn& turn, Lane lane, Done done, Handler handle, uint64_t owner = 0) {
     // The task holds a copy, so that a refused request can still be answered.

@@ -81,6 +81,12 @@ void AddBrokerProblems(const v1::DataPlaneStatus& status, v1::HealthReport& repo
         "Follow the advice above. The log of the active controller has each broker's reason.",
         report);
   }
+  if (status.kafka_listener_delay_ms() > 0) {
+    AddProblem(Kind::kKafkaOverloaded, Severity::kWarning,
+               fmt::format("The Kafka listener is overloaded, and requests wait up to {} ms.",
+                           status.kafka_listener_delay_ms()),
+               "Give the controllers more CPU. No broker is fenced for this delay.", report);
+  }
   if (!status.stalled_brokers().empty()) {
     AddProblem(
         Kind::kBrokersStalled, Severity::kWarning,

@@ -36,6 +36,7 @@ enum class Kind {
   kPartitionsOffline,
   kPartitionsUnderMinIsr,
   kPartitionsUnderReplicated,
+  kKafkaOverloaded,
   kBrokersFenced,
   kBrokersLagging,
   kBrokersRejecting,
@@ -45,12 +46,26 @@ enum class Kind {
 
 // The names of the kinds, in the same order. They appear in JSON and in metrics, so they are
 // stable.
-inline constexpr auto kKindNames = std::to_array<std::string_view>(
-    {"no_leader", "no_answer", "voter_down", "voter_empty", "voter_recovering", "voter_cloned",
-     "voter_behind", "voter_address", "voter_disk_full", "awaits_resume", "unfencing_disabled",
-     "partitions_offline", "partitions_under_min_isr", "partitions_under_replicated",
-     "brokers_fenced", "brokers_lagging", "brokers_rejecting", "brokers_stalled",
-     "brokers_refused"});
+inline constexpr auto kKindNames = std::to_array<std::string_view>({"no_leader",
+                                                                    "no_answer",
+                                                                    "voter_down",
+                                                                    "voter_empty",
+                                                                    "voter_recovering",
+                                                                    "voter_cloned",
+                                                                    "voter_behind",
+                                                                    "voter_address",
+                                                                    "voter_disk_full",
+                                                                    "awaits_resume",
+                                                                    "unfencing_disabled",
+                                                                    "partitions_offline",
+                                                                    "partitions_under_min_isr",
+                                                                    "partitions_under_replicated",
+                                                                    "kafka_overloaded",
+                                                                    "brokers_fenced",
+                                                                    "brokers_lagging",
+                                                                    "brokers_rejecting",
+                                                                    "brokers_stalled",
+                                                                    "brokers_refused"});
 static_assert(kKindNames.size() == static_cast<size_t>(Kind::kBrokersRefused) + 1);
 
 // Adds a problem after those of the same severity, so that critical problems come first.

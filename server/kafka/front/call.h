@@ -60,10 +60,14 @@ struct Call {
   int refusals = 0;                     // by the authorizer
   Offset committed_end{};               // covers the commands that an ItemBatch has executed for it
   std::shared_ptr<QuotaClient> quota_client = nullptr;
+  bool is_cheap = false;  // executing it on the Kafka loop delays no heartbeat
 
   RequestContext Context() const {
-    return {
-        .deadline = deadline, .caller = caller, .address = address, .quota_client = quota_client};
+    return {.deadline = deadline,
+            .caller = caller,
+            .address = address,
+            .quota_client = quota_client,
+            .may_run_in_place = is_cheap};
   }
 
   // Convert our errors. Both note if the error means that another controller must be asked.

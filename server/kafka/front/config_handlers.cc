@@ -121,6 +121,8 @@ void AlterResources(const ExchangePtr<Request>& call, bool replace) {
       *item.add_operations() = std::move(operation);
     }
   }
+  call->is_cheap =
+      call->request.resources.size() == 1 && call->request.resources[0].type == kTopicResource;
   RunAndFinish(batch, call);
 }
 

@@ -18,9 +18,10 @@ namespace {
 
 constexpr Uuid kMetadataTopicId{{0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 1}};
 constexpr int32_t kMaxFetchWaitMs = 5'000;
-constexpr int32_t kMaxFetchBytes = 8 << 20;
-// Bounds the time for which translating older batches occupies the loop.
-constexpr size_t kMaxLookupBytes = size_t{1} << 20;
+constexpr int32_t kMaxFetchBytes = 1 << 20;
+// A request that waits for a translation or for the send window is answered after this time, with
+// little or nothing, because a broker times out after 2 seconds.
+constexpr Duration kMaxQueueTime = std::chrono::milliseconds(500);
 // Brokers retry a redirect at once, so one that names no leader is held for this long.
 constexpr Duration kLeaderWait = std::chrono::milliseconds(50);
 // A broker keeps its connections by node id. If controllers have exchanged addresses, only a closed
@@ -67,12 +68,10 @@ std::string LaterEpoch(int32_t broker, Epoch epoch) {
 
 void FetchServer::OnConnected(ConnectionId connection) { snapshots_.OnConnected(connection); }
 
-void FetchServer::OnCommit(const publish::CommittedUpdate& update) {
-  if (state_.is_leader() && state_.is_open()) {
-    tail_.Append(update);
-  } else {
-    tail_.Clear();
-  }
+void FetchServer::OnClosed(ConnectionId connection) {
+  peers_.erase(connection);
+  window_.OnClosed(connection);
+  FillWindow();
 }
 
 void FetchServer::OnHeartbeat(BrokerId broker, Offset applied_end) {
@@ -82,9 +81,7 @@ void FetchServer::OnHeartbeat(BrokerId broker, Offset applied_end) {
   for (auto& [connection, peer] : peers_) {
     if (peer.awaits_heartbeat && peer.replica_id == broker.value()) {
       peer.applied_end = applied_end;
-      if (peer.fetch.has_value()) {
-        Step(connection, peer);
-      }
+      Step(connection, peer);
     }
     awaits_heartbeat_ = awaits_heartbeat_ || peer.awaits_heartbeat;
   }
@@ -233,10 +230,12 @@ void FetchServer::Fetch(ConnectionId connection, const FetchRequest& request,
   }
   peer.replica_id = request.replica.has_value() ? request.replica->id : -1;
   peer.context = std::move(context);
+  snapshots_.OnReached(BrokerId(peer.replica_id), Offset(partition->fetch_offset));
+  window_.OnReceived(connection);
+  FillWindow();
   peer.observer.directory_id = partition->directory_id.value_or(Uuid());
   peer.confirmed_end = std::min(Offset(partition->fetch_offset), peer.sent_high_watermark);
   peer.fetch = WaitingFetch{
-      .id = ++last_fetch_id_,
       .epoch = Epoch(partition->current_leader_epoch),
       .position = {Offset(partition->fetch_offset), Epoch(partition->last_fetched_epoch)},
       .high_watermark = partition->high_watermark.has_value()
@@ -254,21 +253,34 @@ void FetchServer::Fetch(ConnectionId connection, const FetchRequest& request,
 void FetchServer::Poll() {
   snapshots_.Expire();
   next_deadline_ = kNever;
+  FillWindow();
   for (auto& [connection, peer] : peers_) {
-    if (peer.fetch.has_value()) {
-      Step(connection, peer);
-    }
+    Step(connection, peer);
+  }
+}
+
+void FetchServer::FillWindow() {
+  while (const std::optional<ConnectionId> next = window_.TakeNext(host_.now().now)) {
+    Step(*next, peers_.at(*next));
   }
 }
 
 void FetchServer::Step(ConnectionId connection, Peer& peer) {
+  if (peer.fetch.has_value()) {
+    StepFetch(connection, peer);
+  } else if (peer.part.has_value()) {
+    StepPart(connection, peer);
+  }
+}
+
+void FetchServer::StepFetch(ConnectionId connection, Peer& peer) {
   if (std::optional<FetchResponse> response = Answer(connection, peer)) {
     if ((peer.fetch->refusal.has_value() || peer.fetch->epoch > state_.leader.epoch) &&
         state_.is_active() && state_.is_open()) {
       ReportRefusal(peer);
     }
     std::exchange(peer.fetch, std::nullopt)->reply(*std::move(response));
-  } else if (peer.fetch->deadline > host_.now().now) {  // else it waits for its lookup
+  } else {
     next_deadline_ = std::min(next_deadline_, peer.fetch->deadline);
   }
 }
@@ -306,7 +318,7 @@ std::optional<FetchResponse> FetchServer::Answer(ConnectionId connection, Peer& 
       return response;
     }
   }
-  if (now < fetch.deadline || fetch.lookup == Lookup::kPending) {
+  if (now < fetch.deadline || fetch.refusal.has_value()) {
     return std::nullopt;
   }
   // Without records and with a high watermark of -1, the response changes nothing.
@@ -321,65 +333,55 @@ std::optional<FetchResponse> FetchServer::AnswerFromLog(ConnectionId connection,
     const bool is_due = peer.sent_high_watermark != end.offset || host_.now().now >= fetch.deadline;
     return is_due ? std::optional(Deliver(peer, {.end = end.offset})) : std::nullopt;
   }
-  const bool is_new =
-      fetch.position.offset == Offset(0) || IsImportedPosition(state_.image.kafka, fetch.position);
-  if (is_new || fetch.lookup == Lookup::kBelowLogStart) {
-    const std::optional<OffsetAndEpoch> id =
-        snapshots_.Offer(connection, is_new ? OffsetAndEpoch() : fetch.position);
-    // The node can hand out an image before its commits have reached this loop.
-    if (!id.has_value() || id->offset > end.offset) {
-      return std::nullopt;
+  if (fetch.position.offset == Offset(0) ||
+      IsImportedPosition(state_.image.kafka, fetch.position)) {
+    return OfferSnapshot(connection, peer, OffsetAndEpoch());
+  }
+  if (fetch.is_below_log_start) {
+    return OfferSnapshot(connection, peer, fetch.position);
+  }
+  const TimePoint now = host_.now().now;
+  if (const TimePoint release = pacer_.ReleaseTime(fetch.position.offset, end.offset,
+                                                   state_.image.brokers->brokers.size(), now);
+      now < std::min(release, fetch.deadline)) {
+    next_deadline_ = std::min(next_deadline_, release);
+    return std::nullopt;
+  }
+  auto found = log_.Read(fetch.position, end.offset, fetch.max_bytes);
+  if (auto* range = std::get_if<TranslatedLog::Range>(&found)) {
+    if (window_.TrySend(connection, SizeOf(range->bytes), now)) {
+      return Deliver(peer, std::move(*range));
     }
-    if (fetch.position.offset == Offset(0) &&
-        !state_.image.kafka.known_history().refusals().empty()) {
-      backend_.NoteBrokerLog(state_.leader.epoch, LogOf(peer));
-    }
-    return MakeResponse({.snapshot_id = SnapshotPosition{id->offset.value(), id->epoch.value()}});
+  } else if (const auto miss = std::get<TranslatedLog::Miss>(found);
+             miss == TranslatedLog::Miss::kBelowLogStart) {
+    fetch.is_below_log_start = true;
+    return OfferSnapshot(connection, peer, fetch.position);
+  } else if (miss == TranslatedLog::Miss::kNotInLog) {
+    fetch.refusal = Refusal{.reason = ForeignLogMessage(LogOf(peer))};
+    return std::nullopt;
   }
-  if (fetch.found.has_value()) {
-    return fetch.found->end > end.offset ? std::nullopt
-                                         : std::optional(Deliver(peer, *std::move(fetch.found)));
-  }
-  if (std::optional<LogTail::Range> range = tail_.Read(fetch.position, fetch.max_bytes)) {
-    return Deliver(peer, *std::move(range));
-  }
-  if (fetch.lookup == Lookup::kNone) {
-    LookUp(connection, fetch);
-  }
+  fetch.deadline = std::max(fetch.deadline, fetch.received + kMaxQueueTime);
   return std::nullopt;
 }
 
-void FetchServer::LookUp(ConnectionId connection, WaitingFetch& fetch) {
-  fetch.lookup = Lookup::kPending;
-  backend_.ReadCommitted(
-      fetch.position, std::min(fetch.max_bytes, kMaxLookupBytes),
-      [this, connection,
-       id = fetch.id](const absl::StatusOr<std::vector<publish::CommittedUpdate>>& updates) {
-        const auto peer = peers_.find(connection);
-        if (peer == peers_.end() || !peer->second.fetch.has_value() ||
-            peer->second.fetch->id != id) {
-          return;
-        }
-        WaitingFetch& waiting = *peer->second.fetch;
-        waiting.lookup = Lookup::kNone;
-        if (updates.ok()) {
-          waiting.found = LogTail::Range{.end = waiting.position.offset};
-          for (const publish::CommittedUpdate& update : *updates) {
-            waiting.found->bytes += ToKafkaBatch(update);
-            waiting.found->end = update.to;
-          }
-        } else if (GetErrorFacts(updates.status()).contains(publish::kLogStartFact)) {
-          waiting.lookup = Lookup::kBelowLogStart;
-        } else {
-          waiting.refusal = Refusal{.reason = ForeignLogMessage(LogOf(peer->second))};
-        }
-        Step(connection, peer->second);
-      });
+std::optional<FetchResponse> FetchServer::OfferSnapshot(ConnectionId connection, Peer& peer,
+                                                        OffsetAndEpoch after) {
+  const std::optional<OffsetAndEpoch> id =
+      snapshots_.Offer(connection, BrokerId(peer.replica_id), after);
+  // The node can hand out an image before its commits have reached this loop.
+  if (!id.has_value() || id->offset > state_.image.end.offset) {
+    return std::nullopt;
+  }
+  if (peer.fetch->position.offset == Offset(0) &&
+      !state_.image.kafka.known_history().refusals().empty()) {
+    backend_.NoteBrokerLog(state_.leader.epoch, LogOf(peer));
+  }
+  return MakeResponse({.snapshot_id = SnapshotPosition{id->offset.value(), id->epoch.value()}});
 }
 
-FetchResponse FetchServer::Deliver(Peer& peer, LogTail::Range range) {
+FetchResponse FetchServer::Deliver(Peer& peer, TranslatedLog::Range range) {
   const Offset end = state_.image.end.offset;
-  FetchResponse::Partition partition{.records = Bytes{std::move(range.bytes)}};
+  FetchResponse::Partition partition{.records = Bytes{"", std::move(range.bytes)}};
   peer.observed_epoch = state_.leader.epoch;
   peer.delivered_end = range.end;
   peer.observer.end = peer.fetch->position.offset;
@@ -395,8 +397,34 @@ FetchResponse FetchServer::Deliver(Peer& peer, LogTail::Range range) {
   return MakeResponse(std::move(partition));
 }
 
-FetchSnapshotResponse FetchServer::FetchSnapshot(ConnectionId connection,
-                                                 const FetchSnapshotRequest& request) {
+void FetchServer::FetchSnapshot(ConnectionId connection, const FetchSnapshotRequest& request,
+                                std::function<void(FetchSnapshotResponse)> reply) {
+  window_.OnReceived(connection);
+  FillWindow();
+  Peer& peer = peers_[connection];
+  peer.part = WaitingPart{request, host_.now().now + kMaxQueueTime, std::move(reply)};
+  StepPart(connection, peer);
+}
+
+void FetchServer::StepPart(ConnectionId connection, Peer& peer) {
+  const TimePoint now = host_.now().now;
+  FetchSnapshotRequest& request = peer.part->request;
+  FetchSnapshotResponse response = ReadPart(connection, request);
+  const size_t size =
+      response.topics.empty() ? 0 : SizeOf(response.topics[0].partitions[0].bytes.shared);
+  if (!window_.TrySend(connection, size, now)) {
+    if (now < peer.part->deadline) {
+      next_deadline_ = std::min(next_deadline_, peer.part->deadline);
+      return;
+    }
+    request.max_bytes = SendWindow::kSmallBytes;
+    response = ReadPart(connection, request);
+  }
+  std::exchange(peer.part, std::nullopt)->reply(std::move(response));
+}
+
+FetchSnapshotResponse FetchServer::ReadPart(ConnectionId connection,
+                                            const FetchSnapshotRequest& request) {
   const FetchSnapshotRequest::Partition* asked = OnlyPartition(request);
   if (asked == nullptr || request.topics[0].name != kKafkaMetadataTopic) {
     return {.error_code = KafkaCode(ErrorReason::INVALID_REQUEST)};
@@ -416,8 +444,9 @@ FetchSnapshotResponse FetchServer::FetchSnapshot(ConnectionId connection,
     partition.error_code = redirect->error_code;
     return response;
   }
-  const std::string* bytes =
-      snapshots_.Find({Offset(asked->snapshot_id.end_offset), Epoch(asked->snapshot_id.epoch)});
+  const std::shared_ptr<const std::string> bytes =
+      snapshots_.Find({Offset(asked->snapshot_id.end_offset), Epoch(asked->snapshot_id.epoch)},
+                      BrokerId(request.replica_id));
   if (bytes == nullptr) {
     partition.error_code = KafkaCode(ErrorReason::SNAPSHOT_NOT_FOUND);
   } else if (asked->position < 0 || asked->position >= static_cast<int64_t>(bytes->size())) {
@@ -426,8 +455,9 @@ FetchSnapshotResponse FetchServer::FetchSnapshot(ConnectionId connection,
     partition.snapshot_id = asked->snapshot_id;
     partition.size = static_cast<int64_t>(bytes->size());
     partition.position = asked->position;
-    partition.bytes.data =
-        bytes->substr(static_cast<size_t>(asked->position), ResponseLimit(request.max_bytes));
+    partition.bytes.shared = {
+        {bytes, std::string_view(*bytes).substr(static_cast<size_t>(asked->position),
+                                                ResponseLimit(request.max_bytes))}};
   }
   return response;
 }

@@ -8,9 +8,11 @@
 #include <vector>
 
 #include "server/kafka/front/cluster_state.h"
-#include "server/kafka/front/log_tail.h"
+#include "server/kafka/front/fetch_pacer.h"
 #include "server/kafka/front/ports.h"
+#include "server/kafka/front/send_window.h"
 #include "server/kafka/front/snapshot_cache.h"
+#include "server/kafka/front/translated_log.h"
 #include "server/kafka/wire/log_messages.h"
 
 namespace kvorum::kafka {
@@ -31,11 +33,12 @@ class FetchServer {
       : state_(state),
         backend_(backend),
         host_(host),
+        log_(backend, host, [this] { Poll(); }),
         snapshots_(backend, host, [this] { Poll(); }) {}
 
   void OnConnected(ConnectionId connection);
-  void OnClosed(ConnectionId connection) { peers_.erase(connection); }
-  void OnCommit(const publish::CommittedUpdate& update);
+  void OnClosed(ConnectionId connection);
+  void OnCommit(const publish::CommittedUpdate& update) { log_.OnCommit(update); }
 
   // Records the end of the log that a broker has applied, as its heartbeat reports it. That is 0
   // for a broker that is starting.
@@ -43,12 +46,15 @@ class FetchServer {
 
   void Fetch(ConnectionId connection, const FetchRequest& request, RequestContext context,
              std::function<void(FetchResponse)> reply);
-  FetchSnapshotResponse FetchSnapshot(ConnectionId connection, const FetchSnapshotRequest& request);
+  void FetchSnapshot(ConnectionId connection, const FetchSnapshotRequest& request,
+                     std::function<void(FetchSnapshotResponse)> reply);
 
   // Answers every waiting Fetch that can or must be answered. Call it when the state has changed,
   // and at NextDeadline().
   void Poll();
-  TimePoint NextDeadline() const { return std::min(next_deadline_, snapshots_.NextDeadline()); }
+  TimePoint NextDeadline() const {
+    return std::min({next_deadline_, snapshots_.NextDeadline(), window_.NextDeadline()});
+  }
 
   // Returns the brokers whose connections have fetched in this epoch, by id.
   std::map<int32_t, Observer> Observers() const;
@@ -69,10 +75,8 @@ class FetchServer {
     int16_t error_code = 0;
     LeaderAndEpoch leader;
   };
-  enum class Lookup { kNone, kPending, kBelowLogStart };
 
   struct WaitingFetch {
-    uint64_t id = 0;
     Epoch epoch;
     OffsetAndEpoch position;
     std::optional<Offset> high_watermark;  // absent before Kafka 4.1, and -1 if unknown
@@ -82,9 +86,13 @@ class FetchServer {
     std::function<void(FetchResponse)> reply;
     std::optional<Refusal> refusal;
     bool is_foreign = false;
-    bool is_undecided = false;      // this node cannot tell yet whether the position is foreign
-    Lookup lookup = Lookup::kNone;  // of a position that is not in the tail
-    std::optional<LogTail::Range> found;  // by that lookup
+    bool is_undecided = false;  // this node cannot tell yet whether the position is foreign
+    bool is_below_log_start = false;
+  };
+  struct WaitingPart {
+    FetchSnapshotRequest request;
+    TimePoint deadline;
+    std::function<void(FetchSnapshotResponse)> reply;
   };
   struct Peer {
     int32_t replica_id = -1;
@@ -99,6 +107,7 @@ class FetchServer {
     Epoch observed_epoch{-1};
     Observer observer;
     std::optional<WaitingFetch> fetch;
+    std::optional<WaitingPart> part;
   };
 
   std::optional<Refusal> CheckCluster(const std::optional<std::string>& cluster_id,
@@ -114,22 +123,30 @@ class FetchServer {
   template <typename Response>
   void AddLeaderEndpoint(const LeaderAndEpoch& leader, Response& response) const;
 
+  // Answers the requests that waited for the send window, as far as it has space.
+  void FillWindow();
+  // These answer the connection's waiting request if they can.
   void Step(ConnectionId connection, Peer& peer);
+  void StepFetch(ConnectionId connection, Peer& peer);
+  void StepPart(ConnectionId connection, Peer& peer);
+  FetchSnapshotResponse ReadPart(ConnectionId connection, const FetchSnapshotRequest& request);
   // These return nullopt if the Fetch should wait.
   std::optional<FetchResponse> Answer(ConnectionId connection, Peer& peer);
   std::optional<FetchResponse> AnswerFromLog(ConnectionId connection, Peer& peer);
-  void LookUp(ConnectionId connection, WaitingFetch& fetch);
-  FetchResponse Deliver(Peer& peer, LogTail::Range range);
+  std::optional<FetchResponse> OfferSnapshot(ConnectionId connection, Peer& peer,
+                                             OffsetAndEpoch after);
+  FetchResponse Deliver(Peer& peer, TranslatedLog::Range range);
   FetchResponse MakeResponse(FetchResponse::Partition partition) const;
 
   const ClusterState& state_;
   Backend& backend_;
   Host& host_;
-  LogTail tail_;
+  TranslatedLog log_;
+  SendWindow window_;
+  FetchPacer pacer_;
   SnapshotCache snapshots_;
   std::map<ConnectionId, Peer> peers_;  // only connections that fetch
-  uint64_t last_fetch_id_ = 0;
-  bool awaits_heartbeat_ = false;  // if false, no peer does
+  bool awaits_heartbeat_ = false;       // if false, no peer does
   TimePoint next_deadline_ = kNever;
 };
 

@@ -110,7 +110,7 @@ void Front::OnTimer() {
 }
 
 void Front::OnRequest(ConnectionId connection, std::string_view frame) {
-  const auto respond = [](const Call& call, std::string response) {
+  const auto respond = [](const Call& call, Outgoing response) {
     call.host.Send(call.connection, std::move(response));
   };
   const absl::Status status =
@@ -250,8 +250,10 @@ void Front::Route(const ExchangePtr<Request>& call) {
         AuthorizeBroker(*call, BrokerId(request.replica_id)).ok()) {
       early_fencing_.OnFetch(call->connection, BrokerId(request.replica_id));
     }
-    call->response = fetches_.FetchSnapshot(call->connection, request);
-    call->Finish();
+    fetches_.FetchSnapshot(call->connection, request, [call](FetchSnapshotResponse response) {
+      call->response = std::move(response);
+      call->Finish();
+    });
   } else if constexpr (kIsOneOf<Request, SaslHandshakeRequest, SaslAuthenticateRequest>) {
     logins_.Handle(call);
   } else if constexpr (std::is_same_v<Request, EnvelopeRequest>) {
@@ -296,6 +298,10 @@ void Front::Heartbeat(const ExchangePtr<BrokerHeartbeatRequest>& call) {
       fetches_.OnHeartbeat(broker,
                            call->request.want_fence ? Offset(0) : AppliedEndOf(call->request));
     }
+    // A heartbeat that changes the broker's state changes all its partitions too.
+    const Broker* known = state_.image.brokers->Find(broker);
+    call->is_cheap = known != nullptr && known->is_fenced == call->request.want_fence &&
+                     !call->request.want_shutdown;
     return Handle(call);
   }
   missing_.NoteRunning(broker);
@@ -327,11 +333,11 @@ void Front::Forward(const ExchangePtr<EnvelopeRequest>& call) {
   if (!client.ok()) {
     return reject(kPrincipalDeserializationFailure, client.status());
   }
-  const auto respond = [call, refuse, not_controller](const Call& inner, std::string response) {
+  const auto respond = [call, refuse, not_controller](const Call& inner, Outgoing response) {
     if (inner.needs_other_controller) {
       return refuse(not_controller);
     }
-    call->response.response = Bytes{std::move(response)};
+    call->response.response = Bytes{std::move(response.own)};
     call->Finish();
   };
   const std::string& frame = call->request.request.data;

@@ -57,7 +57,7 @@ class Front {
 
  private:
   // Receives the encoded response with its header.
-  using Respond = std::function<void(const Call& call, std::string response)>;
+  using Respond = std::function<void(const Call& call, Outgoing response)>;
 
   // Who sent a request, and how it is answered.
   struct Sender {

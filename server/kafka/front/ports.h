@@ -14,6 +14,7 @@
 #include "server/base/time.h"
 #include "server/controller/commands.h"
 #include "server/controller/request_context.h"
+#include "server/kafka/wire/outgoing.h"
 #include "server/metadata/kafka/history_guard.h"
 #include "server/metadata/metadata_image.h"
 #include "server/publish/committed_log.h"
@@ -83,7 +84,7 @@ class Host {
 
   virtual Now now() const = 0;
   // Sends a response, without its size. The connection's next request is read only after this.
-  virtual void Send(ConnectionId connection, std::string response) = 0;
+  virtual void Send(ConnectionId connection, Outgoing response) = 0;
   // Logs `reason`, if any, and closes the connection. Front::OnClosed follows later.
   virtual void Close(ConnectionId connection, std::string_view reason) = 0;
   // Logs a problem of the peer that an operator must fix, once for each connection.

@@ -8,14 +8,15 @@
 
 namespace kvorum::kafka {
 
-std::optional<OffsetAndEpoch> SnapshotCache::Offer(ConnectionId connection,
+std::optional<OffsetAndEpoch> SnapshotCache::Offer(ConnectionId connection, BrokerId broker,
                                                    OffsetAndEpoch position) {
   KVORUM_MUTANT(KafkaOldSnapshot, connection = 0);
   if (!snapshots_.empty()) {
     Snapshot& newest = snapshots_.back();
     if (newest.newest_connection >= connection && newest.id.offset > position.offset &&
         newest.id.epoch >= position.epoch) {
-      newest.last_use = host_.now().now;
+      OnReached(broker, newest.id.offset);
+      Find(newest.id, broker);
       return newest.id;
     }
   }
@@ -34,55 +35,71 @@ std::optional<OffsetAndEpoch> SnapshotCache::Offer(ConnectionId connection,
 }
 
 bool SnapshotCache::MakeRoom() {
-  if (snapshots_.size() < kMaxSnapshots) {
-    return true;
-  }
-  const auto idle = std::find_if(
-      snapshots_.begin(), snapshots_.end(),
-      [this](const Snapshot& snapshot) { return snapshot.last_use + kInUse <= host_.now().now; });
-  if (idle == snapshots_.end()) {
+  const auto readers = [](const Snapshot& snapshot) { return snapshot.readers.size(); };
+  const auto in_use = std::ssize(snapshots_) - std::ranges::count(snapshots_, 0U, readers);
+  if (host_.now().now < last_taken_ + (in_use - 1) * kBackoff) {
     return false;
   }
-  snapshots_.erase(idle);
+  if (snapshots_.size() >= kMaxSnapshots) {
+    snapshots_.erase(std::ranges::min_element(snapshots_, {}, readers));
+  }
   return true;
 }
 
 void SnapshotCache::Take(const ImagePtr& image, ConnectionId newest_connection) {
   const OffsetAndEpoch id = image->provenance().position();
   if (!snapshots_.empty() && snapshots_.back().id == id) {
+    snapshots_.back().last_use = host_.now().now;
     snapshots_.back().newest_connection = newest_connection;  // nothing was committed since
     is_taking_ = false;
     on_ready_();
     return;
   }
+  std::erase_if(snapshots_, [](const Snapshot& snapshot) { return snapshot.readers.empty(); });
   host_.Encode([image] { return ToKafkaSnapshot(image); },
                [this, id, newest_connection](std::string bytes) {
-                 snapshots_.push_back({id, newest_connection, host_.now().now, std::move(bytes)});
+                 last_taken_ = host_.now().now;
+                 snapshots_.push_back({id, newest_connection, last_taken_,
+                                       std::make_shared<const std::string>(std::move(bytes))});
                  is_taking_ = false;
                  on_ready_();
                });
 }
 
-const std::string* SnapshotCache::Find(OffsetAndEpoch id) {
+std::shared_ptr<const std::string> SnapshotCache::Find(OffsetAndEpoch id, BrokerId broker) {
   for (Snapshot& snapshot : snapshots_) {
     if (snapshot.id == id) {
       snapshot.last_use = host_.now().now;
-      return &snapshot.bytes;
+      if (snapshot.readers.size() < kMaxReaders) {
+        snapshot.readers.insert(broker);
+      }
+      return snapshot.bytes;
     }
   }
   return nullptr;
 }
 
+void SnapshotCache::OnReached(BrokerId broker, Offset offset) {
+  for (Snapshot& snapshot : snapshots_) {
+    if (snapshot.id.offset <= offset) {
+      snapshot.readers.erase(broker);
+    }
+  }
+}
+
+TimePoint SnapshotCache::ExpiryOf(const Snapshot& snapshot) {
+  return snapshot.last_use + (snapshot.readers.empty() ? kKeptUnused : kMaxPause);
+}
+
 void SnapshotCache::Expire() {
-  std::erase_if(snapshots_, [this](const Snapshot& snapshot) {
-    return snapshot.last_use + kKeptAfterUse <= host_.now().now;
-  });
+  std::erase_if(snapshots_,
+                [this](const Snapshot& snapshot) { return ExpiryOf(snapshot) <= host_.now().now; });
 }
 
 TimePoint SnapshotCache::NextDeadline() const {
   TimePoint deadline = kNever;
   for (const Snapshot& snapshot : snapshots_) {
-    deadline = std::min(deadline, snapshot.last_use + kKeptAfterUse);
+    deadline = std::min(deadline, ExpiryOf(snapshot));
   }
   return deadline;
 }

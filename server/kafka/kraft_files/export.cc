@@ -16,7 +16,7 @@
 namespace kvorum::kafka {
 namespace {
 
-Partition ToKraftPartition(Partition partition, bool has_elr, const BrokersImage& brokers) {
+Partition ToKraftPartition(Partition partition, bool has_elr) {
   // KRaft would wait forever for such a replica to join the ISR.
   partition.adding = Without(partition.adding, partition.removing);
   if (!has_elr) {
@@ -29,14 +29,6 @@ Partition ToKraftPartition(Partition partition, bool has_elr, const BrokersImage
     }
     partition.elr.clear();
     partition.last_known_leader = kNoLeader;
-  }
-  // Otherwise every broker with one directory would assign all its replicas again.
-  partition.directories.resize(partition.replicas.size());
-  for (size_t i = 0; i < partition.replicas.size(); ++i) {
-    const Broker* broker = brokers.Find(partition.replicas[i]);
-    if (partition.directories[i].is_zero() && broker != nullptr && broker->log_dirs.size() == 1) {
-      partition.directories[i] = broker->log_dirs.front();
-    }
   }
   return partition;
 }
@@ -67,7 +59,7 @@ absl::StatusOr<ExportedSnapshot> ExportToKraft(const std::shared_ptr<const Metad
     if (record.has_partition()) {
       v1::PartitionRecord& partition = *record.mutable_partition();
       const Topic& topic = *image->topics().Find(Uuid::FromBytes(partition.topic_id()).value());
-      partition = ToKraftPartition(ToPartition(partition), has_elr, image->brokers())
+      partition = ToKraftPartition(ToPartition(partition), has_elr)
                       .ToRecord(topic.id, partition.partition_index());
       RaiseCoordinatorEpochs(*topic.name, partition);
     }

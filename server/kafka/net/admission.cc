@@ -109,10 +109,12 @@ absl::Status Admission::EndLogin(BudgetOwner owner, Ticket& ticket) {
   return absl::OkStatus();
 }
 
-absl::Status Admission::Buffer(BudgetOwner owner, size_t bytes, Ticket& ticket) {
+absl::Status Admission::Buffer(BudgetOwner owner, size_t bytes, bool vital, Ticket& ticket) {
   ticket.buffer.Release();
   if (bytes > kSmallFrameBytes) {
-    KVORUM_ASSIGN_OR_RETURN(ticket.buffer, buffers_.Acquire(owner, {.count = 1, .bytes = bytes}));
+    const Amount amount{.count = 1, .bytes = bytes};
+    KVORUM_ASSIGN_OR_RETURN(ticket.buffer, buffers_.Acquire(owner, vital ? Amount() : amount));
+    ticket.buffer.Resize(amount);
   }
   return absl::OkStatus();
 }

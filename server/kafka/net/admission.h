@@ -20,8 +20,8 @@
 namespace kvorum::kafka {
 
 // Decides which connections may stay open: it checks their certificates, and charges what they hold
-// to their owners. A parked fetch or a snapshot download holds one connection and at most one
-// response. Owned by KafkaListener; Kafka loop only.
+// to their owners. Batches and snapshots are shared by all responses, so they are not charged.
+// Owned by KafkaListener; Kafka loop only.
 class Admission {
  public:
   static constexpr size_t kMaxLogins = 1'000;
@@ -50,7 +50,8 @@ class Admission {
   absl::Status Identify(const SSL& session, Ticket& ticket, Origin& origin);
   // Charges the connection to its principal, unless that was done before.
   absl::Status EndLogin(BudgetOwner owner, Ticket& ticket);
-  absl::Status Buffer(BudgetOwner owner, size_t bytes, Ticket& ticket);
+  // Never refuses `vital` bytes, such as the response to a committed write.
+  absl::Status Buffer(BudgetOwner owner, size_t bytes, bool vital, Ticket& ticket);
 
   // Returns why an open connection must be closed, or an empty string.
   static std::string WhyExpired(TimePoint now, const Ticket& ticket);

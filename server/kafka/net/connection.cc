@@ -51,7 +51,7 @@ void Connection::ReadBody(size_t size) {
     return;
   }
   const size_t next = std::min(size, have + std::max(have, kReadStepBytes));
-  if (!Check(callbacks_.reserve(next))) {
+  if (!Check(callbacks_.reserve(next, /*vital=*/false))) {
     return;
   }
   // A new string, because resize() may reserve twice the old capacity and exceed the frame limit.
@@ -63,13 +63,12 @@ void Connection::ReadBody(size_t size) {
   });
 }
 
-void Connection::Send(std::string response) {
-  if (!stream_.is_open() || !Check(callbacks_.reserve(response.size()))) {
+void Connection::Send(Outgoing response) {
+  if (!stream_.is_open() || !Check(callbacks_.reserve(response.own.size(), !response.is_read))) {
     return;
   }
-  frame_.reserve(kFrameSizeBytes + response.size());
-  Writer(frame_, {}).Field(static_cast<int32_t>(response.size()));
-  frame_ += response;
+  Writer(frame_, {}).Field(static_cast<int32_t>(response.own.size() + SizeOf(response.shared)));
+  response_ = std::move(response);
   SetTimeout(/*is_transfer=*/true);
   if (!refusal_.has_value()) {
     return Write();
@@ -79,11 +78,15 @@ void Connection::Send(std::string response) {
 }
 
 void Connection::Write() {
-  stream_.Write(frame_, [this, self = shared_from_this()](bool ok) {
-    std::string().swap(frame_);
+  std::vector<std::string_view> parts = response_.Parts();
+  parts.insert(parts.begin(), frame_);
+  stream_.Write(std::move(parts), [this, self = shared_from_this()](bool ok) {
+    frame_.clear();
+    std::string().swap(response_.own);
+    response_ = {};
     if (!ok || refusal_.has_value()) {
       Close(refusal_.value_or(""));
-    } else if (Check(callbacks_.reserve(0))) {
+    } else if (Check(callbacks_.reserve(0, /*vital=*/false))) {
       ReadSize();
     }
   });

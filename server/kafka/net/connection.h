@@ -12,6 +12,7 @@
 #include "server/base/time.h"
 #include "server/kafka/net/stream.h"
 #include "server/kafka/wire/frame.h"
+#include "server/kafka/wire/outgoing.h"
 
 namespace kvorum::kafka {
 
@@ -33,7 +34,8 @@ class Connection : public std::enable_shared_from_this<Connection> {
     // Decides whether a request of this size may be read. An error closes the connection.
     std::function<absl::Status(size_t size)> check_request;
     // Accounts for the bytes that the connection is about to hold. An error closes the connection.
-    std::function<absl::Status(size_t bytes)> reserve;
+    // Bytes that are `vital` may exceed the budget.
+    std::function<absl::Status(size_t bytes, bool vital)> reserve;
     std::function<void(std::string frame)> on_request;
     // Called once, and never inside a call of this class. `reason` is empty if the peer closed the
     // connection or left it idle.
@@ -46,7 +48,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
 
   void Start();
   // Writes the response to the last request, and then reads the next one.
-  void Send(std::string response);
+  void Send(Outgoing response);
   // Makes the next Send wait for kRefusalDelay and then close the connection.
   void CloseAfterResponse(std::string reason) { refusal_ = std::move(reason); }
   void Close(std::string reason);
@@ -66,7 +68,8 @@ class Connection : public std::enable_shared_from_this<Connection> {
   Stream stream_;
   const Callbacks callbacks_;
   std::array<char, kFrameSizeBytes> size_{};
-  std::string frame_;  // the request or response that is being transferred
+  std::string frame_;  // the request that is being read, or the size of `response_`
+  Outgoing response_;
   std::optional<std::string> refusal_;
   TimePoint deadline_ = kNever;
 };

@@ -10,6 +10,7 @@
 #include <asio/steady_timer.hpp>
 #include <asio/thread_pool.hpp>
 #include <atomic>
+#include <ctime>
 #include <functional>
 #include <map>
 #include <optional>
@@ -81,7 +82,8 @@ class KafkaListener::Loop final : private Host, private LoginHost, private Fenci
     Post([this, summary = ImageSummary(image)] { front_.OnFacts({summary}); });
   }
   Numbers numbers() const {
-    return {connection_count_, rejections_, handshake_failures_, early_fencings_};
+    return {connection_count_, rejections_, handshake_failures_,
+            early_fencings_,   busy_time_,  delay_};
   }
 
   absl::Status Listen(const std::string& address) {
@@ -112,6 +114,9 @@ class KafkaListener::Loop final : private Host, private LoginHost, private Fenci
 
   void Start() {
     Upkeep();
+    if (node_ != nullptr) {
+      SchedulePulse();
+    }
     thread_ = std::thread([this] {
       ::pthread_setname_np(::pthread_self(), "kv-kafka");
       while (io_.run_one() > 0) {
@@ -164,7 +169,7 @@ class KafkaListener::Loop final : private Host, private LoginHost, private Fenci
         Connection::Callbacks{
             .on_ready = [this, id, address] { OnReady(id, {.address = address}); },
             .check_request = [this, id](size_t size) { return CheckRequest(id, size); },
-            .reserve = [this, id](size_t bytes) { return Reserve(id, bytes); },
+            .reserve = [this, id](size_t bytes, bool vital) { return Reserve(id, bytes, vital); },
             .on_request = [this, id](std::string frame) { OnRequest(id, std::move(frame)); },
             .on_closed = [this, id](std::string_view reason) { OnClosed(id, reason); }});
     const auto connection = peers_.emplace(id, std::move(peer)).first->second.connection;
@@ -180,7 +185,7 @@ class KafkaListener::Loop final : private Host, private LoginHost, private Fenci
     if (status.ok()) {
       peer.is_ready = true;
       front_.OnConnected(id, origin);
-      status = Reserve(id, 0);
+      status = Reserve(id, 0, /*vital=*/false);
     }
     if (!status.ok()) {
       peer.connection->Close(MessageOf(status));
@@ -202,13 +207,13 @@ class KafkaListener::Loop final : private Host, private LoginHost, private Fenci
   }
 
   // The response that completes a SASL exchange passes here, and so ends the login.
-  absl::Status Reserve(ConnectionId id, size_t bytes) {
+  absl::Status Reserve(ConnectionId id, size_t bytes, bool vital) {
     const Front::Allowance allowance = front_.AllowanceOf(id);
     Admission::Ticket& ticket = peers_.at(id).ticket;
     if (allowance.is_authenticated) {
       KVORUM_RETURN_IF_ERROR(admission_.EndLogin(allowance.owner, ticket));
     }
-    return admission_.Buffer(allowance.owner, bytes, ticket);
+    return admission_.Buffer(allowance.owner, bytes, vital, ticket);
   }
 
   // Large requests take turns by owner, with the sockets polled in between, so that a client with
@@ -289,6 +294,19 @@ class KafkaListener::Loop final : private Host, private LoginHost, private Fenci
     upkeep_timer_.async_wait([this](const asio::error_code&) { Upkeep(); });
   }
 
+  // A timer waits for the loop as long as a heartbeat does, so its lateness is the loop's delay.
+  void SchedulePulse() {
+    pulse_timer_.expires_after(controller::ListenerPulse::kInterval);
+    pulse_timer_.async_wait([this](const asio::error_code&) {
+      timespec cpu{};
+      ::clock_gettime(CLOCK_THREAD_CPUTIME_ID, &cpu);
+      busy_time_ = std::chrono::seconds(cpu.tv_sec) + std::chrono::nanoseconds(cpu.tv_nsec);
+      delay_ = std::chrono::steady_clock::now() - pulse_timer_.expiry();
+      node_->Pulse(delay_);
+      SchedulePulse();
+    });
+  }
+
   // A timer that fires too early does no harm, so it is only ever moved to an earlier time.
   void ArmTimer() {
     const TimePoint deadline = front_.NextDeadline();
@@ -307,7 +325,7 @@ class KafkaListener::Loop final : private Host, private LoginHost, private Fenci
 
   // Host
   Now now() const override { return ReadClock(); }
-  void Send(ConnectionId id, std::string response) override {
+  void Send(ConnectionId id, Outgoing response) override {
     if (const auto peer = peers_.find(id); peer != peers_.end()) {
       peer->second.connection->Send(std::move(response));
     }
@@ -387,9 +405,10 @@ class KafkaListener::Loop final : private Host, private LoginHost, private Fenci
   asio::io_context io_{1};
   asio::steady_timer front_timer_{io_};
   asio::steady_timer upkeep_timer_{io_};
+  asio::steady_timer pulse_timer_{io_};
   asio::steady_timer large_timer_{io_};
   FairQueue large_requests_{/*pauses=*/true};
-  asio::thread_pool encoder_{1};
+  asio::thread_pool encoder_{2};  // one snapshot and one range of the log at a time
   asio::thread_pool hasher_{1};
   ConnectProbe probe_;
   HostLookup lookup_;
@@ -406,6 +425,8 @@ class KafkaListener::Loop final : private Host, private LoginHost, private Fenci
   std::atomic<int64_t> rejections_ = 0;
   std::atomic<int64_t> handshake_failures_ = 0;
   std::atomic<int64_t> early_fencings_ = 0;
+  std::atomic<Duration> busy_time_{};
+  std::atomic<Duration> delay_{};
   std::thread thread_;
 };
 

@@ -36,6 +36,8 @@ class KafkaListener {
     int64_t rejections = 0;  // connections that were closed or warned about, since the start
     int64_t handshake_failures = 0;
     int64_t early_fencings = 0;
+    Duration busy_time{};  // the CPU time of the loop
+    Duration delay{};      // for which the loop has recently kept an event waiting
   };
 
   KafkaListener(FrontConfig config, const Options& options, NodeRunner& runner,

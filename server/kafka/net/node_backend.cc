@@ -113,6 +113,10 @@ void NodeBackend::EndSession(BrokerId broker, BrokerEpoch epoch) {
   });
 }
 
+void NodeBackend::Pulse(Duration delay) {
+  runner_.Tell([delay](Node& node, Now now) { node.requests().HandleListenerPulse(now, delay); });
+}
+
 void NodeBackend::NoteEarlyFencing(BrokerId broker, const std::string& text) {
   runner_.Tell(
       [broker, text](Node& node, Now) { node.requests().HandleEarlyFencing(broker, text); });

@@ -31,6 +31,7 @@ class NodeBackend final : public Backend, public CommitListener {
                      publish::CommittedLog::ReadDone done) override;
   void NoteAlive(BrokerId broker) override;
   void EndSession(BrokerId broker, BrokerEpoch epoch) override;
+  void Pulse(Duration delay);  // see ListenerPulse
   void NoteEarlyFencing(BrokerId broker, const std::string& text) override;
   void NoteRefused(BrokerId broker, const absl::Status& why) override;
   void NoteBrokerLog(Epoch epoch, const BrokerLog& log) override;

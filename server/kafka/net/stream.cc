@@ -52,19 +52,52 @@ void Stream::Read(std::span<char> bytes, Done done) {
       std::move(done));
 }
 
-void Stream::Write(std::string_view bytes, Done done) {
-  if (tls_ == nullptr) {
-    return asio::async_write(socket_, asio::buffer(bytes.data(), bytes.size()),
-                             [this, done = std::move(done)](const asio::error_code& error, size_t) {
-                               done(!error && is_open());
-                             });
+void Stream::Write(std::vector<std::string_view> parts, Done done) {
+  unsent_ = std::move(parts);
+  std::reverse(unsent_.begin(), unsent_.end());
+  tls_ == nullptr ? WritePlaintext(std::move(done))
+                  : Drive([this] { return WriteTls(); }, std::move(done));
+}
+
+void Stream::Consume(size_t size) {
+  for (; !unsent_.empty() && unsent_.back().size() <= size; unsent_.pop_back()) {
+    size -= unsent_.back().size();
   }
-  Drive(
-      [this, bytes] {
-        size_t size = 0;
-        return SSL_write_ex(tls_.get(), bytes.data(), bytes.size(), &size);
-      },
-      std::move(done));
+  if (size > 0) {
+    unsent_.back().remove_prefix(size);
+  }
+}
+
+void Stream::WritePlaintext(Done done) {
+  constexpr size_t kMaxBuffers = 64;  // of one system call, in Asio
+  std::vector<asio::const_buffer> buffers(std::min(unsent_.size(), kMaxBuffers));
+  std::transform(
+      unsent_.rbegin(), unsent_.rbegin() + std::ssize(buffers), buffers.begin(),
+      [](std::string_view part) { return asio::const_buffer(part.data(), part.size()); });
+  socket_.async_write_some(
+      buffers, [this, done = std::move(done)](const asio::error_code& error, size_t size) mutable {
+        Consume(size);
+        error || unsent_.empty() ? done(!error && is_open()) : WritePlaintext(std::move(done));
+      });
+}
+
+// After an incomplete write, the next call passes the same buffer, as OpenSSL requires.
+int Stream::WriteTls() {
+  constexpr size_t kRecordBytes = size_t{16} << 10;
+  while (!unsent_.empty() || !record_.empty()) {
+    for (; !unsent_.empty() && record_.size() + unsent_.back().size() <= kRecordBytes;
+         unsent_.pop_back()) {
+      record_ += unsent_.back();
+    }
+    const std::string_view next = record_.empty() ? unsent_.back() : record_;
+    size_t size = 0;
+    if (const int result = SSL_write_ex(tls_.get(), next.data(), next.size(), &size); result != 1) {
+      return result;
+    }
+    Consume(record_.empty() ? size : 0);
+    std::string().swap(record_);
+  }
+  return 1;
 }
 
 void Stream::Drive(std::function<int()> step, Done done) {

@@ -8,6 +8,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "server/base/time.h"
 #include "server/kafka/net/tls_context.h"
@@ -29,7 +30,7 @@ class Stream {
   void Handshake(Done done);
   // These transfer all the bytes, which they borrow until `done` is called.
   void Read(std::span<char> bytes, Done done);
-  void Write(std::string_view bytes, Done done);
+  void Write(std::vector<std::string_view> parts, Done done);
   void Close();
 
   bool is_open() const { return socket_.is_open(); }
@@ -48,12 +49,18 @@ class Stream {
   // Repeats `step` whenever the socket is ready, until it returns 1 or fails. Its result is that of
   // an OpenSSL function.
   void Drive(std::function<int()> step, Done done);
+  void WritePlaintext(Done done);
+  int WriteTls();
+  // Removes `size` bytes from the front of the unsent parts.
+  void Consume(size_t size);
 
   asio::ip::tcp::socket socket_;
   const int fd_;  // of the socket, until it is closed
   const SslHandle tls_;
   std::string tls_error_;
   size_t transferred_ = 0;
+  std::vector<std::string_view> unsent_;  // in reverse order
+  std::string record_;                    // small parts that are joined into one TLS record
 };
 
 }  // namespace kvorum::kafka

@@ -7,12 +7,14 @@
 #include "server/kafka/wire/metadata_records.h"
 #include "server/metadata/image_writer.h"
 #include "server/metadata/kafka/kafka_features.h"
+#include "server/metadata/kafka/translation_hints.h"
 #include "server/metadata/record_codec.h"
 
 namespace kvorum::kafka {
 namespace {
 
 constexpr size_t kSnapshotBatchBytes = size_t{256} << 10;
+constexpr size_t kUsualPartitionBytes = 140;
 constexpr int16_t kKraftVersion = 1;
 
 }  // namespace
@@ -42,6 +44,7 @@ std::string ToKafkaBatch(const publish::CommittedUpdate& update) {
 std::string ToKafkaSnapshot(std::shared_ptr<const MetadataImage> image) {
   const Provenance provenance = image->provenance();
   std::string bytes;
+  bytes.reserve(image->topics().partition_count * kUsualPartitionBytes);
   BatchBuilder batch;
   int64_t offset = 0;
   const auto finish_batch = [&] {
@@ -63,8 +66,12 @@ std::string ToKafkaSnapshot(std::shared_ptr<const MetadataImage> image) {
   record.mutable_feature_level()->set_name(kKafkaVersionFeature);
   record.mutable_feature_level()->set_level(image->features().LevelOf(kKafkaVersionFeature));
   AddKafkaRecord(record, batch);
+  const BrokersImage brokers = image->brokers();
   ImageCursor cursor(std::move(image), Audience::kSubscribers);
   for (record.Clear(); cursor.Next(record); record.Clear()) {
+    if (record.has_partition()) {
+      SetOnlyDirectories(brokers, *record.mutable_partition());
+    }
     if (record.feature_level().name() != kKafkaVersionFeature) {
       AddKafkaRecord(record, batch);
     }

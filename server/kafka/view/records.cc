@@ -32,6 +32,17 @@ std::vector<Uuid> DirectoryIdsOf(const google::protobuf::RepeatedPtrField<std::s
   return directories;
 }
 
+// Replaces "unassigned" with the ids in `hints`, which is a value of `only_directories`.
+void ApplyOnlyDirectories(std::string_view hints, std::vector<Uuid>& directories) {
+  for (size_t i = 0; i < directories.size() && i * Uuid::kBytes < hints.size(); ++i) {
+    const Uuid only =
+        Uuid::FromBytes(hints.substr(i * Uuid::kBytes, Uuid::kBytes)).value_or(Uuid());
+    if (directories[i] == kUnassignedLogDir && !only.is_zero()) {
+      directories[i] = only;
+    }
+  }
+}
+
 // Kafka lists only the online directories, and reads an empty list in a change as "unchanged". So a
 // broker without any keeps all of them, which is harmless because it is fenced.
 template <typename Record>
@@ -116,6 +127,7 @@ std::optional<PartitionRecord> Translate(const v1::PartitionRecord& in) {
                       .partition_epoch = in.partition_epoch(),
                       .directories = DirectoryIdsOf(in.directories())};
   out.directories.resize(out.replicas.size(), kUnassignedLogDir);
+  ApplyOnlyDirectories(in.only_directories(), out.directories);
   if (in.leader_recovery_state() != v1::LEADER_RECOVERY_STATE_RECOVERED) {
     out.leader_recovery_state = static_cast<int8_t>(in.leader_recovery_state());
   }
@@ -129,15 +141,25 @@ std::optional<PartitionRecord> Translate(const v1::PartitionRecord& in) {
 }
 
 std::optional<PartitionChangeRecord> Translate(const v1::PartitionChangeRecord& in) {
+  using Change = v1::PartitionChangeRecord;
+  const auto is_sent = [&in](Change::Field field) {
+    return (in.unchanged_fields() & static_cast<uint32_t>(field)) == 0;
+  };
+  const auto list = [&](Change::Field field, const auto& ids) {
+    return is_sent(field) ? std::optional(BrokerIds(ids)) : std::nullopt;
+  };
   PartitionChangeRecord out{
       .index = in.partition_index(),
       .topic_id = IdOf(in.topic_id()),
-      .isr = BrokerIds(in.isr()),
-      .removing_replicas = BrokerIds(in.removing_replicas()),
-      .adding_replicas = BrokerIds(in.adding_replicas()),
-      .leader_recovery_state = static_cast<int8_t>(in.leader_recovery_state()),
-      .eligible_leader_replicas = BrokerIds(in.eligible_leader_replicas()),
-      .last_known_elr = BrokerIds(in.last_known_elr())};
+      .isr = list(Change::FIELD_ISR, in.isr()),
+      .removing_replicas = list(Change::FIELD_REMOVING_REPLICAS, in.removing_replicas()),
+      .adding_replicas = list(Change::FIELD_ADDING_REPLICAS, in.adding_replicas()),
+      .eligible_leader_replicas =
+          list(Change::FIELD_ELIGIBLE_LEADER_REPLICAS, in.eligible_leader_replicas()),
+      .last_known_elr = list(Change::FIELD_LAST_KNOWN_ELR, in.last_known_elr())};
+  if (is_sent(Change::FIELD_LEADER_RECOVERY_STATE)) {
+    out.leader_recovery_state = static_cast<int8_t>(in.leader_recovery_state());
+  }
   if (in.leader_epoch_raised()) {
     out.leader = in.leader();
   }
@@ -147,6 +169,9 @@ std::optional<PartitionChangeRecord> Translate(const v1::PartitionChangeRecord& 
   }
   if (!in.directories().empty()) {
     out.directories = DirectoryIdsOf(in.directories());
+  }
+  if (out.directories.has_value()) {
+    ApplyOnlyDirectories(in.only_directories(), *out.directories);
   }
   return out;
 }

@@ -66,9 +66,11 @@ Request ReadRequestBody(Reader& reader, int16_t version) {
 
 // Returns the response with its header, without the size that precedes a frame.
 template <typename Request>
-std::string EncodeResponse(int32_t correlation_id, int16_t version,
-                           const typename Request::Response& response) {
-  std::string bytes;
+Outgoing EncodeResponse(int32_t correlation_id, int16_t version,
+                        const typename Request::Response& response) {
+  Outgoing bytes;
+  bytes.is_read =
+      Request::kApi.name.starts_with("Describe") || Request::kApi.name.starts_with("List");
   Writer writer(bytes, Request::kApi.FormatOf(version));
   writer.Field(correlation_id);
   // A client reads the ApiVersions response before it knows which versions the server has.

@@ -1,6 +1,7 @@
 #include "server/kafka/wire/codec.h"
 
 #include "client/common/text/utf8.h"
+#include "server/base/check.h"
 
 namespace kvorum::kafka {
 
@@ -97,8 +98,13 @@ void Writer::Field(const std::string& value) {
 }
 
 void Writer::Field(const Bytes& value) {
-  Length(static_cast<int64_t>(value.data.size()), sizeof(int32_t));
+  Length(static_cast<int64_t>(value.data.size() + SizeOf(value.shared)), sizeof(int32_t));
   out_ += value.data;
+  if (!value.shared.empty()) {
+    KVORUM_CHECK(outgoing_ != nullptr && outgoing_->shared.empty(), "no place for shared bytes");
+    outgoing_->shared_at = out_.size();
+    outgoing_->shared = value.shared;
+  }
 }
 
 void Writer::Varint(uint64_t value) {

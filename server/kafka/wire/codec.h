@@ -1,5 +1,6 @@
 #pragma once
 
+#include <array>
 #include <bit>
 #include <concepts>
 #include <cstddef>
@@ -11,6 +12,7 @@
 #include <vector>
 
 #include "server/base/uuid.h"
+#include "server/kafka/wire/outgoing.h"
 
 // Kafka's serialization format. A message is a struct with one static function that lists its
 // fields in wire order, and Reader and Writer both walk that list:
@@ -24,6 +26,7 @@ namespace kvorum::kafka {
 // Binary data. A std::string field is text, which must be valid UTF-8.
 struct Bytes {
   std::string data;
+  std::vector<SharedBytes> shared = {};  // follows `data`; at most one field of a response has it
 };
 
 // How a message is encoded. Flexible versions have varint lengths and tagged fields.
@@ -167,12 +170,15 @@ class Reader : public FieldVisitor<Reader> {
 class Writer : public FieldVisitor<Writer> {
  public:
   Writer(std::string& out, Format format) : FieldVisitor(format), out_(out) {}
+  Writer(Outgoing& out, Format format) : FieldVisitor(format), out_(out.own), outgoing_(&out) {}
 
   template <std::integral T>
   void Field(T value) {
-    for (size_t i = sizeof(T); i-- > 0;) {
-      out_ += static_cast<char>(static_cast<uint64_t>(value) >> (8 * i));
+    std::array<char, sizeof(T)> bytes{};
+    for (size_t i = 0; i < sizeof(T); ++i) {
+      bytes[sizeof(T) - 1 - i] = static_cast<char>(static_cast<uint64_t>(value) >> (8 * i));
     }
+    out_.append(bytes.data(), bytes.size());
   }
   void Field(double value) { Field(std::bit_cast<uint64_t>(value)); }
   void Field(const Uuid& value) { out_ += value.bytes(); }
@@ -222,6 +228,7 @@ class Writer : public FieldVisitor<Writer> {
   void Length(int64_t length, size_t width);
 
   std::string& out_;
+  Outgoing* outgoing_ = nullptr;
 };
 
 template <typename T>

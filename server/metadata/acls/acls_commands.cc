@@ -15,6 +15,7 @@
 #include "server/base/status_macros.h"
 #include "server/metadata/acls/acl_filter.h"
 #include "server/metadata/acls/acl_ranges.h"
+#include "server/metadata/acls/acl_search.h"
 #include "server/metadata/item_status.h"
 #include "server/metadata/paging.h"
 #include "server/metadata/record_codec.h"
@@ -25,7 +26,7 @@ namespace {
 absl::Status TooManyAcls(size_t limit) {
   return MakeError(ErrorReason::LIMIT_EXCEEDED,
                    fmt::format("there are {} access control entries, the limit of the cluster; "
-                               "delete some first, or use prefixes",
+                               "delete some first, use prefixes, or raise max-acls",
                                limit));
 }
 
@@ -112,8 +113,8 @@ absl::StatusOr<CommandResult<v1::DeleteAclsResponse>> Execute(
     if (!status.ok()) {
       continue;
     }
-    for (const auto& [id, record] : context.image.acls().by_id) {
-      if (!Matches(filter, record->binding()) || !deleted.insert(id).second) {
+    for (const auto& [id, record] : FindAcls(context.image.acls(), filter)) {
+      if (!deleted.insert(id).second) {
         continue;
       }
       if (deleted.size() > kMaxAclsDeletedPerRequest) {

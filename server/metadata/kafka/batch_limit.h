@@ -21,7 +21,8 @@ inline size_t KafkaBatchBytes(const MetadataImage& image,
     const int ids = partition.replicas_size() + partition.isr_size() +
                     partition.adding_replicas_size() + partition.removing_replicas_size() +
                     partition.eligible_leader_replicas_size();
-    return 3 * ids + 16 * std::max(partition.replicas_size(), partition.directories_size());
+    return 3 * ids + 16 * std::max(partition.replicas_size(), partition.directories_size()) -
+           static_cast<int>(partition.only_directories().size());
   };
   if (!image.kafka().is_enabled()) {
     return 0;

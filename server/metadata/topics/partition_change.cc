@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "server/base/mutants.h"
+#include "server/metadata/kafka/translation_hints.h"
 
 namespace kvorum {
 namespace {
@@ -257,6 +258,7 @@ class PartitionChangeBuilder {
                                    next_.leader_epoch != current_.leader_epoch);
     change.set_partition_epoch(next_.partition_epoch);
     change.set_leader_recovery_state(next_.leader_recovery_state);
+    AddKafkaHints(active_.image, current_, next_, change);
     return record;
   }
 

@@ -20,6 +20,7 @@
 #include "server/metadata/item_status.h"
 #include "server/metadata/kafka/kafka_features.h"
 #include "server/metadata/kafka/kafka_topics.h"
+#include "server/metadata/kafka/translation_hints.h"
 #include "server/metadata/policies/policy_check.h"
 #include "server/metadata/record_codec.h"
 #include "server/metadata/record_visit.h"
@@ -150,6 +151,7 @@ void AppendPartitions(const CommandContext& context, const Uuid& topic_id, int32
         MakeNewPartition(topic_id, index, replicas, context.image.brokers());
     records.back().mutable_partition()->set_leader_epoch(
         FirstLeaderEpoch(context.image, context.generation));
+    AddKafkaHints(context.image, *records.back().mutable_partition());
     ++index;
   }
 }

@@ -45,7 +45,7 @@ std::string RecodeResponse(Reader& reader, int16_t version) {
     reader(header_tags);
   }
   reader(response);
-  return EncodeResponse<Request>(correlation_id, version, response);
+  return EncodeResponse<Request>(correlation_id, version, response).ToString();
 }
 
 std::string Recode(const std::string& kind, int16_t key, int16_t version, Reader& reader) {

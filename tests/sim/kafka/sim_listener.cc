@@ -143,11 +143,11 @@ void SimListener::NoteAlive(BrokerId broker) {
 
 Now SimListener::now() const { return process_.LocalNow(); }
 
-void SimListener::Send(kafka::ConnectionId connection, std::string response) {
+void SimListener::Send(kafka::ConnectionId connection, kafka::Outgoing response) {
   if (const auto open = connections_.find(connection); open != connections_.end()) {
     KVORUM_CHECK(open->second != nullptr, "invariant 40 Bounded: {} answers a Kafka request twice",
                  process_.id());
-    std::exchange(open->second, nullptr)(std::move(response));
+    std::exchange(open->second, nullptr)(response.ToString());
   }
 }
 

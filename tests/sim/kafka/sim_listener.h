@@ -57,7 +57,7 @@ class SimListener final : public CommitFeed, private kafka::Backend, private kaf
 
   // Host.
   Now now() const override;
-  void Send(kafka::ConnectionId connection, std::string response) override;
+  void Send(kafka::ConnectionId connection, kafka::Outgoing response) override;
   void Close(kafka::ConnectionId connection, std::string_view reason) override;
   void Warn(kafka::ConnectionId connection, std::string_view problem) override;
   void Encode(std::function<std::string()> work, std::function<void(std::string)> done) override;

@@ -207,6 +207,24 @@ TEST_F(EarlyFencingTest, AnOpenPortExtendsTheFirstSessionOnlyWhileAControllerMay
   EXPECT_EQ(around.alive.size(), 3U);
 }
 
+TEST_F(EarlyFencingTest, ARefusalOutweighsAnOpenPortUnlessItIsOfALoopbackListener) {
+  for (const auto& [id, host] : {std::pair(4, "internal"), std::pair(5, "localhost")}) {
+    v1::RegisterBrokerRequest request = AsKafkaBroker(Registration(id));
+    request.mutable_endpoints(0)->set_host("load-balancer");
+    v1::Endpoint& refusing = *request.add_endpoints();
+    refusing.set_name("SECOND");
+    refusing.set_host(host);
+    refusing.set_port(77);
+    Submit(request);
+    CommitAll();
+    Beat(id, EpochOf(id), End().offset);
+  }
+  around.ports[77] = PortState::kRefused;
+  StartFront(&around);
+  Pass(std::chrono::seconds(5));
+  EXPECT_EQ(around.alive, (std::set<int32_t>{1, 2, 3, 5}));
+}
+
 TEST_F(EarlyFencingTest, NeedsAllConnectionsClosed) {
   Contact();
   Disconnect(1);

@@ -51,7 +51,11 @@ class FrontFixture : public controller::ControllerFixture {
     void ReadImage(std::string_view, Done<ImagePtr> done) override {
       tasks.emplace_back([this, done] { done(test.committed); });
     }
-    void ReadCommitted(OffsetAndEpoch, size_t, publish::CommittedLog::ReadDone) override { FAIL(); }
+    void ReadCommitted(OffsetAndEpoch from, size_t max_bytes,
+                       publish::CommittedLog::ReadDone done) override {
+      tasks.emplace_back(
+          [this, from, max_bytes, done] { done(test.UpdatesFrom(from.offset, max_bytes)); });
+    }
     void NoteAlive(BrokerId broker) override { alive.insert(broker.value()); }
     void NoteRefused(BrokerId broker, const absl::Status& why) override {
       refused[broker.value()] = std::string(why.message());
@@ -62,16 +66,23 @@ class FrontFixture : public controller::ControllerFixture {
     }
 
     Now now() const override { return test.now; }
-    void Send(ConnectionId connection, std::string bytes) override {
+    void Send(ConnectionId connection, Outgoing bytes) override {
       waiting.erase(connection);
-      last_sent = std::move(bytes);
+      last_sent = bytes.ToString();
+      sent[connection] = std::move(bytes);
     }
     void Close(ConnectionId connection, std::string_view reason) override {
       ASSERT_TRUE(allows_close) << reason;
       closed.insert(connection);
     }
     void Warn(ConnectionId, std::string_view) override {}
-    void Encode(std::function<std::string()>, std::function<void(std::string)>) override { FAIL(); }
+    void Encode(std::function<std::string()> work, std::function<void(std::string)> done) override {
+      tasks.emplace_back([this, work, done] {
+        std::string bytes = work();
+        encoded_bytes += bytes.size();
+        done(std::move(bytes));
+      });
+    }
 
     bool HasHungUp(ConnectionId connection) const override { return hung_up.contains(connection); }
     std::optional<Duration> ProbeSilence(ConnectionId connection) override {
@@ -101,6 +112,8 @@ class FrontFixture : public controller::ControllerFixture {
     std::set<int32_t> alive;
     std::map<int32_t, std::string> refused;  // by broker
     std::string last_sent;
+    std::map<ConnectionId, Outgoing> sent;
+    size_t encoded_bytes = 0;  // on another thread
     v1::DescribeQuorumResponse quorum;
     bool are_probes_stuck = false;
     std::vector<int32_t> fenced;
@@ -144,6 +157,19 @@ class FrontFixture : public controller::ControllerFixture {
   }
 
   OffsetAndEpoch End() const { return committed->provenance().position(); }
+  std::vector<publish::CommittedUpdate> UpdatesFrom(Offset from,
+                                                    size_t max_bytes = SIZE_MAX) const {
+    std::vector<publish::CommittedUpdate> updates;
+    size_t bytes = 0;
+    for (const auto& batch : log.batches) {
+      if (batch.base_offset >= from && bytes < max_bytes) {
+        updates.push_back({batch.base_offset, batch.end_offset(), batch.epoch,
+                           std::make_shared<const std::string>(EncodeRecords(batch.records))});
+        bytes += updates.back().payload->size();
+      }
+    }
+    return updates;
+  }
   int64_t EpochOf(int32_t id) const {
     return committed->brokers().Find(BrokerId(id))->epoch.value();
   }
@@ -180,15 +206,18 @@ class FrontFixture : public controller::ControllerFixture {
   }
   // Fetches from the committed end.
   void Fetch(int32_t broker, Epoch epoch = kEpoch) {
+    Ask(static_cast<ConnectionId>(broker), FetchAt(broker, {End().offset, epoch}));
+  }
+  static FetchRequest FetchAt(int32_t broker, OffsetAndEpoch from) {
     FetchRequest fetch;
     fetch.cluster_id = "c";
     fetch.replica = {.id = broker};
     fetch.topics.resize(1);
     fetch.topics[0].id = Uuid({0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 1});
     FetchRequest::Partition& position = fetch.topics[0].partitions.emplace_back();
-    position.current_leader_epoch = position.last_fetched_epoch = epoch.value();
-    position.fetch_offset = End().offset.value();
-    Ask(static_cast<ConnectionId>(broker), fetch);
+    position.current_leader_epoch = position.last_fetched_epoch = from.epoch.value();
+    position.fetch_offset = from.offset.value();
+    return fetch;
   }
 
   StaticConfigs static_configs;

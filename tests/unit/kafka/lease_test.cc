@@ -17,7 +17,7 @@ namespace {
 class HungNode : public AbsentNode, public Host {
  public:
   Now now() const override { return time; }
-  void Send(ConnectionId, std::string bytes) override { response = std::move(bytes); }
+  void Send(ConnectionId, Outgoing bytes) override { response = bytes.ToString(); }
   void Close(ConnectionId, std::string_view reason) override { FAIL() << reason; }
   void Warn(ConnectionId, std::string_view problem) override { FAIL() << problem; }
   void Encode(std::function<std::string()>, std::function<void(std::string)>) override {}
