@@ -34,7 +34,7 @@ endforeach()
 set_tests_properties(PowerLossTorture PowerLossTortureShort PROPERTIES
                      SKIP_REGULAR_EXPRESSION "\\[  SKIPPED \\]")
 # These run the commands of the runbooks in docs/operations.
-foreach(test manual_test secured_manual_test)
+foreach(test manual_test kafka_manual_test secured_manual_test)
   add_test(NAME ${test} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/${test}.py
                                 ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
   set_tests_properties(${test} PROPERTIES LABELS integration TIMEOUT 1200 SKIP_RETURN_CODE 77)
@@ -68,4 +68,5 @@ foreach(test integration_test failover_time_test torture_test)
   add_dependencies(${test} kvorumd kvorumctl demo_broker kvorum_wall_clock)
 endforeach()
 kvorum_long_tests(manual_test secured_short_test)
-kvorum_extended_tests(failover_time_test PowerLossTortureShort SnapshotTortureShort manual_test secured_manual_test)
+kvorum_extended_tests(failover_time_test PowerLossTortureShort SnapshotTortureShort manual_test secured_manual_test
+                      kafka_manual_test)

@@ -175,15 +175,14 @@ def read_all_runbooks() -> dict[tuple[str, str], list[typed_manual.Block]]:
     return runbooks
 
 
-def main() -> None:
-    typed_manual.enter_namespaces()
-    runbooks = read_all_runbooks()
-    night = Night(sys.argv[1])
+def run_all(night: Night, runbooks: dict[tuple[str, str], list[typed_manual.Block]]) -> None:
     shell = typed_manual.Shell(str(machines.HOME), machines.PATH)
     for page, title, prepare in RUNBOOKS:
+        if (page, title) not in runbooks:
+            continue
         print(f"\n== {page}: {title}", flush=True)
         if prepare is not None:
-            prepare(night)
+            getattr(night, prepare.__name__)()
         for block in runbooks[page, title]:
             shell.type_block(block)
     night.writer.pause()
@@ -195,4 +194,5 @@ def main() -> None:
 
 
 if __name__ == "__main__":
-    main()
+    typed_manual.enter_namespaces()
+    run_all(Night(sys.argv[1]), read_all_runbooks())

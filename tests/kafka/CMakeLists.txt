@@ -74,10 +74,12 @@ set(tests_without_jvm kafka_listener_test kafka_login_test kafka_life_test kafka
 set_tests_properties(${tests_without_jvm} PROPERTIES PROCESSORS 1)
 kvorum_long_tests(kafka_admin_test kafka_history_test kafka_cluster_test kafka_login_test kafka_recovery_test)
 foreach(scenario restore recover)
-  add_test(NAME kafka_${scenario}_test COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/restore_test.py
-                                               ${CMAKE_RUNTIME_OUTPUT_DIRECTORY} ${scenario})
-  set_tests_properties(kafka_${scenario}_test PROPERTIES LABELS slow TIMEOUT 900 PROCESSORS 2
-                                                         SKIP_RETURN_CODE 77)
+  foreach(name kafka_${scenario}_test kafka_${scenario}_on_own_settings)
+    add_test(NAME ${name}
+             COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/restore_test.py ${CMAKE_RUNTIME_OUTPUT_DIRECTORY} ${scenario})
+    set_tests_properties(${name} PROPERTIES LABELS slow TIMEOUT 900 PROCESSORS 2 SKIP_RETURN_CODE 77)
+  endforeach()
+  set_tests_properties(kafka_${scenario}_on_own_settings PROPERTIES ENVIRONMENT CONTROLLER_COMMAND=run)
 endforeach()
 
 add_test(NAME kafka_permissions_on_kraft COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/permissions_test.py kraft)

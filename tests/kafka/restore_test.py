@@ -5,18 +5,20 @@ restore  Changes the cluster after a backup, wipes all controllers and restores 
          was lost, and gets it back from the runbook's copy.
 recover  Recovers from one controller that has missed a topic, while one broker is overlooked.
 
-Usage: restore_test.py BIN_DIR restore|recover. Exits with 77 if it may not create namespaces.
+Usage: restore_test.py BIN_DIR restore|recover. The controllers use Kafka's files, unless CONTROLLER_COMMAND=run.
+Exits with 77 if it may not create namespaces.
 """
 import json
 import re
 import sys
 import time
 
-from controllers import kafka_uuid
+from controllers import USES_OWN_SETTINGS, kafka_uuid
 from harness import say, wait_for
 from installation import HERE, confluent_kafka, kafka_bin
 
 sys.path += [str(HERE.parent / "integration"), str(confluent_kafka())]
+import kafka_files  # noqa: E402
 import machines  # noqa: E402
 import typed_manual  # noqa: E402
 from confluent_kafka import OFFSET_BEGINNING, Consumer, KafkaError, Producer, TopicPartition  # noqa: E402
@@ -61,12 +63,16 @@ class Site:
             self.machines.write(host, "systemd/system/kvorum.service", CONTROLLER_UNIT)
             self.machines.write(host, "kvorum/kvorumd.toml", SETTINGS.format(number=number, host=host)
                                 + f'kafka-listener = "{host}:9093"\nkafka-advertised = "{host}:9093"\n')
+            if not USES_OWN_SETTINGS:
+                kafka_files.install(self.machines, number, host)
             self.machines.on(host, "systemctl start kvorum")
-        self.ctl("cluster init --cluster-id prod")
-        self.ctl("kafka enable --release 4.4 --min-insync-replicas 1")
+        if USES_OWN_SETTINGS:
+            self.ctl("cluster init --cluster-id prod")
+            self.ctl("kafka enable --release 4.4 --min-insync-replicas 1")
+        quorum = self.ctl("kafka broker-config") if USES_OWN_SETTINGS else "process.roles=broker\n" + kafka_files.QUORUM
         for node, host in BROKERS.items():
             self.machines.write(host, "systemd/system/kafka.service", BROKER_UNIT)
-            self.machines.write(host, "kafka/server.properties", self.ctl("kafka broker-config") + BROKER_SETTINGS
+            self.machines.write(host, "kafka/server.properties", quorum + BROKER_SETTINGS
                                 + f"node.id={node}\nlisteners=PLAINTEXT://{host}:9092\n")
             self.machines.on(host, f"mkdir -p {DATA} && printf 'version=1\\ncluster.id=prod\\nnode.id={node}\\n"
                              f"directory.id={kafka_uuid(node)}\\n' >{DATA}/meta.properties && systemctl start kafka")
@@ -121,7 +127,7 @@ class Site:
     def run(self, blocks, **edits):
         """Each edit replaces the text that the runbook tells the operator to adapt, given as (old, new)."""
         for block in blocks:
-            commands = block.commands
+            commands = (block if USES_OWN_SETTINGS else kafka_files.adapt(block)).commands
             for old, new in edits.values():
                 assert old in "".join(commands), f"the runbook no longer says {old}"
                 commands = [command.replace(old, new) for command in commands]
