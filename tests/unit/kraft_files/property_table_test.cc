@@ -28,7 +28,7 @@ lists the server properties of Kafka 4.0 and 4.4. See also [the move from KRaft]
   variables, whose files and values have at most 4 MiB. `allowlist.pattern` has RE2's syntax.
 - `kvorum.SETTING=VALUE` sets one of [Kvorum's settings](../reference/configuration.md), and wins over Kafka's property. KRaft ignores
   such lines. The ids, the data directory, `observer`, and the Kafka and controller addresses cannot be set this way.
-- `kvorum.revocation-lists` and `kvorum.enforce-admission` are described under [security](security.md#with-krafts-properties).
+- `kvorum.revocation-lists` and `kvorum.enforce-admission` are described under [security](security.md).
 - No HTTP port opens unless `kvorum.http-listener` is set.
 - Unknown keys are ignored, and one warning lists them. Keys of other listeners are ignored without a warning.
 )";
