@@ -8,7 +8,7 @@
 
 namespace kvorum {
 
-// What a controller's Kafka files say about its place in the quorum. It reaches the leader in each
+// A controller's membership settings from its Kafka files. It reaches the leader in each
 // Fetch. See KafkaProfile in raft.proto.
 struct KafkaProfile {
   // This is only a label for Kafka's tools. It survives the loss of Kvorum's subdirectory, so Raft

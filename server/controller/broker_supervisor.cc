@@ -373,6 +373,7 @@ void BrokerSupervisor::EndSession(TimePoint now, BrokerId broker, BrokerEpoch ep
 }
 
 void BrokerSupervisor::NoteListenerPulse(TimePoint now, Duration delay) {
+  KVORUM_MUTANT(KafkaListenerDelayCounts, return;);
   sessions_.pulse().Note(now, delay);
   if (delay > ListenerPulse::kTolerance) {
     sessions_.Advance(now);

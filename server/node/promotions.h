@@ -11,7 +11,7 @@
 
 namespace kvorum {
 
-// What Kafka's files say about who may vote.
+// The settings from Kafka's files that decide which controllers may vote.
 struct PromotionConfig {
   std::optional<Uuid> kafka_directory_id;  // absent unless the node runs with Kafka's files
   std::map<NodeId, raft::PeerAddress> static_voters;

@@ -15,7 +15,7 @@ import grpc
 
 from admission.pki import PASSWORD, Pki
 from admission.site import PREFIX, SASL, Caller, Site
-from harness import run, try_run, wait_for
+from harness import TOP, run, try_run, wait_for
 from installation import KafkaSandbox
 from life.wire import END, array, pack, text
 from security import jaas
@@ -125,11 +125,18 @@ class AdmissionRulesTest(unittest.TestCase):
         site.start(ADMIN)
         self.assertIn("/missing", self.status(site, "ca"))
 
-    def test_rules_that_are_not_enforced_are_named(self):
-        site = self.site(ALLOW_LIST | {"kvorum.enforce-admission": "false"})
-        site.start(Caller(uses_tls=False, source="127.0.0.2"))
+    def test_a_cluster_of_the_previous_release_only_warns_until_the_operator_agrees(self):
+        run("tar", "-C", self.box.folder, "-xf", TOP / "tests/released/edc1e13/drop-in/data.tar.xz", "--no-same-owner")
+        site = self.site(ALLOW_LIST | {"log.dirs": self.box.folder / "data", "controller.quorum.voters": ""})
+        site.properties["controller.quorum.bootstrap.servers"] = site.address
+        site.environment = ["KAFKA_OPTS=-Djava.security.policy=file"]
+        unlisted = Caller(uses_tls=False, source="127.0.0.2")
+        site.start(unlisted)
         site.process.expect("not enforced: max.connections.per.ip")
-        self.assertIn("kvorum.enforce-admission=true", self.status(site))
+        self.assertRegex(self.status(site), "(?s)java.security.policy.*kvorum.enforce-admission=true")
+        site.properties["kvorum.enforce-admission"] = "true"
+        site.start(ANYONE)
+        self.assertIsNone(site.outcome(unlisted))
 
     def test_javas_revocation_check_needs_a_list(self):
         site = self.site(self.pki.mutual_tls("kafka", "ca"))

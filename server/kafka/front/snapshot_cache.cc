@@ -88,6 +88,7 @@ void SnapshotCache::OnReached(BrokerId broker, Offset offset) {
 }
 
 TimePoint SnapshotCache::ExpiryOf(const Snapshot& snapshot) {
+  KVORUM_MUTANT(KafkaSnapshotDroppedInUse, return snapshot.last_use + kKeptUnused);
   return snapshot.last_use + (snapshot.readers.empty() ? kKeptUnused : kMaxPause);
 }
 

@@ -206,13 +206,6 @@ HistoryVerdict JudgeBrokerLog(const KafkaImage& kafka, OffsetAndEpoch end, const
   return verdict;
 }
 
-bool ContainsPosition(const EpochSpans& spans, OffsetAndEpoch position) {
-  const v1::EpochSpan* span = SpanUpTo(spans, position.epoch.value());
-  return span != nullptr && span->epoch() == position.epoch.value() &&
-         position.offset.value() >= span->start_offset() &&
-         (span->end_offset() == 0 || position.offset.value() <= span->end_offset());
-}
-
 void MergeSpans(const EpochSpans& more, EpochSpans& spans) {
   std::map<int32_t, v1::EpochSpan> by_epoch;
   for (const EpochSpans* part : {&std::as_const(spans), &more}) {

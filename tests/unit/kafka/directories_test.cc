@@ -6,7 +6,12 @@
 #include <string_view>
 #include <vector>
 
+#include "server/kafka/view/records.h"
+#include "server/kafka/wire/batch_reader.h"
+#include "server/kafka/wire/metadata_records.h"
 #include "server/metadata/image_writer.h"
+#include "server/metadata/kafka/translation_hints.h"
+#include "server/metadata/metadata_level.h"
 #include "tests/unit/kafka/kafka_requests.h"
 #include "tests/unit/metadata/metadata_world.h"
 #include "tests/unit/metadata/random_kafka_commands.h"
@@ -100,6 +105,38 @@ class KafkaDirectoriesTest : public ::testing::Test {
 
   World world_;
 };
+
+// Returns the record as a broker decodes it.
+template <typename Record>
+Record Translated(const v1::MetadataRecord& record) {
+  kafka::BatchBuilder builder;
+  kafka::AddKafkaRecord(record, builder);
+  std::string bytes;
+  builder.Finish(0, 1, 0, bytes);
+  Record decoded;
+  const std::string_view value = kafka::ReadRecords(*kafka::ReadBatch(bytes))->front().value;
+  kafka::Reader(value.substr(3), {.version = 2})(decoded);
+  return decoded;
+}
+
+TEST_F(KafkaDirectoriesTest, HintsOmitUnchangedFieldsAndNameAnOnlyDirectory) {
+  Partition before = *world_.topic("t").partitions.Find(0);
+  v1::MetadataRecord record;
+  *record.mutable_partition() = before.ToRecord(world_.topic("t").id, 0);
+  AddKafkaHints(world_.image(), *record.mutable_partition());
+  const Uuid unassigned({0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 1});
+  EXPECT_THAT(Translated<kafka::PartitionRecord>(record).directories, ElementsAre(Dir('a'), unassigned, Dir('e')));
+  EXPECT_FALSE(CheckLevelAllows({record}, kKafkaHintsLevel - 1).ok());
+
+  record.mutable_partition_change()->set_topic_id(world_.topic("t").id.ToBytes());
+  EXPECT_TRUE(Translated<kafka::PartitionChangeRecord>(record).isr.has_value());
+  const Partition after = before;
+  before.elr = {BrokerId(2)};
+  AddKafkaHints(world_.image(), before, after, *record.mutable_partition_change());
+  const auto change = Translated<kafka::PartitionChangeRecord>(record);
+  EXPECT_THAT(change.eligible_leader_replicas, ::testing::Optional(IsEmpty()));
+  EXPECT_FALSE(change.isr || change.leader || change.adding_replicas || change.removing_replicas || change.leader_recovery_state || change.last_known_elr || change.directories);
+}
 
 TEST_F(KafkaDirectoriesTest, OnlyTheReplicasOfAFailedDirectoryLeaveTheIsr) {
   const Partition untouched = Get(0);
