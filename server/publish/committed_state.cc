@@ -3,7 +3,10 @@
 namespace kvorum::publish {
 
 CommittedState::CommittedState(const PublisherConfig& config)
-    : config_(config), tail_(config.tail_max_bytes), filtered_(config) {}
+    : config_(config),
+      tail_(config.tail_max_bytes),
+      filtered_(config),
+      snapshots_(config.buffer_max_bytes / 2) {}
 
 void CommittedState::OnCommit(const CommittedUpdate& update) {
   tail_.Append(MakeTailEntry(update, config_.generation, config_.max_message_bytes));

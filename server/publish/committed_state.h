@@ -13,6 +13,7 @@
 #include "server/publish/committed_update.h"
 #include "server/publish/filtered_tails.h"
 #include "server/publish/publisher_config.h"
+#include "server/publish/shared_snapshots.h"
 
 namespace kvorum::publish {
 
@@ -54,6 +55,7 @@ class CommittedState {
   bool is_between_commits() const { return is_known_ && position_ == tail_.end(); }
 
   const CommittedTail& tail() const { return tail_; }
+  SharedSnapshots& snapshots() { return snapshots_; }
   FilteredTails& filtered() { return filtered_; }
   const FilteredTails& filtered() const { return filtered_; }
 
@@ -64,6 +66,7 @@ class CommittedState {
   const PublisherConfig& config_;
   CommittedTail tail_;
   FilteredTails filtered_;
+  SharedSnapshots snapshots_;
   // A weak pointer, because the node updates an unshared image in place instead of copying it.
   std::weak_ptr<const MetadataImage> image_;
   AclChanges acl_changes_;

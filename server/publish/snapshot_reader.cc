@@ -10,35 +10,46 @@ namespace {
 // Chunks of a snapshot are this much smaller than a message, so that they fill it well.
 constexpr size_t kChunksPerMessage = 4;
 
-ImageChunker MakeChunker(std::shared_ptr<const MetadataImage> image,
-                         std::shared_ptr<const SubscriptionFilter> filter, size_t max_bytes) {
-  if (filter == nullptr) {
-    return ImageChunker(std::move(image), Audience::kSubscribers, max_bytes);
-  }
-  return ImageChunker([cursor = FilteredImageCursor(std::move(image), std::move(filter))](
-                          v1::MetadataRecord& record) mutable { return cursor.Next(record); },
-                      max_bytes);
+std::optional<EncodedUpdate> EncodeNextChunk(ImageChunker& chunker) {
+  std::optional<std::string> chunk = chunker.Next();
+  return chunk.has_value() ? std::optional(EncodeSnapshotChunk(*std::move(chunk))) : std::nullopt;
 }
 
 }  // namespace
 
 SnapshotReader::SnapshotReader(std::shared_ptr<const MetadataImage> image,
                                std::shared_ptr<const SubscriptionFilter> filter,
-                               const PublisherConfig& config)
+                               const PublisherConfig& config, SharedSnapshots& snapshots)
     : generation_(config.generation),
       end_(image->provenance().position()),
-      chunker_(MakeChunker(std::move(image), std::move(filter),
-                           config.max_message_bytes / kChunksPerMessage)) {}
+      chunk_bytes_(config.max_message_bytes / kChunksPerMessage) {
+  if (filter == nullptr) {
+    shared_ = snapshots.Open(image, chunk_bytes_);
+  } else {
+    chunker_.emplace([cursor = FilteredImageCursor(std::move(image), std::move(filter))](
+                         v1::MetadataRecord& record) mutable { return cursor.Next(record); },
+                     chunk_bytes_);
+  }
+}
+
+std::optional<EncodedUpdate> SnapshotReader::NextChunk() {
+  if (shared_ != nullptr && next_shared_ == shared_->chunks.size()) {
+    const size_t bytes = shared_->memory.amount().bytes;
+    if (!shared_->memory.TryResize({.bytes = bytes + chunk_bytes_}).ok()) {
+      chunker_ = std::exchange(shared_, nullptr)->chunker;
+    } else if (const std::optional<EncodedUpdate> chunk = EncodeNextChunk(shared_->chunker)) {
+      shared_->chunks.push_back(*chunk);
+      shared_->memory.Resize({.bytes = bytes + chunk->bytes()});
+    } else {
+      shared_->memory.Resize({.bytes = bytes});
+      return std::nullopt;
+    }
+  }
+  return shared_ == nullptr ? EncodeNextChunk(*chunker_) : shared_->chunks[next_shared_++];
+}
 
 bool SnapshotReader::AddTo(MessageBuilder& message) {
-  while (true) {
-    if (!chunk_.has_value()) {
-      std::optional<std::string> chunk = chunker_.Next();
-      if (!chunk.has_value()) {
-        break;
-      }
-      chunk_ = EncodeSnapshotChunk(*std::move(chunk));
-    }
+  while (chunk_.has_value() || (chunk_ = NextChunk()).has_value()) {
     if (!message.AddIfItFits(*chunk_)) {
       return false;
     }

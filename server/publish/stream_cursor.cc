@@ -99,7 +99,8 @@ void StreamCursor::BeginSnapshot(const std::optional<v1::Reset>& reset) {
   }
   is_empty_ = false;
   filter_changed_ = false;  // the snapshot replaces the state built with the old filter
-  snapshot_ = std::make_unique<SnapshotReader>(std::move(image), filter_, config_);
+  snapshot_ =
+      std::make_unique<SnapshotReader>(std::move(image), filter_, config_, state_.snapshots());
   phase_ = Phase::kSnapshot;
 }
 

@@ -302,6 +302,9 @@ void UpdatePublisher::HandleTimer(TimePoint now) {
 }
 
 void UpdatePublisher::OnTick(TimePoint now, Subscription& subscription) {
+  if (subscription.is_stalled(now) && unbuffered_.Contains(subscription.id())) {
+    subscription.GiveUntil(queue_moved_at_ + config_.stall_timeout);  // a long queue is no fault
+  }
   if (subscription.is_stalled(now)) {
     OnStalled(now, subscription);
     return;

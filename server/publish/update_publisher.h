@@ -129,6 +129,7 @@ class UpdatePublisher {
   SubscriptionQueue unbuffered_;  // these wait for memory, and have no delivery in flight
   bool can_check_ = false;
   size_t buffered_when_refused_ = 0;
+  TimePoint queue_moved_at_{};  // when a stream last left `unbuffered_` with its memory
   int64_t permission_checks_ = 0;
   SubscriptionId next_id_{1};
   TimePoint now_{};  // time of the current event, for callbacks from the log

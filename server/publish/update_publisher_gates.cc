@@ -148,6 +148,7 @@ void UpdatePublisher::BufferWaitingStreams(TimePoint now) {
     Subscription& subscription = *subscriptions_.Find(unbuffered_.NextInTurn());
     if (subscription.ReserveBuffer(config_.max_message_bytes)) {
       refused = 0;
+      queue_moved_at_ = now;
       StopWaiting(subscription);
       Pump(now, subscription);
     } else {
