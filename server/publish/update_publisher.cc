@@ -303,7 +303,7 @@ void UpdatePublisher::HandleTimer(TimePoint now) {
 
 void UpdatePublisher::OnTick(TimePoint now, Subscription& subscription) {
   if (subscription.is_stalled(now) && unbuffered_.Contains(subscription.id())) {
-    subscription.GiveUntil(queue_moved_at_ + config_.stall_timeout);  // a long queue is no fault
+    subscription.GiveUntil(queue_moved_at_ + config_.stall_timeout);  // the queue still advances
   }
   if (subscription.is_stalled(now)) {
     OnStalled(now, subscription);

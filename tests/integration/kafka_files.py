@@ -17,7 +17,7 @@ def install(hosts: machines.Machines, node: int, host: str) -> None:
     unit = typed_manual.read_file("deploy/systemd/kvorum.service")
     hosts.write(host, "systemd/system/kvorum.service", re.sub("run --config .*", f"kafka start {FILE}", unit))
     hosts.write(host, FILE.removeprefix("/etc/"), f"{QUORUM}process.roles=controller\nnode.id={node}\n"
-                                                  f"listeners=CONTROLLER://{host}:7400\nlog.dirs=/var/lib/kvorum/data\n")
+                f"listeners=CONTROLLER://{host}:7400\nlog.dirs=/var/lib/kvorum/data\n")
     hosts.on(host, "install -d -o kvorum -g kvorum /var/lib/kvorum")
     if node <= 5:
         hosts.on(host, f"{FORMAT} -r 4.4 " + (f"-I {VOTERS}" if node <= 3 else "--no-initial-controllers"))

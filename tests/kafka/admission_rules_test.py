@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Tests the admission rules of `kvorumd kafka check` and `start`. admission_run.py compares them with KRaft.
+"""Tests the admission rules of `kvorumd kafka check` and `start`. random_admission_test.py compares them with KRaft.
 
 Usage: admission_rules_test.py BIN_DIR [unittest arguments]
 """

@@ -55,8 +55,11 @@ using EpochSpans = google::protobuf::RepeatedPtrField<v1::EpochSpan>;
 
 // Returns true if a prefix of the log that `spans` describe ends at `position`.
 inline bool ContainsPosition(const EpochSpans& spans, OffsetAndEpoch position) {
-  const auto span = std::partition_point(spans.begin(), spans.end(), [&](const v1::EpochSpan& one) { return one.epoch() < position.epoch.value(); });
-  return span != spans.end() && span->epoch() == position.epoch.value() && position.offset.value() >= span->start_offset() &&
+  const auto span = std::partition_point(spans.begin(), spans.end(), [&](const v1::EpochSpan& one) {
+    return one.epoch() < position.epoch.value();
+  });
+  return span != spans.end() && span->epoch() == position.epoch.value() &&
+         position.offset.value() >= span->start_offset() &&
          (span->end_offset() == 0 || position.offset.value() <= span->end_offset());
 }
 // Adds the spans of another part of the same log, and keeps the newest kMaxHistoryEpochs.

@@ -23,7 +23,7 @@ LOSSES = (("vanish", "Broker killed and its address gone", 1000), ("silent", "A 
 FLEET_WORK = (("create", "Creating {partitions:,} partitions on {brokers:,} brokers"),
               ("trickle", "Config changes at 100 a second"), ("fence", "One broker restarts"),
               ("bulk", "One request creates 9,900 partitions"), ("rack", "A rack returns, until all ISRs are full"),
-              ("cold", "All brokers start without metadata"), ("behind", "Two thirds of the brokers return, far behind"),
+              ("cold", "All brokers start without metadata"), ("behind", "Most brokers return, far behind"),
               ("restart", "Restarting all controllers, {partitions:,} partitions"),
               ("switch", "KRaft's controllers are replaced in turn"))
 ROWS = (

@@ -78,8 +78,9 @@ class Fleet:
         self.bed.record(f"{row}.cpu", (cpu() - cpu_before) * 1000)
         counters = self.do("stats")["stats"]
         self.bed.record(f"{row}.sent", counters["bytes"] / 1000)
+        faults = ("fenced", "timeouts", *(() if row in ("restart", "switch") else ("disconnects",)))
         for name, count in counters.items():
-            if name.endswith(("fenced", "timeouts")) or name.endswith("disconnects") and row not in ("restart", "switch"):
+            if name.endswith(faults):
                 self.bed.note(f"row {row} had {count} {name}.")
 
 

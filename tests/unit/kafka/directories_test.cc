@@ -125,7 +125,8 @@ TEST_F(KafkaDirectoriesTest, HintsOmitUnchangedFieldsAndNameAnOnlyDirectory) {
   *record.mutable_partition() = before.ToRecord(world_.topic("t").id, 0);
   AddKafkaHints(world_.image(), *record.mutable_partition());
   const Uuid unassigned({0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 1});
-  EXPECT_THAT(Translated<kafka::PartitionRecord>(record).directories, ElementsAre(Dir('a'), unassigned, Dir('e')));
+  EXPECT_THAT(Translated<kafka::PartitionRecord>(record).directories,
+              ElementsAre(Dir('a'), unassigned, Dir('e')));
   EXPECT_FALSE(CheckLevelAllows({record}, kKafkaHintsLevel - 1).ok());
 
   record.mutable_partition_change()->set_topic_id(world_.topic("t").id.ToBytes());
@@ -135,7 +136,8 @@ TEST_F(KafkaDirectoriesTest, HintsOmitUnchangedFieldsAndNameAnOnlyDirectory) {
   AddKafkaHints(world_.image(), before, after, *record.mutable_partition_change());
   const auto change = Translated<kafka::PartitionChangeRecord>(record);
   EXPECT_THAT(change.eligible_leader_replicas, ::testing::Optional(IsEmpty()));
-  EXPECT_FALSE(change.isr || change.leader || change.adding_replicas || change.removing_replicas || change.leader_recovery_state || change.last_known_elr || change.directories);
+  EXPECT_FALSE(change.isr || change.leader || change.adding_replicas || change.removing_replicas ||
+               change.leader_recovery_state || change.last_known_elr || change.directories);
 }
 
 TEST_F(KafkaDirectoriesTest, OnlyTheReplicasOfAFailedDirectoryLeaveTheIsr) {

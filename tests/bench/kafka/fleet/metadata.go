@@ -26,7 +26,7 @@ var (
 	uncommitted       [][]byte
 	short, leaderless int   // partitions
 	changes           int   // records of topics, configs and ACLs
-	lastChange        int64 // the offset after the last record that is no no-op
+	lastChange        int64 // the offset after the last record that is not a no-op
 	hasNewcomer       atomic.Bool
 	hasTold           = map[*process]bool{}
 )

@@ -46,7 +46,8 @@ def choose(random, pki):
     stored = {}
     random.choice([properties, stored, {}]).update(random.choice(LISTS))
     if uses_tls and random.random() < 0.3:
-        stored[PREFIX + "ssl.truststore.location"] = pki.trust("ca", "expired-ca", random.choice(["other-ca", "pinned"]))
+        third = random.choice(["other-ca", "pinned"])
+        stored[PREFIX + "ssl.truststore.location"] = pki.trust("ca", "expired-ca", third)
     if random.random() < 0.4:
         properties |= {"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
                        **({"allow.everyone.if.no.acl.found": "true"} if random.random() < 0.15 else

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Checks that the import of a log segment of 1 GiB needs less than 200 MiB. Usage: large_segment_run.py BIN_DIR"""
+"""Checks that the import of a log segment of 1 GiB needs less than 200 MiB. Usage: large_segment_test.py BIN_DIR"""
 import json
 import resource
 import sys
