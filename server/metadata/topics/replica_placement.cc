@@ -177,7 +177,7 @@ class Placer {
   size_t unfenced_count_ = 0;
 };
 
-// A continued stripe can repeat before every broker has led. This gives each new partition the
+// A stripe can repeat before every broker has led. This gives each new partition the
 // unfenced replica that is the preferred leader of the fewest recent partitions.
 void SpreadLeaders(const PartitionList& before, const BrokersImage& brokers,
                    std::vector<BrokerList>& partitions) {
@@ -227,9 +227,7 @@ absl::StatusOr<std::vector<BrokerList>> PlaceReplicas(const PlacementSpec& spec,
   for (int32_t i = 0; i < spec.partition_count; ++i) {
     partitions.push_back(placer.PlacePartition(static_cast<size_t>(spec.replication_factor)));
   }
-  if (spec.before != nullptr) {
-    SpreadLeaders(*spec.before, brokers, partitions);
-  }
+  SpreadLeaders(spec.before != nullptr ? *spec.before : PartitionList(), brokers, partitions);
   return partitions;
 }
 
