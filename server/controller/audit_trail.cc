@@ -60,6 +60,19 @@ void AuditTrail::NotePolicyWarnings(const Caller* caller, const std::vector<std:
   }
 }
 
+void AuditTrail::NoteRefusedCreations(TimePoint now, const Caller* caller,
+                                      const std::vector<std::string>& refusals) {
+  for (const std::string& refusal : refusals) {
+    if (now >= refusals_expire_) {
+      recent_refusals_.clear();
+      refusals_expire_ = now + std::chrono::minutes(1);
+    }
+    if (recent_refusals_.size() < kMaxLines && recent_refusals_.insert(refusal).second) {
+      tell_(fmt::format("{} refused to create a topic: {}", ToLogText(caller), refusal));
+    }
+  }
+}
+
 void AuditTrail::OnCommitted(Offset committed_end) {
   while (!waiting_.empty() && waiting_.front().offset < committed_end) {
     tell_(waiting_.front().text);

@@ -2,12 +2,14 @@
 
 #include <deque>
 #include <functional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "kvorum/v1/record.pb.h"
 #include "server/base/ids.h"
+#include "server/base/time.h"
 #include "server/metadata/acls/caller.h"
 #include "server/metadata/metadata_image.h"
 
@@ -28,6 +30,10 @@ class AuditTrail {
   // The same for the violations of policies in warning mode.
   void NotePolicyWarnings(const Caller* caller, const std::vector<std::string>& warnings,
                           Offset offset);
+  // Logs the refusals at once, because a producer whose topic is created automatically only sees a
+  // timeout. Within a minute, it logs each line once, and at most 100 lines.
+  void NoteRefusedCreations(TimePoint now, const Caller* caller,
+                            const std::vector<std::string>& refusals);
   int64_t policy_warnings() const { return policy_warnings_; }  // since process start
   void OnCommitted(Offset committed_end);
   // Emits the queued lines with an unknown outcome, because the next leader decides it.
@@ -42,6 +48,8 @@ class AuditTrail {
   Observer tell_ = [](const std::string&) {};
   std::deque<Line> waiting_;  // by offset
   int64_t policy_warnings_ = 0;
+  std::set<std::string> recent_refusals_;
+  TimePoint refusals_expire_{};
 };
 
 }  // namespace kvorum::controller

@@ -199,6 +199,10 @@ absl::StatusOr<ActiveController::Decided<Response>> ActiveController::Append(
     const std::optional<RequestIdentity>& identity) {
   absl::StatusOr<CommandResult<Response>> decision = Decide<Response>(now, request, admission);
   brokers_.NoteDecision(now, request, decision.status());
+  if (!request.options().validate_only()) {
+    audit_.NoteRefusedCreations(now.now, admission.context.caller.get(),
+                                admission.account.refused_creations);
+  }
   KVORUM_ASSIGN_OR_RETURN(CommandResult<Response> result, std::move(decision));
   if (!result.records.empty() && !request.options().validate_only()) {
     if (identity.has_value()) {

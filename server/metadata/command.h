@@ -75,6 +75,8 @@ struct CommandAccount {
   std::function<absl::Status(int32_t partitions)> charge_mutations;
   // One message for each accepted item that violates a policy in warning mode.
   std::vector<std::string> policy_warnings = {};
+  // One message for each topic whose creation a policy has refused.
+  std::vector<std::string> refused_creations = {};
 };
 
 // What a mutating command may look at. Borrowed for the call.

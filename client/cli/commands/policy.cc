@@ -88,7 +88,7 @@ std::optional<Policy::ConfigRule> ParseConfigRule(const std::string& text) {
   return rule;
 }
 
-std::string PolicyFlags(Policy policy) {
+std::vector<std::string> PolicyFlags(Policy policy) {
   std::vector<std::string> flags;
   for (const PatternFlag& flag : kPatternFlags) {
     if (const auto& patterns = *(policy.*flag.list)(); !patterns.empty()) {
@@ -112,8 +112,32 @@ std::string PolicyFlags(Policy policy) {
           fmt::format("--config '{}={}'", rule.name(), fmt::join(rule.allowed_values(), ",")));
     }
   }
-  return fmt::format("{}{}{}", fmt::join(flags, " "), policy.protect() ? " --protect" : "",
-                     policy.warn() ? " --warn" : "");
+  if (policy.protect()) {
+    flags.emplace_back("--protect");
+  }
+  if (policy.warn()) {
+    flags.emplace_back("--warn");
+  }
+  return flags;
+}
+
+// Describes the topics that `policy` selects, and the rules of its previous version that it lacks.
+std::string PolicyEffectText(Policy policy, const v1::SetPolicyResponse& answer) {
+  std::string text;
+  if (answer.has_selected_topic_count()) {
+    const int32_t count = answer.selected_topic_count();
+    text = fmt::format(", which selects {} topic{}", count, count == 1 ? "" : "s");
+  }
+  if (policy.topics().empty()) {
+    policy.add_topics("*");
+  }
+  std::vector<std::string> dropped = PolicyFlags(answer.replaced());
+  for (const std::string& kept : PolicyFlags(policy)) {
+    std::erase(dropped, kept);
+  }
+  return dropped.empty()
+             ? text
+             : text + Format(", and drops {}", fmt::format("{}", fmt::join(dropped, " ")));
 }
 
 ExitCode SetPolicy(const CommandContext& context, const PolicyArgs& args) {
@@ -129,9 +153,19 @@ ExitCode SetPolicy(const CommandContext& context, const PolicyArgs& args) {
     }
     *request.mutable_policy()->add_configs() = *rule;
   }
+  const auto answer = context.client->SetPolicy(request);
+  if (!answer.ok()) {
+    return context.Fail(answer.error());
+  }
+  if (answer->has_selected_topic_count() && answer->selected_topic_count() == 0 &&
+      !args.policy.topics().empty()) {
+    context.err << "warning: the policy selects no existing topic; its patterns use the wildcards "
+                   "* and ?, and are not regular expressions\n";
+  }
   return FinishWrite(
-      context, context.client->SetPolicy(std::move(request)),
-      Format("{} policy {}", context.dry_run ? "would set" : "set", args.policy.name()));
+      context, answer,
+      Format("{} policy {}", context.dry_run ? "would set" : "set", args.policy.name()) +
+          PolicyEffectText(request.policy(), *answer));
 }
 
 ExitCode DeletePolicy(const CommandContext& context, const PolicyArgs& args) {
@@ -162,7 +196,7 @@ ExitCode ListPolicies(const CommandContext& context, const PolicyArgs& args) {
       });
   return PrintList(context, answer, Table({"NAME", "RULES"}), [&](Table& table) {
     for (const Policy& policy : answer->policies()) {
-      table.Add({policy.name(), PolicyFlags(policy)});
+      table.Add({policy.name(), fmt::format("{}", fmt::join(PolicyFlags(policy), " "))});
     }
   });
 }

@@ -71,7 +71,11 @@ absl::StatusOr<CommandResult<v1::SetPolicyResponse>> Execute(const CommandContex
                     policies.by_name.size()));
   }
   CommandResult<v1::SetPolicyResponse> result;
+  result.response.set_selected_topic_count(CountSelected(policy, context.image.topics()));
   if (stored == nullptr || stored->SerializeAsString() != policy.SerializeAsString()) {
+    if (stored != nullptr) {
+      *result.response.mutable_replaced() = *stored;
+    }
     *result.records.emplace_back().mutable_topic_policy() = std::move(policy);
   }
   return result;

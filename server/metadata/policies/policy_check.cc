@@ -117,6 +117,9 @@ absl::Status PolicyCheck::Change(const TopicFacts* before, const TopicFacts& aft
       verdict.Update(Enforce(*policy, &after.topic, violation));
     }
   }
+  if (before == nullptr && !verdict.ok() && context_.account != nullptr) {
+    context_.account->refused_creations.push_back(MessageOf(verdict));
+  }
   const int32_t growth = after.partitions - (before == nullptr ? 0 : before->partitions);
   verdict = Finish(std::move(verdict), growth);
   for (const TopicPolicy* policy : policies) {

@@ -142,6 +142,16 @@ absl::Status CheckSatisfiable(const TopicPolicy& policy, const PoliciesImage& ot
 
 }  // namespace
 
+absl::Status CheckTopicPatterns(const TopicPatterns& patterns) {
+  if (patterns.size() > kMaxPolicyListItems) {
+    return InvalidRequest(fmt::format("give at most {} patterns", kMaxPolicyListItems));
+  }
+  for (const std::string& pattern : patterns) {
+    KVORUM_RETURN_IF_ERROR(CheckPolicyText("pattern", pattern, "._-*?"));
+  }
+  return absl::OkStatus();
+}
+
 absl::StatusOr<TopicPolicy> NormalPolicy(TopicPolicy policy, const PoliciesImage& others) {
   const size_t bytes = policy.ByteSizeLong();
   policy.DiscardUnknownFields();
@@ -160,9 +170,7 @@ absl::StatusOr<TopicPolicy> NormalPolicy(TopicPolicy policy, const PoliciesImage
     policy.add_topics("*");
   }
   for (const auto* list : {&policy.topics(), &policy.except_topics(), &policy.allowed_names()}) {
-    for (const std::string& pattern : *list) {
-      KVORUM_RETURN_IF_ERROR(CheckPolicyText("pattern", pattern, "._-*?"));
-    }
+    KVORUM_RETURN_IF_ERROR(CheckTopicPatterns(*list));
   }
   const auto [lowest, highest] =
       std::minmax({policy.min_replicas(), policy.max_replicas(), policy.min_partitions(),

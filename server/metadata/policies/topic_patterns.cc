@@ -1,11 +1,15 @@
 #include "server/metadata/policies/topic_patterns.h"
 
 #include <algorithm>
+#include <array>
 #include <optional>
 #include <set>
 
 namespace kvorum {
 namespace {
+
+constexpr auto kExemptTopics = std::to_array<std::string_view>(
+    {"__consumer_offsets", "__transaction_state", "__share_group_state", "__remote_log_metadata"});
 
 // After a mismatch, only the most recent `*` needs to take another character.
 bool MatchesPattern(std::string_view pattern, std::string_view name) {
@@ -38,8 +42,7 @@ bool MatchesAny(const TopicPatterns& patterns, std::string_view name) {
 }
 
 bool IsExemptFromPolicies(std::string_view topic) {
-  return topic == "__consumer_offsets" || topic == "__transaction_state" ||
-         topic == "__share_group_state" || topic == "__remote_log_metadata";
+  return std::ranges::find(kExemptTopics, topic) != kExemptTopics.end();
 }
 
 void VisitSelected(const TopicPolicy& policy, const TopicsImage& topics,
@@ -62,6 +65,18 @@ void VisitSelected(const TopicPolicy& policy, const TopicsImage& topics,
       }
     }
   }
+}
+
+int32_t CountSelected(const TopicPolicy& policy, const TopicsImage& topics) {
+  int32_t count = 0;
+  VisitSelected(policy, topics, [&count](const Topic& /*topic*/) {
+    ++count;
+    return true;
+  });
+  for (const std::string_view name : kExemptTopics) {
+    count += policy.protect() && topics.Find(name) != nullptr && Selects(policy, name) ? 1 : 0;
+  }
+  return count;
 }
 
 }  // namespace kvorum

@@ -30,4 +30,7 @@ bool IsExemptFromPolicies(std::string_view topic);
 void VisitSelected(const TopicPolicy& policy, const TopicsImage& topics,
                    absl::FunctionRef<bool(const Topic&)> visit);
 
+// Counts the topics to which a rule of `policy` applies.
+int32_t CountSelected(const TopicPolicy& policy, const TopicsImage& topics);
+
 }  // namespace kvorum

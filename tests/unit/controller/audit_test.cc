@@ -59,6 +59,24 @@ class AuditTest : public ControllerFixture {
   std::vector<std::string> lines;
 };
 
+TEST_F(AuditTest, ACreationThatAPolicyRefusesIsLoggedOnceAMinute) {
+  const int64_t epoch = RegisterUnfenced(1);
+  v1::SetPolicyRequest policy;
+  policy.mutable_policy()->set_name("wide");
+  policy.mutable_policy()->set_min_partitions(3);
+  Do(policy);
+  lines.clear();
+  v1::CreateTopicsRequest request;
+  request.add_topics()->set_name("orders");
+  for (int second = 0; second <= 60; ++second) {
+    Do(request);
+    Beat(1, epoch, committed->provenance().end_offset);
+    Advance(std::chrono::seconds(1));
+  }
+  const auto refusal = HasSubstr("refused to create a topic: the change to topic 'orders'");
+  EXPECT_THAT(lines, ElementsAre(refusal, refusal));
+}
+
 TEST_F(AuditTest, AMutationNamesItsCallerBehindItsRecords) {
   v1::PutEntryRequest request = Put("k");
   request.mutable_options()->set_reason("ticket 4711");
