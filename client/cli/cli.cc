@@ -35,9 +35,10 @@ using std::chrono::milliseconds;
 // The longest wait that a controller accepts.
 constexpr int64_t kMaxWaitSeconds = 300;
 
-bool MovesReplicas(std::string_view command) {
+bool CanWaitUntilFinished(std::string_view command) {
   return command.starts_with("partition reassign") || command.starts_with("balance") ||
-         command.starts_with("broker remove") || command.starts_with("topic set-replicas");
+         command.starts_with("broker remove") || command.starts_with("broker can-stop") ||
+         command.starts_with("topic set-replicas");
 }
 
 void AddGlobalOptions(CLI::App& app, CommandContext& context) {
@@ -373,10 +374,10 @@ ExitCode RunCli(const std::vector<std::string>& args, std::ostream& out, std::os
   if (const std::string fault = ApplyNamedContext(app, context); !fault.empty()) {
     return context.Refuse(fault);
   }
-  if (context.waits_until_finished && !MovesReplicas(PathPrefixOf(InnermostParsed(app)))) {
+  if (context.waits_until_finished && !CanWaitUntilFinished(PathPrefixOf(InnermostParsed(app)))) {
     return context.Refuse(
         "--wait finished applies only to partition reassign and reassignments, balance, broker "
-        "remove and topic set-replicas");
+        "remove and can-stop, and topic set-replicas");
   }
   NoteTypedFlags(app, context);
   return CheckWritten(out, err, RunAction(context));

@@ -127,14 +127,13 @@ ExitCode Get(const CommandContext& context, int32_t broker_id) {
 }
 
 struct DrainArgs {
-  int32_t broker_id = 0;
+  std::vector<int32_t> brokers;
   bool requires_empty = false;
   bool if_safe = false;
   bool accepts_outage = false;
 };
 
-ExitCode Drain(const CommandContext& context, const DrainArgs& args) {
-  const int32_t broker_id = args.broker_id;
+ExitCode DrainOne(const CommandContext& context, const DrainArgs& args, int32_t broker_id) {
   const bool requires_empty = args.requires_empty;
   v1::DrainBrokerRequest request;
   request.set_if_safe(args.if_safe);
@@ -163,13 +162,49 @@ ExitCode Drain(const CommandContext& context, const DrainArgs& args) {
   return requires_empty && code == ExitCode::kOk ? ExitCode::kConflict : code;
 }
 
+// Checks the brokers together, so that a mistake or an unsafe batch drains none of them.
+ExitCode CheckDrainBatch(const CommandContext& context, const DrainArgs& args) {
+  for (const int32_t id : args.brokers) {
+    v1::GetBrokerRequest request;
+    request.set_broker_id(id);
+    if (const auto answer = context.client->GetBroker(request); !answer.ok()) {
+      return context.Fail(answer.error());
+    }
+  }
+  if (!args.if_safe) {
+    return ExitCode::kOk;
+  }
+  v1::CheckStopRequest request;
+  request.mutable_broker_ids()->Add(args.brokers.begin(), args.brokers.end());
+  request.set_accept_outage(args.accepts_outage);
+  const auto answer = context.client->CheckStop(request);
+  if (!answer.ok()) {
+    return context.Fail(answer.error());
+  }
+  return answer->verdict() == v1::CheckStopResponse::VERDICT_YES
+             ? ExitCode::kOk
+             : context.Refuse(fmt::format("stopping these brokers would leave {} partitions below "
+                                          "their minimum ISR; see 'kvorumctl broker can-stop {}'",
+                                          answer->partition_count(), IdsText(request.broker_ids())),
+                              ExitCode::kConflict);
+}
+
+ExitCode Drain(const CommandContext& context, const DrainArgs& args) {
+  ExitCode code = args.brokers.size() > 1 ? CheckDrainBatch(context, args) : ExitCode::kOk;
+  for (size_t i = 0; i < args.brokers.size() && code == ExitCode::kOk; ++i) {
+    code = DrainOne(context, args, args.brokers[i]);
+  }
+  return code;
+}
+
 void AddDrainCommand(CLI::App& broker, CommandContext& context) {
   const auto args = std::make_shared<DrainArgs>();
   CLI::App* drain =
       AddVerb(broker, context, "drain",
-              "Move leaderships off a broker, and stop giving it new leaderships and replicas",
+              "Move leaderships off brokers, and stop giving them new leaderships and replicas",
               Drain, args);
-  drain->add_option("ID,--id,--broker-id", args->broker_id, "Specify the broker id")
+  drain->add_option("ID,--id,--broker-id", args->brokers, "Specify the broker ids")
+      ->delimiter(',')
       ->required()
       ->check(AtLeast(0));
   drain->add_flag("--require-empty", args->requires_empty,

@@ -1,6 +1,7 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include <chrono>
 #include <memory>
 #include <string>
 #include <vector>
@@ -35,6 +36,27 @@ void PrintPartitionsAtRisk(const StopAnswer& answer, std::ostream& out) {
   table.Print(out);
 }
 
+// With --wait finished, repeats the check until the answer is not "wait" or --timeout has passed.
+Result<StopAnswer> AwaitStopAnswer(const CommandContext& context,
+                                   const v1::CheckStopRequest& request) {
+  constexpr std::chrono::milliseconds kInterval{500};
+  const auto deadline = std::chrono::steady_clock::now() + context.timeout;
+  for (bool is_first = true;; is_first = false) {
+    Result<StopAnswer> answer = context.client->CheckStop(request);
+    const auto now = std::chrono::steady_clock::now();
+    if (!context.waits_until_finished || !answer.ok() ||
+        answer->verdict() != StopAnswer::VERDICT_WAIT ||
+        (context.has_timeout_flag && now >= deadline)) {
+      return answer;
+    }
+    if (is_first) {
+      context.err << fmt::format("waiting for other replicas of {} partitions\n",
+                                 answer->partition_count());
+    }
+    context.endpoints->Pause(now + kInterval);
+  }
+}
+
 ExitCode CanStop(const CommandContext& context, const CanStopArgs& args) {
   if (args.brokers.empty() && !args.plans) {
     return context.Refuse("name the brokers, or pass --plan");
@@ -42,7 +64,7 @@ ExitCode CanStop(const CommandContext& context, const CanStopArgs& args) {
   v1::CheckStopRequest request;
   request.mutable_broker_ids()->Add(args.brokers.begin(), args.brokers.end());
   request.set_accept_outage(args.accepts_outage);
-  const Result<StopAnswer> answer = context.client->CheckStop(request);
+  const Result<StopAnswer> answer = AwaitStopAnswer(context, request);
   if (!answer.ok()) {
     const ExitCode code = context.Fail(answer.error());
     // Scripts retry on code 4, which would not help here.
@@ -63,7 +85,10 @@ ExitCode CanStop(const CommandContext& context, const CanStopArgs& args) {
   if (is_safe) {
     return ExitCode::kOk;
   }
-  return answer->verdict() == StopAnswer::VERDICT_WAIT ? ExitCode::kConflict : ExitCode::kFailed;
+  if (answer->verdict() != StopAnswer::VERDICT_WAIT) {
+    return ExitCode::kFailed;
+  }
+  return context.waits_until_finished ? ExitCode::kTimedOut : ExitCode::kConflict;
 }
 
 }  // namespace
@@ -72,7 +97,8 @@ void AddCanStopCommand(CLI::App& app, CommandContext& context) {
   const auto args = std::make_shared<CanStopArgs>();
   CLI::App* command = AddVerb(*app.get_subcommand("broker"), context, "can-stop",
                               "Check whether brokers can stop together. Exit with code 4 if that "
-                              "is not safe yet, and with code 1 if it never will be",
+                              "is not safe yet, and with code 1 if it never will be. With --wait "
+                              "finished, wait until it is safe",
                               CanStop, args);
   command->add_option("ID", args->brokers, "Specify the broker ids")
       ->delimiter(',')

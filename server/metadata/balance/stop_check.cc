@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "server/base/errors.h"
+#include "server/base/mutants.h"
 #include "server/base/status_macros.h"
 #include "server/metadata/configs/config_keys.h"
 #include "server/metadata/request_checks.h"
@@ -26,6 +27,16 @@ bool HasOwnMinIsr(const Topic& topic) {
   return topic.configured_min_insync_replicas > 0 || topic.own_min_insync_replicas > 1;
 }
 
+// Returns the partition as it would be if its reassignment completed now. That can happen at
+// any time between the check and the stop.
+Partition AfterReassignment(Partition partition) {
+  partition.replicas = Without(partition.replicas, partition.removing);
+  partition.isr = Filter(partition.replicas, [&](BrokerId id) {
+    return Contains(partition.isr, id) || Contains(partition.adding, id);
+  });
+  return partition;
+}
+
 // One CheckStop request.
 class StopCheck {
  public:
@@ -38,16 +49,11 @@ class StopCheck {
       KVORUM_RETURN_IF_ERROR(
           Visit(broker, [&](const Topic& topic, int32_t index, const Partition& partition) {
             const BrokerList stopped = Filter(partition.replicas, stops);
-            if (broker != *std::min_element(stopped.begin(), stopped.end())) {
-              return;  // already checked
-            }
-            const BrokerList left = Filter(
-                partition.isr, [&](BrokerId id) { return !stops(id) && !IsAboutToStop(id); });
-            const size_t needed = Needed(topic, partition);
-            if (left.size() < needed) {
-              const bool is_possible = partition.replicas.size() - stopped.size() >= needed;
-              Report(is_possible ? StopResponse::VERDICT_WAIT : StopResponse::VERDICT_NEVER, topic,
-                     index, partition, left);
+            const bool is_first_visit = broker == *std::min_element(stopped.begin(), stopped.end());
+            if (is_first_visit && CheckPartition(topic, index, partition, stopped) &&
+                partition.is_reassigning()) {
+              KVORUM_MUTANT(StopIgnoresTarget, return);
+              CheckPartition(topic, index, AfterReassignment(partition), stopped);
             }
           }));
     }
@@ -64,9 +70,13 @@ class StopCheck {
     std::map<BrokerId, int> batches;
     for (const auto& [rack, broker] : by_rack) {
       std::set<int> full;
-      KVORUM_RETURN_IF_ERROR(
-          Visit(broker, [&](const Topic& topic, int32_t index, const Partition& partition) {
+      KVORUM_RETURN_IF_ERROR(Visit(
+          broker, [&, id = broker](const Topic& topic, int32_t index, const Partition& partition) {
             NoteFullBatches(topic, index, partition, batches, full);
+            if (!partition.removing.empty() && !Contains(partition.removing, id) &&
+                partition.replicas.size() > Needed(topic, partition)) {
+              NoteFullBatches(topic, index, AfterReassignment(partition), batches, full);
+            }
           }));
       int batch = 0;
       while (full.contains(batch)) {
@@ -91,6 +101,21 @@ class StopCheck {
           return status.ok();
         });
     return status;
+  }
+
+  // Reports the partition and returns false if it cannot do without the `stopped` brokers.
+  bool CheckPartition(const Topic& topic, int32_t index, const Partition& partition,
+                      const BrokerList& stopped) {
+    const size_t others = Without(partition.replicas, stopped).size();
+    const BrokerList left =
+        Filter(Without(partition.isr, stopped), [this](BrokerId id) { return !IsAboutToStop(id); });
+    const size_t needed = Needed(topic, partition);
+    if (left.size() >= needed || others == partition.replicas.size()) {
+      return true;
+    }
+    Report(others >= needed ? StopResponse::VERDICT_WAIT : StopResponse::VERDICT_NEVER, topic,
+           index, partition, left);
+    return false;
   }
 
   bool IsAboutToStop(BrokerId id) const {
