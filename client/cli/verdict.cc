@@ -115,6 +115,13 @@ std::string HealthText(const QuorumReport& report) {
                    problem.severity() == "critical" ? "CRITICAL:" : "WARNING:", problem.text(),
                    problem.fix());
   }
+  if (report.newest() != nullptr &&
+      !report.newest()->data_plane().healing_lacks_sizes_of().empty()) {
+    text += Format(
+        "Note:       Healing is on, but the sizes of broker {} are unknown. Run `kvorumctl balance "
+        "status` for the reason.\n",
+        IdsText(report.newest()->data_plane().healing_lacks_sizes_of()));
+  }
   if (report.newest() != nullptr && report.newest()->data_plane().lacks_kafka_history()) {
     text +=
         "Note:       Brokers with a foreign metadata log are refused only until the log is "

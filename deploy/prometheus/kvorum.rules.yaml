@@ -226,6 +226,16 @@ groups:
           description: >-
             Run `kvorumctl balance status`, which names each problem and its remedy.
 
+      - alert: KvorumHealingLacksSizes
+        expr: kvorum_balance_unsized_brokers > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          runbook: docs/operations/troubleshooting.md#kvorumhealinglackssizes
+          summary: "{{ $labels.job }}: healing is on, but the sizes of {{ $value }} brokers are unknown"
+          description: >-
+            Healing cannot copy replicas to these brokers. Run `kvorumctl balance status` for the reason.
+
       - alert: KvorumRequestsFail
         expr: >-
           sum by (job, namespace, method, code)

@@ -26,6 +26,7 @@ void BalanceDriver::Stop() {
   next_round_ = {};
   last_described_.reset();
   sizes_ = {};
+  unstored_outcome_.Clear();
   memory_ = {};
   status_.reset();
   for (const auto& [id, fail] : std::exchange(pending_, {})) {
@@ -37,9 +38,9 @@ void BalanceDriver::Stop() {
 bool BalanceDriver::HasWork() const {
   const BalanceImage& balance = plan_.latest()->balance();
   const v1::BalanceRecord& state = balance.state();
-  return balance.stored != nullptr &&
-         (HasBalanceGoals(state) || balance.HasThrottles() ||
-          state.settings().heal_after_ms() > 0 || state.settings().on_new_broker());
+  return IsPending(StoresOutcomes(*plan_.latest()) ? state.outcome() : unstored_outcome_) ||
+         HasBalanceGoals(state) || balance.HasThrottles() || state.settings().heal_after_ms() > 0 ||
+         state.settings().on_new_broker();
 }
 
 // A round takes about 5 µs for each partition, so planning uses at most a fifth of a core.
@@ -68,7 +69,21 @@ void BalanceDriver::HandleTimer(Now now) {
     BeginRound(now);
   } else {
     status_.reset();
-    memory_ = {};
+    // The measurements stay, because the next operation and its dry run can use them.
+    memory_.last_alive = {};
+    memory_.fenced_since = {};
+    memory_.skipped = {};
+    memory_.operation = {};
+  }
+}
+
+void BalanceDriver::NoteChange(const v1::BalanceChange& change) {
+  UpdateOutcome(change, unstored_outcome_);
+  if (change.action() == v1::BalanceChange::ACTION_CANCEL) {
+    // Below level 8, a cancellation may write no record that would invalidate the current round.
+    round_id_ = 0;
+    finished_.reset();
+    memory_.operation = {};
   }
 }
 
@@ -77,6 +92,9 @@ BalanceInput BalanceDriver::MakeInput(Now now, Plan::ImagePtr image) {
   const CommandContext context = make_context_(now);
   BalanceInput input;
   input.state = CurrentBalance(*image, context.generation);
+  if (!StoresOutcomes(*image)) {
+    *input.state.mutable_outcome() = unstored_outcome_;
+  }
   for (const auto& [id, broker] : image->brokers().brokers) {
     if (const std::optional<int64_t> age = context.liveness.HeartbeatAgeMs(id)) {
       input.heartbeat_ages[id] = std::chrono::milliseconds(*age);
@@ -110,8 +128,10 @@ void BalanceDriver::ApplyRound(Now now, BalanceRound round) {
   if (!plan_.log().CheckGrowth().ok()) {
     round.decisions.new_moves.clear();
   }
+  unstored_outcome_ = round.decisions.outcome.value_or(unstored_outcome_);
   for (const BalanceMove& move : plan_.latest()->balance().state().moves()) {
-    if (memory_.skipped.Find(KeyOf(move)) != nullptr) {
+    const BalanceMemory::Skip* skip = memory_.skipped.Find(KeyOf(move));
+    if (skip != nullptr && !skip->is_stall) {  // it was refused
       round.decisions.cancels.insert(KeyOf(move));
     }
   }
@@ -130,6 +150,8 @@ void BalanceDriver::ApplyRound(Now now, BalanceRound round) {
       plan_.AppendBatch(now, *std::move(records));
     }
   }
+  plan_.AppendIfAny(now, MarkStartedMoves(make_context_(now)));
+  plan_.AppendIfAny(now, ChangeLeaders(*plan_.latest(), round.decisions.leader_changes));
 }
 
 template <typename Response, typename Compute>
@@ -165,6 +187,9 @@ void BalanceDriver::Describe(Now now, const v1::DescribeBalanceRequest& request,
     }
     if (!result->records.empty()) {
       input.state = result->records.front().balance();
+    }
+    if (request.preview().action() == v1::BalanceChange::ACTION_CANCEL) {
+      input.memory.operation = {};
     }
   }
   Answer(

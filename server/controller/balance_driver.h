@@ -36,6 +36,8 @@ class BalanceDriver {
   // These REQUIRE: the plan is started.
   TimePoint NextDeadline() const;
   void HandleTimer(Now now);
+  // Must be called for each change that has been accepted.
+  void NoteChange(const v1::BalanceChange& change);
   void Describe(Now now, const v1::DescribeBalanceRequest& request,
                 Done<v1::DescribeBalanceResponse> done);
   void CheckStop(const v1::CheckStopRequest& request, Done<v1::CheckStopResponse> done);
@@ -74,6 +76,7 @@ class BalanceDriver {
   std::optional<TimePoint> last_described_;
   SizeReports sizes_;
   BalanceMemory memory_;
+  v1::BalanceOutcome unstored_outcome_;  // used while the metadata level cannot store it
   std::shared_ptr<const v1::BalanceStatus> status_;
   std::map<uint64_t, std::function<void(absl::Status)>> pending_;  // fails a request
 };

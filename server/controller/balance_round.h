@@ -5,38 +5,67 @@
 #include <map>
 #include <memory>
 #include <string>
+#include <vector>
 
+#include "client/common/balance/planner.h"
 #include "kvorum/v1/balance.pb.h"
 #include "server/base/persistent_map.h"
 #include "server/base/time.h"
+#include "server/controller/write_meter.h"
 #include "server/metadata/balance/balance_step.h"
 #include "server/metadata/balance/size_reports.h"
 
 namespace kvorum::controller {
 
-inline constexpr int kMaxMovesPerBroker = 2;  // as the source, and separately as the destination
-inline constexpr int kMaxBalanceMoves = 200;
-inline constexpr Duration kMoveStallTimeout = std::chrono::minutes(10);
-inline constexpr Duration kStalledMoveBackoff = std::chrono::minutes(30);
-
-// The state that one round of planning passes to the next. It is lost at a failover.
+// The state that one round of planning passes to the next. It is lost at a failover. Copies are
+// cheap.
 struct BalanceMemory {
   struct Progress {
-    int64_t bytes = -1;  // of the partition
-    int64_t least_remaining = INT64_MAX;
+    int64_t bytes = -1;             // of the partition
+    int64_t copied = 0;             // by all destinations
+    int64_t least_lag = INT64_MAX;  // in offsets
     TimePoint improved;
+    TimePoint available;  // when all destinations were last active
     TimePoint seen;
+
+    static Progress StartedAt(TimePoint now, int64_t size = -1) {
+      return {.bytes = size, .improved = now, .available = now, .seen = now};
+    }
   };
   struct Skip {
     TimePoint until;
     std::string reason;
     bool is_stall = false;
   };
+  // A partition follows the plan as long as its replicas are `current` or `next`.
+  struct Route {
+    BrokerList current;
+    BrokerList next;
+    BrokerList last;
+  };
+  struct Plan {
+    std::map<PartitionKey, Route> routes;
+    bool copies = false;  // otherwise it only changes leaders
+  };
+  // An operation follows one plan to its end, so it copies what a dry run has shown. It then plans
+  // again, and ends if that plan is empty.
+  struct Operation {
+    std::string premises;              // the goals and brokers for which this is valid
+    std::shared_ptr<const Plan> plan;  // null if the next round searches for one
+    // A replica moves once, and leaders are spread once after the copies. The operation therefore
+    // ends even if sizes and rates keep changing.
+    PersistentMap<PartitionKey, BrokerList> arrived;
+    balance::LeaderWork leader_work = balance::LeaderWork::kSpreadIfUneven;
+  };
+  using Meters = std::map<Uuid, std::vector<WriteMeter>>;  // by topic and partition
+
   std::map<BrokerId, TimePoint> last_alive;
-  std::map<PartitionKey, Progress> progress;  // of running and recent moves
+  std::map<BrokerId, TimePoint> fenced_since;      // as far as the rounds have seen
+  std::map<BrokerId, TimePoint> last_departure;    // of a replica whose files may still exist
+  PersistentMap<PartitionKey, Progress> progress;  // of running and recent moves
   PersistentMap<PartitionKey, Skip> skipped;
-  PersistentMap<PartitionKey, BrokerList> arrived;  // the replicas that this rebalance has moved
-  int64_t bytes_at_first_move = 0;                  // of all partitions, when `arrived` was empty
+  Operation operation;
+  std::shared_ptr<const Meters> meters;  // can be null
 };
 
 // A snapshot of the active controller. Usable on any thread.

@@ -6,109 +6,65 @@
 
 #include "server/base/errors.h"
 #include "server/metadata/balance/stop_check.h"
+#include "server/metadata/policies/topic_patterns.h"
 #include "server/metadata/topics/replica_placement.h"
 
 namespace kvorum::controller {
 namespace {
 
+// A broker that was retired or healed stays registered, and must not block rebalances permanently.
+constexpr Duration kEmptyBrokerTimeout = std::chrono::minutes(10);
+// A full disk is relieved by this fraction of its size more than necessary, because logs grow.
+constexpr double kReliefMargin = 0.01;
+constexpr int64_t kMinMeteredBytes = 1
+                                     << 20;  // a cluster with less has no writes worth waiting for
+
 balance::Consent ToPlannerConsent(const v1::BalanceConsent& consent) {
   return {.by_count = consent.by_count(), .accepts_write_pause = consent.accept_write_pause()};
 }
 
-// Returns why the failure of the `down` brokers is too large to heal, or an empty string. It may be
-// a network partition, and the surviving disks may not hold the copies.
-std::string WhyHealingWaits(const MetadataImage& image, const std::set<BrokerId>& down) {
-  std::map<std::string_view, std::pair<int, int>> racks;  // (brokers, those that are down)
-  size_t count = down.size();
-  for (const auto& [id, broker] : image.brokers().brokers) {
-    const bool is_down = down.contains(id);
-    if (is_down || !broker->is_fenced) {
-      count += is_down ? 0 : 1;
-      ++racks[broker->rack].first;
-      racks[broker->rack].second += is_down ? 1 : 0;
-    }
+balance::Role PlannerRoleOf(const Broker& broker, const BrokersImage& brokers) {
+  if (!broker.is_active() || broker.is_drained || brokers.IsStalled(broker.id)) {
+    return balance::Role::kAbsent;
   }
-  for (const auto& [rack, counts] : racks) {
-    if (!rack.empty() && counts.first > 1 && counts.first == counts.second) {
-      return fmt::format("all brokers of rack {} are down", rack);
-    }
-  }
-  return down.size() > 1 && down.size() * 10 > count
-             ? fmt::format("{} of {} brokers are down", down.size(), count)
-             : "";
+  return MayGetReplicas(broker, brokers) ? balance::Role::kActive : balance::Role::kResting;
+}
+
+// Returns true if only repairs may move the replicas of `topic`, and nothing may change its
+// leaders.
+bool IsExcludedFromRebalance(const BalanceInput& input, const Topic& topic) {
+  return MatchesAny(input.state.settings().excluded_topics().patterns(), *topic.name);
 }
 
 }  // namespace
 
-void AddStatusLine(google::protobuf::RepeatedPtrField<std::string>& lines, std::string line) {
-  if (lines.size() < kMaxStatusLines) {
-    lines.Add(std::move(line));
-  }
-}
-
-std::set<BrokerId> FindLostBrokers(const BalanceInput& input, BalanceRound& round) {
-  const MetadataImage& image = *input.image;
-  const std::chrono::milliseconds delay(input.state.settings().heal_after_ms());
-  const std::map<BrokerId, TimePoint> earlier = std::exchange(round.memory.last_alive, {});
-  std::set<BrokerId> down;
-  std::set<BrokerId> lost;
-  for (const auto& [id, load] : image.topics().loads) {
-    const Broker* broker = image.brokers().Find(id);
-    if (delay.count() == 0 || (broker != nullptr && !broker->is_fenced)) {
-      continue;
-    }
-    down.insert(id);
-    TimePoint alive = earlier.contains(id) ? earlier.at(id) : input.now;
-    if (const auto age = input.heartbeat_ages.find(id); age != input.heartbeat_ages.end()) {
-      alive = std::max(alive, input.now - age->second);
-    }
-    round.memory.last_alive[id] = alive;
-    if (image.brokers().removing.contains(id)) {
-      continue;
-    }
-    if (broker != nullptr && broker->is_drained) {
-      AddStatusLine(*round.status.mutable_notes(),
-                    fmt::format("Broker {} is down, but is not healed because it is drained.", id));
-    } else if (broker == nullptr || input.now - alive >= delay) {
-      lost.insert(id);
-    } else {
-      AddStatusLine(*round.status.mutable_notes(),
-                    fmt::format("Broker {} is down. Healing starts after {} s without a heartbeat.",
-                                id, delay.count() / 1000));
-    }
-  }
-  if (const std::string why = WhyHealingWaits(image, down); !lost.empty() && !why.empty()) {
-    AddStatusLine(*round.status.mutable_problems(),
-                  fmt::format("Healing waits because {}. Restart them, or move their replicas "
-                              "with `kvorumctl broker remove`.",
-                              why));
-    lost.clear();
-  }
-  return lost;
-}
-
-BalanceView::BalanceView(const BalanceInput& input, const BalanceMemory& memory,
-                         const std::set<BrokerId>& lost) {
-  cluster.disk_limit = SettingsOf(input.state).disk_limit_percent() / 100.0;
+BalanceView::BalanceView(const BalanceInput& input, const std::set<BrokerId>& lost,
+                         BalanceMemory& memory)
+    : disk_limit(SettingsOf(input.state).disk_limit_percent() / 100.0) {
   if (input.state.has_rebalance()) {
     cluster.rebalance = ToPlannerConsent(input.state.rebalance());
   }
-  AddBrokers(input, lost);
+  AddBrokers(input, lost, memory);
   AddPartitions(input);
   AddSizes(input, memory);
+  AddRooms(input, memory);
+  if (!input.state.rebalance().by_count()) {
+    AddRates(input, memory);
+  }
   for (const auto& [key, skip] : memory.skipped) {
     if (const int32_t index = IndexOf(key); index >= 0) {
       Hold(index, skip.reason);
     }
   }
-  for (const auto& [key, arrived] : memory.arrived) {
-    if (const int32_t index = IndexOf(key); index >= 0) {
-      cluster.partitions[index].pinned = ToIndexes(arrived);
-    }
+  if (std::string premises = Premises(input.state); premises != memory.operation.premises) {
+    memory.operation = {};
+    memory.operation.premises = std::move(premises);
   }
+  AddOperation(memory.operation);
 }
 
-void BalanceView::AddBrokers(const BalanceInput& input, const std::set<BrokerId>& lost) {
+void BalanceView::AddBrokers(const BalanceInput& input, const std::set<BrokerId>& lost,
+                             const BalanceMemory& memory) {
   const BrokersImage& registered = input.image->brokers();
   std::map<BrokerId, balance::Broker> found;
   for (const auto& [id, load] : input.image->topics().loads) {
@@ -120,13 +76,18 @@ void BalanceView::AddBrokers(const BalanceInput& input, const std::set<BrokerId>
     }
   }
   for (const auto& [id, broker] : registered.brokers) {
-    const bool receives =
-        broker->is_active() && MayGetReplicas(*broker, registered) && !registered.IsStalled(id);
-    found[id] = {.role = receives ? balance::Role::kActive : balance::Role::kResting,
-                 .rack = broker->rack};
+    found[id] = {.role = PlannerRoleOf(*broker, registered), .rack = broker->rack};
     if (const BrokerSizes* sizes = input.sizes.Find(id)) {
-      found[id].capacity = sizes->size_bytes;
-      found[id].room = sizes->Room(cluster.disk_limit);
+      found[id].capacity = sizes->capacity;
+      if (sizes->capacity == 0 && found[id].role == balance::Role::kActive) {
+        found[id].role = balance::Role::kResting;  // all its volumes are cordoned
+      }
+    }
+  }
+  for (const auto& [id, since] : memory.fenced_since) {
+    if (input.now - since >= kEmptyBrokerTimeout &&
+        input.image->topics().LoadOf(id).replicas == 0) {
+      found[id].role = balance::Role::kResting;
     }
   }
   for (const BrokerId id : lost) {
@@ -159,7 +120,8 @@ void BalanceView::AddPartitions(const BalanceInput& input) {
   cluster.partitions.reserve(input.image->topics().partition_count);
   for (const auto& [id, topic] : input.image->topics().by_id) {
     balance::Partition common{.topic = static_cast<int32_t>(topics.size()),
-                              .min_isr = minimums.Of(topic)};
+                              .min_isr = minimums.Of(topic),
+                              .is_excluded = IsExcludedFromRebalance(input, topic)};
     if (const auto factor = factors.find(id); factor != factors.end()) {
       common.factor = factor->second->replication_factor();
       common.consent = ToPlannerConsent(factor->second->consent());
@@ -187,10 +149,18 @@ void BalanceView::AddPartition(const Partition& partition, const BalanceMove* mo
   planned.replicas = ToIndexes(target);
   planned.in_sync = ToIndexes(Filter(
       target, [&](BrokerId id) { return Contains(partition.isr, id) || Contains(adding, id); }));
-  planned.is_busy = move != nullptr || partition.is_reassigning();
-  if (planned.is_busy) {
+  planned.pinned = ToIndexes(adding);
+  if (partition.leader != kNoLeader) {
+    planned.leader = ToIndexes({partition.leader}).front();
+  }
+  if (move != nullptr || partition.is_reassigning()) {
+    planned.is_excluded =
+        planned.is_excluded || move == nullptr || IsManual(*move);  // an operator's move
     moving[static_cast<int32_t>(cluster.partitions.size())] = {
-        .leader = partition.leader, .adding = Without(adding, partition.isr), .copied = {}};
+        .leader = partition.leader,
+        .adding = Without(adding, partition.isr),
+        .removing = Without(partition.replicas, target),
+        .followers = static_cast<int>(Without(partition.isr, {partition.leader}).size())};
   }
   const balance::Replicas current = ToIndexes(Without(partition.replicas, partition.adding));
   for (const int32_t broker : current) {
@@ -201,44 +171,195 @@ void BalanceView::AddPartition(const Partition& partition, const BalanceMove* mo
   cluster.partitions.push_back(std::move(planned));
 }
 
+template <typename Visitor>
+void BalanceView::VisitLogs(const BrokerSizes& sizes, const Visitor& visit) const {
+  for (const auto& topic : sizes.report.topics()) {
+    const auto first = first_partition.find(ToTopicId(topic.topic_id()));
+    if (first == first_partition.end()) {
+      continue;
+    }
+    const int32_t count = topics[cluster.partitions[first->second].topic]->partition_count();
+    for (int i = 0; i < topic.bytes_size(); ++i) {
+      if (const int32_t index = topic.partition_indexes(i); index >= 0 && index < count) {
+        visit(first->second + index, topic.bytes(i), topic);
+      }
+    }
+  }
+}
+
 void BalanceView::AddSizes(const BalanceInput& input, const BalanceMemory& memory) {
-  // A report can predate a move, so each broker is charged the full size of its replicas, less the
-  // bytes that it has reported for them.
+  for (size_t broker = 0; broker < brokers.size(); ++broker) {
+    const BrokerId id = brokers[broker];
+    const BrokerSizes* sizes = input.sizes.Find(id);
+    if (sizes == nullptr) {
+      continue;
+    }
+    loads[broker].bytes = sizes->log_bytes;
+    VisitLogs(*sizes, [&](int32_t index, int64_t bytes, const auto& topic) {
+      const auto move = moving.find(index);
+      if (move == moving.end() || !Contains(move->second.adding, id)) {
+        cluster.partitions[index].bytes = std::max(cluster.partitions[index].bytes, bytes);
+        return;
+      }
+      move->second.copied[id] = bytes;
+      if (topic.has_volume()) {
+        move->second.volumes[id] = topic.volume();
+      }
+    });
+    for (const auto& end : sizes->report.end_offsets()) {
+      const auto move = moving.find(IndexOf({ToTopicId(end.topic_id()), end.partition_index()}));
+      if (move != moving.end()) {
+        move->second.end_offsets[id] = end.offset();
+      }
+    }
+  }
+  for (const auto& [key, progress] : memory.progress) {
+    if (const int32_t index = IndexOf(key); index >= 0 && !moving.contains(index)) {
+      cluster.partitions[index].bytes = std::max(cluster.partitions[index].bytes, progress.bytes);
+    }
+  }
+}
+
+// A report can predate a move, so each broker is charged the full size of its replicas, less the
+// bytes that it has reported for them.
+void BalanceView::AddRooms(const BalanceInput& input, const BalanceMemory& memory) {
+  std::vector<bool> has_moved(cluster.partitions.size());
+  for (const auto& [key, progress] : memory.progress) {
+    if (const int32_t index = IndexOf(key); index >= 0) {
+      has_moved[index] = true;
+    }
+  }
+  for (const auto& [index, move] : moving) {
+    has_moved[index] = true;
+  }
+  const auto charge = [&](int32_t broker, int32_t index, int64_t bytes) {
+    cluster.brokers[broker].room -= bytes;
+    if (has_moved[index]) {
+      incoming[brokers[broker]] += bytes;
+    }
+  };
+  int64_t typical_bytes = 1;
+  for (int32_t index = 0; index < std::ssize(leaders); ++index) {
+    const int64_t bytes = std::max<int64_t>(cluster.partitions[index].bytes, 0);
+    typical_bytes += bytes / std::ssize(leaders);
+    for (const int32_t broker : cluster.partitions[index].replicas) {
+      charge(broker, index, bytes);
+    }
+  }
   for (int32_t broker = 0; broker < std::ssize(brokers); ++broker) {
     const BrokerSizes* sizes = input.sizes.Find(brokers[broker]);
     if (sizes == nullptr) {
       continue;
     }
-    loads[broker].bytes = sizes->log_bytes;
-    for (const auto& topic : sizes->report.topics()) {
-      const Uuid id = ToTopicId(topic.topic_id());
-      for (int i = 0; i < topic.bytes_size(); ++i) {
-        const int32_t index = IndexOf({id, topic.partition_indexes(i)});
-        if (index < 0) {
-          continue;
-        }
-        balance::Partition& partition = cluster.partitions[index];
-        const bool is_copying =
-            partition.is_busy && Contains(moving[index].adding, brokers[broker]);
-        if (is_copying) {
-          moving[index].copied[brokers[broker]] = topic.bytes(i);
-        } else {
-          partition.bytes = std::max(partition.bytes, topic.bytes(i));
-        }
-        if (std::ranges::find(partition.replicas, broker) != partition.replicas.end()) {
-          cluster.brokers[broker].room += topic.bytes(i);
-        }
+    balance::Broker& planned = cluster.brokers[broker];
+    planned.room += sizes->Room(disk_limit, typical_bytes);
+    planned.room_for_one = sizes->RoomForNextLog(disk_limit, 0);
+    VisitLogs(*sizes, [&](int32_t index, int64_t bytes, const auto& /*topic*/) {
+      charge(broker, index, balance::Has(cluster.partitions[index].replicas, broker) ? -bytes : 0);
+    });
+    if (cluster.rebalance.has_value() && !cluster.rebalance->by_count) {
+      AddFullDisks(*sizes, broker);
+    }
+    if (!planned.full_disks.empty() && memory.last_departure.contains(brokers[broker])) {
+      planned.full_disks.clear();
+      deleting.insert(brokers[broker]);
+    }
+  }
+}
+
+void BalanceView::AddFullDisks(const BrokerSizes& sizes, int32_t broker) {
+  for (int i = 0; i < sizes.report.volumes_size(); ++i) {
+    if (RoomOn(sizes.report.volumes(i), disk_limit) >= 0) {
+      continue;
+    }
+    balance::FullDisk& disk = cluster.brokers[broker].full_disks.emplace_back();
+    disk.excess = -RoomOn(sizes.report.volumes(i), disk_limit - kReliefMargin);
+    VisitLogs(sizes, [&](int32_t index, int64_t /*bytes*/, const auto& topic) {
+      // A stray log neither moves nor frees any space.
+      if ((!topic.has_volume() || topic.volume() == i) &&
+          (balance::Has(cluster.partitions[index].replicas, broker) || moving.contains(index))) {
+        disk.partitions.push_back(index);
       }
+    });
+  }
+}
+
+void BalanceView::AddRates(const BalanceInput& input, BalanceMemory& memory) {
+  const auto meters = std::make_shared<BalanceMemory::Meters>();
+  std::vector<WriteMeter*> by_index;
+  for (const Topic* topic : topics) {
+    std::vector<WriteMeter>& of_topic = (*meters)[topic->id];
+    if (memory.meters != nullptr && memory.meters->contains(topic->id)) {
+      of_topic = memory.meters->at(topic->id);
+    }
+    of_topic.resize(topic->partition_count());
+    for (WriteMeter& meter : of_topic) {
+      by_index.push_back(&meter);
     }
   }
-  for (const auto& [key, progress] : memory.progress) {
-    if (const int32_t index = IndexOf(key); index >= 0 && !cluster.partitions[index].is_busy) {
-      cluster.partitions[index].bytes = std::max(cluster.partitions[index].bytes, progress.bytes);
+  double observed_bytes = 0;
+  int64_t observed = 0;
+  int64_t unmeasured = 0;
+  for (const BrokerId id : brokers) {
+    if (const BrokerSizes* sizes = input.sizes.Find(id)) {
+      VisitLogs(*sizes, [&](int32_t index, int64_t bytes, const auto& /*topic*/) {
+        if (leaders[index] == id) {
+          by_index[index]->Observe(id, input.sizes.ReceivedAt(id), bytes);
+          observed_bytes += static_cast<double>(bytes);
+          ++observed;
+          unmeasured += by_index[index]->is_current() ? 0 : 1;
+        }
+      });
     }
   }
-  for (const balance::Partition& partition : cluster.partitions) {
-    for (const int32_t broker : partition.replicas) {
-      cluster.brokers[broker].room -= std::max<int64_t>(partition.bytes, 0);
+  // A few partitions may lack a rate, so that a stream of new topics delays nothing.
+  awaits_rates = observed_bytes >= kMinMeteredBytes && unmeasured * 100 > observed;
+  for (size_t index = 0; index < by_index.size(); ++index) {
+    balance::Partition& partition = cluster.partitions[index];
+    partition.write_rate = by_index[index]->rate();
+    loads[partition.replicas.front()].write_rate += partition.write_rate;
+  }
+  memory.meters = meters;
+}
+
+std::string BalanceView::Premises(const v1::BalanceRecord& state) const {
+  v1::BalanceRecord goals;
+  goals.set_paused(state.paused());
+  *goals.mutable_removals() = state.removals();
+  *goals.mutable_factors() = state.factors();
+  *goals.mutable_rebalance() = state.rebalance();
+  *goals.mutable_settings()->mutable_excluded_topics() = state.settings().excluded_topics();
+  std::string premises =
+      fmt::format("{} {} {}", goals.SerializeAsString(), state.has_rebalance(), disk_limit);
+  for (size_t i = 0; i < brokers.size(); ++i) {
+    // A rebalance keeps its plan while brokers restart. Another plan for repairs copies no more.
+    const balance::Broker& broker = cluster.brokers[i];
+    const bool is_rebalanced = state.has_rebalance() && broker.role <= balance::Role::kAbsent;
+    premises += fmt::format(" {} {} {} {}", brokers[i], broker.rack,
+                            is_rebalanced ? 0 : static_cast<int>(broker.role),
+                            state.has_rebalance() || broker.capacity > 0);
+  }
+  return premises;
+}
+
+void BalanceView::AddOperation(const BalanceMemory::Operation& operation) {
+  cluster.leader_work = operation.leader_work;
+  for (const auto& [key, arrived] : operation.arrived) {
+    if (const int32_t index = IndexOf(key); index >= 0) {
+      cluster.partitions[index].pinned = ToIndexes(arrived);
+    }
+  }
+  cluster.resumes = operation.plan != nullptr;
+  if (!cluster.resumes) {
+    return;
+  }
+  for (const auto& [key, route] : operation.plan->routes) {
+    if (const int32_t index = IndexOf(key); index >= 0) {
+      balance::Partition& partition = cluster.partitions[index];
+      if (const BrokerList ids = ToIds(partition.replicas);
+          ids == route.current || ids == route.next) {
+        partition.intended = ToIndexes(route.last);
+      }
     }
   }
 }

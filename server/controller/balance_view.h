@@ -12,22 +12,17 @@
 
 namespace kvorum::controller {
 
-inline constexpr int kMaxStatusLines = 100;
-
-// Adds `line` unless there are already kMaxStatusLines.
-void AddStatusLine(google::protobuf::RepeatedPtrField<std::string>& lines, std::string line);
-
-// Returns the brokers whose replicas healing replaces now. Updates `round.memory.last_alive`, and
-// explains in `round.status` why healing waits.
-std::set<BrokerId> FindLostBrokers(const BalanceInput& input, BalanceRound& round);
-
 // The metadata and the sizes in the planner's form. It borrows the input's image.
 struct BalanceView {
   // A partition with a reassignment, or with a stored move that has not started.
   struct Moving {
     BrokerId leader;
     BrokerList adding;  // those that are not in sync yet
-    std::map<BrokerId, int64_t> copied;
+    BrokerList removing;
+    int followers = 0;  // in sync
+    std::map<BrokerId, int64_t> copied = {};
+    std::map<BrokerId, int32_t> volumes = {};  // that receive the copies, if reported
+    std::map<BrokerId, int64_t> end_offsets = {};
   };
 
   balance::Cluster cluster;
@@ -38,9 +33,14 @@ struct BalanceView {
   std::map<int32_t, Moving> moving;         // by partition
   std::map<int32_t, std::string> held;      // by partition: why it must not move
   std::vector<balance::Load> loads;         // by broker, before the running moves
+  std::map<BrokerId, int64_t>
+      incoming;                 // the bytes of running and recent moves that a report lacks
+  std::set<BrokerId> deleting;  // over the disk limit, perhaps only by replicas that have left
+  double disk_limit = 0;        // a fraction
+  bool awaits_rates = false;
 
-  BalanceView(const BalanceInput& input, const BalanceMemory& memory,
-              const std::set<BrokerId>& lost);
+  // Updates the write meters in `memory`, and resets its operation if the premises have changed.
+  BalanceView(const BalanceInput& input, const std::set<BrokerId>& lost, BalanceMemory& memory);
 
   // Returns -1 if the partition does not exist.
   int32_t IndexOf(const PartitionKey& key) const;
@@ -51,11 +51,20 @@ struct BalanceView {
   int64_t Remaining(int32_t index, BrokerId broker) const;
 
  private:
-  void AddBrokers(const BalanceInput& input, const std::set<BrokerId>& lost);
+  void AddBrokers(const BalanceInput& input, const std::set<BrokerId>& lost,
+                  const BalanceMemory& memory);
   void AddPartitions(const BalanceInput& input);
   void AddPartition(const Partition& partition, const BalanceMove* move,
                     balance::Partition planned);
   void AddSizes(const BalanceInput& input, const BalanceMemory& memory);
+  void AddRooms(const BalanceInput& input, const BalanceMemory& memory);
+  void AddFullDisks(const BrokerSizes& sizes, int32_t broker);
+  void AddRates(const BalanceInput& input, BalanceMemory& memory);
+  std::string Premises(const v1::BalanceRecord& state) const;
+  void AddOperation(const BalanceMemory::Operation& operation);
+  // Calls `visit` with the partition's index, the size and the topic's entry of each reported log.
+  template <typename Visitor>
+  void VisitLogs(const BrokerSizes& sizes, const Visitor& visit) const;
   void Hold(int32_t index, std::string reason);
   balance::Replicas ToIndexes(const BrokerList& ids) const;
 };

@@ -225,6 +225,11 @@ absl::StatusOr<ActiveController::Decided<Response>> ActiveController::Append(
       UpdateKafkaRecords(now);
     }
   }
+  if constexpr (std::is_same_v<Request, v1::AlterBalanceRequest>) {
+    if (!request.options().validate_only()) {
+      balance_->NoteChange(request.change());
+    }
+  }
   return Decided<Response>{std::move(result.response), plan_.latest()->provenance().position()};
 }
 

@@ -31,6 +31,15 @@ int32_t LevelOfRegistration(const v1::RegisterBrokerRecord& broker) {
   return broker.features().empty() ? kFirstLevel : kSettingsLevel;
 }
 
+int32_t LevelOfBalance(const v1::BalanceRecord& state) {
+  const bool has_requested_rate =
+      std::any_of(state.moves().begin(), state.moves().end(),
+                  [](const auto& move) { return move.requested_rate() != 0; });
+  return has_requested_rate || state.has_outcome() || state.settings().has_excluded_topics()
+             ? kBalanceOutcomeLevel
+             : kBalanceLevel;
+}
+
 // Of a partition, or a change of one.
 template <typename Record>
 int32_t LevelOfMove(const Record& record) {
@@ -145,6 +154,8 @@ int32_t MinMetadataLevel(const v1::MetadataRecord& record) {
       return record.kafka_cluster().epoch() == 0 && record.kafka_cluster().kraft_voters().empty()
                  ? kKafkaLevel
                  : kKafkaEpochLevel;
+    case v1::MetadataRecord::kBalance:
+      return LevelOfBalance(record.balance());
     case v1::MetadataRecord::kRemoveAccessControlEntry:
       return record.remove_access_control_entry().was_of_entries() ? kKafkaLevel : kSettingsLevel;
     case v1::MetadataRecord::kConfig:

@@ -120,6 +120,7 @@ enum MetadataLevel : int32_t {
   kBalanceLevel = 7,         // BalanceRecord
   kKafkaHintsLevel = 8,      // the hints in partition records
   kKafkaHistoryLevel = 8,    // KafkaHistoryRecord
+  kBalanceOutcomeLevel = 8,  // outcomes, excluded topics and requested rates in BalanceRecord
 };
 inline constexpr int32_t kMinMetadataLevel = kFirstLevel;
 inline constexpr int32_t kMaxMetadataLevel = 8;
@@ -137,6 +138,7 @@ inline constexpr std::array kHeldFromLevel = {
     "Kafka support that was enabled at this level, offline Kafka partitions, stalled brokers, "
     "min.insync.replicas "
     "of single brokers, ACLs for TWO_PHASE_COMMIT, topic policies, balancing goals or settings",
+    "excluded topics, throttled reassignments or the last outcome of balancing, or "
     "the history of a Kafka cluster, which cannot be deleted",
 };
 static_assert(kHeldFromLevel.size() == kMaxMetadataLevel);

@@ -199,6 +199,10 @@ void ClientRequests::HandleDescribeQuorum(Now now, const v1::DescribeQuorumReque
             .status.ok()) {
       *response.mutable_data_plane() =
           DescribeDataPlane(image, *liveness, ports_.controller.generation());
+      if (const auto& balance = ports_.controller.balance().status()) {
+        *response.mutable_data_plane()->mutable_healing_lacks_sizes_of() =
+            balance->healing_lacks_sizes_of();
+      }
     }
   }
   WithHeader(std::move(done))(std::move(response));

@@ -149,6 +149,8 @@ inline constexpr auto kMetrics = std::to_array<MetricInfo>({
     {"kvorum_balance_remaining_bytes", kGauge, "", "Bytes that those moves have yet to copy"},
     {"kvorum_balance_stalled_moves", kGauge, "",
      "Moves that were cancelled in the last 30 minutes because they made no progress"},
+    {"kvorum_balance_unsized_brokers", kGauge, "",
+     "Active brokers that healing cannot use because their sizes are unknown; 0 if it is off"},
 
     // --- topics; all except the first two only on the active controller ---
     {"kvorum_topics", kGauge, "", "Topics", "GlobalTopicCount"},

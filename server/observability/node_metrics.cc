@@ -246,6 +246,7 @@ void AddBalance(const v1::BalanceStatus& status, MetricSnapshot& page) {
   page.Add("kvorum_balance_remaining_moves", ToDouble(status.remaining_moves()));
   page.Add("kvorum_balance_remaining_bytes", ToDouble(status.remaining_bytes()));
   page.Add("kvorum_balance_stalled_moves", status.stalled_moves());
+  page.Add("kvorum_balance_unsized_brokers", status.healing_lacks_sizes_of_size());
 }
 
 void AddController(const NodeMetrics& node, MetricSnapshot& page) {

@@ -69,11 +69,17 @@ def check_wrong_password_blocks_moves(cluster):
     wait_for(lambda: not status(cluster)["notes"], "the sizes")
 
 
+def is_judged_by_offsets(balance):
+    """Each of the two partitions has about 10 MB, and the first fetch ignores the throttle."""
+    return 0 < int(balance["remaining_bytes"]) < 19_900_000 and "offsets" not in str(balance["notes"])
+
+
 def check_factor(cluster):
     """A throttled move survives a failover, is cancelled, and then completes at a higher rate."""
     kvorum = cluster.controllers
     assert "go from 2 to 3 replicas" in ctl(cluster, "topic", "set-replicas", "bulk", "3", "--dry-run")
     start_slow_moves(cluster)
+    wait_for(lambda: is_judged_by_offsets(status(cluster)), "the offsets of a running copy")
     leader = kvorum.leader()
     kvorum.nodes[leader].kill()
     kvorum.start(leader)
@@ -136,10 +142,10 @@ def check_disruptions(cluster):
     """During slow moves, the destination dies, another moving topic is deleted, and the rate changes."""
     start_slow_moves(cluster)
     cluster.brokers[3].stop(signal.SIGKILL)
-    wait_for(lambda: status(cluster)["state"] == "STATE_BLOCKED" and not status(cluster)["running"], "the reverts")
-    assert replicas(cluster, "bulk") == [[1, 2], [1, 2]]
+    wait_for(lambda: "waits for broker 3" in str(status(cluster)["problems"]), "the moves to wait")
+    assert replicas(cluster, "bulk") == [[1, 2, 3], [1, 2, 3]]
     cluster.brokers[3].start()
-    wait_for(lambda: len(status(cluster)["running"]) == 2, "the moves to start again", timeout=240)
+    wait_for(lambda: status(cluster)["state"] == "STATE_RUNNING", "the moves to continue", timeout=240)
     cluster.admin(messages.delete_topics("bulk"))
     ctl(cluster, "balance", "status", *WAIT)
     assert "throttled" not in cluster.controllers.ctl_text("config", "get", "--broker-default")

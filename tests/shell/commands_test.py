@@ -118,6 +118,63 @@ class CommandsTest(ShellCase):
             self.ctl("partition reassign --file -", 2, wrong)
 
 
+class BalancingTest(ShellCase):
+    @classmethod
+    def setUpClass(cls):
+        super().setUpClass()
+        for broker in range(1, 5):
+            cls.quorum.spawn("demo_broker", "--id", str(broker), "--print-updates", "0")
+        wait_for(lambda: sum(not b["fenced"] for b in cls.quorum.ctl("broker", "list")["brokers"]) == 4)
+
+    def setUp(self):
+        self.ctl("topic create orders --assignment 0:1,2,3 --config min.insync.replicas=2")
+        self.addCleanup(self.ctl, "topic delete orders")
+
+    def drained(self):
+        return [broker["broker_id"] for broker in self.ask("broker list")["brokers"] if broker["drained"]]
+
+    def test_brokers_are_drained_together_and_can_stop_waits(self):
+        self.ctl("broker drain 1 2 --if-safe", 4)
+        self.ctl("broker drain 1 9", 3)
+        self.assertEqual(self.drained(), [])
+        self.ctl("broker drain 1,4 --if-safe")
+        self.assertEqual(self.drained(), [1, 4])
+        waiting = self.quorum.spawn("kvorumctl", "broker", "can-stop", "2", "--wait", "finished")
+        waiting.expect("waiting for other replicas")
+        self.sh("kvorumctl broker undrain 1; kvorumctl broker undrain 4")
+        self.assertEqual(waiting.wait(), 0)
+
+    def test_a_wait_fails_if_its_rebalance_is_cancelled(self):
+        self.ctl("broker drain 4")
+        self.addCleanup(self.ctl, "broker undrain 4")
+        waiting = self.quorum.spawn("kvorumctl", "balance", "run", "--by-count", "--wait", "finished")
+        waiting.expect("waits for broker 4, which is drained")
+        self.ctl("balance cancel --wait finished")
+        self.assertEqual(waiting.wait(), 4)
+        self.assertRegex(self.ctl("balance status --wait finished"), "outcome +cancelled")
+
+    def test_topics_can_be_excluded(self):
+        self.assertIn("ord.* matches no topic", self.ctl("balance set --exclude-topics 'ord.*,ord*' 2>&1"))
+        self.assertIn("excluded   ord.*,ord*", self.ctl("balance status"))
+        self.ctl("balance set --exclude-topics ''")
+        self.assertNotIn("excluded", self.ctl("balance status"))
+
+    def test_a_reassignment_can_be_throttled(self):
+        self.ctl("partition reassign orders:0=1,2,4 --throttle fast", 2)
+        self.assertIn("would move", self.ctl("partition reassign orders:0=4,3,2 --throttle 1MB/s --dry-run"))
+        self.ctl("partition reassign orders:0=1,2,4 --throttle 1MB/s")
+        self.assertRegex(self.ctl("config get --broker-default"), r"follower.replication.throttled.rate\W+1000000")
+        self.ctl("partition reassign orders:0 --cancel")
+        self.ctl("balance status --wait finished")
+        self.assertNotIn("throttled", self.ctl("config get --broker-default"))
+
+    def test_setting_a_policy_shows_its_effect(self):
+        self.addCleanup(self.ctl, "policy delete keep")
+        self.assertIn("selects no existing topic", self.ctl("policy set keep --topics 'ord.*' --protect 2>&1"))
+        self.assertEqual(self.ctl("policy set keep --topics 'ord*' --min-replicas 3"),
+                         "set policy keep, which selects 1 topic, and drops --topics 'ord.*' --protect\n")
+
+
 class ThreeControllersTest(ShellCase):
     size = 3
 

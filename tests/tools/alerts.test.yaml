@@ -75,6 +75,18 @@ tests:
         eval_time: 25m
         exp_samples: [{labels: '{alertname="KvorumBalancingStuck"}', value: 1}]
 
+  - name: healing cannot read sizes
+    interval: 1m
+    input_series:
+      - *up
+      - *active
+      - {series: 'kvorum_balance_unsized_brokers{job="kvorum",instance="a"}', values: '0+0x4 1+0x30'}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 15m, exp_samples: []}
+      - expr: *firing
+        eval_time: 25m
+        exp_samples: [{labels: '{alertname="KvorumHealingLacksSizes"}', value: 1}]
+
   - name: one of three controllers is down, and one of one is up
     interval: 1m
     input_series:

@@ -41,8 +41,7 @@ class Proposer {
     }
   }
 
-  // Plans once. Returns true if another plan can find further moves.
-  bool Improve() {
+  void Propose() {
     const balance::MovePlan plan = balance::PlanMoves(ToCluster());
     for (const balance::Move& move : plan.moves) {
       PlacedPartition& partition = *partitions_[move.partition];
@@ -51,14 +50,12 @@ class Proposer {
         Apply(move, partition);
       }
     }
-    return !plan.moves.empty() && changes_left_ > 0;
   }
 
  private:
   balance::Cluster ToCluster() const {
     balance::Cluster cluster;
     cluster.rebalance = kByCount;
-    cluster.wants_exact_counts = true;
     cluster.awaits_resting_brokers = false;  // a proposal cannot wait
     const bool has_racks = layout_.HasRacks();
     for (const auto& [id, broker] : layout_.brokers) {
@@ -67,7 +64,8 @@ class Proposer {
     }
     for (const PlacedPartition* placed : partitions_) {
       balance::Partition partition{.topic = topics_.at(placed->topic),
-                                   .is_held = !placed->is_movable};
+                                   .is_held = !placed->is_movable,
+                                   .is_excluded = !placed->is_movable};
       for (const int32_t id : placed->replicas) {
         partition.replicas.push_back(
             static_cast<int32_t>(std::lower_bound(ids_.begin(), ids_.end(), id) - ids_.begin()));
@@ -133,9 +131,7 @@ bool ReplicaLayout::HasRacks() const {
 }
 
 ReplicaLayout Balance(ReplicaLayout layout, int max_changed) {
-  // One plan moves each replica at most once. Nothing is copied yet, so further plans cost nothing.
-  for (Proposer proposer(layout, max_changed); proposer.Improve();) {
-  }
+  Proposer(layout, max_changed).Propose();
   return layout;
 }
 

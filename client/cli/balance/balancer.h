@@ -43,8 +43,8 @@ struct ReplicaLayout {
 
 // Returns a layout in which at most `max_changed` partitions differ. The goals, in order of
 // priority, are to clear the emptied brokers, to spread each partition over the racks, to even out
-// the replica counts, and to even out the preferred leaders. It uses the controller's planner, with
-// exact counts and without sizes.
+// the replicas of each topic and of all topics, and to even out the preferred leaders. It uses the
+// controller's planner without sizes.
 ReplicaLayout Balance(ReplicaLayout layout, int max_changed);
 
 }  // namespace kvorum::client::cli

@@ -1,11 +1,14 @@
 #include "client/cli/balance/status_text.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <array>
+#include <cmath>
 
 #include "client/cli/output.h"
+#include "client/common/text/value_parser.h"
 
 namespace kvorum::client::cli {
 namespace {
@@ -14,8 +17,14 @@ std::string BeforeAndAfter(const std::string& current, const std::string& planne
   return current == planned ? current : current + " -> " + planned;
 }
 
+std::string WritesText(const v1::BalanceStatus::Load& load) {
+  return load.write_bytes_per_second() == 0
+             ? "-"
+             : DecimalBytesText(load.write_bytes_per_second()) + "/s";
+}
+
 void PrintBrokerLoads(const v1::BalanceStatus& status, std::ostream& out) {
-  Table table({">BROKER", "STATE", ">REPLICAS", ">PREFERRED", ">LOGS", ">DISK"});
+  Table table({">BROKER", "STATE", ">REPLICAS", ">PREFERRED", ">LOGS", ">DISK", ">WRITES"});
   for (const auto& broker : status.brokers()) {
     const auto& current = broker.current();
     const auto& planned = broker.planned();
@@ -32,7 +41,8 @@ void PrintBrokerLoads(const v1::BalanceStatus& status, std::ostream& out) {
                size == 0 ? "-"
                          : fmt::format("{:.0f}% of {}",
                                        100 * static_cast<double>(broker.disk_used_bytes()) / size,
-                                       DecimalBytesText(broker.disk_size_bytes()))});
+                                       DecimalBytesText(broker.disk_size_bytes())),
+               BeforeAndAfter(WritesText(current), WritesText(planned))});
   }
   out << "\n";
   table.Print(out);
@@ -64,6 +74,23 @@ std::string DecimalBytesText(int64_t bytes) {
   return fmt::format("{:.{}f} {}", amount, unit == 0 ? 0 : 1, kUnits.at(unit));
 }
 
+std::optional<int64_t> ParseRate(std::string text) {
+  if (text.ends_with("/s")) {
+    text.resize(text.size() - 2);
+  }
+  double scale = 1;
+  for (const auto& [unit, power] : {std::pair("kB", 1), {"KB", 1}, {"MB", 2}, {"GB", 3}}) {
+    if (text.ends_with(unit)) {
+      text.insert(text.size() - 1, "i");
+      scale = std::pow(1000.0 / 1024, power);
+    }
+  }
+  const std::optional<int64_t> bytes = ParseBytes(text).value;
+  return bytes.has_value() ? std::optional<int64_t>(
+                                 std::llround(std::min(1e18, scale * static_cast<double>(*bytes))))
+                           : std::nullopt;
+}
+
 std::string RemainingText(const v1::BalanceStatus& status) {
   const std::string moves = fmt::format("{} moves", status.remaining_moves());
   return status.remaining_bytes() == 0
@@ -83,7 +110,18 @@ void PrintBalanceStatus(const v1::BalanceStatus& status, bool is_plan, std::ostr
                      settings.disk_limit_percent(),
                      settings.heal_after_ms() == 0 ? "off" : AgeText(settings.heal_after_ms()),
                      settings.on_new_broker() ? "on" : "off");
-  for (const auto& [label, lines] : {std::pair("goal", &status.goals()),
+  if (settings.has_excluded_topics()) {
+    out << fmt::format(
+        "excluded   {}\n",
+        PlainText(fmt::format("{}", fmt::join(settings.excluded_topics().patterns(), ","))));
+  }
+  constexpr std::array kResults = {"reached", "best possible", "cancelled"};
+  if (const int result = status.outcome().result() - v1::BalanceOutcome::RESULT_REACHED;
+      result >= 0 && result < std::ssize(kResults)) {
+    out << fmt::format("outcome    {}\n", kResults.at(result));
+  }
+  for (const auto& [label, lines] : {std::pair("missed", &status.outcome().reasons()),
+                                     {"goal", &status.goals()},
                                      {"problem", &status.problems()},
                                      {"note", &status.notes()}}) {
     for (const std::string& line : *lines) {

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <ostream>
 #include <string>
 
@@ -10,6 +11,9 @@ namespace kvorum::client::cli {
 
 // Returns for example "1.5 GB". Units are decimal, like the default rate.
 std::string DecimalBytesText(int64_t bytes);
+
+// Parses "100MB/s" or "64MiB". Unlike sizes elsewhere, rates also have decimal units.
+std::optional<int64_t> ParseRate(std::string text);
 
 // Returns the remaining moves, bytes and time.
 std::string RemainingText(const v1::BalanceStatus& status);

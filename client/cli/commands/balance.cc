@@ -37,6 +37,7 @@ struct BalanceArgs {
   std::string heal_after;
   std::string on_new_broker;
   int32_t disk_limit = 0;
+  std::optional<std::string> excluded_topics;
 };
 
 // Returns the status. The controller reads the sizes of Kafka brokers only on demand, so this waits
@@ -106,7 +107,24 @@ class BalanceProgress {
   int64_t most_moves_ = 0;
 };
 
-// A goal also disappears if it is cancelled, so this checks the result.
+// Reports the outcome of the operation that a command has waited for.
+ExitCode ReportOutcome(const CommandContext& context, const v1::BalanceOutcome& outcome) {
+  if (outcome.result() == v1::BalanceOutcome::RESULT_CANCELLED) {
+    return context.Refuse("the operation was cancelled", ExitCode::kConflict);
+  }
+  for (const std::string& reason : outcome.reasons()) {
+    context.err << "missed: " << PlainText(reason) << "\n";
+  }
+  if (outcome.exceeds_disk_limit()) {
+    return context.Refuse("the rebalance has ended with a disk over the limit",
+                          ExitCode::kConflict);
+  }
+  context.err << (outcome.reasons().empty() ? "finished\n"
+                                            : "finished with the best possible result\n");
+  return ExitCode::kOk;
+}
+
+// The outcome can be that of a later goal, or be missing, so this also checks the result itself.
 ExitCode CheckGoalReached(const CommandContext& context, const BalanceChange& change,
                           const BalanceStatus& status) {
   const auto& removed = change.remove_brokers().broker_ids();
@@ -130,8 +148,9 @@ ExitCode CheckGoalReached(const CommandContext& context, const BalanceChange& ch
   if (!is_reached) {
     return context.Refuse("the operation was cancelled or replaced", ExitCode::kConflict);
   }
-  context.err << "finished\n";
-  return ExitCode::kOk;
+  // A cancellation of the remaining work does not undo a result that has just been checked.
+  const bool is_checked = change.has_remove_brokers() || change.has_set_replicas();
+  return ReportOutcome(context, is_checked ? v1::BalanceOutcome() : status.outcome());
 }
 
 ExitCode AwaitBalance(const CommandContext& context, const BalanceChange& change) {
@@ -140,6 +159,9 @@ ExitCode AwaitBalance(const CommandContext& context, const BalanceChange& change
   const auto deadline = std::chrono::steady_clock::now() + context.timeout;
   const bool only_stops = change.action() == BalanceChange::ACTION_CANCEL ||
                           change.action() == BalanceChange::ACTION_PAUSE;
+  // Other commands ignore the outcome of an operation that had ended before they began to wait.
+  bool has_operation = change.has_remove_brokers() || change.has_set_replicas() ||
+                       change.action() == BalanceChange::ACTION_REBALANCE;
   context.out.flush();
   for (BalanceProgress progress(context.err);;) {
     const auto answer = context.client->DescribeBalance({});
@@ -149,12 +171,17 @@ ExitCode AwaitBalance(const CommandContext& context, const BalanceChange& change
       return ExitCodeFor(answer.error());
     }
     const BalanceStatus& status = answer->status();
-    progress.Show(status);
+    has_operation =
+        has_operation || status.outcome().result() == v1::BalanceOutcome::RESULT_PENDING;
+    if (status.outcome().result() != v1::BalanceOutcome::RESULT_CANCELLED) {  // that is not 100%
+      progress.Show(status);
+    }
     if (status.state() == BalanceStatus::STATE_IDLE ||
         (only_stops && status.state() != BalanceStatus::STATE_RUNNING &&
          status.running().empty())) {
       progress.EndLine();
-      return CheckGoalReached(context, change, status);
+      return only_stops || !has_operation ? ReportOutcome(context, {})
+                                          : CheckGoalReached(context, change, status);
     }
     const auto now = std::chrono::steady_clock::now();
     if (context.has_timeout_flag && now >= deadline) {
@@ -247,22 +274,20 @@ ExitCode RunBalanceAction(const CommandContext& context, const BalanceArgs& args
   }
 }
 
-// Parses "100MB/s" or "64MiB". Unlike sizes elsewhere, rates also have decimal units.
-std::optional<int64_t> ParseRate(std::string text) {
-  if (text.ends_with("/s")) {
-    text.resize(text.size() - 2);
+// Names what would keep new settings from working. The write reports errors.
+void WarnAboutSettings(const CommandContext& context, const BalanceChange& change) {
+  v1::DescribeBalanceRequest preview;
+  *preview.mutable_preview() = change;
+  const auto answer = DescribeWithSizes(context, preview);
+  if (!answer.ok()) {
+    return;
   }
-  double scale = 1;
-  for (const auto& [unit, power] : {std::pair("kB", 1), {"KB", 1}, {"MB", 2}, {"GB", 3}}) {
-    if (text.ends_with(unit)) {
-      text.insert(text.size() - 1, "i");
-      scale = std::pow(1000.0 / 1024, power);
-    }
+  for (const std::string& problem : answer->status().problems()) {
+    context.err << "warning: " << PlainText(problem) << "\n";
   }
-  const std::optional<int64_t> bytes = ParseBytes(text).value;
-  return bytes.has_value() ? std::optional<int64_t>(
-                                 std::llround(std::min(1e18, scale * static_cast<double>(*bytes))))
-                           : std::nullopt;
+  for (const std::string& note : answer->status().notes()) {
+    context.err << "note: " << PlainText(note) << "\n";
+  }
 }
 
 ExitCode SetBalanceSettings(const CommandContext& context, const BalanceArgs& args) {
@@ -293,8 +318,16 @@ ExitCode SetBalanceSettings(const CommandContext& context, const BalanceArgs& ar
   if (args.disk_limit != 0) {
     settings.set_disk_limit_percent(args.disk_limit);
   }
+  if (args.excluded_topics.has_value()) {
+    const std::vector<std::string> patterns = SplitList(*args.excluded_topics);
+    settings.mutable_excluded_topics()->mutable_patterns()->Add(patterns.begin(), patterns.end());
+  }
   if (settings.ByteSizeLong() == 0) {
-    return context.Refuse("give --rate, --heal-after, --on-new-broker or --disk-limit");
+    return context.Refuse(
+        "give --rate, --heal-after, --on-new-broker, --disk-limit or --exclude-topics");
+  }
+  if (settings.heal_after_ms() > 0 || settings.has_excluded_topics()) {
+    WarnAboutSettings(context, change);
   }
   return SendBalanceChange(context, change, "changed the balancing settings");
 }
@@ -320,6 +353,10 @@ void AddBalanceSetCommand(CLI::App& balance, CommandContext& context) {
                   "Rebalance after a new broker has joined: on or off");
   set->add_option("--disk-limit", args->disk_limit, "Fill no disk beyond this percentage")
       ->check(AtLeast(1, 90));
+  set->add_option_function<std::string>(
+      "--exclude-topics", [args](const std::string& list) { args->excluded_topics = list; },
+      "Keep rebalances away from the topics that match these patterns with * and ?, or '' for "
+      "none");
 }
 
 }  // namespace
@@ -338,7 +375,7 @@ void AddBalanceCommands(CLI::App& app, CommandContext& context) {
       AddGoalFlags(*command, context, *own);
     }
   };
-  add_action("run", "Even out racks, bytes, replicas and preferred leaders",
+  add_action("run", "Even out racks, topics, bytes and leaders, and relieve full disks",
              BalanceChange::ACTION_REBALANCE);
   AddBalanceSetCommand(*balance, context);
   add_action("pause", "Start no further moves", BalanceChange::ACTION_PAUSE);

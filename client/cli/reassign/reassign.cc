@@ -10,10 +10,12 @@
 #include <vector>
 
 #include "client/cli/balance/proposal.h"
+#include "client/cli/balance/status_text.h"
 #include "client/cli/cli.h"
 #include "client/cli/input.h"
 #include "client/cli/reassign/moves.h"
 #include "client/cli/reassign/progress.h"
+#include "client/cli/reassign/throttled.h"
 #include "client/common/file/atomic_file.h"
 
 namespace kvorum::client::cli {
@@ -28,6 +30,7 @@ struct ReassignArgs {
   std::vector<std::string> moves;
   std::string file;
   std::string rollback_file;
+  int64_t throttle = 0;  // in bytes per second; 0 for none
   bool proposes = false;
   ProposalArgs proposal;
   bool cancel = false;
@@ -167,13 +170,17 @@ ExitCode Reassign(const CommandContext& context, const ReassignArgs& args) {
                           "another --rollback-file");
   }
   const MoveRequest request = MakeMoveRequest(context, args, *moves);
-  ExitCode code =
-      saves || !args.file.empty() ? ValidateAllMoves(context, args, request) : ExitCode::kOk;
+  ExitCode code = saves || !args.file.empty() || args.throttle > 0
+                      ? ValidateAllMoves(context, args, request)
+                      : ExitCode::kOk;
   if (code == ExitCode::kOk && saves && !context.dry_run) {
     code = SaveRollbackFile(context, args.rollback_file, *moves);
   }
   if (code != ExitCode::kOk) {
     return code;
+  }
+  if (args.throttle > 0) {
+    return ReassignWithThrottle(context, *moves, args.throttle);
   }
   code = Finish(context, context.client->AlterPartitionReassignments(request),
                 [&](const MoveResponse::Result& result) {
@@ -217,11 +224,25 @@ ExitCode ShowReassignments(const CommandContext& context, const ReassignArgs& ar
   return context.waits_until_finished && !moves.empty() ? AwaitMoves(context, moves) : code;
 }
 
+void AddThrottleFlag(CLI::App& reassign, ReassignArgs& args) {
+  const auto parse = [&args](const std::string& text) {
+    args.throttle = ParseRate(text).value_or(0);
+    if (args.throttle <= 0) {
+      throw CLI::ValidationError("--throttle", "give a rate such as 100MB/s or 64MiB/s");
+    }
+  };
+  reassign
+      .add_option_function<std::string>(
+          "--throttle", parse,
+          "Limit the copying to and from each broker until these moves end, for example 100MB/s")
+      ->excludes("--cancel");
+}
+
 void AddProposalFlags(CLI::App& reassign, ReassignArgs& args) {
   CLI::Option* propose = reassign.add_flag(
       "--propose", args.proposes,
       "Propose moves that balance replicas, racks and leaders, without changing anything");
-  propose->excludes("MOVES", "--file", "--cancel", "--rollback-file");
+  propose->excludes("MOVES", "--file", "--cancel", "--rollback-file", "--throttle");
   ProposalArgs& proposal = args.proposal;
   reassign.add_option("--topic", proposal.topic, "Balance only this topic")->needs(propose);
   reassign
@@ -270,6 +291,7 @@ void AddReassignCommands(CLI::App& app, CommandContext& context) {
       ->excludes("--cancel");
   reassign->add_flag("--keep-replication-factor", args->keep_factor,
                      "Reject moves that change the replication factor");
+  AddThrottleFlag(*reassign, *args);
   AddDryRunFlag(*reassign, context);
   AddProposalFlags(*reassign, *args);
 

@@ -3,62 +3,70 @@
 #include <algorithm>
 #include <cstdint>
 #include <optional>
-#include <utility>
 #include <vector>
 
 #include "client/common/balance/planner.h"
+#include "client/common/balance/topic_counts.h"
 
 namespace kvorum::balance {
 
-inline constexpr int32_t kNoBroker = -1;
+inline int64_t BytesOf(const Partition& partition) { return std::max<int64_t>(partition.bytes, 0); }
 
-inline bool Has(const Replicas& replicas, int32_t broker) {
-  return std::find(replicas.begin(), replicas.end(), broker) != replicas.end();
+inline size_t WantedFactor(const Partition& partition) {
+  return partition.factor > 0 ? static_cast<size_t>(partition.factor) : partition.replicas.size();
 }
 
-// The cluster as it will be after the moves that are planned so far. It lives for one PlanMoves.
+// The placement that a plan aims for. It starts as the current one, and a replica that returns to
+// its broker costs nothing. It borrows the cluster, and lives for one PlanMoves.
 class Layout {
  public:
-  explicit Layout(Cluster cluster);
+  explicit Layout(const Cluster& cluster);
 
   const Cluster& cluster() const { return cluster_; }
   int32_t broker_count() const { return static_cast<int32_t>(cluster_.brokers.size()); }
   int32_t partition_count() const { return static_cast<int32_t>(cluster_.partitions.size()); }
+  int32_t topic_count() const { return topic_count_; }
   const Broker& broker(int32_t index) const { return cluster_.brokers[index]; }
   const Partition& partition(int32_t index) const { return cluster_.partitions[index]; }
-  const Load& load(int32_t index) const { return plan_.loads[index]; }
-  MovePlan& plan() { return plan_; }
+  const Replicas& target(int32_t index) const { return targets_[index]; }
+  const std::vector<Load>& loads() const { return loads_; }
+  const std::vector<int32_t>& active() const { return active_; }
+  // Racks are numbered below broker_count(). A broker without a rack has one of its own.
+  int32_t rack(int32_t index) const { return racks_[index]; }
 
+  bool IsActive(int32_t index) const { return broker(index).role == Role::kActive; }
   bool IsLeaving(int32_t index) const { return broker(index).role >= Role::kRemoving; }
-  // Counts the `replicas` other than `moved` that stay in the rack of broker `index`.
+  // Returns true if any partition has another target than its current replicas.
+  bool HasChanges() const;
+  // Counts the `replicas` other than `moved` that are in the rack of broker `index`.
   int Crowding(const Replicas& replicas, int32_t moved, int32_t index) const;
-  // Counts the replicas of `topic` on broker `index`.
-  int32_t TopicCount(int32_t topic, int32_t index) const;
+  // Returns the consent of the goal for which `moved` gets new replicas.
+  Consent ConsentFor(const Partition& moved) const;
   // Returns what prevents broker `to` from receiving a replica of `moved`, if anything does.
-  std::optional<Obstacle> CheckReceives(const Partition& moved, int32_t to, Consent consent) const;
-  // Returns the best broker to join `replicas` in place of `from`, which can be kNoBroker. If there
-  // is none, returns kNoBroker and sets `obstacle`.
-  int32_t ChooseDestination(const Partition& moved, const Replicas& replicas, int32_t from,
-                            Consent consent, Obstacle& obstacle) const;
-  // Returns a number that grows with the broker's share of all bytes and of all replicas.
-  double Fill(int32_t index) const;
+  std::optional<Obstacle> CheckReceives(const Partition& moved, int32_t to) const;
+  // Returns the best broker to join the target of a partition in place of `from`, which can be
+  // kNoBroker. If there is none, returns kNoBroker and sets `obstacle`.
+  int32_t ChooseDestination(int32_t index, int32_t from, Obstacle& obstacle) const;
+  // Returns a number that grows with the broker's replicas of `topic` and then with its total load.
+  double Fill(int32_t topic, int32_t index) const;
 
-  // Adds a move to the plan, and assumes that it completes.
-  void Apply(int32_t index, const Replicas& target, Goal goal);
+  void SetTarget(int32_t index, const Replicas& target);
+  void Replace(int32_t index, int32_t from, int32_t to);
 
  private:
-  void Count(const Partition& counted, int32_t change);
+  void Count(int32_t index, int32_t change);
 
-  Cluster cluster_;
-  MovePlan plan_;
-  std::vector<int32_t> racks_;   // by broker
-  std::vector<double> weights_;  // by broker: its capacity relative to the mean
-  std::vector<std::vector<std::pair<int32_t, int32_t>>> topic_counts_;  // sorted (broker, count)
+  const Cluster& cluster_;
+  const int32_t topic_count_;
+  TopicCounts topic_counts_;
+  std::vector<Replicas> targets_;  // by partition
+  std::vector<int32_t> active_;    // the active brokers
+  std::vector<Load> loads_;        // by broker, like the following
+  std::vector<int64_t> rooms_;
+  std::vector<int32_t> racks_;
+  std::vector<double> weights_;  // its capacity relative to the mean
   double total_bytes_ = 1;
   double total_replicas_ = 1;
 };
-
-// Plans the moves for racks, load and leaders. REQUIRES: the cluster requests a rebalance.
-void Rebalance(Layout& layout);
 
 }  // namespace kvorum::balance

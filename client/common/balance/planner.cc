@@ -1,126 +1,76 @@
 #include "client/common/balance/planner.h"
 
-#include <algorithm>
-#include <tuple>
-#include <utility>
-
 #include "client/common/balance/layout.h"
+#include "client/common/balance/leaders.h"
+#include "client/common/balance/rebalance.h"
+#include "client/common/balance/repair.h"
+#include "client/common/balance/steps.h"
 
 namespace kvorum::balance {
 namespace {
 
-size_t WantedFactor(const Partition& partition) {
-  return partition.factor > 0 ? static_cast<size_t>(partition.factor) : partition.replicas.size();
-}
-
-// Returns the most urgent goal that `partition` violates, or nullopt if it needs no repair.
-std::optional<Goal> RepairGoal(const Layout& layout, const Partition& partition) {
-  const auto has = [&](Role role) {
-    return std::any_of(partition.replicas.begin(), partition.replicas.end(),
-                       [&](int32_t index) { return layout.broker(index).role == role; });
-  };
-  if (has(Role::kLost)) {
-    return Goal::kHeal;
+// Returns true if a partition can keep its target from the resumed plan. A rebalance waits for a
+// destination that is restarting, whereas a repair looks for another one.
+bool IsStillPossible(const Layout& layout, const Partition& partition) {
+  // The replicas to drop are chosen again, because they depend on which ones are in sync.
+  if (partition.intended.size() < partition.replicas.size()) {
+    return false;
   }
-  if (has(Role::kRemoving)) {
-    return Goal::kRemove;
-  }
-  return WantedFactor(partition) == partition.replicas.size() ? std::nullopt
-                                                              : std::optional(Goal::kFactor);
+  const bool can_wait = !NeedsRepair(layout, partition, partition.replicas);
+  return std::ranges::all_of(partition.intended, [&](int32_t to) {
+    const std::optional<Obstacle> obstacle = layout.CheckReceives(partition, to);
+    return Has(partition.replicas, to) || !obstacle.has_value() ||
+           (can_wait &&
+            (obstacle == Obstacle::kNoSizes || layout.broker(to).role == Role::kAbsent));
+  });
 }
 
-void Drop(Replicas& replicas, int32_t index) {
-  replicas.erase(std::find(replicas.begin(), replicas.end(), index));
-}
-
-// Replaces all dead replicas on leaving brokers, or else one live replica.
-Replicas ReplaceLeaving(const Layout& layout, const Partition& partition, Obstacle& obstacle) {
-  Replicas target = partition.replicas;
-  for (const bool is_live : {false, true}) {
-    for (const int32_t from : partition.replicas) {
-      if (!layout.IsLeaving(from) || Has(partition.in_sync, from) != is_live ||
-          (is_live && target != partition.replicas)) {
-        continue;
-      }
-      if (target.size() > WantedFactor(partition)) {
-        Drop(target, from);
-        continue;
-      }
-      const int32_t to =
-          layout.ChooseDestination(partition, target, from, layout.broker(from).consent, obstacle);
-      std::replace(target.begin(), target.end(), from, to == kNoBroker ? from : to);
+std::vector<int32_t> AwaitedBrokers(const Cluster& cluster) {
+  std::vector<int32_t> awaited;
+  for (int32_t i = 0; cluster.rebalance.has_value() && i < std::ssize(cluster.brokers); ++i) {
+    const Broker& broker = cluster.brokers[i];
+    if (broker.role == Role::kAbsent ||
+        (broker.role == Role::kActive && broker.capacity == 0 && !cluster.rebalance->by_count)) {
+      awaited.push_back(i);
     }
   }
-  return target;
+  return awaited;
 }
 
-// Adds or drops one replica. Surplus replicas that are out of sync are dropped together.
-Replicas ChangeFactor(const Layout& layout, const Partition& partition, Obstacle& obstacle) {
-  Replicas target = partition.replicas;
-  if (target.size() < WantedFactor(partition)) {
-    const int32_t to =
-        layout.ChooseDestination(partition, target, kNoBroker, partition.consent, obstacle);
-    if (to != kNoBroker) {
-      target.push_back(to);
-    }
-    return target;
+void Search(Layout& layout, MovePlan& plan) {
+  const bool rebalances = layout.cluster().rebalance.has_value() && plan.awaited.empty();
+  if (rebalances) {
+    Rebalance(layout, plan.shortfalls);
+    const std::vector<Shortfall> of_leaders = SpreadLeaders(layout);
+    plan.shortfalls.insert(plan.shortfalls.end(), of_leaders.begin(), of_leaders.end());
+    return;
   }
-  const auto rank = [&](int32_t index) {
-    return std::tuple(!Has(partition.in_sync, index), layout.Crowding(target, index, index),
-                      index != target.front(), layout.Fill(index));
-  };
-  do {
-    Drop(target, *std::max_element(target.begin(), target.end(),
-                                   [&](int32_t a, int32_t b) { return rank(a) < rank(b); }));
-  } while (target.size() > std::max(WantedFactor(partition), partition.in_sync.size()));
-  return target;
-}
-
-void Repair(Layout& layout, int32_t index) {
-  const Partition& partition = layout.partition(index);
-  while (const std::optional<Goal> goal = RepairGoal(layout, partition)) {
-    Obstacle obstacle = Obstacle::kHeld;
-    Replicas target = partition.replicas;
-    if (!partition.is_held) {
-      target = goal == Goal::kFactor ? ChangeFactor(layout, partition, obstacle)
-                                     : ReplaceLeaving(layout, partition, obstacle);
-    }
-    const auto is_behind = [&](int32_t replica) {
-      return Has(partition.replicas, replica) && !Has(partition.in_sync, replica);
-    };
-    if (target.size() < partition.replicas.size() &&
-        std::any_of(target.begin(), target.end(), is_behind)) {
-      obstacle = Obstacle::kOutOfSync;  // such a move would wait for the kept replicas
-      target = partition.replicas;
-    }
-    if (target == partition.replicas) {
-      layout.plan().blocked.push_back({index, obstacle});
-      return;
-    }
-    layout.Apply(index, target, *goal);
+  if (layout.HasChanges()) {
+    SpreadPlannedCopies(layout);
+  }
+  if (plan.blocked.empty() && plan.awaited.empty()) {
+    SpreadLeaders(layout);
   }
 }
 
 }  // namespace
 
-MovePlan PlanMoves(Cluster cluster) {
-  Layout layout(std::move(cluster));
-  // Within a goal, large partitions come first because they are the hardest to fit.
-  std::vector<std::tuple<Goal, size_t, int64_t, int32_t>> repairs;
+MovePlan PlanMoves(const Cluster& cluster) {
+  Layout layout(cluster);
   for (int32_t i = 0; i < layout.partition_count(); ++i) {
-    const Partition& partition = layout.partition(i);
-    if (const std::optional<Goal> goal = RepairGoal(layout, partition)) {
-      repairs.emplace_back(*goal, partition.in_sync.size(), -partition.bytes, i);
+    if (IsStillPossible(layout, layout.partition(i))) {
+      layout.SetTarget(i, layout.partition(i).intended);
     }
   }
-  std::sort(repairs.begin(), repairs.end());
-  for (const auto& repair : repairs) {
-    Repair(layout, std::get<3>(repair));
+  MovePlan plan;
+  plan.blocked = Repair(layout);
+  plan.awaited = AwaitedBrokers(cluster);
+  if (!cluster.resumes) {
+    Search(layout, plan);
   }
-  if (layout.cluster().rebalance.has_value()) {
-    Rebalance(layout);
-  }
-  return std::move(layout.plan());
+  plan.moves = StepsToTargets(layout);
+  plan.loads = layout.loads();
+  return plan;
 }
 
 }  // namespace kvorum::balance

@@ -27,12 +27,13 @@ class BrokerConnection {
   // Connects and logs in. It uses only the protocol and the credentials of `config`.
   absl::Status Open(const v1::Endpoint& endpoint, const tls::Credentials& config);
 
-  // Sends `request` in its highest version.
+  // Sends `request` in `version`, by default the highest.
   template <typename Request>
-  absl::StatusOr<typename Request::Response> Call(const Request& request) {
+  absl::StatusOr<typename Request::Response> Call(const Request& request,
+                                                  int16_t version = Request::kApi.max_version) {
     constexpr Api kApi = Request::kApi;
-    const Format format = kApi.FormatOf(kApi.max_version);
-    const RequestHeader header{kApi.key, kApi.max_version, ++correlation_id_, "kvorum"};
+    const Format format = kApi.FormatOf(version);
+    const RequestHeader header{kApi.key, version, ++correlation_id_, "kvorum"};
     KVORUM_ASSIGN_OR_RETURN(const std::string bytes,
                             Exchange(Encode(header, {.is_flexible = false}) +
                                      Encode(NoFields(), format) + Encode(request, format)));

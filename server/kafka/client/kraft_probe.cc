@@ -11,14 +11,7 @@
 namespace kvorum::kafka {
 namespace {
 
-// The oldest versions that suffice, so that every supported release of Kafka answers.
-struct OldApiVersionsRequest {
-  static constexpr Api kApi{kApiVersionsKey, "ApiVersions", 0, 0, 3};
-  using Response = ApiVersionsResponse;
-
-  static void Fields(auto& /*m*/, auto& /*io*/) {}
-};
-
+// The oldest version that suffices, so that every supported release of Kafka answers.
 struct ControllerClusterRequest : DescribeClusterRequest {
   static constexpr Api kApi{DescribeClusterRequest::kApi.key, "DescribeCluster", 1, 1};
 };
@@ -37,7 +30,7 @@ bool SpeaksKafka(const HostPort& address, const SecuritySettings& security) {
   const std::atomic<bool> is_stopped = false;
   BrokerConnection connection(is_stopped);
   return OpenAsController(connection, address, security).ok() &&
-         connection.Call(OldApiVersionsRequest()).ok();
+         connection.Call(ApiVersionsRequest(), /*version=*/0).ok();
 }
 
 absl::StatusOr<KraftLeader> AskKraftLeader(const HostPort& address, const std::string& cluster_id,

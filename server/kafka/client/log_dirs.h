@@ -33,9 +33,10 @@ struct DescribeLogDirsResponse {
     std::vector<Topic> topics;
     int64_t total_bytes = 0;  // of its volume
     int64_t usable_bytes = 0;
+    bool is_cordoned = false;
 
     static void Fields(auto& m, auto& io) {
-      io(m.error_code, m.path, m.topics, m.total_bytes, m.usable_bytes);
+      io(m.error_code, m.path, m.topics, m.total_bytes, m.usable_bytes).Since(5, m.is_cordoned);
     }
   };
   int32_t throttle_time_ms = 0;
@@ -46,12 +47,54 @@ struct DescribeLogDirsResponse {
 };
 
 struct DescribeLogDirsRequest {
-  static constexpr Api kApi{35, "DescribeLogDirs", 4, 4, 2};
+  static constexpr Api kApi{35, "DescribeLogDirs", 4, 5, 2};
   using Response = DescribeLogDirsResponse;
 
   std::optional<std::vector<NoFields>> topics;  // null selects all topics
 
   static void Fields(auto& m, auto& io) { io(m.topics); }
+};
+
+struct ListOffsetsResponse {
+  struct Partition {
+    int32_t index = 0;
+    int16_t error_code = 0;
+    int64_t timestamp = 0;
+    int64_t offset = 0;
+
+    static void Fields(auto& m, auto& io) { io(m.index, m.error_code, m.timestamp, m.offset); }
+  };
+  struct Topic {
+    std::string name;
+    std::vector<Partition> partitions;
+
+    static void Fields(auto& m, auto& io) { io(m.name, m.partitions); }
+  };
+  std::vector<Topic> topics;
+
+  static void Fields(auto& m, auto& io) { io(m.topics); }
+};
+
+struct ListOffsetsRequest {
+  static constexpr Api kApi{2, "ListOffsets", 1, 1, 6};
+  using Response = ListOffsetsResponse;
+
+  struct Partition {
+    int32_t index = 0;
+    int64_t timestamp = -1;  // selects the end of the log
+
+    static void Fields(auto& m, auto& io) { io(m.index, m.timestamp); }
+  };
+  struct Topic {
+    std::string name;
+    std::vector<Partition> partitions;
+
+    static void Fields(auto& m, auto& io) { io(m.name, m.partitions); }
+  };
+  int32_t replica_id = -2;  // Kafka's id for debugging, which followers also answer
+  std::vector<Topic> topics;
+
+  static void Fields(auto& m, auto& io) { io(m.replica_id, m.topics); }
 };
 
 // The local settings for reading sizes from brokers.

@@ -11,17 +11,18 @@
 #include "server/base/status_macros.h"
 #include "server/metadata/access/required_permissions.h"
 #include "server/metadata/balance/balance_state.h"
+#include "server/metadata/balance/manual_moves.h"
 #include "server/metadata/balance/size_reports.h"
 #include "server/metadata/balance/stop_check.h"
+#include "server/metadata/balance/throttles.h"
 #include "server/metadata/policies/policy_check.h"
+#include "server/metadata/policies/policy_validation.h"
 #include "server/metadata/request_checks.h"
 
 namespace kvorum {
 namespace {
 
 constexpr int kMaxBalanceGoals = 1'000;  // removals, and separately replication factors
-constexpr int64_t kMinThrottleRate = 1'000;
-constexpr int64_t kMaxThrottleRate = 1'000'000'000'000;
 constexpr int64_t kMinHealAfterMs = 1'000;
 constexpr int64_t kMaxHealAfterMs = int64_t{30} * 24 * 3'600'000;
 
@@ -95,7 +96,10 @@ class GoalCheck {
 
   absl::Status CheckRebalance() const {
     for (const auto& [id, topic] : context_.image.topics().by_id) {
-      KVORUM_RETURN_IF_ERROR(minimums_.CheckKnown(topic));
+      if (absl::Status known = minimums_.CheckKnown(topic);
+          !known.ok() && !MatchesAny(state_.settings().excluded_topics().patterns(), *topic.name)) {
+        return known;
+      }
     }
     return absl::OkStatus();
   }
@@ -113,8 +117,11 @@ class GoalCheck {
       } else if (sizes == nullptr) {
         return absl::OkStatus();
       } else {
-        room += std::max(0.0, static_cast<double>(sizes->size_bytes) * percent / 100 -
-                                  static_cast<double>(sizes->used_bytes));
+        for (const auto& volume : sizes->report.volumes()) {
+          room += volume.cordoned()
+                      ? 0
+                      : std::max(0.0, static_cast<double>(RoomOn(volume, percent / 100.0)));
+        }
       }
     }
     return needed <= room ? absl::OkStatus()
@@ -246,12 +253,13 @@ absl::Status AddFactor(const CommandContext& context, const v1::BalanceChange& c
 absl::Status ChangeBalanceSettings(const MetadataImage& image, const v1::BalanceSettings& change,
                                    v1::BalanceRecord& state) {
   const bool watched_brokers = state.settings().on_new_broker();
+  if (change.has_excluded_topics()) {  // the new list replaces the old one
+    KVORUM_RETURN_IF_ERROR(CheckTopicPatterns(change.excluded_topics().patterns()));
+    state.mutable_settings()->clear_excluded_topics();
+  }
   state.mutable_settings()->MergeFrom(change);
   const v1::BalanceSettings wanted = SettingsOf(state);
-  if (wanted.rate_bytes_per_second() < kMinThrottleRate ||
-      wanted.rate_bytes_per_second() > kMaxThrottleRate) {
-    return InvalidRequest("the rate must be 1 kB/s to 1 TB/s");
-  }
+  KVORUM_RETURN_IF_ERROR(CheckThrottleRate(wanted.rate_bytes_per_second()));
   if (wanted.heal_after_ms() != 0 &&
       (wanted.heal_after_ms() < kMinHealAfterMs || wanted.heal_after_ms() > kMaxHealAfterMs)) {
     return InvalidRequest("the delay of healing must be 1 second to 30 days, or 0 for off");
@@ -271,6 +279,9 @@ absl::Status ChangeBalanceSettings(const MetadataImage& image, const v1::Balance
   }
   if (wanted.disk_limit_percent() != defaults.disk_limit_percent()) {
     stored.set_disk_limit_percent(wanted.disk_limit_percent());
+  }
+  if (!wanted.excluded_topics().patterns().empty()) {
+    *stored.mutable_excluded_topics() = wanted.excluded_topics();
   }
   if (!wanted.on_new_broker()) {
     state.clear_known_brokers();
@@ -317,12 +328,26 @@ absl::StatusOr<CommandResult<v1::AlterBalanceResponse>> Execute(
   v1::BalanceRecord state = CurrentBalance(context.image, context.generation);
   KVORUM_RETURN_IF_ERROR(change.has_remove_brokers() ? AddRemovals(context, change, state)
                          : change.has_set_replicas() ? AddFactor(context, change, state)
+                         : change.has_reassign() ? AddManualMoves(context, change.reassign(), state)
                          : change.has_settings()
                              ? ChangeBalanceSettings(context.image, change.settings(), state)
                              : ApplyBalanceAction(context, change, state));
+  UpdateOutcome(change, *state.mutable_outcome());
   CommandResult<v1::AlterBalanceResponse> result;
   StoreBalance(context.image, context.generation, std::move(state), result.records);
   return result;
+}
+
+void UpdateOutcome(const v1::BalanceChange& change, v1::BalanceOutcome& outcome) {
+  if (change.has_remove_brokers() || change.has_set_replicas() ||
+      change.action() == v1::BalanceChange::ACTION_REBALANCE) {
+    outcome.Clear();
+    outcome.set_result(v1::BalanceOutcome::RESULT_PENDING);
+  } else if (change.action() == v1::BalanceChange::ACTION_CANCEL && IsPending(outcome)) {
+    outcome.set_result(v1::BalanceOutcome::RESULT_CANCELLED);
+  } else if (change.action() == v1::BalanceChange::ACTION_CANCEL) {
+    outcome.Clear();  // which allows a downgrade
+  }
 }
 
 void AppendPermissions(const v1::ReportSizesRequest& request, RequiredPermissions& needs) {

@@ -10,6 +10,9 @@ namespace kvorum {
 absl::StatusOr<CommandResult<v1::AlterBalanceResponse>> Execute(
     const CommandContext& context, const v1::AlterBalanceRequest& request);
 
+// Applies the effect that an accepted `change` has on the outcome.
+void UpdateOutcome(const v1::BalanceChange& change, v1::BalanceOutcome& outcome);
+
 // Pausing and cancelling must work while disks are full.
 inline bool MayGrow(const v1::AlterBalanceRequest& request, const MetadataImage&) {
   return request.change().action() != v1::BalanceChange::ACTION_PAUSE &&

@@ -1,20 +1,32 @@
 #include "server/metadata/balance/balance_state.h"
 
+#include <algorithm>
 #include <utility>
+
+#include "server/metadata/record_visit.h"
 
 namespace kvorum {
 
 v1::BalanceRecord CurrentBalance(const MetadataImage& image, uint64_t generation) {
   v1::BalanceRecord state = image.balance().state();
-  if (image.balance().stored != nullptr && state.generation() != generation) {
+  const bool is_in_use =
+      HasBalanceGoals(state) || state.has_settings() || IsPending(state.outcome());
+  if (is_in_use && state.generation() != generation) {
     state.set_paused(true);
   }
   return state;
 }
 
+bool StoresOutcomes(const MetadataImage& image) {
+  return image.features().metadata_level() >= kBalanceOutcomeLevel;
+}
+
 void StoreBalance(const MetadataImage& image, uint64_t generation, v1::BalanceRecord state,
                   std::vector<v1::MetadataRecord>& records) {
   state.clear_generation();
+  if (state.outcome().ByteSizeLong() == 0 || !StoresOutcomes(image)) {
+    state.clear_outcome();
+  }
   if (state.settings().ByteSizeLong() == 0) {
     state.clear_settings();
   }
@@ -41,6 +53,17 @@ bool HasBalanceGoals(const v1::BalanceRecord& state) {
          !state.moves().empty();
 }
 
+int64_t CopyRateOf(const v1::BalanceRecord& state) {
+  const int64_t setting = SettingsOf(state).rate_bytes_per_second();
+  int64_t lowest = INT64_MAX;
+  for (const BalanceMove& move : state.moves()) {
+    if (!AddedBy(move).empty()) {
+      lowest = std::min(lowest, IsManual(move) ? move.requested_rate() : setting);
+    }
+  }
+  return lowest == INT64_MAX ? setting : lowest;
+}
+
 BrokerList ToBrokers(const google::protobuf::RepeatedField<int32_t>& ids) {
   BrokerList brokers;
   for (const int32_t id : ids) {
@@ -60,7 +83,7 @@ std::optional<Partition> FindMovingPartition(const MetadataImage& image, const B
   const Topic* topic = image.topics().Find(ToTopicId(move.topic_id()));
   std::optional<Partition> partition =
       topic == nullptr ? std::nullopt : topic->partitions.Find(move.partition_index());
-  if (!partition.has_value() ||
+  if (!partition.has_value() || (move.started() && !partition->is_reassigning()) ||
       Without(partition->replicas, partition->removing) !=
           ToBrokers(partition->is_reassigning() ? move.target() : move.replicas())) {
     return std::nullopt;

@@ -15,6 +15,9 @@ using BalanceMove = v1::BalanceRecord::Move;
 // Returns the stored state, which is paused if it is from another generation of the cluster.
 v1::BalanceRecord CurrentBalance(const MetadataImage& image, uint64_t generation);
 
+// Returns true if the metadata level allows an outcome in the record.
+bool StoresOutcomes(const MetadataImage& image);
+
 // Appends the record for `state` to `records`, unless it is already stored.
 void StoreBalance(const MetadataImage& image, uint64_t generation, v1::BalanceRecord state,
                   std::vector<v1::MetadataRecord>& records);
@@ -24,6 +27,16 @@ v1::BalanceSettings SettingsOf(const v1::BalanceRecord& state);
 
 // Returns true if there is a removal, a replication factor, a rebalance or a move.
 bool HasBalanceGoals(const v1::BalanceRecord& state);
+
+// Returns the throttle rate of the moves, or the setting if none copies. A broker has only one
+// rate, so the lowest applies.
+int64_t CopyRateOf(const v1::BalanceRecord& state);
+
+inline bool IsPending(const v1::BalanceOutcome& outcome) {
+  return outcome.result() == v1::BalanceOutcome::RESULT_PENDING;
+}
+// Returns true if an operator has requested this very move.
+inline bool IsManual(const BalanceMove& move) { return move.requested_rate() != 0; }
 
 BrokerList ToBrokers(const google::protobuf::RepeatedField<int32_t>& ids);
 void SetBrokers(const BrokerList& brokers, google::protobuf::RepeatedField<int32_t>& ids);
@@ -39,7 +52,7 @@ inline BrokerList AddedBy(const BalanceMove& move) {
 }
 
 // Returns the partition if `move` is running or has not started. Returns nullopt if the move has
-// completed, was replaced by another reassignment, or its topic was deleted.
+// ended, was replaced by another reassignment, or its topic was deleted.
 std::optional<Partition> FindMovingPartition(const MetadataImage& image, const BalanceMove& move);
 
 }  // namespace kvorum

@@ -9,6 +9,7 @@
 #include "server/base/status_macros.h"
 #include "server/metadata/balance/throttles.h"
 #include "server/metadata/metadata_delta.h"
+#include "server/metadata/topics/partition_change.h"
 #include "server/metadata/topics/replica_placement.h"
 #include "server/metadata/topics/topics_commands.h"
 
@@ -20,23 +21,6 @@ using MoveRecords = std::vector<v1::MetadataRecord>;
 template <typename Items, typename Predicate>
 void EraseItemsIf(Items& items, const Predicate& predicate) {
   items.erase(std::remove_if(items.begin(), items.end(), predicate), items.end());
-}
-
-// Returns true if `move` is still safe and useful. REQUIRES: it has not started.
-bool MayStartMove(const MetadataImage& image, const BalanceMove& move, const Partition& partition) {
-  const BrokersImage& brokers = image.brokers();
-  const BrokerList target = ToBrokers(move.target());
-  const auto cannot_receive = [&brokers](BrokerId id) {
-    return !brokers.IsActive(id) || !MayGetReplicas(*brokers.Find(id), brokers);
-  };
-  const auto has_returned = [&](BrokerId id) {
-    return move.heals() && brokers.IsActive(id) && !brokers.removing.contains(id);
-  };
-  return !move.cancelled() && partition.leader != kNoLeader &&
-         Filter(AddedBy(move), cannot_receive).empty() &&
-         Filter(Without(partition.replicas, target), has_returned).empty() &&
-         (target.size() >= partition.replicas.size() ||
-          Without(Without(target, AddedBy(move)), partition.isr).empty());
 }
 
 // Kafka brokers apply configs after partitions, so they must have the throttles beforehand.
@@ -63,8 +47,11 @@ void DropEndedGoals(const MetadataImage& image, const BalanceDecisions& decision
     const Uuid id = ToTopicId(factor.topic_id());
     return image.topics().Find(id) == nullptr || decisions.reached_factors.contains(id);
   });
-  if (decisions.ends_rebalance) {
-    state.clear_rebalance();
+  if (decisions.outcome.has_value()) {
+    *state.mutable_outcome() = *decisions.outcome;
+    if (!IsPending(state.outcome())) {
+      state.clear_rebalance();
+    }
   }
 }
 
@@ -81,22 +68,6 @@ void WatchNewBrokers(const BrokersImage& brokers, v1::BalanceRecord& state) {
       state.mutable_rebalance();  // without any consent, unless an operator has requested one
     }
   }
-}
-
-// An empty `target` cancels the reassignment.
-absl::StatusOr<MoveRecords> ReassignForMove(const CommandContext& context, const BalanceMove& move,
-                                            const BrokerList& target) {
-  v1::AlterPartitionReassignmentsRequest request;
-  auto& item = *request.add_partitions();
-  item.mutable_topic()->set_topic_id(ToTopicId(move.topic_id()).ToString());
-  item.set_partition_index(move.partition_index());
-  item.set_cancel(target.empty());
-  SetBrokers(target, *item.mutable_replicas());
-  KVORUM_ASSIGN_OR_RETURN(auto result, Execute(context, request));
-  if (const v1::ItemStatus& status = result.response.results(0).status(); status.code() != 0) {
-    return MakeError(ErrorReason::UNSAFE_OPERATION, status.message());
-  }
-  return std::move(result.records);
 }
 
 // A cancellation leaves the replica that was to be replaced at the end of the list, so a second
@@ -121,6 +92,37 @@ absl::StatusOr<MoveRecords> RevertMove(const CommandContext& context, const Bala
 
 }  // namespace
 
+bool MayStartMove(const MetadataImage& image, const BalanceMove& move, const Partition& partition) {
+  const BrokersImage& brokers = image.brokers();
+  const BrokerList target = ToBrokers(move.target());
+  const auto cannot_receive = [&brokers](BrokerId id) {
+    return !brokers.IsActive(id) || !MayGetReplicas(*brokers.Find(id), brokers);
+  };
+  const auto has_returned = [&](BrokerId id) {
+    return move.heals() && brokers.IsActive(id) && !brokers.removing.contains(id);
+  };
+  return !move.cancelled() && partition.leader != kNoLeader &&
+         Filter(AddedBy(move), cannot_receive).empty() &&
+         Filter(Without(partition.replicas, target), has_returned).empty() &&
+         (target.size() >= partition.replicas.size() ||
+          Without(Without(target, AddedBy(move)), partition.isr).empty());
+}
+
+absl::StatusOr<MoveRecords> ReassignForMove(const CommandContext& context, const BalanceMove& move,
+                                            const BrokerList& target) {
+  v1::AlterPartitionReassignmentsRequest request;
+  auto& item = *request.add_partitions();
+  item.mutable_topic()->set_topic_id(ToTopicId(move.topic_id()).ToString());
+  item.set_partition_index(move.partition_index());
+  item.set_cancel(target.empty());
+  SetBrokers(target, *item.mutable_replicas());
+  KVORUM_ASSIGN_OR_RETURN(auto result, Execute(context, request));
+  if (const v1::ItemStatus& status = result.response.results(0).status(); status.code() != 0) {
+    return MakeError(ErrorReason::UNSAFE_OPERATION, status.message());
+  }
+  return std::move(result.records);
+}
+
 std::vector<v1::MetadataRecord> UpdateBalance(const CommandContext& context,
                                               const BalanceDecisions& decisions) {
   const MetadataImage& image = context.image;
@@ -136,7 +138,6 @@ std::vector<v1::MetadataRecord> UpdateBalance(const CommandContext& context,
         (partition->is_reassigning() || (!state.paused() && MayStartMove(image, move, *partition)));
     return !stays || !moving.insert(KeyOf(move)).second;
   });
-  const int first_new = state.moves_size();
   for (const BalanceMove& move : decisions.new_moves) {
     const std::optional<Partition> partition = FindMovingPartition(image, move);
     if (!state.paused() && partition.has_value() && !partition->is_reassigning() &&
@@ -148,9 +149,11 @@ std::vector<v1::MetadataRecord> UpdateBalance(const CommandContext& context,
   if (state.settings().on_new_broker()) {
     WatchNewBrokers(image.brokers(), state);
   }
-  MoveRecords records = SyncThrottles(image, state);
-  for (int i = first_new; i < state.moves_size(); ++i) {
-    state.mutable_moves(i)->set_throttled_offset(context.next_offset.value() + std::ssize(records));
+  MoveRecords records = SyncThrottles(image, decisions.follower_traffic, state);
+  for (BalanceMove& move : *state.mutable_moves()) {
+    if (move.throttled_offset() == 0) {
+      move.set_throttled_offset(context.next_offset.value() + std::ssize(records));
+    }
   }
   StoreBalance(image, context.generation, std::move(state), records);
   return records;
@@ -176,6 +179,44 @@ absl::StatusOr<std::vector<v1::MetadataRecord>> AdvanceMove(const CommandContext
   if (!records.empty()) {
     records.emplace_back().mutable_write_reason()->set_reason(
         (move.cancelled() ? "balance: cancel the move to " : "balance: ") + move.reason());
+  }
+  return records;
+}
+
+std::vector<v1::MetadataRecord> MarkStartedMoves(const CommandContext& context) {
+  v1::BalanceRecord state = CurrentBalance(context.image, context.generation);
+  for (BalanceMove& move : *state.mutable_moves()) {
+    const std::optional<Partition> partition = FindMovingPartition(context.image, move);
+    if (IsManual(move) && partition.has_value() && partition->is_reassigning()) {
+      move.set_started(true);
+    }
+  }
+  MoveRecords records;
+  StoreBalance(context.image, context.generation, std::move(state), records);
+  return records;
+}
+
+std::vector<v1::MetadataRecord> ChangeLeaders(const MetadataImage& image,
+                                              const std::vector<BalanceMove>& changes) {
+  const ActiveBrokers active{.image = image};
+  MoveRecords records;
+  for (const BalanceMove& change : changes) {
+    const std::optional<Partition> partition = FindMovingPartition(image, change);
+    if (!partition.has_value() || partition->is_reassigning() || partition->leader == kNoLeader) {
+      continue;
+    }
+    PartitionTarget target(*partition);
+    target.replicas = ToBrokers(change.target());
+    target.election = Election::kPreferred;
+    const PartitionKey key = KeyOf(change);
+    if (auto record = ChangePartition({key, *partition, *image.topics().Find(key.topic_id)}, target,
+                                      active)) {
+      records.push_back(*std::move(record));
+    }
+  }
+  if (!records.empty()) {
+    records.emplace_back().mutable_write_reason()->set_reason("balance: " +
+                                                              changes.front().reason());
   }
   return records;
 }

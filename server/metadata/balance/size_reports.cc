@@ -1,6 +1,7 @@
 #include "server/metadata/balance/size_reports.h"
 
 #include <algorithm>
+#include <cmath>
 #include <utility>
 
 #include "server/base/errors.h"
@@ -24,13 +25,22 @@ absl::StatusOr<BrokerSizes> BrokerSizes::Of(v1::ReportSizesRequest report) {
         volume.free_bytes() < 0 || volume.free_bytes() > volume.size_bytes()) {
       return InvalidRequest("a volume must have 1 byte to 16 PiB, and no more free than that");
     }
-    const int64_t used = volume.size_bytes() - volume.free_bytes();
+    if (volume.log_count() < 0) {
+      return InvalidRequest("the log count of a volume must not be negative");
+    }
     sizes.size_bytes += volume.size_bytes();
-    sizes.used_bytes += used;
-    sizes.highest_use = std::max(
-        sizes.highest_use, static_cast<double>(used) / static_cast<double>(volume.size_bytes()));
+    sizes.used_bytes += volume.size_bytes() - volume.free_bytes();
+    sizes.capacity += volume.cordoned() ? 0 : volume.size_bytes();
+  }
+  for (const auto& end : report.end_offsets()) {
+    if (end.topic_id().size() != Uuid::kBytes || end.offset() < 0) {
+      return InvalidRequest("an end offset needs a topic id of 16 bytes, and must not be negative");
+    }
   }
   for (const auto& topic : report.topics()) {
+    if (topic.volume() < 0 || topic.volume() >= report.volumes_size()) {
+      return InvalidRequest("the volume of a reported topic must be an index into the volumes");
+    }
     if (topic.topic_id().size() != Uuid::kBytes ||
         topic.partition_indexes_size() != topic.bytes_size()) {
       return InvalidRequest("a reported topic needs an id of 16 bytes and one size per partition");
@@ -46,13 +56,42 @@ absl::StatusOr<BrokerSizes> BrokerSizes::Of(v1::ReportSizesRequest report) {
   return sizes;
 }
 
-int64_t BrokerSizes::Room(double limit) const {
-  int64_t room = kMaxReportedBytes;
+int64_t RoomOn(const v1::ReportSizesRequest::Volume& volume, double limit) {
+  return static_cast<int64_t>(static_cast<double>(volume.size_bytes()) * limit) -
+         (volume.size_bytes() - volume.free_bytes());
+}
+
+int64_t BrokerSizes::RoomForNextLog(double limit, int moves) const {
+  int32_t fewest = INT32_MAX;
   for (const auto& volume : report.volumes()) {
-    const auto allowed = static_cast<int64_t>(static_cast<double>(volume.size_bytes()) * limit);
-    room = std::min(room, allowed - (volume.size_bytes() - volume.free_bytes()));
+    fewest = volume.cordoned() ? fewest : std::min(fewest, volume.log_count());
+  }
+  int64_t room = capacity;
+  for (const auto& volume : report.volumes()) {
+    if (!volume.cordoned() && volume.log_count() - fewest <= moves) {
+      room = std::min(room, RoomOn(volume, limit));
+    }
   }
   return room;
+}
+
+int64_t BrokerSizes::Room(double limit, int64_t typical_bytes) const {
+  // New logs even out the log counts, so the volumes fill up to a common level.
+  const auto level_of = [typical_bytes](const auto& volume) {
+    return volume.log_count() * static_cast<double>(typical_bytes);
+  };
+  double level = HUGE_VAL;
+  for (const auto& volume : report.volumes()) {
+    if (!volume.cordoned()) {
+      const auto room = static_cast<double>(RoomOn(volume, limit));
+      level = std::min(level, level_of(volume) + std::max(room, 0.0));
+    }
+  }
+  double total = 0;
+  for (const auto& volume : report.volumes()) {
+    total += volume.cordoned() ? 0 : std::max(level - level_of(volume), 0.0);
+  }
+  return std::max(static_cast<int64_t>(total), RoomForNextLog(limit, 0));
 }
 
 void SizeReports::Put(TimePoint now, std::shared_ptr<const BrokerSizes> sizes) {

@@ -22,14 +22,22 @@ struct BrokerSizes {
   int64_t size_bytes = 0;
   int64_t used_bytes = 0;
   int64_t log_bytes = 0;
-  double highest_use = 0;  // the used fraction of the fullest volume
+  int64_t capacity = 0;  // the size of the volumes that are not cordoned
 
   // Validates `report` and adds up its sizes.
   static absl::StatusOr<BrokerSizes> Of(v1::ReportSizesRequest report);
-  // Returns the bytes that fit under `limit`, a fraction, on every volume. The broker chooses the
-  // volume, so only the smallest amount is certain.
-  int64_t Room(double limit) const;
+
+  // In these functions, `limit` is a fraction of each volume's size.
+  // Returns the bytes that fit on the volume that receives the next log. The broker's `moves`,
+  // which the report may not reflect, make that volume less certain, so this assumes the fullest.
+  int64_t RoomForNextLog(double limit, int moves) const;
+  // Estimates the bytes that the broker can receive in logs of `typical_bytes` each, until the next
+  // one would go to a full volume.
+  int64_t Room(double limit, int64_t typical_bytes) const;
 };
+
+// Returns the bytes that fit on `volume` under `limit`. It is negative if the volume is fuller.
+int64_t RoomOn(const v1::ReportSizesRequest::Volume& volume, double limit);
 
 // The latest sizes of each broker, which are soft state of the active controller. Copies are cheap.
 class SizeReports {
@@ -42,6 +50,8 @@ class SizeReports {
   const BrokerSizes* FindReport(BrokerId broker) const;
   // Returns null unless the sizes are known.
   const BrokerSizes* Find(BrokerId broker) const;
+  // REQUIRES: there is a report.
+  TimePoint ReceivedAt(BrokerId broker) const { return entries_.at(broker).received; }
 
  private:
   struct Entry {

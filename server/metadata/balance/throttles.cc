@@ -10,11 +10,16 @@
 
 #include "absl/strings/str_split.h"
 #include "server/base/errors.h"
+#include "server/metadata/request_checks.h"
 
 namespace kvorum {
 namespace {
 
 constexpr size_t kMaxThrottleListBytes = 32'767;  // the longest config value that Kafka reads
+constexpr int64_t kMinThrottleRate = 1'000;
+constexpr int64_t kMaxThrottleRate = 1'000'000'000'000;
+
+bool ThrottlesEverything(std::string_view list) { return list.find('*') != std::string_view::npos; }
 
 // One of the two throttle lists of a topic.
 class ThrottleList {
@@ -142,16 +147,22 @@ int64_t SyncThrottleRate(const MetadataImage& image, std::string_view name, int6
 
 }  // namespace
 
-std::vector<v1::MetadataRecord> SyncThrottles(const MetadataImage& image,
+std::vector<v1::MetadataRecord> SyncThrottles(const MetadataImage& image, int64_t follower_traffic,
                                               v1::BalanceRecord& state) {
   std::vector<v1::MetadataRecord> records;
   SyncThrottleLists(image, kLeaderThrottles, state, records);
   SyncThrottleLists(image, kFollowerThrottles, state, records);
   const bool copies = std::any_of(state.moves().begin(), state.moves().end(),
                                   [](const BalanceMove& move) { return !AddedBy(move).empty(); });
-  const int64_t rate = copies ? SettingsOf(state).rate_bytes_per_second() : 0;
-  state.set_own_leader_rate(
-      SyncThrottleRate(image, kLeaderThrottleRate, state.own_leader_rate(), rate, records));
+  const int64_t rate = copies ? CopyRateOf(state) : 0;
+  // The allowance has a reserve and stays while it is adequate, so that the config seldom changes.
+  const int64_t needed = copies ? follower_traffic : 0;
+  int64_t allowance = state.own_leader_rate() - rate;
+  if (allowance < needed || allowance > 2 * needed) {
+    allowance = needed + needed / 4;
+  }
+  state.set_own_leader_rate(SyncThrottleRate(image, kLeaderThrottleRate, state.own_leader_rate(),
+                                             rate + allowance, records));
   state.set_own_follower_rate(
       SyncThrottleRate(image, kFollowerThrottleRate, state.own_follower_rate(), rate, records));
   return records;
@@ -182,6 +193,23 @@ absl::Status CheckNoThrottles(const MetadataImage& image) {
              : absl::OkStatus();
 }
 
-bool ThrottlesEverything(std::string_view list) { return list.find('*') != std::string_view::npos; }
+absl::Status CheckThrottleRate(int64_t rate) {
+  return rate >= kMinThrottleRate && rate <= kMaxThrottleRate
+             ? absl::OkStatus()
+             : InvalidRequest("the rate must be 1 kB/s to 1 TB/s");
+}
+
+absl::Status CheckNoWildcardThrottle(const MetadataImage& image) {
+  for (const auto& [key, config] : image.configs().configs) {
+    if ((key.name == kLeaderThrottles || key.name == kFollowerThrottles) &&
+        ThrottlesEverything(config->value())) {
+      return MakeError(ErrorReason::UNSAFE_OPERATION,
+                       fmt::format("topic {0} has {1}=*, so a rate would throttle its ordinary "
+                                   "replication; run `kvorumctl config unset --topic {0} {1}`",
+                                   key.resource, key.name));
+    }
+  }
+  return absl::OkStatus();
+}
 
 }  // namespace kvorum

@@ -29,6 +29,10 @@ class BalanceFixture : public ControllerFixture {
     bool reports = true;
     bool copies = true;
     std::map<PartitionKey, int64_t> logs = {};
+    int disk_count = 1;  // they share the capacity, and a new log goes to the one with the fewest
+    std::map<PartitionKey, int> disks = {};
+    int64_t other_bytes = 0;  // on the first disk
+    std::map<PartitionKey, int64_t> end_offsets = {};
 
     int64_t used() const {
       int64_t bytes = 0;
@@ -40,7 +44,7 @@ class BalanceFixture : public ControllerFixture {
   };
 
   void SetUp() override {
-    config.bootstrap_metadata_level = kMaxMetadataLevel;
+    config.bootstrap_metadata_level = level;
     controller().balance().SetBackground([this](const auto& work, const auto& then) {
       work();
       background_.push_back(then);
@@ -124,12 +128,19 @@ class BalanceFixture : public ControllerFixture {
     }
     return ids;
   }
+  PartitionKey KeyOfTopic(const std::string& topic, int32_t index = 0) const {
+    return {committed->topics().Find(topic)->id, index};
+  }
+  int32_t LeadersOn(int32_t id) const { return committed->topics().LoadOf(BrokerId(id)).leaders; }
   int32_t ReplicasOn(int32_t id) const { return committed->topics().LoadOf(BrokerId(id)).replicas; }
   int64_t Reassigning() const { return committed->topics().count(PartitionTrait::kReassigning); }
 
-  v1::BalanceStatus Status() {
+  // With a `change`, this is a dry run.
+  v1::BalanceStatus Status(const std::string& change = "") {
     auto heard = std::make_shared<Heard<v1::DescribeBalanceResponse>>();
-    controller().balance().Describe(now, {}, Into(heard));
+    const auto request =
+        Parse<v1::DescribeBalanceRequest>(change.empty() ? "" : "preview {" + change + "}");
+    controller().balance().Describe(now, request, Into(heard));
     FinishBackground();
     EXPECT_TRUE(heard->is_ok());
     return heard->is_ok() ? (*heard->reply)->status() : v1::BalanceStatus();
@@ -137,6 +148,9 @@ class BalanceFixture : public ControllerFixture {
 
   void Tick(int seconds = 1) {
     for (int i = 0; i < seconds; ++i) {
+      for (const auto& [key, rate] : write_rates) {
+        sizes[key] += rate;
+      }
       Replicate();
       for (auto& [id, broker] : brokers) {
         if (broker.is_up) {
@@ -161,8 +175,8 @@ class BalanceFixture : public ControllerFixture {
   // Runs until balancing is idle or blocked, and returns its status.
   v1::BalanceStatus Settle() {
     EXPECT_TRUE(TickUntil([this] {
-      return Status().state() != v1::BalanceStatus::STATE_RUNNING &&
-             !committed->balance().HasThrottles();
+      return !committed->balance().HasThrottles() &&
+             Status().state() != v1::BalanceStatus::STATE_RUNNING;
     })) << Status().DebugString();
     return Status();
   }
@@ -172,9 +186,38 @@ class BalanceFixture : public ControllerFixture {
     Activate();
   }
 
+  static v1::ReportSizesRequest ReportOf(const FakeBroker& broker) {
+    v1::ReportSizesRequest report;
+    for (int i = 0; i < broker.disk_count; ++i) {
+      auto& volume = *report.add_volumes();
+      volume.set_size_bytes(broker.capacity / broker.disk_count);
+      volume.set_free_bytes(volume.size_bytes() - (i == 0 ? broker.other_bytes : 0));
+    }
+    for (const auto& [key, bytes] : broker.logs) {
+      auto& topic = *report.add_topics();
+      topic.set_topic_id(key.topic_id.ToBytes());
+      topic.add_partition_indexes(key.index);
+      topic.add_bytes(bytes);
+      topic.set_volume(broker.disk_count == 1 ? 0 : broker.disks.at(key));
+      auto& volume = *report.mutable_volumes(topic.volume());
+      volume.set_free_bytes(std::max<int64_t>(0, volume.free_bytes() - bytes));
+      volume.set_log_count(volume.log_count() + 1);
+    }
+    for (const auto& [key, offset] : broker.end_offsets) {
+      auto& end = *report.add_end_offsets();
+      end.set_topic_id(key.topic_id.ToBytes());
+      end.set_partition_index(key.index);
+      end.set_offset(offset);
+    }
+    return report;
+  }
+
+  int32_t level = kMaxMetadataLevel;
   std::map<int32_t, FakeBroker> brokers;
   std::map<PartitionKey, int64_t> sizes;
-  int64_t copy_rate = 10 * kMegabyte;  // for each replica and tick
+  std::map<PartitionKey, int64_t> write_rates;  // for each tick
+  int64_t copied_bytes = 0;                     // of the new replicas that have caught up
+  int64_t copy_rate = 10 * kMegabyte;           // for each replica and tick
   std::function<void()> after_tick = [] {};
 
  private:
@@ -184,19 +227,23 @@ class BalanceFixture : public ControllerFixture {
     }
   }
 
+  static void AssignDisks(FakeBroker& broker) {
+    std::erase_if(broker.disks,
+                  [&](const auto& entry) { return !broker.logs.contains(entry.first); });
+    std::vector<int> counts(broker.disk_count);
+    for (const auto& [key, disk] : broker.disks) {
+      ++counts[disk];
+    }
+    for (const auto& [key, bytes] : broker.logs) {
+      const auto fewest = std::ranges::min_element(counts);
+      *fewest += broker.disks.try_emplace(key, fewest - counts.begin()).second ? 1 : 0;
+    }
+  }
+
   void ReportSizes(int32_t id, const FakeBroker& broker) {
-    v1::ReportSizesRequest report;
+    v1::ReportSizesRequest report = ReportOf(broker);
     report.set_broker_id(id);
     report.set_broker_epoch(broker.epoch);
-    report.add_volumes()->set_size_bytes(broker.capacity);
-    report.mutable_volumes(0)->set_free_bytes(
-        std::max<int64_t>(0, broker.capacity - broker.used()));
-    for (const auto& [key, bytes] : broker.logs) {
-      auto& topic = *report.add_topics();
-      topic.set_topic_id(key.topic_id.ToBytes());
-      topic.add_partition_indexes(key.index);
-      topic.add_bytes(bytes);
-    }
     if (broker.reports) {
       const auto parsed = std::make_shared<const BrokerSizes>(BrokerSizes::Of(report).value());
       EXPECT_TRUE(controller().balance().NoteSizes(now, parsed).ok());
@@ -221,6 +268,7 @@ class BalanceFixture : public ControllerFixture {
                      image->brokers().IsActive(replica)) {
             held = std::min(sizes[key], held + copy_rate);
             isr.insert(isr.end(), held == sizes[key] ? 1 : 0, replica);
+            copied_bytes += held == sizes[key] && Contains(partition.adding, replica) ? held : 0;
           }
         }
         if (isr != partition.isr) {
@@ -230,6 +278,9 @@ class BalanceFixture : public ControllerFixture {
     }
     for (auto& [id, broker] : brokers) {
       broker.logs = std::move(logs[id]);
+      if (broker.disk_count > 1) {
+        AssignDisks(broker);
+      }
     }
   }
 

@@ -12,25 +12,33 @@
 
 namespace kvorum::balance {
 
-// Returns 30 full and 3 empty brokers in three racks, with log-normal partition sizes, and requests
-// a rebalance. The full disks are about 60% used.
-inline Cluster GrownCluster(int partitions, uint64_t seed) {
-  constexpr int kRacks = 3;
-  constexpr int kFullPerRack = 10;
-  Random random(seed);
+// Returns a log-normal number whose median is 1.
+inline double LogNormal(Random& random, double sigma) {
   const auto uniform = [&random] {
     return static_cast<double>(random.Between(1, 1'000'000)) / 1e6;
   };
+  const double radius = std::sqrt(-2 * std::log(uniform()));
+  return std::exp(sigma * radius * std::cos(2 * std::numbers::pi * uniform()));
+}
+
+// Returns 30 full and 3 empty brokers in three racks, with log-normal partition sizes, and requests
+// a rebalance. The full disks are about 60% used. Replicas are placed in turn or at random.
+inline Cluster GrownCluster(int partitions, uint64_t seed, int topic_size = 50,
+                            bool is_random = false) {
+  constexpr int kRacks = 3;
+  constexpr int kFullPerRack = 10;
+  Random random(seed);
   Cluster cluster;
   cluster.rebalance.emplace();
   cluster.brokers.resize(size_t{kRacks} * (kFullPerRack + 1));
   int64_t total = 0;
   for (int i = 0; i < partitions; ++i) {
-    const double radius = std::sqrt(-2 * std::log(uniform()));
-    const double normal = radius * std::cos(2 * std::numbers::pi * uniform());
-    Partition partition{.topic = i / 50, .bytes = std::llround(1e8 * std::exp(1.5 * normal))};
+    Partition partition{.topic = i / topic_size,
+                        .bytes = std::llround(1e8 * LogNormal(random, 1.5))};
+    partition.write_rate = static_cast<double>(partition.bytes) / 86'400;
     for (int rack = 0; rack < kRacks; ++rack) {
-      const int index = static_cast<int>(random.Below(kFullPerRack)) * kRacks + (i + rack) % kRacks;
+      const int place = is_random ? static_cast<int>(random.Below(kFullPerRack)) : i % kFullPerRack;
+      const int index = place * kRacks + (i + rack) % kRacks;
       partition.replicas.push_back(index);
       cluster.brokers[index].room -= partition.bytes;
       total += partition.bytes;

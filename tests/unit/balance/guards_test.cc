@@ -62,6 +62,33 @@ TEST_F(BalanceGuardsTest, CanStopCountsLaggingAndDrainedBrokers) {
   EXPECT_EQ(Check("broker_ids: 2").verdict(), Verdict::VERDICT_YES);
 }
 
+TEST_F(BalanceGuardsTest, CanStopConsidersTheTargetOfAReassignment) {
+  AddBrokers(6);
+  AddTopic("t", "assignments { replicas: [1, 2, 3] } min_insync_replicas: 2");
+  brokers[6].copies = false;
+  ASSERT_TRUE(Send<v1::AlterPartitionReassignmentsRequest>(
+                  "partitions { topic { name: 't' } replicas: [4, 5, 6] }")
+                  .ok());
+  Tick(5);
+  ASSERT_EQ(PartitionOf("t").isr.size(), 5);
+  EXPECT_EQ(Check("broker_ids: [4, 5]").verdict(), Verdict::VERDICT_NEVER);
+  EXPECT_EQ(Check("").batches_size(), 3);
+  ASSERT_TRUE(Send<v1::DrainBrokerRequest>("broker_id: 4 if_safe: true").ok());
+  EXPECT_THAT(Send<v1::DrainBrokerRequest>("broker_id: 5 if_safe: true"), IsUnsafe("t:0"));
+  EXPECT_EQ(Check("broker_ids: 1").verdict(), Verdict::VERDICT_YES);
+}
+
+TEST_F(BalanceGuardsTest, EveryBrokerLeadsAPartitionOfANewTopic) {
+  for (int32_t id = 1; id <= 9; ++id) {
+    AddBroker(id, std::to_string(id % 3));
+  }
+  AddTopic("t", "partition_count: 9 replication_factor: 3");
+  for (int32_t id = 1; id <= 9; ++id) {
+    EXPECT_EQ(LeadersOn(id), 1);
+    EXPECT_EQ(ReplicasOn(id), 3);
+  }
+}
+
 TEST_F(BalanceGuardsTest, RestartPlanHasOneBatchForEachRack) {
   for (int32_t id = 1; id <= 6; ++id) {
     AddBroker(id, std::to_string(id % 3));
@@ -138,6 +165,8 @@ TEST_F(BalanceGuardsTest, ARemovedBrokerGetsNoReplicasUntilItIsUnregistered) {
   brokers.erase(1);
   ASSERT_TRUE(Send<v1::UnregisterBrokerRequest>("broker_id: 1").ok());
   Tick(3);
+  EXPECT_FALSE(HasBalanceGoals(committed->balance().state()));
+  ASSERT_TRUE(Alter("action: ACTION_CANCEL").ok());  // deletes the outcome
   EXPECT_EQ(committed->balance().stored, nullptr);
 }
 

@@ -13,6 +13,7 @@
 
 #include "server/base/errors.h"
 #include "server/kafka/client/client_config.h"
+#include "server/kafka/wire/cluster_messages.h"
 
 namespace kvorum::kafka {
 namespace {
@@ -63,6 +64,19 @@ class MockBrokerTest : public testing::Test {
     });
   }
 
+  BrokerSizes ReadAnswer(const DescribeLogDirsResponse& response, int16_t version) const {
+    ApiVersionsResponse versions;
+    versions.apis = {{DescribeLogDirsRequest::kApi.key, 1, version}};
+    std::string frames;
+    for (const std::string& body :
+         {EncodeResponse<ApiVersionsRequest>(1, 0, versions).ToString(),
+          EncodeResponse<DescribeLogDirsRequest>(2, version, response).ToString()}) {
+      frames += Encode(static_cast<int32_t>(body.size()), {}) + body;
+    }
+    const auto served = Serve(frames);
+    return Read({});
+  }
+
   const int listener_ = ::socket(AF_INET, SOCK_STREAM, 0);
   Broker broker_;
 };
@@ -73,12 +87,28 @@ TEST_F(MockBrokerTest, CountsAVolumeOnceAndSkipsFailedDirectories) {
                           {0, "b", {}, 1000, 400},
                           {56, "c", {}, -1, -1},
                           {0, "d", {}, 2000, 1900}};
-  const std::string body = EncodeResponse<DescribeLogDirsRequest>(1, 4, response);
-  const auto served = Serve(Encode(static_cast<int32_t>(body.size()), {}) + body);
-  const BrokerSizes sizes = Read({});
+  const BrokerSizes sizes = ReadAnswer(response, /*version=*/4);
   EXPECT_EQ(sizes.problem, "");
   EXPECT_EQ(sizes.size_bytes, 3000);
-  EXPECT_EQ(sizes.Room(0.8), 200);
+  EXPECT_EQ(sizes.RoomForNextLog(0.8, 0), 200);
+}
+
+TEST_F(MockBrokerTest, CountsEqualEmptyDisksButNoCordonedOne) {
+  DescribeLogDirsResponse response;
+  response.directories = {
+      {0, "a", {}, 1000, 950}, {0, "b", {}, 1000, 950}, {0, "c", {}, 1000, 10, true}};
+  const BrokerSizes sizes = ReadAnswer(response, /*version=*/5);
+  EXPECT_EQ(sizes.capacity, 2000);
+  EXPECT_EQ(sizes.Room(0.8, 10), 1500);
+}
+
+TEST_F(MockBrokerTest, TheNextLogGoesToTheDirectoryWithTheFewest) {
+  DescribeLogDirsResponse response;
+  response.directories = {{0, "a", {{"t", {{0, 400}, {1, 390}}}}, 1000, 210},
+                          {0, "b", {}, 1000, 1000}};
+  const BrokerSizes sizes = ReadAnswer(response, /*version=*/4);
+  EXPECT_EQ(sizes.RoomForNextLog(0.8, /*moves=*/1), 800);
+  EXPECT_EQ(sizes.RoomForNextLog(0.8, /*moves=*/2), 10);
 }
 
 TEST_F(MockBrokerTest, BoundsTheResponse) {

@@ -3,6 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <map>
 #include <set>
 
 #include "tests/unit/balance/grown_cluster.h"
@@ -14,6 +15,7 @@ using testing::ElementsAre;
 
 Cluster SmallCluster(const std::vector<std::string>& racks, const std::vector<Replicas>& placed) {
   Cluster cluster;
+  cluster.leader_work = LeaderWork::kNone;
   for (const std::string& rack : racks) {
     cluster.brokers.push_back({.rack = rack, .capacity = 1000, .room = 500});
   }
@@ -27,15 +29,15 @@ TEST(PlannerTest, FillsNewBrokersWithFewBytesAndThenRests) {
   for (uint64_t seed = 1; seed <= 3; ++seed) {
     Cluster cluster = GrownCluster(20'000, seed);
     const MovePlan plan = PlanMoves(cluster);
-    EXPECT_LE(CopiedOverLowerBound(cluster, plan), 1.03) << seed;
+    EXPECT_LE(CopiedOverLowerBound(cluster, plan), 1.05) << seed;
     double mean = 0;
     for (const Load& load : plan.loads) {
       mean += static_cast<double>(load.bytes) / 33;
     }
     for (const Load& load : plan.loads) {
-      EXPECT_NEAR(static_cast<double>(load.bytes), mean, mean / 10) << seed;
+      EXPECT_NEAR(static_cast<double>(load.bytes), mean, mean / 20) << seed;
       EXPECT_NEAR(load.replicas, 60'000.0 / 33, 6'000.0 / 33) << seed;
-      EXPECT_NEAR(load.leaders, 20'000.0 / 33, 2'000.0 / 33) << seed;
+      EXPECT_LE(load.write_rate, 1.05 * mean / 3 / 86'400) << seed;
     }
     for (const Move& move : plan.moves) {
       Partition& partition = cluster.partitions[move.partition];
@@ -44,6 +46,65 @@ TEST(PlannerTest, FillsNewBrokersWithFewBytesAndThenRests) {
       EXPECT_EQ(std::set({move.target[0] % 3, move.target[1] % 3, move.target[2] % 3}).size(), 3);
     }
     EXPECT_TRUE(PlanMoves(cluster).moves.empty()) << seed;
+  }
+}
+
+TEST(PlannerTest, PassesALeaderAlongBrokersThatShareNoPartition) {
+  Cluster cluster = SmallCluster({"", "", "", ""}, {{0, 1}, {0, 1}, {1, 2}, {2, 3}});
+  cluster.leader_work = LeaderWork::kSpreadIfUneven;
+  for (const Load& load : PlanMoves(cluster).loads) {
+    EXPECT_EQ(load.leaders, 1);
+  }
+}
+
+TEST(PlannerTest, CountsLeadersIfThereAreNoRates) {
+  Cluster cluster = GrownCluster(3'300, /*seed=*/1, /*topic_size=*/50, /*is_random=*/true);
+  for (Partition& partition : cluster.partitions) {
+    partition.write_rate = 0;
+  }
+  for (const Load& load : PlanMoves(cluster).loads) {
+    EXPECT_EQ(load.leaders, 100);
+  }
+}
+
+TEST(PlannerTest, NoStepHasFewerRacksThanTheStartAndTheEnd) {
+  for (uint64_t seed = 1; seed <= 200; ++seed) {
+    Random random(seed);
+    Cluster cluster;
+    cluster.rebalance.emplace();
+    for (int i = 0; i < 10; ++i) {
+      cluster.brokers.push_back({.role = random.Below(4) == 0 ? Role::kRemoving : Role::kActive,
+                                 .rack = std::to_string(random.Below(4)),
+                                 .capacity = 1'000'000'000,
+                                 .room = random.Between(0, 300'000'000)});
+    }
+    for (int32_t i = 0; i < 20; ++i) {
+      const Replicas replicas = {i % 7, (i + 1) % 7, (i + 3) % 7};
+      cluster.partitions.push_back({.topic = i % 3,
+                                    .replicas = replicas,
+                                    .in_sync = replicas,
+                                    .bytes = random.Between(1, 40'000'000)});
+    }
+    const auto racks_of = [&cluster](const Replicas& replicas) {
+      std::set<std::string> racks;
+      for (const int32_t broker : replicas) {
+        racks.insert(cluster.brokers[broker].rack);
+      }
+      return racks.size();
+    };
+    std::map<int32_t, std::vector<size_t>> spreads;
+    for (const Move& move : PlanMoves(cluster).moves) {
+      spreads.try_emplace(move.partition, 1, racks_of(move.replicas))
+          .first->second.push_back(racks_of(move.target));
+      for (const int32_t broker : move.target) {
+        cluster.brokers[broker].room -=
+            Has(move.replicas, broker) ? 0 : cluster.partitions[move.partition].bytes;
+        ASSERT_GE(cluster.brokers[broker].room, 0) << seed;
+      }
+    }
+    for (const auto& [partition, spread] : spreads) {
+      ASSERT_EQ(std::ranges::min(spread), std::min(spread.front(), spread.back())) << seed;
+    }
   }
 }
 

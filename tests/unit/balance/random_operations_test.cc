@@ -1,3 +1,4 @@
+#include "server/controller/copy_budget.h"
 #include "tests/unit/balance/balance_fixture.h"
 
 namespace kvorum::controller {
@@ -18,7 +19,8 @@ class BalancePropertyTest : public BalanceFixture, public testing::WithParamInte
                [this] { return random_.Between(1, 40) * kMegabyte; });
     }
     SetConfig("t0", kLeaderThrottles, "0:1");
-    ASSERT_TRUE(Alter("settings { heal_after_ms: 40000 }").ok());
+    // At this rate all partitions count as large.
+    ASSERT_TRUE(Alter("settings { heal_after_ms: 40000 rate_bytes_per_second: 50000 }").ok());
   }
 
   void AddRandomBroker() {
@@ -74,7 +76,7 @@ class BalancePropertyTest : public BalanceFixture, public testing::WithParamInte
         ASSERT_GE(partition.replication_factor(), 2);
         ASSERT_LE(partition.replication_factor(), 3);
         for (const BrokerId added : partition.adding) {
-          ASSERT_LE(++incoming[added], kMaxMovesPerBroker);
+          ASSERT_LE(++incoming[added], kMaxLargeMovesPerBroker);
           ASSERT_THAT(Config(*topic.name, kFollowerThrottles),
                       testing::HasSubstr(fmt::format("{}:{}", index, added)));
           ASSERT_NE(Config("", kFollowerThrottleRate), "");

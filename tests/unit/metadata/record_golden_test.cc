@@ -252,6 +252,11 @@ std::map<std::string, v1::MetadataRecord> SampleRecords() {
   balance.set_own_leader_rate(1000);
   balance.set_own_follower_rate(1000);
   balance.add_known_brokers(4);
+  v1::BalanceRecord& later = *samples["balance_with_outcome"].mutable_balance();
+  later.mutable_settings()->mutable_excluded_topics()->add_patterns("logs-*");
+  later.add_moves()->set_requested_rate(1000);
+  later.mutable_moves(0)->set_started(true);
+  later.mutable_outcome()->set_result(v1::BalanceOutcome::RESULT_BEST_POSSIBLE);
   samples["stalled_brokers"].mutable_stalled_brokers()->add_brokers()->set_broker_id(3);
   samples["stalled_brokers"].mutable_stalled_brokers()->mutable_brokers(0)->set_applied_offset(70);
   v1::KafkaHistoryRecord& history = *samples["kafka_history"].mutable_kafka_history();

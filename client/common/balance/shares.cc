@@ -1,0 +1,119 @@
+#include "client/common/balance/shares.h"
+
+#include <algorithm>
+#include <numeric>
+#include <utility>
+
+namespace kvorum::balance {
+namespace {
+
+struct Portion {
+  double weight = 0;
+  double least = 0;
+  double most = 1;
+};
+
+// Divides `total` in proportion to the weights, as far as the bounds allow.
+std::vector<double> Divide(double total, const std::vector<Portion>& portions) {
+  double low = 0;
+  double high = 0;  // of the amount for each unit of weight
+  for (const Portion& portion : portions) {
+    high = std::max(high, portion.most / portion.weight);
+  }
+  std::vector<double> parts(portions.size());
+  constexpr int kBisections = 100;
+  for (int i = 0; i < kBisections; ++i) {
+    const double middle = (low + high) / 2;
+    std::ranges::transform(portions, parts.begin(), [middle](const Portion& portion) {
+      return std::clamp(middle * portion.weight, portion.least, portion.most);
+    });
+    (std::accumulate(parts.begin(), parts.end(), 0.0) < total ? low : high) = middle;
+  }
+  return parts;
+}
+
+// Returns each broker's fraction of `count` replicas, given further replicas in `taken_racks`.
+std::vector<double> FractionsOf(const Layout& layout, bool by_count, int count,
+                                const Replicas& taken_racks) {
+  const auto weight = [&](int32_t broker) {
+    return by_count ? 1 : static_cast<double>(layout.broker(broker).capacity);
+  };
+  std::map<int32_t, std::vector<int32_t>> racks;
+  for (const int32_t broker : layout.active()) {
+    racks[layout.rack(broker)].push_back(broker);
+  }
+  // Raise the number of replicas that a rack may have until all fit.
+  std::vector<Portion> portions;
+  for (int64_t level = 1, places = -1; places < count; ++level) {
+    portions.clear();
+    places = 0;
+    for (const auto& [rack, brokers] : racks) {
+      const int64_t open = level - std::ranges::count(taken_racks, rack);
+      const auto most = std::clamp<int64_t>(open, 0, std::ssize(brokers));
+      const auto least = std::clamp<int64_t>(open - 1, 0, most);
+      portions.push_back({0, static_cast<double>(least), static_cast<double>(most)});
+      for (const int32_t broker : brokers) {
+        portions.back().weight += weight(broker);
+      }
+      places += most;
+    }
+  }
+  const std::vector<double> of_racks = Divide(count, portions);
+  std::vector<double> fractions(layout.broker_count());
+  auto of_rack = of_racks.begin();
+  for (const auto& [rack, brokers] : racks) {
+    portions.clear();
+    for (const int32_t broker : brokers) {
+      portions.push_back({.weight = weight(broker)});
+    }
+    const std::vector<double> parts = Divide(*of_rack++, portions);
+    for (size_t i = 0; i < brokers.size(); ++i) {
+      fractions[brokers[i]] = parts[i];
+    }
+  }
+  return fractions;
+}
+
+}  // namespace
+
+Shares::Shares(const Layout& layout, bool by_count)
+    : topics_(layout.topic_count()),
+      bytes_(layout.broker_count()),
+      replicas_(layout.broker_count()) {
+  std::map<std::pair<int, Replicas>, size_t> known;
+  for (int32_t i = 0; i < layout.partition_count(); ++i) {
+    int count = 0;
+    Replicas taken_racks;
+    for (const int32_t replica : layout.target(i)) {
+      if (layout.IsActive(replica)) {
+        ++count;
+      } else {
+        taken_racks.push_back(layout.rack(replica));
+      }
+    }
+    std::ranges::sort(taken_racks);
+    const size_t shape = known.try_emplace({count, taken_racks}, shapes_.size()).first->second;
+    if (shape == shapes_.size()) {
+      shapes_.push_back({.fractions = FractionsOf(layout, by_count, count, taken_racks)});
+    }
+    ++shapes_[shape].partitions;
+    shapes_[shape].bytes += static_cast<double>(BytesOf(layout.partition(i)));
+    ++topics_[layout.partition(i).topic][shape];
+  }
+  for (const Shape& shape : shapes_) {
+    for (const int32_t broker : layout.active()) {
+      bytes_[broker] += shape.bytes * shape.fractions[broker];
+      replicas_[broker] += shape.partitions * shape.fractions[broker];
+    }
+  }
+}
+
+double Shares::ReplicasOf(int32_t topic, int32_t broker) const {
+  double share = 0;
+  for (const auto& [shape, partitions] : topics_[topic]) {
+    share += partitions * shapes_[shape].fractions[broker];
+  }
+  return share;
+}
+
+}  // namespace kvorum::balance
