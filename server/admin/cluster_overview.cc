@@ -120,10 +120,10 @@ v1::HealthReport HealthOf(const v1::GetOverviewResponse& overview) {
 }
 
 ClusterOverview::ClusterOverview(NodeRunner& runner, NodeId self,
-                                 std::shared_ptr<rpc::Security> security)
+                                 std::shared_ptr<rpc::Security> security, InventoryAccess access)
     : self_(self),
       security_(std::move(security)),
-      own_([&runner, self] { return MakeOwnOverview(runner, self); }),
+      own_([&runner, self, access] { return MakeOwnOverview(runner, self, access); }),
       shown_([this] { return Make(); }) {}
 
 v1::GetOverviewResponse ClusterOverview::Make() {

@@ -4,6 +4,7 @@
 
 #include "absl/status/statusor.h"
 #include "kvorum/v1/overview.pb.h"
+#include "server/admin/inventory.h"
 #include "server/admin/overview_maker.h"
 #include "server/base/ids.h"
 #include "server/rpc/transport/security.h"
@@ -20,7 +21,8 @@ v1::HealthReport HealthOf(const v1::GetOverviewResponse& overview);
 class ClusterOverview {
  public:
   // `runner` must outlive this object and be started before the first request.
-  ClusterOverview(NodeRunner& runner, NodeId self, std::shared_ptr<rpc::Security> security);
+  ClusterOverview(NodeRunner& runner, NodeId self, std::shared_ptr<rpc::Security> security,
+                  InventoryAccess access);
 
   // Passes this controller's own overview to `done`, for another controller. Does not block.
   void AskOwn(OverviewMaker::Done done) { own_.Ask(std::move(done)); }

@@ -40,10 +40,13 @@ absl::StatusOr<std::string> AnswerInventory(NodeRunner& runner, InventoryAccess 
 
 }  // namespace
 
+InventoryAccess InventoryAccessOf(const ServerConfig& config) {
+  return config.security.authorization == AuthorizationMode::kOn ? InventoryAccess::kRestricted
+                                                                 : InventoryAccess::kFull;
+}
+
 void AddInventoryPages(NodeRunner& runner, const ServerConfig& config, HttpEndpoint::Pages& pages) {
-  const InventoryAccess access = config.security.authorization == AuthorizationMode::kOn
-                                     ? InventoryAccess::kRestricted
-                                     : InventoryAccess::kFull;
+  const InventoryAccess access = InventoryAccessOf(config);
   const auto add = [&](const std::string& path, InventoryMethod query) {
     pages[path] = JsonPage(NamesOf(config), [&runner, access, query](std::string_view parameters) {
       return AnswerInventory(runner, access, query, parameters);

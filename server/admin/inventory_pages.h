@@ -1,10 +1,13 @@
 #pragma once
 
+#include "server/admin/inventory.h"
 #include "server/config/server_config.h"
 #include "server/observability/http_endpoint.h"
 #include "server/runtime/node_runner.h"
 
 namespace kvorum {
+
+InventoryAccess InventoryAccessOf(const ServerConfig& config);
 
 // Adds the web UI's routes for topics, brokers and reassignments to `pages`. They read the
 // committed image of this controller, outside the node loop. `runner` must outlive `pages`.

@@ -236,11 +236,13 @@ void AddCommits(Commits commits, Overview& out) {
   }
 }
 
-// The web UI has no authentication, so it must not reveal topics or racks over time.
+// The web UI has no authentication, so with authorization on, it must not reveal topics or racks.
 v1::BalanceStatus WithoutNames(v1::BalanceStatus status) {
   status.clear_goals();
   status.clear_problems();
   status.clear_notes();
+  status.mutable_outcome()->clear_reasons();
+  status.mutable_settings()->clear_excluded_topics();
   for (v1::BalanceStatus::Move& move : *status.mutable_running()) {
     move.clear_topic();
   }
@@ -258,7 +260,7 @@ void AddQuorum(v1::DescribeQuorumResponse quorum, Overview& out) {
 
 }  // namespace
 
-v1::GetOverviewResponse MakeOwnOverview(NodeRunner& runner, NodeId self) {
+v1::GetOverviewResponse MakeOwnOverview(NodeRunner& runner, NodeId self, InventoryAccess access) {
   const auto until = std::chrono::steady_clock::now() + kPatience + kPatience / 4;
   auto quorum_answer = Ask<v1::DescribeQuorumResponse>(
       runner, Lane::kUrgent, v1::DescribeQuorumRequest(), &ClientRequests::HandleDescribeQuorum);
@@ -280,7 +282,8 @@ v1::GetOverviewResponse MakeOwnOverview(NodeRunner& runner, NodeId self) {
     AddBrokers(*node, out);
     AddPartitions(node->image->topics(), out);
     if (node->balance != nullptr) {
-      *out.mutable_balance() = WithoutNames(*node->balance);
+      *out.mutable_balance() =
+          access == InventoryAccess::kFull ? *node->balance : WithoutNames(*node->balance);
     }
   }
   Commits commits;

@@ -223,7 +223,7 @@ Daemon::Daemon(ServerConfig config, MetaProperties properties, std::unique_ptr<C
       observers_(raft_observer_, health_),
       runner_(static_cast<size_t>(config_.request_queue_max)),
       peers_(runner_, &ResolveHost, security_),
-      overview_(runner_, properties_.node_id, security_) {}
+      overview_(runner_, properties_.node_id, security_, InventoryAccessOf(config_)) {}
 
 Daemon::StartResult Daemon::Start(const ServerConfig& config, const MetaProperties& properties,
                                   std::shared_ptr<rpc::Security> security,

@@ -462,6 +462,14 @@ test('the console works with 10,000 topics and 100 brokers', async () => {
     await sees('#reassignments tbody', /^(\s*orders.\d+\s+1\s+1, 2, 9\s+9\s+3\s+2 of 3){50}$/);
     await follow('.pager', 'Next');
     await sees('#reassignments tbody', /^(\s*orders.\d+\s+1\s+1, 2, 9\s+9\s+3\s+2 of 3){10}$/);
+    large.ctl('partition', 'reassign', '--cancel', ...Array.from({length: 60}, (_, i) => `${topicName(100 * i)}:1`));
+    // This command waits for the fleet's heartbeats, so it must not block this process.
+    large.spawn('throttled', 'kvorumctl', '--endpoints', large.endpoints, '--timeout', '60s',
+                'partition', 'reassign', `${topicName(0)}:1=1,2,9`, '--throttle', '1MB/s');
+    large.ctl('balance', 'run', '--by-count');
+    await follow('#tabs', 'Reassignments');
+    await sees('#balance', /goal rebalance[^]*problem The rebalance waits for broker 50/, 30_000);
+    await sees('#reassignments tbody', /2 of 3\s+0 B\s+follow an operator's assignment$/, 60_000);
     await inspectBothWidths('large-reassignments');
     console.log(`the largest response had ${Math.max(...sizes)} bytes`);
     assert.ok(Math.max(...sizes) <= 200_000);

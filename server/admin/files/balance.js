@@ -3,7 +3,8 @@ import {badge, el, section, summary, table} from './dom.js';
 import {NONE, bytes, count, digits, duration, number} from './format.js';
 import {brokerLink} from './route.js';
 
-const STATES = {STATE_RUNNING: ['', 'running'], STATE_PAUSED: ['warn', 'paused'], STATE_BLOCKED: ['bad', 'blocked']};
+const STATES = {STATE_IDLE: ['', 'idle'], STATE_RUNNING: ['', 'running'], STATE_PAUSED: ['warn', 'paused'],
+                STATE_BLOCKED: ['bad', 'blocked']};
 
 const bar = (value, max, text) =>
   [el('meter', {value: String(value), max: String(Math.max(max, 1)), class: 'wide', 'aria-hidden': 'true'}), ' ', text];
@@ -26,16 +27,24 @@ export function loadSection(overview) {
   ], brokers));
 }
 
-export function balanceSection({balance}) {
+export function balanceSection({balance}, isRestricted) {
   const state = STATES[balance?.state];
+  const lines = (style, label, texts) => (texts || []).map((text) => summary(badge(style, label), ` ${text}`));
   return state && section('balance', 'Balancing',
-      summary(badge(...state), ` ${count(balance.remainingMoves, 'move')} and ${bytes(number(balance.remainingBytes))} remain, ` +
-                               `which take at least ${duration(number(balance.estimateMs))}.`),
-      summary('For topics, goals and problems, run ', el('code', {}, 'kvorumctl balance status'), '.'),
-      table([
-        ['From', '', (move) => move.replicas.join(', ')],
-        ['To', '', (move) => move.target.join(', ')],
-        ['Remaining', 'number', (move) => bytes(number(move.bytes))],
-        ['Reason', 'wide', (move) => move.reason],
-      ], balance.running || []));
+      summary(badge(...state), number(balance.remainingMoves) > 0 &&
+          ` Remaining: ${count(balance.remainingMoves, 'move')} and ${bytes(number(balance.remainingBytes))}, ` +
+          `which take at least ${duration(number(balance.estimateMs))}.`),
+      lines('', 'goal', balance.goals), lines('bad', 'problem', balance.problems), lines('', 'note', balance.notes),
+      isRestricted && summary('For goals, problems and moves, run ', el('code', {}, 'kvorumctl balance status'), '.'));
+}
+
+// Returns the columns that balancing adds to the table of reassignments while it runs some of them.
+export function moveColumns({balance}) {
+  const key = ({topic, partitionIndex}) => `${topic}:${number(partitionIndex)}`;
+  const moves = new Map((balance?.running || []).map((move) => [key(move), move]));
+  const cell = (show) => (partition) => (moves.has(key(partition)) ? show(moves.get(key(partition))) : NONE);
+  return moves.size === 0 ? [] : [
+    ['Remaining', 'number', cell((move) => bytes(number(move.bytes)))],
+    ['Reason', 'wide', cell((move) => move.reason)],
+  ];
 }

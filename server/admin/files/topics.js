@@ -69,7 +69,11 @@ export function topicSections(topic, route) {
   ];
 }
 
-export function reassignmentsSection({partitions, next}, route) {
+export function reassignmentsSection(page, route, moreColumns) {
+  if (!page) {
+    return section('reassignments', 'Reassignments in progress', summary('They are not listed when authorization is on.'));
+  }
+  const {partitions, next} = page;
   const target = ({replicas, removing}) => replicas.filter((id) => !removing.includes(id));
   const inSync = (partition) => target(partition).filter((id) => partition.isr.includes(id));
   const empty = route.parameters.from ? 'There are no more reassignments.' : 'No reassignments are in progress.';
@@ -80,6 +84,7 @@ export function reassignmentsSection({partitions, next}, route) {
     ['Adding', '', ({adding, removing}) => brokerLinks(adding.filter((id) => !removing.includes(id)))],
     ['Removing', '', (partition) => brokerLinks(partition.removing)],
     ['Target in sync', 'number', (partition) => `${inSync(partition).length} of ${target(partition).length}`],
+    ...moreColumns,
   ], partitions) || summary(emptyText(next, empty)), pager(route, next));
 }
 

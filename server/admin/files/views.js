@@ -1,5 +1,5 @@
 // Defines the views. Each has its tab, the URLs that it needs and a function that renders their responses.
-import {balanceSection, loadSection} from './balance.js';
+import {balanceSection, loadSection, moveColumns} from './balance.js';
 import {brokerSection, brokersSections, unhealthyBrokersSection} from './brokers.js';
 import {changesSection} from './changes.js';
 import {controllersSection} from './controllers.js';
@@ -45,7 +45,8 @@ export const VIEWS = new Map(Object.entries({
   },
   reassignments: {
     tab: 'reassignments',
-    urls: ({from}) => [withQuery('/api/reassignments', {from})],
-    render: ([page], {route, overview}) => [balanceSection(overview), reassignmentsSection(page, route), loadSection(overview)],
+    urls: ({from}, counts) => (counts.restricted ? [] : [withQuery('/api/reassignments', {from})]),
+    render: ([page], {route, overview, counts}) => [balanceSection(overview, counts.restricted),
+                                                    reassignmentsSection(page, route, moveColumns(overview)), loadSection(overview)],
   },
 }));
