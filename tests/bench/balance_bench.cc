@@ -1,4 +1,4 @@
-// Measures the CPU time of a full rebalance plan, how many bytes it moves, and the longest time
+// Measures the results of executed operations, the CPU time of a full plan, and the longest time
 // for which balancing holds the node loop.
 
 #include <benchmark/benchmark.h>
@@ -7,12 +7,39 @@
 
 #include "tests/unit/balance/balance_fixture.h"
 #include "tests/unit/balance/grown_cluster.h"
+#include "tests/unit/balance/scenarios.h"
 
 namespace kvorum::balance {
 namespace {
 
+// Reports the worst value of each measure over 20 seeds. ScenarioResult explains them.
+void ExecuteScenario(benchmark::State& state) {
+  const controller::Scenario& scenario = controller::kScenarios.at(state.range(0));
+  controller::ScenarioResult worst;
+  for (uint64_t seed = 1; state.KeepRunning(); ++seed) {
+    controller::ScenarioRun(scenario, seed, worst).Execute();
+  }
+  state.SetLabel(scenario.name);
+  state.counters = {{"least_bytes", worst.least_bytes},
+                    {"most_bytes", worst.most_bytes},
+                    {"replicas_off_share", worst.replicas_off_share},
+                    {"extra_leaders", worst.extra_leaders},
+                    {"writes", worst.writes},
+                    {"copied_over_dry_run", worst.copied_over_dry_run},
+                    {"copied_over_needed", worst.copied_over_needed},
+                    {"fullest_disk", worst.fullest_disk},
+                    {"weakened_racks", worst.weakened_racks},
+                    {"unreached", worst.unreached},
+                    {"second_changes", worst.second_changes}};
+}
+BENCHMARK(ExecuteScenario)
+    ->DenseRange(0, controller::kScenarios.size() - 1)
+    ->Iterations(20)
+    ->Unit(benchmark::kMillisecond);
+
 void PlanRebalance(benchmark::State& state) {
-  const Cluster cluster = GrownCluster(static_cast<int>(state.range(0)), /*seed=*/1);
+  const Cluster cluster = GrownCluster(static_cast<int>(state.range(0)), /*seed=*/1,
+                                       static_cast<int>(state.range(1)), state.range(2) != 0);
   MovePlan plan;
   while (state.KeepRunning()) {
     plan = PlanMoves(cluster);
@@ -20,7 +47,11 @@ void PlanRebalance(benchmark::State& state) {
   state.counters["moves"] = static_cast<double>(plan.moves.size());
   state.counters["bytes_over_lower_bound"] = CopiedOverLowerBound(cluster, plan);
 }
-BENCHMARK(PlanRebalance)->Arg(20'000)->Arg(200'000)->Unit(benchmark::kMillisecond);
+BENCHMARK(PlanRebalance)
+    ->ArgNames({"partitions", "per_topic", "random"})
+    ->Args({20'000, 50, 0})
+    ->ArgsProduct({{200'000}, {1, 50, 10'000}, {0, 1}})
+    ->Unit(benchmark::kMillisecond);
 
 // Times each call that the node loop makes during a removal and a rebalance of 33 brokers.
 class LoopTimer : public controller::BalanceFixture {

@@ -18,6 +18,7 @@ kafka_test(balance_test kafka 1800)
 add_test(NAME kafka_disrupted_balancing
          COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/balance_test.py ${CMAKE_RUNTIME_OUTPUT_DIRECTORY} --disrupt)
 set_tests_properties(kafka_disrupted_balancing PROPERTIES LABELS slow TIMEOUT 1500 PROCESSORS 2)
+kafka_test(balance_run slow 1800)
 kafka_test(format_test kafka 1800)
 kafka_test(metric_names_test kafka 1800)
 set_tests_properties(kafka_metric_names_test PROPERTIES SKIP_RETURN_CODE 77)
