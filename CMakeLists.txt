@@ -141,6 +141,12 @@ function(kvorum_binary name)
   kvorum_use_precompiled(${name})
 endfunction()
 
+# kvorum_position_independent(targets...): lets applications link these libraries into shared ones.
+function(kvorum_position_independent)
+  set_target_properties(${ARGN} PROPERTIES POSITION_INDEPENDENT_CODE ON)
+  set_property(TARGET ${ARGN} APPEND PROPERTY COMPILE_OPTIONS $<$<CXX_COMPILER_ID:GNU>:-fno-semantic-interposition>)
+endfunction()
+
 add_subdirectory(protos)
 if(NOT PROJECT_IS_TOP_LEVEL)
   add_subdirectory(client)

@@ -6,6 +6,7 @@ file(GLOB sources CONFIGURE_DEPENDS src/*.cc)
 kvorum_library(kvorum_client SOURCES ${sources} DEPS kvorum_certificates kvorum_grpc gRPC::grpc++
                absl::status absl::strings fmt::fmt)
 target_include_directories(kvorum_client PUBLIC $<BUILD_INTERFACE:${CMAKE_CURRENT_SOURCE_DIR}/include>)
+kvorum_position_independent(kvorum_client kvorum_certificates)
 add_library(Kvorum::client ALIAS kvorum_client)
 target_compile_features(kvorum_client INTERFACE cxx_std_20)
 if(NOT KVORUM_INSTALL)
@@ -23,7 +24,7 @@ install(TARGETS kvorum_client kvorum_certificates EXPORT KvorumTargets
         ARCHIVE DESTINATION ${CMAKE_INSTALL_LIBDIR} COMPONENT client)
 set(public_headers broker_session.h cached_settings.h cached_things.h controller_client.h election.h
     endpoints.h entry_watch.h ephemeral_entry.h kvorum.h lock.h metadata_cache.h metadata_changes.h
-    metadata_watcher.h record_text.h session.h status.h transport_security.h)
+    metadata_watcher.h record_text.h grant.h isr_keeper.h node.h router.h session.h status.h transport_security.h)
 # Applications do not need these, but they were released and public headers include some of them.
 set(internal_headers acknowledging_listener.h call_timer.h channels.h content_digest.h copy_check.h
     entity_hash.h random_id.h retry.h shown_text.h stream_assembler.h time_point.h write_pipeline.h)

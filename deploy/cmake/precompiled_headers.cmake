@@ -16,7 +16,7 @@ function(kvorum_precompile name)
     return()
   endif()
   cmake_parse_arguments(ARG "" "" "HEADERS;DEPS" ${ARGN})
-  add_compile_options(-pthread)  # it must be the same for the header and all its users
+  add_compile_options(-pthread -fPIC)  # these must be the same for the header and all its users
   file(CONFIGURE OUTPUT ${name}.cc CONTENT "")
   add_library(${name} OBJECT ${CMAKE_CURRENT_BINARY_DIR}/${name}.cc)
   target_link_libraries(${name} PUBLIC kvorum_protos fmt::fmt absl::statusor ${ARG_DEPS})

@@ -35,6 +35,7 @@ quietly cmake -G "$generator" -S "$work/consumer" -B "$work/build" \
     -DCMAKE_CXX_COMPILER_LAUNCHER="$launcher" -DRELEASED_DIR="$work/released"
 quietly cmake --build "$work/build" --parallel 1
 "$work/build/consumer"
+"$work/build/server" || fail "the client does not work inside a gRPC server"
 for source in "$tests"/released/*/consumer.cc; do
     release=$(dirname "$source")
     "$tests/released/consumer_kept.py" "$build/bin" "$release" \

@@ -1,27 +1,63 @@
 #include "client/status.h"
 
 #include <fmt/format.h>
+#include <google/protobuf/duration.pb.h>
+#include <google/protobuf/unknown_field_set.h>
 
 #include <algorithm>
 #include <charconv>
+#include <map>
 #include <string_view>
+#include <vector>
 
 #include "client/common/text/message_text.h"
 #include "client/shown_text.h"
-#include "google/rpc/error_details.pb.h"
-#include "google/rpc/status.pb.h"
 
 namespace kvorum::client {
 namespace {
 
 constexpr std::string_view kDomain = "kvorum";
 
-std::string_view Get(const google::rpc::ErrorInfo& info, const char* key) {
-  const auto found = info.metadata().find(key);
-  return found == info.metadata().end() ? std::string_view() : std::string_view(found->second);
+// The messages of google.rpc are read by field number, because generated code for them would
+// collide with an application's own copy.
+constexpr int kStatusDetails = 3;
+constexpr int kAnyTypeUrl = 1;
+constexpr int kAnyValue = 2;
+constexpr int kErrorInfoReason = 1;
+constexpr int kErrorInfoDomain = 2;
+constexpr int kErrorInfoMetadata = 3;
+constexpr int kMapKey = 1;
+constexpr int kMapValue = 2;
+constexpr int kRetryInfoDelay = 1;
+
+// Returns the strings or messages in one field, or none if `message` is malformed.
+std::vector<std::string> WireValues(const std::string& message, int number) {
+  google::protobuf::UnknownFieldSet fields;
+  std::vector<std::string> values;
+  const int count = fields.ParseFromString(message) ? fields.field_count() : 0;
+  for (int i = 0; i < count; ++i) {
+    const google::protobuf::UnknownField& field = fields.field(i);
+    if (field.number() == number &&
+        field.type() == google::protobuf::UnknownField::TYPE_LENGTH_DELIMITED) {
+      values.emplace_back(field.length_delimited());
+    }
+  }
+  return values;
 }
 
-int32_t GetInt(const google::rpc::ErrorInfo& info, const char* key) {
+std::string WireValue(const std::string& message, int number) {
+  const std::vector<std::string> values = WireValues(message, number);
+  return values.empty() ? "" : values.back();
+}
+
+using ErrorFacts = std::map<std::string, std::string>;
+
+std::string_view Get(const ErrorFacts& info, const char* key) {
+  const auto found = info.find(key);
+  return found == info.end() ? std::string_view() : std::string_view(found->second);
+}
+
+int32_t GetInt(const ErrorFacts& info, const char* key) {
   const std::string_view text = Get(info, key);
   int32_t value = -1;
   const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
@@ -67,10 +103,14 @@ std::chrono::milliseconds DelayOf(const google::protobuf::Duration& delay) {
                                    std::clamp<int32_t>(delay.nanos(), 0, kMaxNanos) / 1'000'000);
 }
 
-void ReadErrorInfo(const google::rpc::ErrorInfo& info, CallError& error) {
-  error.reason_name = PlainText(info.reason());
+void ReadErrorInfo(const std::string& message, CallError& error) {
+  ErrorFacts info;
+  for (const std::string& entry : WireValues(message, kErrorInfoMetadata)) {
+    info[WireValue(entry, kMapKey)] = WireValue(entry, kMapValue);
+  }
+  error.reason_name = PlainText(WireValue(message, kErrorInfoReason));
   v1::ErrorReason reason = v1::UNKNOWN;
-  if (v1::ErrorReason_Parse(info.reason(), &reason)) {
+  if (v1::ErrorReason_Parse(error.reason_name, &reason)) {
     error.reason = reason;
   }
   error.outcome = ParseOutcome(Get(info, "outcome"));
@@ -88,17 +128,15 @@ CallError ParseStatus(const grpc::Status& status) {
   error.code = status.error_code();
   error.message = PlainText(status.error_message());
   error.outcome = OutcomeOfBareCode(status.error_code());
-  google::rpc::Status details;
-  if (!details.ParseFromString(status.error_details())) {
-    return error;
-  }
-  for (const google::protobuf::Any& detail : details.details()) {
-    google::rpc::ErrorInfo info;
-    google::rpc::RetryInfo retry;
-    if (detail.Is<google::rpc::ErrorInfo>() && detail.UnpackTo(&info) && info.domain() == kDomain) {
-      ReadErrorInfo(info, error);
-    } else if (detail.Is<google::rpc::RetryInfo>() && detail.UnpackTo(&retry)) {
-      error.retry_delay = DelayOf(retry.retry_delay());
+  for (const std::string& detail : WireValues(status.error_details(), kStatusDetails)) {
+    const std::string type = WireValue(detail, kAnyTypeUrl);
+    const std::string value = WireValue(detail, kAnyValue);
+    google::protobuf::Duration delay;
+    if (type.ends_with("/google.rpc.ErrorInfo") && WireValue(value, kErrorInfoDomain) == kDomain) {
+      ReadErrorInfo(value, error);
+    } else if (type.ends_with("/google.rpc.RetryInfo") &&
+               delay.ParseFromString(WireValue(value, kRetryInfoDelay))) {
+      error.retry_delay = DelayOf(delay);
     }
   }
   return error;

@@ -2,6 +2,7 @@
 
 #include <grpcpp/health_check_service_interface.h>
 
+#include <atomic>
 #include <map>
 #include <string>
 #include <vector>
@@ -20,12 +21,16 @@ class Health : public NodeObserver {
 
   void OnRaftTrace(const raft::RaftTrace&) override {}
   void OnLeadership(const raft::LeadershipChange&) override {}
-  void OnActiveController(Epoch, bool active) override { Set("leader", active); }
+  void OnActiveController(Epoch, bool active) override {
+    is_leader_ = active;
+    Set("leader", active);
+  }
   void OnReadiness(bool is_ready) override { Set("readiness", is_ready); }
 
   // Everything but liveness is over: load balancers and probes turn away.
   void BeginShutdown();
 
+  bool is_leader() const { return is_leader_; }
   bool is_ready() const EXCLUDES_LOCK(mutex_);
 
   // From now on `service` answers with what is known. Null is ignored.
@@ -35,6 +40,7 @@ class Health : public NodeObserver {
  private:
   void Set(const std::string& name, bool serving) EXCLUDES_LOCK(mutex_);
 
+  std::atomic<bool> is_leader_ = false;
   mutable Mutex mutex_;
   std::map<std::string, bool> serving_ GUARDED_BY(mutex_);
   std::vector<grpc::HealthCheckServiceInterface*> services_ GUARDED_BY(mutex_);

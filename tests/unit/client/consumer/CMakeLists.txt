@@ -12,6 +12,15 @@ foreach(source ${released})
   add_executable(consumer_${release} ${source})
   list(APPEND consumers consumer_${release})
 endforeach()
+# A gRPC server in a shared library, with reflection and its own google.rpc.Status.
+add_library(service SHARED service.cc google/rpc/status.proto)
+protobuf_generate(TARGET service IMPORT_DIRS ${CMAKE_CURRENT_SOURCE_DIR})
+target_include_directories(service PRIVATE ${CMAKE_CURRENT_BINARY_DIR})
+target_link_libraries(service PRIVATE Kvorum::client gRPC::grpc++_reflection)
+file(CONFIGURE OUTPUT server.cc CONTENT "int Serve();\nint main() { return Serve(); }\n")
+add_executable(server ${CMAKE_CURRENT_BINARY_DIR}/server.cc)
+target_link_libraries(server PRIVATE service)
+
 foreach(program ${consumers})
   # A warning in Kvorum's code must not break the consumer's build.
   target_compile_options(${program} PRIVATE -Wall)
