@@ -72,6 +72,8 @@ struct ServerConfig {
   int64_t request_id_max_bytes = int64_t{64} << 20;
   Duration request_id_retention = std::chrono::minutes(15);
   Duration broker_session_timeout = std::chrono::milliseconds(9000);
+  Duration max_lease = std::chrono::seconds(30);
+  bool request_forwarding = true;
   Duration metadata_max_idle_interval = std::chrono::milliseconds(500);
   Duration leader_balance_interval = std::chrono::seconds(300);
   int64_t leader_balance_max_changes = 1'000;

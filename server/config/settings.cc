@@ -382,6 +382,13 @@ constexpr auto kSettings = std::to_array<Setting>({
     MillisSetting<&C::broker_session_timeout>("broker-session-timeout-ms",
                                               "Fence a broker after this time without a heartbeat",
                                               100, kDayMs),
+    MillisSetting<&C::max_lease>("max-lease-ms",
+                                 "Limit leases on exclusive topics to this time, and grant no "
+                                 "partition for as long after a restore or a recovery",
+                                 1'000, kDayMs),
+    SwitchSetting<&C::request_forwarding>(
+        "request-forwarding",
+        "Forward the requests of plain gRPC clients to the active controller"),
     MillisSetting<&C::metadata_max_idle_interval>(
         "metadata-max-idle-interval-ms", "Write a no-op record after this much idle time; 0: never",
         0, kDayMs),

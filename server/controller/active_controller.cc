@@ -36,10 +36,12 @@ ActiveController::ActiveController(const ControllerConfig& config, uint64_t gene
       log_(log),
       random_(random),
       plan_(log, config.max_recent_changes, config.max_idle_interval, generation),
-      brokers_(config.broker_session_timeout, plan_,
-               [this](BrokerId broker) { replies_.OnReport(broker); }),
+      brokers_(
+          config.broker_session_timeout, plan_,
+          [this](BrokerId broker) { replies_.OnReport(broker); }, config.probe_port),
       replies_(config_, generation, plan_, brokers_.sessions()),
       sessions_({config_, plan_, replies_, [this](Now now) { return MakeContext(now); }}),
+      exclusive_(plan_, brokers_.declines(), generation, config.policy.max_lease),
       requests_(config.requests, plan_),
       balancing_(config.leader_balance_interval, config.leader_balance_max_changes,
                  &BalanceLeaders),
@@ -59,6 +61,7 @@ void ActiveController::Activate(Now now, Epoch epoch, ImagePtr committed) {
   requests_.Start(now.now);
   brokers_.Start(now.now);
   sessions_.Start(now.now);
+  exclusive_.Start(now.now);
   balancing_.Start(now.now);
   unclean_elections_.Start(now.now);
   MaybeBootstrap(now);
@@ -283,6 +286,7 @@ void ActiveController::HandleTimer(Now now) {
     brokers_.CheckSessions(now);
   }
   sessions_.ExpireSessions(now);
+  exclusive_.Update(now);
   UpdateKafkaRecords(now);
   for (PartitionSweep* sweep : {&balancing_, &unclean_elections_}) {
     if (now.now >= sweep->NextDeadline()) {
@@ -303,11 +307,11 @@ TimePoint ActiveController::NextDeadline() const {
   if (plan_.has_ended()) {
     return NextExpiry();
   }
-  return is_active()
-             ? std::min({NextExpiry(), sessions_.NextSessionExpiry(), brokers_.NextDeadline(),
-                         plan_.next_idle_record(), balancing_.NextDeadline(),
-                         unclean_elections_.NextDeadline(), balance_->NextDeadline()})
-             : kNever;
+  return is_active() ? std::min({NextExpiry(), sessions_.NextSessionExpiry(),
+                                 brokers_.NextDeadline(), exclusive_.NextDeadline(),
+                                 plan_.next_idle_record(), balancing_.NextDeadline(),
+                                 unclean_elections_.NextDeadline(), balance_->NextDeadline()})
+                     : kNever;
 }
 
 }  // namespace kvorum::controller

@@ -17,6 +17,7 @@
 #include "server/controller/commands.h"
 #include "server/controller/controller_config.h"
 #include "server/controller/deferred_replies.h"
+#include "server/controller/exclusive_topics.h"
 #include "server/controller/log_appender.h"
 #include "server/controller/mutation_quotas.h"
 #include "server/controller/partition_sweep.h"
@@ -189,6 +190,7 @@ class ActiveController {
   BrokerSupervisor brokers_;
   DeferredReplies replies_;
   ClientSessions sessions_;
+  ExclusiveTopics exclusive_;
   RequestHistory requests_;
   AuditTrail audit_;
   MutationQuotas mutation_quotas_;

@@ -51,6 +51,7 @@ void BrokerSupervisor::Stop() {
 }
 
 void BrokerSupervisor::ForgetSessions() {
+  crashes_.Clear();
   pending_fence_.reset();
   log_ends_.Clear();
   KVORUM_MUTANT(R28, return;);
@@ -58,6 +59,7 @@ void BrokerSupervisor::ForgetSessions() {
 }
 
 void BrokerSupervisor::StopFencing() {
+  crashes_.Clear();
   next_check_ = kNever;
   held_sessions_.EndAll(
       MakeError(ErrorReason::SHUTTING_DOWN, "this controller is stopping; use another one"));
@@ -150,7 +152,9 @@ absl::StatusOr<v1::HeartbeatResponse> BrokerSupervisor::Heartbeat(
   }
   plan_.AppendIfAny(now, SetCordonedLogDirs(*plan_.latest(), request));
   NoteLogEnds(now, request);
-  plan_.AppendIfAny(now, UpdateStalledBrokers(*plan_.latest(), sessions_, id));
+  crashes_.OnHeartbeat(id);
+  plan_.AppendIfAny(now,
+                    UpdateStalledBrokers(*plan_.latest(), sessions_, id, crashes_.IsWatched(id)));
 
   const BrokerState before = StateOf(Planned(id));
   if (before == BrokerState::kControlledShutdown) {
@@ -262,12 +266,17 @@ void BrokerSupervisor::Hold(const v1::HoldSessionRequest& request, HoldId hold,
                                     BrokerEpoch(request.broker_epoch()), caller};
   sessions_.Touch(holder.broker, holder.epoch, std::nullopt);
   held_sessions_.Add(holder, hold, std::move(done));
+  if (request.early_fencing()) {
+    crashes_.Watch(holder.broker);
+  }
 }
 
 void BrokerSupervisor::OnHoldEnded(HoldId hold, HoldEnd how) {
   const std::optional<HeldSessions::Holder> holder = held_sessions_.Remove(hold);
   if (holder.has_value() && how == HoldEnd::kCallerGone) {
     sessions_.MarkGone(holder->broker, holder->epoch);
+    crashes_.OnDisconnected(sessions_.now(), holder->broker);
+    next_check_ = std::min(next_check_, crashes_.NextDeadline());
   }
 }
 
@@ -284,6 +293,7 @@ void BrokerSupervisor::OnRegistrationChanged(Now now, BrokerId broker) {
   held_sessions_.End(broker, current == nullptr ? std::nullopt : std::optional(current->epoch));
   if (current == nullptr || sessions_.EpochOf(broker) != current->epoch) {
     sessions_.Remove(broker);
+    crashes_.Forget(broker);
     sessions_.refusals().Forget(broker);
     if (log_ends_.Knows(broker)) {
       ForgetLogEnds();  // the new incarnation may have shorter logs, so all report again
@@ -387,6 +397,7 @@ void BrokerSupervisor::CheckSessions(Now now) {
   if (const Duration late = now.now - next_check_; late > check_interval_) {
     sessions_.Excuse(late);
   }
+  crashes_.HandleTimer(now.now);
   sessions_.NoteCommittedEnd(plan_.committed_end());
   // One at a time, oldest contact first, so that each removal can still elect among the rest
   // (KIP-631; mass fencing after a pause leaves partitions leaderless).
@@ -406,7 +417,7 @@ void BrokerSupervisor::CheckSessions(Now now) {
     ContinueFence(now);
     next_check_ = now.now;  // continue, or check the next broker, in the next turn
   } else {
-    next_check_ = now.now + check_interval_;
+    next_check_ = std::min(now.now + check_interval_, crashes_.NextDeadline());
   }
 }
 

@@ -13,6 +13,7 @@
 #include "server/controller/broker_sessions.h"
 #include "server/controller/broker_state.h"
 #include "server/controller/commands.h"
+#include "server/controller/crash_detector.h"
 #include "server/controller/held_sessions.h"
 #include "server/controller/log_ends.h"
 #include "server/controller/plan.h"
@@ -27,11 +28,14 @@ inline constexpr Duration kMaxFirstSession = std::chrono::seconds(30);
 class BrokerSupervisor {
  public:
   // `on_report` is called when a broker's applied or rejected offset may have changed.
-  BrokerSupervisor(Duration session_timeout, Plan& plan, std::function<void(BrokerId)> on_report)
+  BrokerSupervisor(Duration session_timeout, Plan& plan, std::function<void(BrokerId)> on_report,
+                   PortProbe probe_port)
       : check_interval_(session_timeout / kChecksPerSession),
         plan_(plan),
         on_report_(std::move(on_report)),
-        sessions_(session_timeout) {}
+        sessions_(session_timeout),
+        crashes_(plan, sessions_, session_timeout, std::move(probe_port),
+                 std::bind_front(&BrokerSupervisor::EndSession, this)) {}
 
   // Gives every unfenced broker a full session, because its heartbeats went to the previous leader.
   void Start(TimePoint now);
@@ -47,6 +51,7 @@ class BrokerSupervisor {
   void NoteEarlyFencing(BrokerId broker, const std::string& text) {
     sessions_.SetEarlyFencing(broker, text);
   }
+  DeclineBackoffs& declines() { return sessions_.declines(); }
 
   // --- broker reports. REQUIRES: the plan is started ---
   absl::StatusOr<BrokerReportReply> HandleReport(Now now, const BrokerReport& report);
@@ -136,6 +141,7 @@ class BrokerSupervisor {
   const std::function<void(BrokerId)> on_report_;
   FenceObserver on_fence_ = [](BrokerId, std::string_view) {};
   BrokerSessions sessions_;
+  CrashDetector crashes_;
   HeldSessions held_sessions_;
   LogEnds log_ends_;
   std::optional<PendingFence> pending_fence_;

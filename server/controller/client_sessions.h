@@ -86,9 +86,9 @@ class ClientSessions {
 
   const Ports ports_;
   Budget wait_budget_;
-  Deadlines expiries_;                      // of every session in the plan
+  Deadlines<std::string> expiries_;         // of every session in the plan
   std::map<std::string, LockCall> parked_;  // by session
-  Deadlines wait_ends_;                     // of `parked_`
+  Deadlines<std::string> wait_ends_;        // of `parked_`
   // The sessions that ended since the last WakeWaiters, and the namespace and key of each lock that
   // they held or waited for.
   std::vector<std::string> ended_;

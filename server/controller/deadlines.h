@@ -3,7 +3,6 @@
 #include <map>
 #include <optional>
 #include <set>
-#include <string>
 #include <utility>
 
 #include "server/base/time.h"
@@ -11,15 +10,16 @@
 namespace kvorum::controller {
 
 // A deadline for each of many ids; every operation is O(log n). Plain value.
+template <typename Id>
 class Deadlines {
  public:
-  void Set(const std::string& id, TimePoint deadline) {
+  void Set(const Id& id, TimePoint deadline) {
     Remove(id);
     by_id_.emplace(id, deadline);
     by_time_.emplace(deadline, id);
   }
 
-  void Remove(const std::string& id) {
+  void Remove(const Id& id) {
     if (const auto found = by_id_.find(id); found != by_id_.end()) {
       by_time_.erase({found->second, id});
       by_id_.erase(found);
@@ -29,14 +29,14 @@ class Deadlines {
   TimePoint Next() const { return by_time_.empty() ? kNever : by_time_.begin()->first; }
 
   // Returns the id with the earliest deadline if it is due. Does not remove it.
-  std::optional<std::string> FirstDue(TimePoint now) const {
+  std::optional<Id> FirstDue(TimePoint now) const {
     return !by_time_.empty() && Next() <= now ? std::optional(by_time_.begin()->second)
                                               : std::nullopt;
   }
 
  private:
-  std::map<std::string, TimePoint> by_id_;
-  std::set<std::pair<TimePoint, std::string>> by_time_;
+  std::map<Id, TimePoint> by_id_;
+  std::set<std::pair<TimePoint, Id>> by_time_;
 };
 
 }  // namespace kvorum::controller

@@ -4,8 +4,13 @@ namespace kvorum::controller {
 
 std::vector<v1::MetadataRecord> UpdateStalledBrokers(const MetadataImage& image,
                                                      const BrokerSessions& sessions,
-                                                     BrokerId broker) {
-  if (!image.kafka().is_enabled() || image.features().metadata_level() < kStalledBrokersLevel) {
+                                                     BrokerId broker, bool has_opted_in) {
+  const bool is_kafka = image.kafka().is_enabled();
+  const int32_t level = image.features().metadata_level();
+  // Earlier releases would never remove a gRPC broker from the list.
+  const bool is_tracked =
+      is_kafka ? level >= kStalledBrokersLevel : has_opted_in && level >= kClaimsLevel;
+  if (!is_tracked && image.brokers().stalled.empty()) {
     return {};
   }
   const int64_t applied = sessions.AppliedOffset(broker).value_or(Offset(0)).value();
@@ -19,8 +24,8 @@ std::vector<v1::MetadataRecord> UpdateStalledBrokers(const MetadataImage& image,
       *next.add_brokers() = listed;
     }
   }
-  const bool is_new = image.brokers().IsActive(broker) && !image.brokers().IsStalled(broker) &&
-                      sessions.IsStalled(broker);
+  const bool is_new = is_tracked && image.brokers().IsActive(broker) &&
+                      !image.brokers().IsStalled(broker) && sessions.IsStalled(broker);
   if (is_new) {
     auto& added = *next.add_brokers();
     added.set_broker_id(broker.value());

@@ -104,6 +104,9 @@ void ActiveController::HandleCommand(Now now, const Command& command, RequestCon
   }
   std::visit([&](const auto& request) { Write(now, request, context, std::move(done)); }, command);
   sessions_.WakeWaiters(now);
+  if (std::holds_alternative<v1::ClaimPartitionsRequest>(command)) {
+    exclusive_.Update(now);  // the new assignment shares the command's sync
+  }
 }
 
 template <typename Request>
@@ -217,6 +220,10 @@ absl::StatusOr<ActiveController::Decided<Response>> ActiveController::Append(
     audit_.Note(admission.context.caller.get(), result.records, *plan_.latest(),
                 log_.log_end_offset());
     sessions_.BeforeAppend(now.now, result.records);
+    exclusive_.BeforeAppend(now.now, result.records);
+    if constexpr (std::is_same_v<Request, v1::ClaimPartitionsRequest>) {
+      exclusive_.NoteDeclines(now.now, request);
+    }
     plan_.AppendRecords(now, std::move(result.records), result.is_atomic);
     VisitRegistrations(request,
                        [&](BrokerId broker) { brokers_.OnRegistrationChanged(now, broker); });

@@ -5,6 +5,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -54,6 +55,10 @@ class BrokerLiveness {
   virtual bool HasRival(BrokerId /*broker*/) const { return false; }
   // Returns true if the broker is alive and has applied a record of this controller's epoch.
   virtual bool FollowsLeader(BrokerId broker) const { return HasLiveSession(broker); }
+  // Returns the partitions of an exclusive topic that each broker has recently failed to open.
+  virtual std::map<BrokerId, std::set<int32_t>> Declined(const Uuid& /*topic_id*/) const {
+    return {};
+  }
   // Returns why running brokers cannot register or fetch.
   virtual std::map<BrokerId, std::string> Refusals() const { return {}; }
   // Returns the ids of the brokers that a closed Kafka listener has recently found running. Returns
@@ -67,6 +72,7 @@ struct CommandPolicy {
   bool has_remote_storage = false;  // the Kafka brokers have tiered storage configured
   // The defaults and bounds of configs from a Kafka controller's file. Null if there is no file.
   std::shared_ptr<const std::map<std::string, std::string, std::less<>>> static_configs = nullptr;
+  Duration max_lease = std::chrono::seconds(30);
 };
 
 // The effects of one command that are not records.

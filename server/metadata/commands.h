@@ -9,6 +9,7 @@
 #include "server/metadata/acls/blocks_commands.h"
 #include "server/metadata/balance/balance_commands.h"
 #include "server/metadata/brokers/brokers_commands.h"
+#include "server/metadata/claims/claims_commands.h"
 #include "server/metadata/configs/configs_commands.h"
 #include "server/metadata/credentials/credentials_commands.h"
 #include "server/metadata/entries/entries_commands.h"
@@ -24,18 +25,17 @@
 namespace kvorum {
 
 // Every request that changes the metadata, as it came off the wire: those with an Execute.
-using CommandRequest =
-    std::variant<v1::PutEntryRequest, v1::DeleteEntryRequest, v1::RegisterBrokerRequest,
-                 v1::UnregisterBrokerRequest, v1::CreateTopicsRequest, v1::DeleteTopicsRequest,
-                 v1::CreatePartitionsRequest, v1::AlterPartitionRequest, v1::AlterConfigsRequest,
-                 v1::AlterClientQuotasRequest, v1::CreateAclsRequest, v1::DeleteAclsRequest,
-                 v1::BlockPrincipalRequest, v1::UnblockPrincipalRequest,
-                 v1::AlterUserScramCredentialsRequest, v1::UpdateFeaturesRequest,
-                 v1::AllocateProducerIdsRequest, v1::DrainBrokerRequest, v1::UndrainBrokerRequest,
-                 v1::ElectLeadersRequest, v1::AlterPartitionReassignmentsRequest, v1::CommitRequest,
-                 v1::OpenSessionRequest, v1::CloseSessionRequest, v1::EnableKafkaRequest,
-                 v1::ResumeKafkaRequest, v1::HandBackRequest, v1::SetPolicyRequest,
-                 v1::DeletePolicyRequest, v1::AlterBalanceRequest, v1::AssignReplicasToDirsRequest>;
+using CommandRequest = std::variant<
+    v1::PutEntryRequest, v1::DeleteEntryRequest, v1::RegisterBrokerRequest,
+    v1::UnregisterBrokerRequest, v1::CreateTopicsRequest, v1::DeleteTopicsRequest,
+    v1::CreatePartitionsRequest, v1::AlterPartitionRequest, v1::AlterConfigsRequest,
+    v1::AlterClientQuotasRequest, v1::CreateAclsRequest, v1::DeleteAclsRequest,
+    v1::BlockPrincipalRequest, v1::UnblockPrincipalRequest, v1::AlterUserScramCredentialsRequest,
+    v1::UpdateFeaturesRequest, v1::AllocateProducerIdsRequest, v1::DrainBrokerRequest,
+    v1::UndrainBrokerRequest, v1::ElectLeadersRequest, v1::AlterPartitionReassignmentsRequest,
+    v1::CommitRequest, v1::OpenSessionRequest, v1::CloseSessionRequest, v1::EnableKafkaRequest,
+    v1::ResumeKafkaRequest, v1::HandBackRequest, v1::SetPolicyRequest, v1::DeletePolicyRequest,
+    v1::AlterBalanceRequest, v1::AssignReplicasToDirsRequest, v1::ClaimPartitionsRequest>;
 
 // Every request that reads it: those with a Query.
 using QueryRequest = std::variant<

@@ -7,6 +7,7 @@
 #include "server/metadata/acls/blocks_image.h"
 #include "server/metadata/balance/balance_image.h"
 #include "server/metadata/brokers/brokers_image.h"
+#include "server/metadata/claims/claims_image.h"
 #include "server/metadata/configs/configs_image.h"
 #include "server/metadata/credentials/credentials_image.h"
 #include "server/metadata/domain.h"
@@ -29,7 +30,7 @@ namespace kvorum {
 using Domains =
     DomainList<FeaturesImage, BrokersImage, TopicsImage, ConfigsImage, QuotasImage,
                ProducerIdsImage, AclsImage, CredentialsImage, EntriesImage, SessionsImage,
-               BlocksImage, KafkaImage, PoliciesImage, BalanceImage, RequestsImage>;
+               ClaimsImage, BlocksImage, KafkaImage, PoliciesImage, BalanceImage, RequestsImage>;
 
 template <typename Image>
 using SharedImage = std::shared_ptr<const Image>;
@@ -64,6 +65,7 @@ class MetadataImage {
   const CredentialsImage& credentials() const { return Get<CredentialsImage>(); }
   const EntriesImage& entries() const { return Get<EntriesImage>(); }
   const SessionsImage& sessions() const { return Get<SessionsImage>(); }
+  const ClaimsImage& claims() const { return Get<ClaimsImage>(); }
   const BlocksImage& blocks() const { return Get<BlocksImage>(); }
   const KafkaImage& kafka() const { return Get<KafkaImage>(); }
   const PoliciesImage& policies() const { return Get<PoliciesImage>(); }

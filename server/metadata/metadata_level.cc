@@ -135,6 +135,8 @@ int32_t MinMetadataLevel(const v1::MetadataRecord& record) {
                      !record.broker_registration_change().log_dirs().empty()
                  ? kKafkaLevel
                  : kFirstLevel;
+    case v1::MetadataRecord::kTopic:
+      return record.topic().exclusive() ? kClaimsLevel : kFirstLevel;
     case v1::MetadataRecord::kPartition:
       if (!record.partition().only_directories().empty()) {
         return kKafkaHintsLevel;
@@ -215,9 +217,13 @@ int32_t MetadataLevelInUse(const MetadataImage& image) {
       [&](const auto& domain) { add(LevelOfFirst(domain)); },
       [](const RequestsImage&) {},  // a downgrade drops their owners
       [&](const FeaturesImage& features) { add(LevelOfAll(features)); },
-      [&](const KafkaImage& kafka) { add(LevelOfAll(kafka)); },
+      [&](const KafkaImage& kafka) {
+        add(LevelOfAll(kafka));
+        add(kafka.is_enabled() || kafka.stalled == nullptr ? kFirstLevel : kClaimsLevel);
+      },
       [&](const BrokersImage& brokers) { add(LevelOfAll(brokers)); },
       [&](const TopicsImage& topics) {
+        add(topics.exclusive.empty() ? kFirstLevel : kClaimsLevel);
         add(LevelOfMoves(topics));
         add(LevelOfOfflinePartitions(topics));
       },

@@ -69,6 +69,14 @@ decltype(auto) VisitRecord(const v1::MetadataRecord& record, Visitor&& visitor) 
       return visitor(record.remove_session());
     case v1::MetadataRecord::kLockNumber:
       return visitor(record.lock_number());
+    case v1::MetadataRecord::kLease:
+      return visitor(record.lease());
+    case v1::MetadataRecord::kRemoveLease:
+      return visitor(record.remove_lease());
+    case v1::MetadataRecord::kClaims:
+      return visitor(record.claims());
+    case v1::MetadataRecord::kClaimGeneration:
+      return visitor(record.claim_generation());
     case v1::MetadataRecord::kKafkaCluster:
       return visitor(record.kafka_cluster());
     case v1::MetadataRecord::kKafkaQuorum:
@@ -121,6 +129,7 @@ enum MetadataLevel : int32_t {
   kKafkaHintsLevel = 8,      // the hints in partition records
   kKafkaHistoryLevel = 8,    // KafkaHistoryRecord
   kBalanceOutcomeLevel = 8,  // outcomes, excluded topics and requested rates in BalanceRecord
+  kClaimsLevel = 8,          // exclusive topics, leases and claims
 };
 inline constexpr int32_t kMinMetadataLevel = kFirstLevel;
 inline constexpr int32_t kMaxMetadataLevel = 8;
@@ -138,6 +147,7 @@ inline constexpr std::array kHeldFromLevel = {
     "Kafka support that was enabled at this level, offline Kafka partitions, stalled brokers, "
     "min.insync.replicas "
     "of single brokers, ACLs for TWO_PHASE_COMMIT, topic policies, balancing goals or settings",
+    "exclusive topics, leases, "
     "excluded topics, throttled reassignments or the last outcome of balancing, or "
     "the history of a Kafka cluster, which cannot be deleted",
 };
@@ -190,6 +200,11 @@ constexpr RecordTraits TraitsOf(v1::MetadataRecord::RecordCase kind) {
     case v1::MetadataRecord::kRemoveSession:
     case v1::MetadataRecord::kLockNumber:
       return {.since = kSessionsLevel, .is_private = true};
+    case v1::MetadataRecord::kLease:
+    case v1::MetadataRecord::kRemoveLease:
+    case v1::MetadataRecord::kClaims:
+    case v1::MetadataRecord::kClaimGeneration:
+      return {.since = kClaimsLevel, .is_private = true};
     case v1::MetadataRecord::kKafkaCluster:
     case v1::MetadataRecord::kKafkaQuorum:
       return {.since = kKafkaLevel, .is_private = true};

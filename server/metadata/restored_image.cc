@@ -115,6 +115,8 @@ absl::StatusOr<bool> RestoreRecord(const RestoreJumps& jumps, v1::MetadataRecord
     case v1::MetadataRecord::kEntry:
       return !record.entry().has_owner() && record.entry().session_id().empty();
     case v1::MetadataRecord::kSession:
+    case v1::MetadataRecord::kLease:
+    case v1::MetadataRecord::kClaims:
     case v1::MetadataRecord::kKafkaHistory:  // every earlier position is refused anyway
       return false;
     case v1::MetadataRecord::kConfig:

@@ -350,6 +350,29 @@ void ClientRequests::HandleListCommits(Now now, const v1::ListCommitsRequest& re
                 });
 }
 
+void ClientRequests::HandleFindPosition(Now now, const v1::FindPositionRequest& request,
+                                        const RequestContext& context,
+                                        Done<v1::FindPositionResponse> done) {
+  RequestContext until = context;
+  until.deadline = DeadlineOf(now, context) - kReplyMargin;
+  const auto reply =
+      [this, done = WithHeader(std::move(done))](const absl::StatusOr<OffsetAndEpoch>& start) {
+        if (!start.ok()) {
+          return done(start.status());
+        }
+        v1::FindPositionResponse response;
+        *response.mutable_position() = ToPosition(*start);
+        done(std::move(response));
+      };
+  ports_.reads.AwaitCommitted(now, until, [this, request, until, reply](absl::Status status) {
+    status.Update(CheckMayAsk(request, until));
+    if (!status.ok()) {
+      return reply(status);
+    }
+    ports_.history.FindStart(Offset(request.offset()), until, reply);
+  });
+}
+
 void ClientRequests::HandleReadImage(Now now, Done<std::shared_ptr<const MetadataImage>> done) {
   const RequestContext context{.deadline = now.now + default_timeout_ - kReplyMargin};
   ports_.reads.AwaitCommitted(now, context, [this, done = std::move(done)](absl::Status status) {

@@ -92,6 +92,8 @@ class ClientRequests {
                             const RequestContext& context, Done<v1::DescribeQuorumResponse> done);
   void HandleDescribeCluster(Now now, const v1::DescribeClusterRequest& request,
                              const RequestContext& context, Done<v1::DescribeClusterResponse> done);
+  void HandleFindPosition(Now now, const v1::FindPositionRequest& request,
+                          const RequestContext& context, Done<v1::FindPositionResponse> done);
   // Changes the voter set or transfers leadership.
   void HandleQuorumChange(Now now, const QuorumCommand& command, const RequestContext& context,
                           Done<QuorumReply> done);

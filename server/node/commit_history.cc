@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "absl/status/status.h"
+#include "server/base/errors.h"
 
 namespace kvorum {
 namespace {
@@ -56,6 +57,43 @@ void CommitHistory::List(const v1::ListCommitsRequest& request, const RequestCon
                                                .deadline = context.deadline,
                                                .done = std::move(done),
                                                .lease = *std::move(lease)}));
+}
+
+void CommitHistory::FindStart(Offset offset, const RequestContext& context,
+                              const std::function<void(absl::StatusOr<OffsetAndEpoch>)>& done) {
+  const auto finish = [this, done](Offset start) {
+    const std::optional<Epoch> epoch = ports_.core.EpochBelow(start);
+    if (epoch.has_value() && start <= ports_.applier.applied_end()) {
+      return done(OffsetAndEpoch{start, *epoch});
+    }
+    done(MakeError(ErrorReason::POSITION_OUT_OF_RANGE,
+                   fmt::format("the log reaches from {} to {}", ports_.core.log_start_offset(),
+                               ports_.applier.applied_end())));
+  };
+  if (offset <= ports_.core.log_start_offset() || offset >= ports_.applier.applied_end()) {
+    return finish(offset);
+  }
+  if (const std::vector<RecordBatch> newest = NotYetDurable(offset + 1); !newest.empty()) {
+    return finish(newest.back().base_offset);
+  }
+  absl::StatusOr<Budget::Lease> acquired = listings_.Acquire(context.owner());
+  if (!acquired.ok()) {
+    return done(acquired.status());
+  }
+  const auto lease = std::make_shared<Budget::Lease>(*std::move(acquired));
+  const LogRange last{.from = ports_.core.log_start_offset(),
+                      .to = offset + 1,
+                      .max_bytes = 1,
+                      .is_from_end = true};
+  ports_.storage.Read(
+      last, [this, finish, lease](const absl::StatusOr<std::vector<RecordBatch>>& batches) {
+        const Offset start =
+            batches.ok() && !batches->empty() ? batches->back().base_offset : Offset(-1);
+        ports_.host.Post([finish, lease, start](Now) {
+          lease->Release();
+          finish(start);
+        });
+      });
 }
 
 // Reads the oldest batch, whose time shows how far back the log reaches.

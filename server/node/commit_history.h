@@ -42,6 +42,10 @@ class CommitHistory {
   // Replies no later than the deadline, with a partial result if necessary.
   void List(const v1::ListCommitsRequest& request, const RequestContext& context, Done done);
 
+  // Finds the start of the commit that contains `offset`.
+  void FindStart(Offset offset, const RequestContext& context,
+                 const std::function<void(absl::StatusOr<OffsetAndEpoch>)>& done);
+
   // Returns true if no call is in progress.
   bool is_idle() const { return listings_.used().count == 0; }
 

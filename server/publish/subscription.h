@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <string>
 #include <utility>
 
 #include "absl/status/status.h"
@@ -27,6 +28,7 @@ class Subscription {
     bool wants_leader = false;          // only the leader may serve this stream
     TimePoint ahead_deadline = kNever;  // for this node to catch up with the subscriber
     TimePoint linger_until{};           // a stale node does not end the stream before this time
+    std::string name;                   // for the web UI
   };
 
   Subscription(SubscriptionId id, SubscriberSink& sink, const Terms& terms, StreamCursor cursor)
@@ -36,6 +38,7 @@ class Subscription {
   SubscriberSink& sink() { return sink_; }
   StreamCursor& cursor() { return cursor_; }
   const StreamCursor& cursor() const { return cursor_; }
+  const std::string& name() const { return terms_.name; }
   bool wants_leader() const { return terms_.wants_leader; }
   TimePoint linger_until() const { return terms_.linger_until; }
   BudgetOwner owner() const { return cursor_.owner(); }

@@ -112,7 +112,8 @@ SubscriptionId UpdatePublisher::Subscribe(TimePoint now, const v1::SubscribeRequ
   KVORUM_MUTANT(FilterChangeUnnoticed, has.filter_changed = false);
   Subscription& subscription = subscriptions_.Add(Subscription(
       id, sink,
-      {request.source() == v1::SOURCE_LEADER, now + config_.ahead_timeout, now + kStaleLinger},
+      {request.source() == v1::SOURCE_LEADER, now + config_.ahead_timeout, now + kStaleLinger,
+       request.subscriber_id()},
       StreamCursor(config_, state_, has, *std::move(filter),
                    OwnerOfStream(request, caller.get(), address, state_.acl_changes().acls()))));
   if (config_.access.is_on()) {
@@ -315,6 +316,21 @@ void UpdatePublisher::OnTick(TimePoint now, Subscription& subscription) {
     subscription.cursor().OnBookmarkTick();
   }
   Pump(now, subscription);
+}
+
+std::vector<SubscriberLag> UpdatePublisher::SlowestSubscribers(size_t limit) const {
+  std::vector<std::pair<int64_t, const Subscription*>> all;
+  for (const auto& [id, subscription] : subscriptions_.by_id()) {
+    all.emplace_back(state_.LagOf(subscription.cursor().position()), &subscription);
+  }
+  std::stable_sort(all.begin(), all.end(),
+                   [](const auto& a, const auto& b) { return a.first > b.first; });
+  all.resize(std::min(all.size(), limit));
+  std::vector<SubscriberLag> slowest;
+  for (const auto& [lag, subscription] : all) {
+    slowest.push_back({subscription->name(), std::string(subscription->owner().name), lag});
+  }
+  return slowest;
 }
 
 int64_t UpdatePublisher::max_lag() const {

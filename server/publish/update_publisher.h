@@ -28,6 +28,12 @@
 
 namespace kvorum::publish {
 
+struct SubscriberLag {
+  std::string name;
+  std::string owner;  // the principal or the address
+  int64_t lag = 0;    // committed offsets that have not been sent
+};
+
 // Pushes committed metadata to any number of subscribers (in KIP-595, brokers fetch it). It is a
 // deterministic state machine that turns events from the node into Deliver calls. Each commit is
 // encoded once, on arrival, and each subscriber is only a cursor. Owned by runtime/publish_runner
@@ -65,6 +71,7 @@ class UpdatePublisher {
   size_t tail_bytes() const { return state_.tail().bytes(); }
   // Returns how many committed offsets have not been sent to the slowest subscriber.
   int64_t max_lag() const;
+  std::vector<SubscriberLag> SlowestSubscribers(size_t limit) const;
   // Streams that were ended because their subscriber was too slow.
   int64_t slow_endings() const { return slow_endings_; }
   // Returns how often the permissions of a stream have been evaluated.

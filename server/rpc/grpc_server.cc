@@ -42,14 +42,17 @@ GrpcServer::GrpcServer(NodeRunner& runner, RequestObserver& observer, Health& he
                        ClusterHost& cluster, std::shared_ptr<Security> security,
                        const SuperUserCheck& check_super_user,
                        DiagnosisServiceImpl::Source diagnosis, OverviewServiceImpl::Source overview,
-                       Duration stall_timeout)
+                       Duration stall_timeout, bool forwards_requests)
     : security_(std::move(security)),
       budgets_(runner.budgets()),
       stalls_(stall_timeout),
-      calls_(std::make_unique<UnaryCalls>(runner, observer, security_, stalls_)),
+      forwarder_(forwards_requests ? std::make_unique<Forwarder>(runner, health, security_)
+                                   : nullptr),
+      calls_(std::make_unique<UnaryCalls>(runner, observer, security_, stalls_, forwarder_.get())),
       cluster_(cluster, ListenerKind::kClients, security_, check_super_user),
       diagnosis_(std::move(diagnosis), security_, check_super_user),
-      unary_(std::make_unique<ClientServices>(*calls_)),
+      unary_(std::make_unique<ClientServices>(*calls_, ListenerKind::kClients)),
+      forwarded_(std::make_unique<ClientServices>(*calls_, ListenerKind::kControllers)),
       pipeline_(runner, observer, security_, stalls_),
       streams_(runner.publisher(), observer, security_),
       raft_(runner, security_),
@@ -65,11 +68,12 @@ absl::Status GrpcServer::Start(const Listeners& listeners) {
   std::vector<grpc::Service*> services = {unary_.get(), &cluster_, &diagnosis_,
                                           &pipeline_,   &streams_, &client_reflection_};
   if (listeners.is_one_address()) {
-    services.insert(services.end(), {&raft_, &overview_});
+    services.insert(services.end(), {&raft_, &overview_, forwarded_.get()});
   } else {
     // Controllers first: whoever can reach the client listener finds a node that takes part.
-    KVORUM_ASSIGN_OR_RETURN(controller_server_, Listen(ControllerListener(listeners, security_),
-                                                       {&raft_, &peer_cluster_, &overview_}));
+    KVORUM_ASSIGN_OR_RETURN(controller_server_,
+                            Listen(ControllerListener(listeners, security_),
+                                   {&raft_, &peer_cluster_, &overview_, forwarded_.get()}));
     health_.Attach(controller_server_->grpc().GetHealthCheckService());
   }
   ListeningServer::Options for_clients = ClientListener(listeners, security_);

@@ -22,6 +22,7 @@
 namespace kvorum::rpc {
 
 class ClientServices;
+class Forwarder;
 class UnaryCalls;
 
 // The two gRPC listeners, in two servers of their own: a flood of clients must not be able to stop
@@ -32,7 +33,7 @@ class GrpcServer {
   GrpcServer(NodeRunner& runner, RequestObserver& observer, Health& health, ClusterHost& cluster,
              std::shared_ptr<Security> security, const SuperUserCheck& check_super_user,
              DiagnosisServiceImpl::Source diagnosis, OverviewServiceImpl::Source overview,
-             Duration stall_timeout);
+             Duration stall_timeout, bool forwards_requests);
   ~GrpcServer();
   GrpcServer(const GrpcServer&) = delete;
   GrpcServer& operator=(const GrpcServer&) = delete;
@@ -48,10 +49,12 @@ class GrpcServer {
   const std::shared_ptr<Security> security_;
   BudgetRegistry& budgets_;
   StallWatch stalls_;
-  const std::unique_ptr<UnaryCalls> calls_;  // a pointer, because its header is slow to compile
+  const std::unique_ptr<Forwarder> forwarder_;  // null if forwarding is off
+  const std::unique_ptr<UnaryCalls> calls_;     // a pointer, because its header is slow to compile
   ClusterServiceImpl cluster_;
   DiagnosisServiceImpl diagnosis_;
   const std::unique_ptr<ClientServices> unary_;
+  const std::unique_ptr<ClientServices> forwarded_;
   PipelineServiceImpl pipeline_;
   StreamServiceImpl streams_;
   RaftServiceImpl raft_;

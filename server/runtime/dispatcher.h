@@ -64,6 +64,8 @@ inline constexpr std::tuple kCallKinds = {
              RequestClass::kPatient},
     CallKind{Lane::kClient, RequestPool::kReads, &ClientRequests::HandleDigestMetadata,
              RequestClass::kPatient},
+    CallKind{Lane::kClient, RequestPool::kReads, &ClientRequests::HandleFindPosition,
+             RequestClass::kPatient},
     CallKind{Lane::kClient, RequestPool::kReads, &ClientRequests::HandleListCommits,
              RequestClass::kPatient},
     CallKind{Lane::kClient, RequestPool::kReads, &ClientRequests::HandleDescribeBalance,

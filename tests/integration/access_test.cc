@@ -46,6 +46,7 @@ const std::map<std::string, Row> kAccessTable = {
     {"BalanceService/DescribeBalance", {"", kBrokers}},
     {"BalanceService/ReportSizes", {"broker_id: 1", kBrokerOne}},
     {"BrokerService/AcknowledgeMetadata", {"broker_id: 1", kBrokerOne}},
+    {"BrokerService/ClaimPartitions", {"broker_id: 1", kBrokerOne}},
     {"BrokerService/DrainBroker", {"broker_id: 1", kAdmin}},
     {"BrokerService/GetBroker", {"broker_id: 1", kBrokers}},
     {"BrokerService/Heartbeat", {"broker_id: 1", kBrokerOne}},
@@ -79,6 +80,7 @@ const std::map<std::string, Row> kAccessTable = {
     {"PolicyService/SetPolicy", {"", kAdmin}},
     {"MaintenanceService/DigestMetadata", {"broker_id: 1", kBrokerOne}},
     {"MaintenanceService/DownloadBackup", {"", kAdmin}},
+    {"MaintenanceService/FindPosition", {"", kEverybody}},
     {"MaintenanceService/ListCommits", {"", kAdmin}},
     {"MaintenanceService/TriggerSnapshot", {"", kAdmin}},
     {"MetadataService/AwaitApplied", {"", kEverybody}},
@@ -168,6 +170,36 @@ TEST_F(AccessTest, EveryMethodIsForWhomTheTableSays) {
           channel, {.method = name, .bytes = RequestFromText(name, row.request), .metadata = {}});
       EXPECT_NE(answer.status.error_code(), grpc::StatusCode::UNAVAILABLE)
           << answer.status.error_message();
+      EXPECT_EQ(IsRefused(name, answer), !row.permitted.contains(caller))
+          << method << " as " << caller << ": " << answer.status.error_message();
+    }
+  }
+}
+
+TEST_F(AccessTest, TheTableAlsoHoldsThroughAFollower) {
+  const std::set<std::string> not_forwarded = {
+      "PipelineService/Write",     "QuorumService/AddVoter",
+      "QuorumService/RemoveVoter", "QuorumService/TransferLeadership",
+      "QuorumService/UpdateVoter", "SessionService/RenewSession"};
+  Cluster three({.controllers = 3, .is_secure = true});
+  three.StartAll();
+  ASSERT_GE(three.WaitForLeader(), 0);
+  for (const std::string& caller : kCallers) {
+    const auto channel = MakeRawChannel(three.endpoint((three.WaitForLeader() + 1) % 3),
+                                        ChannelCredentialsOf(three.authority().Give(caller)));
+    for (const auto& [method, row] : kAccessTable) {
+      if (row.permitted == kBrokerOne || not_forwarded.contains(method)) {
+        continue;
+      }
+      const std::string name = "kvorum.v1." + method;
+      const RawCall call{
+          .method = name, .bytes = RequestFromText(name, row.request), .metadata = {}};
+      RawAnswer answer;
+      ASSERT_TRUE(Eventually([&] {
+        answer = Call(channel, call);
+        return answer.status.error_code() != grpc::StatusCode::UNAVAILABLE;
+      })) << method
+          << ": " << answer.status.error_message();
       EXPECT_EQ(IsRefused(name, answer), !row.permitted.contains(caller))
           << method << " as " << caller << ": " << answer.status.error_message();
     }

@@ -183,6 +183,7 @@ const std::vector<std::string>& ClientMethods() {
         all->end(),
         {"kvorum.v1.BrokerService/Heartbeat", "kvorum.v1.BrokerService/HoldSession",
          "kvorum.v1.BrokerService/AcknowledgeMetadata", "kvorum.v1.MetadataService/AwaitApplied",
+         "kvorum.v1.BrokerService/ClaimPartitions", "kvorum.v1.MaintenanceService/FindPosition",
          "kvorum.v1.QuorumService/DescribeQuorum", "kvorum.v1.QuorumService/DescribeCluster",
          "kvorum.v1.QuorumService/AddVoter", "kvorum.v1.QuorumService/RemoveVoter",
          "kvorum.v1.QuorumService/UpdateVoter", "kvorum.v1.QuorumService/TransferLeadership",

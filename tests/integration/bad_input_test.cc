@@ -358,7 +358,8 @@ TEST_F(BadInputTest, AFollowerRefusesWritesAndNamesTheLeader) {
   std::vector<std::string> methods = CommandMethods();
   methods.insert(methods.end(), {kHeartbeat, kAcknowledge});
   for (const std::string& method : methods) {
-    const RawAnswer answer = Call(channel, {.method = method, .bytes = ""});
+    const RawAnswer answer =
+        Call(channel, {.method = method, .bytes = "", .metadata = {{"kvorum-no-forward", "1"}}});
     ASSERT_FALSE(answer.status.ok()) << method;
     const client::CallError error = answer.error();
     EXPECT_EQ(error.code, grpc::StatusCode::UNAVAILABLE) << method << ": " << error.message;

@@ -205,11 +205,12 @@ TEST(BrokerTest, LeadershipOfPartitionsFollowsTheLifeOfTheBrokers) {
   brokers[0].Start();
   ASSERT_TRUE(brokers[0].AwaitUnfenced()) << brokers[0].ReadLog();
   EXPECT_TRUE(Eventually([&] { return LeadersOf(GetTopic(*client, "narrow"))[0] == 1; }));
+  ASSERT_TRUE(Eventually([&] { return GetTopic(*client, "wide").partitions(0).isr_size() == 3; }));
   EXPECT_THAT(LeadersOf(GetTopic(*client, "wide")), ElementsAre(2));
 
   // A broker that says goodbye is replaced at once, long before its session would end.
   EXPECT_EQ(brokers[1].Stop(), 0) << brokers[1].ReadLog();
-  EXPECT_THAT(LeadersOf(GetTopic(*client, "wide")), ElementsAre(3));
+  EXPECT_THAT(LeadersOf(GetTopic(*client, "wide")), ElementsAre(1));
   EXPECT_TRUE(ListBrokers(*client).at(2).fenced());
 }
 

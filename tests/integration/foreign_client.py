@@ -232,9 +232,10 @@ def check_refusals(leader, follower):
         assert error.code() == grpc.StatusCode.NOT_FOUND, error
         details = reason_of(error)
         assert b"google.rpc.ErrorInfo" in details and b"UNKNOWN_KEY" in details, details
+    follower.call("kvorum.v1.EntryService/Put", key="k", value=b"v")
     try:
-        follower.call("kvorum.v1.EntryService/Put", key="k", value=b"v")
-        raise AssertionError("a follower took a write")
+        follower.call("kvorum.v1.BrokerService/Heartbeat", broker_id=1)
+        raise AssertionError("a follower took a heartbeat")
     except grpc.RpcError as error:
         assert error.code() == grpc.StatusCode.UNAVAILABLE, error
         assert b"NOT_CONTROLLER" in reason_of(error)

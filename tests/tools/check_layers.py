@@ -43,7 +43,7 @@ ARROWS = {
     BALANCE: ([], PURE + NO_PROTOBUF),
     "client/flags": ([TEXT, "client/shown_text.h", "kvorum/v1"], NO_IO_LIBRARIES),
     # Headers without a .cc: the client library is installed without that folder.
-    "client/cpp": ([TLS, "kvorum/v1", "google/rpc", ADDRESS_TEXT, f"{TEXT}/message_text.h", f"{TEXT}/utf8.h"],
+    "client/cpp": ([TLS, "kvorum/v1", ADDRESS_TEXT, f"{TEXT}/message_text.h", f"{TEXT}/utf8.h"],
                    NO_ROCKSDB + NO_SPDLOG + [r"<CLI/"]),
     "client/cli": (["client/cpp", "client/flags", BALANCE, "client/common/scram", TEXT, TLS, "kvorum/v1", "kvorum/dev/v1",
                     "google/rpc", FILE, HEALTH],

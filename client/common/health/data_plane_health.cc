@@ -87,6 +87,14 @@ void AddBrokerProblems(const v1::DataPlaneStatus& status, v1::HealthReport& repo
                            status.kafka_listener_delay_ms()),
                "Give the controllers more CPU. No broker is fenced for this delay.", report);
   }
+  if (!status.declined_partitions().empty()) {
+    const auto& first = status.declined_partitions(0);
+    AddProblem(
+        Kind::kPartitionsDeclined, Severity::kWarning,
+        fmt::format("Broker {} failed to open these partitions of topic {}: {}.", first.broker_id(),
+                    first.topic(), fmt::join(first.partition_indexes(), ", ")),
+        "Check that broker's log. The controller tries other brokers meanwhile.", report);
+  }
   if (!status.stalled_brokers().empty()) {
     AddProblem(
         Kind::kBrokersStalled, Severity::kWarning,

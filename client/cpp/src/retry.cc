@@ -138,6 +138,7 @@ class CallLoop {
   grpc::Status Send(const std::shared_ptr<grpc::Channel>& channel, TimePoint end) {
     grpc::ClientContext context;
     context.set_deadline(ToGrpcTime(end));
+    context.AddMetadata("kvorum-no-forward", "1");  // this loop finds the leader itself
     const CallTimer::Limit limit(endpoints_.call_timer(), context, end + kGrace);
     const grpc::Status status = attempt_(channel, context);
     return !status.ok() && limit.is_over()

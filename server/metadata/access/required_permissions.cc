@@ -259,6 +259,9 @@ void AppendPermissions(const v1::AssignReplicasToDirsRequest& request, RequiredP
 void AppendPermissions(const v1::AllocateProducerIdsRequest& request, RequiredPermissions& needs) {
   needs.AddBroker(request.broker_id());
 }
+void AppendPermissions(const v1::ClaimPartitionsRequest& request, RequiredPermissions& needs) {
+  needs.AddBroker(request.broker_id());
+}
 void AppendPermissions(const v1::HeartbeatRequest& request, RequiredPermissions& needs) {
   needs.AddBroker(request.broker_id());
 }
@@ -290,6 +293,10 @@ void AppendPermissionsOf(const v1::Precondition& precondition, int index,
     case v1::Precondition::kLock:
       needs.BeginPart(AccessOf<v1::ListEntryNamespacesRequest>(), part);
       needs.AddName(EntryResourceName(precondition.lock().namespace_(), precondition.lock().key()));
+      return;
+    case v1::Precondition::kClaim:
+      needs.BeginPart(AccessOf<v1::GetTopicRequest>(), part);
+      needs.AddName(precondition.claim().topic());
       return;
     case v1::Precondition::kTopic:
       needs.BeginPart(AccessOf<v1::GetTopicRequest>(), part);

@@ -120,6 +120,7 @@ void AppendPermissions(const v1::RegisterBrokerRequest& request, RequiredPermiss
 void AppendPermissions(const v1::AlterPartitionRequest& request, RequiredPermissions& needs);
 void AppendPermissions(const v1::AssignReplicasToDirsRequest& request, RequiredPermissions& needs);
 void AppendPermissions(const v1::AllocateProducerIdsRequest& request, RequiredPermissions& needs);
+void AppendPermissions(const v1::ClaimPartitionsRequest& request, RequiredPermissions& needs);
 void AppendPermissions(const v1::HeartbeatRequest& request, RequiredPermissions& needs);
 void AppendPermissions(const v1::AcknowledgeMetadataRequest& request, RequiredPermissions& needs);
 void AppendPermissions(const v1::HoldSessionRequest& request, RequiredPermissions& needs);
@@ -141,6 +142,7 @@ inline void AppendPermissions(const v1::TransferLeadershipRequest&, RequiredPerm
 inline void AppendPermissions(const v1::DescribeQuorumRequest&, RequiredPermissions&) {}
 inline void AppendPermissions(const v1::DescribeClusterRequest&, RequiredPermissions&) {}
 inline void AppendPermissions(const v1::TriggerSnapshotRequest&, RequiredPermissions&) {}
+inline void AppendPermissions(const v1::FindPositionRequest&, RequiredPermissions&) {}
 inline void AppendPermissions(const v1::ListCommitsRequest&, RequiredPermissions&) {}
 inline void AppendPermissions(const v1::DownloadBackupRequest&, RequiredPermissions&) {}
 inline void AppendPermissions(const v1::AwaitAppliedRequest&, RequiredPermissions&) {}

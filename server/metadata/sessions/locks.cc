@@ -15,18 +15,6 @@
 namespace kvorum {
 namespace {
 
-// Returns the next fencing token (metadata rule K5). A recovery or a restore can lose the latest
-// grants, so tokens keep pace with the wall clock in Unix microseconds, which stay below 2^53.
-int64_t NextLockNumber(const CommandContext& context) {
-  constexpr int64_t kMoreThanWereLost = int64_t{1} << 40;
-  const int64_t by_clock = std::max<int64_t>(context.wall_ms * 1'000, 1);
-  const auto& last = context.image.sessions().last_grant;
-  if (last == nullptr || by_clock > last->lock_number()) {
-    return by_clock;
-  }
-  return last->lock_number() + (last->generation() == context.generation ? 1 : kMoreThanWereLost);
-}
-
 v1::PutEntryRequest PutOfLock(const v1::AcquireLockRequest& request) {
   v1::PutEntryRequest put;
   put.set_namespace_(request.namespace_());
@@ -58,6 +46,16 @@ CommandResult<v1::AcquireLockResponse> GrantLock(const CommandContext& context,
 }
 
 }  // namespace
+
+int64_t NextLockNumber(const CommandContext& context) {
+  constexpr int64_t kMoreThanWereLost = int64_t{1} << 40;
+  const int64_t by_clock = std::max<int64_t>(context.wall_ms * 1'000, 1);
+  const auto& last = context.image.sessions().last_grant;
+  if (last == nullptr || by_clock > last->lock_number()) {
+    return by_clock;
+  }
+  return last->lock_number() + (last->generation() == context.generation ? 1 : kMoreThanWereLost);
+}
 
 absl::StatusOr<CommandResult<v1::AcquireLockResponse>> AcquireLock(
     const CommandContext& context, const v1::AcquireLockRequest& request, bool is_willing_to_wait) {

@@ -7,6 +7,10 @@
 
 namespace kvorum {
 
+// Returns the next fencing token (metadata rule K5). A recovery or a restore can lose the latest
+// grants, so tokens keep pace with the wall clock in Unix microseconds, which stay below 2^53.
+int64_t NextLockNumber(const CommandContext& context);
+
 // Grants the lock if it is free and no session is ahead in its queue. Otherwise returns lock number
 // 0, and queues the session if `is_willing_to_wait`. Produces no records if the session already
 // holds or awaits the lock. Fails with SESSION_EXPIRED, NOT_A_LOCK, INVALID_REQUEST or any error of

@@ -34,13 +34,19 @@ class PartitionChangeBuilder {
   }
 
   std::optional<v1::MetadataRecord> Build() {
-    CompleteReassignment();
-    SetEligible();
-    KeepLastInSync();
-    Elect();
-    CompleteAfterElection();
-    SetLastKnownLeader();
-    SetDirectories();
+    if (now_.topic.is_exclusive) {
+      // There are no elections, because AssignOwners chooses the only replica.
+      next_.leader = next_.isr.empty() ? kNoLeader : next_.isr.front();
+      next_.last_known_leader = kNoLeader;  // a restore sets it
+    } else {
+      CompleteReassignment();
+      SetEligible();
+      KeepLastInSync();
+      Elect();
+      CompleteAfterElection();
+      SetLastKnownLeader();
+      SetDirectories();
+    }
     if (next_ == current_) {
       return std::nullopt;
     }

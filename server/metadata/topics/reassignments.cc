@@ -166,6 +166,11 @@ std::set<PartitionKey> RepeatedPartitions(const TopicsImage& topics,
 
 absl::StatusOr<v1::PartitionInfo> ReassignOne(const ReassignmentItem& item,
                                               const NamedPartition& named, Reassignments& request) {
+  if (named.topic.is_exclusive) {
+    return RefusePartition(
+        ErrorReason::INVALID_REPLICA_ASSIGNMENT, named,
+        "the controller assigns the partitions of an exclusive topic; drain a broker to move them");
+  }
   if (request.repeated.contains(named.key)) {
     return RefusePartition(ErrorReason::INVALID_REQUEST, named,
                            "it is named more than once in the request; name it once");

@@ -96,9 +96,26 @@ absl::Status ValidateNewName(std::string_view name, const CommandContext& contex
   return absl::OkStatus();
 }
 
+absl::Status CheckExclusiveTopic(const MetadataImage& image, const v1::NewTopic& topic) {
+  if (image.kafka().is_enabled()) {
+    return InvalidRequest("a Kafka cluster has no exclusive topics; use a separate cluster");
+  }
+  if (!topic.assignments().empty() || topic.replication_factor() > 1 ||
+      topic.min_insync_replicas() > 1) {
+    return InvalidRequest(fmt::format(
+        "topic '{}' is exclusive, so the controller gives each partition one owner; omit the "
+        "assignments, the replication factor and the minimum ISR",
+        topic.name()));
+  }
+  return absl::OkStatus();
+}
+
 absl::StatusOr<std::vector<BrokerList>> PlanPartitions(const CommandContext& context,
                                                        const v1::NewTopic& topic) {
   const BrokersImage& brokers = context.image.brokers();
+  if (topic.exclusive()) {
+    KVORUM_RETURN_IF_ERROR(CheckExclusiveTopic(context.image, topic));
+  }
   if (!topic.assignments().empty()) {
     if (topic.partition_count() < -1 || topic.partition_count() > 0 ||
         topic.replication_factor() < -1 || topic.replication_factor() > 0) {
@@ -127,8 +144,8 @@ absl::StatusOr<std::vector<BrokerList>> PlanPartitions(const CommandContext& con
   PlacementSpec spec{std::max(topic.partition_count(), 1), topic.replication_factor(), nullptr};
   if (spec.replication_factor <= 0) {
     // Every registered broker counts, because a topic keeps its factor after a restart or a drain.
-    spec.replication_factor =
-        std::min(kDefaultReplicationFactor, static_cast<int32_t>(brokers.brokers.size()));
+    spec.replication_factor = std::min(topic.exclusive() ? 1 : kDefaultReplicationFactor,
+                                       static_cast<int32_t>(brokers.brokers.size()));
   }
   return PlaceReplicas(spec, brokers, context.random);
 }
@@ -142,16 +159,20 @@ Uuid DrawTopicId(const CommandContext& context) {
   return id;
 }
 
-void AppendPartitions(const CommandContext& context, const Uuid& topic_id, int32_t first_index,
+void AppendPartitions(const CommandContext& context, const Topic& topic, int32_t first_index,
                       const std::vector<BrokerList>& partitions,
                       std::vector<v1::MetadataRecord>& records) {
   int32_t index = first_index;
   for (const BrokerList& replicas : partitions) {
     *records.emplace_back().mutable_partition() =
-        MakeNewPartition(topic_id, index, replicas, context.image.brokers());
+        MakeNewPartition(topic.id, index, replicas, context.image.brokers());
     records.back().mutable_partition()->set_leader_epoch(
         FirstLeaderEpoch(context.image, context.generation));
     AddKafkaHints(context.image, *records.back().mutable_partition());
+    if (topic.is_exclusive) {  // the replica may not serve the topic, so AssignOwners decides
+      records.back().mutable_partition()->set_leader(kNoLeader.value());
+      records.back().mutable_partition()->clear_isr();
+    }
     ++index;
   }
 }
@@ -188,6 +209,7 @@ absl::StatusOr<Topic> PlanTopic(const CommandContext& context, const v1::NewTopi
   }
   Topic topic;
   topic.id = DrawTopicId(context);
+  topic.is_exclusive = request.exclusive();
   topic.name = std::make_shared<const std::string>(request.name());
   topic.own_min_insync_replicas = std::max(request.min_insync_replicas(), 1);
   for (const v1::TopicConfig& config : request.configs()) {
@@ -214,7 +236,7 @@ absl::Status CreateOne(const CommandContext& context, const v1::NewTopic& reques
   KVORUM_RETURN_IF_ERROR(limits.AddTopic(partitions.size()));
   KVORUM_RETURN_IF_ERROR(policies.Create(topic, partitions, configs));
   *records.emplace_back().mutable_topic() = topic.ToRecord();
-  AppendPartitions(context, topic.id, 0, partitions, records);
+  AppendPartitions(context, topic, 0, partitions, records);
   new_configs += configs.size();
   std::move(configs.begin(), configs.end(), std::back_inserter(records));
   FillCreated(topic, partitions, result);
@@ -233,6 +255,13 @@ int64_t RequestedPartitions(const v1::NewTopic& topic) {
 absl::StatusOr<std::vector<BrokerList>> PlanGrowth(const CommandContext& context,
                                                    const v1::CreatePartitionsRequest::Item& item,
                                                    const Topic& topic) {
+  if (topic.is_exclusive) {
+    return MakeError(
+        ErrorReason::INVALID_PARTITIONS,
+        fmt::format("topic '{}' is exclusive, and more partitions would give some keys "
+                    "two owners; delete it and create it again",
+                    item.name()));
+  }
   if (item.new_partition_count() <= topic.partition_count()) {
     return MakeError(ErrorReason::INVALID_PARTITIONS,
                      fmt::format("topic '{}' already has {} partitions, and {} were requested; "
@@ -390,7 +419,7 @@ absl::StatusOr<CommandResult<v1::CreatePartitionsResponse>> Execute(
       status = status.ok() ? policies.AddPartitions(**topic, *partitions) : status;
       if (status.ok()) {
         const int32_t first_index = (*topic)->partition_count();
-        AppendPartitions(context, (*topic)->id, first_index, *partitions, result.records);
+        AppendPartitions(context, **topic, first_index, *partitions, result.records);
         FillAssignments(*partitions, first_index, item_result);
         if (request.explain()) {
           *item_result.mutable_explanation() =

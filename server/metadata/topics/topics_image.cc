@@ -55,6 +55,7 @@ v1::TopicRecord Topic::ToRecord() const {
   record.set_topic_id(id.ToBytes());
   record.set_name(*name);
   record.set_min_insync_replicas(own_min_insync_replicas);
+  record.set_exclusive(is_exclusive);
   return record;
 }
 
@@ -131,8 +132,8 @@ TopicsCursor TopicsImage::Records() const { return TopicsCursor(*this); }
 std::string TopicsImage::ToText() const {
   std::string text;
   for (const auto& [id, topic] : by_id) {
-    text += fmt::format("  topic {} id={} min_insync_replicas={}\n", *topic.name, id,
-                        topic.min_insync_replicas);
+    text += fmt::format("  topic {} id={} min_insync_replicas={}{}\n", *topic.name, id,
+                        topic.min_insync_replicas, topic.is_exclusive ? " exclusive" : "");
     for (const auto& [index, partition] : topic.partitions) {
       text += TextOf(index, partition);
     }

@@ -41,6 +41,7 @@ struct Topic {
   int32_t configured_min_insync_replicas = 0;
   // What is in effect, by which eligible leaders are kept (KIP-966).
   int32_t min_insync_replicas = 1;
+  bool is_exclusive = false;  // see NewTopic.exclusive
   PartitionList partitions;
   std::array<int32_t, kPartitionTraits> counts{};  // partitions by PartitionTrait
   uint64_t hash_seed = 0;                          // of its partitions' share in the state hash
@@ -127,6 +128,7 @@ struct TopicsImage {
   PersistentMap<BrokerId, BrokerLoad> loads;  // of brokers with replicas
   // By PartitionTrait: the topics that have such partitions.
   std::array<PersistentMap<Uuid, Nothing>, kPartitionTraits> with_trait;
+  PersistentMap<Uuid, Nothing> exclusive;  // the ids of the exclusive topics
   size_t partition_count = 0;
   std::array<int64_t, kPartitionTraits> counts{};  // of all topics, by PartitionTrait
   // Leaders that may lack acknowledged records, elected since this state was empty or came from a

@@ -26,6 +26,7 @@ v1::TopicInfo ToTopicInfo(const Topic& topic) {
   info.set_reassigning_partition_count(topic.count(PartitionTrait::kReassigning));
   info.set_not_preferred_leader_count(topic.count(PartitionTrait::kNotPreferredLeader));
   info.set_min_insync_replicas(topic.min_insync_replicas);
+  info.set_exclusive(topic.is_exclusive);
   return info;
 }
 

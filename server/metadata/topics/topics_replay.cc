@@ -267,6 +267,7 @@ void TopicsImage::Replay(const v1::TopicRecord& record, Offset offset) {
   topic.name = std::make_shared<const std::string>(record.name());
   topic.own_min_insync_replicas = std::max(record.min_insync_replicas(), 1);
   topic.min_insync_replicas = MinInsyncInEffect(topic, default_min_insync_replicas);
+  topic.is_exclusive = record.exclusive();
   topic.hash_seed = Hash64(record.topic_id(), v1::MetadataRecord::kPartition);
   KVORUM_CHECK(!record.name().empty(), "offset {}: {}", offset, record.ShortDebugString());
   KVORUM_CHECK(record.min_insync_replicas() >= 0, "offset {}: {}", offset,
@@ -285,6 +286,9 @@ void TopicsImage::Replay(const v1::TopicRecord& record, Offset offset) {
   }
   state_hash += HashOf(topic);
   const Uuid id = topic.id;
+  if (topic.is_exclusive) {
+    exclusive.Insert(id, {});
+  }
   by_id.Insert(id, std::move(topic));
 }
 
@@ -314,6 +318,7 @@ void TopicsImage::Replay(const v1::RemoveTopicRecord& record, Offset offset) {
     by_metric_name.Erase(*metric_name);
   }
   by_name.Erase(std::string_view(*topic.name));
+  exclusive.Erase(topic.id);
   by_id.Erase(topic.id);
 }
 

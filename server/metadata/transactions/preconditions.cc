@@ -8,6 +8,7 @@
 #include "server/base/errors.h"
 #include "server/base/status_macros.h"
 #include "server/base/uuid.h"
+#include "server/metadata/claims/claims_commands.h"
 #include "server/metadata/configs/config_keys.h"
 #include "server/metadata/request_checks.h"
 #include "server/metadata/sessions/locks.h"
@@ -111,12 +112,14 @@ absl::Status CheckPrecondition(const CommandContext& context,
       return Check(image, precondition.broker());
     case v1::Precondition::kLock:
       return CheckLockHeld(context, precondition.lock());
+    case v1::Precondition::kClaim:
+      return CheckClaimHeld(context, precondition.claim());
     case v1::Precondition::CONDITION_NOT_SET:
       break;
   }
   return InvalidRequest(
       "it is empty, or of a kind that this version does not know; set entry, topic, config, "
-      "broker or lock");
+      "broker, lock or claim");
 }
 
 }  // namespace kvorum

@@ -31,7 +31,8 @@ using NoOperation =
                  v1::AlterPartitionRequest, v1::AllocateProducerIdsRequest, v1::OpenSessionRequest,
                  v1::CloseSessionRequest, v1::EnableKafkaRequest, v1::ResumeKafkaRequest,
                  v1::HandBackRequest, v1::SetPolicyRequest, v1::DeletePolicyRequest,
-                 v1::AlterBalanceRequest, v1::AssignReplicasToDirsRequest, v1::CommitRequest>;
+                 v1::AlterBalanceRequest, v1::AssignReplicasToDirsRequest, v1::CommitRequest,
+                 v1::ClaimPartitionsRequest>;
 static_assert(std::variant_size_v<CommandRequest> ==
                   std::variant_size_v<std::variant<KVORUM_OPERATIONS>> +
                       std::variant_size_v<NoOperation>,

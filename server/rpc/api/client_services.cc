@@ -30,26 +30,28 @@ ServedMethod ServeAs(UnaryCalls& calls, const UnaryCalls::Method<Kind>& method) 
 }
 
 template <typename Request>
-ServedMethod Serve(UnaryCalls& calls, std::string_view name) {
+ServedMethod Serve(UnaryCalls& calls, std::string_view name, UnaryCalls::Route route) {
   using Kind = decltype(KindOf<Request>());
   using Taken = typename Kind::Request;
   if constexpr (std::is_same_v<Request, Taken>) {
-    return ServeAs<Kind>(calls, {KindOf<Request>(), name, [](Taken&) {}});
+    return ServeAs<Kind>(calls, {KindOf<Request>(), name, [](Taken&) {}, route});
   } else {
-    return ServeAs<Kind>(
-        calls, {KindOf<Request>(), name, [](Taken& any) { any.template emplace<Request>(); }});
+    return ServeAs<Kind>(calls, {KindOf<Request>(), name,
+                                 [](Taken& any) { any.template emplace<Request>(); }, route});
   }
 }
 
 template <>
-ServedMethod Serve<v1::HoldSessionRequest>(UnaryCalls& calls, std::string_view name) {
+ServedMethod Serve<v1::HoldSessionRequest>(UnaryCalls& calls, std::string_view name,
+                                           UnaryCalls::Route /*route*/) {
   return UnaryMethod([&calls, name](auto* context, const auto* request, auto* response) {
     return calls.HoldSession(name, context, request, response);
   });
 }
 
 template <>
-ServedMethod Serve<v1::DownloadBackupRequest>(UnaryCalls& calls, std::string_view /*name*/) {
+ServedMethod Serve<v1::DownloadBackupRequest>(UnaryCalls& calls, std::string_view /*name*/,
+                                              UnaryCalls::Route /*route*/) {
   return {grpc::internal::RpcMethod::SERVER_STREAMING,
           new grpc::internal::CallbackServerStreamingHandler<grpc::ByteBuffer, grpc::ByteBuffer>(
               [&calls](auto* context, const auto* request) {
@@ -59,14 +61,24 @@ ServedMethod Serve<v1::DownloadBackupRequest>(UnaryCalls& calls, std::string_vie
 
 }  // namespace
 
-ClientServices::ClientServices(UnaryCalls& calls) {
+ClientServices::ClientServices(UnaryCalls& calls, ListenerKind listener) {
+  using Route = UnaryCalls::Route;
   int index = 0;
   const auto add = [&](const char* path, const ServedMethod& method) {
     AddMethod(new grpc::internal::RpcServiceMethod(path, method.type, nullptr));
     MarkMethodRawCallback(index++, method.handler);
   };
-#define KVORUM_SERVE(service, method, call) \
-  add("/kvorum.v1." #service "/" #method, Serve<v1::call##Request>(calls, #service "/" #method));
+  const auto serve = [&](auto* create, bool is_forwardable, const char* name, const char* path,
+                         const char* forwarded_path) {
+    if (listener == ListenerKind::kClients) {
+      add(path, create(calls, name, is_forwardable ? Route::kForwardable : Route::kLocal));
+    } else if (is_forwardable) {
+      add(forwarded_path, create(calls, name, Route::kForwarded));
+    }
+  };
+#define KVORUM_SERVE(service, method, call)                                                \
+  serve(&Serve<v1::call##Request>, IsForwardable<v1::call##Request>, #service "/" #method, \
+        "/kvorum.v1." #service "/" #method, KVORUM_FORWARDED_PACKAGE #service "/" #method);
   KVORUM_CLIENT_METHODS(KVORUM_SERVE)  // an unknown request is missing in metadata/commands.h
 #undef KVORUM_SERVE
 }

@@ -14,7 +14,8 @@ namespace kvorum::rpc {
 // on gRPC's threads.
 class ClientServices final : public grpc::Service {
  public:
-  explicit ClientServices(UnaryCalls& calls);
+  // The controller listener gets only the methods that followers forward.
+  ClientServices(UnaryCalls& calls, ListenerKind listener);
 
   // Returns the service names for reflection.
   static std::set<std::string> Names();

@@ -18,6 +18,8 @@
 #include "server/rpc/api/backup_download.h"
 #include "server/rpc/api/call_context.h"
 #include "server/rpc/api/call_expiry.h"
+#include "server/rpc/api/forwarded_call.h"
+#include "server/rpc/api/forwarder.h"
 #include "server/rpc/api/stall_watch.h"
 #include "server/rpc/api/unary_reactor.h"
 #include "server/rpc/transport/message_codec.h"
@@ -35,13 +37,20 @@ namespace kvorum::rpc {
 class UnaryCalls {
  public:
   UnaryCalls(NodeRunner& runner, RequestObserver& observer, std::shared_ptr<Security> security,
-             StallWatch& stalls)
+             StallWatch& stalls, Forwarder* forwarder)
       : runner_(runner),
         observer_(observer),
         security_(std::move(security)),
+        forwarder_(forwarder),
         open_backups_(runner, stalls),
         ages_(security_->client_max_age(),
               [this](uint64_t hold) { EndHold(hold, controller::HoldEnd::kExpired); }) {}
+
+  enum class Route : uint8_t {
+    kLocal,
+    kForwardable,  // a follower passes the call on to the leader
+    kForwarded,    // a follower has done so
+  };
 
   template <typename Kind>
   struct Method {
@@ -49,6 +58,7 @@ class UnaryCalls {
     std::string_view name;
     // Sets the kind's request to an empty request of this method.
     void (*choose)(typename Kind::Request&);
+    Route route;
   };
 
   template <typename Kind>
@@ -60,8 +70,16 @@ class UnaryCalls {
         {observer_, method.name, kind.request_class, ReadSteadyTime()}, reactor, response};
     typename Kind::Request request;
     method.choose(request);
+    if (method.route == Route::kForwardable && forwarder_ != nullptr && bytes != nullptr &&
+        forwarder_->MayForward(*context)) {
+      reply.forwarder = forwarder_;
+      reply.retained = std::make_shared<Forwarder::Call>(
+          Forwarder::Call{method.name, context, *bytes, response, reply.meter.begin});
+    }
     const absl::Status parsed = ParseRequest(bytes, MessageIn(request));
-    absl::StatusOr<RequestContext> known = ContextOf(*security_, *context);
+    absl::StatusOr<RequestContext> known = method.route == Route::kForwarded
+                                               ? AcceptForwarded(*context, request)
+                                               : ContextOf(*security_, *context);
     if (!known.ok() || !parsed.ok()) {
       reply(known.ok() ? parsed : known.status());
       return reactor;
@@ -133,6 +151,21 @@ class UnaryCalls {
   // Smaller responses are covered by the limit on the number of requests.
   static constexpr size_t kMinChargedResponseBytes = 4096;
 
+  template <typename Request>
+  absl::StatusOr<RequestContext> AcceptForwarded(grpc::CallbackServerContext& context,
+                                                 Request& request) {
+    if constexpr (std::is_same_v<Request, controller::Command>) {
+      std::visit(
+          [&context](auto& command) {
+            if (command.options().has_first_attempt_age_ms()) {
+              AddForwardingDelay(context, *command.mutable_options());
+            }
+          },
+          request);
+    }
+    return OriginOf(*security_, context);
+  }
+
   void EndHold(controller::HoldId hold, controller::HoldEnd how) {
     runner_.Tell(
         [hold, how](Node& node, Now now) { node.requests().HandleHoldEnded(now, hold, how); });
@@ -185,6 +218,8 @@ class UnaryCalls {
     grpc::ByteBuffer* response;
     Budget::Lease* lease = nullptr;
     bool may_refuse = false;  // the request changed nothing
+    Forwarder* forwarder = nullptr;
+    std::shared_ptr<Forwarder::Call> retained = nullptr;  // null if the call cannot be forwarded
 
     template <typename Reply>
     void operator()(const absl::StatusOr<Reply>& reply) const {
@@ -210,8 +245,23 @@ class UnaryCalls {
       return status;
     }
     void operator()(const absl::Status& status) const {
+      if (retained != nullptr && GetErrorReason(status) == ErrorReason::NOT_CONTROLLER) {
+        return Forward(status);
+      }
       meter.Count(status);
       reactor->Finish(ToGrpcStatus(status));
+    }
+    void Forward(const absl::Status& refusal) const {
+      retained->refusal = ToGrpcStatus(refusal);
+      retained->done = [reply = Replier{meter, reactor, response, lease, may_refuse}](
+                           const grpc::Status& status) {
+        if (status.ok()) {
+          return reply(reply.ChargeResponse());
+        }
+        reply.meter.Count(absl::Status(static_cast<absl::StatusCode>(status.error_code()), ""));
+        reply.reactor->Finish(status);
+      };
+      forwarder->Forward(retained);
     }
   };
 
@@ -252,6 +302,7 @@ class UnaryCalls {
   NodeRunner& runner_;
   RequestObserver& observer_;
   const std::shared_ptr<Security> security_;
+  Forwarder* const forwarder_;  // null if forwarding is off
   std::atomic<controller::HoldId> next_hold_{1};
   OpenBackups open_backups_;
   CallExpiry ages_;  // last, because its thread uses the other members

@@ -80,9 +80,9 @@ std::string AddressOf(std::string_view peer) {
 }
 
 absl::StatusOr<CallerPtr> Callers::Find(const grpc::CallbackServerContext& context) {
-  auto caller = std::make_shared<Caller>();
-  caller->address = AddressOf(context.peer());
   if (settings_.kraft.has_value()) {
+    auto caller = std::make_shared<Caller>();
+    caller->address = AddressOf(context.peer());
     KVORUM_ASSIGN_OR_RETURN(caller->principal, KraftPrincipalOf(context));
     caller->is_super_user = OwnerOfPrincipal(caller->principal, settings_).is_super_user;
     caller->is_kafka = true;
@@ -90,8 +90,12 @@ absl::StatusOr<CallerPtr> Callers::Find(const grpc::CallbackServerContext& conte
     caller->may_be_broker_without_acl = true;
     return CallerPtr(std::move(caller));
   }
-  const std::shared_ptr<const grpc::AuthContext> auth = context.auth_context();
-  const std::string_view pem = CertificateOf(*auth);
+  return FindByCertificate(CertificateOf(*context.auth_context()), AddressOf(context.peer()));
+}
+
+absl::StatusOr<CallerPtr> Callers::FindByCertificate(std::string_view pem, std::string address) {
+  auto caller = std::make_shared<Caller>();
+  caller->address = std::move(address);
   if (pem.empty()) {
     caller->principal = kAnonymous;
     return CallerPtr(std::move(caller));

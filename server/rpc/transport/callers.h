@@ -33,6 +33,10 @@ class Callers {
   // the certificate has no valid principal, and CLUSTER_AUTHORIZATION_FAILED if a login fails.
   absl::StatusOr<CallerPtr> Find(const grpc::CallbackServerContext& context) EXCLUDES_LOCK(mutex_);
 
+  // Does the same for a verified certificate, which is empty for an anonymous caller.
+  absl::StatusOr<CallerPtr> FindByCertificate(std::string_view pem, std::string address)
+      EXCLUDES_LOCK(mutex_);
+
   // Returns OK if KRaft would accept the caller as a voter before it has loaded any ACLs.
   // REQUIRES: the settings are KRaft's.
   absl::Status CheckKraftVoter(const grpc::CallbackServerContext& context) EXCLUDES_LOCK(mutex_);

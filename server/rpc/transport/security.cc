@@ -11,6 +11,7 @@
 #include "server/base/errors.h"
 #include "server/base/log.h"
 #include "server/base/status_macros.h"
+#include "server/net/host_lookup.h"
 #include "server/runtime/clock.h"
 #include "server/security/kraft_warnings.h"
 
@@ -267,6 +268,28 @@ absl::StatusOr<CallerPtr> Security::FindCaller(const grpc::CallbackServerContext
     KVORUM_RETURN_IF_ERROR(side(listener).connections->CheckCall(context));
   }
   return callers_->Find(context);
+}
+
+absl::StatusOr<CallerPtr> Security::FindForwardedCaller(const grpc::CallbackServerContext& context,
+                                                        std::string_view certificate,
+                                                        const std::string& address) {
+  if (settings().kraft.has_value()) {
+    return InvalidRequest("this controller uses Kafka's security settings");
+  }
+  KVORUM_RETURN_IF_ERROR(CheckCaller(context, std::nullopt));
+  if (!certificate.empty()) {
+    KVORUM_RETURN_IF_ERROR(callers_->CheckController(*context.auth_context(), std::nullopt));
+  }
+  if (!ParseNumeric(address, 0).has_value()) {
+    return InvalidRequest("the caller has no IP address");
+  }
+  if (!settings().identifies_callers()) {
+    return CallerPtr();
+  }
+  if (certificate.empty() && !settings().accepts_plaintext()) {
+    return InvalidRequest("this controller accepts no anonymous callers");
+  }
+  return callers_->FindByCertificate(certificate, address);
 }
 
 absl::Status Security::CheckCaller(const grpc::CallbackServerContext& context,

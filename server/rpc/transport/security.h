@@ -79,6 +79,11 @@ class Security {
   // Returns the caller of a call on `listener`, or nullptr if this node identifies no callers.
   absl::StatusOr<CallerPtr> FindCaller(const grpc::CallbackServerContext& context,
                                        ListenerKind listener = ListenerKind::kClients);
+  // Returns the caller for which a follower has forwarded a call. Only an authenticated controller
+  // may pass a certificate.
+  absl::StatusOr<CallerPtr> FindForwardedCaller(const grpc::CallbackServerContext& context,
+                                                std::string_view certificate,
+                                                const std::string& address);
   // Authorizes a call on the controller listener. If TLS is required, the caller must be a
   // controller that may act as `sender`. With KRaft's settings, the listener must admit the caller,
   // and it must be a super-user if there is an authorizer.

@@ -81,6 +81,11 @@ class ControllerFixture : public testing::Test {
   }
 
   void Activate() { controller().Activate(now, kEpoch, committed); }
+  // Continues from the committed state in a new generation.
+  void Recover() {
+    controller_ = std::make_unique<ActiveController>(config, kGeneration + 1, log, Random(1));
+    Activate();
+  }
   void Advance(Duration by) { now.now += by; }
   // Fires the timer whenever it is due until `by` is over.
   void RunTimersFor(Duration by) {

@@ -125,6 +125,10 @@ TEST(AccessRulesTest, EveryMethodSaysWhatItsCallerNeeds) {
       }
     }
   }
+  rows["MetadataStreamService.Subscribe"] =
+      "READ on the selected entries, DESCRIBE on the selected topics, and for other kinds the "
+      "permission that lists them; only with a `broker_id`, " +
+      rows["MetadataStreamService.Subscribe"];
   std::string page = kHead;
   for (const auto& [method, needs] : rows) {
     page += fmt::format("| {} | {} |\n", method, needs);

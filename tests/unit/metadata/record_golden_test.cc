@@ -83,6 +83,27 @@ void AddSettingsSamples(std::map<std::string, v1::MetadataRecord>& samples) {
   producer_ids.set_next_producer_id(5'000);
 }
 
+void AddClaimSamples(std::map<std::string, v1::MetadataRecord>& samples) {
+  samples["exclusive_topic"] = samples["topic"];
+  samples["exclusive_topic"].mutable_topic()->set_exclusive(true);
+  v1::LeaseRecord& lease = *samples["lease"].mutable_lease();
+  lease.set_broker_id(3);
+  lease.set_broker_epoch(70);
+  lease.set_duration_ms(9000);
+  lease.set_generation(99);
+  lease.add_topics("shards");
+  samples["remove_lease"].mutable_remove_lease()->set_broker_epoch(70);
+  v1::ClaimsRecord& claims = *samples["claims"].mutable_claims();
+  claims.set_broker_epoch(70);
+  claims.add_released_tokens(500);
+  v1::ClaimsRecord::Grants& grants = *claims.add_grants();
+  grants.set_topic_name("shards");
+  grants.set_topic_id(kTopicId);
+  grants.add_partition_indexes(4);
+  grants.set_first_token(501);
+  samples["claim_generation"].mutable_claim_generation()->set_generation(99);
+}
+
 void AddDirectorySamples(std::map<std::string, v1::MetadataRecord>& samples) {
   const auto copy = [&samples](const std::string& name) {
     return &(samples[name + "_with_directories"] = samples[name]);
@@ -291,6 +312,7 @@ std::map<std::string, v1::MetadataRecord> SampleRecords() {
   samples["kafka_partition_change"] = samples["partition_change"];
   samples["kafka_partition_change"].mutable_partition_change()->set_leader_epoch_raised(true);
   AddDirectorySamples(samples);
+  AddClaimSamples(samples);
   samples["kafka_remove_acl"] = samples["remove_access_control_entry"];
   samples["kafka_remove_acl"].mutable_remove_access_control_entry()->set_was_of_entries(true);
   v1::EntryRecord& lock = *samples["entry_of_lock"].mutable_entry();

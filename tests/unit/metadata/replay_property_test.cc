@@ -241,6 +241,9 @@ TEST(RandomCommandsTest, ReachEveryKindOfRecord) {
   std::set<v1::MetadataRecord::RecordCase> reached = {
       v1::MetadataRecord::kNoOp, v1::MetadataRecord::kWriteReason,
       v1::MetadataRecord::kStalledBrokers, v1::MetadataRecord::kKafkaHistory};
+  // These need the controller's timers, so ExclusiveTopicsTest checks their replay.
+  reached.insert({v1::MetadataRecord::kLease, v1::MetadataRecord::kRemoveLease,
+                  v1::MetadataRecord::kClaims, v1::MetadataRecord::kClaimGeneration});
   int transactions = 0;
   for (uint64_t seed = 1; seed <= 5; ++seed) {
     RandomCommands commands(seed);

@@ -54,6 +54,7 @@ inline CachedTopic ToCached(const v1::TopicRecord& record) {
   CachedTopic topic;
   topic.id = record.topic_id();
   topic.name = record.name();
+  topic.exclusive = record.exclusive();
   topic.min_insync_replicas = std::max(record.min_insync_replicas(), 1);
   return topic;
 }

@@ -165,6 +165,8 @@ class ControllerClient {
   // Idempotent for one incarnation_id, and therefore repeated when a reply is lost.
   Result<v1::RegisterBrokerResponse> RegisterBroker(v1::RegisterBrokerRequest request,
                                                     const CallOptions& call = {});
+  Result<v1::ClaimPartitionsResponse> ClaimPartitions(v1::ClaimPartitionsRequest request,
+                                                      const CallOptions& call = {});
   Result<v1::HeartbeatResponse> Heartbeat(v1::HeartbeatRequest request,
                                           const CallOptions& call = {});
   Result<v1::AcknowledgeMetadataResponse> AcknowledgeMetadata(
@@ -213,6 +215,8 @@ class ControllerClient {
   // See CheckCopy (copy_check.h).
   Result<v1::DigestMetadataResponse> DigestMetadata(v1::DigestMetadataRequest request,
                                                     const CallOptions& call = {});
+  Result<v1::FindPositionResponse> FindPosition(v1::FindPositionRequest request,
+                                                const CallOptions& call = {});
   // Who wrote what, from the log of any node.
   Result<v1::ListCommitsResponse> ListCommits(v1::ListCommitsRequest request,
                                               const CallOptions& call = {});

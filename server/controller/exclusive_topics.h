@@ -1,0 +1,58 @@
+#pragma once
+
+#include <set>
+#include <vector>
+
+#include "kvorum/v1/broker.pb.h"
+#include "server/controller/deadlines.h"
+#include "server/controller/decline_backoffs.h"
+#include "server/controller/plan.h"
+
+namespace kvorum::controller {
+
+// Expires leases, and keeps the partitions of exclusive topics assigned to the brokers that serve
+// them. Owned by ActiveController; loop thread only. Deterministic.
+class ExclusiveTopics {
+ public:
+  ExclusiveTopics(Plan& plan, DeclineBackoffs& declines, uint64_t generation, Duration max_lease)
+      : plan_(plan), declines_(declines), generation_(generation), max_lease_(max_lease) {}
+
+  // Gives every lease its full duration, because its renewals went to the previous leader.
+  void Start(TimePoint now);
+
+  // These take an accepted command and its records, before the records are appended.
+  void NoteDeclines(TimePoint now, const v1::ClaimPartitionsRequest& request);
+  void BeforeAppend(TimePoint now, const std::vector<v1::MetadataRecord>& records);
+
+  // Appends the changes that are due. REQUIRES: the plan is started.
+  void Update(Now now);
+  TimePoint NextDeadline() const;
+
+ private:
+  const MetadataImage& image() const { return *plan_.latest(); }
+  bool IsInUse() const {
+    return !image().topics().exclusive.empty() || !image().claims().leases.empty();
+  }
+  bool HaveBrokersChanged() const;
+  // Returns when ClaimGenerationRecord must change, or kNever.
+  TimePoint GenerationDeadline() const;
+
+  void Renew(TimePoint now, const v1::LeaseRecord& lease);
+  void MarkTopicsOf(const v1::LeaseRecord& lease);
+  void MarkAllTopics();
+  void ExpireLeases(Now now);
+  void AssignMarkedTopics(Now now);
+
+  Plan& plan_;
+  DeclineBackoffs& declines_;
+  const uint64_t generation_;
+  const Duration max_lease_;
+  TimePoint started_{};
+  Deadlines<BrokerEpoch> expiries_;
+  std::set<Uuid> marked_;  // the topics whose assignment may be outdated
+  // The state of the brokers when all topics were last marked.
+  uint64_t brokers_hash_ = 0;
+  std::set<BrokerId> removing_;
+};
+
+}  // namespace kvorum::controller

@@ -1,0 +1,48 @@
+#pragma once
+
+#include <grpcpp/grpcpp.h>
+
+#include <chrono>
+#include <optional>
+#include <string>
+#include <type_traits>
+
+#include "server/rpc/transport/security.h"
+#include "server/runtime/dispatcher.h"
+
+namespace kvorum::rpc {
+
+// A follower forwards a call by repeating its bytes on the leader's controller listener, under this
+// package instead of kvorum.v1. The headers describe the original caller.
+#define KVORUM_FORWARDED_PACKAGE "/kvorum.forwarded.v1."
+
+// The calls of a broker's session are missing here, because the broker would stay on the follower
+// and its HoldSession call would never reach the leader.
+template <typename Request>
+concept IsForwardable =
+    (std::is_constructible_v<controller::Command, std::in_place_type_t<Request>> &&
+     !IsBrokerCommand<Request>) ||
+    std::is_constructible_v<controller::Query, std::in_place_type_t<Request>> ||
+    std::is_same_v<Request, v1::AwaitAppliedRequest> ||
+    std::is_same_v<Request, v1::AcquireLockRequest> ||
+    std::is_same_v<Request, v1::DescribeBalanceRequest> ||
+    std::is_same_v<Request, v1::CheckStopRequest>;
+
+// Returns true if the identity of the caller can be passed to the leader, and it has not opted out.
+bool CanForward(const Security& security, const grpc::CallbackServerContext& original);
+
+// Adds the caller of `original`, and the time that the call has spent here, to `forwarded`.
+void DescribeOrigin(const grpc::CallbackServerContext& original, Duration delay,
+                    grpc::ClientContext& forwarded);
+
+// Marks the failure of OriginOf, after which the follower tells its client to call the leader.
+inline constexpr char kOriginRefusedTrailer[] = "kvorum-origin-refused";
+
+// Returns the deadline and the original caller of a forwarded call. Fails if the sender may not
+// speak for that caller.
+absl::StatusOr<RequestContext> OriginOf(Security& security, grpc::CallbackServerContext& forwarded);
+
+// Adds the time that a retry has spent on the follower to its age (guarantee W3).
+void AddForwardingDelay(const grpc::CallbackServerContext& forwarded, v1::WriteOptions& options);
+
+}  // namespace kvorum::rpc

@@ -1,0 +1,64 @@
+#pragma once
+
+#include <grpcpp/grpcpp.h>
+
+#include <functional>
+#include <memory>
+#include <string_view>
+
+#include "server/base/mutex.h"
+#include "server/base/worker_pool.h"
+#include "server/rpc/compat/callback_threads.h"
+#include "server/rpc/transport/health.h"
+#include "server/rpc/transport/security.h"
+#include "server/runtime/node_runner.h"
+
+namespace kvorum::rpc {
+
+// Passes calls that this node has refused with NOT_CONTROLLER on to the leader. It has its own
+// connection, so that they cannot delay Raft's messages. Owned by GrpcServer; thread-safe.
+class Forwarder {
+ public:
+  struct Call {
+    std::string_view method;  // such as "EntryService/Put"
+    grpc::CallbackServerContext* context;
+    grpc::ByteBuffer request;
+    grpc::ByteBuffer* response;
+    TimePoint arrival;
+    grpc::Status refusal;  // the result if the call cannot be sent
+    std::function<void(const grpc::Status&)> done;
+  };
+
+  Forwarder(NodeRunner& runner, const Health& health, std::shared_ptr<Security> security)
+      : runner_(runner), health_(health), security_(std::move(security)) {}
+
+  // Returns true if a new call may need forwarding, so that its bytes must be kept.
+  bool MayForward(const grpc::CallbackServerContext& call) const;
+  // Sends `call` at most once, and calls its `done` exactly once.
+  void Forward(const std::shared_ptr<Call>& call);
+
+ private:
+  struct Attempt;
+
+  // Returns null unless there is a working connection to `leader`.
+  std::shared_ptr<grpc::Channel> FindChannel(const raft::PeerAddress& leader) EXCLUDES_LOCK(mutex_);
+  // Blocks, and runs only on `dialer_`. Returns null if `leader` is unreachable.
+  std::shared_ptr<grpc::Channel> Dial(const raft::PeerAddress& leader) EXCLUDES_LOCK(mutex_);
+  void Send(const std::shared_ptr<grpc::Channel>& channel, NodeId leader,
+            const std::shared_ptr<Call>& call);
+  grpc::Status ResultOf(const Attempt& attempt, const grpc::Status& status) EXCLUDES_LOCK(mutex_);
+
+  CallbackThreads threads_;
+  NodeRunner& runner_;
+  const Health& health_;
+  const std::shared_ptr<Security> security_;
+
+  Mutex mutex_;
+  raft::PeerAddress address_ GUARDED_BY(mutex_);
+  std::shared_ptr<grpc::Channel> channel_ GUARDED_BY(mutex_);
+  TimePoint next_dial_ GUARDED_BY(mutex_);  // of `address_`
+
+  WorkerPool dialer_{1};  // last, because its thread uses the other members
+};
+
+}  // namespace kvorum::rpc
