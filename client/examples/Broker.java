@@ -3,13 +3,12 @@ import java.util.HashMap;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
-import kvorum.client.BrokerOptions;
-import kvorum.client.BrokerRuntime;
 import kvorum.client.ControllerClient;
 import kvorum.client.Endpoints;
 import kvorum.client.EntryName;
-import kvorum.client.MetadataChanges;
 import kvorum.client.MetadataSnapshot;
+import kvorum.client.NodeOptions;
+import kvorum.client.ReplicatedNode;
 import kvorum.client.TlsOptions;
 
 /**
@@ -17,37 +16,38 @@ import kvorum.client.TlsOptions;
  *
  * <p>Usage: Broker --id N [--endpoints HOST:PORT,...] [--tls-directory DIR] [--until KEY]
  */
-public final class Broker implements BrokerRuntime.Listener {
+public final class Broker {
   private final CompletableFuture<Void> done = new CompletableFuture<>();
   private final int id;
   private final EntryName until;
+  private ReplicatedNode node;
+  private long epoch = -1;
 
   private Broker(int id, EntryName until) {
     this.id = id;
     this.until = until;
   }
 
-  @Override
-  public void onRegistered(long epoch) {
-    System.out.println("registered broker " + id + " with epoch " + epoch);
-  }
-
   // Writers that wait for this broker are answered after this has returned.
-  @Override
-  public void onChange(MetadataChanges changes) {
-    MetadataSnapshot now = changes.snapshot();
+  private void onMetadata(MetadataSnapshot now) {
+    if (node.epoch() >= 0 && node.epoch() != epoch) {
+      epoch = node.epoch();
+      System.out.println("registered broker " + id + " with epoch " + epoch);
+    }
     System.out.println("applied " + now.position().getOffset() + " epoch "
         + now.position().getEpoch() + ": " + now.entries().size() + " entries");
+    node.isr().admitActiveReplicas(); // a real broker reports each follower that has its data
     if (now.entries().containsKey(until)) {
       done.complete(null);
     }
   }
 
   private void run(ControllerClient client) {
-    var options = new BrokerOptions(id).endpoint("PLAINTEXT", "localhost", 9092);
-    try (var runtime = new BrokerRuntime(client, options, this)) {
-      Runtime.getRuntime().addShutdownHook(new Thread(runtime::close));
-      CompletableFuture.anyOf(done, runtime.start().ended()).join();
+    var options = new NodeOptions(id, "localhost:9092").onMetadata(this::onMetadata);
+    node = new ReplicatedNode(client, options);
+    Runtime.getRuntime().addShutdownHook(new Thread(node::close));
+    try (var started = node.start()) {
+      CompletableFuture.anyOf(done, started.ended()).join();
     }
   }
 

@@ -7,8 +7,7 @@
 #include <csignal>
 #include <cstdio>
 
-#include "client/acknowledging_listener.h"
-#include "client/metadata_watcher.h"
+#include "client/node.h"
 
 namespace {
 
@@ -17,42 +16,31 @@ namespace client = kvorum::client;
 // Returns why the broker cannot continue, or an empty string if it was asked to shut down.
 std::string Serve(const std::shared_ptr<client::Endpoints>& endpoints, int32_t id,
                   const std::string& until, const sigset_t& signals) {
-  client::BrokerSessionOptions options;
-  options.broker_id = id;
-  kvorum::v1::Endpoint& own = options.endpoints.emplace_back();
-  own.set_name("PLAINTEXT");
-  own.set_host("localhost");
-  own.set_port(9092);
-
   client::ControllerClient controllers(endpoints);
-  client::MetadataCache cache;
-  std::unique_ptr<client::MetadataWatcher> watcher;
   std::atomic<bool> is_done = false;
-  client::BrokerSession session(controllers, options, [&](int64_t epoch) {
-    fmt::print("registered broker {} with epoch {}\n", id, epoch);
-    watcher->SetBroker(id, epoch);
-    if (session.status().registration_count == 1) {
-      watcher->Start();
+  int64_t epoch = -1;
+  std::optional<client::ReplicatedNode> node;
+  const auto on_metadata = [&] {  // the commit is acknowledged when this returns
+    if (node->epoch() >= 0 && node->epoch() != epoch) {
+      epoch = node->epoch();
+      fmt::print("registered broker {} with epoch {}\n", id, epoch);
     }
-  });
-  client::AcknowledgingListener listener(cache, session, [&] {  // acknowledges when this returns
-    const auto now = cache.Snapshot();
+    const auto now = node->cache().Snapshot();
     fmt::print("applied {} epoch {}: {} entries\n", now->position.offset(), now->position.epoch(),
                now->entries.size());
+    node->isr().AdmitActiveReplicas();  // a real broker reports each follower that has its data
     is_done = is_done || now->entries.contains(until);
-  });
-  watcher = std::make_unique<client::MetadataWatcher>(endpoints, client::MetadataWatcherOptions(),
-                                                      listener);
-  session.Start();
-
-  std::string error;
-  const timespec tick{.tv_sec = 0, .tv_nsec = 100'000'000};
-  while (!is_done && error.empty() && sigtimedwait(&signals, nullptr, &tick) < 0) {
-    error = session.status().fatal_error + watcher->status().fatal_error;
+  };
+  node.emplace(controllers, client::NodeOptions{
+                                .id = id, .address = "localhost:9092", .on_metadata = on_metadata});
+  if (const auto error = node->Start()) {
+    return client::ToText(*error);
   }
-  session.Stop();  // leadership moves away first
-  watcher->Stop();
-  return error;
+  const timespec tick{.tv_sec = 0, .tv_nsec = 100'000'000};
+  while (!is_done && node->error().empty() && sigtimedwait(&signals, nullptr, &tick) < 0) {
+  }
+  node->Stop();  // leadership moves away first
+  return node->error();
 }
 
 }  // namespace

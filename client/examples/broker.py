@@ -2,34 +2,33 @@
 """A small broker that registers, follows and acknowledges metadata, and shuts down gracefully."""
 import argparse
 import os
-import signal
 import sys
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parent.parent / "python"))  # runs from a clone, without pip
 try:
     import kvorum
-    from kvorum import v1
 except ImportError as error:
     print(f"python3-grpcio, python3-protobuf and protobuf-compiler are needed: {error}", file=sys.stderr)
     sys.exit(77)
 
 
 def serve(client: kvorum.Client, broker_id: int, until: str) -> None:
-    listener = v1.Endpoint(name="PLAINTEXT", host="localhost", port=9092)
-    session = kvorum.BrokerSession(client, v1.RegisterBrokerRequest(broker_id=broker_id, endpoints=[listener]))
-    for number in (signal.SIGINT, signal.SIGTERM):
-        signal.signal(number, lambda *_: session.leave())
     epoch = -1
-    with kvorum.Broker(session) as broker:
-        for changes in broker:  # each is acknowledged when the body is done with it
-            if session.epoch not in (epoch, -1):
-                epoch = session.epoch
-                print(f"registered broker {broker_id} with epoch {epoch}", flush=True)
-            position, entries = changes.position, broker.snapshot().entries
-            print(f"applied {position.offset} epoch {position.epoch}: {len(entries)} entries", flush=True)
-            if until in entries:
-                break
+
+    def on_metadata(snapshot: kvorum.Snapshot) -> None:  # the commit is acknowledged when this returns
+        nonlocal epoch
+        if node.epoch not in (epoch, -1):
+            epoch = node.epoch
+            print(f"registered broker {broker_id} with epoch {epoch}", flush=True)
+        position = snapshot.position
+        print(f"applied {position.offset} epoch {position.epoch}: {len(snapshot.entries)} entries", flush=True)
+        node.isr.admit_active_replicas()  # a real broker reports each follower that has its data
+        if until in snapshot.entries:
+            node.stop()
+
+    node = kvorum.ReplicatedNode(client, id=broker_id, address="localhost:9092", on_metadata=on_metadata)
+    node.run()
 
 
 if __name__ == "__main__":

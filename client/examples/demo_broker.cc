@@ -17,6 +17,7 @@
 #include "client/broker_session.h"
 #include "client/controller_client.h"
 #include "client/endpoints.h"
+#include "client/isr_keeper.h"
 #include "client/metadata_cache.h"
 #include "client/metadata_watcher.h"
 #include "client/record_text.h"
@@ -39,6 +40,7 @@ struct DemoOptions {
   std::string advertise;
   int heartbeat_interval_ms = 2000;
   bool print_updates = true;
+  bool maintain_isr = true;
   std::string state_file;
 };
 
@@ -199,7 +201,14 @@ class DemoBroker {
         session_(client_, SessionOptions(options_, advertise),
                  [this](int64_t epoch) { OnRegistered(epoch); }),
         listener_(cache_, session_, options_.print_updates),
-        watcher_(endpoints_, WatcherOptions(options_), listener_) {}
+        watcher_(endpoints_, WatcherOptions(options_), listener_),
+        isr_(client_, options_.id) {
+    cache_.AddListener([this](const MetadataChanges& changes) {
+      if (changes.everything || !changes.brokers.empty() || !changes.topics.empty()) {
+        are_replicas_changed_ = true;
+      }
+    });
+  }
 
   int Run(const sigset_t& signals) {
     session_.Start();
@@ -208,6 +217,10 @@ class DemoBroker {
       if (!watching && session_.epoch() >= 0) {
         watcher_.Start();
         watching = true;
+      }
+      if (options_.maintain_isr && are_replicas_changed_.exchange(false)) {
+        isr_.Update(*cache_.Snapshot(), session_.epoch());
+        isr_.AdmitActiveReplicas();  // there is no data to copy
       }
       WriteStateIfChanged();
       if (!session_.status().fatal_error.empty() || !watcher_.status().fatal_error.empty()) {
@@ -264,10 +277,12 @@ class DemoBroker {
   const DemoOptions options_;
   const std::shared_ptr<Endpoints> endpoints_;
   ControllerClient client_;
+  std::atomic<bool> are_replicas_changed_ = false;
   MetadataCache cache_;
   BrokerSession session_;
   DemoListener listener_;
   MetadataWatcher watcher_;
+  IsrKeeper isr_;
   std::tuple<int64_t, int64_t, bool, int64_t, bool, int64_t> written_{-1, -1, true, -1, false, -1};
 };
 
@@ -287,6 +302,9 @@ int Main(int argc, char** argv) {
       ->check(CLI::Range(10, 600'000))
       ->capture_default_str();
   app.add_option("--print-updates", options.print_updates, "Print each change as a line")
+      ->capture_default_str();
+  app.add_option("--maintain-isr", options.maintain_isr,
+                 "Report active replicas as in sync. Turn it off to keep reassignments pending")
       ->capture_default_str();
   app.add_option("--state-file", options.state_file,
                  "Write position, digest and counters here as JSON, at every change and at exit");

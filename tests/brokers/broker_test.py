@@ -96,6 +96,18 @@ class BrokerTest(unittest.TestCase):
         self.assertEqual(self.broker.wait(), 0, self.broker)
         self.assertEqual(self.serving(), [])
 
+    def test_returns_a_restarted_follower_to_the_isr(self):
+        self.start_quorum(size=1)
+        self.start_broker()
+        command = [BIN / "demo_broker", "--id", "2", "--endpoints", self.quorum.endpoints]
+        follower = self.quorum.spawn(*command)
+        wait_for(lambda: len(self.serving()) == 2, follower)
+        self.quorum.ctl("topic", "create", "orders", "--assignment", "0:1,2")
+        follower.stop()
+        wait_for(lambda: self.quorum.ctl("topic", "get", "orders")["partitions"][0]["isr"] == [1], follower)
+        self.quorum.spawn(*command)
+        wait_for(lambda: self.quorum.ctl("topic", "get", "orders")["partitions"][0]["isr"] == [1, 2], self.broker)
+
     def test_ends_when_its_registration_is_refused_for_good(self):
         self.start_quorum(size=1)
         broker = self.quorum.spawn(*COMMAND, "--id", "-1", "--endpoints", self.quorum.endpoints)

@@ -57,6 +57,12 @@ class FailoverTest(unittest.TestCase):
 
 
 class OneControllerTest(unittest.TestCase):
+    def test_a_delete_can_require_a_version(self):
+        client = self.enterContext(kvorum.Client(self.enterContext(Quorum(BIN, size=1)).endpoints))
+        old, new = client.put("key", "1"), client.put("key", "2")
+        self.assertRaisesRegex(kvorum.CallError, "INVALID_UPDATE_VERSION", client.delete, "key", expected_version=old)
+        self.assertTrue(client.delete("key", expected_version=new))
+
     def test_refusals_say_that_nothing_was_done(self):
         quorum = self.enterContext(Quorum(BIN, size=1))
         client = self.enterContext(kvorum.Client(quorum.endpoints, cluster_id="another"))

@@ -211,6 +211,7 @@ v1::RegisterBrokerRequest BrokerSession::MakeRegistration() const {
   request.set_incarnation_id(RandomUuidBytes());
   request.mutable_endpoints()->Assign(options_.endpoints.begin(), options_.endpoints.end());
   request.set_rack(options_.rack);
+  request.set_previous_broker_epoch(status().registration_count == 0 ? options_.previous_epoch : 0);
   request.mutable_features()->Assign(options_.features.begin(), options_.features.end());
   return request;
 }
@@ -368,6 +369,7 @@ void BrokerSession::KeepHold() {
   v1::HoldSessionRequest request;
   request.set_broker_id(options_.broker_id);
   request.set_broker_epoch(epoch());
+  request.set_early_fencing(options_.early_fencing);
   hold_ = std::make_unique<Hold>(std::move(channel), request);  // begins before the old one ends
 }
 

@@ -56,6 +56,10 @@ SettingsState::Problem SettingsState::Apply(const v1::MetadataRecord& record) {
     case v1::MetadataRecord::kSession:
     case v1::MetadataRecord::kRemoveSession:
     case v1::MetadataRecord::kLockNumber:
+    case v1::MetadataRecord::kLease:
+    case v1::MetadataRecord::kRemoveLease:
+    case v1::MetadataRecord::kClaims:
+    case v1::MetadataRecord::kClaimGeneration:
     case v1::MetadataRecord::kKafkaCluster:
     case v1::MetadataRecord::kKafkaQuorum:
     case v1::MetadataRecord::kKafkaHistory:

@@ -33,20 +33,15 @@ namespace {
 
 // A write that may wait for brokers.
 template <typename Request>
-concept WaitsForBrokers = requires(const Request& request) {
-  request.options().wait_count();
-};
+concept WaitsForBrokers = requires(const Request& request) { request.options().wait_count(); };
 
 template <typename Request>
-concept HasRequestId = requires(Request& request) {
-  request.mutable_options()->set_request_id("");
-};
+concept HasRequestId =
+    requires(Request& request) { request.mutable_options()->set_request_id(""); };
 
 // A read that may be answered by any node.
 template <typename Request>
-concept IsRead = requires(Request& request) {
-  request.mutable_options()->mutable_min_position();
-};
+concept IsRead = requires(Request& request) { request.mutable_options()->mutable_min_position(); };
 
 // Lets the retry loop keep the age in `options` current. `options` must outlive the call.
 void PlanRetryAge(v1::WriteOptions& options, CallPlan& plan) {
@@ -601,6 +596,12 @@ Result<v1::GetBrokerResponse> ControllerClient::GetBroker(v1::GetBrokerRequest r
   return Call(&v1::BrokerService::Stub::GetBroker, CallKind::kRead, std::move(request), call);
 }
 
+Result<v1::ClaimPartitionsResponse> ControllerClient::ClaimPartitions(
+    v1::ClaimPartitionsRequest request, const CallOptions& call) {
+  return Call(&v1::BrokerService::Stub::ClaimPartitions, CallKind::kIdempotent, std::move(request),
+              call);
+}
+
 Result<v1::RegisterBrokerResponse> ControllerClient::RegisterBroker(
     v1::RegisterBrokerRequest request, const CallOptions& call) {
   return Call(&v1::BrokerService::Stub::RegisterBroker, CallKind::kIdempotent, std::move(request),
@@ -703,6 +704,12 @@ Result<v1::TriggerSnapshotResponse> ControllerClient::TriggerSnapshot(
 Result<v1::DigestMetadataResponse> ControllerClient::DigestMetadata(
     v1::DigestMetadataRequest request, const CallOptions& call) {
   return Call(&v1::MaintenanceService::Stub::DigestMetadata, CallKind::kRead, std::move(request),
+              call);
+}
+
+Result<v1::FindPositionResponse> ControllerClient::FindPosition(v1::FindPositionRequest request,
+                                                                const CallOptions& call) {
+  return Call(&v1::MaintenanceService::Stub::FindPosition, CallKind::kRead, std::move(request),
               call);
 }
 

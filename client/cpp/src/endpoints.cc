@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "client/common/text/address_text.h"
+#include "client/cpp/src/member_finder.h"
 
 namespace kvorum::client {
 namespace {
@@ -76,15 +77,26 @@ Result<std::vector<std::string>> ParseEndpoints(std::string_view text) {
   return endpoints;
 }
 
-Endpoints::Endpoints(std::vector<std::string> configured, std::optional<TlsOptions> tls)
-    : configured_(std::move(configured)), channels_(std::move(tls)) {}
+Endpoints::Endpoints(std::vector<std::string> configured, std::optional<TlsOptions> tls,
+                     MemberDiscovery discovery)
+    : configured_(std::move(configured)),
+      channels_(std::move(tls)),
+      members_(discovery == MemberDiscovery::kOn ? std::make_unique<MemberFinder>(*this)
+                                                 : nullptr) {}
+
+Endpoints::~Endpoints() = default;
+
+std::vector<std::string> Endpoints::Candidates() const {
+  return members_ == nullptr ? configured_ : members_->Candidates();
+}
 
 std::string Endpoints::Preferred() const {
   const std::lock_guard<std::mutex> lock(mutex_);
   if (!leader_.empty()) {
     return leader_;
   }
-  return configured_.empty() ? std::string() : configured_[turn_ % configured_.size()];
+  const std::vector<std::string> all = Candidates();
+  return all.empty() ? std::string() : all[turn_ % all.size()];
 }
 
 std::string Endpoints::Next() {
@@ -124,13 +136,16 @@ void Endpoints::Avoid(const std::string& endpoint) {
   if (confirmed_leader_ == endpoint) {
     confirmed_leader_.clear();
   }
-  if (!configured_.empty() && configured_[turn_ % configured_.size()] == endpoint) {
+  if (const auto all = Candidates(); !all.empty() && all[turn_ % all.size()] == endpoint) {
     ++turn_;
   }
 }
 
 void Endpoints::OnAnswer(const std::string& endpoint, int32_t node_id) {
   channels_.OnAnswer(endpoint);
+  if (members_ != nullptr && node_id >= 0) {
+    members_->RefreshIfDue();
+  }
   const std::lock_guard<std::mutex> lock(mutex_);
   if (nodes_.size() >= 2 * kMaxEndpoints && !nodes_.contains(endpoint)) {
     nodes_.clear();  // hints named them; who matters is met again

@@ -88,6 +88,17 @@ std::optional<CallError> EphemeralEntry::Register() {
   return std::nullopt;
 }
 
+// A conditional write needs no permission to read. It fails, and appends nothing, if the key
+// exists.
+void EphemeralEntry::RestoreIfDeleted() {
+  const std::lock_guard<std::mutex> writing(writing_);
+  if (state() == SessionState::kConnected) {
+    v1::PutEntryRequest request = request_;
+    request.set_expected_version(0);
+    client_.PutEntry(std::move(request), {.timeout = std::chrono::seconds(1)});
+  }
+}
+
 void EphemeralEntry::Follow() {
   if (!session_->ReportTo([this](SessionState state) { OnState(state); }) &&
       state() != SessionState::kClosed) {
@@ -110,7 +121,11 @@ void EphemeralEntry::RegisterAfterEachLoss() {
   Backoff backoff(kFirstRegistrationPause, kLongestRegistrationPause, RandomSeed());
   std::unique_lock<std::mutex> lock(mutex_);
   while (true) {
-    changed_.wait(lock, [this] { return is_lost_ || is_closed_; });
+    while (!changed_.wait_for(lock, options_.ttl / 3, [this] { return is_lost_ || is_closed_; })) {
+      lock.unlock();
+      RestoreIfDeleted();
+      lock.lock();
+    }
     if (is_closed_) {
       return;
     }

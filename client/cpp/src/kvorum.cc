@@ -39,7 +39,7 @@ Result<std::unique_ptr<Kvorum>> Kvorum::Connect(std::string_view endpoints, Kvor
   if (!parsed.ok()) {
     return parsed.error();
   }
-  auto controllers = std::make_shared<Endpoints>(*parsed, options.tls);
+  auto controllers = std::make_shared<Endpoints>(*parsed, options.tls, options.discovery);
   return std::unique_ptr<Kvorum>(new Kvorum(std::move(controllers), std::move(options)));
 }
 

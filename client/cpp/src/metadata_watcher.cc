@@ -138,11 +138,12 @@ bool MetadataWatcher::stopping() const {
 void MetadataWatcher::Run() {
   Backoff backoff(kInitialPause, kMaxPause, RandomSeed());
   // Subscribers spread over the controllers: any of them serves, and the leader has other work.
-  for (uint64_t skip = RandomSeed() % kMaxEndpoints; skip > 0; --skip) {
-    endpoints_->Next();
-  }
-  std::string endpoint =
-      options_.first_endpoint.empty() ? endpoints_->Next() : options_.first_endpoint;
+  size_t turn = RandomSeed() % std::max<size_t>(endpoints_->configured().size(), 1);
+  const auto next = [this, &turn] {
+    const std::vector<std::string> all = endpoints_->Candidates();
+    return all.empty() ? std::string() : all[turn++ % all.size()];
+  };
+  std::string endpoint = options_.first_endpoint.empty() ? next() : options_.first_endpoint;
   while (!stopping()) {
     const StreamEnd end = RunStream(endpoint);
     OnStreamEnd(end);
@@ -152,7 +153,7 @@ void MetadataWatcher::Run() {
     if (end.made_progress) {
       backoff.Reset();
     }
-    endpoint = end.go_to.empty() ? endpoints_->Next() : end.go_to;
+    endpoint = end.go_to.empty() ? next() : end.go_to;
     WaitToRetry(backoff.Next());
   }
 }

@@ -47,6 +47,7 @@ type broker struct {
 	applied     chan struct{}               // signals that position has changed
 	leaving     context.Context             // done once the shutdown has begun
 	leave       context.CancelFunc
+	isrChanges  atomic.Pointer[v1.AlterPartitionRequest] // computed from the newest metadata
 }
 
 func main() {
@@ -81,6 +82,7 @@ func (b *broker) run() error {
 	}
 	ended := make(chan error, 3)
 	go b.acknowledge()
+	go b.maintainIsrs()
 	go func() { ended <- b.sendHeartbeats() }()
 	go func() { ended <- b.follow() }()
 	go func() {

@@ -124,3 +124,14 @@ func (b *broker) acknowledge() {
 			})
 	}
 }
+
+// maintainIsrs repeats the changes until the metadata shows their result, so it can ignore errors.
+func (b *broker) maintainIsrs() {
+	for range time.Tick(heartbeatInterval) {
+		if request := b.isrChanges.Load(); len(request.GetPartitions()) > 0 {
+			ctx, cancel := context.WithTimeout(context.Background(), callTimeout)
+			_, _ = v1.NewTopicServiceClient(b.controllers[b.leader.Load()]).AlterPartition(ctx, request)
+			cancel()
+		}
+	}
+}

@@ -15,30 +15,12 @@ const (
 	minSilence   = 500 * time.Millisecond
 )
 
-var errUnknownRecord = errors.New("the stream contains a kind of record that this broker does not know")
-
-// entries is this broker's copy of the metadata: the entries of the default namespace.
-type entries map[string][]byte
-
-func (e entries) apply(records []*v1.MetadataRecord) error {
-	for _, record := range records {
-		if record.GetRecord() == nil {
-			return errUnknownRecord
-		} else if put := record.GetEntry(); put != nil && put.Namespace == "" {
-			e[put.Key] = put.Value
-		} else if removal := record.GetRemoveEntry(); removal != nil && removal.Namespace == "" {
-			delete(e, removal.Key)
-		}
-	}
-	return nil
-}
-
 // follow reads one stream after another, each resumed where the last one ended.
 func (b *broker) follow() error {
-	state := entries{}
+	state := newMetadata()
 	for turn := os.Getpid(); ; turn++ { // brokers start at different controllers
 		source := v1.NewMetadataStreamServiceClient(b.controllers[turn%len(b.controllers)])
-		err := b.read(source, &reader{broker: b, state: &state, incoming: entries{}})
+		err := b.read(source, &reader{broker: b, state: &state, incoming: newMetadata()})
 		switch errorInfo(err).GetReason() {
 		case "GENERATION_MISMATCH", "POSITION_DISCARDED", "POSITION_OUT_OF_RANGE":
 			b.position.Store(nil) // the next stream begins with a snapshot
@@ -87,19 +69,19 @@ func (b *broker) read(source v1.MetadataStreamServiceClient, r *reader) error {
 // reader belongs to one stream, so an incomplete snapshot or commit is discarded with that stream.
 type reader struct {
 	*broker
-	state    *entries
-	incoming entries
+	state    *metadata
+	incoming metadata
 	parts    []*v1.MetadataRecord
 }
 
 func (r *reader) handle(update *v1.MetadataUpdate) error {
 	switch kind := update.Update.(type) {
 	case *v1.MetadataUpdate_Reset_:
-		r.incoming, r.parts = entries{}, nil
+		r.incoming, r.parts = newMetadata(), nil
 	case *v1.MetadataUpdate_SnapshotChunk:
 		return r.incoming.apply(kind.SnapshotChunk.Records)
 	case *v1.MetadataUpdate_SnapshotEnd:
-		*r.state, r.incoming = r.incoming, entries{}
+		*r.state, r.incoming = r.incoming, newMetadata()
 		r.advance(kind.SnapshotEnd.Position)
 	case *v1.MetadataUpdate_Commit:
 		r.parts = append(r.parts, kind.Commit.Records...)
@@ -116,12 +98,14 @@ func (r *reader) handle(update *v1.MetadataUpdate) error {
 
 func (r *reader) advance(position *v1.Position) {
 	r.position.Store(position)
-	fmt.Printf("applied %d epoch %d: %d entries\n", position.Offset, position.Epoch, len(*r.state))
+	r.isrChanges.Store(&v1.AlterPartitionRequest{BrokerId: r.id, BrokerEpoch: r.epoch.Load(),
+		Partitions: r.state.isrChanges(r.id)})
+	fmt.Printf("applied %d epoch %d: %d entries\n", position.Offset, position.Epoch, len(r.state.entries))
 	select {
 	case r.applied <- struct{}{}:
 	default: // an acknowledgement is already due
 	}
-	if _, exists := (*r.state)[r.until]; exists {
+	if _, exists := r.state.entries[r.until]; exists {
 		r.leave()
 	}
 }

@@ -11,6 +11,7 @@ const grpc = require('@grpc/grpc-js');
 const loader = require('@grpc/proto-loader');
 
 const CALL_MS = 2000, HEARTBEAT_MS = 500, RETRY_MS = 50, HELLO_MS = 4000, SHUTDOWN_MS = 10000;
+const MAX_ISR_CHANGES = 1000;  // in one call
 
 const {values: args} = parseArgs({strict: false, options: {
   'id': {type: 'string'},
@@ -25,7 +26,8 @@ const brokerId = Number(args.id);
 
 // 64-bit numbers stay strings: a generation does not fit a Number.
 const schema = loader.loadSync(
-    ['kvorum/v1/broker.proto', 'kvorum/v1/stream.proto', 'google/rpc/status.proto', 'google/rpc/error_details.proto'],
+    ['kvorum/v1/broker.proto', 'kvorum/v1/stream.proto', 'kvorum/v1/topic.proto',
+     'google/rpc/status.proto', 'google/rpc/error_details.proto'],
     {includeDirs: [path.join(__dirname, '../../../protos')], longs: String, defaults: true, oneofs: true});
 const {v1} = grpc.loadPackageDefinition(schema).kvorum;
 const pem = (name) => fs.readFileSync(path.join(args['tls-directory'], name));
@@ -36,12 +38,14 @@ const connect = (Service) => args.endpoints.split(',').map((endpoint) => new Ser
   'grpc.max_receive_message_length': 16 << 20, 'grpc.enable_http_proxy': 0,
 }));
 const controllers = connect(v1.BrokerService);
+const topicServices = connect(v1.TopicService);
+const emptyCopy = () => ({entries: new Map(), brokers: new Map(), topics: new Map()});
 
 let turn = 0;         // of the controller that is taken to lead
 let brokerEpoch;      // undefined: not registered
 let generation;       // of the leader's last answer
 let position;         // all below it is applied; undefined: nothing is
-let entries = new Map();
+let copy = emptyCopy();
 let isLeaving = false;
 let isAcknowledging = false;
 
@@ -59,11 +63,11 @@ function errorInfo(error) {
 }
 
 // Asks one controller after the other until the leader answers. All calls of a session are safe to repeat.
-async function call(method, makeRequest) {
+async function call(method, makeRequest, services = controllers) {
   for (;; await sleep(RETRY_MS)) {
     const asked = turn;
     const [error, answer] = await new Promise((resolve) =>
-      controllers[asked][method](makeRequest(), {deadline: Date.now() + CALL_MS}, (...result) => resolve(result)));
+      services[asked][method](makeRequest(), {deadline: Date.now() + CALL_MS}, (...result) => resolve(result)));
     if (!error) {
       generation = answer.header.committed.generation;
       return answer;
@@ -122,37 +126,65 @@ function leave() {
   setTimeout(() => fail(new Error('no controller let the broker go')), SHUTDOWN_MS);
 }
 
-function apply(records, state) {
-  for (const {record: kind, entry, removeEntry} of records) {
+// This broker stores no data, so every active replica has caught up. A real leader checks its followers.
+function* isrChanges() {
+  for (const [topicId, partitions] of copy.topics) {
+    for (const {partitionIndex, leader, leaderEpoch, partitionEpoch, replicas, isr} of partitions) {
+      const newIsr = replicas.map((id) => copy.brokers.get(id)).filter((it) => it && !it.fenced && !it.inControlledShutdown);
+      if (leader === brokerId && newIsr.length > isr.length) yield {topicId, partitionIndex, leaderEpoch, partitionEpoch, newIsr};
+    }
+  }
+}
+
+// A refused change is computed again from newer metadata.
+async function maintainIsrs() {
+  for (;; await sleep(HEARTBEAT_MS)) {
+    const partitions = [...isrChanges()].slice(0, MAX_ISR_CHANGES);
+    if (partitions.length > 0) await call('alterPartition', () => ({brokerId, brokerEpoch, partitions}), topicServices).catch(() => {});
+  }
+}
+
+function apply(records, {entries, brokers, topics}) {
+  for (const {record: kind, [kind]: record} of records) {
     if (kind === undefined) throw new Error('a record of a kind that this broker does not know');
-    if (entry?.namespace === '') state.set(entry.key, entry.value);
-    if (removeEntry?.namespace === '') state.delete(removeEntry.key);
+    const topicId = record.topicId?.toString('hex').replace(/(.{8})(.{4})(.{4})(.{4})/, '$1-$2-$3-$4-');
+    if (kind === 'entry' && record.namespace === '') entries.set(record.key, record.value);
+    if (kind === 'removeEntry' && record.namespace === '') entries.delete(record.key);
+    if (kind === 'registerBroker' || kind === 'brokerRegistrationChange') brokers.set(record.brokerId, record);
+    if (kind === 'unregisterBroker') brokers.delete(record.brokerId);
+    if (kind === 'topic') topics.set(topicId, []);
+    if (kind === 'removeTopic') topics.delete(topicId);
+    if (kind === 'partition' || kind === 'partitionChange') {
+      const partitions = topics.get(topicId);
+      if (record.replicas.length === 0) record.replicas = partitions[record.partitionIndex].replicas;  // unchanged
+      partitions[record.partitionIndex] = record;
+    }
   }
 }
 
 function appliedTo(end) {
   position = end;
-  console.log(`applied ${end.offset} epoch ${end.epoch}: ${entries.size} entries`);
+  console.log(`applied ${end.offset} epoch ${end.epoch}: ${copy.entries.size} entries`);
   acknowledge();
-  if (entries.has(args.until)) leave();
+  if (copy.entries.has(args.until)) leave();
 }
 
 // An incomplete snapshot or commit is discarded with its stream.
 async function read(stream) {
-  let incoming = new Map(), parts = [], silenceMs = HELLO_MS;
+  let incoming = emptyCopy(), parts = [], silenceMs = HELLO_MS;
   let timer = setTimeout(() => stream.cancel(), silenceMs);
   for await (const {updates} of stream) {
     for (const {hello, reset, snapshotChunk, snapshotEnd, commit, goAway} of updates) {
       if (goAway) return;
       if (hello) silenceMs = Math.max(500, 3 * hello.bookmarkIntervalMs);
-      if (reset) [incoming, parts] = [new Map(), []];
+      if (reset) [incoming, parts] = [emptyCopy(), []];
       if (snapshotChunk) apply(snapshotChunk.records, incoming);
       if (snapshotEnd) {
-        entries = incoming;
+        copy = incoming;
         appliedTo(snapshotEnd.position);
       }
       if (commit && parts.push(commit.records) >= commit.partCount) {
-        apply(parts.splice(0).flat(), entries);
+        apply(parts.splice(0).flat(), copy);
         appliedTo(commit.to);
       }
     }
@@ -179,4 +211,4 @@ async function follow() {
 }
 
 process.on('SIGINT', leave).on('SIGTERM', leave);
-register().then(() => Promise.race([heartbeats(), follow()])).then(() => process.exit(0), fail);
+register().then(() => Promise.race([heartbeats(), follow(), maintainIsrs()])).then(() => process.exit(0), fail);

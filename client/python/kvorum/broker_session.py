@@ -34,16 +34,18 @@ class BrokerSession(Scope):
     registration: the id, endpoints, rack and so on. The session generates the incarnation id.
     heartbeat_interval: seconds, well below the controllers' session timeout (9 s by default).
     shutdown_timeout: how long to wait for the controller to allow the shutdown.
+    early_fencing: asks to be fenced as soon as this process is gone and its port refuses connections.
     log_ends: returns each replica's log end. Called on another thread, after a restore.
     """
 
     def __init__(self, client: BaseClient, registration: v1.RegisterBrokerRequest, *, heartbeat_interval: float = 2.0,
-                 shutdown_timeout: float = 5.0,
+                 shutdown_timeout: float = 5.0, early_fencing: bool = False,
                  log_ends: Callable[[], Iterable[v1.PartitionLogEnd]] | None = None) -> None:
         super().__init__(client._loop)
         self._client, self._registration, self._log_ends = client, copy_of(registration), log_ends
         self._interval = seconds("heartbeat_interval", heartbeat_interval)
         self._shutdown_timeout = seconds("shutdown_timeout", shutdown_timeout)
+        self._early_fencing = early_fencing
         self.broker_id = registration.broker_id
         self.epoch = -1  # -1: not registered
         self.is_fenced = True  # from the last heartbeat response
@@ -206,7 +208,7 @@ class BrokerSession(Scope):
 
     async def _hold_session(self, connection: Connection) -> None:
         request = v1.HoldSessionRequest(cluster_id=self._client.cluster_id, broker_id=self.broker_id,
-                                        broker_epoch=self.epoch)
+                                        broker_epoch=self.epoch, early_fencing=self._early_fencing)
         with contextlib.suppress(CallError):  # heartbeats report the state of the session
             await connection.call("/kvorum.v1.BrokerService/HoldSession", request.SerializeToString())
 

@@ -28,6 +28,7 @@ class BaseClient(Methods):
     timeout: seconds for a call with all its attempts.
     reads_own_writes: CONSISTENCY_LOCAL reads reflect this client's earlier writes and reads.
     channel_options: gRPC channel arguments, which take precedence over the client's own.
+    discovers_members: also use the voters that are missing from `endpoints`.
     """
 
     put = entries.Operation(entries.put)
@@ -38,12 +39,12 @@ class BaseClient(Methods):
 
     def __init__(self, endpoints: str | Iterable[str] = "localhost:7400", *, tls: Tls | None = None,
                  cluster_id: str = "", timeout: float = 10.0, reads_own_writes: bool = False,
-                 channel_options: Mapping[str, int | str] | None = None) -> None:
+                 channel_options: Mapping[str, int | str] | None = None, discovers_members: bool = True) -> None:
         self.cluster_id = cluster_id
         self.timeout = seconds("timeout", timeout)
         self.last_position: v1.Position | None = None  # the latest that an answer reflected
         self._reads_own_writes = reads_own_writes
-        self._endpoints = Endpoints(endpoints, tls, channel_options or {})
+        self._endpoints = Endpoints(endpoints, tls, channel_options or {}, discovers_members)
         self._loop = self._endpoints.loop
         weakref.finalize(self, _close_dropped, self._endpoints).atexit = False
 

@@ -19,6 +19,7 @@ from .loop import Loop, Signal
 # gRPC 1.51 times calls by the wall clock, which may be set back. The client ends a call itself this
 # long after its deadline.
 GRACE_S = 0.05
+HEADERS = (("kvorum-no-forward", "1"),)  # this client finds the leader itself
 
 
 class Stream:
@@ -91,7 +92,7 @@ class Connection:
     async def call(self, path: str, request: bytes, deadline: float = math.inf) -> bytes:
         with self._in_use():
             timeout = None if deadline == math.inf else deadline - time.monotonic()
-            call = self._channel.unary_unary(path).future(request, timeout=timeout)
+            call = self._channel.unary_unary(path).future(request, timeout=timeout, metadata=HEADERS)
             try:
                 ended = Signal(self._loop)
                 call.add_done_callback(lambda _: ended.notify())

@@ -4,7 +4,8 @@ from typing import Generic, Iterable, Mapping, TypeVar
 
 from . import v1
 from .errors import ApplyError
-from .snapshot import NOTHING, BrokerInfo, Changes, Entry, Partition, QuotaEntity, Snapshot, Topic, copy_of
+from .snapshot import (NOTHING, BrokerInfo, Changes, Entry, ExclusiveTopic, Partition, QuotaEntity, Snapshot, Topic,
+                       copy_of)
 from .stream_assembler import Commit
 
 K = TypeVar("K")
@@ -151,8 +152,9 @@ class Draft:
             raise ApplyError(f"topic {record.name!r} exists already")
         self._changes.topics.add(record.name)
         self._topic_names.edit()[record.topic_id] = record.name
-        self._topics.edit()[record.name] = Topic(record.topic_id, record.name, max(record.min_insync_replicas, 1),
-                                                 NOTHING)
+        kind = ExclusiveTopic if record.exclusive else Topic
+        self._topics.edit()[record.name] = kind(record.topic_id, record.name, max(record.min_insync_replicas, 1),
+                                                NOTHING)
 
     def _on_remove_topic(self, record: v1.RemoveTopicRecord) -> None:
         # A filter by kind may leave topics out and let their configs through.

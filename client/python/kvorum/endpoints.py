@@ -11,6 +11,7 @@ from .connection import Connection
 from .errors import CallError
 from .fork import check_grpc_is_usable
 from .loop import Loop
+from .members import MemberFinder
 from .outage import OutageLog
 from .tls import Credentials, Tls
 
@@ -56,7 +57,8 @@ class _Place:
 class Endpoints:
     """The endpoints of a client, whose loop this object starts. Used on the loop only."""
 
-    def __init__(self, given: str | Iterable[str], tls: Tls | None, options: Mapping[str, int | str]) -> None:
+    def __init__(self, given: str | Iterable[str], tls: Tls | None, options: Mapping[str, int | str],
+                 discovers_members: bool = True) -> None:
         check_grpc_is_usable()
         self.configured = parse_endpoints(given)
         self._credentials = None if tls is None else Credentials(tls)
@@ -66,18 +68,26 @@ class Endpoints:
         self._places = {endpoint: _Place(OutageLog(f"connect to {endpoint}")) for endpoint in self.configured}
         self._turn = 0
         self.leader = ""
+        self._discovers_members = discovers_members
+        self._members = MemberFinder(self.configured, self.connect, lambda endpoint: setattr(self, "leader", endpoint))
         self.loop = Loop()
 
+    def in_turn(self, turn: int) -> str:
+        """Cycles through the configured endpoints and then the learned ones."""
+        return self._members.candidates[turn % len(self._members.candidates)]
+
     def preferred(self) -> str:
-        return self.leader or self.configured[self._turn]
+        return self.leader or self.in_turn(self._turn)
 
     def avoid(self, endpoint: str) -> None:
         if self.leader == endpoint:
             self.leader = ""
-        if self.configured[self._turn] == endpoint:
-            self._turn = (self._turn + 1) % len(self.configured)
+        if self.in_turn(self._turn) == endpoint:
+            self._turn += 1
 
     def on_answer(self, endpoint: str, node_id: int) -> None:
+        if self._discovers_members:
+            self._members.refresh_if_due()
         place = self._place(endpoint)
         if node_id >= 0 or place.node_id is None:
             place.node_id = node_id

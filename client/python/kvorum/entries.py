@@ -84,9 +84,10 @@ async def get(client: "BaseClient", key: str, *, namespace: str = "") -> KeyValu
     return KeyValue(entry.key, entry.value, entry.version)
 
 
-async def delete(client: "BaseClient", key: str, *, namespace: str = "", guard: v1.Precondition | None = None) -> bool:
-    """Deletes an entry. Returns False if it did not exist."""
-    request = v1.DeleteEntryRequest(namespace=namespace, key=key)
+async def delete(client: "BaseClient", key: str, *, namespace: str = "", expected_version: int | None = None,
+                 guard: v1.Precondition | None = None) -> bool:
+    """Deletes an entry. Returns False if it did not exist. `put` explains the conditions."""
+    request = v1.DeleteEntryRequest(namespace=namespace, key=key, expected_version=expected_version)
     try:
         if guard is None:
             await client._call(Methods.delete_entry, request)

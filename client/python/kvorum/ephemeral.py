@@ -1,5 +1,6 @@
 """An entry that exists while its process is running, as a service registry needs."""
 import asyncio
+import contextlib
 
 from .client import BaseClient
 from .entries import put_request
@@ -10,6 +11,7 @@ from .outage import OutageLog
 from .retry import backoff
 from .session import Session
 from .session_state import SessionState, StateCallback, StateListener
+from .snapshot import copy_of
 
 
 class EphemeralEntry(Scope):
@@ -58,7 +60,8 @@ class EphemeralEntry(Scope):
         await self._register()
         outage = OutageLog(f"register the entry {self._request.key!r}")
         while True:
-            await self._session._changed.until(lambda: not self._session.is_valid)
+            while not await self._session._wait_lost(self._ttl / 3):
+                await self._restore_if_deleted()
             for pause in backoff(0.05, 1.0):
                 await self._session._exit(True)
                 self._session = Session(self._client, ttl=self._ttl)
@@ -69,6 +72,14 @@ class EphemeralEntry(Scope):
                     outage.failed(error)
                 await asyncio.sleep(pause)
             outage.succeeded()
+
+    async def _restore_if_deleted(self) -> None:
+        """A conditional write needs no permission to read. It fails, and appends nothing, if the key exists."""
+        async with self._writing:
+            request = copy_of(self._request)
+            request.expected_version = 0
+            with contextlib.suppress(CallError):
+                await self._client._call(Methods.put_entry, request, timeout=1.0)
 
     async def _register(self) -> None:
         await self._session._enter()

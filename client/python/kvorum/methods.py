@@ -117,6 +117,7 @@ class Methods:
     register_broker = Method(v1.RegisterBrokerRequest, v1.RegisterBrokerResponse, Kind.IDEMPOTENT)
     heartbeat = Method(v1.HeartbeatRequest, v1.HeartbeatResponse, Kind.IDEMPOTENT)
     acknowledge_metadata = Method(v1.AcknowledgeMetadataRequest, v1.AcknowledgeMetadataResponse, Kind.IDEMPOTENT)
+    claim_partitions = Method(v1.ClaimPartitionsRequest, v1.ClaimPartitionsResponse, Kind.IDEMPOTENT)
     unregister_broker = Method(v1.UnregisterBrokerRequest, v1.UnregisterBrokerResponse, Kind.ONCE)
     list_brokers = Method(v1.ListBrokersRequest, v1.ListBrokersResponse, Kind.READ)
 
@@ -129,6 +130,7 @@ class Methods:
 
     trigger_snapshot = Method(v1.TriggerSnapshotRequest, v1.TriggerSnapshotResponse, Kind.IDEMPOTENT)
     digest_metadata = Method(v1.DigestMetadataRequest, v1.DigestMetadataResponse, Kind.READ)
+    find_position = Method(v1.FindPositionRequest, v1.FindPositionResponse, Kind.READ)
     list_commits = Method(v1.ListCommitsRequest, v1.ListCommitsResponse, Kind.READ)
 
     open_session = Method(v1.OpenSessionRequest, v1.OpenSessionResponse, Kind.ONCE)

@@ -55,6 +55,16 @@ class Topic(NamedTuple):
     min_insync_replicas: int
     partitions: Mapping[int, Partition]
 
+    @property
+    def exclusive(self) -> bool:
+        return isinstance(self, ExclusiveTopic)
+
+
+class ExclusiveTopic(Topic):
+    """The kind is a type instead of a field, because programs may unpack a Topic into four values."""
+
+    __slots__ = ()
+
 
 class Entry(NamedTuple):
     value: bytes

@@ -66,7 +66,7 @@ class Subscription(Feed[Update]):
     async def _run(self) -> None:
         configured = self._endpoints.configured
         # spreads subscribers over the controllers
-        turns = itertools.cycle(random.sample(configured, len(configured)))
+        turns = map(self._endpoints.in_turn, itertools.count(random.randrange(len(configured))))
         hint, pauses = "", backoff(0.02, 0.5)
         outage = OutageLog("follow the metadata")
         while True:
@@ -131,6 +131,7 @@ class Subscription(Feed[Update]):
                     return str(update.go_away.hint)
                 self._updates.extend(self._assembler.on_update(update))
             if (hello := self._assembler.hello) is not None:
+                self._endpoints.on_answer(self.endpoint, hello.node_id)
                 silence = max(MIN_SILENCE_S, SILENT_BOOKMARK_INTERVALS * hello.bookmark_interval_ms / 1000)
             self._changed.notify()
             await asyncio.sleep(0)  # heartbeats get their turn, however fast messages come

@@ -36,6 +36,8 @@ struct BrokerSessionOptions {
   std::chrono::milliseconds call_timeout{3000};
   // How long Stop waits for the controller to let the broker go.
   std::chrono::milliseconds shutdown_timeout{2000};
+  int64_t previous_epoch = 0;  // see RegisterBrokerRequest.previous_broker_epoch
+  bool early_fencing = false;  // see HoldSessionRequest
 };
 
 struct BrokerSessionStatus {

@@ -41,6 +41,7 @@ struct CachedTopic {
   std::string name;
   int32_t min_insync_replicas = 1;
   std::map<int32_t, CachedPartition> partitions;
+  bool exclusive = false;  // not part of the digest
 };
 
 struct CachedEntry {

@@ -31,6 +31,11 @@ inline constexpr std::chrono::milliseconds kMaxConnectSlice{2400};
 // item is malformed, or there are more than kMaxEndpoints.
 Result<std::vector<std::string>> ParseEndpoints(std::string_view text);
 
+class MemberFinder;
+
+// Whether a client also uses the voters that are missing from its configuration.
+enum class MemberDiscovery : uint8_t { kOn, kOff };
+
 // The controllers' client listeners: which to try next, and which node is where. Shared by
 // ControllerClient and MetadataWatcher through a shared_ptr. Thread-safe.
 class Endpoints {
@@ -38,9 +43,13 @@ class Endpoints {
   // `configured` in the form ParseEndpoints returns. With `tls` every connection is one of TLS,
   // also those to controllers that others name; without, none is.
   explicit Endpoints(std::vector<std::string> configured,
-                     std::optional<TlsOptions> tls = std::nullopt);
+                     std::optional<TlsOptions> tls = std::nullopt,
+                     MemberDiscovery discovery = MemberDiscovery::kOn);
+  ~Endpoints();
 
   const std::vector<std::string>& configured() const { return configured_; }
+  // Returns the configured endpoints and then the learned ones.
+  std::vector<std::string> Candidates() const;
 
   // The leader as far as known, else the endpoint whose turn it is. Empty: none configured.
   std::string Preferred() const;
@@ -88,6 +97,8 @@ class Endpoints {
   size_t failures_in_turn_ = 0;           // since one connected, or since the slice was doubled
   bool was_cut_short_ = false;            // one of them might have connected later
   std::map<std::string, int32_t> nodes_;  // who answered there last, and was not lost since
+
+  const std::unique_ptr<MemberFinder> members_;  // may be null; its thread uses all of the above
 };
 
 }  // namespace kvorum::client

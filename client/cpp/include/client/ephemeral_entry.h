@@ -37,6 +37,7 @@ class EphemeralEntry {
   // Passes the states of the current session to the listener.
   void Follow();
   void OnState(SessionState state);
+  void RestoreIfDeleted();
   void RegisterAfterEachLoss();
 
   ControllerClient& client_;

@@ -25,6 +25,7 @@ struct KvorumOptions {
   // Receives a line about each suspended or lost session, and about failures that a lock or an
   // ephemeral entry retries. It is called from several threads, and may be null.
   std::function<void(const std::string&)> on_warning = WarnOnStderr;
+  MemberDiscovery discovery = MemberDiscovery::kOn;
 };
 
 struct WriteConditions {

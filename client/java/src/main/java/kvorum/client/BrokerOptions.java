@@ -12,6 +12,7 @@ import kvorum.v1.Common.SupportedFeature;
 public final class BrokerOptions {
   final RegisterBrokerRequest.Builder registration = RegisterBrokerRequest.newBuilder();
   Supplier<List<PartitionLogEnd>> logEnds; // null if the broker cannot report them
+  boolean earlyFencing;
   Duration heartbeatInterval = Duration.ofSeconds(2);
   Duration acknowledgeInterval = Duration.ofMillis(100);
   Duration callTimeout = Duration.ofSeconds(3);
@@ -29,6 +30,12 @@ public final class BrokerOptions {
 
   public BrokerOptions rack(String rack) {
     registration.setRack(rack);
+    return this;
+  }
+
+  /** Asks to be fenced as soon as this process is gone and its port refuses connections. */
+  public BrokerOptions earlyFencing(boolean isWanted) {
+    earlyFencing = isWanted;
     return this;
   }
 

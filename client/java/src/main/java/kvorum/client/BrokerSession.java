@@ -242,7 +242,7 @@ public final class BrokerSession implements AutoCloseable {
     Endpoints endpoints = client.endpoints;
     try {
       var channel = endpoints.channels.connect(endpoints.preferred(), Times.after(SHORT_PAUSE));
-      hold.keep(channel, brokerId, epoch);
+      hold.keep(channel, brokerId, epoch, options.earlyFencing);
     } catch (KvorumException e) {
       lastError = e; // the next heartbeat finds the leader
     }

@@ -27,6 +27,10 @@ public final class CachedTopic {
     return topic.getName();
   }
 
+  public boolean isExclusive() {
+    return topic.getExclusive();
+  }
+
   /** Returns the topic's own minimum. A value of 1 means that it has none and the configs apply. */
   public int minInsyncReplicas() {
     return Math.max(topic.getMinInsyncReplicas(), 1);

@@ -29,7 +29,7 @@ public final class ClientSession implements AutoCloseable {
    * A time on two clocks. The larger elapsed time counts, because nanoTime misses system sleep and
    * the wall clock can be set back.
    */
-  private record Moment(long nanos, long millis) {
+  record Moment(long nanos, long millis) {
     static Moment now() {
       return new Moment(System.nanoTime(), System.currentTimeMillis());
     }

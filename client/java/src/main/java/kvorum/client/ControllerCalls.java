@@ -26,6 +26,8 @@ import kvorum.v1.Balance.ReportSizesResponse;
 import kvorum.v1.BalanceServiceGrpc;
 import kvorum.v1.Broker.AcknowledgeMetadataRequest;
 import kvorum.v1.Broker.AcknowledgeMetadataResponse;
+import kvorum.v1.Broker.ClaimPartitionsRequest;
+import kvorum.v1.Broker.ClaimPartitionsResponse;
 import kvorum.v1.Broker.DrainBrokerRequest;
 import kvorum.v1.Broker.DrainBrokerResponse;
 import kvorum.v1.Broker.GetBrokerRequest;
@@ -80,6 +82,8 @@ import kvorum.v1.Kafka.ResumeKafkaResponse;
 import kvorum.v1.KafkaServiceGrpc;
 import kvorum.v1.Maintenance.DigestMetadataRequest;
 import kvorum.v1.Maintenance.DigestMetadataResponse;
+import kvorum.v1.Maintenance.FindPositionRequest;
+import kvorum.v1.Maintenance.FindPositionResponse;
 import kvorum.v1.Maintenance.ListCommitsRequest;
 import kvorum.v1.Maintenance.ListCommitsResponse;
 import kvorum.v1.Maintenance.TriggerSnapshotRequest;
@@ -207,6 +211,10 @@ public abstract class ControllerCalls {
     return call(BrokerServiceGrpc.getHeartbeatMethod(), CallKind.REPEATABLE, request);
   }
 
+  public ClaimPartitionsResponse claimPartitions(ClaimPartitionsRequest request) {
+    return call(BrokerServiceGrpc.getClaimPartitionsMethod(), CallKind.REPEATABLE, request);
+  }
+
   public AcknowledgeMetadataResponse acknowledgeMetadata(AcknowledgeMetadataRequest request) {
     return call(BrokerServiceGrpc.getAcknowledgeMetadataMethod(), CallKind.REPEATABLE, request);
   }
@@ -277,6 +285,10 @@ public abstract class ControllerCalls {
 
   public ListCommitsResponse listCommits(ListCommitsRequest request) {
     return call(MaintenanceServiceGrpc.getListCommitsMethod(), CallKind.REPEATABLE, request);
+  }
+
+  public FindPositionResponse findPosition(FindPositionRequest request) {
+    return call(MaintenanceServiceGrpc.getFindPositionMethod(), CallKind.REPEATABLE, request);
   }
 
   public CommitResponse commit(CommitRequest request) {

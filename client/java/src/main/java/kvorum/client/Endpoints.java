@@ -31,6 +31,8 @@ public final class Endpoints implements AutoCloseable {
   /** The node that last answered at each endpoint. Untried endpoints are absent. */
   private final Map<String, Integer> nodes = new HashMap<>();
   private final Map<String, OutageLog> outages = new HashMap<>();
+  private final MemberFinder members;
+  private boolean discoversMembers = true;
   private String leader = "";
   private int turn;
 
@@ -47,6 +49,7 @@ public final class Endpoints implements AutoCloseable {
           + MAX_COUNT + " as host:port,host:port");
     }
     channels = new Channels(tls);
+    members = new MemberFinder(this);
     CLEANER.register(this, channels::close); // in case the application never closes them
   }
 
@@ -66,6 +69,12 @@ public final class Endpoints implements AutoCloseable {
    */
   public static Endpoints tls(String endpoints, TlsOptions options) {
     return new Endpoints(endpoints, Objects.requireNonNull(options));
+  }
+
+  /** Turns off the search for voters that are not configured. Call it before the first use. */
+  public synchronized Endpoints withoutMemberDiscovery() {
+    discoversMembers = false;
+    return this;
   }
 
   public List<String> configured() {
@@ -119,9 +128,15 @@ public final class Endpoints implements AutoCloseable {
     return outages.computeIfAbsent(endpoint, name -> new OutageLog("connect to " + name));
   }
 
+  /** Cycles through the configured endpoints and then the learned ones. */
+  String inTurn(int index) {
+    List<String> all = members.candidates();
+    return all.get(Math.floorMod(index, all.size()));
+  }
+
   /** Returns the last known leader, or otherwise the next endpoint in turn. */
   synchronized String preferred() {
-    return leader.isEmpty() ? configured.get(turn) : leader;
+    return leader.isEmpty() ? inTurn(turn) : leader;
   }
 
   synchronized void followLeader(String endpoint) {
@@ -129,8 +144,8 @@ public final class Endpoints implements AutoCloseable {
   }
 
   synchronized void avoid(String endpoint) {
-    if (configured.get(turn).equals(endpoint)) {
-      turn = (turn + 1) % configured.size();
+    if (inTurn(turn).equals(endpoint)) {
+      turn++;
     }
     if (leader.equals(endpoint)) {
       leader = "";
@@ -142,6 +157,9 @@ public final class Endpoints implements AutoCloseable {
       nodes.keySet().retainAll(configured);
     }
     nodes.put(endpoint, nodeId);
+    if (discoversMembers && nodeId != NOBODY) {
+      members.refreshIfDue();
+    }
   }
 
   /**

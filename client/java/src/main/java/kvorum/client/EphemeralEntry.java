@@ -2,6 +2,7 @@ package kvorum.client;
 
 import com.google.protobuf.ByteString;
 import io.grpc.Context;
+import java.lang.System.Logger.Level;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
@@ -81,6 +82,18 @@ public final class EphemeralEntry implements AutoCloseable {
     lost.thenRun(this::wake);
   }
 
+  /** A conditional write needs no permission to read, and appends nothing if the key exists. */
+  private void restoreIfDeleted() {
+    synchronized (writing) {
+      try {
+        client.withTimeout(Duration.ofSeconds(1))
+            .putEntry(request.toBuilder().setExpectedVersion(0).build());
+      } catch (KvorumException e) {
+        Worker.LOG.log(Level.TRACE, "the entry was not written again", e);
+      }
+    }
+  }
+
   private synchronized void wake() {
     notifyAll();
   }
@@ -93,7 +106,9 @@ public final class EphemeralEntry implements AutoCloseable {
     var outage = new OutageLog("register the entry " + request.getKey());
     var backoff = new Backoff(50, 1000);
     while (!shouldStop()) {
-      Times.await(this, Times.after(ttl), () -> shouldStop() || lost.isDone());
+      if (!Times.await(this, Times.after(ttl.dividedBy(3)), () -> shouldStop() || lost.isDone())) {
+        restoreIfDeleted();
+      }
       if (shouldStop() || !lost.isDone()) {
         continue;
       }

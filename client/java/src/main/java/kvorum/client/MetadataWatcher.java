@@ -114,10 +114,7 @@ public final class MetadataWatcher implements AutoCloseable {
     int turn = ThreadLocalRandom.current().nextInt(all.size());
     String hint = "";
     while (!closed) {
-      if (hint.isEmpty()) {
-        turn = (turn + 1) % all.size();
-      }
-      endpoint = hint.isEmpty() ? all.get(turn) : hint;
+      endpoint = hint.isEmpty() ? endpoints.inTurn(turn++) : hint;
       try (var subscription = new Subscription()) {
         open = subscription;
         hint = follow(subscription);
@@ -173,6 +170,7 @@ public final class MetadataWatcher implements AutoCloseable {
         wasLive = true;
         madeProgress = true;
         outage.succeeded();
+        endpoints.noteNode(endpoint, assembler.hello().getNodeId());
       }
       long silenceMs = assembler.hello().getBookmarkIntervalMs() * SILENT_BOOKMARK_INTERVALS;
       silence = Duration.ofMillis(Math.max(silenceMs, MIN_SILENCE_MS));

@@ -15,11 +15,11 @@ final class SessionHold {
   private ManagedChannel heldOn;
 
   /** Opens a call on {@code channel}, unless one is open there. */
-  void keep(ManagedChannel channel, int brokerId, long epoch) {
+  void keep(ManagedChannel channel, int brokerId, long epoch, boolean earlyFencing) {
     if (channel != heldOn || call.isDone()) {
       Future<?> before = call;
-      call = BrokerServiceGrpc.newFutureStub(channel).holdSession(
-          HoldSessionRequest.newBuilder().setBrokerId(brokerId).setBrokerEpoch(epoch).build());
+      call = BrokerServiceGrpc.newFutureStub(channel).holdSession(HoldSessionRequest.newBuilder()
+          .setBrokerId(brokerId).setBrokerEpoch(epoch).setEarlyFencing(earlyFencing).build());
       heldOn = channel;
       before.cancel(true);
     }
