@@ -187,7 +187,8 @@ ExitCode RunAction(CommandContext& context) {
     }
     tls = context.tls == TlsOptions() ? std::nullopt : std::optional(context.tls);
   }
-  context.endpoints = std::make_shared<Endpoints>(*endpoints, std::move(tls));
+  context.endpoints =
+      std::make_shared<Endpoints>(*endpoints, std::move(tls), MemberDiscovery::kOff);
   ControllerClientOptions options;
   options.timeout = context.timeout;
   context.client = std::make_unique<ControllerClient>(context.endpoints, std::move(options));

@@ -311,7 +311,12 @@ const Manual& KvorumctlManual() {
       .command_footer =
           "Run 'kvorumctl --help' for common options, such as --endpoints and -o, and exit codes.",
       // Commands of etcdctl, rpk and kubectl.
-      .equivalents = {{"snapshot save", "backup save"},
+      .equivalents = {{"get", "entry get"},
+                      {"put", "entry put"},
+                      {"del", "entry delete"},
+                      {"entry get --prefix", "entry list --prefix"},
+                      {"entry put --ttl", "session keep --ttl, with entry put --session"},
+                      {"snapshot save", "backup save"},
                       {"snapshot status", "backup check"},
                       {"snapshot restore", "cluster init --from-backup"},
                       {"backup restore", "cluster init --from-backup"},

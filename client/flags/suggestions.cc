@@ -59,7 +59,8 @@ void AddFlagNames(const CLI::App& command, Words& names) {
   }
 }
 
-std::string ExplainFlag(const CLI::App& root, const CLI::App& command, const std::string& word) {
+std::string ExplainFlag(const CLI::App& root, const CLI::App& command, const std::string& word,
+                        const Equivalents& equivalents) {
   Words names;
   for (const CLI::App* app = &command; app != nullptr; app = app->get_parent()) {
     AddFlagNames(*app, names);
@@ -67,7 +68,10 @@ std::string ExplainFlag(const CLI::App& root, const CLI::App& command, const std
   const std::string flag = word.substr(0, word.find('='));
   const std::string name = flag.substr(std::min(flag.find_first_not_of('-'), flag.size()));
   std::string meant = CorrectTypo(name, names);
-  if (!meant.empty()) {
+  if (const auto known = equivalents.find(PathPrefixOf(command) + flag);
+      known != equivalents.end()) {
+    meant = known->second;
+  } else if (!meant.empty()) {
     meant = "--" + meant;
   } else if (&command == &root && FindSubcommand(root, name) != nullptr) {
     meant = name;
@@ -89,7 +93,7 @@ std::optional<std::string> ExplainStray(const CLI::App& app, const CLI::Error& e
   }
   const CLI::App& command = InnermostParsed(app);
   if (stray->size() > 1 && stray->front() == '-') {
-    return ExplainFlag(app, command, *stray);
+    return ExplainFlag(app, command, *stray, equivalents);
   }
   if (SubcommandsOf(command).empty()) {
     return std::nullopt;

@@ -209,6 +209,20 @@ class ThreeControllersTest(ShellCase):
         self.assertRegex(self.ctl(f"watch --from {offset} --count 2"), '^.*"before".*\n.*"after".*\n$')
 
 
+class SecuredWatchTest(ShellCase):
+    secure = True
+
+    def test_a_watch_from_an_offset_needs_only_the_right_to_read(self):
+        reader = "--tls-directory certificates/controller-1 watch"  # as a client, it has no permissions
+        before = self.quorum.ctl("entry", "put", "config/secret", "1")["version"]
+        self.quorum.ctl("acl", "create", "--principal=User:controller-1", "--operation=read", "--resource-type=entry",
+                        "--name=/config/", "--pattern=prefixed")
+        start = [self.quorum.ctl("entry", "put", key, "1")["version"] for key in ("other", "config/a")][0]
+        self.assertRegex(self.ctl(f"{reader} --prefix config/ --from {start} --count 1"), '^.*"config/a".*\n$')
+        self.assertIn("granted later", self.ctl(f"{reader} --prefix config/ --from {before}", 3))
+        self.assertIn("other", self.quorum.ctl_text("watch", f"--from={start}", "--count=1"))
+
+
 class ContextsTest(ShellCase):
     secure = True
 
@@ -224,7 +238,6 @@ class ContextsTest(ShellCase):
             self.assertIn(who, self.sh(f"{line} whoami"))
         self.ctl(f"whoami --endpoints {endpoints} --timeout 500ms", 5)  # the certificate goes nowhere else
         self.assertNotIn("(exit code", self.sh("KVORUM_CONTEXT=gone kvorumctl --context prod bundle -"))
-        self.assertIn("authorization is on", self.ctl("watch --from 1", 3))
         for wrong, code in (("status --context typo", 2), ("status --context ''", 2), ("context use typo", 3),
                             ("context set new", 2), ("context set 'a b' --endpoints a:1", 2)):
             self.ctl(wrong, code)

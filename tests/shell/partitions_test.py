@@ -20,7 +20,8 @@ class BrokersCase(ShellCase):
     @classmethod
     def setUpClass(cls):
         super().setUpClass()
-        cls.brokers = {broker: cls.quorum.spawn("demo_broker", "--id", str(broker), "--print-updates", "0")
+        cls.brokers = {broker: cls.quorum.spawn("demo_broker", "--id", str(broker), "--print-updates", "0",
+                                                "--maintain-isr", "0")
                        for broker in (1, 2, 3)}
         wait_for(lambda: sum(not b["fenced"] for b in cls.quorum.ctl("broker", "list")["brokers"]) == 3)
 
@@ -28,7 +29,7 @@ class BrokersCase(ShellCase):
         return [partition[field] for partition in self.ask(f"topic describe {topic}")["partitions"]]
 
     def report_in_sync(self, topic):
-        """Reports all replicas of partition 0 as in sync. A leader does this, but demo_broker copies no data."""
+        """Reports all replicas of partition 0 as in sync, in place of its leader."""
         epochs = {broker["broker_id"]: int(broker["broker_epoch"]) for broker in self.ask("broker list")["brokers"]}
         described = self.ask(f"topic describe {topic}")
         now = described["partitions"][0]

@@ -23,6 +23,7 @@ struct TopicArgs {
   std::vector<std::string> assignments;
   std::vector<std::string> configs;  // KEY=VALUE
   int32_t min_insync_replicas = 0;
+  bool exclusive = false;
   bool explain = false;
   std::string prefix;
   int limit = kDefaultListLimit;
@@ -99,6 +100,7 @@ ExitCode Create(const CommandContext& context, const TopicArgs& args) {
     topic->add_configs()->set_name(name);
     topic->mutable_configs(topic->configs_size() - 1)->set_value(WithoutUnit(name, value));
   }
+  topic->set_exclusive(args.exclusive);
   topic->set_min_insync_replicas(args.min_insync_replicas);
   request.set_explain(args.explain);
   const auto start = std::chrono::steady_clock::now();
@@ -231,10 +233,10 @@ ExitCode Get(const CommandContext& context, const TopicArgs& args) {
       [&](Table& table) {
         const v1::TopicInfo& topic = answer->topic();
         context.out << Format(
-            "topic {} id={} partitions={} replication-factor={} leaderless={}\n\n", topic.name(),
+            "topic {} id={} partitions={} replication-factor={} leaderless={}{}\n\n", topic.name(),
             IsKafkaCluster(context) ? ToKafkaId(topic.topic_id()) : topic.topic_id(),
-            topic.partition_count(), topic.replication_factor(),
-            topic.leaderless_partition_count());
+            topic.partition_count(), topic.replication_factor(), topic.leaderless_partition_count(),
+            topic.exclusive() ? " exclusive" : "");
         for (const v1::PartitionInfo& partition : answer->partitions()) {
           table.Add({CountText(partition.partition_index()),
                      partition.leader() < 0 ? "none" : CountText(partition.leader()),
@@ -309,6 +311,8 @@ void AddTopicCommands(CLI::App& app, CommandContext& context) {
   create->add_option("--config", args->configs, "Set a topic config: KEY=VALUE")
       ->allow_extra_args(false)
       ->check(CLI::Validator(ValidatePair, ""));
+  create->add_flag("--exclusive", args->exclusive,
+                   "Give each partition one owner at a time, among the nodes that serve the topic");
   create
       ->add_option("--min-insync-replicas", args->min_insync_replicas,
                    "Set the ISR size below which replicas that leave the ISR stay eligible to lead "

@@ -227,6 +227,17 @@ Result<MetadataWatcherOptions> PrepareStream(const CommandContext& context, cons
       return start.error();
     }
     options.resume_from = *start;
+    // Prefer the whole log, because a filter by topic cannot always resume (guarantee S1).
+    Result<uint64_t> filter_id = FindFilterId(context, {});
+    if (filter_id.ok() ? *filter_id != 0
+                       : filter_id.error().code == grpc::StatusCode::PERMISSION_DENIED) {
+      options.filter = selection.ToFilter();
+      filter_id = FindFilterId(context, options.filter);
+    }
+    if (!filter_id.ok()) {
+      return filter_id.error();
+    }
+    options.resume_filter_id = *filter_id;
     if (const std::optional<CallError> error = selection.LookUpTopics(context)) {
       return *error;
     }
@@ -272,8 +283,8 @@ ExitCode Watch(const CommandContext& context, const WatchArgs& args) {
   if (printer.has_missed_start()) {
     return context.Refuse(
         "the controller does not stream from that offset: it is too far back, the controller is "
-        "older than this program, or authorization is "
-        "on; 'kvorumctl history' shows what changed",
+        "older than this program, or your permissions were granted "
+        "later; 'kvorumctl history' shows what changed",
         ExitCode::kNotFound);
   }
   return problem.has_value() ? context.Fail(*problem) : ExitCode::kOk;
