@@ -7,6 +7,7 @@
 #include <string_view>
 #include <utility>
 
+#include "server/admin/client_lists.h"
 #include "server/admin/inventory.h"
 #include "server/admin/page.h"
 #include "server/base/status_macros.h"
@@ -20,9 +21,10 @@ constexpr auto kImageTimeout = std::chrono::seconds(1);
 
 using ImagePtr = std::shared_ptr<const MetadataImage>;
 using InventoryMethod = Inventory::Result (Inventory::*)(std::string_view) const;
+using ImageQuery = std::function<Inventory::Result(const MetadataImage&, std::string_view)>;
 
-absl::StatusOr<std::string> AnswerInventory(NodeRunner& runner, InventoryAccess access,
-                                            InventoryMethod query, std::string_view parameters) {
+absl::StatusOr<std::string> AnswerInventory(NodeRunner& runner, const ImageQuery& query,
+                                            std::string_view parameters) {
   auto promise = std::make_shared<std::promise<ImagePtr>>();
   std::future<ImagePtr> future = promise->get_future();
   runner.Inspect([promise = std::move(promise)](Now, const Node& node) {
@@ -33,9 +35,14 @@ absl::StatusOr<std::string> AnswerInventory(NodeRunner& runner, InventoryAccess 
   if (image == nullptr) {
     return absl::UnavailableError("This controller is busy or stopping. Try again.");
   }
-  const Inventory inventory(image->topics(), image->brokers(), access);
-  KVORUM_ASSIGN_OR_RETURN(JsonObject json, (inventory.*query)(parameters));
+  KVORUM_ASSIGN_OR_RETURN(JsonObject json, query(*image, parameters));
   return json.Number("endOffset", image->provenance().end_offset.value()).ToString();
+}
+
+Inventory::Result RefuseClientList(const MetadataImage& /*image*/, std::string_view /*query*/) {
+  return absl::NotFoundError(
+      "The web UI does not list clients when authorization is on, because it has no "
+      "authentication. Use kvorumctl instead.");
 }
 
 }  // namespace
@@ -47,11 +54,26 @@ InventoryAccess InventoryAccessOf(const ServerConfig& config) {
 
 void AddInventoryPages(NodeRunner& runner, const ServerConfig& config, HttpEndpoint::Pages& pages) {
   const InventoryAccess access = InventoryAccessOf(config);
-  const auto add = [&](const std::string& path, InventoryMethod query) {
-    pages[path] = JsonPage(NamesOf(config), [&runner, access, query](std::string_view parameters) {
-      return AnswerInventory(runner, access, query, parameters);
+  const auto serve = [&](const std::string& path, const ImageQuery& query) {
+    pages[path] = JsonPage(NamesOf(config), [&runner, query](std::string_view parameters) {
+      return AnswerInventory(runner, query, parameters);
     });
   };
+  const auto add = [&](const std::string& path, InventoryMethod method) {
+    serve(path, [access, method](const MetadataImage& image, std::string_view query) {
+      return (Inventory(image.topics(), image.brokers(), access).*method)(query);
+    });
+  };
+  const auto add_clients = [&](const std::string& path, const ImageQuery& list) {
+    serve(path, access == InventoryAccess::kFull ? list : ImageQuery(RefuseClientList));
+  };
+  add_clients("/api/sessions",
+              [](const auto& image, auto query) { return ListSessionsPage(image, query); });
+  add_clients("/api/locks",
+              [](const auto& image, auto query) { return ListLocksPage(image, query); });
+  add_clients("/api/subscribers", [&runner](const auto& /*image*/, auto query) {
+    return ListSubscribersPage(runner.publisher(), query);
+  });
   add("/api/counts", &Inventory::Counts);
   add("/api/topics", &Inventory::ListTopics);
   add("/api/topic", &Inventory::DescribeTopic);

@@ -199,6 +199,23 @@ test('a topic leads to its partitions, and those lead to their brokers', async (
   }
 });
 
+test('the clients view shows locks, sessions and subscribers, but no values', async () => {
+  const node = cluster.nodes.find(({http}) => page.url().includes(http));
+  cluster.spawn('holder', 'kvorumctl', '--endpoints', cluster.endpoints, 'elect', 'scheduler', 'hidden-value');
+  cluster.spawn('watcher', 'kvorumctl', '--endpoints', node.client, 'watch');
+  await follow('#tabs', 'Clients');
+  await sees('#locks', /scheduler/);
+  await sees('#sessions tbody', /[0-9a-f-]{36}/);
+  await sees('#subscribers', /kvorumctl watch\s+127.0.0.1\s+\d+ record/);
+  for (const route of ['/api/locks', '/api/sessions']) {
+    assert.doesNotMatch((await request(node, {path: route})).body, /hidden-value/);
+    assert.equal((await request(node, {path: `${route}?from=x`})).status, 400);
+  }
+  await inspect('clients');
+  await Promise.all(['holder', 'watcher'].map((name) => cluster.kill(name)));
+  await go('overview');
+});
+
 test('a controller that is behind the leader says so', async () => {
   await page.route('**/api/topics', async (route) =>
     route.fulfill({json: {...await (await route.fetch()).json(), endOffset: 1}}));
@@ -337,7 +354,7 @@ test('where rights count there is a page only if the settings say so', async () 
     const shown = await open(open_[0]);
     await shown.getByText('User:admin').waitFor();
     await inspect('secured', shown);
-    for (const route of ['/api/topics', '/api/topic?name=orders', '/api/reassignments']) {
+    for (const route of ['/api/topics', '/api/topic?name=orders', '/api/reassignments', '/api/sessions', '/api/locks', '/api/subscribers']) {
       assert.match((await request(open_[0], {path: route})).body, /when authorization is on/, route);
     }
     await shown.getByRole('link', {name: 'Topics', exact: true}).click();

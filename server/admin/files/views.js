@@ -2,12 +2,14 @@
 import {balanceSection, loadSection, moveColumns} from './balance.js';
 import {brokerSection, brokersSections, unhealthyBrokersSection} from './brokers.js';
 import {changesSection} from './changes.js';
+import {locksSection, sessionsSection, subscribersSection} from './clients.js';
 import {controllersSection} from './controllers.js';
 import {withQuery} from './route.js';
 import {problemsSection} from './status.js';
 import {reassignmentsSection, topicSections, topicsSection, unhealthyPartitionsSection} from './topics.js';
 
-export const TABS = [['overview', 'Overview'], ['topics', 'Topics'], ['brokers', 'Brokers'], ['reassignments', 'Reassignments']];
+export const TABS = [['overview', 'Overview'], ['topics', 'Topics'], ['brokers', 'Brokers'], ['reassignments', 'Reassignments'],
+                     ['clients', 'Clients']];
 
 export const VIEWS = new Map(Object.entries({
   overview: {
@@ -18,6 +20,22 @@ export const VIEWS = new Map(Object.entries({
       overview.quorum && [unhealthyBrokersSection(overview), unhealthyPartitionsSection(overview, counts.restricted),
                           controllersSection(overview), changesSection(overview)],
     ],
+  },
+  clients: {
+    tab: 'clients',
+    urls: () => ['/api/locks', '/api/sessions', '/api/subscribers'],
+    render: ([locks, sessions, subscribers], {route}) =>
+      [locksSection(locks, route), sessionsSection(sessions, route), subscribersSection(subscribers)],
+  },
+  locks: {
+    tab: 'clients',
+    urls: ({from}) => [withQuery('/api/locks', {from})],
+    render: ([page], {route}) => locksSection(page, route),
+  },
+  sessions: {
+    tab: 'clients',
+    urls: ({from}) => [withQuery('/api/sessions', {from})],
+    render: ([page], {route}) => sessionsSection(page, route),
   },
   topics: {
     tab: 'topics',

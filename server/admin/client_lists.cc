@@ -1,0 +1,101 @@
+#include "server/admin/client_lists.h"
+
+#include <future>
+#include <string>
+#include <vector>
+
+#include "server/admin/list_page.h"
+#include "server/admin/url_query.h"
+#include "server/base/status_macros.h"
+#include "server/runtime/await.h"
+
+namespace kvorum {
+namespace {
+
+JsonObject SessionJson(const MetadataImage& image, const v1::SessionRecord& session) {
+  return JsonObject()
+      .String("sessionId", session.session_id())
+      .String("description", session.description())
+      .String("principal", session.principal())
+      .Number("ttlMs", session.ttl_ms())
+      .Number("entryCount", std::ssize(image.entries().OfSession(session.session_id())))
+      .String("awaitedLock", session.awaited_key());
+}
+
+JsonObject LockJson(const MetadataImage& image, const v1::EntryRecord& lock) {
+  const v1::SessionRecord* holder = image.sessions().Find(lock.session_id());
+  return JsonObject()
+      .String("namespace", lock.namespace_())
+      .String("key", lock.key())
+      .String("token", std::to_string(lock.lock_number()))
+      .String("sessionId", lock.session_id())
+      .String("description", holder == nullptr ? "" : holder->description());
+}
+
+}  // namespace
+
+Inventory::Result ListSessionsPage(const MetadataImage& image, std::string_view query,
+                                   const InventoryLimits& limits) {
+  KVORUM_ASSIGN_OR_RETURN(const UrlQuery parameters, UrlQuery::Parse(query, {"from"}));
+  const std::string_view from = parameters.Text("from");
+  const std::optional<Uuid> first = from.empty() ? Uuid() : Uuid::Parse(from);
+  if (!first.has_value()) {
+    return absl::InvalidArgumentError("The parameter from must be the `next` of a previous page.");
+  }
+  const auto& sessions = image.sessions().sessions;
+  ListPage page(limits);
+  for (auto it = sessions.lower_bound(*first); it != sessions.end(); ++it) {
+    if (!page.Offer(
+            true, [&] { return SessionJson(image, *it->value); },
+            [&] { return it->value->session_id(); })) {
+      break;
+    }
+  }
+  return page.ToJson("sessions");
+}
+
+Inventory::Result ListLocksPage(const MetadataImage& image, std::string_view query,
+                                const InventoryLimits& limits) {
+  KVORUM_ASSIGN_OR_RETURN(const UrlQuery parameters, UrlQuery::Parse(query, {"from"}));
+  const std::string_view from = parameters.Text("from");  // "namespace/key"
+  const size_t slash = from.find('/');
+  if (!from.empty() && slash == std::string_view::npos) {
+    return absl::InvalidArgumentError("The parameter from must be the `next` of a previous page.");
+  }
+  const auto& entries = image.entries().entries;
+  ListPage page(limits);
+  for (auto it = entries.lower_bound(EntryKey{from.substr(0, slash), from.substr(slash + 1)});
+       it != entries.end(); ++it) {
+    const v1::EntryRecord& entry = *it->value;
+    if (!page.Offer(
+            entry.lock_number() != 0, [&] { return LockJson(image, entry); },
+            [&] { return entry.namespace_() + "/" + entry.key(); })) {
+      break;
+    }
+  }
+  return page.ToJson("locks");
+}
+
+Inventory::Result ListSubscribersPage(PublishRunner& publisher, std::string_view query) {
+  KVORUM_RETURN_IF_ERROR(UrlQuery::Parse(query, {}).status());
+  auto promise = std::make_shared<std::promise<JsonObject>>();
+  std::future<JsonObject> future = promise->get_future();
+  publisher.Post([promise = std::move(promise)](Now /*now*/,
+                                                const publish::UpdatePublisher& streams) {
+    std::vector<JsonObject> rows;
+    for (const auto& [name, owner, lag] : streams.SlowestSubscribers(InventoryLimits().page_size)) {
+      rows.push_back(JsonObject().String("name", name).String("owner", owner).Number("lag", lag));
+    }
+    promise->set_value(
+        JsonObject()
+            .Objects("subscribers", rows)
+            .Number("subscriberCount", static_cast<int64_t>(streams.subscription_count())));
+  });
+  if (auto page =
+          Await(std::move(future), std::chrono::steady_clock::now() + std::chrono::seconds(1))) {
+    return *std::move(page);
+  }
+  return absl::UnavailableError("This controller is busy or stopping. Try again.");
+}
+
+}  // namespace kvorum

@@ -1,0 +1,34 @@
+// Renders sessions, locks and subscribers.
+import {note, section, summary, table} from './dom.js';
+import {NONE, count, digits, duration} from './format.js';
+import {emptyText, link, pager} from './route.js';
+
+// A list has its own view for later pages, because a URL holds one cursor.
+const more = (view, route, next) => (route.view === view ? pager(route, next) : next && summary(link(view, {from: next}, `More ${view}`)));
+
+export function sessionsSection({sessions, next}, route) {
+  return section('sessions', 'Sessions', table([
+    ['Session', 'name', ({sessionId, description}) => [sessionId, note(description)]],
+    ['Principal', 'wide', ({principal}) => principal || NONE],
+    ['TTL', 'number', ({ttlMs}) => duration(ttlMs)],
+    ['Entries', 'number', ({entryCount}) => digits(entryCount)],
+    ['Waiting for', 'name', ({awaitedLock}) => awaitedLock || NONE],
+  ], sessions) || summary('No sessions are open.'), more('sessions', route, next));
+}
+
+export function locksSection({locks, next}, route) {
+  return section('locks', 'Locks', table([
+    ['Lock', 'name', ({namespace, key}) => [key, note(namespace)]],
+    ['Holder', 'name', ({sessionId, description}) => [sessionId, note(description)]],
+    ['Fencing token', 'wide number', ({token}) => token],
+  ], locks) || summary(emptyText(next, 'No locks are held.')), more('locks', route, next));
+}
+
+export function subscribersSection({subscribers, subscriberCount}) {
+  const shown = subscribers.length < subscriberCount ? ` Showing the slowest ${subscribers.length}.` : '';
+  return section('subscribers', 'Subscribers', summary(`This controller serves ${count(subscriberCount, 'stream')}.${shown}`), table([
+    ['Subscriber', 'name', ({name}) => name || NONE],
+    ['Client', 'name', ({owner}) => owner],
+    ['Lag', 'number', ({lag}) => count(lag, 'record')],
+  ], subscribers));
+}
