@@ -93,6 +93,7 @@ void BrokerCheck::OnHeartbeat(const v1::HeartbeatRequest& request) {
     card_.Pass(Point::kHeartbeats);
   }
   if (request.want_fence()) {
+    card_.Excuse(Point::kReturns);
     card_.Excuse(Point::kServes);
   }
   if (request.want_shutdown()) {
@@ -116,6 +117,7 @@ void BrokerCheck::OnHeartbeatAnswered(const v1::HeartbeatResponse& response) {
   leader_epoch_ = leader_epoch;
   has_heartbeat_ = true;
   if (!response.is_fenced()) {
+    card_.Meet(Point::kReturns);
     card_.Excuse(Point::kServes);
     if (!is_serving_) {
       card_.Pass(Point::kServes);
@@ -181,6 +183,12 @@ void BrokerCheck::OnRegistrationGone(int64_t epoch) {
     card_.Excuse(Point::kServes);
     card_.Await(Point::kRegistersAgain,
                 fmt::format("did not register again when epoch {} was no longer valid", epoch));
+  }
+}
+
+void BrokerCheck::OnReconnected() {
+  if (is_running() && step_ == Kind::kCutOff) {
+    card_.Await(Point::kReturns, "stayed fenced after it had been cut off");
   }
 }
 

@@ -38,6 +38,7 @@ class BrokerCheck {
   void OnAcknowledge(const v1::AcknowledgeMetadataRequest& request);
   void OnHold(bool has_deadline);
   void OnHoldEnded();
+  void OnIsrChanged() { card_.Pass(Point::kIsr); }
   StreamCheck& stream() { return stream_; }
 
   // --- Events that affect the broker. ---
@@ -49,6 +50,9 @@ class BrokerCheck {
   // OnRegistrationGone is called.
   void PermitRegistration() { may_register_ = is_unregistered_ = true; }
   void OnRegistrationGone(int64_t epoch);
+  void OnReconnected();
+  // `problem` names a partition whose ISR the broker has left incomplete.
+  void OnIsrNeglected(const std::string& problem) { card_.Fail(Point::kIsr, problem); }
   void OnStopping() { calm_left_ = card_.patience(); }
   void OnProcessEnded(const std::string& how);
   // Advances the time. If `is_hindered`, a fault is blocking calls, so the time does not count

@@ -7,6 +7,7 @@
 
 #include "client/status.h"
 #include "kvorum/v1/raft.pb.h"
+#include "kvorum/v1/topic.pb.h"
 #include "server/base/errors.h"
 #include "server/faults/stream_interceptor.h"
 #include "server/rpc/transport/status_codec.h"
@@ -105,7 +106,8 @@ class EpochTap : public AnswerTap {
         OnAsked();
       }
     }
-    return std::nullopt;
+    return state_.IsUnderWay(Kind::kCutOff) ? std::optional(Reply{.end = BrokenConnection()})
+                                            : std::nullopt;
   }
 
   void OnEnd(const std::optional<grpc::Status>& status) final {
@@ -157,6 +159,21 @@ class AcknowledgeTap final : public EpochTap<v1::AcknowledgeMetadataRequest> {
   using EpochTap::EpochTap;
 
   void OnAsked() override { check_->OnAcknowledge(request_); }
+};
+
+class AlterPartitionTap final : public EpochTap<v1::AlterPartitionRequest> {
+  using EpochTap::EpochTap;
+
+  void OnAsked() override {}
+
+  void OnAnswer(std::string& bytes, bool& /*is_lost*/) override {
+    v1::AlterPartitionResponse response;
+    if (check_ != nullptr && response.ParseFromString(bytes) &&
+        std::ranges::any_of(response.results(),
+                            [](const auto& result) { return result.status().code() == 0; })) {
+      check_->OnIsrChanged();
+    }
+  }
 };
 
 class HoldTap final : public EpochTap<v1::HoldSessionRequest> {
@@ -261,6 +278,9 @@ std::unique_ptr<Interceptor> MakeClientTap(FaultState& stage, int32_t node, cons
   }
   if (call.method == "/kvorum.v1.BrokerService/HoldSession") {
     return std::make_unique<HoldTap>(stage, node, call);
+  }
+  if (call.method == "/kvorum.v1.TopicService/AlterPartition") {
+    return std::make_unique<AlterPartitionTap>(stage, node, call);
   }
   if (call.method == "/kvorum.dev.v1.TroubleService/CheckBroker") {
     return std::make_unique<CheckTap>(stage);

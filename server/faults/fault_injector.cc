@@ -116,6 +116,7 @@ void FaultInjector::RunPlan() {
 
 bool FaultInjector::BeginStep(const Step& step) {
   Pause(kBetweenSteps);
+  CheckIsrs();
   MutexLock lock(state_.mutex);
   const auto needs_calm = [](const auto& broker) { return broker.second->needs_calm(); };
   for (Duration left = state_.settings.session_timeout * kMaxCalmSessions;
@@ -157,6 +158,9 @@ absl::Status FaultInjector::CarryOut(const Step& step) {
       return DisturbStreams(step.kind);
     case Kind::kUnregister:
       return UnregisterBrokers();
+    case Kind::kCutOff:
+      CutOffBrokers();
+      break;
   }
   return absl::OkStatus();
 }
@@ -208,6 +212,31 @@ absl::Status FaultInjector::UnregisterBrokers() {
     }
   }
   return absl::OkStatus();
+}
+
+void FaultInjector::CutOffBrokers() {
+  Pause(state_.settings.session_timeout * 5 / 4);
+  MutexLock lock(state_.mutex);
+  for (const auto& [id, broker] : state_.brokers) {
+    broker->OnReconnected();
+  }
+}
+
+void FaultInjector::CheckIsrs() {
+  std::map<int32_t, std::string> problems = operator_.FindIncompleteIsrs();
+  for (Duration left = state_.settings.session_timeout;
+       !problems.empty() && left > Duration::zero(); left -= kBetweenSteps) {
+    Pause(kBetweenSteps);
+    const std::map<int32_t, std::string> remaining = operator_.FindIncompleteIsrs();
+    std::erase_if(problems,
+                  [&](const auto& problem) { return !remaining.contains(problem.first); });
+  }
+  MutexLock lock(state_.mutex);
+  for (const auto& [leader, problem] : problems) {
+    if (state_.brokers.contains(leader) && !is_interrupted()) {
+      state_.brokers.at(leader)->OnIsrNeglected(problem);
+    }
+  }
 }
 
 absl::Status FaultInjector::Lead(int32_t node) {

@@ -59,6 +59,9 @@ class FaultInjector {
   absl::Status HoldNodeBack(const Step& step);
   absl::Status DisturbStreams(Kind kind);
   absl::Status UnregisterBrokers();
+  void CutOffBrokers();
+  // Gives the leaders a session timeout to complete their ISRs.
+  void CheckIsrs();
   absl::Status Lead(int32_t node);
   void CutOff(int32_t node);
   void OrderStreams(Kind kind);

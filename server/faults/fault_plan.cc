@@ -39,6 +39,8 @@ std::string WhatHappens(const Step& step) {
       return "streams stay open and deliver nothing";
     case Kind::kUnregister:
       return "brokers are unregistered";
+    case Kind::kCutOff:
+      return "the calls of brokers fail until their sessions have expired";
   }
   return "";
 }
@@ -76,6 +78,11 @@ Step FaultPlan::Next() {
   if (rest_of_round_.empty()) {
     rest_of_round_.assign(kinds_.begin(), kinds_.end());
   }
+  // The longest fault comes last in each round, so that other mistakes are reported sooner.
+  const bool has_cut_off = std::erase(rest_of_round_, Kind::kCutOff) > 0;
+  if (rest_of_round_.empty()) {
+    return {.number = ++step_count_, .kind = Kind::kCutOff, .leader = leader_};
+  }
   std::swap(rest_of_round_[random_.Below(rest_of_round_.size())], rest_of_round_.back());
   Step step{.number = ++step_count_,
             .kind = rest_of_round_.back(),
@@ -83,6 +90,9 @@ Step FaultPlan::Next() {
             .length = std::chrono::milliseconds(random_.Between(600, 1800)),
             .delay = std::chrono::milliseconds(random_.Between(100, 400))};
   rest_of_round_.pop_back();
+  if (has_cut_off) {
+    rest_of_round_.push_back(Kind::kCutOff);
+  }
   const auto follower =
       static_cast<int32_t>((leader_ + random_.Between(0, node_count_ - 2)) % node_count_ + 1);
   if (step.kind == Kind::kLeaderMoves || step.kind == Kind::kLeaderDown) {

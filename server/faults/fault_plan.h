@@ -27,10 +27,12 @@ enum class Kind {
   kGoAway,
   kSilence,
   kUnregister,
+  kCutOff,
 };
-inline constexpr std::array<std::string_view, 12> kKindNames = {
-    "leader-moves", "leader-down", "slow-node",      "node-behind", "lost-answers", "cut-commit",
-    "cut-snapshot", "reset",       "new-generation", "go-away",     "silence",      "unregister"};
+inline constexpr std::array<std::string_view, 13> kKindNames = {
+    "leader-moves", "leader-down",  "slow-node", "node-behind",    "lost-answers",
+    "cut-commit",   "cut-snapshot", "reset",     "new-generation", "go-away",
+    "silence",      "unregister",   "cut-off"};
 
 // Returns all kinds except `names`. Fails with INVALID_REQUEST if a name is unknown or no kind
 // remains.

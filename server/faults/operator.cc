@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <utility>
 
 #include "client/controller_client.h"
@@ -25,7 +26,8 @@ absl::Status StatusOf(const client::Result<Response>& result) {
 
 Operator::Operator(std::vector<std::string> endpoints)
     : client_(std::make_unique<client::ControllerClient>(
-          std::make_shared<client::Endpoints>(std::move(endpoints)),
+          std::make_shared<client::Endpoints>(std::move(endpoints), std::nullopt,
+                                              client::MemberDiscovery::kOff),
           client::ControllerClientOptions{.timeout = kCallTimeout})) {}
 
 Operator::~Operator() = default;
@@ -52,6 +54,30 @@ absl::Status Operator::Unregister(int32_t broker_id) {
   const auto done = client_->UnregisterBroker(request);
   return done.ok() || done.error().reason == v1::BROKER_ID_NOT_REGISTERED ? absl::OkStatus()
                                                                           : StatusOf(done);
+}
+
+std::map<int32_t, std::string> Operator::FindIncompleteIsrs() {
+  v1::DescribePartitionsRequest request;
+  request.set_under_replicated(true);
+  const auto found = client_->DescribePartitions(request);
+  const auto brokers = client_->ListBrokers({});
+  std::map<int32_t, std::string> problems;
+  if (!found.ok() || !brokers.ok()) {
+    return problems;
+  }
+  for (const v1::PartitionDescription& described : found->partitions()) {
+    const v1::PartitionInfo& partition = described.partition();
+    for (const v1::BrokerInfo& broker : brokers->brokers()) {
+      const int32_t id = broker.broker_id();
+      if (partition.leader() >= 0 && !broker.fenced() && !broker.in_controlled_shutdown() &&
+          std::ranges::count(partition.replicas(), id) > std::ranges::count(partition.isr(), id)) {
+        problems[partition.leader()] =
+            fmt::format("did not return broker {} to the ISR of {}/{}", id, described.topic_name(),
+                        partition.partition_index());
+      }
+    }
+  }
+  return problems;
 }
 
 absl::Status Operator::WriteSmallCommit() {

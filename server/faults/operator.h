@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <string>
 #include <vector>
@@ -27,6 +28,9 @@ class Operator {
   absl::StatusOr<int32_t> MakeLeader(int32_t node);
   // Unregisters a broker. Also succeeds if it is not registered.
   absl::Status Unregister(int32_t broker_id);
+
+  // Describes, for each leader that has one, a partition whose ISR lacks an active replica.
+  std::map<int32_t, std::string> FindIncompleteIsrs();
 
   // Both write entries of the namespace "kvorum-trouble".
   absl::Status WriteSmallCommit();

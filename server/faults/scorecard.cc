@@ -40,6 +40,8 @@ std::array<PointRow, kPointCount> PointRows() {
       {"acknowledges", "reports what it was given as applied"},
       {"true-offsets", "reports only the ends of commits and snapshots that it was given"},
       {"copy", "has the right number of entries (entries=N in subscriber_id)", {}, true},
+      {"returns", "is unfenced again after it was cut off", {Kind::kCutOff}},
+      {"isr", "returns active replicas to the ISR of the partitions that it leads", {}, true},
       {"leaves", "sends want_shutdown until it hears should_shutdown"},
   }};
 }

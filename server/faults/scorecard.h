@@ -33,6 +33,8 @@ enum class Point {
   kAcknowledges,
   kTrueOffsets,
   kCopy,
+  kReturns,
+  kIsr,
   kLeaves,
 };
 inline constexpr size_t kPointCount = static_cast<size_t>(Point::kLeaves) + 1;

@@ -13,7 +13,7 @@ import unittest
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from harness import dev_cluster
+from harness import Sandbox, dev_cluster, wait_for
 
 HERE = Path(__file__).resolve().parent
 PROTOS = HERE.parents[1] / "protos"
@@ -57,6 +57,10 @@ def command_of(name, broker_id, endpoints, stubs):
     return ["env", f"PYTHONPATH={stubs}", "nice", sys.executable, str(HERE / "faulty_broker.py"), broker_id, name]
 
 
+def compile_schema(stubs):
+    subprocess.run(["protoc", f"-I{PROTOS}", f"--python_out={stubs}", *PROTOS.glob("kvorum/v1/*.proto")], check=True)
+
+
 def points_with(verdict, done):
     return {point["name"]: point["detail"] for point in json.loads(done.stdout)["points"]
             if point["verdict"] == f"VERDICT_{verdict}"}
@@ -69,8 +73,7 @@ class BrokerCheckTest(unittest.TestCase):
         flags = ["--controllers=3", "--trouble", os.environ.get("SEED", "1"), "--broker-session-timeout-ms=5000",
                  "--stream-bookmark-interval-ms=300"]
         with tempfile.TemporaryDirectory() as stubs, dev_cluster(*flags) as cluster:
-            subprocess.run(["protoc", f"-I{PROTOS}", f"--python_out={stubs}", *PROTOS.glob("kvorum/v1/*.proto")],
-                           check=True)
+            compile_schema(stubs)
 
             def check(name):
                 broker_id = str(names.index(name))
@@ -95,11 +98,36 @@ class BrokerCheckTest(unittest.TestCase):
             with self.subTest(name):
                 done = self.checks[name]
                 self.assertEqual(points_with("FAILED", done), {})
-                self.assertEqual(list(points_with("NOT_EXERCISED", done)), [unused])
+                self.assertEqual(list(points_with("NOT_EXERCISED", done)), [unused, "isr"])
                 self.assertEqual(done.returncode, 0, done.stderr)
 
     def test_passes_a_broker_that_never_registered_in_nothing(self):
         self.assertEqual(points_with("PASSED", self.checks["has-no-endpoint"]), {})
+
+
+class IsrCheckTest(unittest.TestCase):
+    def test_fails_only_a_leader_that_leaves_an_active_replica_out(self):
+        others = ("leader-down,slow-node,node-behind,lost-answers,cut-commit,cut-snapshot,reset,new-generation,"
+                  "go-away,silence,unregister,cut-off")
+        cluster = self.enterContext(dev_cluster("--controllers=3", "--trouble=1", f"--trouble-without={others}"))
+        box = self.enterContext(Sandbox())
+        compile_schema(box.folder)
+
+        def start(name, broker_id):
+            broker = box.spawn(*command_of(name, broker_id, cluster.endpoints, box.folder),
+                               env={**os.environ, "KVORUM_ENDPOINTS": cluster.endpoints})
+            wait_for(lambda: " active" in cluster.ctl("broker", "get", broker_id).stdout, broker)
+            return broker
+
+        start("demo_broker", "1")
+        start("none", "2")
+        follower = start("demo_broker", "3")
+        cluster.ctl("topic", "create", "orders", "--assignment=0:1,3", "--assignment=1:2,3")
+        follower.stop()
+        start("demo_broker", "3")
+        for broker_id, verdict in (("2", "FAILED"), ("1", "PASSED")):
+            wait_for(lambda: "isr" in points_with(verdict, cluster.ctl("-o=json", "broker", "check", "--id",
+                                                                       broker_id)))
 
 
 if __name__ == "__main__":

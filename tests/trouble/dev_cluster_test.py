@@ -12,7 +12,7 @@ import grpc
 from harness import FREE_PORTS, dev_cluster, try_run, wait_for
 
 KINDS = {"leader-moves", "leader-down", "slow-node", "node-behind", "lost-answers", "cut-commit", "cut-snapshot",
-         "reset", "new-generation", "go-away", "silence", "unregister"}
+         "reset", "new-generation", "go-away", "silence", "unregister", "cut-off"}
 
 
 def only(*kinds):

@@ -103,6 +103,16 @@ TEST_F(BrokerCheckTest, TheSnapshotAfterResetMustBeReported) {
   EXPECT_EQ(Failed(), "reset");
 }
 
+TEST_F(BrokerCheckTest, ABrokerMustReturnAfterItWasCutOff) {
+  check_.OnStepBegun({.number = 1, .kind = Kind::kCutOff});
+  check_.OnReconnected();
+  for (int i = 0; i < 10; ++i) {
+    check_.Advance(std::chrono::seconds(1), /*is_hindered=*/false);
+    Beat("applied_offset: 14", "is_fenced: true");
+  }
+  EXPECT_EQ(Failed(), "returns");
+}
+
 TEST_F(BrokerCheckTest, TimeUnderTroubleIsNotHeldAgainstTheBroker) {
   StayAt(10, /*is_hindered=*/true);
   EXPECT_EQ(Failed(), "");
