@@ -59,7 +59,7 @@ function(kvorum_extended_tests)
   set_property(TEST ${ARGN} APPEND PROPERTY LABELS extended)
 endfunction()
 
-set(TEST_FOLDERS support unit protocol scenario sim storage integration locks brokers isolation kafka trouble page released deploy bench fuzz shell tools)
+set(TEST_FOLDERS support unit protocol scenario sim storage integration locks brokers partitions isolation kafka trouble page released deploy bench fuzz shell tools)
 if(NOT KVORUM_SANITIZE AND NOT KVORUM_MUTANTS)
   list(APPEND TEST_FOLDERS schema java)  # they test no C++
 endif()
@@ -67,7 +67,7 @@ if(KVORUM_FUZZ)
   set(TEST_FOLDERS fuzz)
 endif()
 if(KVORUM_MUTANTS)
-  list(REMOVE_ITEM TEST_FOLDERS integration locks brokers isolation kafka trouble page released bench shell)  # there is no daemon
+  list(REMOVE_ITEM TEST_FOLDERS integration locks brokers partitions isolation kafka trouble page released bench shell)  # there is no daemon
 endif()
 foreach(folder ${TEST_FOLDERS})
   if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${folder}/CMakeLists.txt)
@@ -83,7 +83,7 @@ if(TARGET integration_test)
   add_custom_target(core_tests)
   add_dependencies(core_tests ${core})
   add_custom_target(extended_tests)
-  add_dependencies(extended_tests ${extended_only} released_api small_broker)
+  add_dependencies(extended_tests ${extended_only} released_api small_broker node_driver)
   if(TARGET kvorum_etcd_proto)  # the linter needs its headers
     add_dependencies(extended_tests kvorum_etcd_proto)
   endif()

@@ -1,0 +1,23 @@
+kvorum_binary(node_driver SOURCES node_driver.cc DEPS kvorum_client)
+target_compile_options(node_driver PRIVATE ${KVORUM_TEST_OPTIONS})
+add_dependencies(tested node_driver)
+
+function(partitions_test name script)
+  add_test(NAME ${name} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/${script} ${CMAKE_RUNTIME_OUTPUT_DIRECTORY} ${ARGN})
+  set_tests_properties(${name} PROPERTIES LABELS integration TIMEOUT 1200)
+endfunction()
+
+partitions_test(node_cpp_test node_test.py cpp)
+partitions_test(node_python_test node_test.py python)
+partitions_test(forwarding_test forwarding_test.py)
+partitions_test(sharded_service_test sharded_service_test.py)
+partitions_test(tutorial_test tutorial_test.py)
+kvorum_extended_tests(node_cpp_test sharded_service_test tutorial_test)
+if(NOT KVORUM_SANITIZE)  # Java is not built there
+  partitions_test(node_java_test node_test.py java)
+  partitions_test(node_faults_test node_faults_test.py --rounds=1)
+  partitions_test(node_faults_long_test node_faults_test.py --rounds=15 --seed=2)
+  set_tests_properties(node_java_test node_faults_test node_faults_long_test PROPERTIES FIXTURES_REQUIRED java)
+  set_tests_properties(node_faults_long_test PROPERTIES LABELS slow TIMEOUT 3600)
+  kvorum_extended_tests(node_java_test node_faults_test)
+endif()

@@ -1,0 +1,118 @@
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.ServerSocket;
+import java.nio.charset.StandardCharsets;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.List;
+import java.util.Scanner;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.stream.Collectors;
+import kvorum.client.BasicNode;
+import kvorum.client.ControllerClient;
+import kvorum.client.Endpoints;
+import kvorum.client.Grant;
+import kvorum.client.Node;
+import kvorum.client.NodeOptions;
+import kvorum.client.ReplicatedNode;
+import kvorum.client.Router;
+
+/** Runs the Java library's nodes for fleet.py, which describes the protocol. */
+public final class NodeDriver {
+  private final ControllerClient client;
+  private final ReplicatedNode counters;
+  private final Node shards;
+  private volatile int refused = -1;
+  private volatile CompletableFuture<Void> mayClose = CompletableFuture.completedFuture(null);
+
+  private NodeDriver(ControllerClient client, int id, String address, Duration lease) {
+    this.client = client;
+    counters = new ReplicatedNode(client, options(id + 100, address, "counters")).start();
+    shards = new Node(client, options(id, address, "shards"), lease).start();
+  }
+
+  private static void emit(String kind, Collection<?> words) {
+    System.out.print(
+        words.stream().map(String::valueOf).collect(Collectors.joining(" ", kind + " ", "\n")));
+  }
+
+  private NodeOptions options(int id, String address, String topic) {
+    return new NodeOptions(id, address, topic).onGained(grant -> {
+      if (grant.partition() == refused) {
+        throw new IllegalStateException("the test refuses this partition");
+      }
+      emit("gained", List.of(topic, grant.partition(), grant.token(), System.nanoTime()));
+    }).onLost(grant -> {
+      mayClose.join();
+      emit("lost", List.of(topic, grant.partition(), grant.token(), System.nanoTime()));
+    });
+  }
+
+  private Collection<?> answer(String[] words) {
+    return switch (words[0]) {
+      case "owned" -> owned(words[1], Integer.parseInt(words[2]));
+      case "route" -> route(words[1].getBytes(StandardCharsets.UTF_8));
+      case "epoch" -> List.of(counters.epoch());
+      case "errors" -> List.of(errorOf(shards), errorOf(counters));
+      case "refuse", "block", "unblock" -> configure(words);
+      default -> report(words);
+    };
+  }
+
+  private List<?> configure(String[] words) {
+    switch (words[0]) {
+      case "refuse" -> refused = Integer.parseInt(words[1]);
+      case "block" -> mayClose = new CompletableFuture<>();
+      default -> mayClose.complete(null);
+    }
+    return List.of();
+  }
+
+  private static String errorOf(BasicNode node) {
+    return node.ended().handle((unused, cause) -> String.valueOf(cause)).getNow("");
+  }
+
+  private List<Long> owned(String topic, int count) {
+    BasicNode node = topic.equals("shards") ? shards : counters;
+    List<Long> answer = new ArrayList<>(List.of(System.nanoTime()));
+    for (int partition = 0; partition < count; partition++) {
+      answer.add(node.grantOf(topic, partition).map(Grant::token).orElse(-1L));
+    }
+    return answer;
+  }
+
+  private List<?> route(byte[] key) {
+    try (var router = new Router(client, "shards")) {
+      return List.of(router.partitionFor(key).orElse(-1), router.addressFor(key).orElse("none"));
+    }
+  }
+
+  private Set<Integer> report(String[] words) {
+    var grant = new Grant("counters", Integer.parseInt(words[1]), Long.parseLong(words[2]));
+    int follower = Integer.parseInt(words[3]);
+    switch (words[0]) {
+      case "caught-up" -> counters.isr().caughtUp(grant, follower, Long.parseLong(words[4]));
+      case "lagging" -> counters.isr().lagging(grant, follower);
+      case "recovered" -> counters.isr().recovered(grant);
+      default -> { }
+    }
+    return counters.isr().requiredReplicas(grant).orElse(Set.of());
+  }
+
+  public static void main(String[] args) throws IOException {
+    int port = Integer.parseInt(args[1]);
+    try (var listener = new ServerSocket(port, 0, InetAddress.getLoopbackAddress());
+        var endpoints = Endpoints.plaintext(args[2])) {
+      var driver = new NodeDriver(new ControllerClient(endpoints), Integer.parseInt(args[0]),
+          "127.0.0.1:" + listener.getLocalPort(), Duration.ofMillis(Long.parseLong(args[3])));
+      var input = new Scanner(System.in);
+      for (String line = input.nextLine(); !line.equals("stop"); line = input.nextLine()) {
+        emit("=", driver.answer(line.split(" ")));
+      }
+      driver.shards.close();
+      driver.counters.close();
+    }
+  }
+}

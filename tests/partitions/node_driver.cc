@@ -1,0 +1,137 @@
+// Runs the C++ library's nodes for fleet.py, which describes the protocol.
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+#include <netinet/in.h>
+#include <sys/socket.h>
+
+#include <atomic>
+#include <iostream>
+#include <iterator>
+#include <sstream>
+
+#include "client/node.h"
+#include "client/router.h"
+
+namespace kvorum::client {
+namespace {
+
+int64_t MonotonicNanos() {
+  return std::chrono::nanoseconds(std::chrono::steady_clock::now().time_since_epoch()).count();
+}
+
+bool ListenOn(uint16_t port) {
+  const int listener = ::socket(AF_INET, SOCK_STREAM, 0);
+  const int on = 1;
+  const sockaddr_in address{
+      .sin_family = AF_INET, .sin_port = htons(port), .sin_addr = {htonl(INADDR_LOOPBACK)}};
+  return ::setsockopt(listener, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on)) == 0 &&
+         ::bind(listener, reinterpret_cast<const sockaddr*>(&address), sizeof(address)) == 0 &&
+         ::listen(listener, SOMAXCONN) == 0;
+}
+
+class Driver {
+ public:
+  Driver(const std::string& endpoints, int32_t id, const std::string& address,
+         std::chrono::milliseconds lease)
+      : client_(std::make_shared<Endpoints>(*ParseEndpoints(endpoints))),
+        counters_(client_, Options(id + 100, address, "counters")),
+        shards_(client_, Options(id, address, "shards"), lease) {
+    counters_.Start();
+    shards_.Start();
+  }
+
+  std::string Answer(const std::vector<std::string>& words) {
+    const std::string& command = words.at(0);
+    if (command == "owned") {
+      return Owned(words.at(1), std::stoi(words.at(2)));
+    }
+    if (command == "route") {
+      const auto router = Router::Open(client_, "shards").value();
+      return fmt::format("{} {}", router->PartitionFor(words.at(1)).value_or(-1),
+                         router->AddressFor(words.at(1)).value_or("none"));
+    }
+    if (command == "epoch") {
+      return std::to_string(counters_.epoch());
+    }
+    if (command == "errors") {
+      return shards_.error() + " " + counters_.error();
+    }
+    if (command == "refuse") {
+      refused_ = std::stoi(words.at(1));
+      return "";
+    }
+    if (command == "block" || command == "unblock") {
+      is_blocked_ = command == "block";
+      is_blocked_.notify_all();
+      return "";
+    }
+    return Report(command, {"counters", std::stoi(words.at(1)), std::stoll(words.at(2))},
+                  std::stoi(words.at(3)), std::stoll(words.at(4)));
+  }
+
+ private:
+  NodeOptions Options(int32_t id, const std::string& address, const std::string& topic) {
+    NodeOptions options{.id = id, .address = address, .topics = {topic}};
+    options.on_gained = [this](const Grant& grant) {
+      if (grant.partition == refused_) {
+        return false;
+      }
+      fmt::print("gained {} {} {} {}\n", grant.topic, grant.partition, grant.token,
+                 MonotonicNanos());
+      return true;
+    };
+    options.on_lost = [this](const Grant& grant) {
+      is_blocked_.wait(true);
+      fmt::print("lost {} {} {} {}\n", grant.topic, grant.partition, grant.token, MonotonicNanos());
+    };
+    return options;
+  }
+
+  std::string Owned(const std::string& topic, int32_t count) const {
+    std::string answer = std::to_string(MonotonicNanos());
+    for (int32_t partition = 0; partition < count; ++partition) {
+      const auto grant = topic == "shards" ? shards_.GrantOf(topic, partition)
+                                           : counters_.GrantOf(topic, partition);
+      answer += fmt::format(" {}", grant.has_value() ? grant->token : -1);
+    }
+    return answer;
+  }
+
+  std::string Report(const std::string& report, const Grant& grant, int32_t follower,
+                     int64_t epoch) {
+    IsrKeeper& isr = counters_.isr();
+    if (report == "caught-up") {
+      isr.CaughtUp(grant, follower, epoch);
+    } else if (report == "lagging") {
+      isr.Lagging(grant, follower);
+    } else if (report == "recovered") {
+      isr.Recovered(grant);
+    }
+    return fmt::format("{}",
+                       fmt::join(isr.RequiredReplicas(grant).value_or(std::set<int32_t>()), " "));
+  }
+
+  std::atomic<int32_t> refused_ = -1;
+  std::atomic<bool> is_blocked_ = false;
+  ControllerClient client_;
+  ReplicatedNode counters_;
+  Node shards_;
+};
+
+}  // namespace
+}  // namespace kvorum::client
+
+int main(int argc, char** argv) {
+  const std::vector<std::string> args(argv + 1, argv + argc);
+  setlinebuf(stdout);
+  if (!kvorum::client::ListenOn(static_cast<uint16_t>(std::stoi(args.at(1))))) {
+    return 1;
+  }
+  kvorum::client::Driver driver(args.at(2), std::stoi(args.at(0)), "127.0.0.1:" + args.at(1),
+                                std::chrono::milliseconds(std::stoi(args.at(3))));
+  for (std::string line; std::getline(std::cin, line) && line != "stop";) {
+    std::istringstream words(line);
+    fmt::print("= {}\n", driver.Answer({std::istream_iterator<std::string>(words),
+                                        std::istream_iterator<std::string>()}));
+  }
+}

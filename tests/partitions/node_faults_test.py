@@ -1,0 +1,118 @@
+#!/usr/bin/python3
+"""Kills, pauses and cuts off nodes of all three languages, and controllers, while their partitions move.
+
+No shard may have two owners, tokens must rise, no acknowledged increment may be lost, and all must work in the end.
+The seed fixes the faults and their lengths, but not the timing of the processes.
+"""
+import argparse
+import contextlib
+import random
+import signal
+import threading
+import time
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+from fleet import Fleet
+from harness import Quorum, say, wait_for
+from replicated_counter import ReplicatedCounters
+
+LEASE_S, SHARDS, COUNTERS = 2, 12, 3
+FLAGS = ["--broker-session-timeout-ms=4000", "--leader-balance-interval-ms=1000"]
+NODE_FAULTS = ("kill", "pause", "cut", "restart", "lag", "unregister")
+CONTROLLER_FAULTS = ("kill-controller", "pause-controller")
+
+
+class FaultRun:
+    def __init__(self, quorum, seed):
+        self.quorum, self.random = quorum, random.Random(seed)
+        self.fleet, self.counters = Fleet(quorum), ReplicatedCounters(COUNTERS)
+        self.is_over = threading.Event()
+        for language in ("cpp", "python", "java"):
+            self.fleet.add(language, LEASE_S)
+        self.fleet.create_shards(SHARDS)
+        self.fleet.create_counters(COUNTERS, "--min-insync-replicas=2")
+        self.fleet.await_shares(*self.fleet.members, count=SHARDS)
+
+    def exercise(self, node):
+        while not self.is_over.wait(0.02):
+            with contextlib.suppress(ConnectionError):
+                node.owned(count=SHARDS)
+                self.counters.increment_on(node)
+
+    def inject(self, fault, node, repairs):
+        if fault in ("kill", "pause", "restart", "lag"):
+            self.counters.unreachable.add(node.replica_id)
+            repairs.callback(self.counters.unreachable.clear)
+        if fault in ("kill", "restart"):
+            (node.kill if fault == "kill" else node.stop)()
+            repairs.callback(node.start)
+        elif fault in ("pause", "pause-controller"):
+            process = node.process if fault == "pause" else self.quorum.nodes[self.quorum.leader()]
+            process.freeze()
+            repairs.callback(process.popen.send_signal, signal.SIGCONT)
+        elif fault == "cut":
+            node.link.clear()
+            repairs.callback(node.link.set)
+        elif fault == "unregister":
+            self.quorum.try_ctl("broker", "unregister", str(node.id), "--yes")
+        elif fault == "kill-controller":
+            leader = self.quorum.leader()
+            self.quorum.nodes[leader].kill()
+            repairs.callback(self.quorum.start, leader)
+
+    def step(self, node, faults):
+        drained = self.random.choice([node, *self.fleet.members])
+        say(f"{' and '.join(faults)} with node {node.id}, while node {drained.id} is drained")
+        with contextlib.ExitStack() as repairs:
+            self.inject(faults[0], node, repairs)
+            for broker in map(str, (drained.id, drained.replica_id)):
+                self.quorum.try_ctl("broker", "drain", broker)
+                repairs.callback(self.quorum.try_ctl, "broker", "undrain", broker)
+            for fault in faults[1:]:
+                self.inject(fault, node, repairs)
+            time.sleep(self.random.uniform(0.1, 2) * LEASE_S)
+        time.sleep(self.random.uniform(0, LEASE_S))
+
+    def run_round(self):
+        """Gives each node every fault once, and adds each controller fault to two of the steps."""
+        steps = [(node, [fault]) for node in self.fleet.members for fault in NODE_FAULTS]
+        self.random.shuffle(steps)
+        for (_, faults), fault in zip(self.random.sample(steps, len(steps)), CONTROLLER_FAULTS * 2):
+            faults.append(fault)
+        for node, faults in steps:
+            self.step(node, faults)
+
+    def run(self, rounds):
+        with ThreadPoolExecutor() as pool:
+            clients = [pool.submit(self.exercise, node) for node in self.fleet.members]
+            try:
+                for _ in range(rounds):
+                    self.run_round()
+                for writes in self.counters.acknowledged:
+                    before = len(writes)
+                    wait_for(lambda: len(writes) > before, self.fleet)
+            finally:
+                self.is_over.set()
+        for client in clients:
+            client.result()
+        self.fleet.await_shares(*self.fleet.members, count=SHARDS)
+
+
+def main():
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("bin_dir", type=Path)
+    parser.add_argument("--seed", type=int, default=1)
+    parser.add_argument("--rounds", type=int, default=1)
+    args = parser.parse_args()
+    with Quorum(args.bin_dir, flags=FLAGS) as quorum:
+        run = FaultRun(quorum, args.seed)
+        run.run(args.rounds)
+        say(f"{len(run.fleet.hand_overs())} hand-overs, {sum(map(len, run.counters.acknowledged))} increments, and "
+            f"{len(run.fleet.violations('counters'))} overlaps on the topic without claims")
+        assert not run.fleet.violations(), run.fleet.violations()
+        assert not run.counters.lost_increments(), run.counters.lost_increments()
+
+
+if __name__ == "__main__":
+    main()

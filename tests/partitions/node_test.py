@@ -1,0 +1,149 @@
+#!/usr/bin/python3
+"""Scenarios that the nodes and the router of every client library must pass.
+
+Usage: node_test.py BIN_DIR cpp|python|java
+"""
+import signal
+import sys
+import unittest
+from pathlib import Path
+
+from fleet import Fleet
+from harness import Quorum, wait_for
+
+BIN, LANGUAGE = Path(sys.argv.pop(1)), sys.argv.pop(1)
+# Sessions and long leases outlast every wait, so an expiry cannot make a scenario pass.
+SHORT_LEASE_S, LONG_LEASE_S = 3, 600
+FLAGS = ["--broker-session-timeout-ms=600000", "--max-lease-ms=600000"]
+
+
+class NodeTest(unittest.TestCase):
+    def start(self, *leases, size=1, flags=FLAGS):
+        self.quorum = self.enterContext(Quorum(BIN, size=size, flags=flags))
+        self.fleet = Fleet(self.quorum)
+        return [self.fleet.add(LANGUAGE, lease) for lease in leases]
+
+    def tearDown(self):
+        self.assertEqual(self.fleet.violations(), [])
+
+    def until(self, look):
+        return wait_for(look, self.fleet)
+
+    def test_planned_changes_wait_for_on_lost(self):
+        [a] = self.start(LONG_LEASE_S)
+        self.fleet.create_shards()
+        self.fleet.await_shares(a)
+        self.assertEqual(a.ask("route", "123456789"), [str(0xCBF43926 % 6), a.address])  # CRC-32's check value
+        a.ask("block")
+        b = self.fleet.add(LANGUAGE, LONG_LEASE_S)
+        self.until(lambda: len(a.owned()) == 3)
+        self.assertEqual(b.owned(), {})
+        a.ask("unblock")
+        self.fleet.await_shares(a, b)
+        self.quorum.ctl("broker", "drain", "2")
+        self.fleet.await_shares(a)
+        self.quorum.ctl("broker", "undrain", "2")
+        self.fleet.await_shares(a, b)
+        a.stop()
+        self.fleet.await_shares(b)
+        self.assertEqual([old.lost < new.gained for old, new in self.fleet.hand_overs()], [True] * 12)
+
+    def test_only_claims_keep_a_cut_off_node_from_overlapping_with_its_successor(self):
+        a, b = self.start(SHORT_LEASE_S, LONG_LEASE_S)
+        self.fleet.create_shards()
+        self.fleet.create_counters(1)
+        self.fleet.await_shares(a, b)
+        self.until(lambda: a.owned("counters"))
+        a.link.clear()
+        for broker in (a.id, a.replica_id):
+            self.quorum.ctl("broker", "drain", str(broker))
+        self.until(lambda: (a.owned(), len(b.owned())) == ({}, 6))
+        self.until(lambda: all(tenure.lost for tenure in a.tenures("shards")))
+        self.until(lambda: b.owned("counters") and a.owned("counters"))
+        self.assertTrue(self.fleet.violations("counters"))
+        a.link.set()
+        self.quorum.ctl("broker", "undrain", "1")
+        self.fleet.await_shares(a, b)
+
+    def test_a_paused_or_stuck_node_loses_its_partitions_and_returns(self):
+        a, b = self.start(SHORT_LEASE_S, LONG_LEASE_S)
+        self.fleet.create_shards()
+        self.fleet.await_shares(a, b)
+        a.process.freeze()
+        self.fleet.await_shares(b)
+        a.link.clear()
+        a.process.popen.send_signal(signal.SIGCONT)
+        self.assertEqual(a.owned(), {})
+        a.link.set()
+        self.fleet.await_shares(a, b)
+        a.ask("block")
+        self.quorum.ctl("broker", "drain", "1")
+        self.fleet.await_shares(b)
+        a.ask("unblock")
+        self.quorum.ctl("broker", "undrain", "1")
+        self.fleet.await_shares(a, b)
+
+    def test_a_failed_on_gained_declines_only_that_partition(self):
+        [a] = self.start(LONG_LEASE_S)
+        a.ask("refuse", 4)
+        self.fleet.create_shards()
+        self.until(lambda: list(a.owned()) == [0, 1, 2, 3, 5])
+        self.until(lambda: "topic shards: 4." in " ".join(self.quorum.try_ctl("status").stdout.split()))
+        a.ask("refuse", -1)
+        self.fleet.await_shares(a)
+
+    def test_tokens_rise_across_a_restore(self):
+        [a] = self.start(SHORT_LEASE_S, flags=[f"--max-lease-ms={SHORT_LEASE_S * 1000}"])
+        self.fleet.create_shards()
+        self.quorum.ctl("backup", "save", self.quorum.folder / "backup")
+        before = self.until(a.owned)
+        self.quorum.restore(self.quorum.folder / "backup")
+        self.quorum.ctl("cluster", "resume", "--trust-backup")
+        self.until(lambda: sum(token > max(before.values()) for token in a.owned().values()) == 6)
+
+    def test_each_node_refuses_the_other_kind_of_topic(self):
+        [a] = self.start(LONG_LEASE_S)
+        self.quorum.ctl("topic", "create", "shards")
+        self.quorum.ctl("topic", "create", "counters", "--exclusive")
+        for message in ("'shards' is replicated", "'counters' is exclusive"):
+            self.until(lambda: message in " ".join(a.ask("errors")))
+
+    def test_a_write_needs_the_committed_and_the_proposed_isr(self):
+        a, _, c = self.start(*[LONG_LEASE_S] * 3)
+        self.fleet.create_counters(1, "--config=min.insync.replicas=2")
+        token, epoch = self.until(lambda: a.owned("counters"))[0], int(c.ask("epoch")[0])
+        a.link.clear()
+        self.assertEqual(a.report("lagging", 0, token, 103), {101, 102, 103})
+        a.link.set()
+        self.until(lambda: a.report("required", 0, token) == {101, 102})
+        a.link.clear()
+        self.assertEqual(a.report("caught-up", 0, token + 1, 103, epoch), set())
+        self.assertEqual(a.report("caught-up", 0, token, 103, epoch - 1), {101, 102})
+        self.assertEqual(a.report("caught-up", 0, token, 103, epoch), {101, 102, 103})
+        a.link.set()
+        self.until(lambda: a.report("lagging", 0, token, 102) == {101, 103})
+        self.until(lambda: a.report("lagging", 0, token, 103) == set())
+
+    def test_a_crashed_leader_is_fenced_early_and_a_last_replica_must_recover(self):
+        a, b = self.start(LONG_LEASE_S, LONG_LEASE_S)
+        self.fleet.create_counters(1, "--wait=applied")
+        a.kill()
+        self.until(lambda: b.owned("counters"))
+        b.kill()
+        b.start()
+        token = self.until(lambda: b.owned("counters"))[0]
+        self.assertEqual(b.report("required", 0, token), set())
+        self.until(lambda: b.report("recovered", 0, token) == {102})
+
+    def test_one_address_is_enough(self):
+        self.start(size=3)
+        leader = self.quorum.leader()
+        a = self.fleet.add(LANGUAGE, LONG_LEASE_S, self.quorum.addresses[leader], relayed=False)
+        self.until(lambda: all("DescribeCluster" in self.quorum.metrics_page(node) for node in self.quorum.nodes))
+        self.quorum.nodes[leader].kill()
+        self.fleet.create_shards()
+        self.fleet.await_shares(a)
+
+
+if __name__ == "__main__":
+    unittest.main()
