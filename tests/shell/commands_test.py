@@ -123,7 +123,7 @@ class BalancingTest(ShellCase):
     def setUpClass(cls):
         super().setUpClass()
         for broker in range(1, 5):
-            cls.quorum.spawn("demo_broker", "--id", str(broker), "--print-updates", "0")
+            cls.quorum.spawn("demo_broker", "--id", str(broker), "--print-updates", "0", "--maintain-isr", "0")
         wait_for(lambda: sum(not b["fenced"] for b in cls.quorum.ctl("broker", "list")["brokers"]) == 4)
 
     def setUp(self):
