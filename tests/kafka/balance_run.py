@@ -74,7 +74,7 @@ def check_rolling_restart(cluster: Cluster) -> None:
     create(cluster, "spread", [[1, 2, 3]] * 16, megabytes=80)
     ctl(cluster, "balance", "set", "--rate", "20kB/s")
     ctl(cluster, "balance", "run")
-    wait_for(lambda: status(cluster)["running"], "the first moves")
+    wait_for(lambda: bool(status(cluster)["running"]), "the first moves")
     for node, broker in cluster.brokers.items():
         ctl(cluster, "broker", "can-stop", str(node), *WAIT)
         broker.stop()

@@ -486,7 +486,7 @@ test('the console works with 10,000 topics and 100 brokers', async () => {
     large.ctl('balance', 'run', '--by-count');
     await follow('#tabs', 'Reassignments');
     await sees('#balance', /goal rebalance[^]*problem The rebalance waits for broker 50/, 30_000);
-    await sees('#reassignments tbody', /2 of 3\s+0 B\s+follow an operator's assignment$/, 60_000);
+    await sees('#reassignments tbody', /2 of 3\s+0\sB\s+follow an operator's assignment$/, 60_000);
     await inspectBothWidths('large-reassignments');
     console.log(`the largest response had ${Math.max(...sizes)} bytes`);
     assert.ok(Math.max(...sizes) <= 200_000);
