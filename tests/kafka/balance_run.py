@@ -36,6 +36,8 @@ def create(cluster: Cluster, topic: str, on: list[list[int]], megabytes: int) ->
     cluster.admin(messages.create_topics(messages.topic(topic, on=on)))
     cluster.sync()
     run(*producer(cluster, topic, megabytes))
+    wait_for(lambda: 1 <= int(status(cluster)["brokers"][0]["current"]["log_bytes"]) / (megabytes * 1e6) < 1.05,
+             "a report from after this load, which would otherwise count as writes")
 
 
 def add_replica(cluster: Cluster, topic: str, what: str) -> None:
@@ -61,8 +63,6 @@ def check_busy_partitions(cluster: Cluster) -> None:
     ctl(cluster, "balance", "set", "--rate", "2MB/s")
     writer = cluster.box.spawn(*producer(cluster, "busy", 1000, records_per_second=800_000 // RECORD_BYTES))
     writer.expect("records sent")
-    wait_for(lambda: int(status(cluster)["brokers"][0]["current"]["log_bytes"]) > 60_000_000,
-             "a report from after the initial load, which would count as writes")
     add_replica(cluster, "busy", "two partitions that are each written at a fifth of the throttle")
     assert writer.popen.poll() is None, writer
     say(f"measured writes: {[broker['current']['write_bytes_per_second'] for broker in status(cluster)['brokers']]}")
