@@ -134,4 +134,5 @@ int main(int argc, char** argv) {
     fmt::print("= {}\n", driver.Answer({std::istream_iterator<std::string>(words),
                                         std::istream_iterator<std::string>()}));
   }
+  return 0;
 }
