@@ -96,6 +96,9 @@ class StopCheck {
     absl::Status status;
     image_.topics().VisitHostedBy(
         broker, {}, [&](const Topic& topic, int32_t index, const Partition& partition) {
+          if (topic.is_exclusive) {
+            return true;  // a node hands these partitions over when it stops
+          }
           status = minimums_.CheckKnown(topic);
           visit(topic, index, partition);
           return status.ok();

@@ -51,8 +51,9 @@ struct ScenarioResult {
   int second_changes = 0;  // partitions that a second rebalance changes, with 5% noise in the rates
 };
 
-// Executes a scenario through the active controller. It judges the result by the simulated brokers
-// and the committed metadata, and uses none of the planner's figures except for the dry run.
+// Executes a scenario through the active controller. It measures the result by the simulated
+// brokers and the committed metadata, and uses none of the planner's figures except for the dry
+// run.
 class ScenarioRun : public BalanceFixture {
  public:
   ScenarioRun(const Scenario& scenario, uint64_t seed, ScenarioResult& result)

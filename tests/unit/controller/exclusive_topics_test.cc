@@ -3,6 +3,7 @@
 
 #include <map>
 
+#include "server/metadata/balance/stop_check.h"
 #include "server/metadata/image_writer.h"
 #include "server/metadata/metadata_level.h"
 #include "tests/unit/controller/controller_fixture.h"
@@ -102,6 +103,12 @@ TEST_F(ExclusiveTopicsTest, ANewNodeGetsItsShareOnceItIsReleased) {
   EXPECT_TRUE(Sync(2).is_waiting());
   Sync(1);
   EXPECT_EQ(Sync(2).granted_size(), 3);
+}
+
+TEST_F(ExclusiveTopicsTest, AnOwnerIsSafeToStop) {
+  Join(2);
+  ASSERT_GT(LeadersOn(1), 0);
+  EXPECT_EQ(CheckSafeToStop(*committed, BrokerId(1), /*accepts_outage=*/false), absl::OkStatus());
 }
 
 TEST_F(ExclusiveTopicsTest, ClaimsOutlastTheRegistration) {
