@@ -56,6 +56,9 @@ kvorumd kafka start controller.properties --override kvorum.http-listener=0.0.0.
 # Let a controller that missed a hand-back run KRaft again
 kvorumd kafka release controller.properties
 
+# Print the metadata directory of a controller
+kvorumd kafka directory controller.properties
+
 # Print the version
 kvorumd version
 
