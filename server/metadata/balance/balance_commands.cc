@@ -75,6 +75,10 @@ class GoalCheck {
   }
 
   absl::Status CheckFactor(const Topic& topic, size_t factor) const {
+    if (topic.is_exclusive) {
+      return InvalidRequest(
+          fmt::format("topic {} is exclusive, so it has one replica", *topic.name));
+    }
     KVORUM_RETURN_IF_ERROR(minimums_.CheckKnown(topic));
     std::set<size_t> checked;
     for (const auto& [index, partition] : topic.partitions) {
