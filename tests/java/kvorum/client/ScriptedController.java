@@ -72,7 +72,9 @@ final class ScriptedController extends ExternalResource {
     server = NettyServerBuilder.forAddress(new InetSocketAddress("127.0.0.1", 0))
         .fallbackHandlerRegistry(services).build().start();
     endpoint = "127.0.0.1:" + server.getPort();
-    client = new ControllerClient(Endpoints.plaintext(endpoint)).withTimeout(PATIENCE);
+    // Discovery would consume scripted answers.
+    Endpoints endpoints = Endpoints.plaintext(endpoint).withoutMemberDiscovery();
+    client = new ControllerClient(endpoints).withTimeout(PATIENCE);
   }
 
   @SuppressWarnings("unchecked") // tests script the right type
