@@ -18,10 +18,11 @@ from harness import Quorum  # noqa: E402
 from kvorum import v1  # noqa: E402
 from policy_bench import FLAGS, add_brokers  # noqa: E402
 
-OPTIONS = [("grpc.enable_http_proxy", 0), ("grpc.use_local_subchannel_pool", 1)]
+# Small windows keep this one process from falling so far behind that it misses keepalive pings.
+OPTIONS = [("grpc.enable_http_proxy", 0), ("grpc.use_local_subchannel_pool", 1), ("grpc.http2.bdp_probe", 0)]
 
 
-async def storm(client: kvorum.Client, address: str, count: int, request: v1.SubscribeRequest) -> str:
+async def storm(quorum: Quorum, address: str, count: int, request: v1.SubscribeRequest) -> str:
     """A subscriber has caught up when it sees a write that followed the start of its snapshot or its resumption."""
     start, longest, writes = time.monotonic(), 0.0, time.time_ns()
 
@@ -39,7 +40,7 @@ async def storm(client: kvorum.Client, address: str, count: int, request: v1.Sub
 
     def write() -> float:
         before = time.monotonic()
-        client.put("storm", str(writes).encode())
+        quorum.ctl("entry", "put", "storm", str(writes))  # in another process, because this one is saturated
         return time.monotonic() - before
 
     sizes = asyncio.gather(*(follow() for _ in range(count)))
@@ -65,7 +66,7 @@ def main() -> None:
         leader, loop = quorum.leader(), asyncio.new_event_loop()
         for name, position in ("snapshot", None), ("resume", positions[0]):
             request = v1.SubscribeRequest(resume_from=position)
-            outcome = loop.run_until_complete(storm(client, quorum.addresses[leader], options.subscribers, request))
+            outcome = loop.run_until_complete(storm(quorum, quorum.addresses[leader], options.subscribers, request))
             print(f"{name}: {outcome}", flush=True)
             assert quorum.leader() == leader, "the leader changed"
         status = Path(f"/proc/{quorum.nodes[leader].popen.pid}/status").read_text()
