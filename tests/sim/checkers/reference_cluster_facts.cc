@@ -184,6 +184,12 @@ void ReferenceCluster::ApplyForeign(const std::vector<v1::MetadataRecord>& recor
       const ReferencePartition* before = FindPartition(record.partition_change().topic_id(),
                                                        record.partition_change().partition_index());
       its.is_leader_asking = cause.is_leader_asking && before != nullptr && before->leader != -1;
+      // A repeated shutdown request removes the last ISR member once eligible replicas are tracked.
+      if (cause.is_leader_asking && before != nullptr && before->leader == -1 &&
+          before->isr.size() == 1 && record.partition_change().isr().empty()) {
+        const auto last = brokers_.find(before->isr.front());
+        its.leaving = last != brokers_.end() && last->second.is_leaving ? last->first : -1;
+      }
       its.is_unclean_allowed =
           before != nullptr &&
           IsUncleanAllowed(topics_.at(record.partition_change().topic_id()).name);

@@ -74,6 +74,11 @@ std::string NameOf(const v1::MetadataRecord& record) {
 
 // As it is kept: topics of old logs say 0 for what is 1.
 std::string Kept(const v1::MetadataRecord& record) {
+  if (!record.partition().only_directories().empty()) {  // a hint, which is not part of the state
+    v1::MetadataRecord kept = record;
+    kept.mutable_partition()->clear_only_directories();
+    return kept.SerializeAsString();
+  }
   if (!record.has_topic()) {
     return record.SerializeAsString();
   }
