@@ -163,9 +163,19 @@ public final class Histories {
 
   private void compare(String way, MetadataImage image, MetadataImage loaded) {
     Set<String> actual = Facts.of(image, voters);
-    Set<String> missing = new TreeSet<>(expected);
-    missing.removeAll(actual);
-    actual.removeAll(expected);
+    Set<String> missing = new TreeSet<>();
+    boolean lacksHints = false;
+    for (String fact : expected) {
+      if (actual.remove(fact.replace(" in only ", " in "))) {
+        continue;
+      }
+      // A snapshot always names a broker's only directory, but a record without a hint does not.
+      if (image != loaded && actual.remove(fact.replaceFirst(" in only .*", " in UNASSIGNED"))) {
+        lacksHints = true;
+      } else {
+        missing.add(fact);
+      }
+    }
     Tool.check(
         missing.isEmpty() && actual.isEmpty(),
         way
@@ -174,7 +184,8 @@ public final class Histories {
             + "\n  only in Kafka: "
             + actual);
     Tool.check(
-        image.topics().equals(loaded.topics()), way + " gives other topics than the snapshot");
+        lacksHints || image.topics().equals(loaded.topics()),
+        way + " gives other topics than the snapshot");
   }
 
   /** A broker writes snapshots of its own, which fails if its level cannot express the image. */

@@ -72,9 +72,14 @@ void AddTopicFacts(const MetadataImage& image, Facts& facts) {
                       partition.partition_epoch, is_recovered ? "RECOVERED" : "RECOVERING"));
       for (const BrokerId replica : partition.replicas) {
         const Uuid directory = partition.DirectoryOf(replica);
-        const std::string name = directory == kLostLogDir ? "LOST" : HexOf(directory);
-        facts.push_back(fmt::format("replica {}-{} on {} in {}", *topic.name, index,
-                                    replica.value(), directory.is_zero() ? "UNASSIGNED" : name));
+        std::string name = directory == kLostLogDir ? "LOST" : HexOf(directory);
+        if (directory.is_zero()) {
+          const Broker* broker = image.brokers().Find(replica);
+          const bool has_one = broker != nullptr && broker->log_dirs.size() == 1;
+          name = has_one ? "only " + HexOf(broker->log_dirs.front()) : "UNASSIGNED";
+        }
+        facts.push_back(
+            fmt::format("replica {}-{} on {} in {}", *topic.name, index, replica.value(), name));
       }
     }
   }
