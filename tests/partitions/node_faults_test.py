@@ -14,13 +14,28 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from fleet import Fleet
-from harness import Quorum, say, wait_for
+from harness import Quorum, Relay, say, wait_for
 from replicated_counter import ReplicatedCounters
 
 LEASE_S, SHARDS, COUNTERS = 2, 12, 3
 FLAGS = ["--broker-session-timeout-ms=4000", "--leader-balance-interval-ms=1000"]
 NODE_FAULTS = ("kill", "pause", "cut", "restart", "lag", "unregister")
-CONTROLLER_FAULTS = ("kill-controller", "pause-controller")
+CONTROLLER_FAULTS = ("kill-controller", "pause-controller", "cut-controller")
+
+
+class RelayedQuorum(Quorum):
+    """While a controller's link is clear, its followers cannot reach it, but nodes still can."""
+
+    def __init__(self, bin_dir):
+        super().__init__(bin_dir, flags=FLAGS)
+        self.links, self._relays = {}, {}
+        for node, address in self.listeners["controller"].items():
+            self.links[node] = threading.Event()
+            self.links[node].set()
+            self._relays[node] = self.enter_context(Relay(address, self.links[node]))
+
+    def node_flags(self, node):
+        return [*super().node_flags(node), f"--controller-advertised={self._relays[node].address}"]
 
 
 class FaultRun:
@@ -51,9 +66,10 @@ class FaultRun:
             process = node.process if fault == "pause" else self.quorum.nodes[self.quorum.leader()]
             process.freeze()
             repairs.callback(process.popen.send_signal, signal.SIGCONT)
-        elif fault == "cut":
-            node.link.clear()
-            repairs.callback(node.link.set)
+        elif fault in ("cut", "cut-controller"):
+            link = node.link if fault == "cut" else self.quorum.links[self.quorum.leader()]
+            link.clear()
+            repairs.callback(link.set)
         elif fault == "unregister":
             self.quorum.try_ctl("broker", "unregister", str(node.id), "--yes")
         elif fault == "kill-controller":
@@ -105,7 +121,7 @@ def main():
     parser.add_argument("--seed", type=int, default=1)
     parser.add_argument("--rounds", type=int, default=1)
     args = parser.parse_args()
-    with Quorum(args.bin_dir, flags=FLAGS) as quorum:
+    with RelayedQuorum(args.bin_dir) as quorum:
         run = FaultRun(quorum, args.seed)
         run.run(args.rounds)
         say(f"{len(run.fleet.hand_overs())} hand-overs, {sum(map(len, run.counters.acknowledged))} increments, and "
