@@ -115,6 +115,8 @@ def return_to_kraft(quorum: DropIn, cluster: Cluster, broker: PlaceholderBroker)
     assert quorum.kvorumd("release", C).returncode == 0 and not quorum.is_disabled(C)
     quorum.start(C)
     cluster.wait_for_all_voters()
+    checked = quorum.kvorumd("check", A)
+    assert checked.returncode == 0 and "can start as Kvorum" in checked.stdout, checked
 
 
 def check_empty_controller_stops_update(quorum: DropIn) -> None:
@@ -129,7 +131,7 @@ def check_empty_controller_stops_update(quorum: DropIn) -> None:
 def take_over_with_kills(quorum: DropIn, cluster: Cluster, broker: PlaceholderBroker) -> None:
     """C is stopped, and A and B run KRaft. C is killed after each of its durable writes in turn."""
     checked = quorum.kvorumd("check", A)
-    assert checked.returncode == 0 and "can start as Kvorum" in checked.stdout, checked
+    assert checked.returncode == 1 and quorum.kafka_addresses[C] in checked.stdout + checked.stderr, checked
     quorum.start_kvorum(C).expect("KRaft can still start")
     create(cluster, broker, "while-waiting")
     quorum.stop(A, C, how=signal.SIGKILL)
