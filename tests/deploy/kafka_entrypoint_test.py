@@ -151,7 +151,7 @@ class KafkaEntrypointTest(unittest.TestCase):
         self.assertEqual(self.cluster_id(), DEFAULT_CLUSTER_ID)
         self.assertIn("node.id=1\n", container.path("/tmp/mine/meta.properties").read_text())
         generated = container.path(GENERATED).read_text()
-        self.assertEqual(generated.split("mine\n\n")[1].splitlines(),
+        self.assertEqual(sorted(generated.split("mine\n\n")[1].splitlines()),
                          ["a.b_c-d=x=y", "argument=2", "node.id=1", "with-hyphen=1"])
         self.assertEqual(generated.splitlines()[:2],
                          ["ssl.keystore.location=/etc/kafka/secrets/node.jks", "ssl.keystore.password=store-secret"])

@@ -16,7 +16,7 @@ git -C kvorum init -q -b main
 git -C kvorum add .
 git -C kvorum -c user.name=test -c user.email=test@localhost commit -q -m client
 
-cp "$root"/tests/unit/client/consumer/*.cc app/main.cc
+cp "$root"/tests/unit/client/consumer/main.cc app/main.cc
 cat >app/CMakeLists.txt <<EOF
 cmake_minimum_required(VERSION 3.25)
 project(app CXX)
