@@ -118,6 +118,10 @@ void AddDirectorySamples(std::map<std::string, v1::MetadataRecord>& samples) {
   change.add_log_dirs(directory);
   copy("partition")->mutable_partition()->add_directories(directory);
   copy("partition_change")->mutable_partition_change()->add_directories(directory);
+  samples["partition_with_hints"].mutable_partition()->set_only_directories(directory);
+  auto& hinted = *samples["partition_change_with_hints"].mutable_partition_change();
+  hinted.set_only_directories(directory);
+  hinted.set_unchanged_fields(v1::PartitionChangeRecord::FIELD_ISR);
 }
 
 std::map<std::string, v1::MetadataRecord> SampleRecords() {
