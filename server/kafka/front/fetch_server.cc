@@ -138,6 +138,12 @@ void FetchServer::CheckHistory(Peer& peer) {
 void FetchServer::ReportRefusal(const Peer& peer) {
   const WaitingFetch& fetch = *peer.fetch;
   const BrokerLog log = LogOf(peer);
+  // During a switch, the last KRaft controllers fetch too. They are not brokers.
+  if (const KafkaImage& kafka = state_.image.kafka;
+      log.end.offset > Offset(0) && IsImportedPosition(kafka, log.end) &&
+      FindKafkaVoter(kafka.cluster->kraft_voters(), peer.replica_id) != nullptr) {
+    return;
+  }
   const std::string reason =
       fetch.refusal.has_value() ? fetch.refusal->reason : LaterEpoch(peer.replica_id, fetch.epoch);
   backend_.NoteRefused(log.broker, InvalidRequest(reason));

@@ -23,7 +23,7 @@ class KraftPositionTest : public FrontFixture {
     cluster->set_kraft_end_offset(100);
     cluster->set_kraft_last_epoch(3);
     if (is_rolling) {
-      cluster->add_kraft_voters();
+      cluster->add_kraft_voters()->set_node_id(9003);
     }
     state_.config = {.cluster_id = "c", .generation = kGeneration, .node_id = NodeId(9001)};
     state_.image = ImageSummary(*committed);
@@ -33,7 +33,7 @@ class KraftPositionTest : public FrontFixture {
 
   Result FetchWith(std::optional<int64_t> high_watermark, int32_t last_epoch = 3,
                    int64_t offset = 105) {
-    FetchRequest request{.cluster_id = "c", .replica = FetchRequest::Replica{.id = 7}};
+    FetchRequest request{.cluster_id = "c", .replica = FetchRequest::Replica{.id = replica_id_}};
     request.topics = {{Uuid({0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 1}),
                        {{.current_leader_epoch = kEpoch.value(),
                          .fetch_offset = offset,
@@ -50,6 +50,7 @@ class KraftPositionTest : public FrontFixture {
     return around.tasks.empty() ? Result::kHeld : Result::kGetsSnapshot;
   }
 
+  int32_t replica_id_ = 7;
   ClusterState state_;
   FetchServer server_{state_, around, around};
 };
@@ -65,6 +66,15 @@ TEST_F(KraftPositionTest, CommittedOrUnknownRecordsAreRefusedBeforeAnyRedirect) 
   EXPECT_EQ(FetchWith(101), Result::kRefused);
   EXPECT_EQ(FetchWith(-1, 3, 101 + kMaxUncommittedTail), Result::kRefused);
   EXPECT_EQ(FetchWith(std::nullopt, 3 + kEpochsSkipped), Result::kRefused);
+}
+
+TEST_F(KraftPositionTest, TheLastKraftControllerIsNotReportedAsARefusedBroker) {
+  TakeOver(/*is_rolling=*/true);
+  for (const int32_t id : {9003, 7}) {
+    replica_id_ = id;
+    EXPECT_EQ(FetchWith(101), Result::kRefused);
+    EXPECT_EQ(around.refused.contains(id), id == 7);
+  }
 }
 
 TEST_F(KraftPositionTest, StartingBrokerWithAShortTailIsServed) {
