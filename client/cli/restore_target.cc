@@ -15,6 +15,7 @@ using std::chrono::steady_clock;
 
 // After the upload, a controller writes its snapshot and sends nothing until it has finished.
 constexpr std::chrono::minutes kStorePatience{5};
+constexpr std::chrono::milliseconds kRestoreRetryPause{100};
 
 // Sends the backup on an open call. A controller that already has it responds early.
 grpc::Status SendFile(const CommandContext& context, const BackupPieces& file,
@@ -55,12 +56,11 @@ bool IsTransientRestoreError(const CallError& error) {
 template <typename Call>
 auto RetryBriefly(const CommandContext& context, const Call& call) {
   constexpr std::chrono::milliseconds kWindow{3'000};
-  constexpr std::chrono::milliseconds kRetryPause{100};
   auto answer = call();
   const auto deadline = steady_clock::now() + std::min(kWindow, context.timeout / 4);
   while (!answer.ok() && IsTransientRestoreError(answer.error()) &&
          steady_clock::now() < deadline) {
-    context.endpoints->Pause(steady_clock::now() + kRetryPause);
+    context.endpoints->Pause(steady_clock::now() + kRestoreRetryPause);
     answer = call();
   }
   return answer;
@@ -90,6 +90,33 @@ std::optional<CallError> RestoreOne(const CommandContext& context, const std::st
   CallError error = answered.error();
   error.message = Format("{}: {}", endpoint, error.message);
   return error;
+}
+
+// A controller on Kafka's files acts on a backup after it has answered. Until then, the cluster
+// that it has founded would answer the next command.
+std::optional<CallError> AwaitRestored(const CommandContext& context, const std::string& endpoint,
+                                       const v1::InitializeRequest& cluster) {
+  const auto deadline = steady_clock::now() + context.timeout;
+  while (true) {
+    const auto node = DescribeMember(context, endpoint, std::nullopt);
+    if (node.ok() && !node->kraft_directory().accepts_recovery()) {
+      // This changes nothing. It fails if a client's write has made the founded cluster permanent.
+      const auto answer = RetryBriefly(context, [&] {
+        return AskNode(context, endpoint, &Stub::Initialize, cluster, context.timeout);
+      });
+      return answer.ok() ? std::nullopt : std::optional(answer.error());
+    }
+    if (node.ok() && cluster.origin().only_surveys() && !node->initialized()) {
+      return std::nullopt;
+    }
+    if (steady_clock::now() >= deadline) {
+      return node.ok() ? LocalError(grpc::StatusCode::DEADLINE_EXCEEDED,
+                                    Format("{} has not installed the metadata: {}", endpoint,
+                                           node->advice()))
+                       : node.error();
+    }
+    context.endpoints->Pause(steady_clock::now() + kRestoreRetryPause);
+  }
 }
 
 }  // namespace
@@ -152,7 +179,10 @@ Result<RestoreTarget> FindRestoreTarget(const CommandContext& context,
 std::optional<CallError> SendBackup(const CommandContext& context, const RestoreTarget& target,
                                     const BackupPieces& file) {
   std::optional<CallError> error = AskAll(target.endpoints, [&](const std::string& endpoint) {
-    return RestoreOne(context, endpoint, file, target.cluster);
+    const auto failure = RestoreOne(context, endpoint, file, target.cluster);
+    return failure.has_value() || !target.has_unused_cluster
+               ? failure
+               : AwaitRestored(context, endpoint, target.cluster);
   });
   if (error.has_value()) {
     error->message += "\nRun the same command again to resume";

@@ -26,7 +26,7 @@ Result<RestoreTarget> FindRestoreTarget(const CommandContext& context,
                                         const InspectedBackup& backup, bool trusts_backup,
                                         bool awaits_controllers);
 
-// Sends the backup to all controllers of the target.
+// Sends the backup to all controllers of the target, and waits until they have acted on it.
 std::optional<CallError> SendBackup(const CommandContext& context, const RestoreTarget& target,
                                     const BackupPieces& file);
 

@@ -132,6 +132,7 @@ def restore_backup(world: World, random: Random) -> None:
     backup, topics = random.choice(world.backups)
     start_empty(world, random)
     world.quorum.ctl("cluster", "init", "--from-backup", backup)
+    assert {topic["name"] for topic in world.quorum.ctl("topic", "list")["topics"]} == topics, "it returned too early"
     resume(world)
     world.topics = set(topics)
 
