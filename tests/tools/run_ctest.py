@@ -111,6 +111,8 @@ def report_skips(results: dict[str, Result], expected: list[list[str]]) -> int:
 def main(arguments: list[str]) -> int:
     flaky = {name: reason for name, reason in read_list("flaky_tests.txt", 2)}
     expected = read_list("expected_skips.txt", 3)
+    # An unbuffered print() writes each argument separately, so another thread's log can split a line that a test reads.
+    os.environ.pop("PYTHONUNBUFFERED", None)
     with tempfile.TemporaryDirectory(prefix="kvorum-ctest-") as scratch:
         code, results = run_with_retry(arguments, flaky, Path(scratch))
     if report_skips(results, expected) and os.environ.get("CI", "").lower() not in ("", "0", "false"):
