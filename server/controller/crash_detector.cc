@@ -21,14 +21,15 @@ void CrashDetector::OnHeartbeat(BrokerId broker) {
 
 void CrashDetector::OnDisconnected(TimePoint now, BrokerId broker) {
   if (const auto watch = watches_.find(broker); watch != watches_.end() && watch->second.was_open) {
-    watch->second.check_at = now + kSettleTime;
+    checks_[broker] = now + kSettleTime;
   }
 }
 
 void CrashDetector::HandleTimer(TimePoint now) {
-  for (auto& [broker, watch] : watches_) {
-    if (watch.check_at <= now) {
-      watch.check_at = kNever;
+  for (const auto& [broker, due] : std::exchange(checks_, {})) {
+    if (due > now) {
+      checks_[broker] = due;
+    } else if (IsWatched(broker)) {
       Probe(broker);
     }
   }
@@ -36,8 +37,8 @@ void CrashDetector::HandleTimer(TimePoint now) {
 
 TimePoint CrashDetector::NextDeadline() const {
   TimePoint next = kNever;
-  for (const auto& [broker, watch] : watches_) {
-    next = std::min(next, watch.check_at);
+  for (const auto& [broker, due] : checks_) {
+    next = std::min(next, due);
   }
   return next;
 }
@@ -79,8 +80,8 @@ bool CrashDetector::IsSafeToFence(TimePoint now, BrokerId broker) const {
   bool risks_data = false;
   image.topics().VisitHostedBy(
       broker, {}, [&](const Topic& topic, int32_t /*index*/, const Partition& partition) {
-        risks_data = partition.isr == BrokerList{broker} && partition.replicas.size() > 1 &&
-                     IsUncleanElectionEnabled(image, topic);
+        risks_data =
+            partition.isr == BrokerList{broker} && WouldElectUncleanly(image, topic, partition);
         return !risks_data;
       });
   return !risks_data;

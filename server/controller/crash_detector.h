@@ -32,8 +32,14 @@ class CrashDetector {
   // Starts to watch a registered broker that has asked for early fencing.
   void Watch(BrokerId broker);
   bool IsWatched(BrokerId broker) const { return watches_.contains(broker); }
-  void Forget(BrokerId broker) { watches_.erase(broker); }
-  void Clear() { watches_.clear(); }
+  void Forget(BrokerId broker) {
+    watches_.erase(broker);
+    checks_.erase(broker);
+  }
+  void Clear() {
+    watches_.clear();
+    checks_.clear();
+  }
 
   // Probes the broker's port until it has been found open, because a refusal proves nothing about a
   // port that this controller could never reach.
@@ -48,7 +54,6 @@ class CrashDetector {
     uint64_t id = 0;  // tells the results of earlier watches apart
     bool was_open = false;
     bool is_probing = false;
-    TimePoint check_at = kNever;
   };
 
   void Probe(BrokerId broker);
@@ -60,6 +65,7 @@ class CrashDetector {
   const PortProbe probe_;
   const OnCrash on_crash_;
   std::map<BrokerId, Watched> watches_;
+  std::map<BrokerId, TimePoint> checks_;  // when to probe the brokers that have disconnected
   uint64_t last_id_ = 0;
   TimePoint next_fencing_{};
 };

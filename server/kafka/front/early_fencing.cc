@@ -283,8 +283,7 @@ std::string_view EarlyFencing::FindRisk(const MetadataImage& image, BrokerId bro
         }
         if (failure == Failure::kNotFetching) {
           risk = "it cannot fetch the metadata, but is the last in-sync replica of a partition";
-        } else if (partition.replicas.size() > partition.isr.size() &&
-                   IsUncleanElectionEnabled(image, topic)) {
+        } else if (WouldElectUncleanly(image, topic, partition)) {
           risk =
               "it is the last in-sync replica of a partition that allows unclean leader elections";
         }

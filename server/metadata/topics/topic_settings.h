@@ -19,4 +19,10 @@ inline bool IsUncleanElectionEnabled(const MetadataImage& image, const Topic& to
   return value != nullptr && *value == "true";
 }
 
+// Returns true if fencing the whole ISR would elect a replica that lacks acknowledged records.
+inline bool WouldElectUncleanly(const MetadataImage& image, const Topic& topic,
+                                const Partition& partition) {
+  return partition.replicas.size() > partition.isr.size() && IsUncleanElectionEnabled(image, topic);
+}
+
 }  // namespace kvorum
