@@ -23,13 +23,6 @@ constexpr char kForeignLogRemedy[] =
     "back or run `kvorumctl kafka recover` on empty controllers. To discard this broker's metadata "
     "instead, stop it and move its __cluster_metadata-0 aside";
 
-// Returns the last span whose epoch is at most `epoch`, or null.
-const v1::EpochSpan* SpanUpTo(const EpochSpans& spans, int32_t epoch) {
-  const auto after = std::partition_point(
-      spans.begin(), spans.end(), [epoch](const auto& span) { return span.epoch() <= epoch; });
-  return after == spans.begin() ? nullptr : &*(after - 1);
-}
-
 // Returns true if `position` can be in the part of the log that was trimmed before `spans` began.
 bool PrecedesSpans(const EpochSpans& spans, OffsetAndEpoch position) {
   return spans.empty() || (position.epoch.value() <= spans[0].epoch() &&

@@ -53,12 +53,17 @@ std::string ForeignLogMessage(const BrokerLog& log);
 
 using EpochSpans = google::protobuf::RepeatedPtrField<v1::EpochSpan>;
 
+// Returns the last span whose epoch is at most `epoch`, or null.
+inline const v1::EpochSpan* SpanUpTo(const EpochSpans& spans, int32_t epoch) {
+  const auto after = std::partition_point(
+      spans.begin(), spans.end(), [epoch](const auto& span) { return span.epoch() <= epoch; });
+  return after == spans.begin() ? nullptr : &*(after - 1);
+}
+
 // Returns true if a prefix of the log that `spans` describe ends at `position`.
 inline bool ContainsPosition(const EpochSpans& spans, OffsetAndEpoch position) {
-  const auto span = std::partition_point(spans.begin(), spans.end(), [&](const v1::EpochSpan& one) {
-    return one.epoch() < position.epoch.value();
-  });
-  return span != spans.end() && span->epoch() == position.epoch.value() &&
+  const v1::EpochSpan* span = SpanUpTo(spans, position.epoch.value());
+  return span != nullptr && span->epoch() == position.epoch.value() &&
          position.offset.value() >= span->start_offset() &&
          (span->end_offset() == 0 || position.offset.value() <= span->end_offset());
 }
