@@ -89,6 +89,18 @@ TEST_F(BalanceGuardsTest, EveryBrokerLeadsAPartitionOfANewTopic) {
   }
 }
 
+TEST_F(BalanceGuardsTest, ExclusiveTopicsAreNeitherMovedNorReplicated) {
+  AddBrokers(2);
+  AddTopic("shards", "partition_count: 12 exclusive: true");
+  AddTopic("t", "partition_count: 6 replication_factor: 1");
+  AddBroker(3);
+  EXPECT_THAT(MessageOf(Alter("set_replicas { topic: 'shards' replication_factor: 2 }")),
+              testing::HasSubstr("is exclusive"));
+  ASSERT_TRUE(Alter("action: ACTION_REBALANCE").ok());
+  EXPECT_EQ(Settle().outcome().result(), v1::BalanceOutcome::RESULT_REACHED);
+  EXPECT_EQ(ReplicasOn(3), 2);
+}
+
 TEST_F(BalanceGuardsTest, RestartPlanHasOneBatchForEachRack) {
   for (int32_t id = 1; id <= 6; ++id) {
     AddBroker(id, std::to_string(id % 3));
