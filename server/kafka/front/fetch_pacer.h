@@ -12,8 +12,8 @@ namespace kvorum::kafka {
 // waits. Owned by FetchServer.
 class FetchPacer {
  public:
-  static constexpr Duration kIntervalPerBroker = std::chrono::microseconds(200);
-  static constexpr Duration kMaxInterval = std::chrono::milliseconds(60);
+  static constexpr Duration kIntervalPerBroker = std::chrono::microseconds(300);
+  static constexpr Duration kMaxInterval = std::chrono::milliseconds(100);
   static constexpr int kBurst = 4;
 
   // Returns the time from which a broker at `position` may get the log up to `end`.
