@@ -33,9 +33,11 @@ ROWS = (
     Row("topic.missed", "  Topics that a broker lacked after the answer", "of 1,000", target_value=1),
     Row("configs", "Config changes, {in_flight} in flight", "/s", 5),
     Row("change", "One change, until {brokers:,} brokers have it", "ms", 1),
+    # A switch has no target for CPU or bytes, because it includes KRaft's work and sends each broker a snapshot.
     *(row for key, title in FLEET_WORK for row in (
-        Row(key, title, "ms", 1), Row(f"{key}.cpu", "  CPU of the controllers", "ms", 4),
-        Row(f"{key}.sent", "  Sent to the brokers", "kB", 0.953))),
+        Row(key, title, "ms", 1), Row(f"{key}.cpu", "  CPU of the controllers", "ms", None if key == "switch" else 4),
+        Row(f"{key}.kernel", "    In the kernel, for Kvorum's Kafka sockets", "ms"),
+        Row(f"{key}.sent", "  Sent to the brokers", "kB", None if key == "switch" else 0.953))),
     Row("memory", "Controller memory, {partitions:,} partitions", "MiB"),
     Row("memory.peak", "Peak controller memory, {brokers:,} brokers", "MiB", 3),
     Row("hang", "Active controller hung, until a topic is created", "ms"),

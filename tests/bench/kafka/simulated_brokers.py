@@ -1,8 +1,11 @@
 """Measures the rows with hundreds of brokers, which fetch, time out and retry as Kafka's do. See fleet/main.go."""
 import contextlib
 import json
+import os
+import socket
 import subprocess
 import time
+from collections import Counter
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Any, Iterator
@@ -11,7 +14,7 @@ from controllers import CLUSTER_ID
 from harness import run
 from testbed import Testbed, milliseconds_since
 
-ROWS = ("create", "memory", "change", "trickle", "fence", "bulk", "rack", "cold", "restart")
+ROWS = ("create", "memory", "change", "trickle", "fence", "bulk", "rack", "restart", "cold")
 OWN_CLUSTER_ROWS = ("behind", "switch")  # each needs a new cluster
 RELEASE = "4.1"
 PARTITIONS_PER_TOPIC = 50
@@ -26,9 +29,13 @@ class Fleet:
         self.bed, self.everyone, box = bed, list(range(bed.options.brokers)), bed.controllers.box
         self.peak_mib, self._ended_cpu = 0.0, 0.0
         run("go", "build", "-buildvcs=false", "-o", box.folder / "fleet", cwd=Path(__file__).with_name("fleet"))
+        # Each broker listens on its own address and also connects from it, so the port is reserved on all of them.
+        keeper = box.enter_context(socket.socket())
+        keeper.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+        keeper.bind(("", 0))
         self._driver: Any = subprocess.Popen(
             [box.folder / "fleet", f"-controllers={','.join(bed.addresses)}", f"-cluster={CLUSTER_ID}",
-             f"-port={box.free_address().split(':')[1]}", f"-brokers={bed.options.brokers}",
+             f"-port={keeper.getsockname()[1]}", f"-brokers={bed.options.brokers}",
              f"-fetch={bed.options.fetch_mib << 20}",
              f"-tls={box.security.authority.issue('admin') if box.security else ''}"],
             stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
@@ -58,6 +65,16 @@ class Fleet:
         self.peak_mib = max(self.peak_mib, int(peak_kib) / 1024)
         return time.clock_gettime(~pid << 3 | 2)  # Linux's CPU clock of that process
 
+    def _listener_kernel_ms(self) -> Counter[Path]:
+        """Returns the system time of each thread that serves Kvorum's Kafka sockets."""
+        times: Counter[Path] = Counter()
+        for process in self.bed.controllers.nodes.values():
+            for file in Path(f"/proc/{process.popen.pid}/task").glob("*/stat"):
+                with contextlib.suppress(OSError):  # the thread has ended
+                    if (fields := file.read_text().split())[1] == "(kv-kafka)":
+                        times[file] = int(fields[14]) * 1000 // os.sysconf("SC_CLK_TCK")
+        return times
+
     def end_controller(self, node: int, gracefully: bool) -> None:
         self._ended_cpu += self._cpu_seconds(node)
         process = self.bed.controllers.nodes[node]
@@ -69,13 +86,15 @@ class Fleet:
             return self._ended_cpu + sum(map(self._cpu_seconds, self.bed.controllers.nodes))
         time.sleep(1)  # for the work that the previous row has left
         self.do("stats")
-        start, cpu_before = time.monotonic(), cpu()
+        kernel_before, start, cpu_before = self._listener_kernel_ms(), time.monotonic(), cpu()
         try:
             yield
         except UnfinishedError as error:
             raise UnfinishedError(f"row {row}: {error}") from error
         self.bed.record(row, milliseconds_since(start))
         self.bed.record(f"{row}.cpu", (cpu() - cpu_before) * 1000)
+        if kernel := self._listener_kernel_ms() - kernel_before:
+            self.bed.record(f"{row}.kernel", kernel.total())
         counters = self.do("stats")["stats"]
         self.bed.record(f"{row}.sent", counters["bytes"] / 1000)
         faults = ("fenced", "timeouts", *(() if row in ("restart", "switch") else ("disconnects",)))
@@ -154,7 +173,7 @@ def share_one_cluster(fleet: Fleet) -> None:
     if "memory" in bed.options.rows:
         bed.record("memory", bed.largest_resident_mib())
     try:
-        for row in (change, trickle, fence, bulk, rack, cold, restart):
+        for row in (change, trickle, fence, bulk, rack, restart, cold):
             for _ in bed.rounds(1) if row.__name__ in bed.options.rows else ():
                 row(fleet)
     finally:
