@@ -24,9 +24,11 @@ fi
 
 arguments=()
 for argument; do
+    # ccache does not make a path relative if it follows `-Xclang -include`.
+    [[ $argument != */cmake_pch.hxx ]] || argument=$(realpath --relative-to=. "$argument")
     [[ $argument == -Werror ]] || arguments+=("$argument")
 done
-((${#arguments[@]} < $#)) || exec ccache "$@"
+((${#arguments[@]} < $#)) || exec ccache "${arguments[@]}"
 
 diagnostics=$(ccache "${arguments[@]}" 2>&1)
 status=$?

@@ -1,12 +1,14 @@
 #!/usr/bin/env python3
 """Checks that checkouts share compiled objects, and that the cache hides no change and no warning."""
 import os
+import shutil
 import subprocess
 import tempfile
 import unittest
 from pathlib import Path
 
 LAUNCHER = Path(__file__).resolve().parents[2] / "deploy/cached-compile.sh"
+CLANG = shutil.which("clang++-22") or shutil.which("clang++")
 
 
 class CachedCompileTest(unittest.TestCase):
@@ -26,6 +28,21 @@ class CachedCompileTest(unittest.TestCase):
                               cwd=root / "build", env=self.environment, capture_output=True, check=False)
         return None if done.returncode else (root / "build/a.o").read_bytes()
 
+    def compile_with_precompiled(self, checkout, header):
+        """Uses CMake's two commands for Clang, and returns the object."""
+        build = self.work / checkout / "build"
+        build.mkdir(parents=True)
+        prefix = build / "cmake_pch.hxx"
+        prefix.write_text(header)
+        (build / "empty.cc").touch()
+        (build / "a.cc").write_text("int answer = ANSWER;\n")
+        include = ["-Xclang", "-include", "-Xclang", prefix]
+        for flags in (["-emit-pch", *include, "-x", "c++-header", "-o", f"{prefix}.pch", "-c", build / "empty.cc"],
+                      ["-include-pch", "-Xclang", f"{prefix}.pch", *include, "-o", "a.o", "-c", build / "a.cc"]):
+            subprocess.run([LAUNCHER, build.parent, CLANG, "-Xclang", *flags], cwd=build, env=self.environment,
+                           check=True)
+        return (build / "a.o").read_bytes()
+
     def misses(self):
         lines = subprocess.check_output(["ccache", "--print-stats"], env=self.environment, text=True).splitlines()
         return int(dict(line.split() for line in lines)["cache_miss"])
@@ -39,6 +56,13 @@ class CachedCompileTest(unittest.TestCase):
 
     def test_a_changed_header_is_compiled(self):
         self.assertNotEqual(self.compile("first", "int answer = 1;"), self.compile("second", "int answer = 2;"))
+
+    @unittest.skipUnless(CLANG, "needs Clang")
+    def test_checkouts_share_an_object_only_if_their_precompiled_headers_are_equal(self):
+        first = self.compile_with_precompiled("first", "#define ANSWER 1\n")
+        self.assertEqual(self.compile_with_precompiled("other/second", "#define ANSWER 1\n"), first)
+        self.assertEqual(self.misses(), 1)
+        self.assertNotEqual(self.compile_with_precompiled("third", "#define ANSWER 2\n"), first)
 
     def test_a_cached_warning_fails_a_strict_build(self):
         self.assertIsNotNone(self.compile("first", "void F() { int unused; }"))
