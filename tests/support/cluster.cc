@@ -19,12 +19,15 @@ std::string Loopback(int port) { return fmt::format("127.0.0.1:{}", port); }
 
 }  // namespace
 
+// Resolved at start-up, because in a chroot the link breaks once a test unshares its mounts.
+static const std::filesystem::path kOwnProgram = std::filesystem::canonical("/proc/self/exe");
+
 std::string Cluster::BinaryPath(const std::string& name) {
   if (const char* other = std::getenv("KVORUM_TEST_DAEMON");
       other != nullptr && name == "kvorumd") {
     return other;  // another build, to compare with
   }
-  return (std::filesystem::canonical("/proc/self/exe").parent_path() / name).string();
+  return (kOwnProgram.parent_path() / name).string();
 }
 
 Cluster::Cluster(ClusterOptions options)
