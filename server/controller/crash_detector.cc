@@ -26,10 +26,13 @@ void CrashDetector::OnDisconnected(TimePoint now, BrokerId broker) {
 }
 
 void CrashDetector::HandleTimer(TimePoint now) {
-  for (const auto& [broker, due] : std::exchange(checks_, {})) {
+  for (auto check = checks_.begin(); check != checks_.end();) {
+    const auto [broker, due] = *check++;
     if (due > now) {
-      checks_[broker] = due;
-    } else if (IsWatched(broker)) {
+      continue;
+    }
+    checks_.erase(broker);
+    if (IsWatched(broker)) {
       Probe(broker);
     }
   }
