@@ -17,15 +17,16 @@ class Sandbox(contextlib.ExitStack):
         self.folder = folder or Path(self.enter_context(tempfile.TemporaryDirectory(prefix="kvorum-test-")))
         self.processes: list[tuple[str, Process]] = []
 
-    def free_address(self, owner: str = "") -> str:
-        """The socket stays bound without listening, so that no other test gets the port of a stopped node.
-
-        `owner` names the process that will listen there. A subclass can give each process its own host.
-        """
+    def reserve_port(self, host: str = "127.0.0.1") -> int:
+        """The socket stays bound without listening, so that no other test gets the port of a stopped node."""
         keeper = self.enter_context(socket.socket())
         keeper.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
-        keeper.bind(("127.0.0.1", 0))
-        return f"127.0.0.1:{keeper.getsockname()[1]}"
+        keeper.bind((host, 0))
+        return int(keeper.getsockname()[1])
+
+    def free_address(self, owner: str = "") -> str:
+        """`owner` names the process that will listen there. A subclass can give each process its own host."""
+        return f"127.0.0.1:{self.reserve_port()}"
 
     def spawn(self, *command: str | Path, name: str = "", **options: Any) -> Process:
         """Starts a process. `name` labels its log, and `options` go to subprocess.Popen."""

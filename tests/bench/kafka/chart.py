@@ -37,9 +37,9 @@ def draw_row(one: report.Comparison, top: int) -> list[str]:
 
 
 def draw(results: report.Results) -> str:
-    """Draws the main rows that have samples of both systems. The time of `trickle` is set by its fixed rate."""
+    """Draws the main rows that have samples of both systems."""
     rows = [one for one in report.compare(results)
-            if one.ratio() is not None and "." not in one.row.key and one.row.key != "trickle"]
+            if one.ratio() is not None and "." not in one.row.key and not one.row.has_fixed_rate]
     if not rows:
         raise ValueError("no row has samples of both systems")
     height, settings = TOP + len(rows) * ROW_HEIGHT + 12, results["settings"]

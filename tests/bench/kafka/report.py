@@ -15,17 +15,20 @@ class Row:
     unit: str
     target_ratio: float | None = None
     target_value: float | None = None  # the most that Kvorum's value may be
+    has_fixed_rate: bool = False  # the driver's pace sets the time, so the chart omits the row
+
+
+def fleet_rows(key: str, title: str, has_fixed_rate: bool = False, has_cost_targets: bool = True) -> list[Row]:
+    """Returns the rows of one workload on simulated brokers."""
+    return [Row(key, title, "ms", 1, has_fixed_rate=has_fixed_rate),
+            Row(f"{key}.cpu", "  CPU of the controllers", "ms", 4 if has_cost_targets else None),
+            Row(f"{key}.kernel", "    In the kernel, for Kvorum's Kafka sockets", "ms"),
+            Row(f"{key}.sent", "  Sent to the brokers", "kB", 0.953 if has_cost_targets else None)]
 
 
 # The row, its title, and the most milliseconds until the fence.
 LOSSES = (("vanish", "Broker killed and its address gone", 1000), ("silent", "A broker's machine silent", 2500),
           ("two", "Two of six machines silent", 2500), ("machine", "Active controller's machine silent", None))
-FLEET_WORK = (("create", "Creating {partitions:,} partitions on {brokers:,} brokers"),
-              ("trickle", "Config changes at 100 a second"), ("fence", "One broker restarts"),
-              ("bulk", "One request creates 9,900 partitions"), ("rack", "A rack returns, until all ISRs are full"),
-              ("cold", "All brokers start without metadata"), ("behind", "Most brokers return, far behind"),
-              ("restart", "Restarting all controllers, {partitions:,} partitions"),
-              ("switch", "KRaft's controllers are replaced in turn"))
 ROWS = (
     Row("failover", "Active controller killed, until a topic is created", "ms", 25),
     Row("producer", "Leader broker killed, longest wait of a producer", "ms", 20),
@@ -33,11 +36,16 @@ ROWS = (
     Row("topic.missed", "  Topics that a broker lacked after the answer", "of 1,000", target_value=1),
     Row("configs", "Config changes, {in_flight} in flight", "/s", 5),
     Row("change", "One change, until {brokers:,} brokers have it", "ms", 1),
-    # A switch has no target for CPU or bytes, because it includes KRaft's work and sends each broker a snapshot.
-    *(row for key, title in FLEET_WORK for row in (
-        Row(key, title, "ms", 1), Row(f"{key}.cpu", "  CPU of the controllers", "ms", None if key == "switch" else 4),
-        Row(f"{key}.kernel", "    In the kernel, for Kvorum's Kafka sockets", "ms"),
-        Row(f"{key}.sent", "  Sent to the brokers", "kB", None if key == "switch" else 0.953))),
+    *fleet_rows("create", "Creating {partitions:,} partitions on {brokers:,} brokers"),
+    *fleet_rows("trickle", "Config changes at 100 a second", has_fixed_rate=True),
+    *fleet_rows("fence", "One broker restarts"),
+    *fleet_rows("bulk", "One request creates 9,900 partitions"),
+    *fleet_rows("rack", "A rack returns, until all ISRs are full"),
+    *fleet_rows("cold", "All brokers start without metadata"),
+    *fleet_rows("behind", "Most brokers return, far behind"),
+    *fleet_rows("restart", "Restarting all controllers, {partitions:,} partitions"),
+    # A switch includes KRaft's work and sends each broker a snapshot.
+    *fleet_rows("switch", "KRaft's controllers are replaced in turn", has_cost_targets=False),
     Row("memory", "Controller memory, {partitions:,} partitions", "MiB"),
     Row("memory.peak", "Peak controller memory, {brokers:,} brokers", "MiB", 3),
     Row("hang", "Active controller hung, until a topic is created", "ms"),

@@ -2,7 +2,6 @@
 import contextlib
 import json
 import os
-import socket
 import subprocess
 import time
 from collections import Counter
@@ -30,13 +29,10 @@ class Fleet:
         self.peak_mib, self._ended_cpu = 0.0, 0.0
         run("go", "build", "-buildvcs=false", "-o", box.folder / "fleet", cwd=Path(__file__).with_name("fleet"))
         # Each broker listens on its own address and also connects from it, so the port is reserved on all of them.
-        keeper = box.enter_context(socket.socket())
-        keeper.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
-        keeper.bind(("", 0))
+        port = box.reserve_port("")
         self._driver: Any = subprocess.Popen(
             [box.folder / "fleet", f"-controllers={','.join(bed.addresses)}", f"-cluster={CLUSTER_ID}",
-             f"-port={keeper.getsockname()[1]}", f"-brokers={bed.options.brokers}",
-             f"-fetch={bed.options.fetch_mib << 20}",
+             f"-port={port}", f"-brokers={bed.options.brokers}", f"-fetch={bed.options.fetch_mib << 20}",
              f"-tls={box.security.authority.issue('admin') if box.security else ''}"],
             stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
         box.callback(self._driver.kill)
