@@ -277,7 +277,7 @@ ImportResult RecoverFromBrokers(const ImportRequest& request) {
   MergeSpans(log->epochs, *history.mutable_kafka_history()->mutable_epochs());
   *report.mutable_epochs() = history.kafka_history().epochs();
   report.set_first_epoch(
-      JumpAhead({log->end.offset, log->end.epoch}).value_or(Provenance()).last_epoch.value());
+      FirstEpochAfter(log->end.epoch, /*is_recovery=*/true).value_or(Epoch(0)).value());
   KraftState& state = log->state;
   SkipUnfetchedChanges(state, report);
   const ControllerProperties properties = PropertiesInLog(request, state, report);

@@ -6,6 +6,7 @@
 
 #include "absl/status/statusor.h"
 #include "kvorum/v1/record.pb.h"
+#include "server/base/status_macros.h"
 #include "server/metadata/provenance.h"
 #include "server/metadata/restored_image.h"
 
@@ -23,6 +24,14 @@ inline absl::StatusOr<Provenance> JumpAhead(Provenance provenance, int64_t extra
   provenance.end_offset = provenance.end_offset + offsets;
   provenance.last_epoch = Epoch(provenance.last_epoch.value() + kEpochsSkipped);
   return provenance;
+}
+
+// Returns the epoch with which a cluster starts from a log that ends in `last`. A recovery skips
+// more than a take-over, because a 4.0 broker learns the epoch of a take-over that then refuses it.
+inline absl::StatusOr<Epoch> FirstEpochAfter(Epoch last, bool is_recovery) {
+  constexpr int32_t kRecoveryMargin = kEpochsSkipped / 16;
+  KVORUM_ASSIGN_OR_RETURN(const Provenance ahead, JumpAhead({Offset(0), last}));
+  return Epoch(ahead.last_epoch.value() + (is_recovery ? kRecoveryMargin : 0));
 }
 
 // A broker that loads a snapshot restarts its transaction coordinators. If their epochs are

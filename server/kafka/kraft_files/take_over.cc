@@ -54,8 +54,10 @@ absl::Status CheckTakeOver(const v1::KraftSource& source, const ServerConfig& co
 absl::StatusOr<std::shared_ptr<const MetadataImage>> TakenOverImage(const MetadataImage& imported,
                                                                     uint64_t generation) {
   v1::FirstState first;
-  KVORUM_ASSIGN_OR_RETURN(const Provenance ahead, JumpAhead(imported.provenance()));
-  first.set_epoch(ahead.last_epoch.value());
+  KVORUM_ASSIGN_OR_RETURN(const Epoch epoch,
+                          FirstEpochAfter(imported.provenance().last_epoch,
+                                          imported.kafka().known_history().is_recovered()));
+  first.set_epoch(epoch.value());
   first.set_generation(generation);
   first.mutable_source()->set_offset(imported.provenance().end_offset.value());
   first.mutable_source()->set_epoch(imported.provenance().last_epoch.value());

@@ -3,6 +3,7 @@
 #include "server/base/random.h"
 #include "server/kafka/kraft_files/export.h"
 #include "server/kafka/kraft_files/take_over.h"
+#include "server/metadata/metadata_delta.h"
 #include "server/metadata/restored_image.h"
 #include "tests/fuzz/kraft_log.h"
 #include "tests/unit/kraft_files/kraft_fixture.h"
@@ -317,6 +318,15 @@ TEST_F(MoveTest, ATakeOverChecksTheControllerAndMovesOnlyTheLog) {
   EXPECT_GT(std::abs(first->provenance().end_offset -
                      TakenOverImage(image(), 2).value()->provenance().end_offset),
             1 << 20);
+
+  // A recovery from the same log is ahead of that take-over, even after many elections.
+  v1::MetadataRecord history;
+  history.mutable_kafka_history()->set_is_recovered(true);
+  MetadataDelta recovered(image());
+  recovered.Replay(history, image().provenance().end_offset - 1);
+  const auto second = TakenOverImage(*recovered.Apply(image().provenance()), 2).value();
+  EXPECT_GT(second->provenance().last_epoch.value(),
+            first->provenance().last_epoch.value() + 50'000);
 }
 
 }  // namespace
