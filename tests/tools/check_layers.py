@@ -175,6 +175,8 @@ def main():
                     breaches.append(f"{relative}: {folder} must not mention {pattern}")
             if CREDENTIALS.search(code) and relative.as_posix() not in MAKERS_OF_CREDENTIALS:
                 breaches.append(f"{relative}: makes credentials; only {' and '.join(MAKERS_OF_CREDENTIALS)} do")
+            if "fmt::join" in code and "<fmt/ranges.h>" not in code:
+                breaches.append(f"{relative}: include <fmt/ranges.h>, which declares fmt::join since fmt 11")
             if "#pragma once" not in text and path.suffix == ".h":
                 breaches.append(f"{relative}: a header without #pragma once")
     for breach in breaches:

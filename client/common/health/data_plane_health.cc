@@ -1,6 +1,7 @@
 #include "client/common/health/data_plane_health.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <string>
