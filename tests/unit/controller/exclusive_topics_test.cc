@@ -173,7 +173,8 @@ TEST_F(ExclusiveTopicsTest, RefusesBadCallsAndManualChanges) {
   bad[1].mutable_lease()->set_seconds(31);
   bad[2].mutable_lease()->set_seconds(2);
   bad[3].mutable_options()->set_reason("why");
-  bad[4].mutable_held_tokens()->Resize(kMaxClaimsPerLease + 1, 1);
+  const std::vector<int64_t> too_many(kMaxClaimsPerLease + 1, 1);
+  bad[4].mutable_held_tokens()->Assign(too_many.begin(), too_many.end());
   const Offset end = log.log_end_offset();
   for (const auto& request : bad) {
     EXPECT_EQ(Do(request)->reason(), ErrorReason::INVALID_REQUEST);
