@@ -85,6 +85,7 @@ def grow_and_shrink(quorum: KafkaStart, _: Cluster) -> None:
 
 
 def remove_broker(quorum: KafkaStart, cluster: Cluster) -> None:
+    quorum.ctl("balance", "set", "--disk-limit", "90")  # the brokers report the host's disk
     run(quorum.bin_dir / "kvorumctl", "--endpoints", quorum.endpoints, "--timeout", "240s",
         "broker", "remove", "4", "--wait", "finished")
     cluster.brokers.pop(4).stop()
