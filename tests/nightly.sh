@@ -16,11 +16,12 @@
 #   conda            the tests with current libraries, from deploy/environment.yml
 set -euo pipefail
 cd "$(dirname "$0")/.."
+source tests/tools/phases.sh
 
 all=(optimized asan tsan slow kafka kafka-versions kafka-suite upgrade unsigned-char mutants fuzz debian-12 debian-13 conda)
 usage() { sed -n '2,16s/^# \{0,1\}//p' tests/nightly.sh; }
 
-ctest_options=(--output-on-failure --no-tests=error)
+ctest_options=(--output-on-failure --no-tests=error --parallel "$(test_slots)")
 
 # Runs ctest in build/$1, with the other arguments as its options.
 run_tests() { tests/tools/run_ctest.py --test-dir "build/$1" "${ctest_options[@]}" "${@:2}"; }
@@ -46,7 +47,7 @@ build_earlier_release() {
 run_in_conda() {
     # These tests call protoc for Debian's Java and Python runtimes, which reject the code of conda's protoc.
     local debian_protoc='java|broker_check_test' status=0
-    local conda_tests=(tests/tools/run_ctest.py --test-dir build/conda "${ctest_options[@]}" --parallel 2)
+    local conda_tests=(tests/tools/run_ctest.py --test-dir build/conda "${ctest_options[@]}")
     # data_portability_test moves a data directory between the two builds.
     cmake --preset release >/dev/null
     cmake --build --preset release --target kvorumd kvorumctl
@@ -93,7 +94,7 @@ run_part() {
             ;;
         unsigned-char)
             build_variant unsigned-char -DCMAKE_CXX_FLAGS=-funsigned-char
-            run_tests unsigned-char --parallel 2 --label-regex unit
+            run_tests unsigned-char --label-regex unit
             ;;
         mutants)
             # The last column of mutants.txt starts with a test program.

@@ -37,8 +37,6 @@ phase install deploy/install-deps.sh "$tools"
 deploy/kafka/fetch.sh "$(<deploy/kafka/newest-version)" >/dev/null 2>&1 &
 phase build deploy/build.sh "$preset" "$target"
 wait
-# Most tests wait for timeouts and for other processes, so two share each core. One more runs in the background.
-parallel=$(($(nproc) < 4 ? 2 * $(nproc) + 1 : 9))
-phase tests tests/tools/run_ctest.py --preset "$preset" "${labels[@]}" --parallel $parallel "${options[@]}"
+phase tests tests/tools/run_ctest.py --preset "$preset" "${labels[@]}" --parallel "$(test_slots)" "${options[@]}"
 [[ $group != core ]] || echo "tests/run.sh --all adds the simulator, the comparisons with KRaft, the Java client, the web UI,
 the runbooks, the deployment files and the checks of earlier releases. It installs more tools, and takes much longer."

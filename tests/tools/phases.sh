@@ -1,6 +1,10 @@
-# Sourced by the scripts that report how long their phases take.
+# Sourced by the scripts that run tests.
 # shellcheck shell=bash
 
+# Most tests wait for timeouts and for other processes, so two share each core. One more runs in the background.
+test_slots() { echo $(($(nproc) < 4 ? 2 * $(nproc) + 1 : 9)); }
+
+# Runs a command and reports how long it took.
 # Usage: phase NAME COMMAND...
 phase() {
     local start=$SECONDS status=0
