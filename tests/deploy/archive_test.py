@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """Runs a three-node cluster from the release archive in a bare Debian 13 root, in plaintext and with TLS.
 
+A controller and kvorumctl also load each kind of Kafka's key stores, because the archive has no OpenSSL modules.
 The programs run as an unprivileged user from a path with a space. They run under strace, which shows that they use no
 path that another user could create, such as that of the build environment.
 
@@ -19,10 +20,13 @@ import sys
 import tempfile
 from pathlib import Path
 
-from harness import USER_ENVIRONMENT, Controllers, Sandbox, wait_for
+from harness import TOP, USER_ENVIRONMENT, Controllers, Sandbox, run, wait_for
+
+sys.path.insert(0, str(TOP / "tests/kafka"))
+from admission.pki import PASSWORD, Pki  # noqa: E402
+from controllers import CLUSTER_ID  # noqa: E402
 
 NODES = (1, 2, 3)
-ROOT = Path(__file__).resolve().parents[2]
 CLONE_NEWNS = 0x20000
 NOBODY = 65534
 OLDEST_GLIBC = (2, 34)
@@ -30,7 +34,8 @@ OLDEST_GLIBC = (2, 34)
 INSIDE = Path("/mnt")
 UNPACKED = "with a space"
 # The archive, the files named on command lines, and directories in which only root can create files.
-ALLOWED = re.compile(rf"{INSIDE}(/({UNPACKED}|plain|tls)(/.*)?)?|(\.|data-\d|certificates|prod\.backup.*)(/.*)?|/"
+ALLOWED = re.compile(rf"{INSIDE}(/({UNPACKED}|plain|tls|stores)(/.*)?)?"
+                     r"|(\.|data-\d|certificates|prod\.backup.*)(/.*)?|/"
                      r"|/(etc|usr|lib|lib64|proc|sys|var/run/nscd)(/.*)?|/dev/(null|u?random)|")
 
 
@@ -42,7 +47,7 @@ def check_glibc(tree):
 
 
 def unpack(programs, shared):
-    archive = subprocess.check_output([ROOT / "deploy/archive.sh", shared, programs], text=True).strip()
+    archive = subprocess.check_output([TOP / "deploy/archive.sh", shared, programs], text=True).strip()
     subprocess.run(["tar", "-xzf", archive, "-C", shared], check=True)
     name = Path(archive).name.removesuffix(".tar.gz")
     assert re.fullmatch(r"kvorum-[\d.]+-linux-amd64", name), name
@@ -114,6 +119,43 @@ def exercise(root, shared, tls):
         ctl("backup save prod.backup")
 
 
+def make_key_stores(folder):
+    """Returns the type and file name of stores that hold the same key."""
+    pki = Pki(folder)
+    # Java encrypted PKCS 12 with RC2 and Triple DES until 2021.
+    run("openssl", "pkcs12", "-export", "-legacy", "-in", "kafka.pem", "-passout", f"pass:{PASSWORD}",
+        "-out", "old.p12", cwd=folder)
+    run("openssl", "pkcs8", "-topk8", "-v1", "PBE-SHA1-3DES", "-in", "kafka.key", "-passout", f"pass:{PASSWORD}",
+        "-out", "encrypted.pem", cwd=folder)
+    with open(folder / "encrypted.pem", "a") as store:
+        store.write((folder / "kafka.crt").read_text())
+    current = [(kind, pki.key_store(kind, "kafka")["ssl.keystore.location"].name) for kind in ("JKS", "PKCS12")]
+    run("chown", "-R", str(NOBODY), folder)
+    return [*current, ("PKCS12", "old.p12"), ("PEM", "encrypted.pem")]
+
+
+def exercise_key_stores(root, shared):
+    cluster, inside = make_cluster(root, shared, "stores"), INSIDE / "stores"
+    with cluster.box as box:
+        for kind, store in make_key_stores(box.folder):
+            address = box.free_address()
+            tls = {"ssl.keystore.type": kind, "ssl.keystore.location": inside / store,
+                   "ssl.key.password" if kind == "PEM" else "ssl.keystore.password": PASSWORD,
+                   "ssl.truststore.type": "PEM", "ssl.truststore.location": inside / "ca.crt"}
+            files = {"client": {"security.protocol": "SSL"}, "controller": {
+                "process.roles": "controller", "node.id": 1, "log.dirs": inside / f"{store}.data",
+                "listeners": f"SSL://{address}", "controller.listener.names": "SSL",
+                "controller.quorum.voters": f"1@{address}", "ssl.client.auth": "required"}}
+            for name, properties in files.items():
+                (box.folder / name).write_text("".join(f"{key}={value}\n" for key, value in (tls | properties).items()))
+            cluster.shell(f"kvorumd kafka format -c {inside}/controller -t {CLUSTER_ID}")
+            controller = box.spawn(cluster.bin_dir / "kvorumd", "kafka", "start", inside / "controller")
+            ctl = f"kvorumctl --endpoints={address} --command-config={inside}/client --timeout=60s"
+            cluster.shell(f"{ctl} status --until-tolerates 0")
+            assert "User:CN=kafka" in cluster.shell(f"{ctl} whoami"), store
+            controller.stop()
+
+
 def check_paths(shared):
     paths = set()
     for trace in shared.glob("trace.*"):
@@ -140,6 +182,7 @@ def test(programs, work):
             subprocess.run(["mount", *source, root / target], check=True)
         exercise(root, shared, tls=False)
         exercise(root, shared, tls=True)
+        exercise_key_stores(root, shared)
         check_paths(shared)
         subprocess.run([*in_root(root, "plain"), INSIDE / UNPACKED / "bin/restore-drill.sh", "prod.backup"], check=True)
     finally:
@@ -147,7 +190,7 @@ def test(programs, work):
 
 
 def main():
-    tools = ["strace", "objdump"] + ([] if "KVORUM_DEBIAN_ROOT" in USER_ENVIRONMENT else ["debootstrap"])
+    tools = ["strace", "objdump", "keytool"] + ([] if "KVORUM_DEBIAN_ROOT" in USER_ENVIRONMENT else ["debootstrap"])
     missing = [tool for tool in tools if not shutil.which(tool)]
     if missing or ctypes.CDLL(None).unshare(CLONE_NEWNS) != 0:
         print(f"skipped: this test needs {', '.join(missing) or 'root'}")
