@@ -31,7 +31,7 @@ bool IsReached(const Cluster& cluster, int from, int to) {
 TEST(ClonedDiskTest, ACloneEndsAndSaysWhyAndTheOriginalCountsOn) {
   Cluster cluster;
   cluster.StartAll();
-  const int leader = cluster.WaitForLeader();
+  int leader = cluster.WaitForLeader();
   ASSERT_GE(leader, 0);
   WriteLoad load(cluster, 2, "load/");
   ASSERT_TRUE(load.AwaitMore(20));
@@ -39,9 +39,10 @@ TEST(ClonedDiskTest, ACloneEndsAndSaysWhyAndTheOriginalCountsOn) {
   const int clone = StartClone(cluster, original);
   ASSERT_TRUE(Eventually([&] {
     const auto answer = cluster.Describe(original);
-    return answer.has_value() && answer->header().leader_id() == leader + 1 &&
-           answer->high_watermark() > 0;
-  }));
+    // While only two voters run, a stall of either one causes an election.
+    leader = answer.has_value() ? answer->header().leader_id() - 1 : -1;
+    return leader >= 0 && leader != original && answer->high_watermark() > 0;
+  })) << cluster.ReadLog(original);
   const int32_t epoch = cluster.Describe(leader)->header().leader_epoch();
 
   cluster.Start(clone);

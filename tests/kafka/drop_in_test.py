@@ -143,7 +143,8 @@ def take_over_with_kills(quorum: DropIn, cluster: Cluster, broker: PlaceholderBr
     assert quorum.is_disabled(C) and (quorum.directory(C) / "kvorum.old.2").exists()
     quorum.start_kvorum(C).expect("^kvorumd ready")
     quorum.stop(B)
-    quorum.start_kvorum(B).expect("took over")
+    # If KRaft has fetched from the new leader in the meantime, B joins as an observer and is promoted.
+    quorum.start_kvorum(B).expect("took over|voters_changed .* voters=9001,9002,9003")
 
 
 def main() -> None:
