@@ -24,9 +24,10 @@ for name in antrun compiler install jar resources surefire; do
     versions=(/usr/share/maven-repo/org/apache/maven/plugins/maven-"$name"-plugin/[0-9]*)
     plugins+=("-D$name.plugin.version=$(printf '%s\n' "${versions[@]##*/}" | sort -V | tail -1)")
 done
+# Debian's runtime rejects the code of a newer protoc, which may come first on the PATH.
 mvn --batch-mode --quiet --settings "$here/debian-settings.xml" -Doutput="$output" \
     -Dmaven.repo.local="$output/repository" -Dgrpc.version=$grpc -Dprotobuf.version=$protobuf \
-    -Dprotoc=protoc "${plugins[@]}" "${@:2}" install
+    -Dprotoc=/usr/bin/protoc "${plugins[@]}" "${@:2}" install
 # Maven installs pom.xml unchanged, but projects that use this repository need Debian's versions.
 sed -i -e "s|<grpc.version>[^<]*|<grpc.version>$grpc|" \
     -e "s|<protobuf.version>[^<]*|<protobuf.version>$protobuf|" \

@@ -58,7 +58,9 @@ def command_of(name, broker_id, endpoints, stubs):
 
 
 def compile_schema(stubs):
-    subprocess.run(["protoc", f"-I{PROTOS}", f"--python_out={stubs}", *PROTOS.glob("kvorum/v1/*.proto")], check=True)
+    # The system's Python runtime needs the code of the system's protoc.
+    subprocess.run(["/usr/bin/protoc", f"-I{PROTOS}", f"--python_out={stubs}", *PROTOS.glob("kvorum/v1/*.proto")],
+                   check=True)
 
 
 def points_with(verdict, done):
