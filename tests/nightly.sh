@@ -46,14 +46,14 @@ build_earlier_release() {
 
 run_in_conda() {
     local status=0
-    local conda_tests=(tests/tools/run_ctest.py --test-dir build/conda "${ctest_options[@]}")
+    local conda_tests=(deploy/conda.sh tests/tools/run_ctest.py --test-dir build/conda "${ctest_options[@]}")
     # data_portability_test moves a data directory between the two builds.
     cmake --preset release >/dev/null
     cmake --build --preset release --target kvorumd kvorumctl
     deploy/conda.sh cmake --preset release -B build/conda >/dev/null
     deploy/conda.sh cmake --build build/conda
-    deploy/conda.sh "${conda_tests[@]}" --label-exclude 'slow|lint' || status=1
-    deploy/conda.sh "${conda_tests[@]}" --tests-regex '^(archive|data_portability|image)_test$' || status=1
+    "${conda_tests[@]}" --label-exclude 'slow|lint' || status=1
+    "${conda_tests[@]}" --tests-regex '^(archive|data_portability|image)_test$' || status=1
     return "$status"
 }
 

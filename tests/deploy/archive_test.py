@@ -20,11 +20,12 @@ import sys
 import tempfile
 from pathlib import Path
 
-from harness import TOP, USER_ENVIRONMENT, Controllers, Sandbox, run, wait_for
+from harness import TOP, USER_ENVIRONMENT, Controllers, run, wait_for
 
 sys.path.insert(0, str(TOP / "tests/kafka"))
 from admission.pki import PASSWORD, Pki  # noqa: E402
 from controllers import CLUSTER_ID  # noqa: E402
+from installation import KafkaSandbox  # noqa: E402
 
 NODES = (1, 2, 3)
 CLONE_NEWNS = 0x20000
@@ -78,7 +79,7 @@ def make_cluster(root, shared, name):
         (wrappers / program).write_text(f"#!/bin/sh\nexec strace -D -f --seccomp-bpf -qq -e trace=%file "
                                         f'-o {shlex.quote(str(shared))}/trace.$$ {command} "$@"\n')
         (wrappers / program).chmod(0o755)
-    return Controllers(Sandbox(work), wrappers)
+    return Controllers(KafkaSandbox(work), wrappers)
 
 
 def exercise(root, shared, tls):
@@ -147,10 +148,10 @@ def exercise_key_stores(root, shared):
                 "listeners": f"SSL://{address}", "controller.listener.names": "SSL",
                 "controller.quorum.voters": f"1@{address}", "ssl.client.auth": "required"}}
             for name, properties in files.items():
-                (box.folder / name).write_text("".join(f"{key}={value}\n" for key, value in (tls | properties).items()))
-            cluster.shell(f"kvorumd kafka format -c {inside}/controller -t {CLUSTER_ID}")
-            controller = box.spawn(cluster.bin_dir / "kvorumd", "kafka", "start", inside / "controller")
-            ctl = f"kvorumctl --endpoints={address} --command-config={inside}/client --timeout=60s"
+                box.write_properties(name, tls | properties)
+            cluster.shell(f"kvorumd kafka format -c {inside}/controller.properties -t {CLUSTER_ID}")
+            controller = box.spawn(cluster.bin_dir / "kvorumd", "kafka", "start", inside / "controller.properties")
+            ctl = f"kvorumctl --endpoints={address} --command-config={inside}/client.properties --timeout=60s"
             cluster.shell(f"{ctl} status --until-tolerates 0")
             assert "User:CN=kafka" in cluster.shell(f"{ctl} whoami"), store
             controller.stop()

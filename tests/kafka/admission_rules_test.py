@@ -4,7 +4,6 @@
 Usage: admission_rules_test.py BIN_DIR [unittest arguments]
 """
 import http.client
-import os
 import socket
 import ssl
 import sys
@@ -224,7 +223,7 @@ class AdmissionRulesTest(unittest.TestCase):
             "2,000,000 iterations": {"ssl.keystore.location": folder / "slow"},
         }.items():
             site = self.site(self.pki.mutual_tls("kafka", "ca") | providers | properties)
-            if not any(name.endswith("SAN_OPTIONS") for name in os.environ):  # sanitizers map terabytes
+            if "san_init" not in run("nm", "--dynamic", BIN_DIR / "kvorumd"):  # sanitizers map terabytes
                 site.environment = ["prlimit", f"--data={200 << 20}", "--cpu=2"]
             self.assert_obstacle(site, words)
 
