@@ -13,11 +13,14 @@ namespace kvorum::publish {
 
 // One committed batch, encoded for the stream: shared by the ring and every cursor that is in it.
 struct TailEntry {
+  // The memory of an entry without its encoded parts. It dominates in a ring of small commits.
+  static constexpr size_t kOverheadBytes = 224;
+
   Offset from;
   Offset to;
   Epoch epoch;
   std::vector<EncodedUpdate> parts;
-  size_t bytes = 0;
+  size_t bytes = kOverheadBytes;  // plus the sizes of `parts`
 };
 using TailEntryPtr = std::shared_ptr<const TailEntry>;
 

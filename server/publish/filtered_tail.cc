@@ -8,12 +8,6 @@
 #include "server/publish/encode_update.h"
 
 namespace kvorum::publish {
-namespace {
-
-// The memory of an entry without its encoded parts. It dominates in a ring of empty commits.
-constexpr size_t kEntryOverheadBytes = 224;
-
-}  // namespace
 
 std::vector<v1::MetadataRecord> DecodeCommitted(const CommittedUpdate& update) {
   if (update.payload == nullptr) {
@@ -32,7 +26,6 @@ TailEntryPtr MakeFilteredEntry(v1::Commit commit, Offset from, const v1::Positio
   entry->from = from;
   entry->to = Offset(to.offset());
   entry->epoch = Epoch(to.epoch());
-  entry->bytes = kEntryOverheadBytes;
   entry->parts = EncodeFilteredCommit(std::move(commit), max_message_bytes);
   for (const EncodedUpdate& part : entry->parts) {
     entry->bytes += part.bytes();

@@ -96,7 +96,7 @@ TEST(CommittedTailTest, KeepsTheNewestHoweverLarge) {
   EXPECT_EQ(tail.bytes(), 500u);
 }
 
-TEST(CommittedTailTest, CountsTheEncodedBytes) {
+TEST(CommittedTailTest, CountsTheEncodedBytesAndTheEntry) {
   CommittedHistory history;
   history.AddControl();
   const CommittedUpdate commit = history.AddPuts(30, 100);
@@ -105,8 +105,19 @@ TEST(CommittedTailTest, CountsTheEncodedBytes) {
   for (const EncodedUpdate& part : entry->parts) {
     bytes += part.bytes();
   }
-  EXPECT_EQ(entry->bytes, bytes);
+  EXPECT_EQ(entry->bytes, bytes + TailEntry::kOverheadBytes);
   EXPECT_GT(entry->bytes, commit.payload->size());
+}
+
+TEST(CommittedTailTest, EmptyCommitsStayWithinTheLimit) {
+  constexpr size_t kLimit = 10'000;
+  CommittedHistory history;
+  CommittedTail tail(kLimit);
+  for (int i = 0; i < 1000; ++i) {
+    tail.Append(MakeTailEntry(history.AddControl(), kGeneration, 500));
+  }
+  const auto held = static_cast<size_t>(tail.end().offset.value() - tail.start().offset.value());
+  EXPECT_LE(held * (sizeof(TailEntry) + sizeof(EncodedUpdate) + sizeof(std::string)), kLimit);
 }
 
 TEST(CommittedTailDeathTest, RefusesAGap) {
