@@ -104,8 +104,8 @@ class Cluster(Quorum):
         self._users = users
         self.certificate_flags = ["--brokers", "3", "--users", ",".join([*users, "nobody"])]
         if memory_cap:
-            # Each malloc arena reserves address space, and their default number grows with the cores.
-            self.launcher = ["env", "MALLOC_ARENA_MAX=4", "prlimit", f"--as={memory_cap}", "--core=0"]
+            # Each jemalloc arena reserves address space, and their default number grows with the cores.
+            self.launcher = ["env", "MALLOC_CONF=narenas:4", "prlimit", f"--as={memory_cap}", "--core=0"]
 
     def __enter__(self) -> "Cluster":
         super().__enter__()
