@@ -159,7 +159,7 @@ class Cluster:
     def copy_metadata(self, broker: int, name: str) -> Path:
         """Copies what `kafka recover` needs from a running broker into the folder `name`."""
         source, copy, log = self.brokers[broker].log_dir, self.box.folder / name, "__cluster_metadata-0"
-        shutil.copytree(source / log, copy / log, ignore=shutil.ignore_patterns("*.tmp"))
+        shutil.copytree(source / log, copy / log, ignore=shutil.ignore_patterns("*.tmp", "*.part", "*.deleted"))
         shutil.copy(source / "meta.properties", copy)
         return copy
 
