@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <functional>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -119,7 +120,8 @@ class BalanceFixture : public ControllerFixture {
   }
 
   Partition PartitionOf(const std::string& topic, int32_t index = 0) const {
-    return committed->topics().Find(topic)->partitions.Find(index).value_or(Partition());
+    const std::optional<Partition> found = committed->topics().Find(topic)->partitions.Find(index);
+    return found.has_value() ? *found : Partition();
   }
   std::vector<int32_t> ReplicasOf(const std::string& topic) const {
     std::vector<int32_t> ids;
