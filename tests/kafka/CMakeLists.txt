@@ -49,7 +49,12 @@ drop_in_run(scram --security SCRAM-SHA-512)
 kafka_test(membership_test kafka 1800)
 kafka_test(admission_rules_test kafka 600)
 kafka_test(large_segment_test slow 600)
-kafka_test(random_admission_test slow 3600)
+foreach(seed 1 51)
+  add_test(NAME kafka_admission_from_seed_${seed}
+           COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/random_admission_test.py ${CMAKE_RUNTIME_OUTPUT_DIRECTORY}
+                   --first-seed ${seed} --seeds 50)
+  set_tests_properties(kafka_admission_from_seed_${seed} PROPERTIES LABELS slow TIMEOUT 1800 PROCESSORS 2)
+endforeach()
 kafka_test(life_cycle_run slow 1800)
 kafka_test(separation_run slow 1800)
 function(life_test name label)
