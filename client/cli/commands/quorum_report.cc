@@ -182,10 +182,14 @@ bool IsUnsettled(const QuorumReport& report, std::chrono::milliseconds elapsed) 
     if (condition == health::VoterCondition::kBadAddress) {
       return elapsed < kAddressRecheckTime;  // it may have restarted since the last check
     }
-    // A voter that does not answer here is alive only if the leader has had contact with it since.
     const ControllerReply* word = report.Find(voter);
-    return condition != health::VoterCondition::kDown &&
-           condition != health::VoterCondition::kBadDirectory && word != nullptr &&
+    if (condition == health::VoterCondition::kDown) {
+      // Between a failed address check and its next fetch, a voter that has moved looks crashed.
+      return word != nullptr && word->answer.has_value() && voter.last_heard_age_ms() >= 0 &&
+             voter.last_heard_age_ms() < kFetchCountsFor.count();
+    }
+    // A voter that does not answer here is alive only if the leader has had contact with it since.
+    return condition != health::VoterCondition::kBadDirectory && word != nullptr &&
            !word->answer.has_value() && voter.last_heard_age_ms() >= elapsed.count();
   });
 }

@@ -3,7 +3,12 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <atomic>
+#include <sstream>
+
+#include "client/cli/cli.h"
 #include "client/cli/commands/quorum_report.h"
+#include "tests/unit/client/fake_controller.h"
 
 namespace kvorum::client::cli {
 namespace {
@@ -79,6 +84,32 @@ TEST(VerdictTest, TheAdviceDependsOnHowTheVoterAnswers) {
   ControllerReply empty = Silent(1);
   empty.is_empty = true;
   EXPECT_THAT(Verdict(ReportOf({leader, empty})), HasSubstr("Mount its original disk"));
+}
+
+TEST(VerdictTest, WaitsForTheNextFetchOfAVoterThatHasMoved) {
+  std::atomic<int> calls = 0;
+  client::testing::FakeController leader;
+  client::testing::FakeController moved;
+  const auto view_of = [&](int32_t node_id) {
+    v1::DescribeQuorumResponse view = *SeenBy(node_id, 1, 2).answer;
+    view.mutable_voters(0)->set_client_endpoint(leader.endpoint());
+    view.mutable_voters(1)->set_client_endpoint(moved.endpoint());
+    return view;
+  };
+  moved.on_describe_quorum = [&](const auto&, auto& response) {
+    response = view_of(2);
+    return grpc::Status::OK;
+  };
+  leader.on_describe_quorum = [&](const auto&, auto& response) {
+    response = view_of(1);
+    // At first, the failed address check is newer than the last fetch, as it is after a crash.
+    response.mutable_voters(1)->mutable_address_problem()->set_age_ms(calls++ == 0 ? 20 : 500);
+    return grpc::Status::OK;
+  };
+  const std::vector<std::string> args = {"--endpoints", leader.endpoint(), "status"};
+  std::ostringstream out;
+  EXPECT_EQ(RunCli(args, out, out), ExitCode::kOk);
+  EXPECT_THAT(out.str(), HasSubstr("The leader cannot reach node 2"));
 }
 
 TEST(VerdictTest, TheDataPlaneChangesNeitherTheExitCodeNorTheHealthField) {
