@@ -24,6 +24,14 @@ RETRIABLE = {NETWORK_EXCEPTION, NOT_CONTROLLER}
 UNKNOWN_BROKER_WRITE = ("AllocateProducerIds", {"brokerId": -1, "brokerEpoch": -1})  # has no effect
 
 
+def copy_metadata_log(log_dir: Path, target: Path) -> Path:
+    """Skips the files that a running broker is about to rename or delete. Returns `target`."""
+    log = "__cluster_metadata-0"
+    shutil.copytree(log_dir / log, target / log, ignore=shutil.ignore_patterns("*.tmp", "*.part", "*.deleted"))
+    shutil.copy(log_dir / "meta.properties", target)
+    return target
+
+
 class Broker:
     def __init__(self, cluster: "Cluster", node: int, static_voters: bool) -> None:
         self._cluster, self.id, self._static_voters = cluster, node, static_voters
@@ -158,10 +166,7 @@ class Cluster:
 
     def copy_metadata(self, broker: int, name: str) -> Path:
         """Copies what `kafka recover` needs from a running broker into the folder `name`."""
-        source, copy, log = self.brokers[broker].log_dir, self.box.folder / name, "__cluster_metadata-0"
-        shutil.copytree(source / log, copy / log, ignore=shutil.ignore_patterns("*.tmp", "*.part", "*.deleted"))
-        shutil.copy(source / "meta.properties", copy)
-        return copy
+        return copy_metadata_log(self.brokers[broker].log_dir, self.box.folder / name)
 
     def wait_until_in_sync(self, *topics: str) -> None:
         for topic in topics:

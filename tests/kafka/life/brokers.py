@@ -10,6 +10,7 @@ import threading
 from pathlib import Path
 from typing import Any
 
+from clusters import copy_metadata_log
 from controllers import CLUSTER_ID, KafkaQuorum, kafka_uuid
 from installation import NEWEST, KafkaSandbox
 
@@ -54,9 +55,7 @@ class Broker(abc.ABC):
         return MIN_INSYNC_REPLICAS
 
     def copy_metadata(self, target: Path) -> Path:
-        shutil.copytree(self.directory / LOG, target / LOG, ignore=shutil.ignore_patterns("*.tmp"))
-        shutil.copy(self.directory / "meta.properties", target)
-        return target
+        return copy_metadata_log(self.directory, target)
 
 
 class StockBroker(Broker):
