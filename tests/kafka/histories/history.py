@@ -128,6 +128,9 @@ class History:
             self._request(key, topic, messages.alter_configs((messages.TOPIC, topic, [(messages.SET, key, value)])))
 
     def step(self) -> None:
+        # An expired session or another history can trigger a due unclean election, which the next event could hide.
+        if any(self._topics[topic].leader < 0 for topic in self._unclean_topics & self._topics.keys()):
+            self.play("none", lambda side: {})
         running = self._running()
         while running and len(self._topics) < TOPICS:
             topic, leader = f"t{next(UNIQUE_NUMBERS)}", self._random.choice(running).id
