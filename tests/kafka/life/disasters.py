@@ -1,6 +1,7 @@
 """Disasters, each with the remedy that the manual or the product's own messages give."""
 import re
 import shutil
+import time
 from random import Random
 
 from harness import wait_for
@@ -104,14 +105,19 @@ def lose_majority(world: World, random: Random) -> None:
 def start_from_old_copies(world: World, random: Random) -> None:
     quorum = world.quorum
     old = {node: world.new_path() for node in world.voters}
+    copied_epoch = quorum.ctl("quorum", "describe")["header"]["leader_epoch"]
     quorum.kill_all()
+    copied_at = time.time()
     for node, copy in old.items():
         shutil.copytree(quorum.data_dir(node), copy)
     world.start(*world.voters)
     world.write()
     trim_log(world, random)
-    end = int(quorum.ctl("quorum", "describe")["high_watermark"])
+    view = quorum.ctl("quorum", "describe")
+    end, lost_epochs = int(view["high_watermark"]), int(view["header"]["leader_epoch"] - copied_epoch)
     quorum.kill_all()
+    # Raft rule E12 covers one lost epoch for each second of the copies' age.
+    wait_for(lambda: time.time() - copied_at >= lost_epochs, "the copies to age", TIMEOUT_S)
     right = {node: quorum.data_dir(node).rename(world.new_path()) for node in world.voters}
     for node, copy in old.items():
         copy.rename(quorum.data_dir(node))
