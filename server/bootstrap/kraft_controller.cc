@@ -12,6 +12,7 @@
 #include "server/base/log.h"
 #include "server/base/status_macros.h"
 #include "server/bootstrap/bootstrap.h"
+#include "server/bootstrap/cluster_usage.h"
 #include "server/bootstrap/preflight.h"
 #include "server/kafka/client/kraft_probe.h"
 #include "server/kafka/kraft_files/import.h"
@@ -368,7 +369,6 @@ absl::Status KraftController::PrepareMember(ServerConfig& config) {
   SetListenerConfigs(admission_.stored());
   admission_.Restrict(config);
   KVORUM_RETURN_IF_ERROR(agreement_.SyncWithData(properties.generation, voters, name));
-  has_applied_log_ = false;
   unused_hash_.reset();
   if (agreement_.MayRecover()) {
     if (const auto first = storage_.LoadImage(agreement_.status().state().decided()); first.ok()) {
@@ -393,13 +393,9 @@ bool KraftController::HasEnded(const MemberFacts& facts) {
     *members_.Add() = VoterAt(id, voter.address.host, voter.address.port);
   }
   Publish("", facts.is_ready && facts.final_image == nullptr ? facts.raft.epoch.value() : 0);
-  // After a restart, the image lacks the end of the log until a leader has committed it again.
-  const bool is_empty = facts.raft.log_end.offset == Offset(0);
-  has_applied_log_ =
-      has_applied_log_ || (facts.applied_end > Offset(0) &&
-                           (facts.is_ready || facts.applied_end >= facts.raft.log_end.offset));
-  const bool is_unused = is_empty || (has_applied_log_ && unused_hash_ == facts.client_state_hash);
-  const bool is_used = !unused_hash_.has_value() || (has_applied_log_ && !is_unused);
+  const ClusterUsage usage = UsageOf(facts, unused_hash_);
+  const bool is_unused = usage == ClusterUsage::kUnused;
+  const bool is_used = usage == ClusterUsage::kUsed || !unused_hash_.has_value();
   recovery_.Update(is_used     ? RecoveryPermission::kRefused
                    : is_unused ? RecoveryPermission::kAllowed
                                : RecoveryPermission::kUnknown,

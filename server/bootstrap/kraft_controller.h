@@ -87,7 +87,6 @@ class KraftController final : public rpc::WaitingHost {
   KraftAdmission admission_{file_, security_};
   google::protobuf::RepeatedPtrField<v1::KafkaVoter> members_;  // as last seen here or by a peer
   std::optional<uint64_t> unused_hash_;  // ClientStateHash of a founded cluster's first state
-  bool has_applied_log_ = false;         // at some time since this member started
   std::string logged_;
   TimePoint next_log_;
 

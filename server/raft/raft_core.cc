@@ -222,6 +222,7 @@ RaftDescription RaftCore::Describe() const {
   description.high_watermark = state.high_watermark;
   description.log_start_offset = state.log.start();
   description.log_end = state.log.end_position();
+  description.recovered_end_offset = state.recovered_end.offset;
   description.durable_end_offset = state.log.durable_end();
   if (!state.snapshots.empty()) {
     description.latest_snapshot = state.snapshots.back().id;

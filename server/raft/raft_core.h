@@ -82,6 +82,7 @@ struct RaftDescription {
   Offset log_start_offset;
   OffsetAndEpoch log_end;  // epoch: of the last record
   Offset durable_end_offset;
+  Offset recovered_end_offset;  // the log end when this process started
   std::optional<SnapshotId> latest_snapshot;
   Offset epoch_start_offset;            // leader only
   VoterSet voters;                      // the newest, which counts
