@@ -32,6 +32,13 @@ def await_control_plane(cluster: Cluster, name: str) -> None:
     cluster.sync()
 
 
+def await_voter(quorum: DropIn, node: int) -> None:
+    """A controller that has followed Kvorum while it still ran KRaft joins as an observer, and is then promoted."""
+    directory = quorum.nodes[node].expect(rf"storage node={node} directory=(\S+)")
+    wait_for(lambda: any(voter["directory_id"] == directory
+                         for voter in quorum.ctl("quorum", "describe")["committed_voters"]), f"voter {node}")
+
+
 def move_in(quorum: DropIn, cluster: Cluster, leader_last: bool, name: str) -> None:
     leader = cluster.leader()
     others = [node for node in quorum.kafka_addresses if node != leader]
@@ -54,6 +61,7 @@ def move_in(quorum: DropIn, cluster: Cluster, leader_last: bool, name: str) -> N
         f"{max(quorum.nodes[node].memory_mib('VmHWM') for node in (first, second))} MiB")
     quorum.stop(third)
     quorum.start_kvorum(third).expect("^kvorumd ready")
+    await_voter(quorum, third)
     await_control_plane(cluster, f"{name}-in")
 
 

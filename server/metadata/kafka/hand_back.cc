@@ -70,7 +70,10 @@ absl::Status CheckSameVoters(const CommandContext& context, const v1::HandBackRe
     hash += StaticVoterHash(voter.node_id.value());
   }
   if (named != current) {
-    return InvalidRequest("voters: must name each current voter once");
+    return InvalidRequest(
+        fmt::format("the request must name each current voter once, and these are now {}. If the "
+                    "voters are changing, wait until that has finished and try again",
+                    fmt::join(current, ", ")));
   }
   for (const VoterLevels& voter : context.voters()) {
     if (HasStaticQuorum(*context.image.kafka().cluster) && voter.profile.has_value() &&
