@@ -4,12 +4,15 @@
 #include <gtest/gtest.h>
 #include <signal.h>
 
+#include <map>
+
 #include "tests/integration/torture.h"
 
 namespace kvorum::testing {
 namespace {
 
 constexpr int kSnapshotRounds = 50;
+constexpr int kRoundsPerNamespace = 5;  // on a fast disk, all rounds would fill one namespace
 constexpr int kPreloadedEntries = 200;
 constexpr size_t kPreloadedBytes = 20'000;  // each: a snapshot takes a while, and many chunks
 
@@ -41,6 +44,13 @@ class SnapshotTortureTest : public ::testing::Test {
                                          std::string(kPreloadedBytes, 'v')))
                       .ok());
     }
+  }
+
+  void StartLoad(const std::string& name_space) {
+    if (load_ != nullptr) {
+      load_->Stop();
+    }
+    load_ = &loads_.try_emplace(name_space, cluster_, 2, "load/", name_space).first->second;
   }
 
   // A moment that nothing in the cluster chooses.
@@ -75,14 +85,17 @@ class SnapshotTortureTest : public ::testing::Test {
   int installs_ = 0;  // that were interrupted
   Random random_ = TortureRandom();
   Cluster cluster_{SmallLogs()};
-  std::unique_ptr<WriteLoad> load_;
+  std::map<std::string, WriteLoad> loads_;  // by namespace
+  WriteLoad* load_ = nullptr;               // the running one
 };
 
 TEST_F(SnapshotTortureTest, AllNodesEndWithTheSameState) {
   const int rounds = TortureRounds(kSnapshotRounds);
-  load_ = std::make_unique<WriteLoad>(cluster_, 2, "load/");
   for (int round = 0; round < rounds; ++round) {
     SCOPED_TRACE(fmt::format("round {}", round));
+    if (round % kRoundsPerNamespace == 0) {
+      StartLoad(fmt::format("round-{}", round));
+    }
     ASSERT_NO_FATAL_FAILURE(AwaitRandomMoment());
     const int victim = static_cast<int>(random_.Below(3));
     switch (random_.Below(4)) {
@@ -100,13 +113,13 @@ TEST_F(SnapshotTortureTest, AllNodesEndWithTheSameState) {
   ASSERT_TRUE(load_->AwaitMore(20));
   load_->Stop();
   ASSERT_TRUE(AwaitConvergence(cluster_).has_value());
-  Entries entries = ListAll(*cluster_.MakeClient());
-  EXPECT_EQ(std::erase_if(entries,
-                          [](const auto& entry) { return entry.first.starts_with("preloaded/"); }),
-            static_cast<size_t>(kPreloadedEntries));
-  ExpectHolds(entries, *load_, "load/");
-  fmt::print("{} rounds, {} kills during an install: {} writes acknowledged, {} of unknown fate\n",
-             rounds, installs_, load_->acknowledged_count(), load_->unknown().size());
+  EXPECT_EQ(ListAll(*cluster_.MakeClient()).size(), static_cast<size_t>(kPreloadedEntries));
+  for (const auto& [name_space, load] : loads_) {
+    ExpectHolds(ListAll(*cluster_.MakeClient(), name_space), load, "load/");
+    fmt::print("{}: {} writes acknowledged, {} with an unknown outcome\n", name_space,
+               load.acknowledged_count(), load.unknown().size());
+  }
+  fmt::print("{} rounds, {} kills during an install\n", rounds, installs_);
   // Not every one says so: one that was killed between the two syncs of an install ends it when it
   // starts.
   EXPECT_TRUE(installs_ == 0 ||

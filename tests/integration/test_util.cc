@@ -126,9 +126,10 @@ client::Result<v1::PutEntryResponse> PutUntilAcknowledged(client::ControllerClie
   return answer;
 }
 
-Entries ListAll(client::ControllerClient& client) {
+Entries ListAll(client::ControllerClient& client, const std::string& name_space) {
   Entries entries;
   v1::ListEntriesRequest request;
+  request.set_namespace_(name_space);
   request.mutable_page()->set_page_size(10'000);
   do {
     const auto page = client.ListEntries(request);
@@ -144,8 +145,9 @@ Entries ListAll(client::ControllerClient& client) {
   return entries;
 }
 
-WriteLoad::WriteLoad(const Cluster& cluster, int threads, std::string prefix)
-    : prefix_(std::move(prefix)) {
+WriteLoad::WriteLoad(const Cluster& cluster, int threads, std::string prefix,
+                     std::string name_space)
+    : prefix_(std::move(prefix)), name_space_(std::move(name_space)) {
   for (int i = 0; i < threads; ++i) {
     threads_.emplace_back([this, i, client = cluster.MakeClient(milliseconds(3000))]() mutable {
       Run(i, std::move(client));
@@ -176,7 +178,9 @@ void WriteLoad::Run(int thread, std::unique_ptr<client::ControllerClient> client
         return;
       }
     }
-    const auto answer = client->PutEntry(MakePut(key, value));
+    v1::PutEntryRequest request = MakePut(key, value);
+    request.set_namespace_(name_space_);
+    const auto answer = client->PutEntry(request);
     const std::lock_guard lock(mutex_);
     if (answer.ok()) {
       acknowledged_.emplace(key, value);

@@ -75,13 +75,13 @@ client::Result<v1::PutEntryResponse> PutUntilAcknowledged(client::ControllerClie
                                                           std::string_view value);
 
 // Every entry, by a linearizable list over all pages; records a failure and returns what came.
-Entries ListAll(client::ControllerClient& client);
+Entries ListAll(client::ControllerClient& client, const std::string& name_space = "");
 
 // Threads that each put keys of their own, one after the other, and remember what became of each.
 // Owned by a test; Stop before reading the results.
 class WriteLoad {
  public:
-  WriteLoad(const Cluster& cluster, int threads, std::string prefix);
+  WriteLoad(const Cluster& cluster, int threads, std::string prefix, std::string name_space = "");
   ~WriteLoad();
   WriteLoad(const WriteLoad&) = delete;
   WriteLoad& operator=(const WriteLoad&) = delete;
@@ -103,6 +103,7 @@ class WriteLoad {
   void NoteProgress();  // with mutex_ held
 
   const std::string prefix_;
+  const std::string name_space_;
   mutable std::mutex mutex_;  // guards all below but the threads
   bool stopping_ = false;
   std::chrono::steady_clock::time_point last_acknowledged_ = std::chrono::steady_clock::now();
