@@ -105,7 +105,9 @@ class Cluster(Quorum):
         self.certificate_flags = ["--brokers", "3", "--users", ",".join([*users, "nobody"])]
         if memory_cap:
             # Each jemalloc arena reserves address space, and their default number grows with the cores.
-            self.launcher = ["env", "MALLOC_CONF=narenas:4", "prlimit", f"--as={memory_cap}", "--core=0"]
+            # The default stacks of 8 MiB would reserve over 400 MiB, of which the threads use very little.
+            self.launcher = ["env", "MALLOC_CONF=narenas:4", "prlimit", f"--as={memory_cap}", f"--stack={2 << 20}",
+                             "--core=0"]
 
     def __enter__(self) -> "Cluster":
         super().__enter__()
