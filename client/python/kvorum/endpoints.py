@@ -9,7 +9,7 @@ import grpc
 
 from .connection import Connection
 from .errors import CallError
-from .fork import check_grpc_is_usable
+from .fork import check_grpc_is_usable, note_closed_client
 from .loop import Loop
 from .members import MemberFinder
 from .outage import OutageLog
@@ -170,3 +170,4 @@ class Endpoints:
     def close(self) -> None:
         for place in self._places.values():
             self._disconnect(place)
+        note_closed_client()

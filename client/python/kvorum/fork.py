@@ -1,14 +1,20 @@
 """Detects a fork, after which the client's threads are gone and gRPC's state may be unusable."""
 import asyncio
 import contextlib
+import math
 import os
 import threading
+import time
+from pathlib import Path
 from typing import Iterator
 
 from .errors import ForkError
 
 MAX_FORK_DELAY_S = 5.0
+MAX_GRPC_SHUTDOWN_S = 1.0
+GRPC_THREAD_PREFIXES = (b"event_engine", b"lifeguard", b"grpc_")
 
+_last_close = -math.inf
 _background_work: set[threading.Event] = set()
 _active_calls: dict[object, int] = {}  # maps each gRPC call in progress to the process that started it
 
@@ -40,9 +46,27 @@ def delay_forks(task: asyncio.Task[None]) -> None:
     task.add_done_callback(lambda _: ended.set())
 
 
+def note_closed_client() -> None:
+    """Makes a fork wait for gRPC, which shuts down in the background after its last channel is closed."""
+    global _last_close
+    _last_close = time.monotonic()
+
+
+def _has_grpc_threads() -> bool:
+    try:
+        return any((thread / "comm").read_bytes().startswith(GRPC_THREAD_PREFIXES)
+                   for thread in Path("/proc/self/task").iterdir())
+    except OSError:
+        return True  # a thread has just ended, or this system cannot list threads
+
+
 def _await_background_work() -> None:
     for ended in _background_work.copy():
         ended.wait(MAX_FORK_DELAY_S)
+    # A child that is forked during the shutdown can inherit a locked mutex. The wait is limited, because
+    # other channels may keep gRPC running.
+    while time.monotonic() < _last_close + MAX_GRPC_SHUTDOWN_S and _has_grpc_threads():
+        time.sleep(0.005)
 
 
 if hasattr(os, "register_at_fork"):
