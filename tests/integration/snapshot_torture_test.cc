@@ -113,7 +113,11 @@ TEST_F(SnapshotTortureTest, AllNodesEndWithTheSameState) {
   ASSERT_TRUE(load_->AwaitMore(20));
   load_->Stop();
   ASSERT_TRUE(AwaitConvergence(cluster_).has_value());
-  EXPECT_EQ(ListAll(*cluster_.MakeClient()).size(), static_cast<size_t>(kPreloadedEntries));
+  Entries entries = ListAll(*cluster_.MakeClient());
+  EXPECT_EQ(std::erase_if(entries,
+                          [](const auto& entry) { return entry.first.starts_with("preloaded/"); }),
+            static_cast<size_t>(kPreloadedEntries));
+  EXPECT_TRUE(entries.empty());
   for (const auto& [name_space, load] : loads_) {
     ExpectHolds(ListAll(*cluster_.MakeClient(), name_space), load, "load/");
     fmt::print("{}: {} writes acknowledged, {} with an unknown outcome\n", name_space,
