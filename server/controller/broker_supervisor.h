@@ -20,8 +20,9 @@
 
 namespace kvorum::controller {
 
-// After a failover, a broker that is alive has this long to find the new controller.
-inline constexpr Duration kMaxFirstSession = std::chrono::seconds(30);
+// After a failover, a broker that is alive has this long to find the new controller. Java caches
+// a replaced container's address for 30 seconds, and a last attempt to connect can take 10 more.
+inline constexpr Duration kMaxFirstSession = std::chrono::seconds(45);
 
 // Tracks broker sessions, acts on heartbeats, and fences brokers whose sessions expire. All fencing
 // and unfencing is decided here. Owned by ActiveController; loop thread only. Deterministic.

@@ -60,9 +60,9 @@ TEST_F(KafkaSessionsTest, ABrokerAlsoNeedsEveryWriteThatWaitedForBrokers) {
   EXPECT_FALSE(IsFenced(1));
 }
 
-TEST_F(KafkaSessionsTest, SignsOfLifeExtendTheFirstSessionTo30Seconds) {
+TEST_F(KafkaSessionsTest, SignsOfLifeExtendTheFirstSessionTo45Seconds) {
   UnfenceAndFailOver();
-  EXPECT_NEAR(SecondsUntilFenced(), 31, 1);
+  EXPECT_NEAR(SecondsUntilFenced(), 46, 1);
 }
 
 TEST_F(KafkaSessionsTest, SignsOfLifeDoNotCountAfterTheFirstHeartbeat) {
