@@ -164,6 +164,14 @@ class World:
                 word not in statuses[0] for word in ("refused", "Node ")) and "quorum healthy" in statuses[0]
         wait_for(is_full, statuses, TIMEOUT_S, 0.2)
 
+    def await_replication(self) -> None:
+        """Waits until every voter has fetched the last write, which also tells the leader its current settings."""
+        end = int(self.quorum.ctl("quorum", "describe")["high_watermark"])
+
+        def is_replicated() -> bool:
+            return all(int(voter["log_end_offset"]) >= end for voter in self.quorum.ctl("quorum", "describe")["voters"])
+        wait_for(is_replicated, f"all voters to reach offset {end}", TIMEOUT_S, 0.1)
+
     def refused_brokers(self) -> set[int]:
         answer = json.loads(self.quorum.try_ctl("-o", "json", "quorum", "describe").stdout or "{}")
         return {one["broker_id"] for one in answer.get("data_plane", {}).get("refused_brokers", ())}
@@ -173,6 +181,7 @@ class World:
         self.write()
         self.check_brokers()
         self.await_full_quorum()
+        self.await_replication()
         stored = {topic["name"] for topic in self.quorum.ctl("topic", "list")["topics"]}
         assert stored == self.topics, f"the controllers' topics differ in {stored ^ self.topics}"
         self.backups.append((self.new_path(), set(self.topics)))
