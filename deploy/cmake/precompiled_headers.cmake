@@ -9,6 +9,18 @@ file(GLOB schemas RELATIVE ${PROJECT_SOURCE_DIR}/protos ${PROJECT_SOURCE_DIR}/pr
 list(TRANSFORM schemas REPLACE "proto$" "pb.h")
 list(APPEND KVORUM_SHARED_HEADERS ${schemas})
 
+# Removes a precompiled header if system headers were installed after it was built, because Clang would reject it.
+# Ninja misses an upgrade, since packaged files keep their old modification times. Their change times reveal it.
+function(kvorum_remove_if_stale precompiled)
+  if(EXISTS "${precompiled}")
+    execute_process(COMMAND find ${CMAKE_CXX_IMPLICIT_INCLUDE_DIRECTORIES} -cnewer "${precompiled}" -print -quit
+                    OUTPUT_VARIABLE changed)
+    if(changed)
+      file(REMOVE "${precompiled}")
+    endif()
+  endif()
+endfunction()
+
 # kvorum_precompile(name HEADERS ... DEPS ...): precompiles the shared headers and HEADERS, for the targets that
 # the calling folder and its subfolders define afterwards.
 function(kvorum_precompile name)
@@ -24,6 +36,7 @@ function(kvorum_precompile name)
   list(PREPEND ARG_HEADERS ${KVORUM_SHARED_HEADERS})
   list(TRANSFORM ARG_HEADERS REPLACE ".+" "<\\0>")
   target_precompile_headers(${name} PRIVATE ${ARG_HEADERS})
+  kvorum_remove_if_stale("${CMAKE_CURRENT_BINARY_DIR}/CMakeFiles/${name}.dir/cmake_pch.hxx.pch")
   set(KVORUM_PRECOMPILED ${name} PARENT_SCOPE)
 endfunction()
 
