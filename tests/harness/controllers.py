@@ -141,6 +141,9 @@ class Controllers:
     def leader(self) -> int:
         return int(self.ctl("broker", "list")["header"]["node_id"])
 
+    def high_watermark(self) -> int:
+        return int(self.ctl("quorum", "describe")["high_watermark"])
+
     def get(self, node: int, path: str) -> str | None:
         """Returns the body of an HTTP response, or None if the request fails."""
         opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))

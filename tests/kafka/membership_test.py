@@ -167,8 +167,8 @@ class MembershipTest(unittest.TestCase):
         state = self.quorum.data_dir(C) / LOG / "quorum-state"
 
         def epoch_after(idle_records):
-            end = int(self.quorum.ctl("quorum", "describe")["high_watermark"]) + idle_records
-            wait_for(lambda: int(self.quorum.ctl("quorum", "describe")["high_watermark"]) >= end, interval=0.5)
+            end = self.quorum.high_watermark() + idle_records
+            wait_for(lambda: self.quorum.high_watermark() >= end, interval=0.5)
             return json.loads(state.read_text())["leaderEpoch"]
         self.assertEqual(epoch_after(14), epoch_after(8))
         self.quorum.nodes[C].kill()

@@ -166,7 +166,7 @@ class World:
 
     def await_replication(self) -> None:
         """Waits until every voter has fetched the last write, which also tells the leader its current settings."""
-        end = int(self.quorum.ctl("quorum", "describe")["high_watermark"])
+        end = self.quorum.high_watermark()
 
         def is_replicated() -> bool:
             return all(int(voter["log_end_offset"]) >= end for voter in self.quorum.ctl("quorum", "describe")["voters"])
