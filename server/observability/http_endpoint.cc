@@ -214,7 +214,8 @@ void HttpEndpoint::Accept(int listener, TimePoint now) {
       return;
     }
     const size_t limit = AreDescriptorsShort(fd) ? kMaxConnectionsWhenShort : kMaxConnections;
-    if (connections_.size() >= limit) {
+    // Closing only one would free a low descriptor, which hides the shortage from the next accept.
+    while (connections_.size() >= limit) {
       CloseOldest();
     }
     connections_.emplace_back(fd, now + kConnectionTimeLimit);

@@ -208,6 +208,24 @@ TEST(HttpEndpointTest, IdleConnectionsLeaveDescriptorsForTheRestOfTheProcess) {
   EXPECT_FALSE(idle.back().IsClosedByServer());
 }
 
+TEST(HttpEndpointTest, ReleasesIdleConnectionsOnceDescriptorsAreShort) {
+  const DescriptorLimit roomy(4096);
+  const uint16_t port = FreePort();
+  const auto endpoint = HttpEndpoint::Start(Loopback(port), TestPages());
+  ASSERT_TRUE(endpoint.ok()) << endpoint.status();
+  std::list<Client> idle;
+  while (idle.size() < 100) {
+    idle.emplace_back(port);
+  }
+  EXPECT_THAT(Get(port, "/livez"), EndsWith("ok\n"));
+  EXPECT_FALSE(idle.front().IsClosedByServer());
+
+  const DescriptorLimit tight(300);
+  EXPECT_THAT(Get(port, "/livez"), EndsWith("ok\n"));
+  idle.remove_if([](const Client& client) { return client.IsClosedByServer(); });
+  EXPECT_LE(idle.size(), HttpEndpoint::kMaxConnectionsWhenShort);
+}
+
 TEST(HttpEndpointTest, ProbesAreServedWhileEveryConnectionWaitsForASlowPage) {
   const DescriptorLimit limit(4096);
   std::promise<void> release;
