@@ -163,6 +163,10 @@ TEST_F(ThreadShortageTest, ControllersKeepRunningAndServeHttp) {
   const int leader = cluster.WaitForLeader();
   ASSERT_GE(leader, 0);
   ASSERT_TRUE(AwaitConvergence(cluster).has_value());
+  // A starting controller already answers gRPC calls. The HTTP listener's threads start last.
+  for (int i = 0; i < cluster.size(); ++i) {
+    ASSERT_TRUE(Eventually([&] { return Get(cluster, i, "/readyz").starts_with("HTTP/1.1 200"); }));
+  }
   UseUpThreads();
 
   for (const std::string path : {"/livez", "/metrics", "/", "/api/overview"}) {
@@ -177,8 +181,9 @@ TEST_F(ThreadShortageTest, ControllersKeepRunningAndServeHttp) {
 
   // Without a leader, the overview also checks each voter.
   const int last = (leader + 1) % 3;
-  EXPECT_EQ(cluster.Stop((leader + 2) % 3), 0);
-  EXPECT_EQ(cluster.Stop(leader), 0);
+  for (const int index : {(leader + 2) % 3, leader}) {
+    EXPECT_EQ(cluster.Stop(index), 0) << cluster.ReadLog(index);
+  }
   EXPECT_THAT(Get(cluster, last, "/api/overview"), StartsWith("HTTP/1.1 200 "));
   EXPECT_EQ(cluster.Stop(last), 0) << cluster.ReadLog(last);
 }
