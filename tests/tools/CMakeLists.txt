@@ -21,7 +21,7 @@ kvorum_background_test(subproject_test integration ${CMAKE_CURRENT_SOURCE_DIR}/s
 add_test(NAME subproject_whole_test COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/subproject_test.sh --whole)
 set_tests_properties(subproject_whole_test PROPERTIES LABELS slow TIMEOUT 1800)
 if(KVORUM_SANITIZE STREQUAL "thread")
-  add_library(kvorum_tsan_grpc MODULE tsan_grpc.cc)
+  add_library(kvorum_tsan_grpc MODULE tsan_alarm.cc tsan_grpc.cc)
   target_link_libraries(kvorum_tsan_grpc PRIVATE ${CMAKE_DL_LIBS})
   # Scripts that tests run load it, too: it brings neither the sanitizer nor gRPC.
   target_compile_options(kvorum_tsan_grpc PRIVATE -fno-sanitize=thread)
