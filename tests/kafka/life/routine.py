@@ -97,7 +97,7 @@ def make_dynamic(world: World, _: Random) -> None:
 
 def trim_log(world: World, _: Random, beyond: int = 0) -> None:
     """Makes the leader's log start after its current end, and after the offset `beyond`."""
-    end = max(beyond, world.quorum.high_watermark())
+    end: int = max(beyond, world.quorum.high_watermark())
 
     def is_trimmed() -> bool:
         world.quorum.ctl_text("snapshot", "create")
