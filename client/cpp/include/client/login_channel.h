@@ -2,6 +2,7 @@
 
 #include <grpcpp/create_channel.h>
 #include <grpcpp/support/client_interceptor.h>
+#include <grpcpp/version_info.h>
 
 #include <memory>
 #include <optional>
@@ -10,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+#include "absl/base/internal/sysinfo.h"
 #include "absl/strings/escaping.h"
 #include "client/common/tls/stores.h"
 
@@ -70,6 +72,11 @@ class LoginSender final : public grpc::experimental::ClientInterceptorFactoryInt
 inline std::shared_ptr<grpc::Channel> CreateLoginChannel(
     const std::string& target, const std::shared_ptr<grpc::ChannelCredentials>& credentials,
     const grpc::ChannelArguments& arguments, const std::optional<tls::Login>& login) {
+#if GRPC_CPP_VERSION_MAJOR == 1 && GRPC_CPP_VERSION_MINOR == 51
+  // This gRPC locks a mutex between connect() and reading errno. When a mutex first has two
+  // waiters, Abseil looks up the CPU frequency, which sets errno and would fail the connection.
+  absl::base_internal::NominalCPUFrequency();
+#endif
   if (!login.has_value()) {
     return grpc::CreateCustomChannel(target, credentials, arguments);
   }
