@@ -14,11 +14,12 @@ from clusters import copy_metadata_log
 from controllers import CLUSTER_ID, KafkaQuorum, kafka_uuid
 from installation import NEWEST, KafkaSandbox
 
-from .wire import END, Batch, Client, array, batches, pack, tags, text
+from .wire import END, Batch, Client, Reader, array, batches, pack, tags, text
 
 LOG = "__cluster_metadata-0"
 FEATURES = ("metadata", "kraft", "transaction", "group", "eligible.leader.replicas", "share", "streams")
 TOPIC_RECORD, CONFIG_RECORD, REMOVE_TOPIC_RECORD = 2, 4, 9
+VOTERS_CONTROL_RECORD = 6
 MIN_INSYNC_REPLICAS = "2"  # in every file
 
 
@@ -28,6 +29,19 @@ def client_of(box: KafkaSandbox, user: str) -> Client:
     tls = ssl.create_default_context(cafile=box.security.authority.certificate)
     tls.load_cert_chain(box.security.authority.issue(user) / "keystore.pem")
     return Client(tls)
+
+
+def read_voters(fields: Reader) -> dict[int, str]:
+    """Returns the address of each voter in a VotersRecord."""
+    addresses = {}
+    fields.unpack("h")  # the version
+    for _ in range(fields.count()):
+        node = fields.unpack("i16x")[0]
+        for _ in range(fields.count()):
+            fields.text()  # the name of the listener
+            addresses[node] = f"{fields.text()}:{fields.unpack('Hx')[0]}"
+        fields.unpack("hh2x")  # the range of kraft.version
+    return addresses
 
 
 class Broker(abc.ABC):
@@ -53,6 +67,10 @@ class Broker(abc.ABC):
     def min_insync_replicas(self) -> str:
         """Returns the effective value, if this kind of broker tracks it."""
         return MIN_INSYNC_REPLICAS
+
+    def knows_voters(self) -> bool:
+        """Tells whether its log has the current voters and their addresses, if this kind of broker tracks them."""
+        return True
 
     def copy_metadata(self, target: Path) -> Path:
         return copy_metadata_log(self.directory, target)
@@ -102,6 +120,7 @@ class ModelBroker(Broker):
         self._log: list[Batch] = []
         self._topics: dict[bytes, str] = {}
         self._configs: dict[str, str] = {}
+        self._voters: dict[int, str] = {}
         self._epoch, self._leader, self._committed, self._applied = 0, "", -1, 0
         self._incarnation, self._broker_epoch = os.urandom(16), -1
         self._stopped.clear()
@@ -115,7 +134,7 @@ class ModelBroker(Broker):
 
     def __repr__(self) -> str:
         return (f"broker {self.id} with the log {self._start} to {self._end()}, committed up to {self._committed}, "
-                f"in epoch {self._epoch}; its last outcomes were {list(self._outcomes)}")
+                f"in epoch {self._epoch}, with voters {self._voters}; its last outcomes were {list(self._outcomes)}")
 
     def topics(self) -> set[str]:
         assert self._thread.is_alive(), f"broker {self.id} died of an impossible response"
@@ -124,6 +143,9 @@ class ModelBroker(Broker):
 
     def min_insync_replicas(self) -> str:
         return self._configs.get("min.insync.replicas") or MIN_INSYNC_REPLICAS
+
+    def knows_voters(self) -> bool:
+        return self._voters == self.quorum.kafka_addresses
 
     def copy_metadata(self, target: Path) -> Path:
         (target / LOG).mkdir(parents=True)
@@ -201,6 +223,9 @@ class ModelBroker(Broker):
                 self._apply(batch)
 
     def _apply(self, batch: Batch) -> None:
+        for kind, fields in batch.control_records():
+            if kind == VOTERS_CONTROL_RECORD:
+                self._voters = read_voters(fields)
         for kind, fields in batch.records():
             if kind == TOPIC_RECORD:
                 name = fields.text()

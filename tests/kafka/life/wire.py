@@ -64,11 +64,21 @@ class Batch:
 
     def records(self) -> Iterator[tuple[int, Reader]]:
         """Yields the type and the fields of each metadata record."""
-        rest = Reader(self.data[61:])
-        for _ in range(0 if self._attributes & 32 else self._count):
-            record = Reader(rest.take(rest.varint() >> 1)[1:])
+        for record in self._records(is_control=False):
             # The time, the offset, the lengths of the key and the value, the frame version, the type and its version.
             yield [record.varint() for _ in range(7)][5], record
+
+    def control_records(self) -> Iterator[tuple[int, Reader]]:
+        """Yields the type and the fields of each control record."""
+        for record in self._records(is_control=True):
+            for _ in range(3):  # the time, the offset and the length of the key
+                record.varint()
+            yield record.unpack("2xh")[0], Reader(record.take(record.varint() >> 1))
+
+    def _records(self, is_control: bool) -> Iterator[Reader]:
+        rest = Reader(self.data[61:])
+        for _ in range(self._count if bool(self._attributes & 32) == is_control else 0):
+            yield Reader(rest.take(rest.varint() >> 1)[1:])
 
 
 def batches(data: bytes) -> Iterator[Batch]:

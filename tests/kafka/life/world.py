@@ -182,6 +182,8 @@ class World:
         self.check_brokers()
         self.await_full_quorum()
         self.await_replication()
+        for broker in self.brokers.values():
+            wait_for(broker.knows_voters, (self.quorum.kafka_addresses, "to reach", broker), TIMEOUT_S)
         stored = {topic["name"] for topic in self.quorum.ctl("topic", "list")["topics"]}
         assert stored == self.topics, f"the controllers' topics differ in {stored ^ self.topics}"
         self.backups.append((self.new_path(), set(self.topics)))
