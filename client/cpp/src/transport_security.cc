@@ -116,7 +116,8 @@ std::shared_ptr<grpc::ChannelCredentials> TransportSecurity::Refresh() {
     problem_ = pem.why;
     if (pem.value.has_value()) {
       not_after_ = tls::Time::max();
-      credentials_ = CredentialsOfStores(*pem.value, files.stores->checks_host_names);
+      stores_ = std::make_shared<const tls::StoresAsPem>(*pem.value);
+      credentials_ = CredentialsOfStores(*stores_, files.stores->checks_host_names);
     }
     return credentials_;
   }
@@ -137,11 +138,21 @@ void TransportSecurity::Configure(grpc::ChannelArguments& arguments) const {
   }
 }
 
+// gRPC's certificate provider delivers its certificates only when the first channel asks for them.
+// Another channel that connects at that moment has none, and its handshake fails.
+std::shared_ptr<grpc::ChannelCredentials> TransportSecurity::ForOneChannel(
+    const std::shared_ptr<grpc::ChannelCredentials>& credentials) const {
+  const std::lock_guard<std::mutex> lock(mutex_);
+  return stores_ != nullptr && credentials == credentials_
+             ? CredentialsOfStores(*stores_, options_->kafka->stores->checks_host_names)
+             : credentials;
+}
+
 std::shared_ptr<grpc::Channel> TransportSecurity::CreateChannel(
     const std::string& endpoint, const std::shared_ptr<grpc::ChannelCredentials>& credentials,
     const grpc::ChannelArguments& arguments) const {
   const bool has_kafka = options_.has_value() && options_->kafka != nullptr;
-  return CreateLoginChannel(endpoint, credentials, arguments,
+  return CreateLoginChannel(endpoint, ForOneChannel(credentials), arguments,
                             has_kafka ? options_->kafka->login : std::nullopt);
 }
 

@@ -6,7 +6,11 @@
 #include <gtest/gtest.h>
 
 #include <filesystem>
+#include <fstream>
+#include <future>
+#include <latch>
 
+#include "client/common/tls/identity.h"
 #include "client/metadata_watcher.h"
 #include "tests/support/process.h"
 #include "tests/support/test_authority.h"
@@ -67,6 +71,36 @@ TEST_F(TransportSecurityTest, GoesToTheLeaderThatAnotherNames) {
   ControllerClient client = ClientOf({follower.endpoint()});
   EXPECT_EQ(Put(client), "");
   EXPECT_EQ(leader.call_count(), 1);
+}
+
+// A shared certificate provider fails about one round in 1,000 under load; use --gtest_repeat.
+TEST_F(TransportSecurityTest, ConcurrentFirstConnectionsWithStoresAllSucceed) {
+  constexpr int kRounds = 25;
+  const tls::IdentityFiles files = tls::FilesIn(client_);
+  auto kafka = std::make_shared<tls::Credentials>();
+  kafka->stores.emplace().trusted.path = files.authorities;
+  kafka->stores->keys.path = client_ + "/keystore.pem";
+  std::ofstream(kafka->stores->keys.path)
+      << std::ifstream(files.key).rdbuf() << std::ifstream(files.certificate).rdbuf();
+  std::vector<std::unique_ptr<FakeController>> servers(4);
+  for (auto& server : servers) {
+    server = std::make_unique<FakeController>(kLoopback, ServerCredentialsOf(server_));
+  }
+  for (int round = 0; round < kRounds; ++round) {
+    Channels channels(TlsOptions{.kafka = kafka});
+    std::latch start(std::ssize(servers));
+    std::vector<std::future<bool>> attempts;
+    for (const auto& server : servers) {
+      attempts.push_back(std::async(std::launch::async, [&] {
+        start.arrive_and_wait();
+        const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(10);
+        return channels.Connect(server->endpoint(), deadline) != nullptr;
+      }));
+    }
+    for (auto& attempt : attempts) {
+      EXPECT_TRUE(attempt.get()) << "in round " << round;
+    }
+  }
 }
 
 TEST_F(TransportSecurityTest, SaysNothingToAControllerWithoutTls) {

@@ -13,6 +13,7 @@
 namespace kvorum::tls {
 struct Credentials;
 struct IdentityFiles;
+struct StoresAsPem;
 }  // namespace kvorum::tls
 
 namespace kvorum::client {
@@ -61,11 +62,16 @@ class TransportSecurity {
 
  private:
   bool uses_tls() const;
+  // Returns `credentials`, or equivalent ones if channels cannot share them.
+  std::shared_ptr<grpc::ChannelCredentials> ForOneChannel(
+      const std::shared_ptr<grpc::ChannelCredentials>& credentials) const;
 
   const std::optional<TlsOptions> options_;
 
   mutable std::mutex mutex_;  // guards all below
   std::shared_ptr<grpc::ChannelCredentials> credentials_;
+  std::shared_ptr<const tls::StoresAsPem> stores_;  // the source of credentials_, if any
+
   std::string stamp_;    // of the files when they were read last
   std::string problem_;  // with the files
   std::chrono::system_clock::time_point not_after_;
