@@ -57,6 +57,18 @@ class MembershipTest(unittest.TestCase):
         self.world.check()
         self.assertTrue(all(self.quorum.get(node, "/voterz") for node in self.world.voters))
 
+    def test_any_controller_leads_to_a_hand_back_just_after_all_have_moved(self):
+        self.found("dynamic,5")
+        self.quorum.kill_all()
+        for node in self.world.voters:
+            self.quorum.kafka_addresses[node] = self.world.box.free_address()
+        self.world.start(*self.world.voters)
+        self.world.write()
+        wait_for(self.world.brokers[1].knows_voters, "the new addresses")
+        for address in self.quorum.kafka_addresses.values():
+            done = try_run(BIN_DIR / "kvorumctl", "--endpoints", address, "kafka", "hand-back", "--dry-run")
+            self.assertEqual(done.returncode, 0, done.stderr)
+
     def test_two_wiped_voters_form_no_majority(self):
         self.found("static,3")
         self.quorum.kill_all()

@@ -45,7 +45,7 @@ Result<HandBackPlan> PlanHandBack(const CommandContext& context) {
       !kafka.ok()) {
     return kafka.error();
   }
-  const Result<v1::DescribeQuorumResponse> quorum = context.client->DescribeQuorum({});
+  const Result<v1::DescribeQuorumResponse> quorum = context.client->DescribeQuorumOfLeader();
   if (!quorum.ok()) {
     return quorum.error();
   }
