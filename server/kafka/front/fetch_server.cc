@@ -135,15 +135,21 @@ void FetchServer::CheckHistory(Peer& peer) {
   }
 }
 
+bool FetchServer::IsKraftController(const Peer& peer) const {
+  const KafkaImage& kafka = state_.image.kafka;
+  if (!kafka.is_enabled() ||
+      FindKafkaVoter(kafka.cluster->kraft_voters(), peer.replica_id) == nullptr) {
+    return false;
+  }
+  // A voter is announced to the brokers only once it runs Kvorum.
+  const OffsetAndEpoch position = peer.fetch->position;
+  return kafka.FindVoter(peer.replica_id) == nullptr ||
+         (position.offset > Offset(0) && IsImportedPosition(kafka, position));
+}
+
 void FetchServer::ReportRefusal(const Peer& peer) {
   const WaitingFetch& fetch = *peer.fetch;
   const BrokerLog log = LogOf(peer);
-  // During a switch, the last KRaft controllers fetch too. They are not brokers.
-  if (const KafkaImage& kafka = state_.image.kafka;
-      log.end.offset > Offset(0) && IsImportedPosition(kafka, log.end) &&
-      FindKafkaVoter(kafka.cluster->kraft_voters(), peer.replica_id) != nullptr) {
-    return;
-  }
   const std::string reason =
       fetch.refusal.has_value() ? fetch.refusal->reason : LaterEpoch(peer.replica_id, fetch.epoch);
   backend_.NoteRefused(log.broker, InvalidRequest(reason));
@@ -280,9 +286,12 @@ void FetchServer::Step(ConnectionId connection, Peer& peer) {
 }
 
 void FetchServer::StepFetch(ConnectionId connection, Peer& peer) {
+  if (IsKraftController(peer)) {
+    peer.fetch->is_from_kraft = true;
+  }
   if (std::optional<FetchResponse> response = Answer(connection, peer)) {
     if ((peer.fetch->refusal.has_value() || peer.fetch->epoch > state_.leader.epoch) &&
-        state_.is_active() && state_.is_open()) {
+        !peer.fetch->is_from_kraft && state_.is_active() && state_.is_open()) {
       ReportRefusal(peer);
     }
     std::exchange(peer.fetch, std::nullopt)->reply(*std::move(response));

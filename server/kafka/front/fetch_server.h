@@ -88,6 +88,8 @@ class FetchServer {
     bool is_foreign = false;
     bool is_undecided = false;  // this node cannot tell yet whether the position is foreign
     bool is_below_log_start = false;
+    // Stays set, because Kvorum can replace the KRaft controller while its last Fetch is held.
+    bool is_from_kraft = false;
   };
   struct WaitingPart {
     FetchSnapshotRequest request;
@@ -116,6 +118,8 @@ class FetchServer {
   // Applies the history guard. It sets the Fetch's refusal or `is_undecided`, or
   // `awaits_heartbeat`.
   void CheckHistory(Peer& peer);
+  // During a switch, the last KRaft controllers fetch too. They are not reported as brokers.
+  bool IsKraftController(const Peer& peer) const;
   // Tells the active controller why the Fetch that is being answered was not served.
   void ReportRefusal(const Peer& peer);
   std::optional<Redirect> FindRedirect(const Peer& peer, Epoch epoch) const;

@@ -1,6 +1,8 @@
 // The guard against serving a snapshot to a broker that knows more of KRaft's log.
 #include <gtest/gtest.h>
 
+#include <chrono>
+#include <functional>
 #include <memory>
 #include <optional>
 
@@ -31,16 +33,40 @@ class KraftPositionTest : public FrontFixture {
     state_.leader = {NodeId(9001), kEpoch, End().offset, "", "host", 9093};
   }
 
-  Result FetchWith(std::optional<int64_t> high_watermark, int32_t last_epoch = 3,
-                   int64_t offset = 105) {
+  FetchRequest Request(std::optional<int64_t> high_watermark, int32_t last_epoch,
+                       int64_t offset) const {
     FetchRequest request{.cluster_id = "c", .replica = FetchRequest::Replica{.id = replica_id_}};
     request.topics = {{Uuid({0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 1}),
                        {{.current_leader_epoch = kEpoch.value(),
                          .fetch_offset = offset,
                          .last_fetched_epoch = last_epoch,
                          .high_watermark = high_watermark}}}};
+    return request;
+  }
+
+  // Sends a Fetch, calls `change` while the server holds it, and expects a refusal.
+  void RefuseAfter(FetchRequest request, const std::function<void()>& change) {
+    request.max_wait_ms = 500;
+    std::optional<int16_t> error;
+    server_.Fetch(1, request, {}, [&error](const FetchResponse& sent) { error = sent.error_code; });
+    ASSERT_FALSE(error.has_value());
+    change();
+    now.now += std::chrono::seconds(1);
+    server_.Poll();
+    EXPECT_NE(error.value_or(0), 0);
+  }
+
+  void EditCluster(const std::function<void(v1::KafkaClusterRecord&)>& edit) {
+    auto cluster = std::make_shared<v1::KafkaClusterRecord>(*state_.image.kafka.cluster);
+    edit(*cluster);
+    state_.image.kafka.cluster = cluster;
+  }
+
+  Result FetchWith(std::optional<int64_t> high_watermark, int32_t last_epoch = 3,
+                   int64_t offset = 105) {
     FetchResponse response;
-    server_.Fetch(1, request, {}, [&response](FetchResponse sent) { response = std::move(sent); });
+    server_.Fetch(1, Request(high_watermark, last_epoch, offset), {},
+                  [&response](FetchResponse sent) { response = std::move(sent); });
     if (response.error_code != 0) {
       return Result::kRefused;
     }
@@ -75,6 +101,32 @@ TEST_F(KraftPositionTest, TheLastKraftControllerIsNotReportedAsARefusedBroker) {
     EXPECT_EQ(FetchWith(101), Result::kRefused);
     EXPECT_EQ(around.refused.contains(id), id == 7);
   }
+}
+
+TEST_F(KraftPositionTest, HeldFetchOfAKraftControllerIsNotReportedWhenItsSuccessorStarts) {
+  TakeOver(/*is_rolling=*/true);
+  EditCluster([](auto& cluster) { cluster.set_offset(1); });
+  replica_id_ = 9003;
+  const int64_t end = End().offset.value();
+  ASSERT_EQ(FetchWith(end, kEpoch.value(), end), Result::kRedirected);
+  ASSERT_EQ(FetchWith(end, kEpoch.value(), end), Result::kHeld);
+  RefuseAfter(Request(end, kEpoch.value(), end), [this] {
+    auto quorum = std::make_shared<v1::KafkaQuorumRecord>(*state_.image.kafka.quorum);
+    quorum->add_voters()->set_node_id(9003);
+    state_.image.kafka.quorum = quorum;
+  });
+  EXPECT_TRUE(around.refused.empty());
+  // A process that still fetches with this id is a misconfigured broker.
+  EXPECT_EQ(FetchWith(end, kEpoch.value(), end), Result::kRefused);
+  EXPECT_TRUE(around.refused.contains(9003));
+}
+
+TEST_F(KraftPositionTest, HeldFetchOfAKraftControllerIsNotReportedWhenItsVoterIsRemoved) {
+  TakeOver(/*is_rolling=*/true);
+  replica_id_ = 9003;
+  RefuseAfter(Request(101, 3, 105),
+              [this] { EditCluster([](auto& cluster) { cluster.clear_kraft_voters(); }); });
+  EXPECT_TRUE(around.refused.empty());
 }
 
 TEST_F(KraftPositionTest, StartingBrokerWithAShortTailIsServed) {
