@@ -15,6 +15,7 @@
 #include "server/metadata/kafka/history_guard.h"
 #include "server/metadata/kafka/kafka_commands.h"
 #include "server/metadata/kafka/kafka_features.h"
+#include "server/metadata/kafka/kraft_voters.h"
 
 namespace kvorum {
 namespace {
@@ -22,9 +23,13 @@ namespace {
 constexpr size_t kMaxVoterHostBytes = 255;
 
 // Returns the voter as KRaft needs it: with a directory id only in a dynamic quorum.
-absl::StatusOr<v1::KafkaVoter> ToKraftVoter(const KafkaImage& kafka, v1::KafkaVoter voter) {
+absl::StatusOr<v1::KafkaVoter> ToKraftVoter(const CommandContext& context, v1::KafkaVoter voter) {
+  const KafkaImage& kafka = context.image.kafka();
   const bool is_static = HasStaticQuorum(*kafka.cluster);
-  const v1::KafkaVoter* stored = FindKafkaVoter(kafka.cluster->kraft_voters(), voter.node_id());
+  // The log's entries follow a change of the voters only at the controller's next timer.
+  const v1::MetadataRecord current = WithKraftVoters(*kafka.cluster, context.voters(), is_static);
+  const v1::KafkaVoter* stored =
+      FindKafkaVoter(current.kafka_cluster().kraft_voters(), voter.node_id());
   if (is_static) {
     voter.clear_directory_id();
   } else if (voter.directory_id().empty() && stored != nullptr) {
@@ -157,7 +162,7 @@ absl::StatusOr<CommandResult<v1::HandBackResponse>> Execute(const CommandContext
   record = *kafka.cluster;
   record.clear_kraft_voters();
   for (const v1::KafkaVoter& voter : request.voters()) {
-    KVORUM_ASSIGN_OR_RETURN(v1::KafkaVoter kraft_voter, ToKraftVoter(kafka, voter));
+    KVORUM_ASSIGN_OR_RETURN(v1::KafkaVoter kraft_voter, ToKraftVoter(context, voter));
     KVORUM_RETURN_IF_ERROR(CheckKraftController(context.image, kraft_voter));
     *record.add_kraft_voters() = std::move(kraft_voter);
   }

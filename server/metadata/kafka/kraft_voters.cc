@@ -8,9 +8,7 @@
 #include "server/metadata/record_visit.h"
 
 namespace kvorum {
-namespace {
 
-// A voter that has not contacted this leader keeps its entry.
 v1::MetadataRecord WithKraftVoters(const v1::KafkaClusterRecord& cluster,
                                    const std::vector<VoterLevels>& voters, bool is_static) {
   v1::MetadataRecord record;
@@ -26,8 +24,6 @@ v1::MetadataRecord WithKraftVoters(const v1::KafkaClusterRecord& cluster,
   }
   return record;
 }
-
-}  // namespace
 
 std::vector<v1::MetadataRecord> UpdateKraftVoters(const MetadataImage& image, uint64_t generation,
                                                   const std::vector<VoterLevels>& voters) {

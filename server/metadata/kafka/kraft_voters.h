@@ -7,10 +7,15 @@
 #include "server/metadata/command.h"
 
 // Maintains KafkaClusterRecord.kraft_voters, which holds the kind of quorum and the directory ids
-// that Kafka's tools and a hand-back use (metadata rule C17). Both functions are pure.
+// that Kafka's tools and a hand-back use (metadata rule C17). The functions are pure.
 namespace kvorum {
 
-// Returns the record that makes them match `voters`, or none if they do.
+// Returns `cluster` with what `voters` have reported. A voter that has not contacted this leader
+// keeps its entry.
+v1::MetadataRecord WithKraftVoters(const v1::KafkaClusterRecord& cluster,
+                                   const std::vector<VoterLevels>& voters, bool is_static);
+
+// Returns the record that makes the entries match `voters`, or none if they do.
 std::vector<v1::MetadataRecord> UpdateKraftVoters(const MetadataImage& image, uint64_t generation,
                                                   const std::vector<VoterLevels>& voters);
 

@@ -85,6 +85,18 @@ TEST_F(HandBackTest, DynamicQuorumGetsTheCurrentDirectoryIds) {
   EXPECT_EQ(committed->kafka().cluster->kraft_voters(1).directory_id(), old_id_);
 }
 
+TEST_F(HandBackTest, UsesDirectoryIdsThatTheLogDoesNotHoldYet) {
+  SetKraftVoters(old_id_);
+  const Uuid replaced{{1}};
+  const Uuid added{{2}};
+  log.voters[1].profile = {.directory_id = replaced};
+  log.voters.emplace_back(KafkaController(9003)).profile = {.directory_id = added};
+  ASSERT_EQ(MessageOf(HandBack({Voter(9001, ""), Voter(9002, ""), Voter(9003, "")})), "");
+  EXPECT_EQ(committed->kafka().cluster->kraft_voters(0).directory_id(), old_id_);
+  EXPECT_EQ(committed->kafka().cluster->kraft_voters(1).directory_id(), replaced.ToBytes());
+  EXPECT_EQ(committed->kafka().cluster->kraft_voters(2).directory_id(), added.ToBytes());
+}
+
 TEST_F(HandBackTest, EachRiskToTheBrokersNeedsItsOwnOverride) {
   SetKraftVoters(old_id_);
   const auto refusal = [this] { return MessageOf(HandBack({Voter(9001, ""), Voter(9002, "")})); };
