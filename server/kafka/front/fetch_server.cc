@@ -135,18 +135,6 @@ void FetchServer::CheckHistory(Peer& peer) {
   }
 }
 
-bool FetchServer::IsKraftController(const Peer& peer) const {
-  const KafkaImage& kafka = state_.image.kafka;
-  if (!kafka.is_enabled() ||
-      FindKafkaVoter(kafka.cluster->kraft_voters(), peer.replica_id) == nullptr) {
-    return false;
-  }
-  // A voter is announced to the brokers only once it runs Kvorum.
-  const OffsetAndEpoch position = peer.fetch->position;
-  return kafka.FindVoter(peer.replica_id) == nullptr ||
-         (position.offset > Offset(0) && IsImportedPosition(kafka, position));
-}
-
 void FetchServer::ReportRefusal(const Peer& peer) {
   const WaitingFetch& fetch = *peer.fetch;
   const BrokerLog log = LogOf(peer);
@@ -286,7 +274,7 @@ void FetchServer::Step(ConnectionId connection, Peer& peer) {
 }
 
 void FetchServer::StepFetch(ConnectionId connection, Peer& peer) {
-  if (IsKraftController(peer)) {
+  if (IsKraftController(state_.image.kafka, LogOf(peer))) {
     peer.fetch->is_from_kraft = true;
   }
   if (std::optional<FetchResponse> response = Answer(connection, peer)) {

@@ -118,8 +118,6 @@ class FetchServer {
   // Applies the history guard. It sets the Fetch's refusal or `is_undecided`, or
   // `awaits_heartbeat`.
   void CheckHistory(Peer& peer);
-  // During a switch, the last KRaft controllers fetch too. They are not reported as brokers.
-  bool IsKraftController(const Peer& peer) const;
   // Tells the active controller why the Fetch that is being answered was not served.
   void ReportRefusal(const Peer& peer);
   std::optional<Redirect> FindRedirect(const Peer& peer, Epoch epoch) const;

@@ -179,6 +179,16 @@ bool IsImportedPosition(const KafkaImage& kafka, OffsetAndEpoch position) {
          position.offset <= Offset(kafka.cluster->offset());
 }
 
+bool IsKraftController(const KafkaImage& kafka, const BrokerLog& log) {
+  const int32_t id = log.broker.value();
+  if (!kafka.is_enabled() || FindKafkaVoter(kafka.cluster->kraft_voters(), id) == nullptr) {
+    return false;
+  }
+  // A voter is announced to the brokers only once it runs Kvorum.
+  return kafka.FindVoter(id) == nullptr ||
+         (log.end.offset > Offset(0) && IsImportedPosition(kafka, log.end));
+}
+
 std::string ForeignLogMessage(const BrokerLog& log) {
   return fmt::format(
       "broker {} fetches from offset {} of epoch {}, which is not in this cluster's log. {}",

@@ -49,6 +49,9 @@ HistoryVerdict JudgeBrokerLog(const KafkaImage& kafka, OffsetAndEpoch end, const
 
 // Returns true if `position` precedes the take-over or the recovery that began this cluster.
 bool IsImportedPosition(const KafkaImage& kafka, OffsetAndEpoch position);
+
+// During a switch, the last KRaft controllers fetch too. Returns true if `log` belongs to one.
+bool IsKraftController(const KafkaImage& kafka, const BrokerLog& log);
 std::string ForeignLogMessage(const BrokerLog& log);
 
 using EpochSpans = google::protobuf::RepeatedPtrField<v1::EpochSpan>;
