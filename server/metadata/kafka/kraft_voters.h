@@ -10,8 +10,8 @@
 // that Kafka's tools and a hand-back use (metadata rule C17). The functions are pure.
 namespace kvorum {
 
-// Returns `cluster` with what `voters` have reported. A voter that has not contacted this leader
-// keeps its entry.
+// Returns `cluster` with the addresses and directory ids that `voters` have reported. A voter that
+// has not contacted this leader keeps its entry.
 v1::MetadataRecord WithKraftVoters(const v1::KafkaClusterRecord& cluster,
                                    const std::vector<VoterLevels>& voters, bool is_static);
 
