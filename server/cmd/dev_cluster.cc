@@ -2,9 +2,6 @@
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
-#include <netinet/in.h>
-#include <sys/socket.h>
-#include <unistd.h>
 
 #include <future>
 #include <utility>
@@ -13,6 +10,7 @@
 #include "server/base/exit_codes.h"
 #include "server/base/status_macros.h"
 #include "server/cmd/print.h"
+#include "server/config/listeners.h"
 #include "server/faults/fault_injector.h"
 #include "server/offline/format.h"
 
@@ -108,30 +106,9 @@ HostPort FromThisMachine(HostPort listener) {
 DevCluster::DevCluster(LoadedConfig loaded, DevOptions options)
     : loaded_(std::move(loaded)), options_(std::move(options)) {}
 
-DevCluster::~DevCluster() {
-  for (const int fd : reserving_sockets_) {
-    ::close(fd);
-  }
-}
+DevCluster::~DevCluster() = default;
 
-// Linux never assigns a bound port to a request for port 0, but a listener that names the port can
-// share it with a socket that is not listening.
-uint16_t DevCluster::ReservePort() {
-  const int fd = ::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
-  if (fd < 0) {
-    return 0;
-  }
-  reserving_sockets_.push_back(fd);
-  const int on = 1;
-  sockaddr_in address{.sin_family = AF_INET};
-  socklen_t size = sizeof(address);
-  const bool is_bound = ::setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on)) == 0 &&
-                        ::bind(fd, reinterpret_cast<sockaddr*>(&address), size) == 0 &&
-                        ::getsockname(fd, reinterpret_cast<sockaddr*>(&address), &size) == 0;
-  return is_bound ? ntohs(address.sin_port) : 0;
-}
-
-ServerConfig DevCluster::ConfigOf(int32_t node_id) {
+ServerConfig DevCluster::ConfigOf(int32_t node_id) const {
   ServerConfig config = loaded_.config;
   config.node_id = node_id;
   if (!loaded_.sources.contains("shutdown-timeout-ms")) {

@@ -62,17 +62,13 @@ class DevCluster {
   bool Shutdown();
 
  private:
-  // Returns a free port that stays reserved even while nothing listens on it, or 0 if there is
-  // none.
-  uint16_t ReservePort();
-  ServerConfig ConfigOf(int32_t node_id);
+  ServerConfig ConfigOf(int32_t node_id) const;
   absl::Status FormatNodes();
   // Moves the listeners of `nodes` to hidden ports, and puts the fault injector on the public ones.
   absl::Status HideBehindTrouble(std::vector<ServerConfig>& nodes);
 
   const LoadedConfig loaded_;
   const DevOptions options_;
-  std::vector<int> reserving_sockets_;
   std::vector<ServerConfig> nodes_;  // with the public ports
   std::vector<std::unique_ptr<Daemon>> daemons_;
   std::unique_ptr<faults::FaultInjector> fault_injector_;

@@ -9,23 +9,6 @@ namespace {
 
 constexpr size_t kMaxHostNameBytes = 256;
 
-// Returns a port that is unused at this moment, or 0 if there is none.
-uint16_t FreePort() {
-  const int fd = ::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
-  sockaddr_in address{};
-  address.sin_family = AF_INET;
-  socklen_t size = sizeof(address);
-  uint16_t port = 0;
-  if (fd >= 0 && ::bind(fd, reinterpret_cast<sockaddr*>(&address), size) == 0 &&
-      ::getsockname(fd, reinterpret_cast<sockaddr*>(&address), &size) == 0) {
-    port = ntohs(address.sin_port);
-  }
-  if (fd >= 0) {
-    ::close(fd);
-  }
-  return port;
-}
-
 // Returns `advertised` if it is set, else `listener` with the host name in place of a wildcard.
 HostPort Reachable(const std::optional<HostPort>& advertised, const HostPort& listener) {
   if (advertised.has_value()) {
@@ -41,10 +24,29 @@ HostPort Reachable(const std::optional<HostPort>& advertised, const HostPort& li
 
 }  // namespace
 
+// The socket stays open. Linux never assigns a bound port to a request for port 0, but a listener
+// that names the port can share it with a socket that is not listening.
+uint16_t ReservePort() {
+  const int fd = ::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+  if (fd < 0) {
+    return 0;
+  }
+  const int on = 1;
+  sockaddr_in address{.sin_family = AF_INET};
+  socklen_t size = sizeof(address);
+  if (::setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on)) != 0 ||
+      ::bind(fd, reinterpret_cast<sockaddr*>(&address), size) != 0 ||
+      ::getsockname(fd, reinterpret_cast<sockaddr*>(&address), &size) != 0) {
+    ::close(fd);
+    return 0;
+  }
+  return ntohs(address.sin_port);
+}
+
 ServerConfig WithFreePorts(ServerConfig config) {
   for (const auto& [name, address] : ListenersIn(config)) {
     if (address->port == 0) {
-      address->port = FreePort();
+      address->port = ReservePort();
     }
   }
   return config;

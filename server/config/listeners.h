@@ -1,5 +1,6 @@
 #pragma once
 
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -33,7 +34,11 @@ auto ListenersIn(Config& config) {
   return listeners;
 }
 
-// Returns `config` with a free port for each listener whose port is 0.
+// Returns a free port, or 0 if there is none. The port stays reserved until the process exits, even
+// while nothing listens on it.
+uint16_t ReservePort();
+
+// Returns `config` with a reserved port for each listener whose port is 0.
 ServerConfig WithFreePorts(ServerConfig config);
 
 // Return the addresses that this node advertises to clients and to other controllers.

@@ -1,1 +1,1 @@
-kvorum_test(config_test LABEL unit DEPS kvorum_config)
+kvorum_test(config_test LABEL unit DEPS kvorum_config kvorum_net)

@@ -1,1 +1,1 @@
-kvorum_test(observability_test LABEL unit DEPS kvorum_observability)
+kvorum_test(observability_test LABEL unit DEPS kvorum_config kvorum_observability)

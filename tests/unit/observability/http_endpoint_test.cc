@@ -11,6 +11,8 @@
 #include <future>
 #include <list>
 
+#include "server/config/listeners.h"
+
 namespace kvorum {
 namespace {
 
@@ -63,21 +65,10 @@ class Client {
   const int fd_;
 };
 
-uint16_t FreePort() {
-  const int fd = ::socket(AF_INET, SOCK_STREAM, 0);
-  sockaddr_in address{};
-  address.sin_family = AF_INET;
-  socklen_t size = sizeof(address);
-  ::bind(fd, reinterpret_cast<sockaddr*>(&address), size);
-  ::getsockname(fd, reinterpret_cast<sockaddr*>(&address), &size);
-  ::close(fd);
-  return ntohs(address.sin_port);
-}
-
 std::string Loopback(uint16_t port) { return "127.0.0.1:" + std::to_string(port); }
 
 TEST(HttpEndpointTest, ServesPagesByPath) {
-  const uint16_t port = FreePort();
+  const uint16_t port = ReservePort();
   const auto endpoint = HttpEndpoint::Start(Loopback(port), TestPages());
   ASSERT_TRUE(endpoint.ok()) << endpoint.status();
   Client live(port);
@@ -92,7 +83,7 @@ TEST(HttpEndpointTest, ServesPagesByPath) {
 }
 
 TEST(HttpEndpointTest, TakesARequestInPieces) {
-  const uint16_t port = FreePort();
+  const uint16_t port = ReservePort();
   const auto endpoint = HttpEndpoint::Start(Loopback(port), TestPages());
   ASSERT_TRUE(endpoint.ok()) << endpoint.status();
   Client client(port);
@@ -103,7 +94,7 @@ TEST(HttpEndpointTest, TakesARequestInPieces) {
 }
 
 TEST(HttpEndpointTest, SendsAnAnswerLargerThanTheSocketTakesAtOnce) {
-  const uint16_t port = FreePort();
+  const uint16_t port = ReservePort();
   const auto endpoint = HttpEndpoint::Start(Loopback(port), TestPages());
   ASSERT_TRUE(endpoint.ok()) << endpoint.status();
   Client client(port);
@@ -112,7 +103,7 @@ TEST(HttpEndpointTest, SendsAnAnswerLargerThanTheSocketTakesAtOnce) {
 }
 
 TEST(HttpEndpointTest, ClosesARequestThatIsTooLarge) {
-  const uint16_t port = FreePort();
+  const uint16_t port = ReservePort();
   const auto endpoint = HttpEndpoint::Start(Loopback(port), TestPages());
   ASSERT_TRUE(endpoint.ok()) << endpoint.status();
   Client client(port);
@@ -121,7 +112,7 @@ TEST(HttpEndpointTest, ClosesARequestThatIsTooLarge) {
 }
 
 TEST(HttpEndpointTest, IdleConnectionsDoNotBlockOthersNorTheEnd) {
-  const uint16_t port = FreePort();
+  const uint16_t port = ReservePort();
   auto endpoint = HttpEndpoint::Start(Loopback(port), TestPages());
   ASSERT_TRUE(endpoint.ok()) << endpoint.status();
   Client idle(port);
@@ -139,7 +130,7 @@ TEST(HttpEndpointTest, APageThatTakesLongHoldsUpNoOther) {
     released.wait();
     return HttpEndpoint::Answer{.body = "at last\n"};
   };
-  const uint16_t port = FreePort();
+  const uint16_t port = ReservePort();
   const auto endpoint = HttpEndpoint::Start(Loopback(port), pages);
   ASSERT_TRUE(endpoint.ok()) << endpoint.status();
   Client slow(port);
@@ -175,7 +166,7 @@ std::string Get(uint16_t port, const std::string& path) {
 
 TEST(HttpEndpointTest, AProbeDoesNotWaitForIdleConnectionsToExpire) {
   const DescriptorLimit limit(4096);
-  const uint16_t port = FreePort();
+  const uint16_t port = ReservePort();
   const auto endpoint = HttpEndpoint::Start(Loopback(port), TestPages());
   ASSERT_TRUE(endpoint.ok()) << endpoint.status();
   std::list<Client> idle;
@@ -196,7 +187,7 @@ TEST(HttpEndpointTest, AProbeDoesNotWaitForIdleConnectionsToExpire) {
 TEST(HttpEndpointTest, IdleConnectionsLeaveDescriptorsForTheRestOfTheProcess) {
   // With both ends of every connection in this process, 300 connections exceed the limit.
   const DescriptorLimit limit(512);
-  const uint16_t port = FreePort();
+  const uint16_t port = ReservePort();
   const auto endpoint = HttpEndpoint::Start(Loopback(port), TestPages());
   ASSERT_TRUE(endpoint.ok()) << endpoint.status();
   std::list<Client> idle;
@@ -210,7 +201,7 @@ TEST(HttpEndpointTest, IdleConnectionsLeaveDescriptorsForTheRestOfTheProcess) {
 
 TEST(HttpEndpointTest, ReleasesIdleConnectionsOnceDescriptorsAreShort) {
   const DescriptorLimit roomy(4096);
-  const uint16_t port = FreePort();
+  const uint16_t port = ReservePort();
   const auto endpoint = HttpEndpoint::Start(Loopback(port), TestPages());
   ASSERT_TRUE(endpoint.ok()) << endpoint.status();
   std::list<Client> idle;
@@ -234,7 +225,7 @@ TEST(HttpEndpointTest, ProbesAreServedWhileEveryConnectionWaitsForASlowPage) {
     released.wait();
     return HttpEndpoint::Answer{.body = "at last\n"};
   };
-  const uint16_t port = FreePort();
+  const uint16_t port = ReservePort();
   const auto endpoint = HttpEndpoint::Start(Loopback(port), pages);
   ASSERT_TRUE(endpoint.ok()) << endpoint.status();
   std::list<Client> slow;
@@ -249,7 +240,7 @@ TEST(HttpEndpointTest, ProbesAreServedWhileEveryConnectionWaitsForASlowPage) {
 }
 
 TEST(HttpEndpointTest, TakenPortIsAnErrorThatNamesIt) {
-  const uint16_t port = FreePort();
+  const uint16_t port = ReservePort();
   const auto first = HttpEndpoint::Start(Loopback(port), TestPages());
   ASSERT_TRUE(first.ok()) << first.status();
   const auto second = HttpEndpoint::Start(Loopback(port), TestPages());
