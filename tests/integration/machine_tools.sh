@@ -21,7 +21,7 @@ run_ssh() {
     shift
     pid=$(cat "$tools/../$host/pid" 2>/dev/null) || fail "Could not resolve hostname $host"
     mapfile -t kept < <(env | grep -E '^(PATH|LD_PRELOAD|[A-Z]+SAN_OPTIONS)=')
-    $input | nsenter --target "$pid" --mount --uts --wd=/run env -i "${kept[@]}" bash -c "$*"
+    $input | nsenter --target "$pid" --mount --uts env -i --chdir=/run "${kept[@]}" bash -c "$*"
 }
 
 run_sudo() {
@@ -49,7 +49,8 @@ start_unit() {
         install -d -m 700 "$directory"
         chown -R "$user:$user" "$directory"
     fi
-    from=$(stat -c %s "/run/$unit.log" 2>/dev/null || echo 0)
+    touch "/run/$unit.log"
+    from=$(stat -c %s "/run/$unit.log")
     rm -f "/run/$unit.pid" "/run/$unit.code"
     setsid "$tools/systemctl" watch "$unit" setpriv --reuid "$user" --regid "$user" --clear-groups \
         "${command[@]}" </dev/null >>"/run/$unit.log" 2>&1 &
