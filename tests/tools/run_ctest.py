@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Runs ctest, retries the tests in flaky_tests.txt once, and lists every retry and skip.
+"""Runs ctest, retries the tests in flaky_tests.txt once, and lists every retry, skip and failure.
 
 Usage: run_ctest.py [CTEST_OPTION ...]
 The exit code is ctest's. If the environment variable CI is true, a skip that expected_skips.txt does not list
@@ -17,6 +17,7 @@ from xml.etree import ElementTree
 
 HERE = Path(__file__).resolve().parent
 TESTS_FAILED = 8  # ctest's exit code
+FAILURE_LINES = 12
 # ctest keeps only the first kilobyte of a passed test's output by default.
 FULL_OUTPUT = ["--test-output-size-passed", str(1 << 30), "--test-output-size-failed", str(1 << 30)]
 # How each kind of test program reports a skip. The groups are joined to describe it.
@@ -35,6 +36,7 @@ SKIP_MARKERS = [re.compile(pattern, re.MULTILINE) for pattern in (
 class Result:
     failed: bool
     skips: list[str]
+    output: str
 
 
 def read_list(name: str, columns: int) -> list[list[str]]:
@@ -55,8 +57,8 @@ def parse_result(case: ElementTree.Element) -> Result:
     # The report also calls a test skipped if its program is missing or its fixture failed.
     cause = case.find("skipped")
     if case.get("status") == "disabled" or (cause is not None and cause.get("message", "").startswith("SKIP_")):
-        return Result(False, skips or [output.strip().rpartition("\n")[2] or "no reason given"])
-    return Result(case.get("status") != "run", skips)
+        return Result(False, skips or [output.strip().rpartition("\n")[2] or "no reason given"], output)
+    return Result(case.get("status") != "run", skips, output)
 
 
 def run_ctest(arguments: list[str], report: Path) -> tuple[int, dict[str, Result]]:
@@ -108,6 +110,13 @@ def report_skips(results: dict[str, Result], expected: list[list[str]]) -> int:
     return unexpected
 
 
+def report_failures(results: dict[str, Result]) -> None:
+    """Repeats the last lines of each failed test, which a long or truncated log would hide."""
+    for name, result in results.items():
+        if result.failed:
+            print(f"The output of {name} ends with:", *result.output.splitlines()[-FAILURE_LINES:], sep="\n  ")
+
+
 def main(arguments: list[str]) -> int:
     flaky = {name: reason for name, reason in read_list("flaky_tests.txt", 2)}
     expected = read_list("expected_skips.txt", 3)
@@ -115,7 +124,9 @@ def main(arguments: list[str]) -> int:
     os.environ.pop("PYTHONUNBUFFERED", None)
     with tempfile.TemporaryDirectory(prefix="kvorum-ctest-") as scratch:
         code, results = run_with_retry(arguments, flaky, Path(scratch))
-    if report_skips(results, expected) and os.environ.get("CI", "").lower() not in ("", "0", "false"):
+    unexpected_skips = report_skips(results, expected)
+    report_failures(results)
+    if unexpected_skips and os.environ.get("CI", "").lower() not in ("", "0", "false"):
         print(f"FAILED: CI allows only the skips in {HERE / 'expected_skips.txt'}. Install the missing prerequisite.")
         return code or TESTS_FAILED
     return code

@@ -58,6 +58,10 @@ class RunCtestTest(unittest.TestCase):
         self.ctest(0, "-R", "good", "--output-junit", "mine.xml")
         self.assertIn('name="good"', (self.folder / "build/mine.xml").read_text())
 
+    def test_ends_with_the_last_lines_of_a_failed_test(self):
+        self.project(bad="seq 1000; echo the cause >&2; false", good="echo fine")
+        self.assertRegex(self.ctest(8), r"The output of bad ends with:\n(  \d+\n){11}  the cause\n$")
+
     def test_every_kind_of_skip_fails_only_in_ci(self):
         kinds = {
             "code": ("echo first; echo no tool; exit 77", "no tool"),
