@@ -22,8 +22,6 @@ constexpr std::chrono::milliseconds kNodeTimeout{2000};
 constexpr int kMaxRounds = 4;
 // A leader counts a voter for 1.5 fetch timeouts; this is that time with the default timeout.
 constexpr std::chrono::milliseconds kFetchCountsFor{2250};
-// The leader repeats its address checks within this time.
-constexpr std::chrono::milliseconds kAddressRecheckTime{700};
 constexpr std::chrono::milliseconds kSettleInterval{100};
 
 void DescribeWaiting(const CommandContext& context, ControllerReply& reply) {

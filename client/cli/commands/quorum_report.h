@@ -1,5 +1,6 @@
 #pragma once
 
+#include <chrono>
 #include <optional>
 #include <string>
 #include <vector>
@@ -11,6 +12,8 @@ namespace kvorum::client::cli {
 
 // The value of `silence` for a controller that is reachable but fails the TLS handshake.
 inline constexpr char kTlsFails[] = "TLS fails";
+// The leader repeats its address checks within this time.
+inline constexpr std::chrono::milliseconds kAddressRecheckTime{700};
 
 // One controller's answer, or the reason why there is none.
 struct ControllerReply {

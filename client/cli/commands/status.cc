@@ -155,11 +155,25 @@ bool Tolerates(const QuorumReport& report, int failures) {
   return present - health::MajorityOf(*leader) >= failures;
 }
 
+// A voter that has just moved looks healthy until the leader's next address check. The tolerance
+// must therefore hold for that long under one leader, or until the timeout if that comes first.
 ExitCode PrintOnceItTolerates(const CommandContext& context, int failures) {
-  const auto deadline = std::chrono::steady_clock::now() + context.timeout;
+  using std::chrono::steady_clock;
+  const auto deadline = steady_clock::now() + context.timeout;
+  constexpr int32_t kNone = -1;
+  int32_t tolerant_epoch = kNone;
+  steady_clock::time_point confirmed_at;
   for (;;) {
+    const auto asked_at = steady_clock::now();
     const QuorumReport report = AskControllers(context);
-    if (Tolerates(report, failures)) {
+    const bool is_last_round = steady_clock::now() + kStatusInterval >= deadline;
+    if (!Tolerates(report, failures)) {
+      tolerant_epoch = kNone;
+    } else if (tolerant_epoch != report.leader()->header().leader_epoch()) {
+      tolerant_epoch = report.leader()->header().leader_epoch();
+      confirmed_at = steady_clock::now() + kAddressRecheckTime;
+    }
+    if (tolerant_epoch != kNone && (asked_at >= confirmed_at || is_last_round)) {
       return Print(context, report);
     }
     const v1::DescribeQuorumResponse* newest = report.newest();
@@ -171,14 +185,13 @@ ExitCode PrintOnceItTolerates(const CommandContext& context, int failures) {
                                  newest->voters_size() == 1 ? "s" : "", most);
       return ExitCode::kConflict;
     }
-    if (std::chrono::steady_clock::now() + kStatusInterval >= deadline) {
+    if (is_last_round) {
       Print(context, report);
       context.err << fmt::format("error: the fault tolerance is still below {} after {}\n",
                                  failures, context.timeout_text);
       return ExitCode::kTimedOut;
     }
-    context.endpoints->Pause(std::chrono::steady_clock::now() +
-                             kStatusInterval);  // there is no event to wait for
+    context.endpoints->Pause(steady_clock::now() + kStatusInterval);  // no event to wait for
   }
 }
 

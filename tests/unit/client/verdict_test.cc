@@ -3,6 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <array>
 #include <atomic>
 #include <sstream>
 
@@ -109,6 +110,30 @@ TEST(VerdictTest, WaitsForTheNextFetchOfAVoterThatHasMoved) {
   const std::vector<std::string> args = {"--endpoints", leader.endpoint(), "status"};
   std::ostringstream out;
   EXPECT_EQ(RunCli(args, out, out), ExitCode::kOk);
+  EXPECT_THAT(out.str(), HasSubstr("The leader cannot reach node 2"));
+}
+
+TEST(VerdictTest, TheToleranceMustOutlastTheNextAddressCheck) {
+  std::atomic<int> calls = 0;
+  std::array<client::testing::FakeController, 3> nodes;
+  int32_t next_id = 1;
+  for (client::testing::FakeController& node : nodes) {
+    node.on_describe_quorum = [&, id = next_id++](const auto&, auto& response) {
+      response = *SeenBy(id, 1).answer;
+      for (v1::ReplicaStatus& voter : *response.mutable_voters()) {
+        voter.set_client_endpoint(nodes.at(static_cast<size_t>(voter.node_id() - 1)).endpoint());
+      }
+      // Node 2 has moved, which the leader notices only after its first answer.
+      if (id == 1 && calls++ > 0) {
+        response.mutable_voters(1)->mutable_address_problem()->set_age_ms(500);
+      }
+      return grpc::Status::OK;
+    };
+  }
+  const std::vector<std::string> args = {"--endpoints", nodes[0].endpoint(), "--timeout=3s",
+                                         "status", "--until-tolerates=1"};
+  std::ostringstream out;
+  EXPECT_EQ(RunCli(args, out, out), ExitCode::kTimedOut);
   EXPECT_THAT(out.str(), HasSubstr("The leader cannot reach node 2"));
 }
 
