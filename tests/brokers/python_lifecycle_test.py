@@ -159,6 +159,19 @@ for _ in range(3):
     in_child(use_new_client)
 """), ["True"] * 3)
 
+    def test_a_fork_after_a_close_waits_for_a_grpc_thread_but_not_forever(self):
+        # gRPC's own threads may end before the fork, so a thread with one of their names outlives them.
+        self.assertEqual(self.run_forking("""
+import pathlib, threading, time
+thread = threading.Thread(target=threading.Event().wait, daemon=True)
+thread.start()
+pathlib.Path(f"/proc/self/task/{thread.native_id}/comm").write_text("event_engine")
+with kvorum.Client(sys.argv[1]) as client:
+    client.put("preloaded", "1")
+    before_close = time.monotonic()
+in_child(lambda: time.monotonic() - before_close >= 1)
+"""), ["True"])
+
     def test_a_dropped_client_is_closed_with_a_warning_unless_it_is_in_use(self):
         self.client.put("a", "1")
         threads, files = threading.active_count(), len(os.listdir("/proc/self/fd"))
