@@ -7,8 +7,10 @@ import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
 import java.util.Scanner;
+import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.stream.Collectors;
 import kvorum.client.BasicNode;
 import kvorum.client.ControllerClient;
@@ -24,6 +26,7 @@ public final class NodeDriver {
   private final ControllerClient client;
   private final ReplicatedNode counters;
   private final Node shards;
+  private final Map<String, Long> delays = new ConcurrentHashMap<>();
   private volatile int refused = -1;
   private volatile CompletableFuture<Void> mayClose = CompletableFuture.completedFuture(null);
 
@@ -38,14 +41,24 @@ public final class NodeDriver {
         words.stream().map(String::valueOf).collect(Collectors.joining(" ", kind + " ", "\n")));
   }
 
+  private void work(String callback, String topic) {
+    try {
+      Thread.sleep(topic.equals("shards") ? delays.getOrDefault(callback, 0L) : 0);
+    } catch (InterruptedException e) {
+      throw new IllegalStateException(e);
+    }
+  }
+
   private NodeOptions options(int id, String address, String topic) {
     return new NodeOptions(id, address, topic).onGained(grant -> {
       if (grant.partition() == refused) {
         throw new IllegalStateException("the test refuses this partition");
       }
       emit("gained", List.of(topic, grant.partition(), grant.token(), System.nanoTime()));
+      work("gained", topic);
     }).onLost(grant -> {
       mayClose.join();
+      work("lost", topic);
       emit("lost", List.of(topic, grant.partition(), grant.token(), System.nanoTime()));
     });
   }
@@ -56,7 +69,7 @@ public final class NodeDriver {
       case "route" -> route(words[1].getBytes(StandardCharsets.UTF_8));
       case "epoch" -> List.of(counters.epoch());
       case "errors" -> List.of(errorOf(shards), errorOf(counters));
-      case "refuse", "block", "unblock" -> configure(words);
+      case "refuse", "delay", "block", "unblock" -> configure(words);
       default -> report(words);
     };
   }
@@ -64,6 +77,7 @@ public final class NodeDriver {
   private List<?> configure(String[] words) {
     switch (words[0]) {
       case "refuse" -> refused = Integer.parseInt(words[1]);
+      case "delay" -> delays.put(words[1], Long.parseLong(words[2]));
       case "block" -> mayClose = new CompletableFuture<>();
       default -> mayClose.complete(null);
     }

@@ -8,6 +8,7 @@ nanoseconds of CLOCK_MONOTONIC. It answers each of these commands with a line th
     route KEY            the partition and the address
     epoch, errors        the ReplicatedNode's broker epoch; why the nodes have failed
     refuse PARTITION     makes on_gained fail for that partition
+    delay CALLBACK MS    sets the duration of the callback "gained" or "lost" for shards
     block, unblock       makes on_lost hang, and lets it return
     required|caught-up|lagging|recovered PARTITION TOKEN FOLLOWER EPOCH
                          the required replicas after that report

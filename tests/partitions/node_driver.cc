@@ -8,6 +8,7 @@
 #include <iostream>
 #include <iterator>
 #include <sstream>
+#include <thread>
 
 #include "client/node.h"
 #include "client/router.h"
@@ -60,6 +61,10 @@ class Driver {
       refused_ = std::stoi(words.at(1));
       return "";
     }
+    if (command == "delay") {
+      (words.at(1) == "gained" ? gained_ms_ : lost_ms_) = std::stoi(words.at(2));
+      return "";
+    }
     if (command == "block" || command == "unblock") {
       is_blocked_ = command == "block";
       is_blocked_.notify_all();
@@ -70,6 +75,10 @@ class Driver {
   }
 
  private:
+  static void Work(const std::string& topic, int duration_ms) {
+    std::this_thread::sleep_for(std::chrono::milliseconds(topic == "shards" ? duration_ms : 0));
+  }
+
   NodeOptions Options(int32_t id, const std::string& address, const std::string& topic) {
     NodeOptions options{.id = id, .address = address, .topics = {topic}};
     options.on_gained = [this](const Grant& grant) {
@@ -78,10 +87,12 @@ class Driver {
       }
       fmt::print("gained {} {} {} {}\n", grant.topic, grant.partition, grant.token,
                  MonotonicNanos());
+      Work(grant.topic, gained_ms_);
       return true;
     };
     options.on_lost = [this](const Grant& grant) {
       is_blocked_.wait(true);
+      Work(grant.topic, lost_ms_);
       fmt::print("lost {} {} {} {}\n", grant.topic, grant.partition, grant.token, MonotonicNanos());
     };
     return options;
@@ -112,6 +123,8 @@ class Driver {
   }
 
   std::atomic<int32_t> refused_ = -1;
+  std::atomic<int> gained_ms_ = 0;
+  std::atomic<int> lost_ms_ = 0;
   std::atomic<bool> is_blocked_ = false;
   ControllerClient client_;
   ReplicatedNode counters_;

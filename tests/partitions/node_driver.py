@@ -17,6 +17,7 @@ def emit(*words: object) -> None:
 class Driver:
     def __init__(self, client: kvorum.Client, node_id: int, address: str, lease: float) -> None:
         self.client, self.refused = client, -1
+        self.delays: dict[str, float] = {}
         self.may_close = threading.Event()
         self.may_close.set()
         self.shards = kvorum.Node(client, id=node_id, address=address, topics=["shards"], lease=lease,
@@ -28,13 +29,18 @@ class Driver:
     def router(self) -> kvorum.Router:
         return kvorum.Router(self.client, "shards").open()
 
+    def work(self, callback: str, topic: str) -> None:
+        time.sleep(self.delays.get(callback, 0) if topic == "shards" else 0)
+
     def on_gained(self, grant: kvorum.Grant) -> None:
         if grant.partition == self.refused:
             raise OSError("the test refuses this partition")
         emit("gained", *grant, time.monotonic_ns())
+        self.work("gained", grant.topic)
 
     def on_lost(self, grant: kvorum.Grant) -> None:
         self.may_close.wait()
+        self.work("lost", grant.topic)
         emit("lost", *grant, time.monotonic_ns())
 
     def answer(self, words: list[str]) -> list[object]:
@@ -51,6 +57,8 @@ class Driver:
                 return [self.shards.error or "", self.counters.error or ""]
             case ["refuse", partition]:
                 self.refused = int(partition)
+            case ["delay", callback, milliseconds]:
+                self.delays[callback] = int(milliseconds) / 1000
             case ["block"]:
                 self.may_close.clear()
             case ["unblock"]:

@@ -48,6 +48,15 @@ class NodeTest(unittest.TestCase):
         self.fleet.await_shares(b)
         self.assertEqual([old.lost < new.gained for old, new in self.fleet.hand_overs()], [True] * 12)
 
+    def test_a_queue_of_slow_callbacks_does_not_end_the_lease(self):
+        [a] = self.start(SHORT_LEASE_S)
+        self.fleet.create_shards(40)
+        self.fleet.await_shares(a, count=40)
+        a.ask("delay", "lost", 400)  # for 20 moves, that is more than two leases
+        b = self.fleet.add(LANGUAGE, LONG_LEASE_S)
+        self.fleet.await_shares(a, b, count=40)
+        self.assertEqual([old.lost < new.gained for old, new in self.fleet.hand_overs()], [True] * 20)
+
     def test_only_claims_keep_a_cut_off_node_from_overlapping_with_its_successor(self):
         a, b = self.start(SHORT_LEASE_S, LONG_LEASE_S)
         self.fleet.create_shards()

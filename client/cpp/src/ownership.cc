@@ -57,7 +57,8 @@ std::vector<int64_t> Ownership::HeldTokens() const {
 
 bool Ownership::IsStuck(Time limit) const {
   const std::scoped_lock lock(mutex_);
-  return !closing_.empty() && closing_.front()->revoked_at < TimeSinceBoot() - limit;
+  return !closing_.empty() && closing_.front()->revoked_at < TimeSinceBoot() - limit &&
+         task_start_ < TimeSinceBoot() - limit;
 }
 
 void Ownership::RevokeIf(const std::function<bool(const Grant&)>& is_revoked) {
@@ -87,6 +88,7 @@ void Ownership::Run() {
   std::unique_lock lock(mutex_);
   while (!is_closed_ || !closing_.empty()) {
     RevokeIfExpired();
+    task_start_ = TimeSinceBoot();
     if (!closing_.empty()) {
       CloseNext(lock);
     } else if (!opening_.empty()) {

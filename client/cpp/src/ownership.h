@@ -35,7 +35,7 @@ class Ownership {
   std::optional<Grant> Find(const std::string& topic, int32_t partition) const;
   // Returns the tokens of all grants that the application may still be using.
   std::vector<int64_t> HeldTokens() const;
-  // Returns true if a grant has waited longer than `limit` for the return of its `on_lost`.
+  // Returns true if one callback has delayed a revocation for longer than `limit`.
   bool IsStuck(Time limit) const;
 
  private:
@@ -63,6 +63,7 @@ class Ownership {
   std::deque<SlotPtr> opening_;
   std::deque<SlotPtr> closing_;
   Time valid_until_ = Time::max();
+  Time task_start_{};
   bool is_closed_ = false;
 
   std::thread thread_;

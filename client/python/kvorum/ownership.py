@@ -50,6 +50,7 @@ class Ownership:
         self._closing: deque[_Slot] = deque()
         self._valid_until = math.inf
         self._is_closed = False
+        self._task_start = -math.inf
 
     def update(self, is_revoked: Callable[[Grant], bool], granted: Iterable[Grant],
                valid_until: float = math.inf) -> None:
@@ -81,12 +82,13 @@ class Ownership:
             return {slot.grant.token for slot in (*self._current.values(), *self._closing)}
 
     def is_stuck(self, limit: float) -> bool:
-        """Whether a grant has waited longer than `limit` seconds for the return of its `on_lost`."""
+        """Whether one callback has delayed a revocation for longer than `limit` seconds."""
         with self._changed:
-            return bool(self._closing) and self._closing[0].revoked_at < now() - limit
+            return bool(self._closing) and max(self._closing[0].revoked_at, self._task_start) < now() - limit
 
     def run(self) -> None:
         while task := self._next_task():
+            self._task_start = now()
             task()
 
     def _next_task(self) -> Callable[[], None] | None:

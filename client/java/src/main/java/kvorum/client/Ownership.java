@@ -43,6 +43,7 @@ final class Ownership {
   private final Deque<Slot> opening = new ArrayDeque<>();
   private final Deque<Slot> closing = new ArrayDeque<>();
   private Supplier<Duration> timeLeft = FOREVER;
+  private long taskStartNanos;
   private boolean closed;
 
   /** {@code onFinished} gets each closed grant with null, and each failed one with its cause. */
@@ -86,9 +87,10 @@ final class Ownership {
         .toList();
   }
 
-  /** Returns true if a grant has waited longer than {@code limit} for the return of its onLost. */
+  /** Returns true if one callback has delayed a revocation for longer than {@code limit}. */
   synchronized boolean isStuck(Duration limit) {
-    return !closing.isEmpty() && System.nanoTime() - closing.peek().revokedNanos > limit.toNanos();
+    return !closing.isEmpty() && System.nanoTime() - closing.peek().revokedNanos > limit.toNanos()
+        && System.nanoTime() - taskStartNanos > limit.toNanos();
   }
 
   void run() {
@@ -100,6 +102,7 @@ final class Ownership {
   private synchronized Runnable nextTask() {
     while (true) {
       revokeIfExpired();
+      taskStartNanos = System.nanoTime();
       if (!closing.isEmpty()) {
         Slot revoked = closing.peek();
         return () -> finish(revoked);
