@@ -180,9 +180,18 @@ absl::StatusOr<v1::PartitionInfo> AlterOnePartition(const AlterationItem& item,
   KVORUM_RETURN_IF_ERROR(ValidateEpochs(item, named, sender));
   KVORUM_ASSIGN_OR_RETURN(const PartitionTarget target, ValidateIsr(item, named, sender));
   KVORUM_RETURN_IF_ERROR(ValidateRecovery(target, named));
-  KVORUM_RETURN_IF_ERROR(ValidateEligible(item, named, brokers));
-
   const ActiveBrokers active{.image = alteration.image};
+  if (absl::Status status = ValidateEligible(item, named, brokers); !status.ok()) {
+    // The sender drops a refused proposal, so a delayed copy of it must not add a member later.
+    if (!alteration.image.kafka().is_enabled() &&
+        !Without(target.isr, named.partition.isr).empty()) {
+      PartitionTarget unchanged(named.partition);
+      unchanged.raises_epoch = true;
+      alteration.records.push_back(ChangePartition(named.now(), unchanged, active).value());
+    }
+    return status;
+  }
+
   auto record = ChangePartition(named.now(), target, active);
   if (!record.has_value()) {
     return ToPartitionInfo(item.partition_index(), named.partition);

@@ -31,11 +31,12 @@ class PartitionChangeBuilder {
     stopped_uncleanly_ = target.stopped_uncleanly;
     most_complete_ = target.most_complete;
     directory_ = target.directory;
+    always_changes_ = target.raises_epoch;
   }
 
   std::optional<v1::MetadataRecord> Build() {
     if (now_.topic.is_exclusive) {
-      // There are no elections, because AssignOwners chooses the only replica.
+      // There are no elections, because AssignOwners chooses the owner and the target of a move.
       next_.leader = next_.isr.empty() ? kNoLeader : next_.isr.front();
       next_.last_known_leader = kNoLeader;  // a restore sets it
     } else {
@@ -47,7 +48,7 @@ class PartitionChangeBuilder {
       SetLastKnownLeader();
       SetDirectories();
     }
-    if (next_ == current_) {
+    if (next_ == current_ && !always_changes_) {
       return std::nullopt;
     }
     const bool is_leader_set = next_.leader != current_.leader;
@@ -274,6 +275,7 @@ class PartitionChangeBuilder {
   const Election election_;
   std::optional<BrokerId> stopped_uncleanly_;
   bool ignores_empty_marks_ = false;
+  bool always_changes_ = false;
   std::optional<BrokerId> most_complete_;
   std::optional<std::pair<BrokerId, Uuid>> directory_;
   Partition next_;

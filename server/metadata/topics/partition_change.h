@@ -57,6 +57,7 @@ struct PartitionTarget {
   // A replica and its new value of Partition::DirectoryOf. The other replicas keep theirs.
   std::optional<std::pair<BrokerId, Uuid>> directory;
   Election election = Election::kOnline;
+  bool raises_epoch = false;  // the partition epoch rises even if nothing else changes
 };
 
 // A partition as it is, with what rules of its topic the change must obey.

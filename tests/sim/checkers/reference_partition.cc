@@ -71,7 +71,11 @@ class ChangeRules {
     }
     ReferencePartition same = before_;
     same.partition_epoch = after_.partition_epoch;
-    return after_ == same && !cause_.sets_directories ? "a change changes something" : nullptr;
+    // A refused proposal to grow the ISR raises only the epoch.
+    const bool may_be_refusal = cause_.is_leader_asking && before_.isr != before_.replicas;
+    return after_ == same && !cause_.sets_directories && !may_be_refusal
+               ? "a change changes something"
+               : nullptr;
   }
 
   const char* Lists() {

@@ -197,6 +197,15 @@ TEST_F(AlterPartitionTest, Steps9And10ComeBeforeStep11) {
       << "recovering with two, and fenced";
 }
 
+TEST_F(AlterPartitionTest, ADelayedCopyOfARefusedProposalAddsNoMember) {
+  world_.Fence(3);
+  const v1::AlterPartitionRequest proposal = Alter({1, 2, 3});
+  EXPECT_THAT(StatusOf(proposal), ItemHasReason(ErrorReason::INELIGIBLE_REPLICA));
+  world_.Unfence(3);
+  EXPECT_THAT(StatusOf(proposal), ItemHasReason(ErrorReason::INVALID_UPDATE_VERSION));
+  EXPECT_THAT(StatusOf(Alter({1, 2, 3})), ItemIsOk());
+}
+
 TEST_F(AlterPartitionTest, Step11MembersAreRegisteredUnfencedAndOfTheirEpoch) {
   world_.Fence(3);
   EXPECT_THAT(StatusOf(Alter({1, 2, 3})), ItemHasReason(ErrorReason::INELIGIBLE_REPLICA));

@@ -38,8 +38,8 @@ class IsrKeeper {
   std::optional<std::set<int32_t>> RequiredReplicas(const Grant& grant) const;
 
   // A report is ignored while another change of the partition is pending, so repeat it for as long
-  // as it is true. A follower has caught up if its process of `follower_epoch` has every
-  // acknowledged write.
+  // as it is true. A follower has caught up if its process of `follower_epoch` has every write for
+  // which RequiredReplicas was called, even one that is not acknowledged yet.
   void CaughtUp(const Grant& grant, int32_t follower, int64_t follower_epoch);
   void Lagging(const Grant& grant, int32_t follower);
   // Reports that the leader has repaired its data after an unclean election.

@@ -82,7 +82,10 @@ public final class IsrKeeper {
     return Optional.of(required);
   }
 
-  /** Reports that the follower's process with this broker epoch has every acknowledged write. */
+  /**
+   * Reports that the follower's process with this broker epoch has every write for which {@link
+   * #requiredReplicas} was called, even one that is not acknowledged yet.
+   */
   public synchronized void caughtUp(Grant grant, int follower, long followerEpoch) {
     if (Long.valueOf(followerEpoch).equals(activeEpochs.get(follower))) {
       propose(grant, Map.of(follower, followerEpoch), NO_BROKER, /* hasRecovered= */ false);
