@@ -27,6 +27,8 @@ struct MetadataLimits {
   size_t max_entries_per_session = 1'000;       // likewise
   size_t max_sessions = 100'000;
   size_t max_sessions_per_principal = 10'000;  // where it is known who asks
+  size_t max_ephemeral_nodes = 5'000;
+  size_t max_ephemeral_nodes_per_principal = 2'000;
 };
 
 }  // namespace kvorum

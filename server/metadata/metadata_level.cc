@@ -20,6 +20,9 @@ int32_t LevelOfEntry(const v1::EntryRecord& entry) {
 }
 
 int32_t LevelOfRegistration(const v1::RegisterBrokerRecord& broker) {
+  if (!broker.topics().empty() || !broker.name().empty()) {
+    return kServicesLevel;
+  }
   for (const v1::Endpoint& endpoint : broker.endpoints()) {
     if (endpoint.has_security_protocol()) {
       return kKafkaLevel;
@@ -63,6 +66,30 @@ int32_t LevelOfMoves(const TopicsImage& topics) {
   return level;
 }
 
+int32_t LevelOfLease(const v1::LeaseRecord& lease) {
+  return lease.reports_progress() || lease.stopping() || !lease.principal().empty() ? kServicesLevel
+                                                                                    : kClaimsLevel;
+}
+
+int32_t LevelOfConfig(const v1::ConfigRecord& config) {
+  if (config.resource_type() == v1::CONFIG_RESOURCE_TYPE_TOPIC &&
+      config.name() == kLevellingDelay) {
+    return kServicesLevel;
+  }
+  return config.has_secret() ? kSecretsLevel : kSettingsLevel;
+}
+
+int32_t LevelOfExclusiveTopics(const TopicsImage& topics) {
+  for (const auto& [id, nothing] : topics.exclusive) {
+    for (const auto& [index, partition] : topics.Find(id)->partitions) {
+      if (partition.is_reassigning()) {
+        return kServicesLevel;
+      }
+    }
+  }
+  return topics.exclusive.empty() ? kFirstLevel : kClaimsLevel;
+}
+
 int32_t LevelOfOfflinePartitions(const TopicsImage& topics) {
   for (const auto& [id, nothing] : topics.With(PartitionTrait::kLeaderless)) {
     for (const auto& [index, partition] : topics.Find(id)->partitions) {
@@ -78,14 +105,12 @@ int32_t LevelOfOfflinePartitions(const TopicsImage& topics) {
 
 int32_t LevelOfConfigs(const ConfigsImage& configs) {
   constexpr auto kBroker = v1::CONFIG_RESOURCE_TYPE_BROKER;
-  int32_t level = configs.configs.empty() ? kFirstLevel : kSettingsLevel;
-  for (auto at =
-           configs.configs.lower_bound(ConfigKey{.type = kBroker, .resource = {}, .name = {}});
-       at != configs.configs.end() && at->key.type == kBroker; ++at) {
-    if (!at->key.resource.empty() && at->key.name == kMinInsyncReplicas) {
-      return kElectionRulesLevel;
+  int32_t level = kFirstLevel;
+  for (const auto& [key, config] : configs.configs) {
+    if (key.type == kBroker && !key.resource.empty() && key.name == kMinInsyncReplicas) {
+      level = std::max<int32_t>(level, kElectionRulesLevel);
     }
-    level = std::max<int32_t>(level, at->value->has_secret() ? kSecretsLevel : kSettingsLevel);
+    level = std::max(level, LevelOfConfig(*config));
   }
   return level;
 }
@@ -161,7 +186,9 @@ int32_t MinMetadataLevel(const v1::MetadataRecord& record) {
     case v1::MetadataRecord::kRemoveAccessControlEntry:
       return record.remove_access_control_entry().was_of_entries() ? kKafkaLevel : kSettingsLevel;
     case v1::MetadataRecord::kConfig:
-      return record.config().has_secret() ? kSecretsLevel : kSettingsLevel;
+      return LevelOfConfig(record.config());
+    case v1::MetadataRecord::kLease:
+      return LevelOfLease(record.lease());
     case v1::MetadataRecord::kRemoveConfig:
       return record.remove_config().was_secret() ? kSecretsLevel : kSettingsLevel;
     case v1::MetadataRecord::kAccessControlEntry:
@@ -222,8 +249,14 @@ int32_t MetadataLevelInUse(const MetadataImage& image) {
         add(kafka.is_enabled() || kafka.stalled == nullptr ? kFirstLevel : kClaimsLevel);
       },
       [&](const BrokersImage& brokers) { add(LevelOfAll(brokers)); },
+      [&](const ClaimsImage& claims) {
+        add(LevelOfFirst(claims));
+        for (const auto& [epoch, lease] : claims.leases) {
+          add(LevelOfLease(*lease));
+        }
+      },
       [&](const TopicsImage& topics) {
-        add(topics.exclusive.empty() ? kFirstLevel : kClaimsLevel);
+        add(LevelOfExclusiveTopics(topics));
         add(LevelOfMoves(topics));
         add(LevelOfOfflinePartitions(topics));
       },

@@ -130,9 +130,10 @@ enum MetadataLevel : int32_t {
   kKafkaHistoryLevel = 8,    // KafkaHistoryRecord
   kBalanceOutcomeLevel = 8,  // outcomes, excluded topics and requested rates in BalanceRecord
   kClaimsLevel = 8,          // exclusive topics, leases and claims
+  kServicesLevel = 9,        // the topics of brokers, ephemeral nodes and prepared moves
 };
 inline constexpr int32_t kMinMetadataLevel = kFirstLevel;
-inline constexpr int32_t kMaxMetadataLevel = 8;
+inline constexpr int32_t kMaxMetadataLevel = 9;
 
 // What a cluster may hold from each level on, from the first: a downgrade below it would lose that.
 inline constexpr std::array kHeldFromLevel = {
@@ -150,6 +151,8 @@ inline constexpr std::array kHeldFromLevel = {
     "exclusive topics, leases, "
     "excluded topics, throttled reassignments or the last outcome of balancing, or "
     "the history of a Kafka cluster, which cannot be deleted",
+    "registrations with topics or a name, leases of nodes that prepare for moves, moves of "
+    "exclusive partitions, or the config levelling.delay.ms",
 };
 static_assert(kHeldFromLevel.size() == kMaxMetadataLevel);
 

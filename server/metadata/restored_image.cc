@@ -99,7 +99,7 @@ absl::StatusOr<bool> RestoreRecord(const RestoreJumps& jumps, v1::MetadataRecord
   switch (record.record_case()) {
     case v1::MetadataRecord::kRegisterBroker:
       Restore(*record.mutable_register_broker());
-      return true;
+      return !record.register_broker().ephemeral();
     case v1::MetadataRecord::kPartition:
       KVORUM_RETURN_IF_ERROR(Restore(jumps, *record.mutable_partition()));
       return true;

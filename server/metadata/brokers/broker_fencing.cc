@@ -143,6 +143,16 @@ std::vector<v1::MetadataRecord> BeginControlledShutdown(const MetadataImage& ima
   return records;
 }
 
+std::vector<v1::MetadataRecord> RemoveRegistration(const MetadataImage& image,
+                                                   const Broker& broker) {
+  std::vector<v1::MetadataRecord> records = EndIncarnation(image, broker, {}, Departure::kUnclean);
+  AppendAll(RemoveOwnedEntries(image, broker.id), records);
+  v1::UnregisterBrokerRecord& record = *records.emplace_back().mutable_unregister_broker();
+  record.set_broker_id(broker.id.value());
+  record.set_broker_epoch(broker.epoch.value());
+  return records;
+}
+
 std::vector<v1::MetadataRecord> DrainBroker(const MetadataImage& image, BrokerId id) {
   const Broker& broker = *image.brokers().Find(id);
   std::vector<v1::MetadataRecord> records;

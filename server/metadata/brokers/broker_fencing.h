@@ -46,6 +46,10 @@ std::vector<v1::MetadataRecord> UnfenceBroker(const MetadataImage& image, Broker
 // of that if it is marked already. Empty if there is nothing left to do, or it is fenced.
 std::vector<v1::MetadataRecord> BeginControlledShutdown(const MetadataImage& image, BrokerId id);
 
+// Takes the broker out of its partitions, deletes its entries, and then unregisters it.
+std::vector<v1::MetadataRecord> RemoveRegistration(const MetadataImage& image,
+                                                   const Broker& broker);
+
 // Marks the broker drained and moves leaders away from it, or marks it undrained. Empty if it is so
 // already and nothing can move. REQUIRES: it is registered.
 std::vector<v1::MetadataRecord> DrainBroker(const MetadataImage& image, BrokerId id);

@@ -2,7 +2,6 @@
 
 #include <fmt/format.h>
 
-#include <iterator>
 #include <optional>
 #include <utility>
 #include <vector>
@@ -11,7 +10,6 @@
 #include "server/base/status_macros.h"
 #include "server/metadata/balance/stop_check.h"
 #include "server/metadata/brokers/broker_fencing.h"
-#include "server/metadata/entries/owned_entries.h"
 #include "server/metadata/paging.h"
 #include "server/metadata/request_checks.h"
 #include "server/metadata/topics/partition_moves.h"
@@ -39,6 +37,9 @@ v1::BrokerInfo ToInfo(const Broker& broker, const QueryContext& context) {
     *info.add_endpoints() = endpoint;
   }
   info.set_rack(broker.rack);
+  info.mutable_topics()->Assign(broker.topics.begin(), broker.topics.end());
+  info.set_name(broker.name);
+  info.set_ephemeral(broker.is_ephemeral);
   info.set_fenced(broker.is_fenced);
   info.set_in_controlled_shutdown(broker.in_controlled_shutdown);
   info.set_drained(broker.is_drained);
@@ -75,13 +76,7 @@ absl::StatusOr<CommandResult<v1::UnregisterBrokerResponse>> Execute(
   KVORUM_ASSIGN_OR_RETURN(const Broker* broker,
                           FindBroker(context.image.brokers(), request.broker_id()));
   CommandResult<v1::UnregisterBrokerResponse> result;
-  result.records = EndIncarnation(context.image, *broker, {}, Departure::kUnclean);
-  std::vector<v1::MetadataRecord> owned = RemoveOwnedEntries(context.image, broker->id);
-  result.records.insert(result.records.end(), std::make_move_iterator(owned.begin()),
-                        std::make_move_iterator(owned.end()));
-  v1::UnregisterBrokerRecord& record = *result.records.emplace_back().mutable_unregister_broker();
-  record.set_broker_id(broker->id.value());
-  record.set_broker_epoch(broker->epoch.value());
+  result.records = RemoveRegistration(context.image, *broker);
   result.is_atomic = false;
   return result;
 }

@@ -80,6 +80,11 @@ std::string TextOf(const Broker& broker) {
   }
   text += broker.in_controlled_shutdown ? " in_controlled_shutdown" : "";
   text += broker.is_drained ? " drained" : "";
+  text += broker.is_ephemeral ? " ephemeral" : "";
+  text += broker.name.empty() ? "" : fmt::format(" name={:?}", broker.name);
+  for (const std::string& topic : broker.topics) {
+    text += fmt::format(" topic={:?}", topic);
+  }
   for (const Uuid& dir : broker.log_dirs) {
     const bool is_cordoned =
         broker.cordoned_log_dirs.has_value() && Contains(*broker.cordoned_log_dirs, dir);
@@ -142,6 +147,9 @@ void BrokersImage::Replay(const v1::RegisterBrokerRecord& record, Offset offset)
   broker->epoch = epoch;
   broker->endpoints.assign(record.endpoints().begin(), record.endpoints().end());
   broker->rack = record.rack();
+  broker->topics.assign(record.topics().begin(), record.topics().end());
+  broker->name = record.name();
+  broker->is_ephemeral = record.ephemeral();
   broker->features.assign(record.features().begin(), record.features().end());
   broker->is_fenced = record.fenced();
   broker->log_dirs = CheckedDirs(record.log_dirs(), record, offset);
@@ -180,6 +188,9 @@ v1::RegisterBrokerRecord Broker::ToRecord() const {
     *record.add_endpoints() = endpoint;
   }
   record.set_rack(rack);
+  record.mutable_topics()->Assign(topics.begin(), topics.end());
+  record.set_name(name);
+  record.set_ephemeral(is_ephemeral);
   record.set_fenced(is_fenced);
   record.mutable_features()->Assign(features.begin(), features.end());
   for (const Uuid& dir : log_dirs) {

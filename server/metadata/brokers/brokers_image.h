@@ -35,6 +35,9 @@ struct Broker {
   std::vector<Uuid> log_dirs;                  // none: the broker does not tell
   std::vector<Uuid> offline_log_dirs;
   std::optional<std::vector<Uuid>> cordoned_log_dirs;  // nullopt until the broker reports some
+  std::vector<std::string> topics;                     // sorted; see RegisterBrokerRequest
+  std::string name;
+  bool is_ephemeral = false;
   bool is_fenced = true;
   // Unfenced, on its way out: serves its clients, but may neither lead nor join in-sync replicas.
   bool in_controlled_shutdown = false;

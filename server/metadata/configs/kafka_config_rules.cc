@@ -203,6 +203,9 @@ absl::Status CheckKafkaBrokerConfigsAgree(const PlannedConfigs& configs) {
 
 const ConfigKeyInfo* FindClusterConfigKey(const MetadataImage& image, v1::ConfigResourceType type,
                                           std::string_view name) {
+  if (name == kLevellingDelay && image.kafka().is_enabled()) {
+    return nullptr;
+  }
   const ConfigKeyInfo* key = FindConfigKey(type, name);
   return key == nullptr && type == v1::CONFIG_RESOURCE_TYPE_BROKER && image.kafka().is_enabled()
              ? FindInKeyTable(KafkaBrokerConfigKeys(), name)

@@ -257,6 +257,13 @@ constexpr auto kInternalTopicKeys = std::to_array<ConfigKeyInfo>({
                   .default_value = "1073741824",
                   .min = 14,
                   .documentation = "overrides segment.bytes, also with less than 1 MiB"},
+    ConfigKeyInfo{.name = kLevellingDelay,
+                  .type = v1::CONFIG_TYPE_INT,
+                  .default_value = "0",
+                  .min = 0,
+                  .max = 3'600'000,
+                  .documentation = "how long the nodes of an exclusive topic must be unchanged "
+                                   "before partitions move to even them out"},
 });
 
 }  // namespace
