@@ -15,6 +15,8 @@
 #include "server/base/errors.h"
 #include "server/base/status_macros.h"
 #include "server/metadata/access/authorization.h"
+#include "server/metadata/brokers/served_topics.h"
+#include "server/metadata/claims/hand_over.h"
 #include "server/metadata/configs/config_keys.h"
 #include "server/metadata/configs/configs_commands.h"
 #include "server/metadata/item_status.h"
@@ -142,12 +144,16 @@ absl::StatusOr<std::vector<BrokerList>> PlanPartitions(const CommandContext& con
                     topic.name(), topic.replication_factor()));
   }
   PlacementSpec spec{std::max(topic.partition_count(), 1), topic.replication_factor(), nullptr};
-  if (spec.replication_factor <= 0) {
-    // Every registered broker counts, because a topic keeps its factor after a restart or a drain.
-    spec.replication_factor = std::min(topic.exclusive() ? 1 : kDefaultReplicationFactor,
-                                       static_cast<int32_t>(brokers.brokers.size()));
+  if (topic.exclusive()) {
+    return std::vector<BrokerList>(static_cast<size_t>(spec.partition_count), {kNoOwner});
   }
-  return PlaceReplicas(spec, brokers, context.random);
+  KVORUM_ASSIGN_OR_RETURN(const BrokersImage serving, BrokersServing(context.image, topic.name()));
+  if (spec.replication_factor <= 0) {
+    // Every such broker counts, because a topic keeps its factor after a restart or a drain.
+    spec.replication_factor =
+        std::min(kDefaultReplicationFactor, static_cast<int32_t>(serving.brokers.size()));
+  }
+  return PlaceReplicas(spec, serving, context.random);
 }
 
 Uuid DrawTopicId(const CommandContext& context) {
@@ -164,15 +170,13 @@ void AppendPartitions(const CommandContext& context, const Topic& topic, int32_t
                       std::vector<v1::MetadataRecord>& records) {
   int32_t index = first_index;
   for (const BrokerList& replicas : partitions) {
+    // AssignOwners chooses the leader of an exclusive partition.
     *records.emplace_back().mutable_partition() =
-        MakeNewPartition(topic.id, index, replicas, context.image.brokers());
+        topic.is_exclusive ? Partition{.replicas = replicas}.ToRecord(topic.id, index)
+                           : MakeNewPartition(topic.id, index, replicas, context.image.brokers());
     records.back().mutable_partition()->set_leader_epoch(
         FirstLeaderEpoch(context.image, context.generation));
     AddKafkaHints(context.image, *records.back().mutable_partition());
-    if (topic.is_exclusive) {  // the replica may not serve the topic, so AssignOwners decides
-      records.back().mutable_partition()->set_leader(kNoLeader.value());
-      records.back().mutable_partition()->clear_isr();
-    }
     ++index;
   }
 }
@@ -196,6 +200,17 @@ void FillCreated(const Topic& topic, const std::vector<BrokerList>& partitions,
   result.set_replication_factor(static_cast<int32_t>(partitions.front().size()));
   result.set_min_insync_replicas(topic.min_insync_replicas);
   FillAssignments(partitions, 0, result);
+}
+
+v1::PlacementExplanation Explain(const MetadataImage& image, const Topic& topic,
+                                 const std::vector<BrokerList>& partitions, bool is_manual) {
+  if (topic.is_exclusive) {
+    v1::PlacementExplanation explanation;
+    explanation.set_summary("The partitions are spread over the nodes that serve the topic.");
+    return explanation;
+  }
+  return ExplainPlacement(partitions, is_manual,
+                          is_manual ? image.brokers() : BrokersServing(image, *topic.name).value());
 }
 
 // The topic that `request` asks for, without its partitions.
@@ -242,7 +257,7 @@ absl::Status CreateOne(const CommandContext& context, const v1::NewTopic& reques
   FillCreated(topic, partitions, result);
   if (explain) {
     *result.mutable_explanation() =
-        ExplainPlacement(partitions, !request.assignments().empty(), context.image.brokers());
+        Explain(context.image, topic, partitions, !request.assignments().empty());
   }
   return absl::OkStatus();
 }
@@ -271,7 +286,8 @@ absl::StatusOr<std::vector<BrokerList>> PlanGrowth(const CommandContext& context
   const int32_t growth = item.new_partition_count() - topic.partition_count();
   const PlacementSpec spec{growth, topic.replication_factor(), &topic.partitions};
   if (item.assignments().empty()) {
-    return PlaceReplicas(spec, context.image.brokers(), context.random);
+    KVORUM_ASSIGN_OR_RETURN(const BrokersImage serving, BrokersServing(context.image, item.name()));
+    return PlaceReplicas(spec, serving, context.random);
   }
   if (item.assignments_size() != growth) {
     return MakeError(ErrorReason::INVALID_REPLICA_ASSIGNMENT,
@@ -423,7 +439,7 @@ absl::StatusOr<CommandResult<v1::CreatePartitionsResponse>> Execute(
         FillAssignments(*partitions, first_index, item_result);
         if (request.explain()) {
           *item_result.mutable_explanation() =
-              ExplainPlacement(*partitions, !item.assignments().empty(), context.image.brokers());
+              Explain(context.image, **topic, *partitions, !item.assignments().empty());
         }
       }
     }

@@ -68,7 +68,7 @@ bool HasTrait(const Topic& topic, const Partition& partition, PartitionTrait tra
     case PartitionTrait::kAtMinIsr:
       return partition.isr.size() <= MinIsr(topic, partition.replicas.size());
     case PartitionTrait::kReassigning:
-      return partition.is_reassigning();
+      return partition.is_reassigning() && !topic.is_exclusive;  // a hand-over copies no data
     case PartitionTrait::kNotPreferredLeader:
       return partition.leader != partition.replicas.front();
     case PartitionTrait::kUnderMinIsr:

@@ -56,6 +56,9 @@ struct Topic {
 // The in-sync replicas below which a partition of `topic` with `replica_count` of them counts as
 // too few: what the effective min.insync.replicas is made of (KIP-966).
 inline size_t MinIsr(const Topic& topic, size_t replica_count) {
+  if (topic.is_exclusive) {
+    return 1;
+  }
   return std::min(static_cast<size_t>(topic.min_insync_replicas), replica_count);
 }
 
@@ -96,6 +99,7 @@ struct BrokerLoad {
   int32_t replicas = 0;
   int32_t in_sync = 0;
   int32_t leaders = 0;
+  int32_t removing = 0;  // replicas that a reassignment takes away
 
   friend bool operator==(const BrokerLoad&, const BrokerLoad&) = default;
 };

@@ -154,6 +154,7 @@ void AddLoad(BrokerId broker, const BrokerLoad& more, TopicsImage& image) {
   load->replicas += more.replicas;
   load->in_sync += more.in_sync;
   load->leaders += more.leaders;
+  load->removing += more.removing;
   if (*load == BrokerLoad()) {
     image.loads.Erase(broker);
   }
@@ -164,6 +165,7 @@ void AddReplica(const Partition& partition, BrokerId broker, int32_t sign, Broke
   load.replicas += sign;
   load.in_sync += Contains(partition.isr, broker) ? sign : 0;
   load.leaders += partition.leader == broker ? sign : 0;
+  load.removing += Contains(partition.removing, broker) ? sign : 0;
 }
 
 // Adds `partition` to the load of each of its replicas, or subtracts it if `sign` is -1.
@@ -179,8 +181,10 @@ void AddLoads(const Partition& partition, int32_t sign, TopicsImage& image) {
 void MoveLoads(const Partition& before, const Partition& after, TopicsImage& image) {
   const auto step = [](bool was, bool is) { return (is ? 1 : 0) - (was ? 1 : 0); };
   for (const BrokerId id : after.replicas) {
-    const BrokerLoad more{.in_sync = step(Contains(before.isr, id), Contains(after.isr, id)),
-                          .leaders = step(before.leader == id, after.leader == id)};
+    const BrokerLoad more{
+        .in_sync = step(Contains(before.isr, id), Contains(after.isr, id)),
+        .leaders = step(before.leader == id, after.leader == id),
+        .removing = step(Contains(before.removing, id), Contains(after.removing, id))};
     if (more != BrokerLoad()) {
       AddLoad(id, more, image);
     }

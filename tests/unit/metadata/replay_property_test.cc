@@ -91,6 +91,7 @@ void CheckInvariants(const MetadataImage& image) {
         ++loads[broker].replicas;
         loads[broker].in_sync += Contains(partition.isr, broker) ? 1 : 0;
         loads[broker].leaders += partition.leader == broker ? 1 : 0;
+        loads[broker].removing += Contains(partition.removing, broker) ? 1 : 0;
         ++hosted[{broker, id}];
       }
       const size_t factor = partition.replicas.size() - partition.adding.size();

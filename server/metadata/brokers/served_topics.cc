@@ -1,0 +1,81 @@
+#include "server/metadata/brokers/served_topics.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "server/base/errors.h"
+#include "server/metadata/record_visit.h"
+#include "server/metadata/request_checks.h"
+#include "server/metadata/topics/topic_validation.h"
+
+namespace kvorum {
+
+absl::Status CheckServedTopics(const v1::RegisterBrokerRequest& request) {
+  const auto is_too_long = [](const std::string& name) { return name.size() > kMaxTopicNameBytes; };
+  if (request.topics_size() > kMaxServedTopics ||
+      std::ranges::any_of(request.topics(), is_too_long)) {
+    return MakeError(ErrorReason::INVALID_REGISTRATION,
+                     fmt::format("a broker can name at most {} topics of up to {} bytes each",
+                                 kMaxServedTopics, kMaxTopicNameBytes));
+  }
+  if (request.name().size() > kMaxNodeNameBytes || !IsPrintableUtf8(request.name())) {
+    return MakeError(ErrorReason::INVALID_REGISTRATION,
+                     fmt::format("the node's name must be at most {} bytes of printable UTF-8",
+                                 kMaxNodeNameBytes));
+  }
+  return absl::OkStatus();
+}
+
+bool StoresServedTopics(const MetadataImage& image) {
+  return image.features().metadata_level() >= kServicesLevel && !image.kafka().is_enabled();
+}
+
+bool ServesReplicatedTopic(const MetadataImage& image, const Broker& broker,
+                           std::string_view name) {
+  if (broker.topics.empty()) {
+    return image.claims().FindLease(broker.epoch) == nullptr;
+  }
+  return !broker.is_ephemeral && std::ranges::binary_search(broker.topics, name);
+}
+
+absl::StatusOr<BrokersImage> BrokersServing(const MetadataImage& image, std::string_view name) {
+  BrokersImage serving = image.brokers();
+  for (const auto& [id, broker] : image.brokers().brokers) {
+    if (!ServesReplicatedTopic(image, *broker, name)) {
+      serving.brokers.Erase(id);
+    }
+  }
+  if (serving.brokers.empty() && !image.brokers().brokers.empty()) {
+    return MakeError(ErrorReason::INVALID_REPLICATION_FACTOR,
+                     fmt::format("no broker serves the replicated topic '{}'; start one first, or "
+                                 "create the topic with --exclusive",
+                                 name));
+  }
+  return serving;
+}
+
+bool ServesOnlyExclusiveTopics(const MetadataImage& image, BrokerId id) {
+  const TopicsImage& topics = image.topics();
+  bool hosts_any = false;
+  for (auto next = topics.hosted.lower_bound(HostedTopic{id, Uuid()});
+       next != topics.hosted.end() && next->key.broker == id; ++next) {
+    if (!topics.exclusive.Contains(next->key.topic_id)) {
+      return false;
+    }
+    hosts_any = true;
+  }
+  const Broker* broker = image.brokers().Find(id);
+  if (broker == nullptr) {
+    return hosts_any;
+  }
+  if (broker->is_ephemeral || broker->topics.empty()) {
+    return image.claims().FindLease(broker->epoch) != nullptr || broker->is_ephemeral;
+  }
+  return std::ranges::all_of(broker->topics, [&topics](const std::string& name) {
+    const Topic* topic = topics.Find(name);
+    return topic == nullptr || topic->is_exclusive;
+  });
+}
+
+}  // namespace kvorum
