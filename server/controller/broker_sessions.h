@@ -87,6 +87,12 @@ class BrokerSessions : public BrokerLiveness {
   bool HasRival(BrokerId broker) const override { return refusals_.HasDuplicate(now_, broker); }
   std::map<BrokerId, std::string> Refusals() const override { return refusals_.Reasons(now_); }
 
+  NodeReports& node_reports() { return node_reports_; }
+  NodeReports Nodes() const override {
+    NodeReports current = node_reports_;
+    current.Advance(now_);
+    return current;
+  }
   DeclineBackoffs& declines() { return declines_; }
   DeclinedPartitions Declined(const Uuid& topic_id) const override {
     return declines_.Of(topic_id);
@@ -180,6 +186,7 @@ class BrokerSessions : public BrokerLiveness {
   Duration session_timeout_;
   BrokerRefusals refusals_;
   DeclineBackoffs declines_;
+  NodeReports node_reports_;
   ListenerPulse pulse_;
   TimePoint now_{};
   std::map<BrokerId, Session> sessions_;

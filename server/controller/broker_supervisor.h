@@ -53,6 +53,7 @@ class BrokerSupervisor {
     sessions_.SetEarlyFencing(broker, text);
   }
   DeclineBackoffs& declines() { return sessions_.declines(); }
+  NodeReports& node_reports() { return sessions_.node_reports(); }
 
   // --- broker reports. REQUIRES: the plan is started ---
   absl::StatusOr<BrokerReportReply> HandleReport(Now now, const BrokerReport& report);
@@ -84,7 +85,7 @@ class BrokerSupervisor {
   template <typename Request>
   void NoteDecision(Now now, const Request& request, const absl::Status& status) {
     if constexpr (std::is_same_v<Request, v1::RegisterBrokerRequest>) {
-      if (!status.ok() && !request.options().validate_only()) {
+      if (!status.ok() && !request.options().validate_only() && !request.has_ephemeral_lease()) {
         NoteRefusal(now, BrokerId(request.broker_id()), status);
       }
     }

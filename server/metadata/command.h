@@ -16,6 +16,7 @@
 #include "server/base/random.h"
 #include "server/base/time.h"
 #include "server/metadata/acls/authorizer.h"
+#include "server/metadata/claims/node_reports.h"
 #include "server/metadata/limits.h"
 #include "server/metadata/metadata_image.h"
 #include "server/metadata/metadata_level.h"
@@ -59,6 +60,8 @@ class BrokerLiveness {
   virtual std::map<BrokerId, std::set<int32_t>> Declined(const Uuid& /*topic_id*/) const {
     return {};
   }
+  // Returns what the nodes of exclusive topics are doing with their partitions.
+  virtual NodeReports Nodes() const { return NodeReports(); }
   // Returns why running brokers cannot register or fetch.
   virtual std::map<BrokerId, std::string> Refusals() const { return {}; }
   // Returns the ids of the brokers that a closed Kafka listener has recently found running. Returns

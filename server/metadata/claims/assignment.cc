@@ -96,10 +96,6 @@ void LevelShares(PartitionShares& shares) {
 
 }  // namespace
 
-bool Serves(const v1::LeaseRecord& lease, const Topic& topic) {
-  return std::binary_search(lease.topics().begin(), lease.topics().end(), *topic.name);
-}
-
 std::vector<v1::MetadataRecord> AssignOwners(const Topic& topic, const ActiveBrokers& active,
                                              const DeclinedPartitions& declined) {
   PartitionShares shares = FindOwnerCandidates(topic, active, declined);

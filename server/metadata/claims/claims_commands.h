@@ -1,13 +1,10 @@
 #pragma once
 
 #include "kvorum/v1/broker.pb.h"
+#include "server/metadata/claims/leases.h"
 #include "server/metadata/command.h"
 
 namespace kvorum {
-
-inline constexpr int kMaxTopicsPerLease = 100;
-// With this limit, the changes of one call fit into the private part of a batch.
-inline constexpr int kMaxClaimsPerLease = 50'000;
 
 // Renews a broker's lease, releases the claims that it no longer holds, and grants it the free
 // partitions that it leads. A renewal is a record, so that a deposed leader cannot confirm one.

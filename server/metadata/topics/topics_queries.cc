@@ -80,9 +80,13 @@ absl::StatusOr<v1::GetTopicResponse> Query(const QueryContext& context,
   KVORUM_ASSIGN_OR_RETURN(const int32_t after, page.AfterNumber());
   v1::GetTopicResponse response;
   *response.mutable_topic() = ToTopicInfo(*topic);
+  const NodeReports nodes = context.liveness == nullptr ? NodeReports() : context.liveness->Nodes();
   auto next = topic->partitions.From(std::min(after, INT32_MAX - 1) + 1);
   for (; next != topic->partitions.end(); ++next) {
     v1::PartitionInfo info = ToPartitionInfo(next->index, next->partition);
+    if (topic->is_exclusive) {
+      *info.mutable_owner() = nodes.DescribeOwner(context.image, *topic, next->index);
+    }
     if (!page.Admit(info.ByteSizeLong())) {
       const int32_t last = response.partitions(response.partitions_size() - 1).partition_index();
       *response.mutable_page() = page.Continue(fmt::format("{}", last));

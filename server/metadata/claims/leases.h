@@ -1,0 +1,24 @@
+#pragma once
+
+#include <google/protobuf/duration.pb.h>
+
+#include "absl/status/statusor.h"
+#include "server/metadata/command.h"
+
+namespace kvorum {
+
+inline constexpr int kMaxTopicsPerLease = 100;
+// With this limit, the changes of one call fit into the private part of a batch.
+inline constexpr int kMaxClaimsPerLease = 50'000;
+
+// Validates the terms of a lease, and returns its record without the broker.
+absl::StatusOr<v1::LeaseRecord> PlanLease(
+    const CommandContext& context, const google::protobuf::RepeatedPtrField<std::string>& topics,
+    const google::protobuf::Duration& duration, Duration longest);
+
+bool Serves(const v1::LeaseRecord& lease, const Topic& topic);
+
+// Returns the registration that `lease` belongs to, or null if that has ended.
+const Broker* FindHolder(const MetadataImage& image, const v1::LeaseRecord& lease);
+
+}  // namespace kvorum
