@@ -1,0 +1,55 @@
+#include "server/controller/levelling_delays.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "server/metadata/claims/leases.h"
+#include "server/metadata/configs/config_keys.h"
+
+namespace kvorum::controller {
+
+bool LevellingDelays::MustWait(TimePoint now, const MetadataImage& image, const Topic& topic) {
+  const std::string* config =
+      image.configs().Find({v1::CONFIG_RESOURCE_TYPE_TOPIC, *topic.name, kLevellingDelay});
+  if (config == nullptr) {
+    Forget(topic.id);
+    return false;
+  }
+  std::vector<BrokerEpoch> nodes;
+  for (const auto& [epoch, lease] : image.claims().leases) {
+    if (Serves(*lease, topic) && !lease->stopping()) {
+      nodes.push_back(epoch);
+    }
+  }
+  History& history = histories_[topic.id];
+  if (history.nodes != nodes) {
+    history = {std::move(nodes), std::min(history.first_change, now), now};
+  }
+  if (history.first_change == kNever) {
+    return false;
+  }
+  const std::chrono::milliseconds delay(std::stoi(*config));
+  const TimePoint end =
+      std::min(history.last_change + delay, history.first_change + kLongestFactor * delay);
+  if (now >= end) {
+    history.first_change = kNever;
+    return false;
+  }
+  ends_.Set(topic.id, end);
+  return true;
+}
+
+void LevellingDelays::Forget(const Uuid& topic_id) {
+  histories_.erase(topic_id);
+  ends_.Remove(topic_id);
+}
+
+std::optional<Uuid> LevellingDelays::TakeDue(TimePoint now) {
+  const std::optional<Uuid> due = ends_.FirstDue(now);
+  if (due.has_value()) {
+    ends_.Remove(*due);
+  }
+  return due;
+}
+
+}  // namespace kvorum::controller
