@@ -3,13 +3,25 @@
 #include <algorithm>
 
 #include "server/base/mutants.h"
+#include "server/metadata/brokers/broker_fencing.h"
+#include "server/metadata/claims/hand_over.h"
+#include "server/metadata/claims/leases.h"
+#include "server/metadata/configs/config_keys.h"
 #include "server/metadata/restored_image.h"
 
 namespace kvorum::controller {
 
 void ExclusiveTopics::Start(TimePoint now) {
-  started_ = now;
+  started_ = next_assignment_ = now;
   expiries_ = {};
+  delays_ = {};
+  written_ends_.clear();
+  reports_ = NodeReports(max_lease_);
+  for (const auto& [id, broker] : image().brokers().brokers) {
+    if (broker->is_ephemeral) {
+      departed_.insert(id);
+    }
+  }
   for (const auto& [id, lease] : image().claims().leases) {
     Renew(now, *lease);
     KVORUM_MUTANT(LeaseNotRestarted, expiries_.Set(id, now));
@@ -22,11 +34,15 @@ void ExclusiveTopics::Renew(TimePoint now, const v1::LeaseRecord& lease) {
                 now + std::chrono::milliseconds(lease.duration_ms()));
 }
 
+void ExclusiveTopics::MarkTopic(std::string_view name) {
+  if (const Topic* topic = image().topics().Find(name); topic != nullptr && topic->is_exclusive) {
+    marked_.insert(topic->id);
+  }
+}
+
 void ExclusiveTopics::MarkTopicsOf(const v1::LeaseRecord& lease) {
   for (const std::string& name : lease.topics()) {
-    if (const Topic* topic = image().topics().Find(name); topic != nullptr && topic->is_exclusive) {
-      marked_.insert(topic->id);
-    }
+    MarkTopic(name);
   }
 }
 
@@ -39,10 +55,24 @@ void ExclusiveTopics::MarkAllTopics() {
 }
 
 void ExclusiveTopics::NoteDeclines(TimePoint now, const v1::ClaimPartitionsRequest& request) {
+  const BrokerId node(request.broker_id());
+  const auto decline = [&](const PartitionKey& partition) {
+    declines_.Note(now, node, partition);
+    marked_.insert(partition.topic_id);
+  };
   for (const int64_t token : request.declined_tokens()) {
     if (const Claim* claim = image().claims().Find(BrokerEpoch(request.broker_epoch()), token)) {
-      declines_.Note(now, BrokerId(request.broker_id()), {claim->topic_id, claim->partition});
-      marked_.insert(claim->topic_id);
+      decline({claim->topic_id, claim->partition});
+    }
+  }
+  for (const v1::PartitionSet& set : request.progress().declined()) {
+    const Topic* topic = image().topics().Find(set.topic());
+    for (const int32_t index : set.partition_indexes()) {
+      if (topic != nullptr && topic->is_exclusive && index >= 0 &&
+          index < topic->partition_count() &&
+          PlannedOwner(topic->partitions.Find(index).value()) == node) {
+        decline({topic->id, index});
+      }
     }
   }
 }
@@ -51,20 +81,49 @@ void ExclusiveTopics::BeforeAppend(TimePoint now, const std::vector<v1::Metadata
   for (const v1::MetadataRecord& record : records) {
     if (record.has_lease()) {
       Renew(now, record.lease());
-      const v1::LeaseRecord* stored =
-          image().claims().FindLease(BrokerEpoch(record.lease().broker_epoch()));
-      const v1::LeaseRecord& before =
-          stored == nullptr ? v1::LeaseRecord::default_instance() : *stored;
-      if (!std::ranges::equal(before.topics(), record.lease().topics())) {
-        MarkTopicsOf(before);
-        MarkTopicsOf(record.lease());
+      MarkTopicsOf(record.lease());
+      if (const auto* before =
+              image().claims().FindLease(BrokerEpoch(record.lease().broker_epoch()))) {
+        MarkTopicsOf(*before);
       }
     } else if (record.has_remove_lease()) {
-      expiries_.Remove(BrokerEpoch(record.remove_lease().broker_epoch()));
+      OnLeaseEnding(BrokerEpoch(record.remove_lease().broker_epoch()));
     } else if (record.topic().exclusive()) {
       marked_.insert(Uuid::FromBytes(record.topic().topic_id()).value());
+    } else if (record.has_remove_topic()) {
+      delays_.Forget(Uuid::FromBytes(record.remove_topic().topic_id()).value());
+      brokers_hash_ = 0;  // the totals of the nodes may have changed, so all topics are marked
+    } else if (record.config().name() == kLevellingDelay) {
+      MarkTopic(record.config().resource_name());
+    } else if (record.remove_config().name() == kLevellingDelay) {
+      MarkTopic(record.remove_config().resource_name());
     }
   }
+}
+
+void ExclusiveTopics::NoteRenewal(TimePoint now, const v1::ClaimPartitionsRequest& request,
+                                  const v1::ClaimPartitionsResponse& response, bool has_records) {
+  const BrokerEpoch epoch(request.broker_epoch());
+  const v1::LeaseRecord* lease = image().claims().FindLease(epoch);
+  if (lease == nullptr || lease->generation() != generation_) {
+    return;
+  }
+  if (has_records || !written_ends_.contains(epoch)) {
+    written_ends_[epoch] = image().provenance().end_offset;
+  }
+  // A node that leads a partition that it has just released may not be able to claim it again.
+  const bool may_lead_in_vain = has_records && response.is_waiting();
+  if (reports_.Note(now, image(), request, response) || may_lead_in_vain) {
+    MarkTopicsOf(*lease);
+  }
+  KVORUM_MUTANT(ServiceIdleRenewalIgnored, if (!has_records) return);
+  Renew(now, *lease);
+}
+
+bool ExclusiveTopics::IsCommitted(BrokerEpoch lease) const {
+  KVORUM_MUTANT(ClaimAnsweredUncommitted, return true);
+  const auto written = written_ends_.find(lease);
+  return written != written_ends_.end() && written->second <= plan_.committed_end();
 }
 
 bool ExclusiveTopics::HaveBrokersChanged() const {
@@ -85,9 +144,9 @@ TimePoint ExclusiveTopics::GenerationDeadline() const {
 }
 
 TimePoint ExclusiveTopics::NextDeadline() const {
-  return !marked_.empty() || HaveBrokersChanged()
-             ? started_
-             : std::min({expiries_.Next(), declines_.NextDeadline(), GenerationDeadline()});
+  const bool has_changes = !marked_.empty() || !departed_.empty() || HaveBrokersChanged();
+  return std::min({has_changes ? next_assignment_ : kNever, expiries_.Next(),
+                   declines_.NextDeadline(), delays_.NextDeadline(), GenerationDeadline()});
 }
 
 void ExclusiveTopics::Update(Now now) {
@@ -103,28 +162,82 @@ void ExclusiveTopics::Update(Now now) {
   if (declines_.Expire(now.now) || HaveBrokersChanged()) {
     MarkAllTopics();
   }
-  AssignMarkedTopics(now);
+  while (const std::optional<Uuid> topic_id = delays_.TakeDue(now.now)) {
+    marked_.insert(*topic_id);
+  }
+  if (now.now >= next_assignment_) {
+    AssignMarkedTopics(now);
+    UnregisterDepartedNodes(now);
+  }
 }
 
 void ExclusiveTopics::ExpireLeases(Now now) {
   while (const std::optional<BrokerEpoch> lease = expiries_.FirstDue(now.now)) {
-    expiries_.Remove(*lease);
-    MarkTopicsOf(*image().claims().FindLease(*lease));
+    OnLeaseEnding(*lease);
     v1::MetadataRecord record;
     record.mutable_remove_lease()->set_broker_epoch(lease->value());
     plan_.AppendBatch(now, {record});
   }
 }
 
-void ExclusiveTopics::AssignMarkedTopics(Now now) {
-  constexpr int32_t kPartitionsPerTurn = 10'000;
-  for (int32_t examined = 0; !marked_.empty() && examined < kPartitionsPerTurn;) {
-    const Uuid id = marked_.extract(marked_.begin()).value();
-    if (const Topic* topic = image().topics().Find(id)) {
-      examined += topic->partition_count();
-      plan_.AppendIfAny(now, AssignOwners(*topic, {.image = image()}, declines_.Of(id)));
+void ExclusiveTopics::OnLeaseEnding(BrokerEpoch epoch) {
+  const v1::LeaseRecord& lease = *image().claims().FindLease(epoch);
+  const BrokerId node(lease.broker_id());
+  expiries_.Remove(epoch);
+  written_ends_.erase(epoch);
+  reports_.Forget(epoch);
+  departed_.insert(node);
+  MarkTopicsOf(lease);
+  // A stopping node can lead partitions of topics that its lease no longer names.
+  const auto& hosted = image().topics().hosted;
+  for (auto next = hosted.lower_bound(HostedTopic{node, Uuid()});
+       next != hosted.end() && next->key.broker == node; ++next) {
+    MarkTopic(*image().topics().Find(next->key.topic_id)->name);
+  }
+}
+
+void ExclusiveTopics::UnregisterDepartedNodes(Now now) {
+  for (const BrokerId id : std::exchange(departed_, {})) {
+    const Broker* node = image().brokers().Find(id);
+    if (node != nullptr && node->is_ephemeral &&
+        image().claims().FindLease(node->epoch) == nullptr) {
+      plan_.AppendIfAny(now, RemoveRegistration(image(), *node));
     }
   }
+}
+
+void ExclusiveTopics::AssignMarkedTopics(Now now) {
+  constexpr int32_t kPartitionsPerTurn = 10'000;
+  // With this pause, the nodes that arrive together share one assignment of a large topic.
+  constexpr Duration kPausePerThousand = std::chrono::milliseconds(10);
+  int32_t examined = 0;
+  while (!marked_.empty() && examined < kPartitionsPerTurn) {
+    // The topics take turns, so that frequent changes of one cannot delay the others.
+    const auto next = marked_.upper_bound(last_assigned_);
+    last_assigned_ = marked_.extract(next == marked_.end() ? marked_.begin() : next).value();
+    if (const Topic* topic = image().topics().Find(last_assigned_)) {
+      examined += topic->partition_count();
+      Assign(now, *topic);
+    }
+  }
+  next_assignment_ = now.now + (marked_.empty() ? examined / 1'000 : 0) * kPausePerThousand;
+}
+
+void ExclusiveTopics::Assign(Now now, const Topic& topic) {
+  std::vector<v1::MetadataRecord> records =
+      AssignOwners(topic, {.image = image()},
+                   {declines_.Of(topic.id), reports_, delays_.MustWait(now.now, image(), topic)});
+  if (records.empty()) {
+    return;
+  }
+  // The nodes' totals change, which their other topics may have to even out.
+  for (const auto& [epoch, lease] : image().claims().leases) {
+    if (lease->topics_size() > 1 && Serves(*lease, topic)) {
+      MarkTopicsOf(*lease);
+    }
+  }
+  marked_.erase(topic.id);
+  plan_.AppendIfAny(now, std::move(records));
 }
 
 }  // namespace kvorum::controller

@@ -154,6 +154,12 @@ void ActiveController::Write(Now now, const Request& request, const RequestConte
   if (authorization.hides_explanations) {
     HideExplanations(decided->response);
   }
+  if constexpr (std::is_same_v<Request, v1::ClaimPartitionsRequest>) {
+    if (exclusive_.IsCommitted(BrokerEpoch(request.broker_epoch()))) {
+      done(CommandReply(std::move(decided->response)));  // other writes must not delay a renewal
+      return;
+    }
+  }
   if (*reserved == nullptr) {
     replies_.Send<CommandReply>(CommandReply(std::move(decided->response)), context.deadline,
                                 std::move(done));
@@ -207,7 +213,11 @@ absl::StatusOr<ActiveController::Decided<Response>> ActiveController::Append(
                                 admission.account.refused_creations);
   }
   KVORUM_ASSIGN_OR_RETURN(CommandResult<Response> result, std::move(decision));
-  if (!result.records.empty() && !request.options().validate_only()) {
+  if constexpr (std::is_same_v<Request, v1::ClaimPartitionsRequest>) {
+    exclusive_.NoteDeclines(now.now, request);
+  }
+  const bool has_records = !result.records.empty();
+  if (has_records && !request.options().validate_only()) {
     if (identity.has_value()) {
       std::string reply =
           requests_.has_owners()  // older controllers cannot restore refused items
@@ -221,9 +231,6 @@ absl::StatusOr<ActiveController::Decided<Response>> ActiveController::Append(
                 log_.log_end_offset());
     sessions_.BeforeAppend(now.now, result.records);
     exclusive_.BeforeAppend(now.now, result.records);
-    if constexpr (std::is_same_v<Request, v1::ClaimPartitionsRequest>) {
-      exclusive_.NoteDeclines(now.now, request);
-    }
     plan_.AppendRecords(now, std::move(result.records), result.is_atomic);
     VisitRegistrations(request,
                        [&](BrokerId broker) { brokers_.OnRegistrationChanged(now, broker); });
@@ -232,7 +239,9 @@ absl::StatusOr<ActiveController::Decided<Response>> ActiveController::Append(
       UpdateKafkaRecords(now);
     }
   }
-  if constexpr (std::is_same_v<Request, v1::AlterBalanceRequest>) {
+  if constexpr (std::is_same_v<Request, v1::ClaimPartitionsRequest>) {
+    exclusive_.NoteRenewal(now.now, request, result.response, has_records);
+  } else if constexpr (std::is_same_v<Request, v1::AlterBalanceRequest>) {
     if (!request.options().validate_only()) {
       balance_->NoteChange(request.change());
     }

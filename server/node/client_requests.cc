@@ -86,6 +86,10 @@ void ClientRequests::HandleCommand(Now now, controller::Command command,
     done(std::move(status));
     return;
   }
+  if (std::holds_alternative<v1::ClaimPartitionsRequest>(command)) {
+    renewals_.RenewLease(now, command, context, WithHeader(std::move(done)));
+    return;
+  }
   ports_.controller.HandleCommand(now, command, context, WithHeader(std::move(done)));
 }
 

@@ -4,6 +4,7 @@
 #include <set>
 #include <vector>
 
+#include "server/metadata/claims/node_reports.h"
 #include "server/metadata/topics/partition_change.h"
 
 namespace kvorum {
@@ -11,11 +12,16 @@ namespace kvorum {
 // The partitions of one topic that each broker has recently failed to open.
 using DeclinedPartitions = std::map<BrokerId, std::set<int32_t>>;
 
-bool Serves(const v1::LeaseRecord& lease, const Topic& topic);
+// The leader's soft state that affects the assignment of one topic.
+struct AssignmentHints {
+  DeclinedPartitions declined;
+  NodeReports reports = NodeReports();
+  bool delays_levelling = false;  // only partitions that cannot stay are moved
+};
 
-// Returns the changes that spread an exclusive topic evenly over the active brokers that serve it,
-// with as few moves as possible (metadata rule X3). They fit into one batch.
+// Returns the changes that spread an exclusive topic evenly over the nodes that serve it, with as
+// few moves as possible (metadata rules X3, X6 and X7). They fit into one batch.
 std::vector<v1::MetadataRecord> AssignOwners(const Topic& topic, const ActiveBrokers& active,
-                                             const DeclinedPartitions& declined = {});
+                                             const AssignmentHints& hints = {});
 
 }  // namespace kvorum

@@ -6,8 +6,9 @@
 
 namespace kvorum {
 
-// Renews a broker's lease, releases the claims that it no longer holds, and grants it the free
-// partitions that it leads. A renewal is a record, so that a deposed leader cannot confirm one.
+// Releases the claims that a node no longer holds, advances its moves, and grants it the free
+// partitions that it leads. A call that changes nothing has no records, so the caller must confirm
+// the leadership before it answers (metadata rule X5).
 absl::StatusOr<CommandResult<v1::ClaimPartitionsResponse>> Execute(
     const CommandContext& context, const v1::ClaimPartitionsRequest& request);
 

@@ -89,8 +89,10 @@ std::optional<PartitionTarget> LeaveIsr(const MetadataImage& image, const Partit
 
 SweepStep RemoveFromIsrs(const MetadataImage& image, BrokerId leaving, Departure departure,
                          const PartitionKey& from, size_t max_changes) {
-  return Depart(image, leaving, from, max_changes,
-                [&](const PartitionNow& now) { return LeaveIsr(image, now, leaving, departure); });
+  return Depart(image, leaving, from, max_changes, [&](const PartitionNow& now) {
+    // An exclusive partition follows its lease, so AssignOwners decides whether it moves.
+    return now.topic.is_exclusive ? std::nullopt : LeaveIsr(image, now, leaving, departure);
+  });
 }
 
 SweepStep RemoveDirectoriesFromIsrs(const MetadataImage& image, BrokerId broker,

@@ -6,7 +6,7 @@
 #include "server/metadata/balance/stop_check.h"
 #include "server/metadata/image_writer.h"
 #include "server/metadata/metadata_level.h"
-#include "tests/unit/controller/controller_fixture.h"
+#include "tests/unit/controller/exclusive_topics_fixture.h"
 
 namespace kvorum::controller {
 namespace {
@@ -14,85 +14,16 @@ namespace {
 using std::chrono::milliseconds;
 using std::chrono::seconds;
 
-class ExclusiveTopicsTest : public ControllerFixture {
+// The rules of level 8, at which a leader changes before its claim is released.
+class ExclusiveTopicsTest : public ExclusiveTopicsFixture {
  protected:
-  static constexpr seconds kLease{5};
-  static constexpr int kShards = 6;
-
   // Broker 1 holds all partitions.
   void SetUp() override {
-    config.bootstrap_metadata_level = kMaxMetadataLevel;
-    config.broker_session_timeout = seconds(3600);
-    Activate();
+    Start(kClaimsLevel);
     Join(1);
     CreateShards(kShards);
     ASSERT_EQ(Sync(1).granted_size(), kShards);
   }
-
-  void Pass(Duration time) {
-    RunTimersFor(time);
-    CommitAll();
-  }
-  CommandHeard Do(const Command& command) {
-    CommandHeard heard = Submit(command);
-    Pass({});
-    return heard;
-  }
-  void CreateShards(int32_t count) {
-    v1::CreateTopicsRequest request;
-    v1::NewTopic& topic = *request.add_topics();
-    topic.set_name("shards");
-    topic.set_partition_count(count);
-    topic.set_exclusive(true);
-    Do(request);
-  }
-  void DeleteShards() {
-    v1::DeleteTopicsRequest request;
-    request.add_topics()->set_name("shards");
-    Do(request);
-  }
-  void Join(int32_t id) {
-    v1::ClaimPartitionsRequest& node = nodes[id] = {};
-    node.set_broker_id(id);
-    node.set_broker_epoch(RegisterUnfenced(id));
-    node.mutable_lease()->set_seconds(kLease.count());
-    node.add_topics("shards");
-    Sync(id);
-  }
-  // Makes one call as a library would. The next call releases the revoked claims.
-  v1::ClaimPartitionsResponse Sync(int32_t id) {
-    v1::ClaimPartitionsRequest& node = nodes.at(id);
-    auto response = std::get<v1::ClaimPartitionsResponse>(Do(node)->reply.value().value());
-    std::set<int64_t> held(node.held_tokens().begin(), node.held_tokens().end());
-    for (const v1::PartitionClaim& claim : response.granted()) {
-      EXPECT_GT(claim.token(), std::exchange(last_claim, claim).token());
-      held.insert(claim.token());
-      node.set_highest_token(claim.token());
-    }
-    for (const int64_t token : response.revoked_tokens()) {
-      held.erase(token);
-    }
-    node.mutable_held_tokens()->Assign(held.begin(), held.end());
-    return response;
-  }
-  // Expects that the node gets `count` partitions after exactly `time`.
-  void ExpectGrantAfter(Duration time, int32_t id, int count) {
-    for (; time > Duration::zero(); time -= milliseconds(500)) {
-      EXPECT_EQ(Sync(id).granted_size(), 0);
-      Pass(milliseconds(500));
-    }
-    EXPECT_EQ(Sync(id).granted_size(), count);
-  }
-  ErrorReason GuardedWrite(const v1::PartitionClaim& claim) {
-    v1::CommitRequest request;
-    *request.add_preconditions()->mutable_claim() = claim;
-    *request.add_operations()->mutable_put_entry() = Put("k");
-    return Do(request)->reason();
-  }
-  int32_t LeadersOn(int32_t id) const { return committed->topics().LoadOf(BrokerId(id)).leaders; }
-
-  std::map<int32_t, v1::ClaimPartitionsRequest> nodes;
-  v1::PartitionClaim last_claim;
 };
 
 TEST_F(ExclusiveTopicsTest, ANewNodeGetsItsShareOnceItIsReleased) {
@@ -103,6 +34,30 @@ TEST_F(ExclusiveTopicsTest, ANewNodeGetsItsShareOnceItIsReleased) {
   EXPECT_TRUE(Sync(2).is_waiting());
   Sync(1);
   EXPECT_EQ(Sync(2).granted_size(), 3);
+}
+
+TEST_F(ExclusiveTopicsTest, OnlyTheLeaseTakesPartitionsFromAFencedBroker) {
+  v1::HeartbeatRequest fence = Heartbeat(1, nodes[1].broker_epoch(), log.log_end_offset());
+  fence.set_want_fence(true);
+  Report(fence);
+  Join(2);
+  EXPECT_TRUE(Sync(1).is_fenced());
+  EXPECT_EQ(LeadersOn(1), kShards);
+  ExpectGrantAfter(kLease, 2, kShards);
+}
+
+TEST_F(ExclusiveTopicsTest, ALowerLimitAppliesOnlyToNewNodes) {
+  config.policy.max_lease = seconds(2);
+  Recover();
+  Pass(kLease);
+  Sync(1);
+  EXPECT_EQ(Sync(1).granted_size(), kShards);
+  EXPECT_THAT(Problems().long_lease_brokers(), testing::ElementsAre(1));
+  v1::ClaimPartitionsRequest fresh = nodes[1];
+  fresh.set_broker_id(2);
+  fresh.set_broker_epoch(RegisterUnfenced(2));
+  fresh.clear_highest_token();
+  EXPECT_EQ(Do(fresh)->reason(), ErrorReason::INVALID_REQUEST);
 }
 
 TEST_F(ExclusiveTopicsTest, AnOwnerIsSafeToStop) {
