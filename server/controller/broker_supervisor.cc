@@ -13,6 +13,8 @@
 #include "server/base/status_macros.h"
 #include "server/controller/stalled_brokers.h"
 #include "server/metadata/brokers/broker_fencing.h"
+#include "server/metadata/brokers/served_topics.h"
+#include "server/metadata/claims/ephemeral_nodes.h"
 #include "server/metadata/record_codec.h"
 #include "server/metadata/request_checks.h"
 #include "server/metadata/topics/partition_moves.h"
@@ -32,7 +34,7 @@ void BrokerSupervisor::Start(TimePoint now) {
   sessions_.SetActivationEnd(plan_.committed_end());
   awaited_end_ = plan_.committed_end();
   for (const auto& [id, broker] : plan_.latest()->brokers().brokers) {
-    bool has_grace = !broker->is_fenced;
+    bool has_grace = !broker->is_fenced && !broker->is_ephemeral;
     KVORUM_MUTANT(R26, has_grace = false);
     KVORUM_MUTANT(R28, has_grace &= sessions_.EpochOf(id) != broker->epoch);
     if (has_grace) {
@@ -70,6 +72,7 @@ void BrokerSupervisor::StopFencing() {
 absl::Status BrokerSupervisor::CheckSender(int32_t broker_id, int64_t broker_epoch,
                                            int64_t applied_offset) const {
   KVORUM_RETURN_IF_ERROR(CheckBrokerId(broker_id));
+  KVORUM_RETURN_IF_ERROR(CheckNotEphemeral(plan_.latest()->brokers(), BrokerId(broker_id)));
   const Offset log_end = plan_.log().log_end_offset();
   if (applied_offset < 0 || Offset(applied_offset) > log_end) {
     return MakeError(ErrorReason::INVALID_REQUEST,
@@ -182,6 +185,7 @@ absl::StatusOr<v1::HeartbeatResponse> BrokerSupervisor::Heartbeat(
   response.set_in_controlled_shutdown(after == BrokerState::kControlledShutdown);
   response.set_should_shutdown(after == BrokerState::kShutdownNow);
   response.set_wants_log_ends(IsHeldBack(id) && !sessions_.HasToldLogEnds(id));
+  response.set_wants_topics(Planned(id).topics.empty() && StoresServedTopics(*plan_.latest()));
   if (after == BrokerState::kShutdownNow) {
     sessions_.Remove(id);  // its next incarnation need not wait for the session to expire
   }
@@ -252,7 +256,7 @@ HeartbeatFacts BrokerSupervisor::GatherFacts(const v1::HeartbeatRequest& request
 bool BrokerSupervisor::AreMovesApplied(BrokerId leaving) {
   const Offset needed = sessions_.ControlledShutdownOffset(leaving, plan_.log().log_end_offset());
   for (const auto& [id, broker] : plan_.latest()->brokers().brokers) {
-    if (broker->is_active() && id != leaving &&
+    if (broker->is_active() && !broker->is_ephemeral && id != leaving &&
         sessions_.AppliedOffset(id).value_or(Offset(0)) < needed) {
       return false;
     }

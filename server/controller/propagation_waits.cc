@@ -15,7 +15,7 @@ constexpr Offset kHighest{std::numeric_limits<int64_t>::max()};
 // One in controlled shutdown does: it must not lead, but its clients are still there.
 bool Serves(const BrokersImage& brokers, BrokerId id) {
   const Broker* broker = brokers.Find(id);
-  return broker != nullptr && !broker->is_fenced;
+  return broker != nullptr && !broker->is_fenced && !broker->is_ephemeral;
 }
 
 void AddIfWaitedFor(const BrokersImage& brokers, const auto& is_waited_for,

@@ -40,6 +40,11 @@ FilteredTails::FilteredTails(const PublisherConfig& config)
                 .max_bytes = std::max(kMinFilterBytes, config.max_filters * kBytesPerFilter),
                 .setting = "stream-max-filters"},
                config.budgets),
+      node_filters_({.resource = "node_filters",
+                     .description = "filters of ephemeral nodes",
+                     .max_count = MetadataLimits().max_ephemeral_nodes,
+                     .max_bytes = kMinFilterBytes},
+                    config.budgets),
       buffers_({.resource = "filtered_commits",
                 .description = "filtered commits",
                 .max_bytes = config.filtered_total_max_bytes},
@@ -124,10 +129,11 @@ absl::StatusOr<const FilteredTail*> FilteredTails::Acquire(
   auto found = rings_.find(filter->id());
   if (found == rings_.end()) {
     const Amount amount{.count = 1, .bytes = filter->MemoryBytes()};
-    if (!filters_.Check(owner, amount).ok()) {
+    Budget& budget = filter->is_of_node() ? node_filters_ : filters_;
+    if (!budget.Check(owner, amount).ok()) {
       DropUnusedSince(kNever);
     }
-    KVORUM_ASSIGN_OR_RETURN(Budget::Lease slot, filters_.Acquire(owner, amount));
+    KVORUM_ASSIGN_OR_RETURN(Budget::Lease slot, budget.Acquire(owner, amount));
     const FilteredTail::Limits limits{config_.generation, config_.filtered_tail_max_bytes,
                                       config_.max_message_bytes};
     found = rings_.try_emplace(filter->id(), filter, image->provenance().position(), limits).first;

@@ -71,6 +71,7 @@ class FilteredTails {
 
   const PublisherConfig& config_;
   Budget filters_;
+  Budget node_filters_;  // those of ephemeral nodes
   Budget buffers_;
   Rings rings_;
   FilterIndex index_;

@@ -16,6 +16,7 @@
 #include "server/base/mutants.h"
 #include "server/base/overloaded.h"
 #include "server/base/status_macros.h"
+#include "server/metadata/claims/ephemeral_nodes.h"
 #include "server/metadata/entries/entries_commands.h"
 #include "server/metadata/record_visit.h"
 #include "server/metadata/topics/topic_validation.h"
@@ -65,6 +66,18 @@ absl::StatusOr<std::set<std::string, std::less<>>> ParseTexts(
     return InvalidRequest(fmt::format("filter.{} has an empty item", field));
   }
   return parsed;
+}
+
+absl::Status CheckNodeFilter(const v1::SubscribeRequest& request) {
+  const v1::SubscribeFilter& wire = request.filter();
+  if (BrokerId(wire.hosted_by_node()) < kFirstEphemeralId || wire.topic_names().empty() ||
+      request.has_broker_id() || !wire.kinds().empty() || !wire.topic_prefixes().empty() ||
+      !wire.topic_ids().empty() || !wire.entries().empty()) {
+    return InvalidRequest(
+        "filter.hosted_by_node takes the id of an ephemeral node; set topic_names with it, but no "
+        "other filter field and no broker_id");
+  }
+  return absl::OkStatus();
 }
 
 // Each length precedes its text, so that no two filters have the same canonical form.
@@ -155,7 +168,14 @@ absl::StatusOr<std::shared_ptr<const SubscriptionFilter>> SubscriptionFilter::Pa
     }
     filter->host_ = BrokerId(request.broker_id());
   }
-  std::string canonical = fmt::format("host {}", filter->host_.value_or(BrokerId(-1)));
+  if (wire.has_hosted_by_node()) {
+    KVORUM_RETURN_IF_ERROR(CheckNodeFilter(request));
+    filter->host_ = BrokerId(wire.hosted_by_node());
+    filter->kinds_ = {"partition", "topic"};
+    filter->is_of_node_ = true;
+  }
+  std::string canonical = fmt::format("{} {}", filter->is_of_node_ ? "node" : "host",
+                                      filter->host_.value_or(BrokerId(-1)));
   AppendCanonical(filter->kinds_, canonical);
   KVORUM_RETURN_IF_ERROR(filter->ParseTopics(wire, canonical));
   KVORUM_RETURN_IF_ERROR(filter->ParseEntryRanges(wire, canonical));

@@ -49,6 +49,7 @@ class SubscriptionFilter {
     return filter == nullptr ? 0 : filter->id();
   }
   bool is_by_host() const { return host_.has_value(); }
+  bool is_of_node() const { return is_of_node_; }  // the host is an ephemeral node
   bool is_by_topic() const { return !topic_names_.empty() || !ids_.empty(); }
   const std::optional<BrokerId>& host() const { return host_; }
   const NameSet& topic_names() const { return topic_names_; }
@@ -91,6 +92,7 @@ class SubscriptionFilter {
   NameSet topic_names_;
   std::set<Uuid> ids_;
   std::optional<BrokerId> host_;
+  bool is_of_node_ = false;
   NameSet entry_names_;
 };
 

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "server/base/errors.h"
+#include "server/base/status_macros.h"
 #include "server/metadata/record_visit.h"
 
 namespace kvorum::publish {
@@ -186,6 +187,12 @@ absl::StatusOr<Filter> FilterFor(const AccessPolicy& policy, const Authorization
   }
   if (absl::Status status = CheckNotBlocked(policy, grounds.acls, *caller, method); !status.ok()) {
     return status;
+  }
+  if (request.filter().has_hosted_by_node()) {
+    RequiredPermissions needs(AccessOf<v1::SubscribeRequest>());
+    needs.AddNodeTopics(request.filter().topic_names());
+    KVORUM_RETURN_IF_ERROR(AuthorizePermissions(policy, grounds, caller.get(), needs).status);
+    return SubscriptionFilter::Parse(request);
   }
   const Authorizer authorizer(grounds.acls, *caller);
   // A broker that has lost its role is rejected, because an empty view would tell it that all

@@ -107,7 +107,8 @@ Result<std::vector<int32_t>> FindSilent(const CommandContext& context) {
   }
   std::vector<int32_t> silent;
   for (const v1::BrokerInfo& broker : brokers->brokers()) {
-    if (broker.fenced() && !broker.told_log_ends()) {
+    const bool may_have_logs = broker.topics().empty() || broker.replica_count() > 0;
+    if (broker.fenced() && may_have_logs && !broker.told_log_ends()) {
       silent.push_back(broker.broker_id());
     }
   }

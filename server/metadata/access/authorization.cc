@@ -9,6 +9,7 @@
 #include "client/common/text/utf8.h"
 #include "server/base/errors.h"
 #include "server/metadata/brokers/broker_fencing.h"
+#include "server/metadata/claims/ephemeral_nodes.h"
 #include "server/metadata/request_checks.h"
 #include "server/metadata/restored_image.h"
 #include "server/metadata/topics/topic_validation.h"
@@ -77,7 +78,9 @@ bool IsHarmless(const Permission& need) {
   return need.level == Level::ANYBODY || need.level == Level::AS_BROKER ||
          need.of.part == PermissionSource::Part::kView ||
          need.operation == v1::ACL_OPERATION_READ || need.operation == v1::ACL_OPERATION_DESCRIBE ||
-         need.operation == v1::ACL_OPERATION_DESCRIBE_CONFIGS;
+         need.operation == v1::ACL_OPERATION_DESCRIBE_CONFIGS ||
+         (need.operation == v1::ACL_OPERATION_CLUSTER_ACTION &&
+          need.type == v1::ACL_RESOURCE_TYPE_TOPIC);
 }
 
 // Checks the required permissions of one caller, one at a time.
@@ -120,7 +123,7 @@ class Bench {
                : IsAllowed(need)         ? absl::OkStatus()
                                          : Refuse(need);
       case Level::AS_BROKER:
-        return authorizer_.AllowsToBe(need.broker) ? absl::OkStatus() : Refuse(need);
+        return CheckBroker(need);
       case Level::ON_ANY_RESOURCE:
         return authorizer_.AllowsAny(need.operation, need.type) ? absl::OkStatus() : Refuse(need);
       case Level::SESSION_OWNER:
@@ -131,6 +134,31 @@ class Bench {
   }
 
  private:
+  absl::Status CheckBroker(const Permission& need) const {
+    const bool may_be_node = need.admits_ephemeral_node && need.broker >= kFirstEphemeralId;
+    const Broker* node = may_be_node ? grounds_.brokers.Find(need.broker) : nullptr;
+    if (!may_be_node || (node != nullptr && !node->is_ephemeral)) {
+      return authorizer_.AllowsToBe(need.broker) ? absl::OkStatus() : Refuse(need);
+    }
+    const v1::LeaseRecord* lease =
+        node == nullptr ? nullptr : grounds_.claims.FindLease(node->epoch);
+    if (lease == nullptr) {
+      return absl::OkStatus();  // the command fails, which tells the node to register again
+    }
+    if (!lease->principal().empty() && !caller_.HasPrincipal(lease->principal())) {
+      Tell(need);
+      return MakeError(ErrorReason::CLUSTER_AUTHORIZATION_FAILED,
+                       fmt::format("{} did not register node {}, and cannot act for it",
+                                   caller_.principal, need.broker));
+    }
+    for (const std::string& topic : node->topics) {
+      if (const Permission serving = PermissionToServe(topic); !IsAllowed(serving)) {
+        return Refuse(serving);
+      }
+    }
+    return absl::OkStatus();
+  }
+
   bool IsAllowed(const Permission& need) const {
     return (need.or_on_cluster && authorizer_.AllowsOnCluster(need.operation)) ||
            (need.is_prefix ? authorizer_.AllowsPrefix(need.operation, need.type, need.name)

@@ -60,6 +60,8 @@ struct AuthorizationContext {
         configs(now.configs()),
         sessions(now.sessions()),
         entries(now.entries()),
+        brokers(now.brokers()),
+        claims(now.claims()),
         topics(of_answer),
         provenance(now.provenance()) {}
 
@@ -67,6 +69,8 @@ struct AuthorizationContext {
   const ConfigsImage& configs;
   const SessionsImage& sessions;
   const EntriesImage& entries;
+  const BrokersImage& brokers;
+  const ClaimsImage& claims;
   const TopicsImage& topics;
   const Provenance& provenance;
 };

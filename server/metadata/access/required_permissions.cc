@@ -101,6 +101,20 @@ void RequiredPermissions::AddBroker(int32_t broker_id) {
   Add({.level = v1::AccessRule::AS_BROKER, .broker = BrokerId(broker_id)});
 }
 
+Permission PermissionToServe(std::string topic) {
+  return {.level = v1::AccessRule::ON_RESOURCE,
+          .operation = v1::ACL_OPERATION_CLUSTER_ACTION,
+          .type = v1::ACL_RESOURCE_TYPE_TOPIC,
+          .name = std::move(topic)};
+}
+
+void RequiredPermissions::AddNodeTopics(
+    const google::protobuf::RepeatedPtrField<std::string>& topics) {
+  for (const std::string& topic : topics) {
+    Add(PermissionToServe(topic));
+  }
+}
+
 void RequiredPermissions::AddSession(std::string session_id) {
   Add({.level = v1::AccessRule::SESSION_OWNER,
        .operation = v1::ACL_OPERATION_ALTER,
@@ -248,7 +262,11 @@ void AppendPermissions(const v1::DescribeConfigsRequest& request, RequiredPermis
 // --- brokers ---
 
 void AppendPermissions(const v1::RegisterBrokerRequest& request, RequiredPermissions& needs) {
-  needs.AddBroker(request.broker_id());
+  if (request.has_ephemeral_lease()) {
+    needs.AddNodeTopics(request.topics());
+  } else {
+    needs.AddBroker(request.broker_id());
+  }
 }
 void AppendPermissions(const v1::AlterPartitionRequest& request, RequiredPermissions& needs) {
   needs.AddBroker(request.broker_id());
@@ -260,7 +278,9 @@ void AppendPermissions(const v1::AllocateProducerIdsRequest& request, RequiredPe
   needs.AddBroker(request.broker_id());
 }
 void AppendPermissions(const v1::ClaimPartitionsRequest& request, RequiredPermissions& needs) {
-  needs.AddBroker(request.broker_id());
+  needs.Add({.level = v1::AccessRule::AS_BROKER,
+             .broker = BrokerId(request.broker_id()),
+             .admits_ephemeral_node = true});
 }
 void AppendPermissions(const v1::HeartbeatRequest& request, RequiredPermissions& needs) {
   needs.AddBroker(request.broker_id());

@@ -44,11 +44,15 @@ struct Permission {
   std::optional<Uuid> topic_id = std::nullopt;  // identifies a topic instead of `name`
   // Used by AS_BROKER.
   BrokerId broker{};
+  bool admits_ephemeral_node = false;  // its own rules apply if `broker` is one
   bool only_if_restored = false;  // it applies only to a cluster that was restored from a backup
   // If true, it applies only if the entry `name` exists and is not already ephemeral and the
   // caller's.
   bool only_if_taking_over = false;
 };
+
+// Returns the permission that an ephemeral node needs for each of its topics.
+Permission PermissionToServe(std::string topic);
 
 // The permissions that a request needs, in request order. It lives for one authorization.
 class RequiredPermissions {
@@ -72,6 +76,8 @@ class RequiredPermissions {
   void AddConfigs(const v1::ConfigResource& resource, std::optional<int> item = {});
   // Requires permission to act as that broker.
   void AddBroker(int32_t broker_id);
+  // Requires permission to run an ephemeral node for these topics.
+  void AddNodeTopics(const google::protobuf::RepeatedPtrField<std::string>& topics);
   // Requires ownership of that session.
   void AddSession(std::string session_id);
 

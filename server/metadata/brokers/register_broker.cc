@@ -14,6 +14,8 @@
 #include "server/base/mutants.h"
 #include "server/base/status_macros.h"
 #include "server/metadata/brokers/brokers_commands.h"
+#include "server/metadata/brokers/served_topics.h"
+#include "server/metadata/claims/ephemeral_nodes.h"
 #include "server/metadata/entries/owned_entries.h"
 #include "server/metadata/features/features_commands.h"
 #include "server/metadata/kafka/kafka_commands.h"
@@ -102,7 +104,10 @@ absl::Status ValidateLogDirs(const v1::RegisterBrokerRequest& request) {
 
 // The incarnation, if all of the request is sound.
 absl::StatusOr<Uuid> ValidateRegistration(const v1::RegisterBrokerRequest& request) {
-  KVORUM_RETURN_IF_ERROR(CheckBrokerId(request.broker_id()));
+  if (!request.has_ephemeral_lease()) {
+    KVORUM_RETURN_IF_ERROR(CheckBrokerId(request.broker_id()));
+  }
+  KVORUM_RETURN_IF_ERROR(CheckServedTopics(request));
   if (request.incarnation_id().empty()) {
     return MakeError(ErrorReason::INVALID_REQUEST,
                      "incarnation_id is missing; generate 16 random bytes when the process starts");
@@ -157,6 +162,11 @@ v1::RegisterBrokerRecord ToRecord(const v1::RegisterBrokerRequest& request,
     }
   }
   record.set_rack(request.rack());
+  if (StoresServedTopics(image)) {
+    const std::set<std::string> topics(request.topics().begin(), request.topics().end());
+    record.mutable_topics()->Assign(topics.begin(), topics.end());
+    record.set_name(request.name());
+  }
   *record.mutable_log_dirs() = request.log_dirs();
   *record.mutable_features() = request.features();
   std::sort(record.mutable_features()->begin(), record.mutable_features()->end(),
@@ -227,7 +237,11 @@ absl::StatusOr<CommandResult<v1::RegisterBrokerResponse>> Execute(
   KVORUM_ASSIGN_OR_RETURN(const Uuid incarnation, ValidateRegistration(request));
   KVORUM_RETURN_IF_ERROR(ValidateSupportedFeatures(request.features()));
   KVORUM_RETURN_IF_ERROR(CheckKafkaRegistration(context, request));
+  if (request.has_ephemeral_lease()) {
+    return RegisterEphemeralNode(context, request, ToRecord(request, context.image));
+  }
   const BrokerId id{request.broker_id()};
+  KVORUM_RETURN_IF_ERROR(CheckNotEphemeral(context.image.brokers(), id));
   const Broker* current = context.image.brokers().Find(id);
   // A process that knows the epoch of the one before has read it where that one left it as its last
   // act: it is gone, whatever is left of its session.

@@ -12,6 +12,7 @@
 
 #include "server/base/errors.h"
 #include "server/base/status_macros.h"
+#include "server/metadata/claims/ephemeral_nodes.h"
 #include "server/metadata/item_status.h"
 #include "server/metadata/policies/policy_check.h"
 #include "server/metadata/record_codec.h"
@@ -58,6 +59,9 @@ absl::StatusOr<BrokerList> ValidateTarget(const ReassignmentItem& item, const Na
       return InvalidTarget(named, fmt::format("broker {} of the target is not registered; use "
                                               "registered brokers",
                                               raw_id));
+    }
+    if (const absl::Status status = CheckNotEphemeral(request.image.brokers(), id); !status.ok()) {
+      return InvalidTarget(named, MessageOf(status));
     }
     if (broker->is_drained && !Contains(named.partition.replicas, id)) {
       return InvalidTarget(named, fmt::format("broker {} of the target is drained and gets no new "

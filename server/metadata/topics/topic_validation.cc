@@ -10,6 +10,7 @@
 #include "server/base/check.h"
 #include "server/base/errors.h"
 #include "server/base/status_macros.h"
+#include "server/metadata/claims/ephemeral_nodes.h"
 #include "server/metadata/topics/topics_commands.h"
 
 namespace kvorum {
@@ -41,6 +42,9 @@ absl::StatusOr<BrokerList> ValidateReplicas(const v1::ReplicaAssignment& assignm
     if (broker == nullptr) {
       return InvalidAssignment(
           index, fmt::format("broker {} is not registered; use registered brokers", id));
+    }
+    if (const absl::Status status = CheckNotEphemeral(brokers, id); !status.ok()) {
+      return InvalidAssignment(index, MessageOf(status));
     }
     if (broker->is_drained) {
       return InvalidAssignment(index, fmt::format("broker {} is drained and gets no new replicas; "

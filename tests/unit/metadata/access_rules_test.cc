@@ -33,6 +33,9 @@ client method. [Secure a cluster](../operations/security.md#acls) explains how t
 After a restore, callers other than super-users can only read and act as brokers until an operator
 runs `kvorumctl cluster resume`.
 
+An [ephemeral node](../development/partitioned-services.md#permissions) is not a broker. For
+RegisterBroker, ClaimPartitions and a Subscribe with `hosted_by_node`, it needs CLUSTER_ACTION on its topics.
+
 A [blocked](../operations/security.md#respond-to-a-stolen-key) principal can call none of these methods
 except `DescribeNode`. A `Put` that makes an existing entry ephemeral also needs DELETE, unless the
 entry is already one of the caller's ephemeral entries. Naming a topic by its id also needs DESCRIBE.
