@@ -71,6 +71,16 @@ groups:
             Run `kvorumctl partition list --offline` and start the brokers that hold the replicas. If those brokers are
             permanently lost, the runbook describes an unclean election, which can lose data.
 
+      - alert: KvorumUnservedPartitions
+        expr: kvorum_unserved_partitions > 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          runbook: docs/operations/troubleshooting.md#kvorumunservedpartitions
+          summary: "{{ $labels.job }}: {{ $value }} partitions have a node that does not serve them"
+          description: >-
+            `kvorumctl status` names a partition, its node and its state. Check that node's log.
+
       - alert: KvorumNoFailureTolerated
         # The second metric is the fallback for a leader of an earlier release.
         expr: (kvorum_quorum_fault_tolerance or kvorum_raft_failures_tolerated) < 1 and kvorum_raft_voters > 2

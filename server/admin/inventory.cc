@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "client/common/health/data_plane_health.h"
 #include "client/common/text/utf8.h"
 #include "server/admin/list_page.h"
 #include "server/admin/url_query.h"
@@ -89,6 +90,7 @@ JsonObject TopicJson(const Topic& topic) {
   return JsonObject()
       .String("name", *topic.name)
       .String("topicId", topic.id.ToString())
+      .Bool("exclusive", topic.is_exclusive)
       .Number("partitionCount", topic.partition_count())
       .Number("replicationFactor", topic.replication_factor())
       .Number("minInsyncReplicas", topic.min_insync_replicas)
@@ -114,16 +116,27 @@ JsonObject PartitionJson(const Topic& topic, const PartitionList::Entry& entry) 
       .Bool("underReplicated", HasTrait(topic, partition, PartitionTrait::kUnderReplicated));
 }
 
+void AddOwner(const v1::PartitionOwner& owner, JsonObject& json) {
+  json.Number("ownerId", owner.broker_id())
+      .String("ownerName", owner.name())
+      .String("ownerState", health::OwnerStateText(owner.state()))
+      .String("token", owner.token() == 0 ? "" : std::to_string(owner.token()))
+      .Number("grantedMs", owner.granted_ms())
+      .String("nextOwnerName", owner.next_name());
+}
+
 // Offers the partitions of `topic` from index `first`. Returns false if the page ended.
 bool OfferPartitions(const Topic& topic, int32_t first, TraitFilter filter,
-                     const std::string& cursor_prefix, ListPage& page) {
+                     const std::string& cursor_prefix, ListPage& page,
+                     const std::function<JsonObject(const Topic&, const PartitionList::Entry&)>&
+                         to_json = PartitionJson) {
   if (first >= topic.partition_count() || (filter.has_value() && topic.count(*filter) == 0)) {
     return true;
   }
   for (auto it = topic.partitions.From(first); it != topic.partitions.end(); ++it) {
     if (!page.Offer(
             !filter.has_value() || HasTrait(topic, it->partition, *filter),
-            [&] { return PartitionJson(topic, *it); },
+            [&] { return to_json(topic, *it); },
             [&] { return cursor_prefix + std::to_string(it->index); })) {
       return false;
     }
@@ -191,7 +204,13 @@ Inventory::Result Inventory::DescribeTopic(std::string_view query) const {
     return absl::NotFoundError("This topic does not exist.");
   }
   ListPage page(limits_);
-  OfferPartitions(*topic, first, filter, "", page);
+  OfferPartitions(*topic, first, filter, "", page, [this](const Topic& of, const auto& entry) {
+    JsonObject json = PartitionJson(of, entry);
+    if (of.is_exclusive) {
+      AddOwner(nodes_.DescribeOwner(image_, of, entry.index), json);
+    }
+    return json;
+  });
   return page.ToJson("partitions", TopicJson(*topic));
 }
 
@@ -214,12 +233,15 @@ JsonObject Inventory::BrokerJson(const Broker& broker) const {
   const BrokerLoad load = topics_.LoadOf(broker.id);
   JsonObject json;
   json.Number("brokerId", broker.id.value())
-      .String("state", ShownBroker::State_Name(ShownStateOf(broker)))
+      .String("state", ShownBroker::State_Name(ShownStateOf(image_, broker)))
       .String("host", HostOf(broker))
       .Number("replicaCount", load.replicas)
       .Number("inSyncCount", load.in_sync);
   if (access_ == InventoryAccess::kFull) {
     json.Number("leaderCount", load.leaders).String("rack", CutText(broker.rack, kMaxNameBytes));
+    if (!broker.name.empty()) {
+      json.String("name", broker.name);
+    }
   }
   return json;
 }

@@ -7,6 +7,7 @@
 #include "absl/status/statusor.h"
 #include "server/admin/json_object.h"
 #include "server/metadata/brokers/brokers_image.h"
+#include "server/metadata/claims/node_reports.h"
 #include "server/metadata/topics/topics_image.h"
 
 namespace kvorum {
@@ -30,9 +31,14 @@ class Inventory {
  public:
   using Result = absl::StatusOr<JsonObject>;
 
-  Inventory(const TopicsImage& topics, const BrokersImage& brokers, InventoryAccess access,
+  Inventory(const MetadataImage& image, NodeReports nodes, InventoryAccess access,
             InventoryLimits limits = {})
-      : topics_(topics), brokers_(brokers), access_(access), limits_(limits) {}
+      : image_(image),
+        topics_(image.topics()),
+        brokers_(image.brokers()),
+        nodes_(std::move(nodes)),
+        access_(access),
+        limits_(limits) {}
 
   // Returns the counts that /api/overview does not have.
   Result Counts(std::string_view query) const;
@@ -51,8 +57,10 @@ class Inventory {
   absl::Status CheckFullAccess() const;
   JsonObject BrokerJson(const Broker& broker) const;
 
+  const MetadataImage& image_;
   const TopicsImage& topics_;
   const BrokersImage& brokers_;
+  const NodeReports nodes_;
   const InventoryAccess access_;
   const InventoryLimits limits_;
 };

@@ -19,27 +19,33 @@ namespace {
 
 constexpr auto kImageTimeout = std::chrono::seconds(1);
 
-using ImagePtr = std::shared_ptr<const MetadataImage>;
+struct InventorySource {
+  std::shared_ptr<const MetadataImage> image;
+  NodeReports nodes = NodeReports();  // empty on a standby
+};
+
 using InventoryMethod = Inventory::Result (Inventory::*)(std::string_view) const;
-using ImageQuery = std::function<Inventory::Result(const MetadataImage&, std::string_view)>;
+using ImageQuery = std::function<Inventory::Result(const InventorySource&, std::string_view)>;
 
 absl::StatusOr<std::string> AnswerInventory(NodeRunner& runner, const ImageQuery& query,
                                             std::string_view parameters) {
-  auto promise = std::make_shared<std::promise<ImagePtr>>();
-  std::future<ImagePtr> future = promise->get_future();
+  auto promise = std::make_shared<std::promise<InventorySource>>();
+  std::future<InventorySource> future = promise->get_future();
   runner.Inspect([promise = std::move(promise)](Now, const Node& node) {
-    promise->set_value(node.committed_image());
+    const BrokerLiveness* liveness = node.active_controller().liveness();
+    promise->set_value(
+        {node.committed_image(), liveness == nullptr ? NodeReports() : liveness->Nodes()});
   });
-  const ImagePtr image =
-      Await(std::move(future), std::chrono::steady_clock::now() + kImageTimeout).value_or(nullptr);
-  if (image == nullptr) {
+  const std::optional<InventorySource> source =
+      Await(std::move(future), std::chrono::steady_clock::now() + kImageTimeout);
+  if (!source.has_value() || source->image == nullptr) {
     return absl::UnavailableError("This controller is busy or stopping. Try again.");
   }
-  KVORUM_ASSIGN_OR_RETURN(JsonObject json, query(*image, parameters));
-  return json.Number("endOffset", image->provenance().end_offset.value()).ToString();
+  KVORUM_ASSIGN_OR_RETURN(JsonObject json, query(*source, parameters));
+  return json.Number("endOffset", source->image->provenance().end_offset.value()).ToString();
 }
 
-Inventory::Result RefuseClientList(const MetadataImage& /*image*/, std::string_view /*query*/) {
+Inventory::Result RefuseClientList(const InventorySource& /*source*/, std::string_view /*query*/) {
   return absl::NotFoundError(
       "The web UI does not list clients when authorization is on, because it has no "
       "authentication. Use kvorumctl instead.");
@@ -60,18 +66,19 @@ void AddInventoryPages(NodeRunner& runner, const ServerConfig& config, HttpEndpo
     });
   };
   const auto add = [&](const std::string& path, InventoryMethod method) {
-    serve(path, [access, method](const MetadataImage& image, std::string_view query) {
-      return (Inventory(image.topics(), image.brokers(), access).*method)(query);
+    serve(path, [access, method](const InventorySource& source, std::string_view query) {
+      return (Inventory(*source.image, source.nodes, access).*method)(query);
     });
   };
   const auto add_clients = [&](const std::string& path, const ImageQuery& list) {
     serve(path, access == InventoryAccess::kFull ? list : ImageQuery(RefuseClientList));
   };
-  add_clients("/api/sessions",
-              [](const auto& image, auto query) { return ListSessionsPage(image, query); });
+  add_clients("/api/sessions", [](const auto& source, auto query) {
+    return ListSessionsPage(*source.image, query);
+  });
   add_clients("/api/locks",
-              [](const auto& image, auto query) { return ListLocksPage(image, query); });
-  add_clients("/api/subscribers", [&runner](const auto& /*image*/, auto query) {
+              [](const auto& source, auto query) { return ListLocksPage(*source.image, query); });
+  add_clients("/api/subscribers", [&runner](const auto& /*source*/, auto query) {
     return ListSubscribersPage(runner.publisher(), query);
   });
   add("/api/counts", &Inventory::Counts);

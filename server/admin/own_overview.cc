@@ -108,7 +108,8 @@ CommitsAnswer AskCommits(NodeRunner& runner, std::span<const v1::ThingKind> kind
 }
 
 bool IsAvailable(Overview::Broker::State state) {
-  return state == Overview::Broker::STATE_ACTIVE || state == Overview::Broker::STATE_DRAINED;
+  return state == Overview::Broker::STATE_ACTIVE || state == Overview::Broker::STATE_DRAINED ||
+         state == Overview::Broker::STATE_ABSENT;
 }
 
 // The properties of a broker that determine its position in the list.
@@ -116,14 +117,15 @@ struct RankedBroker {
   const Broker* broker;
   const BrokerNews* news;  // null if there is no report
   BrokerLoad load;
+  Overview::Broker::State state;
 
   // Returns the sort key. Brokers with smaller keys are shown first.
   auto rank() const {
     const bool rejects = news != nullptr && !news->rejection.empty();
     const int64_t applied =
         news != nullptr && news->applied.has_value() ? news->applied->value() : -1;
-    return std::tuple(!rejects, IsAvailable(ShownStateOf(*broker)), load.in_sync - load.replicas,
-                      applied, broker->id);
+    return std::tuple(!rejects, IsAvailable(state), load.in_sync - load.replicas, applied,
+                      broker->id);
   }
 };
 
@@ -132,10 +134,11 @@ void AddBrokers(const NodeNews& node, Overview& out) {
   auto news = node.brokers.begin();
   for (const auto& [id, broker] : node.image->brokers().brokers) {
     const bool has_news = news != node.brokers.end();
-    brokers.push_back({broker.get(), has_news ? &*news : nullptr, node.image->topics().LoadOf(id)});
+    brokers.push_back({broker.get(), has_news ? &*news : nullptr, node.image->topics().LoadOf(id),
+                       ShownStateOf(*node.image, *broker)});
     news += has_news ? 1 : 0;
     out.set_unavailable_broker_count(out.unavailable_broker_count() +
-                                     (IsAvailable(ShownStateOf(*broker)) ? 0 : 1));
+                                     (IsAvailable(brokers.back().state) ? 0 : 1));
   }
   out.set_broker_count(static_cast<int32_t>(brokers.size()));
   const size_t shown = std::min(brokers.size(), kMaxBrokers);
@@ -145,7 +148,7 @@ void AddBrokers(const NodeNews& node, Overview& out) {
   for (const RankedBroker& ranked : brokers) {
     Overview::Broker& line = *out.add_brokers();
     line.set_broker_id(ranked.broker->id.value());
-    line.set_state(ShownStateOf(*ranked.broker));
+    line.set_state(ranked.state);
     if (!ranked.broker->endpoints.empty()) {
       line.set_host(Cut(ranked.broker->endpoints.front().host()));
     }

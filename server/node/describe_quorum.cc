@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "server/metadata/brokers/broker_fencing.h"
+#include "server/metadata/brokers/served_topics.h"
 #include "server/metadata/restored_image.h"
 
 namespace kvorum {
@@ -102,7 +103,7 @@ v1::DataPlaneStatus DescribeDataPlane(const MetadataImage& image, const BrokerLi
       if (liveness.IsLagging(id)) {
         status.add_lagging_brokers(id.value());
       }
-    } else if (!broker->is_drained) {
+    } else if (!broker->is_drained && !ServesOnlyExclusiveTopics(image, id)) {
       status.add_fenced_brokers(id.value());
     }
     if (broker->is_drained) {
@@ -124,6 +125,7 @@ v1::DataPlaneStatus DescribeDataPlane(const MetadataImage& image, const BrokerLi
   }
   const TopicsImage& topics = image.topics();
   AddDeclinedPartitions(topics, liveness, status);
+  liveness.Nodes().AddProblems(image, status);
   status.set_partition_count(static_cast<int64_t>(topics.partition_count));
   status.set_offline_partition_count(topics.count(PartitionTrait::kLeaderless));
   status.set_under_replicated_partition_count(topics.count(PartitionTrait::kUnderReplicated));

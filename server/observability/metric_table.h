@@ -157,6 +157,8 @@ inline constexpr auto kMetrics = std::to_array<MetricInfo>({
     {"kvorum_partitions", kGauge, "", "Partitions of all topics", "GlobalPartitionCount"},
     {"kvorum_offline_partitions", kGauge, "", "Partitions without a leader",
      "OfflinePartitionsCount"},
+    {"kvorum_unserved_partitions", kGauge, "",
+     "Partitions of exclusive topics that their node has not served for longer than a lease", ""},
     {"kvorum_under_replicated_partitions", kGauge, "",
      "Partitions with fewer in-sync replicas than they should have", "UnderReplicatedPartitions"},
     {"kvorum_under_min_isr_partitions", kGauge, "",

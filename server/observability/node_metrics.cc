@@ -30,6 +30,7 @@ constexpr std::array<std::string_view, 7> kRaftStates = {
     "leader", "follower", "candidate", "prospective", "unattached", "resigned", "observer"};
 constexpr std::array kBrokerStateLabels = {std::pair{ShownBroker::STATE_ACTIVE, "active"},
                                            std::pair{ShownBroker::STATE_DRAINED, "drained"},
+                                           std::pair{ShownBroker::STATE_ABSENT, "absent"},
                                            std::pair{ShownBroker::STATE_FENCED, "fenced"},
                                            std::pair{ShownBroker::STATE_STOPPING, "stopping"}};
 
@@ -78,7 +79,7 @@ std::optional<ControllerMetrics> AskController(Now now, const Node& node) {
   *numbers.view.mutable_data_plane() =
       DescribeDataPlane(image, *liveness, node.active_controller().generation());
   for (const auto& [id, broker] : image.brokers().brokers) {
-    ++numbers.brokers[ShownStateOf(*broker)];
+    ++numbers.brokers[ShownStateOf(image, *broker)];
     if (const std::optional<Offset> applied = liveness->AppliedOffset(id)) {
       numbers.broker_lags.emplace_back(
           id, std::max<int64_t>(0, image.provenance().end_offset - *applied));
@@ -263,6 +264,8 @@ void AddController(const NodeMetrics& node, MetricSnapshot& page) {
   AddBalance(balance == nullptr ? v1::BalanceStatus::default_instance() : *balance, page);
   const TopicsImage& topics = node.image->topics();
   page.Add("kvorum_offline_partitions", ToDouble(topics.count(PartitionTrait::kLeaderless)));
+  page.Add("kvorum_unserved_partitions",
+           ToDouble(node.controller->view.data_plane().unserved_partition_count()));
   page.Add("kvorum_under_replicated_partitions",
            ToDouble(topics.count(PartitionTrait::kUnderReplicated)));
   page.Add("kvorum_under_min_isr_partitions", ToDouble(topics.count(PartitionTrait::kUnderMinIsr)));

@@ -1,7 +1,7 @@
 #pragma once
 
 #include "kvorum/v1/overview.pb.h"
-#include "server/metadata/brokers/brokers_image.h"
+#include "server/metadata/brokers/served_topics.h"
 
 namespace kvorum {
 
@@ -9,12 +9,13 @@ using ShownBroker = v1::GetOverviewResponse::Broker;
 
 // The state that the metrics and the page give a broker. A drained broker counts as drained even
 // after it has stopped: it was taken out on purpose, so it must raise no alert.
-inline ShownBroker::State ShownStateOf(const Broker& broker) {
+inline ShownBroker::State ShownStateOf(const MetadataImage& image, const Broker& broker) {
   if (broker.is_drained) {
     return ShownBroker::STATE_DRAINED;
   }
   if (broker.is_fenced) {
-    return ShownBroker::STATE_FENCED;
+    return ServesOnlyExclusiveTopics(image, broker.id) ? ShownBroker::STATE_ABSENT
+                                                       : ShownBroker::STATE_FENCED;
   }
   return broker.in_controlled_shutdown ? ShownBroker::STATE_STOPPING : ShownBroker::STATE_ACTIVE;
 }

@@ -63,6 +63,18 @@ tests:
         eval_time: 25m
         exp_samples: [{labels: '{alertname="KvorumUnderReplicated"}', value: 1}]
 
+  - name: a node does not open its partitions
+    interval: 1m
+    input_series:
+      - *up
+      - *active
+      - {series: 'kvorum_unserved_partitions{job="kvorum",instance="a"}', values: '0+0x4 2+0x10'}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 6m, exp_samples: []}
+      - expr: *firing
+        eval_time: 8m
+        exp_samples: [{labels: '{alertname="KvorumUnservedPartitions"}', value: 1}]
+
   - name: balancing is blocked
     interval: 1m
     input_series:

@@ -105,6 +105,13 @@ ExitCode Get(const CommandContext& context, int32_t broker_id) {
       broker.replica_count(), broker.in_sync_count(), broker.leader_count(),
       CountText(broker.applied_offset()), answer->header().committed().offset(),
       AgeText(broker.last_heartbeat_age_ms()));
+  if (!broker.name().empty()) {
+    context.out << Format("name         {}{}\n", broker.name(),
+                          broker.ephemeral() ? " (ephemeral)" : "");
+  }
+  for (const std::string& topic : broker.topics()) {
+    context.out << Format("serves       {}\n", topic);
+  }
   const bool is_kafka = !broker.log_dirs().empty() && IsKafkaCluster(context);
   for (const std::string& dir : broker.log_dirs()) {
     const auto is_in = [&dir](const auto& dirs) {

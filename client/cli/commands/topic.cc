@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "client/cli/cli.h"
+#include "client/cli/commands/owner_table.h"
 #include "client/cli/input.h"
 #include "client/cli/kafka_ids.h"
 
@@ -237,6 +238,10 @@ ExitCode Get(const CommandContext& context, const TopicArgs& args) {
             IsKafkaCluster(context) ? ToKafkaId(topic.topic_id()) : topic.topic_id(),
             topic.partition_count(), topic.replication_factor(), topic.leaderless_partition_count(),
             topic.exclusive() ? " exclusive" : "");
+        if (!answer->partitions().empty() && answer->partitions(0).has_owner()) {
+          table = OwnerTable(*answer);
+          return;
+        }
         for (const v1::PartitionInfo& partition : answer->partitions()) {
           table.Add({CountText(partition.partition_index()),
                      partition.leader() < 0 ? "none" : CountText(partition.leader()),

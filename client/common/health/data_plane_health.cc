@@ -69,6 +69,41 @@ void AddPartitionProblems(const v1::DataPlaneStatus& status, v1::HealthReport& r
   }
 }
 
+void AddExclusiveTopicProblems(const v1::DataPlaneStatus& status, v1::HealthReport& report) {
+  if (!status.unserved_partitions().empty()) {
+    const auto& first = status.unserved_partitions(0);
+    AddProblem(
+        Kind::kPartitionsUnserved, Severity::kCritical,
+        fmt::format(
+            "{} not served. Partition {} of topic {} has been in the state \"{}\" on {} for {} s.",
+            ShareText(status.unserved_partition_count(), status.partition_count(), "partition"),
+            first.partition_index(), first.topic(), OwnerStateText(first.state()),
+            first.node_name(), first.duration_ms() / 1'000),
+        first.state() == v1::PartitionOwner::STATE_OVER_LIMIT
+            ? "Add nodes, because this one has the maximum number of claims."
+            : fmt::format(
+                  "Run `kvorumctl topic get {}`, and check the log of the partition's owner.",
+                  first.topic()),
+        report);
+  }
+  if (!status.declined_partitions().empty()) {
+    const auto& first = status.declined_partitions(0);
+    AddProblem(
+        Kind::kPartitionsDeclined, Severity::kWarning,
+        fmt::format("Broker {} failed to open these partitions of topic {}: {}.", first.broker_id(),
+                    first.topic(), fmt::join(first.partition_indexes(), ", ")),
+        "Check that broker's log. The controller tries other brokers meanwhile.", report);
+  }
+  if (!status.long_lease_brokers().empty()) {
+    AddProblem(Kind::kLeasesTooLong, Severity::kWarning,
+               BrokersAre(status.long_lease_brokers()) +
+                   " renewing a lease that is longer than max-lease-ms.",
+               "Restart each with a shorter lease. Until then, raise max-lease-ms before a restore "
+               "or a recovery.",
+               report);
+  }
+}
+
 void AddBrokerProblems(const v1::DataPlaneStatus& status, v1::HealthReport& report) {
   google::protobuf::RepeatedField<int32_t> refused;
   for (const v1::DataPlaneStatus::RefusedBroker& broker : status.refused_brokers()) {
@@ -87,14 +122,6 @@ void AddBrokerProblems(const v1::DataPlaneStatus& status, v1::HealthReport& repo
                fmt::format("The Kafka listener is overloaded, and requests wait up to {} ms.",
                            status.kafka_listener_delay_ms()),
                "Give the controllers more CPU. No broker is fenced for this delay.", report);
-  }
-  if (!status.declined_partitions().empty()) {
-    const auto& first = status.declined_partitions(0);
-    AddProblem(
-        Kind::kPartitionsDeclined, Severity::kWarning,
-        fmt::format("Broker {} failed to open these partitions of topic {}: {}.", first.broker_id(),
-                    first.topic(), fmt::join(first.partition_indexes(), ", ")),
-        "Check that broker's log. The controller tries other brokers meanwhile.", report);
   }
   if (!status.stalled_brokers().empty()) {
     AddProblem(
@@ -131,14 +158,18 @@ void AddBrokerProblems(const v1::DataPlaneStatus& status, v1::HealthReport& repo
   }
 }
 
+int64_t OnlinePartitions(const v1::DataPlaneStatus& status) {
+  return status.partition_count() - status.offline_partition_count() -
+         status.unserved_partition_count();
+}
+
 std::string DataPlaneSummary(const v1::DataPlaneStatus& status) {
   if (status.broker_count() == 0 && status.partition_count() == 0) {
     return "No brokers are registered.";
   }
   return fmt::format("{} active, and {} online.{}",
                      ShareText(status.active_broker_count(), status.broker_count(), "broker"),
-                     ShareText(status.partition_count() - status.offline_partition_count(),
-                               status.partition_count(), "partition"),
+                     ShareText(OnlinePartitions(status), status.partition_count(), "partition"),
                      status.drained_brokers().empty()
                          ? ""
                          : fmt::format(" {} drained.", BrokersAre(status.drained_brokers())));
@@ -146,15 +177,22 @@ std::string DataPlaneSummary(const v1::DataPlaneStatus& status) {
 
 }  // namespace
 
+std::string_view OwnerStateText(v1::PartitionOwner::State state) {
+  constexpr auto kWords = std::to_array<std::string_view>(
+      {"unknown", "unassigned", "waiting", "claimed", "opening", "open", "closing", "over-limit"});
+  static_assert(kWords.size() == v1::PartitionOwner::State_ARRAYSIZE);
+  return kWords.at(v1::PartitionOwner::State_IsValid(state) ? static_cast<size_t>(state) : 0);
+}
+
 void AssessDataPlane(const v1::DataPlaneStatus& status, v1::HealthReport& report) {
   const int quorum_problems = report.problems_size();
   AddHoldProblem(status, report);
   AddPartitionProblems(status, report);
+  AddExclusiveTopicProblems(status, report);
   AddBrokerProblems(status, report);
   *report.mutable_lagging_brokers() = status.lagging_brokers();
   const bool is_unavailable =
-      (status.partition_count() > 0 &&
-       status.offline_partition_count() == status.partition_count()) ||
+      (status.partition_count() > 0 && OnlinePartitions(status) == 0) ||
       (status.active_broker_count() == 0 && !status.fenced_brokers().empty());
   const bool has_problems = report.problems_size() > quorum_problems;
   SetState(is_unavailable ? kUnavailable

@@ -9,6 +9,7 @@ const STATES = {
   STATE_FENCED: 'fenced',
   STATE_DRAINED: 'drained',
   STATE_STOPPING: 'shutting-down',
+  STATE_ABSENT: 'absent',
 };
 
 const isUnavailable = ({state}) => state === 'STATE_FENCED' || state === 'STATE_STOPPING';
@@ -42,6 +43,7 @@ function inSync(broker) {
 function brokerTable(brokers) {
   return table([
     ['Broker', '', (broker) => brokerLink(broker.brokerId)],
+    brokers.some(({name}) => name) && ['Name', 'name', (broker) => broker.name || NONE],
     ['State', '', status],
     ['Lag', 'number', (broker) => styled(broker.isLagging && 'warn', broker.lag)],
     ['Last heartbeat', 'number wide', (broker) => broker.heartbeat],
@@ -78,6 +80,7 @@ export function brokerSection(described, overview) {
   const address = ({host, port}) => (host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`);
   const offline = broker.offlineLogDirCount;
   return section('broker', `Broker ${broker.brokerId}`, facts([
+    ['Name', broker.name],
     ['State', status(broker)],
     ['Lag (records)', broker.lag],
     ['Last heartbeat', broker.heartbeat],

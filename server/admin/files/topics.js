@@ -1,6 +1,6 @@
 // Renders topics, their partitions and reassignments.
 import {badge, el, facts, note, section, separated, styled, summary, table} from './dom.js';
-import {NONE, count, digits, number} from './format.js';
+import {NONE, ago, count, digits, number} from './format.js';
 import {brokerLink, emptyText, href, link, pager, topicLink} from './route.js';
 
 const MAX_UNHEALTHY = 10;  // rows on the overview, if the topic list can show the rest
@@ -49,22 +49,39 @@ export function topicsSection(title, {topics, next}, route) {
   ], topics) || summary(emptyText(next, isFiltered ? 'No topics match.' : 'There are no topics.')), pager(route, next));
 }
 
+const REPLICA_COLUMNS = [
+  ['Leader', '', leaderCell],
+  ['Leader epoch', 'wide', (partition) => partition.leaderEpoch],
+  ['Replicas', '', (partition) => brokerLinks(partition.replicas)],
+  ['ISR', '', (partition) => brokerLinks(partition.isr)],
+  ['Status', '', partitionStatus],
+];
+
+function ownerState({ownerId, ownerState: state, nextOwnerName}) {
+  const isNormal = state === 'open' || state === 'claimed';
+  return [isNormal ? state : badge(ownerId < 0 ? 'bad' : 'warn', state), note(nextOwnerName && `Moving to ${nextOwnerName}`)];
+}
+
+const OWNER_COLUMNS = [
+  ['Owner', 'name', ({ownerId, ownerName}) => (ownerId < 0 ? NONE : link('broker', {id: ownerId}, ownerName))],
+  ['State', '', ownerState],
+  ['Token', 'wide', ({token}) => token || NONE],
+  ['Last move', 'number', ({grantedMs}) => (grantedMs ? ago(Math.max(0, Date.now() - grantedMs)) : NONE)],
+];
+
 export function topicSections(topic, route) {
   return [
     section('topic', `Topic ${topic.name}`, facts([
       ['Partitions', digits(topic.partitionCount)],
-      ['Replication factor', topic.replicationFactor],
-      ['Min ISR', topic.minInsyncReplicas],
-      ['Status', topicStatus(topic)],
+      ['Kind', topic.exclusive && 'exclusive'],
+      ['Replication factor', !topic.exclusive && topic.replicationFactor],
+      ['Min ISR', !topic.exclusive && topic.minInsyncReplicas],
+      ['Status', !topic.exclusive && topicStatus(topic)],
       ['Topic ID', topic.topicId],
     ])),
     section('partitions', 'Partitions', filters(route), table([
       ['Partition', '', (partition) => partition.partitionIndex],
-      ['Leader', '', leaderCell],
-      ['Leader epoch', 'wide', (partition) => partition.leaderEpoch],
-      ['Replicas', '', (partition) => brokerLinks(partition.replicas)],
-      ['ISR', '', (partition) => brokerLinks(partition.isr)],
-      ['Status', '', partitionStatus],
+      ...(topic.exclusive ? OWNER_COLUMNS : REPLICA_COLUMNS),
     ], topic.partitions) || summary(emptyText(topic.next, 'No partitions match.')), pager(route, topic.next)),
   ];
 }

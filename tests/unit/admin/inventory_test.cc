@@ -63,6 +63,10 @@ class InventoryTest : public ::testing::Test {
     AddTopic("d", ".");
     AddTopic("e", ".r");
     AddTopic("f-Orders", ".");
+    MetadataImage::Images images = MetadataImage::Empty()->images();
+    std::get<SharedImage<TopicsImage>>(images) = std::make_shared<TopicsImage>(topics_);
+    std::get<SharedImage<BrokersImage>>(images) = std::make_shared<BrokersImage>(brokers_);
+    image_ = std::make_unique<MetadataImage>(Provenance(), images);
   }
 
   // Adds one partition per character: '.' is healthy, 'o' is offline and 'r' is moving to broker 3.
@@ -86,7 +90,7 @@ class InventoryTest : public ::testing::Test {
   }
 
   Inventory With(InventoryLimits limits, InventoryAccess access = InventoryAccess::kFull) const {
-    return {topics_, brokers_, access, limits};
+    return {*image_, NodeReports(), access, limits};
   }
 
   std::vector<std::string> TopicPages(InventoryLimits limits, const std::string& prefix) const {
@@ -96,6 +100,7 @@ class InventoryTest : public ::testing::Test {
  private:
   TopicsImage topics_;
   BrokersImage brokers_;
+  std::unique_ptr<MetadataImage> image_;
 };
 
 TEST_F(InventoryTest, PagesAndFiltersTopics) {
