@@ -1,0 +1,47 @@
+"""The values that a node passes to its callbacks."""
+import asyncio
+import concurrent.futures
+import contextlib
+import threading
+from typing import NamedTuple
+
+from . import v1
+
+
+class Grant(NamedTuple):
+    """One period in which a node serves a partition."""
+
+    topic: str
+    partition: int
+    token: int  # the fencing token, which is higher for each later grant; the leader epoch on a replicated topic
+
+    @property
+    def guard(self) -> v1.Precondition:
+        """A precondition for writes to Kvorum that holds while this grant of an exclusive topic lasts."""
+        return v1.Precondition(claim=v1.PartitionClaim(topic=self.topic, partition_index=self.partition,
+                                                       token=self.token))
+
+
+class Shard(NamedTuple):
+    """A partition that a node is about to own. It gives no permission to serve or change the partition."""
+
+    topic: str
+    partition: int
+    partition_count: int  # of the topic; 0 if the controller is of release 0.3
+
+
+class LossEvent(threading.Event):
+    """Is set when a node stops owning a partition. Threads and tasks can both wait for it."""
+
+    def __init__(self) -> None:
+        super().__init__()
+        self._future: concurrent.futures.Future[None] = concurrent.futures.Future()
+        self._future.set_running_or_notify_cancel()  # so that a cancelled waiter cannot cancel it
+
+    def set(self) -> None:
+        super().set()
+        with contextlib.suppress(concurrent.futures.InvalidStateError):
+            self._future.set_result(None)
+
+    async def wait_async(self) -> None:
+        await asyncio.wrap_future(self._future)

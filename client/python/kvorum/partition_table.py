@@ -1,0 +1,293 @@
+"""Decides which callback each partition of a node needs next. It uses no threads and reads no clock."""
+import dataclasses
+import enum
+import math
+from collections import OrderedDict
+from typing import Container, Iterable, Iterator
+
+from .grant import Grant, LossEvent, Shard
+
+BATCH_S = 0.1  # a node reports as many partitions ready as it can open in this time
+IDLE_S = 1.0  # after this time, the durations of earlier callbacks no longer count
+
+
+class Step(enum.IntEnum):
+    """The queue in which a partition waits. The first four are for callbacks."""
+
+    CLOSE = enum.auto()
+    OPEN = enum.auto()
+    CANCEL = enum.auto()
+    PREPARE = enum.auto()
+    PREPARED = enum.auto()  # waits until the node has the capacity to open it
+    READY = enum.auto()  # waits for its grant
+
+
+# Each group has its own `concurrency` slots, and its first step takes precedence.
+SERVING_STEPS, PREPARING_STEPS = (Step.CLOSE, Step.OPEN), (Step.CANCEL, Step.PREPARE)
+
+
+@dataclasses.dataclass(eq=False)
+class Tenure:
+    """A grant, until the application has finished with it."""
+
+    grant: Grant
+    shard: Shard
+    is_open: bool = False  # on_gained has returned
+    is_lost: bool = False
+    revoked_at: float = math.inf  # since when the controller has asked for its release
+    loss: LossEvent | None = None  # created on demand
+
+    @property
+    def must_close(self) -> bool:
+        return self.is_lost or self.revoked_at < math.inf
+
+    def lose(self) -> None:
+        self.is_lost = True
+        if self.loss is not None:
+            self.loss.set()
+
+
+@dataclasses.dataclass(eq=False)
+class Row:
+    """One partition. At most one of its callbacks runs at a time."""
+
+    key: tuple[str, int]
+    current: Tenure | None = None  # its opening has begun
+    queued: Tenure | None = None
+    incoming: Shard | None = None
+    prepared: Shard | None = None  # on_prepare has succeeded, so on_gained or on_cancelled must follow
+    step: Step | None = None
+
+
+@dataclasses.dataclass(eq=False)
+class Task:
+    """A running callback."""
+
+    step: Step
+    row: Row
+    shard: Shard
+    start: float
+    needs_preparing: bool = False  # an OPEN step calls on_prepare first
+
+
+@dataclasses.dataclass
+class Report:
+    """The state for one ClaimPartitions call. The integers are tokens."""
+
+    held: list[int]
+    opening: list[int]
+    closing: list[int]
+    stalled: list[int]
+    is_blocked: bool
+    is_stuck: bool  # the node must let its lease expire
+    ready: list[Shard]
+    declined_tokens: set[int]
+    declined_shards: set[Shard]
+
+
+class PartitionTable:
+    """Owned by Ownership. Not thread-safe."""
+
+    def __init__(self, concurrency: int, has_on_prepare: bool) -> None:
+        self._concurrency, self._has_on_prepare = concurrency, has_on_prepare
+        self._rows: dict[tuple[str, int], Row] = {}
+        self._queues: dict[Step, OrderedDict[Row, None]] = {step: OrderedDict() for step in Step}
+        self._running: dict[Row, Task] = {}
+        self._incoming: set[Shard] = set()
+        self._declined_tokens: set[int] = set()
+        self._declined_shards: set[Shard] = set()
+        # The openings since the last slow one or idle period.
+        self._fast_count, self._fast_seconds, self._last_opened = 0, 0.0, -math.inf
+
+    @property
+    def is_empty(self) -> bool:
+        return not self._rows
+
+    def find(self, topic: str, partition: int) -> Tenure | None:
+        """Returns the grant that is open or being opened."""
+        row = self._rows.get((topic, partition))
+        return row.current if row and row.current and not row.current.is_lost else None
+
+    def tenures(self) -> Iterator[Tenure]:
+        return (tenure for row in self._rows.values() for tenure in (row.current, row.queued) if tenure)
+
+    def add(self, grant: Grant, partition_count: int) -> None:
+        shard = Shard(grant.topic, grant.partition, partition_count)
+        row = self._row_of(shard)
+        row.queued = Tenure(grant, shard)
+        self._schedule(row)
+
+    def lose(self, tenures: Iterable[Tenure]) -> None:
+        for tenure in list(tenures):
+            row = self._row_of(tenure.shard)
+            tenure.lose()
+            if row.queued is tenure:
+                row.queued = None
+            self._schedule(row)
+
+    def set_revoked(self, tokens: Container[int], now: float) -> None:
+        """Sets the grants to release. An open one is served until its on_lost begins."""
+        for tenure in [each for each in self.tenures() if (each.grant.token in tokens) != (each.revoked_at < math.inf)]:
+            row = self._row_of(tenure.shard)
+            tenure.revoked_at = now if tenure.grant.token in tokens else math.inf
+            if row.queued is tenure:
+                row.queued = None
+            self._schedule(row)
+
+    def set_incoming(self, shards: set[Shard]) -> None:
+        before, self._incoming = self._incoming, shards - self._declined_shards
+        for shard in [*(before - self._incoming), *sorted(self._incoming - before)]:
+            row = self._row_of(shard)
+            row.incoming = shard if shard in self._incoming else None
+            self._schedule(row)
+
+    def has_work(self, steps: Iterable[Step]) -> bool:
+        return any(self._queues[step] for step in steps)
+
+    def start(self, steps: Iterable[Step], now: float) -> Task | None:
+        """Returns the next task of these steps, if there is one. Pass it to `finish` afterwards."""
+        if (step := next((step for step in steps if self._queues[step]), None)) is None:
+            return None
+        row = next(iter(self._queues[step]))
+        if step is Step.OPEN:
+            row.current, row.queued = row.queued, None
+        elif row.current:
+            row.current.lose()
+        shard = row.current.shard if row.current else row.prepared or row.incoming
+        assert shard is not None
+        self._running[row] = task = Task(step, row, shard, now, self._has_on_prepare and row.prepared is None)
+        row.prepared = None
+        self._enqueue(row, None)
+        return task
+
+    def finish(self, task: Task, has_succeeded: bool, now: float) -> None:
+        row = task.row
+        del self._running[row]
+        if task.step is Step.PREPARE and has_succeeded:
+            row.prepared = task.shard
+        elif task.step is Step.PREPARE:
+            self._decline(row)
+        elif task.step is Step.OPEN and row.current:
+            row.current.is_open = has_succeeded
+            self._note_opening(task.start, now)
+            if not has_succeeded:
+                self._declined_tokens.add(row.current.grant.token)
+                row.current.lose()
+                row.current = None
+        else:
+            row.current = None
+        self._schedule(row)
+
+    def abandon_if_ended(self, task: Task) -> bool:
+        """Ends an OPEN task after its on_prepare, if the grant was lost or revoked meanwhile. Returns True if so."""
+        row = task.row
+        if row.current is None or not row.current.must_close:
+            return False
+        del self._running[row]
+        row.current.lose()
+        row.current, row.prepared = None, task.shard
+        self._schedule(row)
+        return True
+
+    def report(self, lease: float, prepare_timeout: float, now: float) -> Report:
+        self._decline_late_preparations(now - prepare_timeout)
+        self._promote_prepared(now)
+        tenures, stalled = list(self.tenures()), self._started_before([Step.OPEN], now - lease)
+        return Report(
+            held=[each.grant.token for each in tenures],
+            opening=[each.grant.token for each in tenures if not each.is_open and not each.is_lost],
+            closing=[each.grant.token for each in tenures if each.is_lost],
+            stalled=[row.current.grant.token for row in stalled if row.current],
+            is_blocked=len(stalled) == self._concurrency,
+            is_stuck=self._is_stuck(lease, now),
+            ready=[row.incoming for row in self._queues[Step.READY] if row.incoming],
+            declined_tokens=set(self._declined_tokens), declined_shards=set(self._declined_shards))
+
+    def acknowledge(self, report: Report) -> None:
+        """Forgets the declines that the controller has received."""
+        self._declined_tokens -= report.declined_tokens
+        self._declined_shards -= report.declined_shards
+
+    def can_promote(self, now: float) -> bool:
+        """Whether the next report has another ready partition."""
+        return bool(self._queues[Step.PREPARED]) and self._spare_capacity(now) > 0
+
+    def _is_stuck(self, lease: float, now: float) -> bool:
+        """Whether an on_lost has exceeded the lease, or the controller insists on a release that an on_gained blocks.
+
+        An on_gained is reported as stalled after one lease, and the controller has another to cancel the move.
+        """
+        stalled = self._started_before([Step.OPEN], now - 2 * lease)
+        blocked = self._rows.values() if len(stalled) == self._concurrency else stalled
+        return (bool(self._started_before([Step.CLOSE], now - lease))
+                or any(row.current and row.current.revoked_at < now - lease for row in blocked))
+
+    def _started_before(self, steps: Container[Step], time: float) -> list[Row]:
+        return [row for row, task in self._running.items() if task.step in steps and task.start < time]
+
+    def _decline_late_preparations(self, latest_start: float) -> None:
+        late = self._started_before(PREPARING_STEPS, latest_start)
+        if len(late) == self._concurrency:
+            late += [row for step in PREPARING_STEPS for row in self._queues[step]]
+        for row in late:
+            self._decline(row)
+            self._schedule(row)
+
+    def _decline(self, row: Row) -> None:
+        if row.incoming:
+            self._declined_shards.add(row.incoming)
+            self._incoming.remove(row.incoming)
+        if row.queued:
+            self._declined_tokens.add(row.queued.grant.token)
+        row.incoming = row.queued = None
+
+    def _note_opening(self, start: float, now: float) -> None:
+        if now - start > BATCH_S or now - self._last_opened > IDLE_S:
+            self._fast_count, self._fast_seconds = 0, 0.0
+        self._fast_count += 1
+        self._fast_seconds += now - start
+        self._last_opened = now
+
+    def _spare_capacity(self, now: float) -> int:
+        """Returns how many more partitions could open at once. It doubles in each round while openings are fast."""
+        window = self._concurrency
+        if now - self._last_opened <= IDLE_S:
+            per_slot = int(BATCH_S * self._fast_count / max(self._fast_seconds, 1e-9))
+            window = min(window + self._fast_count, window * max(per_slot, 1))
+        return (window - sum(task.step in SERVING_STEPS for task in self._running.values())
+                - sum(len(self._queues[step]) for step in (*SERVING_STEPS, Step.READY)))
+
+    def _promote_prepared(self, now: float) -> None:
+        prepared = self._queues[Step.PREPARED]
+        for _ in range(min(len(prepared), self._spare_capacity(now))):
+            self._enqueue(next(iter(prepared)), Step.READY)
+
+    def _row_of(self, shard: Shard) -> Row:
+        key = shard.topic, shard.partition
+        return self._rows.get(key) or self._rows.setdefault(key, Row(key))
+
+    def _schedule(self, row: Row) -> None:
+        if row not in self._running:
+            self._enqueue(row, self._next_step(row))
+            if row.step is None and row.current is None:
+                del self._rows[row.key]
+
+    def _next_step(self, row: Row) -> Step | None:
+        if row.current:
+            return Step.CLOSE if row.current.must_close else None
+        if row.prepared and row.prepared != (row.queued.shard if row.queued else row.incoming):
+            return Step.CANCEL
+        if row.queued:
+            return Step.OPEN
+        if row.incoming is None:
+            return None
+        if self._has_on_prepare and row.prepared is None:
+            return Step.PREPARE
+        return Step.READY if row.step is Step.READY else Step.PREPARED
+
+    def _enqueue(self, row: Row, step: Step | None) -> None:
+        if row.step is not None and row.step is not step:
+            del self._queues[row.step][row]
+        if step is not None:
+            self._queues[step][row] = None
+        row.step = step
