@@ -28,4 +28,13 @@ struct Grant {
   friend auto operator<=>(const Grant&, const Grant&) = default;
 };
 
+// A partition that a node is about to own. It gives no permission to serve or change the partition.
+struct Shard {
+  std::string topic;
+  int32_t partition = 0;
+  int32_t partition_count = 0;  // of the topic; 0 if the controller is of release 0.3
+
+  friend auto operator<=>(const Shard&, const Shard&) = default;
+};
+
 }  // namespace kvorum::client

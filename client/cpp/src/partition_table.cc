@@ -1,0 +1,374 @@
+#include "client/cpp/src/partition_table.h"
+
+#include <algorithm>
+
+namespace kvorum::client {
+namespace {
+
+// A node reports as many partitions ready as it can open in this time.
+constexpr std::chrono::milliseconds kReadyBatchTime{100};
+// After this time, the durations of earlier callbacks no longer count.
+constexpr std::chrono::seconds kReadyIdleTime{1};
+
+void AddToSets(const Shard& shard, google::protobuf::RepeatedPtrField<v1::PartitionSet>& sets) {
+  if (sets.empty() || sets.rbegin()->topic() != shard.topic ||
+      sets.rbegin()->partition_count() != shard.partition_count) {
+    sets.Add()->set_topic(shard.topic);
+    sets.rbegin()->set_partition_count(shard.partition_count);
+  }
+  sets.rbegin()->add_partition_indexes(shard.partition);
+}
+
+}  // namespace
+
+std::set<Shard> ToShards(const google::protobuf::RepeatedPtrField<v1::PartitionSet>& sets) {
+  std::set<Shard> shards;
+  for (const v1::PartitionSet& set : sets) {
+    for (const int32_t index : set.partition_indexes()) {
+      shards.insert(shards.end(), {set.topic(), index, set.partition_count()});
+    }
+  }
+  return shards;
+}
+
+std::optional<Grant> PartitionTable::Find(const std::string& topic, int32_t partition,
+                                          Time now) const {
+  const auto row = rows_.find({topic, partition});
+  if (row == rows_.end() || now >= valid_until_) {
+    return std::nullopt;
+  }
+  const std::optional<Tenure>& tenure = row->second.current;
+  return tenure.has_value() && tenure->is_open && !tenure->is_lost
+             ? std::optional(Grant{topic, partition, tenure->token})
+             : std::nullopt;
+}
+
+int32_t PartitionTable::PartitionCountOf(const std::string& topic) const {
+  return partition_counts_.contains(topic) ? partition_counts_.at(topic) : 0;
+}
+
+std::stop_token PartitionTable::LossOf(const Grant& grant, Time now) {
+  if (const auto row = rows_.find({grant.topic, grant.partition});
+      row != rows_.end() && now < valid_until_) {
+    std::optional<Tenure>& tenure = row->second.current;
+    if (tenure.has_value() && tenure->token == grant.token && !tenure->is_lost) {
+      tenure->loss = tenure->loss.stop_possible() ? tenure->loss : std::stop_source();
+      return tenure->loss.get_token();
+    }
+  }
+  std::stop_source past;
+  past.request_stop();
+  return past.get_token();
+}
+
+// --- instructions ---
+
+void PartitionTable::Add(const Shard& shard, int64_t token) {
+  // The controller grants a resized topic only after all claims on the old one have ended.
+  partition_counts_[shard.topic] = shard.partition_count;
+  Row& row = RowOf(shard);
+  row.queued = Tenure{.shard = shard, .token = token};
+  Schedule(row);
+}
+
+void PartitionTable::LoseIf(const std::function<bool(const Shard&, int64_t)>& is_lost) {
+  ChangeRows([&](Row& row) {
+    bool has_changed = false;
+    if (row.queued.has_value() && is_lost(row.queued->shard, row.queued->token)) {
+      row.queued.reset();
+      has_changed = true;
+    }
+    if (row.current.has_value() && is_lost(row.current->shard, row.current->token)) {
+      Lose(*row.current);
+      has_changed = true;
+    }
+    return has_changed;
+  });
+}
+
+void PartitionTable::LoseAll() {
+  LoseIf([](const Shard& /*shard*/, int64_t /*token*/) { return true; });
+  SetIncoming({});
+}
+
+void PartitionTable::LoseIfExpired(Time now) {
+  if (now >= valid_until_) {
+    valid_until_ = Time::max();
+    LoseAll();
+  }
+}
+
+size_t PartitionTable::SetRevoked(const std::set<int64_t>& tokens, Time now) {
+  size_t held = 0;
+  ChangeRows([&](Row& row) {
+    if (row.queued.has_value() && tokens.contains(row.queued->token)) {
+      row.queued.reset();
+    }
+    if (row.current.has_value()) {
+      const bool is_revoked = tokens.contains(row.current->token);
+      row.current->revoked_at = is_revoked ? std::min(row.current->revoked_at, now) : Time::max();
+      held += is_revoked ? 1 : 0;
+    }
+    return true;
+  });
+  return held;
+}
+
+void PartitionTable::SetIncoming(std::set<Shard> shards) {
+  std::erase_if(shards, [this](const Shard& shard) { return declined_shards_.contains(shard); });
+  std::vector<Shard> changed;
+  std::ranges::set_difference(incoming_, shards, std::back_inserter(changed));
+  std::ranges::set_difference(shards, incoming_, std::back_inserter(changed));
+  incoming_ = std::move(shards);
+  for (const Shard& shard : changed) {
+    Row& row = RowOf(shard);
+    row.incoming = incoming_.contains(shard) ? std::optional(shard) : std::nullopt;
+    Schedule(row);
+  }
+}
+
+// --- callbacks ---
+
+std::optional<PartitionTable::Task> PartitionTable::Start(const Group& group, Time now) {
+  LoseIfExpired(now);
+  if (!HasWork(group)) {
+    return std::nullopt;
+  }
+  Row& row = *queues_[queues_[group[0]].empty() ? group[1] : group[0]].begin()->second;
+  Task task{.step = row.step, .start = now};
+  if (row.step == kOpen) {
+    row.current = std::exchange(row.queued, std::nullopt);
+    task.needs_preparing = has_on_prepare_ && !row.prepared.has_value();
+  } else if (row.current.has_value()) {
+    Lose(*row.current);
+  }
+  if (row.current.has_value()) {
+    task.shard = row.current->shard;
+    task.token = row.current->token;
+  } else {
+    task.shard = (row.step == kCancel ? row.prepared : row.incoming).value();
+  }
+  row.prepared.reset();
+  Enqueue(row, kNone);
+  return running_[row.key] = task;
+}
+
+bool PartitionTable::AbandonIfEnded(const Task& task, Time now) {
+  LoseIfExpired(now);
+  Row& row = RowOf(task.shard);
+  if (!row.current.value().must_close()) {
+    return false;
+  }
+  running_.erase(row.key);
+  row.current.reset();
+  row.prepared = task.shard;
+  Schedule(row);
+  return true;
+}
+
+void PartitionTable::Finish(const Task& task, bool has_succeeded, Time now) {
+  Row& row = RowOf(task.shard);
+  running_.erase(row.key);
+  if (task.step == kPrepare && has_succeeded) {
+    row.prepared = task.shard;
+  } else if (task.step == kPrepare) {
+    Decline(row);
+  } else if (task.step == kOpen && has_succeeded) {
+    row.current.value().is_open = true;
+    NoteOpening(task.start, now);
+  } else {
+    if (task.step == kOpen) {
+      declined_tokens_.insert(task.token);
+      Lose(row.current.value());
+    }
+    row.current.reset();
+  }
+  Schedule(row);
+}
+
+// --- reports ---
+
+void PartitionTable::DeclinePreparationsBefore(Time latest_start) {
+  const std::vector<Task> late = StartedBefore(kPreparing, latest_start);
+  for (const Task& task : late) {
+    Decline(RowOf(task.shard));
+  }
+  if (std::ssize(late) == concurrency_) {
+    ChangeRows([this](Row& row) {
+      if (row.step == kCancel || row.step == kPrepare) {
+        Decline(row);
+      }
+      return true;
+    });
+  }
+}
+
+void PartitionTable::Report(Time lease, Time now, v1::ClaimPartitionsRequest& request) {
+  for (int64_t spare = SpareCapacity(now); spare > 0 && !queues_[kPrepared].empty(); --spare) {
+    Enqueue(*queues_[kPrepared].begin()->second, kReady);
+  }
+  v1::NodeProgress& progress = *request.mutable_progress();
+  const auto add = [&](const std::optional<Tenure>& tenure) {
+    if (!tenure.has_value()) {
+      return;
+    }
+    request.add_held_tokens(tenure->token);
+    if (tenure->is_lost) {
+      progress.add_closing_tokens(tenure->token);
+    } else if (!tenure->is_open) {
+      progress.add_opening_tokens(tenure->token);
+    }
+  };
+  for (const auto& [key, row] : rows_) {
+    add(row.current);
+    add(row.queued);
+    if (row.step == kReady) {
+      AddToSets(row.incoming.value(), *progress.mutable_ready());
+    }
+  }
+  for (const Task& task : StartedBefore({kOpen, kOpen}, now - lease)) {
+    progress.add_stalled_tokens(task.token);
+  }
+  progress.set_is_blocked(progress.stalled_tokens_size() == concurrency_);
+  request.mutable_declined_tokens()->Assign(declined_tokens_.begin(), declined_tokens_.end());
+  for (const Shard& shard : declined_shards_) {
+    AddToSets(shard, *progress.mutable_declined());
+  }
+}
+
+void PartitionTable::Acknowledge(const v1::ClaimPartitionsRequest& request) {
+  for (const int64_t token : request.declined_tokens()) {
+    declined_tokens_.erase(token);
+  }
+  for (const Shard& shard : ToShards(request.progress().declined())) {
+    declined_shards_.erase(shard);
+  }
+}
+
+// An `on_lost` has one lease. An `on_gained` is reported as stalled after one lease, and the
+// controller has another to cancel the moves that wait for it.
+bool PartitionTable::IsStuck(Time lease, Time now) const {
+  const auto is_overdue = [&](const Row& row) {
+    return row.current.has_value() && row.current->revoked_at < now - lease;
+  };
+  const std::vector<Task> stalled = StartedBefore({kOpen, kOpen}, now - 2 * lease);
+  if (std::ssize(stalled) == concurrency_) {
+    return std::ranges::any_of(rows_, [&](const auto& entry) { return is_overdue(entry.second); });
+  }
+  return !StartedBefore({kClose, kClose}, now - lease).empty() ||
+         std::ranges::any_of(stalled, [&](const Task& task) {
+           return is_overdue(rows_.at({task.shard.topic, task.shard.partition}));
+         });
+}
+
+std::vector<PartitionTable::Task> PartitionTable::StartedBefore(const Group& steps,
+                                                                Time time) const {
+  std::vector<Task> tasks;
+  for (const auto& [key, task] : running_) {
+    if ((task.step == steps[0] || task.step == steps[1]) && task.start < time) {
+      tasks.push_back(task);
+    }
+  }
+  return tasks;
+}
+
+void PartitionTable::NoteOpening(Time start, Time now) {
+  if (now - start > kReadyBatchTime || now - last_opened_ > kReadyIdleTime) {
+    fast_count_ = 0;
+    fast_time_ = {};
+  }
+  ++fast_count_;
+  fast_time_ += now - start;
+  last_opened_ = now;
+}
+
+// The capacity doubles in each round while openings are fast.
+int64_t PartitionTable::SpareCapacity(Time now) const {
+  int64_t window = concurrency_;
+  if (now - last_opened_ <= kReadyIdleTime) {
+    const int64_t per_slot = kReadyBatchTime * fast_count_ / std::max(fast_time_, Time(1));
+    window = std::min(window + fast_count_, window * std::max<int64_t>(per_slot, 1));
+  }
+  return window - std::ssize(StartedBefore(kServing, Time::max())) - std::ssize(queues_[kClose]) -
+         std::ssize(queues_[kOpen]) - std::ssize(queues_[kReady]);
+}
+
+// --- rows ---
+
+PartitionTable::Row& PartitionTable::RowOf(const Shard& shard) {
+  const auto [entry, is_new] = rows_.try_emplace({shard.topic, shard.partition});
+  if (is_new) {
+    entry->second.key = entry->first;
+  }
+  return entry->second;
+}
+
+void PartitionTable::ChangeRows(const std::function<bool(Row&)>& change) {
+  for (auto next = rows_.begin(); next != rows_.end();) {
+    if (Row& row = (next++)->second; change(row)) {
+      Schedule(row);
+    }
+  }
+}
+
+void PartitionTable::Lose(Tenure& tenure) {
+  if (!std::exchange(tenure.is_lost, true) && tenure.loss.stop_possible()) {
+    losses_.push_back(tenure.loss);
+  }
+}
+
+void PartitionTable::Decline(Row& row) {
+  if (row.incoming.has_value()) {
+    declined_shards_.insert(incoming_.extract(*row.incoming));
+  }
+  if (row.queued.has_value()) {
+    declined_tokens_.insert(row.queued->token);
+  }
+  row.incoming.reset();
+  row.queued.reset();
+}
+
+void PartitionTable::Schedule(Row& row) {
+  if (running_.contains(row.key)) {
+    return;
+  }
+  Enqueue(row, NextStep(row));
+  if (row.step == kNone && !row.current.has_value()) {
+    rows_.erase(rows_.find(row.key));
+  }
+}
+
+PartitionTable::Step PartitionTable::NextStep(const Row& row) const {
+  if (row.current.has_value()) {
+    return row.current->must_close() ? kClose : kNone;
+  }
+  if (row.queued.has_value()) {
+    return row.prepared.has_value() && row.prepared != row.queued->shard ? kCancel : kOpen;
+  }
+  if (row.prepared.has_value() && row.prepared != row.incoming) {
+    return kCancel;
+  }
+  if (!row.incoming.has_value()) {
+    return kNone;
+  }
+  if (has_on_prepare_ && !row.prepared.has_value()) {
+    return kPrepare;
+  }
+  return row.step == kReady ? kReady : kPrepared;
+}
+
+void PartitionTable::Enqueue(Row& row, Step step) {
+  if (row.step == step) {
+    return;
+  }
+  if (row.step != kNone) {
+    queues_[row.step].erase(row.place);
+  }
+  row.step = step;
+  row.place = ++last_place_;
+  if (step != kNone) {
+    queues_[step][row.place] = &row;
+  }
+}
+
+}  // namespace kvorum::client
