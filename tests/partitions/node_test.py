@@ -36,7 +36,7 @@ class NodeTest(unittest.TestCase):
         self.assertEqual(a.ask("route", "123456789"), [str(0xCBF43926 % 6), a.address])  # CRC-32's check value
         a.ask("block")
         b = self.fleet.add(LANGUAGE, LONG_LEASE_S)
-        self.until(lambda: len(a.owned()) == 3)
+        self.until(lambda: len(a.owned()) in (3, 5))
         self.assertEqual(b.owned(), {})
         a.ask("unblock")
         self.fleet.await_shares(a, b)

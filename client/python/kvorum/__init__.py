@@ -8,10 +8,10 @@ from .entries import KeyValue
 from .entry_watch import EntryEvent, EntryWatch
 from .ephemeral import EphemeralEntry
 from .errors import ApplyError, CallError, ClosedError, Error, ForkError, UnavailableTimeout
+from .grant import Grant, LossEvent, Shard
 from .isr_keeper import IsrKeeper
 from .lock import Election, Leader, Lock
 from .node import Node, ReplicatedNode
-from .ownership import Grant
 from .router import Router, partition_for
 from .session import Session
 from .session_state import SessionState
@@ -24,7 +24,7 @@ from .watch import Cache, Watch
 __all__ = [
     "ApplyError", "AsyncClient", "Broker", "BrokerInfo", "BrokerSession", "Cache", "CallError", "Changes", "Client",
     "ClosedError", "Commit", "Election", "Entry", "EntryEvent", "EntryWatch", "EphemeralEntry", "Error", "ForkError",
-    "Grant", "IsrKeeper", "KeyValue", "Leader", "Lock", "Node", "Partition", "ReplicatedNode", "Router", "Session",
-    "SessionState", "Snapshot", "SnapshotBegin", "SnapshotEnd", "SnapshotRecords", "Subscription", "Tls", "Topic",
-    "UnavailableTimeout", "Update", "Watch", "partition_for", "v1",
+    "Grant", "IsrKeeper", "KeyValue", "Leader", "Lock", "LossEvent", "Node", "Partition", "ReplicatedNode", "Router",
+    "Session", "SessionState", "Shard", "Snapshot", "SnapshotBegin", "SnapshotEnd", "SnapshotRecords", "Subscription",
+    "Tls", "Topic", "UnavailableTimeout", "Update", "Watch", "partition_for", "v1",
 ]

@@ -7,9 +7,9 @@ from typing import Iterable, Mapping
 from . import v1
 from .broker_session import CALL_S, BrokerSession
 from .errors import CallError
+from .grant import Grant
 from .methods import Methods
 from .outage import OutageLog
-from .ownership import Grant
 from .snapshot import Partition, Snapshot, Topic
 
 MAX_BATCH = 1000
@@ -71,7 +71,10 @@ class IsrKeeper:
             return {*led.partition.isr, *proposed}
 
     def caught_up(self, grant: Grant, follower: int, follower_epoch: int) -> None:
-        """Reports that the follower's process with this broker epoch has every acknowledged write."""
+        """Reports that the follower's process with this broker epoch has every write so far.
+
+        That includes each write for which `required_replicas` was called, even if it is not acknowledged yet.
+        """
         if self._active.get(follower) == follower_epoch:
             self._propose(grant, {follower: follower_epoch})
 

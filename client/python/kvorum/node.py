@@ -1,52 +1,60 @@
 """One process of a partitioned service. See docs/development/partitioned-services.md."""
+import asyncio
 import concurrent.futures
 import contextlib
+import functools
 import inspect
 import signal
+import socket
 import threading
-from typing import Callable, Iterable, TypeVar
+from typing import Callable, Iterable, Mapping, TypeVar
 
 from . import v1
-from .broker import Broker
 from .broker_session import BrokerSession
 from .client import BaseClient
 from .endpoints import parse_endpoints
+from .grant import Grant, LossEvent
 from .isr_keeper import IsrKeeper
-from .lease_keeper import LeaseKeeper
+from .lease_keeper import LeaseKeeper, LeaseTerms
 from .loop import seconds
+from .membership import EphemeralMembership, FixedMembership, Membership
 from .outage import log
-from .ownership import Grant, GrantCallback, Ownership
+from .ownership import GrantCallback, Ownership, ShardCallback
 from .snapshot import Changes, Snapshot
 
 N = TypeVar("N", bound="BasicNode")
 MetadataCallback = Callable[[Snapshot], object]
 
 
-def _registration(broker_id: int, address: str, rack: str, previous_epoch: int = -1) -> v1.RegisterBrokerRequest:
+def _registration(broker_id: int, address: str, rack: str, topics: Iterable[str]) -> v1.RegisterBrokerRequest:
     if parse_endpoints(address) != [address]:
         raise ValueError(f"the node's address {address!r} is not host:port")
+    if isinstance(topics, str):
+        raise TypeError(f"topics must be a list of names, such as [{topics!r}]")
     host, _, port = address.rpartition(":")
-    return v1.RegisterBrokerRequest(broker_id=broker_id, rack=rack, previous_broker_epoch=previous_epoch,
+    return v1.RegisterBrokerRequest(broker_id=broker_id, rack=rack, previous_broker_epoch=-1, topics=set(topics),
                                     endpoints=[v1.Endpoint(name="SERVICE", host=host.strip("[]"), port=int(port))])
 
 
 class BasicNode:
-    """The part that both kinds of node share. Call `run`, or use it in a `with` block. Thread-safe.
+    """The part that both kinds of node share. Call `run`, or use it in a `with` or `async with` block. Thread-safe.
 
     topics: the names of the topics to serve, which need not exist yet.
-    on_gained, on_lost: take a Grant. They alternate for each partition, and run on one thread.
+    on_gained, on_lost: take a Grant. They alternate for each partition.
     on_metadata: takes the Snapshot after each commit, which is acknowledged when it returns.
+    concurrency: the number of partitions whose callbacks can run at once.
+
+    Callbacks run on the node's threads. Under `async with`, they can be coroutine functions, which run on its loop.
     """
 
-    def __init__(self, session: BrokerSession, topics: Iterable[str], on_gained: GrantCallback | None,
-                 on_lost: GrantCallback | None, on_metadata: MetadataCallback | None) -> None:
-        if isinstance(topics, str):
-            raise TypeError(f"topics must be a list of names, such as [{topics!r}]")
-        if any(map(inspect.iscoroutinefunction, (on_gained, on_lost, on_metadata))):
-            raise TypeError("a node's callbacks run on threads, so they cannot be coroutine functions")
-        self._session, self._topics, self._on_metadata = session, frozenset(topics), on_metadata
-        self._broker = Broker(session, v1.SubscribeRequest(subscriber_id=f"node {session.broker_id}"))
-        self._ownership = Ownership(on_gained, on_lost, self._on_finished)
+    def __init__(self, client: BaseClient, membership: Membership, topics: Iterable[str], concurrency: int,
+                 callbacks: Mapping[str, Callable[..., object] | None]) -> None:
+        self._client, self._membership, self._topics = client, membership, frozenset(topics)
+        self._has_coroutines = any(map(inspect.iscoroutinefunction, callbacks.values()))
+        self._callbacks = {name: functools.partial(self._invoke, callback)
+                           for name, callback in callbacks.items() if callback is not None}
+        self._ownership = Ownership(self._callbacks, concurrency, self._on_progress)
+        self._application_loop: asyncio.AbstractEventLoop | None = None
         self._stopping = threading.Event()
         self._ended: concurrent.futures.Future[None] | None = None
         self.error: BaseException | None = None  # why the node has stopped, unless it was asked to
@@ -57,20 +65,25 @@ class BasicNode:
 
     def grant_of(self, topic: str, partition: int) -> Grant | None:
         """Returns the grant from the return of `on_gained` until the partition is lost."""
-        return None if self._session._loop.is_inherited else self._ownership.find(topic, partition)
+        return None if self._client._loop.is_inherited else self._ownership.find(topic, partition)
+
+    def loss_of(self, grant: Grant) -> LossEvent:
+        """Returns an event that is set as soon as the grant ends, even if its `on_lost` has to wait."""
+        return self._ownership.loss_of(grant)
 
     def snapshot(self) -> Snapshot:
-        return self._broker.snapshot()
+        """Returns the node's copy of the metadata. That of an ephemeral node has only its own partitions."""
+        return self._membership.snapshot()
 
     @property
     def epoch(self) -> int:
         """The broker epoch, or -1."""
-        return self._session.epoch
+        return self._membership.epoch
 
     @property
     def is_connected(self) -> bool:
         """False if the last heartbeat failed, or no stream is open."""
-        return not self._session.last_error and self._broker.subscription.is_live
+        return self._membership.is_connected
 
     def run(self) -> None:
         """Serves until `stop`, or until SIGINT or SIGTERM on the main thread. Raises if the node fails."""
@@ -85,8 +98,27 @@ class BasicNode:
         """Begins to hand the partitions over, and returns at once. A callback may call it."""
         self._stopping.set()
 
+    async def wait_stopped_async(self) -> None:
+        """Inside `async with`, waits until the node has failed, or has handed its partitions over after `stop`."""
+        if self._ended is None:
+            raise RuntimeError("the node has not started; wait for it inside `async with`")
+        await asyncio.shield(asyncio.wrap_future(self._ended))
+
+    async def __aenter__(self: N) -> N:
+        self._application_loop = asyncio.get_running_loop()
+        return self.__enter__()
+
+    async def __aexit__(self, exception: object, *_: object) -> None:
+        self.stop()
+        await self.wait_stopped_async()
+        self.__exit__(exception)
+
     def __enter__(self: N) -> N:
-        self._broker.open()
+        if self._has_coroutines and self._application_loop is None:
+            raise TypeError("a node whose callbacks are coroutine functions needs `async with`")
+        if self._ended is not None:
+            raise RuntimeError("a node can be started only once; create a new one")
+        self._membership.open()
         self._ended = self._spawn(self._supervise)
         return self
 
@@ -97,6 +129,11 @@ class BasicNode:
         self._ended.result()
         if self.error is not None and exception is None:
             raise self.error
+
+    def _invoke(self, callback: Callable[..., object], argument: object) -> None:
+        result = callback(argument)
+        if inspect.iscoroutine(result) and self._application_loop is not None:
+            asyncio.run_coroutine_threadsafe(result, self._application_loop).result()
 
     def _spawn(self, work: Callable[[], None]) -> concurrent.futures.Future[None]:
         """Runs `work` on a thread. An exception stops the node."""
@@ -113,28 +150,29 @@ class BasicNode:
         return ended
 
     def _fail(self, error: BaseException) -> None:
-        log.error("node %d stops: %s", self._session.broker_id, error)
-        self.error = self.error or error
+        if self.error is None:
+            self.error = error
+            log.error("node %d stops: %s", self._membership.broker_id, error)
         self.stop()
 
     def _supervise(self) -> None:
-        callbacks, stream = self._spawn(self._ownership.run), self._spawn(self._follow)
+        workers, stream = [self._spawn(job) for job in self._ownership.jobs()], self._spawn(self._follow)
         self._serve_until_stopped()
-        self._session.leave()
+        self._membership.leave()
         stream.result()
-        self._broker.close()
+        self._membership.close()
         self._ownership.close()
-        callbacks.result()
+        concurrent.futures.wait(workers)
 
     def _follow(self) -> None:
-        for changes in self._broker:
+        for changes in self._membership.changes():
             self._on_changes(changes)
-            if self._on_metadata is not None:
-                self._on_metadata(self.snapshot())
+            if "on_metadata" in self._callbacks:
+                self._callbacks["on_metadata"](self.snapshot())
 
     def _is_affected_by(self, changes: Changes) -> bool:
         topics = changes.topics & self._topics if self._topics else changes.topics
-        return changes.everything or self._session.broker_id in changes.brokers or bool(topics)
+        return changes.everything or self._membership.broker_id in changes.brokers or bool(topics)
 
     def _serve_until_stopped(self) -> None:
         raise NotImplementedError
@@ -142,41 +180,69 @@ class BasicNode:
     def _on_changes(self, changes: Changes) -> None:
         raise NotImplementedError
 
-    def _on_finished(self, grant: Grant, error: Exception | None) -> None:
+    def _on_progress(self, error: BaseException | None) -> None:
         raise NotImplementedError
 
 
 class Node(BasicNode):
     """Serves exclusive topics. No other node owns a partition while this one does.
 
-    If `on_gained` raises, the node declines that partition. BasicNode explains the other arguments.
+    If `on_prepare` or `on_gained` raises, the node declines that partition. BasicNode explains the other arguments.
 
+    id: a broker id. Without one, the node is ephemeral, and its registration ends with its lease.
+    name: identifies the node to operators. The default is the host's name.
     address: host:port, which routers return.
     lease: seconds for which the partitions have no owner after a crash.
+    on_prepare: takes a Shard before each `on_gained`, if possible while the previous owner still serves.
+    on_cancelled: takes a prepared Shard for which no `on_gained` follows.
+    prepare_timeout: seconds after which a move is declined if its `on_prepare` has not returned.
+    stop_timeout: seconds for which a stopping node waits for its successors to get ready.
     """
 
-    def __init__(self, client: BaseClient, *, id: int, address: str, topics: Iterable[str], lease: float = 9.0,
-                 on_gained: GrantCallback | None = None, on_lost: GrantCallback | None = None,
-                 on_metadata: MetadataCallback | None = None, rack: str = "") -> None:
-        session = BrokerSession(client, _registration(id, address, rack), log_ends=list)
-        super().__init__(session, topics, on_gained, on_lost, on_metadata)
-        if not self._topics:
+    def __init__(self, client: BaseClient, *, id: int | None = None, address: str, topics: Iterable[str],
+                 lease: float = 9.0, on_gained: GrantCallback | None = None, on_lost: GrantCallback | None = None,
+                 on_metadata: MetadataCallback | None = None, rack: str = "", name: str = "", concurrency: int = 1,
+                 on_prepare: ShardCallback | None = None, on_cancelled: ShardCallback | None = None,
+                 prepare_timeout: float = 300.0, stop_timeout: float = 15.0) -> None:
+        registration = _registration(-1 if id is None else id, address, rack, topics)
+        registration.name = name or socket.gethostname()
+        terms = LeaseTerms(frozenset(registration.topics), seconds("lease", lease),
+                           seconds("prepare_timeout", prepare_timeout), seconds("stop_timeout", stop_timeout))
+        if not terms.topics:
             raise ValueError("the node has no topics; name the exclusive topics that it serves")
-        self._lease = LeaseKeeper(session, self._ownership, self._topics, seconds("lease", lease))
+        if id is None:
+            registration.ephemeral_lease.FromMilliseconds(round(terms.lease * 1000))
+            membership: Membership = EphemeralMembership(client, registration)
+        else:
+            membership = FixedMembership(BrokerSession(client, registration, log_ends=list))
+        super().__init__(client, membership, terms.topics, concurrency, {
+            "on_prepare": on_prepare, "on_cancelled": on_cancelled, "on_gained": on_gained, "on_lost": on_lost,
+            "on_metadata": on_metadata})
+        self._lease = LeaseKeeper(client, membership, self._ownership, terms)
+
+    def grant_for(self, topic: str, key: bytes | str) -> Grant | None:
+        """Returns the grant of the key's partition, if this node owns it. Unlike a router, it is never outdated."""
+        return None if self._client._loop.is_inherited else self._ownership.find_for(topic, key)
+
+    @property
+    def is_ready(self) -> bool:
+        """Whether the node holds its lease and can take partitions. Use it for a readiness probe."""
+        return self._lease.is_ready
 
     def _serve_until_stopped(self) -> None:
         renewals = self._spawn(self._lease.run)
         self._stopping.wait()
         self._lease.leave()
         renewals.result()
+        self._ownership.close()
 
     def _on_changes(self, changes: Changes) -> None:
         if self._is_affected_by(changes):
             self._lease.wake()
 
-    def _on_finished(self, grant: Grant, error: Exception | None) -> None:
-        if error is not None:
-            self._lease.decline(grant.token)
+    def _on_progress(self, error: BaseException | None) -> None:
+        if error is not None and not isinstance(error, Exception):
+            self._fail(error)
         self._lease.wake()
 
 
@@ -193,10 +259,12 @@ class ReplicatedNode(BasicNode):
     def __init__(self, client: BaseClient, *, id: int, address: str, topics: Iterable[str] = (),
                  on_gained: GrantCallback | None = None, on_lost: GrantCallback | None = None,
                  on_metadata: MetadataCallback | None = None, rack: str = "", previous_epoch: int = -1,
-                 log_ends: Callable[[], Iterable[v1.PartitionLogEnd]] | None = None) -> None:
-        session = BrokerSession(client, _registration(id, address, rack, previous_epoch), log_ends=log_ends,
-                                early_fencing=True)
-        super().__init__(session, topics, on_gained, on_lost, on_metadata)
+                 log_ends: Callable[[], Iterable[v1.PartitionLogEnd]] | None = None, concurrency: int = 1) -> None:
+        registration = _registration(id, address, rack, topics)
+        registration.previous_broker_epoch = previous_epoch
+        session = BrokerSession(client, registration, log_ends=log_ends, early_fencing=True)
+        super().__init__(client, FixedMembership(session), registration.topics, concurrency,
+                         {"on_gained": on_gained, "on_lost": on_lost, "on_metadata": on_metadata})
         self.isr = IsrKeeper(session)
 
     def _serve_until_stopped(self) -> None:
@@ -214,8 +282,8 @@ class ReplicatedNode(BasicNode):
             if topic.exclusive and self._topics:
                 raise ValueError(f"topic '{topic.name}' is exclusive; serve it with a Node")
         gained, lost = self.isr._update(snapshot, topics)
-        self._ownership.update(lambda grant: grant in lost, gained)
+        self._ownership.update(lost, gained)
 
-    def _on_finished(self, grant: Grant, error: Exception | None) -> None:
+    def _on_progress(self, error: BaseException | None) -> None:
         if error is not None:
             self._fail(error)

@@ -1,144 +1,183 @@
 """Tracks the partitions that a node serves, and runs its callbacks."""
 import dataclasses
+import functools
 import math
 import threading
-from collections import deque
-from typing import Callable, Iterable, NamedTuple
+from typing import Callable, Iterable, Mapping
 
-from . import v1
+from .grant import Grant, LossEvent, Shard
 from .outage import log
+from .partition_table import PREPARING_STEPS, SERVING_STEPS, PartitionTable, Report, Step, Task, Tenure
+from .router import partition_for
 from .session import LOOK_S, now
 
-
-class Grant(NamedTuple):
-    """One period in which a node serves a partition."""
-
-    topic: str
-    partition: int
-    token: int  # the fencing token, which is higher for each later grant; the leader epoch on a replicated topic
-
-    @property
-    def guard(self) -> v1.Precondition:
-        """A precondition for writes to Kvorum that holds while this grant of an exclusive topic lasts."""
-        return v1.Precondition(claim=v1.PartitionClaim(topic=self.topic, partition_index=self.partition,
-                                                       token=self.token))
-
-
 GrantCallback = Callable[[Grant], object]
+ShardCallback = Callable[[Shard], object]
+MAX_CONCURRENCY = 1024
+CALLBACK_NAMES = {Step.PREPARE: "on_prepare", Step.CANCEL: "on_cancelled", Step.OPEN: "on_gained",
+                  Step.CLOSE: "on_lost"}
 
 
 @dataclasses.dataclass
-class _Slot:
-    grant: Grant
-    is_started: bool = False  # on_gained was called
-    is_open: bool = False  # it has returned
-    revoked_at: float = math.inf
+class Renewal:
+    """The result of a ClaimPartitions call."""
+
+    report: Report  # that was sent
+    valid_until: float
+    is_lost: Callable[[int], bool]  # takes a token
+    revoked: set[int]
+    granted: list[tuple[Grant, int]]  # with the topic's number of partitions
+    incoming: set[Shard]
 
 
 class Ownership:
-    """Calls `on_gained` and `on_lost` on the thread that calls `run`. Thread-safe.
+    """Runs the callbacks on the threads that execute `jobs`. Thread-safe.
 
-    on_finished: called when the application has finished with a grant, with the exception of a failed `on_gained`.
+    callbacks: the application's functions, by names such as "on_gained".
+    on_progress: called after each callback, with the exception of a failed opening, or one such as SystemExit.
     """
 
-    def __init__(self, on_gained: GrantCallback | None, on_lost: GrantCallback | None,
-                 on_finished: Callable[[Grant, Exception | None], None]) -> None:
-        self._on_gained, self._on_lost, self._on_finished = on_gained, on_lost, on_finished
-        self._changed = threading.Condition()  # guards all below
-        self._current: dict[tuple[str, int], _Slot] = {}
-        self._opening: deque[_Slot] = deque()
-        self._closing: deque[_Slot] = deque()
+    def __init__(self, callbacks: Mapping[str, Callable[..., object]], concurrency: int,
+                 on_progress: Callable[[BaseException | None], None]) -> None:
+        if not isinstance(concurrency, int) or not 1 <= concurrency <= MAX_CONCURRENCY:
+            raise ValueError(f"concurrency is {concurrency!r}; use a whole number from 1 to {MAX_CONCURRENCY}")
+        self._callbacks, self._concurrency, self._on_progress = callbacks, concurrency, on_progress
+        self._lock = threading.RLock()  # guards all below
+        groups = [SERVING_STEPS, PREPARING_STEPS] if "on_prepare" in callbacks else [SERVING_STEPS]
+        self._has_work = {steps: threading.Condition(self._lock) for steps in groups}
+        self._table = PartitionTable(concurrency, "on_prepare" in callbacks)
+        # From each topic's newest grant. A resized topic is granted only after all claims on the old one have ended.
+        self._partition_counts: dict[str, int] = {}
         self._valid_until = math.inf
-        self._is_closed = False
-        self._task_start = -math.inf
+        self._closed = threading.Event()
 
-    def update(self, is_revoked: Callable[[Grant], bool], granted: Iterable[Grant],
-               valid_until: float = math.inf) -> None:
-        """Revokes the matching grants and adds new ones. All of them are lost at `valid_until`."""
-        with self._changed:
-            self._revoke_if_expired()  # a late renewal must not revive a grant
-            self._revoke_if(is_revoked)
-            for grant in granted:
-                self._current[grant.topic, grant.partition] = slot = _Slot(grant)
-                self._opening.append(slot)
-            self._valid_until = valid_until
-            self._changed.notify()
+    def jobs(self) -> list[Callable[[], None]]:
+        """Returns functions that each need a thread. After `close`, they return when the callbacks have ended."""
+        workers = [functools.partial(self._work, steps) for steps in self._has_work]
+        return [self._watch_expiry, *workers * self._concurrency]
+
+    def update(self, lost: set[Grant], gained: Iterable[Grant]) -> None:
+        """Applies a change of leaderships, which have no lease."""
+        with self._lock:
+            self._table.lose(each for each in self._table.tenures() if each.grant in lost)
+            for grant in gained:
+                self._table.add(grant, 0)
+            self._dispatch()
+
+    def renew(self, renewal: Renewal) -> bool:
+        """Applies a renewal. Returns True if there is already something new to report."""
+        with self._lock:
+            table = self._table
+            self._lose_if_expired()  # a late renewal must not revive a grant
+            table.acknowledge(renewal.report)
+            table.lose(each for each in table.tenures() if renewal.is_lost(each.grant.token))
+            for grant, partition_count in renewal.granted:
+                table.add(grant, partition_count)
+                self._partition_counts[grant.topic] = partition_count
+            table.set_revoked(renewal.revoked, now())
+            table.set_incoming(renewal.incoming)
+            self._valid_until = renewal.valid_until
+            self._dispatch()
+            return table.can_promote(now()) or not renewal.revoked <= {each.grant.token for each in table.tenures()}
+
+    def report(self, lease: float, prepare_timeout: float) -> Report:
+        with self._lock:
+            self._lose_if_expired()
+            report = self._table.report(lease, prepare_timeout, now())
+            self._dispatch()
+            return report
 
     def close(self) -> None:
-        """Revokes everything. `run` returns after the last callback."""
-        with self._changed:
-            self._is_closed = True
-            self._revoke_if_expired()
-            self._changed.notify()
+        """Ends all grants and preparations."""
+        with self._lock:
+            self._closed.set()
+            self._dispatch()
 
     def find(self, topic: str, partition: int) -> Grant | None:
-        with self._changed:
-            slot = self._current.get((topic, partition))
-            return slot.grant if slot and slot.is_open and now() < self._valid_until else None
+        with self._lock:
+            tenure = self._find_valid(topic, partition)
+            return tenure.grant if tenure and tenure.is_open else None
 
-    def held_tokens(self) -> set[int]:
-        """Returns the tokens of all grants that the application may still be using."""
-        with self._changed:
-            return {slot.grant.token for slot in (*self._current.values(), *self._closing)}
+    def find_for(self, topic: str, key: bytes | str) -> Grant | None:
+        with self._lock:
+            count = self._partition_counts.get(topic, 0)
+            return self.find(topic, partition_for(key, count)) if count else None
 
-    def is_stuck(self, limit: float) -> bool:
-        """Whether one callback has delayed a revocation for longer than `limit` seconds."""
-        with self._changed:
-            return bool(self._closing) and max(self._closing[0].revoked_at, self._task_start) < now() - limit
+    def loss_of(self, grant: Grant) -> LossEvent:
+        with self._lock:
+            tenure = self._find_valid(grant.topic, grant.partition)
+            if tenure and tenure.grant == grant:
+                tenure.loss = tenure.loss or LossEvent()
+                return tenure.loss
+        past = LossEvent()
+        past.set()
+        return past
 
-    def run(self) -> None:
-        while task := self._next_task():
-            self._task_start = now()
-            task()
+    def _find_valid(self, topic: str, partition: int) -> Tenure | None:
+        return self._table.find(topic, partition) if now() < self._valid_until else None
 
-    def _next_task(self) -> Callable[[], None] | None:
-        with self._changed:
-            while True:
-                self._revoke_if_expired()
-                if self._closing:
-                    return lambda: self._close(self._closing[0])
-                if self._is_closed:
-                    return None
-                if not self._opening:
-                    self._changed.wait(min(self._valid_until - now(), LOOK_S))
-                elif (slot := self._opening.popleft()).revoked_at == math.inf:
-                    slot.is_started = True
-                    return lambda: self._open(slot)
-
-    def _revoke_if(self, is_revoked: Callable[[Grant], bool]) -> None:
-        for key in [key for key, slot in self._current.items() if is_revoked(slot.grant)]:
-            slot = self._current.pop(key)
-            slot.revoked_at = now()
-            if slot.is_started:
-                self._closing.append(slot)
-
-    def _revoke_if_expired(self) -> None:
-        if self._is_closed or now() >= self._valid_until:
-            self._revoke_if(lambda _: True)
+    def _lose_if_expired(self) -> None:
+        if now() >= self._valid_until:
             self._valid_until = math.inf
+            self._lose_all()
 
-    def _open(self, slot: _Slot) -> None:
-        error = _run_callback("on_gained", self._on_gained, slot.grant)
-        if error is not None:
-            self._on_finished(slot.grant, error)
-        with self._changed:
-            slot.is_open = error is None
-            if not slot.is_open and slot.revoked_at == math.inf:
-                del self._current[slot.grant.topic, slot.grant.partition]
+    def _lose_all(self) -> None:
+        self._table.lose(self._table.tenures())
+        self._table.set_incoming(set())
 
-    def _close(self, slot: _Slot) -> None:
-        if slot.is_open:
-            _run_callback("on_lost", self._on_lost, slot.grant)
-        with self._changed:
-            self._closing.popleft()
-        self._on_finished(slot.grant, None)
+    def _dispatch(self) -> None:
+        """Call it after a change from outside. It ends the grants that are no longer valid, and wakes the workers."""
+        if self._closed.is_set():
+            self._lose_all()
+        self._lose_if_expired()
+        self._wake_workers()
 
+    def _wake_workers(self) -> None:
+        for steps, has_work in self._has_work.items():
+            if self._table.has_work(steps) or self._closed.is_set():
+                has_work.notify_all()
 
-def _run_callback(name: str, callback: GrantCallback | None, grant: Grant) -> Exception | None:
-    try:
-        if callback is not None:
-            callback(grant)
-    except Exception as error:
-        log.exception("%s failed for partition %d of topic %s", name, grant.partition, grant.topic)
-        return error
-    return None
+    def _watch_expiry(self) -> None:
+        """Sets the loss events on time, even if all workers are busy."""
+        while not self._closed.wait(min(self._valid_until - now(), LOOK_S)):
+            with self._lock:
+                self._dispatch()
+
+    def _work(self, steps: tuple[Step, Step]) -> None:
+        while task := self._next_task(steps):
+            self._on_progress(self._run(task))
+
+    def _next_task(self, steps: tuple[Step, Step]) -> Task | None:
+        with self._lock:
+            while True:
+                self._lose_if_expired()
+                task = self._table.start(steps, now())
+                if task or (self._closed.is_set() and self._table.is_empty):
+                    return task
+                self._has_work[steps].wait()
+
+    def _run(self, task: Task) -> BaseException | None:
+        """Runs the callbacks of a task, and finishes it. Returns the argument for `on_progress`."""
+        error, tenure = None, task.row.current
+        if task.step is Step.OPEN and task.needs_preparing:
+            error = self._call("on_prepare", task.shard)
+            with self._lock:
+                self._lose_if_expired()
+                if error is None and self._table.abandon_if_ended(task):
+                    self._wake_workers()
+                    return None
+        if error is None:
+            error = self._call(CALLBACK_NAMES[task.step], tenure.grant if tenure else task.shard)
+        with self._lock:
+            self._table.finish(task, error is None, now())
+            self._wake_workers()
+        return error if task.step is Step.OPEN or not isinstance(error, Exception) else None
+
+    def _call(self, name: str, argument: Grant | Shard) -> BaseException | None:
+        try:
+            if name in self._callbacks:
+                self._callbacks[name](argument)
+        except BaseException as error:
+            log.exception("%s failed for partition %d of topic %s", name, argument.partition, argument.topic)
+            return error
+        return None
