@@ -211,6 +211,8 @@ v1::RegisterBrokerRequest BrokerSession::MakeRegistration() const {
   request.set_incarnation_id(RandomUuidBytes());
   request.mutable_endpoints()->Assign(options_.endpoints.begin(), options_.endpoints.end());
   request.set_rack(options_.rack);
+  request.mutable_topics()->Assign(options_.topics.begin(), options_.topics.end());
+  request.set_name(options_.name);
   request.set_previous_broker_epoch(status().registration_count == 0 ? options_.previous_epoch : 0);
   request.mutable_features()->Assign(options_.features.begin(), options_.features.end());
   return request;
@@ -219,11 +221,11 @@ v1::RegisterBrokerRequest BrokerSession::MakeRegistration() const {
 // Until it is registered; false when stopped or refused for good. One incarnation for all attempts,
 // so that a registration whose reply was lost is found again.
 bool BrokerSession::Register() {
-  const v1::RegisterBrokerRequest request = MakeRegistration();
+  registration_ = MakeRegistration();
   Backoff backoff(kRetryPause, kMaxRegisterPause, RandomSeed());
   while (!stopping()) {
     const Result<v1::RegisterBrokerResponse> response =
-        client_.RegisterBroker(request, {options_.call_timeout, ""});
+        client_.RegisterBroker(registration_, {options_.call_timeout, ""});
     if (response.ok()) {
       {
         const std::lock_guard<std::mutex> lock(mutex_);
@@ -334,6 +336,10 @@ void BrokerSession::Heartbeat() {
     return;
   }
   KeepHold();
+  if (response->wants_topics() && !options_.topics.empty()) {
+    // If this fails, the next heartbeat asks again.
+    (void)client_.RegisterBroker(registration_, {options_.call_timeout, ""});
+  }
   const bool has_more_to_tell = NoteLogEnds(request, *response);
   const std::lock_guard<std::mutex> lock(mutex_);
   heartbeat_now_ = heartbeat_now_ || has_more_to_tell;

@@ -186,6 +186,7 @@ Result<Response> ControllerClient::Call(grpc::Status (Stub::*method)(grpc::Clien
   if constexpr (std::is_same_v<Request, v1::TriggerSnapshotRequest>) {
     plan.attempt_timeout = call.timeout.value_or(options_.timeout);  // a large one takes its time
   }
+  plan.attempt_timeout = call.attempt_timeout.value_or(plan.attempt_timeout);
   if constexpr (IsRead<Request>) {
     if (options_.reads_own_writes && !request.options().has_min_position() &&
         request.options().consistency() == v1::CONSISTENCY_LOCAL) {

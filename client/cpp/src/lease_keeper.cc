@@ -1,10 +1,6 @@
 #include "client/cpp/src/lease_keeper.h"
 
-#include <google/protobuf/util/time_util.h>
-
 #include <algorithm>
-
-#include "client/session.h"
 
 namespace kvorum::client {
 
@@ -14,8 +10,12 @@ LeaseKeeper::LeaseKeeper(ControllerClient& client, NodeRuntime& node, millisecon
     : client_(client),
       node_(node),
       lease_(lease),
-      pauses_(milliseconds(4), milliseconds(100), RandomSeed()),
-      thread_([this] { Run(); }) {}
+      state_({node.options().topics, lease, node.options().prepare_timeout,
+              node.options().stop_timeout}) {}
+
+void LeaseKeeper::Start() {
+  thread_ = std::thread([this] { Run(); });
+}
 
 void LeaseKeeper::Wake() {
   const std::scoped_lock lock(mutex_);
@@ -23,96 +23,105 @@ void LeaseKeeper::Wake() {
   wake_.notify_all();
 }
 
-void LeaseKeeper::Decline(int64_t token) {
-  const std::scoped_lock lock(mutex_);
-  declined_.insert(token);
+void LeaseKeeper::Leave() {
+  node_.ownership().Change([this](PartitionTable& /*table*/, Time now) { state_.Leave(now); });
+  Wake();
+  thread_.join();
+  node_.ownership().Change([](PartitionTable& table, Time /*now*/) { table.LoseAll(); });
 }
 
-void LeaseKeeper::Leave() {
-  {
-    const std::scoped_lock lock(mutex_);
-    leave_by_ = Clock::now() + lease_;
-  }
-  Wake();
-  if (thread_.joinable()) {
-    thread_.join();
-  }
+bool LeaseKeeper::IsReady() {
+  bool is_ready = false;
+  node_.ownership().Change(
+      [&](PartitionTable& /*table*/, Time now) { is_ready = state_.IsReady(now); });
+  return is_ready;
+}
+
+bool LeaseKeeper::IsOver() {
+  const bool is_registered = node_.membership().status().epoch >= 0;
+  node_.ownership().Change([&](PartitionTable& /*table*/, Time now) {
+    is_over_ = has_failed_ || state_.HasLeft(now) || (state_.is_stopping() && !is_registered);
+  });
+  return is_over_;
 }
 
 void LeaseKeeper::Run() {
-  while (const std::optional<milliseconds> pause = Synchronize()) {
+  Backoff backoff(milliseconds(4), milliseconds(100), RandomSeed());
+  while (!IsOver()) {
+    const Pause pause = Step();
+    if (pause.has_value()) {
+      backoff.Reset();
+    }
     std::unique_lock lock(mutex_);
-    wake_.wait_for(lock, *pause, [this] { return is_due_; });
+    wake_.wait_for(lock, pause.has_value() ? *pause : backoff.Next(), [this] { return is_due_; });
     is_due_ = false;
-    if (leave_by_.has_value() && (Clock::now() >= *leave_by_ || node_.epoch() < 0)) {
-      return;
+  }
+}
+
+LeaseKeeper::Pause LeaseKeeper::Step() {
+  calls_.remove_if([](const std::future<Pause>& call) {
+    return !call.valid() || call.wait_for(Time()) == std::future_status::ready;
+  });
+  std::optional<LeaseState::Renewal> renewal;
+  node_.ownership().Change(
+      [&](PartitionTable& table, Time now) { renewal = state_.Begin(table, now); });
+  if (!renewal.has_value()) {
+    return std::nullopt;
+  }
+  const Membership::Status member = node_.membership().status();
+  if (member.epoch < 0) {
+    if (const std::optional<CallError> error = node_.membership().Register()) {
+      OnFailure(*error);
     }
+    return std::nullopt;
   }
+  renewal->request.set_broker_id(member.id);
+  renewal->request.set_broker_epoch(member.epoch);
+  calls_.push_back(std::async(std::launch::async, &LeaseKeeper::Renew, this, *std::move(renewal)));
+  if (calls_.back().wait_for(std::clamp(lease_ / 6, milliseconds(500), milliseconds(3000))) ==
+      std::future_status::ready) {
+    return calls_.back().get();
+  }
+  // The leader may be frozen or only slow, so this call stays open while the next asks another
+  // controller.
+  client_.endpoints()->Avoid(client_.endpoints()->Preferred());
+  return Time();
 }
 
-v1::ClaimPartitionsRequest LeaseKeeper::NextRequest() {
-  v1::ClaimPartitionsRequest request;
-  request.set_broker_id(node_.options().id);
-  request.set_broker_epoch(node_.epoch());
-  *request.mutable_lease() =
-      google::protobuf::util::TimeUtil::MillisecondsToDuration(lease_.count());
-  request.set_highest_token(highest_token_);
-  std::vector<int64_t> held = node_.ownership().HeldTokens();
-  const std::scoped_lock lock(mutex_);
-  std::erase_if(held, [this](int64_t token) { return declined_.contains(token); });
-  request.mutable_held_tokens()->Assign(held.begin(), held.end());
-  request.mutable_declined_tokens()->Assign(declined_.begin(), declined_.end());
-  if (!leave_by_.has_value()) {
-    request.mutable_topics()->Assign(node_.options().topics.begin(), node_.options().topics.end());
-  }
-  return request;
-}
-
-std::optional<milliseconds> LeaseKeeper::Synchronize() {
-  const v1::ClaimPartitionsRequest request = NextRequest();
-  // A stuck node lets its lease expire, so that other nodes can take over.
-  if (request.broker_epoch() < 0 || node_.ownership().IsStuck(lease_)) {
-    return pauses_.Next();
-  }
-  const Ownership::Time sent = TimeSinceBoot();
-  // The timeout is short, so that a frozen leader leaves time to find its successor.
+LeaseKeeper::Pause LeaseKeeper::Renew(const LeaseState::Renewal& renewal) {
+  // The bounds let an invalid lease get its error, and limit the number of open calls.
+  const milliseconds timeout = std::clamp(lease_, milliseconds(1'000), milliseconds(30'000));
   const auto response =
-      client_.ClaimPartitions(request, {.timeout = std::max(lease_ / 6, milliseconds(500))});
+      client_.ClaimPartitions(renewal.request, {.timeout = timeout, .attempt_timeout = timeout});
+  node_.membership().NoteRenewal(renewal.request.broker_epoch(),
+                                 response.ok() ? nullptr : &response.error());
   if (!response.ok()) {
-    const v1::ErrorReason reason = response.error().reason;
-    if (reason == v1::INVALID_REQUEST || reason == v1::INVALID_TOPIC_EXCEPTION ||
-        reason == v1::UNSUPPORTED_VERSION ||
-        response.error().code == grpc::StatusCode::UNIMPLEMENTED) {
-      node_.Fail(ToText(response.error()));
-      return std::nullopt;
+    OnFailure(response.error());
+    return std::nullopt;
+  }
+  Pause pause;
+  node_.ownership().Change([&](PartitionTable& table, Time now) {
+    if (!is_over_ && state_.Apply(renewal, *response, table, now)) {
+      Wake();
     }
-    return pauses_.Next();
-  }
-  Apply(*response, sent);
-  const std::scoped_lock lock(mutex_);
-  for (const int64_t token : request.declined_tokens()) {
-    declined_.erase(token);
-  }
-  if (response->is_waiting() || !response->revoked_tokens().empty()) {
-    return pauses_.Next();
-  }
-  pauses_.Reset();
-  return request.topics().empty() ? std::nullopt : std::optional(lease_ / 3);
+    if (!response->is_waiting() && !state_.is_stopping()) {
+      pause = renewal.sent + lease_ / 3 - now;
+    }
+  });
+  return pause;
 }
 
-void LeaseKeeper::Apply(const v1::ClaimPartitionsResponse& response, Ownership::Time sent) {
-  const std::set<int64_t> revoked(response.revoked_tokens().begin(),
-                                  response.revoked_tokens().end());
-  std::vector<Grant> granted;
-  for (const v1::PartitionClaim& claim : response.granted()) {
-    highest_token_ = claim.token();
-    if (!revoked.contains(claim.token())) {
-      granted.push_back({claim.topic(), claim.partition_index(), claim.token()});
-    }
+void LeaseKeeper::OnFailure(const CallError& error) {
+  // A node with an id outlasts a denial, as its broker session does.
+  const bool is_denied =
+      error.code == grpc::StatusCode::PERMISSION_DENIED && node_.options().id < 0;
+  if (is_denied || error.code == grpc::StatusCode::INVALID_ARGUMENT ||
+      error.code == grpc::StatusCode::UNIMPLEMENTED || error.reason == v1::UNSUPPORTED_VERSION ||
+      error.reason == v1::INCONSISTENT_CLUSTER_ID) {
+    node_.ownership().Change(
+        [this](PartitionTable& /*table*/, Time /*now*/) { has_failed_ = true; });
+    node_.BeginStop(ToText(error));
   }
-  // The remaining tenth allows for a controller whose clock runs faster than this one.
-  node_.ownership().Update([&revoked](const Grant& grant) { return revoked.contains(grant.token); },
-                           granted, sent + lease_ * 9 / 10);
 }
 
 }  // namespace kvorum::client

@@ -2,49 +2,55 @@
 
 #include <chrono>
 #include <condition_variable>
+#include <future>
+#include <list>
 #include <mutex>
-#include <set>
 #include <thread>
 
+#include "client/cpp/src/lease_state.h"
 #include "client/cpp/src/node_runtime.h"
 #include "client/retry.h"
 
 namespace kvorum::client {
 
-// Calls ClaimPartitions on its own thread, and passes the results to the node's Ownership. Owned by
-// Node; thread-safe.
+// Sends the calls of a LeaseState from its own threads. Owned by Node; thread-safe, except for
+// Start and Leave.
 class LeaseKeeper {
  public:
   LeaseKeeper(ControllerClient& client, NodeRuntime& node, std::chrono::milliseconds lease);
 
-  // Makes the next call start immediately.
+  void Start();
+  // Makes the next call start as soon as possible.
   void Wake();
-  void Decline(int64_t token);
   // Returns once all claims are released, or the lease has ended.
   void Leave();
+  bool IsReady();
 
  private:
-  using Clock = std::chrono::steady_clock;
+  using Time = LeaseState::Time;
+  // The time until the next call, or nullopt if it should follow after a short backoff.
+  using Pause = std::optional<Time>;
 
   void Run();
-  v1::ClaimPartitionsRequest NextRequest();
-  // Makes one call. Returns the time until the next, or nullopt if there is none.
-  std::optional<std::chrono::milliseconds> Synchronize();
-  void Apply(const v1::ClaimPartitionsResponse& response, Ownership::Time sent);
+  bool IsOver();
+  // Starts a call, and waits a short time for it.
+  Pause Step();
+  Pause Renew(const LeaseState::Renewal& renewal);
+  void OnFailure(const CallError& error);
 
   ControllerClient& client_;
   NodeRuntime& node_;
   const std::chrono::milliseconds lease_;
-  // These two belong to the thread.
-  int64_t highest_token_ = 0;
-  Backoff pauses_;
+  // These three are guarded by the lock of the node's Ownership.
+  LeaseState state_;
+  bool has_failed_ = false;
+  bool is_over_ = false;  // responses that are still outstanding are ignored
 
-  std::mutex mutex_;  // guards all below
+  std::mutex mutex_;
   std::condition_variable wake_;
-  bool is_due_ = false;
-  std::optional<Clock::time_point> leave_by_;
-  std::set<int64_t> declined_;
+  bool is_due_ = false;  // guarded by mutex_
 
+  std::list<std::future<Pause>> calls_;  // their destructors wait for them
   std::thread thread_;
 };
 

@@ -24,6 +24,7 @@ std::optional<v1::Endpoint> ParseNodeAddress(const std::string& address) {
 
 BrokerSessionOptions WithNodeIdentity(BrokerSessionOptions session, const NodeOptions& options) {
   session.broker_id = options.id;
+  session.topics.assign(options.topics.begin(), options.topics.end());
   session.rack = options.rack;
   session.endpoints = {ParseNodeAddress(options.address).value_or(v1::Endpoint())};
   return session;
@@ -31,49 +32,71 @@ BrokerSessionOptions WithNodeIdentity(BrokerSessionOptions session, const NodeOp
 
 }  // namespace
 
-NodeRuntime::NodeRuntime(ControllerClient& client, NodeOptions options,
-                         BrokerSessionOptions session, MetadataCache::ChangeListener on_changes,
-                         Ownership::OnFinished on_finished)
+NodeRuntime::NodeRuntime(ControllerClient& client, NodeOptions options, Kind kind)
     : options_(std::move(options)),
-      ownership_(options_, std::move(on_finished)),
-      session_(client, WithNodeIdentity(std::move(session), options_),
-               [this](int64_t epoch) { OnRegistered(epoch); }),
-      listener_(cache_, session_, options_.on_metadata),
-      watcher_(client.endpoints(), {.subscriber_id = fmt::format("node {}", options_.id)},
-               listener_) {
-  cache_.AddListener(std::move(on_changes));
+      kind_(std::move(kind)),
+      ownership_(options_, kind_.on_progress) {
+  cache_.AddListener(kind_.on_changes);
+  const BrokerSessionOptions identity = WithNodeIdentity(kind_.session, options_);
+  membership_ =
+      kind_.lease.has_value() && options_.id == -1
+          ? Membership::Ephemeral(client, identity, *kind_.lease, cache_, options_.on_metadata)
+          : Membership::Fixed(client, identity, cache_, options_.on_metadata);
 }
 
 std::optional<CallError> NodeRuntime::Start() {
+  constexpr int kMaxConcurrency = 1024;
   if (!ParseNodeAddress(options_.address).has_value()) {
     return LocalError(grpc::StatusCode::INVALID_ARGUMENT,
                       fmt::format("the node's address \"{}\" is not host:port", options_.address));
   }
-  session_.Start();
+  if (options_.concurrency < 1 || options_.concurrency > kMaxConcurrency) {
+    return LocalError(
+        grpc::StatusCode::INVALID_ARGUMENT,
+        fmt::format("concurrency is {}; use 1 to {}", options_.concurrency, kMaxConcurrency));
+  }
+  for (const auto timeout : {options_.prepare_timeout, options_.stop_timeout}) {
+    if (timeout.count() <= 0 || timeout > std::chrono::years(1)) {
+      return LocalError(grpc::StatusCode::INVALID_ARGUMENT,
+                        "prepare_timeout and stop_timeout must be positive, and at most a year");
+    }
+  }
+  ownership_.Start();
+  membership_->Start();
+  kind_.on_start();
+  supervisor_ = std::thread([this] { Supervise(); });
   return std::nullopt;
 }
 
-void NodeRuntime::OnRegistered(int64_t epoch) {
-  watcher_.SetBroker(options_.id, epoch);
-  if (session_.status().registration_count == 1) {
-    watcher_.Start();
+void NodeRuntime::Supervise() {
+  // A session and a watcher report their failures only through their status.
+  constexpr std::chrono::milliseconds kCheckInterval{200};
+  for (bool is_stopping = false; !is_stopping && error().empty();) {
+    std::unique_lock lock(mutex_);
+    is_stopping = stopping_.wait_for(lock, kCheckInterval, [this] { return is_stopping_; });
   }
-}
-
-void NodeRuntime::Stop() {
-  session_.Stop();
-  watcher_.Stop();
+  kind_.hand_over();
+  membership_->Stop();
   ownership_.Close();
 }
 
-void NodeRuntime::Fail(const std::string& error) {
+void NodeRuntime::Stop() {
+  BeginStop("");
+  if (supervisor_.joinable()) {
+    supervisor_.join();
+  }
+}
+
+void NodeRuntime::BeginStop(const std::string& error) {
   const std::scoped_lock lock(mutex_);
-  error_ = error;
+  error_ = error_.empty() ? error : error_;
+  is_stopping_ = true;
+  stopping_.notify_all();
 }
 
 std::string NodeRuntime::error() const {
   const std::scoped_lock lock(mutex_);
-  return error_.empty() ? session_.status().fatal_error + watcher_.status().fatal_error : error_;
+  return error_.empty() ? membership_->status().fatal_error : error_;
 }
 
 bool NodeRuntime::IsAffectedBy(const MetadataChanges& changes) const {

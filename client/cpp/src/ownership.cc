@@ -1,134 +1,122 @@
 #include "client/cpp/src/ownership.h"
 
 #include <algorithm>
+#include <utility>
 
+#include "client/router.h"
 #include "client/session.h"
 
 namespace kvorum::client {
 
-Ownership::Ownership(const NodeOptions& options, OnFinished on_finished)
-    : options_(options), on_finished_(std::move(on_finished)), thread_([this] { Run(); }) {}
+Ownership::Ownership(const NodeOptions& options, OnProgress on_progress)
+    : options_(options),
+      on_progress_(std::move(on_progress)),
+      table_(options.concurrency, options.on_prepare != nullptr) {}
 
-void Ownership::Update(const std::function<bool(const Grant&)>& is_revoked,
-                       const std::vector<Grant>& granted, Time valid_until) {
-  const std::scoped_lock lock(mutex_);
-  RevokeIfExpired();  // a late renewal must not revive a grant
-  RevokeIf(is_revoked);
-  for (const Grant& grant : granted) {
-    opening_.push_back(std::make_shared<Slot>(Slot{.grant = grant}));
-    current_[{grant.topic, grant.partition}] = opening_.back();
+void Ownership::Start() {
+  threads_.emplace_back([this] { WatchExpiry(); });
+  for (int i = 0; i < options_.concurrency; ++i) {
+    threads_.emplace_back([this] { Work(PartitionTable::kServing); });
+    if (options_.on_prepare) {
+      threads_.emplace_back([this] { Work(PartitionTable::kPreparing); });
+    }
   }
-  valid_until_ = valid_until;
-  changed_.notify_all();
 }
 
 void Ownership::Close() {
-  {
-    const std::scoped_lock lock(mutex_);
+  Change([this](PartitionTable& table, Time /*now*/) {
     is_closed_ = true;
-    RevokeIfExpired();
+    table.LoseAll();
+  });
+  closed_.notify_all();
+  for (std::thread& thread : std::exchange(threads_, {})) {
+    thread.join();
   }
-  changed_.notify_all();
-  if (thread_.joinable()) {
-    thread_.join();
+}
+
+void Ownership::Change(const std::function<void(PartitionTable&, Time)>& change) {
+  std::unique_lock lock(mutex_);
+  change(table_, TimeSinceBoot());
+  for (const PartitionTable::Group& group :
+       {PartitionTable::kServing, PartitionTable::kPreparing}) {
+    if (is_closed_ || table_.HasWork(group)) {
+      SignalOf(group).notify_all();
+    }
+  }
+  std::vector<std::stop_source> losses = table_.TakeLosses();
+  lock.unlock();  // a stop callback may call the node
+  for (std::stop_source& loss : losses) {
+    loss.request_stop();
   }
 }
 
 std::optional<Grant> Ownership::Find(const std::string& topic, int32_t partition) const {
   const std::scoped_lock lock(mutex_);
-  const auto found = current_.find({topic, partition});
-  const bool is_owned =
-      found != current_.end() && found->second->is_open && TimeSinceBoot() < valid_until_;
-  return is_owned ? std::optional(found->second->grant) : std::nullopt;
+  return table_.Find(topic, partition, TimeSinceBoot());
 }
 
-std::vector<int64_t> Ownership::HeldTokens() const {
+std::optional<Grant> Ownership::FindFor(const std::string& topic, std::string_view key) const {
   const std::scoped_lock lock(mutex_);
-  std::vector<int64_t> tokens;
-  tokens.reserve(current_.size() + closing_.size());
-  for (const auto& [key, slot] : current_) {
-    tokens.push_back(slot->grant.token);
-  }
-  for (const SlotPtr& slot : closing_) {
-    tokens.push_back(slot->grant.token);
-  }
-  return tokens;
+  const int32_t count = table_.PartitionCountOf(topic);
+  return count == 0 ? std::nullopt : table_.Find(topic, PartitionFor(key, count), TimeSinceBoot());
 }
 
-bool Ownership::IsStuck(Time limit) const {
+std::stop_token Ownership::LossOf(const Grant& grant) {
   const std::scoped_lock lock(mutex_);
-  return !closing_.empty() && closing_.front()->revoked_at < TimeSinceBoot() - limit &&
-         task_start_ < TimeSinceBoot() - limit;
+  return table_.LossOf(grant, TimeSinceBoot());
 }
 
-void Ownership::RevokeIf(const std::function<bool(const Grant&)>& is_revoked) {
-  std::erase_if(current_, [&](const auto& entry) {
-    const SlotPtr& slot = entry.second;
-    if (!is_revoked(slot->grant)) {
-      return false;
-    }
-    slot->revoked_at = TimeSinceBoot();
-    if (slot->is_started) {
-      closing_.push_back(slot);
-    }
-    return true;
-  });
-}
-
-void Ownership::RevokeIfExpired() {
-  if (is_closed_ || TimeSinceBoot() >= valid_until_) {
-    RevokeIf([](const Grant& /*grant*/) { return true; });
-    valid_until_ = Time::max();
-  }
-}
-
-void Ownership::Run() {
+void Ownership::WatchExpiry() {
   // Waits use the steady clock, which stops while the machine sleeps.
-  constexpr Time kLongestWait = std::chrono::milliseconds(250);
+  constexpr Time kLongestWait = std::chrono::milliseconds(200);
   std::unique_lock lock(mutex_);
-  while (!is_closed_ || !closing_.empty()) {
-    RevokeIfExpired();
-    task_start_ = TimeSinceBoot();
-    if (!closing_.empty()) {
-      CloseNext(lock);
-    } else if (!opening_.empty()) {
-      OpenNext(lock);
-    } else {
-      changed_.wait_for(lock, std::min(valid_until_ - TimeSinceBoot(), kLongestWait));
-    }
-  }
-}
-
-void Ownership::OpenNext(std::unique_lock<std::mutex>& lock) {
-  const SlotPtr slot = opening_.front();
-  opening_.pop_front();
-  if (slot->revoked_at.has_value()) {
-    return;
-  }
-  slot->is_started = true;
-  lock.unlock();
-  const bool is_open = !options_.on_gained || options_.on_gained(slot->grant);
-  if (!is_open) {
-    on_finished_(slot->grant, /*has_failed=*/true);
-  }
-  lock.lock();
-  slot->is_open = is_open;
-  if (!is_open && !slot->revoked_at.has_value()) {
-    current_.erase({slot->grant.topic, slot->grant.partition});
-  }
-}
-
-void Ownership::CloseNext(std::unique_lock<std::mutex>& lock) {
-  const SlotPtr slot = closing_.front();
-  if (slot->is_open && options_.on_lost) {
+  while (!closed_.wait_for(lock, std::min(table_.valid_until() - TimeSinceBoot(), kLongestWait),
+                           [this] { return is_closed_; })) {
     lock.unlock();
-    options_.on_lost(slot->grant);
+    Change(&PartitionTable::LoseIfExpired);
     lock.lock();
   }
-  closing_.pop_front();
-  lock.unlock();
-  on_finished_(slot->grant, /*has_failed=*/false);
-  lock.lock();
+}
+
+bool Ownership::AwaitWork(const PartitionTable::Group& group) {
+  std::unique_lock lock(mutex_);
+  SignalOf(group).wait(lock,
+                       [&] { return table_.HasWork(group) || (is_closed_ && table_.empty()); });
+  return table_.HasWork(group);
+}
+
+void Ownership::Work(const PartitionTable::Group& group) {
+  while (AwaitWork(group)) {
+    std::optional<PartitionTable::Task> task;
+    Change([&](PartitionTable& table, Time now) { task = table.Start(group, now); });
+    if (task.has_value()) {
+      on_progress_(task->shard, /*has_failed=*/!Run(*task));
+    }
+  }
+}
+
+bool Ownership::Run(const PartitionTable::Task& task) {
+  const Grant grant{task.shard.topic, task.shard.partition, task.token};
+  bool has_succeeded = true;
+  if (task.step == PartitionTable::kPrepare || task.needs_preparing) {
+    has_succeeded = options_.on_prepare(task.shard);
+  }
+  if (task.needs_preparing && has_succeeded) {
+    bool has_ended = false;
+    Change([&](PartitionTable& table, Time now) { has_ended = table.AbandonIfEnded(task, now); });
+    if (has_ended) {
+      return true;
+    }
+  }
+  if (task.step == PartitionTable::kOpen && has_succeeded && options_.on_gained) {
+    has_succeeded = options_.on_gained(grant);
+  } else if (task.step == PartitionTable::kClose && options_.on_lost) {
+    options_.on_lost(grant);
+  } else if (task.step == PartitionTable::kCancel && options_.on_cancelled) {
+    options_.on_cancelled(task.shard);
+  }
+  Change([&](PartitionTable& table, Time now) { table.Finish(task, has_succeeded, now); });
+  return has_succeeded;
 }
 
 }  // namespace kvorum::client

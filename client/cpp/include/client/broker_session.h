@@ -38,6 +38,9 @@ struct BrokerSessionOptions {
   std::chrono::milliseconds shutdown_timeout{2000};
   int64_t previous_epoch = 0;  // see RegisterBrokerRequest.previous_broker_epoch
   bool early_fencing = false;  // see HoldSessionRequest
+  // See RegisterBrokerRequest for these two.
+  std::vector<std::string> topics = {};
+  std::string name = {};
 };
 
 struct BrokerSessionStatus {
@@ -119,6 +122,7 @@ class BrokerSession {
   std::thread thread_;
 
   // Session thread only.
+  v1::RegisterBrokerRequest registration_;
   Clock::time_point next_heartbeat_;
   Clock::time_point next_acknowledge_;
   std::chrono::milliseconds fenced_interval_;

@@ -49,6 +49,8 @@ struct ControllerClientOptions {
 struct CallOptions {
   std::optional<std::chrono::milliseconds> timeout;  // absent: the client's
   std::string endpoint;  // set: ask this node only, once, wherever the leader is
+  // How long one controller may take before another is tried. Absent: the default of the method.
+  std::optional<std::chrono::milliseconds> attempt_timeout = std::nullopt;
 };
 
 // Typed blocking calls to the active controller: finds it, follows it, and sends again what is

@@ -5,7 +5,9 @@
 #include <memory>
 #include <optional>
 #include <set>
+#include <stop_token>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "client/controller_client.h"
@@ -19,17 +21,31 @@ class LeaseKeeper;
 class NodeRuntime;
 
 struct NodeOptions {
-  int32_t id = -1;      // the broker id
+  // The broker id. A Node without one is ephemeral, and its registration ends with its lease.
+  int32_t id = -1;
   std::string address;  // host:port, which routers return
   std::string rack;
   // They need not exist yet. If it is empty, a ReplicatedNode serves all replicated topics.
   std::set<std::string> topics;
-  // These two alternate for each partition, and run on one thread. If `on_gained` returns false, a
-  // Node declines the partition, and a ReplicatedNode fails.
+  // These two alternate for each partition, and run on the node's threads. If `on_gained` returns
+  // false, a Node declines the partition, and a ReplicatedNode fails.
   std::function<bool(const Grant&)> on_gained;
   std::function<void(const Grant&)> on_lost;
   // Runs on the stream's thread after each commit, which is acknowledged when it returns.
   std::function<void()> on_metadata;
+  int concurrency = 1;  // the number of partitions whose callbacks can run at once; at most 1,024
+
+  // The remaining options are for a Node.
+  std::string name = {};  // identifies it to operators; empty: the host's name
+  // Precedes each `on_gained`, if possible while the previous owner still serves. If it returns
+  // false, the node declines the partition.
+  std::function<bool(const Shard&)> on_prepare = nullptr;
+  // Takes a prepared partition for which no `on_gained` follows.
+  std::function<void(const Shard&)> on_cancelled = nullptr;
+  // A move is declined if its `on_prepare` has not returned after this time.
+  std::chrono::milliseconds prepare_timeout = std::chrono::minutes(5);
+  // How long a stopping node waits for its successors to get ready.
+  std::chrono::milliseconds stop_timeout = std::chrono::seconds(15);
 };
 
 // The part that both kinds of node share. See docs/development/partitioned-services.md. The client
@@ -49,17 +65,22 @@ class BasicNode {
     return GrantOf(topic, partition).has_value();
   }
 
+  // Returns a token that is stopped as soon as the grant ends, even if its `on_lost` has to wait. A
+  // std::stop_callback on it must not block.
+  std::stop_token LossOf(const Grant& grant) const;
+
+  // The copy of an ephemeral node has only its own partitions.
   const MetadataCache& cache() const;
   int64_t epoch() const;  // the broker epoch, or -1
   // Returns false if the last heartbeat failed, or no stream is open.
   bool is_connected() const;
-  // Returns why the node cannot continue, or an empty string. The application must then stop it.
+  // Returns why the node cannot continue, or an empty string. Such a node stops itself.
   std::string error() const;
 
  protected:
   explicit BasicNode(std::unique_ptr<NodeRuntime> runtime);
   ~BasicNode();
-  NodeRuntime& runtime() { return *runtime_; }
+  NodeRuntime& runtime() const { return *runtime_; }
 
  private:
   const std::unique_ptr<NodeRuntime> runtime_;
@@ -72,6 +93,12 @@ class Node final : public BasicNode {
   Node(ControllerClient& client, const NodeOptions& options,
        std::chrono::milliseconds lease = std::chrono::seconds(9));
   ~Node();  // stops
+
+  // Returns the grant of the key's partition, if this node owns it. Unlike a router, it is never
+  // outdated.
+  std::optional<Grant> GrantFor(const std::string& topic, std::string_view key) const;
+  // Returns true if the node holds its lease and can take partitions. Use it for a readiness probe.
+  bool is_ready() const;
 
   // Hands the partitions over, and returns after the last `on_lost`.
   void Stop();
