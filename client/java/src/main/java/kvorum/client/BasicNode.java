@@ -1,24 +1,31 @@
 package kvorum.client;
 
+import java.time.Duration;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
 
 /** The part that both kinds of node share. Thread-safe, but no callback may close its node. */
 public abstract class BasicNode implements AutoCloseable {
   final NodeOptions options;
   final Ownership ownership;
-  private final BrokerRuntime runtime;
-  private final Worker callbacks;
+  final Membership membership;
   private final CompletableFuture<Void> ended = new CompletableFuture<>();
+  private final Worker shutdown = new Worker("kvorum-shutdown", this::shutDown);
+  private volatile Throwable failure;
 
-  BasicNode(ControllerClient client, NodeOptions options) {
+  /** {@code lease} is null for a node of replicated topics. */
+  BasicNode(ControllerClient client, NodeOptions options, Duration lease) {
     this.options = options;
-    ownership = new Ownership(options, this::onFinished);
-    callbacks = new Worker("kvorum-callbacks", ownership::run);
-    runtime = new BrokerRuntime(client, options.broker, changes -> {
+    ownership = new Ownership(options, this::onProgress);
+    Consumer<MetadataChanges> listener = changes -> {
       onChanges(changes);
       options.onMetadata.accept(changes.snapshot());
-    });
+    };
+    membership = lease != null && options.id() == -1
+        ? new EphemeralMembership(client, options.broker, lease, listener)
+        : new Membership.Fixed(
+            options.id(), new BrokerRuntime(client, options.broker, listener::accept));
   }
 
   /** Reads the clock, so the result is correct immediately after a pause of the process. */
@@ -28,26 +35,35 @@ public abstract class BasicNode implements AutoCloseable {
 
   /** Returns the grant from the return of onGained until the partition is lost. */
   public Optional<Grant> grantOf(String topic, int partition) {
-    return ownership.find(topic, partition);
+    return ownership.apply(table -> table.find(topic, partition));
   }
 
+  /**
+   * Returns a future that completes as soon as the grant ends, even if its onLost has to wait. Use
+   * its async methods for an action that blocks.
+   */
+  public CompletableFuture<Void> lossOf(Grant grant) {
+    return ownership.apply(table -> table.lossOf(grant));
+  }
+
+  /** The copy of an ephemeral node has only its own partitions. */
   public MetadataSnapshot snapshot() {
-    return runtime.cache().snapshot();
+    return membership.snapshot();
   }
 
   /** Returns the broker epoch, or -1. */
   public long epoch() {
-    return runtime.session().epoch();
+    return membership.epoch();
   }
 
   /** Returns false if the last heartbeat failed, or no stream is open. */
   public boolean isConnected() {
-    return runtime.session().lastError().isEmpty() && runtime.watcher().progress().isLive();
+    return membership.isConnected();
   }
 
   /**
    * Returns a future that completes after {@link #close}. It fails if the node cannot continue, and
-   * the caller must then close it.
+   * the node then stops itself.
    */
   public CompletableFuture<Void> ended() {
     return ended.copy();
@@ -56,26 +72,61 @@ public abstract class BasicNode implements AutoCloseable {
   /** Hands the partitions over, and returns after the last onLost. */
   @Override
   public void close() {
-    runtime.close();
-    ownership.close();
-    callbacks.join();
-    ended.complete(null);
+    shutdown.start();
+    shutdown.join();
+    complete();
   }
+
+  private void shutDown() {
+    handOver();
+    membership.close();
+    ownership.close();
+  }
+
+  /** Ends the work of the subclass, before the registration ends. */
+  abstract void handOver();
 
   abstract void onChanges(MetadataChanges changes);
 
-  abstract void onFinished(Grant grant, RuntimeException failure);
+  /** Follows each callback. {@code failure} is null, an Error, or the cause of a failed opening. */
+  abstract void onProgress(Throwable failure);
 
-  void startWith(Worker keeper) {
-    CompletableFuture.anyOf(keeper.ended(), callbacks.ended(), runtime.ended())
-        .exceptionally(ended::completeExceptionally);
-    callbacks.start();
-    keeper.start();
-    runtime.start();
+  static void watch(CompletableFuture<Void> work, Consumer<Throwable> onFailure) {
+    work.exceptionally(cause -> {
+      onFailure.accept(cause);
+      return null;
+    });
   }
 
-  void fail(RuntimeException cause) {
-    ended.completeExceptionally(cause);
+  void startWith(Worker keeper) {
+    ownership.workers().forEach(this::startWorker);
+    membership.start(this::fail);
+    startWorker(keeper);
+  }
+
+  void startWorker(Worker worker) {
+    watch(worker.ended(), this::fail);
+    worker.start();
+  }
+
+  /** The future fails on a separate thread, because its dependents may close the node. */
+  void fail(Throwable cause) {
+    synchronized (ended) {
+      if (failure != null) {
+        return;
+      }
+      failure = cause;
+    }
+    shutdown.start();
+    new Worker("kvorum-failure", this::complete).start();
+  }
+
+  private void complete() {
+    if (failure == null) {
+      ended.complete(null);
+    } else {
+      ended.completeExceptionally(failure);
+    }
   }
 
   boolean isAffectedBy(MetadataChanges changes) {

@@ -179,11 +179,15 @@ public final class BrokerSession implements AutoCloseable {
     return generation == applied.getGeneration() ? applied.getOffset() : 0;
   }
 
-  private void register() {
-    // All attempts use one incarnation id, so a retry finds a registration whose response was lost.
+  static ByteString newIncarnation() {
     byte[] incarnation = new byte[16];
     new SecureRandom().nextBytes(incarnation);
-    var request = registration.setIncarnationId(ByteString.copyFrom(incarnation)).build();
+    return ByteString.copyFrom(incarnation);
+  }
+
+  private void register() {
+    // All attempts use one incarnation id, so a retry finds a registration whose response was lost.
+    var request = registration.setIncarnationId(newIncarnation()).build();
     registration.clearPreviousBrokerEpoch(); // valid for the first registration only
     var backoff = new Backoff(100, 1000);
     while (!closing) {
@@ -229,6 +233,9 @@ public final class BrokerSession implements AutoCloseable {
       return;
     }
     keepHold();
+    if (answer.getWantsTopics() && registration.getTopicsCount() > 0) {
+      attempt(() -> client.registerBroker(registration.build()));
+    }
     reportedOffset = request.getAppliedOffset();
     setState(epoch, answer.getIsFenced());
     Duration interval = options.heartbeatInterval;

@@ -10,6 +10,7 @@ import java.util.Set;
 import java.util.UUID;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicReference;
+import kvorum.v1.Broker.ClaimPartitionsRequest;
 import kvorum.v1.Common.Consistency;
 import kvorum.v1.Common.Position;
 import kvorum.v1.Common.Propagation;
@@ -151,7 +152,8 @@ public final class ControllerClient extends ControllerCalls {
       request = Messages.with(request, "options", withLastPosition(read));
     }
     boolean takesItsTime =
-        wait != null || kind == CallKind.WRITE || Messages.get(request, "wait_timeout") != null;
+        wait != null || kind == CallKind.WRITE || Messages.get(request, "wait_timeout") != null
+            || (request instanceof ClaimPartitionsRequest claim && claim.hasProgress());
     Duration attemptTimeout = takesItsTime ? settings.timeout : ATTEMPT_TIMEOUT;
     Deadline start = Times.after(Duration.ZERO);
     R response =

@@ -2,6 +2,7 @@ package kvorum.client;
 
 import java.time.Duration;
 import java.util.List;
+import java.util.Optional;
 
 /** Serves exclusive topics. No other node owns a partition while this one does. */
 public final class Node extends BasicNode {
@@ -15,13 +16,13 @@ public final class Node extends BasicNode {
 
   /** After a crash, the partitions have no owner until {@code lease} has passed. */
   public Node(ControllerClient client, NodeOptions options, Duration lease) {
-    super(client, options);
+    super(client, options.withDefaultName(), Times.positive("lease", lease));
     if (options.topics.isEmpty()) {
       throw new IllegalArgumentException(
           "the node has no topics; name the exclusive topics that it serves");
     }
     options.broker.logEnds(List::of);
-    keeper = new LeaseKeeper(client, this, Times.positive("lease", lease));
+    keeper = new LeaseKeeper(client, this, lease);
     renewals = new Worker("kvorum-lease", keeper::run);
   }
 
@@ -31,11 +32,20 @@ public final class Node extends BasicNode {
     return this;
   }
 
+  /** Returns the grant of the key's partition, if this node owns it. It is never outdated. */
+  public Optional<Grant> grantFor(String topic, byte[] key) {
+    return ownership.apply(table -> table.findFor(topic, key));
+  }
+
+  /** Returns true if the node holds its lease and can take partitions, for a readiness probe. */
+  public boolean isReady() {
+    return keeper.isReady();
+  }
+
   @Override
-  public void close() {
+  void handOver() {
     keeper.leave();
     renewals.join();
-    super.close();
   }
 
   @Override
@@ -46,9 +56,9 @@ public final class Node extends BasicNode {
   }
 
   @Override
-  void onFinished(Grant grant, RuntimeException failure) {
-    if (failure != null) {
-      keeper.decline(grant.token());
+  void onProgress(Throwable failure) {
+    if (failure instanceof Error) {
+      fail(failure);
     }
     keeper.wake();
   }

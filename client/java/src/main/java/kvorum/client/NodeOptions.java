@@ -1,17 +1,32 @@
 package kvorum.client;
 
+import java.net.InetAddress;
 import java.net.URI;
+import java.net.UnknownHostException;
+import java.time.Duration;
 import java.util.List;
 import java.util.Set;
 import java.util.function.Consumer;
 
 /** The identity, topics and callbacks of one node. Set them all before creating it. */
 public final class NodeOptions {
+  private static final int MAX_CONCURRENCY = 1024;
+
   final BrokerOptions broker;
   final Set<String> topics;
   Consumer<Grant> onGained = grant -> { };
   Consumer<Grant> onLost = grant -> { };
   Consumer<MetadataSnapshot> onMetadata = snapshot -> { };
+  Consumer<Shard> onPrepare; // null if there is none
+  Consumer<Shard> onCancelled = shard -> { };
+  int concurrency = 1;
+  Duration prepareTimeout = Duration.ofMinutes(5);
+  Duration stopTimeout = Duration.ofSeconds(15);
+
+  /** Describes an ephemeral {@link Node}, whose registration ends with its lease. */
+  public NodeOptions(String address, String... topics) {
+    this(-1, address, topics);
+  }
 
   /**
    * Takes the broker id, the host:port that routers return, and topics that need not exist yet.
@@ -25,6 +40,7 @@ public final class NodeOptions {
     String host = parsed.getHost().replaceAll("[\\[\\]]", "");
     broker = new BrokerOptions(id).endpoint("SERVICE", host, parsed.getPort());
     this.topics = Set.copyOf(List.of(topics));
+    broker.registration.addAllTopics(this.topics);
   }
 
   /** Returns the settings of the broker session, such as the rack and the previous epoch. */
@@ -38,7 +54,7 @@ public final class NodeOptions {
     return this;
   }
 
-  /** It alternates with {@link #onGained} for each partition, and runs on the same thread. */
+  /** It alternates with {@link #onGained} for each partition. */
   public NodeOptions onLost(Consumer<Grant> callback) {
     onLost = callback;
     return this;
@@ -48,6 +64,60 @@ public final class NodeOptions {
   public NodeOptions onMetadata(Consumer<MetadataSnapshot> callback) {
     onMetadata = callback;
     return this;
+  }
+
+  /**
+   * It precedes each onGained of a {@link Node}, if possible while the previous owner still serves.
+   * If it throws, the node declines the partition.
+   */
+  public NodeOptions onPrepare(Consumer<Shard> callback) {
+    onPrepare = callback;
+    return this;
+  }
+
+  /** It takes a prepared partition for which no onGained follows. */
+  public NodeOptions onCancelled(Consumer<Shard> callback) {
+    onCancelled = callback;
+    return this;
+  }
+
+  /** Sets the number of partitions whose callbacks can run at once. The default is 1. */
+  public NodeOptions concurrency(int count) {
+    if (count < 1 || count > MAX_CONCURRENCY) {
+      throw new IllegalArgumentException(
+          "concurrency is " + count + "; use 1 to " + MAX_CONCURRENCY);
+    }
+    concurrency = count;
+    return this;
+  }
+
+  /** Identifies a {@link Node} to operators. The default is the host's name. */
+  public NodeOptions name(String name) {
+    broker.registration.setName(name);
+    return this;
+  }
+
+  /** A move is declined if its onPrepare has not returned after this time, by default 5 min. */
+  public NodeOptions prepareTimeout(Duration timeout) {
+    prepareTimeout = Times.positive("prepareTimeout", timeout);
+    return this;
+  }
+
+  /** Sets how long a stopping node waits for its successors to get ready, by default 15 s. */
+  public NodeOptions stopTimeout(Duration timeout) {
+    stopTimeout = Times.positive("stopTimeout", timeout);
+    return this;
+  }
+
+  NodeOptions withDefaultName() {
+    if (!broker.registration.getName().isEmpty()) {
+      return this;
+    }
+    try {
+      return name(InetAddress.getLocalHost().getHostName());
+    } catch (UnknownHostException e) {
+      return name(broker.registration.getEndpoints(0).getHost());
+    }
   }
 
   int id() {

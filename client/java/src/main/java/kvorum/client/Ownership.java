@@ -2,174 +2,144 @@ package kvorum.client;
 
 import java.lang.System.Logger.Level;
 import java.time.Duration;
-import java.util.ArrayDeque;
-import java.util.Deque;
-import java.util.HashMap;
+import java.util.ArrayList;
 import java.util.List;
-import java.util.Map;
-import java.util.Optional;
-import java.util.function.BiConsumer;
+import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
-import java.util.function.Predicate;
+import java.util.function.Function;
 import java.util.function.Supplier;
-import java.util.stream.Stream;
 
-/** Tracks a node's grants, and runs its callbacks. Owned by BasicNode. Thread-safe. */
+/** Guards a node's PartitionTable, and runs its callbacks. Owned by BasicNode. Thread-safe. */
 final class Ownership {
   /** Waits use a clock that stops while the machine sleeps. */
-  private static final Duration LONGEST_WAIT = Duration.ofMillis(250);
-  static final Supplier<Duration> FOREVER = () -> LONGEST_WAIT;
-
-  private record Key(String topic, int partition) {}
-
-  private static final class Slot {
-    final Grant grant;
-    boolean isStarted; // onGained was called
-    boolean isOpen; // it has returned
-    Long revokedNanos;
-
-    Slot(Grant grant) {
-      this.grant = grant;
-    }
-
-    Key key() {
-      return new Key(grant.topic(), grant.partition());
-    }
-  }
+  private static final Duration LONGEST_WAIT = Duration.ofMillis(200);
+  private static final Supplier<Duration> FOREVER = () -> LONGEST_WAIT;
 
   private final NodeOptions options;
-  private final BiConsumer<Grant, RuntimeException> onFinished;
-  private final Map<Key, Slot> current = new HashMap<>();
-  private final Deque<Slot> opening = new ArrayDeque<>();
-  private final Deque<Slot> closing = new ArrayDeque<>();
+  private final Consumer<Throwable> onProgress;
+  private final List<Worker> workers = new ArrayList<>();
+  private final PartitionTable table;
   private Supplier<Duration> timeLeft = FOREVER;
-  private long taskStartNanos;
   private boolean closed;
 
-  /** {@code onFinished} gets each closed grant with null, and each failed one with its cause. */
-  Ownership(NodeOptions options, BiConsumer<Grant, RuntimeException> onFinished) {
+  /** {@code onProgress} follows each callback, with an Error or the cause of a failed opening. */
+  Ownership(NodeOptions options, Consumer<Throwable> onProgress) {
     this.options = options;
-    this.onFinished = onFinished;
-  }
-
-  /** Revokes the matching grants and adds new ones. All are lost when no time is left. */
-  synchronized void update(
-      Predicate<Grant> isRevoked, List<Grant> granted, Supplier<Duration> newTimeLeft) {
-    revokeIfExpired(); // a late renewal must not revive a grant
-    revokeIf(isRevoked);
-    for (Grant grant : granted) {
-      var slot = new Slot(grant);
-      current.put(slot.key(), slot);
-      opening.add(slot);
-    }
-    timeLeft = newTimeLeft;
-    notifyAll();
-  }
-
-  /** Revokes everything. {@link #run} returns after the last callback. */
-  synchronized void close() {
-    closed = true;
-    revokeIfExpired();
-    notifyAll();
-  }
-
-  synchronized Optional<Grant> find(String topic, int partition) {
-    revokeIfExpired();
-    return Optional.ofNullable(current.get(new Key(topic, partition)))
-        .filter(slot -> slot.isOpen)
-        .map(slot -> slot.grant);
-  }
-
-  /** Returns the tokens of all grants that the application may still be using. */
-  synchronized List<Long> heldTokens() {
-    return Stream.concat(current.values().stream(), closing.stream())
-        .map(slot -> slot.grant.token())
-        .toList();
-  }
-
-  /** Returns true if one callback has delayed a revocation for longer than {@code limit}. */
-  synchronized boolean isStuck(Duration limit) {
-    return !closing.isEmpty() && System.nanoTime() - closing.peek().revokedNanos > limit.toNanos()
-        && System.nanoTime() - taskStartNanos > limit.toNanos();
-  }
-
-  void run() {
-    for (Runnable task = nextTask(); task != null; task = nextTask()) {
-      task.run();
-    }
-  }
-
-  private synchronized Runnable nextTask() {
-    while (true) {
-      revokeIfExpired();
-      taskStartNanos = System.nanoTime();
-      if (!closing.isEmpty()) {
-        Slot revoked = closing.peek();
-        return () -> finish(revoked);
+    this.onProgress = onProgress;
+    table = new PartitionTable(options.concurrency, options.onPrepare != null);
+    workers.add(new Worker("kvorum-expiry", this::watchExpiry));
+    for (int i = 0; i < options.concurrency; i++) {
+      workers.add(new Worker("kvorum-callbacks", () -> work(PartitionTable.SERVING)));
+      if (options.onPrepare != null) {
+        workers.add(new Worker("kvorum-prepare", () -> work(PartitionTable.PREPARING)));
       }
-      if (closed) {
+    }
+  }
+
+  List<Worker> workers() {
+    return workers;
+  }
+
+  /**
+   * Calls {@code action} with the lock held, and then signals the losses and starts the callbacks.
+   * Expired grants end first, so a late renewal cannot revive them.
+   */
+  <T> T apply(Function<PartitionTable, T> action) {
+    T result;
+    List<CompletableFuture<Void>> losses;
+    synchronized (this) {
+      if (timeLeft.get().isNegative()) {
+        timeLeft = FOREVER;
+        table.loseAll();
+      }
+      result = action.apply(table);
+      losses = table.takeLosses();
+      if (closed || table.hasWork(PartitionTable.SERVING)
+          || table.hasWork(PartitionTable.PREPARING)) {
+        notifyAll();
+      }
+    }
+    losses.forEach(loss -> loss.complete(null));
+    return result;
+  }
+
+  void change(Consumer<PartitionTable> action) {
+    apply(locked -> {
+      action.accept(locked);
+      return null;
+    });
+  }
+
+  /** All grants are lost when no time is left. */
+  synchronized void setTimeLeft(Supplier<Duration> newTimeLeft) {
+    timeLeft = newTimeLeft;
+  }
+
+  /** Ends all grants and preparations, and waits for the callbacks. */
+  void close() {
+    change(locked -> {
+      closed = true;
+      locked.loseAll();
+    });
+    workers.forEach(Worker::join);
+  }
+
+  /** Signals the losses on time, even if all workers are busy. */
+  private void watchExpiry() {
+    Duration wait;
+    do {
+      wait = apply(locked -> Times.min(timeLeft.get(), LONGEST_WAIT));
+    } while (!Times.await(this, Times.after(wait), () -> closed));
+  }
+
+  private void work(List<PartitionTable.Step> group) {
+    while (!isFinished()) {
+      Times.await(
+          this, Times.after(Duration.ofDays(1)), () -> table.hasWork(group) || isFinished());
+      PartitionTable.Task task = apply(locked -> locked.start(group, System.nanoTime()));
+      if (task != null) {
+        Throwable failure = run(task);
+        boolean matters = task.step() == PartitionTable.Step.OPEN || failure instanceof Error;
+        onProgress.accept(matters ? failure : null);
+      }
+    }
+  }
+
+  private synchronized boolean isFinished() {
+    return closed && table.isEmpty();
+  }
+
+  /** Runs the callbacks of a task, and finishes it. Returns the cause of a failure, or null. */
+  private Throwable run(PartitionTable.Task task) {
+    Throwable failure = null;
+    if (task.needsPreparing()) {
+      failure = call("onPrepare", options.onPrepare, task.shard());
+      if (failure == null && apply(locked -> locked.abandonIfEnded(task))) {
         return null;
       }
-      Slot slot = opening.poll();
-      if (slot == null) {
-        Times.await(this, Times.after(Times.min(timeLeft.get(), LONGEST_WAIT)),
-            () -> closed || !closing.isEmpty() || !opening.isEmpty());
-      } else if (slot.revokedNanos == null) {
-        slot.isStarted = true;
-        return () -> open(slot);
-      }
     }
+    if (failure == null) {
+      failure = switch (task.step()) {
+        case OPEN -> call("onGained", options.onGained, task.grant());
+        case CLOSE -> call("onLost", options.onLost, task.grant());
+        case PREPARE -> call("onPrepare", options.onPrepare, task.shard());
+        default -> call("onCancelled", options.onCancelled, task.shard());
+      };
+    }
+    boolean hasSucceeded = failure == null;
+    change(locked -> locked.finish(task, hasSucceeded, System.nanoTime()));
+    return failure;
   }
 
-  private void revokeIf(Predicate<Grant> isRevoked) {
-    for (Slot slot : List.copyOf(current.values())) {
-      if (isRevoked.test(slot.grant)) {
-        current.remove(slot.key());
-        slot.revokedNanos = System.nanoTime();
-        if (slot.isStarted) {
-          closing.add(slot);
-        }
-      }
-    }
-  }
-
-  private void revokeIfExpired() {
-    if (closed || timeLeft.get().isNegative()) {
-      revokeIf(grant -> true);
-      timeLeft = FOREVER;
-    }
-  }
-
-  private void open(Slot slot) {
-    RuntimeException failure = runCallback("onGained", options.onGained, slot.grant);
-    if (failure != null) {
-      onFinished.accept(slot.grant, failure);
-    }
-    synchronized (this) {
-      slot.isOpen = failure == null;
-      if (!slot.isOpen) {
-        current.remove(slot.key(), slot);
-      }
-    }
-  }
-
-  private void finish(Slot slot) {
-    if (slot.isOpen) {
-      runCallback("onLost", options.onLost, slot.grant);
-    }
-    synchronized (this) {
-      closing.remove();
-    }
-    onFinished.accept(slot.grant, null);
-  }
-
-  private static RuntimeException runCallback(String name, Consumer<Grant> callback, Grant grant) {
+  private static <T> Throwable call(String name, Consumer<T> callback, T argument) {
     try {
-      callback.accept(grant);
+      callback.accept(argument);
       return null;
-    } catch (RuntimeException e) {
-      Worker.LOG.log(Level.ERROR, name + " failed for " + grant, e);
+    } catch (Throwable e) {
+      Worker.LOG.log(Level.ERROR, name + " failed for " + argument, e);
       return e;
+    } finally {
+      Thread.interrupted(); // a flag that the callback has left must not end this worker
     }
   }
 }

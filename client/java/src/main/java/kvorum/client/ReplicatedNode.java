@@ -9,7 +9,7 @@ public final class ReplicatedNode extends BasicNode {
   private final Worker proposals;
 
   public ReplicatedNode(ControllerClient client, NodeOptions options) {
-    super(client, options);
+    super(client, options, null);
     options.broker.earlyFencing(true);
     isr = new IsrKeeper(client, this);
     proposals = new Worker("kvorum-isr", isr::run);
@@ -26,10 +26,9 @@ public final class ReplicatedNode extends BasicNode {
   }
 
   @Override
-  public void close() {
+  void handOver() {
     isr.close();
     proposals.join();
-    super.close();
   }
 
   @Override
@@ -44,11 +43,14 @@ public final class ReplicatedNode extends BasicNode {
       }
     }
     IsrKeeper.Changes leaderships = isr.update(changes.snapshot());
-    ownership.update(leaderships.lost()::contains, leaderships.gained(), Ownership.FOREVER);
+    ownership.change(table -> {
+      table.loseIf(leaderships.lost()::contains);
+      leaderships.gained().forEach(grant -> table.add(grant, 0));
+    });
   }
 
   @Override
-  void onFinished(Grant grant, RuntimeException failure) {
+  void onProgress(Throwable failure) {
     if (failure != null) {
       fail(failure);
     }
