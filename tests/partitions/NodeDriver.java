@@ -6,8 +6,8 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
-import java.util.Scanner;
 import java.util.Map;
+import java.util.Scanner;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
@@ -20,6 +20,7 @@ import kvorum.client.Node;
 import kvorum.client.NodeOptions;
 import kvorum.client.ReplicatedNode;
 import kvorum.client.Router;
+import kvorum.client.Shard;
 
 /** Runs the Java library's nodes for fleet.py, which describes the protocol. */
 public final class NodeDriver {
@@ -27,13 +28,38 @@ public final class NodeDriver {
   private final ReplicatedNode counters;
   private final Node shards;
   private final Map<String, Long> delays = new ConcurrentHashMap<>();
+  private final Map<Integer, CompletableFuture<Void>> hangs = new ConcurrentHashMap<>();
   private volatile int refused = -1;
   private volatile CompletableFuture<Void> mayClose = CompletableFuture.completedFuture(null);
 
-  private NodeDriver(ControllerClient client, int id, String address, Duration lease) {
+  private NodeDriver(
+      ControllerClient client, int id, String address, Duration lease, String traits) {
     this.client = client;
     counters = new ReplicatedNode(client, options(id + 100, address, "counters")).start();
-    shards = new Node(client, options(id, address, "shards"), lease).start();
+    NodeOptions options = options(traits.contains("ephemeral") ? -1 : id, address, "shards")
+        .name("node-" + id)
+        .concurrency(traits.contains("concurrent") ? 4 : 1)
+        .prepareTimeout(lease)
+        .stopTimeout(lease)
+        .onCancelled(shard -> emit("cancelled", List.of(shard.partition())));
+    if (traits.contains("prepares")) {
+      options.onPrepare(this::prepare);
+    }
+    shards = new Node(client, options, lease);
+    shards.start();
+  }
+
+  private void hang(int partition) {
+    hangs.getOrDefault(partition, CompletableFuture.completedFuture(null)).join();
+  }
+
+  private void prepare(Shard shard) {
+    hang(shard.partition());
+    work("prepare", shard.topic());
+    emit("prepared", List.of(shard.partition()));
+    if (shard.partition() == refused) {
+      throw new IllegalStateException("the test refuses this partition");
+    }
   }
 
   private static void emit(String kind, Collection<?> words) {
@@ -55,6 +81,11 @@ public final class NodeDriver {
         throw new IllegalStateException("the test refuses this partition");
       }
       emit("gained", List.of(topic, grant.partition(), grant.token(), System.nanoTime()));
+      if (topic.equals("shards")) {
+        shards.lossOf(grant)
+            .thenRun(() -> emit("ended", List.of(grant.token(), System.nanoTime())));
+        hang(grant.partition());
+      }
       work("gained", topic);
     }).onLost(grant -> {
       mayClose.join();
@@ -69,7 +100,10 @@ public final class NodeDriver {
       case "route" -> route(words[1].getBytes(StandardCharsets.UTF_8));
       case "epoch" -> List.of(counters.epoch());
       case "errors" -> List.of(errorOf(shards), errorOf(counters));
-      case "refuse", "delay", "block", "unblock" -> configure(words);
+      case "key" -> List.of(shards.grantFor("shards", words[1].getBytes(StandardCharsets.UTF_8))
+          .map(Grant::partition).orElse(-1));
+      case "ready" -> shards.isReady() ? List.of("ready") : List.of();
+      case "refuse", "hang", "delay", "block", "unblock" -> configure(words);
       default -> report(words);
     };
   }
@@ -78,6 +112,10 @@ public final class NodeDriver {
     switch (words[0]) {
       case "refuse" -> refused = Integer.parseInt(words[1]);
       case "delay" -> delays.put(words[1], Long.parseLong(words[2]));
+      case "hang" -> {
+        hangs.values().forEach(hang -> hang.complete(null));
+        hangs.put(Integer.parseInt(words[1]), new CompletableFuture<>());
+      }
       case "block" -> mayClose = new CompletableFuture<>();
       default -> mayClose.complete(null);
     }
@@ -120,7 +158,8 @@ public final class NodeDriver {
     try (var listener = new ServerSocket(port, 0, InetAddress.getLoopbackAddress());
         var endpoints = Endpoints.plaintext(args[2])) {
       var driver = new NodeDriver(new ControllerClient(endpoints), Integer.parseInt(args[0]),
-          "127.0.0.1:" + listener.getLocalPort(), Duration.ofMillis(Long.parseLong(args[3])));
+          "127.0.0.1:" + listener.getLocalPort(), Duration.ofMillis(Long.parseLong(args[3])),
+          args[4]);
       var input = new Scanner(System.in);
       for (String line = input.nextLine(); !line.equals("stop"); line = input.nextLine()) {
         emit("=", driver.answer(line.split(" ")));

@@ -1,19 +1,28 @@
 """Controls the nodes of any client library, and checks the history of their grants.
 
-A driver takes ID PORT ENDPOINTS LEASE_MS. It runs a Node for the topic "shards" as broker ID, and a ReplicatedNode for
-"counters" as broker ID + 100. Its callbacks print "gained" or "lost" with TOPIC PARTITION TOKEN TIME, where times are
-nanoseconds of CLOCK_MONOTONIC. It answers each of these commands with a line that starts with "=":
+A driver takes ID PORT ENDPOINTS LEASE_MS TRAITS. It runs a Node for the topic "shards" as broker ID, and a
+ReplicatedNode for "counters" as broker ID + 100. TRAITS is text that can contain these words about the Node:
 
+    ephemeral            it has no id
+    concurrent           its concurrency is 4
+    prepares             it has on_prepare and on_cancelled, which print "prepared" or "cancelled" with PARTITION
+    watches              it must print "ended TOKEN TIME" at each loss event
+
+Its callbacks print "gained" or "lost" with TOPIC PARTITION TOKEN TIME, where times are nanoseconds of CLOCK_MONOTONIC.
+The Node's other timeouts equal its lease. It answers each of these commands with a line that starts with "=":
+
+    key KEY, ready       the partition that grant_for returns, or -1; "ready" if the Node is
     owned TOPIC COUNT    the time before the check, and each partition's token or -1
     route KEY            the partition and the address
     epoch, errors        the ReplicatedNode's broker epoch; why the nodes have failed
-    refuse PARTITION     makes on_gained fail for that partition
-    delay CALLBACK MS    sets the duration of the callback "gained" or "lost" for shards
+    refuse PARTITION     makes on_prepare and on_gained fail for that partition
+    hang PARTITION       makes them hang, until another partition is named
+    delay CALLBACK MS    sets the duration of the callback "prepare", "gained" or "lost" for shards
     block, unblock       makes on_lost hang, and lets it return
     required|caught-up|lagging|recovered PARTITION TOKEN FOLLOWER EPOCH
                          the required replicas after that report
 
-"stop" shuts it down gracefully.
+"stop" shuts it down gracefully. Only C++ has "crowd COUNT", which runs that many further nodes for the topic "crowd".
 """
 import atexit
 import dataclasses
@@ -60,14 +69,15 @@ class Member:
     """One node, across its restarts. If it is `relayed`, clearing `link` cuts it off from the controllers."""
 
     def __init__(self, quorum: Quorum, node_id: int, command: list[str | Path], lease_s: float,
-                 endpoints: str, relayed: bool) -> None:
+                 endpoints: str, relayed: bool, traits: str = "") -> None:
         self.id, self.replica_id, self.address = node_id, node_id + REPLICA_ID_OFFSET, quorum.free_address()
         self.link = threading.Event()
         self.link.set()
-        if relayed:
-            endpoints = ",".join(quorum.enter_context(Relay(each, self.link)).address for each in endpoints.split(","))
+        self.relays = [quorum.enter_context(Relay(each, self.link)) for each in endpoints.split(",") if relayed]
+        endpoints = ",".join(relay.address for relay in self.relays) or endpoints
         self._quorum = quorum
-        self._command = [*command, str(node_id), self.address.split(":")[1], endpoints, str(int(lease_s * 1000))]
+        self._command = [*command, str(node_id), self.address.split(":")[1], endpoints, str(int(lease_s * 1000)),
+                         traits]
         self._processes: list[Process] = []
         self._last_owned: dict[tuple[str, int, int], int] = {}
         self.start()
@@ -140,19 +150,19 @@ class Fleet:
         return "".join(f"\nnode {member.id}: {line}" for member in self.members
                        for line in member.process.find("^[^=].*")[-30:])
 
-    def add(self, language: str, lease_s: float, endpoints: str = "", relayed: bool = True) -> Member:
+    def add(self, language: str, lease_s: float, endpoints: str = "", relayed: bool = True, traits: str = "") -> Member:
         """Starts a node, and waits until its brokers are active."""
         member = Member(self.quorum, len(self.members) + 1, driver_command(self.quorum.bin_dir, language), lease_s,
-                        endpoints or self.quorum.endpoints, relayed)
+                        endpoints or self.quorum.endpoints, relayed, traits)
         self.members.append(member)
-        wait_for(lambda: {member.id, member.replica_id} <= self.active_brokers(), self)
+        wait_for(lambda: member.ask("ready") and member.replica_id in self.active_brokers(), self)
         return member
 
     def active_brokers(self) -> set[int]:
         return {each["broker_id"] for each in self.quorum.ctl("broker", "list")["brokers"] if not each["fenced"]}
 
-    def create_shards(self, count: int = 6) -> None:
-        self.quorum.ctl("topic", "create", "shards", "--exclusive", "--partitions", str(count))
+    def create_shards(self, count: int = 6, *flags: str) -> None:
+        self.quorum.ctl("topic", "create", "shards", "--exclusive", "--partitions", str(count), *flags)
 
     def create_counters(self, count: int, *flags: str) -> None:
         """Gives each partition a replica on every node. The first node leads partition 0."""

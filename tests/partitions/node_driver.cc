@@ -7,6 +7,8 @@
 #include <atomic>
 #include <iostream>
 #include <iterator>
+#include <list>
+#include <mutex>
 #include <sstream>
 #include <thread>
 
@@ -33,10 +35,10 @@ bool ListenOn(uint16_t port) {
 class Driver {
  public:
   Driver(const std::string& endpoints, int32_t id, const std::string& address,
-         std::chrono::milliseconds lease)
+         std::chrono::milliseconds lease, const std::string& traits)
       : client_(std::make_shared<Endpoints>(*ParseEndpoints(endpoints))),
         counters_(client_, Options(id + 100, address, "counters")),
-        shards_(client_, Options(id, address, "shards"), lease) {
+        shards_(client_, ShardOptions(id, address, lease, traits), lease) {
     counters_.Start();
     shards_.Start();
   }
@@ -57,17 +59,17 @@ class Driver {
     if (command == "errors") {
       return shards_.error() + " " + counters_.error();
     }
-    if (command == "refuse") {
-      refused_ = std::stoi(words.at(1));
-      return "";
+    if (command == "key") {
+      const auto grant = shards_.GrantFor("shards", words.at(1));
+      return std::to_string(grant.has_value() ? grant->partition : -1);
     }
-    if (command == "delay") {
-      (words.at(1) == "gained" ? gained_ms_ : lost_ms_) = std::stoi(words.at(2));
-      return "";
+    if (command == "ready") {
+      return shards_.is_ready() ? "ready" : "";
     }
-    if (command == "block" || command == "unblock") {
-      is_blocked_ = command == "block";
-      is_blocked_.notify_all();
+    if (command == "crowd") {
+      return Crowd(std::stoul(words.at(1)));
+    }
+    if (Configure(words)) {
       return "";
     }
     return Report(command, {"counters", std::stoi(words.at(1)), std::stoll(words.at(2))},
@@ -75,6 +77,77 @@ class Driver {
   }
 
  private:
+  // Returns false if the command is not a setting.
+  bool Configure(const std::vector<std::string>& words) {
+    const std::string& command = words.at(0);
+    if (command == "refuse") {
+      refused_ = std::stoi(words.at(1));
+    } else if (command == "hang") {
+      hung_ = std::stoi(words.at(1));
+      hung_.notify_all();
+    } else if (command == "delay") {
+      (words.at(1) == "gained" ? gained_ms_
+       : words.at(1) == "lost" ? lost_ms_
+                               : prepare_ms_) = std::stoi(words.at(2));
+    } else if (command == "block" || command == "unblock") {
+      is_blocked_ = command == "block";
+      is_blocked_.notify_all();
+    } else {
+      return false;
+    }
+    return true;
+  }
+
+  // Grows or shrinks a set of ephemeral nodes. Returns how often they have opened and closed.
+  std::string Crowd(size_t size) {
+    NodeOptions options{.address = "127.0.0.1:1", .topics = {"crowd"}};
+    options.on_gained = [this](const Grant& /*grant*/) { return ++crowd_opened_ > 0; };
+    options.on_lost = [this](const Grant& /*grant*/) { ++crowd_closed_; };
+    while (crowd_.size() < size) {
+      crowd_clients_.emplace_back(std::make_shared<Endpoints>(client_.endpoints()->configured(),
+                                                              std::nullopt, MemberDiscovery::kOff));
+      crowd_.emplace_back(crowd_clients_.back(), options).Start();
+    }
+    std::vector<std::jthread> stops;
+    while (crowd_.size() > size) {
+      std::list<Node> leaving;
+      leaving.splice(leaving.end(), crowd_, crowd_.begin());
+      stops.emplace_back([leaving = std::move(leaving)]() mutable { leaving.clear(); });
+    }
+    stops.clear();
+    return fmt::format("{} {}", crowd_opened_.load(), crowd_closed_.load());
+  }
+
+  NodeOptions ShardOptions(int32_t id, const std::string& address, std::chrono::milliseconds lease,
+                           const std::string& traits) {
+    const auto has = [&traits](const char* trait) {
+      return traits.find(trait) != std::string::npos;
+    };
+    NodeOptions options = Options(has("ephemeral") ? -1 : id, address, "shards");
+    options.name = fmt::format("node-{}", id);
+    options.concurrency = has("concurrent") ? 4 : 1;
+    options.prepare_timeout = options.stop_timeout = lease;
+    if (has("prepares")) {
+      options.on_prepare = [this](const Shard& shard) {
+        hung_.wait(shard.partition);
+        Work(shard.topic, prepare_ms_);
+        fmt::print("prepared {}\n", shard.partition);
+        return shard.partition != refused_;
+      };
+      options.on_cancelled = [](const Shard& shard) {
+        fmt::print("cancelled {}\n", shard.partition);
+      };
+    }
+    return options;
+  }
+
+  void WatchLoss(const Grant& grant) {
+    const std::scoped_lock lock(mutex_);
+    losses_.emplace_back(shards_.LossOf(grant), [token = grant.token] {
+      fmt::print("ended {} {}\n", token, MonotonicNanos());
+    });
+  }
+
   static void Work(const std::string& topic, int duration_ms) {
     std::this_thread::sleep_for(std::chrono::milliseconds(topic == "shards" ? duration_ms : 0));
   }
@@ -87,6 +160,10 @@ class Driver {
       }
       fmt::print("gained {} {} {} {}\n", grant.topic, grant.partition, grant.token,
                  MonotonicNanos());
+      if (grant.topic == "shards") {
+        WatchLoss(grant);
+        hung_.wait(grant.partition);
+      }
       Work(grant.topic, gained_ms_);
       return true;
     };
@@ -123,9 +200,17 @@ class Driver {
   }
 
   std::atomic<int32_t> refused_ = -1;
+  std::atomic<int32_t> hung_ = -1;
+  std::atomic<int> prepare_ms_ = 0;
   std::atomic<int> gained_ms_ = 0;
   std::atomic<int> lost_ms_ = 0;
   std::atomic<bool> is_blocked_ = false;
+  std::mutex mutex_;
+  std::list<std::stop_callback<std::function<void()>>> losses_;  // guarded by mutex_
+  std::atomic<int64_t> crowd_opened_ = 0;
+  std::atomic<int64_t> crowd_closed_ = 0;
+  std::list<ControllerClient> crowd_clients_;
+  std::list<Node> crowd_;
   ControllerClient client_;
   ReplicatedNode counters_;
   Node shards_;
@@ -141,7 +226,7 @@ int main(int argc, char** argv) {
     return 1;
   }
   kvorum::client::Driver driver(args.at(2), std::stoi(args.at(0)), "127.0.0.1:" + args.at(1),
-                                std::chrono::milliseconds(std::stoi(args.at(3))));
+                                std::chrono::milliseconds(std::stoi(args.at(3))), args.at(4));
   for (std::string line; std::getline(std::cin, line) && line != "stop";) {
     std::istringstream words(line);
     fmt::print("= {}\n", driver.Answer({std::istream_iterator<std::string>(words),

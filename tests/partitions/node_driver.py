@@ -15,13 +15,18 @@ def emit(*words: object) -> None:
 
 
 class Driver:
-    def __init__(self, client: kvorum.Client, node_id: int, address: str, lease: float) -> None:
-        self.client, self.refused = client, -1
+    def __init__(self, client: kvorum.Client, node_id: int, address: str, lease: float, traits: str) -> None:
+        self.client, self.refused, self.hung = client, -1, -1
+        self.hung_changed, self.watches_losses = threading.Condition(), "watches" in traits
         self.delays: dict[str, float] = {}
         self.may_close = threading.Event()
         self.may_close.set()
-        self.shards = kvorum.Node(client, id=node_id, address=address, topics=["shards"], lease=lease,
-                                  on_gained=self.on_gained, on_lost=self.on_lost)
+        self.shards = kvorum.Node(
+            client, id=None if "ephemeral" in traits else node_id, name=f"node-{node_id}", address=address,
+            topics=["shards"], lease=lease, prepare_timeout=lease, stop_timeout=lease,
+            concurrency=4 if "concurrent" in traits else 1, on_gained=self.on_gained, on_lost=self.on_lost,
+            on_prepare=self.on_prepare if "prepares" in traits else None,
+            on_cancelled=lambda shard: emit("cancelled", shard.partition))
         self.counters = kvorum.ReplicatedNode(client, id=node_id + 100, address=address, topics=["counters"],
                                               on_gained=self.on_gained, on_lost=self.on_lost)
 
@@ -30,12 +35,32 @@ class Driver:
         return kvorum.Router(self.client, "shards").open()
 
     def work(self, callback: str, topic: str) -> None:
-        time.sleep(self.delays.get(callback, 0) if topic == "shards" else 0)
+        if topic == "shards" and (delay := self.delays.get(callback)):
+            time.sleep(delay)
+
+    def hang(self, partition: int) -> None:
+        with self.hung_changed:
+            self.hung_changed.wait_for(lambda: self.hung != partition)
+
+    def watch_loss(self, grant: kvorum.Grant, loss: kvorum.LossEvent) -> None:
+        loss.wait()
+        emit("ended", grant.token, time.monotonic_ns())
+
+    def on_prepare(self, shard: kvorum.Shard) -> None:
+        self.hang(shard.partition)
+        self.work("prepare", shard.topic)
+        emit("prepared", shard.partition)
+        if shard.partition == self.refused:
+            raise OSError("the test refuses this partition")
 
     def on_gained(self, grant: kvorum.Grant) -> None:
         if grant.partition == self.refused:
             raise OSError("the test refuses this partition")
         emit("gained", *grant, time.monotonic_ns())
+        if grant.topic == "shards":
+            if self.watches_losses:
+                threading.Thread(target=self.watch_loss, args=(grant, self.shards.loss_of(grant)), daemon=True).start()
+            self.hang(grant.partition)
         self.work("gained", grant.topic)
 
     def on_lost(self, grant: kvorum.Grant) -> None:
@@ -59,6 +84,14 @@ class Driver:
                 self.refused = int(partition)
             case ["delay", callback, milliseconds]:
                 self.delays[callback] = int(milliseconds) / 1000
+            case ["hang", partition]:
+                with self.hung_changed:
+                    self.hung = int(partition)
+                    self.hung_changed.notify_all()
+            case ["key", key]:
+                return [found.partition if (found := self.shards.grant_for("shards", key)) else -1]
+            case ["ready"]:
+                return ["ready"] if self.shards.is_ready else []
             case ["block"]:
                 self.may_close.clear()
             case ["unblock"]:
@@ -75,9 +108,9 @@ class Driver:
         return []
 
 
-def main(node_id: str, port: str, endpoints: str, lease_ms: str) -> None:
+def main(node_id: str, port: str, endpoints: str, lease_ms: str, traits: str) -> None:
     with socket.create_server(("127.0.0.1", int(port))), kvorum.Client(endpoints) as client:
-        driver = Driver(client, int(node_id), f"127.0.0.1:{port}", int(lease_ms) / 1000)
+        driver = Driver(client, int(node_id), f"127.0.0.1:{port}", int(lease_ms) / 1000, traits)
         with driver.counters, driver.shards:
             while (words := sys.stdin.readline().split()) not in ([], ["stop"]):
                 emit("=", *driver.answer(words))

@@ -19,6 +19,7 @@ from replicated_counter import ReplicatedCounters
 
 LEASE_S, SHARDS, COUNTERS = 2, 12, 3
 FLAGS = ["--broker-session-timeout-ms=4000", "--leader-balance-interval-ms=1000"]
+CALLBACKS = ("prepare", "gained", "lost")
 NODE_FAULTS = ("kill", "pause", "cut", "restart", "lag", "unregister")
 CONTROLLER_FAULTS = ("kill-controller", "pause-controller", "cut-controller")
 
@@ -40,18 +41,22 @@ class RelayedQuorum(Quorum):
 
 class FaultRun:
     def __init__(self, quorum, seed):
-        self.quorum, self.random = quorum, random.Random(seed)
+        self.quorum, self.seed, self.random = quorum, seed, random.Random(seed)
         self.fleet, self.counters = Fleet(quorum), ReplicatedCounters(COUNTERS)
         self.is_over = threading.Event()
+        traits = self.random.sample(["", "concurrent", "concurrent prepares"], 3)
         for language in ("cpp", "python", "java"):
-            self.fleet.add(language, LEASE_S)
+            self.fleet.add(language, LEASE_S, traits=traits.pop())
         self.fleet.create_shards(SHARDS)
         self.fleet.create_counters(COUNTERS, "--min-insync-replicas=2")
         self.fleet.await_shares(*self.fleet.members, count=SHARDS)
 
     def exercise(self, node):
+        draws = random.Random(f"{self.seed} {node.id}")
         while not self.is_over.wait(0.02):
             with contextlib.suppress(ConnectionError):
+                # Most callbacks are short, and a few exceed the lease.
+                node.ask("delay", draws.choice(CALLBACKS), int(1500 * LEASE_S * draws.random() ** 12))
                 node.owned(count=SHARDS)
                 self.counters.increment_on(node)
 
@@ -112,6 +117,9 @@ class FaultRun:
                 self.is_over.set()
         for client in clients:
             client.result()
+        for node in self.fleet.members:
+            for callback in CALLBACKS:
+                node.ask("delay", callback, 0)
         self.fleet.await_shares(*self.fleet.members, count=SHARDS)
 
 

@@ -3,9 +3,11 @@
 
 Usage: node_test.py BIN_DIR cpp|python|java
 """
+import random
 import signal
 import sys
 import unittest
+import zlib
 from pathlib import Path
 
 from fleet import Fleet
@@ -17,11 +19,13 @@ SHORT_LEASE_S, LONG_LEASE_S = 3, 600
 FLAGS = ["--broker-session-timeout-ms=600000", "--max-lease-ms=600000"]
 
 
-class NodeTest(unittest.TestCase):
-    def start(self, *leases, size=1, flags=FLAGS):
+class Scenario(unittest.TestCase):
+    def start(self, *leases, size=1, flags=FLAGS, traits="", level=None):
         self.quorum = self.enterContext(Quorum(BIN, size=size, flags=flags))
         self.fleet = Fleet(self.quorum)
-        return [self.fleet.add(LANGUAGE, lease) for lease in leases]
+        if level:
+            self.quorum.ctl("feature", "downgrade", f"metadata.version={level}", "--yes")
+        return [self.fleet.add(LANGUAGE, lease, traits=traits) for lease in leases]
 
     def tearDown(self):
         self.assertEqual(self.fleet.violations(), [])
@@ -29,6 +33,17 @@ class NodeTest(unittest.TestCase):
     def until(self, look):
         return wait_for(look, self.fleet)
 
+    def owners(self, field):
+        return [each["owner"][field] for each in self.quorum.ctl("topic", "get", "shards")["partitions"]]
+
+    def status(self):
+        return " ".join(self.quorum.try_ctl("status").stdout.split())
+
+    def assert_orderly_moves(self, count):
+        self.assertEqual([old.lost < new.gained for old, new in self.fleet.hand_overs()], [True] * count)
+
+
+class NodeTest(Scenario):
     def test_planned_changes_wait_for_on_lost(self):
         [a] = self.start(LONG_LEASE_S)
         self.fleet.create_shards()
@@ -36,7 +51,7 @@ class NodeTest(unittest.TestCase):
         self.assertEqual(a.ask("route", "123456789"), [str(0xCBF43926 % 6), a.address])  # CRC-32's check value
         a.ask("block")
         b = self.fleet.add(LANGUAGE, LONG_LEASE_S)
-        self.until(lambda: len(a.owned()) in (3, 5))
+        self.until(lambda: len(a.owned()) == 5)  # it serves the other two until their on_lost is next
         self.assertEqual(b.owned(), {})
         a.ask("unblock")
         self.fleet.await_shares(a, b)
@@ -46,16 +61,7 @@ class NodeTest(unittest.TestCase):
         self.fleet.await_shares(a, b)
         a.stop()
         self.fleet.await_shares(b)
-        self.assertEqual([old.lost < new.gained for old, new in self.fleet.hand_overs()], [True] * 12)
-
-    def test_a_queue_of_slow_callbacks_does_not_end_the_lease(self):
-        [a] = self.start(SHORT_LEASE_S)
-        self.fleet.create_shards(40)
-        self.fleet.await_shares(a, count=40)
-        a.ask("delay", "lost", 400)  # for 20 moves, that is more than two leases
-        b = self.fleet.add(LANGUAGE, LONG_LEASE_S)
-        self.fleet.await_shares(a, b, count=40)
-        self.assertEqual([old.lost < new.gained for old, new in self.fleet.hand_overs()], [True] * 20)
+        self.assert_orderly_moves(12)
 
     def test_only_claims_keep_a_cut_off_node_from_overlapping_with_its_successor(self):
         a, b = self.start(SHORT_LEASE_S, LONG_LEASE_S)
@@ -97,7 +103,7 @@ class NodeTest(unittest.TestCase):
         a.ask("refuse", 4)
         self.fleet.create_shards()
         self.until(lambda: list(a.owned()) == [0, 1, 2, 3, 5])
-        self.until(lambda: "topic shards: 4." in " ".join(self.quorum.try_ctl("status").stdout.split()))
+        self.until(lambda: "topic shards: 4." in self.status())
         a.ask("refuse", -1)
         self.fleet.await_shares(a)
 
@@ -116,6 +122,7 @@ class NodeTest(unittest.TestCase):
         self.quorum.ctl("topic", "create", "counters", "--exclusive")
         for message in ("'shards' is replicated", "'counters' is exclusive"):
             self.until(lambda: message in " ".join(a.ask("errors")))
+        self.until(lambda: not self.fleet.active_brokers())  # both have stopped themselves
 
     def test_a_write_needs_the_committed_and_the_proposed_isr(self):
         a, _, c = self.start(*[LONG_LEASE_S] * 3)
@@ -152,6 +159,105 @@ class NodeTest(unittest.TestCase):
         self.quorum.nodes[leader].kill()
         self.fleet.create_shards()
         self.fleet.await_shares(a)
+
+
+class SlowCallbackTest(Scenario):
+    def test_a_queue_of_slow_callbacks_does_not_end_the_lease(self):
+        [a] = self.start(SHORT_LEASE_S, level=8)
+        self.fleet.create_shards(40)
+        self.fleet.await_shares(a, count=40)
+        a.ask("delay", "lost", 400)  # for 20 moves, that is more than two leases
+        b = self.fleet.add(LANGUAGE, LONG_LEASE_S)
+        self.fleet.await_shares(a, b, count=40)
+        a.ask("delay", "lost", 250)
+        a.stop()
+        self.fleet.await_shares(b, count=40)
+        self.assert_orderly_moves(40)
+        self.quorum.ctl("feature", "upgrade", "metadata.version=9")
+        self.until(lambda: [each["topics"] for each in self.quorum.ctl("broker", "list")["brokers"]]
+                   == [[], ["shards"], [], ["counters"]])
+
+    def test_a_rolling_deploy_with_random_durations_loads_each_shard_once(self):
+        draws, traits = random.Random(LANGUAGE), "ephemeral concurrent prepares"
+        pods = self.start(LONG_LEASE_S, LONG_LEASE_S, traits=traits)
+        self.fleet.create_shards(8, "--config=levelling.delay.ms=600000")
+        self.fleet.await_shares(*pods, count=8)
+        for _ in range(2):
+            pods.append(self.fleet.add(LANGUAGE, LONG_LEASE_S, traits=traits))
+            for pod, callback in ((pods[-1], "prepare"), (pods[0], "lost"), (pods[-1], "gained")):
+                pod.ask("delay", callback, draws.randrange(3000))
+            pods.pop(0).stop()
+        self.fleet.await_shares(*pods, count=8)
+        self.assert_orderly_moves(8)
+        self.assertEqual([len(pod.process.find("^prepared")) for pod in self.fleet.members], [4] * 4)
+        self.assertEqual(sum(each["ephemeral"] for each in self.quorum.ctl("broker", "list")["brokers"]), 2)
+        self.until(lambda: "node-4 open" in " ".join(self.quorum.ctl_text("topic", "get", "shards").split()))
+
+    def test_the_owner_serves_while_its_successor_prepares_or_declines(self):
+        a, b = self.start(LONG_LEASE_S, SHORT_LEASE_S, traits="prepares")
+        self.quorum.ctl("broker", "drain", "2")
+        self.fleet.create_shards(2)
+        self.fleet.await_shares(a, count=2)
+        tokens = a.owned()
+        b.ask("hang", 1)
+        self.quorum.ctl("broker", "undrain", "2")
+        self.until(lambda: "Broker 2 failed to open" in self.status())
+        self.quorum.ctl("broker", "drain", "2")
+        self.assertEqual(a.owned(), tokens)
+        b.ask("hang", -1)
+        b.process.expect("^cancelled 1")
+
+    def test_a_stopping_node_waits_only_so_long_for_its_successor(self):
+        a, b = self.start(SHORT_LEASE_S, LONG_LEASE_S, traits="prepares")
+        self.fleet.create_shards(2)
+        self.fleet.await_shares(a, b, count=2)
+        b.ask("hang", *a.owned())
+        a.stop()
+        b.ask("hang", -1)
+        self.fleet.await_shares(b, count=2)
+        self.assertIn("data plane healthy", self.status())
+
+    def test_a_hung_on_gained_is_reported_and_delays_no_other_shard(self):
+        [a] = self.start(SHORT_LEASE_S)
+        a.ask("hang", 1)
+        self.fleet.create_shards()
+        self.until(lambda: 'Partition 1 of topic shards has been in the state "opening" on node-1' in self.status())
+        b = self.fleet.add(LANGUAGE, LONG_LEASE_S)
+        self.until(lambda: (list(a.owned()), list(b.owned())) == ([0], [2, 3, 4, 5]))
+        self.until(lambda: self.quorum.metrics(1)["kvorum_unserved_partitions"] == 1)
+        self.quorum.ctl("broker", "drain", "1")
+        self.fleet.await_shares(b)
+
+    def test_losses_are_signalled_while_on_lost_blocks_and_an_ephemeral_node_returns(self):
+        a, b = self.start(SHORT_LEASE_S, LONG_LEASE_S, traits="ephemeral watches")
+        self.fleet.create_shards()
+        self.fleet.await_shares(a, b)
+        ids = set(self.owners("broker_id"))
+        a.ask("block")
+        a.link.clear()
+        a.process.expect("^ended", 3)
+        self.fleet.await_shares(b)
+        self.assertEqual((a.process.find("^lost"), a.ask("ready")), ([], []))
+        a.ask("unblock")
+        a.link.set()
+        self.fleet.await_shares(a, b)
+        self.assertEqual(len(ids | set(self.owners("broker_id"))), 3)
+
+    def test_late_answers_count(self):
+        [a] = self.start(9, traits="ephemeral")
+        a.relays[0].response_delay_s = 1.7  # the node starts another call after 1.5 s
+        self.fleet.create_shards()
+        self.fleet.await_shares(a)
+
+    def test_a_key_follows_the_size_of_the_granted_topic(self):
+        [a] = self.start(LONG_LEASE_S, traits="ephemeral")
+        for count in (4, 7):
+            self.fleet.create_shards(count)
+            self.fleet.await_shares(a, count=count)
+            self.assertEqual(a.ask("key", "123456789"), [str(zlib.crc32(b"123456789") % count)])
+            self.quorum.ctl("topic", "delete", "shards")
+            self.until(lambda: not a.owned(count=count))
+            self.assertEqual(a.ask("key", "123456789"), ["-1"])
 
 
 if __name__ == "__main__":
