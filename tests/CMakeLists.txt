@@ -83,7 +83,7 @@ if(TARGET integration_test)
   add_custom_target(core_tests)
   add_dependencies(core_tests ${core})
   add_custom_target(extended_tests)
-  add_dependencies(extended_tests ${extended_only} released_api small_broker node_driver)
+  add_dependencies(extended_tests ${extended_only} released_api small_broker shard_node node_driver)
   if(TARGET kvorum_etcd_proto)  # the linter needs its headers
     add_dependencies(extended_tests kvorum_etcd_proto)
   endif()

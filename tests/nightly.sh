@@ -89,6 +89,8 @@ run_part() {
             tests/kafka/upgrade_run.py build/release/bin build/level-6/build/release/bin
             build_earlier_release edc1e13 level-7
             tests/kafka/life_cycle_run.py build/release/bin --old build/level-7/build/release/bin
+            build_earlier_release 26a62a8 level-8
+            tests/partitions/service_upgrade_run.py build/release/bin build/level-8
             ;;
         unsigned-char)
             build_variant unsigned-char -DCMAKE_CXX_FLAGS=-funsigned-char

@@ -4,3 +4,6 @@ install(TARGETS demo_broker RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR} COMPONEN
 
 kvorum_binary(small_broker SOURCES broker.cc DEPS kvorum_client CLI11::CLI11)
 target_compile_options(small_broker PRIVATE ${KVORUM_COLD_CODE})
+
+kvorum_binary(shard_node SOURCES shard_node.cc DEPS kvorum_client)
+target_compile_options(shard_node PRIVATE ${KVORUM_COLD_CODE})

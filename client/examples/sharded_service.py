@@ -1,25 +1,164 @@
 #!/usr/bin/python3
-"""Answers GET /KEY on the one node that owns the key. Usage: sharded_service.py ID PORT"""
+"""A sharded HTTP service that counts visits. POST /KEY adds a visit, and GET /KEY returns their number.
+
+Each node keeps the counters of its shards in memory, and redirects requests for other keys to their owner. It saves a
+checkpoint every few seconds and when it gives a shard up. So a deploy loses no visit, and a crash only the last ones.
+"""
+import argparse
+import asyncio
+import contextlib
+import dataclasses
+import json
+import logging
 import os
-import sys
-import threading
-from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+import signal
+from http import HTTPStatus
+
 import kvorum
 
+CHECKPOINT_INTERVAL_S = 5
+REQUEST_TIMEOUT_S = 10
 
-class Handler(BaseHTTPRequestHandler):
-    def do_GET(self) -> None:
-        grant, owner = node.grant_of("shards", router.partition_for(self.path) or 0), router.address_for(self.path)
-        self.send_response(200 if grant else 503 if owner in (None, address) else 307)
-        self.send_header("Location", f"http://{owner or address}{self.path}")
-        self.end_headers()
-        self.wfile.write(f"node {node_id} serves {grant}\n".encode() if grant else b"")
+log = logging.getLogger("visits")
 
 
-node_id, port = map(int, sys.argv[1:])
-address, tls = f"127.0.0.1:{port}", os.environ.get("KVORUM_TLS_DIRECTORY")
-client = kvorum.Client(os.environ.get("KVORUM_ENDPOINTS", "localhost:7400"), tls=kvorum.Tls(tls) if tls else None)
-node = kvorum.Node(client, id=node_id, address=address, topics=["shards"])
-with client, kvorum.Router(client, "shards") as router:
-    threading.Thread(target=ThreadingHTTPServer(("127.0.0.1", port), Handler).serve_forever, daemon=True).start()
-    node.run()
+@dataclasses.dataclass
+class Counters:
+    """The state of one shard."""
+
+    name: str  # of its checkpoint
+    version: int = -1  # of the checkpoint that was loaded
+    visits: dict[str, int] = dataclasses.field(default_factory=dict)
+    has_changed: bool = False
+
+
+class Checkpoints:
+    """Stores each shard in a Kvorum entry, which holds up to 64 KiB.
+
+    For more data, use a database that rejects a write with a lower `grant.token` than it has seen.
+    """
+
+    def __init__(self, client: kvorum.AsyncClient, namespace: str) -> None:
+        self.client = client
+        self.namespace = namespace
+
+    async def load(self, counters: Counters) -> None:
+        entry = await self.client.get(counters.name, namespace=self.namespace)
+        if entry is not None and entry.version != counters.version:
+            counters.version = entry.version
+            counters.visits = json.loads(entry.value)
+
+    async def save(self, counters: Counters, grant: kvorum.Grant) -> None:
+        if not counters.has_changed:
+            return
+        counters.has_changed = False
+        try:
+            # The guard makes the write fail once another node owns the shard.
+            value = json.dumps(counters.visits)
+            await self.client.put(counters.name, value, namespace=self.namespace, guard=grant.guard)
+        except kvorum.CallError as error:
+            counters.has_changed = True
+            log.warning("cannot save shard %d: %s", grant.partition, error)
+
+
+class Service:
+    def __init__(self, client: kvorum.AsyncClient, topic: str, address: str, name: str) -> None:
+        self.topic = topic
+        self.address = address
+        self.checkpoints = Checkpoints(client, namespace=topic)
+        self.shards: dict[int, Counters] = {}
+        self.savers: dict[int, asyncio.Task[None]] = {}
+        self.router = kvorum.Router(client, topic)
+        self.node = kvorum.Node(client, name=name, address=address, topics=[topic], concurrency=16,
+                                on_prepare=self.prepare_shard, on_cancelled=self.drop_shard,
+                                on_gained=self.open_shard, on_lost=self.close_shard)
+
+    async def prepare_shard(self, shard: kvorum.Shard) -> None:
+        """Does the slow part of the loading, while the previous owner still serves."""
+        counters = Counters(f"{shard.partition}-of-{shard.partition_count}")
+        await self.checkpoints.load(counters)
+        self.shards[shard.partition] = counters
+
+    async def drop_shard(self, shard: kvorum.Shard) -> None:
+        del self.shards[shard.partition]
+
+    async def open_shard(self, grant: kvorum.Grant) -> None:
+        """Catches up, because the previous owner may have saved a checkpoint after `prepare_shard`."""
+        counters = self.shards.pop(grant.partition)  # if the loading fails, no other callback follows
+        await self.checkpoints.load(counters)
+        self.shards[grant.partition] = counters
+        self.savers[grant.partition] = asyncio.create_task(self.save_regularly(counters, grant))
+        log.info("serving shard %d with token %d", grant.partition, grant.token)
+
+    async def save_regularly(self, counters: Counters, grant: kvorum.Grant) -> None:
+        loss = asyncio.create_task(self.node.loss_of(grant).wait_async())
+        while not loss.done():
+            await self.checkpoints.save(counters, grant)
+            await asyncio.wait([loss], timeout=CHECKPOINT_INTERVAL_S)
+
+    async def close_shard(self, grant: kvorum.Grant) -> None:
+        """The next owner opens the shard when this returns."""
+        await self.savers.pop(grant.partition)
+        await self.checkpoints.save(self.shards.pop(grant.partition), grant)
+        log.info("closed shard %d", grant.partition)
+
+    def answer(self, method: str, key: str) -> tuple[HTTPStatus, str]:
+        """Does not await, so the shard cannot close between the check and the change."""
+        if key == "/readyz":
+            return (HTTPStatus.OK, "ready") if self.node.is_ready else (HTTPStatus.SERVICE_UNAVAILABLE, "not ready")
+        grant = self.node.grant_for(self.topic, key)
+        if grant is None:
+            owner = self.router.address_for(key)
+            if owner is None or owner == self.address:
+                return HTTPStatus.SERVICE_UNAVAILABLE, "the shard is not open; try again"
+            return HTTPStatus.TEMPORARY_REDIRECT, f"http://{owner}{key}"
+        counters = self.shards[grant.partition]
+        if method == "POST":
+            counters.visits[key] = counters.visits.get(key, 0) + 1
+            counters.has_changed = True
+        result = {"visits": counters.visits.get(key, 0), "node": self.address, "shard": grant.partition}
+        return HTTPStatus.OK, json.dumps(result)
+
+    async def handle(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+        """Answers one HTTP request. A web framework would replace this method."""
+        with contextlib.closing(writer):
+            try:
+                head = await asyncio.wait_for(reader.readuntil(b"\r\n\r\n"), REQUEST_TIMEOUT_S)
+                method, path = head.decode().split()[:2]
+            except (OSError, EOFError, ValueError, asyncio.TimeoutError, asyncio.LimitOverrunError):
+                return
+            status, body = self.answer(method, path)
+            lines = [f"HTTP/1.0 {status.value} {status.phrase}"]
+            if status is HTTPStatus.TEMPORARY_REDIRECT:
+                lines.append(f"Location: {body}")
+            writer.write("\r\n".join([*lines, "", f"{body}\n"]).encode())
+
+
+async def serve(args: argparse.Namespace) -> None:
+    tls = kvorum.Tls(args.tls_directory) if args.tls_directory else None
+    async with kvorum.AsyncClient(args.endpoints, tls=tls) as client:
+        service = Service(client, args.topic, args.address, args.name)
+        for number in (signal.SIGINT, signal.SIGTERM):
+            asyncio.get_running_loop().add_signal_handler(number, service.node.stop)
+        host, _, port = args.address.rpartition(":")
+        # The server outlasts the node, because a stopping node serves until its successors are ready.
+        async with service.router, await asyncio.start_server(service.handle, host.strip("[]"), port), service.node:
+            await service.node.wait_stopped_async()
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("address", help="listen on this HOST:PORT, which other nodes must be able to reach")
+    parser.add_argument("--topic", default="shards", help="serve this exclusive topic")
+    parser.add_argument("--name", default="", help="show this name to operators instead of the host's")
+    parser.add_argument("--endpoints", default=os.environ.get("KVORUM_ENDPOINTS", "localhost:7400"))
+    parser.add_argument("--tls-directory", default=os.environ.get("KVORUM_TLS_DIRECTORY"))
+    logging.basicConfig(level=logging.INFO, format="%(asctime)s %(message)s")
+    try:
+        asyncio.run(serve(parser.parse_args()))
+    except (kvorum.Error, OSError, ValueError) as error:
+        parser.exit(1, f"error: {error}\n")
+
+
+if __name__ == "__main__":
+    main()

@@ -8,6 +8,7 @@ import {spawnSync} from 'node:child_process';
 import fs from 'node:fs';
 import http from 'node:http';
 import {createRequire} from 'node:module';
+import os from 'node:os';
 import path from 'node:path';
 import {after, before, test} from 'node:test';
 import {setTimeout} from 'node:timers/promises';
@@ -451,6 +452,24 @@ async function browseManyBrokers() {
   await sees('#topics tbody', /^audit.00075/);
   await inspectBothWidths('large-broker');
 }
+
+test('an exclusive topic shows its owners', async () => {
+  const own = await Cluster.start(programs, 1);
+  try {
+    own.ctl('topic', 'create', 'shards', '--exclusive', '--partitions', '3');
+    await page?.close();
+    page = await open(own.nodes[0]);
+    await go('topic?name=shards');
+    await sees('#partitions tbody', /^0\s+\S+\s+unassigned/);
+    own.spawn('node', 'shard_node', 'localhost:1', own.endpoints);
+    await sees('#partitions tbody', /^0\s+\S+\s+open\s+\d{16}\s+\S/);
+    await inspectBothWidths('owners');
+    await follow('#partitions', os.hostname());
+    await sees('#broker h2', /^Broker 1\d{9}$/);
+  } finally {
+    await own.stop();
+  }
+});
 
 test('the console works with 10,000 topics and 100 brokers', async () => {
   const large = await Cluster.start(programs, 1, {flags: () => ['--broker-session-timeout-ms', '60000']});

@@ -1,0 +1,50 @@
+#!/usr/bin/python3
+"""Upgrades the example service from release 0.3 under traffic: the controllers, the level, and then the nodes.
+
+Usage: service_upgrade_run.py BIN_DIR OLD_CHECKOUT
+OLD_CHECKOUT has the sources of 26a62a8, and its programs in build/release/bin.
+"""
+import os
+import sys
+from pathlib import Path
+
+from example_service import KEYS, ExampleService
+from fleet import Fleet
+from harness import Quorum, say, wait_for
+
+
+def upgrade(quorum: Quorum, service: ExampleService, bin_dir: Path) -> None:
+    grants = [service.ask_owner("GET", key) for key in KEYS]
+    quorum.bin_dir = bin_dir
+    for controller in quorum.addresses:
+        assert quorum.nodes[controller].stop() == 0
+        quorum.start(controller)
+        quorum.wait_until_ready()
+    wait_for(lambda: quorum.try_ctl("feature", "upgrade", "metadata.version=9").returncode == 0, "the new level")
+    assert [service.ask_owner("GET", key) for key in KEYS] == grants, "a shard has changed its owner or token"
+    for old in (1, 2, 3):
+        service.start(old + 3, quorum.endpoints)
+        service.await_shares(*range(old, old + 4))
+        service.stop(old)
+        quorum.ctl("broker", "unregister", str(old), "--yes")
+    service.await_shares(4, 5, 6)
+
+
+def main(bin_dir: Path, old: Path) -> None:
+    with Quorum(old / "build/release/bin") as quorum:
+        service = ExampleService(quorum)
+        for node in (1, 2, 3):
+            service.nodes[node] = quorum.spawn(
+                old / "client/examples/sharded_service.py", str(node), service.addresses[node].split(":")[1],
+                env={**os.environ, "PYTHONPATH": str(old / "client/python"), "KVORUM_ENDPOINTS": quorum.endpoints})
+        wait_for(Fleet(quorum).active_brokers, service.nodes[1])
+        service.create_topic()
+        service.await_shares(1, 2, 3)
+        with service.traffic("GET"):  # the old example stores nothing
+            upgrade(quorum, service, bin_dir)
+        assert "data plane healthy" in quorum.ctl_text("status")
+        say(f"upgraded; the slowest request took {service.longest_wait_s * 1000:.0f} ms")
+
+
+if __name__ == "__main__":
+    main(*(Path(argument).resolve() for argument in sys.argv[1:]))
