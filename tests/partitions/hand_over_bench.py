@@ -12,6 +12,7 @@ import statistics
 import time
 from pathlib import Path
 
+from etcd_node import start_etcd
 from fleet import HERE, Fleet, Member
 from harness import Quorum, wait_for
 
@@ -88,19 +89,28 @@ def start_nodes(quorum: Quorum, language: str, shards: int) -> Fleet:
     return fleet
 
 
-def start_etcd(box: Quorum) -> Fleet:
-    clients, peers = box.listeners["client"], box.listeners["controller"]
-    cluster = ",".join(f"{node}=http://{address}" for node, address in peers.items())
-    for node in peers:
-        box.spawn("etcd", f"--name={node}", f"--data-dir={box.data_dir(node)}", f"--initial-cluster={cluster}",
-                  *(f"--{kind}-client-urls=http://{clients[node]}" for kind in ("listen", "advertise")),
-                  *(f"--{kind}-peer-urls=http://{peers[node]}" for kind in ("listen", "initial-advertise")))
-    for _, process in box.processes:
-        process.expect("serving .*client")
+def start_etcd_nodes(box: Quorum) -> Fleet:
+    start_etcd(box)
     fleet = Fleet(box)
     fleet.members = [Member(box, node, [HERE / "etcd_node.py"], LEASE_S, address, relayed=True)
-                     for node, address in clients.items()]
+                     for node, address in box.addresses.items()]
     return fleet
+
+
+def hand_over_all(quorum: Quorum, language: str, count: int, runs: int) -> list[int]:
+    """Returns the times in which one node hands a whole topic to another."""
+    fleet, times = Fleet(quorum), []
+    old = fleet.add(language, LEASE_S, relayed=False, traits="ephemeral")
+    fleet.create_shards(count, "--config=levelling.delay.ms=3600000")
+    await_even([old], ["shards"], count)
+    for _ in range(runs):
+        new = fleet.add(language, LEASE_S, relayed=False, traits="ephemeral")
+        start = time.monotonic_ns()
+        old.stop()
+        await_even([new], ["shards"], count)
+        times.append(max(tenure.gained for tenure in new.tenures("shards")) - start)
+        old = new
+    return times
 
 
 def main() -> None:
@@ -108,21 +118,22 @@ def main() -> None:
     parser.add_argument("bin_dir", type=Path)
     parser.add_argument("--language", choices=("cpp", "python", "java"), default="python")
     parser.add_argument("--runs", type=int, default=3)
+    parser.add_argument("--only-large", action="store_true", help="measure only the hand-over of large topics")
     args = parser.parse_args()
     print("| Case | Median | Worst |\n|---|---|---|")
     for count in (1_000, 10_000):
         with Quorum(args.bin_dir) as quorum:
-            fleet = start_nodes(quorum, args.language, count)
-            print_row(f"Exclusive, whole hand-over of one node, {count:,} partitions",
-                      [take_down(fleet, fleet.members[0], "stop", ["shards"], count)["shards"]
-                       for _ in range(args.runs)])
+            print_row(f"Exclusive, hand-over of {count:,} partitions",
+                      hand_over_all(quorum, args.language, count, args.runs))
+    if args.only_large:
+        return
     with Quorum(args.bin_dir, flags=["--leader-balance-interval-ms=1000"]) as quorum:
         fleet = start_nodes(quorum, args.language, SHARDS)
         fleet.create_counters(SHARDS)
         measure_events(fleet, {"shards": "Exclusive", "counters": "Replicated"}, args.runs)
     if shutil.which("etcd"):
         with contextlib.closing(Quorum(args.bin_dir)) as box:  # only its ports and folders are used
-            measure_events(start_etcd(box), {"shards": "etcd"}, args.runs)
+            measure_events(start_etcd_nodes(box), {"shards": "etcd"}, args.runs)
 
 
 if __name__ == "__main__":

@@ -1,0 +1,163 @@
+#!/usr/bin/python3
+"""Measures what a client of a sharded cache sees while its nodes are scaled, replaced and killed.
+
+Run it with client/python in PYTHONPATH. The cache has 60 shards on four nodes, and three controllers. A load takes 2 s
+and a checkpoint 50 ms. The client updates every shard each 10 ms, through a router. The variants are:
+
+    prepared     concurrency 16, on_prepare, and a levelling delay of 30 s
+    unprepared   the same without on_prepare
+    defaults     concurrency 1, no on_prepare and no delay
+    etcd         one key for each shard, rendezvous hashing, and concurrency 16
+"""
+import argparse
+import collections
+import contextlib
+import http.client
+import json
+import socket
+import statistics
+import threading
+import time
+from pathlib import Path
+from typing import Callable
+
+import kvorum
+from cache_node import SHARDS
+from etcd_node import Etcd, start_etcd
+from fleet import HERE, Fleet
+from harness import Process, Quorum, wait_for
+
+VARIANTS = ("prepared", "unprepared", "defaults", "etcd")
+Route = Callable[[int], str | None]
+
+
+class Traffic:
+    """Updates all shards, and records the gaps between the acknowledgements of each."""
+
+    def __init__(self, box: Quorum, route: Route) -> None:
+        self.route, self.socket = route, box.enter_context(socket.socket(type=socket.SOCK_DGRAM))
+        self.values, self.served_at = [0] * SHARDS, [0.0] * SHARDS
+        self.owners = [0] * SHARDS  # ports
+        self.longest_gap_s, self.last_move, self.lost_updates = 0.0, 0.0, 0
+        for work in (self.send, self.receive):
+            threading.Thread(target=work, daemon=True).start()
+
+    def send(self) -> None:
+        with contextlib.suppress(OSError):
+            while True:
+                by_address = collections.defaultdict(list)
+                for shard in range(SHARDS):
+                    if address := self.route(shard):
+                        by_address[address].append(shard)
+                for address, shards in by_address.items():
+                    self.socket.sendto(bytes(shards), ("127.0.0.1", int(address.split(":")[1])))
+                time.sleep(0.01)
+
+    def receive(self) -> None:
+        with contextlib.suppress(OSError):
+            while True:
+                (answer, (_, port)), now = self.socket.recvfrom(1 << 16), time.monotonic()
+                for shard, value in json.loads(answer):
+                    self.longest_gap_s = max(self.longest_gap_s, now - self.served_at[shard])
+                    self.lost_updates += max(self.values[shard] + 1 - value, 0)
+                    self.last_move = self.last_move if self.owners[shard] == port else now
+                    self.values[shard], self.served_at[shard], self.owners[shard] = value, now, port
+
+
+def route_by_kvorum(box: Quorum) -> Route:
+    box.init("--cluster-id=bench")
+    router = box.enter_context(kvorum.Router(box.enter_context(kvorum.Client(box.endpoints)), "shards"))
+    keys = {kvorum.partition_for(str(number), SHARDS): str(number) for number in range(100 * SHARDS)}
+    return lambda shard: router.address_for(keys[shard])
+
+
+def route_by_etcd(box: Quorum) -> Route:
+    start_etcd(box)
+    etcd, keys = Etcd(box.addresses[1]), {}
+
+    def follow() -> None:
+        nonlocal keys
+        with contextlib.suppress(OSError, http.client.HTTPException):
+            for _ in etcd.changes():
+                keys = etcd.read()
+
+    threading.Thread(target=follow, daemon=True).start()
+    return lambda shard: keys.get(f"claim/{shard}")
+
+
+class Deployment:
+    def __init__(self, box: Quorum, variant: str) -> None:
+        self.box, self.variant = box, variant
+        self.traffic = Traffic(box, route_by_etcd(box) if variant == "etcd" else route_by_kvorum(box))
+        self.pods: list[Process] = []
+        self.start(4)
+        if variant != "etcd":
+            delay_ms = 0 if variant == "defaults" else 30_000
+            Fleet(box).create_shards(SHARDS, f"--config=levelling.delay.ms={delay_ms}")
+        self.settle()
+
+    def start(self, count: int) -> None:
+        self.pods += [self.box.spawn(HERE / "cache_node.py", self.variant, self.box.free_address(), self.box.endpoints,
+                                     self.box.folder) for _ in range(count)]
+        for pod in self.pods:
+            pod.expect("^ready")
+
+    def stop(self, count: int) -> None:
+        stopping, self.pods = self.pods[:count], self.pods[count:]
+        for pod in stopping:
+            print("stop", file=pod.popen.stdin, flush=True)
+        assert not any(pod.wait() for pod in stopping)
+
+    def settle(self) -> None:
+        """Waits until every pod serves, all shards answer, and no shard has moved for longer than a load."""
+        start, traffic = time.monotonic(), self.traffic
+        wait_for(lambda: len(set(traffic.owners)) == len(self.pods)
+                 and min(traffic.served_at) > max(start, traffic.last_move) + 3, self.pods[-1], timeout=300)
+
+    def scale(self) -> None:
+        self.start(2)
+        self.settle()
+        self.stop(2)
+
+    def roll(self) -> None:
+        for _ in range(4):
+            self.start(1)
+            self.stop(1)
+
+    def kill(self) -> None:
+        self.pods.pop().kill()
+
+    def loads(self) -> int:
+        return sum(len(process.find("^loading")) for _, process in self.box.processes)
+
+    def measure(self, event: Callable[["Deployment"], None]) -> tuple[float, int]:
+        """Returns the longest gap in milliseconds, and the number of loads."""
+        self.traffic.longest_gap_s, loads = 0, self.loads()
+        event(self)
+        self.settle()
+        assert event is Deployment.kill or not self.traffic.lost_updates, "a planned move has lost updates"
+        return 1000 * self.traffic.longest_gap_s, self.loads() - loads
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("bin_dir", type=Path)
+    parser.add_argument("--variants", nargs="+", choices=VARIANTS, default=VARIANTS)
+    parser.add_argument("--runs", type=int, default=3)
+    args = parser.parse_args()
+    events = {"4 to 6 nodes and back": Deployment.scale, "rolling deploy": Deployment.roll, "kill": Deployment.kill}
+    results = collections.defaultdict(list)
+    for variant in list(args.variants) * args.runs:
+        with contextlib.closing(Quorum(args.bin_dir)) as box:
+            deployment = Deployment(box, variant)
+            for name, event in events.items():
+                results[variant, name].append(deployment.measure(event))
+    print("| Variant | Event | Longest gap, median | Worst | Loads, median |\n|---|---|---|---|---|")
+    for (variant, name), runs in results.items():
+        gaps, loads = zip(*runs)
+        print(f"| {variant} | {name} | {statistics.median(gaps):,.0f} ms | {max(gaps):,.0f} ms "
+              f"| {statistics.median(loads)} |")
+
+
+if __name__ == "__main__":
+    main()

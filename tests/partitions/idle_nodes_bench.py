@@ -1,0 +1,75 @@
+#!/usr/bin/python3
+"""Measures what idle ephemeral nodes cost three controllers with the default settings.
+
+One process runs all nodes with the C++ library, each with its own connections and ten partitions. After the
+measurement, that process is paused until all leases have ended. Finally the nodes stop.
+"""
+import argparse
+import re
+import signal
+import time
+from pathlib import Path
+
+from fleet import Fleet, Member
+from harness import Quorum, run, wait_for
+
+
+def cpu_seconds(quorum: Quorum) -> float:
+    # This is the id of a process's CPU clock, as clock_getcpuclockid returns it on Linux.
+    return sum(time.clock_gettime(~node.popen.pid << 3 | 2) for node in quorum.nodes.values())
+
+
+def client_bytes(quorum: Quorum) -> int:
+    sockets = "".join(run("ss", "-tinH", f"sport = :{address.split(':')[1]}") for address in quorum.addresses.values())
+    return sum(map(int, re.findall(r"bytes_(?:sent|received):(\d+)", sockets)))
+
+
+def ephemeral_nodes(quorum: Quorum) -> list[int]:
+    """Returns the number of replicas on each."""
+    brokers = quorum.ctl("broker", "list", "--limit=10000")["brokers"]
+    return [each["replica_count"] for each in brokers if each["ephemeral"]]
+
+
+def await_open(quorum: Quorum, driver: Member, count: int) -> None:
+    """Waits until every node has its ten partitions open."""
+    def is_open() -> bool:
+        opened, closed = map(int, driver.ask("crowd", count))
+        return opened - closed == 10 * count and ephemeral_nodes(quorum) == [10] * count
+    wait_for(is_open, driver.process, timeout=300, interval=0.5)
+
+
+def measure(quorum: Quorum, count: int, seconds: float) -> None:
+    driver = Fleet(quorum).add("cpp", 9, relayed=False)
+    quorum.ctl("topic", "create", "crowd", "--exclusive", f"-p{10 * count}")
+    await_open(quorum, driver, count)
+    time.sleep(3)  # lets the last reports of the start end
+    offset, traffic, cpu = quorum.high_watermark(), client_bytes(quorum), cpu_seconds(quorum)
+    time.sleep(seconds)
+    cpu, traffic, records = cpu_seconds(quorum) - cpu, client_bytes(quorum) - traffic, quorum.high_watermark() - offset
+    driver.process.freeze()
+    wait_for(lambda: not ephemeral_nodes(quorum), interval=1)
+    driver.process.popen.send_signal(signal.SIGCONT)
+    start = time.monotonic()
+    await_open(quorum, driver, count)
+    recovery_s = time.monotonic() - start
+    driver.ask("crowd", 0)
+    wait_for(lambda: not ephemeral_nodes(quorum), "all registrations end", interval=1)
+    print(f"| {count:,} | {100 * cpu / seconds:.1f}% | {traffic / seconds / 1000:,.0f} kB/s | {records / seconds:.1f} "
+          f"| {recovery_s:.1f} s |", flush=True)
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("bin_dir", type=Path)
+    parser.add_argument("--nodes", nargs="+", type=int, default=[100, 1000])
+    parser.add_argument("--seconds", type=float, default=18)
+    args = parser.parse_args()
+    print("| Nodes | CPU | Client traffic | Records per second, 2 without nodes | Open and even after a pause |")
+    print("|---|---|---|---|---|")
+    for count in args.nodes:
+        with Quorum(args.bin_dir) as quorum:
+            measure(quorum, count, args.seconds)
+
+
+if __name__ == "__main__":
+    main()
