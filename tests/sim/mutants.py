@@ -53,7 +53,7 @@ def run(command, mutant):
 
 
 def simulate(binary, name, options):
-    mode = ["--kafka"] if name.startswith("Kafka") else []
+    mode = ["--kafka"] if name.startswith("Kafka") else ["--services"] if name.startswith("Service") else []
     code, output = run([binary, "--seeds", str(options.seeds), "--base", str(options.base),
                         "--jobs", str(options.jobs), *mode], name)
     if code == 0:

@@ -457,8 +457,10 @@ void Nemesis::BendClock() {
     machine->CalmClock();
     return;
   }
-  const int64_t ppm = random_.OneIn(1, 2) ? -LogUniform(random_, 1000, -kSlowestClockPpm)
-                                          : LogUniform(random_, 1000, kFastestClockPpm);
+  const int64_t drawn = random_.OneIn(1, 2) ? -LogUniform(random_, 1000, -kSlowestClockPpm)
+                                            : LogUniform(random_, 1000, kFastestClockPpm);
+  const int64_t limit = world_.options.max_clock_fault_ppm;
+  const int64_t ppm = std::clamp(drawn, -limit, limit);
   world_.log.Hit(Mark::kClockRate);
   world_.log.Line("clock of {} is {} ppm fast", machine->id(), ppm);
   machine->SetClockDrift(ppm);

@@ -80,6 +80,7 @@ struct SimOptions {
   // Kafka is enabled, and the brokers are models of Kafka's. Their ids differ from all
   // controllers'.
   bool kafka = false;
+  int64_t max_clock_fault_ppm = 1'000'000;  // bounds the drift that the nemesis causes
   int first_broker_id = 0;
   int filtered_subscribers = 0;
   int session_clients = 0;

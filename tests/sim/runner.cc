@@ -16,6 +16,7 @@
 
 #include "server/base/check.h"
 #include "tests/sim/nemesis.h"
+#include "tests/sim/services/service_run.h"
 #include "tests/sim/simulation.h"
 
 namespace kvorum::sim {
@@ -38,7 +39,9 @@ struct SeedReport {
 std::string ReplayCommand(uint64_t seed, const RunnerOptions& options) {
   return fmt::format("kvorum_sim --seed {} --seconds {}{}", seed,
                      std::chrono::duration_cast<std::chrono::seconds>(options.fault_phase).count(),
-                     options.kafka ? " --kafka" : "");
+                     options.kafka      ? " --kafka"
+                     : options.services ? " --services"
+                                        : "");
 }
 
 RunResult RunSeed(uint64_t seed, const RunnerOptions& options) {
@@ -47,10 +50,11 @@ RunResult RunSeed(uint64_t seed, const RunnerOptions& options) {
   });
   SimOptions drawn = DrawOptions(seed, options.fault_phase, options.kafka);
   drawn.print_events = options.print_events;
-  const RunResult result = Simulation(drawn).Run();
+  const auto run = [&] { return options.services ? RunService(drawn) : Simulation(drawn).Run(); };
+  const RunResult result = run();
   if (options.check_determinism || seed % kDeterminismSample == 0) {
     drawn.print_events = false;
-    const RunResult again = Simulation(drawn).Run();
+    const RunResult again = run();
     KVORUM_CHECK(again.hash == result.hash && again.events == result.events,
                  "two runs of seed {} differ: hash {:016x} and {:016x}, events {} and {}", seed,
                  result.hash, again.hash, result.events, again.events);
@@ -245,6 +249,7 @@ uint64_t RunRegressions(const std::string& path) {
     options.jobs = 1;
     std::string mode;
     options.kafka = words >> mode && mode == "kafka";
+    options.services = mode == "services";
     options.fault_phase = std::chrono::seconds(fault_seconds);
     failed += RunManySeeds(options);
   }

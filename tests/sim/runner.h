@@ -14,6 +14,7 @@ struct RunnerOptions {
   int jobs = 2;
   Duration fault_phase = std::chrono::seconds(30);
   bool kafka = false;  // see SimOptions
+  bool services = false;  // see RunService
   bool print_events = false;
   bool keep_going = false;         // after a failing seed
   bool check_determinism = false;  // run each seed twice
@@ -28,7 +29,7 @@ void RunOneSeed(const RunnerOptions& options);
 // paths that were required and not reached.
 uint64_t RunManySeeds(const RunnerOptions& options);
 
-// Replays the lines of a file: "<seed> <fault seconds> [kafka]  # what it found". Returns the
+// Replays the lines of a file: "<seed> <fault seconds> [mode]  # what it found". Returns the
 // failures.
 uint64_t RunRegressions(const std::string& path);
 

@@ -44,6 +44,8 @@ int main(int argc, char** argv) {
   app.add_option("--seconds", fault_seconds, "Virtual length of the phase with faults")
       ->check(CLI::Range(1, 3600));
   app.add_flag("--kafka", options.kafka, "Run a Kafka cluster with models of stock brokers");
+  app.add_flag("--services", options.services, "Run a sharded service on exclusive topics")
+      ->excludes("--kafka");
   app.add_flag("--log", options.print_events, "Print every event");
   app.add_flag("--keep-going", options.keep_going, "Go on after a failing seed");
   app.add_flag("--require-marks", options.require_marks, "Fail if a rare path was never reached");

@@ -43,6 +43,7 @@ class Simulation {
   // A scripted scenario drives these instead of calling Run.
   World& world() { return world_; }
   const BrokerModels& brokers() const { return brokers_; }
+  Nemesis& nemesis() { return *nemesis_; }
 
  private:
   void MakeControllers();

@@ -1,0 +1,11 @@
+#pragma once
+
+#include "tests/sim/simulation.h"
+
+namespace kvorum::sim {
+
+// Runs a sharded service under the faults of controllers, nodes and operators, and checks
+// invariants 53 to 55 and L12.
+RunResult RunService(SimOptions options);
+
+}  // namespace kvorum::sim
