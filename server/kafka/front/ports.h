@@ -11,6 +11,7 @@
 
 #include "absl/status/statusor.h"
 #include "kvorum/v1/quorum.pb.h"
+#include "server/base/port_state.h"
 #include "server/base/time.h"
 #include "server/controller/commands.h"
 #include "server/controller/request_context.h"
@@ -68,12 +69,6 @@ class Backend {
   virtual void ChangeVoters(std::string_view /*api*/, VoterChange /*change*/,
                             RequestContext /*context*/,
                             std::function<void(absl::Status)> /*done*/) {}
-};
-
-enum class PortState : uint8_t {
-  kOpen,
-  kRefused,  // the host is up, and no process listens on the port
-  kUnknown,  // no response in time, no route, or the name does not resolve
 };
 
 // The Kafka loop's surroundings: sockets and a clock in production, their models in the simulator.

@@ -28,10 +28,9 @@
 #include "server/kafka/net/admission.h"
 #include "server/kafka/net/connection.h"
 #include "server/kafka/net/node_backend.h"
-#include "server/net/connect_probe.h"
 #include "server/net/connection_acceptor.h"
-#include "server/net/host_lookup.h"
 #include "server/net/listening_sockets.h"
+#include "server/net/tcp_probes.h"
 #include "server/runtime/clock.h"
 #include "server/runtime/fair_queue.h"
 
@@ -48,13 +47,6 @@ std::string AddressOf(const asio::ip::address& address) {
   return address.is_v6() && address.to_v6().is_v4_mapped()
              ? asio::ip::make_address_v4(asio::ip::v4_mapped, address.to_v6()).to_string()
              : address.to_string();
-}
-
-PortState ToPortState(ProbeResult result) {
-  if (result == ProbeResult::kConnected) {
-    return PortState::kOpen;
-  }
-  return result == ProbeResult::kRefused ? PortState::kRefused : PortState::kUnknown;
 }
 
 }  // namespace
@@ -131,8 +123,7 @@ class KafkaListener::Loop final : private Host, private LoginHost, private Fenci
     if (thread_.joinable()) {
       thread_.join();
     }
-    lookup_.Stop();
-    probe_.Stop();
+    dialer_.Stop();
     hasher_.stop();
     hasher_.join();
     encoder_.join();
@@ -348,20 +339,14 @@ class KafkaListener::Loop final : private Host, private LoginHost, private Fenci
   }
   void TryPort(const std::string& host, uint16_t port,
                std::function<void(PortState)> done) override {
-    const auto finish = [this, done = std::move(done)](ProbeResult result) {
-      Post([done, result] { done(ToPortState(result)); });
+    const auto finish = [this, done = std::move(done)](PortState state) {
+      Post([done, state] { done(state); });
     };
-    const auto connect = [this, finish](SocketAddresses addresses) {
-      probe_.Probe(std::move(addresses), finish);
-    };
-    if (const std::optional<SocketAddress> address = ParseNumeric(host, port)) {
-      connect({*address});
-    } else if (!lookup_.Start(host, port, connect)) {
+    if (!dialer_.TryPort(host, port, finish)) {
       Report(
           fmt::format("cannot probe the broker at {}:{}, because no thread is available for the "
                       "DNS lookup; raise the process's task limit",
                       host, port));
-      finish(ProbeResult::kSilent);
     }
   }
 
@@ -410,8 +395,7 @@ class KafkaListener::Loop final : private Host, private LoginHost, private Fenci
   FairQueue large_requests_{/*pauses=*/true};
   asio::thread_pool encoder_{2};  // one snapshot and one range of the log at a time
   asio::thread_pool hasher_{1};
-  ConnectProbe probe_;
-  HostLookup lookup_;
+  PortDialer dialer_;
   AbsentNode absent_node_;
   const std::unique_ptr<NodeBackend> node_;
   Front front_;

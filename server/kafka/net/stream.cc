@@ -1,15 +1,15 @@
 #include "server/kafka/net/stream.h"
 
-#include <netinet/tcp.h>
 #include <openssl/err.h>
 #include <poll.h>
-#include <sys/ioctl.h>
 
 #include <algorithm>
 #include <asio/post.hpp>
 #include <asio/read.hpp>
 #include <asio/write.hpp>
 #include <utility>
+
+#include "server/net/tcp_probes.h"
 
 namespace kvorum::kafka {
 
@@ -126,26 +126,7 @@ bool Stream::HasHungUp() const {
   return !is_open() || ::poll(&polled, 1, 0) > 0;
 }
 
-std::optional<Duration> Stream::ProbeSilence() const {
-  constexpr int kIdleSeconds = 1;
-  constexpr int kMaxUnansweredProbes =
-      127;  // the highest value; after them Linux resets the connection
-  tcp_info info{};
-  socklen_t size = sizeof(info);
-  int queued = 0;
-  // Setting the idle time sends a keepalive at once if the connection has been idle for that long.
-  if (::getsockopt(fd_, IPPROTO_TCP, TCP_INFO, &info, &size) != 0 ||
-      ::ioctl(fd_, TIOCOUTQ, &queued) != 0 ||
-      ::setsockopt(fd_, IPPROTO_TCP, TCP_KEEPCNT, &kMaxUnansweredProbes, sizeof(int)) != 0 ||
-      ::setsockopt(fd_, IPPROTO_TCP, TCP_KEEPIDLE, &kIdleSeconds, sizeof(int)) != 0) {
-    return std::nullopt;
-  }
-  // No keepalive is sent while the receive window of a paused peer is full.
-  if (queued > 0 && info.tcpi_unacked == 0) {
-    return std::nullopt;
-  }
-  return std::chrono::milliseconds(std::min(info.tcpi_last_ack_recv, info.tcpi_last_data_recv));
-}
+std::optional<Duration> Stream::ProbeSilence() const { return ProbeTcpSilence(fd_); }
 
 void Stream::Close() {
   asio::error_code ignored;

@@ -166,13 +166,13 @@ void SimListener::Encode(std::function<std::string()> work, std::function<void(s
 }
 
 void SimListener::TryPort(const std::string& host, uint16_t /*port*/,
-                          std::function<void(kafka::PortState)> done) {
-  kafka::PortState state = kafka::PortState::kUnknown;
+                          std::function<void(PortState)> done) {
+  PortState state = PortState::kUnknown;
   const auto broker = world_.listening_brokers.find(host);
   if (broker != world_.listening_brokers.end() &&
       !world_.IsCut(broker->second, process_.id().node)) {
     world_.log.Hit(Mark::kKafkaProbeAccepted);
-    state = kafka::PortState::kOpen;
+    state = PortState::kOpen;
   }
   PostAfter(world_.network_faults.max_delay, [done = std::move(done), state] { done(state); });
 }

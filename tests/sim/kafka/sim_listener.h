@@ -62,7 +62,7 @@ class SimListener final : public CommitFeed, private kafka::Backend, private kaf
   void Warn(kafka::ConnectionId connection, std::string_view problem) override;
   void Encode(std::function<std::string()> work, std::function<void(std::string)> done) override;
   void TryPort(const std::string& host, uint16_t port,
-               std::function<void(kafka::PortState)> done) override;
+               std::function<void(PortState)> done) override;
 
   // Wraps `done`, so that a reply from the node loop reaches it on this loop.
   template <typename T>
