@@ -38,7 +38,7 @@ ActiveController::ActiveController(const ControllerConfig& config, uint64_t gene
       plan_(log, config.max_recent_changes, config.max_idle_interval, generation),
       brokers_(
           config.broker_session_timeout, plan_,
-          [this](BrokerId broker) { replies_.OnReport(broker); }, config.probe_port),
+          [this](BrokerId broker) { replies_.OnReport(broker); }, config.broker_network),
       replies_(config_, generation, plan_, brokers_.sessions()),
       sessions_({config_, plan_, replies_, [this](Now now) { return MakeContext(now); }}),
       exclusive_(plan_, brokers_.declines(), brokers_.node_reports(), generation,
@@ -217,7 +217,7 @@ void ActiveController::HandleHoldSession(Now now, const v1::HoldSessionRequest& 
   status.Update(
       brokers_.CheckSender(request.broker_id(), request.broker_epoch(), /*applied_offset=*/0));
   if (status.ok()) {
-    brokers_.Hold(request, hold, context.caller, std::move(done));
+    brokers_.Hold(request, hold, context, std::move(done));
   } else {
     ReplyToReport<v1::HoldSessionResponse>(now, std::move(status), std::move(done));
   }

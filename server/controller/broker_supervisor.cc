@@ -53,7 +53,7 @@ void BrokerSupervisor::Stop() {
 }
 
 void BrokerSupervisor::ForgetSessions() {
-  crashes_.Clear();
+  early_fencing_.Clear();
   pending_fence_.reset();
   log_ends_.Clear();
   KVORUM_MUTANT(R28, return;);
@@ -61,7 +61,7 @@ void BrokerSupervisor::ForgetSessions() {
 }
 
 void BrokerSupervisor::StopFencing() {
-  crashes_.Clear();
+  early_fencing_.Clear();
   next_check_ = kNever;
   held_sessions_.EndAll(
       MakeError(ErrorReason::SHUTTING_DOWN, "this controller is stopping; use another one"));
@@ -93,6 +93,9 @@ absl::StatusOr<BrokerReportReply> BrokerSupervisor::HandleReport(Now now,
   } else {
     reply = Acknowledge(std::get<v1::AcknowledgeMetadataRequest>(report));
   }
+  if (reply.ok()) {
+    early_fencing_.OnContact(id);
+  }
   // A failover may have interrupted this broker's fence, which left partitions without a leader.
   if (reply.ok() && is_first && Planned(id).is_active()) {
     plan_.AppendIfAny(now, ElectWhereLeaderless(*plan_.latest(), id));
@@ -111,6 +114,7 @@ void BrokerSupervisor::NoteRefusedReport(const BrokerReport& report) {
           sessions_.Touch(
               id, BrokerEpoch(request.broker_epoch()),
               has_reported ? std::optional(Offset(request.applied_offset())) : std::nullopt);
+          early_fencing_.OnContact(id);
         }
       },
       report);
@@ -155,9 +159,8 @@ absl::StatusOr<v1::HeartbeatResponse> BrokerSupervisor::Heartbeat(
   }
   plan_.AppendIfAny(now, SetCordonedLogDirs(*plan_.latest(), request));
   NoteLogEnds(now, request);
-  crashes_.OnHeartbeat(id);
-  plan_.AppendIfAny(now,
-                    UpdateStalledBrokers(*plan_.latest(), sessions_, id, crashes_.IsWatched(id)));
+  plan_.AppendIfAny(
+      now, UpdateStalledBrokers(*plan_.latest(), sessions_, id, early_fencing_.IsWatched(id)));
 
   const BrokerState before = StateOf(Planned(id));
   if (before == BrokerState::kControlledShutdown) {
@@ -265,22 +268,22 @@ bool BrokerSupervisor::AreMovesApplied(BrokerId leaving) {
 }
 
 void BrokerSupervisor::Hold(const v1::HoldSessionRequest& request, HoldId hold,
-                            const CallerPtr& caller, HeldSessions::Done done) {
+                            const RequestContext& context, HeldSessions::Done done) {
   const HeldSessions::Holder holder{BrokerId(request.broker_id()),
-                                    BrokerEpoch(request.broker_epoch()), caller};
+                                    BrokerEpoch(request.broker_epoch()), context.caller};
   sessions_.Touch(holder.broker, holder.epoch, std::nullopt);
   held_sessions_.Add(holder, hold, std::move(done));
   if (request.early_fencing()) {
-    crashes_.Watch(holder.broker);
+    early_fencing_.Watch(holder.broker, context.peer);
   }
+  early_fencing_.OnContact(holder.broker);
 }
 
 void BrokerSupervisor::OnHoldEnded(HoldId hold, HoldEnd how) {
   const std::optional<HeldSessions::Holder> holder = held_sessions_.Remove(hold);
   if (holder.has_value() && how == HoldEnd::kCallerGone) {
     sessions_.MarkGone(holder->broker, holder->epoch);
-    crashes_.OnDisconnected(sessions_.now(), holder->broker);
-    next_check_ = std::min(next_check_, crashes_.NextDeadline());
+    early_fencing_.OnDisconnected(holder->broker);
   }
 }
 
@@ -297,7 +300,7 @@ void BrokerSupervisor::OnRegistrationChanged(Now now, BrokerId broker) {
   held_sessions_.End(broker, current == nullptr ? std::nullopt : std::optional(current->epoch));
   if (current == nullptr || sessions_.EpochOf(broker) != current->epoch) {
     sessions_.Remove(broker);
-    crashes_.Forget(broker);
+    early_fencing_.Forget(broker);
     sessions_.refusals().Forget(broker);
     if (log_ends_.Knows(broker)) {
       ForgetLogEnds();  // the new incarnation may have shorter logs, so all report again
@@ -396,12 +399,15 @@ void BrokerSupervisor::NoteListenerPulse(TimePoint now, Duration delay) {
 }
 
 void BrokerSupervisor::CheckSessions(Now now) {
+  early_fencing_.Poll();
+  if (now.now < next_check_) {
+    return;
+  }
   // A controller that stalled this long could not process heartbeats, so the delay must not count
   // against the brokers (KAFKA-15019).
   if (const Duration late = now.now - next_check_; late > check_interval_) {
     sessions_.Excuse(late);
   }
-  crashes_.HandleTimer(now.now);
   sessions_.NoteCommittedEnd(plan_.committed_end());
   // One at a time, oldest contact first, so that each removal can still elect among the rest
   // (KIP-631; mass fencing after a pause leaves partitions leaderless).
@@ -421,7 +427,7 @@ void BrokerSupervisor::CheckSessions(Now now) {
     ContinueFence(now);
     next_check_ = now.now;  // continue, or check the next broker, in the next turn
   } else {
-    next_check_ = std::min(now.now + check_interval_, crashes_.NextDeadline());
+    next_check_ = now.now + check_interval_;
   }
 }
 

@@ -13,10 +13,11 @@
 #include "server/controller/broker_sessions.h"
 #include "server/controller/broker_state.h"
 #include "server/controller/commands.h"
-#include "server/controller/crash_detector.h"
+#include "server/controller/grpc_evidence.h"
 #include "server/controller/held_sessions.h"
 #include "server/controller/log_ends.h"
 #include "server/controller/plan.h"
+#include "server/controller/request_context.h"
 
 namespace kvorum::controller {
 
@@ -30,13 +31,13 @@ class BrokerSupervisor {
  public:
   // `on_report` is called when a broker's applied or rejected offset may have changed.
   BrokerSupervisor(Duration session_timeout, Plan& plan, std::function<void(BrokerId)> on_report,
-                   PortProbe probe_port)
+                   BrokerNetwork* network)
       : check_interval_(session_timeout / kChecksPerSession),
         plan_(plan),
         on_report_(std::move(on_report)),
         sessions_(session_timeout),
-        crashes_(plan, sessions_, session_timeout, std::move(probe_port),
-                 std::bind_front(&BrokerSupervisor::EndSession, this)) {}
+        early_fencing_(plan, sessions_, session_timeout, network,
+                       std::bind_front(&BrokerSupervisor::EndSession, this)) {}
 
   // Gives every unfenced broker a full session, because its heartbeats went to the previous leader.
   void Start(TimePoint now);
@@ -63,7 +64,7 @@ class BrokerSupervisor {
   // are valid for a registered broker.
   absl::Status CheckSender(int32_t broker_id, int64_t broker_epoch, int64_t applied_offset) const;
   // Keeps a call open for as long as the broker's process runs. REQUIRES: CheckSender is OK.
-  void Hold(const v1::HoldSessionRequest& request, HoldId hold, const CallerPtr& caller,
+  void Hold(const v1::HoldSessionRequest& request, HoldId hold, const RequestContext& context,
             HeldSessions::Done done);
   // Ends the held calls for which `is_over` is true, such as those of callers that may no longer
   // act as their broker.
@@ -101,7 +102,7 @@ class BrokerSupervisor {
   void EndSession(TimePoint now, BrokerId broker, BrokerEpoch epoch);
   // Continues the current fence, or starts to fence the broker whose session expired first.
   void CheckSessions(Now now);
-  TimePoint NextDeadline() const { return next_check_; }
+  TimePoint NextDeadline() const { return std::min(next_check_, early_fencing_.NextDeadline()); }
   int64_t expired_sessions() const { return expired_sessions_; }  // since process start
 
  private:
@@ -143,7 +144,7 @@ class BrokerSupervisor {
   const std::function<void(BrokerId)> on_report_;
   FenceObserver on_fence_ = [](BrokerId, std::string_view) {};
   BrokerSessions sessions_;
-  CrashDetector crashes_;
+  GrpcEvidence early_fencing_;
   HeldSessions held_sessions_;
   LogEnds log_ends_;
   std::optional<PendingFence> pending_fence_;

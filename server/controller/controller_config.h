@@ -5,7 +5,7 @@
 
 #include "server/base/budget.h"
 #include "server/base/time.h"
-#include "server/controller/port_probe.h"
+#include "server/controller/broker_network.h"
 #include "server/metadata/access/authorization.h"
 #include "server/metadata/command.h"
 #include "server/metadata/requests/request_expiry.h"
@@ -19,7 +19,7 @@ struct ControllerConfig {
   MetadataLimits limits;
   BudgetRegistry* budgets = nullptr;  // optional; set by NodeRunner
   Duration broker_session_timeout = std::chrono::milliseconds(9000);
-  PortProbe probe_port;  // null: gRPC brokers are not fenced early
+  BrokerNetwork* broker_network = nullptr;  // null: gRPC brokers are not fenced early
   // A NoOp record after this long without any; zero: never. Keeps the committed end moving.
   Duration max_idle_interval = std::chrono::milliseconds(500);
   // How often partitions get their preferred leader back, zero: never; and how many at a time.

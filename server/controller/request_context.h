@@ -28,6 +28,8 @@ struct RequestContext {
   std::shared_ptr<Cancellation> cancellation = nullptr;  // null if nothing cancels the request
   std::shared_ptr<QuotaClient> quota_client = nullptr;   // null if no mutation quota applies
   bool may_run_in_place = true;  // on the caller's thread, if the node loop is idle
+  // The gRPC name of the connection's other end. It is set only for HoldSession.
+  std::string peer = std::string();
 
   // Returns the owner of the resources that the request holds. It borrows from this context.
   BudgetOwner owner() const { return BudgetOwnerOf(caller.get(), address); }

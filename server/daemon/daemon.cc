@@ -307,7 +307,7 @@ void Daemon::StartNode() {
   const AccessPolicy access = AccessPolicyOf(config_.security, refusal_log_);
   NodeConfig node = MakeNodeConfig(config_, properties_, client_endpoint_);
   node.controller.access = access;
-  node.controller.probe_port = std::bind_front(&BrokerPorts::Probe, &broker_ports_);
+  node.controller.broker_network = &broker_network_;
   node.raft.start = RandomSeed() | 1;  // 0 would say nothing
   LogInfo("node", "node={} cluster={} generation={:016x} seed={} start={:016x}",
           properties_.node_id, properties_.cluster_id, properties_.generation, seed,
@@ -360,7 +360,7 @@ absl::Status Daemon::Listen() {
       SuperUserCheckOf(config_.security, refusal_log_),
       [this] { return Diagnose(config_, cluster_member_.Describe(), Scrape().body); },
       [this](OverviewMaker::Done done) { overview_.AskOwn(std::move(done)); },
-      config_.stream_stall_timeout, config_.request_forwarding);
+      config_.stream_stall_timeout, config_.request_forwarding, client_sockets_);
   KVORUM_RETURN_IF_ERROR(
       server_->Start(ListenersOf(config_, [this](int fd) { kafka_->Adopt(fd); })));
   address_monitor_.Start();

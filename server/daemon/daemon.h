@@ -12,7 +12,7 @@
 #include "server/bootstrap/claim_store.h"
 #include "server/bootstrap/member_facts.h"
 #include "server/config/server_config.h"
-#include "server/daemon/broker_ports.h"
+#include "server/daemon/tcp_broker_network.h"
 #include "server/kafka/client/size_collector.h"
 #include "server/kafka/net/kafka_listener.h"
 #include "server/node/ports.h"
@@ -117,7 +117,8 @@ class Daemon {
   Observers observers_;
   NodeRunner runner_;
   rpc::PeerClient peers_;
-  BrokerPorts broker_ports_{runner_};
+  rpc::ClientSockets client_sockets_;
+  TcpBrokerNetwork broker_network_{runner_, client_sockets_};
   RecoveredState recovered_;
   std::unique_ptr<Storage> storage_;             // its completions go to runner_
   std::unique_ptr<kafka::KafkaListener> kafka_;  // null without kafka-listener

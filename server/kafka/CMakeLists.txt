@@ -7,7 +7,7 @@ file(GLOB take_over_sources CONFIGURE_DEPENDS take_over/*.cc)
 kvorum_library(kvorum_take_over SOURCES ${take_over_sources} DEPS kvorum_kraft_files kvorum_storage)
 target_compile_options(kvorum_take_over PRIVATE ${KVORUM_COLD_CODE})
 file(GLOB front_sources CONFIGURE_DEPENDS front/*.cc)
-kvorum_library(kvorum_kafka_front SOURCES ${front_sources} DEPS kvorum_kafka_view kvorum_scram absl::btree)
+kvorum_library(kvorum_kafka_front SOURCES ${front_sources} DEPS kvorum_controller kvorum_kafka_view kvorum_scram absl::btree)
 
 find_path(ASIO_INCLUDE_DIR asio.hpp REQUIRED)
 file(GLOB net_sources CONFIGURE_DEPENDS net/*.cc)

@@ -42,7 +42,7 @@ GrpcServer::GrpcServer(NodeRunner& runner, RequestObserver& observer, Health& he
                        ClusterHost& cluster, std::shared_ptr<Security> security,
                        const SuperUserCheck& check_super_user,
                        DiagnosisServiceImpl::Source diagnosis, OverviewServiceImpl::Source overview,
-                       Duration stall_timeout, bool forwards_requests)
+                       Duration stall_timeout, bool forwards_requests, ClientSockets& sockets)
     : security_(std::move(security)),
       budgets_(runner.budgets()),
       stalls_(stall_timeout),
@@ -54,7 +54,7 @@ GrpcServer::GrpcServer(NodeRunner& runner, RequestObserver& observer, Health& he
       unary_(std::make_unique<ClientServices>(*calls_, ListenerKind::kClients)),
       forwarded_(std::make_unique<ClientServices>(*calls_, ListenerKind::kControllers)),
       pipeline_(runner, observer, security_, stalls_),
-      streams_(runner.publisher(), observer, security_),
+      streams_(runner.publisher(), observer, security_, sockets),
       raft_(runner, security_),
       peer_cluster_(cluster, ListenerKind::kControllers, security_, check_super_user),
       overview_(std::move(overview), security_),

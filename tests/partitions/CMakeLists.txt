@@ -16,6 +16,10 @@ partitions_test(forwarding_test forwarding_test.py)
 partitions_test(sharded_service_test sharded_service_test.py)
 partitions_test(tutorial_test tutorial_test.py)
 kvorum_extended_tests(node_cpp_test slow_callbacks_cpp_test slow_callbacks_python_test sharded_service_test tutorial_test)
+partitions_test(lost_node_test lost_node_test.py)
+# It runs alone, because a controller that is starved of CPU time discards its evidence.
+set_tests_properties(lost_node_test PROPERTIES SKIP_RETURN_CODE 77 RUN_SERIAL TRUE)
+kvorum_extended_tests(lost_node_test)
 if(NOT KVORUM_SANITIZE)  # Java is not built there
   partitions_test(node_java_test node_test.py java)
   partitions_test(node_examples_test node_examples_test.py)

@@ -51,7 +51,7 @@ Front::Front(FrontConfig config, Backend& backend, Host& host, LoginHost* login_
       state_{.config = std::move(config)},
       logins_(state_, login_host),
       fetches_(state_, backend, host),
-      prober_(host),
+      prober_(std::bind_front(&Host::TryPort, &host)),
       missing_(state_, backend, host, prober_),
       early_fencing_(state_, backend, host, prober_, fencing_host),
       visibility_(state_, fetches_, host) {}

@@ -9,8 +9,8 @@
 #include "server/base/budget.h"
 #include "server/kafka/front/call.h"
 #include "server/kafka/front/cluster_state.h"
-#include "server/kafka/front/early_fencing.h"
 #include "server/kafka/front/fetch_server.h"
+#include "server/kafka/front/kafka_evidence.h"
 #include "server/kafka/front/logins.h"
 #include "server/kafka/front/missing_brokers.h"
 #include "server/kafka/front/ports.h"
@@ -94,9 +94,9 @@ class Front {
   ClusterState state_;
   Logins logins_;
   FetchServer fetches_;
-  PortProber prober_;
+  controller::PortProber prober_;
   MissingBrokers missing_;
-  EarlyFencing early_fencing_;
+  KafkaEvidence early_fencing_;
   VisibilityWaits visibility_;
 };
 

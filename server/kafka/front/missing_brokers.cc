@@ -9,6 +9,9 @@ namespace kvorum::kafka {
 
 namespace {
 
+using controller::Endpoints;
+using controller::ProbeOutcome;
+
 // Omits loopback listeners if there are others, because they would lead to this machine.
 Endpoints PreferRemote(const Endpoints& all) {
   Endpoints remote = all;

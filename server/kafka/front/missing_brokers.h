@@ -2,8 +2,8 @@
 
 #include <set>
 
+#include "server/controller/port_prober.h"
 #include "server/kafka/front/cluster_state.h"
-#include "server/kafka/front/port_prober.h"
 
 namespace kvorum::kafka {
 
@@ -16,7 +16,8 @@ class MissingBrokers {
   // After a normal failover every broker has sent a heartbeat by then, and none is probed.
   static constexpr Duration kFirstProbe = std::chrono::seconds(3);
 
-  MissingBrokers(const ClusterState& state, Backend& backend, Host& host, PortProber& prober)
+  MissingBrokers(const ClusterState& state, Backend& backend, Host& host,
+                 controller::PortProber& prober)
       : state_(state), backend_(backend), host_(host), prober_(prober) {}
 
   // Call it when the state has changed, and at NextDeadline().
@@ -37,7 +38,7 @@ class MissingBrokers {
   const ClusterState& state_;
   Backend& backend_;
   Host& host_;
-  PortProber& prober_;
+  controller::PortProber& prober_;
   Epoch epoch_{-1};
   bool has_seen_leader_ = false;  // before the current leadership
   // Healthy brokers may be waiting for a controller that hung or vanished. Otherwise an open port

@@ -11,8 +11,7 @@ enum class Socket : int {};
 inline constexpr Socket kNoSocket{-1};
 
 // Maps a call's peer to its socket, which gRPC does not expose. gRPC does not report closed sockets
-// either, so an entry is dropped when its descriptor is reused. Owned by StreamServiceImpl;
-// thread-safe.
+// either, so an entry is dropped when its descriptor is reused. Owned by Daemon; thread-safe.
 class ClientSockets {
  public:
   void Add(Socket socket) EXCLUDES_LOCK(mutex_);

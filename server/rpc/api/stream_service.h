@@ -19,10 +19,11 @@ class StreamServiceImpl final : public v1::MetadataStreamService::WithRawCallbac
                                     v1::MetadataStreamService::Service> {
  public:
   StreamServiceImpl(PublishRunner& publisher, RequestObserver& observer,
-                    std::shared_ptr<Security> security)
+                    std::shared_ptr<Security> security, ClientSockets& sockets)
       : publisher_(publisher),
         observer_(observer),
         security_(std::move(security)),
+        sockets_(sockets),
         writes_(publisher) {}
 
   grpc::ServerWriteReactor<grpc::ByteBuffer>* Subscribe(grpc::CallbackServerContext* context,
@@ -43,7 +44,7 @@ class StreamServiceImpl final : public v1::MetadataStreamService::WithRawCallbac
   PublishRunner& publisher_;
   RequestObserver& observer_;
   const std::shared_ptr<Security> security_;
-  ClientSockets sockets_;
+  ClientSockets& sockets_;
   StreamWrites writes_;
   DeliveryEncoder encoder_;  // publish loop only
 

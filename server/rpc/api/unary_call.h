@@ -117,6 +117,7 @@ class UnaryCalls {
           {observer_, method}, refusal, response}(known.ok() ? parsed.status() : known.status());
       return refusal;
     }
+    known->peer = context->peer();
     const controller::HoldId hold = next_hold_.fetch_add(1, std::memory_order_relaxed);
     auto* reactor = new HoldReactor(*this, hold, context->deadline());
     ages_.Begin(hold);

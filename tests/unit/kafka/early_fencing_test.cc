@@ -1,4 +1,4 @@
-#include "server/kafka/front/early_fencing.h"
+#include "server/controller/early_fencing.h"
 
 #include <gtest/gtest.h>
 
@@ -9,6 +9,8 @@
 
 namespace kvorum::kafka {
 namespace {
+
+using controller::EarlyFencing;
 
 // Broker N sends its heartbeats on connection 10 + N.
 class EarlyFencingTest : public FrontFixture {

@@ -1,34 +1,17 @@
-#include "server/kafka/front/early_fencing.h"
-
-#include <fmt/format.h>
+#include "server/controller/early_fencing.h"
 
 #include <algorithm>
 #include <string>
 #include <utility>
 
 #include "server/base/errors.h"
-#include "server/kafka/wire/broker_messages.h"
+#include "server/base/mutants.h"
 #include "server/metadata/topics/topic_settings.h"
 
-namespace kvorum::kafka {
-
-namespace {
-
-std::string DescribeSurvey(const Endpoints& reachable) {
-  if (reachable.empty()) {
-    return "cannot detect a crash, because the controller reaches none of its ports";
-  }
-  std::string ports;
-  for (const v1::Endpoint& endpoint : reachable) {
-    ports += fmt::format("{}{}:{}", ports.empty() ? "" : " or ", endpoint.host(), endpoint.port());
-  }
-  return fmt::format("detects a crash, unless a load balancer keeps {} open", ports);
-}
-
-}  // namespace
+namespace kvorum::controller {
 
 bool EarlyFencing::IsCurrent(BrokerId broker, const Watch& watch) const {
-  const Broker* registered = state_.image.brokers->Find(broker);
+  const Broker* registered = evidence_.brokers().Find(broker);
   return registered != nullptr && registered->is_active() && registered->epoch == watch.epoch;
 }
 
@@ -39,7 +22,7 @@ EarlyFencing::Watch* EarlyFencing::Find(BrokerId broker) {
 
 bool EarlyFencing::IsConnected(const Watch& watch) const {
   return std::ranges::any_of(watch.connections, [this](ConnectionId connection) {
-    return !fencing_host_->HasHungUp(connection);
+    return !evidence_.HasHungUp(connection);
   });
 }
 
@@ -50,24 +33,23 @@ bool EarlyFencing::IsAnotherDisconnected(BrokerId broker) const {
   });
 }
 
-Duration EarlyFencing::ProbeSilence(const Watch& watch) {
-  if (host_.now().now - watch.last_request < kQuietTime) {
+std::optional<Duration> EarlyFencing::ProbeSilence(const Watch& watch) {
+  if (evidence_.now() - watch.last_request < kQuietTime) {
     return Duration::zero();
   }
   Duration shortest = Duration::max();
   for (const ConnectionId connection : watch.connections) {
-    shortest = std::min(shortest, fencing_host_->ProbeSilence(connection).value_or(shortest));
+    shortest = std::min(shortest, evidence_.ProbeSilence(connection).value_or(shortest));
   }
-  return shortest == Duration::max() ? Duration::zero() : shortest;
+  return shortest == Duration::max() ? std::nullopt : std::optional(shortest);
 }
 
 EarlyFencing::Watch* EarlyFencing::NoteRequest(ConnectionId connection, BrokerId broker) {
-  const Broker* registered = state_.image.brokers->Find(broker);
-  if (fencing_host_ == nullptr || !state_.is_active() || !state_.is_open() ||
-      registered == nullptr) {
+  const Broker* registered = evidence_.brokers().Find(broker);
+  if (registered == nullptr) {
     return nullptr;
   }
-  const TimePoint now = host_.now().now;
+  const TimePoint now = evidence_.now();
   Watch& watch = watches_[broker];
   if (watch.id == 0 || watch.epoch != registered->epoch) {
     watch = {.id = ++last_watch_id_,
@@ -100,7 +82,7 @@ void EarlyFencing::OnHeartbeat(ConnectionId connection, BrokerId broker, BrokerE
 void EarlyFencing::OnRegistration(BrokerId broker, const Uuid& incarnation) {
   const Watch* watch = Find(broker);
   if (watch != nullptr && watch->failure == Failure::kDisconnected && !IsConnected(*watch) &&
-      state_.image.brokers->Find(broker)->incarnation != incarnation) {
+      evidence_.brokers().Find(broker)->incarnation != incarnation) {
     Fence(broker, *watch);
   }
 }
@@ -109,25 +91,25 @@ void EarlyFencing::OnClosed(ConnectionId connection) {
   for (auto& [broker, watch] : watches_) {
     if (watch.connections.erase(connection) > 0) {
       // A connection with a parked Fetch reports its end late, which must not restart the wait.
-      watch.last_close = watch.last_close > watch.last_request ? watch.last_close : host_.now().now;
+      watch.last_close = watch.last_close > watch.last_request ? watch.last_close : evidence_.now();
       ScheduleCheck(watch, kSettleTime);
     }
   }
 }
 
 void EarlyFencing::ScheduleCheck(Watch& watch, Duration delay) {
-  watch.check_at = std::min(watch.check_at, host_.now().now + delay);
+  watch.check_at = std::min(watch.check_at, evidence_.now() + delay);
   next_check_ = std::min(next_check_, watch.check_at);
 }
 
+void EarlyFencing::Clear() {
+  watches_.clear();
+  next_check_ = next_scan_ = kNever;
+  undisturbed_since_ = evidence_.now();
+}
+
 void EarlyFencing::Poll() {
-  const TimePoint now = host_.now().now;
-  if (!state_.is_active() || leader_epoch_ != state_.leader.epoch) {
-    leader_epoch_ = state_.leader.epoch;
-    watches_.clear();
-    next_check_ = next_scan_ = kNever;
-    undisturbed_since_ = now;
-  }
+  const TimePoint now = evidence_.now();
   if (now >= next_scan_) {
     Scan();
   }
@@ -163,13 +145,13 @@ void EarlyFencing::ProbeAll(BrokerId broker, Watch& watch, const Endpoints& endp
 }
 
 void EarlyFencing::Survey(BrokerId broker, Watch& watch) {
-  ProbeAll(broker, watch, state_.image.brokers->Find(broker)->endpoints,
+  ProbeAll(broker, watch, evidence_.PortsOf(*evidence_.brokers().Find(broker)),
            [this, broker](Watch& surveyed, ProbeOutcome outcome) {
-             backend_.NoteEarlyFencing(broker, DescribeSurvey(outcome.open));
+             evidence_.OnSurveyed(broker, outcome.open);
              surveyed.reachable = std::move(outcome.open);
              const bool is_reached = !surveyed.reachable.empty();
              surveyed.next_survey =
-                 host_.now().now + (is_reached ? kSurveyInterval : surveyed.survey_retry);
+                 evidence_.now() + (is_reached ? kSurveyInterval : surveyed.survey_retry);
              surveyed.survey_retry = is_reached
                                          ? kFirstSurveyRetry
                                          : std::min(2 * surveyed.survey_retry, kSurveyInterval);
@@ -181,57 +163,87 @@ void EarlyFencing::CheckPorts(BrokerId broker, Watch& watch) {
       IsConnected(watch)) {
     return;
   }
-  ProbeAll(broker, watch, watch.reachable,
-           [this, broker](Watch& checked, const ProbeOutcome& outcome) {
-             // Without a refusal, the failure could also be in a proxy or in this controller's
-             // network.
-             const bool is_doubtful =
-                 IsAnotherDisconnected(broker) || undisturbed_since_ > checked.last_close;
-             if (!outcome.open.empty() || IsConnected(checked) ||
-                 (!outcome.all_refused && is_doubtful)) {
-               return;
-             }
-             if (outcome.all_refused || host_.now().now >= checked.last_close + kReconnectTime) {
-               OnDisconnected(broker, checked);
-             } else {
-               ScheduleCheck(checked, kScanInterval);
-             }
-           });
+  ProbeAll(
+      broker, watch, watch.reachable, [this, broker](Watch& checked, const ProbeOutcome& outcome) {
+        KVORUM_MUTANT(OpenPortFenced, return OnDisconnected(broker, checked));
+        // Without a refusal, the failure could also be in a proxy or in this controller's
+        // network, or the broker could be paused and have a full accept queue.
+        const bool is_doubtful = IsAnotherDisconnected(broker) ||
+                                 undisturbed_since_ > checked.last_close ||
+                                 checked.last_close - checked.last_request > options_.pause_limit;
+        if (!outcome.open.empty() || IsConnected(checked) ||
+            (!outcome.all_refused && is_doubtful)) {
+          return;
+        }
+        if (outcome.all_refused || evidence_.now() >= checked.last_close + kReconnectTime) {
+          OnDisconnected(broker, checked);
+        } else {
+          ScheduleCheck(checked, kScanInterval);
+        }
+      });
 }
 
 // A proxy that stops looks like the death of every broker behind it.
 void EarlyFencing::OnDisconnected(BrokerId broker, Watch& watch) {
   watch.failure = Failure::kDisconnected;
   if (IsAnotherDisconnected(broker)) {
-    fencing_host_->OnNotFenced(broker, "another broker has lost its connections too");
+    evidence_.OnNotFenced(broker, "another broker has lost its connections too");
   } else {
     FenceIfSafe(broker, watch, Failure::kDisconnected);
   }
 }
 
+void EarlyFencing::TryToRefuteSilence(BrokerId broker, Watch& watch) {
+  if (!options_.probes_silent_brokers || watch.failure != Failure::kNone || watch.is_probing ||
+      prober_.is_busy()) {
+    return;
+  }
+  ProbeAll(broker, watch, watch.reachable, [this](Watch& probed, const ProbeOutcome& outcome) {
+    if (!outcome.open.empty()) {
+      probed.last_open = evidence_.now();
+    }
+  });
+}
+
+int EarlyFencing::CountActive() const {
+  int active = 0;
+  if (options_.is_opt_in) {
+    for (const auto& [id, watch] : watches_) {
+      active += int{IsCurrent(id, watch)};
+    }
+  } else {
+    for (const auto& [id, broker] : evidence_.brokers().brokers) {
+      active += int{broker->is_active()};
+    }
+  }
+  return active;
+}
+
 void EarlyFencing::Scan() {
-  const TimePoint now = host_.now().now;
-  const Duration limit = state_.config.silence_timeout;
+  const TimePoint now = evidence_.now();
+  const Duration limit = options_.silence_timeout;
   std::erase_if(watches_, [this](const auto& entry) {
     return entry.second.connections.empty() && !IsCurrent(entry.first, entry.second);
   });
-  int active = 0;
+  const int active = CountActive();
   int responsive = 0;
   int fetching = 0;
   std::map<BrokerId, Failure> failed;
-  for (const auto& [id, broker] : state_.image.brokers->brokers) {
-    active += int{broker->is_active()};
-    const Watch* watch = Find(id);
-    if (watch == nullptr || watch->connections.empty()) {
+  for (auto& [id, watch] : watches_) {
+    if (!IsCurrent(id, watch) || watch.connections.empty()) {
       continue;
     }
-    const Duration silence = ProbeSilence(*watch);
-    const bool is_stalled = state_.image.brokers->IsStalled(id);
-    responsive += int{silence <= limit / 2};
-    fetching += int{!is_stalled && now - watch->last_fetch < 2 * kQuietTime};
-    if (silence > limit) {
+    const std::optional<Duration> silence = ProbeSilence(watch);
+    const bool is_stalled = options_.expects_fetches && evidence_.brokers().IsStalled(id);
+    responsive += int{silence.has_value() && *silence <= limit / 2};
+    fetching += int{!is_stalled && now - watch.last_fetch < 2 * kQuietTime};
+    const Duration unrefuted = std::min(silence.value_or(Duration::zero()), now - watch.last_open);
+    if (unrefuted > limit / 2) {
+      TryToRefuteSilence(id, watch);
+    }
+    if (unrefuted > limit) {
       failed[id] = Failure::kSilent;
-    } else if (is_stalled && now - watch->last_fetch > state_.config.broker_session_timeout) {
+    } else if (is_stalled && now - watch.last_fetch > options_.session_timeout) {
       failed[id] = Failure::kNotFetching;
     }
   }
@@ -254,10 +266,11 @@ bool EarlyFencing::IsStillFailed(const Watch& watch) {
     case Failure::kDisconnected:
       return !IsConnected(watch);
     case Failure::kSilent:
-      return std::min(ProbeSilence(watch), host_.now().now - undisturbed_since_) >
-             state_.config.silence_timeout;
+      return std::min(ProbeSilence(watch).value_or(Duration::zero()),
+                      evidence_.now() - std::max(undisturbed_since_, watch.last_open)) >
+             options_.silence_timeout;
     case Failure::kNotFetching:
-      return host_.now().now - watch.last_fetch > state_.config.broker_session_timeout;
+      return evidence_.now() - watch.last_fetch > options_.session_timeout;
     case Failure::kNone:
       break;
   }
@@ -266,7 +279,7 @@ bool EarlyFencing::IsStillFailed(const Watch& watch) {
 
 std::string_view EarlyFencing::FindRisk(const MetadataImage& image, BrokerId broker,
                                         Failure failure) const {
-  if (failure == Failure::kDisconnected && host_.now().now < next_fencing_) {
+  if (failure == Failure::kDisconnected && evidence_.now() < next_fencing_) {
     return "a broker was fenced early within the last session timeout";
   }
   // The image may not show yet that other brokers are being fenced too.
@@ -292,11 +305,10 @@ std::string_view EarlyFencing::FindRisk(const MetadataImage& image, BrokerId bro
   return risk;
 }
 
-// The read is linearizable, so it also proves that this controller reaches a majority of the
-// voters.
 void EarlyFencing::FenceIfSafe(BrokerId broker, Watch& watch, Failure failure) {
   watch.failure = failure;
-  const auto decide = [this, broker, id = watch.id](const absl::StatusOr<ImagePtr>& image) {
+  const auto decide = [this, broker, id = watch.id](
+                          const absl::StatusOr<std::shared_ptr<const MetadataImage>>& image) {
     const Watch* failed = Find(broker);
     if (failed == nullptr || failed->id != id || !IsStillFailed(*failed)) {
       return;
@@ -304,24 +316,24 @@ void EarlyFencing::FenceIfSafe(BrokerId broker, Watch& watch, Failure failure) {
     const std::string risk = image.ok() ? std::string(FindRisk(**image, broker, failed->failure))
                                         : MessageOf(image.status());
     if (!risk.empty()) {
-      return fencing_host_->OnNotFenced(broker, risk);
+      return evidence_.OnNotFenced(broker, risk);
     }
     if (failed->failure == Failure::kDisconnected) {
-      next_fencing_ = host_.now().now + state_.config.broker_session_timeout;
+      next_fencing_ = evidence_.now() + options_.session_timeout;
     }
     Fence(broker, *failed);
   };
-  backend_.ReadImage(BrokerHeartbeatRequest::kApi.name, decide);
+  evidence_.ConfirmQuorum(decide);
 }
 
 // If the broker is healthy after all, its next heartbeat unfences it.
 void EarlyFencing::Fence(BrokerId broker, const Watch& watch) {
-  backend_.EndSession(broker, watch.epoch);
-  fencing_host_->OnFenced(broker, watch.failure == Failure::kDisconnected
-                                      ? "its connections closed and its port accepts no connection"
-                                  : watch.failure == Failure::kSilent
-                                      ? "its machine has stopped answering"
-                                      : "it has stopped fetching the metadata");
+  evidence_.EndSession(broker, watch.epoch,
+                       watch.failure == Failure::kDisconnected
+                           ? "its connections closed and its port accepts no connection"
+                       : watch.failure == Failure::kSilent
+                           ? "its machine has stopped answering"
+                           : "it has stopped fetching the metadata");
 }
 
-}  // namespace kvorum::kafka
+}  // namespace kvorum::controller

@@ -1,9 +1,9 @@
-#include "server/kafka/front/port_prober.h"
+#include "server/controller/port_prober.h"
 
 #include <memory>
 #include <utility>
 
-namespace kvorum::kafka {
+namespace kvorum::controller {
 
 void PortProber::Probe(const Endpoints& endpoints, std::function<void(ProbeOutcome)> done) {
   struct Round {
@@ -28,8 +28,8 @@ void PortProber::Probe(const Endpoints& endpoints, std::function<void(ProbeOutco
         round->done(std::move(round->outcome));
       }
     };
-    host_.TryPort(endpoint.host(), static_cast<uint16_t>(endpoint.port()), on_result);
+    try_port_(endpoint.host(), static_cast<uint16_t>(endpoint.port()), on_result);
   }
 }
 
-}  // namespace kvorum::kafka
+}  // namespace kvorum::controller

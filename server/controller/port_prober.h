@@ -1,13 +1,16 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <functional>
+#include <string>
+#include <utility>
 #include <vector>
 
 #include "kvorum/v1/common.pb.h"
-#include "server/kafka/front/ports.h"
+#include "server/base/port_state.h"
 
-namespace kvorum::kafka {
+namespace kvorum::controller {
 
 using Endpoints = std::vector<v1::Endpoint>;
 
@@ -17,10 +20,14 @@ struct ProbeOutcome {
   bool any_refused = false;
 };
 
-// Finds out whether a process listens on its ports. Owned by Front.
+// Finds out whether a process listens on its ports. Used by one loop only. Deterministic.
 class PortProber {
  public:
-  explicit PortProber(Host& host) : host_(host) {}
+  // Opens and closes a TCP connection, and later calls `done` on the prober's loop.
+  using TryPort = std::function<void(const std::string& host, uint16_t port,
+                                     std::function<void(PortState)> done)>;
+
+  explicit PortProber(TryPort try_port) : try_port_(std::move(try_port)) {}
 
   // Calls `done` when every port has a result, which is at once if there are no endpoints.
   void Probe(const Endpoints& endpoints, std::function<void(ProbeOutcome)> done);
@@ -30,8 +37,8 @@ class PortProber {
  private:
   static constexpr size_t kBusyProbes = 64;
 
-  Host& host_;
+  const TryPort try_port_;
   size_t in_flight_ = 0;
 };
 
-}  // namespace kvorum::kafka
+}  // namespace kvorum::controller
