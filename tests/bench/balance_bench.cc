@@ -27,6 +27,8 @@ void ExecuteScenario(benchmark::State& state) {
                     {"writes", worst.writes},
                     {"copied_over_dry_run", worst.copied_over_dry_run},
                     {"copied_over_needed", worst.copied_over_needed},
+                    {"copied_over_gained", worst.copied_over_gained},
+                    {"copied_over_stored", worst.copied_over_stored},
                     {"fullest_disk", worst.fullest_disk},
                     {"weakened_racks", worst.weakened_racks},
                     {"unreached", worst.unreached},

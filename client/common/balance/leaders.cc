@@ -34,13 +34,11 @@ class LeaderSpreader final : public Spreader {
  private:
   bool HasRates() const { return mean_rate_ >= kMinWriteRate; }
 
-  // The extra leader to each side leaves room to even out the writes.
-  Band TopicBand(int32_t topic, int32_t /*broker*/) const override {
-    const Band exact = Band::OfCount(topic_means_[topic]);
-    return {.share = exact.share, .low = exact.low - 1, .high = exact.high + 1};
-  }
-
-  Band CountBand(int32_t /*broker*/) const override {
+  Band CountBand(int32_t topic, int32_t /*broker*/) const override {
+    if (topic != kAllTopics) {
+      // The extra leader to each side leaves room to even out the writes.
+      return Band::OfCount(topic_means_[topic]).Widened(1);
+    }
     Band band = Band::OfCount(mean_count_, HasRates() ? mean_count_ * kLeaderCountTolerance : 0);
     band.low = HasRates() ? 0 : band.low;  // one busy partition can be a broker's entire share
     return band;
@@ -61,7 +59,7 @@ class LeaderSpreader final : public Spreader {
   }
 
   // Counts the elections that the move adds.
-  int Price(const Item& item, int32_t to) const override {
+  double Price(const Item& item, int32_t to) const override {
     const int32_t current = layout().partition(item.partition).replicas.front();
     return (item.broker == current ? 1 : 0) - (to == current ? 1 : 0);
   }

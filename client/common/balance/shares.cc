@@ -7,6 +7,12 @@
 namespace kvorum::balance {
 namespace {
 
+// A bulky partition exceeds both this part of a broker's bytes and this multiple of its mean
+// replica.
+constexpr double kBulkyPart = 0.1;
+constexpr double kBulkyOverMean = 3;
+constexpr double kMaxAdjustment = 2;
+
 struct Portion {
   double weight = 0;
   double least = 0;
@@ -79,7 +85,10 @@ std::vector<double> FractionsOf(const Layout& layout, bool by_count, int count,
 Shares::Shares(const Layout& layout, bool by_count)
     : topics_(layout.topic_count()),
       bytes_(layout.broker_count()),
-      replicas_(layout.broker_count()) {
+      replicas_(layout.broker_count()),
+      adjustments_(layout.broker_count(), 1),
+      is_bulky_(layout.partition_count()) {
+  std::vector<size_t> shape_of_partition;
   std::map<std::pair<int, Replicas>, size_t> known;
   for (int32_t i = 0; i < layout.partition_count(); ++i) {
     int count = 0;
@@ -96,6 +105,7 @@ Shares::Shares(const Layout& layout, bool by_count)
     if (shape == shapes_.size()) {
       shapes_.push_back({.fractions = FractionsOf(layout, by_count, count, taken_racks)});
     }
+    shape_of_partition.push_back(shape);
     ++shapes_[shape].partitions;
     shapes_[shape].bytes += static_cast<double>(BytesOf(layout.partition(i)));
     ++topics_[layout.partition(i).topic][shape];
@@ -105,6 +115,45 @@ Shares::Shares(const Layout& layout, bool by_count)
       bytes_[broker] += shape.bytes * shape.fractions[broker];
       replicas_[broker] += shape.partitions * shape.fractions[broker];
     }
+  }
+  adjusted_replicas_ = replicas_;
+  if (!by_count) {
+    Adjust(layout, shape_of_partition);
+  }
+}
+
+void Shares::Adjust(const Layout& layout, const std::vector<size_t>& shape_of_partition) {
+  std::vector<Load> bulky(layout.broker_count());
+  for (int32_t i = 0; i < layout.partition_count(); ++i) {
+    const Partition& partition = layout.partition(i);
+    const auto bytes = static_cast<double>(BytesOf(partition));
+    is_bulky_[i] = partition.is_excluded || std::ranges::any_of(layout.target(i), [&](int32_t on) {
+                     return bytes > kBulkyPart * bytes_[on] &&
+                            bytes * replicas_[on] > kBulkyOverMean * bytes_[on];
+                   });
+    if (!is_bulky_[i]) {
+      continue;
+    }
+    ++shapes_[shape_of_partition[i]].bulky_partitions;
+    shapes_[shape_of_partition[i]].bulky_bytes += bytes;
+    for (const int32_t broker : layout.target(i)) {
+      ++bulky[broker].replicas;
+      bulky[broker].bytes += BytesOf(partition);
+    }
+  }
+  for (const int32_t broker : layout.active()) {
+    double other_bytes = bytes_[broker];
+    double other_replicas = replicas_[broker];
+    for (const Shape& shape : shapes_) {
+      other_bytes -= shape.bulky_bytes * shape.fractions[broker];
+      other_replicas -= shape.bulky_partitions * shape.fractions[broker];
+    }
+    // Topics stay even if they are too small to make up for a bulky partition.
+    if (other_bytes > kBulkyPart * bytes_[broker]) {
+      const double missing = bytes_[broker] - static_cast<double>(bulky[broker].bytes);
+      adjustments_[broker] = std::clamp(missing / other_bytes, 0.0, kMaxAdjustment);
+    }
+    adjusted_replicas_[broker] = bulky[broker].replicas + adjustments_[broker] * other_replicas;
   }
 }
 

@@ -11,6 +11,8 @@ namespace {
 constexpr double kRoundingError = 1e-6;
 // A swap must shift at least this part of the weight that it moves.
 constexpr double kMinSwapEfficiency = 0.05;
+// A trade may copy at most this multiple of the weight by which it narrows a gap.
+constexpr double kMaxCopiedOverBenefit = 2;
 
 }  // namespace
 
@@ -74,13 +76,9 @@ int32_t Spreader::CountOf(int32_t topic, int32_t broker) const {
                              : topic_counts_.Get(topic, broker);
 }
 
-Band Spreader::BandOf(int32_t topic, int32_t broker) const {
-  return topic == kAllTopics ? CountBand(broker) : TopicBand(topic, broker);
-}
-
 bool Spreader::CountsAllow(int32_t topic, int32_t from, int32_t to) const {
-  return CountOf(topic, from) > BandOf(topic, from).low &&
-         CountOf(topic, to) < BandOf(topic, to).high;
+  return CountOf(topic, from) > StepBand(topic, from).low &&
+         CountOf(topic, to) < StepBand(topic, to).high;
 }
 
 bool Spreader::EvenOutCounts() {
@@ -96,7 +94,7 @@ bool Spreader::EvenOutCount(int32_t topic) {
   // Deficits come first, because filling them also removes most surpluses.
   for (const int sign : {-1, 1}) {
     for (const int32_t broker : layout_.active()) {
-      if (sign * BandOf(topic, broker).Excess(CountOf(topic, broker)) > 0) {
+      if (sign * CountBand(topic, broker).Excess(CountOf(topic, broker)) > 0) {
         has_moved = CorrectCount(topic, broker, sign) || has_moved;
       }
     }
@@ -108,7 +106,7 @@ bool Spreader::EvenOutCount(int32_t topic) {
 // partner whose count deviates most in the other direction.
 bool Spreader::CorrectCount(int32_t topic, int32_t broker, int sign) {
   const auto surplus = [&](int32_t of) {
-    return sign * (CountOf(topic, of) - BandOf(topic, of).share);
+    return sign * (CountOf(topic, of) - CountBand(topic, of).share);
   };
   const auto rank = [&](int32_t of) {
     return std::pair(std::round(surplus(of) / kRoundingError), sign * Deviation(of));
@@ -119,7 +117,7 @@ bool Spreader::CorrectCount(int32_t topic, int32_t broker, int sign) {
   }
   std::map<int32_t, Items> offers;  // by partner; the cheapest item is last
   const int32_t before = CountOf(topic, broker);
-  while (!partners.empty() && BandOf(topic, broker).Excess(CountOf(topic, broker)) != 0) {
+  while (!partners.empty() && CountBand(topic, broker).Excess(CountOf(topic, broker)) != 0) {
     const int32_t partner = partners.extract(partners.begin()).mapped();
     if (surplus(broker) - surplus(partner) <= 1 + kRoundingError) {
       break;
@@ -148,7 +146,9 @@ bool Spreader::Relay() { return RelayAcross(&Band::high) || RelayAcross(&Band::l
 
 // Searches breadth-first from the brokers above `bound` for one below it.
 bool Spreader::RelayAcross(double Band::* bound) {
-  const auto surplus = [&](int32_t of) { return CountOf(kAllTopics, of) - CountBand(of).*bound; };
+  const auto surplus = [&](int32_t of) {
+    return CountOf(kAllTopics, of) - CountBand(kAllTopics, of).*bound;
+  };
   std::vector<int32_t> queue;
   std::vector<bool> is_open(hosted_.size());
   for (const int32_t broker : layout_.active()) {
@@ -198,7 +198,13 @@ double Spreader::Score(const Trade& trade, int32_t from, int32_t to) const {
   const double shifted = given - taken;
   // The squared deviations fall by a multiple of shifted * headroom.
   const double headroom = 2 * Gap(from, to) - shifted;
-  if (std::min(shifted, headroom) <= kMinSwapEfficiency * (given + taken)) {
+  const double benefit = std::min(shifted, headroom);
+  if (benefit <= kMinSwapEfficiency * (given + taken)) {
+    return 0;
+  }
+  const double copied =
+      Copied(items_[trade.given], to) + (is_swap ? Copied(items_[trade.taken], from) : 0);
+  if (copied > kMaxCopiedOverBenefit * benefit) {
     return 0;
   }
   const bool is_allowed =
@@ -239,6 +245,7 @@ std::vector<Spreader::Trade> Spreader::FindTrades(int32_t from, int32_t to) cons
       }
       if (above != choices.begin()) {
         consider(std::prev(above)->second);
+        consider(choices.begin()->second);  // the lightest one copies the least
       }
     }
     if (best.score > 0) {
@@ -309,7 +316,8 @@ void Spreader::FindShortfalls(Shortfall::Kind of_counts, Shortfall::Kind of_weig
   };
   for (const int32_t broker : layout_.active()) {
     check(WeightBand(broker, tolerance), {of_weights, broker, std::nullopt, weights_[broker]});
-    check(CountBand(broker), {of_counts, broker, std::nullopt, 1.0 * CountOf(kAllTopics, broker)});
+    check(CountBand(kAllTopics, broker),
+          {of_counts, broker, std::nullopt, 1.0 * CountOf(kAllTopics, broker)});
   }
   for (int32_t topic = 0; topic < layout_.topic_count(); ++topic) {
     if (topics_[topic].empty() ||
@@ -317,7 +325,7 @@ void Spreader::FindShortfalls(Shortfall::Kind of_counts, Shortfall::Kind of_weig
       continue;
     }
     for (const int32_t broker : layout_.active()) {
-      check(TopicBand(topic, broker), {of_counts, broker, topic, 1.0 * CountOf(topic, broker)});
+      check(CountBand(topic, broker), {of_counts, broker, topic, 1.0 * CountOf(topic, broker)});
     }
   }
   for (const auto& [kind, example] : worst) {

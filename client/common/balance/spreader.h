@@ -19,6 +19,12 @@ struct Band {
   // Returns the band from `share` rounded down to `share` rounded up, or `margin` to each side if
   // that is wider.
   static Band OfCount(double share, double margin = 0);
+  // Returns this band with `amount` more to each side.
+  Band Widened(double amount) const { return {share, low - amount, high + amount}; }
+  // Returns this band, extended so that it contains `other`.
+  Band Including(const Band& other) const {
+    return {share, std::min(low, other.low), std::max(high, other.high)};
+  }
   // Returns the distance of `amount` from the band, which is negative below it.
   double Excess(double amount) const { return amount - std::clamp(amount, low, high); }
 };
@@ -56,12 +62,13 @@ class Spreader {
                       std::vector<Shortfall>& shortfalls) const;
 
  protected:
+  static constexpr int32_t kAllTopics = -1;
+
   Layout& layout() const { return layout_; }
   void Add(const Item& item);
 
  private:
   using Items = std::vector<int32_t>;  // indexes into items_
-  static constexpr int32_t kAllTopics = -1;
   static constexpr int32_t kNoItem = -1;
 
   // A step for the weights. It moves `given`, and moves `taken` in the opposite direction.
@@ -71,12 +78,16 @@ class Spreader {
     int32_t taken = kNoItem;
   };
 
-  virtual Band TopicBand(int32_t topic, int32_t broker) const = 0;
-  virtual Band CountBand(int32_t broker) const = 0;
+  // Returns the counts that need no correction. Here and below, `topic` can be kAllTopics.
+  virtual Band CountBand(int32_t topic, int32_t broker) const = 0;
+  // Returns the part of that band which the steps for later goals may use.
+  virtual Band StepBand(int32_t topic, int32_t broker) const { return CountBand(topic, broker); }
   virtual Band WeightBand(int32_t broker, double tolerance) const = 0;
   virtual bool MayMove(const Item& item, int32_t to) const = 0;
   // Ranks items that are equally useful. The one with the lowest price moves.
-  virtual int Price(const Item& item, int32_t to) const = 0;
+  virtual double Price(const Item& item, int32_t to) const = 0;
+  // Returns the weight that the move adds to the plan's copies. It is negative if it saves a copy.
+  virtual double Copied(const Item& /*item*/, int32_t /*to*/) const { return 0; }
   // Makes the change in the layout.
   virtual void Apply(const Item& item, int32_t to) = 0;
 
@@ -84,9 +95,7 @@ class Spreader {
   void Move(int32_t item, int32_t to);
   Items Movable(const Items& items, int32_t from, int32_t to) const;
 
-  // In these, `topic` can be kAllTopics.
   int32_t CountOf(int32_t topic, int32_t broker) const;
-  Band BandOf(int32_t topic, int32_t broker) const;
   bool CountsAllow(int32_t topic, int32_t from, int32_t to) const;
   bool EvenOutCount(int32_t topic);
   bool CorrectCount(int32_t topic, int32_t broker, int sign);

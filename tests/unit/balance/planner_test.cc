@@ -13,6 +13,8 @@ namespace {
 
 using testing::ElementsAre;
 
+constexpr int64_t kGigabyte = 1'000'000'000;
+
 Cluster SmallCluster(const std::vector<std::string>& racks, const std::vector<Replicas>& placed) {
   Cluster cluster;
   cluster.leader_work = LeaderWork::kNone;
@@ -47,6 +49,47 @@ TEST(PlannerTest, FillsNewBrokersWithFewBytesAndThenRests) {
     }
     EXPECT_TRUE(PlanMoves(cluster).moves.empty()) << seed;
   }
+}
+
+// Requests a rebalance of brokers without racks, with a topic for each (bytes, placement).
+Cluster ClusterOfTopics(size_t brokers,
+                        const std::vector<std::pair<int64_t, std::vector<Replicas>>>& topics) {
+  Cluster cluster;
+  cluster.rebalance.emplace();
+  cluster.leader_work = LeaderWork::kNone;
+  cluster.brokers.resize(brokers, {.capacity = 10'000 * kGigabyte, .room = 5'000 * kGigabyte});
+  for (int32_t topic = 0; topic < std::ssize(topics); ++topic) {
+    for (const Replicas& replicas : topics[topic].second) {
+      cluster.partitions.push_back({.topic = topic,
+                                    .replicas = replicas,
+                                    .in_sync = replicas,
+                                    .bytes = topics[topic].first});
+    }
+  }
+  return cluster;
+}
+
+TEST(PlannerTest, DoesNotSwapReplicasOfNearlyEqualSize) {
+  const MovePlan plan =
+      PlanMoves(ClusterOfTopics(2, {{10 * kGigabyte, {{0}, {0}}}, {8 * kGigabyte, {{1}, {1}}}}));
+  EXPECT_TRUE(plan.moves.empty());
+  ASSERT_EQ(plan.shortfalls.size(), 1);
+  EXPECT_EQ(plan.shortfalls[0].kind, Shortfall::Kind::kBytes);
+}
+
+TEST(PlannerTest, SpreadsConcentratedTopicsAlthoughTheBytesAreEven) {
+  const MovePlan plan = PlanMoves(ClusterOfTopics(
+      2, {{kGigabyte, std::vector(12, Replicas{0})}, {kGigabyte, std::vector(12, Replicas{1})}}));
+  EXPECT_EQ(plan.moves.size(), 10);
+  EXPECT_TRUE(plan.shortfalls.empty());
+}
+
+TEST(PlannerTest, ANewBrokerGetsNoWholeTopicToMakeUpForAnExcludedOne) {
+  Cluster cluster =
+      ClusterOfTopics(2, {{50 * kGigabyte, {{0}}}, {kGigabyte, std::vector(12, Replicas{0})}});
+  cluster.partitions[0].is_excluded = true;
+  EXPECT_THAT(PlanMoves(cluster).loads[1].replicas,
+              testing::AllOf(testing::Gt(7), testing::Lt(12)));
 }
 
 TEST(PlannerTest, PassesALeaderAlongBrokersThatShareNoPartition) {
