@@ -79,6 +79,7 @@ void BalanceView::AddBrokers(const BalanceInput& input, const std::set<BrokerId>
     found[id] = {.role = PlannerRoleOf(*broker, registered), .rack = broker->rack};
     if (const BrokerSizes* sizes = input.sizes.Find(id)) {
       found[id].capacity = sizes->capacity;
+      found[id].is_elastic = sizes->is_elastic;
       if (sizes->capacity == 0 && found[id].role == balance::Role::kActive) {
         found[id].role = balance::Role::kResting;  // all its volumes are cordoned
       }

@@ -16,28 +16,38 @@ int32_t CountTopics(const Cluster& cluster) {
   return count;
 }
 
+std::vector<double> WeighBrokers(const std::vector<Broker>& brokers) {
+  const auto is_sized = [](const Broker& broker) {
+    return broker.role == Role::kActive && broker.capacity > 0 && !broker.is_elastic;
+  };
+  double capacity = 0;
+  int sized = 0;
+  for (const Broker& broker : brokers) {
+    capacity += is_sized(broker) ? static_cast<double>(broker.capacity) : 0;
+    sized += is_sized(broker) ? 1 : 0;
+  }
+  std::vector<double> weights(brokers.size());
+  std::ranges::transform(brokers, weights.begin(), [&](const Broker& broker) {
+    return is_sized(broker) ? static_cast<double>(broker.capacity) * sized / capacity : 1;
+  });
+  return weights;
+}
+
 }  // namespace
 
 Layout::Layout(const Cluster& cluster)
     : cluster_(cluster),
       topic_count_(CountTopics(cluster)),
       topic_counts_(topic_count_),
-      loads_(cluster.brokers.size()) {
+      loads_(cluster.brokers.size()),
+      weights_(WeighBrokers(cluster.brokers)) {
   std::map<std::string_view, int32_t> racks;
-  double capacity = 0;
-  int sized = 0;
   for (int32_t i = 0; i < broker_count(); ++i) {
     racks_.push_back(broker(i).rack.empty() ? i : racks.emplace(broker(i).rack, i).first->second);
     rooms_.push_back(broker(i).room);
-    capacity += static_cast<double>(broker(i).capacity);
-    sized += broker(i).capacity > 0 ? 1 : 0;
     if (IsActive(i)) {
       active_.push_back(i);
     }
-  }
-  for (const Broker& each : cluster_.brokers) {
-    weights_.push_back(each.capacity > 0 ? static_cast<double>(each.capacity) * sized / capacity
-                                         : 1);
   }
   for (int32_t i = 0; i < partition_count(); ++i) {
     targets_.push_back(partition(i).replicas);

@@ -33,6 +33,8 @@ class Layout {
   const std::vector<int32_t>& active() const { return active_; }
   // Racks are numbered below broker_count(). A broker without a rack has one of its own.
   int32_t rack(int32_t index) const { return racks_[index]; }
+  // Returns an active broker's capacity relative to the mean, or 1 if it is unknown or elastic.
+  double weight(int32_t index) const { return weights_[index]; }
 
   bool IsActive(int32_t index) const { return broker(index).role == Role::kActive; }
   bool IsLeaving(int32_t index) const { return broker(index).role >= Role::kRemoving; }
@@ -64,7 +66,7 @@ class Layout {
   std::vector<Load> loads_;        // by broker, like the following
   std::vector<int64_t> rooms_;
   std::vector<int32_t> racks_;
-  std::vector<double> weights_;  // its capacity relative to the mean
+  std::vector<double> weights_;
   double total_bytes_ = 1;
   double total_replicas_ = 1;
 };

@@ -45,6 +45,7 @@ struct Broker {
   int64_t capacity = 0;              // in bytes; 0 if its sizes are unknown
   int64_t room = 0;                  // the bytes that it can receive without passing the disk limit
   int64_t room_for_one = INT64_MAX;  // the same for a single replica, which lies on one volume
+  bool is_elastic = false;           // its capacity does not determine its share
   std::vector<FullDisk> full_disks = {};
   Consent consent = {};  // of its removal
 };

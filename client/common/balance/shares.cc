@@ -41,9 +41,7 @@ std::vector<double> Divide(double total, const std::vector<Portion>& portions) {
 // Returns each broker's fraction of `count` replicas, given further replicas in `taken_racks`.
 std::vector<double> FractionsOf(const Layout& layout, bool by_count, int count,
                                 const Replicas& taken_racks) {
-  const auto weight = [&](int32_t broker) {
-    return by_count ? 1 : static_cast<double>(layout.broker(broker).capacity);
-  };
+  const auto weight = [&](int32_t broker) { return by_count ? 1 : layout.weight(broker); };
   std::map<int32_t, std::vector<int32_t>> racks;
   for (const int32_t broker : layout.active()) {
     racks[layout.rack(broker)].push_back(broker);

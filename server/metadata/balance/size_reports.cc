@@ -13,6 +13,18 @@ constexpr int kMaxVolumes = 100;
 // 16 PiB. The sums of volumes and of logs then cannot overflow.
 constexpr int64_t kMaxReportedBytes = int64_t{1} << 54;
 
+// Reduces an elastic volume, which reports about 8 EiB, to kMaxReportedBytes. It keeps the used
+// bytes if they are plausible. Returns false for any other volume.
+bool ShrinkIfElastic(v1::ReportSizesRequest::Volume& volume) {
+  if (volume.size_bytes() <= kMaxReportedBytes) {
+    return false;
+  }
+  const int64_t used = std::min(volume.size_bytes() - volume.free_bytes(), kMaxReportedBytes / 2);
+  volume.set_size_bytes(kMaxReportedBytes);
+  volume.set_free_bytes(std::min(volume.free_bytes(), kMaxReportedBytes - used));
+  return true;
+}
+
 }  // namespace
 
 absl::StatusOr<BrokerSizes> BrokerSizes::Of(v1::ReportSizesRequest report) {
@@ -20,13 +32,16 @@ absl::StatusOr<BrokerSizes> BrokerSizes::Of(v1::ReportSizesRequest report) {
     return InvalidRequest("a size report must have 1 to 100 volumes");
   }
   BrokerSizes sizes;
-  for (const auto& volume : report.volumes()) {
-    if (volume.size_bytes() <= 0 || volume.size_bytes() > kMaxReportedBytes ||
-        volume.free_bytes() < 0 || volume.free_bytes() > volume.size_bytes()) {
-      return InvalidRequest("a volume must have 1 byte to 16 PiB, and no more free than that");
+  for (auto& volume : *report.mutable_volumes()) {
+    if (volume.size_bytes() <= 0 || volume.free_bytes() < 0 ||
+        volume.free_bytes() > volume.size_bytes()) {
+      return InvalidRequest("a volume must have a positive size, and 0 to that many free bytes");
     }
     if (volume.log_count() < 0) {
       return InvalidRequest("the log count of a volume must not be negative");
+    }
+    if (ShrinkIfElastic(volume) && !volume.cordoned()) {
+      sizes.is_elastic = true;
     }
     sizes.size_bytes += volume.size_bytes();
     sizes.used_bytes += volume.size_bytes() - volume.free_bytes();

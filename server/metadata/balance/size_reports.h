@@ -22,7 +22,8 @@ struct BrokerSizes {
   int64_t size_bytes = 0;
   int64_t used_bytes = 0;
   int64_t log_bytes = 0;
-  int64_t capacity = 0;  // the size of the volumes that are not cordoned
+  int64_t capacity = 0;     // the size of the volumes that are not cordoned
+  bool is_elastic = false;  // one of those grows on demand, so its size means nothing
 
   // Validates `report` and adds up its sizes.
   static absl::StatusOr<BrokerSizes> Of(v1::ReportSizesRequest report);
