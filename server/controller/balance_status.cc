@@ -9,6 +9,7 @@
 #include <set>
 #include <utility>
 
+#include "server/metadata/balance/balance_commands.h"
 #include "server/metadata/balance/throttles.h"
 #include "server/metadata/policies/topic_patterns.h"
 
@@ -191,7 +192,16 @@ void DescribeForeignRates(const BalanceInput& input, v1::BalanceStatus& status) 
 
 void DescribeObstacles(const BalanceInput& input, const BalanceView& view,
                        const balance::MovePlan& plan, v1::BalanceStatus& status) {
+  const balance::Replicas without_rack(plan.without_rack.begin(), plan.without_rack.end());
+  if (view.cluster.rebalance.has_value() && !without_rack.empty()) {
+    AddStatusLine(
+        *status.mutable_problems(),
+        fmt::format("The rebalance waits because {}.", MissingRacksText(view.ToIds(without_rack))));
+  }
   for (const int32_t broker : plan.awaited) {
+    if (balance::Has(without_rack, broker)) {
+      continue;
+    }
     const BrokerId id = view.brokers[broker];
     const balance::Role role = view.cluster.brokers[broker].role;
     AddStatusLine(*status.mutable_problems(),

@@ -40,6 +40,7 @@ Layout::Layout(const Cluster& cluster)
       topic_count_(CountTopics(cluster)),
       topic_counts_(topic_count_),
       loads_(cluster.brokers.size()),
+      lacks_rack_(cluster.brokers.size()),
       weights_(WeighBrokers(cluster.brokers)) {
   std::map<std::string_view, int32_t> racks;
   for (int32_t i = 0; i < broker_count(); ++i) {
@@ -49,6 +50,7 @@ Layout::Layout(const Cluster& cluster)
       active_.push_back(i);
     }
   }
+  FindMissingRacks(active_);
   for (int32_t i = 0; i < partition_count(); ++i) {
     targets_.push_back(partition(i).replicas);
     Count(i, 1);
@@ -56,6 +58,15 @@ Layout::Layout(const Cluster& cluster)
   for (const Load& each : loads_) {
     total_bytes_ += static_cast<double>(each.bytes);
     total_replicas_ += each.replicas;
+  }
+}
+
+void Layout::FindMissingRacks(const std::vector<int32_t>& peers) {
+  const auto has_rack = [this](int32_t index) { return !broker(index).rack.empty(); };
+  if (std::ranges::any_of(peers, has_rack)) {
+    for (const int32_t index : peers) {
+      lacks_rack_[index] = lacks_rack_[index] || !has_rack(index);
+    }
   }
 }
 
@@ -133,17 +144,28 @@ int32_t Layout::ChooseDestination(int32_t index, int32_t from, Obstacle& obstacl
   const auto is_candidate = [&](int32_t to) {
     return broker(to).role <= last_role && !Has(replicas, to) && !Has(moved.replicas, to);
   };
-  // A broker that is only full or resting does not justify a worse spread over the racks.
-  int allowed = INT_MAX;
+  int least = INT_MAX;
+  bool has_unknown_rack = false;
   for (int32_t to = 0; to < broker_count(); ++to) {
-    allowed = is_candidate(to) ? std::min(allowed, Crowding(replicas, from, to)) : allowed;
+    if (is_candidate(to) && LacksRack(to)) {
+      has_unknown_rack = true;
+    } else if (is_candidate(to)) {
+      least = std::min(least, Crowding(replicas, from, to));
+    }
   }
-  allowed = std::max(allowed, from == kNoBroker ? 0 : Crowding(replicas, from, from));
+  // A broker that lacks a rack ties with the best rack, so that it does not attract every replica.
+  // It wins only if that rack would weaken the spread or hold the whole partition.
+  const int current = from == kNoBroker ? 0 : Crowding(replicas, from, from);
+  if (has_unknown_rack) {
+    least = std::min(least, from == kNoBroker ? static_cast<int>(replicas.size()) - 1 : current);
+  }
+  // A broker that is only full or resting does not justify a worse spread over the racks.
+  const int allowed = std::max(least, current);
 
   obstacle = Obstacle::kNoDestination;
   std::tuple<int, double, int32_t> best(INT_MAX, 0, kNoBroker);
   for (int32_t to = 0; to < broker_count(); ++to) {
-    const int crowding = Crowding(replicas, from, to);
+    const int crowding = LacksRack(to) ? least : Crowding(replicas, from, to);
     if (!is_candidate(to) || crowding > allowed) {
       continue;
     }

@@ -38,6 +38,8 @@ class Layout {
 
   bool IsActive(int32_t index) const { return broker(index).role == Role::kActive; }
   bool IsLeaving(int32_t index) const { return broker(index).role >= Role::kRemoving; }
+  // Returns true if the broker is active and has no rack, although another active broker has one.
+  bool LacksRack(int32_t index) const { return lacks_rack_[index]; }
   // Returns true if any partition has another target than its current replicas.
   bool HasChanges() const;
   // Counts the `replicas` other than `moved` that are in the rack of broker `index`.
@@ -56,6 +58,7 @@ class Layout {
   void Replace(int32_t index, int32_t from, int32_t to);
 
  private:
+  void FindMissingRacks(const std::vector<int32_t>& peers);
   void Count(int32_t index, int32_t change);
 
   const Cluster& cluster_;
@@ -66,6 +69,7 @@ class Layout {
   std::vector<Load> loads_;        // by broker, like the following
   std::vector<int64_t> rooms_;
   std::vector<int32_t> racks_;
+  std::vector<bool> lacks_rack_;
   std::vector<double> weights_;
   double total_bytes_ = 1;
   double total_replicas_ = 1;

@@ -1,5 +1,7 @@
 #include "client/common/balance/planner.h"
 
+#include <iterator>
+
 #include "client/common/balance/layout.h"
 #include "client/common/balance/leaders.h"
 #include "client/common/balance/rebalance.h"
@@ -25,11 +27,12 @@ bool IsStillPossible(const Layout& layout, const Partition& partition) {
   });
 }
 
-std::vector<int32_t> AwaitedBrokers(const Cluster& cluster) {
+std::vector<int32_t> AwaitedBrokers(const Layout& layout) {
+  const Cluster& cluster = layout.cluster();
   std::vector<int32_t> awaited;
   for (int32_t i = 0; cluster.rebalance.has_value() && i < std::ssize(cluster.brokers); ++i) {
     const Broker& broker = cluster.brokers[i];
-    if (broker.role == Role::kAbsent ||
+    if (broker.role == Role::kAbsent || layout.LacksRack(i) ||
         (broker.role == Role::kActive && broker.capacity == 0 && !cluster.rebalance->by_count)) {
       awaited.push_back(i);
     }
@@ -45,7 +48,7 @@ void Search(Layout& layout, MovePlan& plan) {
     plan.shortfalls.insert(plan.shortfalls.end(), of_leaders.begin(), of_leaders.end());
     return;
   }
-  if (layout.HasChanges()) {
+  if (layout.HasChanges() && plan.without_rack.empty()) {  // shares depend on the racks
     SpreadPlannedCopies(layout);
   }
   if (plan.blocked.empty() && plan.awaited.empty()) {
@@ -64,7 +67,9 @@ MovePlan PlanMoves(const Cluster& cluster) {
   }
   MovePlan plan;
   plan.blocked = Repair(layout);
-  plan.awaited = AwaitedBrokers(cluster);
+  plan.awaited = AwaitedBrokers(layout);
+  std::ranges::copy_if(layout.active(), std::back_inserter(plan.without_rack),
+                       [&](int32_t broker) { return layout.LacksRack(broker); });
   if (!cluster.resumes) {
     Search(layout, plan);
   }

@@ -135,7 +135,8 @@ struct MovePlan {
   std::vector<Move> moves;
   std::vector<Blocked> blocked;       // partitions that need a repair for which there is no move
   std::vector<Load> loads;            // of each broker after all moves
-  std::vector<int32_t> awaited;       // brokers that a rebalance needs, or whose sizes it needs
+  std::vector<int32_t> awaited;       // brokers that keep a rebalance from being planned
+  std::vector<int32_t> without_rack;  // active brokers that lack a rack although others have one
   std::vector<Shortfall> shortfalls;  // empty if the plan is resumed or awaits a broker
 };
 

@@ -1,6 +1,7 @@
 #include "server/metadata/balance/balance_commands.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <set>
@@ -18,6 +19,7 @@
 #include "server/metadata/policies/policy_check.h"
 #include "server/metadata/policies/policy_validation.h"
 #include "server/metadata/request_checks.h"
+#include "server/metadata/topics/replica_placement.h"
 
 namespace kvorum {
 namespace {
@@ -105,7 +107,7 @@ class GoalCheck {
         return known;
       }
     }
-    return absl::OkStatus();
+    return CheckRacks();
   }
 
   // Refuses if the staying brokers cannot hold the logs of the removed ones and `more` bytes. It
@@ -153,6 +155,24 @@ class GoalCheck {
  private:
   const BrokerSizes* SizesOf(BrokerId id) const {
     return context_.sizes == nullptr ? nullptr : context_.sizes->Find(id);
+  }
+
+  absl::Status CheckRacks() const {
+    const BrokersImage& brokers = context_.image.brokers();
+    BrokerList without_rack;
+    bool has_racks = false;
+    for (const auto& [id, broker] : brokers.brokers) {
+      if (!broker->is_active() || !MayGetReplicas(*broker, brokers)) {
+        continue;
+      }
+      if (broker->rack.empty()) {
+        without_rack.push_back(id);
+      } else {
+        has_racks = true;
+      }
+    }
+    return has_racks && !without_rack.empty() ? Unsafe(MissingRacksText(without_rack))
+                                              : absl::OkStatus();
   }
 
   absl::Status CheckBrokerCount(const Topic& topic, size_t factor) const {
@@ -340,6 +360,16 @@ absl::StatusOr<CommandResult<v1::AlterBalanceResponse>> Execute(
   CommandResult<v1::AlterBalanceResponse> result;
   StoreBalance(context.image, context.generation, std::move(state), result.records);
   return result;
+}
+
+std::string MissingRacksText(const BrokerList& brokers) {
+  constexpr int64_t kMaxNamed = 50;
+  const auto end = brokers.begin() + std::min<int64_t>(std::ssize(brokers), kMaxNamed);
+  return fmt::format(
+      "only some brokers have a rack; set one (broker.rack in Kafka) on broker{} {}{}, or use "
+      "`kvorumctl broker remove`",
+      brokers.size() > 1 ? "s" : "", fmt::join(brokers.begin(), end, ", "),
+      end == brokers.end() ? "" : " and more");
 }
 
 void UpdateOutcome(const v1::BalanceChange& change, v1::BalanceOutcome& outcome) {

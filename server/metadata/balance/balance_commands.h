@@ -1,5 +1,7 @@
 #pragma once
 
+#include <string>
+
 #include "absl/status/statusor.h"
 #include "kvorum/v1/balance.pb.h"
 #include "server/metadata/command.h"
@@ -24,5 +26,8 @@ void AppendPermissions(const v1::ReportSizesRequest& request, RequiredPermission
 inline void AppendPermissions(const v1::AlterBalanceRequest&, RequiredPermissions&) {}
 inline void AppendPermissions(const v1::DescribeBalanceRequest&, RequiredPermissions&) {}
 inline void AppendPermissions(const v1::CheckStopRequest&, RequiredPermissions&) {}
+
+// Returns the message for `brokers` that prevent a rebalance because they lack a rack.
+std::string MissingRacksText(const BrokerList& brokers);
 
 }  // namespace kvorum

@@ -38,5 +38,37 @@ TEST_F(UnusualBrokersTest, AnElasticVolumeGetsAnAverageShare) {
   EXPECT_NEAR(ReplicasOn(7), 21, 1);
 }
 
+TEST_F(UnusualBrokersTest, ARebalanceIsRefusedUntilBrokersWithoutARackAreRemoved) {
+  CreateCluster();
+  AddBroker(7);
+  AddBroker(8);
+  const absl::Status refused = Alter(kRebalance);
+  EXPECT_EQ(GetErrorReason(refused), ErrorReason::UNSAFE_OPERATION);
+  EXPECT_THAT(MessageOf(refused), testing::HasSubstr("brokers 7, 8"));
+  ASSERT_TRUE(Alter("remove_brokers { broker_ids: [7, 8] }").ok());
+  ASSERT_TRUE(Alter(kRebalance).ok());
+  EXPECT_EQ(Settle().state(), v1::BalanceStatus::STATE_IDLE);
+}
+
+TEST_F(UnusualBrokersTest, HealingContinuesWhileAnAutomaticRebalanceWaitsForARack) {
+  CreateCluster();
+  ASSERT_TRUE(Alter("settings { on_new_broker: true }").ok());
+  AddBroker(7);
+  Tick(5);
+  EXPECT_THAT(Settle().problems(), testing::ElementsAre(testing::HasSubstr("on broker 7")));
+  EXPECT_EQ(ReplicasOn(7), 0);
+  LoseAndHeal(1);
+}
+
+TEST_F(UnusualBrokersTest, RepairsDoNotPreferABrokerWithoutARack) {
+  CreateCluster();
+  AddBroker(7, "", 10'000 * kMegabyte);
+  ASSERT_TRUE(Alter("set_replicas { topic: 't' replication_factor: 4 }").ok());
+  EXPECT_EQ(Settle().state(), v1::BalanceStatus::STATE_IDLE);
+  EXPECT_NEAR(ReplicasOn(7), 24, 2);
+  LoseAndHeal(1);
+  EXPECT_NEAR(ReplicasOn(7), 28, 3);
+}
+
 }  // namespace
 }  // namespace kvorum::controller
