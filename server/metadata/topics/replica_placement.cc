@@ -10,6 +10,7 @@
 
 #include "server/base/check.h"
 #include "server/base/errors.h"
+#include "server/metadata/topics/replica_leveling.h"
 
 namespace kvorum {
 namespace {
@@ -84,7 +85,9 @@ class Placer {
       Rack& rack = by_name[broker->rack];
       (broker->is_fenced ? rack.fenced : rack.unfenced).Add(id);
       ++broker_count_;
-      unfenced_count_ += broker->is_fenced ? 0 : 1;
+      if (!broker->is_fenced) {
+        unfenced_.push_back(id);
+      }
     }
     for (auto& [name, rack] : by_name) {
       rack.name = name;
@@ -121,11 +124,19 @@ class Placer {
   }
 
   size_t broker_count() const { return broker_count_; }
-  size_t unfenced_count() const { return unfenced_count_; }
+  size_t unfenced_count() const { return unfenced_.size(); }
+
+  // Uses a copy of the generator, so that leveling has no effect on later stripes.
+  std::vector<BrokerId> ShuffledUnfenced() const {
+    std::vector<BrokerId> ids = unfenced_;
+    Random random = Random(random_).Fork();
+    Shuffle(ids, random);
+    return ids;
+  }
 
   // REQUIRES: 1 <= replica_count <= broker_count; unfenced_count >= 1.
   BrokerList PlacePartition(size_t replica_count) {
-    if (placed_ == unfenced_count_ && unfenced_count_ > 1) {
+    if (placed_ == unfenced_count() && unfenced_count() > 1) {
       ShuffleAll();  // or the same lists would come again
     }
     ++partition_;
@@ -174,14 +185,13 @@ class Placer {
   size_t partition_ = 0;     // counts them, from 1
   size_t placed_ = 0;        // since the last shuffle
   size_t broker_count_ = 0;
-  size_t unfenced_count_ = 0;
+  std::vector<BrokerId> unfenced_;
 };
 
 // A stripe can repeat before every broker has led. This gives each new partition the
 // unfenced replica that is the preferred leader of the fewest recent partitions.
 void SpreadLeaders(const PartitionList& before, const BrokersImage& brokers,
                    std::vector<BrokerList>& partitions) {
-  constexpr int32_t kRecentPartitions = 4'096;
   std::map<BrokerId, int32_t> led;
   for (auto next = before.From(before.size() - kRecentPartitions); next != before.end(); ++next) {
     ++led[next->partition.replicas.front()];
@@ -227,7 +237,9 @@ absl::StatusOr<std::vector<BrokerList>> PlaceReplicas(const PlacementSpec& spec,
   for (int32_t i = 0; i < spec.partition_count; ++i) {
     partitions.push_back(placer.PlacePartition(static_cast<size_t>(spec.replication_factor)));
   }
-  SpreadLeaders(spec.before != nullptr ? *spec.before : PartitionList(), brokers, partitions);
+  const PartitionList before = spec.before != nullptr ? *spec.before : PartitionList();
+  LevelReplicas(before, brokers, placer.ShuffledUnfenced(), partitions);
+  SpreadLeaders(before, brokers, partitions);
   return partitions;
 }
 
