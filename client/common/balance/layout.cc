@@ -1,6 +1,7 @@
 #include "client/common/balance/layout.h"
 
 #include <climits>
+#include <iterator>
 #include <map>
 #include <string_view>
 #include <tuple>
@@ -50,7 +51,7 @@ Layout::Layout(const Cluster& cluster)
       active_.push_back(i);
     }
   }
-  FindMissingRacks(active_);
+  FormGroups();
   for (int32_t i = 0; i < partition_count(); ++i) {
     targets_.push_back(partition(i).replicas);
     Count(i, 1);
@@ -58,6 +59,28 @@ Layout::Layout(const Cluster& cluster)
   for (const Load& each : loads_) {
     total_bytes_ += static_cast<double>(each.bytes);
     total_replicas_ += each.replicas;
+  }
+}
+
+void Layout::FormGroups() {
+  std::map<std::optional<std::vector<int32_t>>, int32_t> known;
+  for (int32_t topic = 0; topic < topic_count_; ++topic) {
+    std::optional<std::vector<int32_t>> listed;
+    if (const auto found = cluster_.eligible_brokers.find(topic);
+        found != cluster_.eligible_brokers.end()) {
+      std::ranges::sort(listed.emplace(found->second));
+    }
+    topic_groups_.push_back(known.try_emplace(listed, group_count()).first->second);
+    if (group(topic) < group_count()) {
+      continue;
+    }
+    Group& added = groups_.emplace_back();
+    for (int32_t i = 0; i < broker_count(); ++i) {
+      added.is_eligible.push_back(!listed.has_value() || std::ranges::binary_search(*listed, i));
+    }
+    std::ranges::copy_if(active_, std::back_inserter(added.members),
+                         [&](int32_t index) { return IsEligible(topic, index); });
+    FindMissingRacks(added.members);
   }
 }
 
@@ -124,6 +147,9 @@ std::optional<Obstacle> Layout::CheckReceives(const Partition& moved, int32_t to
   if (Has(moved.replicas, to)) {
     return std::nullopt;
   }
+  if (!IsEligible(moved.topic, to)) {
+    return Obstacle::kNoDestination;
+  }
   if (std::ssize(moved.replicas) < moved.min_isr && !ConsentFor(moved).accepts_write_pause) {
     return Obstacle::kWritePause;
   }
@@ -142,7 +168,8 @@ int32_t Layout::ChooseDestination(int32_t index, int32_t from, Obstacle& obstacl
   const Replicas& replicas = target(index);
   const Role last_role = cluster_.awaits_resting_brokers ? Role::kResting : Role::kActive;
   const auto is_candidate = [&](int32_t to) {
-    return broker(to).role <= last_role && !Has(replicas, to) && !Has(moved.replicas, to);
+    return broker(to).role <= last_role && IsEligible(moved.topic, to) && !Has(replicas, to) &&
+           !Has(moved.replicas, to);
   };
   int least = INT_MAX;
   bool has_unknown_rack = false;

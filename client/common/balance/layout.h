@@ -35,10 +35,22 @@ class Layout {
   int32_t rack(int32_t index) const { return racks_[index]; }
   // Returns an active broker's capacity relative to the mean, or 1 if it is unknown or elastic.
   double weight(int32_t index) const { return weights_[index]; }
+  // Topics with the same eligible brokers form a group. Groups are numbered from 0.
+  int32_t group(int32_t topic) const { return topic_groups_[topic]; }
+  int32_t group_count() const { return static_cast<int32_t>(groups_.size()); }
+  // Returns the brokers that are active and eligible for group `index`.
+  const std::vector<int32_t>& members(int32_t index) const { return groups_[index].members; }
 
+  bool IsEligible(int32_t topic, int32_t index) const {
+    return groups_[group(topic)].is_eligible[index];
+  }
+  bool IsMember(int32_t topic, int32_t index) const {
+    return IsActive(index) && IsEligible(topic, index);
+  }
   bool IsActive(int32_t index) const { return broker(index).role == Role::kActive; }
   bool IsLeaving(int32_t index) const { return broker(index).role >= Role::kRemoving; }
-  // Returns true if the broker is active and has no rack, although another active broker has one.
+  // Returns true if the broker is active and has no rack, although another member of one of its
+  // groups has one.
   bool LacksRack(int32_t index) const { return lacks_rack_[index]; }
   // Returns true if any partition has another target than its current replicas.
   bool HasChanges() const;
@@ -58,12 +70,20 @@ class Layout {
   void Replace(int32_t index, int32_t from, int32_t to);
 
  private:
+  struct Group {
+    std::vector<bool> is_eligible;  // by broker
+    std::vector<int32_t> members;
+  };
+
+  void FormGroups();
   void FindMissingRacks(const std::vector<int32_t>& peers);
   void Count(int32_t index, int32_t change);
 
   const Cluster& cluster_;
   const int32_t topic_count_;
   TopicCounts topic_counts_;
+  std::vector<Group> groups_;
+  std::vector<int32_t> topic_groups_;
   std::vector<Replicas> targets_;  // by partition
   std::vector<int32_t> active_;    // the active brokers
   std::vector<Load> loads_;        // by broker, like the following

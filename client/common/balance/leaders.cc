@@ -16,46 +16,69 @@ constexpr double kLeaderCountTolerance = 0.5;  // while the writes decide
 
 class LeaderSpreader final : public Spreader {
  public:
-  // REQUIRES: a broker is active.
-  explicit LeaderSpreader(Layout& layout) : Spreader(layout), topic_means_(layout.topic_count()) {
-    const double part = 1 / static_cast<double>(layout.active().size());
+  explicit LeaderSpreader(Layout& layout)
+      : Spreader(layout), topic_means_(layout.topic_count()), shares_(layout.broker_count()) {
+    std::vector<Share> of_groups(layout.group_count());
     for (int32_t i = 0; i < layout.partition_count(); ++i) {
       const Partition& partition = layout.partition(i);
-      if (const int32_t leader = layout.target(i).front(); layout.IsActive(leader)) {
+      if (const int32_t leader = layout.target(i).front();
+          layout.IsMember(partition.topic, leader)) {
+        const int32_t group = layout.group(partition.topic);
+        const double part = 1 / static_cast<double>(layout.members(group).size());
         Add({.partition = i, .broker = leader, .weight = partition.write_rate});
         topic_means_[partition.topic] += part;
-        mean_count_ += part;
-        mean_rate_ += part * partition.write_rate;
-        highest_rate_ = std::max(highest_rate_, partition.write_rate);
+        of_groups[group].Add({part, part * partition.write_rate, partition.write_rate});
+      }
+    }
+    for (int32_t group = 0; group < layout.group_count(); ++group) {
+      for (const int32_t broker : layout.members(group)) {
+        shares_[broker].Add(of_groups[group]);
       }
     }
   }
 
  private:
-  bool HasRates() const { return mean_rate_ >= kMinWriteRate; }
+  // A broker's part of the partitions for which it is eligible.
+  struct Share {
+    double count = 0;
+    double rate = 0;
+    double highest_rate = 0;  // of one partition
 
-  Band CountBand(int32_t topic, int32_t /*broker*/) const override {
+    bool HasRates() const { return rate >= kMinWriteRate; }
+    void Add(const Share& other) {
+      count += other.count;
+      rate += other.rate;
+      highest_rate = std::max(highest_rate, other.highest_rate);
+    }
+  };
+
+  Band CountBand(int32_t topic, int32_t broker) const override {
     if (topic != kAllTopics) {
       // The extra leader to each side leaves room to even out the writes.
-      return Band::OfCount(topic_means_[topic]).Widened(1);
+      return Band::OfCount(layout().IsEligible(topic, broker) ? topic_means_[topic] : 0).Widened(1);
     }
-    Band band = Band::OfCount(mean_count_, HasRates() ? mean_count_ * kLeaderCountTolerance : 0);
-    band.low = HasRates() ? 0 : band.low;  // one busy partition can be a broker's entire share
+    const Share& share = shares_[broker];
+    Band band =
+        Band::OfCount(share.count, share.HasRates() ? share.count * kLeaderCountTolerance : 0);
+    band.low =
+        share.HasRates() ? 0 : band.low;  // one busy partition can be a broker's entire share
     return band;
   }
 
-  Band WeightBand(int32_t /*broker*/, double tolerance) const override {
-    if (!HasRates()) {
-      return {.share = mean_rate_, .low = -HUGE_VAL, .high = HUGE_VAL};
+  Band WeightBand(int32_t broker, double tolerance) const override {
+    const Share& share = shares_[broker];
+    if (!share.HasRates()) {
+      return {.share = share.rate, .low = -HUGE_VAL, .high = HUGE_VAL};
     }
-    return {.share = mean_rate_,
-            .low = highest_rate_ > mean_rate_ ? -HUGE_VAL : mean_rate_ * (1 - 2 * tolerance),
-            .high = std::max(mean_rate_, highest_rate_) * (1 + tolerance)};
+    return {.share = share.rate,
+            .low = share.highest_rate > share.rate ? -HUGE_VAL : share.rate * (1 - 2 * tolerance),
+            .high = std::max(share.rate, share.highest_rate) * (1 + tolerance)};
   }
 
   bool MayMove(const Item& item, int32_t to) const override {
-    return Has(layout().target(item.partition), to) &&
-           !layout().partition(item.partition).is_excluded;
+    const Partition& partition = layout().partition(item.partition);
+    return Has(layout().target(item.partition), to) && !partition.is_excluded &&
+           layout().IsEligible(partition.topic, to);
   }
 
   // Counts the elections that the move adds.
@@ -71,9 +94,7 @@ class LeaderSpreader final : public Spreader {
   }
 
   std::vector<double> topic_means_;
-  double mean_count_ = 0;
-  double mean_rate_ = 0;
-  double highest_rate_ = 0;
+  std::vector<Share> shares_;  // by broker
 };
 
 }  // namespace

@@ -22,7 +22,7 @@ bool IsStillPossible(const Layout& layout, const Partition& partition) {
   return std::ranges::all_of(partition.intended, [&](int32_t to) {
     const std::optional<Obstacle> obstacle = layout.CheckReceives(partition, to);
     return Has(partition.replicas, to) || !obstacle.has_value() ||
-           (can_wait &&
+           (can_wait && layout.IsEligible(partition.topic, to) &&
             (obstacle == Obstacle::kNoSizes || layout.broker(to).role == Role::kAbsent));
   });
 }

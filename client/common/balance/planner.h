@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -77,6 +78,10 @@ enum class LeaderWork : uint8_t {
 struct Cluster {
   std::vector<Broker> brokers;
   std::vector<Partition> partitions;
+  // By topic: the only brokers that may receive its replicas, in any order. A topic without an
+  // entry can use all brokers. A replica on another broker counts towards no share, and moves only
+  // for a repair, for the racks or off a full disk.
+  std::map<int32_t, std::vector<int32_t>> eligible_brokers;
   std::optional<Consent> rebalance;  // present if a rebalance is requested
   LeaderWork leader_work = LeaderWork::kSpreadIfUneven;
   // If true, the plan follows the `intended` replicas, and adds only the repairs that they lack.

@@ -43,13 +43,17 @@ class ReplicaSpreader final : public Spreader {
     for (int32_t i = 0; i < layout.partition_count(); ++i) {
       const Partition& partition = layout.partition(i);
       for (const int32_t broker : partition.replicas) {
-        loads_now_[broker].bytes += BytesOf(partition);
-        ++loads_now_[broker].replicas;
+        if (layout.IsEligible(partition.topic, broker)) {
+          loads_now_[broker].bytes += BytesOf(partition);
+          ++loads_now_[broker].replicas;
+        }
       }
       const double weight = by_count ? 1 : static_cast<double>(BytesOf(partition));
       double without_rack = 0;
       for (const int32_t broker : layout.target(i)) {
-        Add({.partition = i, .broker = broker, .weight = weight});
+        if (layout.IsEligible(partition.topic, broker)) {
+          Add({.partition = i, .broker = broker, .weight = weight});
+        }
         without_rack += layout.broker(broker).rack.empty() ? 1 : 0;
       }
       // Without racks, Kafka puts each partition on consecutive brokers and starts the next one a
@@ -170,7 +174,7 @@ class ReplicaSpreader final : public Spreader {
   bool MayMove(const Item& item, int32_t to) const override {
     const Replicas& target = layout().target(item.partition);
     const int32_t from = item.broker;
-    if (Has(target, to) ||
+    if (Has(target, to) || !layout().IsEligible(layout().partition(item.partition).topic, to) ||
         layout().Crowding(target, from, to) > layout().Crowding(target, from, from)) {
       return false;
     }
@@ -240,9 +244,10 @@ void SpreadOverRacks(Layout& layout, std::vector<Shortfall>& shortfalls) {
   std::optional<Shortfall> missed;
   for (int32_t i = 0; i < layout.partition_count(); ++i) {
     const Replicas& target = layout.target(i);
+    const std::vector<int32_t>& members = layout.members(layout.group(layout.partition(i).topic));
     const auto is_crowded = [&](int32_t from) {
       const int crowding = layout.Crowding(target, from, from);
-      return crowding > 0 && std::ranges::any_of(layout.active(), [&](int32_t to) {
+      return crowding > 0 && std::ranges::any_of(members, [&](int32_t to) {
                return !Has(target, to) && layout.Crowding(target, from, to) < crowding;
              });
     };

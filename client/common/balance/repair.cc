@@ -7,13 +7,15 @@
 namespace kvorum::balance {
 namespace {
 
-// Drops surplus replicas. Those that are leaving go first, and then those that are out of sync.
+// Drops surplus replicas. Those that are leaving go first, then those that are out of sync, and
+// then those on ineligible brokers.
 std::optional<Obstacle> LowerFactor(Layout& layout, int32_t index) {
   const Partition& partition = layout.partition(index);
   const auto is_behind = [&](int32_t replica) { return !Has(partition.in_sync, replica); };
   Replicas target = layout.target(index);
   const auto rank = [&](int32_t replica) {
     return std::tuple(layout.IsLeaving(replica), is_behind(replica),
+                      !layout.IsEligible(partition.topic, replica),
                       layout.Crowding(target, replica, replica), replica != target.front(),
                       layout.Fill(partition.topic, replica));
   };

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 #include <numeric>
-#include <utility>
+#include <tuple>
 
 namespace kvorum::balance {
 namespace {
@@ -39,11 +39,11 @@ std::vector<double> Divide(double total, const std::vector<Portion>& portions) {
 }
 
 // Returns each broker's fraction of `count` replicas, given further replicas in `taken_racks`.
-std::vector<double> FractionsOf(const Layout& layout, bool by_count, int count,
+std::vector<double> FractionsOf(const Layout& layout, bool by_count, int32_t group, int count,
                                 const Replicas& taken_racks) {
   const auto weight = [&](int32_t broker) { return by_count ? 1 : layout.weight(broker); };
   std::map<int32_t, std::vector<int32_t>> racks;
-  for (const int32_t broker : layout.active()) {
+  for (const int32_t broker : layout.members(group)) {
     racks[layout.rack(broker)].push_back(broker);
   }
   // Raise the number of replicas that a rack may have until all fit.
@@ -87,26 +87,29 @@ Shares::Shares(const Layout& layout, bool by_count)
       adjustments_(layout.broker_count(), 1),
       is_bulky_(layout.partition_count()) {
   std::vector<size_t> shape_of_partition;
-  std::map<std::pair<int, Replicas>, size_t> known;
+  std::map<std::tuple<int32_t, int, Replicas>, size_t> known;
   for (int32_t i = 0; i < layout.partition_count(); ++i) {
+    const int32_t topic = layout.partition(i).topic;
+    const int32_t group = layout.group(topic);
     int count = 0;
     Replicas taken_racks;
     for (const int32_t replica : layout.target(i)) {
-      if (layout.IsActive(replica)) {
+      if (layout.IsMember(topic, replica)) {
         ++count;
       } else {
         taken_racks.push_back(layout.rack(replica));
       }
     }
     std::ranges::sort(taken_racks);
-    const size_t shape = known.try_emplace({count, taken_racks}, shapes_.size()).first->second;
+    const size_t shape =
+        known.try_emplace({group, count, taken_racks}, shapes_.size()).first->second;
     if (shape == shapes_.size()) {
-      shapes_.push_back({.fractions = FractionsOf(layout, by_count, count, taken_racks)});
+      shapes_.push_back({.fractions = FractionsOf(layout, by_count, group, count, taken_racks)});
     }
     shape_of_partition.push_back(shape);
     ++shapes_[shape].partitions;
     shapes_[shape].bytes += static_cast<double>(BytesOf(layout.partition(i)));
-    ++topics_[layout.partition(i).topic][shape];
+    ++topics_[topic][shape];
   }
   for (const Shape& shape : shapes_) {
     for (const int32_t broker : layout.active()) {
@@ -126,7 +129,8 @@ void Shares::Adjust(const Layout& layout, const std::vector<size_t>& shape_of_pa
     const Partition& partition = layout.partition(i);
     const auto bytes = static_cast<double>(BytesOf(partition));
     is_bulky_[i] = partition.is_excluded || std::ranges::any_of(layout.target(i), [&](int32_t on) {
-                     return bytes > kBulkyPart * bytes_[on] &&
+                     return layout.IsMember(partition.topic, on) &&
+                            bytes > kBulkyPart * bytes_[on] &&
                             bytes * replicas_[on] > kBulkyOverMean * bytes_[on];
                    });
     if (!is_bulky_[i]) {
@@ -135,8 +139,10 @@ void Shares::Adjust(const Layout& layout, const std::vector<size_t>& shape_of_pa
     ++shapes_[shape_of_partition[i]].bulky_partitions;
     shapes_[shape_of_partition[i]].bulky_bytes += bytes;
     for (const int32_t broker : layout.target(i)) {
-      ++bulky[broker].replicas;
-      bulky[broker].bytes += BytesOf(partition);
+      if (layout.IsEligible(partition.topic, broker)) {
+        ++bulky[broker].replicas;
+        bulky[broker].bytes += BytesOf(partition);
+      }
     }
   }
   for (const int32_t broker : layout.active()) {

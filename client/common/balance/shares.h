@@ -9,7 +9,7 @@
 namespace kvorum::balance {
 
 // The fair share of each active broker. Each partition is spread over the racks as evenly as
-// possible. Within that rule, racks and their brokers divide the load by disk size.
+// possible. Within that rule, racks and their eligible brokers divide the load by disk size.
 //
 // A partition is bulky if it is excluded or too large to be spread evenly. A broker with more than
 // its share of bulky partitions needs fewer of the others, so each count also has an adjusted
@@ -29,8 +29,8 @@ class Shares {
   double adjusted_replicas(int32_t broker) const { return adjusted_replicas_[broker]; }
 
  private:
-  // Partitions have the same shape if they have as many replicas on active brokers, and their other
-  // replicas are in the same racks.
+  // Partitions have the same shape if they are in one group, have as many replicas on its members,
+  // and their other replicas are in the same racks.
   struct Shape {
     std::vector<double> fractions;  // by broker: of these partitions, those that it should hold
     double partitions = 0;
