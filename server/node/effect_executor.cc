@@ -14,7 +14,8 @@ namespace {
 
 bool OnlyAppends(const StorageWrite& write) {
   // By all its members, so that a new one does not compile until it is named here.
-  const auto& [id, quorum_state, install, truncate_to, log_start, append, leave, retire] = write;
+  const auto& [id, quorum_state, install, truncate_to, log_start, append, leave, retire,
+               committed] = write;
   return !quorum_state && !install && !truncate_to && !log_start && !leave && !retire;
 }
 
@@ -31,6 +32,9 @@ std::vector<StorageWrite> JoinAppends(std::vector<StorageWrite> writes) {
       continue;
     }
     joined.back().id = write.id;
+    if (write.committed.has_value()) {
+      joined.back().committed = write.committed;
+    }
     std::move(write.append.begin(), write.append.end(), std::back_inserter(joined.back().append));
   }
   return joined;

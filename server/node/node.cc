@@ -14,10 +14,13 @@
 namespace kvorum {
 namespace {
 
-raft::RaftConfig WithCodec(raft::RaftConfig config) {
+raft::RaftConfig WithCallbacks(raft::RaftConfig config, const Node* node) {
   config.encode_control = EncodeControlBatch;
   config.encode_voters = EncodeVoterSet;
   config.decode_control = DecodeVoterSet;
+  config.was_never_in_log = [node](OffsetAndEpoch position) {
+    return IsOvertaken(node->committed_image()->kafka().known_history().epochs(), position);
+  };
   return config;
 }
 
@@ -133,7 +136,7 @@ class Node::SnapshotTarget : public SnapshotOwner {
 Node::Node(NodeConfig config, Ports ports, const RecoveredState& recovered, Random random, Now now)
     : config_(std::move(config)),
       ports_(ports),
-      core_(WithCodec(config_.raft), recovered, random.Fork(), now.now),
+      core_(WithCallbacks(config_.raft, this), recovered, random.Fork(), now.now),
       recent_(config_.recent_batches_max_bytes),
       applier_(ports.feed, GenesisChainHash(config_.raft.cluster_id)),
       peers_(config_.raft.self, config_.client_endpoint, config_.kafka_endpoint),

@@ -66,7 +66,7 @@ class NodeHost {
   // kExitStorageFailed.
   virtual void OnStorageFailure(const absl::Status& status) = 0;
 
-  // This replica never counts again, which is on its disk: the node does nothing any more.
+  // This replica cannot take part in the quorum, so the node does nothing any more.
   // Production exits with kExitBadDirectory.
   virtual void OnRetired(Retirement why) = 0;
 };

@@ -11,6 +11,7 @@
 #include "server/raft/election.h"
 #include "server/raft/fetch_answer.h"
 #include "server/raft/fetching.h"
+#include "server/raft/histories.h"
 #include "server/raft/leadership.h"
 #include "server/raft/membership.h"
 #include "server/raft/outbox.h"
@@ -259,6 +260,10 @@ void OnRequest(RaftState& state, RequestReceived event) {
     ReplyError(state, event.token, event.request, error);
     return;
   }
+  if (RejectOtherHistory(state, header)) {
+    ReplyError(state, event.token, event.request, RaftError::kOtherHistory);
+    return;
+  }
   if (!IsSaneEpoch(state, EpochOf(event.request))) {
     TraceRejected(state, sender, fmt::format("absurd epoch {}", EpochOf(event.request)));
     ReplyError(state, event.token, event.request, RaftError::kInvalidRequest);
@@ -291,10 +296,13 @@ void OnResponse(RaftState& state, const ResponseReceived& event) {
   if (!is_expected || !FinishRequest(state, event.from, event.id) || state.retirement.has_value()) {
     return;
   }
-  NoteAnswer(state, event.from, event.id, HeaderOf(event.response));
+  const bool is_of_our_history = !RejectOtherHistory(state, event.from, HeaderOf(event.response));
+  if (is_of_our_history) {
+    NoteAnswer(state, event.from, event.id, HeaderOf(event.response));
+  }
   const Role role = RoleOf(state);
   const Epoch epoch = state.epoch;
-  if (AdoptFromResponse(state, event.from, HeaderOf(event.response))) {
+  if (is_of_our_history && AdoptFromResponse(state, event.from, HeaderOf(event.response))) {
     HandleResponse(state, event.from, event.response);
   } else if (RoleOf(state) == role && state.epoch == epoch) {
     BackOff(state, event.from);

@@ -8,6 +8,7 @@
 
 #include "server/base/check.h"
 #include "server/base/mutants.h"
+#include "server/raft/histories.h"
 #include "server/raft/membership.h"
 #include "server/raft/outbox.h"
 #include "server/raft/peers.h"
@@ -232,6 +233,10 @@ bool Truncate(RaftState& state, NodeId from, const EpochEnd& diverging) {
   const Offset target = local.epoch == diverging.epoch
                             ? std::min(local.end_offset, diverging.end_offset)
                             : local.end_offset;
+  if (const auto committed = CommittedPosition(state); committed && target < committed->offset) {
+    StopForOtherHistory(state, from);
+    return false;
+  }
   KVORUM_CHECK(!state.high_watermark.has_value() || target >= *state.high_watermark,
                "leader {} of epoch {} says the logs diverge at {}, below the high watermark {}",
                from, state.epoch, target, *state.high_watermark);

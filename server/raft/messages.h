@@ -33,8 +33,9 @@ enum class RaftError {
   kObserverOnly,     // the receiver is never to be a voter
   // Another process counts as the requester (voter_process.h). It may be gone soon: ask again.
   kOtherProcess,
-  kCloned,   // it lives beside the requester, whose disk is a copy
-  kPutBack,  // the requester's disk lacks what it had told before
+  kCloned,        // it lives beside the requester, whose disk is a copy
+  kPutBack,       // the requester's disk lacks what it had told before
+  kOtherHistory,  // the two voters have committed different records
 };
 
 // As the receiver of a Fetch: whoever listens at that address. For replicas that were told an
@@ -56,6 +57,7 @@ struct RequestHeader {
   uint64_t start = 0;      // drawn by each start of the sender; 0: a release that does not say
   bool is_cloned = false;  // a clone of the receiver was refused here
   std::optional<PeerAddress> kafka_endpoint{};  // as client_endpoint; nullopt: no Kafka listener
+  std::optional<OffsetAndEpoch> committed{};    // only of a voter (raft rule D6)
 };
 
 // The answering node's view after it handled the request.

@@ -8,6 +8,7 @@
 #include "server/base/check.h"
 #include "server/base/mutants.h"
 #include "server/base/overloaded.h"
+#include "server/raft/histories.h"
 #include "server/raft/membership.h"
 #include "server/raft/peers.h"
 #include "server/raft/voter_process.h"
@@ -26,6 +27,7 @@ void Submit(RaftState& state, StorageWrite write) {
     write.quorum_state = current;
     state.submitted = current;
   }
+  AttachCommittedPosition(state, write);
   write.id = state.pending_writes.Add(state.log.end(), state.now.now);
   if (write.quorum_state.has_value()) {
     state.quorum_state_write = write.id;
@@ -117,7 +119,8 @@ RequestHeader MakeHeader(const RaftState& state, const ReplicaKey& receiver) {
                        .receiver = receiver,
                        .sender_address = OwnAddress(state),
                        .start = state.config.start,
-                       .is_cloned = HasRefusedClone(state, receiver)};
+                       .is_cloned = HasRefusedClone(state, receiver),
+                       .committed = CommittedPosition(state)};
 }
 
 ResponseHeader MakeResponseHeader(const RaftState& state, RaftError error) {

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -52,6 +53,9 @@ struct RaftConfig {
   ControlEncoder encode_control;
   VotersEncoder encode_voters;
   ControlDecoder decode_control;
+  // Returns true if the state machine knows that the trimmed part of the log never held this
+  // position. It may be null.
+  std::function<bool(OffsetAndEpoch)> was_never_in_log{};
 };
 
 enum class Role { kUnattached, kFollower, kProspective, kCandidate, kLeader, kResigned };

@@ -73,6 +73,10 @@ RaftState::RaftState(RaftConfig raft_config, const RecoveredState& recovered, Ra
   recovered_append_time_ms = recovered.batch_ends.empty() && !recovered.snapshots.empty()
                                  ? recovered.snapshots.back().last_append_time_ms
                                  : recovered.last_append_time_ms;
+  if (recovered.committed.has_value() && !recovered.quarantine.has_value() &&
+      log.EpochBelow(recovered.committed->offset) == recovered.committed->epoch) {
+    stored_committed = recovered.committed;
+  }
   RecoverSnapshots(*this, recovered);
   for (const RecordBatch& batch : recovered.control_batches) {
     if (std::optional<VoterSet> set = config.decode_control(*batch.payload)) {

@@ -250,6 +250,11 @@ struct RaftState {
   VoterHistory voters;
   // Newest known committed end; never decreases (a new leader's own is in Leader).
   std::optional<Offset> high_watermark;
+  // Raft rule D6: the committed position on the disk, the earliest time of its next update, and the
+  // processes that have another history.
+  std::optional<OffsetAndEpoch> stored_committed;
+  TimePoint next_committed_write{};
+  std::deque<uint64_t> starts_of_other_history;
 
   std::vector<SnapshotManifest> snapshots;  // frozen, oldest first
   std::vector<DoomedSnapshot> doomed_snapshots;

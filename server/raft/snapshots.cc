@@ -9,6 +9,7 @@
 #include "server/base/mutants.h"
 #include "server/raft/fetch_answer.h"
 #include "server/raft/fetching.h"
+#include "server/raft/histories.h"
 #include "server/raft/outbox.h"
 #include "server/raft/peers.h"
 
@@ -129,6 +130,10 @@ void BeginSnapshotCopy(RaftState& state, NodeId from, const SnapshotId& id) {
   if (id.offset <= state.high_watermark.value_or(Offset(0)) || id.epoch < Epoch(1) ||
       id.epoch > state.epoch) {
     DropCopy(state, from, fmt::format("the leader names {}", id));
+    return;
+  }
+  if (ContradictsCommitted(state, id)) {
+    StopForOtherHistory(state, from);
     return;
   }
   auto& follower = std::get<Follower>(state.role);

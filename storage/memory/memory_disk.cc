@@ -104,6 +104,11 @@ absl::Status MemoryDisk::Apply(const StorageWrite& write) {
   }
   LowerGuard();
   Append(write);
+  if (write.committed.has_value()) {
+    KVORUM_CHECK(write.committed->offset <= end_offset(), "write {} commits {}, beyond the log",
+                 write.id, *write.committed);
+    committed_ = write.committed;
+  }
   KVORUM_CHECK(
       end().epoch == Epoch(0) || (quorum_state_.has_value() && end().epoch <= quorum_state_->epoch),
       "write {} leaves the log in epoch {}, above the quorum state's", write.id, end().epoch);

@@ -34,6 +34,7 @@ class MemoryDisk {
 
   const std::string& cluster_id() const { return cluster_id_; }
   const std::optional<QuorumState>& quorum_state() const { return quorum_state_; }
+  const std::optional<OffsetAndEpoch>& committed() const { return committed_; }
   const std::map<Offset, RecordBatch>& batches() const { return batches_; }  // by base offset
   const Snapshots& snapshots() const { return snapshots_; }
   std::vector<SnapshotManifest> manifests() const;  // oldest first
@@ -86,6 +87,7 @@ class MemoryDisk {
 
   std::string cluster_id_;
   std::optional<QuorumState> quorum_state_;
+  std::optional<OffsetAndEpoch> committed_;
   BatchEnd start_;
   std::map<Offset, RecordBatch> batches_;
   Snapshots snapshots_;

@@ -26,6 +26,7 @@ absl::StatusOr<RecoveredState> MemoryStorage::Recover() {
   }
   KVORUM_ASSIGN_OR_RETURN(RecoveredState state,
                           std::move(verifier).Finish(disk_.quorum_state(), disk_.manifests()));
+  state.committed = disk_.committed();
   const QuorumState on_disk = state.quorum_state;
   GuardState guard = *disk_.guard();
   Reconcile(state, guard);

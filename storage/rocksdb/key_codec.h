@@ -20,6 +20,7 @@ std::optional<Offset> ParseLogKey(std::string_view key);
 inline constexpr std::string_view kFormatVersionKey = "format_version";
 inline constexpr std::string_view kQuorumStateKey = "quorum_state";
 inline constexpr std::string_view kLogStartKey = "log_start";
+inline constexpr std::string_view kCommittedKey = "committed";
 // "snapshot/" and the snapshot's id: one row per frozen snapshot.
 inline constexpr std::string_view kSnapshotKeyPrefix = "snapshot/";
 std::string FrozenSnapshotKey(const SnapshotId& id);

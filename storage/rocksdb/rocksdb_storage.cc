@@ -12,6 +12,7 @@
 #include "server/base/status_macros.h"
 #include "storage/datadir/meta_properties.h"
 #include "storage/log_verifier.h"
+#include "storage/rocksdb/committed_row.h"
 #include "storage/rocksdb/fail_stop_file_system.h"
 #include "storage/rocksdb/key_codec.h"
 #include "storage/rocksdb/link_fallback_file_system.h"
@@ -197,6 +198,8 @@ absl::StatusOr<RecoveredState> RocksDbStorage::Recover() {
   KVORUM_RETURN_IF_ERROR(options_.read_only ? snapshots_->LoadFrozen() : snapshots_->Load());
   KVORUM_ASSIGN_OR_RETURN(RecoveredState state,
                           std::move(verifier).Finish(quorum_state, snapshots_->frozen()));
+  KVORUM_ASSIGN_OR_RETURN(state.committed,
+                          LoadCommitted(*log_database_->db(), log_database_->family(kMetaIndex)));
   readers_ = std::make_unique<WorkerPool>(kReaderThreads);
   if (options_.read_only) {
     GuardState guard = guard_->state();
@@ -337,6 +340,10 @@ absl::Status RocksDbStorage::AddWrite(const StorageWrite& write) {
     KVORUM_RETURN_IF_ERROR(log_->AddStart(*write.log_start, batch_));
   }
   log_->AddBatches(write.append, batch_);
+  if (write.committed.has_value()) {
+    KVORUM_RETURN_IF_ERROR(
+        AddCommitted(*write.committed, log_database_->family(kMetaIndex), batch_));
+  }
   KVORUM_CHECK(log_->end().epoch <= quorum_state_->epoch(),
                "write {} leaves the log in epoch {}, the quorum state is of {}", write.id,
                log_->end().epoch, quorum_state_->epoch());

@@ -41,6 +41,8 @@ struct RecoveredState {
   int64_t last_append_time_ms = 0;       // of the last batch; 0 if the log is empty
   std::optional<Quarantine> quarantine;  // stays over restarts until StorageWrite ends it
   std::optional<Retirement> retirement;  // for ever: nothing may run on this disk
+  // The last StorageWrite::committed. The log lacks it if an older release has truncated it since.
+  std::optional<OffsetAndEpoch> committed{};
 };
 
 }  // namespace kvorum

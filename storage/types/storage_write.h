@@ -30,6 +30,8 @@ struct StorageWrite {
   std::vector<RecordBatch> append;     // contiguous, beginning at the log's end after truncation
   bool leave_quarantine = false;       // see RecoveredState::quarantine
   std::optional<Retirement> retire{};  // see RecoveredState::retirement
+  // A position that is committed, and in the log after this write (storage rule R7).
+  std::optional<OffsetAndEpoch> committed{};
 };
 
 }  // namespace kvorum

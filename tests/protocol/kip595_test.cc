@@ -617,8 +617,8 @@ TEST(Kip595Test, FollowerTruncatesWhereItIsToldThatLogsDiverge) {
 }
 
 // Raft rule F4; mutant R07.
-TEST(Kip595DeathTest, TruncationBelowTheHighWatermarkStopsTheProcess) {
-  TestNode node(1, VotersUpTo(3));
+TEST(Kip595DeathTest, TruncationBelowTheHighWatermarkStopsAnObserver) {
+  TestNode node(4, VotersUpTo(3));
   node.Follow(2, 1);
   node.AnswerFetch(BatchesAfter({}, {1, 1}), 2);
   const auto fetches = node.TakeSendsOf<FetchRequest>();

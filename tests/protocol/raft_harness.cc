@@ -188,6 +188,7 @@ void TestDisk::Apply(const StorageWrite& write) {
   }
   is_quarantined = is_quarantined && !write.leave_quarantine;
   retirement = write.retire.has_value() ? write.retire : retirement;
+  committed = write.committed.has_value() ? write.committed : committed;
   for (const RecordBatch& batch : write.append) {
     KVORUM_CHECK(batch.base_offset == log_end(), "write at {}, disk ends at {}", batch.base_offset,
                  log_end());
@@ -198,6 +199,7 @@ void TestDisk::Apply(const StorageWrite& write) {
 RecoveredState TestDisk::Recover() const {
   RecoveredState recovered;
   recovered.quorum_state = quorum_state;
+  recovered.committed = committed;
   recovered.log_start_offset = log_start.offset;
   recovered.epoch_at_start = log_start.epoch;
   recovered.chain_at_start = chain_at_start;
@@ -368,6 +370,8 @@ void TestNode::Collect() {
   leadership_.insert(leadership_.end(), effects.leadership.begin(), effects.leadership.end());
   traces_.insert(traces_.end(), effects.traces.begin(), effects.traces.end());
   retired_ = effects.retired.has_value() ? effects.retired : retired_;
+  KVORUM_CHECK(retired_ != Retirement::kOtherHistory || may_meet_other_history,
+               "the leader of node {} lacks committed records", id_);
 }
 
 void TestNode::Sync(size_t count) {

@@ -45,6 +45,7 @@ struct TestDisk {
   std::vector<TestSnapshot> snapshots;  // frozen
   bool is_quarantined = false;
   std::optional<Retirement> retirement;
+  std::optional<OffsetAndEpoch> committed;
 
   static uint64_t GenesisChain();
   Offset log_end() const { return log.empty() ? log_start.offset : log.back().end_offset(); }
@@ -129,6 +130,7 @@ class TestNode {
   std::vector<LeadershipChange> TakeLeadership() { return std::exchange(leadership_, {}); }
   std::vector<RaftTrace> TakeTraces() { return std::exchange(traces_, {}); }
   std::optional<Retirement> retired() const { return retired_; }
+  bool may_meet_other_history = false;  // otherwise that fails the test
   bool has_trace(RaftTraceKind kind) const;
 
   // --- shortcuts for a core of three or more voters ---

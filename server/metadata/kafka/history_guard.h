@@ -70,6 +70,12 @@ inline bool ContainsPosition(const EpochSpans& spans, OffsetAndEpoch position) {
          position.offset.value() >= span->start_offset() &&
          (span->end_offset() == 0 || position.offset.value() <= span->end_offset());
 }
+// Returns true if a later epoch began before `position`, which the log therefore never held.
+inline bool IsOvertaken(const EpochSpans& spans, OffsetAndEpoch position) {
+  return std::any_of(spans.begin(), spans.end(), [position](const v1::EpochSpan& span) {
+    return span.epoch() > position.epoch.value() && span.start_offset() < position.offset.value();
+  });
+}
 // Adds the spans of another part of the same log, and keeps the newest kMaxHistoryEpochs.
 void MergeSpans(const EpochSpans& more, EpochSpans& spans);
 

@@ -120,6 +120,18 @@ void EncodeKafkaEndpoint(const Header& header, Wire& wire) {
   }
 }
 
+absl::StatusOr<SnapshotId> DecodeSnapshotId(std::string_view field, const v1::SnapshotId& wire) {
+  SnapshotId id;
+  KVORUM_ASSIGN_OR_RETURN(id.offset, DecodeOffset(field, wire.end_offset()));
+  KVORUM_ASSIGN_OR_RETURN(id.epoch, DecodeEpoch(field, wire.epoch()));
+  return id;
+}
+
+void EncodeSnapshotId(const SnapshotId& id, v1::SnapshotId& wire) {
+  wire.set_end_offset(id.offset.value());
+  wire.set_epoch(id.epoch.value());
+}
+
 absl::StatusOr<raft::RequestHeader> DecodeHeader(const v1::RaftRequestHeader& wire,
                                                  Receiver receiver = Receiver::kNamed) {
   raft::RequestHeader header;
@@ -148,6 +160,10 @@ absl::StatusOr<raft::RequestHeader> DecodeHeader(const v1::RaftRequestHeader& wi
   header.is_cloned = wire.cloned();
   KVORUM_RETURN_IF_ERROR(DecodeLevels(wire, header));
   KVORUM_RETURN_IF_ERROR(DecodeKafkaEndpoint(wire, header));
+  if (wire.has_committed()) {
+    KVORUM_ASSIGN_OR_RETURN(header.committed,
+                            DecodeSnapshotId("header.committed", wire.committed()));
+  }
   return header;
 }
 
@@ -168,6 +184,9 @@ void EncodeHeader(const raft::RequestHeader& header, v1::RaftRequestHeader& wire
   wire.set_min_metadata_level(header.min_metadata_level);
   wire.set_max_metadata_level(header.max_metadata_level);
   EncodeKafkaEndpoint(header, wire);
+  if (header.committed.has_value()) {
+    EncodeSnapshotId(*header.committed, *wire.mutable_committed());
+  }
 }
 
 v1::RaftError EncodeError(raft::RaftError error) {
@@ -204,6 +223,8 @@ v1::RaftError EncodeError(raft::RaftError error) {
       return v1::RAFT_ERROR_CLONED;
     case raft::RaftError::kPutBack:
       return v1::RAFT_ERROR_PUT_BACK;
+    case raft::RaftError::kOtherHistory:
+      return v1::RAFT_ERROR_OTHER_HISTORY;
   }
   return v1::RAFT_ERROR_INVALID_REQUEST;
 }
@@ -242,6 +263,8 @@ absl::StatusOr<raft::RaftError> DecodeError(v1::RaftError error) {
       return raft::RaftError::kCloned;
     case v1::RAFT_ERROR_PUT_BACK:
       return raft::RaftError::kPutBack;
+    case v1::RAFT_ERROR_OTHER_HISTORY:
+      return raft::RaftError::kOtherHistory;
     default:  // an error of a newer release; open enums have no exhaustive switch
       return Refuse("header.error", fmt::format("{} is unknown", static_cast<int>(error)));
   }
@@ -298,18 +321,6 @@ void EncodeHeader(const raft::ResponseHeader& header, v1::RaftResponseHeader& wi
     leader.set_host(header.leader_voter->address.host);
     leader.set_port(header.leader_voter->address.port);
   }
-}
-
-absl::StatusOr<SnapshotId> DecodeSnapshotId(std::string_view field, const v1::SnapshotId& wire) {
-  SnapshotId id;
-  KVORUM_ASSIGN_OR_RETURN(id.offset, DecodeOffset(field, wire.end_offset()));
-  KVORUM_ASSIGN_OR_RETURN(id.epoch, DecodeEpoch(field, wire.epoch()));
-  return id;
-}
-
-void EncodeSnapshotId(const SnapshotId& id, v1::SnapshotId& wire) {
-  wire.set_end_offset(id.offset.value());
-  wire.set_epoch(id.epoch.value());
 }
 
 absl::Status Corrupt(std::string_view field, const absl::Status& why) {

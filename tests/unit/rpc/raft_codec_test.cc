@@ -98,7 +98,7 @@ TEST(RaftCodecTest, ResponsesSurviveTheWire) {
 }
 
 TEST(RaftCodecTest, EveryErrorSurvivesTheWire) {
-  for (int error = 0; error <= static_cast<int>(raft::RaftError::kPutBack); ++error) {
+  for (int error = 0; error <= static_cast<int>(raft::RaftError::kOtherHistory); ++error) {
     const auto received = RoundTrip<v1::VoteResponse>(
         raft::VoteResponse{.header = {.error = static_cast<raft::RaftError>(error)}});
     ASSERT_TRUE(received.ok()) << error;
