@@ -186,6 +186,14 @@ void BeginProbing(RaftState& state) {
   state.probing.told.reset();
 }
 
+// Raft rule E12. The result stays below the limit, so that a voter with a lower epoch or a slow
+// clock accepts the jump. It wraps around, so that two starts from one old copy still differ.
+int64_t EpochsToSkip(int64_t age_s) {
+  constexpr int64_t kLinear = kMaxEpochJump / 2;
+  constexpr int64_t kPeriod = 249'989;  // a prime, so that whole days and weeks never coincide
+  return age_s < kLinear ? age_s : kLinear + (age_s - kLinear) % kPeriod;
+}
+
 void LeadAgain(RaftState& state) {  // of mutant R02
   state.role =
       Candidate{.tally = TallyOfAll(state), .election_deadline = DrawElectionDeadline(state)};
@@ -266,9 +274,7 @@ void BecomeCandidate(RaftState& state) {
                RoleName(RoleOf(state)));
   LeftBehind left = LeaveRole(state);
   const bool uses_clock = state.config.starts_at_clock_epoch && state.epoch == Epoch(0);
-  // Half of the limit, so that a voter with a lower epoch or a slow clock still accepts the jump.
-  const int64_t aged =
-      state.log.last_epoch().value() + std::min<int64_t>(RecoveredLogAge(state), kMaxEpochJump / 2);
+  const int64_t aged = state.log.last_epoch().value() + EpochsToSkip(RecoveredLogAge(state));
   const Epoch least(static_cast<int32_t>(std::min<int64_t>(aged, INT32_MAX - kMaxEpochJump)));
   EnterEpoch(state, std::max(uses_clock ? ClockEpoch(state.now) : state.epoch, least) + 1);
   state.voted_key = state.config.self;

@@ -1,6 +1,8 @@
 // Raft rule E12.
 #include <gtest/gtest.h>
 
+#include <set>
+
 #include "server/raft/raft_state.h"
 #include "tests/protocol/raft_harness.h"
 
@@ -30,6 +32,13 @@ int32_t EpochAfterPause(int64_t age_s, bool serves_kafka = true) {
 
 TEST(EpochSkipTest, FirstCandidacySkipsTheAgeOfTheLastRecord) {
   EXPECT_EQ(EpochAfterPause(3'600), 3'602);
+}
+
+TEST(EpochSkipTest, StartsFromOneCopyDifferAtAnyAge) {
+  std::set<int32_t> epochs;
+  for (int64_t day = 1; day <= 100; ++day) {
+    EXPECT_TRUE(epochs.insert(EpochAfterPause(day * 86'400)).second) << day;
+  }
 }
 
 TEST(EpochSkipTest, WrongClockNeitherLowersNorExhaustsTheEpoch) {
