@@ -89,7 +89,8 @@ absl::StatusOr<kafka::MoveAgreement::Start> ReadMoveStart(const kafka::MoveDirec
   *status.mutable_state() = state.value_or(v1::MoveState());
   if (!start.marker.has_value() && status.state().promised_epoch() > 0) {
     return absl::FailedPreconditionError(fmt::format(
-        "{}/{}/{} was deleted, so KRaft may have run on an outdated log; replace this disk",
+        "{}/{}/{} was deleted, so KRaft may have run on an outdated log; move the directory aside, "
+        "and format a new one",
         imported.directory->path.string(), kafka::kMetadataPartition, kafka::kMoveMarkerFile));
   }
   return start;

@@ -59,7 +59,7 @@ absl::Status CheckNoDataElsewhere(const std::string& directory, const std::strin
     if (found.has_value() && std::to_string(found->node_id) == node_id) {
       return InvalidRequest(
           fmt::format("{0} is not formatted, but {1} has the data of node {2}. Set "
-                      "KAFKA_LOG_DIRS={1}, or remove that data",
+                      "KAFKA_LOG_DIRS={1}, or move that data aside",
                       directory, candidate, node_id));
     }
   }

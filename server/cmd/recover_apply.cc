@@ -158,8 +158,8 @@ int RecoverApply(const RecoverApplyOptions& options) {
   }
   Print(
       "node {} is now the only voter of cluster {}, in generation {}\n"
-      "Start it. Nodes of the old generation are rejected permanently. Start the others on empty\n"
-      "disks and add them, one at a time:\n"
+      "Start it. Nodes of the old generation are rejected permanently. Move their directories\n"
+      "aside, start them and add them, one at a time:\n"
       "  kvorumctl quorum add-voter --node-id N --at HOST:PORT\n"
       "Clients that resume a stream receive GENERATION_MISMATCH and start from scratch.\n"
       "In a Kafka cluster, the Kafka listener stays closed; `kvorumctl status` says what to do.\n",

@@ -37,8 +37,7 @@ absl::StatusOr<std::optional<MetaProperties>> FindSameFormat(const FormatRequest
   }
   const std::string message = fmt::format(
       "{} is already formatted for node {} of cluster \"{}\", with different options; a second "
-      "identity for the same log could vote twice. Name another directory, or delete this one if "
-      "nothing in it is needed",
+      "identity for the same log could vote twice. Name another directory, or move this one aside",
       request.data_dir, existing->node_id, existing->cluster_id);
   return absl::AlreadyExistsError(message);
 }

@@ -20,8 +20,8 @@ struct Freshness {
 inline absl::Status SupersededError() {
   return MakeError(ErrorReason::LEADER_NOT_AVAILABLE,
                    "this controller belongs to a generation that a recovery or restore has "
-                   "replaced; use another controller, and rejoin this one with an empty data "
-                   "directory");
+                   "replaced; use another controller, and move this one's data directory aside "
+                   "before you add it again");
 }
 
 }  // namespace kvorum::publish

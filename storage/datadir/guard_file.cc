@@ -180,7 +180,7 @@ absl::StatusOr<std::unique_ptr<GuardFile>> GuardFile::Open(std::unique_ptr<Guard
   if (absl::IsNotFound(newest.status())) {
     return absl::FailedPreconditionError(
         fmt::format("the guard file is lost ({}), so this replica has no record of its votes and "
-                    "could vote twice. Wipe the directory, format it again (it gets a new "
+                    "could vote twice. Move the directory aside, format a new one (it gets a new "
                     "directory id), remove the old voter from the quorum and add the new one",
                     MessageOf(newest.status())));
   }

@@ -17,13 +17,14 @@ constexpr std::string_view Explain(Retirement why) {
   switch (why) {
     case Retirement::kCloned:
       return "this data directory is a clone: another process runs with the same node id and "
-             "directory id, and the quorum uses that one. This directory never votes again. Delete "
-             "it, not the other one; to add a controller, start it with a node id of its own on an "
+             "directory id, and the quorum uses that one. This directory never votes again. Move "
+             "it aside, not the other one; to add a controller, start it with a node id of its own "
+             "on an "
              "empty directory and add it with `kvorumctl quorum add-voter`";
     case Retirement::kPutBack:
       return "this data directory was rolled back to an earlier state: it lacks records or votes "
-             "that the quorum depends on, so it never votes again. Start this controller on an "
-             "empty directory and run `kvorumctl quorum replace-disk`";
+             "that the quorum depends on, so it never votes again. Move it aside, start this "
+             "controller, and run `kvorumctl quorum replace-disk`";
     case Retirement::kOtherHistory:
       return "this data directory has committed records that the leader lacks, so one of the two "
              "has run from an old copy. Its log is unchanged. If this is the right directory, stop "

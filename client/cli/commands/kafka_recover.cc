@@ -120,8 +120,9 @@ void ReviewPositions(const BrokerPositions& positions, const RecoverArgs& args,
       refuse(Format("Broker {} knows epoch {} from other controllers, so it would ignore the "
                     "recovered ones.",
                     id, position.leader_epoch()),
-             Format("Add --exclude {}. After the recovery, stop that broker and move its "
-                    "__cluster_metadata-0 aside.",
+             Format("Add --exclude {}. After the recovery, stop that broker, copy its log "
+                    "directories, and move its "
+                    "__cluster_metadata-0 aside. It then drops the topics that the recovery lacks.",
                     id));
     }
   }

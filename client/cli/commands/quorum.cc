@@ -55,7 +55,7 @@ void PrintClones(const CommandContext& context, const v1::DescribeQuorumResponse
     if (voter.disk() == v1::DISK_STATE_CLONED) {
       context.out << Format(
           "\nnode {}: a second process ran on a copy of its disk. It was refused and does not "
-          "count: delete that copy\n",
+          "count: move that copy aside\n",
           voter.node_id());
     }
   }

@@ -255,7 +255,7 @@ ExitCode MakeCertificates(const CommandContext& context, const CertificateArgs& 
   std::error_code error;
   if (std::filesystem::exists(args.directory, error) &&
       !std::filesystem::is_empty(args.directory, error)) {
-    return fail(args.directory + " is not empty; name a new directory, or delete it first",
+    return fail(args.directory + " is not empty; name a new directory, or move it aside",
                 ExitCode::kConflict);
   }
   DevelopmentCertificates made(args);

@@ -165,7 +165,7 @@ void AddVoterWarnings(const v1::ReplicaStatus& voter, VoterCondition condition,
     AddProblem(Kind::kVoterCloned, Severity::kWarning,
                fmt::format("A second process ran on a copy of the data directory of node {}.",
                            voter.node_id()),
-               "Stop that process and delete the copy.", report);
+               "Stop that process and move the copy aside.", report);
   }
   if (condition == VoterCondition::kOk && contact.result != Contact::kNotAsked &&
       !contact.answers()) {

@@ -55,15 +55,6 @@ v1::BrokerPosition PositionOf(const FetchRequest& request,
   return position;
 }
 
-std::string LaterEpoch(int32_t broker, Epoch epoch) {
-  return fmt::format(
-      "broker {} knows epoch {}, which is ahead of this cluster's, so it has followed other "
-      "controllers since the import or backup that this cluster began with. Put their disks back, "
-      "or run `kvorumctl kafka recover` on empty controllers. To discard that instead, stop the "
-      "broker and move its {}-0 aside",
-      broker, epoch, kKafkaMetadataTopic);
-}
-
 }  // namespace
 
 void FetchServer::OnConnected(ConnectionId connection) { snapshots_.OnConnected(connection); }
@@ -92,9 +83,10 @@ std::optional<FetchServer::Refusal> FetchServer::CheckCluster(
   if (state_.has_data() && cluster_id.has_value() && *cluster_id != state_.config.cluster_id) {
     return Refusal{
         KafkaCode(ErrorReason::INCONSISTENT_CLUSTER_ID),
-        fmt::format("broker {} has cluster id {}, but this cluster's id is {}; format it as "
-                    "`kvorumctl kafka broker-config` shows",
-                    replica_id, ShownText(*cluster_id), state_.config.cluster_id)};
+        fmt::format(
+            "broker {} has cluster id {}, but this cluster's id is {}; check its controller "
+            "addresses, or format a new broker as `kvorumctl kafka broker-config` shows",
+            replica_id, ShownText(*cluster_id), state_.config.cluster_id)};
   }
   if (!state_.why_closed().empty()) {
     return Refusal{.reason = std::string(state_.why_closed())};
@@ -138,8 +130,8 @@ void FetchServer::CheckHistory(Peer& peer) {
 void FetchServer::ReportRefusal(const Peer& peer) {
   const WaitingFetch& fetch = *peer.fetch;
   const BrokerLog log = LogOf(peer);
-  const std::string reason =
-      fetch.refusal.has_value() ? fetch.refusal->reason : LaterEpoch(peer.replica_id, fetch.epoch);
+  const std::string reason = fetch.refusal.has_value() ? fetch.refusal->reason
+                                                       : LaterEpochMessage(log.broker, fetch.epoch);
   backend_.NoteRefused(log.broker, InvalidRequest(reason));
   if (!fetch.is_foreign) {
     return;

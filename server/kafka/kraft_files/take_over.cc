@@ -26,7 +26,7 @@ absl::Status CheckTakeOver(const v1::KraftSource& source, const ServerConfig& co
     return refuse("it has no Kafka listener; restart it with --kafka-listener HOST:PORT");
   }
   if (std::count(source.broker_ids().begin(), source.broker_ids().end(), id) > 0) {
-    return refuse("a broker has its id; restart it with another --node-id and an empty directory");
+    return refuse("a broker has its id; restart it with another --node-id and a new directory");
   }
   for (const v1::KraftSource::Controller& known : source.controllers()) {
     if (known.node_id() == id &&

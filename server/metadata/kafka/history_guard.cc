@@ -19,9 +19,15 @@ namespace kvorum {
 namespace {
 
 constexpr char kForeignLogRemedy[] =
-    "If the controllers have lost data, keep the brokers running, and either put the right disks "
-    "back or run `kvorumctl kafka recover` on empty controllers. To discard this broker's metadata "
-    "instead, stop it and move its __cluster_metadata-0 aside";
+    "If the controllers have lost data, keep the brokers running. Either stop all controllers and "
+    "put the right disks back, or move their directories aside and run `kvorumctl kafka recover`";
+
+std::string WithForeignLogRemedy(const std::string& problem) {
+  return fmt::format(
+      "{}. {}. To discard this broker's metadata instead, stop it and move its "
+      "__cluster_metadata-0 aside. {}",
+      problem, kForeignLogRemedy, kDiscardRisks);
+}
 
 // Returns true if `position` can be in the part of the log that was trimmed before `spans` began.
 bool PrecedesSpans(const EpochSpans& spans, OffsetAndEpoch position) {
@@ -190,19 +196,25 @@ bool IsKraftController(const KafkaImage& kafka, const BrokerLog& log) {
 }
 
 std::string ForeignLogMessage(const BrokerLog& log) {
-  return fmt::format(
-      "broker {} fetches from offset {} of epoch {}, which is not in this cluster's log. {}",
-      log.broker, log.end.offset, log.end.epoch, kForeignLogRemedy);
+  return WithForeignLogRemedy(fmt::format(
+      "broker {} fetches from offset {} of epoch {}, which is not in this cluster's log",
+      log.broker, log.end.offset, log.end.epoch));
+}
+
+std::string LaterEpochMessage(BrokerId broker, Epoch epoch) {
+  return WithForeignLogRemedy(fmt::format(
+      "broker {} knows epoch {}, which is ahead of this cluster's, so it has followed other "
+      "controllers",
+      broker, epoch));
 }
 
 HistoryVerdict JudgeBrokerLog(const KafkaImage& kafka, OffsetAndEpoch end, const BrokerLog& log) {
   HistoryVerdict verdict{JudgeLog(kafka, end, log)};
   if (verdict.kind == HistoryVerdict::kForeign && IsImportedPosition(kafka, log.end) &&
       !kafka.known_history().is_recovered()) {
-    verdict.reason = fmt::format(
-        "broker {} has read KRaft's log beyond the import, which ends at offset {} of epoch {}. {}",
-        log.broker, kafka.cluster->kraft_end_offset(), kafka.cluster->kraft_last_epoch(),
-        kForeignLogRemedy);
+    verdict.reason = WithForeignLogRemedy(fmt::format(
+        "broker {} has read KRaft's log beyond the import, which ends at offset {} of epoch {}",
+        log.broker, kafka.cluster->kraft_end_offset(), kafka.cluster->kraft_last_epoch()));
   } else if (verdict.kind == HistoryVerdict::kForeign || verdict.kind == HistoryVerdict::kAhead) {
     verdict.reason = ForeignLogMessage(log);
   }

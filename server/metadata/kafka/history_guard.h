@@ -22,6 +22,11 @@ inline constexpr int kMaxStoredRefusals = 2'000;
 // then.
 inline constexpr int64_t kMaxUncommittedTail = 100;
 
+// Follows any advice to move a broker's metadata log aside.
+inline constexpr char kDiscardRisks[] =
+    "Copy its log directories first, because it then drops the topics that the controllers lack, "
+    "older retentions and leaders can delete records, and producer ids can be reused";
+
 // A broker's copy of the metadata log, as its requests describe it.
 struct BrokerLog {
   BrokerId broker;
@@ -53,6 +58,7 @@ bool IsImportedPosition(const KafkaImage& kafka, OffsetAndEpoch position);
 // During a switch, the last KRaft controllers fetch too. Returns true if `log` belongs to one.
 bool IsKraftController(const KafkaImage& kafka, const BrokerLog& log);
 std::string ForeignLogMessage(const BrokerLog& log);
+std::string LaterEpochMessage(BrokerId broker, Epoch epoch);
 
 using EpochSpans = google::protobuf::RepeatedPtrField<v1::EpochSpan>;
 

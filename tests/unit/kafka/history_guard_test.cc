@@ -91,6 +91,12 @@ TEST_F(HistoryGuardTest, RefusalOutlastsAReusedPositionAndEndsWithAnEmptyLog) {
   EXPECT_EQ(Judge(At(60, 1'350)), kServe);
 }
 
+TEST_F(HistoryGuardTest, AShortTailBeyondKvorumsOwnLogStaysRefused) {
+  EXPECT_EQ(Judge(At(50, 1'103), /*committed=*/0), kForeign) << "although it is starting";
+  EXPECT_THAT(JudgeBrokerLog(kafka_, end_, At(50, 1'103)).reason,
+              ::testing::HasSubstr("producer ids can be reused"));
+}
+
 TEST_F(HistoryGuardTest, AncestryKeepsTheNewestEpochs) {
   std::vector<std::array<int32_t, 3>> log;
   for (int32_t i = 0; i < kMaxHistoryEpochs; ++i) {
