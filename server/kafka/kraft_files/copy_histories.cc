@@ -4,6 +4,7 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
+#include <cstdlib>
 #include <map>
 #include <set>
 #include <string>
@@ -79,6 +80,12 @@ std::vector<CopyHistory> GroupByHistory(std::vector<ScannedDirectory> copies,
   return histories;
 }
 
+std::string CompareAges(const KraftLog& first, const KraftLog& second) {
+  const int64_t seconds = first.last_append_time_ms / 1'000 - second.last_append_time_ms / 1'000;
+  return fmt::format("The last record of the first is {} s {} than that of the second.",
+                     std::abs(seconds), seconds < 0 ? "older" : "newer");
+}
+
 void ReportOtherHistory(const ScannedDirectory& kept, const ScannedDirectory& other, bool is_chosen,
                         v1::KafkaImportReport& report) {
   const TopicNames our_topics = TopicsOfCopy(kept, report);
@@ -86,23 +93,24 @@ void ReportOtherHistory(const ScannedDirectory& kept, const ScannedDirectory& ot
   const std::string ours = TopicsOnlyIn(our_topics, their_topics);
   const std::string theirs = TopicsOnlyIn(their_topics, our_topics);
   const std::string problem = fmt::format(
-      "The copies of broker {0} in {1} and of broker {2} in {3} are not from one history. "
-      "Topics only in the first: {4}. Topics only in the second: {5}.",
+      "The copies of broker {0} in {1} and of broker {2} in {3} do not join. Either they are "
+      "from different histories, or the records between them were deleted. "
+      "Topics only in the first: {4}. Topics only in the second: {5}. {6}",
       kept.directory.node_id, kept.directory.path.string(), other.directory.node_id,
-      other.directory.path.string(), ours.empty() ? "none" : ours,
-      theirs.empty() ? "none" : theirs);
+      other.directory.path.string(), ours.empty() ? "none" : ours, theirs.empty() ? "none" : theirs,
+      CompareAges(kept.log, other.log));
   if (is_chosen) {
-    report.add_notes(problem +
-                     " The second is left out. Stop each broker of that history, and move its "
-                     "__cluster_metadata-0 aside.");
+    report.add_notes(
+        fmt::format("{} The second is left out. Stop each broker of that history, and move its "
+                    "__cluster_metadata-0 aside. {}.",
+                    problem, kDiscardRisks));
   } else if (kept.directory.node_id == other.directory.node_id) {
     AddObstacle(report, problem, "Use only the newest copy of each broker.");
   } else {
     AddObstacle(report, problem,
-                ours.empty() != theirs.empty()
-                    ? fmt::format("To keep those topics, add --history-of {}.",
-                                  (ours.empty() ? other : kept).directory.node_id)
-                    : "Name the broker whose metadata you want to keep with --history-of.");
+                "Name the broker whose metadata you want to keep with --history-of ID. The copy of "
+                "a broker that was down undoes every later change, "
+                "and that of a broker that joined an empty cluster lacks the earlier topics.");
   }
 }
 

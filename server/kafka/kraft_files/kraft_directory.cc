@@ -139,6 +139,25 @@ absl::StatusOr<LogFiles> ListLogFiles(const fs::path& directory) {
   return files;
 }
 
+absl::StatusOr<KraftLog> ReadLogFiles(const LogFiles& files, KraftLogReader::Depth depth,
+                                      bool reads_all) {
+  KraftLogReader reader(depth);
+  OffsetAndEpoch start{Offset(0), Epoch(0)};
+  if (!files.snapshots.empty()) {
+    const auto& [id, path] = *files.snapshots.rbegin();
+    start = {Offset(id.first), Epoch(id.second)};
+    KVORUM_ASSIGN_OR_RETURN(const std::string bytes, ReadWholeFile(path, kMaxLogFileBytes));
+    KVORUM_RETURN_IF_ERROR(reader.ReadSnapshot(path, start, bytes));
+  }
+  for (auto at = files.segments.begin(); at != files.segments.end(); ++at) {
+    const bool is_last = std::next(at) == files.segments.end();
+    if (reads_all || is_last || std::next(at)->first > start.offset.value()) {
+      KVORUM_RETURN_IF_ERROR(ReadSegmentFile(at->second, at->first, is_last, reader));
+    }
+  }
+  return reader.Finish();
+}
+
 }  // namespace
 
 absl::StatusOr<Properties> ReadPropertiesFile(const fs::path& path) {
@@ -173,21 +192,14 @@ absl::StatusOr<KraftDirectory> OpenKraftDirectory(const std::string& path) {
 absl::StatusOr<KraftLog> ReadKraftLog(const KraftDirectory& directory,
                                       KraftLogReader::Depth depth) {
   KVORUM_ASSIGN_OR_RETURN(const LogFiles files, ListLogFiles(directory.path / kMetadataPartition));
-  KraftLogReader reader(depth);
-  OffsetAndEpoch start{Offset(0), Epoch(0)};
-  if (!files.snapshots.empty()) {
-    const auto& [id, path] = *files.snapshots.rbegin();
-    start = {Offset(id.first), Epoch(id.second)};
-    KVORUM_ASSIGN_OR_RETURN(const std::string bytes, ReadWholeFile(path, kMaxLogFileBytes));
-    KVORUM_RETURN_IF_ERROR(reader.ReadSnapshot(path, start, bytes));
+  // The segments before the snapshot can prove that this log continues an older copy. They are not
+  // needed for the contents, so their damage is ignored.
+  const bool wants_all = depth == KraftLogReader::Depth::kHashes;
+  absl::StatusOr<KraftLog> read = ReadLogFiles(files, depth, wants_all);
+  if (!read.ok() && wants_all) {
+    read = ReadLogFiles(files, depth, /*reads_all=*/false);
   }
-  for (auto at = files.segments.begin(); at != files.segments.end(); ++at) {
-    const bool is_last = std::next(at) == files.segments.end();
-    if (is_last || std::next(at)->first > start.offset.value()) {
-      KVORUM_RETURN_IF_ERROR(ReadSegmentFile(at->second, at->first, is_last, reader));
-    }
-  }
-  KraftLog log = reader.Finish();
+  KVORUM_ASSIGN_OR_RETURN(KraftLog log, std::move(read));
   // Only its index shows that the last segment is missing.
   for (const auto& [offset, path] : files.indexes) {
     if (offset >= log.end.offset.value() && !files.segments.contains(offset)) {
