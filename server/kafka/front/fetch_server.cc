@@ -98,6 +98,12 @@ std::optional<FetchServer::Refusal> FetchServer::CheckCluster(
                        fmt::format("broker {} has the id of a controller; give it another node.id",
                                    replica_id)};
   }
+  if (state_.image.kafka.is_enabled() &&
+      FindKafkaVoter(state_.image.kafka.cluster->kraft_voters(), replica_id) != nullptr &&
+      state_.image.brokers->Find(BrokerId(replica_id)) == nullptr) {
+    // It would lose its vote in this cluster by learning the epoch (take-over rule 9).
+    return Refusal{.reason = fmt::format("controller {} still runs KRaft; switch it", replica_id)};
+  }
   return std::nullopt;
 }
 

@@ -180,7 +180,7 @@ const MovePeer* MoveAgreement::FindDecided(const Peers& peers) const {
       return is_empty() && !state().has_decided() && first.epoch() >= kraft_epoch_;
     }
     // Without a leader, the peer may have missed a hand-back or a recovery. A KRaft log may contain
-    // the peer's epochs, because KRaft fetches like a broker, but no later one.
+    // the peer's epochs, because older releases served KRaft like a broker, but no later one.
     const int32_t own_epoch = self_.kraft_end().epoch();
     return peer.leader_epoch() > 0 && own_epoch <= peer.leader_epoch() &&
            (state().has_decided()

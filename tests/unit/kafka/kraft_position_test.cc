@@ -94,6 +94,15 @@ TEST_F(KraftPositionTest, CommittedOrUnknownRecordsAreRefusedBeforeAnyRedirect) 
   EXPECT_EQ(FetchWith(std::nullopt, 3 + kEpochsSkipped), Result::kRefused);
 }
 
+TEST_F(KraftPositionTest, NoMemberTellsAKraftControllerTheEpoch) {
+  TakeOver(/*is_rolling=*/true);
+  replica_id_ = 9003;
+  for (const int32_t leader : {9001, 9002}) {
+    state_.leader.leader_id = NodeId(leader);
+    EXPECT_EQ(FetchWith(100, 3, 100), Result::kRefused);
+  }
+}
+
 TEST_F(KraftPositionTest, TheLastKraftControllerIsNotReportedAsARefusedBroker) {
   TakeOver(/*is_rolling=*/true);
   for (const int32_t id : {9003, 7}) {
@@ -108,8 +117,6 @@ TEST_F(KraftPositionTest, HeldFetchOfAKraftControllerIsNotReportedWhenItsSuccess
   EditCluster([](auto& cluster) { cluster.set_offset(1); });
   replica_id_ = 9003;
   const int64_t end = End().offset.value();
-  ASSERT_EQ(FetchWith(end, kEpoch.value(), end), Result::kRedirected);
-  ASSERT_EQ(FetchWith(end, kEpoch.value(), end), Result::kHeld);
   RefuseAfter(Request(end, kEpoch.value(), end), [this] {
     auto quorum = std::make_shared<v1::KafkaQuorumRecord>(*state_.image.kafka.quorum);
     quorum->add_voters()->set_node_id(9003);

@@ -149,6 +149,14 @@ TEST_F(MoveTest, EmptyDirectoryWaitsForALeader) {
   EXPECT_FALSE(IsDisabled(2));
 }
 
+TEST_F(MoveTest, LastControllerCompletesAMajorityWithoutALeader) {
+  Move({0, 1});
+  ASSERT_TRUE(world_.RunKvorum({0, 1}, 2, false));
+  world_.Stop(1);
+  Move({0, 2});
+  EXPECT_TRUE(world_.RunKvorum({0, 2}, 2, false));
+}
+
 TEST_F(MoveTest, ControllerWhoseEpochOutranTheTakeOverJoinsALeaderAsObserver) {
   Move({0, 1});
   world_.directory(2).kraft_epoch = 2 * kEpochsSkipped;
