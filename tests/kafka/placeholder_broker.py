@@ -23,6 +23,16 @@ def registration(cluster: Cluster, node: int, log_dirs: Sequence[str] = ()) -> m
         "isMigratingZkBroker": False, "logDirs": log_dirs or [kafka_uuid(node)], "previousBrokerEpoch": -1}
 
 
+def show_empty_log(cluster: Cluster, node: int) -> None:
+    """Fetches once, because Kvorum accepts a broker's writes only after it has seen that broker's log."""
+    cluster.driver.wire(cluster.controllers.kafka_addresses[cluster.leader()], "Fetch", {
+        "clusterId": CLUSTER_ID, "replicaState": {"replicaId": node, "replicaEpoch": -1}, "maxWaitMs": 0, "minBytes": 0,
+        "maxBytes": 1, "isolationLevel": 0, "sessionId": 0, "sessionEpoch": -1, "forgottenTopicsData": [], "rackId": "",
+        "topics": [{"topicId": "AAAAAAAAAAAAAAAAAAAAAQ", "partitions": [{
+            "partition": 0, "currentLeaderEpoch": 0, "fetchOffset": 0, "lastFetchedEpoch": 0, "logStartOffset": -1,
+            "partitionMaxBytes": 0}]}]})
+
+
 class PlaceholderBroker:
     def __init__(self, cluster: Cluster, node: int, log_dirs: Sequence[str] = ()) -> None:
         """Registers the broker, which is fenced until `unfenced` is entered."""

@@ -131,6 +131,11 @@ void FetchServer::CheckHistory(Peer& peer) {
   if (fetch.is_foreign && !(is_ahead && fetch.epoch > state_.leader.epoch)) {
     fetch.refusal = Refusal{.reason = verdict.reason};
   }
+  // Without an ancestry, only a read of the log shows whether it has the position.
+  const bool is_final = state_.image.kafka.history != nullptr || fetch.position.offset == Offset(0);
+  gate_.OnFetch(BrokerId(peer.replica_id), verdict.kind == HistoryVerdict::kServe && is_final &&
+                                               state_.is_active() &&
+                                               fetch.epoch <= state_.leader.epoch);
 }
 
 void FetchServer::ReportRefusal(const Peer& peer) {
@@ -316,6 +321,7 @@ std::optional<FetchResponse> FetchServer::Answer(ConnectionId connection, Peer& 
   KVORUM_MUTANT(KafkaNewLeaderServesEarly, serves_log = true);
   if (serves_log) {
     if (std::optional<FetchResponse> response = AnswerFromLog(connection, peer)) {
+      gate_.OnFetch(BrokerId(peer.replica_id), /*is_accepted=*/true);
       return response;
     }
   }

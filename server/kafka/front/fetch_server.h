@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "server/kafka/front/broker_gate.h"
 #include "server/kafka/front/cluster_state.h"
 #include "server/kafka/front/fetch_pacer.h"
 #include "server/kafka/front/ports.h"
@@ -29,10 +30,11 @@ class FetchServer {
     int64_t last_caught_up_ms = -1;
   };
 
-  FetchServer(const ClusterState& state, Backend& backend, Host& host)
+  FetchServer(const ClusterState& state, Backend& backend, Host& host, BrokerGate& gate)
       : state_(state),
         backend_(backend),
         host_(host),
+        gate_(gate),
         log_(backend, host, [this] { Poll(); }),
         snapshots_(backend, host, [this] { Poll(); }) {}
 
@@ -143,6 +145,7 @@ class FetchServer {
   const ClusterState& state_;
   Backend& backend_;
   Host& host_;
+  BrokerGate& gate_;
   TranslatedLog log_;
   SendWindow window_;
   FetchPacer pacer_;

@@ -41,6 +41,21 @@ std::shared_ptr<QuotaClient> QuotaClientOf(const Call& call, const CallerPtr& cl
       call.client_id, call.version >= kFirstStrictVersion});
 }
 
+// A broker retries after NOT_CONTROLLER. An error for a single partition would freeze its ISR.
+template <typename Request>
+void RefuseAtGate(Exchange<Request>& call) {
+  const Error error(ErrorReason::NOT_CONTROLLER, "this broker does not follow this controller");
+  if constexpr (std::is_same_v<Request, CreateTopicsRequest>) {
+    for (const auto& topic : call.request.topics) {
+      call.response.topics.push_back({.name = topic.name});
+      error.CopyTo(call.response.topics.back());
+    }
+  } else {
+    error.CopyTo(call.response);
+  }
+  call.Finish();
+}
+
 }  // namespace
 
 Front::Front(FrontConfig config, Backend& backend, Host& host, LoginHost* login_host,
@@ -50,7 +65,8 @@ Front::Front(FrontConfig config, Backend& backend, Host& host, LoginHost* login_
       login_host_(login_host),
       state_{.config = std::move(config)},
       logins_(state_, login_host),
-      fetches_(state_, backend, host),
+      gate_(state_, host),
+      fetches_(state_, backend, host, gate_),
       prober_(std::bind_front(&Host::TryPort, &host)),
       missing_(state_, backend, host, prober_),
       early_fencing_(state_, backend, host, prober_, fencing_host),
@@ -87,6 +103,7 @@ void Front::OnClosed(ConnectionId connection) {
   logins_.OnClosed(connection);
   fetches_.OnClosed(connection);
   early_fencing_.OnClosed(connection);
+  gate_.OnClosed(connection);
 }
 
 Front::Allowance Front::AllowanceOf(ConnectionId connection) const {
@@ -104,6 +121,7 @@ Front::Allowance Front::AllowanceOf(ConnectionId connection) const {
 
 void Front::OnTimer() {
   fetches_.Poll();
+  gate_.Poll();
   missing_.Poll();
   early_fencing_.Poll();
   visibility_.Poll();
@@ -209,7 +227,7 @@ absl::Status Front::Start(const RequestHeader& header, Reader& reader, const Sen
       Exchange<Request>{std::move(call), std::move(request), {}, send});
   exchange->quota_client = QuotaClientOf<Request>(*exchange, sender.client);
   if (Admit(*exchange)) {
-    Route(exchange);
+    PassGate(exchange);
   }
   return absl::OkStatus();
 }
@@ -238,6 +256,25 @@ bool Front::Admit(Exchange<Request>& call) {
   FillRefusal(call.request, refusal, call.response);
   call.Finish();
   return false;
+}
+
+template <typename Request>
+void Front::PassGate(const ExchangePtr<Request>& call) {
+  if constexpr (kIsOneOf<Request, AllocateProducerIdsRequest, AlterPartitionRequest,
+                         AssignReplicasToDirsRequest, EnvelopeRequest, CreateTopicsRequest>) {
+    std::optional<BrokerId> broker = BrokerGate::BrokerOf(call->client_id);
+    if constexpr (requires { call->request.broker_id; }) {
+      broker = BrokerId(call->request.broker_id);
+    }
+    // Only brokers send an Envelope. The request inside it has a client's id.
+    if (broker.has_value() && !call->is_forwarded &&
+        (std::is_same_v<Request, EnvelopeRequest> || gate_.MayBeBroker(*broker))) {
+      return gate_.Await(call->connection, *broker, [this, call](bool is_accepted) {
+        is_accepted ? Route(call) : RefuseAtGate(*call);
+      });
+    }
+  }
+  Route(call);
 }
 
 template <typename Request>

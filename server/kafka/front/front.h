@@ -52,7 +52,8 @@ class Front {
   void OnTimer();
   TimePoint NextDeadline() const {
     return std::min({fetches_.NextDeadline(), missing_.NextDeadline(),
-                     early_fencing_.NextDeadline(), visibility_.NextDeadline()});
+                     early_fencing_.NextDeadline(), visibility_.NextDeadline(),
+                     gate_.NextDeadline()});
   }
 
  private:
@@ -82,6 +83,9 @@ class Front {
   // Authorizes the request as a whole. Returns false if it has sent a refusal.
   template <typename Request>
   bool Admit(Exchange<Request>& call);
+  // Routes the request, but a broker's write only once BrokerGate lets it pass.
+  template <typename Request>
+  void PassGate(const ExchangePtr<Request>& call);
   template <typename Request>
   void Route(const ExchangePtr<Request>& call);
   void Fetch(const ExchangePtr<FetchRequest>& call);
@@ -93,6 +97,7 @@ class Front {
   LoginHost* const login_host_;
   ClusterState state_;
   Logins logins_;
+  BrokerGate gate_;
   FetchServer fetches_;
   controller::PortProber prober_;
   MissingBrokers missing_;

@@ -8,7 +8,7 @@ from clusters import Cluster
 from controllers import kafka_uuid
 from harness import wait_for
 from messages import Json, Request, error_codes
-from placeholder_broker import registration
+from placeholder_broker import registration, show_empty_log
 
 INVALID_UPDATE_VERSION, DUPLICATE_BROKER_REGISTRATION = 95, 101
 
@@ -63,6 +63,7 @@ class Side:
             return answer["errorCode"] == 0 and answer
         accepted: Json = wait_for(attempt, f"broker {broker} to register", interval=0.2)
         self._epochs[broker] = accepted["brokerEpoch"]
+        show_empty_log(self.cluster, broker)
 
     def report(self, broker: int, keeps_running: bool = True, **fields: Json) -> Json:
         """Sends a heartbeat, which is then repeated if the broker keeps running."""

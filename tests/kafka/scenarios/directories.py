@@ -5,7 +5,7 @@ from controllers import kafka_uuid
 from installation import NEWEST, VERSIONS
 from messages import (BROKER, DELETE, SAFE_DOWNGRADE, SET, UNSAFE_DOWNGRADE, UPGRADE, Json, Request, alter_configs,
                       create_topics, metadata, reassign, topic, update_features)
-from placeholder_broker import PlaceholderBroker
+from placeholder_broker import PlaceholderBroker, show_empty_log
 from scenarios.cluster import METADATA, see_features
 from scenarios.steps import BROKER_ONLY, CONTROLLER_ONLY, Scenario, Session, given, given_topic, see_configs
 
@@ -29,6 +29,7 @@ def assign(session: Session, broker: PlaceholderBroker, directory: str, *indexes
 
 def fail_a_directory(session: Session) -> None:
     broker = PlaceholderBroker(session.cluster, 5, log_dirs=[FIRST, SECOND])
+    show_empty_log(session.cluster, broker.id)
     with broker.unfenced():
         given_topic([5, 1], [5, 1], [5, 1], [5, 1], [1, 2])(session)
         assign(session, broker, FIRST, 0, 4, 9)

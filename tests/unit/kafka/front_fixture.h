@@ -195,11 +195,12 @@ class FrontFixture : public controller::ControllerFixture {
   }
 
   template <typename Request>
-  void Ask(ConnectionId connection, const Request& request) {
+  void Ask(ConnectionId connection, const Request& request,
+           const std::optional<std::string>& client_id = std::nullopt) {
     constexpr Api kApi = Request::kApi;
     const Format format = kApi.FormatOf(kApi.max_version);
     around.waiting.insert(connection);
-    front->OnRequest(connection, Encode(RequestHeader{kApi.key, kApi.max_version, 7, std::nullopt},
+    front->OnRequest(connection, Encode(RequestHeader{kApi.key, kApi.max_version, 7, client_id},
                                         {.is_flexible = false}) +
                                      Encode(NoFields(), format) + Encode(request, format));
     Settle();

@@ -78,7 +78,8 @@ class KraftPositionTest : public FrontFixture {
 
   int32_t replica_id_ = 7;
   ClusterState state_;
-  FetchServer server_{state_, around, around};
+  BrokerGate gate_{state_, around};
+  FetchServer server_{state_, around, around, gate_};
 };
 
 TEST_F(KraftPositionTest, UncommittedRecordsOfTheLastKraftLeaderAreHarmless) {
