@@ -240,6 +240,27 @@ void MergeSpans(const EpochSpans& more, EpochSpans& spans) {
   spans.DeleteSubrange(0, std::max(0, spans.size() - kMaxHistoryEpochs));
 }
 
+int64_t LowestProducerId(const KafkaImage& kafka) {
+  const EpochSpans& spans = kafka.known_history().epochs();
+  if (spans.empty()) {
+    return 0;
+  }
+  // The fixed jump of a restore or a recovery could end in a range that the lost history has used.
+  const v1::KafkaClusterRecord& cluster = *kafka.cluster;
+  const bool is_restored = cluster.offset() >= kOffsetsSkipped && cluster.epoch() == 0 &&
+                           cluster.kraft_end_offset() == 0;
+  if (is_restored || kafka.known_history().is_recovered()) {
+    return spans.rbegin()->epoch() * kProducerIdsPerEpoch;
+  }
+  // The jump to the first leader's epoch does not count, because no earlier leader can be lost.
+  for (int i = spans.size() - 1; i > 0 && spans[i].start_offset() > cluster.offset() + 1; --i) {
+    if (spans[i].epoch() > spans[i - 1].epoch() + 1) {
+      return spans[i].epoch() * kProducerIdsPerEpoch;
+    }
+  }
+  return 0;
+}
+
 bool NeedsAncestry(const MetadataImage& image, uint64_t generation, Epoch epoch) {
   const EpochSpans& spans = image.kafka().known_history().epochs();
   return image.kafka().is_enabled() && !image.kafka().IsHeld(generation) &&

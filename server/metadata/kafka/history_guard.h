@@ -21,6 +21,8 @@ inline constexpr int kMaxStoredRefusals = 2'000;
 // A KRaft leader resigns a few seconds after it loses its majority, and appends few records until
 // then.
 inline constexpr int64_t kMaxUncommittedTail = 100;
+// This is far more than a cluster uses in the second that a skipped epoch stands for.
+inline constexpr int64_t kProducerIdsPerEpoch = int64_t{1} << 26;
 
 // Follows any advice to move a broker's metadata log aside.
 inline constexpr char kDiscardRisks[] =
@@ -84,6 +86,9 @@ inline bool IsOvertaken(const EpochSpans& spans, OffsetAndEpoch position) {
 }
 // Adds the spans of another part of the same log, and keeps the newest kMaxHistoryEpochs.
 void MergeSpans(const EpochSpans& more, EpochSpans& spans);
+
+// Returns the lowest producer id that may be allocated (metadata rule C19).
+int64_t LowestProducerId(const KafkaImage& kafka);
 
 // Returns true if the leader of `epoch` has yet to write RecordAncestry.
 bool NeedsAncestry(const MetadataImage& image, uint64_t generation, Epoch epoch);

@@ -2,11 +2,13 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <limits>
 
 #include "server/base/errors.h"
 #include "server/base/status_macros.h"
 #include "server/metadata/brokers/broker_fencing.h"
+#include "server/metadata/kafka/history_guard.h"
 #include "server/metadata/request_checks.h"
 
 namespace kvorum {
@@ -16,7 +18,8 @@ absl::StatusOr<CommandResult<v1::AllocateProducerIdsResponse>> Execute(
   KVORUM_RETURN_IF_ERROR(CheckBrokerId(request.broker_id()));
   KVORUM_RETURN_IF_ERROR(CheckBrokerEpoch(context.image.brokers(), BrokerId{request.broker_id()},
                                           BrokerEpoch{request.broker_epoch()}));
-  const int64_t first = context.image.producer_ids().next_producer_id();
+  const int64_t first = std::max(context.image.producer_ids().next_producer_id(),
+                                 LowestProducerId(context.image.kafka()));
   if (first > std::numeric_limits<int64_t>::max() - kProducerIdBlockSize) {
     return MakeError(ErrorReason::LIMIT_EXCEEDED,
                      fmt::format("producer ids are used up: the next would be {}", first));

@@ -11,6 +11,7 @@
 
 #include "server/base/check.h"
 #include "server/metadata/commands.h"
+#include "server/metadata/kafka/history_guard.h"
 
 namespace kvorum::sim {
 namespace {
@@ -197,6 +198,10 @@ class ReferenceModel::Applier {
   }
 
   void Do(const v1::AllocateProducerIdsRequest&, const v1::AllocateProducerIdsResponse& response) {
+    if (model_.cluster_.is_kafka() && response.first_producer_id() % kProducerIdsPerEpoch == 0) {
+      // Metadata rule C19 allows a jump to the start of an epoch's range.
+      model_.next_producer_id_ = std::max(model_.next_producer_id_, response.first_producer_id());
+    }
     Require(response.first_producer_id() == model_.next_producer_id_ &&
                 response.count() == kProducerIdBlock,
             fmt::format("producer ids {} to {} were given away, expected them from {}",

@@ -97,6 +97,18 @@ TEST_F(HistoryGuardTest, AShortTailBeyondKvorumsOwnLogStaysRefused) {
               ::testing::HasSubstr("producer ids can be reused"));
 }
 
+TEST_F(HistoryGuardTest, ProducerIdsSkipOnlyWithTheEpochs) {
+  Lead({{61, 1'400, 1'401}});
+  EXPECT_EQ(LowestProducerId(kafka_), 60 * kProducerIdsPerEpoch);
+  kafka_.Replay(v1::KafkaHistoryRecord(), Offset(0));
+  Lead({{3, 50, 100}, {50, 1'000, 1'001}, {51, 1'001, 1'002}});
+  EXPECT_EQ(LowestProducerId(kafka_), 0) << "a take-over and a failover";
+  v1::KafkaClusterRecord resumed;
+  resumed.set_offset(int64_t{1} << 41);
+  kafka_.cluster = std::make_shared<v1::KafkaClusterRecord>(resumed);
+  EXPECT_EQ(LowestProducerId(kafka_), 51 * kProducerIdsPerEpoch) << "a restore";
+}
+
 TEST_F(HistoryGuardTest, AncestryKeepsTheNewestEpochs) {
   std::vector<std::array<int32_t, 3>> log;
   for (int32_t i = 0; i < kMaxHistoryEpochs; ++i) {
