@@ -2,6 +2,7 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include <algorithm>
 #include <chrono>
 #include <map>
 #include <memory>
@@ -10,6 +11,7 @@
 #include <vector>
 
 #include "client/cli/cli.h"
+#include "client/cli/connection.h"
 #include "client/cli/node_call.h"
 #include "client/common/text/address_text.h"
 #include "client/flags/hand_back_flags.h"
@@ -115,6 +117,29 @@ void PrintHandedBack(const HandBackPlan& plan, const std::map<int32_t, std::stri
   }
 }
 
+// An open port proves nothing, because a load balancer accepts connections for a stopped broker.
+void WarnOfOpenPorts(const CommandContext& context, const v1::HandBackOverrides& overrides) {
+  const auto& stopped = overrides.stopped_brokers();
+  const Result<v1::ListBrokersResponse> brokers =
+      stopped.empty() ? v1::ListBrokersResponse() : ListBrokers(context, kMaxListLimit);
+  if (!brokers.ok()) {
+    return;
+  }
+  for (const v1::BrokerInfo& broker : brokers->brokers()) {
+    for (const v1::Endpoint& endpoint : broker.endpoints()) {
+      const std::string address = JoinHostPort(endpoint.host(), endpoint.port());
+      if (std::count(stopped.begin(), stopped.end(), broker.broker_id()) > 0 &&
+          ConnectReason(address) == kHangs) {
+        context.err << Format(
+            "warning: broker {} should be stopped, but {} accepts connections. If it is running, "
+            "it "
+            "will delete every topic that these controllers lack\n",
+            broker.broker_id(), address);
+      }
+    }
+  }
+}
+
 ExitCode HandBackToKraft(const CommandContext& context, const HandBackArgs& args) {
   const Result<HandBackPlan> plan = PlanHandBack(context);
   if (!plan.ok()) {
@@ -127,6 +152,7 @@ ExitCode HandBackToKraft(const CommandContext& context, const HandBackArgs& args
   if (!checked.ok()) {
     return context.Fail(checked.error());
   }
+  WarnOfOpenPorts(context, args.overrides);
   std::ostream& out = context.json() ? context.err : context.out;
   for (const std::string& note : checked->notes()) {
     out << Format("{}\n", note);

@@ -127,6 +127,25 @@ absl::Status CheckNoneIsRefused(const MetadataImage& image, const BrokerLiveness
       fmt::join(refused, ",")));
 }
 
+absl::Status CheckAreStopped(const BrokerLiveness& liveness, std::set<int32_t> claimed) {
+  constexpr int64_t kSilenceMs = 10'000;  // a refusal is remembered for as long
+  const std::map<BrokerId, std::string> refusals = liveness.Refusals();
+  std::erase_if(claimed, [&](int32_t number) {
+    const BrokerId id(number);
+    // A session also begins at an election, but has an offset only once the broker has reported.
+    return !refusals.contains(id) &&
+           (!liveness.AppliedOffset(id).has_value() || liveness.HeartbeatAgeMs(id) >= kSilenceMs);
+  });
+  if (claimed.empty()) {
+    return absl::OkStatus();
+  }
+  // Clients retry this error, which is normal just after a broker was killed.
+  return MakeError(ErrorReason::LEADER_NOT_AVAILABLE,
+                   fmt::format("these brokers of --stopped-brokers have sent a request in the last "
+                               "10 seconds: {}. Stop them and try again",
+                               fmt::join(claimed, ",")));
+}
+
 absl::Status CheckAllFollow(const MetadataImage& image, const BrokerLiveness& liveness,
                             const std::set<int32_t>& stopped) {
   std::vector<int32_t> absent;
@@ -318,7 +337,11 @@ absl::Status CheckSafeForKraft(const MetadataImage& image, const BrokerLiveness*
   if (!overrides.allow_empty_leaders()) {
     KVORUM_RETURN_IF_ERROR(CheckNoEmptyLeader(image.topics()));
   }
-  return liveness == nullptr ? absl::OkStatus() : CheckAllFollow(image, *liveness, stopped);
+  if (liveness == nullptr) {
+    return absl::OkStatus();
+  }
+  KVORUM_RETURN_IF_ERROR(CheckAllFollow(image, *liveness, stopped));
+  return CheckAreStopped(*liveness, stopped);
 }
 
 }  // namespace kvorum

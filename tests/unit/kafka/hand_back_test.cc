@@ -111,6 +111,10 @@ TEST_F(HandBackTest, EachRiskToTheBrokersNeedsItsOwnOverride) {
   Submit(create);
   EXPECT_THAT(refusal(), HasSubstr("do not follow this leader: 1"));
   Beat(1, broker_epoch_, committed->provenance().end_offset);
+  EXPECT_THAT(refusal(), HasSubstr("in the last 10 seconds: 7"));
+  overrides_.add_stopped_brokers(1);
+  EXPECT_THAT(refusal(), HasSubstr("in the last 10 seconds: 1,7"));
+  RunTimersFor(std::chrono::seconds(11));
   EXPECT_EQ(refusal(), "");
 }
 
