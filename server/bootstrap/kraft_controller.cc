@@ -12,7 +12,6 @@
 #include "server/base/log.h"
 #include "server/base/status_macros.h"
 #include "server/bootstrap/bootstrap.h"
-#include "server/bootstrap/cluster_usage.h"
 #include "server/bootstrap/preflight.h"
 #include "server/kafka/client/kraft_probe.h"
 #include "server/kafka/kraft_files/import.h"
@@ -47,14 +46,6 @@ std::optional<kafka::ImportResult> RecallImport(const kafka::ControllerFile& fil
       .end = {Offset(state.kraft_end().offset()), Epoch(state.kraft_end().epoch())},
       .voters = is_dynamic ? std::vector<v1::KafkaVoter>(voters.begin(), voters.end())
                            : file.static_voters};
-}
-
-v1::KafkaVoter VoterAt(NodeId id, const std::string& host, uint16_t port) {
-  v1::KafkaVoter voter;
-  voter.set_node_id(id.value());
-  voter.set_host(host);
-  voter.set_port(port);
-  return voter;
 }
 
 absl::Status ObstaclesOf(const v1::KafkaImportReport& report) {
@@ -348,64 +339,6 @@ absl::Status KraftController::ApplyRecovery() {
   KVORUM_ASSIGN_OR_RETURN(*request->first.mutable_backup(),
                           storage_.directory().StoreFile(request->backup));
   return agreement_.Recover(request->first);
-}
-
-absl::Status KraftController::PrepareMember(ServerConfig& config) {
-  const std::string& name = file_.listeners.front().name;
-  if (const std::string& stored = agreement_.status().state().listener_name();
-      !stored.empty() && stored != name) {
-    return InvalidRequest(fmt::format(
-        "{}: controller.listener.names is {}, but the log announces the controllers as {}, and a "
-        "broker with another name exits. Keep that name in every file. To secure the listener, "
-        "change only its protocol in listener.security.protocol.map",
-        file_.path, name, stored));
-  }
-  KVORUM_ASSIGN_OR_RETURN(const MetaProperties properties, ReadMetaProperties(config.data_dir));
-  std::vector<v1::KafkaVoter> voters;
-  for (const InitialVoter& voter : properties.initial_voters) {
-    // No Kafka directory has this id, so even an older release never takes the voter's place.
-    voters.push_back(VoterAt(voter.key.node_id, voter.host, voter.port));
-    voters.back().set_directory_id(voter.key.directory_id.ToBytes());
-  }
-  SetListenerConfigs(admission_.stored());
-  admission_.Restrict(config);
-  KVORUM_RETURN_IF_ERROR(agreement_.SyncWithData(properties.generation, voters, name));
-  unused_hash_.reset();
-  if (agreement_.MayRecover()) {
-    if (const auto first = storage_.LoadImage(agreement_.status().state().decided()); first.ok()) {
-      unused_hash_ = ClientStateHash(**first);
-    }
-  }
-  config.quorum_bootstrap_servers = OtherAddresses();
-  config.kafka_directory_id = Uuid::FromBytes(agreement_.status().directory_id());
-  Publish("");
-  return absl::OkStatus();
-}
-
-bool KraftController::HasEnded(const MemberFacts& facts) {
-  admission_.Poll();
-  // An image that is still catching up could bring a retired trust store back.
-  if (kafka::Properties stored = kafka::StoredAdmissionConfigs(file_, *facts.configs);
-      facts.is_ready && stored != admission_.stored()) {
-    SetListenerConfigs(std::move(stored));
-  }
-  members_.Clear();
-  for (const auto& [id, voter] : facts.raft.voters.voters()) {
-    *members_.Add() = VoterAt(id, voter.address.host, voter.address.port);
-  }
-  Publish("", facts.is_ready && facts.final_image == nullptr ? facts.raft.epoch.value() : 0);
-  const ClusterUsage usage = UsageOf(facts, unused_hash_);
-  const bool is_unused = usage == ClusterUsage::kUnused;
-  const bool is_used = usage == ClusterUsage::kUsed || !unused_hash_.has_value();
-  recovery_.Update(is_used     ? RecoveryPermission::kRefused
-                   : is_unused ? RecoveryPermission::kAllowed
-                               : RecoveryPermission::kUnknown,
-                   OwnStatus());
-  agreement_.set_disposable(is_unused);
-  peers_.Pause(facts.is_ready);
-  std::vector<std::string> problems;
-  return facts.final_image != nullptr || (is_unused && recovery_.has_begun()) ||
-         agreement_.HasEnded(CollectPeers(problems));
 }
 
 absl::Status KraftController::HandBack(const std::shared_ptr<const MetadataImage>& image) {

@@ -222,15 +222,6 @@ void Node::HandleRaftRequest(Now now, raft::RaftRequest request,
   Step(now, raft::RequestReceived{token, std::move(request)});
 }
 
-void Node::MaybePromote(Now now, const raft::FetchRequest& fetch) {
-  if (!fetch.kafka_profile.has_value() || !serving_state_.IsActiveController()) {
-    return;
-  }
-  if (const auto step = promotions_.NextStep(now.now, fetch, core_, peers_)) {
-    requests_.ChangeQuorum(now, *step, {}, "automatic promotion", [](const auto& /*reply*/) {});
-  }
-}
-
 void Node::HandleRaftResponse(Now now, NodeId from, raft::CorrelationId id,
                               raft::RaftResponse response) {
   peers_.Learn(from, std::nullopt, HeaderOf(response), core_.voters());

@@ -1,0 +1,15 @@
+// The part of Node that makes the voters follow Kafka's files.
+#include "server/node/node.h"
+
+namespace kvorum {
+
+void Node::MaybePromote(Now now, const raft::FetchRequest& fetch) {
+  if (!fetch.kafka_profile.has_value() || !serving_state_.IsActiveController()) {
+    return;
+  }
+  if (const auto step = promotions_.NextStep(now.now, fetch, core_, peers_)) {
+    requests_.ChangeQuorum(now, *step, {}, "automatic promotion", [](const auto& /*reply*/) {});
+  }
+}
+
+}  // namespace kvorum
