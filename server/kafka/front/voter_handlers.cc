@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "absl/strings/match.h"
+#include "client/common/text/address_text.h"
 #include "server/kafka/front/handlers.h"
 
 namespace kvorum::kafka {
@@ -23,6 +24,8 @@ Error VoterChangeError(Call& call, const absl::Status& status) {
     case ErrorReason::VOTER_UNREACHABLE:
     case ErrorReason::QUORUM_AT_RISK:
       return {ErrorReason::REQUEST_TIMED_OUT, MessageOf(status)};
+    case ErrorReason::OBSERVER_ONLY:
+      return {ErrorReason::INVALID_REQUEST, MessageOf(status)};
     case ErrorReason::LAST_VOTER:
       return {ErrorReason::VOTER_NOT_FOUND, MessageOf(status)};
     default:
@@ -69,7 +72,12 @@ absl::StatusOr<Backend::VoterChange> PlanVoterChange(const KafkaImage& kafka,
   v1::QuorumVoter& voter = *change.mutable_voter();
   voter.set_node_id(request.voter_id);
   voter.set_directory_id(newest->directory_id());
-  voter.mutable_controller_endpoint()->set_host(listener->host);
+  // Kafka's tool sends these hosts for a wildcard listener. The controller knows its real one.
+  const std::string reported(SplitHostPort(newest->client_endpoint()).host);
+  const bool is_placeholder =
+      listener->host == "localhost" || listener->host == "0.0.0.0" || listener->host == "::";
+  voter.mutable_controller_endpoint()->set_host(
+      is_placeholder && !reported.empty() ? reported : listener->host);
   voter.mutable_controller_endpoint()->set_port(listener->port);
   return change;
 }
