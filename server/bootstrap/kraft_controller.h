@@ -41,6 +41,9 @@ class KraftController final : public rpc::WaitingHost {
   void Step();
   // Completes the settings of a member. It fails if the controller listener was renamed.
   absl::Status PrepareMember(ServerConfig& config);
+  // Stores this member's claim to a predecessor's vote until it is a voter. Returns true while the
+  // claim is stored.
+  bool UpdateVoteClaim(const MemberFacts& facts);
   // Returns true if this member must stop, because its cluster has ended, or is unused and is being
   // replaced. Peers are asked only without a leader.
   bool HasEnded(const MemberFacts& facts);

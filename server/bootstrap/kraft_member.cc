@@ -55,6 +55,15 @@ absl::Status KraftController::PrepareMember(ServerConfig& config) {
   return absl::OkStatus();
 }
 
+bool KraftController::UpdateVoteClaim(const MemberFacts& facts) {
+  if (facts.inherits_vote || (facts.raft.is_voter && !facts.raft.is_changing_voters)) {
+    if (const absl::Status status = agreement_.SetClaimsVote(facts.inherits_vote); !status.ok()) {
+      LogWarning("move", "cannot save the state of the promotion: {}", MessageOf(status));
+    }
+  }
+  return agreement_.status().state().claims_vote();
+}
+
 bool KraftController::HasEnded(const MemberFacts& facts) {
   admission_.Poll();
   // An image that is still catching up could bring a retired trust store back.

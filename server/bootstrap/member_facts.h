@@ -17,6 +17,7 @@ struct MemberFacts {
   uint64_t client_state_hash = 0;
   std::shared_ptr<const MetadataImage> final_image;  // set if the cluster was handed back
   SharedImage<ConfigsImage> configs;
+  bool inherits_vote = false;  // see Promotions
 };
 
 // Returns a hash of everything that clients can write. Brokers' registrations do not count.

@@ -190,7 +190,12 @@ class LifeCycle {
   std::optional<int> ServeAsMember(Daemon& daemon) {
     std::optional<MemberFacts> facts;
     const std::function<bool()> has_ended = [&] {
-      return (facts = daemon.ReadFacts()).has_value() && kraft_->HasEnded(*facts);
+      facts = daemon.ReadFacts();
+      if (!facts.has_value()) {
+        return false;
+      }
+      daemon.SetClaimsVote(kraft_->UpdateVoteClaim(*facts));
+      return kraft_->HasEnded(*facts);
     };
     if (WaitForStop(
             config_, signals_, [&daemon] { daemon.LogState(); },

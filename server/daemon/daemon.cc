@@ -337,10 +337,16 @@ std::optional<MemberFacts> Daemon::ReadFacts() {
     answer->set_value({node.core().Describe(), is_ready(), image->provenance().end_offset,
                        ClientStateHash(*image),
                        image->kafka().IsHandedBack(properties_.generation) ? image : nullptr,
-                       std::get<SharedImage<ConfigsImage>>(image->images())});
+                       std::get<SharedImage<ConfigsImage>>(image->images()),
+                       node.promotions().inherits_vote()});
   });
   return facts.wait_for(kInspectTimeout) == std::future_status::ready ? std::optional(facts.get())
                                                                       : std::nullopt;
+}
+
+void Daemon::SetClaimsVote(bool claims_vote) {
+  runner_.Tell(
+      [claims_vote](Node& node, Now) { node.promotions().set_has_stored_claim(claims_vote); });
 }
 
 absl::Status Daemon::Listen() {

@@ -61,6 +61,8 @@ class Daemon {
   bool is_ready() const { return health_.is_ready(); }
   // Returns nullopt if the node loop does not answer in time. Any thread may call it.
   std::optional<MemberFacts> ReadFacts();
+  // Tells the node whether MemberFacts::inherits_vote is stored.
+  void SetClaimsVote(bool claims_vote);
 
   // Logs the state of the node (SIGUSR1).
   void LogState();

@@ -21,6 +21,7 @@
 #include "server/node/known_peers.h"
 #include "server/node/open_downloads.h"
 #include "server/node/ports.h"
+#include "server/node/promotions.h"
 #include "server/node/quorum_changes.h"
 #include "server/node/reads.h"
 #include "server/node/renewals.h"
@@ -64,6 +65,7 @@ class ClientRequests {
     NodeObserver& observer;
     StepRaft step_raft;
     const AccessPolicy& access;
+    const Promotions& promotions;
   };
   // `default_timeout` applies to requests without a deadline.
   ClientRequests(Ports ports, Duration default_timeout)

@@ -32,7 +32,7 @@ class Node::Appender : public controller::LogAppender {
 
   Offset log_end_offset() const override { return core_.log_end_offset(); }
   std::vector<VoterLevels> voter_levels() const override {
-    return node_.peers_.LevelsOf(core_.voters());
+    return node_.peers_.LevelsOf(node_.promotions_.WithSuccessor(core_.voters()));
   }
   EpochSpans epoch_spans() const override {
     EpochSpans spans;
@@ -163,7 +163,7 @@ Node::Node(NodeConfig config, Ports ports, const RecoveredState& recovered, Rand
                config_.controller.budgets),
       requests_({config_.raft, core_, applier_, peers_, serving_state_, controller_, read_offsets_,
                  reads_, quorum_changes_, snapshots_, digests_, history_, ports.observer,
-                 step_raft_, config_.controller.access},
+                 step_raft_, config_.controller.access, promotions_},
                 config_.controller.default_command_timeout),
       held_answers_(config_.raft.fetch_max_wait, config_.snapshots.retry_interval) {
   const absl::Status rules = CheckAccessRules();
@@ -363,6 +363,7 @@ void Node::HandleTimer(Now now) {
   }
   if (serving_state_.IsActiveController()) {
     controller_.HandleTimer(now);
+    MaybeRemoveRetiredVoter(now);
   } else if (!core_.is_transferring() && serving_state_.MustRest()) {
     controller_.ExpireWaits(now);
   }
@@ -470,6 +471,7 @@ void Node::EndTurn(Now now) {
     }
   }
   if (!executor_.failed()) {
+    promotions_.ExpireSuccessor(now.now, core_);
     PublishLeader();
     if (const auto freshness = freshness_.Update(now.now, applier_.applied_end())) {
       ports_.feed.OnFreshness(*freshness);

@@ -103,6 +103,8 @@ class Node {
   ClientRequests& requests() { return requests_; }
   KnownPeers& peers() { return peers_; }
   const KnownPeers& peers() const { return peers_; }
+  Promotions& promotions() { return promotions_; }
+  const Promotions& promotions() const { return promotions_; }
 
   // --- from the publish loop (see publish/committed_log.h) ---
   void HandleReadCommitted(Now now, OffsetAndEpoch from, size_t max_bytes,
@@ -159,6 +161,7 @@ class Node {
   void MaybeFinishDraining(Now now);
   void PublishLeader();
   void MaybePromote(Now now, const raft::FetchRequest& fetch);
+  void MaybeRemoveRetiredVoter(Now now);  // REQUIRES: this is the active controller
 
   const StepRaft step_raft_ = [this](Now now, raft::Event event) { Step(now, std::move(event)); };
   NodeConfig config_;
@@ -182,9 +185,9 @@ class Node {
   ContentDigests digests_;
   QuorumChanges quorum_changes_;
   CommitHistory history_;
+  Promotions promotions_{config_.promotion, config_.raft};
   ClientRequests requests_;
   DelayedFetchResponses held_answers_;
-  Promotions promotions_{config_.promotion, config_.raft};
   LogMeter log_meter_{[this](Duration took) { ports_.observer.OnCommitted(took); }};
 
   bool is_apply_due_ = false;  // at the end of the turn

@@ -7,8 +7,17 @@ void Node::MaybePromote(Now now, const raft::FetchRequest& fetch) {
   if (!fetch.kafka_profile.has_value() || !serving_state_.IsActiveController()) {
     return;
   }
-  if (const auto step = promotions_.NextStep(now.now, fetch, core_, peers_)) {
+  if (const auto step =
+          promotions_.NextStep(now.now, fetch, core_, peers_, applier_.image()->kafka())) {
     requests_.ChangeQuorum(now, *step, {}, "automatic promotion", [](const auto& /*reply*/) {});
+  }
+}
+
+void Node::MaybeRemoveRetiredVoter(Now now) {
+  if (const auto step =
+          promotions_.NextRemoval(now.now, core_, peers_, applier_.image()->kafka())) {
+    requests_.ChangeQuorum(now, *step, {}, "controller.quorum.voters",
+                           [](const auto& /*reply*/) {});
   }
 }
 

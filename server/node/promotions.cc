@@ -14,6 +14,27 @@ constexpr Duration kPromotionStepInterval = std::chrono::milliseconds(100);
 constexpr Duration kPromotionTurn = std::chrono::seconds(2);
 // A voter whose successor has another address must be unreachable for as long as in `replace-disk`.
 constexpr Duration kLostVoterWait = std::chrono::seconds(10);
+// A newcomer that fails between the two steps delays a hand-back for at most this long.
+constexpr Duration kSuccessorWait = std::chrono::minutes(1);
+
+// A leftover controller.quorum.voters gives a dynamic quorum only addresses.
+bool FollowsVoterList(const KafkaImage& kafka) {
+  return kafka.is_enabled() &&
+         (kafka.cluster->kraft_voters().empty() || HasStaticQuorum(*kafka.cluster));
+}
+
+bool IsLostVoter(TimePoint now, const raft::ReplicaDescription& voter, const KnownPeers& peers) {
+  const auto failure = peers.address_failures().find(voter.key.node_id);
+  return failure != peers.address_failures().end() &&
+         failure->second.since < now - kLostVoterWait && voter.last_heard < now - kLostVoterWait;
+}
+
+v1::RemoveVoterRequest RemovalOf(const ReplicaKey& voter) {
+  v1::RemoveVoterRequest removal;
+  removal.set_node_id(voter.node_id.value());
+  removal.set_directory_id(voter.directory_id.ToString());
+  return removal;
+}
 
 }  // namespace
 
@@ -32,18 +53,20 @@ void Promotions::OnCaughtUp(const raft::VoterSet& voters, const KafkaImage& kafk
     return;
   }
   has_voted_ = has_voted_ || voters.Contains(raft_.self);
-  // For KRaft, this directory is a voter. This is remembered, because the first step of the
-  // promotion removes the entry.
-  const auto* named = FindKafkaVoter(kafka.cluster->kraft_voters(), raft_.self.node_id.value());
-  is_named_in_log_ = is_named_in_log_ ||
-                     (named != nullptr && named->directory_id() == profile_->directory_id.bytes());
-  profile_->only_if_listed =
-      !is_named_in_log_ && (!config_.auto_join || HasStaticQuorum(*kafka.cluster));
-  profile_->asks_to_vote = !has_voted_ && (!profile_->only_if_listed ||
-                                           config_.static_voters.contains(raft_.self.node_id));
+  // For KRaft, this directory is a voter. The removal of a predecessor also removes that entry, so
+  // the node asks for it only once its claim is stored.
+  const auto* entry = FindKafkaVoter(kafka.cluster->kraft_voters(), raft_.self.node_id.value());
+  const bool is_named = entry != nullptr && entry->directory_id() == profile_->directory_id.bytes();
+  const bool is_vacant = voters.Find(raft_.self.node_id) == nullptr;
+  inherits_vote_ = !has_voted_ && is_named && !is_vacant;
+  profile_->only_if_listed = !has_stored_claim_ && !(is_named && is_vacant) &&
+                             (!config_.auto_join || HasStaticQuorum(*kafka.cluster));
+  const bool is_listed =
+      FollowsVoterList(kafka) && config_.static_voters.contains(raft_.self.node_id);
+  profile_->asks_to_vote = !has_voted_ && (!profile_->only_if_listed || is_listed);
 }
 
-bool Promotions::IsEntitled(const raft::FetchRequest& fetch) const {
+bool Promotions::IsEntitled(const raft::FetchRequest& fetch, const KafkaImage& kafka) const {
   const std::optional<raft::PeerAddress>& address = fetch.header.sender_address;
   if (!profile_.has_value() || !fetch.kafka_profile.has_value() ||
       !fetch.kafka_profile->asks_to_vote || !address.has_value()) {
@@ -51,27 +74,27 @@ bool Promotions::IsEntitled(const raft::FetchRequest& fetch) const {
   }
   const auto listed = config_.static_voters.find(fetch.header.sender.node_id);
   return !fetch.kafka_profile->only_if_listed ||
-         (listed != config_.static_voters.end() && listed->second.port == address->port &&
+         (FollowsVoterList(kafka) && listed != config_.static_voters.end() &&
+          listed->second.port == address->port &&
           absl::EqualsIgnoreCase(listed->second.host, address->host));
 }
 
 bool Promotions::IsReplaced(TimePoint now, const raft::ReplicaDescription& voter,
                             const ReplicaKey& newcomer, const KnownPeers& peers) const {
   const auto failure = peers.address_failures().find(voter.key.node_id);
-  if (failure == peers.address_failures().end()) {
-    return false;
-  }
-  if (failure->second.other_directory_id == newcomer.directory_id.ToString()) {
+  if (failure != peers.address_failures().end() &&
+      failure->second.other_directory_id == newcomer.directory_id.ToString()) {
     return voter.last_heard < now - 2 * raft_.fetch_max_wait;
   }
-  return failure->second.since < now - kLostVoterWait && voter.last_heard < now - kLostVoterWait;
+  return IsLostVoter(now, voter, peers);
 }
 
 std::optional<QuorumCommand> Promotions::NextStep(TimePoint now, const raft::FetchRequest& fetch,
                                                   const raft::RaftCore& core,
-                                                  const KnownPeers& peers) {
+                                                  const KnownPeers& peers,
+                                                  const KafkaImage& kafka) {
   const ReplicaKey& key = fetch.header.sender;
-  if (!IsEntitled(fetch) || core.voters().Contains(key) || now < next_step_ ||
+  if (!IsEntitled(fetch, kafka) || core.voters().Contains(key) || now < next_step_ ||
       (key != current_ && now < turn_end_ && !core.voters().Contains(current_))) {
     return std::nullopt;
   }
@@ -95,14 +118,61 @@ std::optional<QuorumCommand> Promotions::NextStep(TimePoint now, const raft::Fet
   // The first steps follow each other at once, because the quorum is weaker between them.
   next_step_ = now < turn_end_ && predecessor != nullptr ? now : now + kPromotionStepInterval;
   if (predecessor != nullptr) {
-    v1::RemoveVoterRequest removal;
-    removal.set_node_id(key.node_id.value());
-    removal.set_directory_id(predecessor->key.directory_id.ToString());
-    return removal;
+    successor_ = {{key, *fetch.header.sender_address}, now + kSuccessorWait};
+    return RemovalOf(predecessor->key);
   }
   v1::AddVoterRequest addition;
   *addition.mutable_voter() = MakeQuorumVoter({key, *fetch.header.sender_address});
   return addition;
+}
+
+void Promotions::ExpireSuccessor(TimePoint now, const raft::RaftCore& core) {
+  if (successor_.has_value() && (now >= successor_->deadline || !core.is_leader() ||
+                                 core.voters().Contains(successor_->voter.key))) {
+    successor_.reset();
+  }
+}
+
+raft::VoterSet Promotions::WithSuccessor(const raft::VoterSet& voters) const {
+  return successor_.has_value() && voters.Find(successor_->voter.key.node_id) == nullptr
+             ? voters.With(successor_->voter)
+             : voters;
+}
+
+bool Promotions::IsUnlisted(NodeId voter, const KafkaImage& kafka) const {
+  return FollowsVoterList(kafka) && !config_.static_voters.empty() &&
+         !config_.static_voters.contains(voter);
+}
+
+std::optional<QuorumCommand> Promotions::NextRemoval(TimePoint now, const raft::RaftCore& core,
+                                                     const KnownPeers& peers,
+                                                     const KafkaImage& kafka) {
+  if (!profile_.has_value() || !FollowsVoterList(kafka) || peers.address_failures().empty() ||
+      now < next_step_) {
+    return std::nullopt;
+  }
+  const raft::RaftDescription quorum = core.Describe();
+  std::optional<ReplicaKey> retired;
+  size_t agreeing = 0;
+  for (const raft::ReplicaDescription& replica : quorum.replicas) {
+    const NodeId id = replica.key.node_id;
+    if (replica.is_voter && IsUnlisted(id, kafka)) {
+      // A voter that no file has ever named was added on purpose.
+      const bool was_listed = FindKafkaVoter(kafka.cluster->kraft_voters(), id.value()) != nullptr;
+      retired = was_listed && IsLostVoter(now, replica, peers) ? replica.key : retired;
+    } else if (const auto theirs = peers.ProfileOf(replica.key);
+               replica.is_voter && theirs.has_value() &&
+               theirs->static_voters_hash == profile_->static_voters_hash &&
+               (replica.key == raft_.self || replica.last_caught_up >= now - raft_.fetch_timeout)) {
+      ++agreeing;
+    }
+  }
+  if (!retired.has_value() || agreeing < config_.static_voters.size() ||
+      quorum.is_changing_voters) {
+    return std::nullopt;
+  }
+  next_step_ = now + kPromotionStepInterval;
+  return RemovalOf(*retired);
 }
 
 }  // namespace kvorum

@@ -18,9 +18,9 @@ struct PromotionConfig {
   bool auto_join = false;
 };
 
-// Makes a caught-up observer a voter if Kafka's files say that it is one (raft rule M8). The leader
-// takes the ordinary steps of `replace-disk` or `add-voter`, so Raft checks each of them. Owned by
-// Node; loop thread only. Deterministic.
+// Makes the voters follow Kafka's files (raft rules M8 and M9). The leader takes the ordinary steps
+// of `replace-disk`, `add-voter` or `remove-voter`, so Raft checks each of them. Owned by Node;
+// loop thread only. Deterministic.
 class Promotions {
  public:
   Promotions(const PromotionConfig& config, const raft::RaftConfig& raft);
@@ -29,13 +29,34 @@ class Promotions {
   const std::optional<KafkaProfile>& profile() const { return profile_; }
   // Decides whether this node asks to vote. REQUIRES: it has caught up with a leader.
   void OnCaughtUp(const raft::VoterSet& voters, const KafkaImage& kafka);
+  // Returns true if this directory may replace a voter because it has that voter's Kafka directory
+  // id. The caller stores this claim, so that it survives a restart, and then reports it back.
+  bool inherits_vote() const { return inherits_vote_; }
+  void set_has_stored_claim(bool has_claim) { has_stored_claim_ = has_claim; }
 
   // Returns the change that the leader should make for the sender of `fetch`, if any.
   std::optional<QuorumCommand> NextStep(TimePoint now, const raft::FetchRequest& fetch,
-                                        const raft::RaftCore& core, const KnownPeers& peers);
+                                        const raft::RaftCore& core, const KnownPeers& peers,
+                                        const KafkaImage& kafka);
+  // Returns the removal of a lost voter that the files no longer name, if it is due.
+  std::optional<QuorumCommand> NextRemoval(TimePoint now, const raft::RaftCore& core,
+                                           const KnownPeers& peers, const KafkaImage& kafka);
+  // Returns true if the quorum is static, and this node's file omits `voter`.
+  bool IsUnlisted(NodeId voter, const KafkaImage& kafka) const;
+
+  // Adds the newcomer whose predecessor this leader has just removed, so that a hand-back between
+  // the two steps does not lose a voter.
+  raft::VoterSet WithSuccessor(const raft::VoterSet& voters) const;
+  // Call it in every turn.
+  void ExpireSuccessor(TimePoint now, const raft::RaftCore& core);
 
  private:
-  bool IsEntitled(const raft::FetchRequest& fetch) const;
+  struct Successor {
+    raft::Voter voter;
+    TimePoint deadline;
+  };
+
+  bool IsEntitled(const raft::FetchRequest& fetch, const KafkaImage& kafka) const;
   bool IsReplaced(TimePoint now, const raft::ReplicaDescription& voter, const ReplicaKey& newcomer,
                   const KnownPeers& peers) const;
 
@@ -43,7 +64,9 @@ class Promotions {
   const raft::RaftConfig& raft_;
   std::optional<KafkaProfile> profile_;
   bool has_voted_ = false;  // in this process
-  bool is_named_in_log_ = false;
+  bool inherits_vote_ = false;
+  bool has_stored_claim_ = false;
+  std::optional<Successor> successor_;
   ReplicaKey current_;  // the newcomer whose turn it is
   TimePoint turn_end_{};
   TimePoint next_step_{};

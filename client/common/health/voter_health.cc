@@ -161,6 +161,16 @@ void AddConnectedVoter(const v1::DescribeQuorumResponse& leader, const v1::Repli
 // Adds the warnings that do not reduce the fault tolerance.
 void AddVoterWarnings(const v1::ReplicaStatus& voter, VoterCondition condition,
                       const Contact& contact, v1::HealthReport& report) {
+  if (voter.unlisted()) {
+    AddProblem(
+        Kind::kVoterUnlisted, Severity::kWarning,
+        fmt::format("Node {} is a voter, but the leader's controller.quorum.voters omits it.",
+                    voter.node_id()),
+        fmt::format("If it is retired, run `kvorumctl quorum remove-voter {}`. Otherwise add it to "
+                    "every file.",
+                    voter.node_id()),
+        report);
+  }
   if (voter.disk() == v1::DISK_STATE_CLONED) {
     AddProblem(Kind::kVoterCloned, Severity::kWarning,
                fmt::format("A second process ran on a copy of the data directory of node {}.",

@@ -361,6 +361,7 @@ absl::Status MoveAgreement::Adopt(const v1::FirstState& first, bool is_voter) {
   next.set_is_installed(false);
   next.clear_hand_back();
   next.clear_listener_name();
+  next.clear_claims_vote();
   KVORUM_RETURN_IF_ERROR(Save(std::move(next)));
   return FinishInterruptedWork();
 }
@@ -446,6 +447,12 @@ absl::Status MoveAgreement::SyncWithData(uint64_t generation,
   }
   return next.SerializeAsString() == state().SerializeAsString() ? absl::OkStatus()
                                                                  : Save(std::move(next));
+}
+
+absl::Status MoveAgreement::SetClaimsVote(bool claims_vote) {
+  v1::MoveState next = state();
+  next.set_claims_vote(claims_vote);
+  return claims_vote == state().claims_vote() ? absl::OkStatus() : Save(std::move(next));
 }
 
 absl::Status MoveAgreement::CheckRelease(MovePosition proof) const {

@@ -97,6 +97,8 @@ class MoveAgreement {
   // recovery has changed that, it and `voters` replace those of the decided state.
   absl::Status SyncWithData(uint64_t generation, const std::vector<v1::KafkaVoter>& voters,
                             const std::string& listener_name);
+  // Stores MoveState.claims_vote.
+  absl::Status SetClaimsVote(bool claims_vote);
   // Makes `first` the decided state. The operator gives the same one to every voter.
   // REQUIRES: MayRecover(), and its file is stored.
   absl::Status Recover(const v1::FirstState& first);

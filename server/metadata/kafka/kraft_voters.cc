@@ -8,6 +8,19 @@
 #include "server/metadata/record_visit.h"
 
 namespace kvorum {
+namespace {
+
+bool AreListedInAllFiles(const std::vector<VoterLevels>& voters) {
+  uint64_t hash = 0;
+  for (const VoterLevels& voter : voters) {
+    hash += StaticVoterHash(voter.node_id.value());
+  }
+  return std::ranges::all_of(voters, [hash](const VoterLevels& voter) {
+    return voter.profile.has_value() && voter.profile->static_voters_hash == hash;
+  });
+}
+
+}  // namespace
 
 v1::MetadataRecord WithKraftVoters(const v1::KafkaClusterRecord& cluster,
                                    const std::vector<VoterLevels>& voters, bool is_static) {
@@ -31,12 +44,17 @@ std::vector<v1::MetadataRecord> UpdateKraftVoters(const MetadataImage& image, ui
   const auto with_files = std::find_if(voters.begin(), voters.end(),
                                        [](const auto& voter) { return voter.profile.has_value(); });
   if (with_files == voters.end() || !kafka.is_enabled() || kafka.IsHeld(generation) ||
-      image.features().metadata_level() < kKafkaEpochLevel || HasStaticQuorum(*kafka.cluster)) {
+      image.features().metadata_level() < kKafkaEpochLevel) {
+    return {};
+  }
+  // The entries of a static quorum are the last list on which all files agreed (raft rule M9).
+  if (HasStaticQuorum(*kafka.cluster) && !AreListedInAllFiles(voters)) {
     return {};
   }
   // After a restore, the controllers' files decide the kind of quorum.
-  const bool is_static =
-      kafka.cluster->kraft_voters().empty() && with_files->profile->static_voters_hash != 0;
+  const bool is_static = kafka.cluster->kraft_voters().empty()
+                             ? with_files->profile->static_voters_hash != 0
+                             : HasStaticQuorum(*kafka.cluster);
   const v1::MetadataRecord record = WithKraftVoters(*kafka.cluster, voters, is_static);
   if (record.kafka_cluster().SerializeAsString() == kafka.cluster->SerializeAsString()) {
     return {};
