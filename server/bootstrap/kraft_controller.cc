@@ -298,6 +298,7 @@ void KraftController::Publish(const std::string& advice, int32_t leader_epoch) {
   const MutexLock lock(mutex_);
   status_ = OwnStatus();
   status_.set_leader_epoch(leader_epoch);
+  status_.set_is_used(usage_ == ClusterUsage::kUsed);
   published_ = ReadSteadyTime();
   is_handed_back_ = agreement_.is_idle() && !agreement_.is_disabled();
   advice_ = advice;
@@ -305,7 +306,7 @@ void KraftController::Publish(const std::string& advice, int32_t leader_epoch) {
 
 void KraftController::Step() {
   admission_.Poll();
-  peers_.Pause(false);
+  peers_.SetPace(rpc::MovePeers::Pace::kFast);
   std::vector<std::string> problems;
   std::vector<kafka::MovePeer> peers = CollectPeers(problems);
   // A sole voter needs answers from the bootstrap servers before it founds a cluster.

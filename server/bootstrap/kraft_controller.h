@@ -6,6 +6,7 @@
 
 #include "absl/status/statusor.h"
 #include "server/base/mutex.h"
+#include "server/bootstrap/cluster_usage.h"
 #include "server/bootstrap/kraft_admission.h"
 #include "server/bootstrap/kraft_recovery.h"
 #include "server/bootstrap/member_facts.h"
@@ -45,8 +46,11 @@ class KraftController final : public rpc::WaitingHost {
   // claim is stored.
   bool UpdateVoteClaim(const MemberFacts& facts);
   // Returns true if this member must stop, because its cluster has ended, or is unused and is being
-  // replaced. Peers are asked only without a leader.
+  // replaced.
   bool HasEnded(const MemberFacts& facts);
+  // Decides whether this member's data may be replaced. Call it again once the node has stopped,
+  // because a client may have written meanwhile. Without `facts`, the data stays.
+  void UpdateUsage(const std::optional<MemberFacts>& facts);
   // Stores the snapshot for KRaft. REQUIRES: `image` has the final record, and the node is stopped.
   absl::Status HandBack(const std::shared_ptr<const MetadataImage>& image);
   // Enables the directory for KRaft, if a KRaft leader proves that this is safe.
@@ -90,6 +94,7 @@ class KraftController final : public rpc::WaitingHost {
   KraftAdmission admission_{file_, security_};
   google::protobuf::RepeatedPtrField<v1::KafkaVoter> members_;  // as last seen here or by a peer
   std::optional<uint64_t> unused_hash_;  // ClientStateHash of a founded cluster's first state
+  ClusterUsage usage_ = ClusterUsage::kUnknown;
   std::string logged_;
   TimePoint next_log_;
 

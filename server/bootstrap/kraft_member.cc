@@ -75,19 +75,29 @@ bool KraftController::HasEnded(const MemberFacts& facts) {
   for (const auto& [id, voter] : facts.raft.voters.voters()) {
     *members_.Add() = VoterAt(id, voter.address.host, voter.address.port);
   }
+  UpdateUsage(facts);
   Publish("", facts.is_ready && facts.final_image == nullptr ? facts.raft.epoch.value() : 0);
-  const ClusterUsage usage = UsageOf(facts, unused_hash_);
-  const bool is_unused = usage == ClusterUsage::kUnused;
-  const bool is_used = usage == ClusterUsage::kUsed || !unused_hash_.has_value();
-  recovery_.Update(is_used     ? KraftRecovery::Permission::kRefused
-                   : is_unused ? KraftRecovery::Permission::kAllowed
-                               : KraftRecovery::Permission::kUnknown,
-                   OwnStatus());
-  agreement_.set_disposable(is_unused);
-  peers_.Pause(facts.is_ready);
+  using enum rpc::MovePeers::Pace;
+  const bool is_unused = usage_ == ClusterUsage::kUnused;
+  const bool leads_unused = is_unused && facts.raft.role == raft::Role::kLeader;
+  peers_.SetPace(!facts.is_ready ? kFast : leads_unused ? kSlow : kPaused);
   std::vector<std::string> problems;
+  std::vector<kafka::MovePeer> peers = CollectPeers(problems);
+  // A working cluster gives way only to a used one, or two unused ones could swap their members.
+  std::erase_if(peers, [&facts](const kafka::MovePeer& peer) {
+    return facts.is_ready && (!peer.status.is_used() || peer.status.leader_epoch() == 0);
+  });
   return facts.final_image != nullptr || (is_unused && recovery_.has_begun()) ||
-         agreement_.HasEnded(CollectPeers(problems));
+         agreement_.HasEnded(peers);
+}
+
+void KraftController::UpdateUsage(const std::optional<MemberFacts>& facts) {
+  using enum KraftRecovery::Permission;
+  usage_ = facts.has_value() ? UsageOf(*facts, unused_hash_) : ClusterUsage::kUsed;
+  const bool is_unused = usage_ == ClusterUsage::kUnused;
+  const bool is_used = usage_ == ClusterUsage::kUsed || !unused_hash_.has_value();
+  recovery_.Update(is_used ? kRefused : is_unused ? kAllowed : kUnknown, OwnStatus());
+  agreement_.set_disposable(is_unused);
 }
 
 }  // namespace kvorum

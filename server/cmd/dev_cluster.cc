@@ -238,8 +238,8 @@ bool DevCluster::Shutdown() {
   std::vector<std::future<bool>> stops;
   for (const std::unique_ptr<Daemon>& daemon : daemons_) {
     // With `deferred`, the node stops in get() if no thread can be started.
-    stops.push_back(
-        std::async(std::launch::async | std::launch::deferred, &Daemon::Shutdown, daemon.get()));
+    stops.push_back(std::async(std::launch::async | std::launch::deferred, &Daemon::Shutdown,
+                               daemon.get(), nullptr));
   }
   bool is_in_time = true;
   for (std::future<bool>& stop : stops) {

@@ -203,11 +203,13 @@ class LifeCycle {
       ports_.reset();  // clients fail over faster from a closed port
       return StopServing([&daemon] { return daemon.Shutdown(); });
     }
-    LogInfo("move", "this controller stops serving, because of a hand-back or a recovery");
-    if (!daemon.Shutdown()) {
+    LogInfo("move", "this controller stops serving, because its cluster has ended or is replaced");
+    std::optional<MemberFacts> last_facts;
+    if (!daemon.Shutdown(&last_facts)) {
       LogError("move", "the node did not stop in time; start this controller again");
       std::_Exit(kExitStorageFailed);  // its threads still run
     }
+    kraft_->UpdateUsage(last_facts);
     const absl::Status status =
         facts->final_image == nullptr ? absl::OkStatus() : kraft_->HandBack(facts->final_image);
     return status.ok() ? std::nullopt : std::optional(FailWith(DirectoryExitCode(status), status));

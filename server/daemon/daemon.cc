@@ -450,11 +450,14 @@ void Daemon::LogState() {
   });
 }
 
-bool Daemon::Shutdown() {
+bool Daemon::Shutdown(std::optional<MemberFacts>* last_facts) {
   health_.BeginShutdown();
   const bool in_time = runner_.Shutdown(config_.shutdown_timeout + kShutdownSlack);
   if (!in_time) {
     return false;
+  }
+  if (last_facts != nullptr) {
+    *last_facts = ReadFacts();
   }
   address_monitor_.Stop();
   sizes_.reset();

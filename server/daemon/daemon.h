@@ -70,7 +70,8 @@ class Daemon {
   // Ordered stop: answers what is pending, hands the leadership over, closes the listeners, stops
   // the loops. False if that took too long; then only the process's end remains, which is safe at
   // any time.
-  bool Shutdown();
+  // If `last_facts` is not null, it receives the node's state after its last reply.
+  bool Shutdown(std::optional<MemberFacts>* last_facts = nullptr);
 
  private:
   // Forwards to everybody who observes the node.

@@ -159,9 +159,10 @@ bool MoveAgreement::IsOriginalOf(const v1::FirstState& first) const {
   if (first.epoch() < kraft_epoch_ || first.is_supplied()) {
     return false;
   }
-  // KRaft reaches a later epoch than a first state only through a hand-back.
+  // KRaft reaches a later epoch than a first state only through a hand-back. An unused cluster
+  // may instead have been founded on the new disk of a controller that has voted.
   if (state().has_decided()) {
-    return first.source().epoch() > state().decided().epoch();
+    return !is_disposable_ && first.source().epoch() > state().decided().epoch();
   }
   // A directory that was formatted after the move may replace one that has voted in it.
   return is_empty() ? state().accepted().generation() == first.generation() : !IsNewCluster(first);

@@ -21,6 +21,7 @@ constexpr Duration kMoveStatusTimeout = std::chrono::seconds(2);
 constexpr Duration kMoveDownloadTimeout = std::chrono::seconds(10);  // of each part
 constexpr Duration kMovePollInterval = std::chrono::milliseconds(25);
 constexpr Duration kMoveRetryInterval = std::chrono::milliseconds(400);
+constexpr Duration kMoveSlowInterval = std::chrono::seconds(1);
 constexpr Duration kMoveLookupInterval = std::chrono::seconds(3);
 constexpr int64_t kMaxMoveFileBytes = int64_t{2} << 30;
 
@@ -118,10 +119,12 @@ void MovePeers::Watch(const raft::PeerAddress& address) {
   }
 }
 
-void MovePeers::Pause(bool is_paused) {
+void MovePeers::SetPace(Pace pace) {
   const MutexLock lock(mutex_);
-  if (std::exchange(is_paused_, is_paused) != is_paused) {
-    answers_.clear();
+  if (std::exchange(pace_, pace) != pace) {
+    if (pace == Pace::kPaused) {
+      answers_.clear();
+    }
     wake_.NotifyAll();
   }
 }
@@ -142,11 +145,12 @@ bool MovePeers::HasAskedAll() const {
 }
 
 bool MovePeers::Wait(Duration delay) {
-  const auto until = std::chrono::steady_clock::now() + delay;
+  const auto start = std::chrono::steady_clock::now();
   const MutexLock lock(mutex_);
-  while (!is_stopping_ && wake_.WaitUntil(mutex_, until)) {
+  while (!is_stopping_ &&
+         wake_.WaitUntil(mutex_, start + (pace_ == Pace::kSlow ? kMoveSlowInterval : delay))) {
   }
-  while (!is_stopping_ && is_paused_) {
+  while (!is_stopping_ && pace_ == Pace::kPaused) {
     wake_.Wait(mutex_);
   }
   return !is_stopping_;
@@ -186,7 +190,7 @@ void MovePeers::Poll(const raft::PeerAddress& address) {
       answers.push_back({address, failure});
     }
     const MutexLock lock(mutex_);
-    if (!is_paused_) {
+    if (pace_ != Pace::kPaused) {
       answers_.insert_or_assign(Key(address.host, address.port), std::move(answers));
     }
   }

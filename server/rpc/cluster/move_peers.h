@@ -32,6 +32,8 @@ class MovePeers {
  public:
   static constexpr size_t kMaxAddresses = 64;
 
+  enum class Pace : uint8_t { kPaused, kSlow, kFast };
+
   struct Answer {
     raft::PeerAddress address;
     absl::StatusOr<v1::MoveStatus> status;
@@ -44,8 +46,8 @@ class MovePeers {
 
   // Starts to poll `address`, unless it is polled already or there are kMaxAddresses.
   void Watch(const raft::PeerAddress& address) EXCLUDES_LOCK(mutex_);
-  // Stops or resumes polling. No earlier answer is returned afterwards.
-  void Pause(bool is_paused) EXCLUDES_LOCK(mutex_);
+  // Sets how often the peers are asked. A pause discards all answers.
+  void SetPace(Pace pace) EXCLUDES_LOCK(mutex_);
   // Returns the latest answer from each address that has been asked.
   std::vector<Answer> Answers() const EXCLUDES_LOCK(mutex_);
   // Returns true if every address has answered or failed.
@@ -55,14 +57,14 @@ class MovePeers {
   using Key = std::pair<std::string, uint16_t>;
 
   void Poll(const raft::PeerAddress& address) EXCLUDES_LOCK(mutex_);
-  // Waits for `delay`, and for the end of a pause. Returns false if the thread must end.
+  // Waits for `delay`, or longer if the pace says so. Returns false if the thread must end.
   bool Wait(Duration delay) EXCLUDES_LOCK(mutex_);
 
   const std::shared_ptr<Security> security_;
   mutable Mutex mutex_;
   CondVar wake_;
   bool is_stopping_ GUARDED_BY(mutex_) = false;
-  bool is_paused_ GUARDED_BY(mutex_) = false;
+  Pace pace_ GUARDED_BY(mutex_) = Pace::kFast;
   std::map<Key, std::thread> threads_ GUARDED_BY(mutex_);
   std::map<Key, std::vector<Answer>> answers_ GUARDED_BY(mutex_);
 };
