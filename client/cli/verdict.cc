@@ -7,6 +7,7 @@
 
 #include "client/cli/commands/quorum_report.h"
 #include "client/cli/connection.h"
+#include "client/cli/generations.h"
 #include "client/common/health/health.h"
 
 namespace kvorum::client::cli {
@@ -76,6 +77,13 @@ v1::HealthReport QuorumReport::Assess() const {
   if (newest_ == nullptr) {
     return AssessSilence(*this);
   }
+  const Generations generations = CompareGenerations(controllers_);
+  if (generations.kind == Generations::kRivals) {
+    // Any other advice would take one side's view.
+    return health::AssessWithoutView("The controllers do not share one history.",
+                                     generations.problem, generations.fix,
+                                     health::Kind::kOtherGeneration);
+  }
   health::Contacts contacts;
   const int32_t epoch = newest_->header().leader_epoch();
   for (const v1::ReplicaStatus& voter : newest_->voters()) {
@@ -88,7 +96,12 @@ v1::HealthReport QuorumReport::Assess() const {
       contacts[word.answer->header().node_id()] = ContactFrom(word, epoch);
     }
   }
-  return health::Assess(*newest_, contacts);
+  v1::HealthReport result = health::Assess(*newest_, contacts);
+  if (generations.kind == Generations::kReplaced) {
+    health::AddProblem(health::Kind::kOtherGeneration, health::Severity::kWarning,
+                       generations.problem, generations.fix, result);
+  }
+  return result;
 }
 
 std::string Verdict(const QuorumReport& report) {

@@ -199,18 +199,20 @@ void ClientRequests::HandleDescribeQuorum(Now now, const v1::DescribeQuorumReque
   }
   v1::DescribeQuorumResponse response = DescribeOwnQuorum(now);
   response.set_state_hash(fmt::format("{:016x}", ports_.applier.image()->StateHash()));
-  if (const BrokerLiveness* liveness = ports_.controller.liveness()) {
-    const MetadataImage& image = *ports_.applier.image();
-    AccessPolicy unlogged = ports_.access;  // omitting a field is not a refusal
-    unlogged.observer = nullptr;
-    if (Authorize(unlogged, AuthorizationContext(image), context.caller, v1::ListBrokersRequest())
-            .status.ok()) {
-      *response.mutable_data_plane() =
-          DescribeDataPlane(image, *liveness, ports_.controller.generation());
-      if (const auto& balance = ports_.controller.balance().status()) {
-        *response.mutable_data_plane()->mutable_healing_lacks_sizes_of() =
-            balance->healing_lacks_sizes_of();
-      }
+  const MetadataImage& image = *ports_.applier.image();
+  const uint64_t generation = ports_.controller.generation();
+  AccessPolicy unlogged = ports_.access;  // omitting a field is not a refusal
+  unlogged.observer = nullptr;
+  const bool may_describe =
+      Authorize(unlogged, AuthorizationContext(image), context.caller, v1::ListBrokersRequest())
+          .status.ok();
+  *response.mutable_generation_summary() = SummarizeGeneration(image, generation, may_describe);
+  if (const BrokerLiveness* liveness = ports_.controller.liveness();
+      liveness != nullptr && may_describe) {
+    *response.mutable_data_plane() = DescribeDataPlane(image, *liveness, generation);
+    if (const auto& balance = ports_.controller.balance().status()) {
+      *response.mutable_data_plane()->mutable_healing_lacks_sizes_of() =
+          balance->healing_lacks_sizes_of();
     }
   }
   WithHeader(std::move(done))(std::move(response));

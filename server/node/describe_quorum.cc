@@ -140,6 +140,22 @@ v1::DataPlaneStatus DescribeDataPlane(const MetadataImage& image, const BrokerLi
   return status;
 }
 
+v1::GenerationSummary SummarizeGeneration(const MetadataImage& image, uint64_t generation,
+                                          bool with_contents) {
+  // A cluster that was founded on Kafka's files also starts at a high offset.
+  const KafkaImage& kafka = image.kafka();
+  const bool is_founded = kafka.is_enabled() && !kafka.IsHeld(generation) &&
+                          kafka.cluster->epoch() > 0 && !kafka.cluster->kraft_voters().empty();
+  v1::GenerationSummary summary;
+  summary.set_is_restored(WasRestored(image.provenance()) && !is_founded);
+  if (with_contents) {
+    summary.set_last_commit_time_ms(image.provenance().append_time_ms);
+    summary.set_broker_count(static_cast<int32_t>(image.brokers().brokers.size()));
+    summary.set_topic_count(static_cast<int64_t>(image.topics().by_id.size()));
+  }
+  return summary;
+}
+
 bool MayBeVoter(const raft::RaftDescription& raft, const ReplicaKey& replica) {
   return raft.voters.empty() || raft.voters.Contains(replica) ||
          raft.committed_voters.Contains(replica);

@@ -29,4 +29,8 @@ bool MayBeVoter(const raft::RaftDescription& raft, const ReplicaKey& replica);
 v1::QuorumVoter MakeQuorumVoter(const raft::Voter& voter);
 v1::QuorumView MakeQuorumView(const raft::VoterSet& voters);
 
+// The result has the time and the counts only if `with_contents` is true.
+v1::GenerationSummary SummarizeGeneration(const MetadataImage& image, uint64_t generation,
+                                          bool with_contents);
+
 }  // namespace kvorum

@@ -11,6 +11,7 @@
 
 #include "client/cli/backup_file.h"
 #include "client/cli/cli.h"
+#include "client/cli/generations.h"
 #include "client/cli/standard_output.h"
 #include "client/common/file/atomic_file.h"
 #include "client/retry.h"
@@ -157,6 +158,23 @@ ExitCode ReportSaved(const CommandContext& context, const SaveArgs& args, bool i
   return ExitCode::kOk;
 }
 
+// Returns false if the backup could come from the wrong one of two generations. Only the given
+// endpoints are asked, so that an operator can save each side.
+bool HasOneSource(const CommandContext& context, const v1::BackupHead& head) {
+  const std::vector<std::string> endpoints = context.endpoints->configured();
+  if (endpoints.size() < 2) {
+    return true;
+  }
+  const Generations generations = CompareGenerations(AskAtOnce(context, endpoints));
+  if (generations.kind == Generations::kOne) {
+    return true;
+  }
+  const bool is_current = generations.successor == head.end().generation();
+  context.err << Format("{}{} {}\n", is_current ? "warning: " : "", generations.problem,
+                        generations.fix);
+  return is_current;
+}
+
 ExitCode SaveBackup(const CommandContext& context, const SaveArgs& args) {
   const auto fail = [&](const absl::Status& status) {
     return context.Fail(LocalError(grpc::StatusCode::INTERNAL, std::string(status.message())));
@@ -184,6 +202,10 @@ ExitCode SaveBackup(const CommandContext& context, const SaveArgs& args) {
                   grpc::ClientContext& /*of_attempt*/) { return download.Run(channel); });
   if (!answered.ok()) {
     return context.Fail(answered.error());
+  }
+  if (!HasOneSource(context, download.head())) {
+    return context.Refuse("nothing was saved, because the controllers do not share one history",
+                          ExitCode::kUnhealthy);
   }
   const absl::Status status = download.Commit();
   return status.ok() ? ReportSaved(context, args, is_printed, download) : fail(status);

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "client/cli/connection.h"
+#include "client/cli/generations.h"
 #include "client/cli/handshake.h"
 #include "client/cli/node_call.h"
 #include "client/common/health/health.h"
@@ -71,20 +72,6 @@ ControllerReply AskController(const CommandContext& context, const std::string& 
   return word;
 }
 
-std::vector<ControllerReply> AskAtOnce(const CommandContext& context,
-                                       const std::vector<std::string>& endpoints) {
-  std::vector<std::future<ControllerReply>> calls;
-  for (const std::string& endpoint : endpoints) {
-    calls.push_back(std::async(std::launch::async,
-                               [&context, endpoint] { return AskController(context, endpoint); }));
-  }
-  std::vector<ControllerReply> words;
-  for (std::future<ControllerReply>& call : calls) {
-    words.push_back(call.get());
-  }
-  return words;
-}
-
 // Returns the client endpoints of the voters that an answer mentions but `words` does not cover.
 std::vector<std::string> NamedButNotAsked(const std::vector<ControllerReply>& words) {
   std::set<int32_t> answered;
@@ -141,9 +128,11 @@ std::vector<ControllerReply> LookForTheRest(const QuorumReport& report) {
 
 // Removes duplicate answers from a node that was reached under two names.
 void RemoveRepeated(std::vector<ControllerReply>& words) {
-  std::set<int32_t> seen;
+  std::set<std::pair<uint64_t, int32_t>> seen;
   std::erase_if(words, [&seen](const ControllerReply& word) {
-    return word.answer.has_value() && !seen.insert(word.answer->header().node_id()).second;
+    return word.answer.has_value() && !seen.emplace(word.answer->header().applied().generation(),
+                                                    word.answer->header().node_id())
+                                           .second;
   });
 }
 
@@ -277,10 +266,25 @@ std::string QuorumReport::Health() const {
 }
 
 ExitCode QuorumReport::exit_code() const {
-  if (leader_ != nullptr && Assess().quorum().state() != health::kUnavailable) {
+  if (leader_ != nullptr && Assess().quorum().state() != health::kUnavailable &&
+      CompareGenerations(controllers_).kind != Generations::kRivals) {
     return ExitCode::kOk;
   }
   return newest_ == nullptr ? ExitCode::kUnavailable : ExitCode::kUnhealthy;
+}
+
+std::vector<ControllerReply> AskAtOnce(const CommandContext& context,
+                                       const std::vector<std::string>& endpoints) {
+  std::vector<std::future<ControllerReply>> calls;
+  for (const std::string& endpoint : endpoints) {
+    calls.push_back(std::async(std::launch::async,
+                               [&context, endpoint] { return AskController(context, endpoint); }));
+  }
+  std::vector<ControllerReply> words;
+  for (std::future<ControllerReply>& call : calls) {
+    words.push_back(call.get());
+  }
+  return words;
 }
 
 QuorumReport AskControllers(const CommandContext& context) {

@@ -60,6 +60,10 @@ class QuorumReport {
   const v1::DescribeQuorumResponse* newest_ = nullptr;
 };
 
+// Asks only `endpoints`, in parallel.
+std::vector<ControllerReply> AskAtOnce(const CommandContext& context,
+                                       const std::vector<std::string>& endpoints);
+
 // Asks the given endpoints, and then any other voters that the answers mention. The requests of
 // each round run in parallel, so that an unresponsive controller cannot hide the others.
 QuorumReport AskControllers(const CommandContext& context);

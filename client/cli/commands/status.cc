@@ -10,6 +10,7 @@
 
 #include "absl/strings/ascii.h"
 #include "client/cli/commands/quorum_report.h"
+#include "client/cli/generations.h"
 #include "client/cli/json.h"
 #include "client/common/health/health.h"
 #include "client/common/text/value_parser.h"
@@ -73,14 +74,16 @@ void PrintWarnings(const CommandContext& context, const QuorumReport& report) {
   }
 }
 
-// Returns "-", unless a recovery or restore has left this controller behind.
+// Returns "-", unless the controllers belong to several generations.
 std::string GenerationProblem(const QuorumReport& report, const v1::ResponseHeader& header) {
   const uint64_t own = header.applied().generation();
+  if (CompareGenerations(report.controllers()).kind == Generations::kRivals) {
+    return fmt::format("generation {:016x}", own);
+  }
   return report.leader() == nullptr || own == 0 ||
                  own == report.leader()->header().applied().generation()
              ? "-"
-             : "not of the leader's generation; stop it, and add it again with an empty data "
-               "directory";
+             : "not of the leader's generation";
 }
 
 void PrintTable(const CommandContext& context, const QuorumReport& report) {

@@ -84,12 +84,13 @@ v1::HealthReport Assess(const v1::DescribeQuorumResponse& view, const Contacts& 
   return report;
 }
 
-v1::HealthReport AssessWithoutView(std::string summary, std::string problem, std::string fix) {
+v1::HealthReport AssessWithoutView(std::string summary, std::string problem, std::string fix,
+                                   Kind kind) {
   v1::HealthReport report;
   SetState(kUnknown, std::move(summary), *report.mutable_quorum());
   report.mutable_quorum()->set_fault_tolerance(0);
   SetState(kUnknown, kNoDataPlaneView, *report.mutable_data_plane());
-  AddProblem(Kind::kNoAnswer, Severity::kCritical, std::move(problem), std::move(fix), report);
+  AddProblem(kind, Severity::kCritical, std::move(problem), std::move(fix), report);
   return report;
 }
 

@@ -15,6 +15,7 @@ namespace kvorum::health {
 v1::HealthReport Assess(const v1::DescribeQuorumResponse& view, const Contacts& contacts = {});
 
 // Returns the report of an observer that has no view of the cluster at all.
-v1::HealthReport AssessWithoutView(std::string summary, std::string problem, std::string fix);
+v1::HealthReport AssessWithoutView(std::string summary, std::string problem, std::string fix,
+                                   Kind kind = Kind::kNoAnswer);
 
 }  // namespace kvorum::health
