@@ -267,6 +267,9 @@ absl::StatusOr<v1::DescribeFeaturesResponse> Query(const QueryContext& context,
     info.set_name(std::string(name));
     info.set_finalized_level(is_metadata ? image.features().metadata_level()
                                          : image.features().LevelOf(name));
+    if (name == kKraftVersionFeature && image.kafka().is_enabled()) {
+      info.set_finalized_level(HasStaticQuorum(*image.kafka().cluster) ? 0 : 1);
+    }
     info.set_min_supported_level(common.min);
     info.set_max_supported_level(common.max);
   }
