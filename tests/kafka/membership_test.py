@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Membership follows Kafka's files. The brokers are models, and only the test of a late controller starts KRaft.
+"""Membership follows Kafka's files. The brokers are models, and only the tests of a switch start KRaft.
 
 Usage: membership_test.py BIN_DIR [TEST ...]
 """
@@ -165,6 +165,26 @@ class MembershipTest(unittest.TestCase):
                         newcomer.copy_metadata(self.world.new_path()))
         disasters.check_guards(self.world, newcomer)
 
+    def test_a_switch_survives_the_failure_of_a_switched_controller(self):
+        self.found("static,3,taken-over")
+
+    def test_add_controller_uses_the_real_host_of_a_wildcard_listener(self):
+        self.found("dynamic,1")
+        port = self.world.box.free_address().split(":")[1]
+        self.quorum.kafka_addresses[B] = f"127.0.0.2:{port}"
+        self.world.start(B)
+        self.world.add_controller(B, "localhost")
+        self.world.check()
+
+    def test_status_names_a_voter_that_no_file_has_listed(self):
+        self.found("static,3")
+        self.world.start(C + 1)
+        self.quorum.wait_until_ready()
+        self.quorum.ctl("quorum", "add-voter", "--node-id", str(C + 1), "--at", self.quorum.addresses[C + 1])
+        self.quorum.discard(C + 1)
+        self.world.follow_status("remove-voter")
+        self.world.check()
+
     def test_a_late_kraft_controller_keeps_its_epoch_and_joins(self):
         self.new_world("dynamic,3")
         self.quorum.settings |= {"controller.quorum.election.timeout.ms": 300, "min.insync.replicas": 2}
@@ -179,8 +199,7 @@ class MembershipTest(unittest.TestCase):
         state = self.quorum.data_dir(C) / LOG / "quorum-state"
 
         def epoch_after(idle_records):
-            end = self.quorum.high_watermark() + idle_records
-            wait_for(lambda: self.quorum.high_watermark() >= end, interval=0.5)
+            self.world.await_idle_records(idle_records)
             return json.loads(state.read_text())["leaderEpoch"]
         self.assertEqual(epoch_after(14), epoch_after(8))
         self.quorum.nodes[C].kill()

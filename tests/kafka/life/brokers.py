@@ -2,6 +2,8 @@
 import abc
 import base64
 import collections
+import contextlib
+import copy
 import os
 import random
 import shutil
@@ -12,6 +14,7 @@ from typing import Any
 
 from clusters import copy_metadata_log
 from controllers import CLUSTER_ID, KafkaQuorum, kafka_uuid
+from harness import wait_for
 from installation import NEWEST, KafkaSandbox
 
 from .wire import END, Batch, Client, Reader, array, batches, pack, tags, text
@@ -54,19 +57,30 @@ class Broker(abc.ABC):
 
     @abc.abstractmethod
     def start(self) -> None:
-        """Starts the broker without a metadata log."""
+        """Starts the broker with the metadata log that it has."""
 
     @abc.abstractmethod
     def stop(self) -> None:
+        """Kills the broker."""
+
+    @abc.abstractmethod
+    def discard_log(self) -> None:
         """Kills the broker and deletes its metadata log."""
 
     @abc.abstractmethod
     def topics(self) -> set[str]:
         """Returns the topics that it knows. It fails if the broker has died."""
 
-    def min_insync_replicas(self) -> str:
-        """Returns the effective value, if this kind of broker tracks it."""
-        return MIN_INSYNC_REPLICAS
+    def has_default(self, name: str, *values: str | None) -> bool:
+        """Tells whether a cluster-wide config has one of these values, if this kind of broker tracks it."""
+        return True
+
+    def take_producer_ids(self) -> int | None:
+        """Asks each controller once. Returns the start of the block, if this kind of broker can ask and got one."""
+        return None
+
+    def take_snapshot(self, keeps_segments: bool) -> None:
+        """Stores a snapshot and begins a new segment, if this kind of broker can be told to."""
 
     def knows_voters(self) -> bool:
         """Tells whether its log has the current voters and their addresses, if this kind of broker tracks them."""
@@ -89,6 +103,9 @@ class StockBroker(Broker):
 
     def stop(self) -> None:
         self._process.kill()
+
+    def discard_log(self) -> None:
+        self.stop()
         shutil.rmtree(self.directory / LOG, ignore_errors=True)
 
     def topics(self) -> set[str]:
@@ -113,16 +130,26 @@ class ModelBroker(Broker):
         self._lock, self._stopped = threading.Lock(), threading.Event()
         self._client = client_of(quorum.box, f"kafka-{node}")
         self._outcomes: collections.deque[object] = collections.deque(maxlen=6)
+        self._reset()
         quorum.box.callback(self.stop)
 
-    def start(self) -> None:
+    def _reset(self) -> None:
         self._snapshot, self._start = b"", (0, 0)
+        self._older_segment = (0, b"")  # with its base offset
         self._log: list[Batch] = []
         self._topics: dict[bytes, str] = {}
         self._configs: dict[str, str] = {}
         self._voters: dict[int, str] = {}
         self._epoch, self._leader, self._committed, self._applied = 0, "", -1, 0
         self._incarnation, self._broker_epoch = os.urandom(16), -1
+
+    def discard_log(self) -> None:
+        self.stop()
+        self._reset()
+
+    def start(self) -> None:
+        """With its log it also keeps its incarnation, which spares the wait for the end of its session."""
+        self._leader, self._committed, self._broker_epoch = "", -1, -1
         self._stopped.clear()
         self._thread = threading.Thread(target=self._run, daemon=True)
         self._thread.start()
@@ -141,8 +168,36 @@ class ModelBroker(Broker):
         with self._lock:
             return set(self._topics.values())
 
-    def min_insync_replicas(self) -> str:
-        return self._configs.get("min.insync.replicas") or MIN_INSYNC_REPLICAS
+    def has_default(self, name: str, *values: str | None) -> bool:
+        with self._lock:
+            return self._configs.get(name) in values
+
+    def take_producer_ids(self) -> int | None:
+        with contextlib.closing(client_of(self.quorum.box, f"kafka-{self.id}")) as client:
+            for address in self.quorum.kafka_addresses.values():
+                with contextlib.suppress(OSError):
+                    answer = client.ask(address, 67, 0, pack("iq", self.id, self._broker_epoch) + END)
+                    if not answer.unpack("4xh")[0]:
+                        return int(answer.unpack("q")[0])
+        return None
+
+    def take_snapshot(self, keeps_segments: bool) -> None:
+        """The model cannot encode a snapshot, so a twin without a log downloads one."""
+        twin = copy.copy(self)
+        twin._reset()
+        twin._client = client_of(self.quorum.box, f"kafka-{self.id}")
+
+        def has_downloaded() -> bool:
+            twin._poll(reports=False)
+            return bool(twin._snapshot)
+        with contextlib.closing(twin._client):
+            wait_for(has_downloaded, twin)
+        end = twin._start[0]
+        wait_for(lambda: self._applied >= end, self)
+        with self._lock:
+            older = b"".join(batch.data for batch in self._log if batch.end <= end and keeps_segments)
+            self._older_segment, self._log = (self._start[0], older), [batch for batch in self._log if batch.end > end]
+            self._snapshot, self._start = twin._snapshot, twin._start
 
     def knows_voters(self) -> bool:
         return self._voters == self.quorum.kafka_addresses
@@ -151,6 +206,8 @@ class ModelBroker(Broker):
         (target / LOG).mkdir(parents=True)
         shutil.copy(self.directory / "meta.properties", target)
         with self._lock:
+            if self._older_segment[1]:
+                (target / LOG / f"{self._older_segment[0]:020}.log").write_bytes(self._older_segment[1])
             if self._snapshot:
                 (target / LOG / "{:020}-{:010}.checkpoint".format(*self._start)).write_bytes(self._snapshot)
             (target / LOG / f"{self._start[0]:020}.log").write_bytes(b"".join(batch.data for batch in self._log))
@@ -161,13 +218,16 @@ class ModelBroker(Broker):
 
     def _run(self) -> None:
         while not self._stopped.wait(0.02):
-            try:
-                self._fetch(self._leader or random.choice(list(self.quorum.kafka_addresses.values())))
-                if self._leader:
-                    self._report()
-            except OSError as error:
-                self._outcomes.append(error)
-                self._leader = ""
+            self._poll(reports=True)
+
+    def _poll(self, reports: bool) -> None:
+        try:
+            self._fetch(self._leader or random.choice(list(self.quorum.kafka_addresses.values())))
+            if self._leader and reports:
+                self._report()
+        except OSError as error:
+            self._outcomes.append(error)
+            self._leader = ""
 
     def _fetch(self, address: str) -> None:
         partition = (pack("iiqiqi", 0, self._epoch, *self._end(), -1, 0)
@@ -218,6 +278,7 @@ class ModelBroker(Broker):
             data += answer.take(answer.count())
         with self._lock:
             self._snapshot, self._start, self._log, self._topics, self._configs = data, (offset, epoch), [], {}, {}
+            self._older_segment = (0, b"")
             self._committed = self._applied = offset
             for batch in batches(data):
                 self._apply(batch)

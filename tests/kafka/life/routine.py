@@ -1,18 +1,22 @@
-"""An operator's routine actions, by the manual. An action that does not apply to the cluster does nothing."""
+"""An operator's routine actions, by the manual. Machines can fail in the middle of them."""
+import shutil
 from random import Random
 
 from controllers import FIRST_ID
 from harness import wait_for
 
+from .actions import action
 from .brokers import MIN_INSYNC_REPLICAS
 from .wire import END, array, pack, text
 from .world import TIMEOUT_S, World
 
 
+@action()
 def restart(world: World, random: Random) -> None:
     world.restart(*random.sample(world.voters, random.randint(1, len(world.voters))))
 
 
+@action()
 def kill(world: World, random: Random) -> None:
     nodes = random.sample(world.voters, random.randint(1, len(world.voters)))
     for node in nodes:
@@ -23,28 +27,60 @@ def kill(world: World, random: Random) -> None:
 def promote(world: World, node: int) -> None:
     """Makes a controller that was started on a new directory a voter."""
     if not world.files:
-        world.quorum.ctl("quorum", "replace-disk", str(node), "--at", world.quorum.addresses[node], "--yes")
+        world.insist("quorum", "replace-disk", str(node), "--at", world.quorum.addresses[node], "--yes")
     elif not world.is_static and world.origin.quorum != "auto-join":
-        world.add_controller(node)
+        for _ in range(2):  # automation repeats its commands
+            world.add_controller(node)
 
 
+def unused_id(world: World, random: Random) -> int:
+    return random.choice([node for node in range(FIRST_ID, FIRST_ID + 7) if node not in world.voters])
+
+
+def may_change_addresses(world: World) -> bool:
+    """The files of stock brokers would need the new ones."""
+    return not world.origin.has_stock_brokers
+
+
+@action(lambda world: len(world.voters) >= 3)
 def new_disk(world: World, random: Random) -> None:
-    if len(world.voters) < 3:
-        return
     node = random.choice(world.voters)
-    is_manual = world.files and not world.is_static and world.origin.quorum != "auto-join"
+    is_manual = world.is_dynamic and world.origin.quorum != "auto-join"
     old_id = world.directory_id(node) if is_manual else b""
     world.wipe(node)
     world.start(node)
-    if is_manual:
+    if random.random() < 0.5:
+        kill(world, random)
+    if is_manual and random.random() < 0.5:
+        return world.follow_status("replace-disk")
+    for _ in range(2 * is_manual):
         world.remove_controller(node, old_id)
     promote(world, node)
 
 
+@action(lambda world: world.files and len(world.voters) >= 3)
+def interrupt_promotion(world: World, random: Random) -> None:
+    """A voter loses Kvorum's data but keeps its directory id. It crashes once its predecessor is removed."""
+    node = random.choice(world.voters)
+    world.quorum.nodes[node].kill()
+    shutil.rmtree(world.quorum.data_dir(node) / "kvorum")
+    epoch = world.quorum.ctl("broker", "list")["header"]["leader_epoch"]
+    logs = [(process.lines, len(process.lines)) for other, process in world.quorum.nodes.items() if other != node]
+    world.start(node)
+    wait_for(lambda: any("voters_changed" in line for lines, seen in logs for line in lines[seen:]),
+             "the removal", TIMEOUT_S, 0.001)
+    world.quorum.nodes[node].kill()
+    hand_back, view = world.quorum.try_ctl("kafka", "hand-back", "--dry-run"), world.quorum.ctl("quorum", "describe")
+    if len(view["voters"]) < len(world.voters) and view["header"]["leader_epoch"] == epoch:
+        assert hand_back.returncode != 0, "KRaft would get too few voters"
+    world.restart(*(other for other in world.voters if other != node))
+    world.write()
+    world.start(node)
+
+
+@action(may_change_addresses)
 def new_address(world: World, random: Random) -> None:
     """With Kafka's files, all controllers can move at once."""
-    if world.origin.has_stock_brokers:  # their files would need the new addresses
-        return
     nodes = world.voters if world.files and random.random() < 0.5 else [random.choice(world.voters)]
     for node in nodes:
         world.quorum.nodes[node].stop()
@@ -54,24 +90,22 @@ def new_address(world: World, random: Random) -> None:
         world.restart(*(node for node in world.voters if node not in nodes))
 
 
+@action(lambda world: len(world.voters) < 5 and (may_change_addresses(world) or not world.is_static))
 def add_voter(world: World, random: Random) -> None:
-    if len(world.voters) >= 5 or world.origin.has_stock_brokers and world.is_static:
-        return
-    others = world.voters
-    node = random.choice([node for node in range(FIRST_ID, FIRST_ID + 7) if node not in others])
+    others, node = world.voters, unused_id(world, random)
     world.start(node)
     if world.is_static:
         world.restart(*others)
     promote(world, node)
 
 
+@action(lambda world: len(world.voters) > 1 and may_change_addresses(world))
 def remove_voter(world: World, random: Random) -> None:
-    if len(world.voters) == 1 or world.origin.has_stock_brokers:
-        return
     node = random.choice(world.voters)
-    if world.files and not world.is_static:
+    edits_files_first = world.is_static and len(world.voters) >= 3 and random.random() < 0.5
+    if world.is_dynamic:
         world.remove_controller(node, world.directory_id(node))
-    else:
+    elif not edits_files_first:
         world.quorum.ctl("quorum", "remove-voter", str(node), "--yes")
     world.wipe(node)
     world.quorum.discard(node)
@@ -79,38 +113,86 @@ def remove_voter(world: World, random: Random) -> None:
         world.restart(*world.voters)
 
 
+@action(lambda world: world.is_static and len(world.voters) >= 3 and may_change_addresses(world))
+def replace_machine(world: World, random: Random) -> None:
+    """As for KRaft, the operator only edits the files."""
+    retired, node = random.choice(world.voters), unused_id(world, random)
+    world.wipe(retired)
+    world.quorum.discard(retired)
+    world.start(node)
+    world.restart(*(other for other in world.voters if other != node))
+
+
 def upgrade(world: World, levels: dict[str, int]) -> None:
     updates = (text(f"{name}.version") + pack("hb", level, 1) + END for name, level in levels.items())
     world.ask(57, 2, pack("i", 5000) + array(*updates) + pack("?", False) + END)
 
 
+@action()
 def upgrade_features(world: World, _: Random) -> None:
     upgrade(world, {"metadata": 27, "eligible.leader.replicas": 1})
 
 
-def make_dynamic(world: World, _: Random) -> None:
-    if world.files and world.is_static:
-        upgrade(world, {"kraft": 1})
-        world.files.is_static = False
-        world.restart(*world.voters)
+@action(lambda world: world.is_static)
+def make_dynamic(world: World, random: Random) -> None:
+    """Until the files are edited, controller.quorum.voters must not bring a removed controller back."""
+    assert world.files
+    upgrade(world, {"kraft": 1})
+    levels = {one["name"]: one["finalized_level"] for one in world.quorum.ctl("feature", "list")["features"]}
+    assert levels["kraft.version"] == 1, levels
+    if len(world.voters) > 1:
+        node = random.choice(world.voters)
+        world.remove_controller(node, world.directory_id(node))
+        world.write()
+        world.await_idle_records(2)
+        world.restart(node)
+        world.quorum.wait_until_ready()
+        world.await_idle_records(2)
+        assert not world.quorum.get(node, "/voterz"), "a removed controller votes again"
+        world.add_controller(node)
+    world.files.is_static = False
+    world.restart(*world.voters)
 
 
-def trim_log(world: World, _: Random, beyond: int = 0) -> None:
-    """Makes the leader's log start after its current end, and after the offset `beyond`."""
-    end: int = max(beyond, world.quorum.high_watermark())
+@action(lambda world: not world.stopped_brokers)
+def stop_broker(world: World, random: Random) -> None:
+    """It stays down during the next actions."""
+    world.stop_broker(random.choice(sorted(world.brokers)))
 
+
+@action()
+def restart_brokers(world: World, random: Random) -> None:
+    if not world.stopped_brokers:
+        stop_broker(world, random)
+    world.start_brokers()
+
+
+@action()
+def raise_retention(world: World, _: Random) -> None:
+    world.retention = str(int(world.retention or 0) + 86_400_000)
+    world.quorum.ctl("config", "set", "--broker-default", f"log.retention.ms={world.retention}")
+
+
+@action()
+def trim_log(world: World, _: Random) -> None:
+    trim_beyond(world, world.quorum.high_watermark())
+
+
+def trim_beyond(world: World, end: int) -> None:
     def is_trimmed() -> bool:
         world.quorum.ctl_text("snapshot", "create")
         return int(world.quorum.ctl("quorum", "describe")["log_start_offset"]) > end
     wait_for(is_trimmed, "the log to be trimmed", TIMEOUT_S, 0.4)
 
 
+@action()
 def delete_topic(world: World, random: Random) -> None:
     name = random.choice(sorted(world.topics))
     world.topics.remove(name)
     world.quorum.ctl("topic", "delete", name)
 
 
+@action(lambda world: not world.stopped_brokers)
 def balance(world: World, _: Random) -> None:
     """Model brokers copy no records, so only the plan is made."""
     if "config set --broker-default" in world.quorum.try_ctl("balance", "run", "--dry-run").stderr:
@@ -118,16 +200,11 @@ def balance(world: World, _: Random) -> None:
     world.quorum.ctl_text("balance", "run", "--dry-run")
 
 
+@action(lambda world: world.files, needs_kraft=True)
 def hand_back_and_switch(world: World, random: Random) -> None:
-    if not world.files:
-        return
-    world.quorum.ctl_text("kafka", "hand-back", "--yes")
+    world.quorum.ctl_text("kafka", "hand-back", "--yes", *(f"--stopped-brokers={one}" for one in world.stopped_brokers))
     world.quorum.kill_all()
     world.start_kraft()
     world.write()
     world.check_brokers()
-    world.restart(*random.sample(world.voters, len(world.voters)))
-
-
-ACTIONS = (restart, kill, new_disk, new_address, add_voter, remove_voter, upgrade_features, make_dynamic, trim_log,
-           delete_topic, balance, hand_back_and_switch)
+    world.switch(random.sample(world.voters, len(world.voters)), len(world.voters) >= 3 and random.random() < 0.5)

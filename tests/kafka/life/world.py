@@ -4,12 +4,13 @@ import contextlib
 import json
 import re
 import shutil
+import subprocess
 import tempfile
 from dataclasses import dataclass
 from pathlib import Path
 
 from controllers import CLUSTER_ID, KafkaStart, Kvorum
-from harness import wait_for
+from harness import try_run, wait_for
 from installation import KafkaSandbox
 from security import Security
 
@@ -46,9 +47,12 @@ class World:
         box.security = Security(box.folder, "SSL") if origin.is_secured else None
         self.quorum = (Kvorum if origin.quorum == "run" else KafkaStart)(box, origin.size, bin_dir, FLAGS)
         self.files = self.quorum if isinstance(self.quorum, KafkaStart) else None
-        self.brokers: dict[int, Broker] = {}
+        self.brokers: dict[int, Broker] = {}  # those that run
+        self.stopped_brokers: dict[int, Broker] = {}
+        self.retention: str | None = None
+        self.producer_ids: set[int | None] = set()  # the first of each block
         self.topics: set[str] = set()  # acknowledged, and not deleted
-        self.backups: list[tuple[Path, set[str]]] = []
+        self.backups: list[tuple[Path, set[str], str | None]] = []  # with their topics and retention
         self._client = box.enter_context(contextlib.closing(client_of(box, "admin")))
         self._writes = 0
 
@@ -67,7 +71,7 @@ class World:
         self.add_broker()
         self.write()
         if self.origin.is_taken_over:
-            self.restart(*self.voters)
+            self.switch(self.voters, loses_a_machine=len(self.voters) == 3)
 
     @property
     def voters(self) -> list[int]:
@@ -77,14 +81,63 @@ class World:
     def is_static(self) -> bool:
         return bool(self.files and self.files.is_static)
 
+    @property
+    def is_dynamic(self) -> bool:
+        return bool(self.files and not self.files.is_static)
+
     def new_path(self) -> Path:
         return Path(tempfile.mkdtemp(dir=self.box.folder), "copy")
 
     def add_broker(self) -> Broker:
-        node = len(self.brokers) + 1
+        node = len(self.brokers) + len(self.stopped_brokers) + 1
         self.brokers[node] = (StockBroker if self.origin.has_stock_brokers else ModelBroker)(self.quorum, node)
         self.brokers[node].start()
         return self.brokers[node]
+
+    def stop_broker(self, node: int) -> None:
+        self.stopped_brokers[node] = self.brokers.pop(node)
+        self.stopped_brokers[node].stop()
+
+    def start_brokers(self) -> None:
+        for broker in self.stopped_brokers.values():
+            broker.start()
+        self.brokers, self.stopped_brokers = self.brokers | self.stopped_brokers, {}
+
+    def switch(self, order: list[int], loses_a_machine: bool) -> None:
+        """Moves from KRaft. A switched machine can be down while the last controllers are switched."""
+        majority = len(order) // 2 + 1
+        self.restart(*order[:majority])
+        if not loses_a_machine:
+            return self.restart(*order[majority:])
+        self.write()
+        self.await_idle_records(12)  # the remaining KRaft controllers look for a leader meanwhile
+        self.quorum.nodes[order[0]].kill()
+        self.restart(*order[majority:])
+        self.write()
+        self.start(order[0])
+
+    def await_idle_records(self, count: int) -> None:
+        end = int(self.quorum.high_watermark()) + count
+        wait_for(lambda: int(self.quorum.high_watermark()) >= end, f"offset {end}", TIMEOUT_S, 0.5)
+
+    def ctl_at(self, nodes: list[int], *words: str) -> "subprocess.CompletedProcess[str]":
+        endpoints = ",".join(self.quorum.addresses[node] for node in nodes)
+        return try_run(self.quorum.bin_dir / "kvorumctl", "--endpoints", endpoints, *self.quorum.admin_flags(), *words)
+
+    def follow_status(self, verb: str) -> None:
+        """Runs the `kvorumctl quorum` command that `status` prints."""
+        command = wait_for(lambda: re.findall(f"`kvorumctl (quorum {verb} .*?)(?: --dry-run)?`",
+                                              self.quorum.try_ctl("status").stdout), verb, TIMEOUT_S, 0.2)
+        self.insist(*command[0].split(), "--yes")
+
+    def insist(self, *words: str) -> None:
+        """Repeats a kvorumctl command until it succeeds."""
+        last: list[subprocess.CompletedProcess[str]] = []
+
+        def succeeds() -> bool:
+            last[:] = [self.quorum.try_ctl(*words)]
+            return last[0].returncode == 0
+        wait_for(succeeds, last, TIMEOUT_S, 0.5)
 
     def start_kraft(self) -> None:
         """Also waits until every directory has the log, which a switch needs."""
@@ -130,17 +183,18 @@ class World:
         properties = (self.quorum.data_dir(node) / "meta.properties").read_text()
         return base64.urlsafe_b64decode(re.findall(r"directory\.id=(.*)", properties)[0] + "==")
 
-    def add_controller(self, node: int) -> None:
+    def add_controller(self, node: int, claimed_host: str = "") -> None:
         """Sends the request of `kafka-metadata-quorum add-controller`."""
         host, port = self.quorum.kafka_addresses[node].split(":")
         self.ask(ADD_VOTER, 0, text(CLUSTER_ID) + pack("ii", 5000, node) + self.directory_id(node)
-                 + array(text("CONTROLLER") + text(host) + pack("H", int(port)) + END) + END, accepted=(0, 126))
+                 + array(text("CONTROLLER") + text(claimed_host or host) + pack("H", int(port)) + END) + END,
+                 accepted=(0, 126))
 
     def remove_controller(self, node: int, directory_id: bytes) -> None:
         self.ask(REMOVE_VOTER, 0, text(CLUSTER_ID) + pack("i", node) + directory_id + END, accepted=(0, 127))
 
     def write(self) -> None:
-        """Creates a topic, and waits until every broker knows it."""
+        """Creates a topic, and waits until every running broker knows it."""
         self._writes += 1
         name = f"topic-{self._writes}"
         self.ask(19, 5, array(text(name) + pack("ih", 2, 2) + array() + array() + END) + pack("i?", 5000, False) + END,
@@ -153,7 +207,16 @@ class World:
         for broker in self.brokers.values():
             if broker not in spared:
                 assert not (lost := self.topics - broker.topics()), f"broker {broker.id} deleted {sorted(lost)}"
-                assert broker.min_insync_replicas() == MIN_INSYNC_REPLICAS, "min.insync.replicas has changed"
+                assert broker.has_default("min.insync.replicas", None, MIN_INSYNC_REPLICAS), "another minimum ISR"
+                assert broker.has_default("log.retention.ms", self.retention), "an older retention has returned"
+
+    def take_producer_ids(self, broker: Broker) -> int | None:
+        """Waits until a model broker has a new block, and returns its start."""
+        if self.origin.has_stock_brokers:
+            return None
+        first, = wait_for(lambda: {broker.take_producer_ids()} - {None}, ("producer ids for", broker), TIMEOUT_S, 0.1)
+        assert first not in self.producer_ids, f"producer id {first} was given twice"
+        return first
 
     def await_full_quorum(self) -> None:
         statuses: list[str] = []
@@ -184,9 +247,10 @@ class World:
         self.await_replication()
         for broker in self.brokers.values():
             wait_for(broker.knows_voters, (self.quorum.kafka_addresses, "to reach", broker), TIMEOUT_S)
+            self.producer_ids.add(self.take_producer_ids(broker))
         stored = {topic["name"] for topic in self.quorum.ctl("topic", "list")["topics"]}
         assert stored == self.topics, f"the controllers' topics differ in {stored ^ self.topics}"
-        self.backups.append((self.new_path(), set(self.topics)))
+        self.backups.append((self.new_path(), set(self.topics), self.retention))
         self.quorum.ctl("backup", "save", self.backups[-1][0])
-        if self.files:
+        if self.files and not self.stopped_brokers:
             self.quorum.ctl("kafka", "hand-back", "--dry-run")
