@@ -1,0 +1,56 @@
+// The part of ClientRequests that changes the voters.
+#include <fmt/format.h>
+
+#include <string>
+#include <utility>
+
+#include "server/base/errors.h"
+#include "server/node/client_requests.h"
+
+namespace kvorum {
+
+absl::Status ClientRequests::CheckKafkaVoter(NodeId node) const {
+  const MetadataImage& image = *ports_.controller.latest();
+  if (!image.kafka().is_enabled()) {
+    return absl::OkStatus();
+  }
+  if (image.brokers().Find(BrokerId(node.value())) != nullptr) {
+    return InvalidRequest(fmt::format(
+        "a broker has the id {}, and Kafka does not let a controller share it; use another node id",
+        node));
+  }
+  if (!ports_.peers.EndpointOf(node).empty() && !ports_.peers.KafkaEndpointOf(node).has_value() &&
+      ports_.core.voters().Find(node) == nullptr) {
+    return InvalidRequest(fmt::format(
+        "node {} has no Kafka listener; restart it with --kafka-listener HOST:PORT", node));
+  }
+  return absl::OkStatus();
+}
+
+void ClientRequests::ChangeQuorum(Now now, const QuorumCommand& command,
+                                  const RequestContext& context, const std::string& actor,
+                                  Done<QuorumReply> done) {
+  if (const auto* add = std::get_if<v1::AddVoterRequest>(&command)) {
+    if (absl::Status status = CheckKafkaVoter(NodeId(add->voter().node_id())); !status.ok()) {
+      done(std::move(status));
+      return;
+    }
+  }
+  if (const std::string change = ToLogText(command); !change.empty()) {
+    // Raft's voter records have no field for the caller, so the change goes to the audit log.
+    done = [this, done = std::move(done),
+            line = actor + " " + change](absl::StatusOr<QuorumReply> reply) {
+      const bool is_unknown = GetErrorReason(reply.status()) == ErrorReason::OUTCOME_UNKNOWN;
+      if (reply.ok() || is_unknown) {
+        ports_.observer.OnAudited(line + (is_unknown ? " (outcome unknown)" : ""));
+      }
+      done(std::move(reply));
+    };
+  }
+  if (auto event =
+          ports_.quorum_changes.Begin(command, DeadlineOf(now, context), std::move(done))) {
+    ports_.step_raft(now, *std::move(event));
+  }
+}
+
+}  // namespace kvorum
