@@ -11,7 +11,6 @@ kvorum_binary(kvorum_sim SOURCES ${SIM_SOURCES} ${SIM_KAFKA_SOURCES} ${SIM_SERVI
 target_include_directories(kvorum_sim PRIVATE ${PROJECT_SOURCE_DIR}/client/cpp/include)
 add_dependencies(tested kvorum_sim)
 
-# The seeds are fixed, so that results are reproducible.
 function(kvorum_sim_seeds name label count)
   if(KVORUM_SANITIZE)
     math(EXPR count "${count} / 20")  # a run takes many times as long
@@ -19,7 +18,9 @@ function(kvorum_sim_seeds name label count)
   kvorum_background_test(${name} ${label} $<TARGET_FILE:kvorum_sim> --seeds ${count} --jobs 2 ${ARGN})
 endfunction()
 
-# CI runs the first third of the seeds, and the nightly tests run the others.
+# CI runs a third of the seeds, which are fixed. The others are new on each day that the nightly tests configure the
+# build, and the simulator prints them.
+string(TIMESTAMP daily_base "%Y%m%d0000000" UTC)
 function(kvorum_sim_series name count base)
   if(KVORUM_SANITIZE)  # these runs are nightly, and exclude the label slow
     kvorum_sim_seeds(sim_${name} sim ${count} --base ${base} ${ARGN})
@@ -27,7 +28,7 @@ function(kvorum_sim_series name count base)
   endif()
   math(EXPR quick "${count} / 3")
   math(EXPR rest "${count} - ${quick}")
-  math(EXPR next "${base} + ${quick}")
+  math(EXPR next "${daily_base} + ${base}")
   kvorum_sim_seeds(sim_${name} sim ${quick} --base ${base} ${ARGN})
   kvorum_sim_seeds(sim_more_${name} slow ${rest} --base ${next} ${ARGN})
 endfunction()
@@ -43,6 +44,7 @@ if(KVORUM_SANITIZE)
   kvorum_sim_seeds(sim_kafka sim 300 --base 1 --kafka)
 else()
   kvorum_sim_seeds(sim_kafka sim 300 --base 1 --kafka --require-marks)
+  kvorum_sim_seeds(sim_more_kafka slow 300 --base ${daily_base} --kafka)
   # These searches fail unless they are deep enough to commit and to truncate.
   kvorum_background_test(sim_exhaustive_deep slow ${exhaustive} --max-states 180000 --must-commit)
   kvorum_background_test(sim_exhaustive_diverged_deep slow ${exhaustive} --diverged --max-states 180000
