@@ -8,7 +8,7 @@
 #   kafka            fault runs, migration and restore with Kafka brokers
 #   kafka-versions   a fault run with brokers of all supported releases
 #   kafka-suite      Kafka's own integration tests
-#   upgrade          a rolling upgrade and rollback from metadata levels 6 and 7, with Kafka brokers
+#   upgrade          a rolling upgrade and rollback from metadata levels 6 to 8, with Kafka brokers
 #   unsigned-char    the unit tests with -funsigned-char, as on arm64
 #   mutants          checks that the tests notice known bugs
 #   fuzz             ten seconds for each parser
@@ -91,6 +91,7 @@ run_part() {
             tests/kafka/life_cycle_run.py build/release/bin --old build/level-7/build/release/bin
             build_earlier_release 26a62a8 level-8
             tests/partitions/service_upgrade_run.py build/release/bin build/level-8
+            tests/kafka/life_cycle_run.py build/release/bin --old build/level-8/build/release/bin
             ;;
         unsigned-char)
             build_variant unsigned-char -DCMAKE_CXX_FLAGS=-funsigned-char

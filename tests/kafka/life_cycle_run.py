@@ -108,12 +108,13 @@ def hand_back(quorum: KafkaStart, cluster: Cluster) -> None:
 
 def main() -> None:
     parser = clusters.argument_parser(__doc__)
-    parser.add_argument("--old", type=Path, help="the programs of a release whose highest metadata level is 7")
+    parser.add_argument("--old", type=Path, help="the programs of an earlier release")
     arguments = parser.parse_args()
 
     def upgrade(quorum: KafkaStart, _: Cluster) -> None:
         roll(quorum, Path(arguments.target))
-        assert "metadata.version=8" in quorum.try_ctl("status").stdout
+        levels = {one["name"]: one["finalized_level"] for one in quorum.ctl("feature", "list")["features"]}
+        assert ("metadata.version=8" in quorum.try_ctl("status").stdout) == (levels["metadata.version"] < 8)
 
     def roll_back(quorum: KafkaStart, _: Cluster) -> None:
         roll(quorum, arguments.old)
