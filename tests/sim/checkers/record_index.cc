@@ -4,6 +4,7 @@
 
 #include "server/base/check.h"
 #include "server/base/overloaded.h"
+#include "server/metadata/claims/hand_over.h"
 #include "server/metadata/record_visit.h"
 
 namespace kvorum::sim {
@@ -75,7 +76,9 @@ void RecordIndex::AddRegistration(const v1::RegisterBrokerRecord& record, Offset
 void RecordIndex::AddPartition(const v1::PartitionRecord& partition, Offset offset) {
   KVORUM_CHECK(topics_.contains(partition.topic_id()), "partition of no topic at offset {}",
                offset);
-  KVORUM_CHECK(partition.isr_size() > 0, "partition without in-sync replicas at offset {}", offset);
+  KVORUM_CHECK(partition.isr_size() > 0 ||
+                   (partition.leader() < 0 && partition.replicas(0) == kNoOwner.value()),
+               "partition without in-sync replicas at offset {}", offset);
   grown_.insert({topics_.at(partition.topic_id()), partition.partition_index()});
   newest_partition_epoch_[{partition.topic_id(), partition.partition_index()}] =
       partition.partition_epoch();
