@@ -34,7 +34,7 @@ class BrokerSession(Scope):
     registration: the id, endpoints, rack and so on. The session generates the incarnation id.
     heartbeat_interval: seconds, well below the controllers' session timeout (9 s by default).
     shutdown_timeout: how long to wait for the controller to allow the shutdown.
-    early_fencing: asks to be fenced as soon as this process is gone and its port refuses connections.
+    early_fencing: asks to be fenced as soon as this process has died or its machine is lost.
     log_ends: returns each replica's log end. Called on another thread, after a restore.
     """
 
