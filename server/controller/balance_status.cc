@@ -11,6 +11,7 @@
 
 #include "server/metadata/balance/balance_commands.h"
 #include "server/metadata/balance/throttles.h"
+#include "server/metadata/brokers/served_topics.h"
 #include "server/metadata/policies/topic_patterns.h"
 
 namespace kvorum::controller {
@@ -150,6 +151,9 @@ void DescribeGoals(const BalanceInput& input, v1::BalanceStatus& status) {
 
 void DescribeReports(const BalanceInput& input, v1::BalanceStatus& status) {
   for (const auto& [id, broker] : input.image->brokers().brokers) {
+    if (ServesOnlyExclusiveTopics(*input.image, id)) {
+      continue;
+    }
     const BrokerSizes* sizes = input.sizes.FindReport(id);
     if (sizes == nullptr && broker->is_active() && input.image->kafka().is_enabled()) {
       status.set_awaits_sizes(true);

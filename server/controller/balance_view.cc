@@ -1,11 +1,15 @@
 #include "server/controller/balance_view.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
+#include <iterator>
+#include <string_view>
 
 #include "server/base/errors.h"
 #include "server/metadata/balance/stop_check.h"
+#include "server/metadata/brokers/served_topics.h"
 #include "server/metadata/policies/topic_patterns.h"
 #include "server/metadata/topics/replica_placement.h"
 
@@ -46,6 +50,7 @@ BalanceView::BalanceView(const BalanceInput& input, const std::set<BrokerId>& lo
   }
   AddBrokers(input, lost, memory);
   AddPartitions(input);
+  AddEligibleBrokers(*input.image);
   AddSizes(input, memory);
   AddRooms(input, memory);
   if (!input.state.rebalance().by_count()) {
@@ -70,11 +75,6 @@ void BalanceView::AddBrokers(const BalanceInput& input, const std::set<BrokerId>
   for (const auto& [id, load] : input.image->topics().loads) {
     found[id].role = balance::Role::kResting;
   }
-  for (const BalanceMove& move : input.state.moves()) {
-    for (const BrokerId id : AddedBy(move)) {
-      found[id].role = balance::Role::kResting;
-    }
-  }
   for (const auto& [id, broker] : registered.brokers) {
     found[id] = {.role = PlannerRoleOf(*broker, registered), .rack = broker->rack};
     if (const BrokerSizes* sizes = input.sizes.Find(id)) {
@@ -89,6 +89,16 @@ void BalanceView::AddBrokers(const BalanceInput& input, const std::set<BrokerId>
     if (input.now - since >= kEmptyBrokerTimeout &&
         input.image->topics().LoadOf(id).replicas == 0) {
       found[id].role = balance::Role::kResting;
+    }
+  }
+  std::erase_if(found, [&](const auto& entry) {
+    return ServesOnlyExclusiveTopics(*input.image, entry.first);
+  });
+  for (const BalanceMove& move : input.state.moves()) {
+    for (const BrokerId id : AddedBy(move)) {
+      if (!found.contains(id)) {
+        found[id].role = balance::Role::kResting;
+      }
     }
   }
   for (const BrokerId id : lost) {
@@ -142,6 +152,30 @@ void BalanceView::AddPartitions(const BalanceInput& input) {
         Hold(first + index, MessageOf(known));
       }
     }
+  }
+}
+
+void BalanceView::AddEligibleBrokers(const MetadataImage& image) {
+  std::vector<int32_t> unrestricted;
+  std::map<std::string_view, std::vector<int32_t>> by_topic;
+  for (int32_t index = 0; index < std::ssize(brokers); ++index) {
+    const Broker* broker = image.brokers().Find(brokers[index]);
+    if (broker == nullptr || ServesAllReplicatedTopics(image, *broker)) {
+      unrestricted.push_back(index);
+      continue;
+    }
+    for (const std::string& name : broker->topics) {
+      if (ServesReplicatedTopic(image, *broker, name)) {
+        by_topic[name].push_back(index);
+      }
+    }
+  }
+  if (unrestricted.size() == brokers.size()) {
+    return;
+  }
+  for (int32_t topic = 0; topic < std::ssize(topics); ++topic) {
+    std::ranges::set_union(unrestricted, by_topic[*topics[topic]->name],
+                           std::back_inserter(cluster.eligible_brokers[topic]));
   }
 }
 
@@ -342,6 +376,13 @@ std::string BalanceView::Premises(const v1::BalanceRecord& state) const {
     premises += fmt::format(" {} {} {} {}", brokers[i], broker.rack,
                             is_rebalanced ? 0 : static_cast<int>(broker.role),
                             state.has_rebalance() || broker.capacity > 0);
+  }
+  std::set<std::vector<int32_t>> services;
+  for (const auto& [topic, eligible] : cluster.eligible_brokers) {
+    services.insert(eligible);
+  }
+  for (const std::vector<int32_t>& eligible : services) {
+    premises += fmt::format(" ({})", fmt::join(eligible, " "));
   }
   return premises;
 }

@@ -54,6 +54,7 @@ struct BalanceView {
   void AddBrokers(const BalanceInput& input, const std::set<BrokerId>& lost,
                   const BalanceMemory& memory);
   void AddPartitions(const BalanceInput& input);
+  void AddEligibleBrokers(const MetadataImage& image);
   void AddPartition(const Partition& partition, const BalanceMove* move,
                     balance::Partition planned);
   void AddSizes(const BalanceInput& input, const BalanceMemory& memory);

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "server/controller/balance_status.h"
+#include "server/metadata/brokers/served_topics.h"
 
 namespace kvorum::controller {
 namespace {
@@ -17,7 +18,7 @@ std::string WhyHealingWaits(const MetadataImage& image, const std::set<BrokerId>
   size_t count = down.size();
   for (const auto& [id, broker] : image.brokers().brokers) {
     const bool is_down = down.contains(id);
-    if (is_down || !broker->is_fenced) {
+    if (is_down || (!broker->is_fenced && !ServesOnlyExclusiveTopics(image, id))) {
       count += is_down ? 0 : 1;
       ++racks[broker->rack].first;
       racks[broker->rack].second += is_down ? 1 : 0;
@@ -43,7 +44,8 @@ std::set<BrokerId> FindLostBrokers(const BalanceInput& input, BalanceRound& roun
   std::set<BrokerId> lost;
   for (const auto& [id, load] : image.topics().loads) {
     const Broker* broker = image.brokers().Find(id);
-    if (delay.count() == 0 || (broker != nullptr && !broker->is_fenced)) {
+    if (delay.count() == 0 || (broker != nullptr && !broker->is_fenced) ||
+        ServesOnlyExclusiveTopics(image, id)) {
       continue;
     }
     down.insert(id);

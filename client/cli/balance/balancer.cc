@@ -62,6 +62,18 @@ class Proposer {
       cluster.brokers.push_back(
           {.role = RoleOf(broker.part), .rack = has_racks ? broker.rack : "", .consent = kByCount});
     }
+    for (const auto& [name, topic] : topics_) {
+      std::vector<int32_t>& eligible = cluster.eligible_brokers[topic];
+      for (int32_t index = 0; const auto& [id, broker] : layout_.brokers) {
+        if (broker.topics.empty() || broker.topics.contains(name)) {
+          eligible.push_back(index);
+        }
+        ++index;
+      }
+      if (eligible.size() == ids_.size()) {
+        cluster.eligible_brokers.erase(topic);
+      }
+    }
     for (const PlacedPartition* placed : partitions_) {
       balance::Partition partition{.topic = topics_.at(placed->topic),
                                    .is_held = !placed->is_movable,

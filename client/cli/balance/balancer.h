@@ -2,6 +2,7 @@
 
 #include <cstdint>
 #include <map>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -17,7 +18,8 @@ struct BrokerShare {
   std::string state = "not registered";  // human-readable reason for `part`
   std::string rack;
   int replicas = 0;
-  int leaders = 0;  // partitions of which it is the preferred leader
+  int leaders = 0;                    // partitions of which it is the preferred leader
+  std::set<std::string> topics = {};  // that it serves; empty means all
 };
 
 struct PlacedPartition {

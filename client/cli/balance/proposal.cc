@@ -17,7 +17,8 @@ BrokerShare ShareOf(const v1::BrokerInfo& broker) {
   const std::string state(BrokerStateText(broker));
   return {.part = state == "active" ? BrokerShare::Part::kBalanced : BrokerShare::Part::kResting,
           .state = state,
-          .rack = broker.rack()};
+          .rack = broker.rack(),
+          .topics = {broker.topics().begin(), broker.topics().end()}};
 }
 
 // Returns the placement of a partition, using the target replicas if it is being reassigned. A
@@ -48,11 +49,18 @@ Result<ReplicaLayout> ReadLayout(const CommandContext& context, const ProposalAr
     return brokers.error();
   }
   ReplicaLayout layout;
+  // The controller assigns the partitions of ephemeral nodes. Unassigned ones have the highest id.
+  std::set<int32_t> ephemeral = {INT32_MAX};
   for (const v1::BrokerInfo& broker : brokers->brokers()) {
-    layout.brokers[broker.broker_id()] = ShareOf(broker);
+    if (broker.ephemeral()) {
+      ephemeral.insert(broker.broker_id());
+    } else {
+      layout.brokers[broker.broker_id()] = ShareOf(broker);
+    }
   }
   for (const v1::PartitionDescription& item : partitions->partitions()) {
-    if (PlacedPartition placed = PlacementOf(item); !placed.replicas.empty()) {
+    if (PlacedPartition placed = PlacementOf(item);
+        !placed.replicas.empty() && !ephemeral.contains(placed.replicas.front())) {
       layout.Add(std::move(placed));
     }
   }

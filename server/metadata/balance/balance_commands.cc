@@ -4,6 +4,7 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
+#include <map>
 #include <set>
 #include <string>
 #include <utility>
@@ -16,6 +17,7 @@
 #include "server/metadata/balance/size_reports.h"
 #include "server/metadata/balance/stop_check.h"
 #include "server/metadata/balance/throttles.h"
+#include "server/metadata/brokers/served_topics.h"
 #include "server/metadata/policies/policy_check.h"
 #include "server/metadata/policies/policy_validation.h"
 #include "server/metadata/request_checks.h"
@@ -117,6 +119,9 @@ class GoalCheck {
     auto needed = static_cast<double>(more);
     double room = 0;
     for (const auto& [id, broker] : context_.image.brokers().brokers) {
+      if (ServesOnlyExclusiveTopics(context_.image, id)) {
+        continue;
+      }
       const BrokerSizes* sizes = SizesOf(id);
       if (!staying_.contains(id)) {
         needed += sizes == nullptr ? 0 : static_cast<double>(sizes->log_bytes);
@@ -159,28 +164,42 @@ class GoalCheck {
 
   absl::Status CheckRacks() const {
     const BrokersImage& brokers = context_.image.brokers();
-    BrokerList without_rack;
-    bool has_racks = false;
+    struct Service {
+      BrokerList without_rack;
+      bool has_racks = false;
+    };
+    std::map<std::vector<std::string>, Service> services;  // by the topics that they serve
     for (const auto& [id, broker] : brokers.brokers) {
-      if (!broker->is_active() || !MayGetReplicas(*broker, brokers)) {
+      if (!broker->is_active() || !MayGetReplicas(*broker, brokers) ||
+          ServesOnlyExclusiveTopics(context_.image, id)) {
         continue;
       }
       if (broker->rack.empty()) {
-        without_rack.push_back(id);
+        services[broker->topics].without_rack.push_back(id);
       } else {
-        has_racks = true;
+        services[broker->topics].has_racks = true;
       }
     }
-    return has_racks && !without_rack.empty() ? Unsafe(MissingRacksText(without_rack))
-                                              : absl::OkStatus();
+    for (const auto& [topics, service] : services) {
+      if (service.has_racks && !service.without_rack.empty()) {
+        return Unsafe(MissingRacksText(service.without_rack));
+      }
+    }
+    return absl::OkStatus();
   }
 
   absl::Status CheckBrokerCount(const Topic& topic, size_t factor) const {
-    return factor <= staying_.size()
+    size_t count = 0;
+    for (auto id = staying_.begin(); id != staying_.end() && count < factor; ++id) {
+      const Broker& broker = *context_.image.brokers().Find(*id);
+      count +=
+          topic.is_exclusive || ServesReplicatedTopic(context_.image, broker, *topic.name) ? 1 : 0;
+    }
+    return factor <= count
                ? absl::OkStatus()
                : Unsafe(fmt::format("topic {} needs {} replicas, but only {} brokers would hold "
                                     "replicas; add a broker, or use a lower replication factor",
-                                    *topic.name, factor, staying_.size()));
+                                    *topic.name, factor, count));
   }
 
   // Checks that a partition with `count` replicas can get a new one on its way to `factor`.
@@ -314,7 +333,9 @@ absl::Status ChangeBalanceSettings(const MetadataImage& image, const v1::Balance
   stored.set_on_new_broker(true);
   if (!watched_brokers) {
     for (const auto& [id, broker] : image.brokers().brokers) {
-      state.add_known_brokers(id.value());
+      if (!broker->is_ephemeral) {
+        state.add_known_brokers(id.value());
+      }
     }
   }
   return absl::OkStatus();

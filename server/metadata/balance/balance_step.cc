@@ -8,6 +8,7 @@
 #include "server/base/errors.h"
 #include "server/base/status_macros.h"
 #include "server/metadata/balance/throttles.h"
+#include "server/metadata/brokers/served_topics.h"
 #include "server/metadata/metadata_delta.h"
 #include "server/metadata/topics/partition_change.h"
 #include "server/metadata/topics/replica_placement.h"
@@ -55,12 +56,14 @@ void DropEndedGoals(const MetadataImage& image, const BalanceDecisions& decision
   }
 }
 
-void WatchNewBrokers(const BrokersImage& brokers, v1::BalanceRecord& state) {
+void WatchNewBrokers(const MetadataImage& image, v1::BalanceRecord& state) {
+  const BrokersImage& brokers = image.brokers();
   const std::set<int32_t> known(state.known_brokers().begin(), state.known_brokers().end());
   state.clear_known_brokers();
   for (const auto& [id, broker] : brokers.brokers) {
     const bool is_new = !known.contains(id.value());
-    if (is_new && (!broker->is_active() || !MayGetReplicas(*broker, brokers))) {
+    if (is_new && (!broker->is_active() || !MayGetReplicas(*broker, brokers) ||
+                   ServesOnlyExclusiveTopics(image, id))) {
       continue;
     }
     state.add_known_brokers(id.value());
@@ -147,7 +150,7 @@ std::vector<v1::MetadataRecord> UpdateBalance(const CommandContext& context,
   }
   DropEndedGoals(image, decisions, state);
   if (state.settings().on_new_broker()) {
-    WatchNewBrokers(image.brokers(), state);
+    WatchNewBrokers(image, state);
   }
   MoveRecords records = SyncThrottles(image, decisions.follower_traffic, state);
   for (BalanceMove& move : *state.mutable_moves()) {

@@ -31,12 +31,14 @@ bool StoresServedTopics(const MetadataImage& image) {
   return image.features().metadata_level() >= kServicesLevel && !image.kafka().is_enabled();
 }
 
+bool ServesAllReplicatedTopics(const MetadataImage& image, const Broker& broker) {
+  return broker.topics.empty() && image.claims().FindLease(broker.epoch) == nullptr;
+}
+
 bool ServesReplicatedTopic(const MetadataImage& image, const Broker& broker,
                            std::string_view name) {
-  if (broker.topics.empty()) {
-    return image.claims().FindLease(broker.epoch) == nullptr;
-  }
-  return !broker.is_ephemeral && std::ranges::binary_search(broker.topics, name);
+  return !broker.is_ephemeral && (ServesAllReplicatedTopics(image, broker) ||
+                                  std::ranges::binary_search(broker.topics, name));
 }
 
 absl::StatusOr<BrokersImage> BrokersServing(const MetadataImage& image, std::string_view name) {

@@ -18,6 +18,9 @@ absl::Status CheckServedTopics(const v1::RegisterBrokerRequest& request);
 // Returns true if registrations can store topics and names.
 bool StoresServedTopics(const MetadataImage& image);
 
+// Returns true if `broker` names no topics and has no lease.
+bool ServesAllReplicatedTopics(const MetadataImage& image, const Broker& broker);
+
 // Returns true if the controller may choose `broker` for a replica of the replicated topic `name`.
 bool ServesReplicatedTopic(const MetadataImage& image, const Broker& broker, std::string_view name);
 

@@ -93,6 +93,10 @@ class BalanceFixture : public ControllerFixture {
   void AddBroker(int32_t id, const std::string& rack = "", int64_t capacity = 1000 * kMegabyte) {
     v1::RegisterBrokerRequest request = Registration(id);
     request.set_rack(rack);
+    AddBroker(request, capacity);
+  }
+  void AddBroker(const v1::RegisterBrokerRequest& request, int64_t capacity) {
+    const int32_t id = request.broker_id();
     Submit(request);
     CommitAll();
     brokers[id] = {.epoch = committed->brokers().Find(BrokerId(id))->epoch.value(),
@@ -256,6 +260,9 @@ class BalanceFixture : public ControllerFixture {
     const std::shared_ptr<const MetadataImage> image = committed;
     std::map<int32_t, std::map<PartitionKey, int64_t>> logs;
     for (const auto& [id, topic] : image->topics().by_id) {
+      if (topic.is_exclusive) {
+        continue;  // it has no logs
+      }
       for (const auto& [index, partition] : topic.partitions) {
         const PartitionKey key{id, index};
         const bool is_led =

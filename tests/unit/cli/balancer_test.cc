@@ -99,5 +99,18 @@ TEST(BalancerTest, EmptiesOnlyWhatMayMove) {
   EXPECT_TRUE(Balance({}, 1).partitions.empty());
 }
 
+TEST(ServedTopicsProposalTest, ReplicasStayOnTheBrokersOfTheirService) {
+  ReplicaLayout layout;
+  for (int32_t id = 1; id <= 3; ++id) {
+    layout.brokers[id] = {.part = BrokerShare::Part::kBalanced, .topics = {id == 2 ? "b" : "a"}};
+  }
+  for (int32_t index = 0; index < 12; ++index) {
+    layout.Add({.topic = "a", .index = index, .replicas = {1}});
+  }
+  const ReplicaLayout after = Balance(layout, /*max_changed=*/100);
+  EXPECT_EQ(after.brokers.at(2).replicas, 0);
+  EXPECT_EQ(after.brokers.at(3).replicas, 6);
+}
+
 }  // namespace
 }  // namespace kvorum::client::cli
