@@ -82,6 +82,6 @@ an example broker.")
 set(CPACK_DEBIAN_CLIENT_PACKAGE_SECTION libdevel)
 set(CPACK_DEBIAN_CLIENT_PACKAGE_SHLIBDEPS ON)
 set(CPACK_DEBIAN_CLIENT_PACKAGE_DEPENDS
-    "libgrpc++-dev, libprotobuf-dev, libabsl-dev, libfmt-dev, libssl-dev")
+    "libgrpc++-dev, libprotobuf-dev, protobuf-compiler-grpc, libabsl-dev, libfmt-dev, libssl-dev")
 
 include(CPack)
