@@ -20,8 +20,10 @@ namespace {
 void SetSocketOptions(int fd) {
   const int no_delay = 1;
   ::setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &no_delay, sizeof(no_delay));
-  ::setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &kKeepaliveTimeoutMs,
-               sizeof(kKeepaliveTimeoutMs));
+  // This timeout also resets a live peer whose window stays full, so it must not be shorter than
+  // the silence that keepalive allows.
+  const int timeout_ms = kKeepaliveTimeMs + kKeepaliveTimeoutMs;
+  ::setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &timeout_ms, sizeof(timeout_ms));
 }
 
 // Hands connections to a server that is about to be built.

@@ -8,7 +8,6 @@
 namespace kvorum::rpc {
 namespace {
 
-constexpr int kKeepaliveTimeMs = 10'000;
 constexpr int kMinClientPingIntervalMs = 5'000;
 constexpr int kMaxPingStrikes = 2;
 constexpr int kHandshakeTimeoutMs = 5'000;
@@ -30,6 +29,8 @@ void ApplyCommonOptions(grpc::ServerBuilder& builder) {
   builder.AddChannelArgument(GRPC_ARG_KEEPALIVE_TIMEOUT_MS, kKeepaliveTimeoutMs);
   builder.AddChannelArgument(kPingTimeoutArgument, kKeepaliveTimeoutMs);
   builder.AddChannelArgument(GRPC_ARG_KEEPALIVE_PERMIT_WITHOUT_CALLS, 1);
+  // By default, gRPC stops after two pings on a quiet connection.
+  builder.AddChannelArgument(GRPC_ARG_HTTP2_MAX_PINGS_WITHOUT_DATA, 0);
   // The default of five minutes tells clients with a sensible keepalive to go away
   // (ENHANCE_YOUR_CALM).
   builder.AddChannelArgument(GRPC_ARG_HTTP2_MIN_RECV_PING_INTERVAL_WITHOUT_DATA_MS,
@@ -99,6 +100,7 @@ grpc::ChannelArguments PeerChannelArguments() {
   arguments.SetInt(GRPC_ARG_KEEPALIVE_TIMEOUT_MS, kKeepaliveTimeoutMs);
   arguments.SetInt(kPingTimeoutArgument, kKeepaliveTimeoutMs);
   arguments.SetInt(GRPC_ARG_KEEPALIVE_PERMIT_WITHOUT_CALLS, 1);
+  arguments.SetInt(GRPC_ARG_HTTP2_MAX_PINGS_WITHOUT_DATA, 0);
   // A bandwidth probe costs pings and starts with small windows; the window is set instead.
   arguments.SetInt(GRPC_ARG_HTTP2_BDP_PROBE, 0);
   arguments.SetInt(GRPC_ARG_HTTP2_STREAM_LOOKAHEAD_BYTES, kPeerWindowBytes);

@@ -20,6 +20,7 @@ inline constexpr int kMaxMetadataBytes = 8192;
 // it, short calls behind long ones too. So it is above all that this node would take
 // (`stream-max-subscriptions`, `request-queue-max`), and who brings more is told so.
 inline constexpr int kMaxConcurrentStreams = 2'000'000;
+inline constexpr int kKeepaliveTimeMs = 10'000;
 inline constexpr int kKeepaliveTimeoutMs = 5'000;
 
 // Connections leave descriptors to storage, those of clients also to controllers: a full
