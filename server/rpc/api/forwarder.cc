@@ -35,9 +35,17 @@ struct Forwarder::Attempt {
 
   CallbackThreads::Hold hold;
   NodeId leader;
+  Epoch epoch;
   std::shared_ptr<Call> call;
   std::unique_ptr<grpc::ClientContext> context;
 };
+
+Forwarder::Forwarder(NodeRunner& runner, Health& health, std::shared_ptr<Security> security)
+    : runner_(runner), health_(health), security_(std::move(security)) {
+  health_.SetLeaderListener([this](Epoch epoch) { CancelBefore(epoch); });
+}
+
+Forwarder::~Forwarder() { health_.SetLeaderListener(nullptr); }
 
 bool Forwarder::MayForward(const grpc::CallbackServerContext& call) const {
   return !health_.is_leader() && CanForward(*security_, call);
@@ -46,20 +54,22 @@ bool Forwarder::MayForward(const grpc::CallbackServerContext& call) const {
 void Forwarder::Forward(const std::shared_ptr<Call>& call) {
   const bool is_running = runner_.Inspect([this, call](Now /*now*/, const Node& node) {
     const NodeId leader = node.core().heard_leader_id().value_or(NodeId(-1));
+    const Epoch epoch = node.core().epoch();
     const raft::Voter* voter = node.core().voters().Find(leader);
     if (voter == nullptr || node.core().is_leader()) {
       call->done(call->refusal);
     } else if (const auto channel = FindChannel(voter->address)) {
-      Send(channel, leader, call);
+      Send(channel, leader, epoch, call);
     } else {
       // Connect first, so that an unreachable leader leaves no outcome unknown.
-      dialer_.Submit([this, call, leader, address = voter->address](const absl::Status& status) {
-        if (const auto dialed = status.ok() ? Dial(address) : nullptr) {
-          Send(dialed, leader, call);
-        } else {
-          call->done(call->refusal);
-        }
-      });
+      dialer_.Submit(
+          [this, call, leader, epoch, address = voter->address](const absl::Status& status) {
+            if (const auto dialed = status.ok() ? Dial(address) : nullptr) {
+              Send(dialed, leader, epoch, call);
+            } else {
+              call->done(call->refusal);
+            }
+          });
     }
   });
   if (!is_running) {
@@ -91,19 +101,46 @@ std::shared_ptr<grpc::Channel> Forwarder::Dial(const raft::PeerAddress& leader) 
   return channel_;
 }
 
-void Forwarder::Send(const std::shared_ptr<grpc::Channel>& channel, NodeId leader,
+void Forwarder::Send(const std::shared_ptr<grpc::Channel>& channel, NodeId leader, Epoch epoch,
                      const std::shared_ptr<Call>& call) {
   const auto attempt = std::make_shared<Attempt>(threads_);
   attempt->leader = leader;
+  attempt->epoch = epoch;
   attempt->call = call;
   // The new call inherits the deadline and the cancellation.
   attempt->context = grpc::ClientContext::FromCallbackServerContext(*call->context);
   DescribeOrigin(*call->context, ReadSteadyTime() - call->arrival, *attempt->context);
+  bool is_current = false;
+  if (const MutexLock lock(mutex_); epoch >= newest_epoch_) {
+    is_current = attempts_.insert(attempt).second;
+  }
+  if (!is_current) {
+    call->done(call->refusal);
+    return;
+  }
   grpc::GenericStub(channel).UnaryCall(
       attempt->context.get(), KVORUM_FORWARDED_PACKAGE + std::string(call->method), {},
       &call->request, call->response, [this, attempt](const grpc::Status& status) {
+        {
+          const MutexLock lock(mutex_);
+          attempts_.erase(attempt);
+        }
         attempt->call->done(ResultOf(*attempt, status));
       });
+}
+
+void Forwarder::CancelBefore(Epoch epoch) {
+  std::set<std::shared_ptr<Attempt>> attempts;
+  {
+    const MutexLock lock(mutex_);
+    newest_epoch_ = epoch;
+    attempts = attempts_;
+  }
+  for (const auto& attempt : attempts) {
+    if (attempt->epoch < epoch) {
+      attempt->context->TryCancel();
+    }
+  }
 }
 
 grpc::Status Forwarder::ResultOf(const Attempt& attempt, const grpc::Status& status) {

@@ -4,6 +4,7 @@
 
 #include <functional>
 #include <memory>
+#include <set>
 #include <string_view>
 
 #include "server/base/mutex.h"
@@ -29,8 +30,10 @@ class Forwarder {
     std::function<void(const grpc::Status&)> done;
   };
 
-  Forwarder(NodeRunner& runner, const Health& health, std::shared_ptr<Security> security)
-      : runner_(runner), health_(health), security_(std::move(security)) {}
+  Forwarder(NodeRunner& runner, Health& health, std::shared_ptr<Security> security);
+  ~Forwarder();
+  Forwarder(const Forwarder&) = delete;
+  Forwarder& operator=(const Forwarder&) = delete;
 
   // Returns true if a new call may need forwarding, so that its bytes must be kept.
   bool MayForward(const grpc::CallbackServerContext& call) const;
@@ -44,19 +47,23 @@ class Forwarder {
   std::shared_ptr<grpc::Channel> FindChannel(const raft::PeerAddress& leader) EXCLUDES_LOCK(mutex_);
   // Blocks, and runs only on `dialer_`. Returns null if `leader` is unreachable.
   std::shared_ptr<grpc::Channel> Dial(const raft::PeerAddress& leader) EXCLUDES_LOCK(mutex_);
-  void Send(const std::shared_ptr<grpc::Channel>& channel, NodeId leader,
+  void Send(const std::shared_ptr<grpc::Channel>& channel, NodeId leader, Epoch epoch,
             const std::shared_ptr<Call>& call);
+  // Ends the calls to the leaders before `epoch`, which may be hung.
+  void CancelBefore(Epoch epoch) EXCLUDES_LOCK(mutex_);
   grpc::Status ResultOf(const Attempt& attempt, const grpc::Status& status) EXCLUDES_LOCK(mutex_);
 
   CallbackThreads threads_;
   NodeRunner& runner_;
-  const Health& health_;
+  Health& health_;
   const std::shared_ptr<Security> security_;
 
   Mutex mutex_;
   raft::PeerAddress address_ GUARDED_BY(mutex_);
   std::shared_ptr<grpc::Channel> channel_ GUARDED_BY(mutex_);
   TimePoint next_dial_ GUARDED_BY(mutex_);  // of `address_`
+  Epoch newest_epoch_ GUARDED_BY(mutex_);   // that is known to have a leader
+  std::set<std::shared_ptr<Attempt>> attempts_ GUARDED_BY(mutex_);
 
   WorkerPool dialer_{1};  // last, because its thread uses the other members
 };

@@ -1,9 +1,23 @@
 #include "server/rpc/transport/health.h"
 
+#include <utility>
+
 namespace kvorum::rpc {
 
 Health::Health()
     : serving_({{"", true}, {"liveness", true}, {"readiness", false}, {"leader", false}}) {}
+
+void Health::OnLeadership(const raft::LeadershipChange& change) {
+  MutexLock lock(listener_mutex_);
+  if (change.leader_id.has_value() && leader_listener_) {
+    leader_listener_(change.epoch);
+  }
+}
+
+void Health::SetLeaderListener(std::function<void(Epoch)> listener) {
+  MutexLock lock(listener_mutex_);
+  leader_listener_ = std::move(listener);
+}
 
 bool Health::is_ready() const {
   MutexLock lock(mutex_);

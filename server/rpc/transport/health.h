@@ -3,6 +3,7 @@
 #include <grpcpp/health_check_service_interface.h>
 
 #include <atomic>
+#include <functional>
 #include <map>
 #include <string>
 #include <vector>
@@ -20,7 +21,7 @@ class Health : public NodeObserver {
   Health();
 
   void OnRaftTrace(const raft::RaftTrace&) override {}
-  void OnLeadership(const raft::LeadershipChange&) override {}
+  void OnLeadership(const raft::LeadershipChange& change) override;
   void OnActiveController(Epoch, bool active) override {
     is_leader_ = active;
     Set("leader", active);
@@ -37,6 +38,10 @@ class Health : public NodeObserver {
   void Attach(grpc::HealthCheckServiceInterface* service) EXCLUDES_LOCK(mutex_);
   void DetachAll() EXCLUDES_LOCK(mutex_);
 
+  // Calls `listener` on the node loop with the epoch of each new leader. Null removes it, and waits
+  // for a call in progress.
+  void SetLeaderListener(std::function<void(Epoch)> listener) EXCLUDES_LOCK(listener_mutex_);
+
  private:
   void Set(const std::string& name, bool serving) EXCLUDES_LOCK(mutex_);
 
@@ -45,6 +50,8 @@ class Health : public NodeObserver {
   std::map<std::string, bool> serving_ GUARDED_BY(mutex_);
   std::vector<grpc::HealthCheckServiceInterface*> services_ GUARDED_BY(mutex_);
   bool shutting_down_ GUARDED_BY(mutex_) = false;
+  Mutex listener_mutex_;
+  std::function<void(Epoch)> leader_listener_ GUARDED_BY(listener_mutex_);
 };
 
 }  // namespace kvorum::rpc
