@@ -73,7 +73,18 @@ class ForwardingTest(unittest.TestCase):
         self.start("--request-forwarding=false")
         self.assertEqual(self.refusal(self.connect(self.follower), Methods.put_entry, key="k").reason, "NOT_CONTROLLER")
 
+    def test_session_calls_are_forwarded_on_request(self):
+        self.start()
+        refusal = self.refusal(self.connect(self.follower), Methods.heartbeat, [("kvorum-forward", "1")], broker_id=5)
+        self.assertEqual(vars(refusal), vars(self.refusal(self.connect(self.leader), Methods.heartbeat, broker_id=5)))
+
     def test_a_call_that_reached_a_dying_leader_has_an_unknown_outcome(self):
+        self.check_unknown_outcome(lambda leader: leader.kill())
+
+    def test_a_call_to_a_hung_leader_ends(self):
+        self.check_unknown_outcome(lambda leader: leader.freeze())
+
+    def check_unknown_outcome(self, fail):
         self.start()
         follower = self.connect(self.follower)
         holder, waiter = (call(follower, Methods.open_session, ttl={"seconds": 600}).session_id for _ in range(2))
@@ -82,7 +93,7 @@ class ForwardingTest(unittest.TestCase):
             waiting = pool.submit(self.refusal, follower, Methods.acquire_lock, session_id=waiter, key="job",
                                   wait_timeout={"seconds": 300})
             wait_for(lambda: any(each.is_waiting for each in call(follower, Methods.list_sessions).sessions))
-            self.quorum.nodes[self.leader].kill()
+            fail(self.quorum.nodes[self.leader])
         self.assertEqual(waiting.result().reason, "OUTCOME_UNKNOWN")
         self.assertNotEqual(waiting.result().code, "UNAVAILABLE")
 

@@ -59,6 +59,15 @@ ServedMethod Serve<v1::DownloadBackupRequest>(UnaryCalls& calls, std::string_vie
               })};
 }
 
+template <typename Request>
+UnaryCalls::Route RouteOf() {
+  if (IsForwardable<Request>) {
+    return UnaryCalls::Route::kForwardable;
+  }
+  return IsForwardableOnRequest<Request> ? UnaryCalls::Route::kOnRequest
+                                         : UnaryCalls::Route::kLocal;
+}
+
 }  // namespace
 
 ClientServices::ClientServices(UnaryCalls& calls, ListenerKind listener) {
@@ -68,16 +77,16 @@ ClientServices::ClientServices(UnaryCalls& calls, ListenerKind listener) {
     AddMethod(new grpc::internal::RpcServiceMethod(path, method.type, nullptr));
     MarkMethodRawCallback(index++, method.handler);
   };
-  const auto serve = [&](auto* create, bool is_forwardable, const char* name, const char* path,
+  const auto serve = [&](auto* create, Route route, const char* name, const char* path,
                          const char* forwarded_path) {
     if (listener == ListenerKind::kClients) {
-      add(path, create(calls, name, is_forwardable ? Route::kForwardable : Route::kLocal));
-    } else if (is_forwardable) {
+      add(path, create(calls, name, route));
+    } else if (route != Route::kLocal) {
       add(forwarded_path, create(calls, name, Route::kForwarded));
     }
   };
-#define KVORUM_SERVE(service, method, call)                                                \
-  serve(&Serve<v1::call##Request>, IsForwardable<v1::call##Request>, #service "/" #method, \
+#define KVORUM_SERVE(service, method, call)                                            \
+  serve(&Serve<v1::call##Request>, RouteOf<v1::call##Request>(), #service "/" #method, \
         "/kvorum.v1." #service "/" #method, KVORUM_FORWARDED_PACKAGE #service "/" #method);
   KVORUM_CLIENT_METHODS(KVORUM_SERVE)  // an unknown request is missing in metadata/commands.h
 #undef KVORUM_SERVE

@@ -12,6 +12,7 @@
 namespace kvorum::rpc {
 namespace {
 
+constexpr char kOptInHeader[] = "kvorum-forward";
 constexpr char kOptOutHeader[] = "kvorum-no-forward";
 constexpr char kOriginAddressHeader[] = "kvorum-origin-address";
 constexpr char kOriginCertificateHeader[] = "kvorum-origin-certificate-bin";
@@ -34,6 +35,10 @@ bool CanForward(const Security& security, const grpc::CallbackServerContext& ori
   const size_t certificate_bytes = CertificateOf(*original.auth_context()).size();
   return certificate_bytes == 0 ||
          (security.settings().connects_with_tls() && certificate_bytes <= kMaxMetadataBytes / 2);
+}
+
+bool AsksForForwarding(const grpc::CallbackServerContext& original) {
+  return !HeaderOfCall(original, kOptInHeader).empty();
 }
 
 void DescribeOrigin(const grpc::CallbackServerContext& original, Duration delay,

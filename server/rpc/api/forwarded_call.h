@@ -16,8 +16,13 @@ namespace kvorum::rpc {
 // package instead of kvorum.v1. The headers describe the original caller.
 #define KVORUM_FORWARDED_PACKAGE "/kvorum.forwarded.v1."
 
-// The calls of a broker's session are missing here, because the broker would stay on the follower
-// and its HoldSession call would never reach the leader.
+// The calls of a broker's session are forwarded only if the caller asks, because the broker then
+// stays on the follower, and its HoldSession call never reaches the leader.
+template <typename Request>
+concept IsForwardableOnRequest =
+    IsBrokerCommand<Request> ||
+    std::is_constructible_v<controller::BrokerReport, std::in_place_type_t<Request>>;
+
 template <typename Request>
 concept IsForwardable =
     (std::is_constructible_v<controller::Command, std::in_place_type_t<Request>> &&
@@ -30,6 +35,9 @@ concept IsForwardable =
 
 // Returns true if the identity of the caller can be passed to the leader, and it has not opted out.
 bool CanForward(const Security& security, const grpc::CallbackServerContext& original);
+
+// Returns true if the caller has said that it cannot reach the leader.
+bool AsksForForwarding(const grpc::CallbackServerContext& original);
 
 // Adds the caller of `original`, and the time that the call has spent here, to `forwarded`.
 void DescribeOrigin(const grpc::CallbackServerContext& original, Duration delay,

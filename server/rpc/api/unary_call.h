@@ -49,6 +49,7 @@ class UnaryCalls {
   enum class Route : uint8_t {
     kLocal,
     kForwardable,  // a follower passes the call on to the leader
+    kOnRequest,    // it does so only if the caller asks
     kForwarded,    // a follower has done so
   };
 
@@ -70,7 +71,9 @@ class UnaryCalls {
         {observer_, method.name, kind.request_class, ReadSteadyTime()}, reactor, response};
     typename Kind::Request request;
     method.choose(request);
-    if (method.route == Route::kForwardable && forwarder_ != nullptr && bytes != nullptr &&
+    const bool is_forwardable = method.route == Route::kForwardable ||
+                                (method.route == Route::kOnRequest && AsksForForwarding(*context));
+    if (is_forwardable && forwarder_ != nullptr && bytes != nullptr &&
         forwarder_->MayForward(*context)) {
       reply.forwarder = forwarder_;
       reply.retained = std::make_shared<Forwarder::Call>(
