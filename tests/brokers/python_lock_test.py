@@ -131,5 +131,15 @@ class LockTest(unittest.TestCase):
             self.assertEqual(some.wait_for(self.client.last_position).namespace_entries, {})
 
 
+class ClockTest(unittest.TestCase):
+    def test_without_boottime_a_sleep_counts_and_a_clock_that_is_set_back_does_not(self):
+        with mock.patch("kvorum.clock.time") as clocks:
+            clocks.monotonic.return_value, clocks.time.return_value = 5, 1000
+            clock = kvorum.clock.SleepCountingClock()
+            for wall, expected in ((1000, 5), (1090, 95), (500, 95), (510, 105)):
+                clocks.time.return_value = wall
+                self.assertEqual(clock.now(), expected)
+
+
 if __name__ == "__main__":
     unittest.main()

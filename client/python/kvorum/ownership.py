@@ -5,11 +5,12 @@ import math
 import threading
 from typing import Callable, Iterable, Mapping
 
+from .clock import now
 from .grant import Grant, LossEvent, Shard
 from .outage import log
 from .partition_table import PREPARING_STEPS, SERVING_STEPS, PartitionTable, Report, Step, Task, Tenure
 from .router import partition_for
-from .session import LOOK_S, now
+from .session import LOOK_S
 
 GrantCallback = Callable[[Grant], object]
 ShardCallback = Callable[[Shard], object]

@@ -6,6 +6,7 @@ import time
 
 from . import v1
 from .client import BaseClient
+from .clock import now
 from .errors import CallError
 from .loop import Scope, seconds
 from .methods import Methods
@@ -18,11 +19,6 @@ MIN_RENEWAL_S, MAX_RENEWAL_S = 0.3, 3.0  # for one attempt
 RETRY_S = 0.05
 MAX_RELEASE_S = 5.0  # closing the client during an outage must not block for a long call timeout
 LOOK_S = 0.2  # the loop's timers stand still while the machine sleeps
-
-
-def now() -> float:
-    """Returns a monotonic time that includes system sleep, if the system has CLOCK_BOOTTIME."""
-    return time.clock_gettime(time.CLOCK_BOOTTIME) if hasattr(time, "CLOCK_BOOTTIME") else time.monotonic()
 
 
 class Session(Scope):
