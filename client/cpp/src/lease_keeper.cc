@@ -99,6 +99,7 @@ LeaseKeeper::Pause LeaseKeeper::Renew(const LeaseState::Renewal& renewal) {
     OnFailure(response.error());
     return std::nullopt;
   }
+  was_renewed_ = true;
   Pause pause;
   node_.ownership().Change([&](PartitionTable& table, Time now) {
     if (!is_over_ && state_.Apply(renewal, *response, table, now)) {
@@ -112,6 +113,9 @@ LeaseKeeper::Pause LeaseKeeper::Renew(const LeaseState::Renewal& renewal) {
 }
 
 void LeaseKeeper::OnFailure(const CallError& error) {
+  if (was_renewed_ && !error.from_server()) {
+    return;  // a proxy can answer anything while it restarts
+  }
   // A node with an id outlasts a denial, as its broker session does.
   const bool is_denied =
       error.code == grpc::StatusCode::PERMISSION_DENIED && node_.options().id < 0;

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <atomic>
 #include <chrono>
 #include <condition_variable>
 #include <future>
@@ -45,6 +46,8 @@ class LeaseKeeper {
   LeaseState state_;
   bool has_failed_ = false;
   bool is_over_ = false;  // responses that are still outstanding are ignored
+
+  std::atomic<bool> was_renewed_ = false;
 
   std::mutex mutex_;
   std::condition_variable wake_;

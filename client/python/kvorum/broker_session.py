@@ -118,8 +118,9 @@ class BrokerSession(Scope):
         return response
 
     def _on_failure(self, error: CallError) -> None:
+        has_worked = self._header != v1.ResponseHeader()
         # After a recovery the applied offset may be beyond the log, until the stream has restarted.
-        if error.is_permanent and (self.epoch < 0 or error.reason != "INVALID_REQUEST"):
+        if error._ends_loop(has_worked) and (self.epoch < 0 or error.reason != "INVALID_REQUEST"):
             raise error
         log.log(logging.INFO if self.last_error else logging.WARNING, "broker %d: %s", self.broker_id, error)
         self.last_error = str(error)

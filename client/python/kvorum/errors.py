@@ -59,6 +59,10 @@ class CallError(Error):
         """
         return self.code in REFUSING_CODES or self.reason in ("INCONSISTENT_CLUSTER_ID", "UNSUPPORTED_VERSION")
 
+    def _ends_loop(self, has_worked: bool) -> bool:
+        """Whether a background loop must give up. A proxy can answer anything while it restarts."""
+        return self.is_permanent and (bool(self.reason) or not has_worked)
+
 
 class UnavailableTimeout(CallError, TimeoutError):
     """No leader answered before a lock's timeout, so it is unknown whether the lock is free."""

@@ -8,6 +8,7 @@ from typing import Iterable
 
 from . import v1
 from .client import BaseClient
+from .clock import now
 from .errors import CallError
 from .grant import Grant, Shard
 from .loop import Signal
@@ -17,7 +18,7 @@ from .outage import OutageLog
 from .ownership import Ownership, Renewal
 from .partition_table import Report
 from .retry import backoff
-from .session import TRUSTED_SHARE, now
+from .session import TRUSTED_SHARE
 
 FIRST_PAUSE_S, LONGEST_PAUSE_S = 0.004, 0.1  # between calls while the node waits for a claim or a controller
 MIN_CALL_S, MAX_CALL_S = 0.5, 3.0  # the wait for an answer before another call starts
@@ -116,7 +117,7 @@ class LeaseKeeper:
         return next(self._pauses)
 
     def _on_failure(self, error: CallError) -> float:
-        if error.is_permanent:
+        if error._ends_loop(has_worked=self._applied_number > 0):
             raise error
         self._outage.failed(error)
         return next(self._pauses)

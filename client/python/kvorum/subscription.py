@@ -43,6 +43,7 @@ class Subscription(Feed[Update]):
         self._updates: deque[Update] = deque()  # of one message: a slow reader holds the stream up
         self._broker_epoch: Callable[[], int] = lambda: -1
         self._was_turned_away = False  # by GoAway before any bookmark, as a stale controller does
+        self._has_worked = False
         self.endpoint = ""  # that serves, or was tried last
         self.last_error = ""  # why the last stream ended
         self.broken_promise_count = 0  # gaps, duplicates and malformed updates, none of which was delivered
@@ -109,7 +110,7 @@ class Subscription(Feed[Update]):
             return ""
         except CallError as error:
             self.last_error = str(error)
-            if error.is_permanent:
+            if error._ends_loop(self._has_worked):
                 raise
             if error.reason in POSITION_IS_OF_NO_USE:
                 self._assembler.position = None
@@ -131,6 +132,7 @@ class Subscription(Feed[Update]):
                     return str(update.go_away.hint)
                 self._updates.extend(self._assembler.on_update(update))
             if (hello := self._assembler.hello) is not None:
+                self._has_worked = True
                 self._endpoints.on_answer(self.endpoint, hello.node_id)
                 silence = max(MIN_SILENCE_S, SILENT_BOOKMARK_INTERVALS * hello.bookmark_interval_ms / 1000)
             self._changed.notify()

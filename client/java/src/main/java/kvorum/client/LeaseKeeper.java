@@ -23,6 +23,7 @@ final class LeaseKeeper {
   private volatile Deadline leaseEnd; // by the last answer, or else by the first call
   private volatile Supplier<Duration> readyTime = () -> Duration.ZERO;
   private volatile boolean isOver;
+  private volatile boolean wasRenewed;
 
   // Guarded by this.
   private final Backoff pauses = new Backoff(4, 100);
@@ -134,6 +135,7 @@ final class LeaseKeeper {
     }
     node.membership.noteRenewal(renewal.request.getBrokerEpoch(), null);
     outage.succeeded();
+    wasRenewed = true;
     if (node.ownership.apply(table -> apply(renewal, response, table))) {
       wake();
     }
@@ -158,7 +160,9 @@ final class LeaseKeeper {
         || e.reason() == ErrorReason.UNSUPPORTED_VERSION || e.isCausedByClose()
         || e.reason() == ErrorReason.INCONSISTENT_CLUSTER_ID
         || (e.isDenial() && node.options.id() < 0);
-    if (isPermanent && !isOver) {
+    // A proxy can answer anything while it restarts.
+    boolean isCredible = !wasRenewed || e.isFromController() || e.isCausedByClose();
+    if (isPermanent && isCredible && !isOver) {
       isOver = true;
       throw e;
     }

@@ -192,7 +192,10 @@ public final class MetadataWatcher implements AutoCloseable {
     }
     lastError = end.getMessage();
     // One denial is not conclusive, because a lagging node may have outdated permissions.
-    boolean isDenied = end.isDenial() && !wasLive && ++denialCount > endpoints.configured().size();
+    // A proxy can answer anything while it restarts.
+    boolean isDenied = end.isDenial() && !wasLive
+        && (end.isFromController() || assembler.position().isEmpty())
+        && ++denialCount > endpoints.configured().size();
     if (isDenied || channel == null && !end.isTransient()) {
       throw end;
     }
