@@ -94,6 +94,9 @@ class CallLoop {
         plan_.pinned_endpoint.empty() ? endpoints_.ConnectInTurn(endpoint, plan_.deadline)
                                       : endpoints_.Connect(endpoint, plan_.deadline);
     if (channel == nullptr) {
+      if (plan_.pinned_endpoint.empty() && endpoints_.configured() != std::vector{endpoint}) {
+        endpoints_.OnLeaderMissed();
+      }
       return endpoints_.NotConnected(endpoint);
     }
     const TimePoint start = Clock::now();
@@ -138,7 +141,8 @@ class CallLoop {
   grpc::Status Send(const std::shared_ptr<grpc::Channel>& channel, TimePoint end) {
     grpc::ClientContext context;
     context.set_deadline(ToGrpcTime(end));
-    context.AddMetadata("kvorum-no-forward", "1");  // this loop finds the leader itself
+    const bool forwards = plan_.pinned_endpoint.empty() && endpoints_.NeedsForwarding();
+    context.AddMetadata(forwards ? "kvorum-forward" : "kvorum-no-forward", "1");
     const CallTimer::Limit limit(endpoints_.call_timer(), context, end + kGrace);
     const grpc::Status status = attempt_(channel, context);
     return !status.ok() && limit.is_over()
@@ -172,6 +176,7 @@ class CallLoop {
     if (error.leader_id >= 0 && is_lost && endpoints_.configured().size() == 1) {
       // All controllers may be behind one name, which another connection leads to another of them.
       endpoints_.channels().Renew(endpoint);
+      endpoints_.OnLeaderMissed();
     }
   }
 

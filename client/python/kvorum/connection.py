@@ -19,7 +19,6 @@ from .loop import Loop, Signal
 # gRPC 1.51 times calls by the wall clock, which may be set back. The client ends a call itself this
 # long after its deadline.
 GRACE_S = 0.05
-HEADERS = (("kvorum-no-forward", "1"),)  # this client finds the leader itself
 
 
 class Stream:
@@ -89,10 +88,11 @@ class Connection:
             if self.is_retired:
                 self.retire()
 
-    async def call(self, path: str, request: bytes, deadline: float = math.inf) -> bytes:
+    async def call(self, path: str, request: bytes, deadline: float = math.inf, forwards: bool = False) -> bytes:
         with self._in_use():
             timeout = None if deadline == math.inf else deadline - time.monotonic()
-            call = self._channel.unary_unary(path).future(request, timeout=timeout, metadata=HEADERS)
+            headers = (("kvorum-forward" if forwards else "kvorum-no-forward", "1"),)
+            call = self._channel.unary_unary(path).future(request, timeout=timeout, metadata=headers)
             try:
                 ended = Signal(self._loop)
                 call.add_done_callback(lambda _: ended.notify())

@@ -68,6 +68,8 @@ class Endpoints:
         self._places = {endpoint: _Place(OutageLog(f"connect to {endpoint}")) for endpoint in self.configured}
         self._turn = 0
         self.leader = ""
+        self._has_missed_leader = False
+        self._has_reached_other = False  # an address that is not configured
         self._discovers_members = discovers_members
         self._members = MemberFinder(self.configured, self.connect, lambda endpoint: setattr(self, "leader", endpoint))
         self.loop = Loop()
@@ -79,7 +81,13 @@ class Endpoints:
     def preferred(self) -> str:
         return self.leader or self.in_turn(self._turn)
 
+    @property
+    def needs_forwarding(self) -> bool:
+        """Whether only the one configured endpoint is reachable, as behind a proxy."""
+        return self._has_missed_leader and not self._has_reached_other and len(self._members.candidates) == 1
+
     def avoid(self, endpoint: str) -> None:
+        self._has_missed_leader |= endpoint not in self.configured
         if self.leader == endpoint:
             self.leader = ""
         if self.in_turn(self._turn) == endpoint:
@@ -89,6 +97,7 @@ class Endpoints:
         if self._discovers_members:
             self._members.refresh_if_due()
         place = self._place(endpoint)
+        self._has_reached_other |= endpoint not in self.configured
         if node_id >= 0 or place.node_id is None:
             place.node_id = node_id
 
@@ -109,6 +118,7 @@ class Endpoints:
         if len(self.configured) == 1 and (found in ("", endpoint) or self._place(found).is_failing):
             # behind a load balancer, a new connection may reach another node
             self._disconnect(self._place(endpoint))
+            self._has_missed_leader = True
         return "" if found == endpoint else found
 
     async def connect(self, endpoint: str, deadline: float, is_only_choice: bool = False) -> Connection:

@@ -2,6 +2,7 @@
 import asyncio
 import dataclasses
 import enum
+import functools
 import math
 import random
 import time
@@ -126,18 +127,19 @@ async def run_call(endpoints: Endpoints, plan: Plan) -> tuple[str, bytes]:
 
 async def _attempt(endpoints: Endpoints, endpoint: str, plan: Plan, age: RetryAge) -> bytes:
     connection = await endpoints.connect(endpoint, plan.deadline, is_only_choice=bool(plan.pinned))
+    call = functools.partial(connection.call, plan.path, forwards=endpoints.needs_forwarding and not plan.pinned)
     if plan.kind is Kind.WRITE:  # a dead connection must not use up its only attempt
         await connection.probe(min(plan.deadline, time.monotonic() + MAX_CONNECT_S))
-        return await connection.call(plan.path, plan.request, plan.deadline)
+        return await call(plan.request, plan.deadline)
     request = plan.request
     if age.is_needed():
         try:
-            return await connection.call(plan.path, age.request_with_age(), _attempt_end(plan))
+            return await call(age.request_with_age(), _attempt_end(plan))
         except CallError as error:
             if error.reason != "REQUEST_ID_REUSED":
                 raise
         request = age.request_without_age()  # an older controller treats the age as part of the body
-    return await connection.call(plan.path, request, _attempt_end(plan))
+    return await call(request, _attempt_end(plan))
 
 
 def _attempt_end(plan: Plan) -> float:

@@ -2,13 +2,16 @@ package kvorum.client;
 
 import com.google.protobuf.Message;
 import io.grpc.CallOptions;
+import io.grpc.ClientInterceptors;
 import io.grpc.Context;
 import io.grpc.Deadline;
 import io.grpc.ManagedChannel;
+import io.grpc.Metadata;
 import io.grpc.MethodDescriptor;
 import io.grpc.Status.Code;
 import io.grpc.StatusRuntimeException;
 import io.grpc.stub.ClientCalls;
+import io.grpc.stub.MetadataUtils;
 import java.time.Duration;
 import java.util.concurrent.TimeUnit;
 import kvorum.client.KvorumException.Outcome;
@@ -128,9 +131,14 @@ final class CallLoop {
 
   private <Q, R> R send(ManagedChannel channel, MethodDescriptor<Q, R> method, Q request) {
     Deadline end = plan.deadline().minimum(Times.after(plan.attemptTimeout()));
+    boolean forwards = plan.pinned().isEmpty() && endpoints.needsForwarding();
+    var headers = new Metadata();
+    headers.put(Metadata.Key.of(forwards ? "kvorum-forward" : "kvorum-no-forward",
+        Metadata.ASCII_STRING_MARSHALLER), "1");
     try {
       return ClientCalls.blockingUnaryCall(
-          channel, method, CallOptions.DEFAULT.withDeadline(end), request);
+          ClientInterceptors.intercept(channel, MetadataUtils.newAttachHeadersInterceptor(headers)),
+          method, CallOptions.DEFAULT.withDeadline(end), request);
     } catch (StatusRuntimeException e) {
       throw KvorumException.of(e.getStatus(), e.getTrailers());
     }
@@ -150,6 +158,9 @@ final class CallLoop {
     String leader = endpoints.leaderNamedBy(endpoint, error);
     if (!leader.isEmpty() && !leader.equals(endpoint)) {
       endpoints.followLeader(leader);
+    } else if (error.nodeId("leader_id") >= 0
+        || channel == null && !endpoints.configured().contains(endpoint)) {
+      endpoints.noteMissedLeader();
     }
     // A NAT may have forgotten a silent connection. Behind one name for all controllers, a new
     // connection may reach another of them.

@@ -7,10 +7,8 @@ import io.grpc.Grpc;
 import io.grpc.InsecureChannelCredentials;
 import io.grpc.ManagedChannel;
 import io.grpc.ManagedChannelBuilder;
-import io.grpc.Metadata;
 import io.grpc.Status.Code;
 import io.grpc.StatusRuntimeException;
-import io.grpc.stub.MetadataUtils;
 import java.net.URI;
 import java.time.Duration;
 import java.util.LinkedHashMap;
@@ -131,12 +129,9 @@ final class Channels {
         fileFault = "; " + e.getMessage();
       }
     }
-    var headers = new Metadata(); // this client finds the leader itself
-    headers.put(Metadata.Key.of("kvorum-no-forward", Metadata.ASCII_STRING_MARSHALLER), "1");
     ManagedChannelBuilder<?> builder =
         Grpc.newChannelBuilderForAddress(address.getHost(), address.getPort(), credentials)
             .disableRetry()
-            .intercept(MetadataUtils.newAttachHeadersInterceptor(headers))
             .maxInboundMessageSize(MAX_ANSWER_BYTES)
             .keepAliveTime(20, TimeUnit.SECONDS)
             .keepAliveTimeout(5, TimeUnit.SECONDS);

@@ -35,6 +35,8 @@ public final class Endpoints implements AutoCloseable {
   private boolean discoversMembers = true;
   private String leader = "";
   private int turn;
+  private boolean hasMissedLeader;
+  private boolean hasReachedOther; // an address that is not configured
 
   private Endpoints(String text, TlsOptions tls) {
     // An env file leaves quotes and line ends in a variable.
@@ -143,6 +145,16 @@ public final class Endpoints implements AutoCloseable {
     leader = endpoint;
   }
 
+  /** Records that a follower has named a leader that cannot be reached. */
+  synchronized void noteMissedLeader() {
+    hasMissedLeader = true;
+  }
+
+  /** Returns true if only the one configured endpoint is reachable, as behind a proxy. */
+  synchronized boolean needsForwarding() {
+    return hasMissedLeader && !hasReachedOther && members.candidates().size() == 1;
+  }
+
   synchronized void avoid(String endpoint) {
     if (inTurn(turn).equals(endpoint)) {
       turn++;
@@ -157,6 +169,7 @@ public final class Endpoints implements AutoCloseable {
       nodes.keySet().retainAll(configured);
     }
     nodes.put(endpoint, nodeId);
+    hasReachedOther |= nodeId != NOBODY && !configured.contains(endpoint);
     if (discoversMembers && nodeId != NOBODY) {
       members.refreshIfDue();
     }
