@@ -1,0 +1,138 @@
+package kvorum
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/backoff"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/connectivity"
+	"google.golang.org/grpc/credentials"
+	"google.golang.org/grpc/credentials/insecure"
+	"google.golang.org/grpc/health/grpc_health_v1"
+	"google.golang.org/grpc/keepalive"
+	"google.golang.org/grpc/status"
+)
+
+const (
+	// After this time, a call tries the next controller. The connection attempt continues.
+	connectWait      = 300 * time.Millisecond
+	maxResponseBytes = 16 << 20
+	// The calls on a replaced connection have this much time to finish.
+	retirementDelay = 30 * time.Second
+)
+
+type connection struct {
+	*grpc.ClientConn
+	outage *outageLog
+	retire context.CancelFunc
+}
+
+// connections has one connection for each address.
+type connections struct {
+	config Config
+	life   context.Context
+	close  context.CancelFunc
+
+	mu        sync.Mutex
+	loader    *tlsLoader // nil without TLS
+	security  credentials.TransportCredentials
+	byAddress map[string]connection
+}
+
+func newConnections(config Config) (*connections, error) {
+	c := &connections{config: config, security: insecure.NewCredentials(), byAddress: map[string]connection{}}
+	if config.TLS != nil {
+		c.loader = &tlsLoader{files: *config.TLS}
+		var err error
+		if c.security, err = c.loader.loadIfChanged(); err != nil {
+			return nil, err
+		}
+	}
+	c.life, c.close = context.WithCancel(context.Background())
+	return c, nil
+}
+
+// connect returns an established connection, so that a controller that is down leaves no write's
+// outcome unknown.
+func (c *connections) connect(ctx context.Context, address string) (*grpc.ClientConn, *Error) {
+	conn, err := c.get(address)
+	if err != nil {
+		return nil, &Error{Code: codes.InvalidArgument, Message: err.Error(), cause: err}
+	}
+	if conn.GetState() != connectivity.Ready {
+		ctx, cancel := context.WithTimeout(ctx, connectWait)
+		defer cancel()
+		// Unlike the connection's state, a call tells why the connection has failed.
+		_, err := grpc_health_v1.NewHealthClient(conn).Check(ctx, &grpc_health_v1.HealthCheckRequest{})
+		if conn.GetState() != connectivity.Ready {
+			conn.outage.note(err)
+			return nil, &Error{Code: codes.Unavailable, isRetriable: true,
+				Message: fmt.Sprintf("no connection to %s: %s", address, status.Convert(err).Message())}
+		}
+	}
+	conn.outage.note(nil)
+	return conn.ClientConn, nil
+}
+
+func (c *connections) get(address string) (connection, error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.life.Err() != nil {
+		return connection{}, ErrClosed
+	}
+	if c.loader != nil {
+		// The files are replaced one at a time, so an error is usually temporary.
+		if renewed, _ := c.loader.loadIfChanged(); renewed != nil {
+			c.security = renewed
+			for _, old := range c.byAddress {
+				time.AfterFunc(retirementDelay, old.retire)
+			}
+			clear(c.byAddress)
+		}
+	}
+	if known, ok := c.byAddress[address]; ok {
+		return known, nil
+	}
+	// With this scheme, each connection attempt resolves the name again.
+	conn, err := grpc.NewClient("passthrough:///"+strings.ReplaceAll(address, "%", "%25"), c.dialOptions()...)
+	if err != nil {
+		return connection{}, err
+	}
+	life, retire := context.WithCancel(c.life)
+	context.AfterFunc(life, func() { conn.Close() })
+	outage := newOutageLog(c.config.Logger, "connect to a controller", "address", address)
+	c.byAddress[address] = connection{conn, outage, retire}
+	return c.byAddress[address], nil
+}
+
+func (c *connections) dialOptions() []grpc.DialOption {
+	return append([]grpc.DialOption{
+		grpc.WithTransportCredentials(c.security),
+		grpc.WithNoProxy(),
+		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(maxResponseBytes)),
+		grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: 10 * time.Second, Timeout: 5 * time.Second}),
+		grpc.WithConnectParams(grpc.ConnectParams{
+			Backoff: backoff.Config{
+				BaseDelay: 20 * time.Millisecond, Multiplier: 2, Jitter: 0.2, MaxDelay: 500 * time.Millisecond},
+			MinConnectTimeout: 5 * time.Second,
+		}),
+	}, c.config.DialOptions...)
+}
+
+// retain closes the connections to all other addresses.
+func (c *connections) retain(addresses []string) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for address, conn := range c.byAddress {
+		if !slices.Contains(addresses, address) {
+			conn.retire()
+			delete(c.byAddress, address)
+		}
+	}
+}
