@@ -1,0 +1,116 @@
+package kvorum
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"time"
+
+	"google.golang.org/protobuf/proto"
+
+	v1 "kvorum.invalid/kvorum.git/client/go/kvorumv1"
+)
+
+const (
+	helloTimeout            = 4 * time.Second // longer than a lagging controller waits before GoAway
+	minStreamSilence        = 500 * time.Millisecond
+	silentBookmarkIntervals = 3
+	subscribeMethod         = v1.MetadataStreamService_Subscribe_FullMethodName
+)
+
+var errReaderDone = errors.New("the reader has stopped")
+
+type subscription struct {
+	assembler
+	client    *Client
+	name      string
+	filter    *v1.SubscribeFilter
+	deliver   func(*update) bool
+	isHealthy bool // the current stream has had a bookmark after its snapshot
+}
+
+// follow passes each snapshot and non-empty commit to deliver, once and in order, and resumes on
+// another controller after a failure. It returns nil only after deliver has returned false.
+func (c *Client) follow(ctx context.Context, name string, filter *v1.SubscribeFilter, deliver func(*update) bool) error {
+	if _, err := proto.Marshal(filter); err != nil {
+		return invalidArgument("%v", err)
+	}
+	ctx, cancel := untilEither(ctx, c.life)
+	defer cancel()
+	s := &subscription{client: c, name: name, filter: filter, deliver: deliver}
+	outage := newOutageLog(c.config.Logger, "follow the metadata")
+	// The random start spreads subscribers over the controllers.
+	for turn, failures := rand.N(1<<16), 0; ; turn, failures = turn+1, failures+1 {
+		addresses := c.endpoints.all()
+		err := s.readStream(ctx, addresses[turn%len(addresses)])
+		switch {
+		case errors.Is(err, errReaderDone):
+			return nil
+		case isPermanent(err):
+			return err
+		case hasReason(err, v1.ErrorReason_GENERATION_MISMATCH, v1.ErrorReason_POSITION_DISCARDED,
+			v1.ErrorReason_POSITION_OUT_OF_RANGE):
+			s.position = nil
+		}
+		if s.isHealthy {
+			err, failures = nil, 0
+		}
+		if !sleep(ctx, retryPause(failures, 500*time.Millisecond)) {
+			return context.Cause(ctx)
+		}
+		outage.note(err)
+	}
+}
+
+// readStream reads one stream, and returns why it has ended.
+func (s *subscription) readStream(ctx context.Context, address string) error {
+	s.startStream()
+	s.isHealthy = false
+	conn, failure := s.client.endpoints.pool.connect(ctx, address)
+	if failure != nil {
+		return failure
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	watchdog := time.AfterFunc(helloTimeout, cancel)
+	defer watchdog.Stop()
+	request := &v1.SubscribeRequest{ClusterId: s.client.config.ClusterID, SubscriberId: s.name, Filter: s.filter}
+	if s.position != nil {
+		request.ResumeFrom, request.ResumeFilterId = s.position, s.filterID
+	}
+	stream, err := v1.NewMetadataStreamServiceClient(conn).Subscribe(ctx, request)
+	if err != nil {
+		return s.client.parseError(subscribeMethod, err)
+	}
+	for {
+		response, err := stream.Recv()
+		if err != nil {
+			return s.client.parseError(subscribeMethod, err)
+		}
+		watchdog.Stop() // a slow reader is not a silent stream
+		s.client.noteSuccess(subscribeMethod)
+		if err := s.apply(response); err != nil {
+			return err
+		}
+		interval := time.Duration(s.hello.GetBookmarkIntervalMs()) * time.Millisecond
+		watchdog.Reset(max(minStreamSilence, silentBookmarkIntervals*interval))
+	}
+}
+
+func (s *subscription) apply(response *v1.SubscribeResponse) error {
+	for _, message := range response.Updates {
+		if away := message.GetGoAway(); away != nil {
+			return fmt.Errorf("the controller has ended the stream: %q", away.Message)
+		}
+		whole, err := s.add(message)
+		if err != nil {
+			return err
+		}
+		s.isHealthy = s.isHealthy || (s.isLive && message.GetBookmark() != nil)
+		if whole != nil && (whole.isSnapshot || whole.hasLeftScope || len(whole.records) > 0) && !s.deliver(whole) {
+			return errReaderDone
+		}
+	}
+	return nil
+}
