@@ -1,0 +1,44 @@
+package kvorum_test
+
+import (
+	"flag"
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"google.golang.org/grpc"
+
+	kvorum "kvorum.invalid/kvorum.git/client/go"
+)
+
+// TestMain runs the examples and the cluster tests only if the environment names a cluster with TLS,
+// as tests/go/library_test.py does. They write to that cluster.
+func TestMain(m *testing.M) {
+	if os.Getenv("KVORUM_TEST_ENDPOINTS") == "" {
+		check(flag.Set("test.skip", "Example|TestCluster"))
+	}
+	m.Run()
+}
+
+func connect() *kvorum.Client { return connectWith(certificatesOf("admin")) }
+
+func certificatesOf(user string) string {
+	return filepath.Join(os.Getenv("KVORUM_TEST_CERTIFICATES"), user)
+}
+
+func connectWith(dir string, options ...grpc.DialOption) *kvorum.Client {
+	return must(kvorum.New(kvorum.Config{Endpoints: os.Getenv("KVORUM_TEST_ENDPOINTS"),
+		TLS: &kvorum.TLSFiles{Dir: dir}, Timeout: time.Minute, DialOptions: options}))
+}
+
+func check(err error) {
+	if err != nil {
+		panic(err)
+	}
+}
+
+func must[T any](value T, err error) T {
+	check(err)
+	return value
+}

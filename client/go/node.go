@@ -1,0 +1,97 @@
+package kvorum
+
+import (
+	"cmp"
+	"context"
+	"net"
+	"os"
+	"slices"
+	"strconv"
+	"sync/atomic"
+	"time"
+
+	v1 "kvorum.invalid/kvorum.git/client/go/kvorumv1"
+)
+
+// NodeConfig describes one process of a partitioned service. Address and Topics are required.
+type NodeConfig struct {
+	// Address is the host:port that routers return.
+	Address string
+	// Topics are the exclusive topics to serve, which need not exist yet.
+	Topics []string
+	// Name identifies the node to operators. The default is the host's name.
+	Name string
+	// Rack is the node's failure domain.
+	Rack string
+	// Lease is how long the partitions have no owner after a crash. The default is 9 s.
+	Lease time.Duration
+	// PrepareTimeout is how long a handler can delay a move before it calls [Shard.Claim].
+	// The node then declines the move. The default is 5 min.
+	PrepareTimeout time.Duration
+	// StopTimeout is how long a stopping node waits for its successors to get ready. The default is 15 s.
+	StopTimeout time.Duration
+}
+
+// Node serves exclusive topics. No other node owns a partition while this one does. It has no
+// fixed id, its registration ends with its lease, and it needs metadata level 9.
+type Node struct {
+	client     *Client
+	config     NodeConfig
+	endpoint   *v1.Endpoint
+	table      *shardTable
+	hasStarted atomic.Bool
+	isActive   atomic.Bool // neither fenced nor stopping
+}
+
+// NewNode checks config and returns a node, which does nothing until [Node.Serve].
+func (c *Client) NewNode(config NodeConfig) (*Node, error) {
+	host, portText, _ := net.SplitHostPort(config.Address)
+	port, err := strconv.ParseUint(portText, 10, 16)
+	switch {
+	case err != nil || host == "" || port == 0:
+		return nil, invalidArgument("the node's address '%s' is not host:port", config.Address)
+	case len(config.Topics) == 0:
+		return nil, invalidArgument("the node has no topics; name the exclusive topics that it serves")
+	case min(config.Lease, config.PrepareTimeout, config.StopTimeout) < 0:
+		return nil, invalidArgument("the node's lease and timeouts must not be negative")
+	}
+	if config.Name == "" {
+		config.Name, _ = os.Hostname() // a name is optional
+	}
+	config.Topics = slices.Compact(slices.Sorted(slices.Values(config.Topics)))
+	config.Lease = cmp.Or(config.Lease, 9*time.Second)
+	config.PrepareTimeout = cmp.Or(config.PrepareTimeout, 5*time.Minute)
+	config.StopTimeout = cmp.Or(config.StopTimeout, 15*time.Second)
+	return &Node{client: c, config: config, table: newShardTable(config, c.config.Logger),
+		endpoint: &v1.Endpoint{Name: "SERVICE", Host: host, Port: uint32(port)}}, nil
+}
+
+// Serve runs handler for each shard that the node is given, and waits through outages. When ctx
+// ends, it hands the shards over and returns nil. It fails if the cluster refuses the node, or the
+// client is closed. It always returns after the last handler, and can be called only once.
+func (n *Node) Serve(ctx context.Context, handler Handler) error {
+	if n.hasStarted.Swap(true) {
+		return invalidArgument("a node can serve only once; create a new one")
+	}
+	n.table.parent, n.table.handler = context.WithoutCancel(ctx), handler
+	defer n.table.close()
+	return keepLease(ctx, n)
+}
+
+// Ready reports whether the node holds its lease and can take shards. Use it for a readiness probe.
+func (n *Node) Ready() bool { return n.isActive.Load() && n.table.expireIfDue() > 0 }
+
+// Shard returns the shard of a partition if this node serves it, or else nil. Like [Shard.Owned],
+// it reads the clock.
+func (n *Node) Shard(topic string, partition int32) *Shard {
+	n.table.mu.RLock()
+	defer n.table.mu.RUnlock()
+	return n.table.findOpen(partitionKey{topic, partition})
+}
+
+// ShardFor is like [Node.Shard] for the partition of a key. Unlike a router, it is never outdated.
+func (n *Node) ShardFor(topic, key string) *Shard {
+	n.table.mu.RLock()
+	defer n.table.mu.RUnlock()
+	return n.table.findOpen(partitionKey{topic, PartitionFor(key, n.table.partitionCounts[topic])})
+}

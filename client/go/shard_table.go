@@ -1,0 +1,281 @@
+package kvorum
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	v1 "kvorum.invalid/kvorum.git/client/go/kvorumv1"
+)
+
+type partitionKey struct {
+	topic string
+	index int32
+}
+
+// offer is a partition that the controller has announced, or has granted if token is not 0.
+type offer struct {
+	partitionCount int32
+	token          int64
+}
+
+// renewal is one ClaimPartitions call.
+type renewal struct {
+	number   int
+	sent     time.Time
+	request  *v1.ClaimPartitionsRequest
+	declined map[partitionKey]offer
+	response *v1.ClaimPartitionsResponse
+	err      error
+}
+
+// shardTable keeps a node's handlers in step with its claims. It does no I/O.
+type shardTable struct {
+	config   NodeConfig
+	logger   *slog.Logger
+	changed  wakeup // there is something to report
+	handlers sync.WaitGroup
+	// These two are set before the first renewal.
+	parent  context.Context
+	handler Handler
+
+	mu           sync.RWMutex
+	renewed      time.Time // when the last applied renewal was sent; zero after the lease has ended
+	highestToken int64
+	running      map[partitionKey]*Shard
+	offers       map[partitionKey]offer // without the claims that a running shard has taken
+	declined     map[partitionKey]offer // until the controller has received them
+	// From each topic's newest grant. A resized topic is granted only after all old claims have ended.
+	partitionCounts map[string]int32
+}
+
+func newShardTable(config NodeConfig, logger *slog.Logger) *shardTable {
+	return &shardTable{config: config, logger: logger, changed: make(wakeup, 1), running: map[partitionKey]*Shard{},
+		offers: map[partitionKey]offer{}, declined: map[partitionKey]offer{}, partitionCounts: map[string]int32{}}
+}
+
+// change runs edit with the lock held, and asks for a report.
+func (t *shardTable) change(edit func()) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	edit()
+	t.changed.notify()
+}
+
+// expireIfDue ends all shards if the lease has ended. It returns the time that is left.
+func (t *shardTable) expireIfDue() time.Duration {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.loseAllIfExpired()
+	return t.timeLeft()
+}
+
+// close ends all shards, and waits for their handlers.
+func (t *shardTable) close() {
+	t.change(t.loseAll)
+	t.handlers.Wait()
+}
+
+// report returns the next renewal, or nil if a stuck handler must make the lease expire.
+func (t *shardTable) report() *renewal {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.loseAllIfExpired()
+	progress, ready := &v1.NodeProgress{}, map[partitionKey]offer{}
+	request := &v1.ClaimPartitionsRequest{HighestToken: t.highestToken, Progress: progress}
+	for key, s := range t.running {
+		hasEnded, elapsed := s.ctx.Err() != nil, time.Since(s.since)
+		switch {
+		case s.token == 0 && s.isReady && !hasEnded:
+			ready[key] = t.offers[key]
+		case s.token == 0:
+			if elapsed > t.config.PrepareTimeout {
+				s.end(ErrShardLost)
+				t.declineOffer(key)
+			}
+		case hasEnded && elapsed > t.config.Lease:
+			return nil
+		case hasEnded:
+			progress.ClosingTokens = append(progress.ClosingTokens, s.token)
+		case !s.isOpen:
+			progress.OpeningTokens = append(progress.OpeningTokens, s.token)
+			if elapsed > t.config.Lease {
+				progress.StalledTokens = append(progress.StalledTokens, s.token)
+			}
+		default:
+			request.HeldTokens = append(request.HeldTokens, s.token)
+		}
+	}
+	progress.OpeningTokens = append(progress.OpeningTokens, tokensOf(t.offers)...)
+	progress.Ready, progress.Declined = announcedSets(ready), announcedSets(t.declined)
+	request.HeldTokens = slices.Concat(request.HeldTokens, progress.OpeningTokens, progress.ClosingTokens)
+	request.DeclinedTokens = tokensOf(t.declined)
+	return &renewal{sent: time.Now(), request: request, declined: maps.Clone(t.declined)}
+}
+
+// apply takes a successful renewal that is newer than all applied ones.
+func (t *shardTable) apply(r *renewal) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.loseAllIfExpired() // a late answer must not revive a claim
+	maps.DeleteFunc(t.declined, func(key partitionKey, o offer) bool { return r.declined[key] == o })
+	causeOfEnd := r.endedClaims()
+	maps.DeleteFunc(t.offers, func(_ partitionKey, o offer) bool { return o.token == 0 || causeOfEnd(o.token) != nil })
+	for _, set := range r.response.Incoming {
+		for _, index := range set.PartitionIndexes {
+			if key := (partitionKey{set.Topic, index}); t.offers[key].token == 0 && t.declined[key] == (offer{}) {
+				t.offers[key] = offer{partitionCount: set.PartitionCount}
+			}
+		}
+	}
+	for _, claim := range r.response.Granted {
+		if claim.Token > t.highestToken && causeOfEnd(claim.Token) == nil {
+			t.offers[partitionKey{claim.Topic, claim.PartitionIndex}] = offer{claim.PartitionCount, claim.Token}
+			t.partitionCounts[claim.Topic] = claim.PartitionCount
+		}
+		t.highestToken = max(t.highestToken, claim.Token)
+	}
+	t.renewed = r.sent
+	t.loseAllIfExpired()
+	closing := 0
+	for key, s := range t.running {
+		if cause := causeOfEnd(s.token); cause != nil {
+			s.end(cause)
+			closing++
+		} else if s.token == 0 && t.offers[key].partitionCount != s.PartitionCount {
+			s.end(ErrShardLost)
+		}
+	}
+	for key := range t.offers {
+		t.takeOffer(key)
+	}
+	if closing < len(r.response.RevokedTokens) {
+		t.changed.notify() // a revoked claim has no handler, so it can be released at once
+	}
+}
+
+// endedClaims returns a function that tells why a token's shard must end, or nil.
+func (r *renewal) endedClaims() func(token int64) error {
+	causes := map[int64]error{}
+	for _, claim := range r.response.Granted {
+		causes[claim.Token] = nil
+	}
+	for _, token := range r.response.RevokedTokens {
+		causes[token] = ErrShardLost
+	}
+	for _, token := range r.response.ReleasingTokens {
+		causes[token] = ErrShardMoving
+	}
+	return func(token int64) error {
+		cause, isListed := causes[token]
+		// If a grant arrived after the request was sent, the response covers it only by listing it again.
+		if !isListed && token > r.request.HighestToken {
+			return ErrShardLost
+		}
+		return cause
+	}
+}
+
+func (t *shardTable) run(key partitionKey, s *Shard) {
+	defer t.handlers.Done()
+	err := t.handler(s.ctx, s)
+	if s.ctx.Err() == nil || (err != nil && !errors.Is(err, context.Cause(s.ctx)) && !errors.Is(err, s.ctx.Err())) {
+		t.logger.Error("kvorum: a shard's handler has failed", "topic", key.topic, "partition", key.index, "error", err)
+	}
+	t.change(func() {
+		if s.ctx.Err() == nil {
+			t.declineOffer(key)
+			t.declined[key] = offer{s.PartitionCount, s.token}
+		}
+		s.end(ErrShardLost)
+		delete(t.running, key)
+		t.loseAllIfExpired()
+		t.takeOffer(key)
+	})
+}
+
+// The callers of the following methods hold mu.
+
+func (t *shardTable) timeLeft() time.Duration { return trusted(t.config.Lease) - age(t.renewed) }
+
+func (t *shardTable) findOpen(key partitionKey) *Shard {
+	if s := t.running[key]; s != nil && s.isOpen && s.ctx.Err() == nil && t.timeLeft() > 0 {
+		return s
+	}
+	return nil
+}
+
+func (t *shardTable) loseAllIfExpired() {
+	if !t.renewed.IsZero() && t.timeLeft() <= 0 {
+		t.loseAll()
+	}
+}
+
+func (t *shardTable) loseAll() {
+	t.renewed = time.Time{}
+	clear(t.offers)
+	for _, s := range t.running {
+		s.end(ErrShardLost)
+	}
+}
+
+func (t *shardTable) declineOffer(key partitionKey) {
+	if o, isOffered := t.offers[key]; isOffered {
+		t.declined[key] = o
+		delete(t.offers, key)
+	}
+}
+
+// takeOffer starts the partition's handler if none runs, and passes a claim on to it.
+func (t *shardTable) takeOffer(key partitionKey) {
+	o, isOffered := t.offers[key]
+	if !isOffered {
+		return
+	}
+	s := t.running[key]
+	if s == nil {
+		s = &Shard{Topic: key.topic, Partition: key.index, PartitionCount: o.partitionCount,
+			table: t, granted: make(chan struct{}), since: time.Now()}
+		s.ctx, s.cancel = context.WithCancelCause(t.parent)
+		t.running[key] = s
+		t.handlers.Add(1)
+		go t.run(key, s)
+	}
+	if o.token != 0 && s.token == 0 && s.ctx.Err() == nil {
+		s.token, s.since = o.token, time.Now()
+		close(s.granted)
+		delete(t.offers, key)
+	}
+}
+
+func tokensOf(offers map[partitionKey]offer) (tokens []int64) {
+	for _, o := range offers {
+		if o.token != 0 {
+			tokens = append(tokens, o.token)
+		}
+	}
+	return tokens
+}
+
+// announcedSets groups the offers that have no token by topic.
+func announcedSets(offers map[partitionKey]offer) []*v1.PartitionSet {
+	type sizedTopic struct {
+		name           string
+		partitionCount int32
+	}
+	indexes := map[sizedTopic][]int32{}
+	for key, o := range offers {
+		if topic := (sizedTopic{key.topic, o.partitionCount}); o.token == 0 {
+			indexes[topic] = append(indexes[topic], key.index)
+		}
+	}
+	var sets []*v1.PartitionSet
+	for topic, members := range indexes {
+		sets = append(sets, &v1.PartitionSet{Topic: topic.name, PartitionCount: topic.partitionCount, PartitionIndexes: members})
+	}
+	return sets
+}
