@@ -1,4 +1,4 @@
-// Executes the client steps of scenarios.txt with the C++ client, for cpp_scenarios_test.py.
+// Executes the client steps of scenarios.txt with the C++ client, for compiled_scenarios_test.py.
 // Reads lines "ID VERB WORDS...", runs each on its own thread, and prints "ID RESULT".
 #include <condition_variable>
 #include <cstdio>

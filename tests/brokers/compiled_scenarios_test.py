@@ -1,10 +1,11 @@
 #!/usr/bin/python3
-"""Runs scenarios.txt with the C++ client.
+"""Runs scenarios.txt with the C++ or the Go client.
 
-scenario_steps.cc executes the steps of a client, and the Python runner controls the cluster.
-Usage: cpp_scenarios_test.py BIN_DIR [ScenarioTest.test_NAME...]
+PROGRAM, in BIN_DIR, executes the steps of a client, and the Python runner controls the cluster.
+Usage: compiled_scenarios_test.py BIN_DIR PROGRAM [ScenarioTest.test_NAME...]
 """
 import itertools
+import sys
 import threading
 import unittest
 
@@ -12,14 +13,15 @@ import python_scenarios_test as runner
 from from_clone import BIN
 from harness import CALL_TIMEOUT_S
 
+PROGRAM = BIN / sys.argv.pop(1)
 RUNNER_VERBS = {"start", "join", "warned", "freeze", "thaw", "kill-leader", "restart", "expire", "fill", "sessions",
                 "waiters", "decoy-attempts"}
 
 
-class CppSteps(runner.Steps):
+class CompiledSteps(runner.Steps):
     def __init__(self, quorum):
         super().__init__(quorum)
-        self.program = quorum.spawn(BIN / "scenario_steps")
+        self.program = quorum.spawn(PROGRAM)
         self.ids, self.sending = itertools.count(), threading.Lock()
 
     def run(self, verb, *words):
@@ -37,6 +39,6 @@ class CppSteps(runner.Steps):
 
 
 if __name__ == "__main__":
-    runner.Steps = CppSteps
+    runner.Steps = CompiledSteps
     runner.add_scenarios()
     unittest.main(runner)
