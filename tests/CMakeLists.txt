@@ -61,13 +61,13 @@ endfunction()
 
 set(TEST_FOLDERS support unit protocol scenario sim storage integration locks brokers partitions isolation kafka trouble page released deploy bench fuzz shell tools)
 if(NOT KVORUM_SANITIZE AND NOT KVORUM_MUTANTS)
-  list(APPEND TEST_FOLDERS schema java)  # they test no C++
+  list(APPEND TEST_FOLDERS schema java go)  # they test no C++
 endif()
 if(KVORUM_FUZZ)
   set(TEST_FOLDERS fuzz)
 endif()
 if(KVORUM_MUTANTS)
-  list(REMOVE_ITEM TEST_FOLDERS integration locks brokers partitions isolation kafka trouble page released bench shell)  # there is no daemon
+  list(REMOVE_ITEM TEST_FOLDERS go integration locks brokers partitions isolation kafka trouble page released bench shell)  # there is no daemon
 endif()
 foreach(folder ${TEST_FOLDERS})
   if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${folder}/CMakeLists.txt)

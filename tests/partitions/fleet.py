@@ -23,6 +23,7 @@ The Node's other timeouts equal its lease. It answers each of these commands wit
                          the required replicas after that report
 
 "stop" shuts it down gracefully. Only C++ has "crowd COUNT", which runs that many further nodes for the topic "crowd".
+The Go driver has no ReplicatedNode, and its Node is always ephemeral and concurrent.
 """
 import atexit
 import dataclasses
@@ -42,10 +43,16 @@ PYTHON_ENVIRONMENT = {**os.environ, "PYTHONPATH": str(TOP / "client/python")}
 REPLICA_ID_OFFSET = 100
 
 
+def built_languages(bin_dir: Path) -> list[str]:
+    """Leaves out Go if the test go_build was skipped."""
+    return ["cpp", "python", "java", *(["go"] if (bin_dir / "go_node_driver").exists() else [])]
+
+
 @functools.cache
 def driver_command(bin_dir: Path, language: str) -> list[str | Path]:
     if language != "java":
-        return [{"cpp": bin_dir / "node_driver", "python": HERE / "node_driver.py"}[language]]
+        return [{"cpp": bin_dir / "node_driver", "go": bin_dir / "go_node_driver",
+                 "python": HERE / "node_driver.py"}[language]]
     classpath = (bin_dir.parent / "tests/java/maven/classpath").read_text(encoding="utf-8").strip()
     classes = tempfile.mkdtemp(prefix="kvorum-test-")
     atexit.register(shutil.rmtree, classes)
@@ -71,6 +78,7 @@ class Member:
     def __init__(self, quorum: Quorum, node_id: int, command: list[str | Path], lease_s: float,
                  endpoints: str, relayed: bool, traits: str = "") -> None:
         self.id, self.replica_id, self.address = node_id, node_id + REPLICA_ID_OFFSET, quorum.free_address()
+        self.has_replica = Path(command[0]).name != "go_node_driver"
         self.link = threading.Event()
         self.link.set()
         self.relays = [quorum.enter_context(Relay(each, self.link)) for each in endpoints.split(",") if relayed]
@@ -85,6 +93,12 @@ class Member:
     @property
     def process(self) -> Process:
         return self._processes[-1]
+
+    def broker_id(self) -> str:
+        """Returns the id that the Node has now, or its fixed id if it is not registered."""
+        brokers = self._quorum.ctl("broker", "list")["brokers"]
+        return str(max((each["broker_id"] for each in brokers
+                        if each["ephemeral"] and each["name"] == f"node-{self.id}"), default=self.id))
 
     def start(self) -> None:
         self._processes.append(self._quorum.spawn(*self._command, name=f"node-{self.id}", env=PYTHON_ENVIRONMENT))
@@ -155,7 +169,8 @@ class Fleet:
         member = Member(self.quorum, len(self.members) + 1, driver_command(self.quorum.bin_dir, language), lease_s,
                         endpoints or self.quorum.endpoints, relayed, traits)
         self.members.append(member)
-        wait_for(lambda: member.ask("ready") and member.replica_id in self.active_brokers(), self)
+        wait_for(lambda: member.ask("ready"), self)
+        wait_for(lambda: not member.has_replica or member.replica_id in self.active_brokers(), self)
         return member
 
     def active_brokers(self) -> set[int]:
@@ -166,7 +181,7 @@ class Fleet:
 
     def create_counters(self, count: int, *flags: str) -> None:
         """Gives each partition a replica on every node. The first node leads partition 0."""
-        ids = [str(member.replica_id) for member in self.members]
+        ids = [str(member.replica_id) for member in self.members if member.has_replica]
         orders = itertools.cycle(",".join(ids[first:] + ids[:first]) for first in range(len(ids)))
         self.quorum.ctl("topic", "create", "counters", *flags,
                         *(f"--assignment={partition}:{next(orders)}" for partition in range(count)))

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Kills, pauses and cuts off nodes of all three languages, and controllers, while their partitions move.
+"""Kills, pauses and cuts off nodes of all languages, and controllers, while their partitions move.
 
 No shard may have two owners, tokens must rise, no acknowledged increment may be lost, and all must work in the end.
 The seed fixes the faults and their lengths, but not the timing of the processes.
@@ -13,7 +13,7 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from fleet import Fleet
+from fleet import Fleet, built_languages
 from harness import Quorum, Relay, say, wait_for
 from replicated_counter import ReplicatedCounters
 
@@ -44,8 +44,8 @@ class FaultRun:
         self.quorum, self.seed, self.random = quorum, seed, random.Random(seed)
         self.fleet, self.counters = Fleet(quorum), ReplicatedCounters(COUNTERS)
         self.is_over = threading.Event()
-        traits = self.random.sample(["", "concurrent", "concurrent prepares"], 3)
-        for language in ("cpp", "python", "java"):
+        traits = ["prepares", *self.random.sample(["", "concurrent", "concurrent prepares"], 3)]
+        for language in built_languages(quorum.bin_dir):
             self.fleet.add(language, LEASE_S, traits=traits.pop())
         self.fleet.create_shards(SHARDS)
         self.fleet.create_counters(COUNTERS, "--min-insync-replicas=2")
@@ -58,7 +58,8 @@ class FaultRun:
                 # Most callbacks are short, and a few exceed the lease.
                 node.ask("delay", draws.choice(CALLBACKS), int(1500 * LEASE_S * draws.random() ** 12))
                 node.owned(count=SHARDS)
-                self.counters.increment_on(node)
+                if node.has_replica:
+                    self.counters.increment_on(node)
 
     def inject(self, fault, node, repairs):
         if fault in ("kill", "pause", "restart", "lag"):
@@ -76,7 +77,7 @@ class FaultRun:
             link.clear()
             repairs.callback(link.set)
         elif fault == "unregister":
-            self.quorum.try_ctl("broker", "unregister", str(node.id), "--yes")
+            self.quorum.try_ctl("broker", "unregister", node.broker_id(), "--yes")
         elif fault == "kill-controller":
             leader = self.quorum.leader()
             self.quorum.nodes[leader].kill()
@@ -85,9 +86,10 @@ class FaultRun:
     def step(self, node, faults):
         drained = self.random.choice([node, *self.fleet.members])
         say(f"{' and '.join(faults)} with node {node.id}, while node {drained.id} is drained")
+        brokers = drained.broker_id(), str(drained.replica_id)
         with contextlib.ExitStack() as repairs:
             self.inject(faults[0], node, repairs)
-            for broker in map(str, (drained.id, drained.replica_id)):
+            for broker in brokers:
                 self.quorum.try_ctl("broker", "drain", broker)
                 repairs.callback(self.quorum.try_ctl, "broker", "undrain", broker)
             for fault in faults[1:]:

@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """Scenarios that the nodes and the router of every client library must pass.
 
-Usage: node_test.py BIN_DIR cpp|python|java
+Usage: node_test.py BIN_DIR cpp|python|java|go
 """
 import random
 import signal
@@ -17,6 +17,11 @@ BIN, LANGUAGE = Path(sys.argv.pop(1)), sys.argv.pop(1)
 # Sessions and long leases outlast every wait, so an expiry cannot make a scenario pass.
 SHORT_LEASE_S, LONG_LEASE_S = 3, 600
 FLAGS = ["--broker-session-timeout-ms=600000", "--max-lease-ms=600000"]
+
+
+def needs_fixed_ids(test):
+    """Leaves a scenario out for Go, which has only ephemeral nodes and no replicated topics."""
+    return None if LANGUAGE == "go" else test
 
 
 class Scenario(unittest.TestCase):
@@ -51,18 +56,20 @@ class NodeTest(Scenario):
         self.assertEqual(a.ask("route", "123456789"), [str(0xCBF43926 % 6), a.address])  # CRC-32's check value
         a.ask("block")
         b = self.fleet.add(LANGUAGE, LONG_LEASE_S)
-        self.until(lambda: len(a.owned()) == 5)  # it serves the other two until their on_lost is next
+        # It serves the other two until their on_lost is next. Go closes all shards at once.
+        self.until(lambda: len(a.owned()) == (3 if LANGUAGE == "go" else 5))
         self.assertEqual(b.owned(), {})
         a.ask("unblock")
         self.fleet.await_shares(a, b)
-        self.quorum.ctl("broker", "drain", "2")
+        self.quorum.ctl("broker", "drain", b.broker_id())
         self.fleet.await_shares(a)
-        self.quorum.ctl("broker", "undrain", "2")
+        self.quorum.ctl("broker", "undrain", b.broker_id())
         self.fleet.await_shares(a, b)
         a.stop()
         self.fleet.await_shares(b)
         self.assert_orderly_moves(12)
 
+    @needs_fixed_ids
     def test_only_claims_keep_a_cut_off_node_from_overlapping_with_its_successor(self):
         a, b = self.start(SHORT_LEASE_S, LONG_LEASE_S)
         self.fleet.create_shards()
@@ -77,7 +84,7 @@ class NodeTest(Scenario):
         self.until(lambda: b.owned("counters") and a.owned("counters"))
         self.assertTrue(self.fleet.violations("counters"))
         a.link.set()
-        self.quorum.ctl("broker", "undrain", "1")
+        self.quorum.ctl("broker", "undrain", a.broker_id())
         self.fleet.await_shares(a, b)
 
     def test_a_paused_or_stuck_node_loses_its_partitions_and_returns(self):
@@ -92,10 +99,11 @@ class NodeTest(Scenario):
         a.link.set()
         self.fleet.await_shares(a, b)
         a.ask("block")
-        self.quorum.ctl("broker", "drain", "1")
+        self.quorum.ctl("broker", "drain", a.broker_id())
         self.fleet.await_shares(b)
         a.ask("unblock")
-        self.quorum.ctl("broker", "undrain", "1")
+        if LANGUAGE != "go":  # the drain of an ephemeral node ends with its lease
+            self.quorum.ctl("broker", "undrain", a.broker_id())
         self.fleet.await_shares(a, b)
 
     def test_a_failed_on_gained_declines_only_that_partition(self):
@@ -116,6 +124,7 @@ class NodeTest(Scenario):
         self.quorum.ctl("cluster", "resume", "--trust-backup")
         self.until(lambda: sum(token > max(before.values()) for token in a.owned().values()) == 6)
 
+    @needs_fixed_ids
     def test_each_node_refuses_the_other_kind_of_topic(self):
         [a] = self.start(LONG_LEASE_S)
         self.quorum.ctl("topic", "create", "shards")
@@ -124,6 +133,7 @@ class NodeTest(Scenario):
             self.until(lambda: message in " ".join(a.ask("errors")))
         self.until(lambda: not self.fleet.active_brokers())  # both have stopped themselves
 
+    @needs_fixed_ids
     def test_a_write_needs_the_committed_and_the_proposed_isr(self):
         a, _, c = self.start(*[LONG_LEASE_S] * 3)
         self.fleet.create_counters(1, "--config=min.insync.replicas=2")
@@ -140,6 +150,7 @@ class NodeTest(Scenario):
         self.until(lambda: a.report("lagging", 0, token, 102) == {101, 103})
         self.until(lambda: a.report("lagging", 0, token, 103) == set())
 
+    @needs_fixed_ids
     def test_a_crashed_leader_is_fenced_early_and_a_last_replica_must_recover(self):
         a, b = self.start(LONG_LEASE_S, LONG_LEASE_S)
         self.fleet.create_counters(1, "--wait=applied")
@@ -162,6 +173,7 @@ class NodeTest(Scenario):
 
 
 class SlowCallbackTest(Scenario):
+    @needs_fixed_ids
     def test_a_queue_of_slow_callbacks_does_not_end_the_lease(self):
         [a] = self.start(SHORT_LEASE_S, level=8)
         self.fleet.create_shards(40)
@@ -195,14 +207,14 @@ class SlowCallbackTest(Scenario):
 
     def test_the_owner_serves_while_its_successor_prepares_or_declines(self):
         a, b = self.start(LONG_LEASE_S, SHORT_LEASE_S, traits="prepares")
-        self.quorum.ctl("broker", "drain", "2")
+        self.quorum.ctl("broker", "drain", b.broker_id())
         self.fleet.create_shards(2)
         self.fleet.await_shares(a, count=2)
         tokens = a.owned()
         b.ask("hang", 1)
-        self.quorum.ctl("broker", "undrain", "2")
-        self.until(lambda: "Broker 2 failed to open" in self.status())
-        self.quorum.ctl("broker", "drain", "2")
+        self.quorum.ctl("broker", "undrain", b.broker_id())
+        self.until(lambda: f"Broker {b.broker_id()} failed to open" in self.status())
+        self.quorum.ctl("broker", "drain", b.broker_id())
         self.assertEqual(a.owned(), tokens)
         b.ask("hang", -1)
         b.process.expect("^cancelled 1")
@@ -223,9 +235,12 @@ class SlowCallbackTest(Scenario):
         self.fleet.create_shards()
         self.until(lambda: 'Partition 1 of topic shards has been in the state "opening" on node-1' in self.status())
         b = self.fleet.add(LANGUAGE, LONG_LEASE_S)
-        self.until(lambda: (list(a.owned()), list(b.owned())) == ([0], [2, 3, 4, 5]))
+        if LANGUAGE == "go":  # a hung handler blocks no other, so the shares are equal
+            self.until(lambda: (len(a.owned()), len(b.owned())) == (2, 3))
+        else:
+            self.until(lambda: (list(a.owned()), list(b.owned())) == ([0], [2, 3, 4, 5]))
         self.until(lambda: self.quorum.metrics(1)["kvorum_unserved_partitions"] == 1)
-        self.quorum.ctl("broker", "drain", "1")
+        self.quorum.ctl("broker", "drain", a.broker_id())
         self.fleet.await_shares(b)
 
     def test_losses_are_signalled_while_on_lost_blocks_and_an_ephemeral_node_returns(self):

@@ -1,0 +1,20 @@
+# Go is built by a test, because nothing else needs it.
+set(bin ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
+add_test(NAME go_build COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/build.sh ${bin})
+set_tests_properties(go_build PROPERTIES FIXTURES_SETUP go LABELS integration TIMEOUT 1800 SKIP_RETURN_CODE 77)
+
+function(go_test name script)
+  add_test(NAME ${name} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/with_go.sh ${PROJECT_SOURCE_DIR}/tests/${script} ${bin} ${ARGN})
+  set_tests_properties(${name} PROPERTIES FIXTURES_REQUIRED go LABELS integration TIMEOUT 1200 SKIP_RETURN_CODE 77)
+endfunction()
+
+go_test(go_library_test go/library_test.py)
+go_test(go_scenarios_test brokers/compiled_scenarios_test.py go_scenario_steps)
+go_test(node_go_test partitions/node_test.py go)
+kvorum_long_tests(go_build)
+kvorum_extended_tests()
+
+go_test(go_module_test go/module_test.py)
+set_tests_properties(go_module_test PROPERTIES LABELS slow)
+add_test(NAME go_lint COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/lint.sh)
+set_tests_properties(go_lint PROPERTIES LABELS lint TIMEOUT 1800 SKIP_RETURN_CODE 77)

@@ -1,0 +1,12 @@
+#!/usr/bin/env bash
+# Builds the Go test programs into BIN_DIR, with the race detector.
+# Usage: build.sh BIN_DIR
+set -euo pipefail
+bin=$(realpath "$1")
+# shellcheck source=tests/go/environment.sh
+source "$(dirname "$0")/environment.sh"
+
+for program in node_driver scenario_steps; do
+    go build -race -o "$bin/go_$program" "../../tests/go/$program.go"
+done
+go test -race -vet=off -c -o "$bin/go_library_test"

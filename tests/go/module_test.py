@@ -1,0 +1,28 @@
+#!/usr/bin/python3
+"""Installs the Go client from a git URL with the manual's commands, and serves shards. Usage: module_test.py BIN_DIR"""
+import os
+import re
+import shutil
+import sys
+from pathlib import Path
+
+from harness import TOP, Quorum, run, try_run, wait_for
+
+with Quorum(Path(sys.argv[1]), size=1) as quorum:
+    clone, program = quorum.folder / "clone", quorum.folder / "program"
+    shutil.copytree(TOP / "client/go", clone / "client/go")
+    shutil.copytree(TOP / "client/go/example", program)
+    environment = {**os.environ, "GIT_CONFIG_GLOBAL": quorum.folder / "gitconfig", "KVORUM_URL": clone.as_uri()}
+    run("sh", "-ec", "git init -b main; git add .; git -c user.name=test -c user.email=test@localhost commit -m test",
+        cwd=clone, env=environment)
+    manual = (TOP / "docs/development/go.md").read_text(encoding="utf-8")
+    install = re.search(r"```sh\n(git config .*?)```", manual, re.DOTALL)[1]
+    run("sh", "-ec", f"go mod init example.test/counter\n{install}go build -race", cwd=program, env=environment)
+
+    address = quorum.free_address()
+    node = quorum.spawn(program / "counter", "-endpoints", quorum.endpoints, "-address", address)
+    quorum.ctl("topic", "create", "shards", "--exclusive", "--partitions=4")
+    wait_for(lambda: try_run("curl", "--silent", "--noproxy", "*", f"{address}/key").stdout == "2\n", node)
+    node.popen.terminate()
+    assert node.wait() == 0, node
+    assert not quorum.ctl("broker", "list")["brokers"]

@@ -1,0 +1,153 @@
+// Runs the Go library's node for ../partitions/fleet.py, which describes the protocol.
+package main
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"log"
+	"os"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	kvorum "kvorum.invalid/kvorum.git/client/go"
+)
+
+type driver struct {
+	node     *kvorum.Node
+	router   func() (*kvorum.Router, error)
+	traits   string
+	changed  *sync.Cond
+	settings map[string]int // guarded by changed.L
+}
+
+func monotonic() int64 {
+	var now unix.Timespec
+	check(unix.ClockGettime(unix.CLOCK_MONOTONIC, &now))
+	return now.Nano()
+}
+
+func check(err error) {
+	if err != nil {
+		log.Fatal(err)
+	}
+}
+
+func number(text string) int {
+	value, err := strconv.Atoi(text)
+	check(err)
+	return value
+}
+
+func (d *driver) set(name string, value int) {
+	d.changed.L.Lock()
+	defer d.changed.L.Unlock()
+	d.settings[name] = value
+	d.changed.Broadcast()
+}
+
+func (d *driver) get(name string) int {
+	d.changed.L.Lock()
+	defer d.changed.L.Unlock()
+	return d.settings[name]
+}
+
+// work waits while a setting has a value, and then takes the time of a step. It ignores the context.
+func (d *driver) work(step, setting string, value int) {
+	d.changed.L.Lock()
+	for d.settings[setting] == value {
+		d.changed.Wait()
+	}
+	d.changed.L.Unlock()
+	time.Sleep(time.Duration(d.get(step)) * time.Millisecond)
+}
+
+func (d *driver) handle(ctx context.Context, shard *kvorum.Shard) error {
+	partition := int(shard.Partition)
+	if strings.Contains(d.traits, "prepares") {
+		d.work("prepare", "hang", partition)
+		fmt.Println("prepared", partition)
+	}
+	if err := shard.Claim(); err != nil {
+		fmt.Println("cancelled", partition)
+		return err
+	}
+	if partition == d.get("refuse") {
+		return errors.New("the test refuses this partition")
+	}
+	fmt.Println("gained shards", partition, shard.Token(), monotonic())
+	if strings.Contains(d.traits, "watches") {
+		context.AfterFunc(ctx, func() { fmt.Println("ended", shard.Token(), monotonic()) })
+	}
+	d.work("gained", "hang", partition)
+	err := shard.Serve(nil)
+	d.work("lost", "block", 1)
+	fmt.Println("lost shards", partition, shard.Token(), monotonic())
+	return err
+}
+
+func (d *driver) answer(words []string) (result []any) {
+	switch words[0] {
+	case "owned":
+		result = append(result, monotonic())
+		for partition := range int32(number(words[2])) {
+			token := int64(-1)
+			if shard := d.node.Shard(words[1], partition); shard != nil {
+				token = shard.Token()
+			}
+			result = append(result, token)
+		}
+	case "route":
+		router, err := d.router()
+		check(err)
+		partition, address, _ := router.Route(words[1])
+		return []any{partition, address}
+	case "key":
+		if shard := d.node.ShardFor("shards", words[1]); shard != nil {
+			return []any{shard.Partition}
+		}
+		return []any{-1}
+	case "ready":
+		if d.node.Ready() {
+			return []any{"ready"}
+		}
+	case "refuse", "hang":
+		d.set(words[0], number(words[1]))
+	case "delay":
+		d.set(words[1], number(words[2]))
+	case "block":
+		d.set("block", 1)
+	case "unblock":
+		d.set("block", 0)
+	default:
+		log.Fatal("unknown command ", words)
+	}
+	return result
+}
+
+func main() {
+	id, port, endpoints, traits := os.Args[1], os.Args[2], os.Args[3], os.Args[5]
+	lease := time.Duration(number(os.Args[4])) * time.Millisecond
+	client, err := kvorum.New(kvorum.Config{Endpoints: endpoints})
+	check(err)
+	defer client.Close()
+	node, err := client.NewNode(kvorum.NodeConfig{Name: "node-" + id, Address: "127.0.0.1:" + port,
+		Topics: []string{"shards"}, Lease: lease, PrepareTimeout: lease, StopTimeout: lease})
+	check(err)
+	ctx, stop := context.WithCancel(context.Background())
+	d := &driver{node: node, traits: traits, changed: sync.NewCond(&sync.Mutex{}),
+		settings: map[string]int{"refuse": -1, "hang": -1},
+		router:   sync.OnceValues(func() (*kvorum.Router, error) { return client.NewRouter(ctx, "shards") })}
+	go func() {
+		defer stop()
+		for lines := bufio.NewScanner(os.Stdin); lines.Scan() && lines.Text() != "stop"; {
+			fmt.Println(append([]any{"="}, d.answer(strings.Fields(lines.Text()))...)...)
+		}
+	}()
+	check(node.Serve(ctx, d.handle))
+}
