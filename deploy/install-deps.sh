@@ -47,13 +47,13 @@ testing=(
     "${core[@]}" "${java[@]}" junit4 zsh fish zookeeper mypy python3-typeshed
     python3-pip python3-setuptools python3-venv python3-wheel
     etcd-server etcd-client e2fsprogs xfsprogs prometheus lintian python3-yaml nftables socat
-    valgrind chromium debootstrap
+    valgrind chromium debootstrap nginx haproxy
 )
 linters=(clang libclang-rt-dev llvm shellcheck flake8 checkstyle)
 [[ $system == "debian "1[23] ]] && linters+=(clang-{format,tidy}-22) || linters+=(clang-{format,tidy})
 # For buf, the page's test and the broker in Node.js. Debian's would displace one from elsewhere.
 command -v npm >/dev/null || testing+=(npm)
-# For the broker in Go.
+# Debian 12's version builds the broker in Go, but is too old for the Go client.
 command -v go >/dev/null || testing+=(golang-go)
 # For the Kubernetes manifests. Debian 12's version is too old for them.
 [[ $system != "debian 13" ]] || command -v kubectl >/dev/null || testing+=(kubectl)
