@@ -2,7 +2,8 @@
 """Runs Apache Kafka's own integration tests with kvorumd in place of the KRaft controller.
 
 A CLASS is a simple or qualified name, optionally followed by #METHOD. The default is classes.txt.
-The run fails if a test fails that expected_failures.txt does not list.
+The run fails if a test fails that expected_failures.txt does not list with that message, or if a run of
+all classes does not have the expected counts.
 """
 import argparse
 import json
@@ -25,6 +26,7 @@ FIRST_PORT, PORTS_PER_CLASS = 18000, 100
 STOPPED = threading.Event()
 HERE = Path(__file__).resolve().parent
 VERSION = "4.4.0"
+EXPECTED_COUNTS = (653, 726)  # of the tests in classes.txt that pass, and that run
 KAFKA = {
     "": "kafka_2.13 kafka-tools kafka-clients kafka-server kafka-server-common kafka-metadata kafka-raft "
         "kafka-storage kafka-storage-api kafka-group-coordinator kafka-test-common-runtime "
@@ -135,8 +137,13 @@ def run(java: list[str], entries: list[Path], selector: str, output: Path) -> li
     return before
 
 
-def expected_failures() -> set[str]:
-    return {line for line in (HERE / "expected_failures.txt").read_text().splitlines() if not line.startswith("#")}
+def is_expected_failure(test: Json) -> bool:
+    message = " ".join(test["message"].split())
+    for line in (HERE / "expected_failures.txt").read_text().splitlines():
+        method, _, parts = line.partition("  ")
+        if method == method_of(test) and parts and "kvorumd exited" not in message:
+            return any(part in message for part in parts.split(" | "))
+    return False
 
 
 def method_of(test: Json) -> str:
@@ -145,17 +152,20 @@ def method_of(test: Json) -> str:
     return f"{found[1]}#{found[2]}" if found else str(test["name"])
 
 
-def report(lines: list[Json], is_stock: bool) -> int:
+def report(lines: list[Json], is_stock: bool, has_all_classes: bool) -> int:
     tests = [line for line in lines if "id" in line and (line["controller"] or is_stock)]
     counted = [test for test in tests if test["status"] != "skipped"]
     failed = [test for test in counted if test["status"] != "passed"]
-    unexpected = [test for test in failed if method_of(test) not in expected_failures()]
+    unexpected = [test for test in failed if not is_expected_failure(test)]
     for test in unexpected:
         print(f"{test['status']}: {test['name']}: {' '.join(test['message'].split())[:300]}")
     combined, listed = (sum(test["message"] == reason for test in tests) for reason in ("combined", "skips.txt"))
     print(f"not counted: {combined} repeats in combined mode, {listed} in skips.txt, "
           f"{len(tests) - len(counted) - combined - listed} that Kafka disables")
     print(f"{len(counted) - len(failed)} of {len(counted)} pass, and {len(unexpected)} fail unexpectedly")
+    if has_all_classes and not is_stock and (len(counted) - len(failed), len(counted)) != EXPECTED_COUNTS:
+        print("{} of {} should pass; if the change is intended, update EXPECTED_COUNTS".format(*EXPECTED_COUNTS))
+        return 1
     return 1 if unexpected or not counted else 0
 
 
@@ -200,7 +210,7 @@ def main() -> int:
                     for index, (selector, jar) in enumerate(selectors.items())]
             lines = [line for one in runs for line in one.result()]
     print(f"The logs are in {output}", file=sys.stderr)
-    return 0 if options.list else report(lines, options.stock)
+    return 0 if options.list else report(lines, options.stock, not options.classes)
 
 
 if __name__ == "__main__":
