@@ -23,6 +23,17 @@ namespace {
 
 constexpr char kTopicId[] = "0123456789abcdef";
 
+void AddServiceSamples(std::map<std::string, v1::MetadataRecord>& samples) {
+  v1::RegisterBrokerRecord& node = *samples["register_ephemeral_node"].mutable_register_broker();
+  node.add_topics("shards");
+  node.set_name("pod-1");
+  node.set_ephemeral(true);
+  v1::LeaseRecord& lease = *samples["lease_of_ephemeral_node"].mutable_lease();
+  lease.set_reports_progress(true);
+  lease.set_stopping(true);
+  lease.set_principal("User:cache");
+}
+
 void AddSettingsSamples(std::map<std::string, v1::MetadataRecord>& samples) {
   v1::ConfigRecord& config = *samples["config"].mutable_config();
   config.set_resource_type(v1::CONFIG_RESOURCE_TYPE_TOPIC);
@@ -317,6 +328,7 @@ std::map<std::string, v1::MetadataRecord> SampleRecords() {
   samples["kafka_partition_change"].mutable_partition_change()->set_leader_epoch_raised(true);
   AddDirectorySamples(samples);
   AddClaimSamples(samples);
+  AddServiceSamples(samples);
   samples["kafka_remove_acl"] = samples["remove_access_control_entry"];
   samples["kafka_remove_acl"].mutable_remove_access_control_entry()->set_was_of_entries(true);
   v1::EntryRecord& lock = *samples["entry_of_lock"].mutable_entry();
