@@ -161,15 +161,16 @@ class LeaseKeeper:
         ended, highest_sent = revoked.difference(response.releasing_tokens), request.highest_token
         granted = [(Grant(claim.topic, claim.partition_index, claim.token), claim.partition_count)
                    for claim in response.granted if claim.token > self._highest_token and claim.token not in revoked]
+        may_lose = bool(ended) or self._highest_token > highest_sent
         self._highest_token = max([self._highest_token, *listed])
-        incoming = {Shard(each.topic, index, each.partition_count)
-                    for each in response.incoming for index in each.partition_indexes}
+        incoming = {(each.topic, each.partition_count): set(each.partition_indexes) for each in response.incoming}
 
         def is_lost(token: int) -> bool:
             # If a grant arrived after the request was sent, the response covers it only by listing it again.
             return token in ended or (token > highest_sent and token not in listed)
 
-        has_news = self._ownership.renew(Renewal(report, valid_until, is_lost, revoked, granted, incoming))
+        has_news = self._ownership.renew(
+            Renewal(report, valid_until, is_lost if may_lose else None, revoked, granted, incoming))
         self._ready_until = -math.inf if response.is_fenced else valid_until
         if request.progress.is_stopping and not response.is_handing_over:
             self._release_at = -math.inf

@@ -8,7 +8,7 @@ from typing import Callable, Iterable, Mapping
 from .clock import now
 from .grant import Grant, LossEvent, Shard
 from .outage import log
-from .partition_table import PREPARING_STEPS, SERVING_STEPS, PartitionTable, Report, Step, Task, Tenure
+from .partition_table import PREPARING_STEPS, SERVING_STEPS, PartitionTable, Report, ShardSets, Step, Task, Tenure
 from .router import partition_for
 from .session import LOOK_S
 
@@ -25,10 +25,10 @@ class Renewal:
 
     report: Report  # that was sent
     valid_until: float
-    is_lost: Callable[[int], bool]  # takes a token
+    is_lost: Callable[[int], bool] | None  # takes a token; None if no grant can be lost
     revoked: set[int]
     granted: list[tuple[Grant, int]]  # with the topic's number of partitions
-    incoming: set[Shard]
+    incoming: ShardSets
 
 
 class Ownership:
@@ -71,7 +71,8 @@ class Ownership:
             table = self._table
             self._lose_if_expired()  # a late renewal must not revive a grant
             table.acknowledge(renewal.report)
-            table.lose(each for each in table.tenures() if renewal.is_lost(each.grant.token))
+            if renewal.is_lost:
+                table.lose(each for each in table.tenures() if renewal.is_lost(each.grant.token))
             for grant, partition_count in renewal.granted:
                 table.add(grant, partition_count)
                 self._partition_counts[grant.topic] = partition_count
@@ -79,7 +80,8 @@ class Ownership:
             table.set_incoming(renewal.incoming)
             self._valid_until = renewal.valid_until
             self._dispatch()
-            return table.can_promote(now()) or not renewal.revoked <= {each.grant.token for each in table.tenures()}
+            released = renewal.revoked and renewal.revoked.difference([each.grant.token for each in table.tenures()])
+            return bool(released) or table.can_promote(now())
 
     def report(self, lease: float, prepare_timeout: float) -> Report:
         with self._lock:
@@ -124,7 +126,7 @@ class Ownership:
 
     def _lose_all(self) -> None:
         self._table.lose(self._table.tenures())
-        self._table.set_incoming(set())
+        self._table.set_incoming({})
 
     def _dispatch(self) -> None:
         """Call it after a change from outside. It ends the grants that are no longer valid, and wakes the workers."""

@@ -3,12 +3,14 @@ import dataclasses
 import enum
 import math
 from collections import OrderedDict
-from typing import Container, Iterable, Iterator
+from typing import Container, Iterable
 
 from .grant import Grant, LossEvent, Shard
 
 BATCH_S = 0.1  # a node reports as many partitions ready as it can open in this time
 IDLE_S = 1.0  # after this time, the durations of earlier callbacks no longer count
+
+ShardSets = dict[tuple[str, int], set[int]]  # the partitions of each topic and its partition count
 
 
 class Step(enum.IntEnum):
@@ -26,7 +28,7 @@ class Step(enum.IntEnum):
 SERVING_STEPS, PREPARING_STEPS = (Step.CLOSE, Step.OPEN), (Step.CANCEL, Step.PREPARE)
 
 
-@dataclasses.dataclass(eq=False)
+@dataclasses.dataclass(eq=False, slots=True)
 class Tenure:
     """A grant, until the application has finished with it."""
 
@@ -47,7 +49,7 @@ class Tenure:
             self.loss.set()
 
 
-@dataclasses.dataclass(eq=False)
+@dataclasses.dataclass(eq=False, slots=True)
 class Row:
     """One partition. At most one of its callbacks runs at a time."""
 
@@ -93,7 +95,7 @@ class PartitionTable:
         self._rows: dict[tuple[str, int], Row] = {}
         self._queues: dict[Step, OrderedDict[Row, None]] = {step: OrderedDict() for step in Step}
         self._running: dict[Row, Task] = {}
-        self._incoming: set[Shard] = set()
+        self._incoming: ShardSets = {}
         self._declined_tokens: set[int] = set()
         self._declined_shards: set[Shard] = set()
         # The openings since the last slow one or idle period.
@@ -108,8 +110,9 @@ class PartitionTable:
         row = self._rows.get((topic, partition))
         return row.current if row and row.current and not row.current.is_lost else None
 
-    def tenures(self) -> Iterator[Tenure]:
-        return (tenure for row in self._rows.values() for tenure in (row.current, row.queued) if tenure)
+    def tenures(self) -> list[Tenure]:
+        rows = self._rows.values()
+        return [row.current for row in rows if row.current] + [row.queued for row in rows if row.queued]
 
     def add(self, grant: Grant, partition_count: int) -> None:
         shard = Shard(grant.topic, grant.partition, partition_count)
@@ -134,12 +137,17 @@ class PartitionTable:
                 row.queued = None
             self._schedule(row)
 
-    def set_incoming(self, shards: set[Shard]) -> None:
-        before, self._incoming = self._incoming, shards - self._declined_shards
-        for shard in [*(before - self._incoming), *sorted(self._incoming - before)]:
-            row = self._row_of(shard)
-            row.incoming = shard if shard in self._incoming else None
-            self._schedule(row)
+    def set_incoming(self, shards: ShardSets) -> None:
+        """Takes ownership of `shards`. It creates objects only for the partitions that have changed."""
+        for shard in self._declined_shards:
+            shards.get((shard.topic, shard.partition_count), set()).discard(shard.partition)
+        before, self._incoming = self._incoming, shards
+        for these, others in ((before, shards), (shards, before)):
+            for (topic, count), partitions in sorted(these.items()):
+                for partition in sorted(partitions.difference(others.get((topic, count), ()))):
+                    row = self._row_of(shard := Shard(topic, partition, count))
+                    row.incoming = shard if these is shards else None
+                    self._schedule(row)
 
     def has_work(self, steps: Iterable[Step]) -> bool:
         return any(self._queues[step] for step in steps)
@@ -192,11 +200,12 @@ class PartitionTable:
     def report(self, lease: float, prepare_timeout: float, now: float) -> Report:
         self._decline_late_preparations(now - prepare_timeout)
         self._promote_prepared(now)
-        tenures, stalled = list(self.tenures()), self._started_before([Step.OPEN], now - lease)
+        tenures, stalled = self.tenures(), self._started_before([Step.OPEN], now - lease)
+        unserved = [each for each in tenures if each.is_lost or not each.is_open]
         return Report(
             held=[each.grant.token for each in tenures],
-            opening=[each.grant.token for each in tenures if not each.is_open and not each.is_lost],
-            closing=[each.grant.token for each in tenures if each.is_lost],
+            opening=[each.grant.token for each in unserved if not each.is_lost],
+            closing=[each.grant.token for each in unserved if each.is_lost],
             stalled=[row.current.grant.token for row in stalled if row.current],
             is_blocked=len(stalled) == self._concurrency,
             is_stuck=self._is_stuck(lease, now),
@@ -236,7 +245,7 @@ class PartitionTable:
     def _decline(self, row: Row) -> None:
         if row.incoming:
             self._declined_shards.add(row.incoming)
-            self._incoming.remove(row.incoming)
+            self._incoming[row.incoming.topic, row.incoming.partition_count].remove(row.incoming.partition)
         if row.queued:
             self._declined_tokens.add(row.queued.grant.token)
         row.incoming = row.queued = None
