@@ -282,12 +282,12 @@ void PartitionTable::NoteOpening(Time start, Time now) {
   last_opened_ = now;
 }
 
-// The capacity doubles in each round while openings are fast.
+// The capacity quadruples in each round while openings are fast.
 int64_t PartitionTable::SpareCapacity(Time now) const {
   int64_t window = concurrency_;
   if (now - last_opened_ <= kReadyIdleTime) {
     const int64_t per_slot = kReadyBatchTime * fast_count_ / std::max(fast_time_, Time(1));
-    window = std::min(window + fast_count_, window * std::max<int64_t>(per_slot, 1));
+    window = std::min(window + 3 * fast_count_, window * std::max<int64_t>(per_slot, 1));
   }
   return window - std::ssize(StartedBefore(kServing, Time::max())) - std::ssize(queues_[kClose]) -
          std::ssize(queues_[kOpen]) - std::ssize(queues_[kReady]);

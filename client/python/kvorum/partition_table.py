@@ -258,11 +258,11 @@ class PartitionTable:
         self._last_opened = now
 
     def _spare_capacity(self, now: float) -> int:
-        """Returns how many more partitions could open at once. It doubles in each round while openings are fast."""
+        """Returns how many more partitions could open at once. It quadruples with each round of fast openings."""
         window = self._concurrency
         if now - self._last_opened <= IDLE_S:
             per_slot = int(BATCH_S * self._fast_count / max(self._fast_seconds, 1e-9))
-            window = min(window + self._fast_count, window * max(per_slot, 1))
+            window = min(window + 3 * self._fast_count, window * max(per_slot, 1))
         return (window - sum(task.step in SERVING_STEPS for task in self._running.values())
                 - sum(len(self._queues[step]) for step in (*SERVING_STEPS, Step.READY)))
 

@@ -330,12 +330,12 @@ final class PartitionTable {
     lastOpened = now;
   }
 
-  /** The capacity doubles in each round while openings are fast. */
+  /** The capacity quadruples in each round while openings are fast. */
   private long spareCapacity(long now) {
     long window = concurrency;
     if (now - lastOpened <= IDLE_NANOS) {
       long perSlot = BATCH_NANOS * fastCount / Math.max(fastNanos, 1);
-      window = Math.min(window + fastCount, window * Math.max(perSlot, 1));
+      window = Math.min(window + 3 * fastCount, window * Math.max(perSlot, 1));
     }
     return window - startedBefore(SERVING, now).size() - queues.get(Step.CLOSE).size()
         - queues.get(Step.OPEN).size() - queues.get(Step.READY).size();
