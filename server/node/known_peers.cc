@@ -95,6 +95,9 @@ std::vector<VoterLevels> KnownPeers::LevelsOf(const raft::VoterSet& voters) cons
   for (const auto& [id, voter] : voters.voters()) {
     const auto known = levels_.find(id);
     levels.push_back({id, known == levels_.end() ? std::nullopt : std::optional(known->second)});
+    if (id == self_.node_id) {
+      levels.back().levels = LevelRange();  // another process can send requests with this id
+    }
     levels.back().profile = ProfileOf(voter.key);
     if (const std::optional<raft::PeerAddress> address = KafkaEndpointOf(id)) {
       v1::KafkaVoter& kafka = levels.back().kafka.emplace();
