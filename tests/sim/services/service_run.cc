@@ -85,6 +85,13 @@ class ServiceRun {
 
   bool HasServicesLevel() const { return image().features().metadata_level() >= kServicesLevel; }
 
+  void RaiseLevel(int32_t level) {
+    v1::UpdateFeaturesRequest request;
+    request.add_updates()->set_name(kMetadataVersionFeature);
+    request.mutable_updates(0)->set_level(level);
+    Submit(request);
+  }
+
   void StartNode(size_t place) {
     const Duration lease = std::chrono::milliseconds(random_.Between(1'000, 4'000));
     ModelNode::Options options{.actor = kServiceOperator + 1 + static_cast<int>(nodes_.size()),
@@ -116,6 +123,10 @@ class ServiceRun {
 
   // Replaces the nodes that have ended, creates the missing topics, and ends some drains.
   void Repair() {
+    // The first leader stays at level 1 if a voter appears to run an older release.
+    if (image().features().metadata_level() < kClaimsLevel) {
+      RaiseLevel(world_.options.bootstrap_metadata_level);
+    }
     for (size_t place = 0; place < places_.size(); ++place) {
       if (places_[place] == nullptr || !places_[place]->is_running()) {
         StartNode(place);
@@ -158,10 +169,7 @@ class ServiceRun {
       request.add_topics()->set_name(*topics_.begin());
       Submit(request);
     } else if (fault == 8 && !HasServicesLevel() && world_.options.seed % 2 == 0) {
-      v1::UpdateFeaturesRequest request;
-      request.add_updates()->set_name(kMetadataVersionFeature);
-      request.mutable_updates(0)->set_level(kServicesLevel);
-      Submit(request);
+      RaiseLevel(kServicesLevel);
     }
   }
 
