@@ -22,8 +22,7 @@ The Node's other timeouts equal its lease. It answers each of these commands wit
     required|caught-up|lagging|recovered PARTITION TOKEN FOLLOWER EPOCH
                          the required replicas after that report
 
-"stop" shuts it down gracefully. Only C++ has "crowd COUNT", which runs that many further nodes for the topic "crowd".
-The Go driver has no ReplicatedNode, and its Node is always ephemeral and concurrent.
+"stop" shuts it down gracefully. The Go driver has no ReplicatedNode, and its Node is always ephemeral and concurrent.
 """
 import atexit
 import dataclasses

@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """Measures what idle ephemeral nodes cost three controllers with the default settings.
 
-One process runs all nodes with the C++ library, each with its own connections and ten partitions. After the
+One process runs all nodes with the Go library, each with its own connections and ten partitions. After the
 measurement, that process is paused until all leases have ended. Finally the nodes stop.
 """
 import argparse
@@ -10,8 +10,7 @@ import signal
 import time
 from pathlib import Path
 
-from fleet import Fleet, Member
-from harness import Quorum, run, wait_for
+from harness import TOP, Process, Quorum, run, wait_for
 
 
 def cpu_seconds(quorum: Quorum) -> float:
@@ -30,29 +29,31 @@ def ephemeral_nodes(quorum: Quorum) -> list[int]:
     return [each["replica_count"] for each in brokers if each["ephemeral"]]
 
 
-def await_open(quorum: Quorum, driver: Member, count: int) -> None:
+def await_open(quorum: Quorum, crowd: Process, count: int) -> None:
     """Waits until every node has its ten partitions open."""
     def is_open() -> bool:
-        opened, closed = map(int, driver.ask("crowd", count))
-        return opened - closed == 10 * count and ephemeral_nodes(quorum) == [10] * count
-    wait_for(is_open, driver.process, timeout=300, interval=0.5)
+        return bool(crowd.find(r"^open (\d+)")[-1:] == [str(10 * count)]) and ephemeral_nodes(quorum) == [10] * count
+    wait_for(is_open, crowd, timeout=300, interval=0.5)
 
 
 def measure(quorum: Quorum, count: int, seconds: float) -> None:
-    driver = Fleet(quorum).add("cpp", 9, relayed=False)
+    program = quorum.folder / "crowd"
+    run("go", "build", "-trimpath", "-o", program, TOP / "tests/go/crowd.go", cwd=TOP / "client/go")
     quorum.ctl("topic", "create", "crowd", "--exclusive", f"-p{10 * count}")
-    await_open(quorum, driver, count)
+    crowd = quorum.spawn(program, quorum.endpoints, str(count))
+    await_open(quorum, crowd, count)
     time.sleep(3)  # lets the last reports of the start end
     offset, traffic, cpu = quorum.high_watermark(), client_bytes(quorum), cpu_seconds(quorum)
     time.sleep(seconds)
     cpu, traffic, records = cpu_seconds(quorum) - cpu, client_bytes(quorum) - traffic, quorum.high_watermark() - offset
-    driver.process.freeze()
+    crowd.freeze()
     wait_for(lambda: not ephemeral_nodes(quorum), interval=1)
-    driver.process.popen.send_signal(signal.SIGCONT)
+    crowd.popen.send_signal(signal.SIGCONT)
     start = time.monotonic()
-    await_open(quorum, driver, count)
+    await_open(quorum, crowd, count)
     recovery_s = time.monotonic() - start
-    driver.ask("crowd", 0)
+    crowd.popen.terminate()
+    assert crowd.wait() == 0, crowd
     wait_for(lambda: not ephemeral_nodes(quorum), "all registrations end", interval=1)
     print(f"| {count:,} | {100 * cpu / seconds:.1f}% | {traffic / seconds / 1000:,.0f} kB/s | {records / seconds:.1f} "
           f"| {recovery_s:.1f} s |", flush=True)

@@ -66,9 +66,6 @@ class Driver {
     if (command == "ready") {
       return shards_.is_ready() ? "ready" : "";
     }
-    if (command == "crowd") {
-      return Crowd(std::stoul(words.at(1)));
-    }
     if (Configure(words)) {
       return "";
     }
@@ -96,26 +93,6 @@ class Driver {
       return false;
     }
     return true;
-  }
-
-  // Grows or shrinks a set of ephemeral nodes. Returns how often they have opened and closed.
-  std::string Crowd(size_t size) {
-    NodeOptions options{.address = "127.0.0.1:1", .topics = {"crowd"}};
-    options.on_gained = [this](const Grant& /*grant*/) { return ++crowd_opened_ > 0; };
-    options.on_lost = [this](const Grant& /*grant*/) { ++crowd_closed_; };
-    while (crowd_.size() < size) {
-      crowd_clients_.emplace_back(std::make_shared<Endpoints>(client_.endpoints()->configured(),
-                                                              std::nullopt, MemberDiscovery::kOff));
-      crowd_.emplace_back(crowd_clients_.back(), options).Start();
-    }
-    std::vector<std::jthread> stops;
-    while (crowd_.size() > size) {
-      std::list<Node> leaving;
-      leaving.splice(leaving.end(), crowd_, crowd_.begin());
-      stops.emplace_back([leaving = std::move(leaving)]() mutable { leaving.clear(); });
-    }
-    stops.clear();
-    return fmt::format("{} {}", crowd_opened_.load(), crowd_closed_.load());
   }
 
   NodeOptions ShardOptions(int32_t id, const std::string& address, std::chrono::milliseconds lease,
@@ -207,10 +184,6 @@ class Driver {
   std::atomic<bool> is_blocked_ = false;
   std::mutex mutex_;
   std::list<std::stop_callback<std::function<void()>>> losses_;  // guarded by mutex_
-  std::atomic<int64_t> crowd_opened_ = 0;
-  std::atomic<int64_t> crowd_closed_ = 0;
-  std::list<ControllerClient> crowd_clients_;
-  std::list<Node> crowd_;
   ControllerClient client_;
   ReplicatedNode counters_;
   Node shards_;
