@@ -234,6 +234,11 @@ class OwnerPlanner {
       if (owners_[index] == partition.leader && !partition.is_reassigning()) {
         continue;
       }
+      // At level 8, an unassigned partition can still name its last owner.
+      if (owners_[index] == kNoOwner && partition.isr.empty() &&
+          image_.features().metadata_level() < kServicesLevel) {
+        continue;
+      }
       if (auto record = ChangePartition({{topic_.id, index}, partition, topic_},
                                         StateFor(owners_[index], index, partition), active_)) {
         records.push_back(*std::move(record));
