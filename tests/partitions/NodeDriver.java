@@ -69,7 +69,9 @@ public final class NodeDriver {
 
   private void work(String callback, String topic) {
     try {
-      Thread.sleep(topic.equals("shards") ? delays.getOrDefault(callback, 0L) : 0);
+      if (topic.equals("shards") && delays.getOrDefault(callback, 0L) > 0) { // sleep(0) yields
+        Thread.sleep(delays.get(callback));
+      }
     } catch (InterruptedException e) {
       throw new IllegalStateException(e);
     }
