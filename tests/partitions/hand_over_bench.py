@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """Measures how long partitions have no owner, with three nodes, three controllers and the default timeouts.
 
-A lost machine is a node whose link is cut and whose process is frozen. etcd takes part if it is installed.
+A lost machine is a frozen node behind a cut relay, which hides it from early fencing. etcd takes part if installed.
 """
 import argparse
 import contextlib
