@@ -1,1 +1,2 @@
-kvorum_library(kvorum_controller DEPS kvorum_metadata kvorum_balance absl::btree)
+file(GLOB_RECURSE sources CONFIGURE_DEPENDS *.cc)
+kvorum_library(kvorum_controller SOURCES ${sources} DEPS kvorum_metadata kvorum_balance absl::btree)

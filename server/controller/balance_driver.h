@@ -10,7 +10,7 @@
 #include "absl/status/statusor.h"
 #include "kvorum/v1/balance.pb.h"
 #include "server/base/time.h"
-#include "server/controller/balance_round.h"
+#include "server/controller/balance/balance_round.h"
 #include "server/controller/plan.h"
 
 namespace kvorum::controller {

@@ -2,7 +2,7 @@
 
 #include <string>
 
-#include "server/controller/balance_view.h"
+#include "server/controller/balance/balance_view.h"
 
 namespace kvorum::controller {
 

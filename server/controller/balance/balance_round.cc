@@ -1,4 +1,4 @@
-#include "server/controller/balance_round.h"
+#include "server/controller/balance/balance_round.h"
 
 #include <fmt/format.h>
 
@@ -7,11 +7,11 @@
 #include <utility>
 
 #include "server/base/errors.h"
-#include "server/controller/balance_status.h"
-#include "server/controller/balance_view.h"
-#include "server/controller/copy_budget.h"
-#include "server/controller/lost_brokers.h"
-#include "server/controller/move_progress.h"
+#include "server/controller/balance/balance_status.h"
+#include "server/controller/balance/balance_view.h"
+#include "server/controller/balance/copy_budget.h"
+#include "server/controller/balance/lost_brokers.h"
+#include "server/controller/balance/move_progress.h"
 #include "server/metadata/balance/throttles.h"
 
 namespace kvorum::controller {

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "client/common/balance/planner.h"
-#include "server/controller/balance_round.h"
+#include "server/controller/balance/balance_round.h"
 
 namespace kvorum::controller {
 

@@ -2,7 +2,7 @@
 
 #include <set>
 
-#include "server/controller/balance_round.h"
+#include "server/controller/balance/balance_round.h"
 
 namespace kvorum::controller {
 

@@ -1,4 +1,4 @@
-#include "server/controller/copy_budget.h"
+#include "server/controller/balance/copy_budget.h"
 
 #include <algorithm>
 #include <cmath>

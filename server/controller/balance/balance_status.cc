@@ -1,4 +1,4 @@
-#include "server/controller/balance_status.h"
+#include "server/controller/balance/balance_status.h"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>

@@ -3,7 +3,7 @@
 #include <cstdint>
 #include <map>
 
-#include "server/controller/balance_view.h"
+#include "server/controller/balance/balance_view.h"
 
 namespace kvorum::controller {
 

@@ -1,4 +1,4 @@
-#include "server/controller/move_progress.h"
+#include "server/controller/balance/move_progress.h"
 
 #include <fmt/format.h>
 
@@ -6,7 +6,7 @@
 #include <optional>
 #include <utility>
 
-#include "server/controller/balance_status.h"
+#include "server/controller/balance/balance_status.h"
 
 namespace kvorum::controller {
 namespace {

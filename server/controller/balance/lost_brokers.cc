@@ -1,11 +1,11 @@
-#include "server/controller/lost_brokers.h"
+#include "server/controller/balance/lost_brokers.h"
 
 #include <fmt/format.h>
 
 #include <algorithm>
 #include <utility>
 
-#include "server/controller/balance_status.h"
+#include "server/controller/balance/balance_status.h"
 #include "server/metadata/brokers/served_topics.h"
 
 namespace kvorum::controller {

@@ -1,4 +1,4 @@
-#include "server/controller/balance_view.h"
+#include "server/controller/balance/balance_view.h"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>

@@ -1,4 +1,4 @@
-#include "server/controller/write_meter.h"
+#include "server/controller/balance/write_meter.h"
 
 #include <chrono>
 #include <cmath>
