@@ -11,7 +11,7 @@
 #include "server/base/errors.h"
 #include "server/bootstrap/kraft_admission.h"
 #include "server/bootstrap/trial_listener.h"
-#include "server/kafka/kraft_files/findings.h"
+#include "server/kafka/properties/findings.h"
 #include "server/kafka/properties/java_options.h"
 #include "server/kafka/properties/property_values.h"
 #include "server/net/listening_sockets.h"

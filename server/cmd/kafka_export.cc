@@ -13,7 +13,7 @@
 #include "server/cmd/recover.h"
 #include "server/cmd/verify.h"
 #include "server/kafka/kraft_files/export.h"
-#include "server/kafka/kraft_files/kafka_text.h"
+#include "server/kafka/properties/kafka_text.h"
 #include "server/metadata/kafka/history_guard.h"
 #include "server/offline/offline_replica.h"
 #include "storage/datadir/export_marker.h"

@@ -6,7 +6,7 @@ set(PARSED_BY
     client/cpp/src/transport_security.cc server/backup/backup_reader.cc server/backup/foreign_format.cc
     server/backup/sha256.cc server/net/listening_sockets.cc
     server/offline/initial_voters.cc server/kafka/wire/codec.cc server/kafka/wire/frame.cc
-    server/kafka/wire/batch_reader.cc server/kafka/kraft_files/kafka_text.cc server/kafka/kraft_files/kraft_log.cc
+    server/kafka/wire/batch_reader.cc server/kafka/properties/kafka_text.cc server/kafka/kraft_files/kraft_log.cc
     server/kafka/kraft_files/kraft_records.cc server/kafka/kraft_files/kraft_state.cc server/kafka/properties/jaas.cc
     server/metadata/configs/broker_config_keys.cc server/metadata/configs/config_keys.cc
     server/metadata/configs/group_config_keys.cc server/metadata/configs/java_syntax.cc

@@ -7,8 +7,8 @@
 
 #include "server/base/crc32c.h"
 #include "server/base/errors.h"
-#include "server/kafka/kraft_files/kafka_text.h"
 #include "server/kafka/kraft_files/kraft_log.h"
+#include "server/kafka/properties/kafka_text.h"
 
 namespace kvorum::fuzz {
 

@@ -11,7 +11,7 @@
 #include <utility>
 
 #include "server/base/errors.h"
-#include "server/kafka/kraft_files/findings.h"
+#include "server/kafka/properties/findings.h"
 #include "server/metadata/request_checks.h"
 
 namespace kvorum::kafka {

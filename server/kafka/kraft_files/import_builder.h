@@ -6,8 +6,8 @@
 #include <string>
 
 #include "kvorum/v1/backup.pb.h"
-#include "server/kafka/kraft_files/controller_properties.h"
 #include "server/kafka/kraft_files/kraft_log.h"
+#include "server/kafka/properties/controller_properties.h"
 #include "server/metadata/metadata_delta.h"
 
 namespace kvorum::kafka {

@@ -8,9 +8,9 @@
 #include <string>
 #include <vector>
 
-#include "server/kafka/kraft_files/findings.h"
 #include "server/kafka/kraft_files/import_builder.h"
 #include "server/kafka/kraft_files/move_rules.h"
+#include "server/kafka/properties/findings.h"
 #include "server/metadata/kafka/kafka_features.h"
 #include "server/metadata/metadata_level.h"
 #include "server/metadata/request_checks.h"

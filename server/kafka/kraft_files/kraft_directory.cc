@@ -26,33 +26,7 @@ namespace {
 
 namespace fs = std::filesystem;
 
-constexpr size_t kMaxPropertiesBytes = size_t{1} << 20;
-constexpr size_t kMaxPropertyCount = 10'000;
 constexpr size_t kMaxLogFileBytes = size_t{2} << 30;  // Kafka's positions have 31 bits
-
-absl::Status Unreadable(const fs::path& path, std::string_view why) {
-  return absl::UnavailableError(fmt::format("cannot read {}: {}", path.string(), why));
-}
-
-absl::StatusOr<std::string> ReadWholeFile(const fs::path& path, size_t max_bytes) {
-  const std::unique_ptr<std::FILE, int (*)(std::FILE*)> file(std::fopen(path.c_str(), "rbe"),
-                                                             &std::fclose);
-  if (file == nullptr) {
-    return Unreadable(path, std::strerror(errno));
-  }
-  std::string bytes;
-  std::string piece(size_t{256} << 10, '\0');
-  while (std::feof(file.get()) == 0) {
-    bytes.append(piece, 0, std::fread(piece.data(), 1, piece.size(), file.get()));
-    if (std::ferror(file.get()) != 0) {
-      return Unreadable(path, std::strerror(errno));
-    }
-    if (bytes.size() > max_bytes) {
-      return Unreadable(path, fmt::format("it is larger than {} MiB", max_bytes >> 20));
-    }
-  }
-  return bytes;
-}
 
 absl::Status ReadSegmentFile(const fs::path& path, int64_t base_offset, bool is_last,
                              KraftLogReader& reader) {
@@ -159,15 +133,6 @@ absl::StatusOr<KraftLog> ReadLogFiles(const LogFiles& files, KraftLogReader::Dep
 }
 
 }  // namespace
-
-absl::StatusOr<Properties> ReadPropertiesFile(const fs::path& path) {
-  KVORUM_ASSIGN_OR_RETURN(const std::string text, ReadWholeFile(path, kMaxPropertiesBytes));
-  Properties properties = ParseProperties(text);
-  if (properties.size() > kMaxPropertyCount) {
-    return Unreadable(path, "it has more than 10,000 properties");
-  }
-  return properties;
-}
 
 absl::StatusOr<KraftDirectory> OpenKraftDirectory(const std::string& path) {
   KraftDirectory directory;

@@ -7,8 +7,8 @@
 
 #include "absl/status/statusor.h"
 #include "server/base/uuid.h"
-#include "server/kafka/kraft_files/kafka_text.h"
 #include "server/kafka/kraft_files/kraft_log.h"
+#include "server/kafka/properties/properties_file.h"
 
 // Reads the files of a KRaft controller. All functions block, and none writes anything.
 namespace kvorum::kafka {
@@ -31,7 +31,5 @@ absl::StatusOr<KraftDirectory> OpenKraftDirectory(const std::string& path);
 
 // Reads the newest complete snapshot and the segments after it. Errors are as in KraftLogReader.
 absl::StatusOr<KraftLog> ReadKraftLog(const KraftDirectory& directory, KraftLogReader::Depth depth);
-
-absl::StatusOr<Properties> ReadPropertiesFile(const std::filesystem::path& path);
 
 }  // namespace kvorum::kafka

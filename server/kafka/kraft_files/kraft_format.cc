@@ -13,7 +13,7 @@
 #include "client/common/text/value_parser.h"
 #include "server/base/errors.h"
 #include "server/base/status_macros.h"
-#include "server/kafka/kraft_files/kafka_text.h"
+#include "server/kafka/properties/kafka_text.h"
 #include "server/kafka/view/records.h"
 #include "server/kafka/wire/batch_builder.h"
 #include "server/kafka/wire/metadata_records.h"

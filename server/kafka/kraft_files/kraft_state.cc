@@ -6,7 +6,7 @@
 #include <variant>
 #include <vector>
 
-#include "server/kafka/kraft_files/kafka_text.h"
+#include "server/kafka/properties/kafka_text.h"
 
 namespace kvorum::kafka {
 namespace {

@@ -6,7 +6,7 @@
 #include <tuple>
 
 #include "server/base/errors.h"
-#include "server/kafka/kraft_files/findings.h"
+#include "server/kafka/properties/findings.h"
 #include "server/kafka/view/log_view.h"
 #include "server/metadata/image_writer.h"
 #include "server/metadata/request_checks.h"

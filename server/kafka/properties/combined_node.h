@@ -3,7 +3,7 @@
 #include <string>
 #include <vector>
 
-#include "server/kafka/kraft_files/kafka_text.h"
+#include "server/kafka/properties/kafka_text.h"
 
 namespace kvorum::kafka {
 

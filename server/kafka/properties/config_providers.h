@@ -1,7 +1,7 @@
 #pragma once
 
 #include "absl/status/statusor.h"
-#include "server/kafka/kraft_files/kafka_text.h"
+#include "server/kafka/properties/kafka_text.h"
 
 namespace kvorum::kafka {
 

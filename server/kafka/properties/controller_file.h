@@ -8,7 +8,7 @@
 #include "kvorum/v1/record.pb.h"
 #include "server/config/config_loader.h"
 #include "server/config/host_port.h"
-#include "server/kafka/kraft_files/kafka_text.h"
+#include "server/kafka/properties/kafka_text.h"
 
 namespace kvorum::kafka {
 

@@ -17,7 +17,6 @@
 #include "server/base/errors.h"
 #include "server/base/status_macros.h"
 #include "server/config/config_loader.h"
-#include "server/kafka/kraft_files/kraft_directory.h"
 #include "server/kafka/properties/config_providers.h"
 #include "server/kafka/properties/jaas.h"
 #include "server/kafka/properties/java_options.h"

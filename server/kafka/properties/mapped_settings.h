@@ -4,7 +4,7 @@
 #include <string>
 
 #include "absl/status/statusor.h"
-#include "server/kafka/kraft_files/kafka_text.h"
+#include "server/kafka/properties/kafka_text.h"
 #include "server/metadata/configs/config_keys.h"
 
 // Translates a controller's properties for Kvorum. An error begins with the property's key.

@@ -7,7 +7,7 @@
 
 #include "absl/status/statusor.h"
 #include "server/config/host_port.h"
-#include "server/kafka/kraft_files/kafka_text.h"
+#include "server/kafka/properties/kafka_text.h"
 
 // Reads single values from a controller's properties. An error begins with the key.
 namespace kvorum::kafka {

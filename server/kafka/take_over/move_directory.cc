@@ -17,8 +17,8 @@
 #include "client/common/text/value_parser.h"
 #include "server/backup/sha256.h"
 #include "server/base/status_macros.h"
-#include "server/kafka/kraft_files/kafka_text.h"
 #include "server/kafka/kraft_files/kraft_directory.h"
+#include "server/kafka/properties/kafka_text.h"
 #include "storage/datadir/small_file.h"
 
 namespace kvorum::kafka {

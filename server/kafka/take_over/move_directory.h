@@ -9,7 +9,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "kvorum/v1/move.pb.h"
-#include "server/kafka/kraft_files/kafka_text.h"
+#include "server/kafka/properties/kafka_text.h"
 #include "server/kafka/take_over/agreement.h"
 
 namespace kvorum::kafka {

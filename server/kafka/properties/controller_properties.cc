@@ -1,4 +1,4 @@
-#include "server/kafka/kraft_files/controller_properties.h"
+#include "server/kafka/properties/controller_properties.h"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
@@ -12,8 +12,8 @@
 #include "client/common/text/value_parser.h"
 #include "server/base/errors.h"
 #include "server/config/settings.h"
-#include "server/kafka/kraft_files/findings.h"
 #include "server/kafka/properties/combined_node.h"
+#include "server/kafka/properties/findings.h"
 #include "server/kafka/properties/mapped_settings.h"
 #include "server/kafka/properties/property_table.h"
 #include "server/kafka/properties/property_values.h"

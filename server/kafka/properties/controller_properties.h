@@ -5,7 +5,7 @@
 
 #include "kvorum/v1/backup.pb.h"
 #include "kvorum/v1/record.pb.h"
-#include "server/kafka/kraft_files/kafka_text.h"
+#include "server/kafka/properties/kafka_text.h"
 #include "server/metadata/configs/config_keys.h"
 #include "server/metadata/limits.h"
 

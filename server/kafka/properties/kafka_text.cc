@@ -1,4 +1,4 @@
-#include "server/kafka/kraft_files/kafka_text.h"
+#include "server/kafka/properties/kafka_text.h"
 
 #include <fmt/format.h>
 
