@@ -7,7 +7,6 @@
 
 #include "server/config/listeners.h"
 #include "server/rpc/compat/library_setup.h"
-#include "server/security/kraft_warnings.h"
 #include "storage/datadir/meta_properties.h"
 
 namespace kvorum {
@@ -26,10 +25,10 @@ std::optional<NodeId> NodeIdOf(const ServerConfig& config) {
 
 std::string OpenDoorWarning(const ServerConfig& config) {
   const SecuritySettings& security = config.security;
-  if (security.kraft.has_value()) {
-    return fmt::format("{}", fmt::join(FindKraftWarnings(security), "; "));
+  if (!security.warnings.empty()) {
+    return fmt::format("{}", fmt::join(security.warnings, "; "));
   }
-  if (!security.accepts_plaintext()) {
+  if (!security.is_open()) {
     return "";
   }
   std::string open;
@@ -78,7 +77,8 @@ rpc::Security::Options SecurityOptionsOf(const ServerConfig& config) {
           .client_host = ClientEndpoint(config).host,
           .controller_host = ControllerEndpoint(config).host,
           .node_id = NodeIdOf(config),
-          .kafka_host = KafkaEndpoint(config).value_or(HostPort()).host};
+          .kafka_host = KafkaEndpoint(config).value_or(HostPort()).host,
+          .shares_port = config.client_listener == config.controller_listener};
 }
 
 }  // namespace kvorum

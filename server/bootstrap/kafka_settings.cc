@@ -5,7 +5,6 @@ namespace kvorum {
 kafka::FrontConfig MakeKafkaConfig(const ServerConfig& config, const MetaProperties& properties,
                                    const AccessPolicy& access) {
   const KafkaSecuritySettings& security = config.security.kafka;
-  const std::optional<KraftSecurity>& kraft = config.security.kraft;
   return {
       .cluster_id = properties.cluster_id,
       .generation = properties.generation,
@@ -19,8 +18,10 @@ kafka::FrontConfig MakeKafkaConfig(const ServerConfig& config, const MetaPropert
                  .sasl_mechanisms = security.sasl_mechanisms,
                  .super_users = security.super_users,
                  .allows_everyone_if_no_acl = security.allows_everyone_if_no_acl,
-                 .follows_kraft = kraft.has_value(),
-                 .plain_passwords = kraft.value_or(KraftSecurity()).plain_passwords},
+                 .always_authorizes_brokers = security.always_authorizes_brokers,
+                 .passwords = config.security.passwords,
+                 .super_users_setting = config.security.names.kafka_super_users,
+                 .mechanisms_setting = config.security.names.sasl_mechanisms},
       .static_configs = config.kafka_static_configs,
       .file_properties = config.kafka_file_properties};
 }

@@ -16,8 +16,14 @@
 namespace kvorum {
 namespace {
 
+tls::Limits LimitsOf(const kafka::ControllerFile& file) {
+  return file.settings.config.security.own.stores.value_or(tls::Stores()).limits;
+}
+
 // Returns true for the only limit with which release 0.2 started.
-bool IsOnlyTls12(const TlsLimits& limits) { return !limits.allows_tls13 && limits.suites.empty(); }
+bool IsOnlyTls12(const tls::Limits& limits) {
+  return !limits.allows_tls13 && limits.suites.empty();
+}
 
 // Returns the one address that Java's InetAddress.getByName chooses, or an empty string.
 std::string JavaAddressOf(const std::string& host, Duration limit) {
@@ -46,7 +52,7 @@ bool KraftAdmission::IsEnforced(const kafka::ControllerFile& file, const v1::Mov
 }
 
 absl::Status KraftAdmission::LimitProcess(const kafka::ControllerFile& file) {
-  const TlsLimits& limits = file.settings.config.security.kraft->tls_limits;
+  const tls::Limits limits = LimitsOf(file);
   const v1::MoveState state =
       kafka::MoveDirectory::Inspect(file.metadata_dir).ReadState().value_or(v1::MoveState());
   return IsOnlyTls12(limits) && !IsEnforced(file, state) ? absl::OkStatus()
@@ -58,7 +64,7 @@ void KraftAdmission::Configure(kafka::Properties stored, const v1::MoveState& cl
   is_enforced_ = IsEnforced(file_, cluster);
   rules_ = kafka::AdmissionRulesOf(file_, stored_);
   // After a faulty change, the file's stores must not return, because they may have a retired CA.
-  if (const auto& own = security_->settings().kraft->own.stores;
+  if (const auto& own = security_->settings().own.stores;
       own.has_value() && (rules_.stores.has_value() || rules_.stored_problems.empty())) {
     security_->SetStores(is_enforced_ ? rules_.stores.value_or(*own) : *own);
   }
@@ -75,7 +81,7 @@ void KraftAdmission::Poll() {
 bool KraftAdmission::ExposesWebUi() const {
   const ServerConfig& config = file_.settings.config;
   return config.http_listener.has_value() && !config.http_page.has_value() && HasHttpPage(config) &&
-         (!config.security.kraft->admits_anonymous() || rules_.addresses != AddressRules());
+         (!config.security.admits_anonymous() || rules_.addresses != AddressRules());
 }
 
 void KraftAdmission::Restrict(ServerConfig& config) const {
@@ -94,7 +100,7 @@ std::vector<std::string> KraftAdmission::IgnoredRules() const {
        {std::pair(rules_.addresses != AddressRules(), "max.connections.per.ip"),
         std::pair(rules_.stores.has_value(), "the key or trust store in the stored configs"),
         std::pair(rules_.max_connections.has_value(), "the listener's max.connections"),
-        std::pair(IsOnlyTls12(security_->settings().kraft->tls_limits), "ssl.enabled.protocols"),
+        std::pair(IsOnlyTls12(LimitsOf(file_)), "ssl.enabled.protocols"),
         std::pair(ExposesWebUi(), "hiding the web UI from unauthenticated clients")}) {
     if (is_set && !is_enforced_) {
       ignored.emplace_back(name);

@@ -89,7 +89,7 @@ absl::StatusOr<kafka::MoveAgreement::Start> ReadMoveStart(const kafka::MoveDirec
 
 // A member answers in both protocols, and a waiting controller only in gRPC.
 bool RunsKraft(const HostPort& address, rpc::Security& security) {
-  return kafka::SpeaksKafka(address, security.settings()) &&
+  return kafka::SpeaksKafka(address, security.settings().own) &&
          absl::IsUnavailable(
              rpc::AskForMoveStatus({address.host, address.port},
                                    ResolveWithin(address.host, address.port, kMoveLookupLimit),
@@ -353,7 +353,7 @@ absl::Status KraftController::Release() {
   std::vector<std::string> problems;
   for (const HostPort& address : OtherAddresses()) {
     absl::StatusOr<kafka::KraftLeader> leader =
-        kafka::AskKraftLeader(address, agreement_.status().cluster_id(), config_.security);
+        kafka::AskKraftLeader(address, agreement_.status().cluster_id(), security_->settings().own);
     if (leader.ok() && !RunsKraft(address, *security_)) {
       leader = absl::UnavailableError("it runs Kvorum");
     }

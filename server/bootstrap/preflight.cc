@@ -120,8 +120,8 @@ class Preflight {
   // A waiting controller sends no gRPC to KRaft, but kvorumctl and the new members do.
   void CheckRequestLimit() {
     constexpr int64_t kPrefaceAsSize = 0x50524920;  // "PRI "
-    const char* key = security_->settings().uses_kraft_sasl() ? "sasl.server.max.receive.size"
-                                                              : "socket.request.max.bytes";
+    const char* key = security_->settings().needs_login() ? "sasl.server.max.receive.size"
+                                                          : "socket.request.max.bytes";
     if (!security_->has_tls() &&
         kafka::WholeProperty(file_.properties, key).value_or(0) >= kPrefaceAsSize) {
       switch_problems_.push_back(fmt::format(
@@ -178,7 +178,7 @@ class Preflight {
 
   void UseStores(const tls::Stores& stores) {
     rpc::Security::Options options = SecurityOptionsOf(file_.settings.config);
-    options.settings.kraft->own.stores = stores;
+    options.settings.own.stores = stores;
     if (auto opened = rpc::Security::Open(std::move(options)); opened.ok()) {
       security_ = *std::move(opened);
     } else {

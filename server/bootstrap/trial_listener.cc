@@ -95,9 +95,7 @@ absl::Status TryBrokerLogin(const std::string& path, const kafka::ControllerFile
   kafka::BrokerConnection connection(is_stopped);
   KVORUM_RETURN_IF_ERROR(connection.Open(endpoint, credentials));
   // In TLS 1.3, only a request shows whether the client's certificate was accepted.
-  SecuritySettings broker;
-  broker.kraft.emplace().own = credentials;
-  return kafka::SpeaksKafka({kTrialHost, port}, broker)
+  return kafka::SpeaksKafka({kTrialHost, port}, credentials)
              ? absl::OkStatus()
              : InvalidRequest("its certificate is refused");
 }

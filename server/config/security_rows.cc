@@ -195,14 +195,17 @@ absl::Status SetAuthentication(const Setting& setting, std::string_view text,
       methods.emplace_back(*known);
     }
   }
-  config.security.kafka.accepts_certificates = std::erase(methods, "mtls") > 0;
+  const bool has_mtls = std::erase(methods, "mtls") > 0;
+  config.security.kafka.client_certificates = !has_mtls         ? ClientCertificates::kIgnored
+                                              : methods.empty() ? ClientCertificates::kRequired
+                                                                : ClientCertificates::kOptional;
   config.security.kafka.sasl_mechanisms = std::move(methods);
   return absl::OkStatus();
 }
 
 std::string GetAuthentication(const ServerConfig& config) {
   std::vector<std::string> methods = config.security.kafka.sasl_mechanisms;
-  if (config.security.kafka.accepts_certificates) {
+  if (config.security.kafka.client_certificates != ClientCertificates::kIgnored) {
     methods.insert(methods.begin(), "mtls");
   }
   return fmt::format("{}", fmt::join(methods, ","));
@@ -215,7 +218,7 @@ absl::Status SetSubjectRules(const Setting& setting, std::string_view text, Serv
         setting, text,
         fmt::format("Kafka's ssl.principal.mapping.rules ({})", MessageOf(rules.status())));
   }
-  config.security.kafka.subject_rules = *std::move(rules);
+  config.security.kafka.naming.rules = *std::move(rules);
   return absl::OkStatus();
 }
 
@@ -284,7 +287,7 @@ constexpr auto kRows = std::to_array<Setting>({
     {.name = "kafka-principal-mapping-rules",
      .help = "Kafka's ssl.principal.mapping.rules for certificates on kafka-listener; empty: "
              "principal-source, principal-map and broker-principal apply",
-     .get = [](const ServerConfig& config) { return config.security.kafka.subject_rules.text(); },
+     .get = [](const ServerConfig& config) { return config.security.kafka.naming.rules.text(); },
      .set = SetSubjectRules},
     {.name = "kafka-super-users",
      .help = "Principals that bypass ACLs in Kafka requests (super.users): User:kafka;User:admin",

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <algorithm>
 #include <functional>
 #include <map>
 #include <optional>
@@ -38,18 +39,30 @@ struct PrincipalRule {
   friend bool operator==(const PrincipalRule&, const PrincipalRule&) = default;
 };
 
-// The settings of the Kafka listener. They apply only if the controller identifies its callers.
-struct KafkaSecuritySettings {
-  std::string tls_directory;  // empty: the same as for gRPC clients
-  bool accepts_certificates = true;
-  std::vector<std::string> sasl_mechanisms;  // with Kafka's names, such as "SCRAM-SHA-512"
-  SubjectRules subject_rules;                // empty: principals are named as for gRPC clients
-  std::vector<std::string> super_users;
-  bool allows_everyone_if_no_acl = false;
-};
-
 // Whether a TLS server asks its clients for a certificate.
 enum class ClientCertificates { kIgnored, kOptional, kRequired };
+
+// Kafka's way to derive a principal from a certificate's subject.
+struct SubjectNaming {
+  SubjectRules rules;  // empty: principal_source and principal_map apply instead
+  size_t min_name_bytes = 1;
+  size_t max_name_bytes = 249;
+};
+
+using PasswordsByUser = std::map<std::string, std::string, std::less<>>;
+
+// The rules for Kafka's protocol. They apply only if the controller identifies its callers.
+struct KafkaSecuritySettings {
+  std::string tls_directory;  // empty: the same certificates as for gRPC clients
+  ClientCertificates client_certificates = ClientCertificates::kRequired;
+  bool rechecks_certificates = true;  // closes a connection whose certificate becomes invalid
+  std::vector<std::string> sasl_mechanisms;  // with Kafka's names, such as "SCRAM-SHA-512"
+  SubjectNaming naming;
+  std::vector<std::string> super_users;
+  bool allows_everyone_if_no_acl = false;
+  // A broker needs its role or an ACL, even if authorization is off or allows everyone.
+  bool always_authorizes_brokers = true;
+};
 
 // The client addresses that may connect.
 struct AddressRules {
@@ -59,69 +72,74 @@ struct AddressRules {
   bool operator==(const AddressRules&) const = default;
 };
 
-// The versions and cipher suites that TLS may use.
-struct TlsLimits {
-  bool allows_tls12 = true;
-  bool allows_tls13 = true;
-  std::vector<std::string> suites = {};  // by their standard names; empty: OpenSSL's defaults
-
-  bool operator==(const TlsLimits&) const = default;
+// The names that settings have in the operator's file, for messages.
+struct SettingNames {
+  std::string_view advertised = "client-advertised and controller-advertised";
+  std::string_view tls_mode = "tls-mode";
+  std::string_view super_users = "super-users";
+  std::string_view kafka_super_users = "kafka-super-users";
+  std::string_view sasl_mechanisms = "kafka-authentication";
+  std::string_view subject_rules = "kafka-principal-mapping-rules";
 };
 
-// The security of a controller that was started from KRaft's properties. Kafka's protocol and gRPC
-// then admit the same callers as KRaft, and no principal has a role because of its name. The SASL
-// mechanisms, mapping rules and super-users are in KafkaSecuritySettings.
-struct KraftSecurity {
-  tls::Credentials own;  // for the listener, and for connections to other controllers
-  ClientCertificates client_certificates = ClientCertificates::kIgnored;
-  std::map<std::string, std::string, std::less<>> plain_passwords;  // by user
-  TlsLimits tls_limits = {};
-
-  bool uses_tls() const { return own.stores.has_value(); }
-  bool uses_sasl() const { return own.login.has_value(); }
-  // Returns true if a client needs neither a certificate nor a password. It is then User:ANONYMOUS.
-  bool admits_anonymous() const {
-    return !uses_sasl() && client_certificates != ClientCertificates::kRequired;
-  }
-  std::string_view protocol() const {
-    if (uses_sasl()) {
-      return uses_tls() ? "SASL_SSL" : "SASL_PLAINTEXT";
-    }
-    return uses_tls() ? "SSL" : "PLAINTEXT";
-  }
-
-  bool operator==(const KraftSecurity&) const = default;
-};
-
-// The settings for TLS, authentication and authorization, as explained in deploy/kvorumd.toml.
-// Plain value.
+// The policy of all listeners: TLS, authentication and authorization. The defaults are those of
+// deploy/kvorumd.toml, and Kafka's properties are translated into other values. Plain value.
 struct SecuritySettings {
-  std::string tls_directory;             // empty: plaintext only
+  // This controller's credentials.
+  std::string tls_directory;
   std::string tls_ca_file;               // empty: ca.crt of tls_directory
   std::string tls_controller_directory;  // empty: as for clients
+  tls::Credentials own;                  // its stores take the place of the directories
+
+  // How clients authenticate.
   TlsMode tls_mode = TlsMode::kRequire;
+  ClientCertificates client_certificates = ClientCertificates::kRequired;  // for gRPC
+  // If set, every client must log in, and PLAIN knows only these users.
+  std::optional<PasswordsByUser> passwords;
 
-  AuthorizationMode authorization = AuthorizationMode::kOff;
-  std::vector<std::string> super_users;  // "User:admin"
-
+  // How principals are named, and which roles their names give. An empty pattern matches none.
+  SubjectNaming naming;
   PrincipalSource principal_source = PrincipalSource::kCommonName;
   std::vector<PrincipalRule> principal_map;  // the first match applies
   std::string broker_principal = "User:broker-*";
   std::string controller_principal = "User:controller-*";  // without '*': all of them share one
 
-  KafkaSecuritySettings kafka;
-  std::optional<KraftSecurity> kraft;  // replaces the TLS directories and the principal settings
+  AuthorizationMode authorization = AuthorizationMode::kOff;
+  std::vector<std::string> super_users;  // "User:admin"
+  bool evaluates_acls_as_kafka = false;  // for gRPC clients too; see Caller::is_kafka
 
-  bool has_tls() const { return kraft.has_value() ? kraft->uses_tls() : !tls_directory.empty(); }
-  bool uses_kraft_sasl() const { return kraft.has_value() && kraft->uses_sasl(); }
+  KafkaSecuritySettings kafka;
+
+  // Only for messages and reports.
+  SettingNames names;
+  std::string kafka_protocol;         // such as SASL_SSL, if the file names one
+  std::vector<std::string> warnings;  // about weak combinations, each with its remedy
+
+  bool has_tls() const { return own.stores.has_value() || !tls_directory.empty(); }
+  bool needs_login() const { return passwords.has_value(); }
   // Returns true if callers have a principal, which can be User:ANONYMOUS.
   bool identifies_callers() const {
-    return has_tls() || uses_kraft_sasl() ||
-           (kraft.has_value() && authorization != AuthorizationMode::kOff);
+    return has_tls() || needs_login() || authorization != AuthorizationMode::kOff;
   }
   bool accepts_plaintext() const { return !has_tls() || tls_mode != TlsMode::kRequire; }
-  // Returns true if connections to other controllers use TLS.
+  bool needs_certificate() const {
+    return !accepts_plaintext() && client_certificates == ClientCertificates::kRequired;
+  }
+  bool admits_anonymous() const { return !needs_login() && !needs_certificate(); }
+  // Returns true if a client without any credentials can change the metadata.
+  bool is_open() const {
+    return admits_anonymous() &&
+           (authorization != AuthorizationMode::kOn || kafka.allows_everyone_if_no_acl ||
+            std::ranges::count(super_users, "User:ANONYMOUS") > 0);
+  }
+  // Returns true if controllers are recognized by their principals. Otherwise every super-user may
+  // vote and forward, or every client if authorization is off.
+  bool names_controllers() const { return !controller_principal.empty(); }
+  // Both describe the connections to other controllers.
   bool connects_with_tls() const { return has_tls() && tls_mode != TlsMode::kAllow; }
+  bool checks_host_names() const {
+    return !own.stores.has_value() || own.stores->checks_host_names;
+  }
 };
 
 // These functions return the spelling that the settings use.

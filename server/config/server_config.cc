@@ -40,16 +40,12 @@ absl::Status CheckKafka(const ServerConfig& config) {
                ? InvalidRequest("kafka-advertised needs kafka-listener")
                : absl::OkStatus();
   }
-  if (config.security.kraft.has_value()) {
-    return absl::OkStatus();  // Kafka's rules apply
-  }
   const KafkaSecuritySettings& kafka = config.security.kafka;
   const std::string_view needs_tls = !kafka.tls_directory.empty()     ? "kafka-tls-directory"
                                      : !kafka.sasl_mechanisms.empty() ? "kafka-authentication"
-                                     : !kafka.subject_rules.empty()
-                                         ? "kafka-principal-mapping-rules"
-                                     : !kafka.super_users.empty() ? "kafka-super-users"
-                                                                  : "";
+                                     : !kafka.naming.rules.empty() ? "kafka-principal-mapping-rules"
+                                     : !kafka.super_users.empty()  ? "kafka-super-users"
+                                                                   : "";
   if (!needs_tls.empty() && !config.security.has_tls()) {
     return InvalidRequest(fmt::format(
         "{} needs tls-directory, because without it no listener authenticates its clients",
@@ -116,7 +112,7 @@ absl::Status CheckAuthorization(const SecuritySettings& security) {
     }
   }
   const std::string_view mode = AuthorizationModeName(security.authorization);
-  if (security.authorization == AuthorizationMode::kOff || security.kraft.has_value()) {
+  if (security.authorization == AuthorizationMode::kOff) {
     return absl::OkStatus();
   }
   if (!security.has_tls()) {

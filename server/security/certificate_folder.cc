@@ -12,7 +12,6 @@
 #include <utility>
 
 #include "client/common/tls/issue.h"
-#include "client/common/tls/java_trust.h"
 #include "server/base/check.h"
 #include "server/base/log.h"
 #include "server/security/tls_context.h"
@@ -98,7 +97,7 @@ CertificateFolder::Fault CertificateFolder::FindFault(const tls::Identity& found
               fmt::format("{}: peers will refuse this certificate: {}", files_.certificate, why)};
     }
   }
-  if (const std::string why = current == nullptr ? "" : FindLostName(found.leaf(), current->leaf());
+  if (const std::string why = current == nullptr ? "" : FindLostName(found, current->leaf());
       !why.empty()) {
     return {Severity::kLosesName,
             fmt::format("{}: peers will refuse this certificate: {}", files_.certificate, why)};
@@ -112,14 +111,14 @@ CertificateFolder::Fault CertificateFolder::FindFault(const tls::Identity& found
 
 // A name that both certificates lack causes only a warning, because the node may work without it,
 // for example if all clients connect through another name.
-std::string CertificateFolder::FindLostName(const tls::Certificate& found,
+std::string CertificateFolder::FindLostName(const tls::Identity& found,
                                             const tls::Certificate& current) const {
   for (const std::string& host : hosts_) {
-    if (tls::CoversHost(current, host) && !tls::CoversHost(found, host)) {
+    if (tls::NamesHost(found, current, host) && !tls::NamesHost(found, found.leaf(), host)) {
       return fmt::format("it does not name the advertised host {}", host);
     }
   }
-  return check_owner_ && check_owner_(current).empty() ? check_owner_(found) : "";
+  return check_owner_ && check_owner_(current).empty() ? check_owner_(found.leaf()) : "";
 }
 
 void CertificateFolder::SetFiles(tls::IdentityFiles files) {
@@ -184,7 +183,7 @@ void CertificateFolder::Publish(tls::Identity found) {
 
 void CertificateFolder::LogWarnings(const tls::Identity& found) const {
   for (const std::string& host : hosts_) {
-    if (!(found.follows_java ? tls::CoversHostForJava : tls::CoversHost)(found.leaf(), host)) {
+    if (!tls::NamesHost(found, found.leaf(), host)) {
       LogWarning("tls",
                  "{} does not name {}, the advertised host, so peers will refuse this node. Add "
                  "the host to the certificate, or set client-advertised and controller-advertised",

@@ -81,7 +81,7 @@ class CertificateFolder {
 
   // Returns the worst fault of `found` as a replacement for `current`, which may be null.
   Fault FindFault(const tls::Identity& found, const tls::Identity* current, tls::Time now) const;
-  std::string FindLostName(const tls::Certificate& found, const tls::Certificate& current) const;
+  std::string FindLostName(const tls::Identity& found, const tls::Certificate& current) const;
   void Publish(tls::Identity found) REQUIRES_LOCK(look_mutex_) EXCLUDES_LOCK(mutex_);
   void LogWarnings(const tls::Identity& found) const;
   void RemindOfEnd(tls::Time now) REQUIRES_LOCK(look_mutex_) EXCLUDES_LOCK(mutex_);

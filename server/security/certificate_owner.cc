@@ -17,8 +17,7 @@ namespace kvorum {
 namespace {
 
 constexpr std::string_view kUser = "User:";
-constexpr size_t kMaxNameBytes = 249;
-constexpr size_t kMaxKraftNameBytes = 1'000;
+constexpr size_t kShownSubjectBytes = 249;
 
 std::vector<std::string> FieldsOf(const tls::Certificate& certificate, PrincipalSource source) {
   switch (source) {
@@ -35,12 +34,12 @@ std::vector<std::string> FieldsOf(const tls::Certificate& certificate, Principal
 }
 
 // Returns why `name` is not a valid principal name, or an empty string.
-std::string_view FaultOfName(std::string_view name, bool follows_kraft = false) {
-  if (name.empty() && !follows_kraft) {
+std::string FaultOfName(std::string_view name, const SubjectNaming& limits = {}) {
+  if (name.size() < limits.min_name_bytes) {
     return "is empty";
   }
-  if (name.size() > (follows_kraft ? kMaxKraftNameBytes : kMaxNameBytes)) {
-    return follows_kraft ? "is longer than 1,000 bytes" : "is longer than 249 bytes";
+  if (name.size() > limits.max_name_bytes) {
+    return fmt::format("is longer than {} bytes", limits.max_name_bytes);
   }
   if (!IsUtf8(name) || std::any_of(name.begin(), name.end(), absl::ascii_iscntrl) ||
       name.find("\xc2\x85") != std::string_view::npos) {  // U+0085 is also a line break
@@ -78,13 +77,8 @@ std::string PrincipalOf(std::string_view name, std::string_view other_spelling,
 // Adds the roles that the settings give to `principal`.
 void AddRoles(std::string_view principal, const SecuritySettings& settings,
               CertificateOwner& owner) {
-  const std::vector<std::string>& super_users =
-      settings.kraft.has_value() ? settings.kafka.super_users : settings.super_users;
-  if (std::ranges::find(super_users, principal) != super_users.end()) {
+  if (std::ranges::count(settings.super_users, principal) > 0) {
     owner.is_super_user = true;
-  }
-  if (settings.kraft.has_value()) {
-    return;  // Kafka gives no role to a name
   }
   if (const std::optional<int32_t> id = IdIn(principal, settings.broker_principal)) {
     owner.broker_id = BrokerId(*id);
@@ -99,6 +93,24 @@ void AddRoles(std::string_view principal, const SecuritySettings& settings,
   }
 }
 
+// Returns an owner without roles.
+Reading<CertificateOwner> OwnerBySubject(const tls::Certificate& certificate,
+                                         const SubjectNaming& naming, const SettingNames& names) {
+  const std::string subject = tls::KafkaSubjectOf(certificate);
+  const absl::StatusOr<std::string> name = naming.rules.Apply(subject);
+  if (!name.ok()) {
+    return {{},
+            fmt::format("{} cannot map the subject {:?}: {}", names.subject_rules,
+                        CutText(subject, kShownSubjectBytes), MessageOf(name.status()))};
+  }
+  if (const std::string fault = FaultOfName(*name, naming); !fault.empty()) {
+    return {{}, fmt::format("the name from {} {}", names.subject_rules, fault)};
+  }
+  CertificateOwner owner;
+  owner.principal = fmt::format("{}{}", kUser, *name);
+  return {std::move(owner), ""};
+}
+
 }  // namespace
 
 CertificateOwner OwnerOfPrincipal(std::string_view principal, const SecuritySettings& settings) {
@@ -110,6 +122,13 @@ CertificateOwner OwnerOfPrincipal(std::string_view principal, const SecuritySett
 
 Reading<CertificateOwner> OwnerOf(const tls::Certificate& certificate,
                                   const SecuritySettings& settings) {
+  if (!settings.naming.rules.empty()) {
+    Reading<CertificateOwner> owner = OwnerBySubject(certificate, settings.naming, settings.names);
+    if (owner.value.has_value()) {
+      AddRoles(owner.value->principal, settings, *owner.value);
+    }
+    return owner;
+  }
   const std::string_view source = PrincipalSourceName(settings.principal_source);
   const std::vector<std::string> fields = FieldsOf(certificate, settings.principal_source);
   if (fields.size() != 1) {
@@ -124,7 +143,7 @@ Reading<CertificateOwner> OwnerOf(const tls::Certificate& certificate,
       name = std::move(subject);
     }
   }
-  if (const std::string_view fault = FaultOfName(name); !fault.empty()) {
+  if (const std::string fault = FaultOfName(name); !fault.empty()) {
     return {{}, fmt::format("the {} of the certificate {}", source, fault)};
   }
   const auto fault_of = [](std::string_view principal) {
@@ -133,7 +152,7 @@ Reading<CertificateOwner> OwnerOf(const tls::Certificate& certificate,
   const std::string alias = PrincipalOf(earlier, earlier, settings.principal_map);
   const std::string mapped = PrincipalOf(name, earlier, settings.principal_map);
   CertificateOwner owner = OwnerOfPrincipal(fault_of(mapped).empty() ? mapped : alias, settings);
-  if (const std::string_view fault = fault_of(owner.principal); !fault.empty()) {
+  if (const std::string fault = fault_of(owner.principal); !fault.empty()) {
     return {{}, fmt::format("the result of principal-map for the {} {}", source, fault)};
   }
   if (alias != owner.principal && fault_of(alias).empty()) {
@@ -145,23 +164,9 @@ Reading<CertificateOwner> OwnerOf(const tls::Certificate& certificate,
 
 Reading<CertificateOwner> KafkaOwnerOf(const tls::Certificate& certificate,
                                        const SecuritySettings& settings) {
-  if (settings.kafka.subject_rules.empty()) {
-    return OwnerOf(certificate, settings);
-  }
-  const std::string subject = tls::KafkaSubjectOf(certificate);
-  const absl::StatusOr<std::string> name = settings.kafka.subject_rules.Apply(subject);
-  if (!name.ok()) {
-    return {{},
-            fmt::format("kafka-principal-mapping-rules cannot map the subject {:?}: {}",
-                        CutText(subject, kMaxNameBytes), MessageOf(name.status()))};
-  }
-  if (const std::string_view fault = FaultOfName(*name, settings.kraft.has_value());
-      !fault.empty()) {
-    return {{}, fmt::format("the name from kafka-principal-mapping-rules {}", fault)};
-  }
-  CertificateOwner owner;
-  owner.principal = fmt::format("{}{}", kUser, *name);
-  return {std::move(owner), ""};
+  return settings.kafka.naming.rules.empty()
+             ? OwnerOf(certificate, settings)
+             : OwnerBySubject(certificate, settings.kafka.naming, settings.names);
 }
 
 }  // namespace kvorum

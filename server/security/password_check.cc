@@ -18,8 +18,8 @@ bool Enables(const SecuritySettings& settings, std::string_view mechanism) {
 }
 
 bool MatchesPlain(const SecuritySettings& settings, const tls::Login& login) {
-  const auto found = settings.kraft->plain_passwords.find(login.user);
-  return Enables(settings, "PLAIN") && found != settings.kraft->plain_passwords.end() &&
+  const auto found = settings.passwords->find(login.user);
+  return Enables(settings, "PLAIN") && found != settings.passwords->end() &&
          IsSamePassword(found->second, login.password);
 }
 

@@ -28,8 +28,8 @@ absl::Status SetOpenSslDefaults(const std::string& lines) {
 
 }  // namespace
 
-absl::Status LimitTlsOfProcess(const TlsLimits& limits) {
-  if (limits == TlsLimits()) {
+absl::Status LimitTlsOfProcess(const tls::Limits& limits) {
+  if (limits == tls::Limits()) {
     return absl::OkStatus();
   }
   std::vector<std::string_view> for_tls12;

@@ -102,7 +102,6 @@ ARROWS = {
                              "client/common/scram", "server/security/tls_context.h", TLS], NO_IO_LIBRARIES + NO_ASIO),
     "server/admin": (["server/base", "server/config", "server/runtime", "server/node", "server/net", "server/rpc",
                       "server/metadata", "server/observability", "storage/datadir", "kvorum/v1", TEXT, HEALTH,
-                      "server/security/kraft_warnings.h",
                       "server/controller/balance_driver.h"],
                      NO_ROCKSDB + NO_SPDLOG),
     # It stands outside the controllers, as their client; only server/cmd may include it.

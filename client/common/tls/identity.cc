@@ -311,6 +311,10 @@ Reading<Identity> ReadIdentity(const IdentityFiles& files) {
   return {std::move(identity), ""};
 }
 
+bool NamesHost(const Identity& own, const Certificate& certificate, const std::string& host) {
+  return own.follows_java ? CoversHostForJava(certificate, host) : CoversHost(certificate, host);
+}
+
 Verification VerifyPeer(const Identity& own, const std::vector<Certificate>& chain, Role role,
                         Time now) {
   Verification result = own.follows_java ? VerifyAsJava(chain, own.authorities, role, now)

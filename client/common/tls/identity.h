@@ -58,6 +58,9 @@ std::string StampOf(const IdentityFiles& files);
 // the key does not match the certificate. It does not check validity periods; use VerifyPeer.
 Reading<Identity> ReadIdentity(const IdentityFiles& files);
 
+// Returns true if `certificate` is valid for `host`, by the rules that apply to `own`.
+bool NamesHost(const Identity& own, const Certificate& certificate, const std::string& host);
+
 // Verifies `chain` as Verify does, against the CAs and the revocation lists of `own`.
 Verification VerifyPeer(const Identity& own, const std::vector<Certificate>& chain, Role role,
                         Time now);

@@ -2,6 +2,7 @@
 
 #include <optional>
 #include <string>
+#include <vector>
 
 // The credentials that Kafka's properties describe, as plain values. They contain passwords, so
 // never print them.
@@ -21,12 +22,22 @@ struct Store {
   }
 };
 
+// The versions and cipher suites that TLS may use.
+struct Limits {
+  bool allows_tls12 = true;
+  bool allows_tls13 = true;
+  std::vector<std::string> suites = {};  // by their standard names; empty: OpenSSL's defaults
+
+  bool operator==(const Limits&) const = default;
+};
+
 struct Stores {
   Store keys;
   std::string key_password;  // empty: the password of `keys`
   Store trusted;             // empty: the CAs of the operating system
   bool checks_host_names = true;
   std::string revocation_file = {};  // PEM revocation lists; empty: none
+  Limits limits = {};
 
   bool operator==(const Stores&) const = default;
 };

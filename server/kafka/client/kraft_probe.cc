@@ -17,28 +17,28 @@ struct ControllerClusterRequest : DescribeClusterRequest {
 };
 
 absl::Status OpenAsController(BrokerConnection& connection, const HostPort& address,
-                              const SecuritySettings& security) {
+                              const tls::Credentials& own) {
   v1::Endpoint endpoint;
   endpoint.set_host(address.host);
   endpoint.set_port(address.port);
-  return connection.Open(endpoint, security.kraft.value_or(KraftSecurity()).own);
+  return connection.Open(endpoint, own);
 }
 
 }  // namespace
 
-bool SpeaksKafka(const HostPort& address, const SecuritySettings& security) {
+bool SpeaksKafka(const HostPort& address, const tls::Credentials& own) {
   const std::atomic<bool> is_stopped = false;
   BrokerConnection connection(is_stopped);
-  return OpenAsController(connection, address, security).ok() &&
+  return OpenAsController(connection, address, own).ok() &&
          connection.Call(ApiVersionsRequest(), /*version=*/0).ok();
 }
 
 absl::StatusOr<KraftLeader> AskKraftLeader(const HostPort& address, const std::string& cluster_id,
-                                           const SecuritySettings& security) {
+                                           const tls::Credentials& own) {
   constexpr int8_t kControllerEndpoints = 2;
   const std::atomic<bool> is_stopped = false;
   BrokerConnection connection(is_stopped);
-  KVORUM_RETURN_IF_ERROR(OpenAsController(connection, address, security));
+  KVORUM_RETURN_IF_ERROR(OpenAsController(connection, address, own));
   ControllerClusterRequest describe;
   describe.endpoint_type = kControllerEndpoints;
   KVORUM_ASSIGN_OR_RETURN(const DescribeClusterResponse cluster, connection.Call(describe));

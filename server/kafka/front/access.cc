@@ -65,7 +65,7 @@ CallerPtr MakeCaller(const AccessConfig& config, std::string principal, std::str
              .is_kafka = true,
              .is_allowed_without_acl = config.allows_everyone_if_no_acl,
              .principal_alias = std::move(alias),
-             .may_be_broker_without_acl = config.follows_kraft});
+             .may_be_broker_without_acl = !config.always_authorizes_brokers});
 }
 
 absl::StatusOr<CallerPtr> ForwardedCaller(const AccessConfig& config,
@@ -93,7 +93,7 @@ absl::StatusOr<CallerPtr> ForwardedCaller(const AccessConfig& config,
 
 bool MayActAsBroker(const ClusterState& state, const Caller& caller,
                     std::optional<BrokerId> broker) {
-  if (state.config.access.follows_kraft && !state.config.access.policy.is_on()) {
+  if (!state.config.access.always_authorizes_brokers && !state.config.access.policy.is_on()) {
     return true;
   }
   return Authorizer(*state.image.acls, caller)

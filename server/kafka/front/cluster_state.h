@@ -27,10 +27,11 @@ struct AccessConfig {
   std::vector<std::string> sasl_mechanisms{};  // with Kafka's names
   std::vector<std::string> super_users{};
   bool allows_everyone_if_no_acl = false;
-  // Set if the controller was started from KRaft's properties. The listener then has none of
-  // Kvorum's stricter rules, and PLAIN knows only the users in `plain_passwords`.
-  bool follows_kraft = false;
-  std::map<std::string, std::string, std::less<>> plain_passwords{};
+  // SecuritySettings describes the following fields.
+  bool always_authorizes_brokers = true;
+  std::optional<std::map<std::string, std::string, std::less<>>> passwords{};
+  std::string_view super_users_setting{};
+  std::string_view mechanisms_setting{};
 };
 
 // The settings of the Kafka listener.

@@ -32,13 +32,13 @@ void Logins::OnConnected(ConnectionId connection, const Origin& origin) {
   Peer& peer = logins_[connection].peer;
   peer.address = origin.address;
   const AccessConfig& access = state_.config.access;
-  if (access.follows_kraft && !access.sasl_mechanisms.empty()) {
+  if (access.passwords.has_value()) {
     return;  // a certificate does not replace the login
   }
   if (!origin.principal.empty()) {
     peer.caller =
         MakeCaller(access, origin.principal, origin.address, origin.broker, origin.principal_alias);
-  } else if (access.follows_kraft && access.is_secured) {
+  } else if (access.is_secured && access.sasl_mechanisms.empty()) {
     // If a certificate is required, the TLS handshake has refused a client without one.
     peer.caller = MakeCaller(access, "User:ANONYMOUS", origin.address);
   }
@@ -54,10 +54,9 @@ void Logins::Handle(const ExchangePtr<SaslHandshakeRequest>& call) {
     host_->CloseAfterResponse(call->connection, "a SASL handshake must precede other requests");
   } else if (std::find(mechanisms.begin(), mechanisms.end(), wanted) == mechanisms.end()) {
     call->response.error_code = GetErrorInfo(ErrorReason::UNSUPPORTED_SASL_MECHANISM).kafka_code;
-    host_->CloseAfterResponse(
-        call->connection, fmt::format("the SASL mechanism {} is not in {}", ShownText(wanted),
-                                      state_.config.access.follows_kraft ? "sasl.enabled.mechanisms"
-                                                                         : "kafka-authentication"));
+    host_->CloseAfterResponse(call->connection,
+                              fmt::format("the SASL mechanism {} is not in {}", ShownText(wanted),
+                                          state_.config.access.mechanisms_setting));
   } else {
     // As in Kafka, the SASL user takes the place of the certificate's principal.
     login.peer.caller = nullptr;
@@ -98,7 +97,8 @@ std::vector<Logins::Credential> Logins::CredentialsOf(const Login& login) const 
 }
 
 bool Logins::UsesJaas(const Login& login) const {
-  return state_.config.access.follows_kraft && login.mechanism == v1::SCRAM_MECHANISM_UNSPECIFIED;
+  return state_.config.access.passwords.has_value() &&
+         login.mechanism == v1::SCRAM_MECHANISM_UNSPECIFIED;
 }
 
 void Logins::CheckPassword(const Authentication& call, Login& login) {
@@ -108,7 +108,7 @@ void Logins::CheckPassword(const Authentication& call, Login& login) {
   }
   login.user = std::move(token->user);
   if (UsesJaas(login)) {
-    const auto& passwords = state_.config.access.plain_passwords;
+    const auto& passwords = *state_.config.access.passwords;
     const auto known = passwords.find(login.user);
     if (known == passwords.end()) {
       return Fail(call, login, kNoJaasUser);

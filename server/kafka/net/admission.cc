@@ -10,20 +10,6 @@
 #include "server/security/tls_context.h"
 
 namespace kvorum::kafka {
-namespace {
-
-ClientCertificates ClientCertificatesOf(const SecuritySettings& security) {
-  if (security.kraft.has_value()) {
-    return security.kraft->client_certificates;
-  }
-  if (!security.kafka.accepts_certificates) {
-    return ClientCertificates::kIgnored;
-  }
-  return security.kafka.sasl_mechanisms.empty() ? ClientCertificates::kRequired
-                                                : ClientCertificates::kOptional;
-}
-
-}  // namespace
 
 Admission::Admission(const KafkaListener::Options& options, BudgetRegistry* budgets)
     : security_(options.security),
@@ -43,7 +29,7 @@ Admission::Admission(const KafkaListener::Options& options, BudgetRegistry* budg
                 .max_bytes = kMaxBufferedBytes},
                budgets) {
   if (options.certificates != nullptr) {
-    tls_.emplace(options.certificates, ClientCertificatesOf(security_));
+    tls_.emplace(options.certificates, security_.kafka.client_certificates);
   }
 }
 
@@ -57,7 +43,7 @@ void Admission::ShareUsers(const std::vector<Fact>& facts) const {
 
 absl::StatusOr<SslHandle> Admission::Accept(const std::string& address, TimePoint now,
                                             Ticket& ticket) {
-  const bool needs_login = tls_.has_value() || security_.uses_kraft_sasl();
+  const bool needs_login = tls_.has_value() || security_.needs_login();
   Budget& budget = needs_login ? logins_ : connections_;
   KVORUM_ASSIGN_OR_RETURN(ticket.connection, budget.Acquire({.name = address}));
   if (needs_login) {
@@ -85,10 +71,10 @@ absl::Status Admission::Identify(const SSL& session, Ticket& ticket, Origin& ori
     return InvalidRequest(fault);
   }
   ticket.first_to_expire = FirstToExpireOf(ticket.chain->chain());
-  if (security_.kraft.has_value()) {
-    ticket.chain = nullptr;  // KRaft keeps a connection whose certificate expires
+  if (!security_.kafka.rechecks_certificates) {
+    ticket.chain = nullptr;
   }
-  if (security_.uses_kraft_sasl()) {
+  if (security_.needs_login()) {
     return absl::OkStatus();  // the login names the principal
   }
   const Reading<CertificateOwner> owner = KafkaOwnerOf(sent.front(), security_);

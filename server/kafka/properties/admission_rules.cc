@@ -54,15 +54,15 @@ void FindTlsProviders(const ControllerFile& file, std::vector<std::string>& prob
 
 void ApplyStoredStores(const ControllerFile& file, const Properties& merged,
                        AdmissionRules& rules) {
-  const KraftSecurity& kraft = *file.settings.config.security.kraft;
+  const SecuritySettings& security = file.settings.config.security;
   const absl::StatusOr<tls::Stores> stores =
       ListenerStoresOf(fmt::format("the stored configs of node {}", file.node_id), merged,
                        file.listeners.front().prefix());
   if (!stores.ok()) {
     rules.stored_problems.push_back(MessageOf(stores.status()));
-  } else if (stores->trusted.empty() && !kraft.own.stores->trusted.empty()) {
+  } else if (stores->trusted.empty() && !security.own.stores->trusted.empty()) {
     rules.stored_problems.push_back(stores->trusted.origin + " is empty");
-  } else if (*stores != kraft.own.stores) {
+  } else if (*stores != security.own.stores) {
     rules.stores = *stores;
   }
 }
@@ -92,11 +92,11 @@ Properties StoredAdmissionConfigs(const ControllerFile& file, const ConfigsImage
 }
 
 AdmissionRules AdmissionRulesOf(const ControllerFile& file, const Properties& stored) {
-  const KraftSecurity& kraft = *file.settings.config.security.kraft;
+  const SecuritySettings& security = file.settings.config.security;
   Properties merged = stored;
   merged.insert(file.properties.begin(), file.properties.end());
   AdmissionRules rules;
-  rules.file_problems = FindAdmissionOptions(kraft);
+  rules.file_problems = FindAdmissionOptions(security);
   const auto apply = [&rules](const Properties& properties, std::vector<std::string>& problems) {
     if (const absl::StatusOr<AddressRules> addresses = AddressRulesOf(properties); addresses.ok()) {
       rules.addresses = *addresses;
@@ -111,7 +111,7 @@ AdmissionRules AdmissionRulesOf(const ControllerFile& file, const Properties& st
   rules.max_connections =
       WholeProperty(file.properties, file.listeners.front().prefix() + "max.connections")
           .value_or(std::nullopt);
-  if (kraft.uses_tls()) {
+  if (security.has_tls()) {
     FindTlsProviders(file, rules.file_problems);
     ApplyStoredStores(file, merged, rules);
   }

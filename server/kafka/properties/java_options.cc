@@ -49,21 +49,21 @@ std::optional<std::string> FindJaasFile() {
   return path.empty() ? std::nullopt : std::optional(path);
 }
 
-std::vector<std::string> FindAdmissionOptions(const KraftSecurity& security) {
+std::vector<std::string> FindAdmissionOptions(const SecuritySettings& security) {
   const re2::RE2 limits_tls(R"(@.*|-XX:VMOptionsFile|-Djava\.security\.properties|)"
                             R"(-Djdk\.tls\.(namedGroups|maxCertificateChainLength|)"
                             R"(server\.(protocols|cipherSuites|SignatureSchemes|maxInbound.*)))");
   std::vector<std::string> found;
   for (const auto& [name, option] : ReadJavaOptions()) {
     if (name == "-Dcom.sun.net.ssl.checkRevocation" &&
-        absl::AsciiStrToLower(option.value) == "true" && security.uses_tls() &&
+        absl::AsciiStrToLower(option.value) == "true" && security.has_tls() &&
         security.own.stores->revocation_file.empty()) {
       found.push_back(
           fmt::format("{} has {}, but Kvorum neither downloads revocation lists nor uses OCSP. "
                       "Keep the lists in a PEM file, and name it in kvorum.revocation-lists",
                       option.variable, name));
     } else if (name == "-Djava.security.policy" ||
-               (security.uses_tls() && re2::RE2::FullMatch(name, limits_tls))) {
+               (security.has_tls() && re2::RE2::FullMatch(name, limits_tls))) {
       found.push_back(
           fmt::format("{} has {}, which can restrict KRaft's clients and has no effect on Kvorum. "
                       "Express any such restriction in the properties file, and remove the option",

@@ -14,7 +14,7 @@ namespace kvorum::kafka {
 std::optional<std::string> FindJaasFile();
 
 // Describes each option that decides under KRaft who is admitted, and that Kvorum cannot apply.
-std::vector<std::string> FindAdmissionOptions(const KraftSecurity& security);
+std::vector<std::string> FindAdmissionOptions(const SecuritySettings& security);
 
 // Returns advice on metrics if the JVM would have offered them through an agent or a JMX port.
 std::optional<std::string> FindMonitoringWarning();

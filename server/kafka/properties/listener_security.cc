@@ -22,6 +22,7 @@
 #include "server/kafka/properties/java_options.h"
 #include "server/kafka/properties/property_table.h"
 #include "server/kafka/properties/property_values.h"
+#include "server/kafka/properties/security_warnings.h"
 
 namespace kvorum::kafka {
 namespace {
@@ -102,6 +103,10 @@ absl::StatusOr<tls::Stores> StoresOf(const SecurityProperties& properties) {
   stores.key_password = properties.Get("ssl.key.password");
   stores.checks_host_names =
       !properties.Get("ssl.endpoint.identification.algorithm", "https").empty();
+  const std::vector<std::string> versions = SplitList(properties.Get("ssl.enabled.protocols"));
+  stores.limits = {.allows_tls12 = versions.empty() || IsAmong(versions, "TLSv1.2"),
+                   .allows_tls13 = versions.empty() || IsAmong(versions, "TLSv1.3"),
+                   .suites = SplitList(properties.Get("ssl.cipher.suites"))};
   return stores;
 }
 
@@ -177,11 +182,28 @@ tls::Login LoginIn(const std::vector<JaasModule>& modules) {
   return {};
 }
 
+// Returns the policy of a KRaft controller that has no security properties.
+SecuritySettings KraftDefaults() {
+  SecuritySettings settings;
+  settings.client_certificates = ClientCertificates::kIgnored;
+  settings.broker_principal.clear();
+  settings.controller_principal.clear();
+  settings.evaluates_acls_as_kafka = true;
+  settings.kafka.rechecks_certificates = false;
+  settings.kafka.always_authorizes_brokers = false;
+  settings.names = {.advertised = "advertised.listeners",
+                    .tls_mode = "listener.security.protocol.map",
+                    .super_users = "super.users",
+                    .kafka_super_users = "super.users",
+                    .sasl_mechanisms = "sasl.enabled.mechanisms",
+                    .subject_rules = "ssl.principal.mapping.rules"};
+  return settings;
+}
+
 absl::Status ApplyTls(const SecurityProperties& properties, bool uses_sasl,
                       SecuritySettings& settings) {
   constexpr std::string_view kClientAuth = "ssl.client.auth";
-  KraftSecurity& kraft = *settings.kraft;
-  KVORUM_ASSIGN_OR_RETURN(kraft.own.stores, StoresOf(properties));
+  KVORUM_ASSIGN_OR_RETURN(settings.own.stores, StoresOf(properties));
   // On a SASL_SSL listener, only the prefixed key applies (KIP-684).
   const std::string client_auth = uses_sasl && !properties.HasPrefixed(kClientAuth)
                                       ? "none"
@@ -189,18 +211,14 @@ absl::Status ApplyTls(const SecurityProperties& properties, bool uses_sasl,
   if (client_auth != "none" && client_auth != "requested" && client_auth != "required") {
     return properties.Refuse(kClientAuth, "must be required, requested or none");
   }
-  kraft.client_certificates = client_auth == "required"    ? ClientCertificates::kRequired
-                              : client_auth == "requested" ? ClientCertificates::kOptional
-                                                           : ClientCertificates::kIgnored;
-  if (client_auth != "none" && kraft.own.stores->trusted.empty()) {
+  settings.client_certificates = client_auth == "required"    ? ClientCertificates::kRequired
+                                 : client_auth == "requested" ? ClientCertificates::kOptional
+                                                              : ClientCertificates::kIgnored;
+  if (client_auth != "none" && settings.own.stores->trusted.empty()) {
     return properties.Refuse("ssl.truststore.location",
                              "must be set, because ssl.client.auth asks for certificates");
   }
-  const std::vector<std::string> versions = SplitList(properties.Get("ssl.enabled.protocols"));
-  kraft.tls_limits = {.allows_tls12 = versions.empty() || IsAmong(versions, "TLSv1.2"),
-                      .allows_tls13 = versions.empty() || IsAmong(versions, "TLSv1.3"),
-                      .suites = SplitList(properties.Get("ssl.cipher.suites"))};
-  if (!kraft.tls_limits.allows_tls12 && !kraft.tls_limits.allows_tls13) {
+  if (!settings.own.stores->limits.allows_tls12 && !settings.own.stores->limits.allows_tls13) {
     return properties.Refuse("ssl.enabled.protocols", "must include TLSv1.2 or TLSv1.3");
   }
   constexpr std::string_view kRules = "ssl.principal.mapping.rules";
@@ -209,7 +227,7 @@ absl::Status ApplyTls(const SecurityProperties& properties, bool uses_sasl,
   if (!rules.ok() || rules->empty()) {
     return properties.Refuse(kRules, "is invalid: " + MessageOf(rules.status()));
   }
-  settings.kafka.subject_rules = *std::move(rules);
+  settings.naming = {.rules = *std::move(rules), .min_name_bytes = 0, .max_name_bytes = 1'000};
   return absl::OkStatus();
 }
 
@@ -254,15 +272,16 @@ absl::Status ApplySasl(const SecurityProperties& properties, const std::string& 
   KVORUM_ASSIGN_OR_RETURN(const std::vector<JaasModule> modules,
                           ModulesOf(properties, properties.Prefixed("plain.sasl.jaas.config"),
                                     {listener + ".KafkaServer", "KafkaServer"}));
+  settings.passwords.emplace();
   constexpr std::string_view kUserOption = "user_";
   for (const JaasModule& module : modules) {
     for (const auto& [key, value] : module.options) {
       if (module.class_name == kPlainModule && key.starts_with(kUserOption)) {
-        settings.kraft->plain_passwords.emplace(key.substr(kUserOption.size()), value);
+        settings.passwords->emplace(key.substr(kUserOption.size()), value);
       }
     }
   }
-  settings.kraft->own.login = LoginIn(modules);
+  settings.own.login = LoginIn(modules);
   return absl::OkStatus();
 }
 
@@ -275,7 +294,7 @@ void ApplyAuthorizer(const Properties& properties, SecuritySettings& settings) {
   std::istringstream users(PropertyOr(properties, "super.users"));
   for (std::string user; std::getline(users, user, ';');) {
     if (!Trim(user).empty()) {
-      settings.kafka.super_users.emplace_back(Trim(user));
+      settings.super_users.emplace_back(Trim(user));
     }
   }
   settings.kafka.allows_everyone_if_no_acl =
@@ -285,23 +304,22 @@ void ApplyAuthorizer(const Properties& properties, SecuritySettings& settings) {
 // Reads the stores, and returns the name under which this controller's own listener would know it.
 // Returns nullopt if that listener would refuse it.
 absl::StatusOr<std::optional<std::string>> OwnUserOf(const SecuritySettings& settings) {
-  const KraftSecurity& kraft = *settings.kraft;
   std::optional<std::string> user = "ANONYMOUS";
-  if (kraft.uses_tls()) {
-    const Reading<tls::Identity> identity = tls::ReadIdentity(tls::FilesOf(*kraft.own.stores));
+  if (settings.has_tls()) {
+    const Reading<tls::Identity> identity = tls::ReadIdentity(tls::FilesOf(*settings.own.stores));
     if (!identity.value.has_value()) {
       return InvalidRequest(identity.why);
     }
-    if (kraft.client_certificates != ClientCertificates::kIgnored) {
+    if (settings.client_certificates != ClientCertificates::kIgnored) {
       const absl::StatusOr<std::string> name =
-          settings.kafka.subject_rules.Apply(tls::KafkaSubjectOf(identity.value->leaf()));
+          settings.naming.rules.Apply(tls::KafkaSubjectOf(identity.value->leaf()));
       user = name.ok() ? std::optional(*name) : std::nullopt;
     }
   }
-  if (kraft.uses_sasl()) {
-    const auto known = kraft.plain_passwords.find(kraft.own.login->user);
-    const bool is_admitted = known != kraft.plain_passwords.end() &&
-                             known->second == kraft.own.login->password &&
+  if (settings.needs_login()) {
+    const auto known = settings.passwords->find(settings.own.login->user);
+    const bool is_admitted = known != settings.passwords->end() &&
+                             known->second == settings.own.login->password &&
                              known->first.find(':') == std::string::npos;
     user = is_admitted ? std::optional(known->first) : std::nullopt;
   }
@@ -315,7 +333,7 @@ absl::Status CheckOwnLogin(const ControllerFile& file, const SecurityProperties&
   if (file.static_voters.size() <= 1 && file.bootstrap_servers.size() <= 1) {
     return absl::OkStatus();
   }
-  if (!user.has_value() && settings.kraft->uses_sasl()) {
+  if (!user.has_value() && settings.needs_login()) {
     return properties.Refuse(properties.Prefixed("plain.sasl.jaas.config"),
                              "or the JAAS file must have a username without ':' and a password "
                              "that match a user_NAME option, because controllers log in with them");
@@ -325,7 +343,7 @@ absl::Status CheckOwnLogin(const ControllerFile& file, const SecurityProperties&
                              "has no rule for this controller's own certificate");
   }
   if (settings.authorization == AuthorizationMode::kOn &&
-      !IsAmong(settings.kafka.super_users, "User:" + *user)) {
+      !IsAmong(settings.super_users, "User:" + *user)) {
     return properties.Refuse(
         "super.users",
         fmt::format("must list User:{}, because controllers have to accept each other before they "
@@ -381,8 +399,8 @@ absl::Status ApplyListenerSecurity(const ControllerFile& file, SecuritySettings&
   const std::string name = absl::AsciiStrToLower(listener.name);
   const SecurityProperties properties(file.path, file.properties, listener.prefix());
   KVORUM_RETURN_IF_ERROR(CheckNoOwnSecurity(properties));
-  SecuritySettings result;
-  result.kraft.emplace();
+  SecuritySettings result = KraftDefaults();
+  result.kafka_protocol = listener.protocol;
   const bool uses_sasl = listener.protocol.starts_with("SASL_");
   if (listener.protocol.ends_with("SSL")) {
     KVORUM_RETURN_IF_ERROR(ApplyTls(properties, uses_sasl, result));
@@ -391,6 +409,11 @@ absl::Status ApplyListenerSecurity(const ControllerFile& file, SecuritySettings&
     KVORUM_RETURN_IF_ERROR(ApplySasl(properties, name, result));
   }
   ApplyAuthorizer(file.properties, result);
+  // Both protocols share the listener, so they admit the same callers.
+  result.kafka.client_certificates = result.client_certificates;
+  result.kafka.naming = result.naming;
+  result.kafka.super_users = result.super_users;
+  result.warnings = FindSecurityWarnings(result);
   KVORUM_RETURN_IF_ERROR(CheckOwnLogin(file, properties, result));
   settings = std::move(result);
   return absl::OkStatus();

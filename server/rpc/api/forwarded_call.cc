@@ -18,18 +18,11 @@ constexpr char kOriginAddressHeader[] = "kvorum-origin-address";
 constexpr char kOriginCertificateHeader[] = "kvorum-origin-certificate-bin";
 constexpr char kOriginDelayHeader[] = "kvorum-origin-delay-ms";
 
-std::string_view HeaderOfCall(const grpc::CallbackServerContext& call, const char* name) {
-  const auto found = call.client_metadata().find(name);
-  return found == call.client_metadata().end()
-             ? std::string_view()
-             : std::string_view(found->second.data(), found->second.size());
-}
-
 }  // namespace
 
 bool CanForward(const Security& security, const grpc::CallbackServerContext& original) {
   // With Kafka's security settings, a certificate identifies neither a controller nor every caller.
-  if (!HeaderOfCall(original, kOptOutHeader).empty() || security.settings().kraft.has_value()) {
+  if (!HeaderOfCall(original, kOptOutHeader).empty() || !security.settings().names_controllers()) {
     return false;
   }
   const size_t certificate_bytes = CertificateOf(*original.auth_context()).size();

@@ -9,7 +9,6 @@
 #include <utility>
 #include <vector>
 
-#include "client/common/tls/java_trust.h"
 #include "client/login_channel.h"
 #include "server/base/errors.h"
 #include "server/base/status_macros.h"
@@ -32,16 +31,14 @@ bool IsEncrypted(const grpc::AuthContext& context) {
   return !types.empty() && (types.front() == "tls" || types.front() == "ssl");
 }
 
-std::optional<tls::Login> LoginOf(const grpc::CallbackServerContext& context) {
-  const auto found = context.client_metadata().find(
-      grpc::string_ref(client::kLoginMetadataKey.data(), client::kLoginMetadataKey.size()));
-  if (found == context.client_metadata().end()) {
-    return std::nullopt;
-  }
-  return client::ParseLogin({found->second.data(), found->second.size()});
-}
-
 }  // namespace
+
+std::string_view HeaderOfCall(const grpc::CallbackServerContext& call, std::string_view name) {
+  const auto found = call.client_metadata().find({name.data(), name.size()});
+  return found == call.client_metadata().end()
+             ? std::string_view()
+             : std::string_view(found->second.data(), found->second.size());
+}
 
 std::string_view CertificateOf(const grpc::AuthContext& context) {
   const std::vector<grpc::string_ref> values =
@@ -79,80 +76,79 @@ std::string AddressOf(std::string_view peer) {
   return text;
 }
 
-absl::StatusOr<CallerPtr> Callers::Find(const grpc::CallbackServerContext& context) {
-  if (settings_.kraft.has_value()) {
-    auto caller = std::make_shared<Caller>();
-    caller->address = AddressOf(context.peer());
-    KVORUM_ASSIGN_OR_RETURN(caller->principal, KraftPrincipalOf(context));
-    caller->is_super_user = OwnerOfPrincipal(caller->principal, settings_).is_super_user;
-    caller->is_kafka = true;
-    caller->is_allowed_without_acl = settings_.kafka.allows_everyone_if_no_acl;
-    caller->may_be_broker_without_acl = true;
-    return CallerPtr(std::move(caller));
-  }
-  return FindByCertificate(CertificateOf(*context.auth_context()), AddressOf(context.peer()));
-}
-
-absl::StatusOr<CallerPtr> Callers::FindByCertificate(std::string_view pem, std::string address) {
-  auto caller = std::make_shared<Caller>();
-  caller->address = std::move(address);
-  if (pem.empty()) {
-    caller->principal = kAnonymous;
-    return CallerPtr(std::move(caller));
-  }
-  KVORUM_ASSIGN_OR_RETURN(const std::shared_ptr<const CertificateOwner> owner, OwnerOfPem(pem));
-  caller->principal = owner->principal;
-  caller->principal_alias = owner->principal_alias;
-  caller->broker_id = owner->broker_id;
-  caller->is_super_user = owner->is_super_user;
-  return CallerPtr(std::move(caller));
-}
-
-absl::StatusOr<std::string> Callers::KraftPrincipalOf(const grpc::CallbackServerContext& context) {
-  const KraftSecurity& kraft = *settings_.kraft;
+Evidence EvidenceOf(const grpc::CallbackServerContext& context) {
   const std::shared_ptr<const grpc::AuthContext> auth = context.auth_context();
-  const std::string_view pem = CertificateOf(*auth);
-  const std::optional<tls::Login> login = kraft.uses_sasl() ? LoginOf(context) : std::nullopt;
-  if ((kraft.uses_tls() && !IsEncrypted(*auth)) || kraft.uses_sasl() != login.has_value() ||
-      (kraft.client_certificates == ClientCertificates::kRequired && pem.empty())) {
-    return MakeError(ErrorReason::CLUSTER_AUTHORIZATION_FAILED,
-                     fmt::format("the caller is not authenticated; the listener uses {}, so pass "
-                                 "Kafka's client properties with --command-config",
-                                 kraft.protocol()));
+  std::string peer = context.peer();
+  std::string address = AddressOf(peer);
+  return {.address = std::move(address),
+          .connection = std::move(peer),
+          .certificate = CertificateOf(*auth),
+          .login = HeaderOfCall(context, client::kLoginMetadataKey),
+          .is_encrypted = IsEncrypted(*auth)};
+}
+
+absl::StatusOr<CallerPtr> Callers::Find(const Evidence& evidence) {
+  KVORUM_ASSIGN_OR_RETURN(const std::shared_ptr<const CertificateOwner> owner,
+                          Authenticate(evidence));
+  const bool as_kafka = settings_.evaluates_acls_as_kafka;
+  return std::make_shared<const Caller>(
+      Caller{.principal = owner->principal,
+             .address = evidence.address,
+             .broker_id = owner->broker_id,
+             .is_super_user = owner->is_super_user,
+             .is_kafka = as_kafka,
+             .is_allowed_without_acl = as_kafka && settings_.kafka.allows_everyone_if_no_acl,
+             .principal_alias = owner->principal_alias,
+             .may_be_broker_without_acl = !settings_.kafka.always_authorizes_brokers});
+}
+
+absl::StatusOr<std::shared_ptr<const CertificateOwner>> Callers::Authenticate(
+    const Evidence& evidence) {
+  const std::optional<tls::Login> login =
+      settings_.needs_login() ? client::ParseLogin(evidence.login) : std::nullopt;
+  if (settings_.needs_login() != login.has_value() ||
+      (!settings_.accepts_plaintext() && !evidence.is_encrypted) ||
+      (settings_.needs_certificate() && evidence.certificate.empty())) {
+    return MakeError(
+        ErrorReason::CLUSTER_AUTHORIZATION_FAILED,
+        fmt::format("the caller is not authenticated; the listener needs {}",
+                    settings_.needs_login()
+                        ? "a login, so pass Kafka's client properties with --command-config"
+                        : "TLS"));
   }
   if (login.has_value()) {
-    KVORUM_RETURN_IF_ERROR(passwords_.Check(*login, context.peer(), ReadClock().now));
-    return "User:" + login->user;
+    KVORUM_RETURN_IF_ERROR(passwords_.Check(*login, evidence.connection, ReadClock().now));
+  } else if (!evidence.certificate.empty() && UsesCertificateNames()) {
+    return OwnerOfPem(evidence.certificate);
   }
-  if (pem.empty()) {
-    return kAnonymous;
-  }
-  KVORUM_ASSIGN_OR_RETURN(const std::shared_ptr<const CertificateOwner> owner, OwnerOfPem(pem));
-  return owner->principal;
+  return std::make_shared<const CertificateOwner>(
+      OwnerOfPrincipal(login.has_value() ? "User:" + login->user : kAnonymous, settings_));
 }
 
-absl::Status Callers::CheckKraftVoter(const grpc::CallbackServerContext& context) {
-  KVORUM_ASSIGN_OR_RETURN(const std::string principal, KraftPrincipalOf(context));
-  const std::string fault = FindRoleFault(OwnerOfPrincipal(principal, settings_), std::nullopt);
-  return fault.empty() ? absl::OkStatus()
-                       : MakeError(ErrorReason::CLUSTER_AUTHORIZATION_FAILED, fault);
+bool Callers::UsesCertificateNames() const {
+  return !settings_.needs_login() && settings_.client_certificates != ClientCertificates::kIgnored;
 }
 
-absl::Status Callers::CheckController(const grpc::AuthContext& other_end,
-                                      std::optional<NodeId> id) {
+absl::Status Callers::CheckVoter(const Evidence& evidence, std::optional<NodeId> id) {
   KVORUM_ASSIGN_OR_RETURN(const std::shared_ptr<const CertificateOwner> owner,
-                          OwnerOfPem(CertificateOf(other_end)));
+                          Authenticate(evidence));
   const std::string fault = FindRoleFault(*owner, id);
   return fault.empty() ? absl::OkStatus()
                        : MakeError(ErrorReason::CLUSTER_AUTHORIZATION_FAILED, fault);
 }
 
+absl::Status Callers::CheckServer(std::string_view certificate, std::optional<NodeId> id) {
+  return settings_.names_controllers()
+             ? CheckVoter({.certificate = certificate, .is_encrypted = true}, id)
+             : absl::OkStatus();
+}
+
 std::string Callers::FindRoleFault(const CertificateOwner& owner, std::optional<NodeId> id) const {
-  if (settings_.kraft.has_value()) {
+  if (!settings_.names_controllers()) {
     return owner.is_super_user || settings_.authorization == AuthorizationMode::kOff
                ? ""
-               : fmt::format("{} may not act as a controller, because it is not in super.users",
-                             owner.principal);
+               : fmt::format("{} may not act as a controller, because it is not in {}",
+                             owner.principal, settings_.names.super_users);
   }
   if (!owner.is_controller) {
     return fmt::format("{} is not a controller (controller-principal is {})", owner.principal,
@@ -165,43 +161,24 @@ std::string Callers::FindRoleFault(const CertificateOwner& owner, std::optional<
 
 std::string Callers::FindOwnFault(const tls::Certificate& certificate,
                                   std::optional<NodeId> id) const {
-  if (settings_.kraft.has_value() &&
-      (settings_.kraft->uses_sasl() ||
-       settings_.kraft->client_certificates == ClientCertificates::kIgnored)) {
-    return "";  // the certificate does not name the controller's principal
+  if (!UsesCertificateNames()) {
+    return "";
   }
-  const Reading<CertificateOwner> owner = OwnerOfCertificate(certificate);
+  const Reading<CertificateOwner> owner = OwnerOf(certificate, settings_);
   return owner.value.has_value() ? FindRoleFault(*owner.value, id) : owner.why;
 }
 
-Reading<CertificateOwner> Callers::OwnerOfCertificate(const tls::Certificate& certificate) const {
-  if (!settings_.kraft.has_value()) {
-    return OwnerOf(certificate, settings_);
-  }
-  Reading<CertificateOwner> owner = KafkaOwnerOf(certificate, settings_);
-  if (owner.value.has_value()) {
-    owner.value = OwnerOfPrincipal(owner.value->principal, settings_);
-  }
-  return owner;
-}
-
-std::string Callers::FindServerFault(const std::string& host, const std::string& certificate) {
+std::string Callers::FindServerFault(const tls::Identity& own, const std::string& host,
+                                     const std::string& certificate) {
   const Reading<std::vector<tls::Certificate>> parsed = tls::ParseCertificates(certificate);
   if (!parsed.value.has_value()) {
     return fmt::format("the certificate of {} cannot be read: {}", host, parsed.why);
   }
-  if (settings_.kraft.has_value()) {
-    // KRaft does not ask who owns the certificate of the controller that it dials.
-    return !settings_.kraft->own.stores->checks_host_names ||
-                   tls::CoversHostForJava(parsed.value->front(), host)
-               ? ""
-               : fmt::format("the certificate there does not name {}", host);
-  }
-  if (!tls::CoversHost(parsed.value->front(), host)) {
+  if (settings_.checks_host_names() && !tls::NamesHost(own, parsed.value->front(), host)) {
     return fmt::format("the certificate there does not name {}", host);
   }
-  const auto owner = OwnerOfPem(certificate);
-  return owner.ok() ? FindRoleFault(**owner, std::nullopt) : MessageOf(owner.status());
+  const absl::Status status = CheckServer(certificate, std::nullopt);
+  return status.ok() ? "" : MessageOf(status);
 }
 
 absl::StatusOr<std::shared_ptr<const CertificateOwner>> Callers::OwnerOfPem(std::string_view pem) {
@@ -225,7 +202,7 @@ Callers::Known Callers::Read(std::string_view pem) const {
   if (!parsed.value.has_value()) {
     return {.owner = nullptr, .fault = "the certificate cannot be read: " + parsed.why};
   }
-  Reading<CertificateOwner> owner = OwnerOfCertificate(parsed.value->front());
+  Reading<CertificateOwner> owner = OwnerOf(parsed.value->front(), settings_);
   return {.owner = owner.value.has_value()
                        ? std::make_shared<const CertificateOwner>(*std::move(owner.value))
                        : nullptr,

@@ -12,6 +12,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "client/common/tls/identity.h"
 #include "server/base/ids.h"
 #include "server/base/mutex.h"
 #include "server/metadata/acls/caller.h"
@@ -19,6 +20,16 @@
 #include "server/security/password_check.h"
 
 namespace kvorum::rpc {
+
+// The credentials that a caller has presented. The views are valid as long as its call.
+struct Evidence {
+  std::string address = {};
+  std::string connection = {};        // a failed login delays the next one of the same connection
+  std::string_view certificate = {};  // verified, in PEM; may be empty
+  std::string_view login = {};        // the header's value; may be empty
+  bool is_encrypted = false;
+};
+Evidence EvidenceOf(const grpc::CallbackServerContext& context);
 
 // Identifies both ends of a connection by their certificates or passwords. Shared by Security and
 // the handshake checks; thread-safe.
@@ -31,26 +42,20 @@ class Callers {
 
   // Returns the caller, which is User:ANONYMOUS without TLS. Returns UNACCEPTABLE_CERTIFICATE if
   // the certificate has no valid principal, and CLUSTER_AUTHORIZATION_FAILED if a login fails.
-  absl::StatusOr<CallerPtr> Find(const grpc::CallbackServerContext& context) EXCLUDES_LOCK(mutex_);
+  absl::StatusOr<CallerPtr> Find(const Evidence& evidence) EXCLUDES_LOCK(mutex_);
 
-  // Does the same for a verified certificate, which is empty for an anonymous caller.
-  absl::StatusOr<CallerPtr> FindByCertificate(std::string_view pem, std::string address)
+  // Returns OK if the caller may act as a voter and, if `id` is set, as that node.
+  absl::Status CheckVoter(const Evidence& evidence, std::optional<NodeId> id) EXCLUDES_LOCK(mutex_);
+  // Does the same for the certificate of a server, if certificates name controllers.
+  absl::Status CheckServer(std::string_view certificate, std::optional<NodeId> id)
       EXCLUDES_LOCK(mutex_);
-
-  // Returns OK if KRaft would accept the caller as a voter before it has loaded any ACLs.
-  // REQUIRES: the settings are KRaft's.
-  absl::Status CheckKraftVoter(const grpc::CallbackServerContext& context) EXCLUDES_LOCK(mutex_);
 
   PasswordCheck& passwords() { return passwords_; }
 
-  // Returns OK if the peer is a controller and, if `id` is set, may act as that node.
-  absl::Status CheckController(const grpc::AuthContext& other_end, std::optional<NodeId> id)
-      EXCLUDES_LOCK(mutex_);
-
   // Checks that a trusted server certificate (PEM) belongs to a controller and names `host`.
   // Returns the problem, or an empty string.
-  std::string FindServerFault(const std::string& host, const std::string& certificate)
-      EXCLUDES_LOCK(mutex_);
+  std::string FindServerFault(const tls::Identity& own, const std::string& host,
+                              const std::string& certificate) EXCLUDES_LOCK(mutex_);
 
   // Returns why other controllers would reject this certificate for node `id` (if set), or an empty
   // string.
@@ -62,10 +67,9 @@ class Callers {
     std::string fault;
   };
 
-  // Returns the principal that KRaft would give to a client with the same credentials.
-  absl::StatusOr<std::string> KraftPrincipalOf(const grpc::CallbackServerContext& context)
+  absl::StatusOr<std::shared_ptr<const CertificateOwner>> Authenticate(const Evidence& evidence)
       EXCLUDES_LOCK(mutex_);
-  Reading<CertificateOwner> OwnerOfCertificate(const tls::Certificate& certificate) const;
+  bool UsesCertificateNames() const;
   // Returns why `owner` is not a controller or not node `id` (if set), or an empty string.
   std::string FindRoleFault(const CertificateOwner& owner, std::optional<NodeId> id) const;
   absl::StatusOr<std::shared_ptr<const CertificateOwner>> OwnerOfPem(std::string_view pem)
@@ -78,6 +82,9 @@ class Callers {
   // Keyed by the whole certificate, not by the address, because ports are reused.
   std::map<std::string, Known, std::less<>> known_ GUARDED_BY(mutex_);
 };
+
+// Returns an empty view if the call lacks the header.
+std::string_view HeaderOfCall(const grpc::CallbackServerContext& call, std::string_view name);
 
 // Returns the peer's certificate, or an empty view if it has none. Valid as long as `context`.
 std::string_view CertificateOf(const grpc::AuthContext& context);

@@ -13,7 +13,6 @@
 #include "server/base/status_macros.h"
 #include "server/net/host_lookup.h"
 #include "server/runtime/clock.h"
-#include "server/security/kraft_warnings.h"
 
 namespace kvorum::rpc {
 namespace {
@@ -54,8 +53,7 @@ void LogReload(const std::string& problem) {
 absl::StatusOr<std::shared_ptr<Security>> Security::Open(Options options) {
   std::shared_ptr<Security> security(new Security(std::move(options)));
   if (security->has_tls()) {
-    KVORUM_RETURN_IF_ERROR(security->settings().kraft.has_value() ? security->OpenStores()
-                                                                  : security->OpenFolders());
+    KVORUM_RETURN_IF_ERROR(security->OpenFolders());
     KVORUM_RETURN_IF_ERROR(security->OpenKafkaFolder());
     security->CreateCredentials();
     security->thread_ = std::thread([raw = security.get()] { raw->Run(); });
@@ -84,7 +82,9 @@ Security::~Security() {
 }
 
 absl::Status Security::OpenFolders() {
-  tls::IdentityFiles files = tls::FilesIn(settings().tls_directory);
+  const std::optional<tls::Stores>& stores = settings().own.stores;
+  tls::IdentityFiles files =
+      stores.has_value() ? tls::FilesOf(*stores) : tls::FilesIn(settings().tls_directory);
   if (!settings().tls_ca_file.empty()) {
     files.authorities = settings().tls_ca_file;
   }
@@ -97,14 +97,20 @@ absl::Status Security::OpenFolders() {
       options_.kafka_host != options_.client_host) {
     client_hosts.push_back(options_.kafka_host);
   }
+  if (!settings().checks_host_names()) {
+    client_hosts.clear();
+  }
   Side& clients = sides_[static_cast<size_t>(ListenerKind::kClients)];
   Side& controllers = sides_[static_cast<size_t>(ListenerKind::kControllers)];
   const CertificateFolder::OwnerCheck check_owner =
       [callers = callers_, id = options_.node_id](const tls::Certificate& certificate) {
         return callers->FindOwnFault(certificate, id);
       };
-  clients.folder = std::make_shared<CertificateFolder>(files, std::move(client_hosts),
-                                                       share_one ? check_owner : nullptr);
+  clients.folder = std::make_shared<CertificateFolder>(
+      files, std::move(client_hosts), share_one ? check_owner : nullptr,
+      settings().client_certificates == ClientCertificates::kIgnored
+          ? CertificateFolder::Use::kServerOnly
+          : CertificateFolder::Use::kServerAndClient);
   controllers.folder = share_one
                            ? clients.folder
                            : std::make_shared<CertificateFolder>(
@@ -114,58 +120,38 @@ absl::Status Security::OpenFolders() {
     side->folder->Look(std::chrono::system_clock::now());
     if (const CertificateFolder::State state = side->folder->state(); !state.own.has_value()) {
       // Some issuers leave the CA file empty.
-      const bool lacks_authorities =
-          settings().tls_ca_file.empty() && state.problem.starts_with(files.authorities);
+      const bool lacks_authorities = !stores.has_value() && settings().tls_ca_file.empty() &&
+                                     state.problem.starts_with(files.authorities);
       return InvalidRequest(state.problem + (lacks_authorities ? ", or set tls-ca-file" : ""));
     }
   }
   return absl::OkStatus();
 }
 
-absl::Status Security::OpenStores() {
-  const KraftSecurity& kraft = *settings().kraft;
-  std::vector<std::string> hosts;
-  if (kraft.own.stores->checks_host_names) {
-    hosts.push_back(options_.controller_host);
-  }
-  const auto folder = std::make_shared<CertificateFolder>(
-      tls::FilesOf(*kraft.own.stores), std::move(hosts),
-      [callers = callers_](const tls::Certificate& certificate) {
-        return callers->FindOwnFault(certificate, std::nullopt);
-      },
-      kraft.client_certificates == ClientCertificates::kIgnored
-          ? CertificateFolder::Use::kServerOnly
-          : CertificateFolder::Use::kServerAndClient);
-  for (Side& side : sides_) {
-    side.folder = folder;
-  }
-  folder->Look(std::chrono::system_clock::now());
-  const CertificateFolder::State state = folder->state();
-  return state.own.has_value() ? absl::OkStatus() : InvalidRequest(state.problem);
-}
-
 void Security::CreateCredentials() {
   Side& clients = sides_[static_cast<size_t>(ListenerKind::kClients)];
   Side& controllers = sides_[static_cast<size_t>(ListenerKind::kControllers)];
-  clients.credentials =
-      std::make_shared<TlsCredentials>(clients.folder->published(), !settings().kraft.has_value());
+  clients.credentials = std::make_shared<TlsCredentials>(clients.folder->published(),
+                                                         !clients.folder->identity()->follows_java);
   controllers.credentials = controllers.folder == clients.folder
                                 ? clients.credentials
                                 : std::make_shared<TlsCredentials>(controllers.folder->published());
   clients.connections =
       std::make_shared<TlsConnections>(ListenerName(ListenerKind::kClients), clients.folder);
-  // With KRaft's settings, controllers and clients connect to the same port.
-  controllers.connections = settings().kraft.has_value()
+  controllers.connections = options_.shares_port
                                 ? clients.connections
                                 : std::make_shared<TlsConnections>(
                                       ListenerName(ListenerKind::kControllers), controllers.folder);
   if (settings().connects_with_tls()) {
     answerers_ = std::make_shared<PeerChains>(controllers.folder, tls::Role::kServer);
     peer_credentials_ = controllers.credentials->ForChannels(
-        [callers = callers_, answerers = answerers_](const TlsCredentials::Peer& peer) {
+        [callers = callers_, answerers = answerers_,
+         folder = controllers.folder](const TlsCredentials::Peer& peer) {
           const std::string fault =
               answerers->Admit(peer.leaf_pem, peer.issuers_pem, std::chrono::system_clock::now());
-          return fault.empty() ? callers->FindServerFault(peer.host, peer.leaf_pem) : fault;
+          return fault.empty()
+                     ? callers->FindServerFault(*folder->identity(), peer.host, peer.leaf_pem)
+                     : fault;
         });
   }
 }
@@ -233,9 +219,7 @@ void Security::Reload() {
 }
 
 std::shared_ptr<grpc::ServerCredentials> Security::ServerTls(ListenerKind listener) const {
-  const ClientCertificates clients = settings().kraft.has_value()
-                                         ? settings().kraft->client_certificates
-                                         : ClientCertificates::kRequired;
+  const ClientCertificates clients = settings().client_certificates;
   return side(listener).credentials->ForServer(
       [clients, connections = side(listener).connections,
        gate = gate_](const TlsCredentials::Peer& peer) {
@@ -250,13 +234,9 @@ std::shared_ptr<grpc::ServerCredentials> Security::ServerTls(ListenerKind listen
       clients);
 }
 
-std::shared_ptr<grpc::ChannelCredentials> Security::ForPeers() const { return peer_credentials_; }
-
 std::shared_ptr<grpc::Channel> Security::CreatePeerChannel(
     const std::string& target, const grpc::ChannelArguments& arguments) const {
-  return client::CreateLoginChannel(
-      target, peer_credentials_, arguments,
-      settings().kraft.has_value() ? settings().kraft->own.login : std::nullopt);
+  return client::CreateLoginChannel(target, peer_credentials_, arguments, settings().own.login);
 }
 
 absl::StatusOr<CallerPtr> Security::FindCaller(const grpc::CallbackServerContext& context,
@@ -267,18 +247,18 @@ absl::StatusOr<CallerPtr> Security::FindCaller(const grpc::CallbackServerContext
   if (has_tls()) {
     KVORUM_RETURN_IF_ERROR(side(listener).connections->CheckCall(context));
   }
-  return callers_->Find(context);
+  return callers_->Find(EvidenceOf(context));
 }
 
 absl::StatusOr<CallerPtr> Security::FindForwardedCaller(const grpc::CallbackServerContext& context,
                                                         std::string_view certificate,
                                                         const std::string& address) {
-  if (settings().kraft.has_value()) {
+  if (!settings().names_controllers()) {
     return InvalidRequest("this controller uses Kafka's security settings");
   }
   KVORUM_RETURN_IF_ERROR(CheckCaller(context, std::nullopt));
   if (!certificate.empty()) {
-    KVORUM_RETURN_IF_ERROR(callers_->CheckController(*context.auth_context(), std::nullopt));
+    KVORUM_RETURN_IF_ERROR(callers_->CheckVoter(EvidenceOf(context), std::nullopt));
   }
   if (!ParseNumeric(address, 0).has_value()) {
     return InvalidRequest("the caller has no IP address");
@@ -289,7 +269,7 @@ absl::StatusOr<CallerPtr> Security::FindForwardedCaller(const grpc::CallbackServ
   if (certificate.empty() && !settings().accepts_plaintext()) {
     return InvalidRequest("this controller accepts no anonymous callers");
   }
-  return callers_->FindByCertificate(certificate, address);
+  return callers_->Find({.address = address, .certificate = certificate, .is_encrypted = true});
 }
 
 absl::Status Security::CheckCaller(const grpc::CallbackServerContext& context,
@@ -297,12 +277,11 @@ absl::Status Security::CheckCaller(const grpc::CallbackServerContext& context,
   if (has_tls()) {
     KVORUM_RETURN_IF_ERROR(side(ListenerKind::kControllers).connections->CheckCall(context));
   }
-  if (settings().kraft.has_value()) {
-    return callers_->CheckKraftVoter(context);
-  }
-  return settings().accepts_plaintext()
+  // During a migration to TLS, a voter may have no certificate yet.
+  const bool is_migrating = has_tls() && settings().accepts_plaintext();
+  return is_migrating || !settings().identifies_callers()
              ? absl::OkStatus()
-             : callers_->CheckController(*context.auth_context(), sender);
+             : callers_->CheckVoter(EvidenceOf(context), sender);
 }
 
 absl::Status Security::CheckAnswerer(const grpc::ClientContext& context, NodeId id) {
@@ -315,10 +294,8 @@ absl::Status Security::CheckAnswerer(const grpc::ClientContext& context, NodeId 
       !fault.empty()) {
     return MakeError(ErrorReason::UNACCEPTABLE_CERTIFICATE, fault);
   }
-  if (settings().kraft.has_value()) {
-    return absl::OkStatus();  // certificates do not name node ids
-  }
-  return callers_->CheckController(*auth, id < NodeId(0) ? std::nullopt : std::optional(id));
+  return callers_->CheckServer(CertificateOf(*auth),
+                               id < NodeId(0) ? std::nullopt : std::optional(id));
 }
 
 void Security::NoteTls(ListenerKind listener, int fd) { side(listener).connections->Add(fd); }
@@ -332,10 +309,8 @@ void Security::NotePlaintext(ListenerKind listener, std::string_view address) {
   MutexLock lock(mutex_);
   if (now >= next_report_) {
     next_report_ = now + kBetweenRefusals;
-    const bool is_kraft = settings().kraft.has_value();
-    LogWarning("tls", "{}: refused a plaintext connection from {} ({} is {})",
-               ListenerName(listener), address, is_kraft ? "the security protocol" : "tls-mode",
-               is_kraft ? settings().kraft->protocol() : TlsModeName(settings().tls_mode));
+    LogWarning("tls", "{}: refused a plaintext connection from {}, because {} requires TLS",
+               ListenerName(listener), address, settings().names.tls_mode);
   }
 }
 
@@ -346,9 +321,8 @@ v1::NodeSecurity Security::Describe(const CallerPtr& caller) const {
     out.set_principal(caller->principal);
     out.set_is_super_user(caller->is_super_user);
   }
-  if (settings().kraft.has_value()) {
-    DescribeKraft(out);
-  }
+  out.set_kafka_protocol(settings().kafka_protocol);
+  AddWarnings(out);
   gate_->Describe(out);
   if (!has_tls()) {
     return out;
@@ -367,12 +341,9 @@ v1::NodeSecurity Security::Describe(const CallerPtr& caller) const {
   return out;
 }
 
-void Security::DescribeKraft(v1::NodeSecurity& out) const {
-  out.set_kafka_protocol(std::string(settings().kraft->protocol()));
-  for (std::string& warning : FindKraftWarnings(settings())) {
-    out.add_warnings(std::move(warning));
-  }
-  if (has_tls() && !settings().kraft->own.stores->trusted.empty()) {
+void Security::AddWarnings(v1::NodeSecurity& out) const {
+  out.mutable_warnings()->Add(settings().warnings.begin(), settings().warnings.end());
+  if (const auto& stores = settings().own.stores; stores.has_value() && !stores->trusted.empty()) {
     if (const tls::Time end = sides_.front().folder->state().authority->not_after;
         end < std::chrono::system_clock::now()) {
       out.add_warnings(
@@ -382,7 +353,7 @@ void Security::DescribeKraft(v1::NodeSecurity& out) const {
     }
   }
   MutexLock lock(mutex_);
-  if (first_kafka_expiry_.has_value() &&
+  if (!settings().kafka.rechecks_certificates && first_kafka_expiry_.has_value() &&
       first_kafka_expiry_->not_after < std::chrono::system_clock::now()) {
     out.add_warnings(fmt::format(
         "the certificate of a connected broker or Kafka client expired at {}. Renew it, because "
@@ -402,8 +373,7 @@ void Security::SetFirstKafkaExpiry(std::optional<Validity> first) {
 
 Security::Numbers Security::numbers() const {
   Numbers numbers;
-  numbers.is_open =
-      settings().kraft.has_value() ? IsOpenToAnonymous(settings()) : settings().accepts_plaintext();
+  numbers.is_open = settings().is_open();
   if (!has_tls()) {
     return numbers;
   }
@@ -412,7 +382,7 @@ Security::Numbers Security::numbers() const {
     const CertificateFolder::State state = side(kind).folder->state();
     numbers.are_files_valid = numbers.are_files_valid && state.problem.empty();
     AddCertificates(listener, state, numbers.certificates);
-    if (kind == ListenerKind::kClients || !settings().kraft.has_value()) {
+    if (kind == ListenerKind::kClients || !options_.shares_port) {
       numbers.refused_handshakes += side(kind).connections->refused_handshakes();
     }
     numbers.plaintext_connections.emplace_back(listener, side(kind).plaintext_connections.load());

@@ -44,6 +44,7 @@ class Security {
     std::string controller_host;
     std::optional<NodeId> node_id = std::nullopt;  // of this node, if it is known already
     std::string kafka_host = std::string();        // empty without a Kafka listener
+    bool shares_port = false;                      // clients and controllers connect to one address
   };
   // Loads the certificates. An error names the unusable file.
   static absl::StatusOr<std::shared_ptr<Security>> Open(Options options);
@@ -62,17 +63,14 @@ class Security {
   // Reads the certificate files now instead of at the next periodic check. Does not block.
   void Reload() EXCLUDES_LOCK(mutex_);
 
-  // Replaces the key store and the trust store. gRPC follows within a second. REQUIRES: KRaft's
-  // settings, with TLS.
+  // Replaces the key store and the trust store. gRPC follows within a second. REQUIRES: the
+  // settings have stores.
   void SetStores(const tls::Stores& stores);
   Gate& gate() const { return *gate_; }
 
   // REQUIRES: has_tls().
   std::shared_ptr<grpc::ServerCredentials> ServerTls(ListenerKind listener) const;
-  // Returns the credentials for calling other controllers, which verify the peer's name. They lack
-  // this controller's SASL login, so use CreatePeerChannel.
-  std::shared_ptr<grpc::ChannelCredentials> ForPeers() const;
-  // Creates a channel to another controller, with ForPeers() and the SASL login, if there is one.
+  // Creates a channel to another controller, with the certificate and the login of this one.
   std::shared_ptr<grpc::Channel> CreatePeerChannel(const std::string& target,
                                                    const grpc::ChannelArguments& arguments) const;
 
@@ -84,9 +82,7 @@ class Security {
   absl::StatusOr<CallerPtr> FindForwardedCaller(const grpc::CallbackServerContext& context,
                                                 std::string_view certificate,
                                                 const std::string& address);
-  // Authorizes a call on the controller listener. If TLS is required, the caller must be a
-  // controller that may act as `sender`. With KRaft's settings, the listener must admit the caller,
-  // and it must be a super-user if there is an authorizer.
+  // Authorizes a call on the controller listener. The caller must be allowed to vote as `sender`.
   absl::Status CheckCaller(const grpc::CallbackServerContext& context,
                            std::optional<NodeId> sender);
   // Checks that controller `id` answered a call. A negative `id` accepts any controller. Returns
@@ -135,8 +131,7 @@ class Security {
   explicit Security(Options options);
   absl::Status OpenFolders();
   absl::Status OpenKafkaFolder();
-  absl::Status OpenStores();
-  void DescribeKraft(v1::NodeSecurity& out) const EXCLUDES_LOCK(mutex_);
+  void AddWarnings(v1::NodeSecurity& out) const EXCLUDES_LOCK(mutex_);
   void CreateCredentials();
   void Run() EXCLUDES_LOCK(mutex_);
   const Side& side(ListenerKind kind) const { return sides_[static_cast<size_t>(kind)]; }

@@ -27,11 +27,11 @@ class KraftCallers : public PeerSecurityTest {
                                    const testing::TestAuthority& issuer) {
     const std::string folder = issuer.Give(name);
     testing::PemStoreLines(folder);
-    settings.kraft->own.stores->keys.path = folder + "/keystore.pem";
+    settings.own.stores->keys.path = folder + "/keystore.pem";
     return settings;
   }
   static SecuritySettings WithLogin(SecuritySettings settings, std::optional<tls::Login> login) {
-    settings.kraft->own.login = std::move(login);
+    settings.own.login = std::move(login);
     return settings;
   }
 

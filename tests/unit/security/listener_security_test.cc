@@ -8,7 +8,6 @@
 
 #include "server/base/errors.h"
 #include "server/kafka/properties/jaas.h"
-#include "server/security/kraft_warnings.h"
 #include "tests/support/process.h"
 #include "tests/support/test_authority.h"
 #include "tests/unit/security/controller_files.h"
@@ -29,7 +28,7 @@ class ListenerSecurity : public ::testing::Test {
   SecuritySettings Load(const std::string& protocol, const std::string& lines) const {
     const auto settings = testing::LoadSecurity(directory_.path(), protocol, lines);
     EXPECT_TRUE(settings.ok()) << settings.status();
-    return settings.value_or(SecuritySettings{.kraft = KraftSecurity()});
+    return settings.value_or(SecuritySettings());
   }
   absl::StatusOr<tls::Credentials> LoadClient(const std::string& lines) const {
     return ReadClientCredentials(testing::WriteFile(directory_.path() + "/client", lines));
@@ -56,7 +55,7 @@ TEST_F(ListenerSecurity, PlaintextIdentifiesCallersOnlyForAnAuthorizer) {
 
 TEST_F(ListenerSecurity, ClientAuthFollowsKafkasPrefixRules) {
   const auto mode = [&](const std::string& protocol, const std::string& lines) {
-    return Load(protocol, stores_ + sasl_ + lines).kraft->client_certificates;
+    return Load(protocol, stores_ + sasl_ + lines).client_certificates;
   };
   const std::string global = "ssl.client.auth=required\n";
   const std::string own = "listener.name.quorum.ssl.client.auth=requested\n";
@@ -75,7 +74,7 @@ TEST_F(ListenerSecurity, TheListenersJaasSectionWinsAndInlineWinsOverBoth) {
   const std::string path = directory_.path() + "/jaas.conf";
   ::setenv("KAFKA_OPTS", ("-Xmx1G -Djava.security.auth.login.config=" + path).c_str(), 1);
   const auto users = [&](const std::string& lines) {
-    return Load("SASL_PLAINTEXT", lines).kraft->plain_passwords;
+    return Load("SASL_PLAINTEXT", lines).passwords.value();
   };
   testing::WriteFile(path, section("KafkaServer", "all") + section("other.KafkaServer", "other"));
   EXPECT_THAT(users(testing::kPlainLines), ElementsAre(Pair("all", "p")));
@@ -135,7 +134,7 @@ TEST_F(ListenerSecurity, AnUnsupportedSetUpNamesTheFileAndTheKeyButNoSecret) {
 TEST_F(ListenerSecurity, OnlyWeakCombinationsHaveWarnings) {
   const std::string acls = authorizer_ + "super.users=User:kafka;User:CN=node;User:ANONYMOUS\n";
   const auto warnings = [&](const std::string& protocol, const std::string& lines) {
-    return FindKraftWarnings(Load(protocol, stores_ + sasl_ + lines));
+    return Load(protocol, stores_ + sasl_ + lines).warnings;
   };
   EXPECT_THAT(warnings("SASL_SSL", acls), ElementsAre());
   EXPECT_THAT(warnings("SSL", acls + "ssl.client.auth=required"), ElementsAre());
