@@ -25,6 +25,7 @@ class KraftAdmission {
   KraftAdmission(const kafka::ControllerFile& file, std::shared_ptr<rpc::Security> security)
       : file_(file), security_(std::move(security)) {}
 
+  const std::shared_ptr<rpc::Security>& security() const { return security_; }
   const kafka::Properties& stored() const { return stored_; }
 
   // `cluster` is the state of this controller, or of a member of the cluster that it joins.

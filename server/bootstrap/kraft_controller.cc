@@ -12,9 +12,7 @@
 #include "server/base/log.h"
 #include "server/base/status_macros.h"
 #include "server/bootstrap/bootstrap.h"
-#include "server/bootstrap/preflight.h"
 #include "server/kafka/client/kraft_probe.h"
-#include "server/kafka/kraft_files/import.h"
 #include "server/offline/format.h"
 #include "server/raft/raft_state.h"
 #include "server/runtime/clock.h"
@@ -30,63 +28,6 @@ constexpr Duration kLeaderEpochLifetime = std::chrono::seconds(1);
 
 using RecoveryPermission = KraftRecovery::Permission;
 
-// Returns what an import of a member's directory would find, or nullopt if the log must be read.
-std::optional<kafka::ImportResult> RecallImport(const kafka::ControllerFile& file,
-                                                const kafka::KraftDirectory& kraft,
-                                                const kafka::MoveDirectory& directory) {
-  const v1::MoveState state = directory.ReadState().value_or(v1::MoveState());
-  if (!state.has_decided() || !state.has_kraft_end() || kraft.node_id != file.node_id ||
-      !directory.ReadMarker().value_or(std::nullopt).has_value()) {
-    return std::nullopt;
-  }
-  const auto& voters = state.kraft_voters();
-  const bool is_dynamic = !voters.empty() && !voters[0].directory_id().empty();
-  return kafka::ImportResult{
-      .directory = kraft,
-      .end = {Offset(state.kraft_end().offset()), Epoch(state.kraft_end().epoch())},
-      .voters = is_dynamic ? std::vector<v1::KafkaVoter>(voters.begin(), voters.end())
-                           : file.static_voters};
-}
-
-absl::Status ObstaclesOf(const v1::KafkaImportReport& report) {
-  std::vector<std::string> texts;
-  for (const v1::KafkaImportReport::Obstacle& obstacle : report.obstacles()) {
-    texts.push_back(obstacle.problem() + " " + obstacle.remedy());
-  }
-  return texts.empty() ? absl::OkStatus()
-                       : absl::FailedPreconditionError(fmt::format("{}", fmt::join(texts, " ")));
-}
-
-absl::StatusOr<kafka::MoveAgreement::Start> ReadMoveStart(const kafka::MoveDirectory& directory,
-                                                          const kafka::ImportResult& imported,
-                                                          const std::string& data_dir) {
-  kafka::MoveAgreement::Start start;
-  v1::MoveStatus& status = start.status;
-  status.set_cluster_id(imported.directory->cluster_id);
-  status.set_node_id(imported.directory->node_id);
-  status.set_directory_id(imported.directory->directory_id.ToBytes());
-  *status.mutable_kraft_end() =
-      kafka::MovePosition{imported.end.epoch.value(), imported.end.offset.value()}.ToProto();
-  status.mutable_voters()->Add(imported.voters.begin(), imported.voters.end());
-  status.set_can_stand(imported.report.obstacles().empty());
-  KVORUM_ASSIGN_OR_RETURN(start.marker, directory.ReadMarker());
-  KVORUM_ASSIGN_OR_RETURN(start.kraft_epoch, directory.ReadKraftEpoch());
-  start.kraft_epoch = std::max(start.kraft_epoch, imported.end.epoch.value());
-  start.has_data = !absl::IsNotFound(ReadMetaProperties(data_dir).status());
-  const absl::StatusOr<v1::MoveState> state = directory.ReadState();
-  if (!state.ok() && (!absl::IsNotFound(state.status()) || start.has_data)) {
-    return state.status();
-  }
-  *status.mutable_state() = state.value_or(v1::MoveState());
-  if (!start.marker.has_value() && status.state().promised_epoch() > 0) {
-    return absl::FailedPreconditionError(fmt::format(
-        "{}/{}/{} was deleted, so KRaft may have run on an outdated log; move the directory aside, "
-        "and format a new one",
-        imported.directory->path.string(), kafka::kMetadataPartition, kafka::kMoveMarkerFile));
-  }
-  return start;
-}
-
 // A member answers in both protocols, and a waiting controller only in gRPC.
 bool RunsKraft(const HostPort& address, rpc::Security& security) {
   return kafka::SpeaksKafka(address, security.settings().own) &&
@@ -99,64 +40,27 @@ bool RunsKraft(const HostPort& address, rpc::Security& security) {
 
 }  // namespace
 
-KraftController::KraftController(const kafka::ControllerFile& file, MoveStorage::Parts parts,
-                                 kafka::MoveAgreement::Start start)
+KraftController::KraftController(const kafka::ControllerFile& file, OwnDirectory own,
+                                 std::unique_ptr<KraftAdmission> admission)
     : file_(file),
       config_(file.settings.config),
-      security_(parts.security),
-      storage_(config_, std::move(parts)),
-      agreement_(std::move(start),
+      security_(admission->security()),
+      storage_(config_, {.directory = std::move(own.files),
+                         .cluster_id = own.start.status.cluster_id(),
+                         .own_import = own.start.status.state().has_decided()
+                                           ? std::string()
+                                           : std::move(own.imported.backup),
+                         .security = security_}),
+      agreement_(std::move(own.start),
                  {.random = &RandomSeed, .clock_epoch = raft::ClockEpoch(ReadClock()).value() + 1},
                  storage_),
       peers_(security_),
-      recovery_(config_, file.listeners.front().name, security_) {
+      recovery_(config_, file.listeners.front().name, security_),
+      admission_(std::move(admission)) {
   recovery_.Update(
       agreement_.MayRecover() ? RecoveryPermission::kUnknown : RecoveryPermission::kRefused,
       OwnStatus());
   Publish("this controller is starting");
-}
-
-absl::StatusOr<std::unique_ptr<KraftController>> KraftController::Open(
-    const kafka::ControllerFile& file, std::shared_ptr<rpc::Security> security) {
-  // A directory that is not formatted gets the import's explanation, and no lock file.
-  const absl::StatusOr<kafka::KraftDirectory> kraft = kafka::OpenKraftDirectory(file.metadata_dir);
-  MoveStorage::Parts parts{.security = std::move(security)};
-  std::optional<kafka::ImportResult> recalled;
-  if (kraft.ok()) {
-    KVORUM_ASSIGN_OR_RETURN(parts.directory, kafka::MoveDirectory::Lock(file.metadata_dir));
-    recalled = RecallImport(file, *kraft, *parts.directory);
-  }
-  kafka::ImportResult imported =
-      recalled.has_value()
-          ? *std::move(recalled)
-          : kafka::ImportOwnDirectory(file, /*is_check=*/false, ReadClock().wall_ms);
-  if (!kraft.ok() || !imported.directory.has_value() ||
-      imported.directory->node_id != file.node_id) {
-    KVORUM_RETURN_IF_ERROR(ObstaclesOf(imported.report));
-    return absl::UnavailableError(file.metadata_dir + " changed during the start; start again");
-  }
-  KVORUM_ASSIGN_OR_RETURN(kafka::MoveAgreement::Start start,
-                          ReadMoveStart(*parts.directory, imported, file.settings.config.data_dir));
-  if (!start.marker.has_value()) {
-    KVORUM_RETURN_IF_ERROR(ObstaclesOf(imported.report));
-  }
-  PreflightResult preflight = RunPreflight(file, parts.security, {}, imported);
-  if (!start.marker.has_value()) {
-    if (const absl::Status status = ObstaclesOf(imported.report); !status.ok()) {
-      return InvalidRequest(fmt::format("{}: {}", file.path, MessageOf(status)));
-    }
-    for (const std::string& note : imported.report.notes()) {
-      LogInfo("move", "{}", note);
-    }
-  }
-  parts.cluster_id = imported.directory->cluster_id;
-  if (!start.status.state().has_decided()) {
-    parts.own_import = std::move(imported.backup);
-  }
-  std::unique_ptr<KraftController> controller(
-      new KraftController(file, std::move(parts), std::move(start)));
-  controller->admission_.Configure(std::move(preflight.stored), preflight.cluster);
-  return controller;
 }
 
 std::vector<HostPort> KraftController::OtherAddresses() const {
@@ -205,7 +109,7 @@ absl::Status KraftController::CheckMayWait() const {
 absl::Status KraftController::Listen() {
   listeners_ = std::make_unique<WaitingListeners>(*this, security_);
   ServerConfig config = config_;
-  admission_.Restrict(config);
+  admission_->Restrict(config);
   return listeners_->Start(config, [this](int fd) { recovery_.survey().Adopt(fd); });
 }
 
@@ -220,7 +124,7 @@ void KraftController::SetListenerConfigs(kafka::Properties stored) {
   if (const absl::Status status = storage_.directory().SaveListenerConfigs(stored); !status.ok()) {
     LogWarning("config", "cannot save the listener's configs: {}", MessageOf(status));
   }
-  admission_.Configure(std::move(stored), agreement_.status().state());
+  admission_->Configure(std::move(stored), agreement_.status().state());
 }
 
 std::vector<kafka::MovePeer> KraftController::CollectPeers(std::vector<std::string>& problems) {
@@ -305,7 +209,7 @@ void KraftController::Publish(const std::string& advice, int32_t leader_epoch) {
 }
 
 void KraftController::Step() {
-  admission_.Poll();
+  admission_->Poll();
   peers_.SetPace(rpc::MovePeers::Pace::kFast);
   std::vector<std::string> problems;
   std::vector<kafka::MovePeer> peers = CollectPeers(problems);

@@ -11,6 +11,7 @@
 #include "server/bootstrap/kraft_recovery.h"
 #include "server/bootstrap/member_facts.h"
 #include "server/bootstrap/move_storage.h"
+#include "server/bootstrap/own_directory.h"
 #include "server/bootstrap/waiting_listeners.h"
 #include "server/kafka/properties/controller_file.h"
 #include "server/kafka/take_over/agreement.h"
@@ -24,11 +25,11 @@ namespace kvorum {
 // WaitingHost may be called on any thread.
 class KraftController final : public rpc::WaitingHost {
  public:
-  // Locks and reads the directory. It fails for an obstacle to a take-over, unless the directory
-  // has left KRaft already. `file` must outlive the result.
-  static absl::StatusOr<std::unique_ptr<KraftController>> Open(
-      const kafka::ControllerFile& file, std::shared_ptr<rpc::Security> security);
+  // `file` must outlive this.
+  KraftController(const kafka::ControllerFile& file, OwnDirectory own,
+                  std::unique_ptr<KraftAdmission> admission);
 
+  const std::shared_ptr<rpc::Security>& security() const { return security_; }
   const kafka::MoveAgreement& agreement() const { return agreement_; }
   bool may_serve() const { return agreement_.is_member() && !recovery_.has_begun(); }
 
@@ -70,9 +71,6 @@ class KraftController final : public rpc::WaitingHost {
   absl::StatusOr<v1::BirthResponse> Birth(const v1::BirthRequest&) override { return Refusal(); }
 
  private:
-  KraftController(const kafka::ControllerFile& file, MoveStorage::Parts parts,
-                  kafka::MoveAgreement::Start start);
-
   // Returns the addresses of all other controllers that this one knows.
   std::vector<HostPort> OtherAddresses() const;
   // Returns the peers of this cluster that answer, and describes the others in `problems`.
@@ -91,7 +89,7 @@ class KraftController final : public rpc::WaitingHost {
   kafka::MoveAgreement agreement_;
   rpc::MovePeers peers_;
   KraftRecovery recovery_;
-  KraftAdmission admission_{file_, security_};
+  const std::unique_ptr<KraftAdmission> admission_;
   google::protobuf::RepeatedPtrField<v1::KafkaVoter> members_;  // as last seen here or by a peer
   std::optional<uint64_t> unused_hash_;  // ClientStateHash of a founded cluster's first state
   ClusterUsage usage_ = ClusterUsage::kUnknown;

@@ -40,8 +40,8 @@ absl::Status KraftController::PrepareMember(ServerConfig& config) {
     voters.push_back(VoterAt(voter.key.node_id, voter.host, voter.port));
     voters.back().set_directory_id(voter.key.directory_id.ToBytes());
   }
-  SetListenerConfigs(admission_.stored());
-  admission_.Restrict(config);
+  SetListenerConfigs(admission_->stored());
+  admission_->Restrict(config);
   KVORUM_RETURN_IF_ERROR(agreement_.SyncWithData(properties.generation, voters, name));
   unused_hash_.reset();
   if (agreement_.MayRecover()) {
@@ -65,10 +65,10 @@ bool KraftController::UpdateVoteClaim(const MemberFacts& facts) {
 }
 
 bool KraftController::HasEnded(const MemberFacts& facts) {
-  admission_.Poll();
+  admission_->Poll();
   // An image that is still catching up could bring a retired trust store back.
   if (kafka::Properties stored = kafka::StoredAdmissionConfigs(file_, *facts.configs);
-      facts.is_ready && stored != admission_.stored()) {
+      facts.is_ready && stored != admission_->stored()) {
     SetListenerConfigs(std::move(stored));
   }
   members_.Clear();

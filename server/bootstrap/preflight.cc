@@ -9,6 +9,8 @@
 
 #include "server/admin/security_report.h"
 #include "server/base/errors.h"
+#include "server/base/log.h"
+#include "server/base/status_macros.h"
 #include "server/bootstrap/kraft_admission.h"
 #include "server/bootstrap/trial_listener.h"
 #include "server/kafka/properties/findings.h"
@@ -242,6 +244,23 @@ PreflightResult RunPreflight(const kafka::ControllerFile& file,
                              const PreflightOptions& options, kafka::ImportResult& imported) {
   return imported.directory.has_value() ? Preflight(file, security, options, imported).Run()
                                         : PreflightResult();
+}
+
+absl::StatusOr<std::unique_ptr<KraftController>> OpenAfterPreflight(
+    const kafka::ControllerFile& file, const std::shared_ptr<rpc::Security>& security) {
+  KVORUM_ASSIGN_OR_RETURN(OwnDirectory own, OpenOwnDirectory(file));
+  auto admission = std::make_unique<KraftAdmission>(file, security);
+  PreflightResult preflight = RunPreflight(file, security, {}, own.imported);
+  if (!own.has_left_kraft()) {
+    if (const absl::Status status = ObstaclesOf(own.imported.report); !status.ok()) {
+      return InvalidRequest(fmt::format("{}: {}", file.path, MessageOf(status)));
+    }
+    for (const std::string& note : own.imported.report.notes()) {
+      LogInfo("move", "{}", note);
+    }
+  }
+  admission->Configure(std::move(preflight.stored), preflight.cluster);
+  return std::make_unique<KraftController>(file, std::move(own), std::move(admission));
 }
 
 }  // namespace kvorum

@@ -4,6 +4,7 @@
 #include <string>
 #include <vector>
 
+#include "server/bootstrap/kraft_controller.h"
 #include "server/kafka/kraft_files/import.h"
 #include "server/kafka/take_over/move_directory.h"
 #include "server/rpc/transport/security.h"
@@ -27,5 +28,10 @@ struct PreflightResult {
 PreflightResult RunPreflight(const kafka::ControllerFile& file,
                              const std::shared_ptr<rpc::Security>& security,
                              const PreflightOptions& options, kafka::ImportResult& imported);
+
+// Opens the directory of `file`, which must outlive the result. Unless the directory has left KRaft
+// already, an obstacle that the preflight finds is an InvalidArgument error.
+absl::StatusOr<std::unique_ptr<KraftController>> OpenAfterPreflight(
+    const kafka::ControllerFile& file, const std::shared_ptr<rpc::Security>& security);
 
 }  // namespace kvorum

@@ -83,7 +83,7 @@ int KafkaRelease(const KafkaFileOptions& options) {
   if (!security.ok()) {
     return FailWith(kExitUsage, security.status());
   }
-  const auto controller = KraftController::Open(*file, *security);
+  const auto controller = OpenAfterPreflight(*file, *security);
   absl::Status status = controller.status();
   if (status.ok() && (*controller)->agreement().is_disabled()) {
     status = (*controller)->Release();

@@ -15,6 +15,7 @@
 #include "server/bootstrap/claim_waiter.h"
 #include "server/bootstrap/kraft_controller.h"
 #include "server/bootstrap/observer_join.h"
+#include "server/bootstrap/preflight.h"
 #include "server/cmd/print.h"
 #include "server/cmd/process.h"
 #include "server/cmd/signal_waiter.h"
@@ -61,7 +62,7 @@ class LifeCycle {
  private:
   std::optional<int> OpenKraftDirectory(const kafka::ControllerFile& file) {
     const LongStart importing;
-    auto opened = KraftController::Open(file, security_);
+    auto opened = OpenAfterPreflight(file, security_);
     if (const absl::Status status = opened.ok() ? (*opened)->CheckMayWait() : opened.status();
         !status.ok()) {
       return FailWith(absl::IsInvalidArgument(status) ? kExitUsage : DirectoryExitCode(status),
