@@ -1,2 +1,2 @@
-kvorum_library(kvorum_bootstrap DEPS kvorum_identity kvorum_offline kvorum_admin kvorum_kafka kvorum_take_over kvorum_kafka_client)
+kvorum_library(kvorum_bootstrap DEPS kvorum_identity kvorum_offline kvorum_admin kvorum_kafka kvorum_kraft_files)
 target_compile_options(kvorum_bootstrap PRIVATE ${KVORUM_COLD_CODE})

@@ -14,14 +14,14 @@
 #include "server/base/exit_codes.h"
 #include "server/base/log.h"
 #include "server/base/status_macros.h"
-#include "server/bootstrap/kraft_controller.h"
-#include "server/bootstrap/preflight.h"
 #include "server/cmd/life_cycle.h"
 #include "server/cmd/print.h"
 #include "server/cmd/process.h"
 #include "server/daemon/daemon.h"
 #include "server/daemon/service_manager.h"
+#include "server/kafka/check/preflight.h"
 #include "server/kafka/kraft_files/import.h"
+#include "server/kafka/take_over/kraft_controller.h"
 #include "server/runtime/clock.h"
 
 namespace kvorum {

@@ -13,15 +13,15 @@
 #include "server/base/log.h"
 #include "server/bootstrap/bootstrap.h"
 #include "server/bootstrap/claim_waiter.h"
-#include "server/bootstrap/kraft_controller.h"
 #include "server/bootstrap/observer_join.h"
-#include "server/bootstrap/preflight.h"
 #include "server/cmd/print.h"
 #include "server/cmd/process.h"
 #include "server/cmd/signal_waiter.h"
 #include "server/config/listeners.h"
 #include "server/daemon/daemon.h"
 #include "server/daemon/service_manager.h"
+#include "server/kafka/check/preflight.h"
+#include "server/kafka/take_over/kraft_controller.h"
 #include "server/net/listening_sockets.h"
 
 namespace kvorum {

@@ -3,9 +3,6 @@ kvorum_library(kvorum_kafka_view SOURCES ${format_sources} DEPS kvorum_metadata)
 file(GLOB file_sources CONFIGURE_DEPENDS kraft_files/*.cc properties/*.cc)
 kvorum_library(kvorum_kraft_files SOURCES ${file_sources} DEPS kvorum_kafka_view kvorum_backup kvorum_config
                                                                         kvorum_certificates kvorum_scram)
-file(GLOB take_over_sources CONFIGURE_DEPENDS take_over/*.cc)
-kvorum_library(kvorum_take_over SOURCES ${take_over_sources} DEPS kvorum_kraft_files kvorum_storage)
-target_compile_options(kvorum_take_over PRIVATE ${KVORUM_COLD_CODE})
 file(GLOB front_sources CONFIGURE_DEPENDS front/*.cc)
 kvorum_library(kvorum_kafka_front SOURCES ${front_sources} DEPS kvorum_controller kvorum_kafka_view kvorum_scram absl::btree)
 

@@ -90,8 +90,6 @@ ARROWS = {
                                 "client/common/scram"], PURE + NO_ASIO),
     "server/kafka/properties": (["server/base", "server/config", "server/metadata", "kvorum/v1", TEXT, TLS],
                                 NO_IO_LIBRARIES + NO_ASIO),
-    "server/kafka/take_over": (["server/base", "server/kafka/kraft_files", "server/metadata", "server/backup", "server/config",
-                           "server/kafka/properties", "storage/datadir", "kvorum/v1", TEXT], PURE + NO_ASIO),
     "server/kafka/front": (["server/base", "server/kafka/wire", "server/kafka/view", "server/metadata", "kvorum/v1",
                             "server/controller", "server/publish", "client/common/scram", TEXT], PURE + NO_ASIO),
     "server/kafka/net": (["server/base", "server/kafka/wire", "server/kafka/front", "server/runtime", "server/net",
@@ -109,11 +107,12 @@ ARROWS = {
                       NO_ROCKSDB + NO_SPDLOG),
 }
 # The folders that assemble a process may include every server folder above them but server/faults.
-for name in ("server/bootstrap", "server/daemon"):
+for name in ("server/bootstrap", "server/daemon", "server/kafka/take_over", "server/kafka/check"):
     ARROWS[name] = ([below for below in ARROWS if not below.startswith(("client", "server/faults"))]
-                    + ["kvorum/v1", TLS], NO_ROCKSDB + NO_SPDLOG)
+                    + ["kvorum/v1", TEXT, TLS], NO_ROCKSDB + NO_SPDLOG)
 ARROWS["server/cmd"] = ([below for below in ARROWS if not below.startswith("client")]
                         + ["kvorum/v1", TEXT, TLS, "client/flags", "client/shown_text.h"], [])
+PURE_FILES = ["server/kafka/take_over/agreement.h", "server/kafka/take_over/agreement.cc"]
 ENTRY_POINTS = ["server/main.cc", "server/aligned_alloc.cc", "server/kvorumctl.cc"]
 
 # Whoever makes credentials decides who is trusted: one file on each side.
@@ -170,7 +169,7 @@ def main():
                 if not is_allowed(include, folder, allowed):
                     breaches.append(f"{relative}: {folder} may not include {include}")
             code = strip_comments(text)
-            for pattern in forbidden + EVERYWHERE:
+            for pattern in forbidden + EVERYWHERE + (PURE if relative.as_posix() in PURE_FILES else []):
                 if re.search(pattern, code):
                     breaches.append(f"{relative}: {folder} must not mention {pattern}")
             if CREDENTIALS.search(code) and relative.as_posix() not in MAKERS_OF_CREDENTIALS:

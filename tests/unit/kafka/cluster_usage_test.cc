@@ -1,4 +1,4 @@
-#include "server/bootstrap/cluster_usage.h"
+#include "server/kafka/take_over/cluster_usage.h"
 
 #include <gtest/gtest.h>
 

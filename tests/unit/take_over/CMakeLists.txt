@@ -1,1 +1,1 @@
-kvorum_test(take_over_unit_test LABEL unit DEPS kvorum_take_over)
+kvorum_test(take_over_unit_test LABEL unit DEPS kvorum_agreement)

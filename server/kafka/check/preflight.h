@@ -4,8 +4,8 @@
 #include <string>
 #include <vector>
 
-#include "server/bootstrap/kraft_controller.h"
 #include "server/kafka/kraft_files/import.h"
+#include "server/kafka/take_over/kraft_controller.h"
 #include "server/kafka/take_over/move_directory.h"
 #include "server/rpc/transport/security.h"
 

@@ -1,4 +1,4 @@
-#include "server/bootstrap/trial_listener.h"
+#include "server/kafka/check/trial_listener.h"
 
 #include <unistd.h>
 

@@ -1,4 +1,4 @@
-#include "server/bootstrap/move_storage.h"
+#include "server/kafka/take_over/move_storage.h"
 
 #include <fmt/format.h>
 

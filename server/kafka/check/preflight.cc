@@ -1,4 +1,4 @@
-#include "server/bootstrap/preflight.h"
+#include "server/kafka/check/preflight.h"
 
 #include <fmt/format.h>
 
@@ -11,11 +11,11 @@
 #include "server/base/errors.h"
 #include "server/base/log.h"
 #include "server/base/status_macros.h"
-#include "server/bootstrap/kraft_admission.h"
-#include "server/bootstrap/trial_listener.h"
+#include "server/kafka/check/trial_listener.h"
 #include "server/kafka/properties/findings.h"
 #include "server/kafka/properties/java_options.h"
 #include "server/kafka/properties/property_values.h"
+#include "server/kafka/take_over/kraft_admission.h"
 #include "server/net/listening_sockets.h"
 #include "server/rpc/cluster/move_peers.h"
 #include "server/rpc/cluster/port_owner.h"

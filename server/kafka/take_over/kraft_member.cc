@@ -6,8 +6,8 @@
 #include "server/base/errors.h"
 #include "server/base/log.h"
 #include "server/base/status_macros.h"
-#include "server/bootstrap/cluster_usage.h"
-#include "server/bootstrap/kraft_controller.h"
+#include "server/kafka/take_over/cluster_usage.h"
+#include "server/kafka/take_over/kraft_controller.h"
 #include "server/offline/format.h"
 
 namespace kvorum {

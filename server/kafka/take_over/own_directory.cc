@@ -1,4 +1,4 @@
-#include "server/bootstrap/own_directory.h"
+#include "server/kafka/take_over/own_directory.h"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>

@@ -1,4 +1,4 @@
-#include "server/bootstrap/kraft_controller.h"
+#include "server/kafka/take_over/kraft_controller.h"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>

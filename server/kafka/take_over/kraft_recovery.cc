@@ -1,4 +1,4 @@
-#include "server/bootstrap/kraft_recovery.h"
+#include "server/kafka/take_over/kraft_recovery.h"
 
 #include <fmt/format.h>
 

@@ -1,4 +1,4 @@
-#include "server/bootstrap/kraft_admission.h"
+#include "server/kafka/take_over/kraft_admission.h"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
