@@ -5,6 +5,8 @@ The table below enforces the layers of ARCHITECTURE.md. THINK before changing it
 here is missing on purpose. Run from anywhere; exits 1 and lists every breach.
 """
 
+import collections
+import graphlib
 import pathlib
 import re
 import sys
@@ -148,8 +150,18 @@ def strip_comments(text):
     return re.sub(r"//[^\n]*|/\*.*?\*/", "", text, flags=re.DOTALL)
 
 
+def find_cycle(uses: dict[str, set[str]]) -> list[str]:
+    """Returns a breach if folders include each other, directly or through others."""
+    try:
+        graphlib.TopologicalSorter({folder: used - {folder} for folder, used in uses.items()}).prepare()
+    except graphlib.CycleError as error:
+        return ["these folders form a cycle: " + " -> ".join(reversed(error.args[1]))]
+    return []
+
+
 def main():
     breaches = []
+    uses = collections.defaultdict(set)
     for top in ("server", "storage", "client"):
         for path in sorted((ROOT / top).rglob("*")):
             if path.suffix not in (".h", ".cc"):
@@ -166,6 +178,8 @@ def main():
             for include in INCLUDE.findall(text):
                 if include.startswith("absl/") or include.startswith("google/protobuf/"):
                     continue
+                if used := folder_of(pathlib.PurePath(include)):
+                    uses[folder].add(used)
                 if not is_allowed(include, folder, allowed):
                     breaches.append(f"{relative}: {folder} may not include {include}")
             code = strip_comments(text)
@@ -174,10 +188,13 @@ def main():
                     breaches.append(f"{relative}: {folder} must not mention {pattern}")
             if CREDENTIALS.search(code) and relative.as_posix() not in MAKERS_OF_CREDENTIALS:
                 breaches.append(f"{relative}: makes credentials; only {' and '.join(MAKERS_OF_CREDENTIALS)} do")
+            if "ControllerFile" in code and not folder.startswith(("server/kafka/", "server/cmd")):
+                breaches.append(f"{relative}: only server/kafka and server/cmd may know ControllerFile")
             if "fmt::join" in code and "<fmt/ranges.h>" not in code:
                 breaches.append(f"{relative}: include <fmt/ranges.h>, which declares fmt::join since fmt 11")
             if "#pragma once" not in text and path.suffix == ".h":
                 breaches.append(f"{relative}: a header without #pragma once")
+    breaches += find_cycle(uses)
     for breach in breaches:
         print(breach)
     print(f"{len(breaches)} breaches")
