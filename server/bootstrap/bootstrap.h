@@ -9,7 +9,9 @@
 #include "server/base/mutex.h"
 #include "server/bootstrap/broker_survey.h"
 #include "server/bootstrap/claim_store.h"
+#include "server/bootstrap/initialize_request.h"
 #include "server/bootstrap/join.h"
+#include "server/bootstrap/self_description.h"
 #include "server/bootstrap/waiting_listeners.h"
 #include "server/config/listeners.h"
 #include "server/config/server_config.h"
@@ -24,13 +26,6 @@ namespace kvorum {
 // tells it who the voters are, or ClusterService/Join which cluster it follows. Never on its own
 // account: a voter that came back on an empty disk and formatted itself would have forgotten its
 // votes.
-
-// What this node listens on for gRPC. If Kafka's protocol shares a port with it, `kafka` receives
-// those connections. By default they are closed.
-rpc::Listeners ListenersOf(const ServerConfig& config, ConnectionAcceptor::Handler kafka = nullptr);
-
-// Validates `request`, and returns its voters by id.
-absl::StatusOr<std::vector<InitialVoter>> VotersFrom(const v1::InitializeRequest& request);
 
 // True for `run` with a node id on a directory that was never formatted.
 bool MustWaitForCluster(const ServerConfig& config);
@@ -90,13 +85,6 @@ class Bootstrap final : public rpc::WaitingHost {
   WaitingListeners listeners_;
   BrokerSurvey survey_;
 };
-
-// How a controller describes itself that belongs to no cluster yet, and will be `replica`.
-v1::DescribeNodeResponse DescribeSelf(const ServerConfig& config, const ReplicaKey& replica);
-
-// How a controller of the cluster describes itself, whether it takes part or not yet.
-v1::DescribeNodeResponse DescribeMember(const ServerConfig& config,
-                                        const MetaProperties& properties, ClaimState birth);
 
 // OK for what initialized the controller already; an error for anything else.
 absl::StatusOr<v1::InitializeResponse> InitializeAgain(const MetaProperties& properties,

@@ -9,7 +9,7 @@
 #include "server/admin/scrape.h"
 #include "server/base/errors.h"
 #include "server/base/status_macros.h"
-#include "server/bootstrap/bootstrap.h"
+#include "server/bootstrap/self_description.h"
 #include "server/security/access_policy.h"
 
 namespace kvorum {

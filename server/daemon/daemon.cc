@@ -169,14 +169,6 @@ absl::StatusOr<MetaProperties> ReadIdentity(const ServerConfig& config) {
   return properties;
 }
 
-std::string ListenersText(const ServerConfig& config, NodeId node_id) {
-  const std::optional<HostPort> kafka = KafkaEndpoint(config);
-  return fmt::format("node={} clients={} controllers={} http={}{}", node_id,
-                     ClientEndpoint(config).ToString(), config.controller_listener.ToString(),
-                     config.http_listener.has_value() ? config.http_listener->ToString() : "off",
-                     kafka.has_value() ? " kafka=" + kafka->ToString() : "");
-}
-
 void Daemon::Observers::OnRaftTrace(const raft::RaftTrace& trace) { log_.OnRaftTrace(trace); }
 
 void Daemon::Observers::OnLeadership(const raft::LeadershipChange& change) {

@@ -33,9 +33,6 @@ namespace kvorum {
 // What the directory of `config` says it belongs to, if it may run there. The error ends the start.
 absl::StatusOr<MetaProperties> ReadIdentity(const ServerConfig& config);
 
-// "node=1 clients=c1:7400 controllers=0.0.0.0:7401 http=127.0.0.1:7402"
-std::string ListenersText(const ServerConfig& config, NodeId node_id);
-
 // One controller, whole: the composition root's objects in the order they are built; stopped in
 // reverse. Owned by a command; main thread.
 class Daemon {
