@@ -13,7 +13,8 @@
 namespace kvorum {
 
 // The Kafka listener of a controller without data. It refuses every Fetch with an error that
-// teaches the broker nothing, and records the broker's position. Owned by Bootstrap; any thread.
+// teaches the broker nothing, and records the broker's position. Owned by ControllerHost; any
+// thread.
 class BrokerSurvey {
  public:
   BrokerSurvey(const ServerConfig& config, std::shared_ptr<rpc::Security> security,

@@ -60,7 +60,7 @@ absl::Status WaitingListeners::Start(const ServerConfig& config,
 void WaitingListeners::Stop() {
   http_.reset();
   if (server_ != nullptr) {
-    server_->Shutdown(kAnswerGrace);
+    std::exchange(server_, nullptr)->Shutdown(kAnswerGrace);
   }
 }
 
