@@ -14,7 +14,6 @@
 #include "server/base/errors.h"
 #include "server/base/log.h"
 #include "server/base/status_macros.h"
-#include "server/bootstrap/bootstrap.h"
 #include "server/offline/format.h"
 #include "server/runtime/clock.h"
 #include "storage/datadir/waiting_identity.h"
@@ -52,43 +51,40 @@ bool MustWaitForBirth(const ServerConfig& config, const MetaProperties& properti
 }
 
 ClaimWaiter::ClaimWaiter(const ServerConfig& config, const MetaProperties& properties, Parts parts)
-    : config_(config),
-      properties_(properties),
+    : FormattedDirectory(config, properties),
       directory_(std::move(parts.directory)),
       births_(std::move(parts.births)),
-      on_born_(std::move(parts.on_born)),
+      wake_(std::move(parts.wake)),
       waiting_since_(ReadClock().now),
       awaited_(births_->awaited()),
-      listeners_(*this, parts.security),
       client_(parts.security,
               [this](const ReplicaKey& from, const absl::StatusOr<v1::BirthResponse>& answer) {
                 OnAnswer(from, answer);
               }) {}
 
-absl::StatusOr<std::unique_ptr<ClaimWaiter>> ClaimWaiter::Start(
+absl::StatusOr<std::unique_ptr<ClaimWaiter>> ClaimWaiter::Open(
     const ServerConfig& config, const MetaProperties& properties,
-    std::shared_ptr<rpc::Security> security, std::function<void()> on_born) {
+    std::shared_ptr<rpc::Security> security, std::function<void()> wake) {
   KVORUM_ASSIGN_OR_RETURN(std::unique_ptr<DirectoryLock> directory,
                           DirectoryLock::Take(config.data_dir));
   KVORUM_ASSIGN_OR_RETURN(std::unique_ptr<ClaimStore> births,
                           ClaimStore::Open(config.data_dir, properties));
-  std::unique_ptr<ClaimWaiter> wait(new ClaimWaiter(
+  return std::unique_ptr<ClaimWaiter>(new ClaimWaiter(
       config, properties,
-      {std::move(directory), std::move(births), std::move(security), std::move(on_born)}));
-  KVORUM_RETURN_IF_ERROR(wait->listeners_.Start(config));
-  return wait;
+      {std::move(directory), std::move(births), std::move(security), std::move(wake)}));
 }
 
-void ClaimWaiter::Stop() {
+ClaimWaiter::~ClaimWaiter() {
   client_.Stop();
-  listeners_.Stop();
-  directory_.reset();
+  if (is_born()) {
+    LogInfo("node", "node={} identity confirmed by the other controllers", properties().node_id);
+  }
 }
 
-Duration ClaimWaiter::AskAgain() {
+absl::StatusOr<Duration> ClaimWaiter::Step() {
   const v1::BirthRequest question = births_->Question();
-  for (const InitialVoter& voter : properties_.initial_voters) {
-    if (voter.key.node_id != properties_.node_id) {
+  for (const InitialVoter& voter : properties().initial_voters) {
+    if (voter.key.node_id != properties().node_id) {
       client_.Ask(ToVoter(voter), question);
     }
   }
@@ -125,7 +121,7 @@ void ClaimWaiter::TimeOutPeers(const std::set<ReplicaKey>& awaited, TimePoint no
         "node",
         "identity confirmed without the unreachable controllers {}; one more failure stops writes",
         NodesOf(silent));
-    on_born_();
+    wake_();
   }
 }
 
@@ -135,7 +131,7 @@ void ClaimWaiter::DrawNextIdentityOnce() {
     return;
   }
   const auto next =
-      DrawNextIdentity(config_.data_dir, properties_.node_id, *Uuid::Parse(RandomId()));
+      DrawNextIdentity(config().data_dir, properties().node_id, *Uuid::Parse(RandomId()));
   if (next.ok()) {
     next_ = *next;
   } else {
@@ -166,7 +162,7 @@ void ClaimWaiter::OnAnswer(const ReplicaKey& from,
   if (answer.ok() && !joined_.has_value()) {
     births_->OnAnswer(from, *answer);
     if (is_born()) {
-      on_born_();
+      wake_();
     }
   }
 }
@@ -196,12 +192,12 @@ std::string ClaimWaiter::Advice() const {
           "node {} has an empty disk with the identity of an earlier one. The earlier votes and "
           "log are lost, so this node cannot vote or count towards a majority. Mount the "
           "earlier disk again; if it is lost, run `kvorumctl quorum replace-disk --node-id {}`",
-          properties_.node_id, properties_.node_id);
+          properties().node_id, properties().node_id);
     case ClaimState::kPending:
       return fmt::format(
           "node {} does not vote until the other controllers confirm its identity; still waiting "
           "for: {}. Start them. For a new cluster, a majority is enough after 10 s{}",
-          properties_.node_id, NodesOf(births_->awaited()),
+          properties().node_id, NodesOf(births_->awaited()),
           mute.empty()
               ? ""
               : fmt::format(". {} cannot confirm identities: upgrade or stop them", NodesOf(mute)));
@@ -211,8 +207,6 @@ std::string ClaimWaiter::Advice() const {
   return "this controller is about to join the quorum; try again";
 }
 
-// --- rpc::WaitingHost ---
-
 v1::DescribeNodeResponse ClaimWaiter::Describe() const {
   const ClaimState state = births_->state();
   std::optional<ReplicaKey> next;
@@ -220,25 +214,17 @@ v1::DescribeNodeResponse ClaimWaiter::Describe() const {
     MutexLock lock(mutex_);
     next = next_;
   }
-  v1::DescribeNodeResponse response =
-      next.has_value() ? DescribeSelf(config_, *next) : DescribeMember(config_, properties_, state);
+  v1::DescribeNodeResponse response = next.has_value()
+                                          ? DescribeSelf(config(), *next)
+                                          : DescribeMember(config(), properties(), state);
   response.set_birth(ToProto(state));
   response.set_advice(Advice());
   return response;
 }
 
-absl::Status ClaimWaiter::CheckInitialize(const v1::InitializeRequest& request) const {
-  return InitializeAgain(properties_, request).status();
-}
-
-absl::StatusOr<v1::InitializeResponse> ClaimWaiter::Initialize(
-    const v1::InitializeRequest& request) {
-  return InitializeAgain(properties_, request);
-}
-
-bool ClaimWaiter::has_joined() const {
+bool ClaimWaiter::is_waiting() const {
   MutexLock lock(join_mutex_);
-  return joined_.has_value();
+  return !joined_.has_value() && !is_born();
 }
 
 absl::StatusOr<v1::JoinResponse> ClaimWaiter::Join(const v1::JoinRequest& request) {
@@ -253,13 +239,12 @@ absl::StatusOr<v1::JoinResponse> ClaimWaiter::Join(const v1::JoinRequest& reques
   }
   MutexLock lock(join_mutex_);
   if (!joined_.has_value()) {
-    KVORUM_ASSIGN_OR_RETURN(joined_, FormatForgottenToFollow(config_, *next, request));
+    KVORUM_ASSIGN_OR_RETURN(joined_, FormatForgottenToFollow(config(), *next, request));
     LogInfo("node",
             "node={} discards the identity of its lost data directory and joins as directory={}",
             joined_->node_id, joined_->directory_id);
-    on_born_();
   }
-  return AnswerAsMember(DescribeMember(config_, *joined_, ClaimState::kConfirmed), request);
+  return AnswerAsMember(DescribeMember(config(), *joined_, ClaimState::kConfirmed), request);
 }
 
 absl::StatusOr<v1::BirthResponse> ClaimWaiter::Birth(const v1::BirthRequest& request) {
@@ -269,7 +254,7 @@ absl::StatusOr<v1::BirthResponse> ClaimWaiter::Birth(const v1::BirthRequest& req
   }
   absl::StatusOr<v1::BirthResponse> response = births_->Answer(request);
   if (is_born()) {
-    on_born_();
+    wake_();
   }
   return response;
 }

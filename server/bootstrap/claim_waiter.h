@@ -10,7 +10,7 @@
 #include "server/base/mutex.h"
 #include "server/base/time.h"
 #include "server/bootstrap/claim_store.h"
-#include "server/bootstrap/waiting_listeners.h"
+#include "server/bootstrap/formatted_directory.h"
 #include "server/config/server_config.h"
 #include "server/rpc/cluster/claim_client.h"
 #include "storage/datadir/directory_lock.h"
@@ -22,33 +22,21 @@ namespace kvorum {
 // superseded (server/identity). Errors in the directory are left for the normal start to report.
 bool MustWaitForBirth(const ServerConfig& config, const MetaProperties& properties);
 
-// Runs a controller whose identity is not confirmed. It exchanges claims with the other voters
-// until they confirm it. A controller with a superseded directory stays in this state. Owned by
-// `run` and called on its main thread; RPCs arrive on other threads.
-class ClaimWaiter final : public rpc::WaitingHost {
+// A directory that was formatted from a voter list. It waits until the other voters have confirmed
+// its identity. A superseded directory waits until Join gives it another one.
+class ClaimWaiter final : public FormattedDirectory {
  public:
-  // Starts the listeners. `on_born` is called at least once after confirmation, on any thread.
-  // Returns Unavailable, naming the address, if a listener cannot be opened. REQUIRES: no port of
-  // `config` is 0.
-  static absl::StatusOr<std::unique_ptr<ClaimWaiter>> Start(const ServerConfig& config,
-                                                            const MetaProperties& properties,
-                                                            std::shared_ptr<rpc::Security> security,
-                                                            std::function<void()> on_born);
-  ~ClaimWaiter() override { Stop(); }
+  // Locks the directory. `wake` is called at least once after the confirmation, on any thread.
+  static absl::StatusOr<std::unique_ptr<ClaimWaiter>> Open(const ServerConfig& config,
+                                                           const MetaProperties& properties,
+                                                           std::shared_ptr<rpc::Security> security,
+                                                           std::function<void()> wake);
+  ~ClaimWaiter() override;
 
-  bool is_born() const { return births_->state() == ClaimState::kConfirmed; }
-  // Returns true if Join gave the directory a new identity, so `properties` is out of date.
-  bool has_joined() const EXCLUDES_LOCK(join_mutex_);
-
-  // Sends the claim to the other voters again if it is due. Returns the delay until the next call.
-  Duration AskAgain() EXCLUDES_LOCK(mutex_);
-
-  // Frees the listeners and the directory. Idempotent.
-  void Stop();
+  bool is_waiting() const override EXCLUDES_LOCK(join_mutex_);
+  absl::StatusOr<Duration> Step() override EXCLUDES_LOCK(mutex_);
 
   v1::DescribeNodeResponse Describe() const override;
-  absl::Status CheckInitialize(const v1::InitializeRequest& request) const override;
-  absl::StatusOr<v1::InitializeResponse> Initialize(const v1::InitializeRequest& request) override;
   absl::StatusOr<v1::JoinResponse> Join(const v1::JoinRequest& request) override
       EXCLUDES_LOCK(join_mutex_);
   absl::StatusOr<v1::BirthResponse> Birth(const v1::BirthRequest& request) override;
@@ -59,10 +47,11 @@ class ClaimWaiter final : public rpc::WaitingHost {
     std::unique_ptr<DirectoryLock> directory;
     std::unique_ptr<ClaimStore> births;
     std::shared_ptr<rpc::Security> security;
-    std::function<void()> on_born;
+    std::function<void()> wake;
   };
   ClaimWaiter(const ServerConfig& config, const MetaProperties& properties, Parts parts);
 
+  bool is_born() const { return births_->state() == ClaimState::kConfirmed; }
   void OnAnswer(const ReplicaKey& from, const absl::StatusOr<v1::BirthResponse>& answer)
       EXCLUDES_LOCK(mutex_);
   void TimeOutPeers(const std::set<ReplicaKey>& awaited, TimePoint now) EXCLUDES_LOCK(mutex_);
@@ -70,11 +59,9 @@ class ClaimWaiter final : public rpc::WaitingHost {
   void Log(ClaimState state, const std::set<ReplicaKey>& awaited);
   std::string Advice() const;
 
-  const ServerConfig config_;
-  const MetaProperties properties_;
   std::unique_ptr<DirectoryLock> directory_;
   const std::unique_ptr<ClaimStore> births_;
-  const std::function<void()> on_born_;
+  const std::function<void()> wake_;
 
   // Main thread.
   TimePoint waiting_since_;  // when the set of awaited voters last changed
@@ -90,7 +77,6 @@ class ClaimWaiter final : public rpc::WaitingHost {
   // The identity that a superseded directory takes when it receives Join.
   std::optional<ReplicaKey> next_ GUARDED_BY(mutex_);
 
-  WaitingListeners listeners_;
   rpc::ClaimClient client_;
 };
 

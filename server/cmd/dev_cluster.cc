@@ -9,6 +9,7 @@
 #include "server/base/errors.h"
 #include "server/base/exit_codes.h"
 #include "server/base/status_macros.h"
+#include "server/bootstrap/formatted_directory.h"
 #include "server/cmd/print.h"
 #include "server/config/listeners.h"
 #include "server/faults/fault_injector.h"
@@ -193,7 +194,9 @@ int DevCluster::Start() {
     if (!properties.ok()) {
       return RefuseStart(properties.status(), kExitBadDirectory);
     }
-    Daemon::StartResult started = Daemon::Start(node, *properties, rpc::Security::None());
+    const auto host = std::make_shared<ControllerHost>(node, rpc::Security::None(), [] {});
+    host->SetSource(std::make_shared<FormattedDirectory>(node, *properties));
+    Daemon::StartResult started = Daemon::Start(node, *properties, host);
     if (started.daemon == nullptr) {
       return RefuseStart(started.status, started.exit_code);
     }

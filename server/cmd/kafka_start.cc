@@ -35,6 +35,16 @@ absl::StatusOr<kafka::ControllerFile> LoadForProcess(const KafkaFileOptions& opt
   return file;
 }
 
+absl::StatusOr<ControllerParts> OpenForStart(const kafka::ControllerFile& file) {
+  const LongStart importing;
+  KVORUM_ASSIGN_OR_RETURN(const auto security,
+                          rpc::Security::Open(SecurityOptionsOf(file.settings.config)));
+  KVORUM_ASSIGN_OR_RETURN(const std::shared_ptr<KraftController> controller,
+                          OpenAfterPreflight(file, security));
+  KVORUM_RETURN_IF_ERROR(controller->CheckMayWait());
+  return ControllerParts{controller->security(), [controller] { return controller; }};
+}
+
 }  // namespace
 
 int KafkaCheck(const KafkaFileOptions& options) {
@@ -70,7 +80,8 @@ int KafkaStart(const KafkaFileOptions& options) {
     return FailWith(kExitUsage, file.status());
   }
   StartLog(file->settings);
-  return RunController(file->settings, &*file);
+  return RunController(file->settings,
+                       [&file](const ServerConfig& /*config*/) { return OpenForStart(*file); });
 }
 
 int KafkaRelease(const KafkaFileOptions& options) {

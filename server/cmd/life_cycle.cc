@@ -11,177 +11,94 @@
 #include "server/base/errors.h"
 #include "server/base/exit_codes.h"
 #include "server/base/log.h"
-#include "server/bootstrap/bootstrap.h"
 #include "server/bootstrap/claim_waiter.h"
-#include "server/bootstrap/observer_join.h"
+#include "server/bootstrap/empty_directory.h"
 #include "server/cmd/print.h"
 #include "server/cmd/process.h"
 #include "server/cmd/signal_waiter.h"
 #include "server/config/listeners.h"
 #include "server/daemon/daemon.h"
 #include "server/daemon/service_manager.h"
-#include "server/kafka/check/preflight.h"
-#include "server/kafka/take_over/kraft_controller.h"
 #include "server/net/listening_sockets.h"
 
 namespace kvorum {
 namespace {
 
-constexpr std::chrono::milliseconds kMoveStepInterval{10};
-constexpr std::chrono::milliseconds kJoinInterval{200};
+void WakeMainThread() { SignalWaiter::Raise(SignalWaiter::kWake); }
 
-void WakeMainThread() { SignalWaiter::Raise(SignalWaiter::kInitialized); }
+int FailToStart(const absl::Status& status) {
+  return FailWith(absl::IsInvalidArgument(status) ? kExitUsage : DirectoryExitCode(status), status);
+}
 
 // Main thread only. Each function that returns an optional returns the exit code if the process
 // must end.
 class LifeCycle {
  public:
-  LifeCycle(const ServerConfig& config, std::shared_ptr<rpc::Security> security,
-            const SignalWaiter& signals)
-      : config_(config), security_(std::move(security)), signals_(signals) {}
+  LifeCycle(const ServerConfig& config, ControllerParts parts, const SignalWaiter& signals)
+      : config_(config),
+        parts_(std::move(parts)),
+        signals_(signals),
+        host_(std::make_shared<ControllerHost>(config, parts_.security, WakeMainThread)) {}
 
-  int Run(const kafka::ControllerFile* kafka_file, const std::string& greeting) {
-    std::optional<int> exit_code =
-        kafka_file == nullptr ? std::nullopt : OpenKraftDirectory(*kafka_file);
-    ports_.emplace();  // only now, so that it does not keep the port of a trial login
-    if (kafka_file == nullptr && MustWaitForCluster(config_)) {
-      exit_code = WaitForCluster();
-    } else if (kafka_file == nullptr && MustJoinAsObserver(config_)) {
-      exit_code = JoinAsObserver();
+  std::optional<int> RunPhase(const std::string& greeting) {
+    host_->SetSource(nullptr);
+    const absl::StatusOr<std::shared_ptr<FirstStateSource>> source = parts_.next_source();
+    if (!source.ok()) {
+      return FailWith(DirectoryExitCode(source.status()), source.status());
     }
-    for (bool must_wait = kraft_ != nullptr && !kraft_->may_serve(); !exit_code.has_value();
-         must_wait = !must_wait) {
-      exit_code = must_wait ? WaitForMove() : Serve(greeting);
+    host_->SetSource(*source);
+    ServerConfig config = config_;
+    if (const absl::Status status = (*source)->Prepare(config); !status.ok()) {
+      return FailToStart(status);
     }
-    if (kraft_ != nullptr) {
-      kraft_->StopListening();
+    if (!(*source)->is_waiting()) {
+      return Serve(config, greeting);
     }
-    return *exit_code;
+    const absl::Status listening = host_->Listen(config);
+    const std::optional<int> exit_code =
+        listening.ok() ? Wait() : FailWith(kExitPortTaken, listening);
+    host_->StopListening();
+    return exit_code;
   }
 
  private:
-  std::optional<int> OpenKraftDirectory(const kafka::ControllerFile& file) {
-    const LongStart importing;
-    auto opened = OpenAfterPreflight(file, security_);
-    if (const absl::Status status = opened.ok() ? (*opened)->CheckMayWait() : opened.status();
-        !status.ok()) {
-      return FailWith(absl::IsInvalidArgument(status) ? kExitUsage : DirectoryExitCode(status),
-                      status);
+  void AnnounceOnce(const std::string& line) {
+    if (std::exchange(announced_, line) != line) {
+      Announce(line);
     }
-    kraft_ = *std::move(opened);
-    return std::nullopt;
   }
 
-  std::optional<int> WaitForCluster() {
-    const auto bootstrap = Bootstrap::Start(config_, security_, WakeMainThread);
-    if (const absl::Status& status = bootstrap.status(); !status.ok()) {
-      return FailWith(absl::IsUnavailable(status) ? kExitPortTaken : DirectoryExitCode(status),
-                      status);
-    }
-    Announce("kvorumd waiting " + (*bootstrap)->Text());
-    LogWarning(
-        "node",
-        "{} is empty, so this node belongs to no cluster and cannot serve requests. For a new "
-        "cluster run `kvorumctl cluster init`; to join one, `kvorumctl quorum add-voter`. If the "
-        "node had data, mount its disk; if the disk is lost, run `kvorumctl quorum replace-disk`",
-        config_.data_dir);
-    bool is_stopped = false;
-    while (!(*bootstrap)->is_initialized() && !(is_stopped = IsStopSignal(signals_.Wait()))) {
-      LogInfo("node", "waiting to be initialized: {}", (*bootstrap)->Text());
-    }
-    (*bootstrap)->Stop();
-    return is_stopped ? std::optional<int>(kExitOk) : std::nullopt;
-  }
-
-  std::optional<int> JoinAsObserver() {
-    const auto join = ObserverJoin::Start(config_, security_);
-    if (!join.ok()) {
-      return FailWith(DirectoryExitCode(join.status()), join.status());
-    }
-    Announce("kvorumd waiting " + (*join)->Text());
-    for (absl::Status status, logged; !(status = (*join)->Try()).ok();) {
-      if (!absl::IsUnavailable(status)) {
-        return FailWith(DirectoryExitCode(status), status);
+  std::optional<int> Wait() {
+    FirstStateSource& source = host_->source();
+    AnnounceOnce(source.Announcement());
+    absl::StatusOr<Duration> delay = Duration::zero();
+    const auto step = [&] {
+      host_->AcceptRequests();
+      if (source.is_waiting()) {
+        delay = source.Step();
       }
-      if (std::exchange(logged, status) != status) {
-        LogWarning("node", "waiting for a controller: {}", MessageOf(status));
-      }
-      if (IsStopSignal(signals_.WaitFor(kJoinInterval))) {
-        return kExitOk;
-      }
-    }
-    return std::nullopt;
-  }
-
-  std::optional<int> WaitForMove() {
-    if (const absl::Status status = kraft_->Listen(); !status.ok()) {
-      return FailWith(kExitPortTaken, status);
-    }
-    Announce("kvorumd waiting " + ListenersText(config_, NodeId(config_.node_id.value_or(-1))));
-    do {
-      if (IsStopSignal(signals_.WaitFor(kMoveStepInterval))) {
-        return kExitOk;
-      }
-      kraft_->Step();
-    } while (!kraft_->may_serve());
-    kraft_->StopListening();
-    return std::nullopt;
-  }
-
-  // Waits until the other voters have confirmed that a formatted directory may vote.
-  std::optional<int> WaitForConfirmation(const ServerConfig& config,
-                                         const MetaProperties& properties) {
-    const auto wait = ClaimWaiter::Start(config, properties, security_, WakeMainThread);
-    if (!wait.ok()) {
-      return FailWith(absl::IsUnavailable(wait.status()) ? kExitPortTaken : kExitBadDirectory,
-                      wait.status());
-    }
-    Announce("kvorumd ready " + ListenersText(config, properties.node_id));
-    bool is_stopped = false;
-    while (!is_stopped && !(*wait)->is_born() && !(*wait)->has_joined()) {
-      is_stopped = IsStopSignal(
-          signals_.WaitFor(std::chrono::ceil<std::chrono::milliseconds>((*wait)->AskAgain())));
-    }
-    (*wait)->Stop();
-    // This also consumes the signal of WakeMainThread, which would make the node log its state.
-    if (is_stopped || IsStopSignal(signals_.WaitFor(std::chrono::milliseconds::zero()))) {
+      return delay.ok() && source.is_waiting() ? std::optional(*delay) : std::nullopt;
+    };
+    const auto log_state = [this] { LogInfo("node", "waiting: {}", MessageOf(host_->Refusal())); };
+    if (WaitForStop(config_, signals_, log_state, step)) {
       return kExitOk;
     }
-    if ((*wait)->is_born()) {
-      LogInfo("node", "node={} identity confirmed by the other controllers", properties.node_id);
-    }
-    return std::nullopt;
+    return ExitCodeOf(delay.status());
   }
 
-  std::optional<int> Serve(const std::string& greeting) {
-    ServerConfig config = config_;
-    if (const absl::Status status =
-            kraft_ == nullptr ? absl::OkStatus() : kraft_->PrepareMember(config);
-        !status.ok()) {
-      return FailWith(absl::IsInvalidArgument(status) ? kExitUsage : DirectoryExitCode(status),
-                      status);
-    }
-    absl::StatusOr<MetaProperties> properties = Identify(config);
-    const bool needs_confirmation = properties.ok() && MustWaitForBirth(config, *properties);
-    if (needs_confirmation) {
-      if (const std::optional<int> exit_code = WaitForConfirmation(config, *properties)) {
-        return exit_code;
-      }
-      properties = Identify(config);  // it has another identity if it was told to join
-    }
+  std::optional<int> Serve(ServerConfig& config, const std::string& greeting) {
+    const absl::StatusOr<MetaProperties> properties = Identify(config);
     if (!properties.ok()) {
       return FailWith(kExitBadDirectory, properties.status());
     }
     const Daemon::StartResult started = [&] {
       const LongStart verifying;
-      return Daemon::Start(config, *properties, security_, kraft_.get());
+      return Daemon::Start(config, *properties, host_);
     }();
     if (started.daemon == nullptr) {
       return FailWith(started.exit_code, started.status);
     }
-    if (!needs_confirmation) {
-      Announce("kvorumd ready " + started.daemon->Describe());
-    }
+    AnnounceOnce("kvorumd ready " + started.daemon->Describe());
     if (!greeting.empty()) {
       PrintLine(greeting);
     }
@@ -189,56 +106,82 @@ class LifeCycle {
   }
 
   std::optional<int> ServeAsMember(Daemon& daemon) {
-    std::optional<MemberFacts> facts;
-    const std::function<bool()> has_ended = [&] {
-      facts = daemon.ReadFacts();
-      if (!facts.has_value()) {
-        return false;
-      }
-      daemon.SetClaimsVote(kraft_->UpdateVoteClaim(*facts));
-      return kraft_->HasEnded(*facts);
+    FirstStateSource& source = host_->source();
+    const auto step = [&] {
+      const Duration delay = source.Observe(daemon);
+      return source.is_waiting() || host_->ReviewRequests() ? std::nullopt : std::optional(delay);
     };
-    if (WaitForStop(
-            config_, signals_, [&daemon] { daemon.LogState(); },
-            kraft_ == nullptr ? nullptr : has_ended)) {
+    if (WaitForStop(config_, signals_, [&daemon] { daemon.LogState(); }, step)) {
       ports_.reset();  // clients fail over faster from a closed port
       return StopServing([&daemon] { return daemon.Shutdown(); });
     }
     LogInfo("move", "this controller stops serving, because its cluster has ended or is replaced");
-    std::optional<MemberFacts> last_facts;
-    if (!daemon.Shutdown(&last_facts)) {
+    const auto on_node_stopped = [&] {
+      source.OnNodeStopped(daemon);
+      host_->AcceptRequests();
+    };
+    if (!daemon.Shutdown(on_node_stopped)) {
       LogError("move", "the node did not stop in time; start this controller again");
       std::_Exit(kExitStorageFailed);  // its threads still run
     }
-    kraft_->UpdateUsage(last_facts);
-    const absl::Status status =
-        facts->final_image == nullptr ? absl::OkStatus() : kraft_->HandBack(facts->final_image);
+    return ExitCodeOf(source.OnStorageClosed());
+  }
+
+  static std::optional<int> ExitCodeOf(const absl::Status& status) {
     return status.ok() ? std::nullopt : std::optional(FailWith(DirectoryExitCode(status), status));
   }
 
   const ServerConfig& config_;
-  const std::shared_ptr<rpc::Security> security_;
+  const ControllerParts parts_;
   const SignalWaiter& signals_;
-  std::optional<PortKeeper> ports_;
-  std::unique_ptr<KraftController> kraft_;  // null unless it runs in KRaft's directory
+  std::optional<PortKeeper> ports_{std::in_place};
+  const std::shared_ptr<ControllerHost> host_;
+  std::string announced_;
 };
+
+absl::StatusOr<std::shared_ptr<FirstStateSource>> SourceOfDataDirectory(
+    const ServerConfig& config, const std::shared_ptr<rpc::Security>& security) {
+  const absl::StatusOr<MetaProperties> properties = ReadMetaProperties(config.data_dir);
+  if (absl::IsNotFound(properties.status()) && (config.node_id.has_value() || config.observer)) {
+    return EmptyDirectory::Open(config, security);
+  }
+  KVORUM_RETURN_IF_ERROR(properties.status());
+  if (MustWaitForBirth(config, *properties)) {
+    KVORUM_RETURN_IF_ERROR(ReadIdentity(config).status());
+    return ClaimWaiter::Open(config, *properties, security, WakeMainThread);
+  }
+  return std::make_shared<FormattedDirectory>(config, *properties);
+}
 
 }  // namespace
 
-int RunController(LoadedConfig& settings, const kafka::ControllerFile* kafka_file,
+absl::StatusOr<ControllerParts> OpenDataDirectory(const ServerConfig& config) {
+  KVORUM_ASSIGN_OR_RETURN(const std::shared_ptr<rpc::Security> security,
+                          rpc::Security::Open(SecurityOptionsOf(config)));
+  return ControllerParts{security,
+                         [&config, security] { return SourceOfDataDirectory(config, security); }};
+}
+
+int RunController(LoadedConfig& settings,
+                  const std::function<absl::StatusOr<ControllerParts>(const ServerConfig&)>& open,
                   const std::string& greeting) {
   ServerConfig& config = settings.config;
   SignalWaiter signals(StopLimitOf(config));
   PrepareProcess(config);
   config = WithFreePorts(config);
   config.as_told = DescribeConfig(settings);
-  const auto security = rpc::Security::Open(SecurityOptionsOf(config));
-  if (!security.ok()) {
-    return FailWith(kExitUsage, security.status());
+  absl::StatusOr<ControllerParts> parts = open(config);
+  if (!parts.ok()) {
+    return FailToStart(parts.status());
   }
-  signals.OnHangup([&security] { (*security)->Reload(); });
+  signals.OnHangup([security = parts->security] { security->Reload(); });
   WarnIfOpen(config);
-  return LifeCycle(config, *security, signals).Run(kafka_file, greeting);
+  LifeCycle life(config, *std::move(parts), signals);
+  std::optional<int> exit_code;
+  while (!exit_code.has_value()) {
+    exit_code = life.RunPhase(greeting);
+  }
+  return *exit_code;
 }
 
 }  // namespace kvorum

@@ -1,18 +1,32 @@
 #pragma once
 
+#include <functional>
+#include <memory>
 #include <string>
 
+#include "server/bootstrap/first_state_source.h"
 #include "server/config/config_loader.h"
-#include "server/kafka/properties/controller_file.h"
+#include "server/rpc/transport/security.h"
 
 namespace kvorum {
 
-// Runs one controller until it is stopped, and returns the exit code. The controller waits until it
-// belongs to a cluster, serves as a member, and waits again after a hand-back or for a recovery.
-//
-// `kafka_file` is null unless it runs in KRaft's directory, and then owns `settings`. `greeting` is
-// printed once it serves.
-int RunController(LoadedConfig& settings, const kafka::ControllerFile* kafka_file = nullptr,
+// The parts of a controller that a command provides.
+struct ControllerParts {
+  std::shared_ptr<rpc::Security> security;
+  // Called before each phase, after the source of the previous one was released.
+  std::function<absl::StatusOr<std::shared_ptr<FirstStateSource>>()> next_source;
+};
+
+// Returns the parts of a controller that has only Kvorum's own data directory. `config` must
+// outlive them.
+absl::StatusOr<ControllerParts> OpenDataDirectory(const ServerConfig& config);
+
+// Runs one controller until it is stopped, and returns the exit code. It alternates between waiting
+// for a cluster and serving as its member. `open` is called once the process and `settings` are
+// prepared, and `greeting` is printed once it serves.
+int RunController(LoadedConfig& settings,
+                  const std::function<absl::StatusOr<ControllerParts>(const ServerConfig&)>& open =
+                      OpenDataDirectory,
                   const std::string& greeting = "");
 
 }  // namespace kvorum

@@ -3,6 +3,7 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cstdlib>
 
 #include "client/flags/version.h"
@@ -83,16 +84,16 @@ int FailWith(int exit_code, const absl::Status& status) {
 }
 
 bool WaitForStop(const ServerConfig& config, const SignalWaiter& signals,
-                 const std::function<void()>& log_state, const std::function<bool()>& has_ended) {
-  constexpr std::chrono::milliseconds kWarningInterval = std::chrono::hours(24);
-  constexpr std::chrono::milliseconds kCheckInterval{200};
+                 const std::function<void()>& log_state, const MainStep& step) {
+  constexpr Duration kWarningInterval = std::chrono::hours(24);
   auto last_warning = std::chrono::steady_clock::now();
-  while (has_ended == nullptr || !has_ended()) {
-    const int signal = signals.WaitFor(has_ended == nullptr ? kWarningInterval : kCheckInterval);
+  while (const std::optional<Duration> delay = step()) {
+    const int signal = signals.WaitFor(
+        std::chrono::ceil<std::chrono::milliseconds>(std::min(*delay, kWarningInterval)));
     if (IsStopSignal(signal)) {
       return true;
     }
-    if (signal != 0) {
+    if (signal == SIGUSR1) {
       log_state();
     }
     if (const auto now = std::chrono::steady_clock::now(); now >= last_warning + kWarningInterval) {

@@ -40,10 +40,12 @@ inline bool IsStopSignal(int signal) { return signal == SIGTERM || signal == SIG
 // Prints the error, and returns `exit_code`.
 int FailWith(int exit_code, const absl::Status& status);
 
-// Returns true after a stop signal, or false once the optional `has_ended` returns true.
-bool WaitForStop(const ServerConfig& config, const SignalWaiter& signals,
-                 const std::function<void()>& log_state,
-                 const std::function<bool()>& has_ended = nullptr);
+// The main thread's loop. It calls `step` after each signal, and after the delay that `step` has
+// returned. Returns true after a stop signal, or false once `step` returns nullopt.
+using MainStep = std::function<std::optional<Duration>()>;
+bool WaitForStop(
+    const ServerConfig& config, const SignalWaiter& signals, const std::function<void()>& log_state,
+    const MainStep& step = [] { return Duration::max(); });
 
 // Calls `shut_down` and returns the exit code. It ends the process if `shut_down` returns false.
 int StopServing(const std::function<bool()>& shut_down);

@@ -174,7 +174,7 @@ int RunDev(const LoadedConfig& asked, const DevOptions& options) {
     return DirectoryExitCode(status);
   }
   const std::string greeting = DevGreeting(config, temporary != nullptr);
-  return RunController(loaded, /*kafka_file=*/nullptr, greeting);
+  return RunController(loaded, OpenDataDirectory, greeting);
 }
 
 }  // namespace kvorum

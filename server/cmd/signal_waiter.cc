@@ -40,17 +40,9 @@ void SignalWaiter::BlockHangup() {
 void SignalWaiter::Raise(int signal) { ::kill(::getpid(), signal); }
 
 SignalWaiter::SignalWaiter(std::chrono::seconds stop_limit)
-    : stop_limit_(stop_limit), set_(SetOf({SIGTERM, SIGINT, SIGHUP, SIGUSR1, kInitialized})) {
+    : stop_limit_(stop_limit), set_(SetOf({SIGTERM, SIGINT, SIGHUP, SIGUSR1, kWake})) {
   pthread_sigmask(SIG_BLOCK, &set_, nullptr);
   ::signal(SIGPIPE, SIG_IGN);
-}
-
-int SignalWaiter::Wait() const {
-  int signal = 0;
-  while (signal == 0) {
-    signal = WaitFor(std::chrono::hours(1));
-  }
-  return signal;
 }
 
 int SignalWaiter::WaitFor(std::chrono::milliseconds limit) const {

@@ -32,6 +32,7 @@ namespace {
 
 // On top of what the node itself may take: its loops, its subscribers' last messages.
 constexpr Duration kShutdownSlack = std::chrono::milliseconds(2000);
+constexpr Duration kLastAnswerGrace = std::chrono::milliseconds(500);
 constexpr Duration kInspectTimeout = std::chrono::seconds(1);
 
 NodeConfig MakeNodeConfig(const ServerConfig& config, const MetaProperties& properties,
@@ -204,13 +205,13 @@ void Daemon::Observers::OnFencing(BrokerId broker, std::string_view reason) {
 void Daemon::Observers::OnAudited(const std::string& line) { log_.OnAudited(line); }
 
 Daemon::Daemon(ServerConfig config, MetaProperties properties, std::unique_ptr<ClaimStore> births,
-               std::shared_ptr<rpc::Security> security, rpc::ClusterHost* move_host)
+               std::shared_ptr<ControllerHost> host)
     : config_(std::move(config)),
       properties_(std::move(properties)),
       client_endpoint_(ClientEndpoint(config_).ToString()),
       births_(std::move(births)),
-      security_(std::move(security)),
-      cluster_member_(config_, properties_, *births_, move_host),
+      security_(host->security()),
+      host_(std::move(host)),
       refusal_log_(metrics_),
       raft_observer_(properties_.node_id, metrics_),
       observers_(raft_observer_, health_),
@@ -219,15 +220,14 @@ Daemon::Daemon(ServerConfig config, MetaProperties properties, std::unique_ptr<C
       overview_(runner_, properties_.node_id, security_, InventoryAccessOf(config_)) {}
 
 Daemon::StartResult Daemon::Start(const ServerConfig& config, const MetaProperties& properties,
-                                  std::shared_ptr<rpc::Security> security,
-                                  rpc::ClusterHost* move_host) {
+                                  std::shared_ptr<ControllerHost> host) {
   absl::StatusOr<std::unique_ptr<ClaimStore>> births =
       ClaimStore::Open(config.data_dir, properties);
   if (!births.ok()) {
     return {nullptr, births.status(), kExitBadDirectory};
   }
-  std::unique_ptr<Daemon> daemon(new Daemon(WithFreePorts(config), properties, *std::move(births),
-                                            std::move(security), move_host));
+  std::unique_ptr<Daemon> daemon(
+      new Daemon(WithFreePorts(config), properties, *std::move(births), std::move(host)));
   if (absl::Status status = daemon->OpenStorage(); !status.ok()) {
     const int exit_code = DirectoryExitCode(status, kExitStorageFailed);
     return {nullptr, std::move(status), exit_code};
@@ -336,12 +336,12 @@ std::optional<MemberFacts> Daemon::ReadFacts() {
                                                                       : std::nullopt;
 }
 
-void Daemon::SetClaimsVote(bool claims_vote) {
-  runner_.Tell(
-      [claims_vote](Node& node, Now) { node.promotions().set_has_stored_claim(claims_vote); });
+void Daemon::SetInheritsVote(bool is_stored) {
+  runner_.Tell([is_stored](Node& node, Now) { node.promotions().set_has_stored_claim(is_stored); });
 }
 
 absl::Status Daemon::Listen() {
+  host_->SetMember(*this);
   births_->Join({.is_voter =
                      [this](const ReplicaKey& replica) {
                        const std::optional<MemberFacts> facts = ReadFacts();
@@ -354,9 +354,9 @@ absl::Status Daemon::Listen() {
                        });
                      }});
   server_ = std::make_unique<rpc::GrpcServer>(
-      runner_, metrics_, health_, cluster_member_, security_,
+      runner_, metrics_, health_, *host_, security_,
       SuperUserCheckOf(config_.security, refusal_log_),
-      [this] { return Diagnose(config_, cluster_member_.Describe(), Scrape().body); },
+      [this] { return Diagnose(config_, host_->Describe(), Scrape().body); },
       [this](OverviewMaker::Done done) { overview_.AskOwn(std::move(done)); },
       config_.stream_stall_timeout, config_.request_forwarding, client_sockets_);
   KVORUM_RETURN_IF_ERROR(
@@ -416,7 +416,7 @@ HttpEndpoint::Answer Daemon::Scrape() {
            std::chrono::duration<double>(kafka.busy_time).count());
   page.Add("kvorum_kafka_loop_delay_seconds", std::chrono::duration<double>(kafka.delay).count());
   page.Add("kvorum_log_bytes", BytesOfFiles(LogDirectory(config_.data_dir)));
-  return AnswerScrape(config_, *security_, cluster_member_.Describe(), std::move(page));
+  return AnswerScrape(config_, *security_, host_->Describe(), std::move(page));
 }
 
 void Daemon::LogState() {
@@ -442,15 +442,17 @@ void Daemon::LogState() {
   });
 }
 
-bool Daemon::Shutdown(std::optional<MemberFacts>* last_facts) {
+bool Daemon::Shutdown(const std::function<void()>& on_node_stopped) {
   health_.BeginShutdown();
   const bool in_time = runner_.Shutdown(config_.shutdown_timeout + kShutdownSlack);
   if (!in_time) {
     return false;
   }
-  if (last_facts != nullptr) {
-    *last_facts = ReadFacts();
+  const bool owes_answers = host_->ReviewRequests();
+  if (on_node_stopped != nullptr) {
+    on_node_stopped();
   }
+  host_->RejectRequests();
   address_monitor_.Stop();
   sizes_.reset();
   overview_.Stop();
@@ -458,6 +460,7 @@ bool Daemon::Shutdown(std::optional<MemberFacts>* last_facts) {
   if (kafka_ != nullptr) {
     kafka_->Stop();
   }
+  server_->Shutdown(owes_answers ? kLastAnswerGrace : Duration::zero());
   server_.reset();
   peers_.Stop();
   runner_.Stop();

@@ -8,9 +8,9 @@
 #include "absl/status/status.h"
 #include "server/admin/address_monitor.h"
 #include "server/admin/cluster_overview.h"
-#include "server/bootstrap/bootstrap.h"
 #include "server/bootstrap/claim_store.h"
-#include "server/bootstrap/member_facts.h"
+#include "server/bootstrap/controller_host.h"
+#include "server/bootstrap/self_description.h"
 #include "server/config/server_config.h"
 #include "server/daemon/tcp_broker_network.h"
 #include "server/kafka/client/size_collector.h"
@@ -35,7 +35,7 @@ absl::StatusOr<MetaProperties> ReadIdentity(const ServerConfig& config);
 
 // One controller, whole: the composition root's objects in the order they are built; stopped in
 // reverse. Owned by a command; main thread.
-class Daemon {
+class Daemon final : public Member {
  public:
   struct StartResult {
     std::unique_ptr<Daemon> daemon;  // null: see below
@@ -44,10 +44,9 @@ class Daemon {
   };
 
   // Recovers the log of a directory that belongs to `properties` (ReadIdentity) and begins to
-  // listen. `move_host` is as in ClusterMember.
+  // listen.
   static StartResult Start(const ServerConfig& config, const MetaProperties& properties,
-                           std::shared_ptr<rpc::Security> security,
-                           rpc::ClusterHost* move_host = nullptr);
+                           std::shared_ptr<ControllerHost> host);
 
   Daemon(const Daemon&) = delete;
   Daemon& operator=(const Daemon&) = delete;
@@ -55,11 +54,12 @@ class Daemon {
   std::string Describe() const { return ListenersText(config_, properties_.node_id); }
   const std::string& client_endpoint() const { return client_endpoint_; }
 
-  bool is_ready() const { return health_.is_ready(); }
-  // Returns nullopt if the node loop does not answer in time. Any thread may call it.
-  std::optional<MemberFacts> ReadFacts();
-  // Tells the node whether MemberFacts::inherits_vote is stored.
-  void SetClaimsVote(bool claims_vote);
+  bool is_ready() const override { return health_.is_ready(); }
+  std::optional<MemberFacts> ReadFacts() override;
+  void SetInheritsVote(bool is_stored) override;
+  absl::StatusOr<v1::BirthResponse> ConfirmPeer(const v1::BirthRequest& request) override {
+    return births_->Answer(request);
+  }
 
   // Logs the state of the node (SIGUSR1).
   void LogState();
@@ -67,8 +67,8 @@ class Daemon {
   // Ordered stop: answers what is pending, hands the leadership over, closes the listeners, stops
   // the loops. False if that took too long; then only the process's end remains, which is safe at
   // any time.
-  // If `last_facts` is not null, it receives the node's state after its last reply.
-  bool Shutdown(std::optional<MemberFacts>* last_facts = nullptr);
+  // `on_node_stopped` is called after the node's last reply, while the listeners are still open.
+  bool Shutdown(const std::function<void()>& on_node_stopped = nullptr);
 
  private:
   // Forwards to everybody who observes the node.
@@ -93,7 +93,7 @@ class Daemon {
   };
 
   Daemon(ServerConfig config, MetaProperties properties, std::unique_ptr<ClaimStore> births,
-         std::shared_ptr<rpc::Security> security, rpc::ClusterHost* move_host);
+         std::shared_ptr<ControllerHost> host);
 
   absl::Status OpenStorage();
   absl::Status CheckRole() const;  // of what was recovered
@@ -108,7 +108,7 @@ class Daemon {
   const std::string client_endpoint_;
   const std::unique_ptr<ClaimStore> births_;
   const std::shared_ptr<rpc::Security> security_;
-  ClusterMember cluster_member_;
+  const std::shared_ptr<ControllerHost> host_;
 
   Metrics metrics_;
   DenialLog refusal_log_;

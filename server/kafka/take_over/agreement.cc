@@ -348,6 +348,11 @@ absl::Status MoveAgreement::Decide(const v1::FirstState& first) {
 }
 
 absl::Status MoveAgreement::Adopt(const v1::FirstState& first, bool is_voter) {
+  KVORUM_RETURN_IF_ERROR(SaveDecision(first, is_voter));
+  return FinishInterruptedWork();
+}
+
+absl::Status MoveAgreement::SaveDecision(const v1::FirstState& first, bool is_voter) {
   self_.clear_candidacy();
   v1::MoveState next = state();
   // The marker of a discarded cluster protects no record, and may be beyond any later hand-back.
@@ -363,8 +368,7 @@ absl::Status MoveAgreement::Adopt(const v1::FirstState& first, bool is_voter) {
   next.clear_hand_back();
   next.clear_listener_name();
   next.clear_claims_vote();
-  KVORUM_RETURN_IF_ERROR(Save(std::move(next)));
-  return FinishInterruptedWork();
+  return Save(std::move(next));
 }
 
 absl::Status MoveAgreement::Elect(const Peers& peers) {
@@ -431,7 +435,7 @@ bool MoveAgreement::MayRecover() const {
 
 absl::Status MoveAgreement::Recover(const v1::FirstState& first) {
   is_disposable_ = true;
-  return Adopt(first, /*is_voter=*/true);
+  return SaveDecision(first, /*is_voter=*/true);
 }
 
 absl::Status MoveAgreement::SyncWithData(uint64_t generation,

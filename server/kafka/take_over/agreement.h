@@ -99,9 +99,11 @@ class MoveAgreement {
                             const std::string& listener_name);
   // Stores MoveState.claims_vote.
   absl::Status SetClaimsVote(bool claims_vote);
-  // Makes `first` the decided state. The operator gives the same one to every voter.
-  // REQUIRES: MayRecover(), and its file is stored.
+  // Makes `first` the decided state, without installing it. The operator gives the same one to
+  // every voter. REQUIRES: MayRecover(), and its file is stored.
   absl::Status Recover(const v1::FirstState& first);
+  // Makes the directory match the saved state. REQUIRES: the data directory is closed.
+  absl::Status FinishInterruptedWork();
 
   // Fails unless a KRaft quorum that has committed `proof` is beyond the marker.
   absl::Status CheckRelease(MovePosition proof) const;
@@ -124,10 +126,10 @@ class MoveAgreement {
   absl::Status Save(v1::MoveState next);
   absl::Status Mark(MovePosition position);
   absl::Status Enable(v1::MoveState next);
-  absl::Status FinishInterruptedWork();
 
   // Returns true if this directory has a place in `first` without asking a leader.
   bool IsOriginalOf(const v1::FirstState& first) const;
+  absl::Status SaveDecision(const v1::FirstState& first, bool is_voter);
   absl::Status Adopt(const v1::FirstState& first, bool is_voter);
   const MovePeer* FindDecided(const Peers& peers) const;
   const MovePeer* FindSnapshot(const Peers& peers) const;

@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <array>
 
+#include "server/base/errors.h"
 #include "server/base/log.h"
 #include "server/kafka/properties/property_table.h"
 #include "server/net/host_lookup.h"
@@ -70,6 +71,21 @@ void KraftAdmission::Configure(kafka::Properties stored, const v1::MoveState& cl
   }
   resolved_.clear();
   Publish(std::chrono::seconds(5));
+}
+
+void KraftAdmission::Follow(const ConfigsImage& configs, const v1::MoveState& cluster,
+                            const kafka::MoveDirectory& directory) {
+  if (kafka::Properties stored = kafka::StoredAdmissionConfigs(file_, configs); stored != stored_) {
+    stored_ = stored;
+    Save(directory);
+    Configure(std::move(stored), cluster);
+  }
+}
+
+void KraftAdmission::Save(const kafka::MoveDirectory& directory) const {
+  if (const absl::Status status = directory.SaveListenerConfigs(stored_); !status.ok()) {
+    LogWarning("config", "cannot save the listener's configs: {}", MessageOf(status));
+  }
 }
 
 void KraftAdmission::Poll() {

@@ -30,6 +30,11 @@ class KraftAdmission {
 
   // `cluster` is the state of this controller, or of a member of the cluster that it joins.
   void Configure(kafka::Properties stored, const v1::MoveState& cluster);
+  // Applies and saves the stored configs of a member, if they have changed.
+  void Follow(const ConfigsImage& configs, const v1::MoveState& cluster,
+              const kafka::MoveDirectory& directory);
+  // Keeps the stored configs for the next start.
+  void Save(const kafka::MoveDirectory& directory) const;
   // Looks up the listed host names that have not resolved yet. Call it regularly.
   void Poll();
   // Applies the rules that are settings.

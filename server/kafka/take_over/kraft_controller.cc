@@ -11,7 +11,7 @@
 #include "server/base/errors.h"
 #include "server/base/log.h"
 #include "server/base/status_macros.h"
-#include "server/bootstrap/bootstrap.h"
+#include "server/bootstrap/self_description.h"
 #include "server/kafka/client/kraft_probe.h"
 #include "server/offline/format.h"
 #include "server/raft/raft_state.h"
@@ -21,12 +21,11 @@ namespace kvorum {
 namespace {
 
 constexpr size_t kMovePartBytes = size_t{1} << 20;
+constexpr Duration kMoveStepInterval = std::chrono::milliseconds(10);
 constexpr Duration kMoveLookupLimit = std::chrono::seconds(2);
 constexpr Duration kMoveLogInterval = std::chrono::seconds(2);
 // A member that has not heard from its node for this long no longer vouches for a leader.
 constexpr Duration kLeaderEpochLifetime = std::chrono::seconds(1);
-
-using RecoveryPermission = KraftRecovery::Permission;
 
 // A member answers in both protocols, and a waiting controller only in gRPC.
 bool RunsKraft(const HostPort& address, rpc::Security& security) {
@@ -55,11 +54,7 @@ KraftController::KraftController(const kafka::ControllerFile& file, OwnDirectory
                  {.random = &RandomSeed, .clock_epoch = raft::ClockEpoch(ReadClock()).value() + 1},
                  storage_),
       peers_(security_),
-      recovery_(config_, file.listeners.front().name, security_),
       admission_(std::move(admission)) {
-  recovery_.Update(
-      agreement_.MayRecover() ? RecoveryPermission::kUnknown : RecoveryPermission::kRefused,
-      OwnStatus());
   Publish("this controller is starting");
 }
 
@@ -106,25 +101,8 @@ absl::Status KraftController::CheckMayWait() const {
   return absl::OkStatus();
 }
 
-absl::Status KraftController::Listen() {
-  listeners_ = std::make_unique<WaitingListeners>(*this, security_);
-  ServerConfig config = config_;
-  admission_->Restrict(config);
-  return listeners_->Start(config, [this](int fd) { recovery_.survey().Adopt(fd); });
-}
-
-void KraftController::StopListening() {
-  if (listeners_ != nullptr) {
-    std::exchange(listeners_, nullptr)->Stop();
-  }
-  recovery_.survey().Stop();
-}
-
-void KraftController::SetListenerConfigs(kafka::Properties stored) {
-  if (const absl::Status status = storage_.directory().SaveListenerConfigs(stored); !status.ok()) {
-    LogWarning("config", "cannot save the listener's configs: {}", MessageOf(status));
-  }
-  admission_->Configure(std::move(stored), agreement_.status().state());
+std::string KraftController::Announcement() const {
+  return "kvorumd waiting " + ListenersText(config_, NodeId(file_.node_id));
 }
 
 std::vector<kafka::MovePeer> KraftController::CollectPeers(std::vector<std::string>& problems) {
@@ -167,7 +145,7 @@ std::vector<kafka::MovePeer> KraftController::CollectPeers(std::vector<std::stri
 
 std::string KraftController::DescribeWait(const std::vector<kafka::MovePeer>& peers) const {
   const v1::MoveStatus& own = agreement_.status();
-  if (recovery_.has_begun()) {
+  if (awaits_recovery_) {
     return "waiting for `kvorumctl kafka recover` or a restore to finish; a restart abandons it";
   }
   if (agreement_.is_idle()) {
@@ -192,23 +170,26 @@ std::string KraftController::DescribeWait(const std::vector<kafka::MovePeer>& pe
                           count, peers.size());
 }
 
-v1::MoveStatus KraftController::OwnStatus() const {
-  v1::MoveStatus status = agreement_.status();
-  *status.mutable_members() = members_;
-  return status;
-}
-
 void KraftController::Publish(const std::string& advice, int32_t leader_epoch) {
   const MutexLock lock(mutex_);
-  status_ = OwnStatus();
-  status_.set_leader_epoch(leader_epoch);
-  status_.set_is_used(usage_ == ClusterUsage::kUsed);
-  published_ = ReadSteadyTime();
-  is_handed_back_ = agreement_.is_idle() && !agreement_.is_disabled();
-  advice_ = advice;
+  published_ = {.status = agreement_.status(),
+                .time = ReadSteadyTime(),
+                .advice = advice,
+                .member = member_,
+                .permission = agreement_.MayRecover() ? permission_ : RecoveryPermission::kRefused,
+                .is_handed_back = agreement_.is_idle() && !agreement_.is_disabled()};
+  *published_.status.mutable_members() = members_;
+  published_.status.set_leader_epoch(leader_epoch);
+  published_.status.set_is_used(usage_ == ClusterUsage::kUsed);
 }
 
-void KraftController::Step() {
+KraftController::Published KraftController::published() const {
+  const MutexLock lock(mutex_);
+  return published_;
+}
+
+absl::StatusOr<Duration> KraftController::Step() {
+  has_ended_ = false;
   admission_->Poll();
   peers_.SetPace(rpc::MovePeers::Pace::kFast);
   std::vector<std::string> problems;
@@ -216,41 +197,39 @@ void KraftController::Step() {
   // A sole voter needs answers from the bootstrap servers before it founds a cluster.
   if (agreement_.status().kraft_end().offset() == 0 && !agreement_.is_disabled() &&
       !peers_.HasAskedAll()) {
-    return;
+    return kMoveStepInterval;
   }
-  if (const absl::Status status = recovery_.has_begun() ? ApplyRecovery() : agreement_.Step(peers);
+  if (!agreement_.is_member()) {
+    permission_ = RecoveryPermission::kAllowed;
+  }
+  if (const absl::Status status = awaits_recovery_ ? absl::OkStatus() : agreement_.Step(peers);
       !status.ok()) {
     problems.insert(problems.begin(), MessageOf(status));
   }
-  recovery_.Update(
-      agreement_.MayRecover() ? RecoveryPermission::kAllowed : RecoveryPermission::kRefused,
-      OwnStatus());
   problems.insert(problems.begin(), DescribeWait(peers));
   const std::string advice = fmt::format("{}", fmt::join(problems, ". "));
   Publish(advice);
   if (const TimePoint now = ReadSteadyTime();
-      advice != logged_ && now >= next_log_ && !may_serve()) {
+      advice != logged_ && now >= next_log_ && is_waiting()) {
     next_log_ = now + kMoveLogInterval;
     logged_ = advice;
     LogWarning("move", "{}", advice);
   }
+  return kMoveStepInterval;
 }
 
-absl::Status KraftController::ApplyRecovery() {
-  std::optional<KraftRecovery::Request> request = recovery_.TakeRequest();
-  if (!request.has_value()) {
+absl::Status KraftController::Accept(const SuppliedState& state) {
+  awaits_recovery_ = true;
+  if (state.request.origin().only_surveys()) {
     return absl::OkStatus();
   }
-  KVORUM_ASSIGN_OR_RETURN(*request->first.mutable_backup(),
-                          storage_.directory().StoreFile(request->backup));
-  return agreement_.Recover(request->first);
-}
-
-absl::Status KraftController::HandBack(const std::shared_ptr<const MetadataImage>& image) {
-  KVORUM_ASSIGN_OR_RETURN(const v1::HandBackSnapshot snapshot, storage_.Export(image));
-  KVORUM_RETURN_IF_ERROR(agreement_.HandBack(snapshot));
-  Publish(DescribeWait({}));
-  return absl::OkStatus();
+  KVORUM_ASSIGN_OR_RETURN(const v1::FirstState first, StoreRecovery(state, storage_.directory()));
+  KVORUM_RETURN_IF_ERROR(agreement_.Recover(first));
+  awaits_recovery_ = false;
+  // An open data directory is replaced by OnStorageClosed, or by the next start.
+  absl::Status status = member_.has_value() ? absl::OkStatus() : agreement_.FinishInterruptedWork();
+  Publish("this controller is starting");
+  return status;
 }
 
 absl::Status KraftController::Release() {
@@ -276,35 +255,28 @@ absl::Status KraftController::Release() {
 }
 
 v1::DescribeNodeResponse KraftController::Describe() const {
-  const MutexLock lock(mutex_);
-  v1::DescribeNodeResponse description = DescribeSelf(
-      config_, {NodeId(file_.node_id), Uuid::FromBytes(status_.directory_id()).value_or(Uuid())});
-  description.set_advice(advice_);
-  if (status_.voters().empty() || !status_.voters(0).directory_id().empty()) {
-    description.mutable_self()->set_kafka_directory_id(status_.directory_id());
+  const Published own = published();
+  const std::string& directory_id = own.status.directory_id();
+  v1::DescribeNodeResponse description =
+      own.member.has_value()
+          ? DescribeMember(config_, *own.member)
+          : DescribeSelf(config_,
+                         {NodeId(file_.node_id), Uuid::FromBytes(directory_id).value_or(Uuid())});
+  description.set_advice(own.advice);
+  if (own.status.voters().empty() || !own.status.voters(0).directory_id().empty()) {
+    description.mutable_self()->set_kafka_directory_id(directory_id);
   }
   v1::KraftDirectoryState& directory = *description.mutable_kraft_directory();
   directory.set_path(file_.metadata_dir);
-  directory.set_directory_id(status_.directory_id());
-  directory.set_is_handed_back(is_handed_back_);
-  directory.set_accepts_recovery(recovery_.is_allowed());
-  recovery_.survey().AddPositionsTo(description);
+  directory.set_directory_id(directory_id);
+  directory.set_is_handed_back(own.is_handed_back);
+  directory.set_accepts_recovery(own.permission != RecoveryPermission::kRefused);
   return description;
 }
 
-absl::StatusOr<v1::InitializeResponse> KraftController::Initialize(
-    const v1::InitializeRequest& request) {
-  KVORUM_RETURN_IF_ERROR(recovery_.Check(request));
-  if (recovery_.is_allowed()) {
-    return InvalidRequest("origin: Initialize cannot restore a backup; send it with Restore");
-  }
-  return v1::InitializeResponse();
-}
-
-absl::StatusOr<v1::InitializeResponse> KraftController::Restore(
-    const v1::InitializeRequest& request, const backup::Backup& backup) {
-  KVORUM_RETURN_IF_ERROR(recovery_.Restore(request, backup));
-  return v1::InitializeResponse();
+absl::StatusOr<FirstStateSource::Verdict> KraftController::Check(const SuppliedState& state) const {
+  const Published own = published();
+  return CheckRecovery(state, file_, own.status, own.permission);
 }
 
 absl::StatusOr<v1::DescribeMoveResponse> KraftController::DescribeMove(
@@ -316,17 +288,16 @@ absl::StatusOr<v1::DescribeMoveResponse> KraftController::DescribeMove(
         storage_.directory().ReadFile(request.digest(), request.offset(), kMovePartBytes));
     return response;
   }
-  const MutexLock lock(mutex_);
-  *response.mutable_status() = status_;
-  if (ReadSteadyTime() > published_ + kLeaderEpochLifetime) {
+  const Published own = published();
+  *response.mutable_status() = own.status;
+  if (ReadSteadyTime() > own.time + kLeaderEpochLifetime) {
     response.mutable_status()->set_leader_epoch(0);
   }
   return response;
 }
 
 absl::Status KraftController::Refusal() const {
-  const MutexLock lock(mutex_);
-  return MakeError(ErrorReason::CLUSTER_NOT_INITIALIZED, advice_);
+  return MakeError(ErrorReason::CLUSTER_NOT_INITIALIZED, published().advice);
 }
 
 }  // namespace kvorum

@@ -13,6 +13,8 @@
 namespace kvorum {
 namespace {
 
+constexpr Duration kObservationInterval = std::chrono::milliseconds(200);
+
 v1::KafkaVoter VoterAt(NodeId id, const std::string& host, uint16_t port) {
   v1::KafkaVoter voter;
   voter.set_node_id(id.value());
@@ -23,7 +25,11 @@ v1::KafkaVoter VoterAt(NodeId id, const std::string& host, uint16_t port) {
 
 }  // namespace
 
-absl::Status KraftController::PrepareMember(ServerConfig& config) {
+absl::Status KraftController::Prepare(ServerConfig& config) {
+  if (is_waiting()) {
+    admission_->Restrict(config);
+    return absl::OkStatus();
+  }
   const std::string& name = file_.listeners.front().name;
   if (const std::string& stored = agreement_.status().state().listener_name();
       !stored.empty() && stored != name) {
@@ -40,7 +46,8 @@ absl::Status KraftController::PrepareMember(ServerConfig& config) {
     voters.push_back(VoterAt(voter.key.node_id, voter.host, voter.port));
     voters.back().set_directory_id(voter.key.directory_id.ToBytes());
   }
-  SetListenerConfigs(admission_->stored());
+  admission_->Configure(admission_->stored(), agreement_.status().state());
+  admission_->Save(storage_.directory());
   admission_->Restrict(config);
   KVORUM_RETURN_IF_ERROR(agreement_.SyncWithData(properties.generation, voters, name));
   unused_hash_.reset();
@@ -51,32 +58,60 @@ absl::Status KraftController::PrepareMember(ServerConfig& config) {
   }
   config.quorum_bootstrap_servers = OtherAddresses();
   config.kafka_directory_id = Uuid::FromBytes(agreement_.status().directory_id());
+  member_ = properties;
   Publish("");
   return absl::OkStatus();
 }
 
-bool KraftController::UpdateVoteClaim(const MemberFacts& facts) {
+Duration KraftController::Observe(Member& member) {
+  const std::optional<MemberFacts> facts = member.ReadFacts();
+  if (!facts.has_value()) {
+    return kObservationInterval;
+  }
+  StoreInheritedVote(*facts);
+  member.SetInheritsVote(agreement_.status().state().claims_vote());
+  admission_->Poll();
+  // An image that is still catching up could bring a retired trust store back.
+  if (facts->is_ready) {
+    admission_->Follow(*facts->configs, agreement_.status().state(), storage_.directory());
+  }
+  members_.Clear();
+  for (const auto& [id, voter] : facts->raft.voters.voters()) {
+    *members_.Add() = VoterAt(id, voter.address.host, voter.address.port);
+  }
+  final_image_ = facts->final_image;
+  UpdateUsage(facts);
+  Publish("", facts->is_ready && final_image_ == nullptr ? facts->raft.epoch.value() : 0);
+  const std::vector<kafka::MovePeer> successors = CollectSuccessors(*facts);
+  has_ended_ = final_image_ != nullptr || agreement_.HasEnded(successors);
+  return kObservationInterval;
+}
+
+void KraftController::OnNodeStopped(Member& member) {
+  UpdateUsage(member.ReadFacts());  // a client may have written since the last observation
+  Publish("");
+}
+
+absl::Status KraftController::OnStorageClosed() {
+  member_.reset();
+  if (const auto image = std::exchange(final_image_, nullptr)) {
+    KVORUM_ASSIGN_OR_RETURN(const v1::HandBackSnapshot snapshot, storage_.Export(image));
+    KVORUM_RETURN_IF_ERROR(agreement_.HandBack(snapshot));
+  }
+  KVORUM_RETURN_IF_ERROR(agreement_.FinishInterruptedWork());
+  Publish(DescribeWait({}));
+  return absl::OkStatus();
+}
+
+void KraftController::StoreInheritedVote(const MemberFacts& facts) {
   if (facts.inherits_vote || (facts.raft.is_voter && !facts.raft.is_changing_voters)) {
     if (const absl::Status status = agreement_.SetClaimsVote(facts.inherits_vote); !status.ok()) {
       LogWarning("move", "cannot save the state of the promotion: {}", MessageOf(status));
     }
   }
-  return agreement_.status().state().claims_vote();
 }
 
-bool KraftController::HasEnded(const MemberFacts& facts) {
-  admission_->Poll();
-  // An image that is still catching up could bring a retired trust store back.
-  if (kafka::Properties stored = kafka::StoredAdmissionConfigs(file_, *facts.configs);
-      facts.is_ready && stored != admission_->stored()) {
-    SetListenerConfigs(std::move(stored));
-  }
-  members_.Clear();
-  for (const auto& [id, voter] : facts.raft.voters.voters()) {
-    *members_.Add() = VoterAt(id, voter.address.host, voter.address.port);
-  }
-  UpdateUsage(facts);
-  Publish("", facts.is_ready && facts.final_image == nullptr ? facts.raft.epoch.value() : 0);
+std::vector<kafka::MovePeer> KraftController::CollectSuccessors(const MemberFacts& facts) {
   using enum rpc::MovePeers::Pace;
   const bool is_unused = usage_ == ClusterUsage::kUnused;
   const bool leads_unused = is_unused && facts.raft.role == raft::Role::kLeader;
@@ -87,16 +122,15 @@ bool KraftController::HasEnded(const MemberFacts& facts) {
   std::erase_if(peers, [&facts](const kafka::MovePeer& peer) {
     return facts.is_ready && (!peer.status.is_used() || peer.status.leader_epoch() == 0);
   });
-  return facts.final_image != nullptr || (is_unused && recovery_.has_begun()) ||
-         agreement_.HasEnded(peers);
+  return peers;
 }
 
 void KraftController::UpdateUsage(const std::optional<MemberFacts>& facts) {
-  using enum KraftRecovery::Permission;
+  using enum RecoveryPermission;
   usage_ = facts.has_value() ? UsageOf(*facts, unused_hash_) : ClusterUsage::kUsed;
   const bool is_unused = usage_ == ClusterUsage::kUnused;
   const bool is_used = usage_ == ClusterUsage::kUsed || !unused_hash_.has_value();
-  recovery_.Update(is_used ? kRefused : is_unused ? kAllowed : kUnknown, OwnStatus());
+  permission_ = is_used || final_image_ != nullptr ? kRefused : is_unused ? kAllowed : kUnknown;
   agreement_.set_disposable(is_unused);
 }
 
