@@ -26,7 +26,7 @@ class FormattedDirectory : public FirstStateSource {
     return DescribeMember(config_, properties_);
   }
   absl::StatusOr<Verdict> Check(const SuppliedState& state) const override {
-    KVORUM_RETURN_IF_ERROR(CompareWith(properties_, state.request, state.voters).status());
+    KVORUM_RETURN_IF_ERROR(CompareWith(properties_, state.request, state.voters));
     return Verdict{.generation = properties_.generation, .is_stored = true};
   }
 

@@ -54,19 +54,11 @@ uint64_t GenerationFrom(const v1::InitializeRequest& request,
   return request.has_origin() ? GenerationOfRestored(generation, request.origin()) : generation;
 }
 
-v1::InitializeResponse Accepted(const MetaProperties& properties) {
-  v1::InitializeResponse response;
-  response.set_cluster_id(properties.cluster_id);
-  response.set_generation(properties.generation);
-  return response;
-}
-
-absl::StatusOr<v1::InitializeResponse> CompareWith(const MetaProperties& properties,
-                                                   const v1::InitializeRequest& request,
-                                                   const std::vector<InitialVoter>& voters) {
+absl::Status CompareWith(const MetaProperties& properties, const v1::InitializeRequest& request,
+                         const std::vector<InitialVoter>& voters) {
   if (request.cluster_id() == properties.cluster_id && voters == properties.initial_voters) {
     if (GenerationFrom(request, voters) == properties.generation) {
-      return Accepted(properties);
+      return absl::OkStatus();
     }
     return MakeError(ErrorReason::CLUSTER_ALREADY_INITIALIZED,
                      fmt::format("node {} belongs to generation {:016x} of cluster {} already, "

@@ -16,11 +16,8 @@ absl::StatusOr<std::vector<InitialVoter>> VotersFrom(const v1::InitializeRequest
 uint64_t GenerationFrom(const v1::InitializeRequest& request,
                         const std::vector<InitialVoter>& voters);
 
-v1::InitializeResponse Accepted(const MetaProperties& properties);
-
 // Fails unless `request` is the one that formatted the directory with `properties`.
-absl::StatusOr<v1::InitializeResponse> CompareWith(const MetaProperties& properties,
-                                                   const v1::InitializeRequest& request,
-                                                   const std::vector<InitialVoter>& voters);
+absl::Status CompareWith(const MetaProperties& properties, const v1::InitializeRequest& request,
+                         const std::vector<InitialVoter>& voters);
 
 }  // namespace kvorum
