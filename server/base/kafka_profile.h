@@ -15,8 +15,7 @@ struct KafkaProfile {
   // keeps an id of its own.
   Uuid directory_id;
   uint64_t static_voters_hash = 0;  // the sum of StaticVoterHash over controller.quorum.voters
-  bool asks_to_vote = false;
-  bool only_if_listed = false;
+  bool only_if_listed = false;      // restricts FetchRequest::asks_to_vote
 };
 
 inline uint64_t StaticVoterHash(int32_t node_id) { return Hash64(std::to_string(node_id), 0); }

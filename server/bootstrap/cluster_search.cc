@@ -31,11 +31,27 @@ std::optional<absl::StatusOr<v1::JoinRequest>> ClusterSearch::Poll() {
 }
 
 absl::StatusOr<v1::JoinRequest> ClusterSearch::Choose(const std::vector<Answer>& answers) const {
-  const auto member = std::ranges::find_if(answers, &Answer::ok);
+  // A future voter joins only a quorum that works, because any other may be replaced by a restore.
+  const auto may_follow = [this](const Answer& answer) {
+    return answer.ok() && (config_.observer || answer->is_ready());
+  };
+  const auto member = std::ranges::find_if(answers, may_follow);
   if (member == answers.end()) {
-    return answers.front().status();
+    return std::ranges::any_of(answers, &Answer::ok)
+               ? absl::UnavailableError(
+                     "the cluster has no leader; if a majority of its disks is lost, see `kvorumd "
+                     "recover`")
+               : answers.front().status();
   }
-  KVORUM_RETURN_IF_ERROR(CheckIdentity(**member));
+  for (const Answer& answer : answers) {
+    if (answer.ok() && answer->generation() == (*member)->generation()) {
+      KVORUM_RETURN_IF_ERROR(CheckIdentity(*answer));
+    } else if (answer.ok() && answer->is_ready()) {
+      return absl::UnavailableError(
+          "quorum-bootstrap-servers belong to different clusters; compare them with `kvorumctl "
+          "status`");
+    }
+  }
   v1::JoinRequest request;
   request.set_cluster_id((*member)->cluster_id());
   request.set_generation((*member)->generation());
@@ -51,8 +67,14 @@ absl::Status ClusterSearch::CheckIdentity(const v1::DescribeNodeResponse& member
   const auto namesake = std::find_if(
       voters.begin(), voters.end(),
       [this](const v1::ClusterVoter& voter) { return voter.node_id() == self_.node_id.value(); });
+  if (namesake != voters.end() && namesake->directory_id() == self_.directory_id.ToString()) {
+    return absl::UnavailableError(
+        "this directory is one of the cluster's initial voters; repeat the command that created "
+        "the cluster");
+  }
   // Clients that follow a hint would confuse two controllers with one id.
-  if (member.self().node_id() == self_.node_id.value() || namesake != voters.end()) {
+  if (member.self().node_id() == self_.node_id.value() ||
+      (config_.observer && namesake != voters.end())) {
     return InvalidRequest(fmt::format(
         "node-id {} is already used by a controller of cluster {}; give this one an id of its own",
         self_.node_id, member.cluster_id()));

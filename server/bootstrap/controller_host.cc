@@ -90,6 +90,7 @@ void ControllerHost::RejectRequests() {
 
 v1::DescribeNodeResponse ControllerHost::Describe() const {
   v1::DescribeNodeResponse description = source_->Describe();
+  description.set_is_ready(member_ != nullptr && member_->is_ready());
   if (!description.initialized()) {
     survey_.AddPositionsTo(description);
   }

@@ -46,7 +46,7 @@ std::string EmptyDirectory::Announcement() const {
 }
 
 absl::StatusOr<Duration> EmptyDirectory::Step() {
-  if (!config_.observer) {
+  if (!config_.observer && !config_.auto_join) {
     LogOnce(fmt::format(
         "{} is empty, so this node belongs to no cluster and cannot serve requests. For a new "
         "cluster run `kvorumctl cluster init`; to join one, `kvorumctl quorum add-voter`. If the "
@@ -56,7 +56,9 @@ absl::StatusOr<Duration> EmptyDirectory::Step() {
   }
   if (const auto found = search_.Poll();
       found.has_value() && absl::IsUnavailable(found->status())) {
-    LogOnce("waiting for a controller: " + MessageOf(found->status()));
+    LogOnce(fmt::format("waiting for a controller{}: {}",
+                        config_.observer ? "" : ", or for `kvorumctl cluster init`",
+                        MessageOf(found->status())));
   } else if (found.has_value() && is_waiting()) {
     KVORUM_RETURN_IF_ERROR(found->ok() ? Join(**found).status() : found->status());
   }

@@ -144,6 +144,12 @@ absl::Status ValidateRelations(const ServerConfig& config) {
         "observer needs quorum-bootstrap-servers: the controller listeners of the quorum that it "
         "follows");
   }
+  if (config.auto_join && !config.observer &&
+      (config.quorum_bootstrap_servers.empty() || !config.controller_advertised.has_value())) {
+    return InvalidRequest(
+        "auto-join needs quorum-bootstrap-servers to find the quorum, and controller-advertised "
+        "for the address of the new voter");
+  }
   KVORUM_RETURN_IF_ERROR(CheckAdvertised("client-advertised", config.client_advertised));
   KVORUM_RETURN_IF_ERROR(CheckAdvertised("controller-advertised", config.controller_advertised));
   KVORUM_RETURN_IF_ERROR(CheckAdvertised("kafka-advertised", config.kafka_advertised));

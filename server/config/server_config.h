@@ -22,6 +22,7 @@ struct ServerConfig {
   std::string cluster_id;          // empty: whatever the directory says
   std::optional<int32_t> node_id;  // absent: whatever the directory says
   bool observer = false;           // serves streams and reads, is never to be a voter
+  bool auto_join = false;
 
   HostPort client_listener{"0.0.0.0", 7400};
   std::optional<HostPort> client_advertised;  // absent: the listener, or this machine's host name
@@ -51,7 +52,6 @@ struct ServerConfig {
   // Nor are these, which say who may vote according to Kafka's files.
   std::optional<Uuid> kafka_directory_id;
   std::map<int32_t, HostPort> static_voters;
-  bool auto_join = false;
 
   SecuritySettings security;
 

@@ -276,6 +276,10 @@ constexpr auto kSettings = std::to_array<Setting>({
         "observer",
         "Follow the quorum at quorum-bootstrap-servers and serve streams and reads without voting; "
         "an empty directory is formatted automatically"),
+    SwitchSetting<&C::auto_join>(
+        "auto-join",
+        "Join the working quorum at quorum-bootstrap-servers from an empty directory, and become a "
+        "voter; the leader needs this setting too"),
     AddressSetting<&C::client_listener>("client-listener",
                                         "Listen for brokers and clients on this host:port"),
     OptionalAddressSetting<&C::client_advertised>(

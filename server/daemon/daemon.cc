@@ -337,7 +337,8 @@ std::optional<MemberFacts> Daemon::ReadFacts() {
 }
 
 void Daemon::SetInheritsVote(bool is_stored) {
-  runner_.Tell([is_stored](Node& node, Now) { node.promotions().set_has_stored_claim(is_stored); });
+  runner_.Tell(
+      [is_stored](Node& node, Now) { node.promotions().set_has_stored_inheritance(is_stored); });
 }
 
 absl::Status Daemon::Listen() {

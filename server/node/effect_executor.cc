@@ -58,6 +58,7 @@ void EffectExecutor::Run(Now now, raft::Effects effects) {
     Introduce(HeaderOf(send.request));
     if (auto* fetch = std::get_if<raft::FetchRequest>(&send.request)) {
       fetch->kafka_profile = profile_;
+      fetch->asks_to_vote = asks_to_vote_;
       if (!has_room_ && !fetch->is_quarantined) {
         fetch->disk = raft::DiskState::kNoRoom;
       }

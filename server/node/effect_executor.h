@@ -60,7 +60,10 @@ class EffectExecutor {
 
   // Said with every fetch: this node's disk has room for more.
   void SetHasRoom(bool has_room) { has_room_ = has_room; }
-  void SetProfile(const std::optional<KafkaProfile>& profile) { profile_ = profile; }
+  void SetProfile(const std::optional<KafkaProfile>& profile, bool asks_to_vote) {
+    profile_ = profile;
+    asks_to_vote_ = asks_to_vote;
+  }
 
   // Bytes of batches submitted and not yet durable.
   size_t inflight_bytes() const { return inflight_bytes_; }
@@ -99,6 +102,7 @@ class EffectExecutor {
   std::map<raft::RequestToken, ReplyDone> waiting_;
   size_t inflight_bytes_ = 0;
   std::optional<KafkaProfile> profile_;
+  bool asks_to_vote_ = false;
   bool has_room_ = true;
   bool failed_ = false;
 };

@@ -180,7 +180,7 @@ Node::Node(NodeConfig config, Ports ports, const RecoveredState& recovered, Rand
         ports_.host.RunInBackground(std::move(work), std::move(then));
       });
   peers_.NoteProfile(config_.raft.self, promotions_.profile(), core_.voters());
-  executor_.SetProfile(promotions_.profile());
+  executor_.SetProfile(promotions_.profile(), promotions_.asks_to_vote());
   if (!core_.snapshots().empty()) {
     snapshots_.Load(core_.snapshots().back());
   }
@@ -441,9 +441,9 @@ void Node::PublishLeader() {
   }
   const bool is_ready =
       serving_state_.has_caught_up() && core_.hears_leader() && !serving_state_.is_draining();
-  if (is_ready && promotions_.profile().has_value()) {
+  if (is_ready) {
     promotions_.OnCaughtUp(core_.voters(), applier_.image()->kafka());
-    executor_.SetProfile(promotions_.profile());
+    executor_.SetProfile(promotions_.profile(), promotions_.asks_to_vote());
   }
   if (is_ready != is_ready_) {
     is_ready_ = is_ready;

@@ -1,10 +1,10 @@
-// The part of Node that makes the voters follow Kafka's files.
+// The part of Node that makes the voters follow the settings.
 #include "server/node/node.h"
 
 namespace kvorum {
 
 void Node::MaybePromote(Now now, const raft::FetchRequest& fetch) {
-  if (!fetch.kafka_profile.has_value() || !serving_state_.IsActiveController()) {
+  if (!fetch.asks_to_vote || !serving_state_.IsActiveController()) {
     return;
   }
   if (const auto step =

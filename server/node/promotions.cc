@@ -49,28 +49,33 @@ Promotions::Promotions(const PromotionConfig& config, const raft::RaftConfig& ra
 }
 
 void Promotions::OnCaughtUp(const raft::VoterSet& voters, const KafkaImage& kafka) {
+  has_voted_ = has_voted_ || voters.Contains(raft_.self);
   if (!profile_.has_value() || !kafka.is_enabled()) {
+    asks_to_vote_ =
+        !has_voted_ && !profile_.has_value() && config_.auto_join && !raft_.is_observer_only;
     return;
   }
-  has_voted_ = has_voted_ || voters.Contains(raft_.self);
   // For KRaft, this directory is a voter. The removal of a predecessor also removes that entry, so
-  // the node asks for it only once its claim is stored.
+  // the node asks for it only once that right is stored.
   const auto* entry = FindKafkaVoter(kafka.cluster->kraft_voters(), raft_.self.node_id.value());
   const bool is_named = entry != nullptr && entry->directory_id() == profile_->directory_id.bytes();
   const bool is_vacant = voters.Find(raft_.self.node_id) == nullptr;
   inherits_vote_ = !has_voted_ && is_named && !is_vacant;
-  profile_->only_if_listed = !has_stored_claim_ && !(is_named && is_vacant) &&
+  profile_->only_if_listed = !has_stored_inheritance_ && !(is_named && is_vacant) &&
                              (!config_.auto_join || HasStaticQuorum(*kafka.cluster));
   const bool is_listed =
       FollowsVoterList(kafka) && config_.static_voters.contains(raft_.self.node_id);
-  profile_->asks_to_vote = !has_voted_ && (!profile_->only_if_listed || is_listed);
+  asks_to_vote_ = !has_voted_ && (!profile_->only_if_listed || is_listed);
 }
 
 bool Promotions::IsEntitled(const raft::FetchRequest& fetch, const KafkaImage& kafka) const {
   const std::optional<raft::PeerAddress>& address = fetch.header.sender_address;
-  if (!profile_.has_value() || !fetch.kafka_profile.has_value() ||
-      !fetch.kafka_profile->asks_to_vote || !address.has_value()) {
+  if (!fetch.asks_to_vote || !address.has_value() ||
+      profile_.has_value() != fetch.kafka_profile.has_value()) {
     return false;
+  }
+  if (!profile_.has_value()) {
+    return config_.auto_join;
   }
   const auto listed = config_.static_voters.find(fetch.header.sender.node_id);
   return !fetch.kafka_profile->only_if_listed ||

@@ -11,14 +11,14 @@
 
 namespace kvorum {
 
-// The settings from Kafka's files that decide which controllers may vote.
+// The settings that decide which controllers may vote.
 struct PromotionConfig {
   std::optional<Uuid> kafka_directory_id;  // absent unless the node runs with Kafka's files
   std::map<NodeId, raft::PeerAddress> static_voters;
   bool auto_join = false;
 };
 
-// Makes the voters follow Kafka's files (raft rules M8 and M9). The leader takes the ordinary steps
+// Makes the voters follow the settings (raft rules M8 and M9). The leader takes the ordinary steps
 // of `replace-disk`, `add-voter` or `remove-voter`, so Raft checks each of them. Owned by Node;
 // loop thread only. Deterministic.
 class Promotions {
@@ -27,12 +27,13 @@ class Promotions {
 
   // Returns what this node tells the leader.
   const std::optional<KafkaProfile>& profile() const { return profile_; }
+  bool asks_to_vote() const { return asks_to_vote_; }
   // Decides whether this node asks to vote. REQUIRES: it has caught up with a leader.
   void OnCaughtUp(const raft::VoterSet& voters, const KafkaImage& kafka);
   // Returns true if this directory may replace a voter because it has that voter's Kafka directory
-  // id. The caller stores this claim, so that it survives a restart, and then reports it back.
+  // id. The caller stores this right, so that it survives a restart, and then reports it back.
   bool inherits_vote() const { return inherits_vote_; }
-  void set_has_stored_claim(bool has_claim) { has_stored_claim_ = has_claim; }
+  void set_has_stored_inheritance(bool is_stored) { has_stored_inheritance_ = is_stored; }
 
   // Returns the change that the leader should make for the sender of `fetch`, if any.
   std::optional<QuorumCommand> NextStep(TimePoint now, const raft::FetchRequest& fetch,
@@ -64,8 +65,9 @@ class Promotions {
   const raft::RaftConfig& raft_;
   std::optional<KafkaProfile> profile_;
   bool has_voted_ = false;  // in this process
+  bool asks_to_vote_ = false;
   bool inherits_vote_ = false;
-  bool has_stored_claim_ = false;
+  bool has_stored_inheritance_ = false;
   std::optional<Successor> successor_;
   ReplicaKey current_;  // the newcomer whose turn it is
   TimePoint turn_end_{};

@@ -22,8 +22,8 @@ using SettingValues = std::map<std::string, std::string>;
 
 // Kafka's properties decide these, because brokers and KRaft rely on them too.
 constexpr auto kSettingsFromKafka = std::to_array<std::string_view>(
-    {"cluster-id", "controller-advertised", "controller-listener", "data-dir", "kafka-advertised",
-     "kafka-listener", "node-id", "observer"});
+    {"auto-join", "cluster-id", "controller-advertised", "controller-listener", "data-dir",
+     "kafka-advertised", "kafka-listener", "node-id", "observer"});
 
 absl::Status SetFromProperty(std::string_view key, const Setting& setting, const std::string& value,
                              SettingValues& values) {

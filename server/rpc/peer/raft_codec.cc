@@ -470,11 +470,11 @@ absl::StatusOr<raft::FetchRequest> Decode(const v1::FetchRequest& wire) {
   // A state that a newer release knows is none that is known here.
   request.disk = v1::DiskState_IsValid(wire.disk()) ? static_cast<raft::DiskState>(wire.disk())
                                                     : raft::DiskState::kUnknown;
+  request.asks_to_vote = wire.asks_to_vote() || wire.kafka_profile().asks_to_vote();
   if (wire.has_kafka_profile()) {
     const v1::KafkaProfile& profile = wire.kafka_profile();
     request.kafka_profile = {Uuid::FromBytes(profile.directory_id()).value_or(Uuid()),
-                             profile.static_voters_hash(), profile.asks_to_vote(),
-                             profile.only_if_listed()};
+                             profile.static_voters_hash(), profile.only_if_listed()};
   }
   return request;
 }
@@ -495,8 +495,10 @@ void Encode(const raft::FetchRequest& request, v1::FetchRequest& wire) {
     v1::KafkaProfile& profile = *wire.mutable_kafka_profile();
     profile.set_directory_id(request.kafka_profile->directory_id.ToBytes());
     profile.set_static_voters_hash(request.kafka_profile->static_voters_hash);
-    profile.set_asks_to_vote(request.kafka_profile->asks_to_vote);
+    profile.set_asks_to_vote(request.asks_to_vote);
     profile.set_only_if_listed(request.kafka_profile->only_if_listed);
+  } else {
+    wire.set_asks_to_vote(request.asks_to_vote);
   }
 }
 
