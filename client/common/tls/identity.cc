@@ -112,11 +112,7 @@ std::string PemOfAll(const std::vector<X509Handle>& certificates) {
 }
 
 void EncodeAgain(Identity& identity) {
-  const BioHandle certificates(BIO_new(BIO_s_mem()));
-  for (const Certificate& certificate : identity.chain) {
-    PEM_write_bio_X509(certificates.get(), certificate.parsed.get());
-  }
-  identity.certificate_pem = TextOf(certificates);
+  identity.certificate_pem = ChainAsPem(identity.chain);
   identity.key_pem = PemOfKey(ReadKey(identity.key_pem));
 }
 
@@ -233,6 +229,14 @@ KeyHandle ReadKey(std::string_view pem) {
   KeyHandle key(PEM_read_bio_PrivateKey(bio.get(), nullptr, ask_nobody, nullptr));
   ERR_clear_error();
   return key;
+}
+
+std::string ChainAsPem(const std::vector<Certificate>& chain) {
+  const BioHandle pem(BIO_new(BIO_s_mem()));
+  for (const Certificate& certificate : chain) {
+    PEM_write_bio_X509(pem.get(), certificate.parsed.get());
+  }
+  return chain.empty() ? "" : TextOf(pem);
 }
 
 IdentityFiles FilesIn(const std::string& directory) {

@@ -51,6 +51,8 @@ struct Identity {
   const Certificate& leaf() const { return chain.front(); }
 };
 
+std::string ChainAsPem(const std::vector<Certificate>& chain);
+
 // Returns a string that changes whenever one of the files is modified or replaced.
 std::string StampOf(const IdentityFiles& files);
 

@@ -17,28 +17,42 @@ constexpr char kOptOutHeader[] = "kvorum-no-forward";
 constexpr char kOriginAddressHeader[] = "kvorum-origin-address";
 constexpr char kOriginCertificateHeader[] = "kvorum-origin-certificate-bin";
 constexpr char kOriginDelayHeader[] = "kvorum-origin-delay-ms";
+constexpr char kOriginIssuersHeader[] = "kvorum-origin-issuers-bin";
+constexpr char kOriginLoginHeader[] = "kvorum-origin-login-bin";
+
+// Binary headers can grow by a third, and the call has others.
+constexpr size_t kMaxEvidenceBytes = kMaxMetadataBytes * 5 / 8;
+
+size_t BytesOf(const Evidence& evidence) {
+  return evidence.certificate.size() + evidence.login.size();
+}
 
 }  // namespace
 
 bool CanForward(const Security& security, const grpc::CallbackServerContext& original) {
-  // With Kafka's security settings, a certificate identifies neither a controller nor every caller.
-  if (!HeaderOfCall(original, kOptOutHeader).empty() || !security.settings().names_controllers()) {
-    return false;
-  }
-  const size_t certificate_bytes = CertificateOf(*original.auth_context()).size();
-  return certificate_bytes == 0 ||
-         (security.settings().connects_with_tls() && certificate_bytes <= kMaxMetadataBytes / 2);
+  const Evidence evidence = EvidenceOf(original);
+  return HeaderOfCall(original, kOptOutHeader).empty() &&
+         (evidence.certificate.empty() || security.settings().connects_with_tls()) &&
+         BytesOf(evidence) <= kMaxEvidenceBytes;
 }
 
 bool AsksForForwarding(const grpc::CallbackServerContext& original) {
   return !HeaderOfCall(original, kOptInHeader).empty();
 }
 
-void DescribeOrigin(const grpc::CallbackServerContext& original, Duration delay,
-                    grpc::ClientContext& forwarded) {
-  forwarded.AddMetadata(kOriginAddressHeader, AddressOf(original.peer()));
-  forwarded.AddMetadata(kOriginCertificateHeader,
-                        std::string(CertificateOf(*original.auth_context())));
+void DescribeOrigin(const Security& security, const grpc::CallbackServerContext& original,
+                    Duration delay, grpc::ClientContext& forwarded) {
+  const Evidence evidence = EvidenceOf(original);
+  forwarded.AddMetadata(kOriginAddressHeader, evidence.address);
+  forwarded.AddMetadata(kOriginCertificateHeader, std::string(evidence.certificate));
+  if (security.settings().needs_login()) {
+    forwarded.AddMetadata(kOriginLoginHeader, std::string(evidence.login));
+  }
+  // Without them, the leader uses the intermediate certificates that it has seen before.
+  if (const std::string issuers = security.IssuersOf(evidence.certificate);
+      !issuers.empty() && BytesOf(evidence) + issuers.size() <= kMaxEvidenceBytes) {
+    forwarded.AddMetadata(kOriginIssuersHeader, issuers);
+  }
   forwarded.AddMetadata(
       kOriginDelayHeader,
       std::to_string(std::chrono::ceil<std::chrono::milliseconds>(delay).count()));
@@ -49,7 +63,13 @@ absl::StatusOr<RequestContext> OriginOf(Security& security,
   RequestContext context{.deadline = DeadlineFromSystemTime(forwarded.deadline()),
                          .address = std::string(HeaderOfCall(forwarded, kOriginAddressHeader))};
   const absl::StatusOr<CallerPtr> caller = security.FindForwardedCaller(
-      forwarded, HeaderOfCall(forwarded, kOriginCertificateHeader), context.address);
+      forwarded,
+      {.address = context.address,
+       .connection = context.address,
+       .certificate = HeaderOfCall(forwarded, kOriginCertificateHeader),
+       .login = HeaderOfCall(forwarded, kOriginLoginHeader),
+       .is_encrypted = true},
+      HeaderOfCall(forwarded, kOriginIssuersHeader));
   if (!caller.ok()) {
     forwarded.AddTrailingMetadata(kOriginRefusedTrailer, "1");
     return MakeError(ErrorReason::CLUSTER_AUTHORIZATION_FAILED,

@@ -40,8 +40,8 @@ bool CanForward(const Security& security, const grpc::CallbackServerContext& ori
 bool AsksForForwarding(const grpc::CallbackServerContext& original);
 
 // Adds the caller of `original`, and the time that the call has spent here, to `forwarded`.
-void DescribeOrigin(const grpc::CallbackServerContext& original, Duration delay,
-                    grpc::ClientContext& forwarded);
+void DescribeOrigin(const Security& security, const grpc::CallbackServerContext& original,
+                    Duration delay, grpc::ClientContext& forwarded);
 
 // Marks the failure of OriginOf, after which the follower tells its client to call the leader.
 inline constexpr char kOriginRefusedTrailer[] = "kvorum-origin-refused";

@@ -109,7 +109,7 @@ void Forwarder::Send(const std::shared_ptr<grpc::Channel>& channel, NodeId leade
   attempt->call = call;
   // The new call inherits the deadline and the cancellation.
   attempt->context = grpc::ClientContext::FromCallbackServerContext(*call->context);
-  DescribeOrigin(*call->context, ReadSteadyTime() - call->arrival, *attempt->context);
+  DescribeOrigin(*security_, *call->context, ReadSteadyTime() - call->arrival, *attempt->context);
   bool is_current = false;
   if (const MutexLock lock(mutex_); epoch >= newest_epoch_) {
     is_current = attempts_.insert(attempt).second;

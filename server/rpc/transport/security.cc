@@ -251,25 +251,37 @@ absl::StatusOr<CallerPtr> Security::FindCaller(const grpc::CallbackServerContext
 }
 
 absl::StatusOr<CallerPtr> Security::FindForwardedCaller(const grpc::CallbackServerContext& context,
-                                                        std::string_view certificate,
-                                                        const std::string& address) {
-  if (!settings().names_controllers()) {
-    return InvalidRequest("this controller uses Kafka's security settings");
-  }
+                                                        const Evidence& origin,
+                                                        std::string_view issuers) {
   KVORUM_RETURN_IF_ERROR(CheckCaller(context, std::nullopt));
-  if (!certificate.empty()) {
+  if (!ParseNumeric(origin.address, 0).has_value() || !gate_->Admits(origin.address)) {
+    return InvalidRequest("this controller does not admit the caller's address");
+  }
+  if (!origin.certificate.empty()) {
+    if (!has_tls()) {
+      return InvalidRequest("this controller cannot verify certificates");
+    }
+    // Even during a migration to TLS, only an authenticated voter may name a principal.
     KVORUM_RETURN_IF_ERROR(callers_->CheckVoter(EvidenceOf(context), std::nullopt));
+    PeerChains& clients = side(ListenerKind::kClients).connections->peers();
+    const tls::Time now = std::chrono::system_clock::now();
+    // The first attempt uses a cached result.
+    if (!clients.Admit(origin.certificate, "", now).empty() &&
+        !clients.Admit(origin.certificate, issuers, now).empty()) {
+      return InvalidRequest("this controller does not accept the caller's certificate");
+    }
   }
-  if (!ParseNumeric(address, 0).has_value()) {
-    return InvalidRequest("the caller has no IP address");
+  return settings().identifies_callers() ? callers_->Find(origin) : CallerPtr();
+}
+
+std::string Security::IssuersOf(std::string_view certificate) const {
+  if (certificate.empty()) {
+    return "";
   }
-  if (!settings().identifies_callers()) {
-    return CallerPtr();
-  }
-  if (certificate.empty() && !settings().accepts_plaintext()) {
-    return InvalidRequest("this controller accepts no anonymous callers");
-  }
-  return callers_->Find({.address = address, .certificate = certificate, .is_encrypted = true});
+  PeerChains& clients = side(ListenerKind::kClients).connections->peers();
+  const std::vector<tls::Certificate> chain =
+      clients.Find(certificate, std::chrono::system_clock::now())->chain();
+  return chain.empty() ? "" : tls::ChainAsPem({chain.begin() + 1, chain.end()});
 }
 
 absl::Status Security::CheckCaller(const grpc::CallbackServerContext& context,

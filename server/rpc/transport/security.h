@@ -77,11 +77,12 @@ class Security {
   // Returns the caller of a call on `listener`, or nullptr if this node identifies no callers.
   absl::StatusOr<CallerPtr> FindCaller(const grpc::CallbackServerContext& context,
                                        ListenerKind listener = ListenerKind::kClients);
-  // Returns the caller for which a follower has forwarded a call. Only an authenticated controller
-  // may pass a certificate.
+  // Returns the caller for which a voter has forwarded a call, if this controller would admit that
+  // caller itself. `issuers` has the intermediate certificates of `origin`.
   absl::StatusOr<CallerPtr> FindForwardedCaller(const grpc::CallbackServerContext& context,
-                                                std::string_view certificate,
-                                                const std::string& address);
+                                                const Evidence& origin, std::string_view issuers);
+  // Returns the intermediate certificates (PEM) with which a client's certificate was verified.
+  std::string IssuersOf(std::string_view certificate) const;
   // Authorizes a call on the controller listener. The caller must be allowed to vote as `sender`.
   absl::Status CheckCaller(const grpc::CallbackServerContext& context,
                            std::optional<NodeId> sender);

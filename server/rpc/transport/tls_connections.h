@@ -37,7 +37,7 @@ class TlsConnections {
   // Closes the connections that have made a call and whose certificate is invalid at `now`.
   void CloseInvalid(tls::Time now) EXCLUDES_LOCK(mutex_);
 
-  const PeerChains& peers() const { return peers_; }
+  PeerChains& peers() { return peers_; }
   int64_t refused_handshakes() const { return refused_handshakes_; }
 
  private:
