@@ -74,7 +74,6 @@ struct AddressRules {
 
 // The names that settings have in the operator's file, for messages.
 struct SettingNames {
-  std::string_view advertised = "client-advertised and controller-advertised";
   std::string_view tls_mode = "tls-mode";
   std::string_view super_users = "super-users";
   std::string_view kafka_super_users = "kafka-super-users";

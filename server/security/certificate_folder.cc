@@ -186,7 +186,7 @@ void CertificateFolder::LogWarnings(const tls::Identity& found) const {
     if (!tls::NamesHost(found, found.leaf(), host)) {
       LogWarning("tls",
                  "{} does not name {}, the advertised host, so peers will refuse this node. Add "
-                 "the host to the certificate, or set client-advertised and controller-advertised",
+                 "the host to the certificate, or advertise another address",
                  files_.certificate, host);
     }
   }

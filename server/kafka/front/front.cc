@@ -163,11 +163,10 @@ absl::Status Front::CheckLogin(const Sender& sender) {
     }
   } else if constexpr (!std::is_same_v<Request, ApiVersionsRequest>) {
     if (is_secured && sender.caller == nullptr) {
-      return InvalidRequest(fmt::format(
-          "the peer sent {} without authenticating; map the controller listener to SASL_SSL in "
-          "listener.security.protocol.map, or use a certificate and add mtls to "
-          "kafka-authentication",
-          Request::kApi.name));
+      return InvalidRequest(
+          fmt::format("the peer sent {} without authenticating; give it a method that {} lists, "
+                      "and the matching protocol in listener.security.protocol.map",
+                      Request::kApi.name, state_.config.access.mechanisms_setting));
     }
     logins_.Settle(sender.connection);
   }
@@ -250,8 +249,8 @@ bool Front::Admit(Exchange<Request>& call) {
         call.needs_other_controller
             ? ""
             : fmt::format("{} may not fetch the log under this broker id; add it to "
-                          "kafka-super-users, or allow it CLUSTER_ACTION on the cluster",
-                          call.caller->principal));
+                          "{}, or allow it CLUSTER_ACTION on the cluster",
+                          call.caller->principal, state_.config.access.super_users_setting));
   }
   FillRefusal(call.request, refusal, call.response);
   call.Finish();

@@ -80,8 +80,8 @@ std::string ExplainTlsError(const SSL& session) {
       return "the peer sent plaintext, but the Kafka listener needs TLS; map the controller "
              "listener to SSL or SASL_SSL in listener.security.protocol.map";
     case SSL_R_PEER_DID_NOT_RETURN_A_CERTIFICATE:
-      return "the peer sent no certificate; give it a keystore with one from a CA in ca.crt, or "
-             "add its SASL mechanism to kafka-authentication";
+      return "the peer sent no certificate; give it a keystore with one from a CA that this "
+             "controller trusts, or enable its SASL mechanism here";
     case SSL_R_CERTIFICATE_VERIFY_FAILED:
       return fmt::format("the peer's certificate is refused: {}",
                          X509_verify_cert_error_string(SSL_get_verify_result(&session)));

@@ -191,8 +191,7 @@ SecuritySettings KraftDefaults() {
   settings.evaluates_acls_as_kafka = true;
   settings.kafka.rechecks_certificates = false;
   settings.kafka.always_authorizes_brokers = false;
-  settings.names = {.advertised = "advertised.listeners",
-                    .tls_mode = "listener.security.protocol.map",
+  settings.names = {.tls_mode = "listener.security.protocol.map",
                     .super_users = "super.users",
                     .kafka_super_users = "super.users",
                     .sasl_mechanisms = "sasl.enabled.mechanisms",

@@ -18,8 +18,8 @@ absl::StatusOr<size_t> ParseFrameSize(std::string_view prefix) {
   }
   if (prefix.starts_with("\x16\x03")) {
     return InvalidRequest(
-        "the peer started a TLS handshake, but the Kafka listener is plaintext; set "
-        "tls-directory, or map the controller listener to PLAINTEXT in "
+        "the peer started a TLS handshake, but the Kafka listener is plaintext; enable "
+        "TLS on this controller, or map the controller listener to PLAINTEXT in "
         "listener.security.protocol.map");
   }
   if (prefix == "PRI ") {

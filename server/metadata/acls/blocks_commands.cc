@@ -65,7 +65,7 @@ absl::Status CheckCanBeBlocked(const CommandContext& context, std::string_view p
     case PrincipalRole::kSuperUser:
       return InvalidRequest(
           fmt::format("{} is a super-user and cannot be blocked; revoke its certificate, or remove "
-                      "it from super-users and restart the controllers",
+                      "it from the controllers' settings and restart them",
                       ShownText(principal)));
     case PrincipalRole::kController:
       return InvalidRequest(

@@ -210,7 +210,7 @@ void Security::SetStores(const tls::Stores& stores) {
 
 void Security::Reload() {
   if (!has_tls()) {
-    LogInfo("tls", "no certificates to reload, because tls-directory is not set");
+    LogInfo("tls", "no certificates to reload, because TLS is off");
     return;
   }
   MutexLock lock(mutex_);
