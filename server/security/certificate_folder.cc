@@ -178,6 +178,12 @@ void CertificateFolder::Publish(tls::Identity found) {
     LogInfo("tls", "{}: enforcing the revocation list that {} issued at {}", files_.authorities,
             list.issuer.subject, tls::TimeText(list.this_update));
   }
+  if (const size_t count = taken->revocations.other_lists.size(); count > 0) {
+    LogWarning("tls",
+               "{}: no CA in this file has signed {} of the revocation lists, so those apply only "
+               "if a peer presents their issuer",
+               files_.authorities, count);
+  }
   LogWarnings(*taken);
 }
 

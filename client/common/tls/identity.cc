@@ -206,7 +206,8 @@ Reading<Identity> IdentityOfStores(const Stores& stores) {
   if (!stores.revocation_file.empty()) {
     const Reading<std::string> lists = ReadFile(stores.revocation_file);
     AddRevocations(lists.value.value_or(""), identity);
-    if (!identity.revocations.fault.empty() || identity.revocations.lists.empty()) {
+    if (!identity.revocations.fault.empty() ||
+        (identity.revocations.lists.empty() && identity.revocations.other_lists.empty())) {
       const std::string why = lists.why + identity.revocations.fault;
       return {{},
               fmt::format("{}: {}", stores.revocation_file,
@@ -215,6 +216,9 @@ Reading<Identity> IdentityOfStores(const Stores& stores) {
     const BioHandle text(BIO_new(BIO_s_mem()));
     for (const RevocationList& list : identity.revocations.lists) {
       PEM_write_bio_X509_CRL(text.get(), list.parsed.get());
+    }
+    for (const std::shared_ptr<X509_CRL>& list : identity.revocations.other_lists) {
+      PEM_write_bio_X509_CRL(text.get(), list.get());
     }
     identity.authorities_pem += TextOf(text);
   }

@@ -29,14 +29,25 @@ RevocationList ReadFacts(ListHandle list, const Certificate& issuer) {
           .parsed = std::shared_ptr<X509_CRL>(std::move(list))};
 }
 
-bool Revokes(const RevocationList& list, const Certificate& certificate) {
+bool IsListed(X509_CRL* list, const Certificate& certificate) {
   X509_REVOKED* entry = nullptr;
-  // The signature matters because two CAs can share a name and use the same serial numbers.
-  const bool revokes =
-      X509_CRL_get0_by_cert(list.parsed.get(), &entry, certificate.parsed.get()) == 1 &&
-      X509_verify(certificate.parsed.get(), X509_get0_pubkey(list.issuer.parsed.get())) == 1;
+  return X509_CRL_get0_by_cert(list, &entry, certificate.parsed.get()) == 1;
+}
+
+// The signatures matter because two CAs can share a name and use the same serial numbers.
+bool IsRevoked(const Certificate& certificate, const Certificate& issuer,
+               const Revocations& revocations) {
+  const auto by_known_ca = [&](const RevocationList& list) {
+    return IsListed(list.parsed.get(), certificate) &&
+           X509_verify(certificate.parsed.get(), X509_get0_pubkey(list.issuer.parsed.get())) == 1;
+  };
+  const auto by_issuer = [&](const std::shared_ptr<X509_CRL>& list) {
+    return IsListed(list.get(), certificate) && HasSigned(issuer, list.get());
+  };
+  const bool is_revoked = std::ranges::any_of(revocations.lists, by_known_ca) ||
+                          std::ranges::any_of(revocations.other_lists, by_issuer);
   ERR_clear_error();
-  return revokes;
+  return is_revoked;
 }
 
 }  // namespace
@@ -55,9 +66,7 @@ Revocations ParseRevocations(std::string_view pem, const std::vector<Certificate
     if (issuer != issuers.end()) {
       found.lists.push_back(ReadFacts(std::move(list), *issuer));
     } else {
-      found.fault = fmt::format(
-          "revocation list {} is not signed by a CA in this file; add the CA or remove the list",
-          count);
+      found.other_lists.emplace_back(std::move(list));
     }
   }
   if (ERR_GET_REASON(ERR_peek_last_error()) != PEM_R_NO_START_LINE) {
@@ -72,13 +81,12 @@ Revocations ParseRevocations(std::string_view pem, const std::vector<Certificate
 }
 
 std::string FindRevoked(const std::vector<Certificate>& path, const Revocations& revocations) {
-  for (const Certificate& certificate : path) {
-    if (std::any_of(revocations.lists.begin(), revocations.lists.end(),
-                    [&](const RevocationList& list) { return Revokes(list, certificate); })) {
-      return &certificate == &path.front()
-                 ? "it has been revoked"
-                 : fmt::format("the certificate of its issuer {} has been revoked",
-                               certificate.subject);
+  for (size_t i = 0; i < path.size(); ++i) {
+    const Certificate& certificate = path[i];
+    if (IsRevoked(certificate, path[std::min(i + 1, path.size() - 1)], revocations)) {
+      return i == 0 ? "it has been revoked"
+                    : fmt::format("the certificate of its issuer {} has been revoked",
+                                  certificate.subject);
     }
   }
   return "";

@@ -23,11 +23,12 @@ struct RevocationList {
 
 struct Revocations {
   std::vector<RevocationList> lists;
+  // The lists of unknown CAs. One applies if a peer presents its issuer as an intermediate CA.
+  std::vector<std::shared_ptr<X509_crl_st>> other_lists;
   std::string fault;  // why `lists` is incomplete, or empty
 };
 
-// Parses the revocation lists of a PEM text, ignoring other blocks. Each list must be signed by one
-// of `issuers`.
+// Parses the revocation lists of a PEM text, ignoring other blocks. `issuers` are the known CAs.
 Revocations ParseRevocations(std::string_view pem, const std::vector<Certificate>& issuers);
 
 // Returns which certificate of `path` (leaf first) is revoked, or an empty string if none is. A

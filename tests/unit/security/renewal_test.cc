@@ -133,13 +133,18 @@ TEST_F(RenewalTest, ReportsTheExpiryOfIntermediatesAndRevocationLists) {
   EXPECT_EQ(folder_.state().revocation_list.value().not_after, second + days(3));
 }
 
-TEST_F(RenewalTest, ARevocationListThatCannotTakeEffectIsAnError) {
+TEST_F(RenewalTest, TheListOfARetiredCaIsNoError) {
   const testing::TestAuthority namesake(directory_.path() + "/namesake");
+  authority_.Give("controller-1");
+  testing::AppendToAuthorities(path_, testing::RevocationListOf(namesake.authority(), {}));
+  ExpectTaken();
+}
+
+TEST_F(RenewalTest, ADamagedRevocationListIsAnError) {
   const std::string list = testing::RevocationListOf(authority_.authority(), {});
   for (const auto& [text, why] :
-       {std::pair<std::string, std::string>(testing::RevocationListOf(namesake.authority(), {}),
-                                            "not signed by a CA in this file"),
-        {list.substr(0, 30) + list.substr(34), "revocation list 1 is damaged"},
+       {std::pair<std::string, std::string>(list.substr(0, 30) + list.substr(34),
+                                            "revocation list 1 is damaged"),
         {"\x30\x82\x01\x06\x08", "binary data"}}) {
     authority_.Give("controller-1");
     testing::AppendToAuthorities(path_, text);
