@@ -254,7 +254,14 @@ Verification Verify(const std::vector<Certificate>& chain,
   if (!is_accepted) {
     return {.refusal = RefusalText(context.get(), chain.front(), authorities, role), .path = {}};
   }
-  return {.refusal = "", .path = PathOf(context.get(), chain, authorities)};
+  std::vector<Certificate> path = PathOf(context.get(), chain, authorities);
+  // OpenSSL lets a trusted certificate sign if it merely has the usage for that. Version 1 cannot
+  // mark a CA, so such roots stay valid, as in Java.
+  if (path.size() > 1 &&
+      (X509_get_extension_flags(path.back().parsed.get()) & (EXFLAG_CA | EXFLAG_V1)) == 0) {
+    return {.refusal = "its issuer is not a CA", .path = {}};
+  }
+  return {.refusal = "", .path = std::move(path)};
 }
 
 std::string FindRefusal(const std::vector<Certificate>& chain,
