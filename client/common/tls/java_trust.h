@@ -14,13 +14,17 @@ namespace kvorum::tls {
 // - A peer's certificate that is itself trusted is accepted without further checks.
 // - Every trusted CA with the issuer's name is tried.
 // - Only the usages of the leaf count.
-// Unlike Java, it refuses SHA-1 signatures and RSA keys below 2,048 bits.
+// - Certificate policies are enforced.
+// Unlike Java, it refuses SHA-1 signatures and RSA keys below 2,048 bits, and it enforces the name
+// constraints of a trusted CA.
 Verification VerifyAsJava(const std::vector<Certificate>& chain,
                           const std::vector<Certificate>& authorities, Role role, Time now);
 
 // Returns true if `certificate` is valid for `host`. Unlike gRPC, Java uses the common name if the
-// certificate has only IP addresses or URIs as its alternative names.
+// certificate has only IP addresses or URIs as its alternative names, and it allows more wildcards.
 bool CoversHostForJava(const Certificate& certificate, const std::string& host);
+
+bool HasNameConstraints(const Certificate& certificate);
 
 // Returns why a Java client would refuse a server, or an empty string. An empty `host` is not
 // checked.

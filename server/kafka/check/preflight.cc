@@ -7,6 +7,7 @@
 #include <future>
 #include <map>
 
+#include "client/common/tls/java_trust.h"
 #include "server/admin/security_report.h"
 #include "server/base/errors.h"
 #include "server/base/log.h"
@@ -75,6 +76,7 @@ class Preflight {
     }
     if (options_.is_check) {
       CheckMetrics();
+      NoteNameConstraints();
     }
     return result_;
   }
@@ -206,6 +208,20 @@ class Preflight {
                       : fmt::format("The broker of {} cannot log in: {}. Correct its settings, or "
                                     "renew its certificate, and restart it before the switch",
                                     path, MessageOf(status)));
+    }
+  }
+
+  void NoteNameConstraints() {
+    if (!security_->has_tls() || security_->settings().own.stores->trusted.empty()) {
+      return;
+    }
+    const std::shared_ptr<const tls::Identity> own = security_->kafka_folder()->identity();
+    for (const tls::Certificate& authority : own->authorities) {
+      if (tls::HasNameConstraints(authority)) {
+        Add(false, fmt::format("The trusted CA {} has name constraints, which Kvorum enforces and "
+                               "Java ignores. Try each broker's login with --broker-config",
+                               authority.subject));
+      }
     }
   }
 

@@ -26,7 +26,8 @@ int VerifyClientAsJava(X509_STORE_CTX* store, void* /*argument*/) {
           .refusal.empty()) {
     return 1;
   }
-  // OpenSSL's own check provides the reason. It is laxer than Java's only about usages.
+  // OpenSSL's own check provides the reason. Where it is laxer, a certificate has the wrong usage
+  // or policy.
   if (X509_verify_cert(store) == 1) {
     X509_STORE_CTX_set_error(store, X509_V_ERR_INVALID_PURPOSE);
   }

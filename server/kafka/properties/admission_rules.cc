@@ -30,10 +30,11 @@ absl::StatusOr<AddressRules> AddressRulesOf(const Properties& properties) {
       return InvalidRequest(
           fmt::format("{} must be a list of at most 10,000 HOST:COUNT", kOverridesKey));
     }
-    if (const bool admits = *count > 0; admits != rules.admits_others) {
-      rules.admits_host[std::string(BareHost(Trim(item.substr(0, colon))))] = admits;
-    }
+    // As in Java, the last entry of a host wins.
+    rules.admits_host[std::string(BareHost(Trim(item.substr(0, colon))))] = *count > 0;
   }
+  std::erase_if(rules.admits_host,
+                [&rules](const auto& entry) { return entry.second == rules.admits_others; });
   return rules;
 }
 

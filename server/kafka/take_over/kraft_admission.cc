@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 #include <netdb.h>
+#include <re2/re2.h>
 
 #include <algorithm>
 #include <array>
@@ -27,7 +28,13 @@ bool IsOnlyTls12(const tls::Limits& limits) {
 }
 
 // Returns the one address that Java's InetAddress.getByName chooses, or an empty string.
-std::string JavaAddressOf(const std::string& host, Duration limit) {
+std::string JavaAddressOf(std::string host, Duration limit) {
+  // Java reads leading zeros as decimal digits, and an empty host as the loopback address.
+  if (host.find_first_not_of("0123456789.") == std::string::npos) {
+    static const re2::RE2 kLeadingZeros(R"(\b0+(\d))");
+    re2::RE2::GlobalReplace(&host, kLeadingZeros, R"(\1)");
+    host = host.empty() ? "127.0.0.1" : host;
+  }
   SocketAddresses found;
   if (const std::optional<SocketAddress> numeric = ParseNumeric(host, 1)) {
     found = {*numeric};
