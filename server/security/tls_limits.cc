@@ -26,12 +26,15 @@ absl::Status SetOpenSslDefaults(const std::string& lines) {
                               TakeTlsError());
 }
 
-}  // namespace
+// Limits in the syntax of OpenSSL's configuration.
+struct OpenSslLimits {
+  std::string protocols;
+  std::string tls12_suites;  // empty: the default
+  std::string tls13_suites;  // likewise
+  bool suits_grpc = false;
+};
 
-absl::Status LimitTlsOfProcess(const tls::Limits& limits) {
-  if (limits == tls::Limits()) {
-    return absl::OkStatus();
-  }
+OpenSslLimits Translate(const tls::Limits& limits) {
   std::vector<std::string_view> for_tls12;
   std::vector<std::string_view> for_tls13;
   for (const std::string& suite : limits.suites) {
@@ -48,22 +51,47 @@ absl::Status LimitTlsOfProcess(const tls::Limits& limits) {
       limits.suites.empty() || std::ranges::any_of(for_tls12, [](std::string_view name) {
         return name.starts_with("ECDHE-") && name.find("-GCM-") != std::string_view::npos;
       });
-  if (!has_tls13 && !(has_tls12 && suits_grpc)) {
+  return {.protocols =
+              fmt::format("-ALL{}{}", has_tls12 ? ",TLSv1.2" : "", has_tls13 ? ",TLSv1.3" : ""),
+          .tls12_suites = fmt::format("{}", fmt::join(for_tls12, ":")),
+          .tls13_suites = fmt::format("{}", fmt::join(for_tls13, ":")),
+          .suits_grpc = has_tls13 || (has_tls12 && suits_grpc)};
+}
+
+}  // namespace
+
+absl::Status LimitTlsOfProcess(const tls::Limits& limits) {
+  if (limits == tls::Limits()) {
+    return absl::OkStatus();
+  }
+  const OpenSslLimits values = Translate(limits);
+  if (!values.suits_grpc) {
     return InvalidRequest(
         "ssl.cipher.suites and ssl.enabled.protocols leave no suite that kvorumctl can use. Allow "
         "a suite of TLS 1.3, or one with ECDHE and AES-GCM");
   }
-  std::string lines =
-      fmt::format("Protocol=-ALL{}{}\n", has_tls12 ? ",TLSv1.2" : "", has_tls13 ? ",TLSv1.3" : "");
-  if (!for_tls13.empty()) {
-    lines += fmt::format("Ciphersuites={}\n", fmt::join(for_tls13, ":"));
+  std::string lines = fmt::format("Protocol={}\n", values.protocols);
+  if (!values.tls13_suites.empty()) {
+    lines += fmt::format("Ciphersuites={}\n", values.tls13_suites);
   }
-  if (!for_tls12.empty()) {
-    const std::string list = fmt::format("{}", fmt::join(for_tls12, ":"));
+  if (const std::string& list = values.tls12_suites; !list.empty()) {
     lines += fmt::format("CipherString={}\n", list);
     ::setenv("GRPC_SSL_CIPHER_SUITES", list.c_str(), 1);  // NOLINT(concurrency-mt-unsafe)
   }
   return SetOpenSslDefaults(lines);
+}
+
+bool LimitTlsOfClient(const tls::Limits& limits, SSL_CTX* context) {
+  const OpenSslLimits values = Translate(limits);
+  const std::unique_ptr<SSL_CONF_CTX, tls::Freer<&SSL_CONF_CTX_free>> commands(SSL_CONF_CTX_new());
+  SSL_CONF_CTX_set_flags(commands.get(), SSL_CONF_FLAG_FILE | SSL_CONF_FLAG_CLIENT);
+  SSL_CONF_CTX_set_ssl_ctx(commands.get(), context);
+  const auto set = [&commands](const char* name, const std::string& value, const char* fallback) {
+    return SSL_CONF_cmd(commands.get(), name, value.empty() ? fallback : value.c_str()) > 0;
+  };
+  return set("Protocol", values.protocols, "") &&
+         set("CipherString", values.tls12_suites, OSSL_default_cipher_list()) &&
+         set("Ciphersuites", values.tls13_suites, OSSL_default_ciphersuites());
 }
 
 }  // namespace kvorum

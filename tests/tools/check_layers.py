@@ -99,7 +99,7 @@ ARROWS = {
                          NO_IO_LIBRARIES),
     "server/kafka/client": (["server/base", "server/kafka/wire", "server/kafka/properties", "server/net",
                              "server/config", "server/metadata", "server/controller", "server/runtime", "kvorum/v1",
-                             "client/common/scram", "server/security/tls_context.h", TLS], NO_IO_LIBRARIES + NO_ASIO),
+                             "client/common/scram", "server/security", TLS], NO_IO_LIBRARIES + NO_ASIO),
     "server/admin": (["server/base", "server/config", "server/runtime", "server/node", "server/net", "server/rpc",
                       "server/metadata", "server/observability", "storage/datadir", "kvorum/v1", TEXT, HEALTH,
                       "server/controller/balance_driver.h"],

@@ -23,6 +23,7 @@
 #include "server/kafka/wire/sasl_messages.h"
 #include "server/net/host_lookup.h"
 #include "server/security/tls_context.h"
+#include "server/security/tls_limits.h"
 
 namespace kvorum::kafka {
 namespace {
@@ -104,6 +105,9 @@ absl::Status BrokerConnection::StartTls(const std::string& host, const tls::Stor
       SSL_CTX_new(TLS_client_method()));
   if (context == nullptr || !UseKeyStore(*pem.value, context.get())) {
     return TlsFailure("cannot use the key store");
+  }
+  if (!LimitTlsOfClient(stores.limits, context.get())) {
+    return TlsFailure("cannot apply ssl.enabled.protocols and ssl.cipher.suites");
   }
   tls::BioHandle filter(BIO_new_ssl(context.get(), /*client=*/1));
   SSL* session = nullptr;
