@@ -9,7 +9,6 @@
 #include <utility>
 
 #include "client/flags/import_report.h"
-#include "server/admin/security_report.h"
 #include "server/base/errors.h"
 #include "server/base/exit_codes.h"
 #include "server/base/log.h"
@@ -37,10 +36,8 @@ absl::StatusOr<kafka::ControllerFile> LoadForProcess(const KafkaFileOptions& opt
 
 absl::StatusOr<ControllerParts> OpenForStart(const kafka::ControllerFile& file) {
   const LongStart importing;
-  KVORUM_ASSIGN_OR_RETURN(const auto security,
-                          rpc::Security::Open(SecurityOptionsOf(file.settings.config)));
   KVORUM_ASSIGN_OR_RETURN(const std::shared_ptr<KraftController> controller,
-                          OpenAfterPreflight(file, security));
+                          OpenAfterPreflight(file));
   KVORUM_RETURN_IF_ERROR(controller->CheckMayWait());
   return ControllerParts{controller->security(), [controller] { return controller; }};
 }
@@ -55,13 +52,13 @@ int KafkaCheck(const KafkaFileOptions& options) {
   ServerConfig quiet = file->settings.config;
   quiet.log_level = LogLevel::kWarning;
   PrepareProcess(quiet);
-  const auto security = rpc::Security::Open(SecurityOptionsOf(file->settings.config));
-  if (!security.ok()) {
-    return FailWith(kExitUsage, security.status());
-  }
   kafka::ImportResult imported =
       kafka::ImportOwnDirectory(*file, /*is_check=*/true, ReadClock().wall_ms);
-  RunPreflight(*file, *security, {.is_check = true, .broker_files = options.broker_files},
+  const auto admission = KraftAdmission::Open(*file, imported.image.get());
+  if (!admission.ok()) {
+    return FailWith(kExitUsage, admission.status());
+  }
+  RunPreflight(*file, **admission, {.is_check = true, .broker_files = options.broker_files},
                imported);
   const v1::KafkaImportReport& report = imported.report;
   if (options.json) {
@@ -90,17 +87,13 @@ int KafkaRelease(const KafkaFileOptions& options) {
     return FailWith(kExitUsage, file.status());
   }
   PrepareProcess(file->settings.config);
-  const auto security = rpc::Security::Open(SecurityOptionsOf(file->settings.config));
-  if (!security.ok()) {
-    return FailWith(kExitUsage, security.status());
-  }
-  const auto controller = OpenAfterPreflight(*file, *security);
+  const auto controller = OpenAfterPreflight(*file);
   absl::Status status = controller.status();
   if (status.ok() && (*controller)->agreement().is_disabled()) {
     status = (*controller)->Release();
   }
   if (!status.ok()) {
-    return FailWith(DirectoryExitCode(status), status);
+    return FailToStart(status);
   }
   Print("KRaft can start from {}.\n", file->metadata_dir);
   return kExitOk;

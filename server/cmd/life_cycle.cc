@@ -26,10 +26,6 @@ namespace {
 
 void WakeMainThread() { SignalWaiter::Raise(SignalWaiter::kWake); }
 
-int FailToStart(const absl::Status& status) {
-  return FailWith(absl::IsInvalidArgument(status) ? kExitUsage : DirectoryExitCode(status), status);
-}
-
 // Main thread only. Each function that returns an optional returns the exit code if the process
 // must end.
 class LifeCycle {

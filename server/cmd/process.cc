@@ -83,6 +83,10 @@ int FailWith(int exit_code, const absl::Status& status) {
   return exit_code;
 }
 
+int FailToStart(const absl::Status& status) {
+  return FailWith(absl::IsInvalidArgument(status) ? kExitUsage : DirectoryExitCode(status), status);
+}
+
 bool WaitForStop(const ServerConfig& config, const SignalWaiter& signals,
                  const std::function<void()>& log_state, const MainStep& step) {
   constexpr Duration kWarningInterval = std::chrono::hours(24);

@@ -39,6 +39,8 @@ inline bool IsStopSignal(int signal) { return signal == SIGTERM || signal == SIG
 
 // Prints the error, and returns `exit_code`.
 int FailWith(int exit_code, const absl::Status& status);
+// Prints the error, and returns the exit code for invalid settings or for an unusable directory.
+int FailToStart(const absl::Status& status);
 
 // The main thread's loop. It calls `step` after each signal, and after the delay that `step` has
 // returned. Returns true after a stop signal, or false once `step` returns nullopt.

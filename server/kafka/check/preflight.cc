@@ -8,7 +8,6 @@
 #include <map>
 
 #include "client/common/tls/java_trust.h"
-#include "server/admin/security_report.h"
 #include "server/base/errors.h"
 #include "server/base/log.h"
 #include "server/base/status_macros.h"
@@ -42,13 +41,15 @@ PeerSurvey SurveyPeer(const HostPort& address, rpc::Security& security) {
 
 class Preflight {
  public:
-  Preflight(const kafka::ControllerFile& file, std::shared_ptr<rpc::Security> security,
+  Preflight(const kafka::ControllerFile& file, const KraftAdmission& admission,
             const PreflightOptions& options, kafka::ImportResult& imported)
-      : file_(file), security_(std::move(security)), options_(options), imported_(imported) {}
+      : file_(file), admission_(admission), options_(options), imported_(imported) {}
 
-  PreflightResult Run() {
-    ReadDirectory();
-    const kafka::AdmissionRules rules = kafka::AdmissionRulesOf(file_, result_.stored);
+  v1::MoveState Run() {
+    const auto own = kafka::MoveDirectory::Inspect(file_.metadata_dir).StateIfDisabled();
+    has_left_kraft_ = own.has_value();
+    cluster_ = own.value_or(v1::MoveState());
+    const kafka::AdmissionRules rules = kafka::AdmissionRulesOf(file_, admission_.stored());
     switch_problems_ = rules.stored_problems;
     if (!has_left_kraft_ && imported_.end.offset > Offset(0)) {
       CheckDisk();
@@ -61,9 +62,11 @@ class Preflight {
     if (!has_left_kraft_ && needs_peers) {
       AskPeers();
     }
-    const bool is_enforced = KraftAdmission::IsEnforced(file_, result_.cluster);
-    if (rules.stores.has_value() && is_enforced && (!has_left_kraft_ || options_.is_check)) {
-      UseStores(*rules.stores);
+    const bool is_enforced = KraftAdmission::IsEnforced(file_, cluster_);
+    if (!admission_.fallback_reason().ok() && is_enforced) {
+      switch_problems_.push_back(
+          MessageOf(admission_.fallback_reason()) +
+          ". Correct or delete that config with `kafka-configs --bootstrap-controller`");
     }
     for (const std::string& problem : rules.file_problems) {
       Add(is_enforced && !has_left_kraft_, problem);
@@ -78,11 +81,11 @@ class Preflight {
       CheckMetrics();
       NoteNameConstraints();
     }
-    return result_;
+    return cluster_;
   }
 
  private:
-  bool is_on_kvorum() const { return has_left_kraft_ || result_.cluster.has_decided(); }
+  bool is_on_kvorum() const { return has_left_kraft_ || cluster_.has_decided(); }
 
   // The first sentence of `text` is the problem, and the rest is its remedy.
   void Add(bool is_obstacle, const std::string& text) {
@@ -93,19 +96,6 @@ class Preflight {
           end == std::string::npos ? "Correct it under KRaft first." : text.substr(end + 2) + ".");
     } else {
       imported_.report.add_notes(text + ".");
-    }
-  }
-
-  void ReadDirectory() {
-    const auto directory = kafka::MoveDirectory::Inspect(file_.metadata_dir);
-    has_left_kraft_ = directory.ReadMarker().value_or(std::nullopt).has_value();
-    if (has_left_kraft_) {
-      result_.cluster = directory.ReadState().value_or(v1::MoveState());
-    }
-    if (result_.cluster.has_kraft_end()) {
-      result_.stored = directory.ReadListenerConfigs().value_or(kafka::Properties());
-    } else if (imported_.image != nullptr) {
-      result_.stored = kafka::StoredAdmissionConfigs(file_, imported_.image->configs());
     }
   }
 
@@ -166,7 +156,7 @@ class Preflight {
     for (const auto& [address, survey] : surveys) {
       const v1::MoveStatus& status = survey.get().status;
       if (status.cluster_id() == imported_.directory->cluster_id && status.state().has_decided()) {
-        result_.cluster = status.state();
+        cluster_ = status.state();
       }
     }
     for (const auto& [id, address] : voters) {
@@ -177,18 +167,6 @@ class Preflight {
                         "controller's network",
                         id, address, problem));
       }
-    }
-  }
-
-  void UseStores(const tls::Stores& stores) {
-    rpc::Security::Options options = SecurityOptionsOf(file_.settings.config);
-    options.settings.own.stores = stores;
-    if (auto opened = rpc::Security::Open(std::move(options)); opened.ok()) {
-      security_ = *std::move(opened);
-    } else {
-      switch_problems_.push_back(
-          MessageOf(opened.status()) +
-          ". Correct or delete that config with `kafka-configs --bootstrap-controller`");
     }
   }
 
@@ -244,29 +222,29 @@ class Preflight {
   }
 
   const kafka::ControllerFile& file_;
-  std::shared_ptr<rpc::Security> security_;
+  const KraftAdmission& admission_;
+  const std::shared_ptr<rpc::Security> security_ = admission_.security();
   const PreflightOptions& options_;
   kafka::ImportResult& imported_;
   const std::shared_ptr<const MetadataImage> empty_ = MetadataImage::Empty();
-  PreflightResult result_;
+  v1::MoveState cluster_;
   bool has_left_kraft_ = false;
   std::vector<std::string> switch_problems_;  // obstacles only while KRaft runs the cluster
 };
 
 }  // namespace
 
-PreflightResult RunPreflight(const kafka::ControllerFile& file,
-                             const std::shared_ptr<rpc::Security>& security,
-                             const PreflightOptions& options, kafka::ImportResult& imported) {
-  return imported.directory.has_value() ? Preflight(file, security, options, imported).Run()
-                                        : PreflightResult();
+v1::MoveState RunPreflight(const kafka::ControllerFile& file, const KraftAdmission& admission,
+                           const PreflightOptions& options, kafka::ImportResult& imported) {
+  return imported.directory.has_value() ? Preflight(file, admission, options, imported).Run()
+                                        : v1::MoveState();
 }
 
 absl::StatusOr<std::unique_ptr<KraftController>> OpenAfterPreflight(
-    const kafka::ControllerFile& file, const std::shared_ptr<rpc::Security>& security) {
+    const kafka::ControllerFile& file) {
   KVORUM_ASSIGN_OR_RETURN(OwnDirectory own, OpenOwnDirectory(file));
-  auto admission = std::make_unique<KraftAdmission>(file, security);
-  PreflightResult preflight = RunPreflight(file, security, {}, own.imported);
+  KVORUM_ASSIGN_OR_RETURN(auto admission, KraftAdmission::Open(file, own.imported.image.get()));
+  const v1::MoveState cluster = RunPreflight(file, *admission, {}, own.imported);
   if (!own.has_left_kraft()) {
     if (const absl::Status status = ObstaclesOf(own.imported.report); !status.ok()) {
       return InvalidRequest(fmt::format("{}: {}", file.path, MessageOf(status)));
@@ -275,7 +253,7 @@ absl::StatusOr<std::unique_ptr<KraftController>> OpenAfterPreflight(
       LogInfo("move", "{}", note);
     }
   }
-  admission->Configure(std::move(preflight.stored), preflight.cluster);
+  admission->Configure(admission->stored(), cluster);
   return std::make_unique<KraftController>(file, std::move(own), std::move(admission));
 }
 

@@ -16,22 +16,17 @@ struct PreflightOptions {
   std::vector<std::string> broker_files = {};  // whose logins are tried
 };
 
-struct PreflightResult {
-  kafka::Properties stored;  // see StoredAdmissionConfigs
-  v1::MoveState cluster;     // of this controller, or of a member of the cluster that it joins
-};
-
 // The test that both `kvorumd kafka check` and `start` run after the import. It covers the stored
 // configs, Java's options, the controller's own login and its surroundings, and adds its findings
 // to the report. Once Kvorum runs the cluster, stored configs and surroundings are no obstacles.
-// It blocks, and writes nothing.
-PreflightResult RunPreflight(const kafka::ControllerFile& file,
-                             const std::shared_ptr<rpc::Security>& security,
-                             const PreflightOptions& options, kafka::ImportResult& imported);
+// It blocks, and writes nothing. Returns the state of this controller, or of a member of the
+// cluster that it joins.
+v1::MoveState RunPreflight(const kafka::ControllerFile& file, const KraftAdmission& admission,
+                           const PreflightOptions& options, kafka::ImportResult& imported);
 
 // Opens the directory of `file`, which must outlive the result. Unless the directory has left KRaft
 // already, an obstacle that the preflight finds is an InvalidArgument error.
 absl::StatusOr<std::unique_ptr<KraftController>> OpenAfterPreflight(
-    const kafka::ControllerFile& file, const std::shared_ptr<rpc::Security>& security);
+    const kafka::ControllerFile& file);
 
 }  // namespace kvorum

@@ -3,10 +3,13 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <filesystem>
 
 #include "client/common/text/address_text.h"
 #include "client/common/text/value_parser.h"
 #include "server/base/errors.h"
+#include "server/base/status_macros.h"
+#include "server/kafka/properties/config_providers.h"
 #include "server/kafka/properties/java_options.h"
 #include "server/kafka/properties/listener_security.h"
 #include "server/kafka/properties/property_values.h"
@@ -53,22 +56,42 @@ void FindTlsProviders(const ControllerFile& file, std::vector<std::string>& prob
   }
 }
 
-void ApplyStoredStores(const ControllerFile& file, const Properties& merged,
-                       AdmissionRules& rules) {
-  const SecuritySettings& security = file.settings.config.security;
-  const absl::StatusOr<tls::Stores> stores =
-      ListenerStoresOf(fmt::format("the stored configs of node {}", file.node_id), merged,
-                       file.listeners.front().prefix());
-  if (!stores.ok()) {
-    rules.stored_problems.push_back(MessageOf(stores.status()));
-  } else if (stores->trusted.empty() && !security.own.stores->trusted.empty()) {
-    rules.stored_problems.push_back(stores->trusted.origin + " is empty");
-  } else if (*stores != security.own.stores) {
-    rules.stores = *stores;
+std::string OriginOfStored(const ControllerFile& file) {
+  return fmt::format("the stored configs of node {}", file.node_id);
+}
+
+// Returns the file's properties, overridden by the stored configs that begin with `prefix`.
+absl::StatusOr<Properties> Merge(const ControllerFile& file, Properties stored,
+                                 std::string_view prefix) {
+  std::erase_if(stored, [prefix](const auto& config) { return !config.first.starts_with(prefix); });
+  absl::StatusOr<Properties> merged = ResolveConfigProviders(stored, file.properties);
+  if (!merged.ok()) {
+    return InvalidRequest(fmt::format("{}: {}", OriginOfStored(file), MessageOf(merged.status())));
   }
+  for (const auto& [key, value] : *merged) {
+    // Errors and warnings show paths, so they must not become a way to read secrets.
+    if (std::error_code error; value != Trim(stored.at(key)) && key.ends_with(".location") &&
+                               !std::filesystem::is_regular_file(value, error)) {
+      return InvalidRequest(
+          fmt::format("{}: {} does not resolve to a file", OriginOfStored(file), key));
+    }
+  }
+  merged->insert(file.properties.begin(), file.properties.end());
+  return merged;
 }
 
 }  // namespace
+
+absl::StatusOr<tls::Stores> MergedStoresOf(const ControllerFile& file, const Properties& stored) {
+  const std::string prefix = file.listeners.front().prefix();
+  KVORUM_ASSIGN_OR_RETURN(const Properties merged, Merge(file, stored, prefix));
+  KVORUM_ASSIGN_OR_RETURN(tls::Stores stores,
+                          ListenerStoresOf(OriginOfStored(file), merged, prefix));
+  if (stores.trusted.empty() && !file.settings.config.security.own.stores->trusted.empty()) {
+    return InvalidRequest(stores.trusted.origin + " is empty");
+  }
+  return stores;
+}
 
 Properties StoredAdmissionConfigs(const ControllerFile& file, const ConfigsImage& configs) {
   const std::string prefix = file.listeners.front().prefix();
@@ -94,8 +117,6 @@ Properties StoredAdmissionConfigs(const ControllerFile& file, const ConfigsImage
 
 AdmissionRules AdmissionRulesOf(const ControllerFile& file, const Properties& stored) {
   const SecuritySettings& security = file.settings.config.security;
-  Properties merged = stored;
-  merged.insert(file.properties.begin(), file.properties.end());
   AdmissionRules rules;
   rules.file_problems = FindAdmissionOptions(security);
   const auto apply = [&rules](const Properties& properties, std::vector<std::string>& problems) {
@@ -107,6 +128,8 @@ AdmissionRules AdmissionRulesOf(const ControllerFile& file, const Properties& st
   };
   apply(file.properties, rules.file_problems);
   if (!stored.empty()) {
+    Properties merged = stored;
+    merged.insert(file.properties.begin(), file.properties.end());
     apply(merged, rules.stored_problems);
   }
   rules.max_connections =
@@ -114,7 +137,11 @@ AdmissionRules AdmissionRulesOf(const ControllerFile& file, const Properties& st
           .value_or(std::nullopt);
   if (security.has_tls()) {
     FindTlsProviders(file, rules.file_problems);
-    ApplyStoredStores(file, merged, rules);
+    if (const absl::StatusOr<tls::Stores> stores = MergedStoresOf(file, stored); !stores.ok()) {
+      rules.stored_problems.push_back(MessageOf(stores.status()));
+    } else if (*stores != security.own.stores) {
+      rules.stores = *stores;
+    }
   }
   return rules;
 }

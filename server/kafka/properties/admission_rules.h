@@ -24,6 +24,10 @@ struct AdmissionRules {
 // Returns the stored configs that can decide whom this controller admits. They include secrets.
 Properties StoredAdmissionConfigs(const ControllerFile& file, const ConfigsImage& configs);
 
+// Returns the listener's stores after the stored configs, whose variables the file's providers
+// resolve. It opens no store. REQUIRES: the listener has TLS.
+absl::StatusOr<tls::Stores> MergedStoresOf(const ControllerFile& file, const Properties& stored);
+
 // Stored configs take precedence over the file.
 AdmissionRules AdmissionRulesOf(const ControllerFile& file, const Properties& stored);
 

@@ -175,13 +175,14 @@ class VariableResolver {
 
 }  // namespace
 
-absl::StatusOr<Properties> ResolveConfigProviders(const Properties& properties) {
-  for (const auto& [key, value] : properties) {
+absl::StatusOr<Properties> ResolveConfigProviders(const Properties& properties,
+                                                  const Properties& file) {
+  for (const auto& [key, value] : file) {
     if (key.starts_with("config.providers") && value.size() > kMaxParameterBytes) {
       return InvalidRequest(fmt::format("{} is longer than 4,096 bytes", key));
     }
   }
-  VariableResolver resolver(properties);
+  VariableResolver resolver(file);
   Properties resolved;
   for (const auto& [key, value] : properties) {
     absl::StatusOr<std::string> text = resolver.Resolve(value);

@@ -240,7 +240,7 @@ absl::StatusOr<Properties> LoadProperties(const std::string& path,
     return InvalidRequest(MessageOf(properties.status()));
   }
   const absl::Status status = ApplyOverrides(overrides, *properties);
-  properties = status.ok() ? ResolveConfigProviders(*properties) : status;
+  properties = status.ok() ? ResolveConfigProviders(*properties, *properties) : status;
   if (!properties.ok()) {
     return InvalidRequest(fmt::format("{}: {}", path, MessageOf(properties.status())));
   }

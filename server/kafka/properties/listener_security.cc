@@ -325,37 +325,6 @@ absl::StatusOr<std::optional<std::string>> OwnUserOf(const SecuritySettings& set
   return user;
 }
 
-// Checks that controllers with this file would accept each other.
-absl::Status CheckOwnLogin(const ControllerFile& file, const SecurityProperties& properties,
-                           const SecuritySettings& settings) {
-  KVORUM_ASSIGN_OR_RETURN(const std::optional<std::string> user, OwnUserOf(settings));
-  if (file.static_voters.size() <= 1 && file.bootstrap_servers.size() <= 1) {
-    return absl::OkStatus();
-  }
-  if (!user.has_value() && settings.needs_login()) {
-    return properties.Refuse(properties.Prefixed("plain.sasl.jaas.config"),
-                             "or the JAAS file must have a username without ':' and a password "
-                             "that match a user_NAME option, because controllers log in with them");
-  }
-  if (!user.has_value()) {
-    return properties.Refuse("ssl.principal.mapping.rules",
-                             "has no rule for this controller's own certificate");
-  }
-  if (settings.authorization == AuthorizationMode::kOn &&
-      !IsAmong(settings.super_users, "User:" + *user)) {
-    return properties.Refuse(
-        "super.users",
-        fmt::format("must list User:{}, because controllers have to accept each other before they "
-                    "know any ACL{}",
-                    *user,
-                    *user == "ANONYMOUS"
-                        ? ". That would give every client all permissions, whatever its host is, "
-                          "so authenticate the listener with certificates or SASL instead"
-                        : ""));
-  }
-  return absl::OkStatus();
-}
-
 // Kvorum's own security settings would give gRPC other rules than Kafka's protocol.
 absl::Status CheckNoOwnSecurity(const SecurityProperties& properties) {
   for (const std::string_view setting :
@@ -413,8 +382,37 @@ absl::Status ApplyListenerSecurity(const ControllerFile& file, SecuritySettings&
   result.kafka.naming = result.naming;
   result.kafka.super_users = result.super_users;
   result.warnings = FindSecurityWarnings(result);
-  KVORUM_RETURN_IF_ERROR(CheckOwnLogin(file, properties, result));
   settings = std::move(result);
+  return absl::OkStatus();
+}
+
+absl::Status CheckOwnLogin(const ControllerFile& file, const SecuritySettings& settings) {
+  const SecurityProperties properties(file.path, file.properties, file.listeners.front().prefix());
+  KVORUM_ASSIGN_OR_RETURN(const std::optional<std::string> user, OwnUserOf(settings));
+  if (file.static_voters.size() <= 1 && file.bootstrap_servers.size() <= 1) {
+    return absl::OkStatus();
+  }
+  if (!user.has_value() && settings.needs_login()) {
+    return properties.Refuse(properties.Prefixed("plain.sasl.jaas.config"),
+                             "or the JAAS file must have a username without ':' and a password "
+                             "that match a user_NAME option, because controllers log in with them");
+  }
+  if (!user.has_value()) {
+    return properties.Refuse("ssl.principal.mapping.rules",
+                             "has no rule for this controller's own certificate");
+  }
+  if (settings.authorization == AuthorizationMode::kOn &&
+      !IsAmong(settings.super_users, "User:" + *user)) {
+    return properties.Refuse(
+        "super.users",
+        fmt::format("must list User:{}, because controllers have to accept each other before they "
+                    "know any ACL{}",
+                    *user,
+                    *user == "ANONYMOUS"
+                        ? ". That would give every client all permissions, whatever its host is, "
+                          "so authenticate the listener with certificates or SASL instead"
+                        : ""));
+  }
   return absl::OkStatus();
 }
 

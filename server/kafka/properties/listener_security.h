@@ -8,14 +8,18 @@
 #include "server/config/security_settings.h"
 #include "server/kafka/properties/controller_file.h"
 
-// Translates the security of Kafka's properties. The functions read the key and trust stores, and
-// the JAAS file that Java's options name. They fail for any set-up that Kvorum does not implement.
-// An error names the file and the key, and holds no secret.
+// Translates the security of Kafka's properties. The functions read the JAAS file that Java's
+// options name. They fail for any set-up that Kvorum does not implement. An error names the file
+// and the key, and holds no secret.
 namespace kvorum::kafka {
 
 // Sets `settings` so that the controller admits the same clients as KRaft does on the first
-// controller listener of `file`. Changes nothing if it fails.
+// controller listener of `file`. Changes nothing if it fails. It opens no store, because stored
+// configs may replace them.
 absl::Status ApplyListenerSecurity(const ControllerFile& file, SecuritySettings& settings);
+
+// Opens the stores, and checks that controllers with `settings` would accept each other.
+absl::Status CheckOwnLogin(const ControllerFile& file, const SecuritySettings& settings);
 
 // Returns the stores of the listener whose keys have `prefix`. Errors begin with `origin`.
 absl::StatusOr<tls::Stores> ListenerStoresOf(const std::string& origin,

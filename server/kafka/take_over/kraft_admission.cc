@@ -8,8 +8,11 @@
 #include <algorithm>
 #include <array>
 
+#include "server/admin/security_report.h"
 #include "server/base/errors.h"
 #include "server/base/log.h"
+#include "server/base/status_macros.h"
+#include "server/kafka/properties/listener_security.h"
 #include "server/kafka/properties/property_table.h"
 #include "server/net/host_lookup.h"
 #include "server/runtime/clock.h"
@@ -67,12 +70,43 @@ absl::Status KraftAdmission::LimitProcess(const kafka::ControllerFile& file) {
                                                          : LimitTlsOfProcess(limits);
 }
 
+absl::StatusOr<std::unique_ptr<KraftAdmission>> KraftAdmission::Open(
+    const kafka::ControllerFile& file, const MetadataImage* image) {
+  std::unique_ptr<KraftAdmission> admission(new KraftAdmission(file));
+  const auto directory = kafka::MoveDirectory::Inspect(file.metadata_dir);
+  const v1::MoveState state = directory.StateIfDisabled().value_or(v1::MoveState());
+  if (state.has_kraft_end()) {
+    admission->stored_ = directory.ReadListenerConfigs().value_or(kafka::Properties());
+  } else if (image != nullptr) {
+    admission->stored_ = kafka::StoredAdmissionConfigs(file, image->configs());
+  }
+  if (const auto stores = kafka::AdmissionRulesOf(file, admission->stored_).stores;
+      stores.has_value() && IsEnforced(file, state)) {
+    admission->fallback_reason_ = admission->OpenStores(stores);
+  }
+  if (admission->security_ == nullptr) {
+    if (const absl::Status status = admission->OpenStores(file.settings.config.security.own.stores);
+        !status.ok()) {
+      return admission->fallback_reason_.ok() ? status : admission->fallback_reason_;
+    }
+  }
+  return admission;
+}
+
+absl::Status KraftAdmission::OpenStores(const std::optional<tls::Stores>& stores) {
+  rpc::Security::Options options = SecurityOptionsOf(file_.settings.config);
+  options.settings.own.stores = stores;
+  KVORUM_RETURN_IF_ERROR(kafka::CheckOwnLogin(file_, options.settings));
+  KVORUM_ASSIGN_OR_RETURN(security_, rpc::Security::Open(std::move(options)));
+  return absl::OkStatus();
+}
+
 void KraftAdmission::Configure(kafka::Properties stored, const v1::MoveState& cluster) {
   stored_ = std::move(stored);
   is_enforced_ = IsEnforced(file_, cluster);
   rules_ = kafka::AdmissionRulesOf(file_, stored_);
   // After a faulty change, the file's stores must not return, because they may have a retired CA.
-  if (const auto& own = security_->settings().own.stores;
+  if (const auto& own = file_.settings.config.security.own.stores;
       own.has_value() && (rules_.stores.has_value() || rules_.stored_problems.empty())) {
     security_->SetStores(is_enforced_ ? rules_.stores.value_or(*own) : *own);
   }

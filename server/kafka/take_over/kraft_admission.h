@@ -6,6 +6,7 @@
 
 #include "server/kafka/properties/admission_rules.h"
 #include "server/kafka/take_over/move_directory.h"
+#include "server/metadata/metadata_image.h"
 #include "server/rpc/transport/security.h"
 
 namespace kvorum {
@@ -21,10 +22,14 @@ class KraftAdmission {
   // Returns false if the rules that release 0.2 ignored only cause warnings.
   static bool IsEnforced(const kafka::ControllerFile& file, const v1::MoveState& cluster);
 
-  // `file` must outlive this.
-  KraftAdmission(const kafka::ControllerFile& file, std::shared_ptr<rpc::Security> security)
-      : file_(file), security_(std::move(security)) {}
+  // Opens the listener's stores, after merging `file` with the stored configs of its directory. If
+  // those stores are unusable, the file's own apply. `image` is KRaft's metadata, and may be null.
+  // `file` must outlive the result.
+  static absl::StatusOr<std::unique_ptr<KraftAdmission>> Open(const kafka::ControllerFile& file,
+                                                              const MetadataImage* image);
 
+  // Returns why Open fell back to the file's stores, or OK.
+  const absl::Status& fallback_reason() const { return fallback_reason_; }
   const std::shared_ptr<rpc::Security>& security() const { return security_; }
   const kafka::Properties& stored() const { return stored_; }
 
@@ -41,12 +46,16 @@ class KraftAdmission {
   void Restrict(ServerConfig& config) const;
 
  private:
+  explicit KraftAdmission(const kafka::ControllerFile& file) : file_(file) {}
+
+  absl::Status OpenStores(const std::optional<tls::Stores>& stores);
   bool ExposesWebUi() const;
   std::vector<std::string> IgnoredRules() const;
   void Publish(Duration lookup_time);
 
   const kafka::ControllerFile& file_;
   std::shared_ptr<rpc::Security> security_;
+  absl::Status fallback_reason_;
   kafka::Properties stored_;
   bool is_enforced_ = true;
   kafka::AdmissionRules rules_;

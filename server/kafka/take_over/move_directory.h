@@ -33,6 +33,12 @@ class MoveDirectory {
 
   // Returns NotFound if no state was saved.
   absl::StatusOr<v1::MoveState> ReadState() const;
+  // Returns nullopt if KRaft can start from the directory. An unreadable state counts as empty.
+  std::optional<v1::MoveState> StateIfDisabled() const {
+    return ReadMarker().value_or(std::nullopt).has_value()
+               ? std::optional(ReadState().value_or(v1::MoveState()))
+               : std::nullopt;
+  }
   // Also deletes the files that `state` does not name.
   absl::Status SaveState(const v1::MoveState& state) const;
 

@@ -8,6 +8,7 @@
 
 #include "server/base/status_macros.h"
 #include "server/kafka/properties/controller_file.h"
+#include "server/kafka/properties/listener_security.h"
 
 // Builds the properties of KRaft controllers for the security tests.
 namespace kvorum::testing {
@@ -58,6 +59,7 @@ inline absl::StatusOr<SecuritySettings> LoadSecurity(const std::string& director
   KVORUM_ASSIGN_OR_RETURN(
       const kafka::ControllerFile file,
       kafka::LoadControllerFile(WriteFile(directory + "/controller.properties", text), {}));
+  KVORUM_RETURN_IF_ERROR(kafka::CheckOwnLogin(file, file.settings.config.security));
   return file.settings.config.security;
 }
 
