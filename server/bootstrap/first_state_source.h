@@ -82,6 +82,11 @@ class FirstStateSource {
   virtual absl::Status Refusal() const;
   // Fails unless `state` is stored already, or may become the first state.
   virtual absl::StatusOr<Verdict> Check(const SuppliedState& state) const = 0;
+  // Implements CommandPolicy::check_own_configs.
+  virtual absl::Status CheckOwnConfigs(const ConfigsImage& /*before*/,
+                                       const ConfigsImage& /*after*/) {
+    return absl::OkStatus();
+  }
   // These answer the calls of ClusterService.
   virtual absl::StatusOr<v1::JoinResponse> Join(const v1::JoinRequest& request);
   virtual absl::StatusOr<v1::BirthResponse> Birth(const v1::BirthRequest& /*request*/) {

@@ -76,6 +76,9 @@ struct CommandPolicy {
   // The defaults and bounds of configs from a Kafka controller's file. Null if there is no file.
   std::shared_ptr<const std::map<std::string, std::string, std::less<>>> static_configs = nullptr;
   Duration max_lease = std::chrono::seconds(30);
+  // If set, it fails for a change of broker configs that this controller cannot apply to itself.
+  std::function<absl::Status(const ConfigsImage& before, const ConfigsImage& after)>
+      check_own_configs = nullptr;
 };
 
 // The effects of one command that are not records.

@@ -121,6 +121,25 @@ std::string CertificateFolder::FindLostName(const tls::Identity& found,
   return check_owner_ && check_owner_(current).empty() ? check_owner_(found.leaf()) : "";
 }
 
+// Faulty files are better than none or worse ones. For example, a certificate that is not valid
+// yet replaces an expired one.
+bool CertificateFolder::MayReplace(const Fault& fault, const tls::Identity* current,
+                                   tls::Time now) const {
+  return fault.severity != Severity::kUnusable &&
+         (current == nullptr || fault.severity <= FindFault(*current, current, now).severity);
+}
+
+std::string CertificateFolder::TryFiles(tls::IdentityFiles files, tls::Time now) const {
+  const Reading<tls::Identity> found = tls::ReadIdentity(files);
+  if (!found.value.has_value()) {
+    return found.why;
+  }
+  const CertificateFolder trial(std::move(files), hosts_, check_owner_, use_);
+  const std::shared_ptr<const tls::Identity> current = identity();
+  const Fault fault = trial.FindFault(*found.value, current.get(), now);
+  return trial.MayReplace(fault, current.get(), now) ? "" : fault.text;
+}
+
 void CertificateFolder::SetFiles(tls::IdentityFiles files) {
   {
     MutexLock looking(look_mutex_);
@@ -142,10 +161,7 @@ void CertificateFolder::Look(tls::Time now) {
     fault = FindFault(*found.value, current.get(), now);
     is_in_use = current != nullptr && IsSame(*found.value, *current);
   }
-  // Faulty files are better than none or worse ones. For example, a certificate that is not valid
-  // yet replaces an expired one.
-  if (!is_in_use && fault.severity != Severity::kUnusable &&
-      (current == nullptr || fault.severity <= FindFault(*current, current.get(), now).severity)) {
+  if (!is_in_use && MayReplace(fault, current.get(), now)) {
     Publish(*std::move(found.value));
     is_in_use = true;
   }

@@ -47,6 +47,9 @@ class CertificateFolder {
 
   // Reads other files from now on.
   void SetFiles(tls::IdentityFiles files) EXCLUDES_LOCK(look_mutex_) EXCLUDES_LOCK(mutex_);
+  // Returns why `files` would not replace those in use, or an empty string. It changes nothing.
+  std::string TryFiles(tls::IdentityFiles files,
+                       tls::Time now = std::chrono::system_clock::now()) const;
 
   // Returns the identity in use, which is a new object after every change, or null if none was
   // ever loaded.
@@ -81,6 +84,7 @@ class CertificateFolder {
 
   // Returns the worst fault of `found` as a replacement for `current`, which may be null.
   Fault FindFault(const tls::Identity& found, const tls::Identity* current, tls::Time now) const;
+  bool MayReplace(const Fault& fault, const tls::Identity* current, tls::Time now) const;
   std::string FindLostName(const tls::Identity& found, const tls::Certificate& current) const;
   void Publish(tls::Identity found) REQUIRES_LOCK(look_mutex_) EXCLUDES_LOCK(mutex_);
   void LogWarnings(const tls::Identity& found) const;

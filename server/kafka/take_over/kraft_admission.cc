@@ -7,6 +7,7 @@
 
 #include <algorithm>
 #include <array>
+#include <future>
 
 #include "server/admin/security_report.h"
 #include "server/base/errors.h"
@@ -20,6 +21,8 @@
 
 namespace kvorum {
 namespace {
+
+constexpr Duration kStoreTrialLimit = std::chrono::milliseconds(500);
 
 tls::Limits LimitsOf(const kafka::ControllerFile& file) {
   return file.settings.config.security.own.stores.value_or(tls::Stores()).limits;
@@ -121,6 +124,29 @@ void KraftAdmission::Follow(const ConfigsImage& configs, const v1::MoveState& cl
     Save(directory);
     Configure(std::move(stored), cluster);
   }
+}
+
+absl::Status KraftAdmission::CheckChange(const ConfigsImage& before, const ConfigsImage& after) {
+  const auto of_stores = [this](const ConfigsImage& configs) {
+    kafka::Properties stored = kafka::StoredAdmissionConfigs(file_, configs);
+    std::erase_if(stored,
+                  [](const auto& config) { return !config.first.starts_with("listener."); });
+    return stored;
+  };
+  if (!security_->has_tls() || !is_enforced_ || of_stores(before) == of_stores(after)) {
+    return absl::OkStatus();
+  }
+  const auto answer = std::make_shared<std::promise<std::string>>();
+  std::future<std::string> result = answer->get_future();
+  trials_.Submit([this, answer, stored = of_stores(after)](const absl::Status& go) {
+    const absl::StatusOr<tls::Stores> stores = go.ok() ? kafka::MergedStoresOf(file_, stored) : go;
+    answer->set_value(stores.ok() ? security_->TryStores(*stores) : MessageOf(stores.status()));
+  });
+  // The node loop must not wait for a slow disk or provider. The change is then accepted, and a
+  // fault causes a warning, as on a follower.
+  const std::string fault =
+      result.wait_for(kStoreTrialLimit) == std::future_status::ready ? result.get() : "";
+  return fault.empty() ? absl::OkStatus() : MakeError(ErrorReason::INVALID_CONFIG, fault);
 }
 
 void KraftAdmission::Save(const kafka::MoveDirectory& directory) const {

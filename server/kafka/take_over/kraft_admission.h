@@ -1,9 +1,11 @@
 #pragma once
 
+#include <atomic>
 #include <map>
 #include <memory>
 #include <string>
 
+#include "server/base/worker_pool.h"
 #include "server/kafka/properties/admission_rules.h"
 #include "server/kafka/take_over/move_directory.h"
 #include "server/metadata/metadata_image.h"
@@ -38,6 +40,8 @@ class KraftAdmission {
   // Applies and saves the stored configs of a member, if they have changed.
   void Follow(const ConfigsImage& configs, const v1::MoveState& cluster,
               const kafka::MoveDirectory& directory);
+  // Fails if `after` names stores that this controller would not use. Any thread may call it.
+  absl::Status CheckChange(const ConfigsImage& before, const ConfigsImage& after);
   // Keeps the stored configs for the next start.
   void Save(const kafka::MoveDirectory& directory) const;
   // Looks up the listed host names that have not resolved yet. Call it regularly.
@@ -57,11 +61,12 @@ class KraftAdmission {
   std::shared_ptr<rpc::Security> security_;
   absl::Status fallback_reason_;
   kafka::Properties stored_;
-  bool is_enforced_ = true;
+  std::atomic<bool> is_enforced_ = true;
   kafka::AdmissionRules rules_;
   std::map<std::string, std::string> resolved_;  // numeric addresses by host name
   std::vector<std::string> warnings_;
   TimePoint next_lookup_ = kNever;
+  WorkerPool trials_{1};  // last, because its tasks use the other members
 };
 
 }  // namespace kvorum

@@ -50,6 +50,9 @@ class KraftController final : public FirstStateSource {
   v1::DescribeNodeResponse Describe() const override;
   absl::Status Refusal() const override;
   absl::StatusOr<Verdict> Check(const SuppliedState& state) const override;
+  absl::Status CheckOwnConfigs(const ConfigsImage& before, const ConfigsImage& after) override {
+    return admission_->CheckChange(before, after);
+  }
   absl::StatusOr<v1::DescribeMoveResponse> DescribeMove(
       const v1::DescribeMoveRequest& request) const override;
 

@@ -216,6 +216,18 @@ absl::Status ResourcePlan::DeleteOthers() {
 absl::StatusOr<std::vector<v1::MetadataRecord>> ResourcePlan::Finish() {
   KVORUM_RETURN_IF_ERROR(is_kafka_ ? CheckKafkaConfigsAgree(planned_, context_.policy)
                                    : CheckConfigsAgree(planned_));
+  if (resource_.type() == v1::CONFIG_RESOURCE_TYPE_BROKER &&
+      context_.policy.check_own_configs != nullptr) {
+    ConfigsImage after = image_.configs();
+    for (const v1::MetadataRecord& record : records_) {
+      if (record.has_config()) {
+        after.Replay(record.config(), image_.provenance().end_offset, image_.topics());
+      } else {
+        after.Replay(record.remove_config(), image_.provenance().end_offset);
+      }
+    }
+    KVORUM_RETURN_IF_ERROR(context_.policy.check_own_configs(image_.configs(), after));
+  }
   return std::move(records_);
 }
 

@@ -66,6 +66,10 @@ class Security {
   // Replaces the key store and the trust store. gRPC follows within a second. REQUIRES: the
   // settings have stores.
   void SetStores(const tls::Stores& stores);
+  // Returns why SetStores would keep the current stores, or an empty string.
+  std::string TryStores(const tls::Stores& stores) const {
+    return sides_.front().folder->TryFiles(tls::FilesOf(stores));
+  }
   Gate& gate() const { return *gate_; }
 
   // REQUIRES: has_tls().
