@@ -11,8 +11,8 @@
 #include "server/base/errors.h"
 #include "server/base/exit_codes.h"
 #include "server/base/log.h"
-#include "server/bootstrap/claim_waiter.h"
 #include "server/bootstrap/empty_directory.h"
+#include "server/bootstrap/unconfirmed_directory.h"
 #include "server/cmd/print.h"
 #include "server/cmd/process.h"
 #include "server/cmd/signal_waiter.h"
@@ -142,9 +142,9 @@ absl::StatusOr<std::shared_ptr<FirstStateSource>> SourceOfDataDirectory(
     return EmptyDirectory::Open(config, security);
   }
   KVORUM_RETURN_IF_ERROR(properties.status());
-  if (MustWaitForBirth(config, *properties)) {
+  if (NeedsConfirmation(config, *properties)) {
     KVORUM_RETURN_IF_ERROR(ReadIdentity(config).status());
-    return ClaimWaiter::Open(config, *properties, security, WakeMainThread);
+    return UnconfirmedDirectory::Open(config, *properties, security, WakeMainThread);
   }
   return std::make_shared<FormattedDirectory>(config, *properties);
 }

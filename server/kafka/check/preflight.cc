@@ -17,8 +17,8 @@
 #include "server/kafka/properties/property_values.h"
 #include "server/kafka/take_over/kraft_admission.h"
 #include "server/net/listening_sockets.h"
-#include "server/rpc/cluster/move_peers.h"
 #include "server/rpc/cluster/port_owner.h"
+#include "server/rpc/cluster/switch_peers.h"
 
 namespace kvorum {
 namespace {
@@ -46,7 +46,7 @@ class Preflight {
       : file_(file), admission_(admission), options_(options), imported_(imported) {}
 
   v1::MoveState Run() {
-    const auto own = kafka::MoveDirectory::Inspect(file_.metadata_dir).StateIfDisabled();
+    const auto own = kafka::SwitchDirectory::Inspect(file_.metadata_dir).StateIfDisabled();
     has_left_kraft_ = own.has_value();
     cluster_ = own.value_or(v1::MoveState());
     const kafka::AdmissionRules rules = kafka::AdmissionRulesOf(file_, admission_.stored());

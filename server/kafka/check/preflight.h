@@ -6,7 +6,7 @@
 
 #include "server/kafka/kraft_files/import.h"
 #include "server/kafka/take_over/kraft_controller.h"
-#include "server/kafka/take_over/move_directory.h"
+#include "server/kafka/take_over/switch_directory.h"
 #include "server/rpc/transport/security.h"
 
 namespace kvorum {

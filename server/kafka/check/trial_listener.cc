@@ -10,7 +10,7 @@
 #include "server/kafka/client/broker_connection.h"
 #include "server/kafka/client/kraft_probe.h"
 #include "server/kafka/properties/listener_security.h"
-#include "server/rpc/cluster/move_peers.h"
+#include "server/rpc/cluster/switch_peers.h"
 #include "server/rpc/transport/listening_server.h"
 #include "server/rpc/transport/status_codec.h"
 

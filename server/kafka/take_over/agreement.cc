@@ -12,17 +12,17 @@
 namespace kvorum::kafka {
 namespace {
 
-MovePosition KraftEndOf(const v1::MoveStatus& status) {
-  return MovePosition::Of(status.kraft_end());
+SwitchPosition KraftEndOf(const v1::MoveStatus& status) {
+  return SwitchPosition::Of(status.kraft_end());
 }
 
 // A first state counts as the record that follows the imported log.
-MovePosition PositionIn(int32_t epoch, const v1::FirstState& first) {
+SwitchPosition PositionIn(int32_t epoch, const v1::FirstState& first) {
   return {epoch, first.source().offset() + 1};
 }
 
 // Returns the position by which elections compare a controller.
-MovePosition RankOf(const v1::MoveStatus& status) {
+SwitchPosition RankOf(const v1::MoveStatus& status) {
   const v1::MoveState& state = status.state();
   return state.has_accepted() ? PositionIn(state.accepted_epoch(), state.accepted())
                               : KraftEndOf(status);
@@ -48,22 +48,22 @@ bool IsInSameElection(const v1::MoveStatus& a, const v1::MoveStatus& b) {
 }
 
 template <typename Predicate>
-const MovePeer* FindPeer(const std::vector<MovePeer>& peers, const Predicate& predicate) {
+const SwitchPeer* FindPeer(const std::vector<SwitchPeer>& peers, const Predicate& predicate) {
   const auto found = std::find_if(peers.begin(), peers.end(),
-                                  [&](const MovePeer& peer) { return predicate(peer.status); });
+                                  [&](const SwitchPeer& peer) { return predicate(peer.status); });
   return found == peers.end() ? nullptr : &*found;
 }
 
 }  // namespace
 
-v1::Position MovePosition::ToProto() const {
+v1::Position SwitchPosition::ToProto() const {
   v1::Position position;
   position.set_epoch(epoch);
   position.set_offset(offset);
   return position;
 }
 
-MoveAgreement::MoveAgreement(Start start, Inputs inputs, MoveEffects& effects)
+SwitchAgreement::SwitchAgreement(Start start, Inputs inputs, SwitchEffects& effects)
     : inputs_(std::move(inputs)),
       effects_(effects),
       can_import_(start.status.can_stand()),
@@ -74,26 +74,28 @@ MoveAgreement::MoveAgreement(Start start, Inputs inputs, MoveEffects& effects)
   self_.set_can_stand(false);
 }
 
-bool MoveAgreement::is_idle() const {
+bool SwitchAgreement::is_idle() const {
   return state().has_hand_back() && !state().has_accepted() && !state().has_decided() &&
-         KraftEndOf(self_) <= MovePosition::Of(state().hand_back().position());
+         KraftEndOf(self_) <= SwitchPosition::Of(state().hand_back().position());
 }
 
-const MoveAgreement::Voters& MoveAgreement::voters() const {
+const SwitchAgreement::Voters& SwitchAgreement::voters() const {
   return state().has_accepted() ? state().accepted().voters() : self_.voters();
 }
 
 // Elections below KRaft's epoch belong to an earlier take-over.
-int32_t MoveAgreement::MinEpoch() const { return std::max(state().promised_epoch(), kraft_epoch_); }
+int32_t SwitchAgreement::MinEpoch() const {
+  return std::max(state().promised_epoch(), kraft_epoch_);
+}
 
-bool MoveAgreement::HasQuorum(const Voters& voters, bool needs_all, const Peers& peers,
-                              const std::function<bool(const v1::MoveStatus&)>& supports) const {
+bool SwitchAgreement::HasQuorum(const Voters& voters, bool needs_all, const Peers& peers,
+                                const std::function<bool(const v1::MoveStatus&)>& supports) const {
   const auto is_supporter = [&](const v1::KafkaVoter& voter) {
     if (voter.node_id() == self_.node_id()) {
       return HasIdentity(self_, voter) && supports(self_);
     }
     // Brokers often have a voter's permissions, so only the voter's own address counts.
-    return std::any_of(peers.begin(), peers.end(), [&](const MovePeer& peer) {
+    return std::any_of(peers.begin(), peers.end(), [&](const SwitchPeer& peer) {
       return IsSameWord(peer.address.host, voter.host()) && peer.address.port == voter.port() &&
              HasIdentity(peer.status, voter) && supports(peer.status);
     });
@@ -102,13 +104,13 @@ bool MoveAgreement::HasQuorum(const Voters& voters, bool needs_all, const Peers&
   return needs_all ? count > 0 && count == voters.size() : 2 * count > voters.size();
 }
 
-absl::Status MoveAgreement::Save(v1::MoveState next) {
+absl::Status SwitchAgreement::Save(v1::MoveState next) {
   KVORUM_RETURN_IF_ERROR(effects_.SaveState(next));
   *self_.mutable_state() = std::move(next);
   return absl::OkStatus();
 }
 
-absl::Status MoveAgreement::Mark(MovePosition position) {
+absl::Status SwitchAgreement::Mark(SwitchPosition position) {
   if (!marker_.has_value() || position > *marker_) {
     KVORUM_RETURN_IF_ERROR(effects_.WriteMarker(position));
     marker_ = position;
@@ -116,7 +118,7 @@ absl::Status MoveAgreement::Mark(MovePosition position) {
   return absl::OkStatus();
 }
 
-absl::Status MoveAgreement::Enable(v1::MoveState next) {
+absl::Status SwitchAgreement::Enable(v1::MoveState next) {
   self_.clear_candidacy();
   KVORUM_RETURN_IF_ERROR(Save(std::move(next)));
   KVORUM_RETURN_IF_ERROR(effects_.SetDataAside());
@@ -126,8 +128,8 @@ absl::Status MoveAgreement::Enable(v1::MoveState next) {
   return absl::OkStatus();
 }
 
-absl::Status MoveAgreement::FinishInterruptedWork() {
-  if (is_idle() && KraftEndOf(self_) < MovePosition::Of(state().hand_back().position())) {
+absl::Status SwitchAgreement::FinishInterruptedWork() {
+  if (is_idle() && KraftEndOf(self_) < SwitchPosition::Of(state().hand_back().position())) {
     KVORUM_RETURN_IF_ERROR(effects_.GiveToKraft(state().hand_back()));
     *self_.mutable_kraft_end() = state().hand_back().position();
     *self_.mutable_voters() = state().hand_back().voters();
@@ -155,7 +157,7 @@ absl::Status MoveAgreement::FinishInterruptedWork() {
   return absl::OkStatus();
 }
 
-bool MoveAgreement::IsOriginalOf(const v1::FirstState& first) const {
+bool SwitchAgreement::IsOriginalOf(const v1::FirstState& first) const {
   if (first.epoch() < kraft_epoch_ || first.is_supplied()) {
     return false;
   }
@@ -164,11 +166,11 @@ bool MoveAgreement::IsOriginalOf(const v1::FirstState& first) const {
   if (state().has_decided()) {
     return !is_disposable_ && first.source().epoch() > state().decided().epoch();
   }
-  // A directory that was formatted after the move may replace one that has voted in it.
+  // A directory that was formatted after the switch may replace one that has voted in it.
   return is_empty() ? state().accepted().generation() == first.generation() : !IsNewCluster(first);
 }
 
-const MovePeer* MoveAgreement::FindDecided(const Peers& peers) const {
+const SwitchPeer* SwitchAgreement::FindDecided(const Peers& peers) const {
   return FindPeer(peers, [this](const v1::MoveStatus& peer) {
     const v1::FirstState& first = peer.state().decided();
     if (!peer.state().has_decided() || first.generation() == state().decided().generation()) {
@@ -190,16 +192,16 @@ const MovePeer* MoveAgreement::FindDecided(const Peers& peers) const {
   });
 }
 
-const MovePeer* MoveAgreement::FindSnapshot(const Peers& peers) const {
-  const MovePosition own = state().has_decided()
-                               ? PositionIn(state().decided().epoch(), state().decided())
-                               : RankOf(self_);
+const SwitchPeer* SwitchAgreement::FindSnapshot(const Peers& peers) const {
+  const SwitchPosition own = state().has_decided()
+                                 ? PositionIn(state().decided().epoch(), state().decided())
+                                 : RankOf(self_);
   return FindPeer(peers, [&](const v1::MoveStatus& peer) {
-    return is_disabled() && MovePosition::Of(peer.state().hand_back().position()) > own;
+    return is_disabled() && SwitchPosition::Of(peer.state().hand_back().position()) > own;
   });
 }
 
-const MovePeer* MoveAgreement::FindAccepted(const Peers& peers) const {
+const SwitchPeer* SwitchAgreement::FindAccepted(const Peers& peers) const {
   return FindPeer(peers, [this](const v1::MoveStatus& peer) {
     const int32_t epoch = peer.state().accepted_epoch();
     return peer.state().has_accepted() && IsInSameElection(self_, peer) && epoch >= MinEpoch() &&
@@ -207,17 +209,17 @@ const MovePeer* MoveAgreement::FindAccepted(const Peers& peers) const {
   });
 }
 
-const MovePeer* MoveAgreement::FindCandidate(const Peers& peers) const {
+const SwitchPeer* SwitchAgreement::FindCandidate(const Peers& peers) const {
   return FindPeer(peers, [this](const v1::MoveStatus& peer) {
     return peer.has_candidacy() && IsInSameElection(self_, peer) &&
            peer.candidacy().epoch() > MinEpoch() &&
-           MovePosition::Of(peer.candidacy().rank()) >= RankOf(self_) &&
+           SwitchPosition::Of(peer.candidacy().rank()) >= RankOf(self_) &&
            IsAmong(self_,
                    peer.state().has_accepted() ? peer.state().accepted().voters() : peer.voters());
   });
 }
 
-bool MoveAgreement::IsDecided(const Peers& peers) const {
+bool SwitchAgreement::IsDecided(const Peers& peers) const {
   const v1::FirstState& first = state().accepted();
   return state().has_accepted() &&
          HasQuorum(first.voters(), IsNewCluster(first), peers, [&](const v1::MoveStatus& peer) {
@@ -226,14 +228,14 @@ bool MoveAgreement::IsDecided(const Peers& peers) const {
          });
 }
 
-bool MoveAgreement::MayEnable(const Peers& peers) const {
-  const MovePosition snapshot = MovePosition::Of(state().hand_back().position());
+bool SwitchAgreement::MayEnable(const Peers& peers) const {
+  const SwitchPosition snapshot = SwitchPosition::Of(state().hand_back().position());
   return is_idle() && marker_.has_value() && snapshot > *marker_ &&
          HasQuorum(state().hand_back().voters(), /*needs_all=*/false, peers,
                    [&](const v1::MoveStatus& peer) { return KraftEndOf(peer) >= snapshot; });
 }
 
-bool MoveAgreement::HasWon(const Peers& peers) const {
+bool SwitchAgreement::HasWon(const Peers& peers) const {
   const v1::MoveStatus::Candidacy& candidacy = self_.candidacy();
   return self_.has_candidacy() && state().accepted_epoch() < candidacy.epoch() &&
          HasQuorum(
@@ -245,7 +247,7 @@ bool MoveAgreement::HasWon(const Peers& peers) const {
 }
 
 // The pre-vote. It keeps a controller that waits alone from disabling its directory.
-bool MoveAgreement::MayStand(const Peers& peers) const {
+bool SwitchAgreement::MayStand(const Peers& peers) const {
   const auto reaches_us = [this](const v1::MoveStatus& peer) {
     const auto& ids = peer.reachable_ids();
     return peer.node_id() == self_.node_id() ||
@@ -279,11 +281,11 @@ bool MoveAgreement::MayStand(const Peers& peers) const {
          });
 }
 
-absl::Status MoveAgreement::Stand(const Peers& peers) {
+absl::Status SwitchAgreement::Stand(const Peers& peers) {
   int64_t epoch =
       is_empty() ? inputs_.clock_epoch : int64_t{self_.kraft_end().epoch()} + kEpochsSkipped;
   epoch = std::max(epoch, int64_t{state().promised_epoch()} + 1);
-  for (const MovePeer& peer : peers) {
+  for (const SwitchPeer& peer : peers) {
     if (IsInSameElection(self_, peer.status)) {
       epoch = std::max(epoch, int64_t{peer.status.state().promised_epoch()} + 1);
     }
@@ -304,16 +306,16 @@ absl::Status MoveAgreement::Stand(const Peers& peers) {
   return absl::OkStatus();
 }
 
-absl::Status MoveAgreement::Vote(const v1::MoveStatus::Candidacy& candidacy) {
+absl::Status SwitchAgreement::Vote(const v1::MoveStatus::Candidacy& candidacy) {
   self_.clear_candidacy();
-  KVORUM_RETURN_IF_ERROR(Mark(MovePosition::Of(candidacy.marker())));
+  KVORUM_RETURN_IF_ERROR(Mark(SwitchPosition::Of(candidacy.marker())));
   v1::MoveState next = state();
   next.set_promised_epoch(candidacy.epoch());
   next.set_voted_for(candidacy.token());
   return Save(std::move(next));
 }
 
-absl::Status MoveAgreement::Propose() {
+absl::Status SwitchAgreement::Propose() {
   v1::FirstState first = state().accepted();
   if (!state().has_accepted()) {
     first.set_epoch(self_.candidacy().epoch());
@@ -326,7 +328,7 @@ absl::Status MoveAgreement::Propose() {
   return Accept(self_.candidacy().epoch(), first);
 }
 
-absl::Status MoveAgreement::Accept(int32_t epoch, const v1::FirstState& first) {
+absl::Status SwitchAgreement::Accept(int32_t epoch, const v1::FirstState& first) {
   if (epoch != self_.candidacy().epoch()) {
     self_.clear_candidacy();
   }
@@ -341,18 +343,18 @@ absl::Status MoveAgreement::Accept(int32_t epoch, const v1::FirstState& first) {
   return Save(std::move(next));
 }
 
-absl::Status MoveAgreement::Decide(const v1::FirstState& first) {
+absl::Status SwitchAgreement::Decide(const v1::FirstState& first) {
   const bool has_accepted =
       !state().has_decided() && state().accepted().generation() == first.generation();
   return Adopt(first, (has_accepted || IsOriginalOf(first)) && IsAmong(self_, first.voters()));
 }
 
-absl::Status MoveAgreement::Adopt(const v1::FirstState& first, bool is_voter) {
+absl::Status SwitchAgreement::Adopt(const v1::FirstState& first, bool is_voter) {
   KVORUM_RETURN_IF_ERROR(SaveDecision(first, is_voter));
   return FinishInterruptedWork();
 }
 
-absl::Status MoveAgreement::SaveDecision(const v1::FirstState& first, bool is_voter) {
+absl::Status SwitchAgreement::SaveDecision(const v1::FirstState& first, bool is_voter) {
   self_.clear_candidacy();
   v1::MoveState next = state();
   // The marker of a discarded cluster protects no record, and may be beyond any later hand-back.
@@ -371,11 +373,11 @@ absl::Status MoveAgreement::SaveDecision(const v1::FirstState& first, bool is_vo
   return Save(std::move(next));
 }
 
-absl::Status MoveAgreement::Elect(const Peers& peers) {
+absl::Status SwitchAgreement::Elect(const Peers& peers) {
   if (IsDecided(peers)) {
     return Decide(state().accepted());
   }
-  if (const MovePeer* peer = FindAccepted(peers)) {
+  if (const SwitchPeer* peer = FindAccepted(peers)) {
     const v1::MoveState& theirs = peer->status.state();
     KVORUM_RETURN_IF_ERROR(effects_.Download(*peer, theirs.accepted().backup()));
     return Accept(theirs.accepted_epoch(), theirs.accepted());
@@ -383,25 +385,25 @@ absl::Status MoveAgreement::Elect(const Peers& peers) {
   if (HasWon(peers)) {
     return Propose();
   }
-  if (const MovePeer* peer = FindCandidate(peers)) {
+  if (const SwitchPeer* peer = FindCandidate(peers)) {
     return Vote(peer->status.candidacy());
   }
   return MayStand(peers) ? Stand(peers) : absl::OkStatus();
 }
 
-absl::Status MoveAgreement::Step(const Peers& peers) {
+absl::Status SwitchAgreement::Step(const Peers& peers) {
   KVORUM_RETURN_IF_ERROR(FinishInterruptedWork());
   self_.clear_reachable_ids();
-  for (const MovePeer& peer : peers) {
+  for (const SwitchPeer& peer : peers) {
     self_.add_reachable_ids(peer.status.node_id());
   }
   self_.set_can_stand(!state().has_decided() && !is_idle() && IsAmong(self_, voters()) &&
                       (can_import_ || state().has_accepted()));
-  if (const MovePeer* peer = FindSnapshot(peers)) {
+  if (const SwitchPeer* peer = FindSnapshot(peers)) {
     KVORUM_RETURN_IF_ERROR(effects_.Download(*peer, peer->status.state().hand_back().file()));
     return HandBack(peer->status.state().hand_back());
   }
-  if (const MovePeer* peer = FindDecided(peers)) {
+  if (const SwitchPeer* peer = FindDecided(peers)) {
     KVORUM_RETURN_IF_ERROR(effects_.Download(*peer, peer->status.state().decided().backup()));
     return Decide(peer->status.state().decided());
   }
@@ -413,11 +415,11 @@ absl::Status MoveAgreement::Step(const Peers& peers) {
   return state().has_decided() ? absl::OkStatus() : Elect(peers);
 }
 
-bool MoveAgreement::HasEnded(const Peers& peers) const {
+bool SwitchAgreement::HasEnded(const Peers& peers) const {
   return FindSnapshot(peers) != nullptr || FindDecided(peers) != nullptr;
 }
 
-absl::Status MoveAgreement::HandBack(const v1::HandBackSnapshot& snapshot) {
+absl::Status SwitchAgreement::HandBack(const v1::HandBackSnapshot& snapshot) {
   self_.clear_candidacy();
   self_.set_can_stand(false);
   is_disposable_ = false;
@@ -429,18 +431,18 @@ absl::Status MoveAgreement::HandBack(const v1::HandBackSnapshot& snapshot) {
   return FinishInterruptedWork();
 }
 
-bool MoveAgreement::MayRecover() const {
+bool SwitchAgreement::MayRecover() const {
   return is_empty() && !state().has_hand_back() && IsNewCluster(state().decided());
 }
 
-absl::Status MoveAgreement::Recover(const v1::FirstState& first) {
+absl::Status SwitchAgreement::Recover(const v1::FirstState& first) {
   is_disposable_ = true;
   return SaveDecision(first, /*is_voter=*/true);
 }
 
-absl::Status MoveAgreement::SyncWithData(uint64_t generation,
-                                         const std::vector<v1::KafkaVoter>& voters,
-                                         const std::string& listener_name) {
+absl::Status SwitchAgreement::SyncWithData(uint64_t generation,
+                                           const std::vector<v1::KafkaVoter>& voters,
+                                           const std::string& listener_name) {
   v1::MoveState next = state();
   *next.mutable_kraft_end() = self_.kraft_end();
   *next.mutable_kraft_voters() = self_.voters();
@@ -454,13 +456,13 @@ absl::Status MoveAgreement::SyncWithData(uint64_t generation,
                                                                  : Save(std::move(next));
 }
 
-absl::Status MoveAgreement::SetClaimsVote(bool claims_vote) {
+absl::Status SwitchAgreement::SetInheritsVote(bool claims_vote) {
   v1::MoveState next = state();
   next.set_claims_vote(claims_vote);
   return claims_vote == state().claims_vote() ? absl::OkStatus() : Save(std::move(next));
 }
 
-absl::Status MoveAgreement::CheckRelease(MovePosition proof) const {
+absl::Status SwitchAgreement::CheckRelease(SwitchPosition proof) const {
   if (marker_.has_value() && proof <= *marker_) {
     return absl::FailedPreconditionError(fmt::format(
         "KRaft has committed offset {} of epoch {}, but this controller has supported offset {} of "
@@ -470,7 +472,7 @@ absl::Status MoveAgreement::CheckRelease(MovePosition proof) const {
   return absl::OkStatus();
 }
 
-absl::Status MoveAgreement::Release(MovePosition proof) {
+absl::Status SwitchAgreement::Release(SwitchPosition proof) {
   KVORUM_RETURN_IF_ERROR(CheckRelease(proof));
   return Enable({});
 }

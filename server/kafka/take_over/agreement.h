@@ -14,38 +14,38 @@
 
 namespace kvorum::kafka {
 
-// The end of a log. Positions of KRaft and Kvorum are comparable, because each move skips epochs.
-struct MovePosition {
+// The end of a log. Positions of KRaft and Kvorum are comparable, because each switch skips epochs.
+struct SwitchPosition {
   int32_t epoch = 0;
   int64_t offset = 0;
 
-  static MovePosition Of(const v1::Position& position) {
+  static SwitchPosition Of(const v1::Position& position) {
     return {position.epoch(), position.offset()};
   }
   v1::Position ToProto() const;
 
-  friend auto operator<=>(const MovePosition&, const MovePosition&) = default;
+  friend auto operator<=>(const SwitchPosition&, const SwitchPosition&) = default;
 };
 
 // The status that a controller returned on a connection to `address`. It may be out of date.
-struct MovePeer {
+struct SwitchPeer {
   HostPort address;
   v1::MoveStatus status;
 };
 
-// The effects of MoveAgreement on one directory. Each is atomic, durable and idempotent.
-class MoveEffects {
+// The effects of SwitchAgreement on one directory. Each is atomic, durable and idempotent.
+class SwitchEffects {
  public:
-  virtual ~MoveEffects() = default;
+  virtual ~SwitchEffects() = default;
 
   // Disables the directory for KRaft.
-  virtual absl::Status WriteMarker(MovePosition position) = 0;
+  virtual absl::Status WriteMarker(SwitchPosition position) = 0;
   virtual absl::Status RemoveMarker() = 0;
   virtual absl::Status SaveState(const v1::MoveState& state) = 0;
   // Stores the import of this directory's KRaft log as a file that peers can download.
   virtual absl::StatusOr<v1::MoveFile> StoreImport() = 0;
   // Does nothing if the file is stored already.
-  virtual absl::Status Download(const MovePeer& peer, const v1::MoveFile& file) = 0;
+  virtual absl::Status Download(const SwitchPeer& peer, const v1::MoveFile& file) = 0;
   // Creates Kvorum's data directory, after setting aside one of another generation.
   virtual absl::Status Install(const v1::FirstState& first, bool is_voter) = 0;
   // Puts the stored file of `snapshot` into KRaft's log directory.
@@ -56,7 +56,7 @@ class MoveEffects {
 // One controller's part in a take-over and a hand-back. README.md has the rules. Controllers only
 // read each other's status, so any status may arrive late, twice or never. After an error, Step can
 // be called again. Owned by the command that starts the controller; one thread. Deterministic.
-class MoveAgreement {
+class SwitchAgreement {
  public:
   // The contents of the directory.
   struct Start {
@@ -64,7 +64,7 @@ class MoveAgreement {
     // imports without an obstacle.
     v1::MoveStatus status;
     int32_t kraft_epoch = 0;  // the highest in KRaft's log and its quorum-state
-    std::optional<MovePosition> marker;
+    std::optional<SwitchPosition> marker;
     bool has_data = false;  // Kvorum's data directory is formatted
   };
   struct Inputs {
@@ -72,7 +72,7 @@ class MoveAgreement {
     int32_t clock_epoch = 0;  // a new cluster starts no lower
   };
 
-  MoveAgreement(Start start, Inputs inputs, MoveEffects& effects);
+  SwitchAgreement(Start start, Inputs inputs, SwitchEffects& effects);
 
   const v1::MoveStatus& status() const { return self_; }
   bool is_disabled() const { return marker_.has_value(); }
@@ -82,10 +82,10 @@ class MoveAgreement {
   bool is_idle() const;
 
   // Finishes interrupted work, and then takes the next step that the status of `peers` allows.
-  absl::Status Step(const std::vector<MovePeer>& peers);
+  absl::Status Step(const std::vector<SwitchPeer>& peers);
 
   // Returns true if a member must stop and call Step, because its cluster was handed back.
-  bool HasEnded(const std::vector<MovePeer>& peers) const;
+  bool HasEnded(const std::vector<SwitchPeer>& peers) const;
   // Stores the snapshot of a committed final record. REQUIRES: its file is stored.
   absl::Status HandBack(const v1::HandBackSnapshot& snapshot);
   // Returns true if this controller has no metadata of its own, apart from a founded cluster.
@@ -98,7 +98,7 @@ class MoveAgreement {
   absl::Status SyncWithData(uint64_t generation, const std::vector<v1::KafkaVoter>& voters,
                             const std::string& listener_name);
   // Stores MoveState.claims_vote.
-  absl::Status SetClaimsVote(bool claims_vote);
+  absl::Status SetInheritsVote(bool claims_vote);
   // Makes `first` the decided state, without installing it. The operator gives the same one to
   // every voter. REQUIRES: MayRecover(), and its file is stored.
   absl::Status Recover(const v1::FirstState& first);
@@ -106,13 +106,13 @@ class MoveAgreement {
   absl::Status FinishInterruptedWork();
 
   // Fails unless a KRaft quorum that has committed `proof` is beyond the marker.
-  absl::Status CheckRelease(MovePosition proof) const;
+  absl::Status CheckRelease(SwitchPosition proof) const;
   // Enables the directory for KRaft. REQUIRES: KRaft has committed `proof`, and the epoch in
   // quorum-state is at least that of `proof`.
-  absl::Status Release(MovePosition proof);
+  absl::Status Release(SwitchPosition proof);
 
  private:
-  using Peers = std::vector<MovePeer>;
+  using Peers = std::vector<SwitchPeer>;
   using Voters = google::protobuf::RepeatedPtrField<v1::KafkaVoter>;
 
   const v1::MoveState& state() const { return self_.state(); }
@@ -124,17 +124,17 @@ class MoveAgreement {
                  const std::function<bool(const v1::MoveStatus&)>& supports) const;
 
   absl::Status Save(v1::MoveState next);
-  absl::Status Mark(MovePosition position);
+  absl::Status Mark(SwitchPosition position);
   absl::Status Enable(v1::MoveState next);
 
   // Returns true if this directory has a place in `first` without asking a leader.
   bool IsOriginalOf(const v1::FirstState& first) const;
   absl::Status SaveDecision(const v1::FirstState& first, bool is_voter);
   absl::Status Adopt(const v1::FirstState& first, bool is_voter);
-  const MovePeer* FindDecided(const Peers& peers) const;
-  const MovePeer* FindSnapshot(const Peers& peers) const;
-  const MovePeer* FindAccepted(const Peers& peers) const;
-  const MovePeer* FindCandidate(const Peers& peers) const;
+  const SwitchPeer* FindDecided(const Peers& peers) const;
+  const SwitchPeer* FindSnapshot(const Peers& peers) const;
+  const SwitchPeer* FindAccepted(const Peers& peers) const;
+  const SwitchPeer* FindCandidate(const Peers& peers) const;
   bool IsDecided(const Peers& peers) const;
   bool MayEnable(const Peers& peers) const;
   bool HasWon(const Peers& peers) const;
@@ -148,11 +148,11 @@ class MoveAgreement {
   absl::Status Decide(const v1::FirstState& first);
 
   const Inputs inputs_;
-  MoveEffects& effects_;
+  SwitchEffects& effects_;
   const bool can_import_;
   v1::MoveStatus self_;
   int32_t kraft_epoch_;
-  std::optional<MovePosition> marker_;
+  std::optional<SwitchPosition> marker_;
   bool has_data_;
   bool is_disposable_ = false;
 };

@@ -68,7 +68,7 @@ bool KraftAdmission::IsEnforced(const kafka::ControllerFile& file, const v1::Mov
 absl::Status KraftAdmission::LimitProcess(const kafka::ControllerFile& file) {
   const tls::Limits limits = LimitsOf(file);
   const v1::MoveState state =
-      kafka::MoveDirectory::Inspect(file.metadata_dir).ReadState().value_or(v1::MoveState());
+      kafka::SwitchDirectory::Inspect(file.metadata_dir).ReadState().value_or(v1::MoveState());
   return IsOnlyTls12(limits) && !IsEnforced(file, state) ? absl::OkStatus()
                                                          : LimitTlsOfProcess(limits);
 }
@@ -76,7 +76,7 @@ absl::Status KraftAdmission::LimitProcess(const kafka::ControllerFile& file) {
 absl::StatusOr<std::unique_ptr<KraftAdmission>> KraftAdmission::Open(
     const kafka::ControllerFile& file, const MetadataImage* image) {
   std::unique_ptr<KraftAdmission> admission(new KraftAdmission(file));
-  const auto directory = kafka::MoveDirectory::Inspect(file.metadata_dir);
+  const auto directory = kafka::SwitchDirectory::Inspect(file.metadata_dir);
   const v1::MoveState state = directory.StateIfDisabled().value_or(v1::MoveState());
   if (state.has_kraft_end()) {
     admission->stored_ = directory.ReadListenerConfigs().value_or(kafka::Properties());
@@ -118,7 +118,7 @@ void KraftAdmission::Configure(kafka::Properties stored, const v1::MoveState& cl
 }
 
 void KraftAdmission::Follow(const ConfigsImage& configs, const v1::MoveState& cluster,
-                            const kafka::MoveDirectory& directory) {
+                            const kafka::SwitchDirectory& directory) {
   if (kafka::Properties stored = kafka::StoredAdmissionConfigs(file_, configs); stored != stored_) {
     stored_ = stored;
     Save(directory);
@@ -149,7 +149,7 @@ absl::Status KraftAdmission::CheckChange(const ConfigsImage& before, const Confi
   return fault.empty() ? absl::OkStatus() : MakeError(ErrorReason::INVALID_CONFIG, fault);
 }
 
-void KraftAdmission::Save(const kafka::MoveDirectory& directory) const {
+void KraftAdmission::Save(const kafka::SwitchDirectory& directory) const {
   if (const absl::Status status = directory.SaveListenerConfigs(stored_); !status.ok()) {
     LogWarning("config", "cannot save the listener's configs: {}", MessageOf(status));
   }

@@ -7,7 +7,7 @@
 
 #include "server/base/worker_pool.h"
 #include "server/kafka/properties/admission_rules.h"
-#include "server/kafka/take_over/move_directory.h"
+#include "server/kafka/take_over/switch_directory.h"
 #include "server/metadata/metadata_image.h"
 #include "server/rpc/transport/security.h"
 
@@ -39,11 +39,11 @@ class KraftAdmission {
   void Configure(kafka::Properties stored, const v1::MoveState& cluster);
   // Applies and saves the stored configs of a member, if they have changed.
   void Follow(const ConfigsImage& configs, const v1::MoveState& cluster,
-              const kafka::MoveDirectory& directory);
+              const kafka::SwitchDirectory& directory);
   // Fails if `after` names stores that this controller would not use. Any thread may call it.
   absl::Status CheckChange(const ConfigsImage& before, const ConfigsImage& after);
   // Keeps the stored configs for the next start.
-  void Save(const kafka::MoveDirectory& directory) const;
+  void Save(const kafka::SwitchDirectory& directory) const;
   // Looks up the listed host names that have not resolved yet. Call it regularly.
   void Poll();
   // Applies the rules that are settings.

@@ -20,10 +20,10 @@
 namespace kvorum {
 namespace {
 
-constexpr size_t kMovePartBytes = size_t{1} << 20;
-constexpr Duration kMoveStepInterval = std::chrono::milliseconds(10);
-constexpr Duration kMoveLookupLimit = std::chrono::seconds(2);
-constexpr Duration kMoveLogInterval = std::chrono::seconds(2);
+constexpr size_t kSwitchPartBytes = size_t{1} << 20;
+constexpr Duration kSwitchStepInterval = std::chrono::milliseconds(10);
+constexpr Duration kSwitchLookupLimit = std::chrono::seconds(2);
+constexpr Duration kSwitchLogInterval = std::chrono::seconds(2);
 // A member that has not heard from its node for this long no longer vouches for a leader.
 constexpr Duration kLeaderEpochLifetime = std::chrono::seconds(1);
 
@@ -32,7 +32,7 @@ bool RunsKraft(const HostPort& address, rpc::Security& security) {
   return kafka::SpeaksKafka(address, security.settings().own) &&
          absl::IsUnavailable(
              rpc::AskForMoveStatus({address.host, address.port},
-                                   ResolveWithin(address.host, address.port, kMoveLookupLimit),
+                                   ResolveWithin(address.host, address.port, kSwitchLookupLimit),
                                    security)
                  .status());
 }
@@ -105,13 +105,13 @@ std::string KraftController::Announcement() const {
   return "kvorumd waiting " + ListenersText(config_, NodeId(file_.node_id));
 }
 
-std::vector<kafka::MovePeer> KraftController::CollectPeers(std::vector<std::string>& problems) {
+std::vector<kafka::SwitchPeer> KraftController::CollectPeers(std::vector<std::string>& problems) {
   for (const HostPort& address : OtherAddresses()) {
     peers_.Watch({address.host, address.port});
   }
   const v1::MoveStatus& own = agreement_.status();
-  std::vector<kafka::MovePeer> peers;
-  for (rpc::MovePeers::Answer& answer : peers_.Answers()) {
+  std::vector<kafka::SwitchPeer> peers;
+  for (rpc::SwitchPeers::Answer& answer : peers_.Answers()) {
     const HostPort address{answer.address.host, answer.address.port};
     if (!answer.status.ok()) {
       const bool is_silent = absl::IsUnavailable(answer.status.status()) &&
@@ -143,7 +143,7 @@ std::vector<kafka::MovePeer> KraftController::CollectPeers(std::vector<std::stri
   return peers;
 }
 
-std::string KraftController::DescribeWait(const std::vector<kafka::MovePeer>& peers) const {
+std::string KraftController::DescribeWait(const std::vector<kafka::SwitchPeer>& peers) const {
   const v1::MoveStatus& own = agreement_.status();
   if (awaits_recovery_) {
     return "waiting for `kvorumctl kafka recover` or a restore to finish; a restart abandons it";
@@ -191,13 +191,13 @@ KraftController::Published KraftController::published() const {
 absl::StatusOr<Duration> KraftController::Step() {
   has_ended_ = false;
   admission_->Poll();
-  peers_.SetPace(rpc::MovePeers::Pace::kFast);
+  peers_.SetPace(rpc::SwitchPeers::Pace::kFast);
   std::vector<std::string> problems;
-  std::vector<kafka::MovePeer> peers = CollectPeers(problems);
+  std::vector<kafka::SwitchPeer> peers = CollectPeers(problems);
   // A sole voter needs answers from the bootstrap servers before it founds a cluster.
   if (agreement_.status().kraft_end().offset() == 0 && !agreement_.is_disabled() &&
       !peers_.HasAskedAll()) {
-    return kMoveStepInterval;
+    return kSwitchStepInterval;
   }
   if (!agreement_.is_member()) {
     permission_ = RecoveryPermission::kAllowed;
@@ -211,11 +211,11 @@ absl::StatusOr<Duration> KraftController::Step() {
   Publish(advice);
   if (const TimePoint now = ReadSteadyTime();
       advice != logged_ && now >= next_log_ && is_waiting()) {
-    next_log_ = now + kMoveLogInterval;
+    next_log_ = now + kSwitchLogInterval;
     logged_ = advice;
     LogWarning("move", "{}", advice);
   }
-  return kMoveStepInterval;
+  return kSwitchStepInterval;
 }
 
 absl::Status KraftController::Accept(const SuppliedState& state) {
@@ -241,7 +241,7 @@ absl::Status KraftController::Release() {
       leader = absl::UnavailableError("it runs Kvorum");
     }
     if (leader.ok()) {
-      const kafka::MovePosition proof{leader->epoch, leader->high_watermark};
+      const kafka::SwitchPosition proof{leader->epoch, leader->high_watermark};
       KVORUM_RETURN_IF_ERROR(agreement_.CheckRelease(proof));
       KVORUM_RETURN_IF_ERROR(storage_.directory().RaiseKraftEpoch(leader->epoch, leader->node_id));
       return agreement_.Release(proof);
@@ -285,7 +285,7 @@ absl::StatusOr<v1::DescribeMoveResponse> KraftController::DescribeMove(
   if (!request.digest().empty()) {
     KVORUM_ASSIGN_OR_RETURN(
         *response.mutable_data(),
-        storage_.directory().ReadFile(request.digest(), request.offset(), kMovePartBytes));
+        storage_.directory().ReadFile(request.digest(), request.offset(), kSwitchPartBytes));
     return response;
   }
   const Published own = published();

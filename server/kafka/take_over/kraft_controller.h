@@ -12,13 +12,13 @@
 #include "server/kafka/take_over/cluster_usage.h"
 #include "server/kafka/take_over/kraft_admission.h"
 #include "server/kafka/take_over/kraft_recovery.h"
-#include "server/kafka/take_over/move_storage.h"
 #include "server/kafka/take_over/own_directory.h"
-#include "server/rpc/cluster/move_peers.h"
+#include "server/kafka/take_over/switch_storage.h"
+#include "server/rpc/cluster/switch_peers.h"
 
 namespace kvorum {
 
-// A controller that runs in KRaft's directory. It gets its first state by driving MoveAgreement,
+// A controller that runs in KRaft's directory. It gets its first state by driving SwitchAgreement,
 // and waits again after a hand-back or if its unused cluster is replaced.
 class KraftController final : public FirstStateSource {
  public:
@@ -27,7 +27,7 @@ class KraftController final : public FirstStateSource {
                   std::unique_ptr<KraftAdmission> admission);
 
   const std::shared_ptr<rpc::Security>& security() const { return security_; }
-  const kafka::MoveAgreement& agreement() const { return agreement_; }
+  const kafka::SwitchAgreement& agreement() const { return agreement_; }
 
   // Fails if this directory is empty and another controller runs KRaft, whose log it cannot fetch.
   absl::Status CheckMayWait() const;
@@ -70,23 +70,23 @@ class KraftController final : public FirstStateSource {
   // Returns the addresses of all other controllers that this one knows.
   std::vector<HostPort> OtherAddresses() const;
   // Returns the peers of this cluster that answer, and describes the others in `problems`.
-  std::vector<kafka::MovePeer> CollectPeers(std::vector<std::string>& problems);
-  std::string DescribeWait(const std::vector<kafka::MovePeer>& peers) const;
+  std::vector<kafka::SwitchPeer> CollectPeers(std::vector<std::string>& problems);
+  std::string DescribeWait(const std::vector<kafka::SwitchPeer>& peers) const;
   // Stores this member's right to a predecessor's vote until it is a voter.
   void StoreInheritedVote(const MemberFacts& facts);
   // Decides whether this member's data may be replaced. Without `facts`, the data stays.
   void UpdateUsage(const std::optional<MemberFacts>& facts);
   // Returns the peers for whose state this member might have to stop.
-  std::vector<kafka::MovePeer> CollectSuccessors(const MemberFacts& facts);
+  std::vector<kafka::SwitchPeer> CollectSuccessors(const MemberFacts& facts);
   Published published() const EXCLUDES_LOCK(mutex_);
   void Publish(const std::string& advice, int32_t leader_epoch = 0) EXCLUDES_LOCK(mutex_);
 
   const kafka::ControllerFile& file_;
   const ServerConfig& config_;
   const std::shared_ptr<rpc::Security> security_;
-  MoveStorage storage_;
-  kafka::MoveAgreement agreement_;
-  rpc::MovePeers peers_;
+  SwitchStorage storage_;
+  kafka::SwitchAgreement agreement_;
+  rpc::SwitchPeers peers_;
   const std::unique_ptr<KraftAdmission> admission_;
   google::protobuf::RepeatedPtrField<v1::KafkaVoter> members_;  // as last seen here or by a peer
   std::optional<uint64_t> unused_hash_;  // ClientStateHash of a founded cluster's first state

@@ -82,7 +82,7 @@ Duration KraftController::Observe(Member& member) {
   final_image_ = facts->final_image;
   UpdateUsage(facts);
   Publish("", facts->is_ready && final_image_ == nullptr ? facts->raft.epoch.value() : 0);
-  const std::vector<kafka::MovePeer> successors = CollectSuccessors(*facts);
+  const std::vector<kafka::SwitchPeer> successors = CollectSuccessors(*facts);
   has_ended_ = final_image_ != nullptr || agreement_.HasEnded(successors);
   return kObservationInterval;
 }
@@ -105,21 +105,21 @@ absl::Status KraftController::OnStorageClosed() {
 
 void KraftController::StoreInheritedVote(const MemberFacts& facts) {
   if (facts.inherits_vote || (facts.raft.is_voter && !facts.raft.is_changing_voters)) {
-    if (const absl::Status status = agreement_.SetClaimsVote(facts.inherits_vote); !status.ok()) {
+    if (const absl::Status status = agreement_.SetInheritsVote(facts.inherits_vote); !status.ok()) {
       LogWarning("move", "cannot save the state of the promotion: {}", MessageOf(status));
     }
   }
 }
 
-std::vector<kafka::MovePeer> KraftController::CollectSuccessors(const MemberFacts& facts) {
-  using enum rpc::MovePeers::Pace;
+std::vector<kafka::SwitchPeer> KraftController::CollectSuccessors(const MemberFacts& facts) {
+  using enum rpc::SwitchPeers::Pace;
   const bool is_unused = usage_ == ClusterUsage::kUnused;
   const bool leads_unused = is_unused && facts.raft.role == raft::Role::kLeader;
   peers_.SetPace(!facts.is_ready ? kFast : leads_unused ? kSlow : kPaused);
   std::vector<std::string> problems;
-  std::vector<kafka::MovePeer> peers = CollectPeers(problems);
+  std::vector<kafka::SwitchPeer> peers = CollectPeers(problems);
   // A working cluster gives way only to a used one, or two unused ones could swap their members.
-  std::erase_if(peers, [&facts](const kafka::MovePeer& peer) {
+  std::erase_if(peers, [&facts](const kafka::SwitchPeer& peer) {
     return facts.is_ready && (!peer.status.is_used() || peer.status.leader_epoch() == 0);
   });
   return peers;

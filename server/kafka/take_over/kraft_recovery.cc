@@ -105,7 +105,7 @@ absl::StatusOr<FirstStateSource::Verdict> CheckRecovery(const SuppliedState& sta
 }
 
 absl::StatusOr<v1::FirstState> StoreRecovery(const SuppliedState& state,
-                                             const kafka::MoveDirectory& directory) {
+                                             const kafka::SwitchDirectory& directory) {
   KVORUM_ASSIGN_OR_RETURN(v1::FirstState first, FirstStateOf(state.request));
   first.set_epoch(state.image->provenance().last_epoch.value());
   *first.mutable_source() = state.backup->head.end();

@@ -5,7 +5,7 @@
 #include "absl/status/statusor.h"
 #include "server/bootstrap/first_state_source.h"
 #include "server/kafka/properties/controller_file.h"
-#include "server/kafka/take_over/move_directory.h"
+#include "server/kafka/take_over/switch_directory.h"
 
 // The rules for `kvorumctl kafka recover` and `cluster init --from-backup` on a controller that
 // runs in KRaft's directory. They may replace a cluster that the controllers have founded
@@ -26,6 +26,6 @@ absl::StatusOr<FirstStateSource::Verdict> CheckRecovery(const SuppliedState& sta
 
 // Stores the backup of `state` for peers to download, and returns the first state that names it.
 absl::StatusOr<v1::FirstState> StoreRecovery(const SuppliedState& state,
-                                             const kafka::MoveDirectory& directory);
+                                             const kafka::SwitchDirectory& directory);
 
 }  // namespace kvorum

@@ -16,7 +16,7 @@ namespace {
 // Returns what an import of a member's directory would find, or nullopt if the log must be read.
 std::optional<kafka::ImportResult> RecallImport(const kafka::ControllerFile& file,
                                                 const kafka::KraftDirectory& kraft,
-                                                const kafka::MoveDirectory& directory) {
+                                                const kafka::SwitchDirectory& directory) {
   const v1::MoveState state = directory.ReadState().value_or(v1::MoveState());
   if (!state.has_decided() || !state.has_kraft_end() || kraft.node_id != file.node_id ||
       !directory.ReadMarker().value_or(std::nullopt).has_value()) {
@@ -31,16 +31,16 @@ std::optional<kafka::ImportResult> RecallImport(const kafka::ControllerFile& fil
                            : file.static_voters};
 }
 
-absl::StatusOr<kafka::MoveAgreement::Start> ReadMoveStart(const kafka::MoveDirectory& directory,
-                                                          const kafka::ImportResult& imported,
-                                                          const std::string& data_dir) {
-  kafka::MoveAgreement::Start start;
+absl::StatusOr<kafka::SwitchAgreement::Start> ReadSwitchStart(
+    const kafka::SwitchDirectory& directory, const kafka::ImportResult& imported,
+    const std::string& data_dir) {
+  kafka::SwitchAgreement::Start start;
   v1::MoveStatus& status = start.status;
   status.set_cluster_id(imported.directory->cluster_id);
   status.set_node_id(imported.directory->node_id);
   status.set_directory_id(imported.directory->directory_id.ToBytes());
   *status.mutable_kraft_end() =
-      kafka::MovePosition{imported.end.epoch.value(), imported.end.offset.value()}.ToProto();
+      kafka::SwitchPosition{imported.end.epoch.value(), imported.end.offset.value()}.ToProto();
   status.mutable_voters()->Add(imported.voters.begin(), imported.voters.end());
   status.set_can_stand(imported.report.obstacles().empty());
   KVORUM_ASSIGN_OR_RETURN(start.marker, directory.ReadMarker());
@@ -78,7 +78,7 @@ absl::StatusOr<OwnDirectory> OpenOwnDirectory(const kafka::ControllerFile& file)
   OwnDirectory own;
   std::optional<kafka::ImportResult> recalled;
   if (kraft.ok()) {
-    KVORUM_ASSIGN_OR_RETURN(own.files, kafka::MoveDirectory::Lock(file.metadata_dir));
+    KVORUM_ASSIGN_OR_RETURN(own.files, kafka::SwitchDirectory::Lock(file.metadata_dir));
     recalled = RecallImport(file, *kraft, *own.files);
   }
   own.imported = recalled.has_value()
@@ -90,7 +90,7 @@ absl::StatusOr<OwnDirectory> OpenOwnDirectory(const kafka::ControllerFile& file)
     return absl::UnavailableError(file.metadata_dir + " changed during the start; start again");
   }
   KVORUM_ASSIGN_OR_RETURN(own.start,
-                          ReadMoveStart(*own.files, own.imported, file.settings.config.data_dir));
+                          ReadSwitchStart(*own.files, own.imported, file.settings.config.data_dir));
   if (!own.has_left_kraft()) {
     KVORUM_RETURN_IF_ERROR(ObstaclesOf(own.imported.report));
   }

@@ -5,15 +5,15 @@
 #include "absl/status/statusor.h"
 #include "server/kafka/kraft_files/import.h"
 #include "server/kafka/take_over/agreement.h"
-#include "server/kafka/take_over/move_directory.h"
+#include "server/kafka/take_over/switch_directory.h"
 
 namespace kvorum {
 
 // The locked metadata directory of a controller that starts from Kafka's properties.
 struct OwnDirectory {
-  std::unique_ptr<kafka::MoveDirectory> files;
+  std::unique_ptr<kafka::SwitchDirectory> files;
   kafka::ImportResult imported;
-  kafka::MoveAgreement::Start start;
+  kafka::SwitchAgreement::Start start;
 
   bool has_left_kraft() const { return start.marker.has_value(); }
 };

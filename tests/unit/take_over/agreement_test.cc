@@ -64,7 +64,7 @@ TEST_F(MoveTest, StatusFromAnotherAddressIsNoVote) {
   world_.StartKvorum(0);
   world_.StartKvorum(1);
   for (int round = 0; round < 10; ++round) {
-    std::vector<MovePeer> peers = world_.PeersOf(0, {1});
+    std::vector<SwitchPeer> peers = world_.PeersOf(0, {1});
     peers[0].address.host = "broker";
     world_.Step(0, peers);
     world_.Step(1, world_.PeersOf(1, {0}));
@@ -220,9 +220,9 @@ class RandomMove {
     } else if (choice < 39) {
       world_.Release(id, Below(100), static_cast<int>(Below(6)));
     } else {
-      std::vector<MovePeer> peers;
+      std::vector<SwitchPeer> peers;
       for (const int other : Subset()) {
-        const std::vector<MovePeer>& sent = world_.sent(other);
+        const std::vector<SwitchPeer>& sent = world_.sent(other);
         if (other != id && !sent.empty() && Below(6) == 0) {
           peers.push_back(sent[Below(sent.size())]);
         } else if (const auto current = world_.PeersOf(id, {other}); !current.empty()) {

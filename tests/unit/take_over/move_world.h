@@ -12,21 +12,21 @@
 #include "server/kafka/take_over/agreement.h"
 #include "server/metadata/restored_image.h"
 
-// Simulates controllers that run the real MoveAgreement. The Raft of both programs is reduced to
+// Simulates controllers that run the real SwitchAgreement. The Raft of both programs is reduced to
 // one step, in which a majority elects a leader, and some of its members store one more record.
 namespace kvorum::kafka {
 
 inline constexpr int kFinalRecord = -1;
 
 struct SimLog {
-  MovePosition end;
+  SwitchPosition end;
   std::vector<int> records;
 
   bool has_ended() const { return !records.empty() && records.back() == kFinalRecord; }
 };
 
 // One directory. Its effects fail once `writes_left` is used up, as if the process had crashed.
-struct SimDirectory final : MoveEffects {
+struct SimDirectory final : SwitchEffects {
   explicit SimDirectory(std::map<std::string, SimLog>& all_files) : files(all_files) {}
 
   absl::Status Write(const std::function<void()>& write) {
@@ -43,7 +43,7 @@ struct SimDirectory final : MoveEffects {
     return file;
   }
 
-  absl::Status WriteMarker(MovePosition position) override {
+  absl::Status WriteMarker(SwitchPosition position) override {
     return Write([&] { marker = position; });
   }
   absl::Status RemoveMarker() override {
@@ -53,7 +53,7 @@ struct SimDirectory final : MoveEffects {
     return Write([&] { state = next; });
   }
   absl::StatusOr<v1::MoveFile> StoreImport() override { return Store(kraft); }
-  absl::Status Download(const MovePeer&, const v1::MoveFile&) override {
+  absl::Status Download(const SwitchPeer&, const v1::MoveFile&) override {
     return Write([] {});
   }
   absl::Status Install(const v1::FirstState& first, bool is_voter) override {
@@ -81,7 +81,7 @@ struct SimDirectory final : MoveEffects {
   int writes_left = INT32_MAX;
   SimLog kraft;
   int32_t kraft_epoch = 0;
-  std::optional<MovePosition> marker;
+  std::optional<SwitchPosition> marker;
   v1::MoveState state;
   std::optional<SimLog> data;
   int32_t data_epoch = 0;
@@ -108,11 +108,11 @@ class MoveWorld {
   const Nodes& all() const { return all_; }
   SimDirectory& directory(int id) { return *directories_[id]; }
   // Returns null unless the controller runs Kvorum.
-  MoveAgreement* agreement(int id) { return agreements_[id].get(); }
+  SwitchAgreement* agreement(int id) { return agreements_[id].get(); }
   bool is_member(int id) { return agreement(id) != nullptr && agreement(id)->is_member(); }
   const std::vector<int>& committed() const { return committed_; }
   // Returns every status that the controller has ever shown.
-  const std::vector<MovePeer>& sent(int id) const { return sent_[id]; }
+  const std::vector<SwitchPeer>& sent(int id) const { return sent_[id]; }
 
   void Stop(int id) { agreements_[id].reset(); }
   void Wipe(int id) {
@@ -122,26 +122,26 @@ class MoveWorld {
   void StartKvorum(int id) {
     SimDirectory& disk = directory(id);
     disk.writes_left = INT32_MAX;
-    MoveAgreement::Start start{
+    SwitchAgreement::Start start{
         .kraft_epoch = disk.kraft_epoch, .marker = disk.marker, .has_data = disk.data.has_value()};
     start.status.set_node_id(id);
     *start.status.mutable_kraft_end() = disk.kraft.end.ToProto();
     *start.status.mutable_voters() = voters_;
     *start.status.mutable_state() = disk.state;
     start.status.set_can_stand(true);
-    agreements_[id] = std::make_unique<MoveAgreement>(
-        start, MoveAgreement::Inputs{[this] { return ++last_id_ * 2; }, 50'000'000}, disk);
+    agreements_[id] = std::make_unique<SwitchAgreement>(
+        start, SwitchAgreement::Inputs{[this] { return ++last_id_ * 2; }, 50'000'000}, disk);
   }
 
   // Lets one controller act on `peers`. It stops if it crashes.
-  void Step(int id, const std::vector<MovePeer>& peers) {
+  void Step(int id, const std::vector<SwitchPeer>& peers) {
     if (agreement(id) == nullptr || (is_member(id) && !agreement(id)->HasEnded(peers))) {
       return;
     }
     Finish(id, agreement(id)->Step(peers));
   }
-  std::vector<MovePeer> PeersOf(int id, const Nodes& reachable) {
-    std::vector<MovePeer> peers;
+  std::vector<SwitchPeer> PeersOf(int id, const Nodes& reachable) {
+    std::vector<SwitchPeer> peers;
     for (const int other : reachable) {
       if (other != id && agreement(other) != nullptr) {
         peers.push_back({{voters_[other].host(), 9093}, StatusOf(other)});
@@ -187,7 +187,7 @@ class MoveWorld {
     if (proofs_.empty()) {
       return false;
     }
-    const MovePosition proof = proofs_[index % proofs_.size()];
+    const SwitchPosition proof = proofs_[index % proofs_.size()];
     StartKvorum(id);
     directory(id).writes_left = writes;
     const bool is_allowed = agreement(id)->CheckRelease(proof).ok();
@@ -285,10 +285,10 @@ class MoveWorld {
   google::protobuf::RepeatedPtrField<v1::KafkaVoter> voters_;
   std::map<std::string, SimLog> files_;
   std::vector<std::unique_ptr<SimDirectory>> directories_;
-  std::vector<std::unique_ptr<MoveAgreement>> agreements_;
-  std::vector<std::vector<MovePeer>> sent_;
+  std::vector<std::unique_ptr<SwitchAgreement>> agreements_;
+  std::vector<std::vector<SwitchPeer>> sent_;
   std::map<uint64_t, v1::HandBackSnapshot> snapshots_;  // by generation
-  std::vector<MovePosition> proofs_;
+  std::vector<SwitchPosition> proofs_;
   std::vector<int> committed_;
   int last_id_ = 0;
 };

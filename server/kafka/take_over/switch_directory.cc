@@ -1,4 +1,4 @@
-#include "server/kafka/take_over/move_directory.h"
+#include "server/kafka/take_over/switch_directory.h"
 
 #include <fcntl.h>
 #include <fmt/format.h>
@@ -60,21 +60,21 @@ int32_t NumberIn(google::protobuf::Struct& json, const std::string& key) {
 
 }  // namespace
 
-MoveDirectory::MoveDirectory(const std::string& path, int lock_fd)
+SwitchDirectory::SwitchDirectory(const std::string& path, int lock_fd)
     : path_(path),
       log_folder_(fmt::format("{}/{}", path, kMetadataPartition)),
       move_folder_(path + "/kvorum-move"),
       lock_fd_(lock_fd) {}
 
-MoveDirectory::~MoveDirectory() { ::close(lock_fd_); }
+SwitchDirectory::~SwitchDirectory() { ::close(lock_fd_); }
 
-absl::StatusOr<std::unique_ptr<MoveDirectory>> MoveDirectory::Lock(const std::string& path) {
+absl::StatusOr<std::unique_ptr<SwitchDirectory>> SwitchDirectory::Lock(const std::string& path) {
   const std::string file = path + "/.lock";
   const int fd = ::open(file.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0666);
   if (fd < 0) {
     return ErrnoStatus("open", file);
   }
-  std::unique_ptr<MoveDirectory> directory(new MoveDirectory(path, fd));
+  std::unique_ptr<SwitchDirectory> directory(new SwitchDirectory(path, fd));
   // This kind conflicts with Java's FileChannel lock, and survives closing other descriptors.
   struct flock lock{};
   lock.l_type = F_WRLCK;
@@ -88,8 +88,8 @@ absl::StatusOr<std::unique_ptr<MoveDirectory>> MoveDirectory::Lock(const std::st
              : ErrnoStatus("lock", file);
 }
 
-absl::Status MoveDirectory::WriteIn(const std::string& folder, const std::string& name,
-                                    std::string_view bytes) const {
+absl::Status SwitchDirectory::WriteIn(const std::string& folder, const std::string& name,
+                                      std::string_view bytes) const {
   if (::mkdir(folder.c_str(), folder == move_folder_ ? 0700 : 0777) != 0 && errno != EEXIST) {
     return ErrnoStatus("create", folder);
   }
@@ -97,11 +97,11 @@ absl::Status MoveDirectory::WriteIn(const std::string& folder, const std::string
   return WriteFileAtOnce(folder, fmt::format("{}/{}", folder, name), bytes);
 }
 
-absl::StatusOr<std::optional<MovePosition>> MoveDirectory::ReadMarker() const {
+absl::StatusOr<std::optional<SwitchPosition>> SwitchDirectory::ReadMarker() const {
   const std::string path = fmt::format("{}/{}", log_folder_, kMoveMarkerFile);
   const absl::StatusOr<std::string> text = ReadSmallFile(path, kMaxStateBytes);
   if (absl::IsNotFound(text.status())) {
-    return std::optional<MovePosition>();
+    return std::optional<SwitchPosition>();
   }
   KVORUM_RETURN_IF_ERROR(text.status());
   Properties marker = ParseProperties(*text);
@@ -110,10 +110,10 @@ absl::StatusOr<std::optional<MovePosition>> MoveDirectory::ReadMarker() const {
   if (epoch < 0 || epoch > INT32_MAX || offset < 0) {
     return Damaged(path);
   }
-  return std::optional(MovePosition{static_cast<int32_t>(epoch), offset});
+  return std::optional(SwitchPosition{static_cast<int32_t>(epoch), offset});
 }
 
-absl::Status MoveDirectory::WriteMarker(MovePosition position) const {
+absl::Status SwitchDirectory::WriteMarker(SwitchPosition position) const {
   return WriteIn(
       log_folder_, kMoveMarkerFile,
       fmt::format(
@@ -125,7 +125,7 @@ absl::Status MoveDirectory::WriteMarker(MovePosition position) const {
           position.epoch, position.offset));
 }
 
-absl::Status MoveDirectory::RemoveMarker() const {
+absl::Status SwitchDirectory::RemoveMarker() const {
   const std::string path = fmt::format("{}/{}", log_folder_, kMoveMarkerFile);
   if (::unlink(path.c_str()) != 0) {
     return errno == ENOENT ? absl::OkStatus() : ErrnoStatus("remove", path);
@@ -133,7 +133,7 @@ absl::Status MoveDirectory::RemoveMarker() const {
   return SyncDirectory(log_folder_);
 }
 
-absl::StatusOr<v1::MoveState> MoveDirectory::ReadState() const {
+absl::StatusOr<v1::MoveState> SwitchDirectory::ReadState() const {
   const std::string path = fmt::format("{}/{}", move_folder_, kStateFile);
   KVORUM_ASSIGN_OR_RETURN(const std::string bytes, ReadSmallFile(path, kMaxStateBytes));
   const std::string body = bytes.substr(std::min(bytes.size(), backup::kDigestBytes));
@@ -144,7 +144,7 @@ absl::StatusOr<v1::MoveState> MoveDirectory::ReadState() const {
   return state;
 }
 
-absl::Status MoveDirectory::SaveState(const v1::MoveState& state) const {
+absl::Status SwitchDirectory::SaveState(const v1::MoveState& state) const {
   const std::string body = state.SerializeAsString();
   KVORUM_RETURN_IF_ERROR(WriteIn(move_folder_, kStateFile, DigestOf(body) + body));
   const std::set<std::string> kept = {kStateFile, kListenerConfigsFile,
@@ -161,7 +161,7 @@ absl::Status MoveDirectory::SaveState(const v1::MoveState& state) const {
   return absl::OkStatus();
 }
 
-absl::StatusOr<Properties> MoveDirectory::ReadListenerConfigs() const {
+absl::StatusOr<Properties> SwitchDirectory::ReadListenerConfigs() const {
   const std::string path = fmt::format("{}/{}", move_folder_, kListenerConfigsFile);
   const absl::StatusOr<std::string> bytes = ReadSmallFile(path, kMaxStateBytes);
   Properties configs;
@@ -179,7 +179,7 @@ absl::StatusOr<Properties> MoveDirectory::ReadListenerConfigs() const {
   return configs;
 }
 
-absl::Status MoveDirectory::SaveListenerConfigs(const Properties& configs) const {
+absl::Status SwitchDirectory::SaveListenerConfigs(const Properties& configs) const {
   if (const absl::StatusOr<Properties> saved = ReadListenerConfigs();
       saved.ok() && *saved == configs) {
     return absl::OkStatus();
@@ -191,7 +191,7 @@ absl::Status MoveDirectory::SaveListenerConfigs(const Properties& configs) const
   return WriteIn(move_folder_, kListenerConfigsFile, values.SerializeAsString());
 }
 
-absl::StatusOr<v1::MoveFile> MoveDirectory::StoreFile(std::string_view bytes) const {
+absl::StatusOr<v1::MoveFile> SwitchDirectory::StoreFile(std::string_view bytes) const {
   v1::MoveFile file;
   file.set_digest(DigestOf(bytes));
   file.set_size_bytes(static_cast<int64_t>(bytes.size()));
@@ -199,10 +199,10 @@ absl::StatusOr<v1::MoveFile> MoveDirectory::StoreFile(std::string_view bytes) co
   return file;
 }
 
-bool MoveDirectory::HasFile(const v1::MoveFile& file) const { return ReadWholeFile(file).ok(); }
+bool SwitchDirectory::HasFile(const v1::MoveFile& file) const { return ReadWholeFile(file).ok(); }
 
-absl::StatusOr<std::string> MoveDirectory::ReadFile(const std::string& digest, int64_t offset,
-                                                    size_t limit) const {
+absl::StatusOr<std::string> SwitchDirectory::ReadFile(const std::string& digest, int64_t offset,
+                                                      size_t limit) const {
   const std::string path = fmt::format("{}/{}", move_folder_, absl::BytesToHexString(digest));
   const int fd = ::open(path.c_str(), O_RDONLY | O_CLOEXEC);
   if (fd < 0) {
@@ -217,7 +217,7 @@ absl::StatusOr<std::string> MoveDirectory::ReadFile(const std::string& digest, i
   return bytes;
 }
 
-absl::StatusOr<std::string> MoveDirectory::ReadWholeFile(const v1::MoveFile& file) const {
+absl::StatusOr<std::string> SwitchDirectory::ReadWholeFile(const v1::MoveFile& file) const {
   const std::string path =
       fmt::format("{}/{}", move_folder_, absl::BytesToHexString(file.digest()));
   KVORUM_ASSIGN_OR_RETURN(std::string bytes,
@@ -228,13 +228,13 @@ absl::StatusOr<std::string> MoveDirectory::ReadWholeFile(const v1::MoveFile& fil
   return bytes;
 }
 
-absl::StatusOr<int32_t> MoveDirectory::ReadKraftEpoch() const {
+absl::StatusOr<int32_t> SwitchDirectory::ReadKraftEpoch() const {
   KVORUM_ASSIGN_OR_RETURN(google::protobuf::Struct json,
                           ReadQuorumState(fmt::format("{}/{}", log_folder_, kQuorumStateFile)));
   return NumberIn(json, "leaderEpoch");
 }
 
-absl::Status MoveDirectory::RaiseKraftEpoch(int32_t epoch, int32_t leader_id) const {
+absl::Status SwitchDirectory::RaiseKraftEpoch(int32_t epoch, int32_t leader_id) const {
   KVORUM_ASSIGN_OR_RETURN(const int32_t known, ReadKraftEpoch());
   if (known >= epoch) {
     return absl::OkStatus();
@@ -246,13 +246,13 @@ absl::Status MoveDirectory::RaiseKraftEpoch(int32_t epoch, int32_t leader_id) co
                              leader_id, epoch, KafkaIdText(Uuid())));
 }
 
-absl::Status MoveDirectory::GiveToKraft(const v1::HandBackSnapshot& snapshot) const {
+absl::Status SwitchDirectory::GiveToKraft(const v1::HandBackSnapshot& snapshot) const {
   KVORUM_ASSIGN_OR_RETURN(const std::string bytes, ReadWholeFile(snapshot.file()));
   const v1::Position& end = snapshot.position();
   return WriteIn(log_folder_, SnapshotFileName({Offset(end.offset()), Epoch(end.epoch())}), bytes);
 }
 
-absl::Status MoveDirectory::SetAside(const std::string& data_dir) const {
+absl::Status SwitchDirectory::SetAside(const std::string& data_dir) const {
   if (::access(data_dir.c_str(), F_OK) != 0) {
     return errno == ENOENT ? absl::OkStatus() : ErrnoStatus("find", data_dir);
   }

@@ -1,4 +1,4 @@
-#include "server/bootstrap/claim_waiter.h"
+#include "server/bootstrap/unconfirmed_directory.h"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
@@ -41,56 +41,57 @@ std::string NodesOf(const std::set<ReplicaKey>& replicas) {
 
 }  // namespace
 
-bool MustWaitForBirth(const ServerConfig& config, const MetaProperties& properties) {
+bool NeedsConfirmation(const ServerConfig& config, const MetaProperties& properties) {
   std::error_code error;
   if (config.observer || !std::filesystem::exists(LogDirectory(config.data_dir), error)) {
     return false;
   }
-  const auto births = ClaimStore::Open(config.data_dir, properties);
-  return births.ok() && (*births)->state() != ClaimState::kConfirmed;
+  const auto confirmations = ClaimStore::Open(config.data_dir, properties);
+  return confirmations.ok() && (*confirmations)->state() != ClaimState::kConfirmed;
 }
 
-ClaimWaiter::ClaimWaiter(const ServerConfig& config, const MetaProperties& properties, Parts parts)
+UnconfirmedDirectory::UnconfirmedDirectory(const ServerConfig& config,
+                                           const MetaProperties& properties, Parts parts)
     : FormattedDirectory(config, properties),
       directory_(std::move(parts.directory)),
-      births_(std::move(parts.births)),
+      confirmations_(std::move(parts.confirmations)),
       wake_(std::move(parts.wake)),
       waiting_since_(ReadClock().now),
-      awaited_(births_->awaited()),
+      awaited_(confirmations_->awaited()),
       client_(parts.security,
               [this](const ReplicaKey& from, const absl::StatusOr<v1::BirthResponse>& answer) {
                 OnAnswer(from, answer);
               }) {}
 
-absl::StatusOr<std::unique_ptr<ClaimWaiter>> ClaimWaiter::Open(
+absl::StatusOr<std::unique_ptr<UnconfirmedDirectory>> UnconfirmedDirectory::Open(
     const ServerConfig& config, const MetaProperties& properties,
     std::shared_ptr<rpc::Security> security, std::function<void()> wake) {
   KVORUM_ASSIGN_OR_RETURN(std::unique_ptr<DirectoryLock> directory,
                           DirectoryLock::Take(config.data_dir));
-  KVORUM_ASSIGN_OR_RETURN(std::unique_ptr<ClaimStore> births,
+  KVORUM_ASSIGN_OR_RETURN(std::unique_ptr<ClaimStore> confirmations,
                           ClaimStore::Open(config.data_dir, properties));
-  return std::unique_ptr<ClaimWaiter>(new ClaimWaiter(
+  return std::unique_ptr<UnconfirmedDirectory>(new UnconfirmedDirectory(
       config, properties,
-      {std::move(directory), std::move(births), std::move(security), std::move(wake)}));
+      {std::move(directory), std::move(confirmations), std::move(security), std::move(wake)}));
 }
 
-ClaimWaiter::~ClaimWaiter() {
+UnconfirmedDirectory::~UnconfirmedDirectory() {
   client_.Stop();
-  if (is_born()) {
+  if (is_confirmed()) {
     LogInfo("node", "node={} identity confirmed by the other controllers", properties().node_id);
   }
 }
 
-absl::StatusOr<Duration> ClaimWaiter::Step() {
-  const v1::BirthRequest question = births_->Question();
+absl::StatusOr<Duration> UnconfirmedDirectory::Step() {
+  const v1::BirthRequest question = confirmations_->Question();
   for (const InitialVoter& voter : properties().initial_voters) {
     if (voter.key.node_id != properties().node_id) {
       client_.Ask(ToVoter(voter), question);
     }
   }
   const TimePoint now = ReadClock().now;
-  const ClaimState state = births_->state();
-  const std::set<ReplicaKey> awaited = births_->awaited();
+  const ClaimState state = confirmations_->state();
+  const std::set<ReplicaKey> awaited = confirmations_->awaited();
   if (awaited != awaited_) {
     awaited_ = awaited;
     waiting_since_ = now;
@@ -107,7 +108,7 @@ absl::StatusOr<Duration> ClaimWaiter::Step() {
   return state == ClaimState::kSuperseded ? kTellPause : kAskPause;
 }
 
-void ClaimWaiter::TimeOutPeers(const std::set<ReplicaKey>& awaited, TimePoint now) {
+void UnconfirmedDirectory::TimeOutPeers(const std::set<ReplicaKey>& awaited, TimePoint now) {
   std::set<ReplicaKey> silent;
   {
     MutexLock lock(mutex_);
@@ -115,8 +116,8 @@ void ClaimWaiter::TimeOutPeers(const std::set<ReplicaKey>& awaited, TimePoint no
                         std::inserter(silent, silent.end()));
   }
   waiting_since_ = now;
-  births_->OnSilence(silent);
-  if (is_born()) {
+  confirmations_->OnSilence(silent);
+  if (is_confirmed()) {
     LogWarning(
         "node",
         "identity confirmed without the unreachable controllers {}; one more failure stops writes",
@@ -125,7 +126,7 @@ void ClaimWaiter::TimeOutPeers(const std::set<ReplicaKey>& awaited, TimePoint no
   }
 }
 
-void ClaimWaiter::DrawNextIdentityOnce() {
+void UnconfirmedDirectory::DrawNextIdentityOnce() {
   MutexLock lock(mutex_);
   if (next_.has_value()) {
     return;
@@ -139,8 +140,8 @@ void ClaimWaiter::DrawNextIdentityOnce() {
   }
 }
 
-void ClaimWaiter::OnAnswer(const ReplicaKey& from,
-                           const absl::StatusOr<v1::BirthResponse>& answer) {
+void UnconfirmedDirectory::OnAnswer(const ReplicaKey& from,
+                                    const absl::StatusOr<v1::BirthResponse>& answer) {
   {
     MutexLock lock(mutex_);
     const absl::StatusCode code = answer.status().code();
@@ -160,14 +161,14 @@ void ClaimWaiter::OnAnswer(const ReplicaKey& from,
   }
   MutexLock lock(join_mutex_);
   if (answer.ok() && !joined_.has_value()) {
-    births_->OnAnswer(from, *answer);
-    if (is_born()) {
+    confirmations_->OnAnswer(from, *answer);
+    if (is_confirmed()) {
       wake_();
     }
   }
 }
 
-void ClaimWaiter::Log(ClaimState state, const std::set<ReplicaKey>& awaited) {
+void UnconfirmedDirectory::Log(ClaimState state, const std::set<ReplicaKey>& awaited) {
   std::string text = Advice();
   if (logged_ == text) {
     return;
@@ -180,13 +181,13 @@ void ClaimWaiter::Log(ClaimState state, const std::set<ReplicaKey>& awaited) {
   logged_ = std::move(text);
 }
 
-std::string ClaimWaiter::Advice() const {
+std::string UnconfirmedDirectory::Advice() const {
   std::set<ReplicaKey> mute;
   {
     MutexLock lock(mutex_);
     mute = mute_;
   }
-  switch (births_->state()) {
+  switch (confirmations_->state()) {
     case ClaimState::kSuperseded:
       return fmt::format(
           "node {} has an empty disk with the identity of an earlier one. The earlier votes and "
@@ -197,7 +198,7 @@ std::string ClaimWaiter::Advice() const {
       return fmt::format(
           "node {} does not vote until the other controllers confirm its identity; still waiting "
           "for: {}. Start them. For a new cluster, a majority is enough after 10 s{}",
-          properties().node_id, NodesOf(births_->awaited()),
+          properties().node_id, NodesOf(confirmations_->awaited()),
           mute.empty()
               ? ""
               : fmt::format(". {} cannot confirm identities: upgrade or stop them", NodesOf(mute)));
@@ -207,8 +208,8 @@ std::string ClaimWaiter::Advice() const {
   return "this controller is about to join the quorum; try again";
 }
 
-v1::DescribeNodeResponse ClaimWaiter::Describe() const {
-  const ClaimState state = births_->state();
+v1::DescribeNodeResponse UnconfirmedDirectory::Describe() const {
+  const ClaimState state = confirmations_->state();
   std::optional<ReplicaKey> next;
   {
     MutexLock lock(mutex_);
@@ -222,20 +223,21 @@ v1::DescribeNodeResponse ClaimWaiter::Describe() const {
   return response;
 }
 
-bool ClaimWaiter::is_waiting() const {
+bool UnconfirmedDirectory::is_waiting() const {
   MutexLock lock(join_mutex_);
-  return !joined_.has_value() && !is_born();
+  return !joined_.has_value() && !is_confirmed();
 }
 
-absl::StatusOr<v1::JoinResponse> ClaimWaiter::Join(const v1::JoinRequest& request) {
+absl::StatusOr<v1::JoinResponse> UnconfirmedDirectory::Join(const v1::JoinRequest& request) {
   std::optional<ReplicaKey> next;
   {
     MutexLock lock(mutex_);
     next = next_;
   }
   if (!next.has_value()) {
-    return births_->state() == ClaimState::kSuperseded ? absl::StatusOr<v1::JoinResponse>(Refusal())
-                                                       : AnswerAsMember(Describe(), request);
+    return confirmations_->state() == ClaimState::kSuperseded
+               ? absl::StatusOr<v1::JoinResponse>(Refusal())
+               : AnswerAsMember(Describe(), request);
   }
   MutexLock lock(join_mutex_);
   if (!joined_.has_value()) {
@@ -247,22 +249,23 @@ absl::StatusOr<v1::JoinResponse> ClaimWaiter::Join(const v1::JoinRequest& reques
   return AnswerAsMember(DescribeMember(config(), *joined_, ClaimState::kConfirmed), request);
 }
 
-absl::StatusOr<v1::BirthResponse> ClaimWaiter::Birth(const v1::BirthRequest& request) {
+absl::StatusOr<v1::BirthResponse> UnconfirmedDirectory::Birth(const v1::BirthRequest& request) {
   MutexLock lock(join_mutex_);
   if (joined_.has_value()) {
     return Refusal();  // the directory now belongs to another replica
   }
-  absl::StatusOr<v1::BirthResponse> response = births_->Answer(request);
-  if (is_born()) {
+  absl::StatusOr<v1::BirthResponse> response = confirmations_->Answer(request);
+  if (is_confirmed()) {
     wake_();
   }
   return response;
 }
 
-absl::Status ClaimWaiter::Refusal() const {
+absl::Status UnconfirmedDirectory::Refusal() const {
   // Another node may be the leader, and clients find it automatically.
-  return MakeError(births_->state() == ClaimState::kSuperseded ? ErrorReason::NOT_CONTROLLER
-                                                               : ErrorReason::LEADER_NOT_AVAILABLE,
+  return MakeError(confirmations_->state() == ClaimState::kSuperseded
+                       ? ErrorReason::NOT_CONTROLLER
+                       : ErrorReason::LEADER_NOT_AVAILABLE,
                    Advice());
 }
 

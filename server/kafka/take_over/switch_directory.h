@@ -14,21 +14,21 @@
 
 namespace kvorum::kafka {
 
-// The files of a move in a KRaft controller's metadata directory. README.md lists them. It holds
+// The files of a switch in a KRaft controller's metadata directory. README.md lists them. It holds
 // Kafka's lock on the directory. All functions block. ReadFile may be called on any thread.
-class MoveDirectory {
+class SwitchDirectory {
  public:
   // Returns FailedPrecondition if KRaft or Kvorum runs in `path`.
-  static absl::StatusOr<std::unique_ptr<MoveDirectory>> Lock(const std::string& path);
+  static absl::StatusOr<std::unique_ptr<SwitchDirectory>> Lock(const std::string& path);
   // Does not take the lock, so use the result only for reading.
-  static MoveDirectory Inspect(const std::string& path) { return {path, -1}; }
-  ~MoveDirectory();
-  MoveDirectory(const MoveDirectory&) = delete;
-  MoveDirectory& operator=(const MoveDirectory&) = delete;
+  static SwitchDirectory Inspect(const std::string& path) { return {path, -1}; }
+  ~SwitchDirectory();
+  SwitchDirectory(const SwitchDirectory&) = delete;
+  SwitchDirectory& operator=(const SwitchDirectory&) = delete;
 
   // Returns nullopt if the directory is enabled for KRaft.
-  absl::StatusOr<std::optional<MovePosition>> ReadMarker() const;
-  absl::Status WriteMarker(MovePosition position) const;
+  absl::StatusOr<std::optional<SwitchPosition>> ReadMarker() const;
+  absl::Status WriteMarker(SwitchPosition position) const;
   absl::Status RemoveMarker() const;
 
   // Returns NotFound if no state was saved.
@@ -65,7 +65,7 @@ class MoveDirectory {
   absl::Status SetAside(const std::string& data_dir) const;
 
  private:
-  MoveDirectory(const std::string& path, int lock_fd);
+  SwitchDirectory(const std::string& path, int lock_fd);
 
   absl::Status WriteIn(const std::string& folder, const std::string& name,
                        std::string_view bytes) const;

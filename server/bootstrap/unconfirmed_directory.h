@@ -20,18 +20,17 @@ namespace kvorum {
 
 // Returns true if the directory was formatted from a voter list and its identity is pending or
 // superseded (server/identity). Errors in the directory are left for the normal start to report.
-bool MustWaitForBirth(const ServerConfig& config, const MetaProperties& properties);
+bool NeedsConfirmation(const ServerConfig& config, const MetaProperties& properties);
 
 // A directory that was formatted from a voter list. It waits until the other voters have confirmed
 // its identity. A superseded directory waits until Join gives it another one.
-class ClaimWaiter final : public FormattedDirectory {
+class UnconfirmedDirectory final : public FormattedDirectory {
  public:
   // Locks the directory. `wake` is called at least once after the confirmation, on any thread.
-  static absl::StatusOr<std::unique_ptr<ClaimWaiter>> Open(const ServerConfig& config,
-                                                           const MetaProperties& properties,
-                                                           std::shared_ptr<rpc::Security> security,
-                                                           std::function<void()> wake);
-  ~ClaimWaiter() override;
+  static absl::StatusOr<std::unique_ptr<UnconfirmedDirectory>> Open(
+      const ServerConfig& config, const MetaProperties& properties,
+      std::shared_ptr<rpc::Security> security, std::function<void()> wake);
+  ~UnconfirmedDirectory() override;
 
   bool is_waiting() const override EXCLUDES_LOCK(join_mutex_);
   absl::StatusOr<Duration> Step() override EXCLUDES_LOCK(mutex_);
@@ -45,13 +44,13 @@ class ClaimWaiter final : public FormattedDirectory {
  private:
   struct Parts {
     std::unique_ptr<DirectoryLock> directory;
-    std::unique_ptr<ClaimStore> births;
+    std::unique_ptr<ClaimStore> confirmations;
     std::shared_ptr<rpc::Security> security;
     std::function<void()> wake;
   };
-  ClaimWaiter(const ServerConfig& config, const MetaProperties& properties, Parts parts);
+  UnconfirmedDirectory(const ServerConfig& config, const MetaProperties& properties, Parts parts);
 
-  bool is_born() const { return births_->state() == ClaimState::kConfirmed; }
+  bool is_confirmed() const { return confirmations_->state() == ClaimState::kConfirmed; }
   void OnAnswer(const ReplicaKey& from, const absl::StatusOr<v1::BirthResponse>& answer)
       EXCLUDES_LOCK(mutex_);
   void TimeOutPeers(const std::set<ReplicaKey>& awaited, TimePoint now) EXCLUDES_LOCK(mutex_);
@@ -60,7 +59,7 @@ class ClaimWaiter final : public FormattedDirectory {
   std::string Advice() const;
 
   std::unique_ptr<DirectoryLock> directory_;
-  const std::unique_ptr<ClaimStore> births_;
+  const std::unique_ptr<ClaimStore> confirmations_;
   const std::function<void()> wake_;
 
   // Main thread.

@@ -1,4 +1,4 @@
-#include "server/kafka/take_over/move_storage.h"
+#include "server/kafka/take_over/switch_storage.h"
 
 #include <fmt/format.h>
 
@@ -17,13 +17,13 @@
 #include "server/metadata/restored_image.h"
 #include "server/offline/format.h"
 #include "server/offline/initial_voters.h"
-#include "server/rpc/cluster/move_peers.h"
+#include "server/rpc/cluster/switch_peers.h"
 
 namespace kvorum {
 namespace {
 
 // The directory ids are derived, because a voter that still runs KRaft cannot be asked for one.
-// MoveAgreement lets only one directory take each of them.
+// SwitchAgreement lets only one directory take each of them.
 absl::StatusOr<std::vector<InitialVoter>> InitialVotersOf(const v1::FirstState& first) {
   std::vector<InitialVoter> voters;
   for (const v1::KafkaVoter& voter : first.voters()) {
@@ -38,7 +38,7 @@ absl::StatusOr<std::vector<InitialVoter>> InitialVotersOf(const v1::FirstState& 
 
 }  // namespace
 
-absl::StatusOr<v1::HandBackSnapshot> MoveStorage::Export(
+absl::StatusOr<v1::HandBackSnapshot> SwitchStorage::Export(
     const std::shared_ptr<const MetadataImage>& image) {
   v1::HandBackSnapshot snapshot;
   *snapshot.mutable_voters() = image->kafka().cluster->kraft_voters();
@@ -49,28 +49,28 @@ absl::StatusOr<v1::HandBackSnapshot> MoveStorage::Export(
   KVORUM_ASSIGN_OR_RETURN(const kafka::ExportedSnapshot exported,
                           kafka::ExportToKraft(image, dynamic_voters));
   *snapshot.mutable_position() =
-      kafka::MovePosition{exported.id.epoch.value(), exported.id.offset.value()}.ToProto();
+      kafka::SwitchPosition{exported.id.epoch.value(), exported.id.offset.value()}.ToProto();
   KVORUM_ASSIGN_OR_RETURN(*snapshot.mutable_file(), directory().StoreFile(exported.bytes));
   return snapshot;
 }
 
-absl::Status MoveStorage::WriteMarker(kafka::MovePosition position) {
+absl::Status SwitchStorage::WriteMarker(kafka::SwitchPosition position) {
   LogInfo("move", "disabling the directory for KRaft at epoch={} offset={}", position.epoch,
           position.offset);
   return directory().WriteMarker(position);
 }
 
-absl::Status MoveStorage::RemoveMarker() { return directory().RemoveMarker(); }
+absl::Status SwitchStorage::RemoveMarker() { return directory().RemoveMarker(); }
 
-absl::Status MoveStorage::SaveState(const v1::MoveState& state) {
+absl::Status SwitchStorage::SaveState(const v1::MoveState& state) {
   return directory().SaveState(state);
 }
 
-absl::StatusOr<v1::MoveFile> MoveStorage::StoreImport() {
+absl::StatusOr<v1::MoveFile> SwitchStorage::StoreImport() {
   return directory().StoreFile(parts_.own_import);
 }
 
-absl::Status MoveStorage::Download(const kafka::MovePeer& peer, const v1::MoveFile& file) {
+absl::Status SwitchStorage::Download(const kafka::SwitchPeer& peer, const v1::MoveFile& file) {
   if (directory().HasFile(file)) {
     return absl::OkStatus();
   }
@@ -87,7 +87,7 @@ absl::Status MoveStorage::Download(const kafka::MovePeer& peer, const v1::MoveFi
   return absl::OkStatus();
 }
 
-absl::Status MoveStorage::Install(const v1::FirstState& first, bool is_voter) {
+absl::Status SwitchStorage::Install(const v1::FirstState& first, bool is_voter) {
   parts_.own_import = std::string();
   if (const auto existing = ReadMetaProperties(config_.data_dir);
       existing.ok() && existing->generation == first.generation()) {
@@ -112,7 +112,7 @@ absl::Status MoveStorage::Install(const v1::FirstState& first, bool is_voter) {
   return absl::OkStatus();
 }
 
-absl::StatusOr<std::shared_ptr<const MetadataImage>> MoveStorage::LoadImage(
+absl::StatusOr<std::shared_ptr<const MetadataImage>> SwitchStorage::LoadImage(
     const v1::FirstState& first) const {
   backup::BackupLoader loader;
   {
@@ -125,13 +125,13 @@ absl::StatusOr<std::shared_ptr<const MetadataImage>> MoveStorage::LoadImage(
              : RestoredImage(loaded.image, RestoredBrokers::kHeldBack, first.restore_time_s());
 }
 
-absl::Status MoveStorage::InstallVoter(const v1::FirstState& first) const {
+absl::Status SwitchStorage::InstallVoter(const v1::FirstState& first) const {
   KVORUM_ASSIGN_OR_RETURN(const auto image, LoadImage(first));
   KVORUM_ASSIGN_OR_RETURN(const std::vector<InitialVoter> voters, InitialVotersOf(first));
   return InstallFirstState(config_, parts_.cluster_id, first.generation(), voters, image).status();
 }
 
-absl::Status MoveStorage::InstallObserver(const v1::FirstState& first) const {
+absl::Status SwitchStorage::InstallObserver(const v1::FirstState& first) const {
   v1::JoinRequest request;
   request.set_cluster_id(parts_.cluster_id);
   request.set_generation(first.generation());
@@ -145,10 +145,10 @@ absl::Status MoveStorage::InstallObserver(const v1::FirstState& first) const {
   return FormatToFollow(config_, self, request).status();
 }
 
-absl::Status MoveStorage::GiveToKraft(const v1::HandBackSnapshot& snapshot) {
+absl::Status SwitchStorage::GiveToKraft(const v1::HandBackSnapshot& snapshot) {
   return directory().GiveToKraft(snapshot);
 }
 
-absl::Status MoveStorage::SetDataAside() { return directory().SetAside(config_.data_dir); }
+absl::Status SwitchStorage::SetDataAside() { return directory().SetAside(config_.data_dir); }
 
 }  // namespace kvorum

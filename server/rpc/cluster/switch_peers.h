@@ -28,7 +28,7 @@ absl::StatusOr<std::string> DownloadMoveFile(const raft::PeerAddress& address,
 
 // Polls other controllers for their part in a move, each on a thread of its own, so that an
 // unreachable one delays no other. Owned by the command that starts the controller. Thread-safe.
-class MovePeers {
+class SwitchPeers {
  public:
   static constexpr size_t kMaxAddresses = 64;
 
@@ -39,10 +39,10 @@ class MovePeers {
     absl::StatusOr<v1::MoveStatus> status;
   };
 
-  explicit MovePeers(std::shared_ptr<Security> security) : security_(std::move(security)) {}
-  ~MovePeers();
-  MovePeers(const MovePeers&) = delete;
-  MovePeers& operator=(const MovePeers&) = delete;
+  explicit SwitchPeers(std::shared_ptr<Security> security) : security_(std::move(security)) {}
+  ~SwitchPeers();
+  SwitchPeers(const SwitchPeers&) = delete;
+  SwitchPeers& operator=(const SwitchPeers&) = delete;
 
   // Starts to poll `address`, unless it is polled already or there are kMaxAddresses.
   void Watch(const raft::PeerAddress& address) EXCLUDES_LOCK(mutex_);

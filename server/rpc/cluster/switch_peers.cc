@@ -1,4 +1,4 @@
-#include "server/rpc/cluster/move_peers.h"
+#include "server/rpc/cluster/switch_peers.h"
 
 #include <fmt/format.h>
 #include <grpc/support/time.h>
@@ -98,7 +98,7 @@ absl::StatusOr<std::string> DownloadMoveFile(const raft::PeerAddress& address,
   return bytes;
 }
 
-MovePeers::~MovePeers() {
+SwitchPeers::~SwitchPeers() {
   std::map<Key, std::thread> threads;
   {
     const MutexLock lock(mutex_);
@@ -111,7 +111,7 @@ MovePeers::~MovePeers() {
   }
 }
 
-void MovePeers::Watch(const raft::PeerAddress& address) {
+void SwitchPeers::Watch(const raft::PeerAddress& address) {
   const MutexLock lock(mutex_);
   const Key key(address.host, address.port);
   if (!threads_.contains(key) && threads_.size() < kMaxAddresses) {
@@ -119,7 +119,7 @@ void MovePeers::Watch(const raft::PeerAddress& address) {
   }
 }
 
-void MovePeers::SetPace(Pace pace) {
+void SwitchPeers::SetPace(Pace pace) {
   const MutexLock lock(mutex_);
   if (std::exchange(pace_, pace) != pace) {
     if (pace == Pace::kPaused) {
@@ -129,7 +129,7 @@ void MovePeers::SetPace(Pace pace) {
   }
 }
 
-std::vector<MovePeers::Answer> MovePeers::Answers() const {
+std::vector<SwitchPeers::Answer> SwitchPeers::Answers() const {
   const MutexLock lock(mutex_);
   std::vector<Answer> answers;
   answers.reserve(answers_.size());
@@ -139,12 +139,12 @@ std::vector<MovePeers::Answer> MovePeers::Answers() const {
   return answers;
 }
 
-bool MovePeers::HasAskedAll() const {
+bool SwitchPeers::HasAskedAll() const {
   const MutexLock lock(mutex_);
   return answers_.size() == threads_.size();
 }
 
-bool MovePeers::Wait(Duration delay) {
+bool SwitchPeers::Wait(Duration delay) {
   const auto start = std::chrono::steady_clock::now();
   const MutexLock lock(mutex_);
   while (!is_stopping_ &&
@@ -157,7 +157,7 @@ bool MovePeers::Wait(Duration delay) {
 }
 
 // A name can stand for several controllers, including this one, so each of its addresses is asked.
-void MovePeers::Poll(const raft::PeerAddress& address) {
+void SwitchPeers::Poll(const raft::PeerAddress& address) {
   std::vector<std::unique_ptr<MoveStub>> stubs;
   TimePoint next_lookup{};
   for (Duration delay{}; Wait(delay);) {
