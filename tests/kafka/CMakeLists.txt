@@ -44,6 +44,7 @@ kafka_test(drop_in_oldest_dynamic slow 1800 drop_in_run --version 4.0.2 --securi
 kafka_test(drop_in_scram slow 1800 drop_in_run --security SCRAM-SHA-512)
 kafka_test(membership_test kafka 1800)
 kafka_test(admission_rules_test kafka 600)
+kafka_test(listener_policy_test kafka 900)
 kafka_test(large_segment_test slow 600)
 foreach(seed 1 51)
   kafka_test(admission_from_seed_${seed} slow 1800 random_admission_test --first-seed ${seed} --seeds 50)
@@ -69,7 +70,8 @@ set_tests_properties(kafka_permissions_on_own_settings kafka_permissions_test PR
 kafka_test(fault_run slow 1500)
 kafka_test(pause_run slow 900)
 kafka_test(join_run slow 900)
-set(tests_without_jvm kafka_listener_test kafka_login_test kafka_life_test kafka_admission_rules_test)
+set(tests_without_jvm kafka_listener_test kafka_login_test kafka_life_test kafka_admission_rules_test
+                      kafka_listener_policy_test)
 set_tests_properties(${tests_without_jvm} PROPERTIES PROCESSORS 1)
 kvorum_long_tests(kafka_admin_test kafka_history_test kafka_cluster_test kafka_login_test kafka_recovery_test
                   kafka_balance_test kafka_membership_test)

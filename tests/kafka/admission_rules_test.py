@@ -4,6 +4,7 @@
 Usage: admission_rules_test.py BIN_DIR [unittest arguments]
 """
 import http.client
+import shutil
 import socket
 import ssl
 import sys
@@ -21,6 +22,7 @@ from life.wire import END, array, pack, text
 from security import jaas
 
 ADMIN, ANYONE = Caller(certificate="kafka"), Caller(uses_tls=False)
+INVALID_CONFIG = 40
 TRUST_STORE = PREFIX + "ssl.truststore.location"
 ALLOW_LIST = {"max.connections.per.ip": 0, "max.connections.per.ip.overrides": "localhost:100"}
 
@@ -66,10 +68,12 @@ class AdmissionRulesTest(unittest.TestCase):
             self.assertIn(words, output)
 
     def test_both_protocols_judge_certificates_as_java_does(self):
-        site = self.site(self.pki.mutual_tls("kafka", "ca", "renewed-ca", "expired-ca", "pinned"))
+        site = self.site(self.pki.mutual_tls("kafka", "ca", "renewed-ca", "expired-ca", "pinned", "signer"))
         site.start(ADMIN)
-        admitted = ["nameless", "long", "renewed", "plain", "late", "pinned", "chained", "any-usage"]
-        for name in [*admitted, "", "stranger", "expired", "orphaned", "forged", "server-only", "agreement", "sha1"]:
+        admitted = ["nameless", "long", "renewed", "plain", "late", "pinned", "chained", "any-usage", "signer",
+                    "compliant"]
+        for name in [*admitted, "", "stranger", "expired", "orphaned", "forged", "server-only", "agreement",
+                     "self-issued", "noncompliant", "qualified", "sha1"]:
             self.assertEqual(site.writes(Caller(certificate=name)), name in admitted, name)
             self.assertEqual(self.grpc_admits(site, name), name in admitted, name)
         status = self.status(site, "ca")
@@ -119,11 +123,40 @@ class AdmissionRulesTest(unittest.TestCase):
         self.assertFalse(self.grpc_admits(site, "stranger"))
         site.launch()
         wait_for(lambda: self.assertIsNone(site.outcome(retired)) or site.writes(ADMIN), "the restart")
-        self.assertEqual(site.store(ADMIN, TRUST_STORE, "/missing"), 0)
+        for unusable in "/missing", self.pki.trust("other-ca"):
+            self.assertEqual(site.store(ADMIN, TRUST_STORE, unusable), INVALID_CONFIG)
+        missing = Path(shutil.copy(self.pki.trust("ca"), self.box.folder / "missing"))
+        self.assertEqual(site.store(ADMIN, TRUST_STORE, missing), 0)
+        missing.unlink()
         wait_for(lambda: "/missing" in self.status(site, "ca"), "a warning")
         self.assertIsNone(site.outcome(retired))
         site.start(ADMIN)
         self.assertIn("/missing", self.status(site, "ca"))
+
+    def test_stored_configs_use_the_files_providers_and_reveal_no_secret(self):
+        secrets = self.box.write_properties("secrets", {"store": self.pki.trust("ca"), "password": PASSWORD})
+        site = self.site(self.pki.mutual_tls("kafka", "ca", "other-ca") | {
+            "config.providers": "file",
+            "config.providers.file.class": "org.apache.kafka.common.config.provider.FileConfigProvider"})
+        site.start(ADMIN)
+        self.assertEqual(site.store(ADMIN, TRUST_STORE, f"${{file:{secrets}:password}}"), INVALID_CONFIG)
+        self.assertEqual(site.store(ADMIN, TRUST_STORE, f"${{file:{secrets}:store}}"), 0)
+        wait_for(lambda: site.outcome(Caller(certificate="stranger")) is None, "the CA to be retired")
+        self.box.write_properties("secrets", {"store": PASSWORD})
+        site.start(ADMIN)
+        status = self.status(site, "ca")
+        self.assertIn("does not resolve to a file", status)
+        self.assertNotIn(PASSWORD, status + "".join(site.process.lines))
+
+    def test_address_overrides_are_read_as_in_java(self):
+        site = self.site({"max.connections.per.ip.overrides": "127.0.0.2:0,127.0.0.2:50,127.0.0.010:0"})
+        site.start(ANYONE)
+        self.assertEqual([host for host in (2, 8, 10) if site.writes(Caller(False, source=f"127.0.0.{host}"))], [2, 8])
+
+    def test_check_mentions_name_constraints(self):
+        code, report = self.site(self.pki.mutual_tls("kafka", "ca", "constrained-ca")).command("check")
+        self.assertEqual(code, 0, report)
+        self.assertIn("CN=constrained-ca has name constraints", report)
 
     def test_a_cluster_of_the_previous_release_only_warns_until_the_operator_agrees(self):
         run("tar", "-C", self.box.folder, "-xf", TOP / "tests/released/edc1e13/drop-in/data.tar.xz", "--no-same-owner")
@@ -142,9 +175,10 @@ class AdmissionRulesTest(unittest.TestCase):
         site = self.site(self.pki.mutual_tls("kafka", "ca"))
         site.environment = ["JAVA_TOOL_OPTIONS=-Dcom.sun.net.ssl.checkRevocation=true"]
         self.assert_obstacle(site, "kvorum.revocation-lists")
-        site.properties["kvorum.revocation-lists"] = self.pki.revocation_list("alice")
+        site.properties["kvorum.revocation-lists"] = self.pki.revocation_list("alice", "chained", "stranger")
         site.start(ADMIN)
-        self.assertFalse(site.writes(Caller(certificate="alice")) or self.grpc_admits(site, "alice"))
+        for name in "alice", "chained":  # only the client presents the second one's issuer
+            self.assertFalse(site.writes(Caller(certificate=name)) or self.grpc_admits(site, name), name)
 
     def test_check_and_start_both_try_the_own_login(self):
         for properties in (self.pki.mutual_tls("expired", "ca"), self.pki.mutual_tls("plain", "ca"),

@@ -18,7 +18,8 @@ from installation import sandbox
 # Kvorum refuses SHA-1 on purpose. admission_rules_test.py covers that.
 LEAVES = [name for name in CERTIFICATES if not name.endswith(("ca", "middle", "sha1"))]
 LISTS = [{"max.connections.per.ip.overrides": "localhost:100,127.0.0.2:50", "max.connections.per.ip": 0},
-         {"max.connections.per.ip.overrides": "127.0.0.3:0"}]
+         {"max.connections.per.ip.overrides": "127.0.0.3:0"},
+         {"max.connections.per.ip.overrides": "127.0.0.2:0,127.0.0.2:50,127.0.0.010:0"}]
 GCM = "TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384,TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384"
 LIMITS = [{}, {}, {"ssl.enabled.protocols": "TLSv1.3"}, {"ssl.enabled.protocols": "TLSv1.2"},
           {"ssl.cipher.suites": "TLS_AES_128_GCM_SHA256"}, {"ssl.cipher.suites": GCM},
@@ -27,7 +28,7 @@ LIMITS = [{}, {}, {"ssl.enabled.protocols": "TLSv1.3"}, {"ssl.enabled.protocols"
 
 def choose_tls(random, pki):
     keys = random.choice([("kafka",), ("kafka-rsa",), ("late",), ("nameless",), ("stranger-rsa", "kafka")])
-    trusted = ["ca", *random.sample(["renewed-ca", "other-ca", "pinned"], random.randint(0, 3))]
+    trusted = ["ca", *random.sample(["renewed-ca", "other-ca", "pinned", "signer"], random.randint(0, 4))]
     trusted += ["expired-ca"] if keys == ("late",) or random.random() < 0.3 else []
     random.shuffle(trusted)
     chosen = {**pki.key_store(random.choice(["PEM", "JKS", "PKCS12"]), *keys), **random.choice(LIMITS),
@@ -60,7 +61,7 @@ def choose(random, pki):
 
 
 def callers_like(admin):
-    found = [admin, *(replace(admin, source=f"127.0.0.{host}") for host in (2, 3))]
+    found = [admin, *(replace(admin, source=f"127.0.0.{host}") for host in (2, 3, 8, 10))]
     found += [replace(admin, user=user) for user in ("", "alice", "unknown") if admin.user]
     if admin.uses_tls:
         found += [replace(admin, certificate=name) for name in ("", *LEAVES)]

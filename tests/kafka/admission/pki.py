@@ -22,6 +22,13 @@ CERTIFICATES: dict[str, tuple[str, str, tuple[str, ...]]] = {
     "orphaned": ("expired-middle", HOST, ()), "forged": ("alice", HOST, ()), "sha1": ("ca", HOST, ("-md", "sha1")),
     "server-only": ("ca", "extendedKeyUsage=serverAuth", ()), "agreement": ("ca", "keyUsage=keyAgreement", ()),
     "any-usage": ("ca", "extendedKeyUsage=anyExtendedKeyUsage", ()),
+    "successor": ("other-ca", HOST, ()),
+    "signer": ("", "keyUsage=digitalSignature,keyCertSign", ()), "self-issued": ("signer", HOST, ()),
+    "policy-middle": ("ca", f"{AUTHORITY}\ncertificatePolicies=1.2.3\npolicyConstraints=requireExplicitPolicy:0", ()),
+    "compliant": ("policy-middle", "certificatePolicies=1.2.3", ()),
+    "noncompliant": ("policy-middle", "certificatePolicies=1.2.4", ()),
+    "qualified": ("ca", "certificatePolicies=critical,@p\n[p]\npolicyIdentifier=1.2.3\nCPS=http://cps.invalid", ()),
+    "constrained-ca": ("", f"{AUTHORITY}\nnameConstraints=permitted;DNS:inside.invalid", ()),
 }
 SUBJECTS = {"renewed-ca": "/CN=ca", "nameless": "/", "long": LONG_SUBJECT, "kafka-rsa": "/CN=kafka"}
 
@@ -58,10 +65,14 @@ class Pki:
     def trust(self, *names: str) -> Path:
         return self._join("+".join(names) + ".trust", *(f"{name}.crt" for name in names))
 
-    def revocation_list(self, name: str) -> Path:
-        self._sign("ca", "-cert", "ca.crt", "-revoke", f"{name}.crt")
-        self._sign("ca", "-cert", "ca.crt", "-gencrl", "-out", "revoked")
-        return self.folder / "revoked"
+    def revocation_list(self, *names: str) -> Path:
+        """Revokes these certificates, and returns a file with the lists of their issuers."""
+        for name in names:
+            issuer = CERTIFICATES[name][0]
+            (self.folder / "index").write_text("")
+            self._sign(issuer, "-cert", f"{issuer}.crt", "-revoke", f"{name}.crt")
+            self._sign(issuer, "-cert", f"{issuer}.crt", "-gencrl", "-out", f"{name}.crl")
+        return self._join("+".join(names) + ".revoked", *(f"{name}.crl" for name in names))
 
     @functools.cache
     def key_store(self, kind: str, *names: str) -> dict[str, object]:

@@ -11,6 +11,7 @@
 #include "client/common/tls/certificate.h"
 #include "client/common/tls/identity.h"
 #include "client/common/tls/issue.h"
+#include "client/common/tls/java_trust.h"
 
 namespace kvorum::tls {
 namespace {
@@ -167,6 +168,20 @@ TEST(CertificateTest, CoversTheHostsThatItNames) {
   for (const char* host :
        {"kvorum", "example.com", "a.b.example.com", "10.0.0.2", "", ".", "localhost.."}) {
     EXPECT_FALSE(CoversHost(certificate, host)) << host;
+  }
+}
+
+TEST(CertificateTest, JavasWildcardsMatchPartsOfOneLabel) {
+  const IssuedCertificate issued = MustIssue(
+      {.common_names = {"*.name"}, .dns_names = {"*.headless", "kafka-*.*.svc", "last.*", "*"}},
+      nullptr);
+  const Certificate certificate = Parse(issued.certificate_pem).front();
+  for (const char* host : {"a.headless", "A.Headless", "kafka-0.prod.svc"}) {
+    EXPECT_TRUE(CoversHostForJava(certificate, host)) << host;
+    EXPECT_FALSE(CoversHost(certificate, host)) << host;
+  }
+  for (const char* host : {"headless", "a.b.headless", "other-0.prod.svc", "last.one", "a.name"}) {
+    EXPECT_FALSE(CoversHostForJava(certificate, host)) << host;
   }
 }
 
