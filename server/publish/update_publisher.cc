@@ -57,10 +57,14 @@ void UpdatePublisher::OnCommit(const CommittedUpdate& update) {
   state_.OnCommit(update);
 }
 
-// Holds `image` while serving the streams, so that a stream can start a snapshot from it.
-void UpdatePublisher::OnImage(TimePoint now, std::shared_ptr<const MetadataImage> image) {
+void UpdatePublisher::OnEarlierImage(const std::shared_ptr<const MetadataImage>& image) {
   shared_.Clear();
   state_.OnImage(image);
+}
+
+// Holds `image` while serving the streams, so that a stream can start a snapshot from it.
+void UpdatePublisher::OnImage(TimePoint now, std::shared_ptr<const MetadataImage> image) {
+  OnEarlierImage(image);
   PumpAll(now);
   CheckWaitingStreams(now);
 }

@@ -49,6 +49,9 @@ class UpdatePublisher {
   void OnCommit(const CommittedUpdate& update);
   // The image after everything up to the last OnCommit; ends each run of commits.
   void OnImage(TimePoint now, std::shared_ptr<const MetadataImage> image);
+  // Does the same without sending anything. REQUIRES: OnImage follows before any subscriber's
+  // event.
+  void OnEarlierImage(const std::shared_ptr<const MetadataImage>& image);
   void OnLeader(LeaderView leader);
   // While the node is stale, a stream gets the applied state and then GoAway, but no bookmarks.
   void OnFreshness(Freshness freshness) { freshness_ = freshness; }

@@ -1,5 +1,7 @@
 #include "server/runtime/publish_runner.h"
 
+#include <algorithm>
+#include <iterator>
 #include <utility>
 
 #include "server/base/overloaded.h"
@@ -28,24 +30,47 @@ void PublishRunner::Flush() {
   if (facts_.empty()) {
     return;
   }
-  Task tell = [this, facts = std::exchange(facts_, {})](Now now) mutable {
-    for (Fact& fact : facts) {
-      std::visit(
-          Overloaded{[&](publish::CommittedUpdate& update) { publisher_.OnCommit(update); },
-                     [&](std::shared_ptr<const MetadataImage>& image) {
-                       publisher_.OnImage(now.now, std::move(image));
-                     },
-                     [&](publish::LeaderView& leader) { publisher_.OnLeader(std::move(leader)); },
-                     [&](publish::Freshness freshness) { publisher_.OnFreshness(freshness); }},
-          fact);
+  {
+    MutexLock lock(mutex_);
+    const bool is_posted = !flushed_.empty();
+    std::ranges::move(facts_, std::back_inserter(flushed_));
+    facts_.clear();
+    if (is_posted) {
+      return;
     }
-  };
+  }
+  Task tell = [this](Now now) { ApplyFacts(now); };
   // After Stop nobody is left to be told. With nobody to write to, it is less work than waking the
   // other thread, which would cost a tenth of a busy node's time.
   if (has_subscribers_.load(std::memory_order_relaxed)) {
     loop_.Post(std::move(tell));
   } else {
     loop_.RunOrPost(std::move(tell));
+  }
+}
+
+void PublishRunner::ApplyFacts(Now now) {
+  using Image = std::shared_ptr<const MetadataImage>;
+  std::vector<Fact> facts;
+  {
+    MutexLock lock(mutex_);
+    facts.swap(flushed_);
+  }
+  auto images = std::ranges::count_if(
+      facts, [](const Fact& fact) { return std::holds_alternative<Image>(fact); });
+  for (Fact& fact : facts) {
+    std::visit(
+        Overloaded{[&](publish::CommittedUpdate& update) { publisher_.OnCommit(update); },
+                   [&](Image& image) {
+                     if (--images > 0) {
+                       publisher_.OnEarlierImage(std::exchange(image, nullptr));
+                     } else {
+                       publisher_.OnImage(now.now, std::move(image));
+                     }
+                   },
+                   [&](publish::LeaderView& leader) { publisher_.OnLeader(std::move(leader)); },
+                   [&](publish::Freshness freshness) { publisher_.OnFreshness(freshness); }},
+        fact);
   }
 }
 

@@ -50,6 +50,9 @@ class PublishRunner : public CommitFeed, private LoopDriver {
   using Fact = std::variant<publish::CommittedUpdate, std::shared_ptr<const MetadataImage>,
                             publish::LeaderView, publish::Freshness>;
 
+  // Applies all waiting commits, and then sends one round of messages.
+  void ApplyFacts(Now now) EXCLUDES_LOCK(mutex_);
+
   TimePoint NextDeadline() const override { return publisher_.NextDeadline(); }
   void OnTimer(Now now) override { publisher_.HandleTimer(now.now); }
   void OnTurnEnd(Now now) override EXCLUDES_LOCK(mutex_);
@@ -61,6 +64,7 @@ class PublishRunner : public CommitFeed, private LoopDriver {
   bool shutting_down_ = false;          // publish loop only
 
   Mutex mutex_;
+  std::vector<Fact> flushed_ GUARDED_BY(mutex_);
   CondVar empty_changed_;
   bool is_empty_after_shutdown_ GUARDED_BY(mutex_) = false;
 
