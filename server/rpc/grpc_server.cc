@@ -15,9 +15,13 @@
 namespace kvorum::rpc {
 namespace {
 
-absl::StatusOr<std::unique_ptr<ListeningServer>> Listen(
-    const ListeningServer::Options& options, const std::vector<grpc::Service*>& services) {
+absl::StatusOr<std::unique_ptr<ListeningServer>> Listen(const ListeningServer::Options& options,
+                                                        const std::vector<grpc::Service*>& services,
+                                                        StreamServiceImpl* streams = nullptr) {
   grpc::ServerBuilder builder;
+  if (streams != nullptr) {
+    streams->AddQueueTo(builder);
+  }
   ApplyListenerOptions(builder, options);
   for (grpc::Service* service : services) {
     builder.RegisterService(service);
@@ -79,7 +83,8 @@ absl::Status GrpcServer::Start(const Listeners& listeners) {
   ListeningServer::Options for_clients = ClientListener(listeners, security_);
   for_clients.limits.budgets = &budgets_;
   for_clients.on_accepted = [this](int fd) { streams_.sockets().Add(Socket(fd)); };
-  KVORUM_ASSIGN_OR_RETURN(client_server_, Listen(for_clients, services));
+  KVORUM_ASSIGN_OR_RETURN(client_server_, Listen(for_clients, services, &streams_));
+  streams_.Start();
   health_.Attach(client_server_->grpc().GetHealthCheckService());
   if (HasPollingThreads()) {
     warmer_ = std::make_unique<PollerWarmer>(
@@ -97,7 +102,7 @@ void GrpcServer::Shutdown(Duration grace) {
       (*server)->Shutdown(deadline);
     }
   }
-  streams_.WaitUntilIdle();
+  streams_.Stop();
   client_server_.reset();
   controller_server_.reset();
 }

@@ -2,12 +2,14 @@
 
 #include <fmt/format.h>
 #include <grpcpp/support/byte_buffer.h>
+#include <pthread.h>
 
 #include <optional>
 #include <utility>
 
 #include "server/base/check.h"
 #include "server/base/errors.h"
+#include "server/rpc/compat/non_polling_queue.h"
 #include "server/rpc/transport/callers.h"
 #include "server/rpc/transport/message_codec.h"
 #include "server/rpc/transport/status_codec.h"
@@ -16,6 +18,8 @@ namespace kvorum::rpc {
 namespace {
 
 constexpr char kMethod[] = "MetadataStreamService/Subscribe";
+// Further new calls wait inside gRPC until the acceptor has caught up.
+constexpr int kAwaitedCalls = 256;
 // The largest valid request is about 370 kB.
 constexpr size_t kMaxSubscribeRequestBytes = size_t{512} << 10;
 
@@ -39,154 +43,171 @@ absl::StatusOr<v1::SubscribeRequest> ParseSubscribeRequest(const grpc::ByteBuffe
 
 }  // namespace
 
-// One subscription's gRPC side: passes what the publisher delivers to the stream and what the
-// stream says to the publisher. Owns itself, from Subscribe until after OnDone. State belongs to
-// the publish loop; gRPC's threads only post to it.
-class StreamServiceImpl::SubscriptionReactor final
-    : public grpc::ServerWriteReactor<grpc::ByteBuffer>,
-      public publish::SubscriberSink,
-      private StreamWrites::Writer {
+// Connects one call to the publisher. It deletes itself once the call is done and no operation is
+// pending. After Begin, it is used only on the publish loop.
+class StreamServiceImpl::Call final : public publish::SubscriberSink {
  public:
-  SubscriptionReactor(StreamServiceImpl& service, grpc::CallbackServerContext& context)
-      : service_(service), context_(context), socket_(service.sockets_.Find(context.peer())) {}
+  explicit Call(StreamServiceImpl& service) : service_(service) {
+    context_.AsyncNotifyWhenDone(&on_done_);
+    service.RequestSubscribe(&context_, &request_, &writer_, &service.events_->queue(),
+                             service.arrivals_.get(), this);
+  }
 
-  void Start(v1::SubscribeRequest request, CallerPtr caller) {
-    Post([this, request = std::move(request), caller = std::move(caller),
-          address = AddressOf(context_.peer())](Now now, publish::UpdatePublisher& publisher) {
-      if (!finished_) {
-        id_ = publisher.Subscribe(now.now, request, *this, caller, address);
+  void Begin() {
+    const std::string peer = context_.peer();
+    socket_ = service_.sockets_.Find(peer);
+    absl::StatusOr<v1::SubscribeRequest> parsed = ParseSubscribeRequest(&request_);
+    request_.Clear();
+    Post([this, request = std::move(parsed), caller = service_.security_->FindCaller(context_),
+          address = AddressOf(peer)](Now now, publish::UpdatePublisher& publisher) {
+      if (!caller.ok() || !request.ok()) {
+        Close(caller.ok() ? request.status() : caller.status());
+      } else if (!end_.has_value()) {
+        id_ = publisher.Subscribe(now.now, *request, *this, *caller, address);
         old_at_ = OldAt(now.now, service_.security_->client_max_age(), *id_);
       }
+      Release();
     });
   }
 
-  void Refuse(absl::Status status) {
-    Post([this, status = std::move(status)](Now, publish::UpdatePublisher&) {
-      closed_ = true;
-      FinishOnce(status);
-    });
-  }
-
-  // --- from the publisher, on its loop ---
   void Deliver(const publish::Delivery& delivery) override {
-    message_ = service_.encoder_.Encode(delivery);
-    writing_ = true;
-    service_.writes_.OnBegin(socket_);
-    StartWrite(&message_);
+    is_writing_ = true;
+    ++pending_;
+    service_.events_->Write(
+        socket_, [&] { writer_.Write(service_.encoder_.Encode(delivery), &on_written_); });
   }
 
   void Close(absl::Status status) override {
-    closed_ = true;
-    if (!writing_) {
-      FinishOnce(status);
+    if (end_.has_value()) {
       return;
     }
-    // What was written goes out before the status.
-    status_after_write_ = status;
-    if (status.code() == absl::StatusCode::kResourceExhausted) {
-      // The subscriber takes nothing, so neither write nor status would ever end.
+    service_.observer_.OnReply(kMethod, status.code());
+    end_ = std::move(status);
+    if (!is_writing_) {
+      Finish();
+    } else if (absl::IsResourceExhausted(*end_)) {
+      // The subscriber reads nothing, so neither the write nor the status would ever end.
       context_.TryCancel();
     }
   }
 
-  // --- from gRPC ---
-  void OnWriteDone(bool ok) override { service_.writes_.OnEnd(*this, ok); }
-
-  void OnCancel() override {
-    Post([this](Now, publish::UpdatePublisher& publisher) { Leave(publisher); });
-  }
-
-  void OnDone() override {
-    // Behind whatever is posted already and names this object.
-    Post([this](Now, publish::UpdatePublisher&) {
-      StreamServiceImpl& service = service_;
-      delete this;
-      service.OnReactorGone();
-    });
-  }
-
  private:
-  void OnWriteEnded(Now now, publish::UpdatePublisher& publisher, bool ok) override {
-    writing_ = false;
-    message_.Clear();  // an idle stream must not keep its last message
-    if (status_after_write_.has_value()) {
-      FinishOnce(*status_after_write_);
+  void OnWritten(Now now, publish::UpdatePublisher& publisher, bool ok) {
+    is_writing_ = false;
+    if (end_.has_value()) {
+      Finish();
     } else if (!ok) {
-      Leave(publisher);
-    } else if (!closed_ && now.now >= old_at_) {
-      // Before gRPC replaces its connection and cuts it. No GoAway: that sends clients to the
-      // leader. Bookmarks see to it that this moment comes.
-      publisher.OnClosed(*id_);
-      closed_ = true;
-      FinishOnce(absl::OkStatus());
-    } else if (!closed_) {
+      Leave(publisher, absl::CancelledError());
+    } else if (now.now >= old_at_) {
+      // The stream ends before gRPC replaces its connection. A GoAway would send clients to the
+      // leader. Bookmarks make sure that an idle stream gets here too.
+      Leave(publisher, absl::OkStatus());
+    } else {
       publisher.OnReady(now.now, *id_);
+    }
+    Release();
+  }
+
+  void OnDone(publish::UpdatePublisher& publisher) {
+    is_done_ = true;
+    Leave(publisher, absl::CancelledError());
+    Release();
+  }
+
+  void Leave(publish::UpdatePublisher& publisher, const absl::Status& status) {
+    if (!end_.has_value() && id_.has_value()) {
+      publisher.OnClosed(*id_);
+    }
+    Close(status);
+  }
+
+  void Finish() {
+    if (!is_done_) {
+      ++pending_;
+      writer_.Finish(ToGrpcStatus(*end_), &on_finished_);
+    }
+  }
+
+  void Release() {
+    if (--pending_ == 0) {
+      // A separate task does this, because one of the call's own handlers is running.
+      Post([this](Now, publish::UpdatePublisher&) { service_.Delete(this); });
     }
   }
 
   void Post(PublishRunner::PublisherTask task) {
     const bool posted = service_.publisher_.Post(std::move(task));
-    KVORUM_CHECK(posted, "the publish loop was stopped before the stream service was idle");
-  }
-
-  // The subscriber is gone.
-  void Leave(publish::UpdatePublisher& publisher) {
-    if (!closed_ && id_.has_value()) {
-      publisher.OnClosed(*id_);
-    }
-    closed_ = true;
-    FinishOnce(absl::CancelledError());
-  }
-
-  void FinishOnce(const absl::Status& status) {
-    if (!std::exchange(finished_, true)) {
-      service_.observer_.OnReply(kMethod, status.code());
-      Finish(ToGrpcStatus(status));
-    }
+    KVORUM_CHECK(posted, "the publish loop was stopped before the stream service");
   }
 
   StreamServiceImpl& service_;
-  grpc::CallbackServerContext& context_;
-  const Socket socket_;
+  grpc::ServerContext context_;
+  grpc::ByteBuffer request_;
+  grpc::ServerAsyncWriter<grpc::ByteBuffer> writer_{&context_};
+  StreamEvents::Handler on_written_ = [this](Now now, auto& publisher, bool ok) {
+    OnWritten(now, publisher, ok);
+  };
+  StreamEvents::Handler on_finished_ = [this](Now, auto&, bool) { Release(); };
+  StreamEvents::Handler on_done_ = [this](Now, auto& publisher, bool) { OnDone(publisher); };
 
-  // Publish loop only.
+  Socket socket_ = kNoSocket;
   std::optional<publish::SubscriptionId> id_;
   TimePoint old_at_ = kNever;
-  grpc::ByteBuffer message_;  // of the write in flight
-  bool writing_ = false;
-  bool closed_ = false;  // the publisher knows this sink no more
-  std::optional<absl::Status> status_after_write_;
-  bool finished_ = false;
+  int pending_ = 2;  // the task of Begin, `on_done_`, and each operation in flight
+  bool is_writing_ = false;
+  bool is_done_ = false;
+  std::optional<absl::Status> end_;  // set once the publisher no longer knows this sink
 };
 
-grpc::ServerWriteReactor<grpc::ByteBuffer>* StreamServiceImpl::Subscribe(
-    grpc::CallbackServerContext* context, const grpc::ByteBuffer* request) {
-  {
-    MutexLock lock(mutex_);
-    ++reactors_;
-  }
-  auto* reactor = new SubscriptionReactor(*this, *context);
-  absl::StatusOr<v1::SubscribeRequest> parsed = ParseSubscribeRequest(request);
-  absl::StatusOr<CallerPtr> caller = security_->FindCaller(*context);
-  if (parsed.ok() && caller.ok()) {
-    reactor->Start(*std::move(parsed), *std::move(caller));
-  } else {
-    reactor->Refuse(caller.ok() ? parsed.status() : caller.status());
-  }
-  return reactor;
+void StreamServiceImpl::AddQueueTo(grpc::ServerBuilder& builder) {
+  arrivals_ = AddNonPollingQueue(builder);
 }
 
-void StreamServiceImpl::OnReactorGone() {
-  MutexLock lock(mutex_);
-  --reactors_;
-  reactors_changed_.NotifyAll();
+void StreamServiceImpl::Start() {
+  events_.emplace(publisher_);
+  acceptor_ = std::thread([this] { AcceptCalls(); });
 }
 
-void StreamServiceImpl::WaitUntilIdle() {
-  MutexLock lock(mutex_);
-  while (reactors_ > 0) {
-    reactors_changed_.Wait(mutex_);
+void StreamServiceImpl::AcceptCalls() {
+  pthread_setname_np(pthread_self(), "kv-subscribe");
+  for (int i = 0; i < kAwaitedCalls; ++i) {
+    AwaitCall();
   }
+  void* tag = nullptr;
+  bool has_arrived = false;
+  // The server's shutdown fails every request for a call.
+  for (int awaited = kAwaitedCalls; awaited > 0 && arrivals_->Next(&tag, &has_arrived);) {
+    if (has_arrived) {
+      AwaitCall();
+      static_cast<Call*>(tag)->Begin();
+    } else {
+      Delete(static_cast<Call*>(tag));
+      --awaited;
+    }
+  }
+}
+
+void StreamServiceImpl::AwaitCall() {
+  new Call(*this);
+  MutexLock lock(mutex_);
+  ++calls_;
+}
+
+void StreamServiceImpl::Delete(const Call* call) {
+  delete call;
+  MutexLock lock(mutex_);
+  --calls_;
+  calls_changed_.NotifyAll();
+}
+
+void StreamServiceImpl::Stop() {
+  if (acceptor_.joinable()) {
+    acceptor_.join();
+  }
+  for (MutexLock lock(mutex_); calls_ > 0;) {
+    calls_changed_.Wait(mutex_);
+  }
+  events_.reset();
 }
 
 }  // namespace kvorum::rpc

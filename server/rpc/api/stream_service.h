@@ -1,12 +1,16 @@
 #pragma once
 
+#include <grpcpp/server_builder.h>
+
 #include <memory>
+#include <optional>
+#include <thread>
 #include <utility>
 
 #include "kvorum/v1/stream.grpc.pb.h"
 #include "server/base/mutex.h"
 #include "server/rpc/api/delivery_encoder.h"
-#include "server/rpc/api/stream_writes.h"
+#include "server/rpc/api/stream_events.h"
 #include "server/rpc/transport/security.h"
 #include "server/runtime/publish_runner.h"
 #include "server/runtime/request_observer.h"
@@ -14,8 +18,8 @@
 namespace kvorum::rpc {
 
 // The metadata stream on raw bytes: a committed batch is encoded once and every subscriber's
-// message refers to it. Owned by GrpcServer; called by gRPC's threads.
-class StreamServiceImpl final : public v1::MetadataStreamService::WithRawCallbackMethod_Subscribe<
+// message refers to it. Owned by GrpcServer.
+class StreamServiceImpl final : public v1::MetadataStreamService::WithRawMethod_Subscribe<
                                     v1::MetadataStreamService::Service> {
  public:
   StreamServiceImpl(PublishRunner& publisher, RequestObserver& observer,
@@ -23,34 +27,38 @@ class StreamServiceImpl final : public v1::MetadataStreamService::WithRawCallbac
       : publisher_(publisher),
         observer_(observer),
         security_(std::move(security)),
-        sockets_(sockets),
-        writes_(publisher) {}
+        sockets_(sockets) {}
 
-  grpc::ServerWriteReactor<grpc::ByteBuffer>* Subscribe(grpc::CallbackServerContext* context,
-                                                        const grpc::ByteBuffer* request) override;
+  // Call these before and after the server is built.
+  void AddQueueTo(grpc::ServerBuilder& builder);
+  void Start();
 
   // To be told of each connection that the listener accepts.
   ClientSockets& sockets() { return sockets_; }
 
-  // After the server's shutdown: returns when the last reactor is gone, so that the publish loop
-  // may be stopped.
-  void WaitUntilIdle() EXCLUDES_LOCK(mutex_);
+  // Waits until the last call has ended, so that the publish loop may be stopped. Call it between
+  // the server's shutdown and its destruction. Idempotent.
+  void Stop() EXCLUDES_LOCK(mutex_);
 
  private:
-  class SubscriptionReactor;
+  class Call;
 
-  void OnReactorGone() EXCLUDES_LOCK(mutex_);
+  void AcceptCalls();
+  void AwaitCall() EXCLUDES_LOCK(mutex_);
+  void Delete(const Call* call) EXCLUDES_LOCK(mutex_);
 
   PublishRunner& publisher_;
   RequestObserver& observer_;
   const std::shared_ptr<Security> security_;
   ClientSockets& sockets_;
-  StreamWrites writes_;
+  std::unique_ptr<grpc::ServerCompletionQueue> arrivals_;
+  std::optional<StreamEvents> events_;
   DeliveryEncoder encoder_;  // publish loop only
+  std::thread acceptor_;     // parses and authenticates new calls
 
   Mutex mutex_;
-  CondVar reactors_changed_;
-  size_t reactors_ GUARDED_BY(mutex_) = 0;
+  CondVar calls_changed_;
+  size_t calls_ GUARDED_BY(mutex_) = 0;
 };
 
 }  // namespace kvorum::rpc

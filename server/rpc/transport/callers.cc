@@ -33,7 +33,7 @@ bool IsEncrypted(const grpc::AuthContext& context) {
 
 }  // namespace
 
-std::string_view HeaderOfCall(const grpc::CallbackServerContext& call, std::string_view name) {
+std::string_view HeaderOfCall(const grpc::ServerContextBase& call, std::string_view name) {
   const auto found = call.client_metadata().find({name.data(), name.size()});
   return found == call.client_metadata().end()
              ? std::string_view()
@@ -76,7 +76,7 @@ std::string AddressOf(std::string_view peer) {
   return text;
 }
 
-Evidence EvidenceOf(const grpc::CallbackServerContext& context) {
+Evidence EvidenceOf(const grpc::ServerContextBase& context) {
   const std::shared_ptr<const grpc::AuthContext> auth = context.auth_context();
   std::string peer = context.peer();
   std::string address = AddressOf(peer);

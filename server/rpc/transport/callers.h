@@ -29,7 +29,7 @@ struct Evidence {
   std::string_view login = {};        // the header's value; may be empty
   bool is_encrypted = false;
 };
-Evidence EvidenceOf(const grpc::CallbackServerContext& context);
+Evidence EvidenceOf(const grpc::ServerContextBase& context);
 
 // Identifies both ends of a connection by their certificates or passwords. Shared by Security and
 // the handshake checks; thread-safe.
@@ -84,7 +84,7 @@ class Callers {
 };
 
 // Returns an empty view if the call lacks the header.
-std::string_view HeaderOfCall(const grpc::CallbackServerContext& call, std::string_view name);
+std::string_view HeaderOfCall(const grpc::ServerContextBase& call, std::string_view name);
 
 // Returns the peer's certificate, or an empty view if it has none. Valid as long as `context`.
 std::string_view CertificateOf(const grpc::AuthContext& context);

@@ -239,7 +239,7 @@ std::shared_ptr<grpc::Channel> Security::CreatePeerChannel(
   return client::CreateLoginChannel(target, peer_credentials_, arguments, settings().own.login);
 }
 
-absl::StatusOr<CallerPtr> Security::FindCaller(const grpc::CallbackServerContext& context,
+absl::StatusOr<CallerPtr> Security::FindCaller(const grpc::ServerContextBase& context,
                                                ListenerKind listener) {
   if (!settings().identifies_callers()) {
     return CallerPtr();
@@ -250,7 +250,7 @@ absl::StatusOr<CallerPtr> Security::FindCaller(const grpc::CallbackServerContext
   return callers_->Find(EvidenceOf(context));
 }
 
-absl::StatusOr<CallerPtr> Security::FindForwardedCaller(const grpc::CallbackServerContext& context,
+absl::StatusOr<CallerPtr> Security::FindForwardedCaller(const grpc::ServerContextBase& context,
                                                         const Evidence& origin,
                                                         std::string_view issuers) {
   KVORUM_RETURN_IF_ERROR(CheckCaller(context, std::nullopt));
@@ -284,7 +284,7 @@ std::string Security::IssuersOf(std::string_view certificate) const {
   return chain.empty() ? "" : tls::ChainAsPem({chain.begin() + 1, chain.end()});
 }
 
-absl::Status Security::CheckCaller(const grpc::CallbackServerContext& context,
+absl::Status Security::CheckCaller(const grpc::ServerContextBase& context,
                                    std::optional<NodeId> sender) {
   if (has_tls()) {
     KVORUM_RETURN_IF_ERROR(side(ListenerKind::kControllers).connections->CheckCall(context));

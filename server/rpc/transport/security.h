@@ -79,17 +79,16 @@ class Security {
                                                    const grpc::ChannelArguments& arguments) const;
 
   // Returns the caller of a call on `listener`, or nullptr if this node identifies no callers.
-  absl::StatusOr<CallerPtr> FindCaller(const grpc::CallbackServerContext& context,
+  absl::StatusOr<CallerPtr> FindCaller(const grpc::ServerContextBase& context,
                                        ListenerKind listener = ListenerKind::kClients);
   // Returns the caller for which a voter has forwarded a call, if this controller would admit that
   // caller itself. `issuers` has the intermediate certificates of `origin`.
-  absl::StatusOr<CallerPtr> FindForwardedCaller(const grpc::CallbackServerContext& context,
+  absl::StatusOr<CallerPtr> FindForwardedCaller(const grpc::ServerContextBase& context,
                                                 const Evidence& origin, std::string_view issuers);
   // Returns the intermediate certificates (PEM) with which a client's certificate was verified.
   std::string IssuersOf(std::string_view certificate) const;
   // Authorizes a call on the controller listener. The caller must be allowed to vote as `sender`.
-  absl::Status CheckCaller(const grpc::CallbackServerContext& context,
-                           std::optional<NodeId> sender);
+  absl::Status CheckCaller(const grpc::ServerContextBase& context, std::optional<NodeId> sender);
   // Checks that controller `id` answered a call. A negative `id` accepts any controller. Returns
   // UNACCEPTABLE_CERTIFICATE if the connection's certificate has become invalid, in which case the
   // caller must reconnect.

@@ -59,7 +59,7 @@ std::string TlsConnections::Admit(std::string_view leaf_pem, std::string_view is
   return fault;
 }
 
-absl::Status TlsConnections::CheckCall(const grpc::CallbackServerContext& context) {
+absl::Status TlsConnections::CheckCall(const grpc::ServerContextBase& context) {
   const std::shared_ptr<const grpc::AuthContext> auth = context.auth_context();
   const std::string_view pem = CertificateOf(*auth);
   if (pem.empty()) {

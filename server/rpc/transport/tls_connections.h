@@ -33,7 +33,7 @@ class TlsConnections {
   std::string Admit(std::string_view leaf_pem, std::string_view issuers_pem) EXCLUDES_LOCK(mutex_);
   // Returns OK if the call is in plaintext or its certificate is valid. Otherwise closes its
   // connection and returns UNACCEPTABLE_CERTIFICATE.
-  absl::Status CheckCall(const grpc::CallbackServerContext& context) EXCLUDES_LOCK(mutex_);
+  absl::Status CheckCall(const grpc::ServerContextBase& context) EXCLUDES_LOCK(mutex_);
   // Closes the connections that have made a call and whose certificate is invalid at `now`.
   void CloseInvalid(tls::Time now) EXCLUDES_LOCK(mutex_);
 
