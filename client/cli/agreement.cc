@@ -31,17 +31,23 @@ std::optional<CallError> AskAll(const std::vector<std::string>& endpoints, const
   return first;
 }
 
+bool IsUnanswered(const CallError& error) {
+  return error.code == grpc::StatusCode::UNAVAILABLE || error.code == grpc::StatusCode::CANCELLED ||
+         error.code == grpc::StatusCode::DEADLINE_EXCEEDED;
+}
+
 Result<v1::DescribeNodeResponse> DescribeMember(const CommandContext& context,
                                                 const std::string& endpoint,
                                                 std::optional<TimePoint> wait_until) {
-  while (true) {
+  for (bool is_first = true;; is_first = false) {
     auto state = AskNode(context, endpoint, &v1::ClusterService::Stub::DescribeNode,
-                         v1::DescribeNodeRequest(),
-                         wait_until.has_value() ? context.timeout / 2 : context.timeout);
+                         v1::DescribeNodeRequest(), context.timeout);
     const auto next = std::chrono::steady_clock::now() + kAgreementPause;
-    if (state.ok() || state.error().code != grpc::StatusCode::UNAVAILABLE ||
-        next >= wait_until.value_or(next)) {
+    if (state.ok() || !IsUnanswered(state.error()) || next >= wait_until.value_or(next)) {
       return state;
+    }
+    if (is_first && !context.json()) {
+      context.err << Format("waiting: {} does not answer yet\n", endpoint);
     }
     context.endpoints->Pause(next);
   }

@@ -16,6 +16,10 @@ using AskEndpoint = std::function<std::optional<CallError>(const std::string& en
 // Asks all endpoints in parallel. Returns the first error, with the other errors in its message.
 std::optional<CallError> AskAll(const std::vector<std::string>& endpoints, const AskEndpoint& ask);
 
+// Returns true if the controller did not answer. A closing listener cancels its calls, and a call
+// to an outdated address from a DNS cache times out.
+bool IsUnanswered(const CallError& error);
+
 // Asks the controller at `endpoint` for its identity. If `wait_until` is set, retries until then
 // while it is unreachable, for scripts that start together with the controllers.
 Result<v1::DescribeNodeResponse> DescribeMember(const CommandContext& context,

@@ -122,8 +122,7 @@ std::optional<CallError> AwaitRestored(const CommandContext& context, const std:
 }  // namespace
 
 Result<RestoreTarget> FindRestoreTarget(const CommandContext& context,
-                                        const InspectedBackup& backup, bool trusts_backup,
-                                        bool awaits_controllers) {
+                                        const InspectedBackup& backup, bool trusts_backup) {
   RestoreTarget target;
   v1::InitializeRequest& cluster = target.cluster;
   cluster.set_cluster_id(backup.head.cluster_id());
@@ -137,12 +136,9 @@ Result<RestoreTarget> FindRestoreTarget(const CommandContext& context,
     cluster.mutable_origin()->set_restore_time_s(static_cast<uint32_t>(
         std::chrono::system_clock::to_time_t(std::chrono::system_clock::now())));
   }
-  const auto deadline = steady_clock::now() + context.timeout / 2;
+  const auto deadline = steady_clock::now() + context.timeout;
   for (const std::string& endpoint : context.endpoints->configured()) {
-    const auto node = RetryBriefly(context, [&] {
-      return DescribeMember(context, endpoint,
-                            awaits_controllers ? std::optional(deadline) : std::nullopt);
-    });
+    const auto node = DescribeMember(context, endpoint, deadline);
     if (!node.ok()) {
       CallError error = node.error();
       error.message += "; all controllers of the restored cluster must run: nothing was changed";

@@ -23,8 +23,7 @@ using BackupPieces = std::vector<std::string>;
 
 // Checks that every controller can be restored from `backup`, and changes nothing.
 Result<RestoreTarget> FindRestoreTarget(const CommandContext& context,
-                                        const InspectedBackup& backup, bool trusts_backup,
-                                        bool awaits_controllers);
+                                        const InspectedBackup& backup, bool trusts_backup);
 
 // Sends the backup to all controllers of the target, and waits until they have acted on it.
 std::optional<CallError> SendBackup(const CommandContext& context, const RestoreTarget& target,

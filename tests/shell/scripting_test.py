@@ -77,9 +77,9 @@ class ScriptingTest(ShellCase):
     def test_a_restore_waits_for_its_controllers(self):
         self.ctl("backup save saved")
         address = self.quorum.free_address()
-        restore = self.quorum.spawn("kvorumctl", "cluster", "init", "--if-needed", "--from-backup", "saved",
-                                    "--endpoints", address)
-        self.ctl(f"cluster init --from-backup saved --endpoints {address}", 5)  # by now, the first has tried too
+        restore = self.quorum.spawn("kvorumctl", "cluster", "init", "--from-backup", "saved", "--endpoints", address)
+        self.ctl(f"cluster init --from-backup saved --endpoints {address} --timeout 1s", 5)
+        restore.expect("does not answer yet")
         self.start_empty("restored", address)
         self.assertEqual(restore.wait(), 0, restore)
 

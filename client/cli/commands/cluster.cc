@@ -35,12 +35,11 @@ struct InitArgs {
   bool is_if_needed = false;
 };
 
-Result<std::vector<Member>> FindMembers(const CommandContext& context, bool is_patient) {
-  const auto deadline = std::chrono::steady_clock::now() + context.timeout / 2;
+Result<std::vector<Member>> FindMembers(const CommandContext& context) {
+  const auto deadline = std::chrono::steady_clock::now() + context.timeout;
   std::vector<Member> members;
   for (const std::string& endpoint : context.endpoints->configured()) {
-    auto state =
-        DescribeMember(context, endpoint, is_patient ? std::optional(deadline) : std::nullopt);
+    auto state = DescribeMember(context, endpoint, deadline);
     if (!state.ok()) {
       CallError error = state.error();
       error.message += "; all controllers of the new cluster must run: nothing was changed";
@@ -188,7 +187,7 @@ ExitCode ReportExisting(const CommandContext& context, const v1::DescribeNodeRes
 }
 
 ExitCode Init(const CommandContext& context, const InitArgs& args) {
-  const Result<std::vector<Member>> members = FindMembers(context, args.is_if_needed);
+  const Result<std::vector<Member>> members = FindMembers(context);
   if (!members.ok()) {
     return context.Fail(members.error());
   }
@@ -280,13 +279,13 @@ void AddClusterCommands(CLI::App& app, CommandContext& context) {
   cluster->require_subcommand(1);
   CLI::App* init = cluster->add_subcommand("init",
                                            "Create a cluster from the controllers in --endpoints, "
-                                           "which must have empty data directories");
+                                           "which must have empty data directories. Waits "
+                                           "for them for at most --timeout");
   const auto args = std::make_shared<InitArgs>();
   init->add_option("--cluster-id", args->cluster_id,
                    "Set the cluster id: [A-Za-z0-9_.+/=()-]{1,64} (default: random)");
   init->add_flag("--if-needed,--if-not-exists", args->is_if_needed,
-                 "Succeed if the cluster already exists, and wait up to half of --timeout for "
-                 "controllers to start");
+                 "Succeed if the cluster already exists");
   init->callback(
       [&context, args] { context.action = [&context, args] { return Init(context, *args); }; });
   CLI::App* describe =

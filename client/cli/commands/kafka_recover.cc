@@ -164,7 +164,7 @@ Result<RestoreTarget> PrepareRecovery(const CommandContext& context, const Recov
   const v1::BackupSummary& summary = candidate.report.summary();
   Result<RestoreTarget> target = FindRestoreTarget(
       context, {summary.head(), bytes.substr(bytes.size() - kDigestBytes), summary},
-      /*trusts_backup=*/false, /*awaits_controllers=*/true);
+      /*trusts_backup=*/false);
   if (target.ok() && !target->is_begun) {
     const auto positions = SurveyBrokers(context, args, candidate.report, *target, file);
     if (!positions.ok()) {

@@ -49,6 +49,8 @@ using std::chrono::milliseconds;
 
 // Between two looks at a node that catches up, or at a change that is under way.
 constexpr milliseconds kLook{250};
+// The time that an attempt needs to end with VOTER_UNREACHABLE instead of a timeout.
+constexpr milliseconds kDialTime{3'000};
 
 struct AddArgs {
   VoterArgs voter;
@@ -96,9 +98,10 @@ ExitCode UsageFailure(const CommandContext& context, const std::string& message)
 
 // Asks the leader for the change, again and again while it is only a matter of time.
 // `call(endpoint, timeout)` asks once; `progress` says how far it is.
+// With `awaits_voter`, it also waits for a voter that the leader cannot reach.
 template <typename Response, typename Call, typename Progress>
 Result<Response> AskUntilDone(const CommandContext& context, const Call& call,
-                              const Progress& progress) {
+                              const Progress& progress, bool awaits_voter = false) {
   const Clock::time_point deadline = Clock::now() + context.timeout;
   // The leader may still know a controller that has just started as down, or at its old address.
   int dials_left = 4;
@@ -115,7 +118,8 @@ Result<Response> AskUntilDone(const CommandContext& context, const Call& call,
       return answer;
     }
     const bool is_unreachable = answer.error().reason == v1::VOTER_UNREACHABLE;
-    if (is_unreachable ? --dials_left == 0 : !IsWorthWaiting(answer.error())) {
+    const bool keeps_dialing = awaits_voter && Clock::now() + kDialTime < deadline;
+    if (is_unreachable ? --dials_left <= 0 && !keeps_dialing : !IsWorthWaiting(answer.error())) {
       return answer;
     }
     const std::string text =
@@ -291,9 +295,11 @@ Result<v1::AddVoterResponse> AddVoter(const CommandContext& context, const Voter
     return context.client->AddVoter(request, options);
   };
   return AskUntilDone<v1::AddVoterResponse>(
-      context, call, [&](const v1::DescribeQuorumResponse& quorum, const CallError& error) {
+      context, call,
+      [&](const v1::DescribeQuorumResponse& quorum, const CallError& error) {
         return CatchUpText(args, quorum, error);
-      });
+      },
+      /*awaits_voter=*/true);
 }
 
 Result<v1::RemoveVoterResponse> RemoveVoter(const CommandContext& context, const VoterArgs& args) {

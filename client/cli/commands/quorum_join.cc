@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "client/cli/agreement.h"
 #include "client/cli/cli.h"
 #include "client/cli/commands/quorum_change.h"
 #include "client/cli/node_call.h"
@@ -25,8 +26,6 @@ constexpr milliseconds kCaughtUpLately{2'000};
 constexpr milliseconds kLookPause{200};
 // The timeout for identifying one of several candidate controllers.
 constexpr milliseconds kWhoTimeout{2'000};
-// The time that a controller gets to start listening after it starts or joins a cluster.
-constexpr milliseconds kStartPatience{5'000};
 
 constexpr char kGoesOn[] = ". Run the same command again to resume";
 constexpr char kStartOthers[] =
@@ -84,10 +83,20 @@ std::vector<std::string> PlacesOf(const CommandContext& context,
   return places;
 }
 
-// Returns true if the controller did not answer. CANCELLED counts, because a closing listener
-// cancels its calls.
-bool IsSilence(const CallError& error) {
-  return error.code == grpc::StatusCode::UNAVAILABLE || error.code == grpc::StatusCode::CANCELLED;
+// Returns the leader's view of the quorum, and waits for an election for at most the timeout.
+Result<v1::DescribeQuorumResponse> AwaitLeader(const CommandContext& context) {
+  const auto deadline = SteadyClock::now() + context.timeout;
+  for (bool is_first = true;; is_first = false) {
+    Result<v1::DescribeQuorumResponse> quorum = AskLeader(context);
+    const auto next = SteadyClock::now() + kLookPause;
+    if (quorum.ok() || quorum.error().reason != v1::LEADER_NOT_AVAILABLE || next >= deadline) {
+      return quorum;
+    }
+    if (is_first && !context.json()) {
+      context.err << "waiting: no leader answers\n";
+    }
+    context.endpoints->Pause(next);
+  }
 }
 
 // Asks each candidate endpoint once. Sets `is_somebody_silent` if one of them does not answer.
@@ -99,7 +108,7 @@ Result<Newcomer> LookForNewcomer(const CommandContext& context,
     auto state = AskNode(context, args.at, &v1::ClusterService::Stub::DescribeNode,
                          v1::DescribeNodeRequest(), context.timeout);
     if (!state.ok()) {
-      is_somebody_silent = IsSilence(state.error());
+      is_somebody_silent = IsUnanswered(state.error());
       return state.error();
     }
     if (state->self().node_id() != node_id) {
@@ -114,7 +123,7 @@ Result<Newcomer> LookForNewcomer(const CommandContext& context,
     if (state.ok() && state->self().node_id() == node_id) {
       return Newcomer{endpoint, *std::move(state)};
     }
-    is_somebody_silent = is_somebody_silent || (!state.ok() && IsSilence(state.error()));
+    is_somebody_silent = is_somebody_silent || (!state.ok() && IsUnanswered(state.error()));
   }
   return Objection(
       Format("cannot find a controller with node id {0}. Start it on its empty disk (`kvorumd run "
@@ -126,8 +135,7 @@ Result<Newcomer> LookForNewcomer(const CommandContext& context,
 // listen while it starts, or while it switches from waiting for a cluster to serving.
 Result<Newcomer> FindNewcomer(const CommandContext& context,
                               const v1::DescribeQuorumResponse& quorum, const JoinArgs& args) {
-  const auto start = SteadyClock::now();
-  auto deadline = start + std::min(context.timeout / 2, kStartPatience);
+  const auto deadline = SteadyClock::now() + context.timeout;
   for (bool is_first = true;; is_first = false) {
     bool is_somebody_silent = false;
     Result<Newcomer> newcomer = LookForNewcomer(context, quorum, args, is_somebody_silent);
@@ -136,7 +144,6 @@ Result<Newcomer> FindNewcomer(const CommandContext& context,
       newcomer = Objection(
           Format("{} has not joined yet: {}", newcomer->endpoint, newcomer->state.advice()));
       is_somebody_silent = true;
-      deadline = start + context.timeout / 2;
     }
     const auto next = SteadyClock::now() + kLookPause;
     if (newcomer.ok() || !is_somebody_silent || next >= deadline) {
@@ -354,7 +361,7 @@ ExitCode ShowSteps(const CommandContext& context, const v1::DescribeQuorumRespon
 // resume after an interruption. The removal and the addition are separate changes, because
 // otherwise the old and new voter sets could have disjoint majorities.
 ExitCode ReplaceDisk(const CommandContext& context, const JoinArgs& args) {
-  const Result<v1::DescribeQuorumResponse> quorum = AskLeader(context);
+  const Result<v1::DescribeQuorumResponse> quorum = AwaitLeader(context);
   if (!quorum.ok()) {
     return context.Fail(quorum.error());
   }
@@ -397,7 +404,7 @@ ExitCode ReplaceDisk(const CommandContext& context, const JoinArgs& args) {
 
 ExitCode AddWaitingVoter(const CommandContext& context, const VoterArgs& voter,
                          const std::string& at) {
-  const Result<v1::DescribeQuorumResponse> quorum = AskLeader(context);
+  const Result<v1::DescribeQuorumResponse> quorum = AwaitLeader(context);
   if (!quorum.ok()) {
     return context.Fail(quorum.error());
   }

@@ -21,7 +21,6 @@ constexpr char kUnfenceEnable[] = "broker.unfence.enable";
 
 struct RestoreArgs {
   std::string file;
-  bool awaits_controllers = false;  // --if-needed
   bool trusts_backup = false;
   bool brokers_stopped = false;
   bool takes_over = false;
@@ -66,8 +65,7 @@ ExitCode Restore(const CommandContext& context, const RestoreArgs& args) {
               "brokers delete every topic that a backup lacks"
             : "this file is from `kvorumctl kafka import`; add --take-over");
   }
-  const Result<RestoreTarget> target =
-      FindRestoreTarget(context, *backup, args.trusts_backup, args.awaits_controllers);
+  const Result<RestoreTarget> target = FindRestoreTarget(context, *backup, args.trusts_backup);
   if (!target.ok()) {
     return context.Fail(target.error());
   }
@@ -190,7 +188,6 @@ void AddRestoreCommands(CLI::App& app, CommandContext& context) {
   // This runs after the subcommand's callback, and overrides its plain initialization.
   cluster->callback([&context, args, init] {
     if (!args->file.empty()) {
-      args->awaits_controllers = init->count("--if-needed") > 0;
       context.action = [&context, args] { return Restore(context, *args); };
     } else if (args->trusts_backup && init->parsed()) {
       context.action = [&context] {
