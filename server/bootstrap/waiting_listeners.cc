@@ -41,6 +41,7 @@ absl::Status WaitingListeners::Start(const ServerConfig& config,
        }},
       {"/metrics", [scrape](const auto&) { return scrape(); }}};
   pages["/voterz"] = pages["/readyz"];
+  pages["/stopz"] = pages["/livez"];
   if (HasHttpPage(config)) {
     AddPage(
         [this] {

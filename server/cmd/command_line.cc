@@ -86,15 +86,20 @@ CLI::App* AddConfigured(CLI::App& app, const std::string& name, const std::strin
   return command;
 }
 
-void AddCheck(CLI::App& app, ConfigFlags& flags, std::string& question, int& exit_code) {
-  const auto probe = [&question](const LoadedConfig& loaded) { return Probe(loaded, question); };
-  AddConfigured(app, "check", "Check the local controller through its http-listener", flags,
-                exit_code, probe)
-      ->add_option("question", question,
+void AddCheck(CLI::App& app, ConfigFlags& flags, ProbeOptions& options, int& exit_code) {
+  const auto probe = [&options](const LoadedConfig& loaded) { return Probe(loaded, options); };
+  CLI::App* check =
+      AddConfigured(app, "check", "Check the local controller through its http-listener", flags,
+                    exit_code, probe);
+  check
+      ->add_option("question", options.question,
                    "live: check that it is running; ready: check that it leads or reaches a leader "
-                   "and has caught up; voter: check that it is also a committed voter")
+                   "and has caught up; voter: check that it is also a committed voter; stop: check "
+                   "that a working quorum of three or more does not depend on it")
       ->required()
-      ->check(CLI::IsMember({"live", "ready", "voter"}));
+      ->check(CLI::IsMember({"live", "ready", "voter", "stop"}));
+  check->add_flag("--wait", options.waits,
+                  "Repeat the check until it succeeds or the controller does not answer");
 }
 
 struct DevFlags {
@@ -339,7 +344,7 @@ int WithCommands(const std::function<void(CLI::App& app, int& exit_code)>& parse
   DevFlags dev_flags;
   ConfigFlags config_flags;
   ConfigFlags check_flags;
-  std::string question;
+  ProbeOptions probe;
   FormatFlags format_flags;
   DumpOptions dump_options;
   VerifyOptions verify_options;
@@ -361,7 +366,7 @@ int WithCommands(const std::function<void(CLI::App& app, int& exit_code)>& parse
   AddKafka(app, kafka_file_options, export_options, exit_code);
   AddConfigured(app, "config", "Print every setting, its value and where it came from",
                 config_flags, exit_code, PrintConfig);
-  AddCheck(app, check_flags, question, exit_code);
+  AddCheck(app, check_flags, probe, exit_code);
   app.set_version_flag("--version", client::cli::VersionLine("kvorumd " KVORUM_VERSION),
                        "Print the version and exit");
   app.add_subcommand("version", "Print the version")->callback([] {

@@ -8,23 +8,42 @@
 #include "absl/strings/ascii.h"
 #include "server/base/exit_codes.h"
 #include "server/cmd/print.h"
+#include "server/cmd/signal_waiter.h"
 
 namespace kvorum {
 namespace {
 
 // Long enough for a busy machine, and shorter than the timeout of the probe that runs this process.
 constexpr std::chrono::seconds kAnswerTimeout{4};
+constexpr std::chrono::milliseconds kProbeInterval{500};
 
 constexpr int kHttpOk = 200;
+constexpr int kHttpUnavailable = 503;
 
 int Fail(const std::string& message) {
   PrintError(message);
   return kExitUnwell;
 }
 
+// Repeats the request while its status is 503, or until a signal arrives. Returns the last result.
+httplib::Result GetUntilAvailable(httplib::Client& client, const std::string& path) {
+  const SignalWaiter signals(kAnswerTimeout);
+  std::string shown;
+  while (true) {
+    httplib::Result answer = client.Get(path);
+    if (!answer || answer->status != kHttpUnavailable || signals.WaitFor(kProbeInterval) != 0) {
+      return answer;
+    }
+    if (answer->body != shown) {
+      shown = answer->body;
+      PrintError("waiting: " + std::string(absl::StripTrailingAsciiWhitespace(shown)));
+    }
+  }
+}
+
 }  // namespace
 
-int Probe(const LoadedConfig& loaded, const std::string& question) {
+int Probe(const LoadedConfig& loaded, const ProbeOptions& options) {
   if (!loaded.config.http_listener.has_value()) {
     return Fail("http-listener is off, so the controller cannot be checked; set http-listener");
   }
@@ -35,7 +54,8 @@ int Probe(const LoadedConfig& loaded, const std::string& question) {
   httplib::Client client(listener.host, listener.port);
   client.set_connection_timeout(kAnswerTimeout);
   client.set_read_timeout(kAnswerTimeout);
-  const httplib::Result answer = client.Get(fmt::format("/{}z", question).c_str());
+  const std::string path = fmt::format("/{}z", options.question);
+  const httplib::Result answer = options.waits ? GetUntilAvailable(client, path) : client.Get(path);
   if (!answer) {
     return Fail(fmt::format("no answer from the http-listener {}: {}", listener.ToString(),
                             httplib::to_string(answer.error())));

@@ -13,6 +13,7 @@
 #include "server/admin/inventory_pages.h"
 #include "server/admin/page.h"
 #include "server/admin/scrape.h"
+#include "server/admin/stop_check.h"
 #include "server/base/errors.h"
 #include "server/base/exit_codes.h"
 #include "server/base/log.h"
@@ -394,6 +395,10 @@ absl::Status Daemon::ListenForHttp() {
                     ? HttpEndpoint::Answer{.body = "ok\n"}
                     : HttpEndpoint::Answer{.status = 503,
                                            .body = "not a voter of a working quorum\n"};
+       }},
+      {"/stopz",
+       [this](const auto&) {
+         return AnswerStopCheck(overview_, properties_.directory_id.ToString());
        }},
       {"/metrics", [this](const auto&) { return Scrape(); }}};
   if (HasHttpPage(config_)) {
