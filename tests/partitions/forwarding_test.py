@@ -78,6 +78,13 @@ class ForwardingTest(unittest.TestCase):
         refusal = self.refusal(self.connect(self.follower), Methods.heartbeat, [("kvorum-forward", "1")], broker_id=5)
         self.assertEqual(vars(refusal), vars(self.refusal(self.connect(self.leader), Methods.heartbeat, broker_id=5)))
 
+    def test_a_read_gets_the_leaders_answer_on_request(self):
+        self.start(secure=True)
+        follower = self.connect(self.follower, "admin")
+        for method in (Methods.describe_quorum, Methods.list_topics):
+            for value, node in (("1", self.follower), ("always", self.leader)):
+                self.assertEqual(call(follower, method, [("kvorum-forward", value)]).header.node_id, node)
+
     def test_a_call_that_reached_a_dying_leader_has_an_unknown_outcome(self):
         self.check_unknown_outcome(lambda leader: leader.kill())
 

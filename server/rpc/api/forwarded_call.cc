@@ -40,6 +40,10 @@ bool AsksForForwarding(const grpc::CallbackServerContext& original) {
   return !HeaderOfCall(original, kOptInHeader).empty();
 }
 
+bool AsksForLeader(const grpc::CallbackServerContext& original) {
+  return HeaderOfCall(original, kOptInHeader) == "always";
+}
+
 void DescribeOrigin(const Security& security, const grpc::CallbackServerContext& original,
                     Duration delay, grpc::ClientContext& forwarded) {
   const Evidence evidence = EvidenceOf(original);

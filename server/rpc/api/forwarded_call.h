@@ -17,10 +17,11 @@ namespace kvorum::rpc {
 #define KVORUM_FORWARDED_PACKAGE "/kvorum.forwarded.v1."
 
 // The calls of a broker's session are forwarded only if the caller asks, because the broker then
-// stays on the follower, and its HoldSession call never reaches the leader.
+// stays on the follower, and its HoldSession call never reaches the leader. DescribeQuorum is never
+// refused, so only AsksForLeader forwards it.
 template <typename Request>
 concept IsForwardableOnRequest =
-    IsBrokerCommand<Request> ||
+    IsBrokerCommand<Request> || std::is_same_v<Request, v1::DescribeQuorumRequest> ||
     std::is_constructible_v<controller::BrokerReport, std::in_place_type_t<Request>>;
 
 template <typename Request>
@@ -38,6 +39,9 @@ bool CanForward(const Security& security, const grpc::CallbackServerContext& ori
 
 // Returns true if the caller has said that it cannot reach the leader.
 bool AsksForForwarding(const grpc::CallbackServerContext& original);
+
+// Returns true if the caller wants the leader's answer to a read that this node could serve.
+bool AsksForLeader(const grpc::CallbackServerContext& original);
 
 // Adds the caller of `original`, and the time that the call has spent here, to `forwarded`.
 void DescribeOrigin(const Security& security, const grpc::CallbackServerContext& original,

@@ -102,6 +102,10 @@ class UnaryCalls {
     reactor->Hold(std::move(admission->lease), known->cancellation);
     reply.lease = &reactor->lease();
     reply.may_refuse = admission->changes_nothing;
+    if (reply.retained != nullptr && AsksForLeader(*context)) {
+      reply(MakeError(ErrorReason::NOT_CONTROLLER, "this controller cannot reach a leader"));
+      return reactor;
+    }
     auto replier = WithSecurity<typename Kind::Reply>(reply, known->caller);
     Enqueue(runner_, kind, admission->lane, reply.meter, std::move(request), *std::move(known),
             std::move(replier));
