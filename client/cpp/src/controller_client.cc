@@ -130,7 +130,9 @@ Attempt Pipelined(WritePipeline& pipeline, const Request& request, Response& res
       v1::PipelinedResult result;
       *(write.*in_write)() = request;
       const TimePoint deadline = FromGrpcTime(context.raw_deadline());
-      if (const auto status = pipeline.Write(channel, std::move(write), deadline, result)) {
+      const auto status = pipeline.Write(channel, std::move(write), deadline, result);
+      // A follower forwards only separate calls.
+      if (status && (status->ok() || ParseStatus(*status).reason != v1::NOT_CONTROLLER)) {
         response = std::move(*(result.*in_result)());
         return *status;
       }
@@ -171,6 +173,7 @@ Result<Response> ControllerClient::Call(grpc::Status (Stub::*method)(grpc::Clien
   plan.kind = kind;
   plan.deadline = TimePoint::Steady::now() + call.timeout.value_or(options_.timeout);
   plan.pinned_endpoint = call.endpoint;
+  plan.prefers_leader = call.prefers_leader;
   if constexpr (HasRequestId<Request>) {
     if (kind == CallKind::kWrite && !request.options().validate_only()) {
       plan.kind = CallKind::kOnce;

@@ -109,14 +109,9 @@ void Endpoints::FollowLeader(const std::string& endpoint) {
   leader_ = endpoint;
 }
 
-void Endpoints::OnLeaderMissed() {
-  const std::lock_guard<std::mutex> lock(mutex_);
-  has_missed_leader_ = true;
-}
-
-bool Endpoints::NeedsForwarding() const {
-  const std::lock_guard<std::mutex> lock(mutex_);
-  return has_missed_leader_ && !has_reached_other_ && Candidates().size() == 1;
+bool Endpoints::IsOutOfReach(const std::string& endpoint) const {
+  return endpoint.empty() ||
+         (channels_.IsFailing(endpoint) && std::ranges::count(Candidates(), endpoint) == 0);
 }
 
 void Endpoints::ConfirmLeader(const std::string& endpoint) {
@@ -157,7 +152,6 @@ void Endpoints::OnAnswer(const std::string& endpoint, int32_t node_id) {
     members_->RefreshIfDue();
   }
   const std::lock_guard<std::mutex> lock(mutex_);
-  has_reached_other_ = has_reached_other_ || configured_.empty() || endpoint != configured_.front();
   if (nodes_.size() >= 2 * kMaxEndpoints && !nodes_.contains(endpoint)) {
     nodes_.clear();  // hints named them; who matters is met again
   }

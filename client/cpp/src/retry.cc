@@ -52,7 +52,8 @@ class CallLoop {
         backoff_(kInitialBackoff, kMaxBackoff, RandomSeed()),
         last_retry_(plan.deadline - std::min(kRetryReserve, (plan.deadline - Clock::now()) / 10)),
         free_moves_(MaxFreeMoves()),
-        first_lost_(plan.first_attempt) {}
+        first_lost_(plan.first_attempt),
+        forwards_(plan.pinned_endpoint.empty() && endpoints.Candidates().size() == 1) {}
 
   Result<std::string> Run() {
     while (true) {
@@ -94,9 +95,6 @@ class CallLoop {
         plan_.pinned_endpoint.empty() ? endpoints_.ConnectInTurn(endpoint, plan_.deadline)
                                       : endpoints_.Connect(endpoint, plan_.deadline);
     if (channel == nullptr) {
-      if (plan_.pinned_endpoint.empty() && endpoints_.configured() != std::vector{endpoint}) {
-        endpoints_.OnLeaderMissed();
-      }
       return endpoints_.NotConnected(endpoint);
     }
     const TimePoint start = Clock::now();
@@ -141,8 +139,11 @@ class CallLoop {
   grpc::Status Send(const std::shared_ptr<grpc::Channel>& channel, TimePoint end) {
     grpc::ClientContext context;
     context.set_deadline(ToGrpcTime(end));
-    const bool forwards = plan_.pinned_endpoint.empty() && endpoints_.NeedsForwarding();
-    context.AddMetadata(forwards ? "kvorum-forward" : "kvorum-no-forward", "1");
+    if (plan_.prefers_leader) {
+      context.AddMetadata("kvorum-forward", "always");
+    } else {
+      context.AddMetadata(forwards_ ? "kvorum-forward" : "kvorum-no-forward", "1");
+    }
     const CallTimer::Limit limit(endpoints_.call_timer(), context, end + kGrace);
     const grpc::Status status = attempt_(channel, context);
     return !status.ok() && limit.is_over()
@@ -166,8 +167,13 @@ class CallLoop {
   }
 
   void Steer(const std::string& endpoint, const CallError& error) {
-    endpoints_.Avoid(endpoint);
     const std::string leader = endpoints_.Locate(error.leader_id, error.leader_endpoint);
+    if (error.reason == v1::NOT_CONTROLLER && error.leader_id >= 0 && !forwards_ &&
+        (leader == endpoint || endpoints_.IsOutOfReach(leader))) {
+      forwards_ = true;
+      return;
+    }
+    endpoints_.Avoid(endpoint);
     if (!leader.empty() && leader != endpoint) {
       endpoints_.FollowLeader(leader);
       endpoints_.channels().OnElected(leader, error.leader_epoch);
@@ -176,7 +182,6 @@ class CallLoop {
     if (error.leader_id >= 0 && is_lost && endpoints_.configured().size() == 1) {
       // All controllers may be behind one name, which another connection leads to another of them.
       endpoints_.channels().Renew(endpoint);
-      endpoints_.OnLeaderMissed();
     }
   }
 
@@ -204,6 +209,7 @@ class CallLoop {
   const TimePoint last_retry_;  // no retry starts later
   size_t free_moves_;
   std::optional<TimePoint> first_lost_;  // the start of the first attempt with an unknown outcome
+  bool forwards_;                        // no other address leads to the leader
   int ages_sent_ = 0;
   int attempt_count_ = 0;
   bool got_lost_ = false;  // an attempt may have been carried out

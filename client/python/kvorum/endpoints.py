@@ -68,8 +68,6 @@ class Endpoints:
         self._places = {endpoint: _Place(OutageLog(f"connect to {endpoint}")) for endpoint in self.configured}
         self._turn = 0
         self.leader = ""
-        self._has_missed_leader = False
-        self._has_reached_other = False  # an address that is not configured
         self._discovers_members = discovers_members
         self._members = MemberFinder(self.configured, self.connect, lambda endpoint: setattr(self, "leader", endpoint))
         self.loop = Loop()
@@ -82,12 +80,14 @@ class Endpoints:
         return self.leader or self.in_turn(self._turn)
 
     @property
-    def needs_forwarding(self) -> bool:
-        """Whether only the one configured endpoint is reachable, as behind a proxy."""
-        return self._has_missed_leader and not self._has_reached_other and len(self._members.candidates) == 1
+    def has_one_address(self) -> bool:
+        return len(self._members.candidates) == 1
+
+    def is_out_of_reach(self, endpoint: str) -> bool:
+        """Whether `endpoint` is empty, or is only an advertised address and has failed to connect."""
+        return not endpoint or (self._place(endpoint).is_failing and endpoint not in self._members.candidates)
 
     def avoid(self, endpoint: str) -> None:
-        self._has_missed_leader |= endpoint not in self.configured
         if self.leader == endpoint:
             self.leader = ""
         if self.in_turn(self._turn) == endpoint:
@@ -97,7 +97,6 @@ class Endpoints:
         if self._discovers_members:
             self._members.refresh_if_due()
         place = self._place(endpoint)
-        self._has_reached_other |= endpoint not in self.configured
         if node_id >= 0 or place.node_id is None:
             place.node_id = node_id
 
@@ -115,10 +114,9 @@ class Endpoints:
         unmet = [name for name in self.configured
                  if self._places[name].node_id is None and not self._places[name].is_failing]
         found = next(iter(known + sorted(unmet, key=lambda name: name != advertised)), advertised)
-        if len(self.configured) == 1 and (found in ("", endpoint) or self._place(found).is_failing):
+        if self.has_one_address and (found in ("", endpoint) or self._place(found).is_failing):
             # behind a load balancer, a new connection may reach another node
             self._disconnect(self._place(endpoint))
-            self._has_missed_leader = True
         return "" if found == endpoint else found
 
     async def connect(self, endpoint: str, deadline: float, is_only_choice: bool = False) -> Connection:

@@ -87,22 +87,22 @@ async def run_call(endpoints: Endpoints, plan: Plan) -> tuple[str, bytes]:
     moves = 0
     got_lost = False  # an attempt of a write may have been executed
     age = RetryAge(plan)
+    forwards = endpoints.has_one_address and not plan.pinned
     last_retry = plan.deadline - min(RETRY_RESERVE_S, (plan.deadline - time.monotonic()) / 10)
     while True:
         endpoint, start = plan.pinned or endpoints.preferred(), time.monotonic()
         try:
-            return endpoint, await _attempt(endpoints, endpoint, plan, age)
+            return endpoint, await _attempt(endpoints, endpoint, plan, age, forwards)
         except CallError as failure:
             error = failure
         if error.outcome == "unknown":
             age.note_lost(start)
         got_lost |= error.outcome == "unknown" and plan.kind in (Kind.ONCE, Kind.WRITE)
-        goes_on = may_retry(error, plan.kind) and not plan.pinned
-        if goes_on or not error.reason:
-            endpoints.avoid(endpoint)
-        if not goes_on:
+        if plan.pinned or not may_retry(error, plan.kind):
+            if not error.reason:
+                endpoints.avoid(endpoint)
             break
-        endpoints.leader = endpoints.leader_named_by(endpoint, error) or endpoints.leader
+        forwards = _steer(endpoints, endpoint, error, forwards)
         # Switch endpoints without a pause for one round, and then back off.
         moves, pause = moves + 1, 0.0
         if error.retry == "same_node" or moves > max(len(endpoints.configured), 2):
@@ -125,9 +125,20 @@ async def run_call(endpoints: Endpoints, plan: Plan) -> tuple[str, bytes]:
     raise error
 
 
-async def _attempt(endpoints: Endpoints, endpoint: str, plan: Plan, age: RetryAge) -> bytes:
+def _steer(endpoints: Endpoints, endpoint: str, error: CallError, forwards: bool) -> bool:
+    """Chooses the endpoint of the next attempt. Returns whether a follower should forward it."""
+    leader = endpoints.leader_named_by(endpoint, error)
+    names_leader = error.reason == "NOT_CONTROLLER" and error.number("leader_id") >= 0
+    if names_leader and not forwards and endpoints.is_out_of_reach(leader):
+        return True
+    endpoints.avoid(endpoint)
+    endpoints.leader = leader or endpoints.leader
+    return forwards
+
+
+async def _attempt(endpoints: Endpoints, endpoint: str, plan: Plan, age: RetryAge, forwards: bool) -> bytes:
     connection = await endpoints.connect(endpoint, plan.deadline, is_only_choice=bool(plan.pinned))
-    call = functools.partial(connection.call, plan.path, forwards=endpoints.needs_forwarding and not plan.pinned)
+    call = functools.partial(connection.call, plan.path, forwards=forwards)
     if plan.kind is Kind.WRITE:  # a dead connection must not use up its only attempt
         await connection.probe(min(plan.deadline, time.monotonic() + MAX_CONNECT_S))
         return await call(plan.request, plan.deadline)

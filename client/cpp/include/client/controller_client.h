@@ -51,6 +51,8 @@ struct CallOptions {
   std::string endpoint;  // set: ask this node only, once, wherever the leader is
   // How long one controller may take before another is tried. Absent: the default of the method.
   std::optional<std::chrono::milliseconds> attempt_timeout = std::nullopt;
+  // Asks a follower to forward a read that it could answer. It still answers if forwarding is off.
+  bool prefers_leader = false;
 };
 
 // Typed blocking calls to the active controller: finds it, follows it, and sends again what is

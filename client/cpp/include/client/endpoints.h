@@ -57,8 +57,6 @@ class Endpoints {
   std::string Next();
   // Somebody says that `endpoint` leads.
   void FollowLeader(const std::string& endpoint);
-  // A follower has named a leader that cannot be reached.
-  void OnLeaderMissed();
   // `endpoint` answered as the leader: callers that pause go on.
   void ConfirmLeader(const std::string& endpoint);
   // `endpoint` did not serve: it's no longer taken for the leader, and the turn passes on.
@@ -71,9 +69,9 @@ class Endpoints {
   // then where nobody has answered yet, of what is configured; then `advertised`. Empty: nowhere.
   std::string Locate(int32_t node_id, const std::string& advertised) const;
 
-  // Returns true if followers must forward this client's calls, as behind a proxy: it has one
-  // configured endpoint, has tried a leader's own address, and no other address has ever answered.
-  bool NeedsForwarding() const;
+  // Returns true if `endpoint` is empty, or is only an advertised address and has failed to
+  // connect.
+  bool IsOutOfReach(const std::string& endpoint) const;
 
   // Waits until `time`, or until another caller finds the leader.
   void Pause(TimePoint time);
@@ -99,8 +97,6 @@ class Endpoints {
   std::string confirmed_leader_;  // by its own answer, and has not failed since
   uint64_t confirmation_count_ = 0;
   size_t turn_ = 0;
-  bool has_missed_leader_ = false;
-  bool has_reached_other_ = false;  // an address other than the first configured one
   std::chrono::milliseconds connect_slice_ = kConnectSlice;
   size_t failures_in_turn_ = 0;           // since one connected, or since the slice was doubled
   bool was_cut_short_ = false;            // one of them might have connected later

@@ -67,6 +67,7 @@ struct CallPlan {
   std::function<void(std::optional<std::chrono::milliseconds>)> set_first_attempt_age = nullptr;
   // When the application itself sent an earlier attempt, if it did.
   std::optional<TimePoint> first_attempt = std::nullopt;
+  bool prefers_leader = false;  // see CallOptions
 };
 
 using Attempt =

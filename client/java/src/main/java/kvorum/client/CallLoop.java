@@ -42,10 +42,12 @@ final class CallLoop {
   private boolean mayBeExecuted;
   private Long firstLostMillis; // when the first attempt with an unknown outcome began
   private int agesSent;
+  private boolean forwards; // no other address leads to the leader
 
   CallLoop(Endpoints endpoints, Plan plan) {
     this.endpoints = endpoints;
     this.plan = plan;
+    forwards = plan.pinned().isEmpty() && endpoints.hasOneAddress();
     long tenth = plan.deadline().timeRemaining(TimeUnit.MILLISECONDS) / 10;
     lastRetry =
         plan.deadline().offset(-Math.min(RETRY_RESERVE_MILLIS, tenth), TimeUnit.MILLISECONDS);
@@ -131,7 +133,6 @@ final class CallLoop {
 
   private <Q, R> R send(ManagedChannel channel, MethodDescriptor<Q, R> method, Q request) {
     Deadline end = plan.deadline().minimum(Times.after(plan.attemptTimeout()));
-    boolean forwards = plan.pinned().isEmpty() && endpoints.needsForwarding();
     var headers = new Metadata();
     headers.put(Metadata.Key.of(forwards ? "kvorum-forward" : "kvorum-no-forward",
         Metadata.ASCII_STRING_MARSHALLER), "1");
@@ -154,13 +155,15 @@ final class CallLoop {
   }
 
   private void steer(String endpoint, ManagedChannel channel, KvorumException error) {
-    endpoints.avoid(endpoint);
     String leader = endpoints.leaderNamedBy(endpoint, error);
+    if (error.reason() == ErrorReason.NOT_CONTROLLER && error.nodeId("leader_id") >= 0 && !forwards
+        && (leader.equals(endpoint) || endpoints.isOutOfReach(leader))) {
+      forwards = true;
+      return;
+    }
+    endpoints.avoid(endpoint);
     if (!leader.isEmpty() && !leader.equals(endpoint)) {
       endpoints.followLeader(leader);
-    } else if (error.nodeId("leader_id") >= 0
-        || channel == null && !endpoints.configured().contains(endpoint)) {
-      endpoints.noteMissedLeader();
     }
     // A NAT may have forgotten a silent connection. Behind one name for all controllers, a new
     // connection may reach another of them.

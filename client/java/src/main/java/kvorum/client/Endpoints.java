@@ -35,8 +35,6 @@ public final class Endpoints implements AutoCloseable {
   private boolean discoversMembers = true;
   private String leader = "";
   private int turn;
-  private boolean hasMissedLeader;
-  private boolean hasReachedOther; // an address that is not configured
 
   private Endpoints(String text, TlsOptions tls) {
     // An env file leaves quotes and line ends in a variable.
@@ -145,14 +143,14 @@ public final class Endpoints implements AutoCloseable {
     leader = endpoint;
   }
 
-  /** Records that a follower has named a leader that cannot be reached. */
-  synchronized void noteMissedLeader() {
-    hasMissedLeader = true;
+  boolean hasOneAddress() {
+    return members.candidates().size() == 1;
   }
 
-  /** Returns true if only the one configured endpoint is reachable, as behind a proxy. */
-  synchronized boolean needsForwarding() {
-    return hasMissedLeader && !hasReachedOther && members.candidates().size() == 1;
+  /** Returns true if it is empty, or is only an advertised address and has failed to connect. */
+  synchronized boolean isOutOfReach(String endpoint) {
+    return endpoint.isEmpty()
+        || Objects.equals(nodes.get(endpoint), NOBODY) && !members.candidates().contains(endpoint);
   }
 
   synchronized void avoid(String endpoint) {
@@ -169,7 +167,6 @@ public final class Endpoints implements AutoCloseable {
       nodes.keySet().retainAll(configured);
     }
     nodes.put(endpoint, nodeId);
-    hasReachedOther |= nodeId != NOBODY && !configured.contains(endpoint);
     if (discoversMembers && nodeId != NOBODY) {
       members.refreshIfDue();
     }
