@@ -42,11 +42,14 @@ void DescribeWaiting(const CommandContext& context, ControllerReply& reply) {
   }
 }
 
-ControllerReply AskController(const CommandContext& context, const std::string& endpoint) {
+ControllerReply AskController(const CommandContext& context, const std::string& endpoint,
+                              bool prefers_leader = false) {
   ControllerReply word;
   word.endpoint = endpoint;
   const Result<v1::DescribeQuorumResponse> answer =
-      context.client->DescribeQuorum({}, {std::min(context.timeout, kNodeTimeout), endpoint});
+      context.client->DescribeQuorum({}, {.timeout = std::min(context.timeout, kNodeTimeout),
+                                          .endpoint = endpoint,
+                                          .prefers_leader = prefers_leader});
   if (answer.ok()) {
     word.answer = *answer;
     return word;
@@ -95,6 +98,45 @@ std::vector<std::string> NamedButNotAsked(const std::vector<ControllerReply>& wo
     }
   }
   return endpoints;
+}
+
+// Adds the leader's answer, relayed by a follower, if the leader has not answered directly.
+void AskThroughFollower(const CommandContext& context, std::vector<ControllerReply>& words) {
+  std::set<int32_t> answered;
+  for (const ControllerReply& word : words) {
+    if (word.answer.has_value()) {
+      if (word.answer->active_controller()) {
+        return;
+      }
+      answered.insert(word.answer->header().node_id());
+    }
+  }
+  const auto follower = std::ranges::find_if(words, [](const ControllerReply& word) {
+    return word.answer.has_value() && word.answer->header().leader_id() >= 0;
+  });
+  if (follower == words.end()) {
+    return;
+  }
+  ControllerReply relayed = AskController(context, follower->endpoint, /*prefers_leader=*/true);
+  if (relayed.answer.has_value() && !answered.contains(relayed.answer->header().node_id())) {
+    relayed.is_forwarded = true;
+    words.push_back(std::move(relayed));
+  }
+}
+
+// Returns true if there is a leader, and no voter's advertised address was given or has answered.
+bool IsBehindProxy(const CommandContext& context, const QuorumReport& report) {
+  const std::vector<std::string>& given = context.endpoints->configured();
+  std::set<std::string> used(given.begin(), given.end());
+  for (const ControllerReply& word : report.controllers()) {
+    if (word.answer.has_value()) {
+      used.insert(word.endpoint);
+    }
+  }
+  return report.leader() != nullptr &&
+         std::ranges::none_of(report.leader()->voters(), [&](const v1::ReplicaStatus& voter) {
+           return used.contains(voter.client_endpoint());
+         });
 }
 
 std::string ControllerEndpointOf(const v1::ReplicaStatus& voter) {
@@ -196,7 +238,10 @@ void Settle(const CommandContext& context, std::chrono::steady_clock::time_point
         [&](const auto& word) { return word.answer && &*word.answer == report.leader(); });
     context.endpoints->Pause(steady_clock::now() + kSettleInterval);
     asked_at = steady_clock::now();
-    report.Replace(AskController(context, leader->endpoint));
+    ControllerReply newer = AskController(context, leader->endpoint,
+                                          leader->is_forwarded || IsBehindProxy(context, report));
+    newer.is_forwarded = leader->is_forwarded;
+    report.Replace(newer);
     if (asked_at >= deadline) {
       return;
     }
@@ -233,7 +278,26 @@ void QuorumReport::Add(std::vector<ControllerReply> controllers) {
 void QuorumReport::Replace(const ControllerReply& word) {
   std::replace_if(
       controllers_.begin(), controllers_.end(),
-      [&](const ControllerReply& old) { return old.endpoint == word.endpoint; }, word);
+      [&](const ControllerReply& old) {
+        return old.endpoint == word.endpoint && old.is_forwarded == word.is_forwarded;
+      },
+      word);
+  Add({});
+}
+
+void QuorumReport::TrustLeader() {
+  const auto conditions = health::ClassifyVoters(*leader_);
+  std::set<std::string> hidden;
+  for (const v1::ReplicaStatus& voter : leader_->voters()) {
+    if (conditions.at(voter.node_id()) == health::VoterCondition::kOk) {
+      hidden.insert(voter.client_endpoint());
+      const ControllerReply* word = Find(voter);
+      hidden_count_ += word != nullptr && word->answer.has_value() ? 0 : 1;
+    }
+  }
+  std::erase_if(controllers_, [&](const ControllerReply& word) {
+    return !word.answer.has_value() && hidden.contains(word.endpoint);
+  });
   Add({});
 }
 
@@ -260,7 +324,7 @@ std::string QuorumReport::Health() const {
   if (exit_code() != ExitCode::kOk) {
     return newest_ == nullptr ? "unreachable" : "unhealthy";
   }
-  const bool all_answer = answer_count() >= leader_->voters_size() &&
+  const bool all_answer = answer_count() + hidden_count_ >= leader_->voters_size() &&
                           answer_count() == static_cast<int>(controllers_.size());
   return all_answer ? Assess().quorum().state() : health::kDegraded;
 }
@@ -296,12 +360,18 @@ QuorumReport AskControllers(const CommandContext& context) {
     for (ControllerReply& word : AskAtOnce(context, next)) {
       words.push_back(std::move(word));
     }
+    if (NamedButNotAsked(words).empty()) {
+      AskThroughFollower(context, words);
+    }
     next = NamedButNotAsked(words);
   }
   RemoveRepeated(words);
   QuorumReport report(std::move(words));
   report.Add(LookForTheRest(report));
   Settle(context, began, report);
+  if (IsBehindProxy(context, report)) {
+    report.TrustLeader();
+  }
   return report;
 }
 

@@ -25,6 +25,8 @@ struct ControllerReply {
   // These are set only with `is_empty`.
   bool is_moving = false;    // it runs in KRaft's directory, and `problem` says what it waits for
   bool has_brokers = false;  // Kafka brokers that have metadata fetch from it
+
+  bool is_forwarded = false;  // a follower at `endpoint` has relayed the leader's answer
 };
 
 // The answers of all reachable controllers. Only the active controller with the highest epoch is
@@ -37,6 +39,10 @@ class QuorumReport {
   void Add(std::vector<ControllerReply> controllers);
   // Replaces the result for the same endpoint with a newer one.
   void Replace(const ControllerReply& word);
+  // Relies on the leader's view of the healthy voters whose advertised addresses do not answer.
+  void TrustLeader();
+  // Returns the number of those voters, except any that have answered at another address.
+  int hidden_count() const { return hidden_count_; }
 
   const std::vector<ControllerReply>& controllers() const { return controllers_; }
   int answer_count() const;
@@ -58,6 +64,7 @@ class QuorumReport {
   std::vector<ControllerReply> controllers_;
   const v1::DescribeQuorumResponse* leader_ = nullptr;  // both point into controllers_
   const v1::DescribeQuorumResponse* newest_ = nullptr;
+  int hidden_count_ = 0;
 };
 
 // Asks only `endpoints`, in parallel.
@@ -65,7 +72,8 @@ std::vector<ControllerReply> AskAtOnce(const CommandContext& context,
                                        const std::vector<std::string>& endpoints);
 
 // Asks the given endpoints, and then any other voters that the answers mention. The requests of
-// each round run in parallel, so that an unresponsive controller cannot hide the others.
+// each round run in parallel, so that an unresponsive controller cannot hide the others. If the
+// leader is unreachable from here, a follower relays its answer.
 QuorumReport AskControllers(const CommandContext& context);
 
 // Returns the states, the fault tolerance, and each problem with its fix, on one line.

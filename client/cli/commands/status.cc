@@ -100,13 +100,19 @@ void PrintTable(const CommandContext& context, const QuorumReport& report) {
     const v1::DescribeQuorumResponse& answer = *word.answer;
     table.Add(
         {fmt::format("{}{}", answer.header().node_id(), &answer == report.leader() ? "*" : ""),
-         word.endpoint, answer.role(), CountText(answer.header().leader_epoch()),
-         CountText(answer.header().leader_id()), CountText(answer.high_watermark()),
-         CountText(answer.header().applied().offset()), CountText(answer.log_end_offset()),
-         SecurityText(answer.security()), GenerationProblem(report, answer.header())});
+         (word.is_forwarded ? "via " : "") + word.endpoint, answer.role(),
+         CountText(answer.header().leader_epoch()), CountText(answer.header().leader_id()),
+         CountText(answer.high_watermark()), CountText(answer.header().applied().offset()),
+         CountText(answer.log_end_offset()), SecurityText(answer.security()),
+         GenerationProblem(report, answer.header())});
   }
   context.out << HealthText(report) << "\n";
   table.Print(context.out);
+  if (report.hidden_count() > 0) {
+    context.out << fmt::format(
+        "Voters that are unreachable from here, but healthy in the leader's view: {}\n",
+        report.hidden_count());
+  }
   PrintWarnings(context, report);
 }
 

@@ -210,21 +210,22 @@ ExitCode List(const CommandContext& context, const TopicArgs& args) {
 }
 
 // Only the leader knows whether a claimed partition is open, so it is asked if it is reachable.
+// `call` then directs the later pages there too.
 Result<v1::GetTopicResponse> GetTopicWithStates(const CommandContext& context,
-                                                const v1::GetTopicRequest& request) {
-  Result<v1::GetTopicResponse> answer = context.client->GetTopic(request);
-  if (!answer.ok() || !answer->topic().exclusive() || !request.page().page_token().empty() ||
-      answer->header().node_id() == answer->header().leader_id()) {
+                                                const v1::GetTopicRequest& request,
+                                                CallOptions& call) {
+  Result<v1::GetTopicResponse> answer = context.client->GetTopic(request, call);
+  if (!answer.ok() || !answer->topic().exclusive() || !request.page().page_token().empty()) {
     return answer;
   }
-  v1::ListBrokersRequest redirected;  // makes the client move to the leader
-  redirected.mutable_page()->set_page_size(1);
-  const bool has_moved =
-      context.client->ListBrokers(redirected, {.timeout = std::chrono::seconds(3)}).ok();
-  return has_moved ? context.client->GetTopic(request) : answer;
+  Result<v1::GetTopicResponse> of_leader = context.client->GetTopic(
+      request, {.timeout = std::chrono::seconds(3), .prefers_leader = true});
+  call.prefers_leader = of_leader.ok();
+  return of_leader.ok() ? of_leader : answer;
 }
 
 ExitCode Get(const CommandContext& context, const TopicArgs& args) {
+  CallOptions call;
   const Result<v1::GetTopicResponse> answer = CollectPages<v1::GetTopicResponse>(
       args.limit,
       [&](const v1::PageRequest& page) {
@@ -235,7 +236,7 @@ ExitCode Get(const CommandContext& context, const TopicArgs& args) {
           request.mutable_topic()->set_topic_id(FromKafkaId(args.ids.front()));
         }
         *request.mutable_page() = page;
-        return GetTopicWithStates(context, request);
+        return GetTopicWithStates(context, request, call);
       },
       [](v1::GetTopicResponse& all, const v1::GetTopicResponse& page) {
         *all.mutable_topic() = page.topic();
