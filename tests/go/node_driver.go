@@ -14,11 +14,46 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/credentials/insecure"
 
 	kvorum "kvorum.invalid/kvorum.git/client/go"
+	v1 "kvorum.invalid/kvorum.git/client/go/kvorumv1"
 )
 
+// entries runs the commands that use no node.
+type entries struct {
+	client *kvorum.Client
+	ttl    time.Duration
+	stub   v1.EntryServiceClient
+	lock   *kvorum.Lock
+}
+
+func (e *entries) run(words []string) (err error) {
+	ctx, cancel := context.WithTimeout(context.Background(), e.ttl)
+	defer cancel()
+	switch {
+	case words[0] == "lock":
+		e.lock, err = e.client.Lock(ctx, words[1]+"-lock", nil, kvorum.SessionConfig{TTL: e.ttl})
+		go func() {
+			for event := range e.client.Watch(context.Background(), words[1]) {
+				if event.Type == kvorum.EventPut {
+					fmt.Println("saw", string(event.Value))
+				}
+			}
+		}()
+	case words[0] == "put":
+		_, err = e.client.Put(ctx, words[1], []byte(words[2]), kvorum.If(e.lock.Guard()))
+	case words[1] == "library":
+		_, err = e.client.Put(ctx, "timed", nil)
+	default:
+		_, err = e.stub.Put(ctx, &v1.PutEntryRequest{Key: "timed"})
+	}
+	return err
+}
+
 type driver struct {
+	entries  entries
 	node     *kvorum.Node
 	router   func() (*kvorum.Router, error)
 	traits   string
@@ -93,6 +128,10 @@ func (d *driver) handle(ctx context.Context, shard *kvorum.Shard) error {
 
 func (d *driver) answer(words []string) (result []any) {
 	switch words[0] {
+	case "lock", "put", "time":
+		start := monotonic()
+		check(d.entries.run(words))
+		return []any{monotonic() - start}
 	case "owned":
 		result = append(result, monotonic())
 		for partition := range int32(number(words[2])) {
@@ -139,8 +178,11 @@ func main() {
 	node, err := client.NewNode(kvorum.NodeConfig{Name: "node-" + id, Address: "127.0.0.1:" + port,
 		Topics: []string{"shards"}, Lease: lease, PrepareTimeout: lease, StopTimeout: lease})
 	check(err)
+	plain, err := grpc.NewClient(strings.Split(endpoints, ",")[0], grpc.WithTransportCredentials(insecure.NewCredentials()))
+	check(err)
 	ctx, stop := context.WithCancel(context.Background())
 	d := &driver{node: node, traits: traits, changed: sync.NewCond(&sync.Mutex{}),
+		entries:  entries{client: client, ttl: lease, stub: v1.NewEntryServiceClient(plain)},
 		settings: map[string]int{"refuse": -1, "hang": -1},
 		router:   sync.OnceValues(func() (*kvorum.Router, error) { return client.NewRouter(ctx, "shards") })}
 	go func() {

@@ -1,3 +1,4 @@
+import io.grpc.ManagedChannelBuilder;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
@@ -16,11 +17,15 @@ import kvorum.client.BasicNode;
 import kvorum.client.ControllerClient;
 import kvorum.client.Endpoints;
 import kvorum.client.Grant;
+import kvorum.client.HeldLock;
+import kvorum.client.Kvorum;
 import kvorum.client.Node;
 import kvorum.client.NodeOptions;
 import kvorum.client.ReplicatedNode;
 import kvorum.client.Router;
 import kvorum.client.Shard;
+import kvorum.v1.EntryOuterClass.PutEntryRequest;
+import kvorum.v1.EntryServiceGrpc;
 
 /** Runs the Java library's nodes for fleet.py, which describes the protocol. */
 public final class NodeDriver {
@@ -31,6 +36,36 @@ public final class NodeDriver {
   private final Map<Integer, CompletableFuture<Void>> hangs = new ConcurrentHashMap<>();
   private volatile int refused = -1;
   private volatile CompletableFuture<Void> mayClose = CompletableFuture.completedFuture(null);
+
+  /** Runs the commands that use no node. */
+  private static final class Entries {
+    private final Kvorum client;
+    private final Duration ttl;
+    private final EntryServiceGrpc.EntryServiceBlockingStub stub;
+    private HeldLock lock;
+
+    Entries(Endpoints endpoints, Duration timeout) {
+      client = Kvorum.using(new ControllerClient(endpoints).withTimeout(timeout));
+      ttl = timeout;
+      stub = EntryServiceGrpc.newBlockingStub(
+          ManagedChannelBuilder.forTarget(endpoints.configured().get(0)).usePlaintext().build());
+    }
+
+    List<Long> answer(String[] words) {
+      long start = System.nanoTime();
+      if (words[0].equals("lock")) {
+        lock = client.lock(words[1] + "-lock", ttl).acquire();
+        client.watch(words[1], event -> emit("saw", List.of(event.text())));
+      } else if (words[0].equals("put")) {
+        client.guardedBy(lock).put(words[1], words[2]);
+      } else if (words[1].equals("library")) {
+        client.put("timed", "");
+      } else {
+        stub.put(PutEntryRequest.newBuilder().setKey("timed").build());
+      }
+      return List.of(System.nanoTime() - start);
+    }
+  }
 
   private NodeDriver(
       ControllerClient client, int id, String address, Duration lease, String traits) {
@@ -162,9 +197,11 @@ public final class NodeDriver {
       var driver = new NodeDriver(new ControllerClient(endpoints), Integer.parseInt(args[0]),
           "127.0.0.1:" + listener.getLocalPort(), Duration.ofMillis(Long.parseLong(args[3])),
           args[4]);
+      var entries = new Entries(endpoints, Duration.ofMillis(Long.parseLong(args[3])));
       var input = new Scanner(System.in);
       for (String line = input.nextLine(); !line.equals("stop"); line = input.nextLine()) {
-        emit("=", driver.answer(line.split(" ")));
+        String[] words = line.split(" ");
+        emit("=", words[0].matches("lock|put|time") ? entries.answer(words) : driver.answer(words));
       }
       driver.shards.close();
       driver.counters.close();

@@ -21,6 +21,10 @@ The Node's other timeouts equal its lease. It answers each of these commands wit
     block, unblock       makes on_lost hang, and lets it return
     required|caught-up|lagging|recovered PARTITION TOKEN FOLLOWER EPOCH
                          the required replicas after that report
+    lock KEY             takes the lock KEY-lock, and from then on prints "saw VALUE" for each value of the entry KEY
+    put KEY VALUE        writes an entry, guarded by that lock
+    time library|stub    writes with the library, or with a plain stub for the first endpoint;
+                         these three answer with their duration
 
 "stop" shuts it down gracefully. The Go driver has no ReplicatedNode, and its Node is always ephemeral and concurrent.
 """

@@ -1,6 +1,7 @@
 // Runs the C++ library's nodes for fleet.py, which describes the protocol.
 #include <fmt/format.h>
 #include <fmt/ranges.h>
+#include <grpcpp/grpcpp.h>
 #include <netinet/in.h>
 #include <sys/socket.h>
 
@@ -12,8 +13,10 @@
 #include <sstream>
 #include <thread>
 
+#include "client/kvorum.h"
 #include "client/node.h"
 #include "client/router.h"
+#include "kvorum/v1/entry.grpc.pb.h"
 
 namespace kvorum::client {
 namespace {
@@ -32,11 +35,54 @@ bool ListenOn(uint16_t port) {
          ::listen(listener, SOMAXCONN) == 0;
 }
 
+// Runs the commands that use no node.
+class Entries {
+ public:
+  Entries(const std::string& endpoints, std::chrono::milliseconds timeout)
+      : ttl_(timeout),
+        client_(Kvorum::Connect(endpoints, {.client = {.timeout = timeout}}).value()),
+        stub_(grpc::CreateChannel(endpoints.substr(0, endpoints.find(',')),
+                                  grpc::InsecureChannelCredentials())) {}
+
+  std::string Answer(const std::vector<std::string>& words) {
+    const int64_t start = MonotonicNanos();
+    return Run(words) ? std::to_string(MonotonicNanos() - start) : "failed";
+  }
+
+ private:
+  bool Run(const std::vector<std::string>& words) {
+    if (words.at(0) == "lock") {
+      const auto print = [](const EntryEvent& event) { fmt::print("saw {}\n", event.entry.value); };
+      watch_ = client_->Watch(words.at(1), print).value();
+      lock_ = client_->Acquire({.key = words.at(1) + "-lock", .session = {.ttl = ttl_}}).value();
+      return lock_ != nullptr;
+    }
+    if (words.at(0) == "put") {
+      return client_->Put(words.at(1), words.at(2), {.guard = lock_.get()}).ok();
+    }
+    if (words.at(1) == "library") {
+      return client_->Put("timed", "").ok();
+    }
+    grpc::ClientContext context;
+    v1::PutEntryRequest request;
+    v1::PutEntryResponse response;
+    request.set_key("timed");
+    return stub_.Put(&context, request, &response).ok();
+  }
+
+  const std::chrono::milliseconds ttl_;
+  const std::unique_ptr<Kvorum> client_;
+  v1::EntryService::Stub stub_;
+  std::unique_ptr<EntryWatch> watch_;
+  std::unique_ptr<Lock> lock_;
+};
+
 class Driver {
  public:
   Driver(const std::string& endpoints, int32_t id, const std::string& address,
          std::chrono::milliseconds lease, const std::string& traits)
-      : client_(std::make_shared<Endpoints>(*ParseEndpoints(endpoints))),
+      : entries_(endpoints, lease),
+        client_(std::make_shared<Endpoints>(*ParseEndpoints(endpoints))),
         counters_(client_, Options(id + 100, address, "counters")),
         shards_(client_, ShardOptions(id, address, lease, traits), lease) {
     counters_.Start();
@@ -45,6 +91,9 @@ class Driver {
 
   std::string Answer(const std::vector<std::string>& words) {
     const std::string& command = words.at(0);
+    if (command == "lock" || command == "put" || command == "time") {
+      return entries_.Answer(words);
+    }
     if (command == "owned") {
       return Owned(words.at(1), std::stoi(words.at(2)));
     }
@@ -184,6 +233,7 @@ class Driver {
   std::atomic<bool> is_blocked_ = false;
   std::mutex mutex_;
   std::list<std::stop_callback<std::function<void()>>> losses_;  // guarded by mutex_
+  Entries entries_;
   ControllerClient client_;
   ReplicatedNode counters_;
   Node shards_;

@@ -7,11 +7,44 @@ import sys
 import threading
 import time
 
+import grpc
+
 import kvorum
+from kvorum.methods import Methods
 
 
 def emit(*words: object) -> None:
     os.write(1, (" ".join(map(str, words)) + "\n").encode())
+
+
+class Entries:
+    """Runs the commands that use no node."""
+
+    def __init__(self, endpoints: str, timeout: float) -> None:
+        self.client = kvorum.Client(endpoints, timeout=timeout)
+        self.ttl, method = timeout, Methods.put_entry
+        channel = grpc.insecure_channel(endpoints.split(",")[0], [("grpc.enable_http_proxy", 0)])
+        self.stub = channel.unary_unary(method.path, method.request.SerializeToString, method.response.FromString)
+
+    def watch(self, key: str) -> None:
+        with self.client.watch(key) as events:
+            for event in events:
+                emit("saw", event.text)
+
+    def answer(self, words: list[str]) -> list[object]:
+        start = time.monotonic_ns()
+        match words:
+            case ["lock", key]:
+                self.lock = kvorum.Lock(self.client, f"{key}-lock", ttl=self.ttl)
+                self.lock.acquire()
+                threading.Thread(target=self.watch, args=(key,), daemon=True).start()
+            case ["put", key, value]:
+                self.client.put(key, value, guard=self.lock.guard)
+            case ["time", "library"]:
+                self.client.put("timed", "")
+            case ["time", "stub"]:
+                self.stub(kvorum.v1.PutEntryRequest(key="timed"))
+        return [time.monotonic_ns() - start]
 
 
 class Driver:
@@ -111,9 +144,10 @@ class Driver:
 def main(node_id: str, port: str, endpoints: str, lease_ms: str, traits: str) -> None:
     with socket.create_server(("127.0.0.1", int(port))), kvorum.Client(endpoints) as client:
         driver = Driver(client, int(node_id), f"127.0.0.1:{port}", int(lease_ms) / 1000, traits)
+        entries = functools.cache(lambda: Entries(endpoints, int(lease_ms) / 1000))
         with driver.counters, driver.shards:
             while (words := sys.stdin.readline().split()) not in ([], ["stop"]):
-                emit("=", *driver.answer(words))
+                emit("=", *(entries().answer if words[0] in ("lock", "put", "time") else driver.answer)(words))
 
 
 if __name__ == "__main__":
