@@ -92,33 +92,6 @@ std::optional<CallError> RestoreOne(const CommandContext& context, const std::st
   return error;
 }
 
-// A controller on Kafka's files acts on a backup after it has answered. Until then, the cluster
-// that it has founded would answer the next command.
-std::optional<CallError> AwaitRestored(const CommandContext& context, const std::string& endpoint,
-                                       const v1::InitializeRequest& cluster) {
-  const auto deadline = steady_clock::now() + context.timeout;
-  while (true) {
-    const auto node = DescribeMember(context, endpoint, std::nullopt);
-    if (node.ok() && !node->kraft_directory().accepts_recovery()) {
-      // This changes nothing. It fails if a client's write has made the founded cluster permanent.
-      const auto answer = RetryBriefly(context, [&] {
-        return AskNode(context, endpoint, &Stub::Initialize, cluster, context.timeout);
-      });
-      return answer.ok() ? std::nullopt : std::optional(answer.error());
-    }
-    if (node.ok() && cluster.origin().only_surveys() && !node->initialized()) {
-      return std::nullopt;
-    }
-    if (steady_clock::now() >= deadline) {
-      return node.ok() ? LocalError(grpc::StatusCode::DEADLINE_EXCEEDED,
-                                    Format("{} has not installed the metadata: {}", endpoint,
-                                           node->advice()))
-                       : node.error();
-    }
-    context.endpoints->Pause(steady_clock::now() + kRestoreRetryPause);
-  }
-}
-
 }  // namespace
 
 Result<RestoreTarget> FindRestoreTarget(const CommandContext& context,
@@ -175,10 +148,7 @@ Result<RestoreTarget> FindRestoreTarget(const CommandContext& context,
 std::optional<CallError> SendBackup(const CommandContext& context, const RestoreTarget& target,
                                     const BackupPieces& file) {
   std::optional<CallError> error = AskAll(target.endpoints, [&](const std::string& endpoint) {
-    const auto failure = RestoreOne(context, endpoint, file, target.cluster);
-    return failure.has_value() || !target.has_unused_cluster
-               ? failure
-               : AwaitRestored(context, endpoint, target.cluster);
+    return RestoreOne(context, endpoint, file, target.cluster);
   });
   if (error.has_value()) {
     error->message += "\nRun the same command again to resume";
