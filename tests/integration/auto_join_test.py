@@ -101,7 +101,7 @@ class AutoJoinTest(unittest.TestCase):
 
     def test_incomplete_settings_are_refused(self):
         done = try_run(BIN_DIR / "kvorumd", "run", "--auto-join", "--node-id=1", "--data-dir", self.quorum.data_dir(1))
-        self.assertEqual(done.returncode, 2)
+        self.assertEqual(done.returncode, 1)
         self.assertIn("auto-join needs quorum-bootstrap-servers", done.stderr)
         self.assertFalse(self.quorum.data_dir(1).exists())
 

@@ -153,7 +153,7 @@ class ListenerPolicyTest(unittest.TestCase):
         self.assertEqual(self.put(follower, "chained", "audited"), "")  # the leader has never seen its issuer
         self.assertRegex(self.quorum.ctl_text("history"), "User:(CN=)?chained.*audited")
         self.reconfigure([leader], self.pki.keys("kafka"), self.pki.trust(OLD_CA), self.pki.revocation_list("chained"))
-        self.assertRegex(self.put(follower, "chained"), "not the active controller")
+        self.assertRegex(self.put(follower, "chained"), f"the active controller is node {leader}")
         self.assertEqual(self.put(follower, OLD_CLIENT), "")
 
     def test_own_settings(self):
