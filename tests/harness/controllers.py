@@ -29,6 +29,7 @@ class Controllers:
         self.nodes: dict[int, Process] = {}
         self.launcher: list[str] = []  # a command that runs each controller, such as prlimit
         self.variables: dict[str, str] = {}  # additions to the environment of shell commands
+        self.call_timeout_s = CALL_TIMEOUT_S  # of kvorumctl
         self._voters = ""
         for node in ids:
             self._reserve_addresses(node)
@@ -114,7 +115,7 @@ class Controllers:
             del addresses[node]
 
     def _ctl_command(self) -> list[str | Path]:
-        return [self.bin_dir / "kvorumctl", "--endpoints", self.endpoints, "--timeout", f"{CALL_TIMEOUT_S}s",
+        return [self.bin_dir / "kvorumctl", "--endpoints", self.endpoints, "--timeout", f"{self.call_timeout_s}s",
                 *self.admin_flags()]
 
     def try_ctl(self, *words: str | Path) -> "subprocess.CompletedProcess[str]":

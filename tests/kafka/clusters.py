@@ -121,7 +121,7 @@ class Cluster:
         def find() -> int | None:
             node = int(self.quorum()["leaderId"])
             # KRaft's leader describes the quorum before it accepts writes.
-            if isinstance(self.controllers, Kraft) and error_codes(self.driver.wire(
+            if self.controllers.runs_kraft(node) and error_codes(self.driver.wire(
                     self.controllers.kafka_addresses[node], *UNKNOWN_BROKER_WRITE)) & RETRIABLE:
                 return None
             return node

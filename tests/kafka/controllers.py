@@ -3,10 +3,11 @@ import abc
 import base64
 import os
 import shutil
+import signal
 from pathlib import Path
 from typing import Any, Mapping, Sequence
 
-from harness import Controllers, Process, run
+from harness import Controllers, Process, run, try_run
 from installation import NEWEST, KafkaSandbox, kafka_bin
 from security import password_of
 
@@ -33,6 +34,9 @@ class KafkaQuorum(abc.ABC):
     @abc.abstractmethod
     def bootstrap(self, release: str, min_insync_replicas: int) -> None:
         """Starts all controllers and creates a cluster with the features of a Kafka release."""
+
+    def runs_kraft(self, node: int) -> bool:
+        return False
 
     def quorum_property(self, is_static: bool) -> tuple[str, str]:
         if is_static:
@@ -63,6 +67,9 @@ class Kraft(KafkaQuorum):
                  environment: Sequence[str] = ()) -> None:
         super().__init__(box, size)
         self._settings, self._environment = settings, environment
+
+    def runs_kraft(self, node: int) -> bool:
+        return True
 
     def start(self, node: int) -> None:
         name = f"controller-{node}"
@@ -117,7 +124,10 @@ class Kvorum(Controllers, KafkaQuorum):
 
 
 class KafkaStart(Kvorum):
-    """Controllers that `kvorumd kafka start` runs on Kafka's files. Each flag, --NAME=VALUE, becomes an override."""
+    """Controllers on Kafka's files, which run `kvorumd kafka start` or KRaft.
+
+    Each flag, --NAME=VALUE, becomes an override. If `release` is empty, the formatter uses its default.
+    """
 
     def __init__(self, box: KafkaSandbox, size: int, bin_dir: Path, flags: Sequence[str] = (),
                  settings: Mapping[str, object] | None = None) -> None:
@@ -125,6 +135,8 @@ class KafkaStart(Kvorum):
         self.addresses = self.kafka_addresses
         self.listeners = {"kafka": self.kafka_addresses, "http": self.listeners["http"]}
         self.settings, self.is_static, self.release = dict(settings or {}), False, "4.0"
+        self.kraft_version, self.formats_with_kafka = NEWEST, False
+        self._kraft_processes: list[Process] = []
 
     def data_dir(self, node: int) -> Path:
         return self.box.folder / f"controller-{node}"
@@ -137,11 +149,17 @@ class KafkaStart(Kvorum):
     def format(self, node: int, *flags: str) -> None:
         """Replaces the directory. By default, it is that of an initial voter."""
         shutil.rmtree(self.data_dir(node), ignore_errors=True)
-        self.kvorumd("kafka", "format", "-c", str(self.file(node)), "-t", CLUSTER_ID, "-r", self.release,
-                     *(() if self.is_static else flags or ("--initial-controllers", self.initial_controllers())),
-                     *(self.box.security.kraft_format_flags() if self.box.security else ()))
+        tool: list[str | Path] = ([kafka_bin(self.kraft_version) / "kafka-storage"] if self.formats_with_kafka
+                                  else [self.bin_dir / "kvorumd", "kafka"])
+        run(*tool, "format", "-c", self.file(node), "-t", CLUSTER_ID, *(("-r", self.release) if self.release else ()),
+            *(() if self.is_static else flags or ("--initial-controllers", self.initial_controllers())),
+            *(self.box.security.kraft_format_flags() if self.box.security else ()))
 
-    def launch(self, node: int, *flags: str) -> Process:
+    def format_all(self) -> None:
+        for node in self.kafka_addresses:
+            self.format(node)
+
+    def launch(self, node: int, *flags: str, overrides: Sequence[str] = ()) -> Process:
         """If the directory is missing, it is formatted to join the quorum."""
         if not self.data_dir(node).exists():
             self.format(node, "--no-initial-controllers")
@@ -149,11 +167,37 @@ class KafkaStart(Kvorum):
         self.nodes[node] = self.box.spawn(
             *self.launcher, self.bin_dir / "kvorumd", "kafka", "start", self.file(node),
             *(f"--override=kvorum.{flag[2:]}{'' if '=' in flag else '=true'}" for flag in own),
+            *(word for override in overrides for word in ("--override", override)),
             name=f"controller-{node}", cwd=self.box.folder)
         return self.nodes[node]
 
-    def start_kraft(self, node: int) -> None:
-        self.nodes[node] = self.box.start_kafka(f"kraft-{node}", NEWEST, self.file(node))
+    def start_all(self) -> None:
+        for process in [self.launch(node) for node in self.kafka_addresses]:
+            process.expect("^kvorumd ready")
+
+    def start_kraft(self, *nodes: int) -> None:
+        """Starts `nodes`, or all controllers, as KRaft."""
+        for node in nodes or list(self.kafka_addresses):
+            self.nodes[node] = self.box.start_kafka(f"kraft-{node}", self.kraft_version, self.file(node))
+            self._kraft_processes.append(self.nodes[node])
+
+    def runs_kraft(self, node: int) -> bool:
+        return self.nodes.get(node) in self._kraft_processes
+
+    def stop(self, *nodes: int, how: signal.Signals = signal.SIGTERM) -> None:
+        """Stops `nodes`, or all controllers."""
+        stopped = [self.nodes.pop(node) for node in nodes or list(self.nodes)]
+        for process in stopped:
+            process.popen.send_signal(how)
+        for process in stopped:
+            process.wait()
+
+    def try_kafka(self, verb: str, node: int, *flags: str) -> Any:
+        """Runs `kvorumd kafka VERB` to its end, and returns the completed process."""
+        return try_run(self.bin_dir / "kvorumd", "kafka", verb, self.file(node), *flags)
+
+    def is_kraft_disabled(self, node: int) -> bool:
+        return (self.data_dir(node) / "__cluster_metadata-0/moved-to-kvorum.checkpoint").exists()
 
     def admin_flags(self) -> Sequence[str]:
         file, security = self.box.folder / "kvorumctl.properties", self.box.security
@@ -167,6 +211,13 @@ class KafkaStart(Kvorum):
 
     def broker_config(self, static_voters: bool) -> str:
         return KafkaQuorum.broker_config(self, static_voters or self.is_static)
+
+
+def quorum_of_kraft_site(box: KafkaSandbox, bin_dir: Path, settings: Mapping[str, object]) -> KafkaStart:
+    """Returns three controllers that Kafka's own tool formats, with its default feature levels."""
+    quorum = KafkaStart(box, 3, bin_dir, settings={"min.insync.replicas": 2, **Kraft.TEST_SETTINGS, **settings})
+    quorum.release, quorum.formats_with_kafka, quorum.call_timeout_s = "", True, 120
+    return quorum
 
 
 def kvorum_quorum(box: KafkaSandbox, size: int, bin_dir: Path, flags: Sequence[str] = (),

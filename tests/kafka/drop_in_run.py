@@ -12,7 +12,7 @@ from pathlib import Path
 import clusters
 import messages
 from clusters import Broker, Cluster
-from drop_in import DropIn
+from controllers import KafkaStart, quorum_of_kraft_site
 from harness import say, wait_for
 from installation import NEWEST, sandbox
 from placeholder_broker import WIDE_PARTITIONS, wide_topics
@@ -32,26 +32,26 @@ def await_control_plane(cluster: Cluster, name: str) -> None:
     cluster.sync()
 
 
-def await_voter(quorum: DropIn, node: int) -> None:
+def await_voter(quorum: KafkaStart, node: int) -> None:
     """A controller that has followed Kvorum while it still ran KRaft joins as an observer, and is then promoted."""
     directory = quorum.nodes[node].expect(rf"storage node={node} directory=(\S+)")
     wait_for(lambda: any(voter["directory_id"] == directory
                          for voter in quorum.ctl("quorum", "describe")["committed_voters"]), f"voter {node}")
 
 
-def move_in(quorum: DropIn, cluster: Cluster, leader_last: bool, name: str) -> None:
+def move_in(quorum: KafkaStart, cluster: Cluster, leader_last: bool, name: str) -> None:
     leader = cluster.leader()
     others = [node for node in quorum.kafka_addresses if node != leader]
     first, second, third = [*others, leader] if leader_last else [leader, *others]
-    assert quorum.kvorumd("check", first).returncode == 0
+    assert quorum.try_kafka("check", first).returncode == 0
     quorum.stop(first)
-    quorum.start_kvorum(first).expect("KRaft can still start")
+    quorum.launch(first).expect("KRaft can still start")
     await_control_plane(cluster, f"{name}-waiting")
     if not leader_last and cluster.leader() == third:
         second, third = third, second
     quorum.stop(second)
     start = time.monotonic()
-    quorum.start_kvorum(second).expect("^kvorumd ready")
+    quorum.launch(second).expect("^kvorumd ready")
     end = int(quorum.ctl("broker", "list")["header"]["applied"]["offset"])
     say(f"Kvorum was active after {time.monotonic() - start:.1f} s")
     for broker in cluster.running_brokers():
@@ -60,26 +60,25 @@ def move_in(quorum: DropIn, cluster: Cluster, leader_last: bool, name: str) -> N
         f"{'led' if leader_last else 'followed'}; the import peaked at "
         f"{max(quorum.nodes[node].memory_mib('VmHWM') for node in (first, second))} MiB")
     quorum.stop(third)
-    quorum.start_kvorum(third).expect("^kvorumd ready")
+    quorum.launch(third).expect("^kvorumd ready")
     await_voter(quorum, third)
     await_control_plane(cluster, f"{name}-in")
 
 
-def move_out(quorum: DropIn, cluster: Cluster, name: str) -> None:
+def move_out(quorum: KafkaStart, cluster: Cluster, name: str) -> None:
     quorum.ctl_text("kafka", "hand-back", "--yes", "--stopped-brokers=11,12,13")  # those of --partitions
     start = time.monotonic()
     quorum.stop()
-    for node in quorum.kafka_addresses:
-        quorum.start(node)
+    quorum.start_kraft()
     await_control_plane(cluster, f"{name}-out")
     say(f"KRaft serves {time.monotonic() - start:.1f} s after the hand-back")
 
 
-def check_brokers_survive(quorum: DropIn, cluster: Cluster, refusal: str) -> None:
+def check_brokers_survive(quorum: KafkaStart, cluster: Cluster, refusal: str) -> None:
     """Starts Kvorum on directories that lack the newest topic, and waits until it has refused every broker."""
     before = cluster.driver.wire(cluster.brokers[1].address, *messages.metadata("newest"))["topics"]
     assert before[0]["partitions"], before
-    quorum.start_all_kvorum()
+    quorum.start_all()
     for broker in cluster.running_brokers():
         wait_for(lambda: any(process.find(f"broker {broker.id} .*{refusal}") for process in quorum.nodes.values()),
                  f"the refusal of broker {broker.id}")
@@ -91,7 +90,7 @@ def check_brokers_survive(quorum: DropIn, cluster: Cluster, refusal: str) -> Non
         assert cluster.driver.wire(broker.address, *messages.metadata("newest"))["topics"] == before
 
 
-def recover(quorum: DropIn, cluster: Cluster) -> None:
+def recover(quorum: KafkaStart, cluster: Cluster) -> None:
     """The controllers have founded an empty cluster."""
     wait_for(lambda: "kafka recover" in quorum.try_ctl("status").stdout, "the advice to recover")
     copies = [cluster.copy_metadata(node, f"broker-copy-{node}") for node in cluster.brokers]
@@ -103,22 +102,20 @@ def recover(quorum: DropIn, cluster: Cluster) -> None:
     assert cluster.partitions("newest") and cluster.partitions("recovered")
 
 
-def lose_directories(quorum: DropIn, cluster: Cluster) -> None:
+def lose_directories(quorum: KafkaStart, cluster: Cluster) -> None:
     """The controllers run KRaft."""
     quorum.stop()
     for node in quorum.kafka_addresses:
-        shutil.copytree(quorum.directory(node), quorum.box.folder / f"copy-{node}")
-        quorum.start(node)
+        shutil.copytree(quorum.data_dir(node), quorum.box.folder / f"copy-{node}")
+        quorum.start_kraft(node)
     await_control_plane(cluster, "newest")
     quorum.stop(how=signal.SIGKILL)
     for node in quorum.kafka_addresses:
-        shutil.rmtree(quorum.directory(node))
-        (quorum.box.folder / f"copy-{node}").rename(quorum.directory(node))
+        shutil.rmtree(quorum.data_dir(node))
+        (quorum.box.folder / f"copy-{node}").rename(quorum.data_dir(node))
     check_brokers_survive(quorum, cluster, "beyond the import")
     quorum.stop(how=signal.SIGKILL)
-    for node in quorum.kafka_addresses:
-        shutil.rmtree(quorum.directory(node))
-    quorum.format()
+    quorum.format_all()
     check_brokers_survive(quorum, cluster, "kafka recover")
     recover(quorum, cluster)
 
@@ -134,14 +131,13 @@ def main() -> None:
     arguments = parser.parse_args()
     with sandbox("drop-in-run") as box:
         # On a busy machine, three KRaft controllers need longer to start than a session lasts.
-        quorum = DropIn(box, 3, Path(arguments.target), arguments.version, arguments.static,
-                        {"broker.session.timeout.ms": "60000"})
+        quorum = quorum_of_kraft_site(box, Path(arguments.target), {"broker.session.timeout.ms": "60000"})
+        quorum.kraft_version, quorum.is_static = arguments.version, arguments.static
         if arguments.security:
             box.security = Security(box.folder, arguments.security)
-            client = box.security.client(mechanism="PLAIN" if box.security.is_sasl else "SSL")
-            quorum.ctl_flags = ["--command-config", box.write_properties("client", dict(client))]
         cluster = Cluster(box, quorum)
-        quorum.bootstrap("", 2)
+        quorum.format_all()
+        quorum.start_kraft()
         cluster.wait_for_all_voters()  # a 4.0 broker that starts before KRaft has a leader can fail to reach it
         if arguments.partitions:
             with wide_topics(cluster, arguments.partitions // WIDE_PARTITIONS):

@@ -10,15 +10,15 @@ from pathlib import Path
 import clusters
 import messages
 from clusters import Cluster
-from drop_in import DropIn
+from controllers import KafkaStart, quorum_of_kraft_site
 from harness import run, say, wait_for
-from installation import NEWEST, sandbox
+from installation import sandbox
 from placeholder_broker import PlaceholderBroker
 
 A, B, C = 9001, 9002, 9003
 
 
-def topics(quorum: DropIn) -> set[str]:
+def topics(quorum: KafkaStart) -> set[str]:
     return {topic["name"] for topic in quorum.ctl("topic", "list")["topics"]}
 
 
@@ -31,11 +31,11 @@ def checksums(directory: Path) -> str:
     return run("sh", "-c", "find . -type f ! -name .lock | sort | xargs sha256sum", cwd=directory)
 
 
-def refusal(quorum: DropIn, verb: str, node: int, *flags: str) -> str:
+def refusal(quorum: KafkaStart, verb: str, node: int, *flags: str) -> str:
     """Runs a command that must fail without changing the directory."""
-    before = checksums(quorum.directory(node))
-    done = quorum.kvorumd(verb, node, *flags)
-    assert done.returncode != 0 and checksums(quorum.directory(node)) == before, done
+    before = checksums(quorum.data_dir(node))
+    done = quorum.try_kafka(verb, node, *flags)
+    assert done.returncode != 0 and checksums(quorum.data_dir(node)) == before, done
     return done.stdout + done.stderr
 
 
@@ -56,103 +56,103 @@ def check_answers(cluster: Cluster) -> None:
     assert "Topic 'founded' already exists." in again["topics"][0]["errorMessage"], again
 
 
-def check_bad_input(quorum: DropIn) -> None:
-    assert "node.id" in refusal(quorum, "start", A, "--override", f"log.dirs={quorum.directory(B)}")
+def check_bad_input(quorum: KafkaStart) -> None:
+    assert "node.id" in refusal(quorum, "start", A, "--override", f"log.dirs={quorum.data_dir(B)}")
     text = refusal(quorum, "start", A, "--override", "process.roles=broker,controller")
     assert "process.roles" in text and str(quorum.file(A)) in text, text
     assert "kafka-storage" in refusal(quorum, "start", A, "--override", f"log.dirs={quorum.box.folder}/missing")
 
 
-def found_cluster(quorum: DropIn) -> None:
+def found_cluster(quorum: KafkaStart) -> None:
     for node in (A, B):
-        quorum.start_kvorum(node).expect("all 3 voters to found")
+        quorum.launch(node).expect("all 3 voters to found")
     assert "moving" in quorum.try_ctl("status").stdout
-    assert not quorum.is_disabled(A) and not quorum.is_disabled(B)
-    quorum.start_kvorum(C, "--override", "ssl.keystore.filename=x", "--override", "zookeeper.connect=y")
+    assert not quorum.is_kraft_disabled(A) and not quorum.is_kraft_disabled(B)
+    quorum.launch(C, overrides=["ssl.keystore.filename=x", "zookeeper.connect=y"])
     quorum.nodes[C].expect(r"ssl\.keystore\.filename")
     for process in quorum.nodes.values():
         process.expect("^kvorumd ready")
-    assert "is running" in quorum.kvorumd("start", A).stderr
+    assert "is running" in quorum.try_kafka("start", A).stderr
 
 
-def replace_volume(quorum: DropIn) -> None:
+def replace_volume(quorum: KafkaStart) -> None:
     """A directory that was formatted again has the old directory id, but has forgotten its votes."""
     quorum.stop(C, how=signal.SIGKILL)
-    shutil.rmtree(quorum.directory(C))
     quorum.format(C)
-    quorum.start_kvorum(C).expect("joining as an observer")
+    quorum.launch(C).expect("joining as an observer")
     quorum.nodes[C].expect("^kvorumd ready")
     quorum.ctl_text("quorum", "replace-disk", str(C), "--at", quorum.kafka_addresses[C], "--yes")
 
 
-def hand_back_without(quorum: DropIn, absent: int) -> None:
+def hand_back_without(quorum: KafkaStart, absent: int) -> None:
     quorum.stop(absent, how=signal.SIGKILL)
     quorum.ctl_text("policy", "set", "small", "--max-partitions", "100")
     assert "--stopped-brokers 1" in quorum.try_ctl("kafka", "hand-back", "--yes").stderr
     hand_back = ("kafka", "hand-back", "--stopped-brokers", "1")
     assert "policies" in quorum.ctl_text(*hand_back, "--dry-run")
     assert quorum.try_ctl(*hand_back).returncode != 0, "a script needs --yes"
-    assert quorum.is_disabled(A)
+    assert quorum.is_kraft_disabled(A)
     assert f"Controller {absent} does not answer" in quorum.ctl_text(*hand_back, "--yes")
-    assert [quorum.is_disabled(node) for node in (A, B, C)] == [node == absent for node in (A, B, C)]
+    assert [quorum.is_kraft_disabled(node) for node in (A, B, C)] == [node == absent for node in (A, B, C)]
     # A container that restarts with the same image must not take the cluster over again.
     quorum.stop()
     for node in (A, B):
-        quorum.start_kvorum(node)
+        quorum.launch(node)
     for node in (A, B):
         quorum.nodes[node].expect("was handed back")
     assert "no KRaft leader" in refusal(quorum, "release", absent)
     quorum.stop()
 
 
-def return_to_kraft(quorum: DropIn, cluster: Cluster, broker: PlaceholderBroker) -> None:
-    before = checksums(quorum.directory(C))
+def return_to_kraft(quorum: KafkaStart, cluster: Cluster, broker: PlaceholderBroker) -> None:
+    before = checksums(quorum.data_dir(C))
     for node in (A, B, C):
-        quorum.start(node)
+        quorum.start_kraft(node)
     assert quorum.nodes.pop(C).wait() != 0, "the marker stops KRaft"
-    assert set(before.splitlines()) <= set(checksums(quorum.directory(C)).splitlines())
+    assert set(before.splitlines()) <= set(checksums(quorum.data_dir(C)).splitlines())
     create(cluster, broker, "on-kraft")
-    assert quorum.kvorumd("release", C).returncode == 0 and not quorum.is_disabled(C)
-    quorum.start(C)
+    assert quorum.try_kafka("release", C).returncode == 0 and not quorum.is_kraft_disabled(C)
+    quorum.start_kraft(C)
     cluster.wait_for_all_voters()
-    checked = quorum.kvorumd("check", A)
+    checked = quorum.try_kafka("check", A)
     assert checked.returncode == 0 and "can start as Kvorum" in checked.stdout, checked
 
 
-def check_empty_controller_stops_update(quorum: DropIn) -> None:
+def check_empty_controller_stops_update(quorum: KafkaStart) -> None:
     quorum.stop(C)
-    quorum.directory(C).rename(quorum.box.folder / "volume")
+    quorum.data_dir(C).rename(quorum.box.folder / "volume")
     quorum.format(C)
     assert "KRaft runs at" in refusal(quorum, "start", C)
-    shutil.rmtree(quorum.directory(C))
-    (quorum.box.folder / "volume").rename(quorum.directory(C))
+    shutil.rmtree(quorum.data_dir(C))
+    (quorum.box.folder / "volume").rename(quorum.data_dir(C))
 
 
-def take_over_with_kills(quorum: DropIn, cluster: Cluster, broker: PlaceholderBroker) -> None:
+def take_over_with_kills(quorum: KafkaStart, cluster: Cluster, broker: PlaceholderBroker) -> None:
     """C is stopped, and A and B run KRaft. C is killed after each of its durable writes in turn."""
-    checked = quorum.kvorumd("check", A)
+    checked = quorum.try_kafka("check", A)
     assert checked.returncode == 1 and quorum.kafka_addresses[C] in checked.stdout + checked.stderr, checked
-    quorum.start_kvorum(C).expect("KRaft can still start")
+    quorum.launch(C).expect("KRaft can still start")
     create(cluster, broker, "while-waiting")
     quorum.stop(A, C, how=signal.SIGKILL)
-    quorum.start_kvorum(A)
+    quorum.launch(A)
     # Each write ends with a rename. The last kills interrupt the creation of the data directory.
+    quorum.launcher = "strace -f -o /dev/null -e trace=/^rename -e inject=/^rename:signal=KILL:when=2".split()
     for _ in range(9):
-        assert quorum.start_kvorum(C, wrapper=("strace", "-f", "-o", "/dev/null", "-e", "trace=/^rename",
-                                               "-e", "inject=/^rename:signal=KILL:when=2")).wait() == -signal.SIGKILL
-    assert quorum.is_disabled(C) and (quorum.directory(C) / "kvorum.old.2").exists()
-    quorum.start_kvorum(C).expect("^kvorumd ready")
+        assert quorum.launch(C).wait() == -signal.SIGKILL
+    quorum.launcher = []
+    assert quorum.is_kraft_disabled(C) and (quorum.data_dir(C) / "kvorum.old.2").exists()
+    quorum.launch(C).expect("^kvorumd ready")
     quorum.stop(B)
     # If KRaft has fetched from the new leader in the meantime, B joins as an observer and is promoted.
-    quorum.start_kvorum(B).expect("took over|voters_changed .* voters=9001,9002,9003")
+    quorum.launch(B).expect("took over|voters_changed .* voters=9001,9002,9003")
 
 
 def main() -> None:
     bin_dir = Path(clusters.argument_parser(__doc__).parse_args().target)
     with sandbox("drop-in") as box:
-        quorum = DropIn(box, 3, bin_dir, NEWEST, settings={"unclean.leader.election.enable": "true"})
+        quorum = quorum_of_kraft_site(box, bin_dir, {"unclean.leader.election.enable": "true"})
         cluster = Cluster(box, quorum)
-        quorum.format()
+        quorum.format_all()
         check_bad_input(quorum)
         found_cluster(quorum)
         broker = PlaceholderBroker(cluster, 1)

@@ -4,13 +4,12 @@
 Just before, the controllers acknowledge an ISR change that no broker fetches. It reports the producers' longest wait.
 """
 import contextlib
-import shutil
 import time
 from pathlib import Path
 
 import clusters
 import messages
-from drop_in import DropIn
+from controllers import quorum_of_kraft_site
 from harness import say, wait_for
 from machine_network import network
 from placeholder_broker import PlaceholderBroker
@@ -65,10 +64,9 @@ def replace_controllers(quorum, machines):
     """The new controllers format their volumes and found an empty cluster, as containers do."""
     for machine in machines:
         machine.replace()
-    for node in quorum.kafka_addresses:
-        shutil.rmtree(quorum.directory(node))
-    quorum.format(with_kvorumd=True)
-    quorum.start_all_kvorum()
+    quorum.formats_with_kafka = False
+    quorum.format_all()
+    quorum.start_all()
 
 
 def main():
@@ -77,14 +75,15 @@ def main():
     parser.add_argument("--partitions", type=int, default=2000)
     arguments = parser.parse_args()
     with network(f"vanished-{'kraft' if arguments.from_kraft else 'kvorum'}") as box:
-        quorum = DropIn(box, 3, Path(arguments.target), settings=dict(OPEN_AUTHORIZER))
-        box.guests = {f"kvorum-{node}": f"controller-{node}" for node in quorum.kafka_addresses}
+        quorum = quorum_of_kraft_site(box, Path(arguments.target), dict(OPEN_AUTHORIZER))
+        box.guests = {f"kraft-{node}": f"controller-{node}" for node in quorum.kafka_addresses}
         cluster = clusters.Cluster(box, quorum)
+        quorum.formats_with_kafka = arguments.from_kraft
+        quorum.format_all()
         if arguments.from_kraft:
-            quorum.bootstrap("", 2)
+            quorum.start_kraft()
         else:
-            quorum.format(with_kvorumd=True)
-            quorum.start_all_kvorum()
+            quorum.start_all()
         settings = [*OPEN_AUTHORIZER, ("replica.lag.time.max.ms", 3000), ("replica.socket.timeout.ms", 3000)]
         cluster.add_brokers(1, 2, 3, settings=settings)
         traffic = Traffic(cluster, records_per_second=20)  # broker 4 has none of its partitions
