@@ -1,35 +1,71 @@
-"""A network link that a test can cut."""
+"""A network link that a test can cut, delay and reset."""
 import contextlib
 import socket
+import struct
 import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
 
 
+def loopback(address: str) -> tuple[str, int]:
+    return "127.0.0.1", int(address.rpartition(":")[2])
+
+
 class Relay(contextlib.ExitStack):
     """Forwards connections to `target` inside a `with` block. While `is_up` is clear, it delays all bytes."""
 
-    def __init__(self, target: str, is_up: threading.Event) -> None:
+    def __init__(self, target: str, is_up: threading.Event | None = None, address: str = "127.0.0.1:0") -> None:
+        """To listen again after `stop_listening`, pass an `address` that the sandbox has reserved."""
         super().__init__()
-        self._port, self._is_up = int(target.rpartition(":")[2]), is_up
+        self.address, self._target, self._is_up = address, target, is_up or threading.Event()
+        if is_up is None:
+            self._is_up.set()
         self.response_delay_s = 0.0  # latency on the way back; it can be set once
-        self._server = self.enter_context(socket.create_server(("127.0.0.1", 0)))
-        self.callback(self._server.shutdown, socket.SHUT_RDWR)
-        self.callback(is_up.set)
-        self.address = f"127.0.0.1:{self._server.getsockname()[1]}"
-        threading.Thread(target=self._listen, daemon=True).start()
+        self.empty_connections = 0  # that the client closed without sending a byte
+        self._connections: dict[socket.socket, socket.socket] = {}  # from the client's end to the target's
+        self.listen()
+        self.callback(self.stop_listening)
+        self.callback(self._is_up.set)
 
-    def _listen(self) -> None:
+    def listen(self) -> None:
+        self._server = socket.create_server(loopback(self.address))
+        self.address = f"127.0.0.1:{self._server.getsockname()[1]}"
+        threading.Thread(target=self._accept, args=(self._server,), daemon=True).start()
+
+    def stop_listening(self) -> None:
+        """Refuses new connections, and keeps the open ones."""
+        with contextlib.suppress(OSError):
+            self._server.shutdown(socket.SHUT_RDWR)
+        self._server.close()
+
+    def reset_connections(self, seconds_apart: float = 0) -> int:
+        """Sends a TCP reset to both ends of each connection, and returns the number of connections."""
+        connections = list(self._connections.items())
+        for client, server in connections:
+            self._connections.pop(client, None)
+            with contextlib.suppress(OSError):
+                for end in (client, server):
+                    end.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
+                client.shutdown(socket.SHUT_RD)  # ends the pumps
+            time.sleep(seconds_apart)
+        return len(connections)
+
+    def _accept(self, listener: socket.socket) -> None:
         with contextlib.suppress(OSError):
             while True:
-                threading.Thread(target=self._serve, args=(self._server.accept()[0],), daemon=True).start()
+                threading.Thread(target=self._serve, args=(listener.accept()[0],), daemon=True).start()
 
     def _serve(self, client: socket.socket) -> None:
-        with client, contextlib.suppress(OSError), socket.create_connection(("127.0.0.1", self._port)) as server:
+        with client, contextlib.suppress(OSError), socket.socket() as server:
+            self._connections[client] = server
+            if not client.recv(1, socket.MSG_PEEK):
+                self.empty_connections += 1
+            server.connect(loopback(self._target))
             responses = threading.Thread(target=self._pump, args=(server, client, True), daemon=True)
             responses.start()
             self._pump(client, server)
             responses.join()
+        self._connections.pop(client, None)
 
     def _pump(self, source: socket.socket, destination: socket.socket, is_response: bool = False) -> None:
         def send_at(due: float, data: bytes) -> None:
@@ -44,5 +80,6 @@ class Relay(contextlib.ExitStack):
                 else:
                     destination.sendall(chunk)
         self._is_up.wait()
+        is_reset = (destination if is_response else source) not in self._connections
         with contextlib.suppress(OSError):
-            destination.shutdown(socket.SHUT_RDWR)
+            destination.shutdown(socket.SHUT_RD if is_reset else socket.SHUT_RDWR)  # no FIN may precede a reset

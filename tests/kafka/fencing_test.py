@@ -13,9 +13,8 @@ import clusters
 import messages
 from clusters import Broker, Cluster
 from controllers import FIRST_ID, Kvorum
-from harness import say, wait_for
+from harness import Relay, say, wait_for
 from installation import sandbox
-from proxy import Proxy
 from security import MECHANISMS
 from traffic import COPY, SOURCE, Traffic
 
@@ -125,7 +124,7 @@ def cut_off(cluster, to_controller, to_brokers):
     time.sleep(1)  # the length of the outage
     for proxy in (to_controller, *to_brokers):
         proxy.reset_connections()
-        proxy.start()
+        proxy.listen()
     wait_for_heartbeats(cluster)
 
 
@@ -135,17 +134,15 @@ def proxied(arguments):
         flags = [f"--kafka-advertised={advertised}", "--broker-session-timeout-ms=20000"]
         kvorum = Kvorum(box, 1, Path(arguments.target), flags)
         cluster = Cluster(box, kvorum)
-        to_controller = Proxy(box, advertised, kvorum.kafka_addresses[FIRST_ID])
-        to_controller.start()
+        to_controller = box.enter_context(Relay(kvorum.kafka_addresses[FIRST_ID], address=advertised))
         kvorum.bootstrap(clusters.RELEASE, 1)
         to_brokers = []
         for node in (1, 2, 3):
             broker = cluster.brokers[node] = Broker(cluster, node, static_voters=False)
-            to_brokers.append(Proxy(box, box.free_address(), broker.address))
+            to_brokers.append(box.enter_context(Relay(broker.address, address=box.free_address())))
             broker.settings["advertised.listeners"] = f"PLAINTEXT://{to_brokers[-1].address}"
             broker.start()
-        to_brokers[0].start()
-        to_brokers[1].start()
+        to_brokers[2].stop_listening()
         for broker in cluster.brokers.values():
             broker.wait_until_serving()
         wait_for(lambda: to_brokers[0].empty_connections and to_brokers[1].empty_connections, "the probes")
@@ -156,7 +153,7 @@ def proxied(arguments):
         assert not kvorum.nodes[FIRST_ID].find("appears to be dead")
 
         say("restarting the proxies")
-        to_brokers[2].start()
+        to_brokers[2].listen()
         wait_for(lambda: to_brokers[2].empty_connections, "a probe of broker 3")
         cut_off(cluster, to_controller, to_brokers)
         say(f"brokers fenced early: {count(cluster, EARLY):.0f}")
