@@ -5,6 +5,7 @@ The brokers are only registrations. drop_in_run.py moves clusters with real brok
 """
 import shutil
 import signal
+import socket
 from pathlib import Path
 
 import clusters
@@ -89,10 +90,16 @@ def hand_back_without(quorum: KafkaStart, absent: int) -> None:
     quorum.ctl_text("policy", "set", "small", "--max-partitions", "100")
     assert "--stopped-brokers 1" in quorum.try_ctl("kafka", "hand-back", "--yes").stderr
     hand_back = ("kafka", "hand-back", "--stopped-brokers", "1")
-    assert "policies" in quorum.ctl_text(*hand_back, "--dry-run")
+    planned = quorum.try_ctl(*hand_back, "--dry-run")
+    assert planned.returncode == 0 and "policies" in planned.stdout and "accepts conn" not in planned.stderr, planned
     assert quorum.try_ctl(*hand_back).returncode != 0, "a script needs --yes"
     assert quorum.is_kraft_disabled(A)
-    assert f"Controller {absent} does not answer" in quorum.ctl_text(*hand_back, "--yes")
+    # A load balancer keeps the port of a stopped broker open. Without a request, that causes only a warning.
+    endpoint = quorum.ctl("broker", "get", "1")["broker"]["endpoints"][0]
+    with socket.create_server((endpoint["host"], endpoint["port"])):
+        done = quorum.try_ctl(*hand_back, "--yes")
+    assert done.returncode == 0 and f"Controller {absent} does not answer" in done.stdout, done
+    assert f"warning: broker 1 should be stopped, but {endpoint['host']}:{endpoint['port']} accepts" in done.stderr
     assert [quorum.is_kraft_disabled(node) for node in (A, B, C)] == [node == absent for node in (A, B, C)]
     # A container that restarts with the same image must not take the cluster over again.
     quorum.stop()
