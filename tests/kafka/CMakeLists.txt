@@ -75,7 +75,7 @@ set(tests_without_jvm kafka_listener_test kafka_login_test kafka_life_test kafka
 set_tests_properties(${tests_without_jvm} PROPERTIES PROCESSORS 1)
 kvorum_long_tests(kafka_admin_test kafka_history_test kafka_cluster_test kafka_login_test kafka_recovery_test
                   kafka_balance_test kafka_membership_test)
-foreach(scenario restore recover)
+foreach(scenario restore recover volumes)
   foreach(name ${scenario}_test ${scenario}_on_own_settings)
     kafka_test(${name} slow 900 restore_test ${scenario})
     set_tests_properties(kafka_${name} PROPERTIES SKIP_RETURN_CODE 77)

@@ -4,9 +4,10 @@
 restore  Changes the cluster after a backup, wipes all controllers and restores twice from that file. It reports what
          was lost, and gets it back from the runbook's copy.
 recover  Recovers from one controller that has missed a topic, while one broker is overlooked.
+volumes  Restores the site from volume snapshots, of which the controllers' are the oldest.
 
-Usage: restore_test.py BIN_DIR restore|recover. The controllers use Kafka's files, unless CONTROLLER_COMMAND=run.
-Exits with 77 if it may not create namespaces.
+Usage: restore_test.py BIN_DIR restore|recover|volumes
+The controllers use Kafka's files, unless CONTROLLER_COMMAND=run. Exits with 77 if it may not create namespaces.
 """
 import json
 import re
@@ -43,7 +44,8 @@ log.cleaner.enable=false
 num.network.threads=1
 num.io.threads=2
 """
-RUNBOOK = {title[0]: blocks for title, blocks in typed_manual.read_runbooks("../kafka/disaster-recovery").items()}
+RUNBOOK = {title.split(".")[0]: blocks
+           for title, blocks in typed_manual.read_runbooks("../kafka/disaster-recovery").items()}
 
 
 class Site:
@@ -138,10 +140,14 @@ class Site:
         self.run(RUNBOOK["6"][:1], partition=('orders-0 source=broker-2 replicas="broker-1 broker-2"',
                                               f'{topic}-0 source={source} replicas="{replicas}"'))
 
+    def kill(self, host):
+        unit = "/run/kvorum" if host in CONTROLLERS else "/run/kafka"
+        self.machines.on(host, f"kill -9 $(cat {unit}.pid); until [ -e {unit}.code ]; do sleep 0.05; done")
+
     def wipe(self, *hosts):
         for host in hosts:
-            self.machines.on(host, "kill -9 $(cat /run/kvorum.pid); until [ -e /run/kvorum.code ]; do sleep 0.05; done;"
-                                   "rm -rf /var/lib/kvorum/*")
+            self.kill(host)
+            self.machines.on(host, "rm -rf /var/lib/kvorum/*")
 
     def files(self, host, directory=""):
         return self.machines.on(host, f"ls {DATA}/{directory}").split()
@@ -207,6 +213,7 @@ def restore(site):
     wait_for(lambda: all("late-0" in site.files(host) for host in ("broker-1", "broker-3")), "the new replicas")
     for topic, source in (("moved", "broker-2"), ("late", "broker-2"), ("kept", "broker-3")):
         site.put_back(topic, source)
+    site.run(RUNBOOK["6"][1:])
 
 
 def recover(site):
@@ -228,8 +235,8 @@ def recover(site):
     wait_for(lambda: any("broker 103 fetches from offset" in site.machines.on(host, "cat /run/kvorum.log")
                          for host in CONTROLLERS), "the controllers to refuse broker 3")
     assert "late-0" in site.files("broker-3")
-    site.machines.on("broker-3", "kill -9 $(cat /run/kafka.pid); until [ -e /run/kafka.code ]; do sleep 0.05; done;"
-                                 f"rm -r {DATA}/__cluster_metadata-0; systemctl start kafka")
+    site.kill("broker-3")
+    site.machines.on("broker-3", f"rm -r {DATA}/__cluster_metadata-0; systemctl start kafka")
     site.wait_until_healthy()
     lost = site.losses()
     say(f"records lost after the recovery: {lost}")
@@ -237,6 +244,34 @@ def recover(site):
     site.create("late", 102)
     wait_for(lambda: "late-0" in site.files("broker-2"), "the new replica")
     site.put_back("late", "broker-3")
+    site.run(RUNBOOK["6"][1:])
+
+
+def volumes(site):
+    """A killed process leaves the files that a snapshot of its volume would have."""
+    site.create("untouched", 102, 103, 101)
+    site.produce("untouched")
+    for host in CONTROLLERS:
+        site.kill(host)
+    for host in CONTROLLERS:
+        site.machines.on(host, "cd /var/lib/kvorum && cp -a data captured && systemctl start kvorum")
+    site.wait_until_healthy()
+    site.kill("broker-1")
+    site.create("late", 102, 103)  # only brokers 2 and 3 will know it
+    site.produce("untouched", "late")
+    for host in (*CONTROLLERS, "broker-2", "broker-3"):
+        site.kill(host)
+    for host in CONTROLLERS:
+        site.machines.on(host, "cd /var/lib/kvorum && rm -r data && mv captured data && systemctl start kvorum")
+    assert "late" not in wait_for(lambda: "untouched" in (topics := site.shell.run("kvorumctl topic list")[0].split())
+                                  and topics, "the restored controllers")
+
+    copy, restart, recovery = RUNBOOK["Restore a site from volume snapshots"]
+    site.run([copy])
+    site.run([restart], **({"skip": ("kvorumd kafka format", "true")} if USES_OWN_SETTINGS else {}))
+    site.run([recovery])
+    for host in CONTROLLERS:
+        site.machines.on(host, "test -s /var/lib/kvorum/data.snapshot/meta.properties")
 
 
 def main():
@@ -245,12 +280,11 @@ def main():
     site = Site(sys.argv[1], kafka)
     try:
         site.wait_until_healthy()
-        {"restore": restore, "recover": recover}[sys.argv[2]](site)
-        site.run(RUNBOOK["6"][1:])
+        {"restore": restore, "recover": recover, "volumes": volumes}[sys.argv[2]](site)
         site.wait_until_healthy()
         site.produce(*site.acknowledged)
         assert not (lost := site.losses()), lost
-        say("the copy had every lost record")
+        say("every acknowledged record is there")
         site.check_no_metadata_faults()
     except BaseException:
         for host in (*CONTROLLERS, *BROKERS.values()):
