@@ -41,11 +41,18 @@ jobs:
           path: |
             /root/.cache/ccache
             ~/.cache/kvorum
+            ~/.cache/go-build
+            ~/.cache/staticcheck
           key: test-${{ github.sha }}
           restore-keys: test-
       - name: Unit tests
         if: github.event_name == 'pull_request'
         run: tests/run.sh --label-regex unit --no-tests=error
+      - name: Linters
+        if: github.event_name == 'pull_request'
+        run: |
+          deploy/install-deps.sh --lint
+          tests/tools/lint.py --build build/quick
       - name: All tests, linters and the quickstart
         if: github.event_name == 'push'
         run: .ci/run

@@ -16,5 +16,3 @@ kvorum_extended_tests()
 
 go_test(go_module_test go/module_test.py)
 set_tests_properties(go_module_test PROPERTIES LABELS slow)
-add_test(NAME go_lint COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/lint.sh)
-set_tests_properties(go_lint PROPERTIES LABELS lint TIMEOUT 1800 SKIP_RETURN_CODE 77)

@@ -1,10 +1,10 @@
 #!/usr/bin/env python3
-"""Checks new code with clang-format, clang-tidy, shellcheck, flake8, mypy, checkstyle and length limits.
+"""Runs the linters for C++, Go, Java, JavaScript, Python and shell scripts, and checks the length limits.
 
-Usage: lint.py [--build DIR] [--skip TOOL] [FILE ...]
+Usage: lint.py [--build DIR] [--skip TOOL]... [FILE ...]
 By default it checks all files not listed in older_than_lint.txt. If you rewrite a listed file, delete its line.
 clang-tidy takes its flags and the generated headers from a build folder (build/release).
-Its passes are cached in ~/.cache/kvorum/clang-tidy.
+Its passes are cached in ~/.cache/kvorum/clang-tidy. Go fetches staticcheck, and npx fetches oxlint.
 """
 import argparse
 import ast
@@ -22,17 +22,29 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Iterable, Iterator
 
+import lint_go
 from tidy_cache import TidyCache
 
 ROOT = Path(__file__).resolve().parents[2]
-TOOLS = ("clang-format", "clang-tidy", "shellcheck", "flake8", "mypy", "checkstyle")
+TOOLS = ("clang-format", "clang-tidy", "shellcheck", "flake8", "mypy", "checkstyle", "go", "oxlint")
 # Debian 12 and 13 both have version 22. Other versions format differently, and earlier ones examine system headers,
 # which is much slower.
-PROGRAMS = {tool: f"{tool}-22" if shutil.which(f"{tool}-22") else tool for tool in TOOLS}
+PROGRAMS = {tool: f"{tool}-22" if shutil.which(f"{tool}-22") else tool for tool in TOOLS} | {"oxlint": "npx"}
 CLANG_TIDY = PROGRAMS["clang-tidy"]
 CPP = (".h", ".cc")
+JAVASCRIPT = (".js", ".mjs")
+OXLINT = "oxlint@1.100.0"
 MAX_FILE_LINES = 500
-MAX_FUNCTION_LINES = 60  # .clang-tidy and checkstyle.xml say the same of C++ and Java
+MAX_FUNCTION_LINES = 60  # .clang-tidy, checkstyle.xml and oxlint.json have the same limit
+
+
+def is_shell(file: str) -> bool:
+    """Returns whether the file is a shell script. Without a suffix, its first line decides."""
+    path = ROOT / file
+    if path.suffix or not path.is_file():
+        return path.suffix == ".sh"
+    with path.open("rb") as stream:
+        return bool(re.match(rb"#!.*\b(ba|da)?sh\b", stream.readline(100)))
 
 
 def new_files() -> list[str]:
@@ -40,9 +52,10 @@ def new_files() -> list[str]:
     older = set((ROOT / "tests/tools/older_than_lint.txt").read_text(encoding="utf-8").splitlines())
     tops = [top for top in ROOT.iterdir() if top.name not in (".git", "build")]
     files = {path.relative_to(ROOT).as_posix() for top in tops for path in (top, *top.rglob("*"))}
-    # tests/released/COMMIT/ holds frozen programs for that commit. pip and npm fill the other two.
-    return sorted(file for file in files - older if file.endswith((*CPP, ".sh", ".py", ".java"))
-                  and not re.match("tests/released/.*/|.*/(build|node_modules)/", file))
+    # tests/released/COMMIT/ holds frozen programs for that commit. pip, npm and protoc write the other files.
+    return sorted(file for file in files - older
+                  if not re.match(r"tests/released/.*/|.*/(build|node_modules)/|.*\.pb\.go$", file)
+                  and (file.endswith((*CPP, *JAVASCRIPT, ".go", ".py", ".java")) or is_shell(file)))
 
 
 def by_folder(files: list[str]) -> Iterable[list[str]]:
@@ -93,7 +106,9 @@ def commands(files: list[str], build: Path, scratch: Path) -> Iterator[list[str]
         yield [PROGRAMS["clang-format"], "--dry-run", "--Werror", *cpp]
     if java := [file for file in files if file.endswith(".java")]:
         yield ["checkstyle", "-c", "tests/tools/checkstyle.xml", *java]
-    if shell := [file for file in files if file.endswith(".sh")]:
+    if scripts := [file for file in files if file.endswith(JAVASCRIPT)]:
+        yield ["npx", "--yes", OXLINT, "--config=tests/tools/oxlint.json", "--format=unix", *scripts]
+    if shell := [file for file in files if is_shell(file)]:
         yield ["shellcheck", "--external-sources", *shell]
     if python := [file for file in files if file.endswith(".py")]:
         yield ["flake8", "--max-line-length=120", *python]
@@ -108,7 +123,7 @@ def functions(file: str, text: str) -> Iterator[tuple[str, int, int]]:
         for node in ast.walk(ast.parse(text, file)):
             if isinstance(node, (ast.FunctionDef, ast.AsyncFunctionDef)):
                 yield node.name, node.lineno, (node.end_lineno or 0) - node.lineno
-    if file.endswith(".sh"):
+    if is_shell(file):
         for match in re.finditer(r"^( *)([\w-]+) *\(\) *{$.*?^\1}", text, re.MULTILINE | re.DOTALL):
             yield match[2], text.count("\n", 0, match.start()) + 1, match[0].count("\n")
 
@@ -134,24 +149,26 @@ def run(command: list[str], cache: TidyCache) -> str:
     return ""
 
 
-def check(files: list[str], build: Path, skip: str = "") -> Iterator[str]:
+def check(files: list[str], build: Path, *skip: str) -> Iterator[str]:
     """Yields the problems found in the files."""
     yield from filter(None, map(too_long, files))
-    skip = PROGRAMS.get(skip, "")
+    skipped = {PROGRAMS[tool] for tool in skip}
     with tempfile.TemporaryDirectory() as scratch, ThreadPoolExecutor(os.cpu_count()) as pool:
         cache = TidyCache(ROOT, Path(scratch))
-        wanted = (command for command in commands(files, build, Path(scratch)) if command[0] != skip)
+        wanted = (command for command in commands(files, build, Path(scratch)) if command[0] not in skipped)
         yield from filter(None, pool.map(lambda command: run(command, cache), wanted))
+        if "go" not in skip and (go := [ROOT / file for file in files if file.endswith(".go")]):
+            yield from lint_go.check(go, Path(scratch))
     print(f"clang-tidy: {sum(cache.lookups)} of {len(cache.lookups)} units were in the cache")
 
 
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
     parser.add_argument("--build", type=Path, default=ROOT / "build/release")
-    parser.add_argument("--skip", default="", choices=TOOLS, metavar="TOOL")
+    parser.add_argument("--skip", action="append", default=[], choices=TOOLS)
     parser.add_argument("files", nargs="*")
     arguments = parser.parse_args()
-    if missing := [tool for tool in TOOLS if not shutil.which(PROGRAMS[tool])]:
+    if missing := [PROGRAMS[tool] for tool in TOOLS if tool not in arguments.skip and not shutil.which(PROGRAMS[tool])]:
         print(f"missing: {', '.join(missing)}; deploy/install-deps.sh --lint installs them")
         return 1
     if not (arguments.build / "compile_commands.json").exists():
@@ -160,7 +177,7 @@ def main() -> int:
     files = [os.path.relpath(file, ROOT) for file in arguments.files] or new_files()
     os.environ.setdefault("GLIBC_TUNABLES", "glibc.malloc.hugetlb=1")  # clang-tidy is faster with huge pages
     failed = 0
-    for complaint in check(files, arguments.build.resolve(), arguments.skip):
+    for complaint in check(files, arguments.build.resolve(), *arguments.skip):
         print(complaint, flush=True)
         failed = 1
     print(f"{len(files)} files: {'see above' if failed else 'nothing to mend'}")

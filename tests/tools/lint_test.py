@@ -21,6 +21,18 @@ FILES = {  # name: (text, expected finding)
     "sound.sh": ("#!/bin/sh\nhalf() {\n    echo $(($1 / 2))\n}\nhalf 4\n", ""),
     "unquoted.sh": ("#!/bin/sh\necho $1\n", "line 2"),
     "size.sh": ("#!/bin/sh\nlong() {\n" + "    :\n" * 61 + "}\nlong\n", "long has 62 lines"),
+    "valid-script": ('#!/usr/bin/env bash\necho "$1"\n', ""),
+    "unquoted-script": ("#!/usr/bin/env bash\necho $1\n", "line 2"),
+    "valid.go": ("package main\n\nfunc main() {}\n", ""),
+    "format.go": ("package main\n\nfunc  main() {}\n", "orig"),
+    "vet.go": ('package main\n\nimport "fmt"\n\nfunc main() { fmt.Printf("%d", "") }\n', "of wrong type"),
+    "unused.go": ("package main\n\nfunc main() {}\nfunc idle() {}\n", "U1000"),
+    "module/go.mod": ("module example\n\ngo 1.24\n", ""),
+    "module/broken.go": ("package main\n\nfunc main() { missing() }\n", "undefined: missing"),
+    "valid.js": ("export const half = (number) => number / 2;\n", ""),
+    "undefined.js": ("console.log(missing);\n", "no-undef"),
+    "unused.mjs": ("import fs from 'node:fs';\n", "no-unused-vars"),
+    "size.js": ("export function long() {\n" + "  console.log();\n" * 61 + "}\n", "max-lines-per-function"),
     "Sound.java": ("record Sound(int number) {}\n", ""),
     "Unused.java": ("import java.util.List;\n\nclass Unused {}\n", "UnusedImports"),
     "sound.py": ("def half(number: int) -> int:\n    return number // 2\n", ""),
@@ -36,15 +48,23 @@ class LintTest(unittest.TestCase):
         with tempfile.TemporaryDirectory() as name:
             folder = pathlib.Path(name)
             (folder / "compile_commands.json").write_text("[]")
+            (folder / "module").mkdir()
             for file, (text, _) in FILES.items():
                 (folder / file).write_text(text)
             complaints = "\n".join(lint.check([str(folder / file) for file in FILES], folder))
         for file, (_, expected) in FILES.items():
             with self.subTest(file):
                 if expected:
-                    self.assertRegex(complaints, f"{file}.*{expected}")
+                    self.assertRegex(complaints, f"{os.path.basename(file)}.*{expected}")
                 else:
                     self.assertNotIn(file, complaints)
+
+    def test_selects_new_files_of_every_language(self) -> None:
+        files = set(lint.new_files())
+        self.assertLessEqual({".ci/run", "deploy/debian/postinst", "server/admin/files/page.js",
+                              "tests/page/page_test.mjs", "tests/bench/kafka/fleet/main.go"}, files)
+        older = (lint.ROOT / "tests/tools/older_than_lint.txt").read_text().split()
+        self.assertFalse(files & {"LICENSE", "deploy/Dockerfile", "client/go/kvorumv1/raft.pb.go", *older})
 
 
 class CacheTest(unittest.TestCase):

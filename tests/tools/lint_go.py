@@ -1,0 +1,49 @@
+"""The part of lint.py that compiles Go code, and checks it with gofmt, go vet and staticcheck."""
+import os
+import re
+import shutil
+import subprocess
+from pathlib import Path
+from typing import Iterator
+
+ROOT = Path(__file__).resolve().parents[2]
+CLIENT = ROOT / "client/go"
+EXAMPLE_BROKER = ROOT / "client/examples/go"
+# With the flags of tests/go/build.sh, Go reuses the packages that the tests have compiled.
+TOOL_FLAGS = "-buildvcs=false -trimpath"
+CODE_FLAGS = f"{TOOL_FLAGS} -race"
+
+
+def problems(folder: Path, *command: str | Path, **variables: str) -> Iterator[str]:
+    """Yields the command's output if it fails. Some versions of gofmt succeed although they print a difference."""
+    done = subprocess.run(command, cwd=folder, env={**os.environ, "GOFLAGS": TOOL_FLAGS, **variables},
+                          capture_output=True, text=True, check=False)
+    if done.returncode or done.stdout:
+        yield f"{Path(command[0]).name} in {folder}:\n{done.stdout}{done.stderr}"
+
+
+def unit_of(file: Path) -> tuple[Path, str]:
+    """Returns a module and a package pattern. A file outside any module is a program that can use the client."""
+    module = next((folder for folder in file.parents if (folder / "go.mod").exists()), None)
+    return (module, "./...") if module else (CLIENT, str(file))
+
+
+def check(files: list[Path], scratch: Path) -> Iterator[str]:
+    """Yields the problems in the files and in the rest of their modules."""
+    minor = int(re.findall(r"go1\.(\d+)", subprocess.check_output(["go", "version"], text=True))[0])
+    if minor < 24:
+        yield f"Go 1.{minor} is too old. Install Go 1.24 or later, or add --skip go."
+        return
+    version = "v0.8.2" if minor >= 26 else "v0.6.1"  # each supports only recent releases of Go
+    yield from problems(ROOT, "gofmt", "-d", *files)
+    yield from problems(scratch, "go", "install", f"honnef.co/go/tools/cmd/staticcheck@{version}", GOBIN=str(scratch))
+    if not (scratch / "staticcheck").exists():
+        return
+    for module, code in sorted(set(map(unit_of, files))):
+        if (module, code) == (CLIENT, "./..."):
+            yield from problems(module, "./generate.sh", "--check")
+        if module == EXAMPLE_BROKER:  # its stubs are not committed
+            module = shutil.copytree(module, scratch / module.relative_to(ROOT))
+            yield from problems(module, "./generate.sh", ROOT / "protos")
+        for command in (["go", "build", "-o", os.devnull], ["go", "vet"], [str(scratch / "staticcheck")]):
+            yield from problems(module, *command, code, GOFLAGS=CODE_FLAGS)
