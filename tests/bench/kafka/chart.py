@@ -25,14 +25,26 @@ def text(x: float, y: float, style: str, content: str) -> str:
     return f'<text x="{x:.0f}" y="{y:.0f}" class="{style}">{escape(content)}</text>'
 
 
+def bar(x: int, y: int, width: float, style: str, value: str) -> list[str]:
+    return [f'<rect x="{x}" y="{y}" width="{width:.1f}" height="{BAR_HEIGHT}" class="{style}"/>',
+            text(x + width + 6, y + 12, "value", value)]
+
+
+def card(heading: str, note: str, content_height: int, shapes: list[str]) -> str:
+    height = TOP + content_height + 12
+    return "\n".join([
+        f'<svg xmlns="http://www.w3.org/2000/svg" width="{WIDTH}" height="{height}" viewBox="0 0 {WIDTH} {height}">',
+        f"<style>{STYLE}</style>",
+        f'<rect x="0.5" y="0.5" width="{WIDTH - 1}" height="{height - 1}" rx="8" class="card"/>',
+        text(MARGIN, 36, "heading", heading), text(MARGIN, 57, "faint", note), *shapes, "</svg>\n"])
+
+
 def draw_row(one: report.Comparison, top: int) -> list[str]:
     shapes = [text(MARGIN, top + 12, "title", one.title + (" (more is better)" if one.row.unit == "/s" else ""))]
     for position, (system, name) in enumerate(report.SYSTEMS.items()):
         y = top + 19 + position * (BAR_HEIGHT + 3)
         width = BAR_WIDTH * one.medians[system] / max(one.medians.values())
-        shapes += [text(MARGIN, y + 12, "faint", name),
-                   f'<rect x="{BAR_LEFT}" y="{y}" width="{width:.1f}" height="{BAR_HEIGHT}" class="{system}"/>',
-                   text(BAR_LEFT + width + 6, y + 12, "value", one.value_text(system))]
+        shapes += [text(MARGIN, y + 12, "faint", name), *bar(BAR_LEFT, y, width, system, one.value_text(system))]
     return shapes + [text(WIDTH - MARGIN, top + 42, "ratio", f"{one.ratio_text()}×")]
 
 
@@ -42,16 +54,11 @@ def draw(results: report.Results) -> str:
             if one.ratio() is not None and "." not in one.row.key and not one.row.has_fixed_rate]
     if not rows:
         raise ValueError("no row has samples of both systems")
-    height, settings = TOP + len(rows) * ROW_HEIGHT + 12, results["settings"]
-    return "\n".join([
-        f'<svg xmlns="http://www.w3.org/2000/svg" width="{WIDTH}" height="{height}" viewBox="0 0 {WIDTH} {height}">',
-        f"<style>{STYLE}</style>",
-        f'<rect x="0.5" y="0.5" width="{WIDTH - 1}" height="{height - 1}" rx="8" class="card"/>',
-        text(MARGIN, 36, "heading", f"Kvorum and KRaft {settings['kafka']} as Kafka's controllers"),
-        text(MARGIN, 57, "faint", f"Medians of one run, with all processes on one machine with {settings['cores']} "
-                                  "cores. Each row has its own scale."),
-        *(shape for number, one in enumerate(rows) for shape in draw_row(one, TOP + number * ROW_HEIGHT)),
-        "</svg>\n"])
+    settings = results["settings"]
+    return card(f"Kvorum and KRaft {settings['kafka']} as Kafka's controllers",
+                f"Medians of one run, with all processes on one machine with {settings['cores']} cores. "
+                "Each row has its own scale.", len(rows) * ROW_HEIGHT,
+                [shape for number, one in enumerate(rows) for shape in draw_row(one, TOP + number * ROW_HEIGHT)])
 
 
 def main() -> None:
