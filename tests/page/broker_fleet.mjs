@@ -32,8 +32,10 @@ export class BrokerFleet {
     prefix.writeUInt32BE(message.length, 1);
     return new Promise((done, fail) => {
       const finish = (headers) => {
-        if ('grpc-status' in headers) {
-          headers['grpc-status'] === '0' ? done() : fail(new Error(`${method}: ${headers['grpc-message']}`));
+        if (headers['grpc-status'] === '0') {
+          done();
+        } else if ('grpc-status' in headers) {
+          fail(new Error(`${method}: ${headers['grpc-message']}`));
         }
       };
       this.session.request({':method': 'POST', ':path': `/kvorum.v1.BrokerService/${method}`,
