@@ -1,41 +1,41 @@
 #!/usr/bin/python3
-"""Runs the blocks of docs/tutorial.md in one shell, on free ports. Usage: tutorial_test.py BIN_DIR"""
-import contextlib
+"""Runs the blocks of the tutorial or of another page in one shell, on free ports.
+
+Usage: tutorial_test.py BIN_DIR [PAGE]
+"""
 import functools
 import os
 import re
 import shutil
-import signal
 import sys
 from pathlib import Path
 
-from harness import TOP, Sandbox, say
+from harness import TOP, Sandbox
+from terminal import Terminal, copy_clients
+
+TUTORIAL = "docs/tutorial.md"
 
 
-def end_group(shell):
-    with contextlib.suppress(ProcessLookupError):
-        os.killpg(shell.popen.pid, signal.SIGKILL)
-
-
-def main(bin_dir):
+def main(bin_dir: str, path: str = TUTORIAL) -> None:
     with Sandbox() as box:
         free_port = functools.cache(lambda _: box.free_address().split(":")[1])
-        page = re.sub(r"\b(74\d\d|808\d)\b", lambda port: free_port(port[0]), (TOP / "docs/tutorial.md").read_text())
+        page = re.sub(r"\b(74\d\d|808\d)\b", lambda port: free_port(port[0]), (TOP / path).read_text())
         blocks = re.findall(r"```sh\n(.*?)```(?:\n\n```text\n(.*?)```)?", page, re.DOTALL)
         assert len(blocks) > 5
-        shell = box.spawn("bash", "-e", cwd=TOP, start_new_session=True, env={
-            **os.environ, "PATH": f"{bin_dir}:{os.environ['PATH']}", "TMPDIR": str(box.folder), "no_proxy": "*"})
-        box.callback(end_group, shell)
-        for number, (commands, expected) in enumerate(blocks):
-            if commands.startswith("grpcurl") and not shutil.which("grpcurl"):
-                say(f"block {number} is not run, because grpcurl is not installed")
-                continue
-            start = len(shell.lines)
-            print(f"{{ {commands} }} </dev/null; echo end of block {number}", file=shell.popen.stdin, flush=True)
-            shell.expect(f"end of block {number}$", timeout=300)
-            output = " ".join("".join(shell.lines[start:]).split())
-            assert re.search(re.escape(" ".join(expected.split())).replace("…", ".*"), output), commands + output
+        needs_grpcurl = "|".join(["grpcurl", *(f"^{name} " for name in re.findall(r"(\w+)\(\) { grpcurl", page))])
+        runnable = [block for block in blocks
+                    if shutil.which("grpcurl") or not re.search(needs_grpcurl, block[0], re.MULTILINE)]
+        terminal = Terminal(box, copy_clients(box), PATH=f"{Path(bin_dir).resolve()}:{os.environ['PATH']}")
+        for block in runnable[:-1]:
+            print(terminal.paste(*block))
+        if path == TUTORIAL:
+            # The node must use the virtual environment, and its error must end the wait.
+            terminal.paste(f"pip uninstall -y kvorum; ! start_node 4 {free_port('')}", "No module named 'kvorum'")
+        terminal.paste(*runnable[-1])
+    if runnable != blocks:
+        print(f"skipped: {len(blocks) - len(runnable)} blocks need grpcurl")
+        sys.exit(77)
 
 
 if __name__ == "__main__":
-    main(Path(sys.argv[1]).resolve())
+    main(*sys.argv[1:])
