@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Runs the README's two commands as a newcomer would: a fresh clone of HEAD in a container of plain
 # Debian, which has nothing that a developer's machine has gathered. Says how long each took.
-#   tests/tools/plain_debian.sh              both commands
+#   tests/tools/plain_debian.sh              both commands, and the README's other blocks
 #   tests/tools/plain_debian.sh quickstart   the first command only
 # Needs podman or docker, and the image debian:bookworm-slim or a registry that has it.
 # DEBIAN_RELEASE=trixie selects Debian 13.
@@ -10,7 +10,7 @@ cd "$(dirname "$0")/../.."
 
 commands=('deploy/quickstart.sh --kafka --once')
 case "${1:-}" in
-    "") commands+=('tests/run.sh') ;;
+    "") commands+=('tests/partitions/readme_test.py' 'tests/run.sh') ;;
     quickstart) ;;
     *)
         echo "usage: $0 [quickstart]" >&2

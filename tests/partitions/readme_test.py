@@ -1,0 +1,67 @@
+#!/usr/bin/env python3
+"""Follows the README from top to bottom, as a user who has not installed Kvorum.
+
+It builds in build/quick and uses the README's own ports, so ctest does not run it. It leaves tests/run.sh to its
+caller. A `bash` block needs containers or a Kafka cluster, so it must repeat commands of the manual instead.
+"""
+import collections
+import os
+import re
+import shutil
+import signal
+import urllib.request
+
+from harness import TOP, USER_ENVIRONMENT, Sandbox, say, wait_for
+from terminal import Terminal, copy_clients
+
+README = (TOP / "README.md").read_text(encoding="utf-8")
+MANUAL = "".join(page.read_text(encoding="utf-8") for page in (TOP / "docs").rglob("*.md"))
+PATH = ":".join(folder for folder in os.get_exec_path() if not shutil.which("kvorumctl", path=folder))
+
+
+def start_quickstart(box: Sandbox, command: str) -> None:
+    terminal = Terminal(box, TOP, PATH=PATH, KVORUM_WERROR=USER_ENVIRONMENT.get("KVORUM_WERROR", ""))
+    box.callback(terminal.shell.wait)
+    box.callback(terminal.signal_all, signal.SIGTERM)
+    terminal.start(f"exec {command}")
+    terminal.shell.expect("In another terminal", timeout=3600)
+    browser = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+    assert b"<title>" in browser.open(re.findall(r"<(http://127\.0\.0\.1.*?)>", README)[0], timeout=60).read()
+
+
+def wait_for_owners(terminal: Terminal, nodes: int) -> None:
+    def has_equal_shares() -> bool:
+        owners = re.findall(r"^ *\d+ +(\S.*?) +open ", terminal.paste("kvorumctl topic get shards"), re.MULTILINE)
+        return list(collections.Counter(owners).values()) == [12 // nodes for _ in range(nodes)]
+    wait_for(has_equal_shares, terminal.shell, timeout=600, interval=0.5)
+    say(f"{nodes} nodes serve the partitions")
+
+
+def main() -> None:
+    (_, first), *blocks = re.findall(r"^```(?!text)(\w+)\n(.*?)^```", README, re.MULTILINE | re.DOTALL)
+    quickstart, tests = first.splitlines()
+    assert tests.startswith("tests/run.sh "), tests
+    with Sandbox() as box:
+        start_quickstart(box, quickstart)
+        clone, nodes = copy_clients(box), 0
+        (clone / "build").mkdir()
+        (clone / "build/quick").symlink_to(TOP / "build/quick")
+        terminal = Terminal(box, clone, PATH=PATH, GOFLAGS="-buildvcs=false -trimpath -race")  # as cached by tests/go
+        for language, text in blocks:
+            if language == "bash":
+                assert all(line in MANUAL for line in text.splitlines()), f"the manual lacks a line of:\n{text}"
+            elif language == "python":
+                (clone / re.findall(r"Save this as `(.*?)`", README)[0]).write_text(text)
+            elif text.startswith("go ") and not shutil.which("go"):
+                print("skipped: the third node needs Go")
+            else:
+                terminal.paste(text)
+                if added := text.count(" localhost:808"):
+                    wait_for_owners(terminal, nodes := nodes + added)
+        assert nodes >= 2 and len(set(terminal.shell.find(r"serving (\d+)"))) == 12, terminal.shell
+        terminal.paste(re.findall(r"`(kill .*?)`", README)[0] + "; wait")
+        wait_for_owners(terminal, 0)
+
+
+if __name__ == "__main__":
+    main()
