@@ -24,7 +24,7 @@ if [[ $system == "debian 13" ]]; then
     )
 fi
 build=(
-    g++ cmake ninja-build ccache lld pkg-config git python3 dpkg-dev patchelf
+    g++ cmake ninja-build ccache lld pkg-config git python3 python3-venv dpkg-dev patchelf
     libgrpc++-dev protobuf-compiler-grpc libprotobuf-dev protobuf-compiler
     libabsl-dev librocksdb-dev libspdlog-dev libfmt-dev libcli11-dev prometheus-cpp-dev libxxhash-dev
     libjemalloc-dev libtomlplusplus-dev libssl-dev libcpp-httplib-dev nlohmann-json3-dev
@@ -45,7 +45,7 @@ java=(
 core=(default-jdk-headless maven openssl curl iproute2 procps strace python3-grpcio python3-protobuf)
 testing=(
     "${core[@]}" "${java[@]}" junit4 zsh fish zookeeper mypy python3-typeshed
-    python3-pip python3-setuptools python3-venv python3-wheel
+    python3-pip python3-setuptools python3-wheel
     etcd-server etcd-client e2fsprogs xfsprogs prometheus lintian python3-yaml nftables socat
     valgrind chromium debootstrap nginx haproxy
 )

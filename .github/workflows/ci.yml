@@ -53,7 +53,7 @@ jobs:
         run: |
           deploy/install-deps.sh --lint
           tests/tools/lint.py --build build/quick
-      - name: All tests, linters and the quickstart
+      - name: All tests, linters and the README
         if: github.event_name == 'push'
         run: .ci/run
 
