@@ -4,10 +4,8 @@
 // Usage: page_test.mjs BIN_DIR WORK_DIR     WORK_DIR keeps npm's packages, and gets the screenshots
 // Needs Debian's chromium, or CHROMIUM, and npm's registry the first time; else it is skipped (77).
 import assert from 'node:assert/strict';
-import {spawnSync} from 'node:child_process';
 import fs from 'node:fs';
 import http from 'node:http';
-import {createRequire} from 'node:module';
 import os from 'node:os';
 import path from 'node:path';
 import {after, before, test} from 'node:test';
@@ -16,9 +14,8 @@ import {fileURLToPath} from 'node:url';
 
 import {BrokerFleet} from './broker_fleet.mjs';
 import {Cluster} from './cluster.mjs';
+import {loadPrerequisites} from './prerequisites.mjs';
 
-const SKIPPED = 77;
-const FIRST_NODE = 20;  // the oldest Node.js version that playwright-core supports
 const MARKUP = '<img src="http://192.0.2.1/x" onerror="alert(1)"><script>alert(2)</script>';
 const FLAGS = ['--disable-quic', '--no-first-run', '--disable-background-networking', '--disable-component-update',
                '--disable-sync'];
@@ -27,39 +24,7 @@ const [programs, work] = process.argv.slice(2);
 const here = path.dirname(fileURLToPath(import.meta.url));
 const sources = path.join(here, '../../server/admin/files');
 
-function skip(why) {
-  console.log(`skipped: ${why}`);
-  process.exit(SKIPPED);
-}
-
-function findChromium() {
-  const folders = (process.env.PATH || '').split(':');
-  const found = [process.env.CHROMIUM, ...folders.map((folder) => path.join(folder, 'chromium'))]
-      .find((file) => file && fs.existsSync(file));
-  return found || skip('there is no chromium');
-}
-
-// Loads the npm packages, and installs them on the first run.
-function loadPackages() {
-  fs.mkdirSync(work, {recursive: true});
-  for (const file of ['package.json', 'package-lock.json']) {
-    fs.copyFileSync(path.join(here, file), path.join(work, file));
-  }
-  const require = createRequire(path.join(path.resolve(work), 'package.json'));
-  const load = () => ({axe: require('axe-core'), chromium: require('playwright-core').chromium});
-  try {
-    return load();
-  } catch {
-    const done = spawnSync('npm', ['ci', '--no-audit', '--no-fund'], {cwd: work, encoding: 'utf8'});
-    return done.status === 0 ? load() : skip(`npm cannot install its packages: ${done.error || done.stderr.slice(-300)}`);
-  }
-}
-
-if (Number(process.versions.node.split('.')[0]) < FIRST_NODE) {
-  skip(`node ${process.versions.node} is older than ${FIRST_NODE}`);
-}
-const executablePath = findChromium();
-const {axe, chromium} = loadPackages();
+const {axe, chromium, executablePath} = loadPrerequisites(work);
 let browser;
 let cluster;
 let page;
