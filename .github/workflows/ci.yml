@@ -78,7 +78,7 @@ jobs:
         with:
           fetch-depth: 0 # the upgrade part builds an earlier release
       - uses: mamba-org/setup-micromamba@v2
-        if: matrix.part == 'conda'
+        if: matrix.part == 'conda' || matrix.part == 'slow'
         with:
           init-shell: none
       # This container has no container engine, so the tests that need one are reported as skipped.
