@@ -314,7 +314,10 @@ void UpdatePublisher::OnTick(TimePoint now, Subscription& subscription) {
     OnStalled(now, subscription);
     return;
   }
-  if (subscription.is_left_behind(now) && !unbuffered_.Contains(subscription.id())) {
+  // A stream that has queued for memory may only be waiting for the next image.
+  const bool is_ahead =
+      !state_.is_known() || subscription.cursor().position().offset > state_.tail().end().offset;
+  if (is_ahead && subscription.is_left_behind(now) && !unbuffered_.Contains(subscription.id())) {
     GoAway(subscription, "this controller is behind the resume position");
   } else if (!IsStale(now)) {
     subscription.cursor().OnBookmarkTick();

@@ -165,6 +165,7 @@ TEST_F(UpdatePublisherTest, ASnapshotWaitsWhileTheNodeMakesTheNextImage) {
   const SubscriptionId fresh_id = Subscribe(fresh);
   CheckingSink diverged(history, MakePosition(Offset(6), Epoch(1)));
   const SubscriptionId diverged_id = Subscribe(diverged);
+  RunTimersFor(2 * PublisherConfig().ahead_timeout);
   EXPECT_FALSE(fresh.outstanding);
   EXPECT_FALSE(diverged.outstanding);
 
