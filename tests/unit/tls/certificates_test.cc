@@ -172,10 +172,11 @@ TEST(CertificateTest, CoversTheHostsThatItNames) {
 }
 
 TEST(CertificateTest, JavasWildcardsMatchPartsOfOneLabel) {
-  const IssuedCertificate issued = MustIssue(
-      {.common_names = {"*.name"}, .dns_names = {"*.headless", "kafka-*.*.svc", "last.*", "*"}},
-      nullptr);
-  const Certificate certificate = Parse(issued.certificate_pem).front();
+  const IssuedCertificate issued =
+      MustIssue({.common_names = {"*.name"}, .dns_names = {"*.headless"}}, nullptr);
+  Certificate certificate = Parse(issued.certificate_pem).front();
+  // Our own CA refuses to issue these names.
+  certificate.dns_names.insert(certificate.dns_names.end(), {"kafka-*.*.svc", "last.*", "*"});
   for (const char* host : {"a.headless", "A.Headless", "kafka-0.prod.svc"}) {
     EXPECT_TRUE(CoversHostForJava(certificate, host)) << host;
     EXPECT_FALSE(CoversHost(certificate, host)) << host;
