@@ -1,11 +1,11 @@
-# Unit tests for each pull request, .ci/run on main, the release artifacts for a tag, and the parts of tests/nightly.sh on a schedule.
+# Unit tests for each pull request, .ci/run on main, and the parts of tests/nightly.sh on a schedule.
 name: CI
 
 on:
   pull_request:
   push:
     branches: [main]
-    tags: ['v*']
+  workflow_call: # release.yml tests a tag
   schedule:
     - cron: '17 2 * * *'
   workflow_dispatch:
@@ -100,29 +100,3 @@ jobs:
       - run: |
           sudo git config --global --add safe.directory '*'
           sudo DEBIAN_RELEASE=${{ matrix.release }} tests/tools/plain_debian.sh
-
-  release:
-    if: github.ref_type == 'tag'
-    needs: test
-    runs-on: ubuntu-latest
-    timeout-minutes: 150
-    container:
-      image: debian:13 # the runner mounts its Docker socket, which builds the images
-    steps:
-      - name: Install git and Docker's client
-        run: |
-          apt-get update -qq
-          apt-get install -y -qq --no-install-recommends ca-certificates git docker-cli docker-buildx file
-          git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      - uses: actions/checkout@v4
-        with:
-          ref: ${{ github.ref }} # keeps the tag's annotation, which has the release notes
-      - uses: mamba-org/setup-micromamba@v2
-        with:
-          init-shell: none
-      - run: deploy/release.sh build/artifacts
-      - uses: actions/upload-artifact@v4
-        with:
-          name: kvorum-${{ github.ref_name }}
-          path: build/artifacts
-          if-no-files-found: error
