@@ -93,11 +93,9 @@ func (c *call) prepare(request any) error {
 	if !ok {
 		return invalidArgument("the request is a %T, and not a protobuf message", request)
 	}
-	// gRPC would report these two like a failure of the network.
-	if encoded, err := proto.Marshal(given); err != nil {
-		return invalidArgument("%v", err)
-	} else if len(encoded) > maxRequestBytes {
-		return invalidArgument("the request has %d bytes, and the limit is %d", len(encoded), maxRequestBytes)
+	// gRPC would report this like a failure of the network.
+	if size := proto.Size(given); size > maxRequestBytes {
+		return invalidArgument("the request has %d bytes, and the limit is %d", size, maxRequestBytes)
 	}
 	message := given.ProtoReflect().New()
 	c.request = message.Interface()
@@ -149,6 +147,13 @@ func (c *call) run(ctx context.Context) *Error {
 		address := targets.preferred()
 		if failure = c.attempt(ctx, address); failure == nil || !failure.isRetriable {
 			return failure
+		}
+		// gRPC reports a request that it cannot encode like a failure of the network.
+		if attempts == 1 && failure.Reason == 0 {
+			if _, err := proto.Marshal(c.request); err != nil {
+				c.firstLost = time.Time{}
+				return invalidArgument("%v", err)
+			}
 		}
 		if !errors.Is(ctx.Err(), context.Canceled) {
 			targets.avoid(address, failure.Metadata["leader_endpoint"])
