@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Builds the relocatable archive, which runs on any x86-64 Linux with glibc 2.34 or later, and prints its path.
+# Builds the relocatable archive, which runs on any Linux of this architecture with glibc 2.34 or later, and prints its path.
 #   deploy/archive.sh [DIR [BIN_DIR]]     into DIR; default: build/archive
 # Without BIN_DIR, it builds the programs in build/conda, using deploy/conda.sh.
 set -euo pipefail
@@ -28,7 +28,7 @@ if ! grep -q '^libgrpc ' "$work/bundle/licenses/README"; then
     exit 1
 fi
 version=$("$work/bundle/bin/kvorumd" --version | awk '{ print $2; exit }')
-name=kvorum-$version-linux-amd64
+name=kvorum-$version-linux-$(uname -m | sed 's/x86_64/amd64/; s/aarch64/arm64/')
 tree=$work/$name
 mv "$work/bundle" "$tree"
 

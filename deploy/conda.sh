@@ -15,7 +15,6 @@ fail() {
 create() {
     local wanted=$root/deploy/environment.yml installed=$prefix/kvorum-environment.yml manager packages
     [[ ! -e $installed || $(<"$installed") != "$(<"$wanted")" ]] || return 0
-    [[ $(uname -sm) == "Linux x86_64" ]] || fail "deploy/environment.yml supports x86-64 Linux only, not $(uname -sm)."
     # The shell hooks of these programs define a function and a variable, but need not change the PATH.
     manager=$(type -P micromamba || type -P mamba || type -P conda || echo "${MAMBA_EXE:-${CONDA_EXE-}}")
     [[ -n $manager ]] || fail "micromamba, mamba or conda is required, and none is on the PATH.
@@ -25,7 +24,8 @@ https://mamba.readthedocs.io/en/latest/installation/micromamba-installation.html
     rm -rf "$prefix"
     # Name the packages, because some versions of `conda env create` treat the file's `nodefaults` as a real channel.
     mapfile -t packages < <(sed -n '/^dependencies:/,$s/^  - //p' "$wanted")
-    "$manager" create --yes --quiet --prefix "$prefix" --override-channels --channel conda-forge "${packages[@]}" >&2
+    "$manager" create --yes --quiet --prefix "$prefix" --override-channels --channel conda-forge \
+        "${packages[@]/linux-64/$platform}" >&2
     cp "$wanted" "$installed"
 }
 
@@ -33,6 +33,11 @@ if (($# == 0)) || [[ $1 == -* ]]; then
     sed -n '2,5s/^# \{0,1\}//p' "$0" >&2
     exit 2
 fi
+case $(uname -sm) in
+    "Linux x86_64") platform=linux-64 ;;
+    "Linux aarch64") platform=linux-aarch64 ;;
+    *) fail "Kvorum builds on x86-64 and arm64 Linux, not on $(uname -sm). On macOS, use Docker Compose: see docs/operations/docker.md." ;;
+esac
 prefix=$(realpath -m "${KVORUM_CONDA_PREFIX:-$root/build/conda-environment}")
 [[ $prefix != *[[:space:]]* ]] || fail "conda's compiler does not work in a path with a space: $prefix
 Create deploy/environment.yml in another directory, and set KVORUM_CONDA_PREFIX to it."

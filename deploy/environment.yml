@@ -1,5 +1,6 @@
-# The compiler and libraries that build Kvorum on any x86-64 Linux with glibc 2.34 or later.
+# The compiler and libraries that build Kvorum on any Linux with glibc 2.34 or later.
 # deploy/conda.sh creates this environment and runs a command in it. The archive and the image ship these libraries.
+# On arm64, that script replaces linux-64 with linux-aarch64.
 name: kvorum
 channels:
   - conda-forge

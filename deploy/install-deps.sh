@@ -5,12 +5,18 @@
 #   deploy/install-deps.sh --test     also what all tests and benchmarks use
 #   deploy/install-deps.sh --lint     also the linters, and clang for the fuzzer
 #   deploy/install-deps.sh --clang    only the compiler that the quick preset prefers
+#   deploy/install-deps.sh --arm64    also the cross compiler and the emulator of tests/arm64/run.sh
 #   deploy/install-deps.sh --java     only what builds and runs the Java client
 #   deploy/install-deps.sh --kafka    only what fetches and runs Apache Kafka
 #   deploy/install-deps.sh --runtime  only the libraries that a build with Debian's packages links
 # Does nothing if everything is installed. In an active conda environment that was created from
 # deploy/environment.yml, the compiler and the libraries come from that environment.
 set -euo pipefail
+
+if [[ $(uname -s) == Darwin ]]; then
+    echo "install-deps: Kvorum builds on Linux only. On macOS, use Docker Compose: see docs/operations/docker.md." >&2
+    exit 1
+fi
 
 runtime=(
     libgrpc++1.51 libprotobuf32 librocksdb7.8 libspdlog1.10 libfmt9 libxxhash0 libjemalloc2
@@ -64,11 +70,12 @@ case "${1:-}" in
     --test) wanted=("${build[@]}" "${testing[@]}") ;;
     --lint) wanted=("${build[@]}" "${testing[@]}" "${linters[@]}") ;;
     --clang) wanted=(clang-22) ;;
+    --arm64) wanted=("${build[@]}" clang-22 qemu-user) ;;
     --java) wanted=("${java[@]}") ;;
     --kafka) wanted=(default-jre-headless maven) ;;
     --runtime) wanted=("${runtime[@]}") ;;
     *)
-        echo "usage: $0 [--core | --test | --lint | --clang | --java | --kafka | --runtime]" >&2
+        echo "usage: $0 [--core | --test | --lint | --clang | --arm64 | --java | --kafka | --runtime]" >&2
         exit 2
         ;;
 esac

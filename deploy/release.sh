@@ -64,7 +64,7 @@ page() {
     echo
     echo "| file | what it is |"
     echo "|---|---|"
-    echo "| \`${archive##*/}\` | the programs and their libraries for any x86-64 Linux with glibc 2.34 or later, systemd units, manifests for Kubernetes, alerts for Prometheus and a dashboard for Grafana |"
+    echo "| \`${archive##*/}\` | the programs and their libraries for any $(uname -m) Linux with glibc 2.34 or later, systemd units, manifests for Kubernetes, alerts for Prometheus and a dashboard for Grafana |"
     echo "| \`kvorum_${version}_*.deb\`, \`kvorum-client_…\`, \`kvorum-dev_…\` | for $system: the controller, \`kvorumctl\`, the C++ client library. They use Debian's gRPC, which has known denial-of-service vulnerabilities; see \`SECURITY.md\` |"
     ((!with_image)) || echo "| \`$image\` | the image \`kvorum:$version\`: \`gunzip -k $image && docker load -i ${image%.gz}\` |"
     ((!with_image)) || echo "| \`$kafka_image\` | the image \`kvorum-kafka:$version\`, which replaces Kafka's image for controllers |"

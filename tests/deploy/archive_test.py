@@ -51,7 +51,8 @@ def unpack(programs, shared):
     archive = subprocess.check_output([TOP / "deploy/archive.sh", shared, programs], text=True).strip()
     subprocess.run(["tar", "-xzf", archive, "-C", shared], check=True)
     name = Path(archive).name.removesuffix(".tar.gz")
-    assert re.fullmatch(r"kvorum-[\d.]+-linux-amd64", name), name
+    architecture = {"x86_64": "amd64", "aarch64": "arm64"}[os.uname().machine]
+    assert re.fullmatch(rf"kvorum-[\d.]+-linux-{architecture}", name), name
     tree = (shared / name).rename(shared / UNPACKED)
     for path in ("bin/backup.sh", "bin/restore-drill.sh", "install-deps.sh", "kvorumd.toml", "LICENSE",
                  "kubernetes/base", "prometheus", "grafana", "systemd/kvorum.service", "licenses/libgrpc/LICENSE"):

@@ -59,9 +59,26 @@ class BundleTest(unittest.TestCase):
         for tool in ("bash", "dirname", "realpath", "uname"):
             (self.work / "tools" / tool).symlink_to(shutil.which(tool))
         result = run(script, "true", PATH=str(self.work / "tools"), KVORUM_CONDA_PREFIX="", MAMBA_EXE="", CONDA_EXE="")
-        self.assert_fails(result, "Install micromamba" if os.uname().machine == "x86_64" else "x86-64 Linux only")
+        self.assert_fails(result, "Install micromamba")
         self.assert_fails(run(script, "true", KVORUM_CONDA_PREFIX=str(self.work)), "is not an environment")
         self.assertFalse((self.work / "build").exists())
+
+    def fake_tool(self, name: str, command: str) -> str:
+        """Returns a PATH in which `name` runs a shell command."""
+        (self.work / name).write_text(f"#!/bin/sh\n{command}\n")
+        (self.work / name).chmod(0o755)
+        return f"{self.work}:{os.environ['PATH']}"
+
+    def test_macos_users_are_sent_to_compose(self) -> None:
+        path = self.fake_tool("uname", '[ "$1" = -s ] && echo Darwin || echo Darwin arm64')
+        for command in ([DEPLOY / "conda.sh", "true"], [DEPLOY / "build.sh", "quick"]):
+            self.assert_fails(run(*command, PATH=path), "use Docker Compose")
+
+    def test_conda_sh_asks_for_the_compiler_of_this_machine(self) -> None:
+        deploy = shutil.copytree(DEPLOY, self.work / "deploy")
+        self.fake_tool("uname", "echo Linux aarch64")
+        path = self.fake_tool("micromamba", 'echo "$@"; exit 1')
+        self.assert_fails(run(deploy / "conda.sh", "true", PATH=path, KVORUM_CONDA_PREFIX=""), "gxx_linux-aarch64=")
 
 
 if __name__ == "__main__":
