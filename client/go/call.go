@@ -49,7 +49,7 @@ type call struct {
 	isRepeatable   bool
 	deduplicated   *v1.WriteOptions // those of request, if it has a request id
 	firstLost      time.Time        // the start of the first attempt with an unknown outcome
-	refusals       int              // by followers
+	wasRefused     bool             // by a follower
 }
 
 // Invoke sends a call to the leader, and retries it until the deadline when that is safe. It adds
@@ -185,9 +185,9 @@ func (c *call) attempt(ctx context.Context, address string) *Error {
 	if failure != nil {
 		return failure
 	}
-	// A follower forwards the call if none of the other addresses leads to the leader.
+	// Each refusal moves the client on, so it still finds a leader that it can call directly.
 	header := "kvorum-no-forward"
-	if c.refusals >= len(targets.all())-1 {
+	if c.wasRefused || len(targets.all()) == 1 {
 		header = "kvorum-forward"
 	}
 	if c.deduplicated != nil && !c.firstLost.IsZero() {
@@ -206,7 +206,7 @@ func (c *call) attempt(ctx context.Context, address string) *Error {
 		c.firstLost = start
 	}
 	if hasReason(failure, v1.ErrorReason_NOT_CONTROLLER) {
-		c.refusals++
+		c.wasRefused = true
 		targets.searchIfDue(urgentSearchInterval)
 	}
 	return failure
