@@ -1,8 +1,13 @@
 #!/usr/bin/python3
-"""Clients that can reach only a real proxy outlast its restart and a killed leader. Usage: proxy_test.py BIN_DIR"""
+"""Clients that can reach only a real proxy outlast its restart and a killed leader.
+
+Usage: proxy_test.py BIN_DIR [--outlast-leases] [UNITTEST_OPTION...]
+With --outlast-leases, each test also waits until a lock or a lease without renewals would have expired.
+"""
 import json
 import shutil
 import sys
+import time
 import unittest
 from pathlib import Path
 from typing import Any
@@ -12,6 +17,7 @@ from harness import run, wait_for
 from proxies import Haproxy, HiddenQuorum, Nginx, Proxy, Traefik
 
 BIN = Path(sys.argv.pop(1))
+OUTLASTS_LEASES = sys.argv[1:2] == ["--outlast-leases"] and bool(sys.argv.pop(1))
 LEASE_S, SHARDS = 60, 12
 needs_traefik = unittest.skipUnless(shutil.which("traefik"), "traefik is not on the PATH")
 
@@ -63,9 +69,12 @@ class ProxyTest(unittest.TestCase):
         self.write_and_watch("restarted")
         self.quorum.nodes[self.quorum.leader()].kill()
         self.write_and_watch("elected")
+        if OUTLASTS_LEASES:
+            time.sleep(1.1 * LEASE_S)
+        self.write_and_watch("renewed")
 
         for node in nodes:
-            self.assertEqual(node.process.find("^saw (.*)$"), ["before", "restarted", "elected"])
+            self.assertEqual(node.process.find("^saw (.*)$"), ["before", "restarted", "elected", "renewed"])
         self.assertEqual([node.owned(count=SHARDS) for node in nodes], tokens)
         self.assertIn("quorum degraded, fault tolerance 0", run(*proxy.ctl_command(), "status"))
         nodes.pop().stop()
