@@ -10,6 +10,7 @@
 #   kafka-suite      Kafka's own integration tests
 #   upgrade          a rolling upgrade and rollback from metadata levels 6 to 8, with Kafka brokers
 #   unsigned-char    the unit tests with -funsigned-char, as on arm64
+#   arm64            the storage tests and a mixed quorum, cross-compiled and emulated
 #   mutants          checks that the tests notice known bugs
 #   fuzz             ten seconds for each parser
 #   debian-12, debian-13   the README's commands in a container of that system
@@ -18,8 +19,8 @@ set -euo pipefail
 cd "$(dirname "$0")/.."
 source tests/tools/phases.sh
 
-all=(optimized asan tsan slow kafka kafka-versions kafka-suite upgrade unsigned-char mutants fuzz debian-12 debian-13 conda)
-usage() { sed -n '2,16s/^# \{0,1\}//p' tests/nightly.sh; }
+all=(optimized asan tsan slow kafka kafka-versions kafka-suite upgrade unsigned-char arm64 mutants fuzz debian-12 debian-13 conda)
+usage() { sed -n '2,17s/^# \{0,1\}//p' tests/nightly.sh; }
 
 ctest_options=(--output-on-failure --no-tests=error --parallel "$(test_slots)")
 
@@ -96,6 +97,10 @@ run_part() {
         unsigned-char)
             build_variant unsigned-char -DCMAKE_CXX_FLAGS=-funsigned-char
             run_tests unsigned-char --label-regex unit
+            ;;
+        arm64)
+            deploy/build.sh quick
+            tests/arm64/run.sh build/quick/bin
             ;;
         mutants)
             # The last column of mutants.txt starts with a test program.
