@@ -60,6 +60,7 @@ run_in_conda() {
 
 run_slow() {
     local status=0
+    type -P traefik >/dev/null || add_from_conda traefik || echo "nightly: the tests with traefik will be skipped." >&2
     build release
     cmake --build --preset release --target benchmarks || status=1
     run_tests release --label-regex slow --exclude-regex '^kafka_' || status=1

@@ -12,3 +12,10 @@ phase() {
     echo "== $1: $((SECONDS - start)) s$( ((status == 0)) || echo ", failed")"
     return "$status"
 }
+
+# Installs a package from conda-forge into build/ and adds it to PATH.
+add_from_conda() {
+    local manager
+    manager=$(type -P micromamba || type -P mamba || type -P conda) &&
+        "$manager" create -y -q -p "$PWD/build/$1" -c conda-forge "$1" && export PATH=$PWD/build/$1/bin:$PATH
+}
