@@ -13,7 +13,7 @@ from proxies import Haproxy, HiddenQuorum, Nginx, Traefik
 
 def compare(node: Member, writes: int) -> str:
     pairs = [[int(node.ask("time", kind)[0]) for kind in ("library", "stub")] for _ in range(writes)]
-    library, stub = map(statistics.median, zip(*pairs))
+    library, stub = (statistics.median(pair[side] for pair in pairs) for side in (0, 1))
     node.stop()
     return f"{library / stub:.2f} ({stub / 1e6:.1f} ms)"
 
@@ -27,7 +27,7 @@ def main() -> None:
     print("proxy", "addresses", *languages, sep=" | ")
     with HiddenQuorum(options.bin_dir) as quorum:
         fleet = Fleet(quorum)
-        for proxy in (kind(quorum, count) for count in (1, 3) for kind in (Nginx, Haproxy, Traefik)):
+        for proxy in (each for n in (1, 3) for each in (Nginx(quorum, n), Haproxy(quorum, n), Traefik(quorum, n))):
             proxy.start()
             cells = [compare(fleet.add(each, 10, proxy.endpoints, relayed=False), options.writes) for each in languages]
             print(type(proxy).__name__, len(proxy.addresses), *cells, sep=" | ", flush=True)
