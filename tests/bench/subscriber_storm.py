@@ -18,8 +18,7 @@ from harness import Quorum  # noqa: E402
 from kvorum import v1  # noqa: E402
 from policy_bench import FLAGS, add_brokers  # noqa: E402
 
-# Small windows keep this one process from falling so far behind that it misses keepalive pings.
-OPTIONS = [("grpc.enable_http_proxy", 0), ("grpc.use_local_subchannel_pool", 1), ("grpc.http2.bdp_probe", 0)]
+OPTIONS = [("grpc.enable_http_proxy", 0), ("grpc.use_local_subchannel_pool", 1)]
 
 
 async def storm(quorum: Quorum, address: str, count: int, request: v1.SubscribeRequest) -> str:
@@ -28,15 +27,17 @@ async def storm(quorum: Quorum, address: str, count: int, request: v1.SubscribeR
 
     async def follow() -> int:
         async with grpc.aio.insecure_channel(address, OPTIONS) as channel:
-            call = channel.unary_stream("/kvorum.v1.MetadataStreamService/Subscribe")
-            size, marker = 0, b""
-            async for message in call(request.SerializeToString(), timeout=120):
+            subscribe = channel.unary_stream("/kvorum.v1.MetadataStreamService/Subscribe")
+            size, marker, message = 0, b"", b""
+            call = subscribe(request.SerializeToString(), timeout=120)
+            async for message in call:
                 if size < 1000:
                     marker = str(writes + 1).encode()
                 size += len(message)
                 if marker in message:
                     return size
-        raise AssertionError("a stream ended")
+            raise AssertionError(f"a stream ended after {time.monotonic() - start:.0f} s and {size} bytes: "
+                                 f"{await call.code()} {await call.details()}, after {message[-120:]!r}")
 
     def write() -> float:
         before = time.monotonic()
