@@ -8,6 +8,7 @@ failed=0
 
 cat >"$work/kvorumd" <<'SH'
 #!/bin/sh
+[ "$1" != config ] || exec printf '%-30s = %-24s # flag\n' tls-directory "${3:-}" kafka-tls-directory ""
 echo "kvorumd $*"
 env | grep ^KVORUM_ | sort
 SH
@@ -50,4 +51,18 @@ expect POD=kvorum-2.n,KVORUM_BASE_ID=many statefulset 'KVORUM_BASE_ID must be a 
 expect POD=kvorum-0 statefulset 'needs a headless service'
 expect POD=kvorum-7d9f8.n statefulset 'not a pod of a StatefulSet'
 expect POD=kvorum.n statefulset 'not a pod of a StatefulSet'
+
+pod=POD=kvorum-1.kvorum-controllers.prod.svc.local
+own=KVORUM_CONTROLLER_ADVERTISED=kvorum-1.prod.svc.local:7401
+headless=KVORUM_CONTROLLER_ADVERTISED=${pod#POD=}:7401
+certify() {
+    openssl req -x509 -newkey ed25519 -noenc -subj /CN=controller -addext "subjectAltName=DNS:$1" \
+        -keyout "$work/tls.key" -out "$work/tls.crt" 2>/dev/null
+}
+expect "$pod,POD_SERVICES=kvorum-0 kvorum-1" statefulset "$own" KVORUM_CLIENT_ADVERTISED=kvorum-1.prod.svc.local:7400
+expect "$pod,POD_SERVICES=kvorum-0 kvorum-10" statefulset "$headless"
+certify '*.kvorum-controllers.prod.svc.local'
+expect "$pod,POD_SERVICES=kvorum-1" "statefulset --tls-directory $work" "$headless" 'Add kvorum-1.prod.svc.local to'
+certify '*.prod.svc.local'
+expect "$pod,POD_SERVICES=kvorum-1" "statefulset --tls-directory $work" "$own"
 exit "$failed"

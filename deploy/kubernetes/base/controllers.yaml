@@ -58,6 +58,8 @@ spec:
           env:
             - name: KVORUM_CONFIG
               value: /etc/kvorum/kvorumd.toml
+            - name: POD_SERVICES
+              value: kvorum-0 kvorum-1 kvorum-2 kvorum-3 kvorum-4
           ports:
             - name: clients
               containerPort: 7400
@@ -73,9 +75,10 @@ spec:
             periodSeconds: 5
             timeoutSeconds: 5
             failureThreshold: 120
+          # Only voters are ready, because the disruption budget counts ready pods.
           readinessProbe:
             httpGet:
-              path: /readyz
+              path: /voterz
               port: http
             periodSeconds: 5
             timeoutSeconds: 5

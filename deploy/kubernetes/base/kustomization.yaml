@@ -4,6 +4,7 @@ kind: Kustomization
 resources:
   - controllers.yaml
   - services.yaml
+  - pod-services.yaml
   - budget.yaml
   - network.yaml
 components:

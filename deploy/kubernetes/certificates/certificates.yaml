@@ -20,6 +20,11 @@ spec:
     - kvorum-4.kvorum-controllers
     # Replace `default` with your namespace, and `cluster.local` with your cluster's domain.
     - kvorum.default.svc.cluster.local
+    - kvorum-0.default.svc.cluster.local
+    - kvorum-1.default.svc.cluster.local
+    - kvorum-2.default.svc.cluster.local
+    - kvorum-3.default.svc.cluster.local
+    - kvorum-4.default.svc.cluster.local
     - "*.kvorum-controllers.default.svc.cluster.local"
 ---
 apiVersion: cert-manager.io/v1
