@@ -1,0 +1,1 @@
+../../prometheus/kvorum.rules.yaml

@@ -1,0 +1,110 @@
+{{- $selector := include "kvorum.selector" . | fromYaml }}
+{{- $domain := printf "%s.svc.%s" .Release.Namespace .Values.clusterDomain -}}
+apiVersion: apps/v1
+kind: StatefulSet
+{{ include "kvorum.metadata" (list . "") }}
+spec:
+  replicas: {{ .Values.replicas }}
+  serviceName: {{ include "kvorum.name" . }}-controllers
+  # OrderedReady would block a cold start, because no pod is ready until a majority runs.
+  podManagementPolicy: Parallel
+  updateStrategy: {type: RollingUpdate}
+  persistentVolumeClaimRetentionPolicy: {whenDeleted: Retain, whenScaled: Retain}
+  selector:
+    matchLabels: {{ toJson $selector }}
+  template:
+    metadata:
+      labels: {{ merge (dict) $selector .Values.podLabels | toJson }}
+      {{- with .Values.podAnnotations }}
+      annotations: {{ toJson . }}
+      {{- end }}
+    spec:
+      {{- include "kvorum.pod" . | nindent 6 }}
+      terminationGracePeriodSeconds: {{ int .Values.terminationGracePeriodSeconds }}
+      {{- with .Values.affinity }}
+      affinity: {{ toJson . }}
+      {{- end }}
+      topologySpreadConstraints:
+        {{- range .Values.topologySpreadConstraints }}
+        - {{ set (deepCopy .) "labelSelector" (.labelSelector | default (dict "matchLabels" $selector)) | toJson }}
+        {{- end }}
+      containers:
+        - name: kvorumd
+          {{- include "kvorum.container" . | nindent 10 }}
+          # Settings are flags, so they override the variables, and a mistake cannot reach a pod of the old revision.
+          args:
+            - statefulset
+            {{- if .Values.tls.enabled }}
+            - --tls-directory=/etc/kvorum-tls
+            {{- end }}
+            {{- range $key, $value := .Values.settings }}
+            {{- if ne (toJson $value) "null" }}
+            - {{ printf "--%s=%s" $key (kindIs "string" $value | ternary $value (toJson $value)) | quote }}
+            {{- end }}
+            {{- end }}
+          env:
+            - {name: POD_SERVICES, value: {{ include "kvorum.pods" . }}}
+            - {name: KVORUM_BASE_ID, value: "{{ int .Values.firstNodeId }}"}
+            - {name: KVORUM_AUTO_JOIN, value: "true"}
+            - name: KVORUM_QUORUM_BOOTSTRAP_SERVERS
+              value: {{ include "kvorum.addresses" (list . (max 5 .Values.replicas) (printf ".%s:7401" $domain)) }}
+            {{- if .Values.kafka.enabled }}
+            - {name: KVORUM_KAFKA_LISTENER, value: "0.0.0.0:9093"}
+            {{- end }}
+            {{- if .Values.tls.enabled }}
+            # This makes kvorumctl act as admin in `kubectl exec`. A controller's key already gives full control.
+            - {name: KVORUM_TLS_DIRECTORY, value: /etc/kvorum-admin-tls}
+            - {name: KVORUM_CONTROLLER_PRINCIPAL, value: "User:controller"}
+            - {name: KVORUM_AUTHORIZATION, value: "on"}
+            - {name: KVORUM_SUPER_USERS, value: "User:admin"}
+            {{- end }}
+          ports:
+            - {name: clients, containerPort: 7400}
+            - {name: controllers, containerPort: 7401}
+            - {name: http, containerPort: 7402}
+            {{- if .Values.kafka.enabled }}
+            - {name: kafka, containerPort: 9093}
+            {{- end }}
+          # A controller verifies its log before it listens.
+          startupProbe:
+            httpGet: {path: /livez, port: http}
+            periodSeconds: 2
+            timeoutSeconds: 5
+            failureThreshold: 300
+          # Only voters are ready, because the disruption budget and rollouts count ready pods.
+          readinessProbe:
+            httpGet: {path: /voterz, port: http}
+            periodSeconds: 2
+            timeoutSeconds: 5
+          livenessProbe:
+            httpGet: {path: /livez, port: http}
+            periodSeconds: 10
+            timeoutSeconds: 5
+            failureThreshold: 6
+          # A rollout of parallel pods can stop this one although a pod with a lower ordinal is down.
+          lifecycle:
+            preStop:
+              exec: {command: [kvorumd, check, stop, --wait]}
+          resources: {{ toJson .Values.resources }}
+          volumeMounts:
+            - {name: data, mountPath: /var/lib/kvorum}
+      {{- if .Values.tls.enabled }}
+            - {name: controller-tls, mountPath: /etc/kvorum-tls, readOnly: true}
+            - {name: admin-tls, mountPath: /etc/kvorum-admin-tls, readOnly: true}
+      volumes:
+        {{- include "kvorum.tlsVolume" (list . "controller") | nindent 8 }}
+        {{- include "kvorum.tlsVolume" (list . "admin") | nindent 8 }}
+      {{- end }}
+  volumeClaimTemplates:
+    - metadata:
+        name: data
+      spec:
+        {{- include "kvorum.claim" .Values.storage | nindent 8 }}
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+{{ include "kvorum.metadata" (list . "") }}
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels: {{ toJson $selector }}

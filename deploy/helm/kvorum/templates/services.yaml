@@ -1,0 +1,37 @@
+# Leads to any ready controller.
+apiVersion: v1
+kind: Service
+{{ include "kvorum.metadata" (list . "") }}
+spec:
+  selector:
+    {{- include "kvorum.selector" . | nindent 4 }}
+  ports:
+    - {name: clients, port: 7400, targetPort: clients}
+---
+# Gives the pods their host names.
+apiVersion: v1
+kind: Service
+{{ include "kvorum.metadata" (list . "-controllers") }}
+spec:
+  clusterIP: None
+  publishNotReadyAddresses: true
+  selector:
+    {{- include "kvorum.selector" . | nindent 4 }}
+  ports:
+    - {name: clients, port: 7400, targetPort: clients}
+    - {name: controllers, port: 7401, targetPort: controllers}
+{{- range $ordinal, $pod := include "kvorum.pods" . | splitList " " }}
+---
+# Leads to one controller, even if it is not ready. The address outlives the pod, so cached DNS answers stay valid.
+apiVersion: v1
+kind: Service
+{{ include "kvorum.metadata" (list $ (printf "-%d" $ordinal)) }}
+spec:
+  publishNotReadyAddresses: true
+  selector:
+    statefulset.kubernetes.io/pod-name: {{ $pod }}
+  ports:
+    - {name: clients, port: 7400}
+    - {name: controllers, port: 7401}
+    - {name: kafka, port: 9093}
+{{- end }}
