@@ -1,0 +1,76 @@
+# Runs client/examples/sharded_service.py on the release kvorum in the namespace kvorum. docs/operations/kubernetes.md
+# creates its topic, ACLs and secret.
+apiVersion: apps/v1
+kind: Deployment
+metadata:
+  name: visits
+spec:
+  replicas: 2
+  # An old pod stops only after its replacement can take over its shards.
+  strategy:
+    rollingUpdate: {maxSurge: 1, maxUnavailable: 0}
+  selector:
+    matchLabels: {app.kubernetes.io/name: visits}
+  template:
+    metadata:
+      labels: {app.kubernetes.io/name: visits, kvorum-client: "true"}
+    spec:
+      # This covers the preStop hook, the node's stop_timeout of 15 s and the last checkpoints.
+      terminationGracePeriodSeconds: 45
+      automountServiceAccountToken: false
+      enableServiceLinks: false
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 7400
+        fsGroup: 7400
+        seccompProfile: {type: RuntimeDefault}
+      containers:
+        - name: visits
+          image: visits
+          imagePullPolicy: IfNotPresent
+          args: ["$(POD_IP):8080"]
+          env:
+            - name: POD_IP
+              valueFrom:
+                fieldRef: {fieldPath: status.podIP}
+            - {name: KVORUM_ENDPOINTS, value: "kvorum-0.kvorum:7400,kvorum-1.kvorum:7400,kvorum-2.kvorum:7400"}
+            - {name: KVORUM_TLS_DIRECTORY, value: /etc/visits-tls}
+          ports:
+            - {name: http, containerPort: 8080}
+          readinessProbe:
+            httpGet: {path: /readyz, port: http}
+            periodSeconds: 2
+            timeoutSeconds: 5
+          # The pod keeps serving until Kubernetes has stopped sending it new connections.
+          lifecycle:
+            preStop:
+              exec: {command: [sleep, "5"]}
+          resources:
+            requests: {cpu: 50m, memory: 96Mi}
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: {drop: [ALL]}
+          volumeMounts:
+            - {name: tls, mountPath: /etc/visits-tls, readOnly: true}
+      volumes:
+        - name: tls
+          secret: {secretName: visits-tls, defaultMode: 0440}
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: visits
+spec:
+  selector: {app.kubernetes.io/name: visits}
+  ports:
+    - {name: http, port: 80, targetPort: http}
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: visits
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels: {app.kubernetes.io/name: visits}
