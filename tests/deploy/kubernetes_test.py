@@ -1,11 +1,12 @@
 #!/usr/bin/python3
-"""Checks deploy/kubernetes without a cluster: kubectl renders it, and the types of npm's kubernetes-models
-find misspelt fields, wrong values and wrong kinds.
+"""Checks the chart and the manifests without a cluster: Helm and kubectl render them, and the types of npm's
+kubernetes-models find misspelt fields, wrong values and wrong kinds.
 
 Usage: kubernetes_test.py WORK_DIR     where the types are kept from one run to the next
-Needs kubectl 1.27 or newer and npm, and a registry that npm reaches the first time; else it is skipped (77).
+Needs Helm, kubectl 1.27 or newer and npm, and a registry that npm reaches the first time; else it is skipped (77).
 """
 import json
+import os
 import re
 import shutil
 import subprocess
@@ -19,6 +20,13 @@ import yaml
 
 ROOT = Path(__file__).resolve().parents[2]
 MANIFESTS = ROOT / "deploy/kubernetes"
+CHART = ROOT / "deploy/helm/kvorum"
+ALL_PARTS = ("tls.enabled=true,kafka.enabled=true,backup.enabled=true,monitoring.podMonitor=true,"
+             "monitoring.alerts=true,monitoring.labels.team=a,rescueClaim=data-kvorum-0")
+OWN_CHOICES = (f"{ALL_PARTS},fullnameOverride=other,replicas=7,tls.existingSecrets.controller=a,"
+               "tls.existingSecrets.admin=b,image.pullSecrets={c},storage.className=fast,nodeSelector.disk=ssd,"
+               "tolerations[0].operator=Exists,priorityClassName=high,podLabels.a=b,podAnnotations.a=b,"
+               "networkPolicy.clients=null")
 SKIPPED = 77
 TYPES = {"kubernetes-models": "5.1.0", "@kubernetes-models/prometheus-operator": "6.0.0",
          "@kubernetes-models/cert-manager": "6.0.0", "typescript": "5.9.3"}
@@ -58,6 +66,16 @@ def render(folder: str, *components: str) -> list[Manifest]:
         done = subprocess.run(["kubectl", "kustomize", path.parent], capture_output=True, text=True, check=False)
     if done.returncode:
         raise AssertionError(f"{folder}: {done.stderr}")
+    return list(yaml.safe_load_all(done.stdout))
+
+
+def helm(*words: str | Path) -> "subprocess.CompletedProcess[str]":
+    return subprocess.run(["helm", f"--kubeconfig={os.devnull}", *words], capture_output=True, text=True, check=False)
+
+
+def render_chart(*flags: str) -> list[Manifest]:
+    done = helm("template", "kvorum", CHART, "--namespace=default", *flags)
+    assert done.returncode == 0, done.stderr
     return list(yaml.safe_load_all(done.stdout))
 
 
@@ -108,6 +126,11 @@ class KubernetesTest(unittest.TestCase):
         variants = ["base tls", "init tls", "backup tls", "base kafka", "base tls kafka kafka-tls"]
         cls.rendered = {name: render(*name.split()) for name in folders + variants}
         cls.rendered["rule"] = [yaml.safe_load(subprocess.check_output(MANIFESTS / "prometheus-rule.sh"))]
+        cls.rendered["chart"] = render_chart()
+        for name, values in {"all": ALL_PARTS, "five": f"{ALL_PARTS},replicas=5", "own": OWN_CHOICES}.items():
+            cls.rendered[f"chart {name}"] = render_chart(f"--set={values}")
+        cls.rendered["example"] = [manifest for path in ROOT.glob("deploy/example-service/*.yaml")
+                                   for manifest in yaml.safe_load_all(path.read_text(encoding="utf-8"))]
 
     def find(self, folder: str, kind: str, name: str = "kvorum") -> Manifest:
         found = [manifest for manifest in self.rendered[folder]
@@ -127,9 +150,10 @@ class KubernetesTest(unittest.TestCase):
     def test_the_prometheus_rule_is_the_rules_file(self) -> None:
         rules = yaml.safe_load((ROOT / "deploy/prometheus/kvorum.rules.yaml").read_text(encoding="utf-8"))
         self.assertEqual(self.find("rule", "PrometheusRule")["spec"], rules)
+        self.assertEqual(self.find("chart all", "PrometheusRule")["spec"], rules)
 
     def test_every_mounted_secret_has_a_certificate(self) -> None:
-        manifests = [manifest for folder in self.rendered.values() for manifest in folder]
+        manifests = self.rendered["certificates"] + self.rendered["base tls kafka kafka-tls"]
         issued = {manifest["spec"]["secretName"] for manifest in manifests if manifest["kind"] == "Certificate"}
         for name in ("base tls", "init tls", "backup tls", "base tls kafka kafka-tls"):
             mounted = set(re.findall(r'"secretName": "(.*?)"', json.dumps(self.rendered[name])))
@@ -176,10 +200,69 @@ class KubernetesTest(unittest.TestCase):
         endpoints = {variable["name"]: variable["value"] for variable in job["env"]}["KVORUM_ENDPOINTS"]
         self.assertEqual(endpoints.split(","), [f"kvorum-{ordinal}.{service}:7400" for ordinal in range(3)])
 
+    def test_each_pod_that_advertises_a_service_has_one_and_a_certificate_for_it(self) -> None:
+        for folder, certificates in (("five", "certificates"), ("chart all", "chart all")):
+            [container] = self.find(folder, "StatefulSet")["spec"]["template"]["spec"]["containers"]
+            self.assertEqual(container["readinessProbe"]["httpGet"]["path"], "/voterz")
+            pods = [f"kvorum-{ordinal}" for ordinal in range(5)]
+            self.assertIn({"name": "POD_SERVICES", "value": " ".join(pods)}, container["env"])
+            names = self.find(certificates, "Certificate", "kvorum-controller")["spec"]["dnsNames"]
+            for pod in pods:
+                self.assertTrue(self.find(folder, "Service", pod)["spec"]["publishNotReadyAddresses"])
+                self.assertIn(f"{pod}.default.svc.cluster.local", names)
+
+    def test_the_chart_passes_the_linter(self) -> None:
+        for values in ("replicas=3", ALL_PARTS, OWN_CHOICES):
+            done = helm("lint", "--strict", CHART, f"--set={values}")
+            self.assertEqual(done.returncode, 0, done.stdout)
+
+    def test_the_chart_depends_only_on_its_values(self) -> None:
+        self.assertEqual(render_chart(f"--set={ALL_PARTS}", "--is-upgrade", "--no-hooks"), self.rendered["chart all"])
+        for path in CHART.glob("templates/*"):
+            self.assertNotRegex(path.read_text(encoding="utf-8"), r"\blookup\b")
+
+    def test_growing_the_chart_changes_only_the_number_of_replicas(self) -> None:
+        self.assertEqual(json.dumps(self.rendered["chart all"]).replace('"replicas": 3', '"replicas": 5'),
+                         json.dumps(self.rendered["chart five"]))
+
+    def test_the_chart_keeps_the_immutable_fields_and_the_names_of_the_manifests(self) -> None:
+        old, new = (self.find(folder, "StatefulSet")["spec"] for folder in ("base", "chart"))
+        for field in ("selector", "serviceName", "volumeClaimTemplates", "podManagementPolicy"):
+            self.assertEqual(old[field], new[field])
+        old, new = (set(self.find(folder, "Certificate", "kvorum-controller")["spec"]["dnsNames"])
+                    for folder in ("certificates", "chart all"))
+        self.assertLessEqual(old | {"kvorum.default", "kvorum.default.svc"}, new)
+
+    def test_the_chart_uses_existing_secrets_or_an_issuer(self) -> None:
+        text = json.dumps(self.rendered["chart own"])
+        self.assertEqual(set(re.findall(r'"secretName": "(.*?)"', text)), {"a", "b"})
+        self.assertNotIn("cert-manager.io", text)
+        issued = render_chart("--set=tls.enabled=true,tls.issuerRef.name=a", "--show-only=templates/certificates.yaml")
+        self.assertEqual([manifest["spec"]["issuerRef"] for manifest in issued], [{"name": "a"}] * 2)
+
+    def test_an_empty_list_of_peers_opens_no_port(self) -> None:
+        [policy] = render_chart("--set-json=networkPolicy.clients=[]", "--show-only=templates/network.yaml")
+        self.assertTrue(all(rule["from"] for rule in policy["spec"]["ingress"]), policy)
+
+    def test_settings_become_flags(self) -> None:
+        settings = {"max-topics": 20000000, "http-page": False, "super-users": "User:a;User:b,c", "removed": None}
+        text = json.dumps(render_chart(f"--set-json=settings={json.dumps(settings)}"))
+        self.assertIn('["statefulset", "--http-page=false", "--max-topics=20000000", "--super-users=User:a;User:b,c"]',
+                      text)
+
+    def test_the_chart_names_a_bad_value(self) -> None:
+        for values, named in (("replica=5", "replica"), ("replicas=4", "replicas"), ("tls.enable=true", "enable"),
+                              ("storage.size=10GB", "size"), ("settings.node-id=1", "node-id"),
+                              ("tls.issuerRef.name=a", "tls.enabled"), ("fullnameOverride=a.b", "fullnameOverride"),
+                              ("tls.enabled=true,tls.existingSecrets.controller=a", "admin")):
+            done = helm("template", CHART, f"--set={values}")
+            self.assertNotEqual(done.returncode, 0, values)
+            self.assertIn(named, done.stderr)
+
 
 def main() -> None:
-    if not shutil.which("npm") or not shutil.which("kubectl"):
-        skip("npm or kubectl is not installed")
+    if not all(map(shutil.which, ("npm", "helm", "kubectl"))):
+        skip("npm, helm or kubectl is not installed")
     version = subprocess.run(["kubectl", "version", "--client"], capture_output=True, text=True, check=False).stdout
     minor = re.search(r"v1\.(\d+)", version)
     if not minor or int(minor[1]) < 27:
