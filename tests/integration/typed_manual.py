@@ -127,9 +127,9 @@ def read_file(path: str) -> str:
     return (TOP / path).read_text(encoding="utf-8")
 
 
-def read_runbooks(page: str) -> dict[str, list[Block]]:
-    """Returns the blocks of a page in docs/operations, by second-level heading. Omits sections without blocks."""
-    introduction, *sections = read_file(f"docs/operations/{page}.md").split("\n## ")
+def read_runbooks(page: str, folder: str = "docs/operations") -> dict[str, list[Block]]:
+    """Returns the blocks of a page, by second-level heading. Omits sections without blocks."""
+    introduction, *sections = read_file(f"{folder}/{page}.md").split("\n## ")
     if read_blocks(introduction):
         sys.exit(f"{page}: no test runs an sh block above the first section")
     return {section.splitlines()[0]: blocks for section in sections if (blocks := read_blocks(section))}
