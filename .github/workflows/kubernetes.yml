@@ -1,0 +1,43 @@
+# The chart, the Kustomize manifests and their runbooks on kind. See tests/kubernetes/README.md.
+name: Kubernetes
+
+on:
+  pull_request:
+    paths:
+      - deploy/container-entrypoint.sh
+      - deploy/example-service/**
+      - deploy/helm/**
+      - deploy/kubernetes/**
+      - docs/operations/kubernetes.md
+      - tests/kubernetes/**
+  schedule:
+    - cron: '47 2 * * *'
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+concurrency:
+  group: kubernetes-${{ github.ref }}
+  cancel-in-progress: true
+
+jobs:
+  kind:
+    runs-on: ubuntu-latest # it has Docker, Podman, kind and kubectl
+    timeout-minutes: 240
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0 # the tests build and install the last release
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
+      - uses: azure/setup-helm@v4
+        with:
+          version: v4.2.0
+      - uses: actions/cache@v4
+        with:
+          path: ~/.cache/ccache
+          key: kubernetes-${{ github.sha }}
+          restore-keys: kubernetes-
+      - run: deploy/conda.sh tests/nightly.sh kubernetes
