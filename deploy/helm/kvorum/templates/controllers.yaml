@@ -8,7 +8,8 @@ spec:
   serviceName: {{ include "kvorum.name" . }}-controllers
   # OrderedReady would block a cold start, because no pod is ready until a majority runs.
   podManagementPolicy: Parallel
-  updateStrategy: {type: RollingUpdate}
+  # With a partition, `kubectl rollout status` counts the updated pods. Otherwise it can return early for adopted pods.
+  updateStrategy: {type: RollingUpdate, rollingUpdate: {partition: 0}}
   persistentVolumeClaimRetentionPolicy: {whenDeleted: Retain, whenScaled: Retain}
   selector:
     matchLabels: {{ toJson $selector }}
