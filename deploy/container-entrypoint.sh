@@ -17,7 +17,9 @@ fail() {
 certificates_cover() {
     host=$1
     shift
-    kvorumd config "$@" 2>/dev/null | sed -nE 's/^[a-z-]*tls-[a-z-]*directory +=  *(.*[^ ]) +# [a-z]+$/\1/p' |
+    # auto-join is invalid without an advertised address. `kvorumd run` reports any other error.
+    KVORUM_CONTROLLER_ADVERTISED=$host:7401 kvorumd config "$@" 2>/dev/null |
+        sed -nE 's/^[a-z-]*tls-[a-z-]*directory +=  *(.*[^ ]) +# [a-z]+$/\1/p' |
         while read -r directory; do
             openssl x509 -in "$directory/tls.crt" -noout -checkhost "$host" | grep -q 'does match' || exit 1
         done

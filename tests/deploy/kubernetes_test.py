@@ -247,8 +247,8 @@ class KubernetesTest(unittest.TestCase):
     def test_settings_become_flags(self) -> None:
         settings = {"max-topics": 20000000, "http-page": False, "super-users": "User:a;User:b,c", "removed": None}
         text = json.dumps(render_chart(f"--set-json=settings={json.dumps(settings)}"))
-        self.assertIn('["statefulset", "--http-page=false", "--max-topics=20000000", "--super-users=User:a;User:b,c"]',
-                      text)
+        self.assertIn('["statefulset", "--auto-join=true", "--http-page=false", "--max-topics=20000000", '
+                      '"--super-users=User:a;User:b,c"]', text)
 
     def test_the_chart_names_a_bad_value(self) -> None:
         for values, named in (("replica=5", "replica"), ("replicas=4", "replicas"), ("tls.enable=true", "enable"),

@@ -46,7 +46,6 @@ spec:
           env:
             - {name: POD_SERVICES, value: {{ include "kvorum.pods" . }}}
             - {name: KVORUM_BASE_ID, value: "{{ int .Values.firstNodeId }}"}
-            - {name: KVORUM_AUTO_JOIN, value: "true"}
             - name: KVORUM_QUORUM_BOOTSTRAP_SERVERS
               value: {{ include "kvorum.addresses" (list . (max 5 .Values.replicas) (printf ".%s:7401" $domain)) }}
             {{- if .Values.kafka.enabled }}
