@@ -34,12 +34,18 @@ class Cluster:
         existing = self.kubectl("get", "namespace", *NAMESPACES, "--ignore-not-found", "--output=name")
         assert not existing, f"use a cluster without {existing}"
         self.kubectl("create", "namespace", "kvorum")
-        stack.callback(self.kubectl, "delete", "namespace", *NAMESPACES, "--ignore-not-found")
+        stack.callback(self.delete_namespaces)
         self.kubectl("label", "namespace", "kvorum", "pod-security.kubernetes.io/enforce=restricted")
         self.kubectl("config", "set-context", "--current", "--namespace=kvorum")
         self.use_manifests(TOP, "test")
         self.shell = typed_manual.Shell(str(self.box.folder), f"{programs}:{os.environ['PATH']}")
         stack.callback(os.killpg, self.shell.bash.pid, signal.SIGKILL)
+
+    def delete_namespaces(self) -> None:
+        # Without this, the last voters and any brokers would use their whole grace periods.
+        self.kubectl("delete", "--namespace=kvorum", "statefulsets", "--all", "--cascade=orphan")
+        self.kubectl("delete", "--namespace=kvorum", "pods", "--all", "--now", "--wait=false")
+        self.kubectl("delete", "namespace", *NAMESPACES, "--ignore-not-found")
 
     def use_manifests(self, tree: Path, tag: str) -> None:
         """Copies a tree's deploy folder, and enters the namespace and the image into its Kustomize manifests."""

@@ -73,5 +73,3 @@ def kafka(cluster: Cluster) -> None:
     run_tool("console-producer", "--sync", stdin="hello\n")
     assert "hello" in run_tool("console-consumer", "--partition=0", "--offset=earliest", "--max-messages=1")
     assert "User:CN=kafka" in cluster.kubectl("exec", "kvorum-0", "--", "kvorumctl", "history")
-    # A broker whose controllers are deleted with it would use its whole grace period.
-    cluster.kubectl("delete", "statefulset/kafka", "--cascade=foreground")

@@ -2,6 +2,7 @@
 """Tests the chart and the Kustomize manifests on a disposable Kubernetes cluster. See README.md."""
 import argparse
 import contextlib
+import signal
 import sys
 import traceback
 from pathlib import Path
@@ -28,6 +29,7 @@ def main() -> int:
         parser.error(f"{arguments.kubeconfig} is not a file")
     if unknown := set(arguments.scenarios) - set(SCENARIOS):
         parser.error(f"there is no scenario {', '.join(unknown)}")
+    signal.signal(signal.SIGTERM, signal.default_int_handler)  # so that the namespaces are deleted
     failures, followed = [], []
     for name in arguments.scenarios or SCENARIOS:
         say(f"==== {name}")
