@@ -115,6 +115,21 @@ def service(cluster: Cluster) -> None:
         traffic.await_even_shares(2)
 
 
+def securing(cluster: Cluster) -> None:
+    """Installs without TLS, and enables it in the manual's steps. A step that split the quorum would stall."""
+    cluster.follow(MANUAL["Install"], {"tls.enabled=true": "kafka.enabled=true,firstNodeId=9001"})
+    assert {voter["node_id"] for voter in cluster.await_voters(3)} == {9001, 9002, 9003}
+    for values in ("tls.enabled=true,settings.tls-mode=allow,settings.authorization=off", "settings.tls-mode=prefer",
+                   "settings.tls-mode=null,settings.authorization=null"):
+        output = cluster.follow(MANUAL["Roll out a change"], {",settings.log-format=json": f" --set {values}"})
+    assert output.count("tls, acls") == 3
+    cluster.ctl("kafka", "enable", "--release=4.2", "--min-insync-replicas=2")
+    cluster.await_voters(3)
+    properties = cluster.kubectl("exec", "kvorum-0", "--", "kvorumctl", "kafka", "broker-config")
+    assert "kvorum-1.kvorum.svc.cluster.local:9093" in properties, properties
+    assert cluster.succeeds("exec", "kvorum-0", "--", "nc", "-z", "kvorum-1.kvorum", "9093")
+
+
 def membership(cluster: Cluster) -> None:
     cluster.follow(MANUAL["Install"])
     traffic = start_service(cluster)

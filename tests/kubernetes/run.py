@@ -15,7 +15,7 @@ from cluster import KUSTOMIZE, MANUAL, Cluster
 from harness import say
 
 SCENARIOS = {scenario.__name__: scenario for scenario in (
-    routine.rollouts, routine.service, routine.membership, disasters.disasters, manifests.adoption,
+    routine.rollouts, routine.service, routine.securing, routine.membership, disasters.disasters, manifests.adoption,
     manifests.kustomize, manifests.kafka)}
 
 
