@@ -15,12 +15,14 @@
 #   fuzz             ten seconds for each parser
 #   debian-12, debian-13   the README's commands in a container of that system
 #   conda            the tests with current libraries, from deploy/environment.yml
+#   kubernetes       the chart and its runbooks on kind, or on the cluster of KVORUM_TEST_KUBECONFIG
 set -euo pipefail
 cd "$(dirname "$0")/.."
 source tests/tools/phases.sh
 
-all=(optimized asan tsan slow kafka kafka-versions kafka-suite upgrade unsigned-char arm64 mutants fuzz debian-12 debian-13 conda)
-usage() { sed -n '2,17s/^# \{0,1\}//p' tests/nightly.sh; }
+all=(optimized asan tsan slow kafka kafka-versions kafka-suite upgrade unsigned-char arm64 mutants fuzz
+    debian-12 debian-13 conda kubernetes)
+usage() { sed -n '2,18s/^# \{0,1\}//p' tests/nightly.sh; }
 
 ctest_options=(--output-on-failure --no-tests=error --parallel "$(test_slots)")
 
@@ -65,6 +67,21 @@ run_slow() {
     cmake --build --preset release --target benchmarks || status=1
     run_tests release --label-regex slow --exclude-regex '^kafka_' || status=1
     return "$status"
+}
+
+run_on_kubernetes() {
+    if [[ -n ${KVORUM_TEST_KUBECONFIG-} ]]; then
+        deploy/build.sh release kvorumctl
+        tests/kubernetes/run.py "$KVORUM_TEST_KUBECONFIG" build/release/bin
+    elif hash kind podman helm kubectl; then
+        deploy/build.sh release
+        build_earlier_release 26a62a8 level-8
+        cmake --build build/level-8/build/release --target demo_broker
+        tests/kubernetes/kind.sh build/release/bin build/level-8 build/level-8/build/release/bin
+    else
+        echo "skipped: see tests/kubernetes/README.md for the tools that this part needs"
+        [[ ${CI-} != true ]]
+    fi
 }
 
 run_part() {
@@ -114,6 +131,7 @@ run_part() {
         debian-12) tests/tools/plain_debian.sh ;;
         debian-13) DEBIAN_RELEASE=trixie tests/tools/plain_debian.sh ;;
         conda) run_in_conda ;;
+        kubernetes) run_on_kubernetes ;;
     esac
 }
 
