@@ -55,6 +55,7 @@ def unpack(programs, shared):
     assert re.fullmatch(rf"kvorum-[\d.]+-linux-{architecture}", name), name
     tree = (shared / name).rename(shared / UNPACKED)
     for path in ("bin/backup.sh", "bin/restore-drill.sh", "install-deps.sh", "kvorumd.toml", "LICENSE",
+                 "helm/kvorum/alerts.yaml",
                  "kubernetes/base", "prometheus", "grafana", "systemd/kvorum.service", "licenses/libgrpc/LICENSE"):
         assert (tree / path).exists(), f"the archive lacks {path}"
     grpc = re.search(r"^libgrpc 1\.(\d+)", (tree / "licenses/README").read_text(), re.MULTILINE)
