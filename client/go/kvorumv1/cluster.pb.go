@@ -246,6 +246,7 @@ type DescribeNodeResponse struct {
 	KafkaBrokers []*BrokerPosition `protobuf:"bytes,9,rep,name=kafka_brokers,json=kafkaBrokers,proto3" json:"kafka_brokers,omitempty"`
 	// Set if the controller was started by `kvorumd kafka start`.
 	KraftDirectory *KraftDirectoryState `protobuf:"bytes,10,opt,name=kraft_directory,json=kraftDirectory,proto3" json:"kraft_directory,omitempty"`
+	IsReady        bool                 `protobuf:"varint,11,opt,name=is_ready,json=isReady,proto3" json:"is_ready,omitempty"` // it has caught up with a leader that has its majority
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
@@ -348,6 +349,13 @@ func (x *DescribeNodeResponse) GetKraftDirectory() *KraftDirectoryState {
 		return x.KraftDirectory
 	}
 	return nil
+}
+
+func (x *DescribeNodeResponse) GetIsReady() bool {
+	if x != nil {
+		return x.IsReady
+	}
+	return false
 }
 
 type KraftDirectoryState struct {
@@ -973,7 +981,7 @@ const file_kvorum_v1_cluster_proto_rawDesc = "" +
 	"\fdirectory_id\x18\x02 \x01(\tR\vdirectoryId\x12D\n" +
 	"\x13controller_endpoint\x18\x03 \x01(\v2\x13.kvorum.v1.EndpointR\x12controllerEndpoint\x12,\n" +
 	"\x12kafka_directory_id\x18\x04 \x01(\fR\x10kafkaDirectoryId\"\x15\n" +
-	"\x13DescribeNodeRequest\"\xdb\x03\n" +
+	"\x13DescribeNodeRequest\"\xf6\x03\n" +
 	"\x14DescribeNodeResponse\x12 \n" +
 	"\vinitialized\x18\x01 \x01(\bR\vinitialized\x12+\n" +
 	"\x04self\x18\x02 \x01(\v2\x17.kvorum.v1.ClusterVoterR\x04self\x12'\n" +
@@ -988,7 +996,8 @@ const file_kvorum_v1_cluster_proto_rawDesc = "" +
 	"\x06advice\x18\b \x01(\tR\x06advice\x12>\n" +
 	"\rkafka_brokers\x18\t \x03(\v2\x19.kvorum.v1.BrokerPositionR\fkafkaBrokers\x12G\n" +
 	"\x0fkraft_directory\x18\n" +
-	" \x01(\v2\x1e.kvorum.v1.KraftDirectoryStateR\x0ekraftDirectory\"\x9d\x01\n" +
+	" \x01(\v2\x1e.kvorum.v1.KraftDirectoryStateR\x0ekraftDirectory\x12\x19\n" +
+	"\bis_ready\x18\v \x01(\bR\aisReady\"\x9d\x01\n" +
 	"\x13KraftDirectoryState\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12!\n" +
 	"\fdirectory_id\x18\x02 \x01(\fR\vdirectoryId\x12$\n" +

@@ -46,7 +46,7 @@ type ClusterServiceClient interface {
 	Initialize(ctx context.Context, in *InitializeRequest, opts ...grpc.CallOption) (*InitializeResponse, error)
 	// Works like Initialize, but the cluster starts with the metadata of a backup. The first message
 	// has `cluster`, and each message carries the next bytes of the file. The controller verifies the
-	// whole file before it writes anything.
+	// whole file before it writes anything, and answers once the metadata is stored.
 	Restore(ctx context.Context, opts ...grpc.CallOption) (grpc.ClientStreamingClient[RestoreRequest, InitializeResponse], error)
 	// Makes a waiting controller join a cluster as an observer, under the random directory id that it
 	// generated. AddVoter then makes it a voter. Repeating the request for the same cluster returns
@@ -161,7 +161,7 @@ type ClusterServiceServer interface {
 	Initialize(context.Context, *InitializeRequest) (*InitializeResponse, error)
 	// Works like Initialize, but the cluster starts with the metadata of a backup. The first message
 	// has `cluster`, and each message carries the next bytes of the file. The controller verifies the
-	// whole file before it writes anything.
+	// whole file before it writes anything, and answers once the metadata is stored.
 	Restore(grpc.ClientStreamingServer[RestoreRequest, InitializeResponse]) error
 	// Makes a waiting controller join a cluster as an observer, under the random directory id that it
 	// generated. AddVoter then makes it a voter. Repeating the request for the same cluster returns

@@ -969,6 +969,7 @@ type FetchRequest struct {
 	Quarantined   bool          `protobuf:"varint,10,opt,name=quarantined,proto3" json:"quarantined,omitempty"`
 	Disk          DiskState     `protobuf:"varint,11,opt,name=disk,proto3,enum=kvorum.v1.DiskState" json:"disk,omitempty"`           // the requester's own
 	KafkaProfile  *KafkaProfile `protobuf:"bytes,12,opt,name=kafka_profile,json=kafkaProfile,proto3" json:"kafka_profile,omitempty"` // set if the requester runs with Kafka's properties
+	AsksToVote    bool          `protobuf:"varint,13,opt,name=asks_to_vote,json=asksToVote,proto3" json:"asks_to_vote,omitempty"`    // as in KafkaProfile, for a requester that has none
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1085,6 +1086,13 @@ func (x *FetchRequest) GetKafkaProfile() *KafkaProfile {
 		return x.KafkaProfile
 	}
 	return nil
+}
+
+func (x *FetchRequest) GetAsksToVote() bool {
+	if x != nil {
+		return x.AsksToVote
+	}
+	return false
 }
 
 // A controller's identity and quorum settings, from its Kafka files.
@@ -1771,7 +1779,7 @@ const file_kvorum_v1_raft_proto_rawDesc = "" +
 	"\x14preferred_candidates\x18\x03 \x03(\v2\x15.kvorum.v1.ReplicaKeyR\x13preferredCandidates\x12\x1a\n" +
 	"\btransfer\x18\x04 \x01(\bR\btransfer\"O\n" +
 	"\x16EndQuorumEpochResponse\x125\n" +
-	"\x06header\x18\x01 \x01(\v2\x1d.kvorum.v1.RaftResponseHeaderR\x06header\"\xf3\x03\n" +
+	"\x06header\x18\x01 \x01(\v2\x1d.kvorum.v1.RaftResponseHeaderR\x06header\"\x95\x04\n" +
 	"\fFetchRequest\x124\n" +
 	"\x06header\x18\x01 \x01(\v2\x1c.kvorum.v1.RaftRequestHeaderR\x06header\x120\n" +
 	"\x14current_leader_epoch\x18\x02 \x01(\x05R\x12currentLeaderEpoch\x12!\n" +
@@ -1785,7 +1793,9 @@ const file_kvorum_v1_raft_proto_rawDesc = "" +
 	"\vquarantined\x18\n" +
 	" \x01(\bR\vquarantined\x12(\n" +
 	"\x04disk\x18\v \x01(\x0e2\x14.kvorum.v1.DiskStateR\x04disk\x12<\n" +
-	"\rkafka_profile\x18\f \x01(\v2\x17.kvorum.v1.KafkaProfileR\fkafkaProfile\"\xa7\x01\n" +
+	"\rkafka_profile\x18\f \x01(\v2\x17.kvorum.v1.KafkaProfileR\fkafkaProfile\x12 \n" +
+	"\fasks_to_vote\x18\r \x01(\bR\n" +
+	"asksToVote\"\xa7\x01\n" +
 	"\fKafkaProfile\x12!\n" +
 	"\fdirectory_id\x18\x01 \x01(\fR\vdirectoryId\x12,\n" +
 	"\x12static_voters_hash\x18\x02 \x01(\x06R\x10staticVotersHash\x12 \n" +
