@@ -37,8 +37,8 @@ bool IsOnlyTls12(const tls::Limits& limits) {
 std::string JavaAddressOf(std::string host, Duration limit) {
   // Java reads leading zeros as decimal digits, and an empty host as the loopback address.
   if (host.find_first_not_of("0123456789.") == std::string::npos) {
-    static const re2::RE2 kLeadingZeros(R"(\b0+(\d))");
-    re2::RE2::GlobalReplace(&host, kLeadingZeros, R"(\1)");
+    const re2::RE2 leading_zeros(R"(\b0+(\d))");
+    re2::RE2::GlobalReplace(&host, leading_zeros, R"(\1)");
     host = host.empty() ? "127.0.0.1" : host;
   }
   SocketAddresses found;
