@@ -87,8 +87,9 @@ class ListenerPolicyTest(unittest.TestCase):
             "security.protocol": "SSL", "ssl.keystore.location": self.pki.keys(self.client),
             "ssl.truststore.location": self.both_cas, **(login or {})})]
         self.client = OLD_CLIENT
+        lists = self.pki.revocation_list("long")
         for node in self.quorum.addresses:
-            self.quorum.configure(node, self.pki.keys("kafka"), self.pki.trust(OLD_CA), self.pki.revocation_list("long"))
+            self.quorum.configure(node, self.pki.keys("kafka"), self.pki.trust(OLD_CA), lists)
         self.quorum.bootstrap("4.0", 1)
         self.quorum.wait_until_ready()
 
