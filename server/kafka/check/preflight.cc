@@ -253,7 +253,7 @@ absl::StatusOr<std::unique_ptr<KraftController>> OpenAfterPreflight(
       LogInfo("move", "{}", note);
     }
   }
-  admission->Configure(admission->stored(), cluster);
+  admission->Configure(cluster);
   return std::make_unique<KraftController>(file, std::move(own), std::move(admission));
 }
 

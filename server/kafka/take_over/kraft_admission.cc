@@ -16,6 +16,7 @@
 #include "server/kafka/properties/listener_security.h"
 #include "server/kafka/properties/property_table.h"
 #include "server/net/host_lookup.h"
+#include "server/runtime/await.h"
 #include "server/runtime/clock.h"
 #include "server/security/tls_limits.h"
 
@@ -104,8 +105,7 @@ absl::Status KraftAdmission::OpenStores(const std::optional<tls::Stores>& stores
   return absl::OkStatus();
 }
 
-void KraftAdmission::Configure(kafka::Properties stored, const v1::MoveState& cluster) {
-  stored_ = std::move(stored);
+void KraftAdmission::Configure(const v1::MoveState& cluster) {
   is_enforced_ = IsEnforced(file_, cluster);
   rules_ = kafka::AdmissionRulesOf(file_, stored_);
   // After a faulty change, the file's stores must not return, because they may have a retired CA.
@@ -120,9 +120,9 @@ void KraftAdmission::Configure(kafka::Properties stored, const v1::MoveState& cl
 void KraftAdmission::Follow(const ConfigsImage& configs, const v1::MoveState& cluster,
                             const kafka::SwitchDirectory& directory) {
   if (kafka::Properties stored = kafka::StoredAdmissionConfigs(file_, configs); stored != stored_) {
-    stored_ = stored;
+    stored_ = std::move(stored);
     Save(directory);
-    Configure(std::move(stored), cluster);
+    Configure(cluster);
   }
 }
 
@@ -145,7 +145,7 @@ absl::Status KraftAdmission::CheckChange(const ConfigsImage& before, const Confi
   // The node loop must not wait for a slow disk or provider. The change is then accepted, and a
   // fault causes a warning, as on a follower.
   const std::string fault =
-      result.wait_for(kStoreTrialLimit) == std::future_status::ready ? result.get() : "";
+      Await(std::move(result), std::chrono::steady_clock::now() + kStoreTrialLimit).value_or("");
   return fault.empty() ? absl::OkStatus() : MakeError(ErrorReason::INVALID_CONFIG, fault);
 }
 

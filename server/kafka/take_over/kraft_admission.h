@@ -36,7 +36,7 @@ class KraftAdmission {
   const kafka::Properties& stored() const { return stored_; }
 
   // `cluster` is the state of this controller, or of a member of the cluster that it joins.
-  void Configure(kafka::Properties stored, const v1::MoveState& cluster);
+  void Configure(const v1::MoveState& cluster);
   // Applies and saves the stored configs of a member, if they have changed.
   void Follow(const ConfigsImage& configs, const v1::MoveState& cluster,
               const kafka::SwitchDirectory& directory);

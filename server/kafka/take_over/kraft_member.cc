@@ -46,7 +46,7 @@ absl::Status KraftController::Prepare(ServerConfig& config) {
     voters.push_back(VoterAt(voter.key.node_id, voter.host, voter.port));
     voters.back().set_directory_id(voter.key.directory_id.ToBytes());
   }
-  admission_->Configure(admission_->stored(), agreement_.status().state());
+  admission_->Configure(agreement_.status().state());
   admission_->Save(storage_.directory());
   admission_->Restrict(config);
   KVORUM_RETURN_IF_ERROR(agreement_.SyncWithData(properties.generation, voters, name));

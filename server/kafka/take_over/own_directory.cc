@@ -17,9 +17,8 @@ namespace {
 std::optional<kafka::ImportResult> RecallImport(const kafka::ControllerFile& file,
                                                 const kafka::KraftDirectory& kraft,
                                                 const kafka::SwitchDirectory& directory) {
-  const v1::MoveState state = directory.ReadState().value_or(v1::MoveState());
-  if (!state.has_decided() || !state.has_kraft_end() || kraft.node_id != file.node_id ||
-      !directory.ReadMarker().value_or(std::nullopt).has_value()) {
+  const v1::MoveState state = directory.StateIfDisabled().value_or(v1::MoveState());
+  if (!state.has_decided() || !state.has_kraft_end() || kraft.node_id != file.node_id) {
     return std::nullopt;
   }
   const auto& voters = state.kraft_voters();
