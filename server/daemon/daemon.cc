@@ -301,7 +301,9 @@ void Daemon::StartNode() {
   NodeConfig node = MakeNodeConfig(config_, properties_, client_endpoint_);
   node.controller.access = access;
   node.controller.policy.check_own_configs =
-      std::bind_front(&FirstStateSource::CheckOwnConfigs, &host_->source());
+      [&source = host_->source()](const ConfigsImage& before, const ConfigsImage& after) {
+        return source.CheckOwnConfigs(before, after);
+      };
   node.controller.broker_network = &broker_network_;
   node.raft.start = RandomSeed() | 1;  // 0 would say nothing
   LogInfo("node", "node={} cluster={} generation={:016x} seed={} start={:016x}",

@@ -30,9 +30,11 @@ size_t BytesOf(const Evidence& evidence) {
 }  // namespace
 
 bool CanForward(const Security& security, const grpc::CallbackServerContext& original) {
+  if (!HeaderOfCall(original, kOptOutHeader).empty()) {
+    return false;
+  }
   const Evidence evidence = EvidenceOf(original);
-  return HeaderOfCall(original, kOptOutHeader).empty() &&
-         (evidence.certificate.empty() || security.settings().connects_with_tls()) &&
+  return (evidence.certificate.empty() || security.settings().connects_with_tls()) &&
          BytesOf(evidence) <= kMaxEvidenceBytes;
 }
 
