@@ -36,8 +36,10 @@ absl::StatusOr<kafka::ControllerFile> LoadForProcess(const KafkaFileOptions& opt
 
 absl::StatusOr<ControllerParts> OpenForStart(const kafka::ControllerFile& file) {
   const LongStart importing;
+  KVORUM_ASSIGN_OR_RETURN(OwnDirectory own, OpenOwnDirectory(file));
+  KVORUM_ASSIGN_OR_RETURN(auto admission, KraftAdmission::Open(file, own.imported.image.get()));
   KVORUM_ASSIGN_OR_RETURN(const std::shared_ptr<KraftController> controller,
-                          OpenAfterPreflight(file));
+                          OpenAfterPreflight(file, std::move(own), std::move(admission)));
   KVORUM_RETURN_IF_ERROR(controller->CheckMayWait());
   return ControllerParts{controller->security(), [controller] { return controller; }};
 }
@@ -87,13 +89,19 @@ int KafkaRelease(const KafkaFileOptions& options) {
     return FailWith(kExitUsage, file.status());
   }
   PrepareProcess(file->settings.config);
-  const auto controller = OpenAfterPreflight(*file);
+  absl::StatusOr<OwnDirectory> own = OpenOwnDirectory(*file);
+  auto admission = KraftAdmission::Open(*file, own.ok() ? own->imported.image.get() : nullptr);
+  if (!admission.ok()) {
+    return FailWith(kExitUsage, admission.status());
+  }
+  const auto controller =
+      own.ok() ? OpenAfterPreflight(*file, *std::move(own), *std::move(admission)) : own.status();
   absl::Status status = controller.status();
   if (status.ok() && (*controller)->agreement().is_disabled()) {
     status = (*controller)->Release();
   }
   if (!status.ok()) {
-    return FailToStart(status);
+    return FailWith(DirectoryExitCode(status), status);
   }
   Print("KRaft can start from {}.\n", file->metadata_dir);
   return kExitOk;

@@ -241,9 +241,8 @@ v1::MoveState RunPreflight(const kafka::ControllerFile& file, const KraftAdmissi
 }
 
 absl::StatusOr<std::unique_ptr<KraftController>> OpenAfterPreflight(
-    const kafka::ControllerFile& file) {
-  KVORUM_ASSIGN_OR_RETURN(OwnDirectory own, OpenOwnDirectory(file));
-  KVORUM_ASSIGN_OR_RETURN(auto admission, KraftAdmission::Open(file, own.imported.image.get()));
+    const kafka::ControllerFile& file, OwnDirectory own,
+    std::unique_ptr<KraftAdmission> admission) {
   const v1::MoveState cluster = RunPreflight(file, *admission, {}, own.imported);
   if (!own.has_left_kraft()) {
     if (const absl::Status status = ObstaclesOf(own.imported.report); !status.ok()) {

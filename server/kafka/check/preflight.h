@@ -24,9 +24,9 @@ struct PreflightOptions {
 v1::MoveState RunPreflight(const kafka::ControllerFile& file, const KraftAdmission& admission,
                            const PreflightOptions& options, kafka::ImportResult& imported);
 
-// Opens the directory of `file`, which must outlive the result. Unless the directory has left KRaft
-// already, an obstacle that the preflight finds is an InvalidArgument error.
+// Runs the preflight, and returns the controller of `own`. Unless the directory has left KRaft
+// already, an obstacle is an InvalidArgument error. `file` must outlive the result.
 absl::StatusOr<std::unique_ptr<KraftController>> OpenAfterPreflight(
-    const kafka::ControllerFile& file);
+    const kafka::ControllerFile& file, OwnDirectory own, std::unique_ptr<KraftAdmission> admission);
 
 }  // namespace kvorum
