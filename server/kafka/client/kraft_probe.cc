@@ -1,9 +1,11 @@
 #include "server/kafka/client/kraft_probe.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
-#include <atomic>
+#include <algorithm>
 
+#include "server/base/errors.h"
 #include "server/base/status_macros.h"
 #include "server/kafka/client/broker_connection.h"
 #include "server/kafka/wire/cluster_messages.h"
@@ -24,21 +26,26 @@ absl::Status OpenAsController(BrokerConnection& connection, const HostPort& addr
   return connection.Open(endpoint, own);
 }
 
-}  // namespace
-
-bool SpeaksKafka(const HostPort& address, const tls::Credentials& own) {
-  const std::atomic<bool> is_stopped = false;
-  BrokerConnection connection(is_stopped);
-  return OpenAsController(connection, address, own).ok() &&
-         connection.Call(ApiVersionsRequest(), /*version=*/0).ok();
+// Fails unless the peer offers BeginQuorumEpoch, which no release of Kvorum does. Later answers on
+// the same connection therefore come from KRaft.
+absl::Status OpenToKraft(BrokerConnection& connection, const HostPort& address,
+                         const tls::Credentials& own) {
+  constexpr int16_t kBeginQuorumEpochKey = 53;
+  KVORUM_RETURN_IF_ERROR(OpenAsController(connection, address, own));
+  KVORUM_ASSIGN_OR_RETURN(const ApiVersionsResponse versions,
+                          connection.Call(ApiVersionsRequest(), /*version=*/0));
+  const auto found =
+      std::ranges::find(versions.apis, kBeginQuorumEpochKey, &ApiVersionsResponse::ApiRange::key);
+  return found != versions.apis.end() ? absl::OkStatus()
+                                      : absl::UnavailableError("it does not run KRaft");
 }
 
 absl::StatusOr<KraftLeader> AskKraftLeader(const HostPort& address, const std::string& cluster_id,
-                                           const tls::Credentials& own) {
+                                           const tls::Credentials& own,
+                                           const std::atomic<bool>& is_stopped) {
   constexpr int8_t kControllerEndpoints = 2;
-  const std::atomic<bool> is_stopped = false;
   BrokerConnection connection(is_stopped);
-  KVORUM_RETURN_IF_ERROR(OpenAsController(connection, address, own));
+  KVORUM_RETURN_IF_ERROR(OpenToKraft(connection, address, own));
   ControllerClusterRequest describe;
   describe.endpoint_type = kControllerEndpoints;
   KVORUM_ASSIGN_OR_RETURN(const DescribeClusterResponse cluster, connection.Call(describe));
@@ -60,6 +67,36 @@ absl::StatusOr<KraftLeader> AskKraftLeader(const HostPort& address, const std::s
     return absl::UnavailableError("it is not the active controller");
   }
   return KraftLeader{log.leader_id, log.leader_epoch, log.high_watermark};
+}
+
+}  // namespace
+
+bool SpeaksKafka(const HostPort& address, const tls::Credentials& own) {
+  const std::atomic<bool> is_stopped = false;
+  BrokerConnection connection(is_stopped);
+  return OpenAsController(connection, address, own).ok() &&
+         connection.Call(ApiVersionsRequest(), /*version=*/0).ok();
+}
+
+bool RunsKraft(const HostPort& address, const tls::Credentials& own) {
+  const std::atomic<bool> is_stopped = false;
+  BrokerConnection connection(is_stopped);
+  return OpenToKraft(connection, address, own).ok();
+}
+
+absl::StatusOr<KraftLeader> FindKraftLeader(const std::vector<HostPort>& addresses,
+                                            const std::string& cluster_id,
+                                            const tls::Credentials& own,
+                                            const std::atomic<bool>& is_stopped) {
+  std::vector<std::string> problems;
+  for (const HostPort& address : addresses) {
+    absl::StatusOr<KraftLeader> leader = AskKraftLeader(address, cluster_id, own, is_stopped);
+    if (leader.ok()) {
+      return leader;
+    }
+    problems.push_back(fmt::format("{}: {}", address.ToString(), MessageOf(leader.status())));
+  }
+  return absl::UnavailableError(fmt::format("{}", fmt::join(problems, "; ")));
 }
 
 }  // namespace kvorum::kafka

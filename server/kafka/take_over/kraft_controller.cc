@@ -22,20 +22,9 @@ namespace {
 
 constexpr size_t kSwitchPartBytes = size_t{1} << 20;
 constexpr Duration kSwitchStepInterval = std::chrono::milliseconds(10);
-constexpr Duration kSwitchLookupLimit = std::chrono::seconds(2);
 constexpr Duration kSwitchLogInterval = std::chrono::seconds(2);
 // A member that has not heard from its node for this long no longer vouches for a leader.
 constexpr Duration kLeaderEpochLifetime = std::chrono::seconds(1);
-
-// A member answers in both protocols, and a waiting controller only in gRPC.
-bool RunsKraft(const HostPort& address, rpc::Security& security) {
-  return kafka::SpeaksKafka(address, security.settings().own) &&
-         absl::IsUnavailable(
-             rpc::AskForMoveStatus({address.host, address.port},
-                                   ResolveWithin(address.host, address.port, kSwitchLookupLimit),
-                                   security)
-                 .status());
-}
 
 }  // namespace
 
@@ -86,15 +75,14 @@ absl::Status KraftController::CheckMayWait() const {
   }
   std::vector<std::pair<HostPort, std::future<bool>>> answers;
   for (const HostPort& address : OtherAddresses()) {
-    answers.emplace_back(address, std::async([=, this] { return RunsKraft(address, *security_); }));
+    answers.emplace_back(address, std::async(kafka::RunsKraft, address, security_->settings().own));
   }
   for (auto& [address, runs_kraft] : answers) {
     if (runs_kraft.get()) {
       return absl::FailedPreconditionError(fmt::format(
           "{} has no metadata log, but KRaft runs at {}, and Kvorum cannot fetch from KRaft. Do "
-          "not "
-          "restart another controller. Make sure that the directory is on a persistent volume, and "
-          "run KRaft here until it has caught up",
+          "not restart another controller. Make sure that the directory is on a persistent volume, "
+          "and run KRaft here until it has caught up",
           file_.metadata_dir, address.ToString()));
     }
   }
@@ -233,25 +221,18 @@ absl::Status KraftController::Accept(const SuppliedState& state) {
 }
 
 absl::Status KraftController::Release() {
-  std::vector<std::string> problems;
-  for (const HostPort& address : OtherAddresses()) {
-    absl::StatusOr<kafka::KraftLeader> leader =
-        kafka::AskKraftLeader(address, agreement_.status().cluster_id(), security_->settings().own);
-    if (leader.ok() && !RunsKraft(address, *security_)) {
-      leader = absl::UnavailableError("it runs Kvorum");
-    }
-    if (leader.ok()) {
-      const kafka::SwitchPosition proof{leader->epoch, leader->high_watermark};
-      KVORUM_RETURN_IF_ERROR(agreement_.CheckRelease(proof));
-      KVORUM_RETURN_IF_ERROR(storage_.directory().RaiseKraftEpoch(leader->epoch, leader->node_id));
-      return agreement_.Release(proof);
-    }
-    problems.push_back(fmt::format("{}: {}", address.ToString(), MessageOf(leader.status())));
+  const absl::StatusOr<kafka::KraftLeader> leader = kafka::FindKraftLeader(
+      OtherAddresses(), agreement_.status().cluster_id(), security_->settings().own);
+  if (!leader.ok()) {
+    return absl::FailedPreconditionError(fmt::format(
+        "no KRaft leader proves that this directory may return to KRaft ({}). Unless KRaft has a "
+        "majority, start this controller with `kvorumd kafka start`",
+        MessageOf(leader.status())));
   }
-  return absl::FailedPreconditionError(fmt::format(
-      "no KRaft leader proves that this directory may return to KRaft ({}). Unless KRaft has a "
-      "majority, start this controller with `kvorumd kafka start`",
-      fmt::join(problems, "; ")));
+  const kafka::SwitchPosition proof{leader->epoch, leader->high_watermark};
+  KVORUM_RETURN_IF_ERROR(agreement_.CheckRelease(proof));
+  KVORUM_RETURN_IF_ERROR(storage_.directory().RaiseKraftEpoch(leader->epoch, leader->node_id));
+  return agreement_.Release(proof);
 }
 
 v1::DescribeNodeResponse KraftController::Describe() const {
