@@ -1,6 +1,7 @@
 #include "server/kafka/properties/config_providers.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 #include <re2/re2.h>
 
 #include <algorithm>
@@ -16,6 +17,7 @@
 #include "server/base/errors.h"
 #include "server/base/status_macros.h"
 #include "server/config/config_loader.h"
+#include "server/kafka/properties/java_providers.h"
 #include "server/kafka/properties/property_values.h"
 
 namespace kvorum::kafka {
@@ -31,6 +33,7 @@ struct ProviderVariable {
   std::string provider;
   std::string path;  // empty if the variable has two parts
   std::string key;
+  std::string text;  // as written, with its braces
 };
 
 // `text` is what stands between the braces.
@@ -43,7 +46,8 @@ ProviderVariable SplitProviderVariable(std::string_view text) {
   const size_t second = rest.find(':');
   return {.provider = std::string(text.substr(0, first)),
           .path = std::string(second == std::string_view::npos ? "" : rest.substr(0, second)),
-          .key = std::string(rest.substr(second + 1))};
+          .key = std::string(rest.substr(second + 1)),
+          .text = fmt::format("${{{}}}", text)};
 }
 
 absl::Status CheckAllowedPath(const Properties& properties, const std::string& provider,
@@ -60,34 +64,44 @@ absl::Status CheckAllowedPath(const Properties& properties, const std::string& p
              : InvalidRequest(fmt::format("{} does not allow {}", key, path.string()));
 }
 
-// Resolves the variables of one file, within the limits above.
+// Returns the parts of `text` between "${" and "}".
+std::vector<std::string_view> FindVariables(std::string_view text) {
+  std::vector<std::string_view> variables;
+  while (true) {
+    const size_t open = text.find("${");
+    const size_t close = text.find('}', open);
+    if (close == std::string_view::npos) {
+      return variables;
+    }
+    variables.push_back(text.substr(open + 2, close - open - 2));
+    text.remove_prefix(close + 1);
+  }
+}
+
+// Resolves the variables in `values` with the providers of one file, within the limits above.
 class VariableResolver {
  public:
-  explicit VariableResolver(const Properties& properties) : properties_(properties) {
-    for (std::string& name : SplitList(PropertyOr(properties, "config.providers"))) {
+  VariableResolver(const Properties& file, const Properties& values)
+      : properties_(file), values_(values) {
+    for (std::string& name : SplitList(PropertyOr(file, "config.providers"))) {
       providers_.insert(std::move(name));
     }
   }
 
   absl::StatusOr<std::string> Resolve(std::string_view text) {
     std::string resolved;
-    while (true) {
-      const size_t open = text.find("${");
-      const size_t close = text.find('}', open);
-      if (close == std::string_view::npos) {
-        return std::string(Trim(resolved.append(text)));
-      }
-      const ProviderVariable variable =
-          SplitProviderVariable(text.substr(open + 2, close - open - 2));
-      if (providers_.contains(variable.provider)) {
+    size_t copied = 0;
+    for (const std::string_view inner : FindVariables(text)) {
+      if (const ProviderVariable variable = SplitProviderVariable(inner);
+          providers_.contains(variable.provider)) {
         KVORUM_ASSIGN_OR_RETURN(const std::string value, Provide(variable));
         KVORUM_RETURN_IF_ERROR(Charge(value.size()));
-        resolved.append(text.substr(0, open)).append(value);
-      } else {
-        resolved += text.substr(0, close + 1);
+        const size_t open = static_cast<size_t>(inner.data() - text.data()) - 2;
+        resolved.append(text.substr(copied, open - copied)).append(value);
+        copied = open + variable.text.size();
       }
-      text.remove_prefix(close + 1);
     }
+    return std::string(Trim(resolved.append(text.substr(copied))));
   }
 
  private:
@@ -102,23 +116,66 @@ class VariableResolver {
     if (++variables_ > kMaxVariables) {
       return InvalidRequest("the file has more than 1,000 variables");
     }
-    const std::string key = fmt::format("config.providers.{}.class", variable.provider);
-    const std::string name = PropertyOr(properties_, key);
-    const std::string kind =
-        name.starts_with(kProviderPackage) ? name.substr(kProviderPackage.size()) : "";
-    if (kind == "FileConfigProvider") {
-      return FromFile(variable);
+    const std::string kind = BuiltInKindOf(variable.provider);
+    return kind == "File"        ? FromFile(variable)
+           : kind == "Directory" ? FromDirectory(variable)
+           : kind == "EnvVar"    ? FromEnvironment(variable)
+                                 : FromJava(variable);
+  }
+
+  // Returns an empty string for a provider that only Java can run.
+  std::string BuiltInKindOf(const std::string& provider) const {
+    const std::string name =
+        PropertyOr(properties_, fmt::format("config.providers.{}.class", provider));
+    for (const char* kind : {"File", "Directory", "EnvVar"}) {
+      if (name == fmt::format("{}{}ConfigProvider", kProviderPackage, kind)) {
+        return kind;
+      }
     }
-    if (kind == "DirectoryConfigProvider") {
-      return FromDirectory(variable);
+    return "";
+  }
+
+  // Resolves all variables of Java providers at once, because a JVM takes seconds to start.
+  absl::Status LoadJavaValues() {
+    std::set<std::string> used;
+    std::vector<std::string> variables;
+    for (const auto& [key, value] : values_) {
+      for (const std::string_view inner : FindVariables(value)) {
+        if (const ProviderVariable variable = SplitProviderVariable(inner);
+            providers_.contains(variable.provider) && BuiltInKindOf(variable.provider).empty() &&
+            variables.size() < kMaxVariables) {
+          used.insert(variable.provider);
+          variables.push_back(variable.text);
+        }
+      }
     }
-    if (kind == "EnvVarConfigProvider") {
-      return FromEnvironment(variable);
+    Properties declared = properties_;
+    std::erase_if(declared,
+                  [](const auto& one) { return !one.first.starts_with("config.providers."); });
+    declared["config.providers"] = fmt::format("{}", fmt::join(used, ","));
+    KVORUM_ASSIGN_OR_RETURN(const std::vector<std::string> values,
+                            ResolveInJava(declared, variables, kMaxProvidedBytes));
+    for (size_t i = 0; i < variables.size(); ++i) {
+      java_values_[variables[i]] = values[i];
     }
-    return InvalidRequest(
-        fmt::format("{} must be Kafka's FileConfigProvider, DirectoryConfigProvider or "
-                    "EnvVarConfigProvider, because Kvorum cannot run Java classes",
-                    key));
+    return absl::OkStatus();
+  }
+
+  absl::StatusOr<std::string> FromJava(const ProviderVariable& variable) {
+    const absl::Status status = java_values_.empty() ? LoadJavaValues() : absl::OkStatus();
+    if (absl::IsNotFound(status)) {
+      return InvalidRequest(fmt::format(
+          "config.providers.{}.class must be Kafka's FileConfigProvider, DirectoryConfigProvider "
+          "or EnvVarConfigProvider, unless {} is on the PATH (see docs/kafka/kubernetes.md)",
+          variable.provider, kJavaProvidersProgram));
+    }
+    KVORUM_RETURN_IF_ERROR(status);
+    // Kafka keeps the text of a variable that has no value.
+    const std::string& value = java_values_[variable.text];
+    return value != variable.text
+               ? absl::StatusOr<std::string>(value)
+               : InvalidRequest(fmt::format("the provider {} has no value for {}",
+                                            variable.provider, variable.key));
   }
 
   absl::StatusOr<std::string> FromFile(const ProviderVariable& variable) {
@@ -167,8 +224,10 @@ class VariableResolver {
   }
 
   const Properties& properties_;
+  const Properties& values_;
   std::set<std::string> providers_;
   std::map<std::string, Properties> files_;
+  Properties java_values_;  // by the variable's text
   size_t variables_ = 0;
   size_t bytes_ = 0;
 };
@@ -182,7 +241,7 @@ absl::StatusOr<Properties> ResolveConfigProviders(const Properties& properties,
       return InvalidRequest(fmt::format("{} is longer than 4,096 bytes", key));
     }
   }
-  VariableResolver resolver(file);
+  VariableResolver resolver(file, properties);
   Properties resolved;
   for (const auto& [key, value] : properties) {
     absl::StatusOr<std::string> text = resolver.Resolve(value);

@@ -42,7 +42,7 @@ constexpr auto kPropertyRules = std::to_array<PropertyRule>({
      .detail = "the metadata directory; Kvorum's data is in its subdirectory kvorum"},
     {.use = PropertyUse::kUsed,
      .names = "config.providers",
-     .detail = "Kafka's file, directory and env providers"},
+     .detail = "resolves the variables in other properties"},
     {.use = PropertyUse::kUsed, .names = "num.partitions", .setting = "kafka-default-partitions"},
     {.use = PropertyUse::kUsed,
      .names = "default.replication.factor",

@@ -24,8 +24,9 @@ lists the server properties of Kafka 4.0 and 4.4. See also [the move from KRaft]
 
 - The file has Java's syntax and at most 1 MiB and 10,000 properties. Like Kafka, Kvorum reads it as ISO 8859-1.
 - `--override KEY=VALUE` replaces a line. `KVORUM_*` variables are not read.
-- The `file`, `directory` and `env` config providers work. A variable without a value stops the start. A file can have 1,000
-  variables, whose files and values have at most 4 MiB. `allowlist.pattern` has RE2's syntax.
+- The `file`, `directory` and `env` config providers work, and the [image layer](kubernetes.md#config-providers) runs any other one in
+  Java. A variable without a value stops the start. A file can have 1,000 variables, whose files and values have at most 4 MiB.
+  `allowlist.pattern` has RE2's syntax.
 - `kvorum.SETTING=VALUE` sets one of [Kvorum's settings](../reference/configuration.md), and wins over Kafka's property. KRaft ignores
   such lines. The ids, the data directory, `observer`, and the Kafka and controller addresses cannot be set this way.
 - `kvorum.revocation-lists` and `kvorum.enforce-admission` are described under [security](security.md).
