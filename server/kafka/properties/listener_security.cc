@@ -360,6 +360,26 @@ absl::StatusOr<tls::Login> ClientLoginOf(const SecurityProperties& properties, b
   return login;
 }
 
+// Returns the credentials with which a broker or a controller connects to `listener`.
+absl::StatusOr<tls::Credentials> NodeCredentialsOf(const SecurityProperties& properties,
+                                                   const ControllerFile::Listener& listener) {
+  tls::Credentials credentials;
+  if (listener.protocol.ends_with("SSL")) {
+    KVORUM_ASSIGN_OR_RETURN(credentials.stores, StoresOf(properties));
+  }
+  if (listener.protocol.starts_with("SASL_")) {
+    const std::string mechanism = properties.Get("sasl.mechanism.controller.protocol", "GSSAPI");
+    KVORUM_ASSIGN_OR_RETURN(
+        const std::vector<JaasModule> modules,
+        ModulesOf(properties,
+                  properties.Prefixed(absl::AsciiStrToLower(mechanism) + ".sasl.jaas.config"),
+                  {absl::AsciiStrToLower(listener.name) + ".KafkaServer", "KafkaServer"}));
+    credentials.login = LoginIn(modules);
+    credentials.login->mechanism = mechanism;
+  }
+  return credentials;
+}
+
 }  // namespace
 
 absl::Status ApplyListenerSecurity(const ControllerFile& file, SecuritySettings& settings) {
@@ -434,25 +454,18 @@ absl::StatusOr<tls::Credentials> ReadBrokerCredentials(const std::string& path,
     return properties.Refuse("listener.security.protocol.map",
                              fmt::format("must map {} to {}", listener.name, listener.protocol));
   }
-  tls::Credentials credentials;
-  if (listener.protocol.ends_with("SSL")) {
-    KVORUM_ASSIGN_OR_RETURN(credentials.stores, StoresOf(properties));
-  }
-  if (listener.protocol.starts_with("SASL_")) {
-    const std::string mechanism = properties.Get("sasl.mechanism.controller.protocol", "GSSAPI");
-    KVORUM_ASSIGN_OR_RETURN(
-        const std::vector<JaasModule> modules,
-        ModulesOf(properties,
-                  properties.Prefixed(absl::AsciiStrToLower(mechanism) + ".sasl.jaas.config"),
-                  {absl::AsciiStrToLower(listener.name) + ".KafkaServer", "KafkaServer"}));
-    credentials.login = LoginIn(modules);
-    credentials.login->mechanism = mechanism;
-  }
-  return credentials;
+  return NodeCredentialsOf(properties, listener);
 }
 
 absl::StatusOr<tls::Credentials> ReadClientCredentials(const std::string& path, LoginUse use) {
   KVORUM_ASSIGN_OR_RETURN(const Properties written, LoadProperties(path, {}));
+  if (const auto names = SplitList(PropertyOr(written, "controller.listener.names"));
+      use == LoginUse::kGrpc && !names.empty() && !written.contains("security.protocol")) {
+    const std::string name = absl::AsciiStrToUpper(names.front());
+    const ControllerFile::Listener listener{
+        .name = name, .protocol = ListenerProtocol(written, name).value_or("")};
+    return NodeCredentialsOf(SecurityProperties(path, written, listener.prefix()), listener);
+  }
   const SecurityProperties properties(path, written, "");
   const std::string protocol =
       absl::AsciiStrToUpper(properties.Get("security.protocol", "PLAINTEXT"));

@@ -33,7 +33,8 @@ absl::StatusOr<tls::Credentials> ReadBrokerCredentials(const std::string& path,
 // With gRPC, the password itself is sent, whatever the SASL mechanism is.
 enum class LoginUse { kGrpc, kSasl };
 
-// Reads the properties file of Kafka's command-line tools.
+// Reads the properties file of Kafka's command-line tools. For gRPC, it also accepts the file of a
+// controller or a broker, and returns that node's credentials for the controller listener.
 absl::StatusOr<tls::Credentials> ReadClientCredentials(const std::string& path,
                                                        LoginUse use = LoginUse::kGrpc);
 

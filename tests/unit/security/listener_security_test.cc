@@ -53,6 +53,23 @@ TEST_F(ListenerSecurity, PlaintextIdentifiesCallersOnlyForAnAuthorizer) {
   EXPECT_TRUE(settings.kafka.allows_everyone_if_no_acl);
 }
 
+TEST_F(ListenerSecurity, AClientCanUseTheCredentialsInANodesFile) {
+  const std::string node = stores_ +
+                           "controller.listener.names=C\nlistener.security.protocol.map=C:SASL_SSL\n"
+                           "sasl.mechanism.controller.protocol=PLAIN\n"
+                           "listener.name.c.plain.sasl.jaas.config="
+                           "org.apache.kafka.common.security.plain.PlainLoginModule required "
+                           "username=\"node\" password=\"secret\";\n";
+  const absl::StatusOr<tls::Credentials> own = LoadClient(node);
+  ASSERT_TRUE(own.ok()) << own.status();
+  EXPECT_TRUE(own->stores.has_value());
+  EXPECT_EQ(own->login.value_or(tls::Login()).password, "secret");
+  // Kafka's add-controller takes a controller's file with the client's properties added.
+  const absl::StatusOr<tls::Credentials> added = LoadClient(node + "security.protocol=PLAINTEXT\n");
+  ASSERT_TRUE(added.ok()) << added.status();
+  EXPECT_FALSE(added->stores.has_value() || added->login.has_value());
+}
+
 TEST_F(ListenerSecurity, ClientAuthFollowsKafkasPrefixRules) {
   const auto mode = [&](const std::string& protocol, const std::string& lines) {
     return Load(protocol, stores_ + sasl_ + lines).client_certificates;
