@@ -300,7 +300,9 @@ void AddKafkaFileCommands(CLI::App& kafka, KafkaFileOptions& options, int& exit_
                    "Also try the login of the broker with this properties file; can be repeated")
       ->allow_extra_args(false);
   add("start", "Run in place of a KRaft controller, with its properties and its directory",
-      KafkaStart);
+      KafkaStart)
+      ->add_flag("--until-kraft", options.until_kraft,
+                 "Exit with code 72 once KRaft leads again and `release` would succeed");
   add("release", "Return a stopped controller's directory to a KRaft quorum that has a leader",
       KafkaRelease);
 }

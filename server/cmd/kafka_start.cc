@@ -34,13 +34,16 @@ absl::StatusOr<kafka::ControllerFile> LoadForProcess(const KafkaFileOptions& opt
   return file;
 }
 
-absl::StatusOr<ControllerParts> OpenForStart(const kafka::ControllerFile& file) {
+absl::StatusOr<ControllerParts> OpenForStart(const kafka::ControllerFile& file, bool until_kraft) {
   const LongStart importing;
   KVORUM_ASSIGN_OR_RETURN(OwnDirectory own, OpenOwnDirectory(file));
   KVORUM_ASSIGN_OR_RETURN(auto admission, KraftAdmission::Open(file, own.imported.image.get()));
   KVORUM_ASSIGN_OR_RETURN(const std::shared_ptr<KraftController> controller,
                           OpenAfterPreflight(file, std::move(own), std::move(admission)));
   KVORUM_RETURN_IF_ERROR(controller->CheckMayWait());
+  if (until_kraft) {
+    controller->ExitWhenKraftLeads();
+  }
   return ControllerParts{controller->security(), [controller] { return controller; }};
 }
 
@@ -79,8 +82,9 @@ int KafkaStart(const KafkaFileOptions& options) {
     return FailWith(kExitUsage, file.status());
   }
   StartLog(file->settings);
-  return RunController(file->settings,
-                       [&file](const ServerConfig& /*config*/) { return OpenForStart(*file); });
+  return RunController(file->settings, [&](const ServerConfig& /*config*/) {
+    return OpenForStart(*file, options.until_kraft);
+  });
 }
 
 int KafkaRelease(const KafkaFileOptions& options) {

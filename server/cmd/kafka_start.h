@@ -12,6 +12,7 @@ struct KafkaFileOptions {
   std::vector<std::string> overrides;     // KEY=VALUE
   bool json = false;                      // for the check
   std::vector<std::string> broker_files;  // likewise
+  bool until_kraft = false;               // for the start
 };
 
 // Prints the obstacles to a take-over, and changes nothing.

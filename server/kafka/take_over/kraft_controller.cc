@@ -178,6 +178,10 @@ KraftController::Published KraftController::published() const {
 
 absl::StatusOr<Duration> KraftController::Step() {
   has_ended_ = false;
+  if (MustYieldToKraft()) {
+    return absl::FailedPreconditionError(
+        "KRaft leads this cluster again, so this controller exits; start it again to run KRaft");
+  }
   admission_->Poll();
   peers_.SetPace(rpc::SwitchPeers::Pace::kFast);
   std::vector<std::string> problems;
@@ -233,6 +237,17 @@ absl::Status KraftController::Release() {
   KVORUM_RETURN_IF_ERROR(agreement_.CheckRelease(proof));
   KVORUM_RETURN_IF_ERROR(storage_.directory().RaiseKraftEpoch(leader->epoch, leader->node_id));
   return agreement_.Release(proof);
+}
+
+void KraftController::ExitWhenKraftLeads() {
+  kraft_watch_.emplace(agreement_.status().cluster_id(), security_->settings().own);
+}
+
+bool KraftController::MustYieldToKraft() {
+  const std::optional<kafka::KraftLeader> leader =
+      kraft_watch_.has_value() ? kraft_watch_->Poll(OtherAddresses()) : std::nullopt;
+  return leader.has_value() &&
+         agreement_.CheckRelease({leader->epoch, leader->high_watermark}).ok();
 }
 
 v1::DescribeNodeResponse KraftController::Describe() const {

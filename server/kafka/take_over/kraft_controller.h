@@ -12,6 +12,7 @@
 #include "server/kafka/take_over/cluster_usage.h"
 #include "server/kafka/take_over/kraft_admission.h"
 #include "server/kafka/take_over/kraft_recovery.h"
+#include "server/kafka/take_over/kraft_watch.h"
 #include "server/kafka/take_over/own_directory.h"
 #include "server/kafka/take_over/switch_storage.h"
 #include "server/rpc/cluster/switch_peers.h"
@@ -33,6 +34,8 @@ class KraftController final : public FirstStateSource {
   absl::Status CheckMayWait() const;
   // Enables the directory for KRaft, if a KRaft leader proves that this is safe.
   absl::Status Release();
+  // Makes Step fail once Release would succeed, so that a launcher can start KRaft.
+  void ExitWhenKraftLeads();
 
   bool is_waiting() const override {
     return !agreement_.is_member() || has_ended_ || awaits_recovery_;
@@ -71,6 +74,8 @@ class KraftController final : public FirstStateSource {
   std::vector<HostPort> OtherAddresses() const;
   // Returns the peers of this cluster that answer, and describes the others in `problems`.
   std::vector<kafka::SwitchPeer> CollectPeers(std::vector<std::string>& problems);
+  // Returns true if ExitWhenKraftLeads was called, and a KRaft leader proves a release safe.
+  bool MustYieldToKraft();
   std::string DescribeWait(const std::vector<kafka::SwitchPeer>& peers) const;
   // Stores this member's right to a predecessor's vote until it is a voter.
   void StoreInheritedVote(const MemberFacts& facts);
@@ -88,6 +93,7 @@ class KraftController final : public FirstStateSource {
   kafka::SwitchAgreement agreement_;
   rpc::SwitchPeers peers_;
   const std::unique_ptr<KraftAdmission> admission_;
+  std::optional<kafka::KraftWatch> kraft_watch_;
   google::protobuf::RepeatedPtrField<v1::KafkaVoter> members_;  // as last seen here or by a peer
   std::optional<uint64_t> unused_hash_;  // ClientStateHash of a founded cluster's first state
   ClusterUsage usage_ = ClusterUsage::kUnknown;

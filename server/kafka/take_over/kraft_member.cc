@@ -83,7 +83,8 @@ Duration KraftController::Observe(Member& member) {
   UpdateUsage(facts);
   Publish("", facts->is_ready && final_image_ == nullptr ? facts->raft.epoch.value() : 0);
   const std::vector<kafka::SwitchPeer> successors = CollectSuccessors(*facts);
-  has_ended_ = final_image_ != nullptr || agreement_.HasEnded(successors);
+  has_ended_ = final_image_ != nullptr || agreement_.HasEnded(successors) ||
+               (!facts->is_ready && MustYieldToKraft());
   return kObservationInterval;
 }
 
