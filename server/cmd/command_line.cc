@@ -22,6 +22,7 @@
 #include "server/base/exit_codes.h"
 #include "server/base/status_macros.h"
 #include "server/cmd/dump_log.h"
+#include "server/cmd/kafka_choose.h"
 #include "server/cmd/kafka_directory.h"
 #include "server/cmd/kafka_export.h"
 #include "server/cmd/kafka_format.h"
@@ -314,6 +315,7 @@ void AddKafka(CLI::App& app, KafkaFileOptions& file_options, KafkaExportOptions&
   AddKafkaFileCommands(*kafka, file_options, exit_code);
   AddKafkaFormat(*kafka, exit_code);
   AddKafkaDirectory(*kafka, exit_code);
+  AddKafkaChoose(*kafka, exit_code);
   CLI::App* command = kafka->add_subcommand(
       "export", "Write a snapshot for new KRaft controllers, and keep these nodes from starting");
   AddDataDir(*command, options.data_dirs,

@@ -154,6 +154,18 @@ absl::StatusOr<KraftDirectory> OpenKraftDirectory(const std::string& path) {
   return directory;
 }
 
+bool HasKraftLog(const KraftDirectory& directory) {
+  std::error_code error;
+  const fs::path folder = directory.path / kMetadataPartition;
+  const absl::StatusOr<LogFiles> files = ListLogFiles(folder);
+  if (!files.ok()) {
+    return fs::exists(folder, error);
+  }
+  const auto has_bytes = [&error](const auto& one) { return fs::file_size(one.second, error) > 0; };
+  return (!files->snapshots.empty() && files->snapshots.rbegin()->first.first > 0) ||
+         std::ranges::any_of(files->segments, has_bytes);
+}
+
 absl::StatusOr<KraftLog> ReadKraftLog(const KraftDirectory& directory,
                                       KraftLogReader::Depth depth) {
   KVORUM_ASSIGN_OR_RETURN(const LogFiles files, ListLogFiles(directory.path / kMetadataPartition));

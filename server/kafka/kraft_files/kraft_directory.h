@@ -29,6 +29,10 @@ struct KraftDirectory {
 // `path` may also name the __cluster_metadata-0 directory within it.
 absl::StatusOr<KraftDirectory> OpenKraftDirectory(const std::string& path);
 
+// Returns false if the directory has no records besides those of its formatting. It reads no file,
+// so a damaged log counts as a log.
+bool HasKraftLog(const KraftDirectory& directory);
+
 // Reads the newest complete snapshot and the segments after it. Errors are as in KraftLogReader.
 absl::StatusOr<KraftLog> ReadKraftLog(const KraftDirectory& directory, KraftLogReader::Depth depth);
 

@@ -234,13 +234,18 @@ std::string ControllerFile::Listener::prefix() const {
 }
 
 absl::StatusOr<Properties> LoadProperties(const std::string& path,
-                                          const std::vector<std::string>& overrides) {
+                                          const std::vector<std::string>& overrides,
+                                          const std::set<std::string>& only_keys) {
   absl::StatusOr<Properties> properties = ReadPropertiesFile(path);
   if (!properties.ok()) {
     return InvalidRequest(MessageOf(properties.status()));
   }
   const absl::Status status = ApplyOverrides(overrides, *properties);
-  properties = status.ok() ? ResolveConfigProviders(*properties, *properties) : status;
+  Properties wanted = *properties;
+  std::erase_if(wanted, [&only_keys](const auto& property) {
+    return !only_keys.empty() && !only_keys.contains(property.first);
+  });
+  properties = status.ok() ? ResolveConfigProviders(wanted, *properties) : status;
   if (!properties.ok()) {
     return InvalidRequest(fmt::format("{}: {}", path, MessageOf(properties.status())));
   }

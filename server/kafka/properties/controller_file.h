@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -37,9 +38,11 @@ struct ControllerFile {
   LoadedConfig settings;
 };
 
-// Reads any of Kafka's properties files, and applies the overrides and the config providers.
+// Reads any of Kafka's properties files, and applies the overrides and the config providers. If
+// `only_keys` is not empty, the other keys are left out, and their variables are not resolved.
 absl::StatusOr<Properties> LoadProperties(const std::string& path,
-                                          const std::vector<std::string>& overrides);
+                                          const std::vector<std::string>& overrides,
+                                          const std::set<std::string>& only_keys = {});
 
 // Reads the file at `path`, the files of its config providers and the environment. Each override is
 // KEY=VALUE. It fails if the file is invalid or has an obstacle. The error names the file and the

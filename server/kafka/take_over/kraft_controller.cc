@@ -22,6 +22,7 @@ namespace {
 
 constexpr size_t kSwitchPartBytes = size_t{1} << 20;
 constexpr Duration kSwitchStepInterval = std::chrono::milliseconds(10);
+constexpr Duration kSwitchLookupLimit = std::chrono::seconds(2);
 constexpr Duration kSwitchLogInterval = std::chrono::seconds(2);
 // A member that has not heard from its node for this long no longer vouches for a leader.
 constexpr Duration kLeaderEpochLifetime = std::chrono::seconds(1);
@@ -224,9 +225,22 @@ absl::Status KraftController::Accept(const SuppliedState& state) {
   return status;
 }
 
+bool KraftController::HasMemberPeer() const {
+  return std::ranges::any_of(OtherAddresses(), [this](const HostPort& address) {
+    const SocketAddresses found = ResolveWithin(address.host, address.port, kSwitchLookupLimit);
+    const auto peer = rpc::AskForMoveStatus({address.host, address.port}, found, *security_);
+    return peer.ok() && peer->cluster_id() == agreement_.status().cluster_id() &&
+           peer->state().has_decided();
+  });
+}
+
+absl::StatusOr<kafka::KraftLeader> KraftController::FindKraftLeader() const {
+  return kafka::FindKraftLeader(OtherAddresses(), agreement_.status().cluster_id(),
+                                security_->settings().own);
+}
+
 absl::Status KraftController::Release() {
-  const absl::StatusOr<kafka::KraftLeader> leader = kafka::FindKraftLeader(
-      OtherAddresses(), agreement_.status().cluster_id(), security_->settings().own);
+  const absl::StatusOr<kafka::KraftLeader> leader = FindKraftLeader();
   if (!leader.ok()) {
     return absl::FailedPreconditionError(fmt::format(
         "no KRaft leader proves that this directory may return to KRaft ({}). Unless KRaft has a "

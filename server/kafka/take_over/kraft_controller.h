@@ -32,6 +32,9 @@ class KraftController final : public FirstStateSource {
 
   // Fails if this directory is empty and another controller runs KRaft, whose log it cannot fetch.
   absl::Status CheckMayWait() const;
+  // These ask the other controllers, and block for a few seconds if one is unreachable.
+  bool HasMemberPeer() const;
+  absl::StatusOr<kafka::KraftLeader> FindKraftLeader() const;
   // Enables the directory for KRaft, if a KRaft leader proves that this is safe.
   absl::Status Release();
   // Makes Step fail once Release would succeed, so that a launcher can start KRaft.
