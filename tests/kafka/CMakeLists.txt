@@ -37,6 +37,7 @@ set_tests_properties(kafka_metric_names_test kafka_lost_machine_test kafka_vanis
 kafka_test(jbod_test slow 900)
 kafka_test(migration_test kafka 1800)
 kafka_test(drop_in_test kafka 1800)
+kafka_test(launcher_test kafka 1800)
 kafka_test(drop_in_run kafka 1800 drop_in_run --moves 1)
 kafka_test(drop_in_lost_volumes slow 1800 drop_in_run --static --lose)
 kafka_test(drop_in_oldest_static slow 1800 drop_in_run --version 4.0.2 --static --security SSL --lose)
