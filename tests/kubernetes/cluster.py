@@ -16,6 +16,7 @@ import typed_manual  # noqa: E402
 typed_manual.LONGEST_COMMAND_S = 600
 MANUAL = typed_manual.read_runbooks("kubernetes")
 KUSTOMIZE = typed_manual.read_runbooks("README", "deploy/kubernetes")
+LAYER = typed_manual.read_runbooks("kubernetes", "docs/kafka")
 NAMESPACES = ("kvorum", "visits")
 CONTROLLERS = "--selector=app.kubernetes.io/name=kvorum,app.kubernetes.io/component=controller"
 

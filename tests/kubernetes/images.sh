@@ -9,9 +9,24 @@ if (($# != 3)); then
     exit 2
 fi
 read -ra flags <<<"${KVORUM_BUILD_FLAGS-}"
+context=$(mktemp -d)
+trap 'rm -rf "$context"' EXIT
+
+# Builds the substitute for Apache's image. Like Strimzi's image, it has Strimzi's config provider among Kafka's jars.
+build_kafka() {
+    cp -r "$root/tests/deploy/kafka_image/." "$context"
+    cp -r "$(dirname "$("$root/deploy/kafka/fetch.sh" "$(<"$root/deploy/kafka/newest-version")")")" "$context/kafka"
+    mvn --batch-mode --quiet --file "$root/tests/kubernetes/provider.xml" "-DoutputDirectory=$context/kafka/libs" \
+        "-DmarkersDirectory=$context" org.apache.maven.plugins:maven-dependency-plugin:3.6.1:copy-dependencies
+    podman build "${flags[@]}" --tag localhost/kafka:test "$context"
+}
+
 {
     "$root/deploy/image.sh" "$1" localhost/kvorum:test --tag localhost/kvorum:next
     "$2/deploy/image.sh" "$3" localhost/kvorum:released
     podman build "${flags[@]}" --tag localhost/visits:test --file "$root/deploy/example-service/Dockerfile" "$root"
+    build_kafka
+    podman build "${flags[@]}" --tag localhost/kafka-with-kvorum:test --build-arg BASE_IMAGE=localhost/kafka:test \
+        --build-arg KVORUM_IMAGE=localhost/kvorum:test "$root/deploy/layer"
 } >&2
-printf '%s\n' localhost/kvorum:{test,next,released} localhost/visits:test
+printf '%s\n' localhost/kvorum:{test,next,released} localhost/{visits,kafka,kafka-with-kvorum}:test

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Tests the chart and the Kustomize manifests on a disposable Kubernetes cluster. See README.md."""
+"""Tests the chart, the Kustomize manifests and the image layer on a disposable Kubernetes cluster. See README.md."""
 import argparse
 import contextlib
 import signal
@@ -8,15 +8,16 @@ import traceback
 from pathlib import Path
 
 import disasters
+import layer
 import manifests
 import operators
 import routine
-from cluster import KUSTOMIZE, MANUAL, Cluster
+from cluster import KUSTOMIZE, LAYER, MANUAL, Cluster
 from harness import say
 
 SCENARIOS = {scenario.__name__: scenario for scenario in (
     routine.rollouts, routine.service, routine.securing, routine.membership, disasters.disasters, manifests.adoption,
-    manifests.kustomize, manifests.kafka)}
+    manifests.kustomize, manifests.kafka, layer.layer, layer.layer_with_provider, layer.layer_loses_two_claims)}
 
 
 def main() -> int:
@@ -44,8 +45,8 @@ def main() -> int:
                 failures.append(name)
             followed += cluster.followed
     if not arguments.scenarios and not failures:
-        failures = [f"no scenario runs all of {title!r}" for title, blocks in (*MANUAL.items(), *KUSTOMIZE.items())
-                    if any(block not in followed for block in blocks)]
+        failures = [f"no scenario runs all of {title!r}" for page in (MANUAL, KUSTOMIZE, LAYER)
+                    for title, blocks in page.items() if any(block not in followed for block in blocks)]
     say(f"==== failed: {', '.join(failures)}" if failures else "==== passed")
     return 1 if failures else 0
 

@@ -4,7 +4,7 @@
 FROM docker.io/library/debian:bookworm-slim
 RUN apt-get update -qq \
     && mkdir -p /usr/share/man/man1 \
-    && apt-get install -y -qq --no-install-recommends default-jre-headless >/dev/null \
+    && apt-get install -y -qq --no-install-recommends default-jre-headless procps >/dev/null \
     && useradd --uid 1000 --create-home appuser \
     && install -d -o appuser -g appuser /opt/kafka/config /var/lib/kafka/data /etc/kafka/secrets /mnt/shared/config
 COPY kafka /opt/kafka
