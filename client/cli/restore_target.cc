@@ -72,6 +72,7 @@ std::optional<CallError> RestoreOne(const CommandContext& context, const std::st
   CallPlan plan;
   plan.kind = CallKind::kIdempotent;
   plan.deadline = steady_clock::now() + context.timeout;
+  plan.attempt_timeout = context.timeout;  // a shorter one would hide the cause of a late failure
   plan.pinned_endpoint = endpoint;
   const Result<std::string> answered = RetryBriefly(context, [&] {
     return RunCall(

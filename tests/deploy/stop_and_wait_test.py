@@ -70,6 +70,17 @@ class WaitTest(unittest.TestCase):
             cluster.start(1)
             self.assertEqual(init.wait(), 0, init)
 
+    def test_a_slow_restore_reports_its_own_failure(self) -> None:
+        with Quorum(PROGRAMS, size=1) as quorum, Sandbox() as box:
+            quorum.ctl("backup", "save", box.folder / "backup")
+            cluster = Controllers(box, PROGRAMS, [1])
+            cluster.start(1)
+            box.spawn("strace", "-f", "-o", "/dev/null", f"--attach={cluster.nodes[1].popen.pid}", "--trace=/^rename",
+                      "--inject=/^rename:error=EIO:delay_enter=4000000:when=1").expect("attached")
+            restore = start_ctl(cluster, "cluster", "init", "--from-backup", str(box.folder / "backup"))
+            self.assertNotEqual(restore.wait(), 0, restore)
+            self.assertTrue(restore.find("Input/output error"), restore)
+
     def test_add_voter_waits_for_a_leader_the_controller_and_its_address(self) -> None:
         with Quorum(PROGRAMS, size=2) as quorum:
             quorum.start(3)
