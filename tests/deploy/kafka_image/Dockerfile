@@ -1,7 +1,7 @@
 # A substitute for the official image apache/kafka, built from Kafka's jars, for tests without a registry. It has that
 # image's user and paths, and uses Kafka's own KafkaDockerWrapper to write the properties and format the volume.
 # containers.py prepares the context.
-FROM docker.io/library/debian:bookworm-slim
+FROM docker.io/library/debian:trixie-slim
 RUN apt-get update -qq \
     && mkdir -p /usr/share/man/man1 \
     && apt-get install -y -qq --no-install-recommends default-jre-headless procps >/dev/null \
