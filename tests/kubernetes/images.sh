@@ -17,7 +17,8 @@ build_kafka() {
     cp -r "$root/tests/deploy/kafka_image/." "$context"
     cp -r "$(dirname "$("$root/deploy/kafka/fetch.sh" "$(<"$root/deploy/kafka/newest-version")")")" "$context/kafka"
     mvn --batch-mode --quiet --file "$root/tests/kubernetes/provider.xml" "-DoutputDirectory=$context/kafka/libs" \
-        "-DmarkersDirectory=$context" org.apache.maven.plugins:maven-dependency-plugin:3.6.1:copy-dependencies
+        "-DmarkersDirectory=$context" -DexcludeGroupIds=org.slf4j \
+        org.apache.maven.plugins:maven-dependency-plugin:3.6.1:copy-dependencies
     podman build "${flags[@]}" --tag localhost/kafka:test "$context"
 }
 
