@@ -158,6 +158,7 @@ def main() -> None:
             quorum.stop(node)
             quorum.boot(node, KVORUM_ENABLED="true").expect("^kvorumd (waiting|ready)")
         quorum.ctl("status", "--until-tolerates=1")
+        assert not try_run("pgrep", "--parent", str(quorum.nodes[A].popen.pid)).stdout, "the launcher left a zombie"
         assert "kafka.Kafka" in Path(f"/proc/{quorum.nodes[A].popen.pid}/cmdline").read_text()
         quorum.stop()
         say("Kvorum has run")
