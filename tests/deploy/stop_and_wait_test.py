@@ -81,6 +81,15 @@ class WaitTest(unittest.TestCase):
             self.assertNotEqual(restore.wait(), 0, restore)
             self.assertTrue(restore.find("Input/output error"), restore)
 
+    def test_status_waits_while_an_observer_may_become_the_missing_voter(self) -> None:
+        with Quorum(PROGRAMS) as quorum:
+            quorum.ctl("quorum", "remove-voter", "3", "--yes")
+            wait_for(lambda: quorum.ctl("quorum", "describe")["observers"], "node 3 is an observer")
+            status = start_ctl(quorum, "status", "--until-tolerates=1")
+            self.assertEqual(quorum.try_shell("kvorumctl --timeout 3s status --until-tolerates 1").returncode, 4)
+            quorum.ctl("quorum", "add-voter", "--node-id", "3", "--at", quorum.addresses[3])
+            self.assertEqual(status.wait(), 0, status)
+
     def test_add_voter_waits_for_a_leader_the_controller_and_its_address(self) -> None:
         with Quorum(PROGRAMS, size=2) as quorum:
             quorum.start(3)

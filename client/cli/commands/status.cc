@@ -187,7 +187,9 @@ ExitCode PrintOnceItTolerates(const CommandContext& context, int failures) {
     }
     const v1::DescribeQuorumResponse* newest = report.newest();
     const int most = newest == nullptr ? failures : (newest->voters_size() - 1) / 2;
-    if (most < failures) {
+    // An automatic promotion first removes the old voter, and its successor is then an observer.
+    if (most < failures &&
+        (is_last_round || (newest->voters_size() + newest->observers_size() - 1) / 2 < failures)) {
       Print(context, report);
       context.err << fmt::format("error: {} voter{} never tolerate{} more than {}\n",
                                  newest->voters_size(), newest->voters_size() == 1 ? "" : "s",
