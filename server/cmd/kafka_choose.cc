@@ -75,8 +75,8 @@ absl::StatusOr<Choice> ChooseAfterKvorum(const KafkaChooseFlags& flags) {
 
 // Empty KRaft controllers could elect each other, and the brokers would then delete their topics.
 absl::StatusOr<Choice> ChooseForEmptyDirectory(const KafkaChooseFlags& flags, bool may_found) {
-  const std::string advice = fmt::format("To create a new KRaft cluster, set {}=true until it runs",
-                                         kNewKraftVariable);
+  const std::string advice =
+      fmt::format("To create a new KRaft cluster, set {}=true until it runs", kNewKraftVariable);
   const SignalWaiter signals(std::chrono::seconds(10));
   StoppedController stopped;
   if (const absl::Status status = stopped.Open(flags); !status.ok()) {

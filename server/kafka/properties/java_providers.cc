@@ -22,7 +22,8 @@
 namespace kvorum::kafka {
 namespace {
 
-constexpr auto kJavaTimeLimit = std::chrono::minutes(1);
+// A JVM that gets a tenth of a core can need more than a minute.
+constexpr auto kJavaTimeLimit = std::chrono::minutes(5);
 
 absl::Status JavaStartFailure(int error) {
   return {error == ENOENT ? absl::StatusCode::kNotFound : absl::StatusCode::kInvalidArgument,
@@ -59,7 +60,7 @@ absl::StatusOr<std::string> ReadJavaAnswer(int pipe, size_t max_bytes) {
   while (answer.size() <= max_bytes) {
     const auto left = (deadline - std::chrono::steady_clock::now()) / std::chrono::milliseconds(1);
     if (left <= 0) {
-      return InvalidRequest("the Java config providers did not answer within a minute");
+      return InvalidRequest("the Java config providers did not answer within 5 minutes");
     }
     if (pollfd readable{pipe, POLLIN, 0}; ::poll(&readable, 1, static_cast<int>(left)) > 0) {
       const ssize_t count = ::read(pipe, buffer.data(), buffer.size());

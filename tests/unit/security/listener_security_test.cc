@@ -54,12 +54,13 @@ TEST_F(ListenerSecurity, PlaintextIdentifiesCallersOnlyForAnAuthorizer) {
 }
 
 TEST_F(ListenerSecurity, AClientCanUseTheCredentialsInANodesFile) {
-  const std::string node = stores_ +
-                           "controller.listener.names=C\nlistener.security.protocol.map=C:SASL_SSL\n"
-                           "sasl.mechanism.controller.protocol=PLAIN\n"
-                           "listener.name.c.plain.sasl.jaas.config="
-                           "org.apache.kafka.common.security.plain.PlainLoginModule required "
-                           "username=\"node\" password=\"secret\";\n";
+  const std::string node =
+      stores_ +
+      "controller.listener.names=C\nlistener.security.protocol.map=C:SASL_SSL\n"
+      "sasl.mechanism.controller.protocol=PLAIN\n"
+      "listener.name.c.plain.sasl.jaas.config="
+      "org.apache.kafka.common.security.plain.PlainLoginModule required "
+      "username=\"node\" password=\"secret\";\n";
   const absl::StatusOr<tls::Credentials> own = LoadClient(node);
   ASSERT_TRUE(own.ok()) << own.status();
   EXPECT_TRUE(own->stores.has_value());
