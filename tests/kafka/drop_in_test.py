@@ -65,7 +65,8 @@ def check_bad_input(quorum: KafkaStart) -> None:
     # Scripts rely on these exit codes: 1 for a store that cannot be opened, and 72 for an obstacle of the preflight.
     secured = ("listener.security.protocol.map=CONTROLLER:SSL", "ssl.keystore.location=/missing",
                "ssl.keystore.password=secret")
-    for overrides, cause, code in ((secured, "/missing", 1), (["max.connections.per.ip.overrides=x"], "HOST:COUNT", 72)):
+    obstacle = ["max.connections.per.ip.overrides=x"]
+    for overrides, cause, code in ((secured, "/missing", 1), (obstacle, "HOST:COUNT", 72)):
         done = quorum.try_kafka("release", A, *(f"--override={override}" for override in overrides))
         assert done.returncode == code and cause in done.stderr, done
 

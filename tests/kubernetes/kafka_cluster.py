@@ -129,8 +129,8 @@ class Kafka:
 
     def check_key_is_on_no_disk(self) -> None:
         line = base64.b64decode(self.cluster.get("secret/kafka-tls")["data"]["tls.key"]).decode().splitlines()[1]
-        found = self.cluster.kubectl("exec", CONTROLLERS[0], "--", "sh", "-c",
-                                     'grep -rlsF -e "$0" /tmp /dev/shm /home /opt/kafka/config /var/lib/kafka; true', line)
+        search = 'grep -rlsF -e "$0" /tmp /dev/shm /home /opt/kafka/config /var/lib/kafka; true'
+        found = self.cluster.kubectl("exec", CONTROLLERS[0], "--", "sh", "-c", search, line)
         assert not found, found
 
     def finish(self) -> None:
