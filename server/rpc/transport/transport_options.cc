@@ -9,6 +9,10 @@ namespace kvorum::rpc {
 namespace {
 
 constexpr int kMinClientPingIntervalMs = 5'000;
+// A server's ping queues behind the stream data that its client has not read yet. The answer
+// therefore gets the larger part of the time after which a client counts as dead.
+constexpr int kServerPingTimeoutMs = 10'000;
+constexpr int kServerPingDelayMs = kKeepaliveTimeMs + kKeepaliveTimeoutMs - kServerPingTimeoutMs;
 constexpr int kMaxPingStrikes = 2;
 constexpr int kHandshakeTimeoutMs = 5'000;
 constexpr int kPeerWindowBytes = 4 << 20;
@@ -25,9 +29,9 @@ void ApplyCommonOptions(grpc::ServerBuilder& builder) {
   // By default a connection that never says anything stays open for two minutes.
   builder.AddChannelArgument(GRPC_ARG_SERVER_HANDSHAKE_TIMEOUT_MS, kHandshakeTimeoutMs);
   // Hosts that vanish without a word are noticed within 15 seconds.
-  builder.AddChannelArgument(GRPC_ARG_KEEPALIVE_TIME_MS, kKeepaliveTimeMs);
-  builder.AddChannelArgument(GRPC_ARG_KEEPALIVE_TIMEOUT_MS, kKeepaliveTimeoutMs);
-  builder.AddChannelArgument(kPingTimeoutArgument, kKeepaliveTimeoutMs);
+  builder.AddChannelArgument(GRPC_ARG_KEEPALIVE_TIME_MS, kServerPingDelayMs);
+  builder.AddChannelArgument(GRPC_ARG_KEEPALIVE_TIMEOUT_MS, kServerPingTimeoutMs);
+  builder.AddChannelArgument(kPingTimeoutArgument, kServerPingTimeoutMs);
   builder.AddChannelArgument(GRPC_ARG_KEEPALIVE_PERMIT_WITHOUT_CALLS, 1);
   // By default, gRPC stops after two pings on a quiet connection.
   builder.AddChannelArgument(GRPC_ARG_HTTP2_MAX_PINGS_WITHOUT_DATA, 0);
