@@ -26,6 +26,13 @@ void SetSocketOptions(int fd) {
   ::setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &timeout_ms, sizeof(timeout_ms));
 }
 
+// A keepalive ping waits behind all data in the socket. Without this limit that is several MiB,
+// which a busy subscriber cannot read before the ping times out. Data in flight does not count.
+void LimitUnsentBytes(int fd) {
+  const int bytes = 128 << 10;
+  ::setsockopt(fd, IPPROTO_TCP, TCP_NOTSENT_LOWAT, &bytes, sizeof(bytes));
+}
+
 // Hands connections to a server that is about to be built.
 ConnectionAcceptor::Handler HandOver(grpc::ServerBuilder& builder,
                                      const ListeningServer::Options& options,
@@ -37,6 +44,7 @@ ConnectionAcceptor::Handler HandOver(grpc::ServerBuilder& builder,
   return [target = std::move(target), on_accepted = options.on_accepted](int fd) {
     on_accepted(fd);
     SetSocketOptions(fd);
+    LimitUnsentBytes(fd);
     grpc::experimental::ExternalConnectionAcceptor::NewConnectionParameters connection;
     connection.fd = fd;
     connection.listener_fd = fd;  // gRPC 1.83 rejects -1, but does not use the descriptor
