@@ -59,6 +59,9 @@ kvorumd kafka release controller.properties
 # Print the metadata directory of a controller
 kvorumd kafka directory controller.properties
 
+# Ask which program a launcher must start for this node
+kvorumd kafka choose server.properties --enabled true
+
 # Print the version
 kvorumd version
 
