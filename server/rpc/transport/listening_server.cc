@@ -16,7 +16,7 @@
 namespace kvorum::rpc {
 namespace {
 
-// Sets the options that gRPC sets on the connections that it accepts itself.
+// gRPC sets no options on a connection that it has not accepted itself.
 void SetSocketOptions(int fd) {
   const int no_delay = 1;
   ::setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &no_delay, sizeof(no_delay));
@@ -24,13 +24,10 @@ void SetSocketOptions(int fd) {
   // the silence that keepalive allows.
   const int timeout_ms = kKeepaliveTimeMs + kKeepaliveTimeoutMs;
   ::setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &timeout_ms, sizeof(timeout_ms));
-}
-
-// A keepalive ping waits behind all data in the socket. Without this limit that is several MiB,
-// which a busy subscriber cannot read before the ping times out. Data in flight does not count.
-void LimitUnsentBytes(int fd) {
-  const int bytes = 128 << 10;
-  ::setsockopt(fd, IPPROTO_TCP, TCP_NOTSENT_LOWAT, &bytes, sizeof(bytes));
+  // A keepalive ping waits behind all data in the socket. Without this limit that is several MiB,
+  // which a busy subscriber cannot read before the ping times out. Data in flight does not count.
+  const int unsent_bytes = 128 << 10;
+  ::setsockopt(fd, IPPROTO_TCP, TCP_NOTSENT_LOWAT, &unsent_bytes, sizeof(unsent_bytes));
 }
 
 // Hands connections to a server that is about to be built.
@@ -44,7 +41,6 @@ ConnectionAcceptor::Handler HandOver(grpc::ServerBuilder& builder,
   return [target = std::move(target), on_accepted = options.on_accepted](int fd) {
     on_accepted(fd);
     SetSocketOptions(fd);
-    LimitUnsentBytes(fd);
     grpc::experimental::ExternalConnectionAcceptor::NewConnectionParameters connection;
     connection.fd = fd;
     connection.listener_fd = fd;  // gRPC 1.83 rejects -1, but does not use the descriptor
