@@ -15,6 +15,7 @@
 #include "server/base/errors.h"
 #include "server/base/log.h"
 #include "server/base/status_macros.h"
+#include "server/cmd/kafka_start.h"
 #include "server/cmd/print.h"
 #include "server/cmd/process.h"
 #include "server/cmd/signal_waiter.h"
@@ -35,8 +36,7 @@ constexpr Choice kRunKvorum = "kvorum";
 constexpr Choice kRunKvorumUntilKraft = "kvorum-until-kraft";
 
 struct KafkaChooseFlags {
-  std::string path;
-  std::vector<std::string> overrides;
+  KafkaFileOptions file;
   std::string enabled;
   std::string allow_new_kraft;
 };
@@ -53,8 +53,7 @@ struct StoppedController {
   std::unique_ptr<KraftController> controller;
 
   absl::Status Open(const KafkaChooseFlags& flags) {
-    KVORUM_ASSIGN_OR_RETURN(file, kafka::LoadControllerFile(flags.path, flags.overrides));
-    KVORUM_RETURN_IF_ERROR(KraftAdmission::LimitProcess(file));
+    KVORUM_ASSIGN_OR_RETURN(file, LoadForProcess(flags.file));
     PrepareProcess(file.settings.config);
     KVORUM_ASSIGN_OR_RETURN(OwnDirectory own, OpenOwnDirectory(file));
     KVORUM_ASSIGN_OR_RETURN(auto admission, KraftAdmission::Open(file, own.imported.image.get()));
@@ -109,7 +108,7 @@ absl::StatusOr<Choice> ChooseProgram(const KafkaChooseFlags& flags) {
   // Java must also start from a file that Kvorum would refuse, so only these keys are resolved.
   KVORUM_ASSIGN_OR_RETURN(
       const kafka::Properties properties,
-      kafka::LoadProperties(flags.path, flags.overrides,
+      kafka::LoadProperties(flags.file.path, flags.file.overrides,
                             {"process.roles", "metadata.log.dir", "log.dirs", "log.dir"}));
   const std::vector<std::string> roles = SplitList(kafka::PropertyOr(properties, "process.roles"));
   if (std::ranges::count(roles, "controller") == 0) {
@@ -151,9 +150,11 @@ void AddKafkaChoose(CLI::App& kafka, int& exit_code) {
       "choose",
       "Print the program that a launcher must start: java, kvorum or kvorum-until-kraft. Release "
       "the directory if KRaft leads again");
-  command->add_option("file", flags->path, "Read this properties file of a broker or a controller")
+  command
+      ->add_option("file", flags->file.path,
+                   "Read this properties file of a broker or a controller")
       ->required();
-  command->add_option("--override", flags->overrides, "Set KEY=VALUE; can be repeated")
+  command->add_option("--override", flags->file.overrides, "Set KEY=VALUE; can be repeated")
       ->allow_extra_args(false);
   command->add_option("--enabled", flags->enabled, "Choose Kvorum for a controller: true or false")
       ->envname(kEnabledVariable);

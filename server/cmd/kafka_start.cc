@@ -27,13 +27,6 @@ namespace kvorum {
 
 namespace {
 
-absl::StatusOr<kafka::ControllerFile> LoadForProcess(const KafkaFileOptions& options) {
-  KVORUM_ASSIGN_OR_RETURN(kafka::ControllerFile file,
-                          kafka::LoadControllerFile(options.path, options.overrides));
-  KVORUM_RETURN_IF_ERROR(KraftAdmission::LimitProcess(file));
-  return file;
-}
-
 absl::StatusOr<ControllerParts> OpenForStart(const kafka::ControllerFile& file, bool until_kraft) {
   const LongStart importing;
   KVORUM_ASSIGN_OR_RETURN(OwnDirectory own, OpenOwnDirectory(file));
@@ -48,6 +41,13 @@ absl::StatusOr<ControllerParts> OpenForStart(const kafka::ControllerFile& file, 
 }
 
 }  // namespace
+
+absl::StatusOr<kafka::ControllerFile> LoadForProcess(const KafkaFileOptions& options) {
+  KVORUM_ASSIGN_OR_RETURN(kafka::ControllerFile file,
+                          kafka::LoadControllerFile(options.path, options.overrides));
+  KVORUM_RETURN_IF_ERROR(KraftAdmission::LimitProcess(file));
+  return file;
+}
 
 int KafkaCheck(const KafkaFileOptions& options) {
   const auto file = LoadForProcess(options);

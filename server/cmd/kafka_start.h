@@ -3,8 +3,11 @@
 #include <string>
 #include <vector>
 
-// The commands that work on a KRaft controller's own properties file and directory. Each returns
-// the exit code.
+#include "absl/status/statusor.h"
+#include "server/kafka/properties/controller_file.h"
+
+// The commands that work on a KRaft controller's own properties file and directory. Each command
+// returns the exit code.
 namespace kvorum {
 
 struct KafkaFileOptions {
@@ -14,6 +17,9 @@ struct KafkaFileOptions {
   std::vector<std::string> broker_files;  // likewise
   bool until_kraft = false;               // for the start
 };
+
+// Reads the controller's file, and applies the limits that hold for the whole process.
+absl::StatusOr<kafka::ControllerFile> LoadForProcess(const KafkaFileOptions& options);
 
 // Prints the obstacles to a take-over, and changes nothing.
 int KafkaCheck(const KafkaFileOptions& options);
