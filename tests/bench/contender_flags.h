@@ -18,6 +18,8 @@ inline void AddContenderFlags(CLI::App& app, ContenderOptions& options) {
       ->delimiter(',')
       ->check(CLI::IsMember({"callback", "queue"}));
   app.add_flag("--tls", options.tls, "Enable TLS and ACLs in Kvorum");
+  app.add_flag("--event-engine", options.event_engine,
+               "Run Kvorum and the bare servers on gRPC's default engine");
 }
 
 }  // namespace kvorum::bench

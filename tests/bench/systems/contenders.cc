@@ -52,6 +52,9 @@ std::unique_ptr<System> Contender::Start(bool prints_version) const {
 
 std::vector<Contender> Contenders(const ContenderOptions& options) {
   SetUpLoadGenerator();
+  if (options.event_engine) {
+    ::setenv(rpc::kGrpcExperiments, "", 1);  // for the servers, which inherit it
+  }
   std::vector<Contender> all;
   if (!options.no_etcd) {
     const std::string etcd = options.etcd.empty() ? FindEtcd() : options.etcd;

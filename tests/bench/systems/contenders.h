@@ -15,6 +15,7 @@ struct ContenderOptions {
   bool no_etcd = false;
   std::vector<std::string> floors;  // values of bare_server's API argument
   bool tls = false;
+  bool event_engine = false;
 };
 
 // A system that a benchmark starts once in each round.
