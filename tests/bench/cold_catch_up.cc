@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <cstdlib>
 #include <string>
 
 #include "kvorum/v1/stream.grpc.pb.h"
@@ -53,15 +54,13 @@ void CreatePartitions(testing::Cluster& cluster, int count) {
 
 }  // namespace
 
-void MeasureColdCatchUp(int partitions, bool is_secure) {
+ColdCatchUp MeasureColdCatchUp(const std::string& daemon, int partitions, bool is_secure) {
+  setenv("KVORUM_TEST_DAEMON", daemon.c_str(), 1);
   testing::Cluster cluster({.is_secure = is_secure});
   cluster.StartAll();
   const int node = cluster.WaitForLeader();
   KVORUM_CHECK(node >= 0, "no leader; logs in {}", cluster.path());
-  const auto made_at = Tally::Clock::now();
   CreatePartitions(cluster, partitions);
-  fmt::print("\n{} partitions created in {:.1f} s; ", partitions,
-             std::chrono::duration<double>(Tally::Clock::now() - made_at).count());
   const auto stub = v1::MetadataStreamService::NewStub(
       MakeChannels({cluster.endpoint(node), cluster.credentials()}, 1).front());
   grpc::ClientContext context;
@@ -70,24 +69,18 @@ void MeasureColdCatchUp(int partitions, bool is_secure) {
   const auto begun = Tally::Clock::now();
   const auto reader = stub->Subscribe(&context, v1::SubscribeRequest());
   size_t bytes = 0;
-  size_t records = 0;
-  for (v1::SubscribeResponse message; reader->Read(&message);) {
+  v1::SubscribeResponse message;
+  while (std::ranges::none_of(message.updates(), &v1::MetadataUpdate::has_snapshot_end)) {
+    KVORUM_CHECK(reader->Read(&message), "the stream ended before the snapshot did");
     bytes += message.ByteSizeLong();
-    for (const v1::MetadataUpdate& update : message.updates()) {
-      records += static_cast<size_t>(update.snapshot_chunk().records_size());
-      if (update.has_snapshot_end()) {
-        fmt::print(
-            "a cold subscriber has them after {:.3f} s: {} records, {:.1f} MiB; CPU: {:.3f} s of "
-            "the controller, {:.3f} s of the subscriber\n",
-            std::chrono::duration<double>(Tally::Clock::now() - begun).count(), records,
-            static_cast<double>(bytes) / (1 << 20), server.ReadTotal().cpu_us / 1e6,
-            subscriber.ReadTotal().cpu_us / 1e6);
-        context.TryCancel();
-        return;
-      }
-    }
   }
-  KVORUM_CHECK(false, "the stream ended before the snapshot did");
+  const ColdCatchUp result{
+      .seconds = std::chrono::duration<double>(Tally::Clock::now() - begun).count(),
+      .mib = static_cast<double>(bytes) / (1 << 20),
+      .server_cpu_seconds = server.ReadTotal().cpu_us / 1e6,
+      .subscriber_cpu_seconds = subscriber.ReadTotal().cpu_us / 1e6};
+  context.TryCancel();
+  return result;
 }
 
 }  // namespace kvorum::bench

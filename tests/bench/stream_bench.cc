@@ -129,6 +129,30 @@ void Print(const Options& options, const std::vector<Contender>& contenders, con
   }
 }
 
+void CompareColdCatchUps(const Options& options, const std::vector<Contender>& contenders) {
+  std::map<std::string, std::vector<ColdCatchUp>> samples;
+  for (int round = 0; round < options.rounds; ++round) {
+    for (const Contender& contender : contenders) {
+      if (!contender.daemon.empty()) {
+        samples[contender.name].push_back(
+            MeasureColdCatchUp(contender.daemon, options.partitions, options.contenders.tls));
+      }
+    }
+  }
+  fmt::print("\nA new subscriber receives {} partitions\n\n{:<15}{:>8}{:>8}{:>14}{:>14}\n",
+             options.partitions, "system", "MiB", "s", "server CPU s", "reader CPU s");
+  for (const auto& [name, rounds] : samples) {
+    const auto median = [&all = rounds](double ColdCatchUp::* field) {
+      std::vector<double> values(all.size());
+      std::ranges::transform(all, values.begin(), field);
+      return Median(values);
+    };
+    fmt::print("{:<15}{:>8.1f}{:>8.3f}{:>14.3f}{:>14.3f}\n", name, median(&ColdCatchUp::mib),
+               median(&ColdCatchUp::seconds), median(&ColdCatchUp::server_cpu_seconds),
+               median(&ColdCatchUp::subscriber_cpu_seconds));
+  }
+}
+
 int Main(const Options& options) {
   // Each connection needs a descriptor here and in the server, which inherits the limit.
   if (rlimit files{}; getrlimit(RLIMIT_NOFILE, &files) == 0) {
@@ -149,7 +173,7 @@ int Main(const Options& options) {
   }
   Print(options, contenders, table);
   if (options.partitions > 0) {
-    MeasureColdCatchUp(options.partitions, options.contenders.tls);
+    CompareColdCatchUps(options, contenders);
   }
   return 0;
 }

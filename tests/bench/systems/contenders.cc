@@ -61,7 +61,7 @@ std::vector<Contender> Contenders(const ContenderOptions& options) {
     all.push_back({"etcd", [etcd] { return StartEtcd(etcd); }});
   }
   const auto add = [&](const std::string& name, const std::string& daemon) {
-    all.push_back({name, [daemon, tls = options.tls] { return StartKvorum(daemon, tls); }});
+    all.push_back({name, [daemon, tls = options.tls] { return StartKvorum(daemon, tls); }, daemon});
   };
   for (const std::string& daemon : options.other_daemons) {
     add(std::filesystem::path(daemon).filename(), daemon);

@@ -24,6 +24,7 @@ struct Contender {
 
   std::string name;
   std::function<std::unique_ptr<System>()> start;
+  std::string daemon = {};  // the path of kvorumd, or empty for another system
 };
 
 // Returns the systems to measure. The first is the baseline for ratios. Exits with code 2 if etcd
