@@ -32,16 +32,16 @@ void CreatePartitions(testing::Cluster& cluster, int count) {
   v1::HeartbeatRequest beat;
   beat.set_broker_id(1);
   beat.set_broker_epoch(registered->broker_epoch());
-  int64_t applied = registered->broker_epoch() + 1;
-  for (bool fenced = true; fenced;) {
-    beat.set_applied_offset(applied);
-    const auto answer = client->Heartbeat(beat);
-    KVORUM_CHECK(answer.ok(), "no heartbeat");
-    fenced = answer->is_fenced();
-    applied = answer->header().committed().offset();
-  }
+  beat.set_applied_offset(registered->broker_epoch() + 1);
   constexpr int kPerTopic = 5'000;
   for (int made = 0; made < count; made += kPerTopic) {
+    // On a slow machine, creating all topics takes longer than the broker's session.
+    for (bool fenced = true; fenced;) {
+      const auto answer = client->Heartbeat(beat);
+      KVORUM_CHECK(answer.ok(), "no heartbeat");
+      fenced = answer->is_fenced();
+      beat.set_applied_offset(answer->header().committed().offset());
+    }
     v1::CreateTopicsRequest request;
     v1::NewTopic* topic = request.add_topics();
     topic->set_name(fmt::format("topic-{}", made));
