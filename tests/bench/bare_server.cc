@@ -117,7 +117,7 @@ std::unique_ptr<grpc::Server> Listen(grpc::ServerBuilder& builder, const std::st
   return server;
 }
 
-// Uses the callback API and writes stream messages from a separate thread, as Kvorum does.
+// Uses the callback API and writes stream messages from a separate thread.
 class CallbackServer : KV::WithRawCallbackMethod_Put<KV::Service>,
                        Watch::WithRawCallbackMethod_Watch<Watch::Service> {
  public:
