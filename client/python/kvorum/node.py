@@ -24,6 +24,7 @@ from .snapshot import Changes, Snapshot
 
 N = TypeVar("N", bound="BasicNode")
 MetadataCallback = Callable[[Snapshot], object]
+_SIGNAL_CHECK_SECONDS = 0.2
 
 
 def _registration(broker_id: int, address: str, rack: str, topics: Iterable[str]) -> v1.RegisterBrokerRequest:
@@ -92,6 +93,9 @@ class BasicNode:
                 for number in (signal.SIGINT, signal.SIGTERM):
                     handlers.callback(signal.signal, number, signal.signal(number, lambda *_: self.stop()))
             assert self._ended is not None
+            # A signal that another thread receives does not wake this one, which must run its handler.
+            while not self._ended.done():
+                concurrent.futures.wait([self._ended], _SIGNAL_CHECK_SECONDS)
             self._ended.result()
 
     def stop(self) -> None:
