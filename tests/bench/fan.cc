@@ -82,7 +82,7 @@ struct Fan::Subscriber {
   bool is_stalled = false;
 };
 
-Fan::Fan(System& system, const Address& member, int count, int per_connection)
+Fan::Fan(System& system, const Address& member, int count, FanConnections connections)
     : system_(system), leader_(MakeChannels(system.members().front().address, 1).front()) {
   // More connections at once could overflow the server's accept queue.
   constexpr int kMaxConnecting = 100;
@@ -92,10 +92,10 @@ Fan::Fan(System& system, const Address& member, int count, int per_connection)
       KVORUM_CHECK(Turn(kSilenceTimeout), "only {} of {} streams have started", live_, count);
       continue;
     }
-    if (open_++ % per_connection == 0) {
+    if (open_++ % connections.streams_each == 0) {
       grpc::ChannelArguments arguments;
       arguments.SetInt(GRPC_ARG_USE_LOCAL_SUBCHANNEL_POOL, 1);  // do not share the connection
-      arguments.SetInt(GRPC_ARG_HTTP2_BDP_PROBE, 0);
+      arguments.SetInt(GRPC_ARG_HTTP2_BDP_PROBE, connections.probes_bandwidth ? 1 : 0);
       stubs_.push_back(std::make_unique<grpc::GenericStub>(
           grpc::CreateCustomChannel(member.endpoint, member.credentials, arguments)));
     }

@@ -22,6 +22,13 @@ struct Arrivals {
   double seconds = 0;  // until the last delivery
 };
 
+struct FanConnections {
+  int streams_each = 1;
+  // The client libraries probe the bandwidth, and grow their flow-control windows to match it.
+  // Without the probe, the windows stay at 64 KiB.
+  bool probes_bandwidth = false;
+};
+
 // Many subscribers of one member, which the calling thread reads through one completion queue. It
 // finds the writes in a message without decoding it, so reading costs the same for every system.
 class Fan {
@@ -29,7 +36,7 @@ class Fan {
   using Clock = std::chrono::steady_clock;
 
   // Returns when every subscriber has had its first message.
-  Fan(System& system, const Address& member, int count, int per_connection);
+  Fan(System& system, const Address& member, int count, FanConnections connections);
   ~Fan();
 
   // Each of these writes to the leader for `duration`, and then waits for all deliveries.

@@ -35,7 +35,7 @@ struct Options {
   bool flood = false;
   int slow_percent = -1;  // if negative, no subscriber stalls
   int partitions = 0;
-  int streams_per_connection = 1;
+  FanConnections connections;
   ContenderOptions contenders;
 };
 
@@ -69,7 +69,7 @@ void Measure(const Options& options, System& system, int subscribers, Cell& cell
   const auto duration = std::chrono::milliseconds(static_cast<int64_t>(options.seconds * 1000));
   const Member member = options.node == "leader" ? system.members()[0] : system.members().back();
   const double kib_before = ResidentKiB(member.pid);
-  Fan fan(system, member.address, subscribers, options.streams_per_connection);
+  Fan fan(system, member.address, subscribers, options.connections);
   cell.kib.push_back((ResidentKiB(member.pid) - kib_before) / subscribers);
   const auto checked = [&](Arrivals arrivals) {
     cell.errors += arrivals.errors;
@@ -107,7 +107,7 @@ void Print(const Options& options, const std::vector<Contender>& contenders, con
       "Times are in ms. ratio: p99 relative to {}; server, reader: us of CPU for one message; KiB: "
       "server memory for one subscriber\n\n"
       "{:>11} {:<15}{:>10}{:>8}{:>8}{:>7}{:>15}{:>7}{:>11}{:>8}{:>8}{:>6}{}{}\n",
-      options.node, options.streams_per_connection, options.rate, Value().size(),
+      options.node, options.connections.streams_each, options.rate, Value().size(),
       options.contenders.tls ? ", Kvorum with TLS and ACLs" : "", options.rounds, options.seconds,
       contenders.front().name, "subscribers", "system", "write p50", "p50", "p99", "ratio",
       "p99 range", "errors", "messages/s", "server", "reader", "KiB",
@@ -195,9 +195,11 @@ int main(int argc, char** argv) {
       ->check(CLI::Range(0.01, 3600.0));
   app.add_option("--node", options.node, "Subscribe to a member with this role (follower)")
       ->check(CLI::IsMember({"leader", "follower"}));
-  app.add_option("--streams-per-connection", options.streams_per_connection,
+  app.add_option("--streams-per-connection", options.connections.streams_each,
                  "Share each connection among this many subscribers (1, as brokers do)")
       ->check(CLI::Range(1, 1000));
+  app.add_flag("--bdp-probe", options.connections.probes_bandwidth,
+               "Let flow-control windows grow beyond 64 KiB, as the client libraries do");
   app.add_flag("--flood", options.flood, "Also count deliveries with four writes in flight");
   app.add_option("--slow", options.slow_percent,
                  "Also measure the p99 after this percentage of the subscribers stops reading")
