@@ -114,7 +114,9 @@ def commands(files: list[str], build: Path, scratch: Path) -> Iterator[list[str]
         yield ["flake8", "--max-line-length=120", *python]
         settings = f"--config-file={mypy_settings(scratch)}"
         for typed in by_folder([file for file in python if not file.endswith("_test.py")]):
-            yield ["mypy", settings, "--strict", "--disable-error-code=import", f"--cache-dir={build}/mypy", *typed]
+            # Folders have modules of the same name, on which a shared cache makes mypy crash.
+            cache = f"--cache-dir={build / 'mypy' / Path(typed[0]).parent}"
+            yield ["mypy", settings, "--strict", "--disable-error-code=import", cache, *typed]
 
 
 def functions(file: str, text: str) -> Iterator[tuple[str, int, int]]:
