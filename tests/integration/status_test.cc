@@ -101,6 +101,8 @@ TEST_F(StatusTest, WaitsUntilAControllerMayFail) {
 // A leader hint that names a dead process costs every client one attempt.
 TEST_F(StatusTest, ASurvivorDoesNotNameTheLeaderThatIsGone) {
   ASSERT_GE(leader_, 0);
+  // Two controllers can elect a leader before they have confirmed the third one's identity.
+  ASSERT_TRUE(AwaitConvergence(cluster_).has_value());
   const int survivor = (leader_ + 1) % 3;
   cluster_.Kill((leader_ + 2) % 3);
   cluster_.Kill(leader_);
