@@ -149,6 +149,11 @@ class ThreadShortageTest : public ::testing::Test {
   template <typename Start>
   void StartLimited(const Start& start) {
     ::setenv("KVORUM_NO_THREADS", marker_.c_str(), 1);
+    // gRPC leaks the record of each timer thread that it cannot start. A suppression cannot name
+    // that function, because Debian's library has no symbol for it.
+    const char* const options = std::getenv("LSAN_OPTIONS");
+    ::setenv("LSAN_OPTIONS",
+             fmt::format("{}:detect_leaks=0", options == nullptr ? "" : options).c_str(), 1);
     WithPreload("kvorum_thread_limit.so", start);
   }
   void UseUpThreads() const { std::ofstream(marker_) << "\n"; }
