@@ -37,12 +37,11 @@ class BadRaftInputTest : public BadInputTest {
       return;
     }
     channel_ = MakeRawChannel(cluster_.controller_endpoint(leader_));
-    const auto answer = cluster_.Describe(leader_);
-    ASSERT_TRUE(answer.has_value());
-    epoch_ = answer->header().leader_epoch();
-    log_end_ = answer->log_end_offset();
-    last_epoch_ = answer->header().applied().epoch();
-    generation_ = answer->header().applied().generation();
+    const auto answer = cluster_.AwaitDescription(leader_);
+    epoch_ = answer.header().leader_epoch();
+    log_end_ = answer.log_end_offset();
+    last_epoch_ = answer.header().applied().epoch();
+    generation_ = answer.header().applied().generation();
   }
 
   // From a follower to the leader, in order.

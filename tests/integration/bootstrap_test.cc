@@ -84,7 +84,7 @@ TEST_F(BootstrapTest, OneCommandMakesAClusterOfEmptyDirectories) {
   EXPECT_THAT(result.output, HasSubstr("born"));
   ASSERT_TRUE(cluster_.MakeClient()->PutEntry(MakePut("k", "v")).ok());
   ASSERT_TRUE(AwaitConvergence(cluster_).has_value());
-  EXPECT_EQ(cluster_.Describe(0)->header().cluster_id(), "born");
+  EXPECT_EQ(cluster_.AwaitDescription(0).header().cluster_id(), "born");
 
   // Once, and only once.
   const CommandResult again = Init({"--cluster-id", "born"});
@@ -187,7 +187,7 @@ TEST_F(BootstrapTest, AHalfDoneInitIsFinishedByRunningItAgain) {
   ASSERT_EQ(result.exit_code, 0) << result.output;
   ASSERT_TRUE(cluster_.MakeClient()->PutEntry(MakePut("k", "v")).ok());
   ASSERT_TRUE(AwaitConvergence(cluster_).has_value());
-  EXPECT_EQ(cluster_.Describe(2)->header().cluster_id(), "test");
+  EXPECT_EQ(cluster_.AwaitDescription(2).header().cluster_id(), "test");
 }
 
 TEST_F(BootstrapTest, AnInitThatNotAllCanHearChangesNothing) {

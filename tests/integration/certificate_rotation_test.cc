@@ -65,7 +65,7 @@ TEST_F(CertificateRotationTest, NobodyNoticesNewCertificatesNorANewCa) {
   cluster_.StartAll();
   const int leader = cluster_.WaitForLeader();
   ASSERT_GE(leader, 0);
-  const int32_t leader_epoch = cluster_.Describe(leader)->header().leader_epoch();
+  const int32_t leader_epoch = cluster_.AwaitDescription(leader).header().leader_epoch();
   LiveBroker broker(cluster_, 1, (leader + 1) % cluster_.size());
   ASSERT_TRUE(broker.Start());
   const int64_t broker_epoch = broker.session().epoch;
@@ -86,7 +86,7 @@ TEST_F(CertificateRotationTest, NobodyNoticesNewCertificatesNorANewCa) {
   writes.Stop();
 
   EXPECT_THAT(writes.unknown(), IsEmpty());
-  EXPECT_EQ(cluster_.Describe(leader)->header().leader_epoch(), leader_epoch);
+  EXPECT_EQ(cluster_.AwaitDescription(leader).header().leader_epoch(), leader_epoch);
   EXPECT_EQ(broker.session().epoch, broker_epoch);
   EXPECT_FALSE(broker.session().fenced);
   const client::StreamCounters stream = broker.watcher().counters;

@@ -166,7 +166,7 @@ TEST(ControllerCertificatesTest, ConnectionsMoveToRenewedCertificatesWithoutAnEl
   ASSERT_GE(leader, 0);
   WriteLoad writes(cluster, 1, "w/");
   ASSERT_TRUE(writes.AwaitMore(5));
-  const int32_t epoch = cluster.Describe(leader)->header().leader_epoch();
+  const int32_t epoch = cluster.AwaitDescription(leader).header().leader_epoch();
   const auto name = [](int index) { return fmt::format("controller-{}", index + 1); };
   const auto folder = [&](int index) { return cluster.path() + "/certificates/" + name(index); };
   std::vector<std::string> old;

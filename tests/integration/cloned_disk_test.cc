@@ -43,7 +43,7 @@ TEST(ClonedDiskTest, ACloneEndsAndSaysWhyAndTheOriginalCountsOn) {
     leader = answer.has_value() ? answer->header().leader_id() - 1 : -1;
     return leader >= 0 && leader != original && answer->high_watermark() > 0;
   })) << cluster.ReadLog(original);
-  const int32_t epoch = cluster.Describe(leader)->header().leader_epoch();
+  const int32_t epoch = cluster.AwaitDescription(leader).header().leader_epoch();
 
   cluster.Start(clone);
   EXPECT_EQ(cluster.process(clone).Wait(), kBadDirectory);
@@ -57,7 +57,7 @@ TEST(ClonedDiskTest, ACloneEndsAndSaysWhyAndTheOriginalCountsOn) {
   cluster.Start(clone);
   EXPECT_EQ(cluster.process(clone).Wait(), kBadDirectory) << "for ever";
   ASSERT_TRUE(load.AwaitMore(20));
-  EXPECT_EQ(cluster.Describe(leader)->header().leader_epoch(), epoch);
+  EXPECT_EQ(cluster.AwaitDescription(leader).header().leader_epoch(), epoch);
   load.Stop();
   ExpectHolds(ListAll(*cluster.MakeClient()), load, "load/");
 }
@@ -79,7 +79,7 @@ TEST(ClonedDiskTest, ClonesOfAllDisksDoNotDisturbTheQuorum) {
   }
   ASSERT_TRUE(AwaitConvergence(cluster, {0, 1, 2}).has_value());
   const int leader = cluster.WaitForLeader();
-  const int32_t epoch = cluster.Describe(leader)->header().leader_epoch();
+  const int32_t epoch = cluster.AwaitDescription(leader).header().leader_epoch();
   for (const int clone : clones) {
     cluster.Start(clone);
   }
@@ -87,7 +87,7 @@ TEST(ClonedDiskTest, ClonesOfAllDisksDoNotDisturbTheQuorum) {
     EXPECT_EQ(cluster.process(clone).Wait(), kBadDirectory) << cluster.ReadLog(clone);
   }
   EXPECT_TRUE(cluster.MakeClient()->PutEntry(MakePut("k", "1")).ok());
-  EXPECT_EQ(cluster.Describe(leader)->header().leader_epoch(), epoch);
+  EXPECT_EQ(cluster.AwaitDescription(leader).header().leader_epoch(), epoch);
 }
 
 TEST(ClonedDiskTest, ADiskThatWasPutBackToAnEarlierStateNeverCounts) {

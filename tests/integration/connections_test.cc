@@ -111,7 +111,7 @@ class ConnectionsTest : public ::testing::Test {
     cluster_->StartAll();
     leader_ = cluster_->WaitForLeader();
     ASSERT_GE(leader_, 0);
-    epoch_ = cluster_->Describe(leader_)->header().leader_epoch();
+    epoch_ = cluster_->AwaitDescription(leader_).header().leader_epoch();
   }
   // Checks that the leader has not changed and that a new client can write to it.
   void ExpectUnmoved() {
@@ -119,10 +119,9 @@ class ConnectionsTest : public ::testing::Test {
     const CommandResult put = RunCommand({Cluster::BinaryPath("kvorumctl"), "--endpoints",
                                           cluster_->endpoint(leader_), "entry", "put", "k", "2"});
     EXPECT_EQ(put.exit_code, 0) << put.output;
-    const auto quorum = cluster_->Describe(leader_);
-    ASSERT_TRUE(quorum.has_value());
-    EXPECT_EQ(quorum->header().leader_id(), leader_ + 1);
-    EXPECT_EQ(quorum->header().leader_epoch(), epoch_);
+    const auto quorum = cluster_->AwaitDescription(leader_);
+    EXPECT_EQ(quorum.header().leader_id(), leader_ + 1);
+    EXPECT_EQ(quorum.header().leader_epoch(), epoch_);
   }
 
   std::unique_ptr<Cluster> cluster_;

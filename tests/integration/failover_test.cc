@@ -25,13 +25,12 @@ TEST(FailoverTest, KeepsEveryAcknowledgedWriteAcrossDeathsOfTheLeaderUnderLoad) 
     ASSERT_GE(leader, 0);
     cluster.Kill(leader);
     ASSERT_TRUE(load.AwaitMore(50));
-    const auto others = cluster.Describe(cluster.WaitForLeader());
-    ASSERT_TRUE(others.has_value());
+    const auto others = cluster.AwaitDescription(cluster.WaitForLeader());
     cluster.Start(leader);
     ASSERT_TRUE(Eventually([&] {
       const auto answer = cluster.Describe(leader);
       return answer.has_value() &&
-             answer->header().applied().offset() >= others->header().applied().offset();
+             answer->header().applied().offset() >= others.header().applied().offset();
     })) << cluster.ReadLog(leader);
   }
   load.Stop();

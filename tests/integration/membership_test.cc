@@ -23,7 +23,7 @@ class MembershipTest : public ::testing::Test {
     ASSERT_GE(leader, 0);
     // Two of three lead without the third, which a change of the voters may need.
     ASSERT_TRUE(AwaitConvergence(*cluster_).has_value());
-    generation_ = cluster_->Describe(leader)->header().committed().generation();
+    generation_ = cluster_->AwaitDescription(leader).header().committed().generation();
   }
 
   // kvorumctl quorum …, against all endpoints.

@@ -210,9 +210,8 @@ TEST_F(ObserverTest, IsNeverAVoter) {
   client::CallOptions soon;
   soon.timeout = std::chrono::milliseconds(1500);
   EXPECT_FALSE(client_->PutEntry(MakePut("alone", "1"), soon).ok());
-  const auto seen = cluster_->Describe(observer_);
-  ASSERT_TRUE(seen.has_value());
-  EXPECT_EQ(seen->role(), "observer");
+  const auto seen = cluster_->AwaitDescription(observer_);
+  EXPECT_EQ(seen.role(), "observer");
 }
 
 TEST_F(ObserverTest, ComesBackWithWhatItHas) {

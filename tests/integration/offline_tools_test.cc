@@ -94,10 +94,10 @@ class OfflineToolsTest : public ::testing::Test {
     // An overwrite: the same number of entries, another state.
     ASSERT_TRUE(client->PutEntry(MakePut("k/0000", "last")).ok());
     ASSERT_TRUE(Eventually([&] {
-      description_ = *cluster_.Describe(0);
+      description_ = cluster_.AwaitDescription(0);
       return description_.log_start_offset() > 0;
     })) << cluster_.ReadLog(0);
-    description_ = *cluster_.Describe(0);
+    description_ = cluster_.AwaitDescription(0);
     ASSERT_EQ(cluster_.Stop(0), 0) << cluster_.ReadLog(0);
     directory_ = cluster_.data_dir(0);
   }

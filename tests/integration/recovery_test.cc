@@ -51,7 +51,7 @@ class RecoveryTest : public ::testing::Test {
     ASSERT_TRUE(state.has_value());
     written_ = load.acknowledged();
     state_hash_ = state->state_hash;
-    old_position_ = cluster_.Describe(0)->header().applied();
+    old_position_ = cluster_.AwaitDescription(0).header().applied();
     for (int i = 0; i < cluster_.size(); ++i) {
       cluster_.Kill(i);
     }
@@ -135,11 +135,10 @@ TEST_F(RecoveryTest, TheSurvivorServesEverythingItHadAndTheOldMembersAreStranger
   ASSERT_EQ(cluster_.WaitForLeader(), kSurvivor) << cluster_.ReadLog(kSurvivor);
   const auto client = cluster_.MakeClient();
   EXPECT_EQ(ListAll(*client), written_);
-  const auto description = cluster_.Describe(kSurvivor);
-  ASSERT_TRUE(description.has_value());
-  EXPECT_EQ(description->state_hash(), state_hash_);
-  EXPECT_EQ(description->voters_size(), 1);
-  EXPECT_NE(description->header().applied().generation(), old_position_.generation());
+  const auto description = cluster_.AwaitDescription(kSurvivor);
+  EXPECT_EQ(description.state_hash(), state_hash_);
+  EXPECT_EQ(description.voters_size(), 1);
+  EXPECT_NE(description.header().applied().generation(), old_position_.generation());
   EXPECT_TRUE(PutUntilAcknowledged(*client, "after", "v").ok());
 
   // A broker that resumes where it was must notice.
@@ -148,7 +147,7 @@ TEST_F(RecoveryTest, TheSurvivorServesEverythingItHadAndTheOldMembersAreStranger
   EXPECT_EQ(v1::ErrorReason_Name(Subscribe(subscribe).reason), "GENERATION_MISMATCH");
 
   // One that was believed lost comes back: it asks for votes and gets none, and nothing changes.
-  const int32_t epoch = cluster_.Describe(kSurvivor)->header().leader_epoch();
+  const int32_t epoch = cluster_.AwaitDescription(kSurvivor).header().leader_epoch();
   cluster_.Start(kOldMember);
   ASSERT_TRUE(Eventually([&] {
     const auto answer = cluster_.Describe(kOldMember);
@@ -175,14 +174,14 @@ TEST_F(RecoveryTest, TheSurvivorServesEverythingItHadAndTheOldMembersAreStranger
   ASSERT_TRUE(response.ParseFromString(answer.bytes));
   EXPECT_EQ(response.header().error(), v1::RAFT_ERROR_INCONSISTENT_CLUSTER_ID);
   EXPECT_FALSE(response.vote_granted());
-  EXPECT_EQ(cluster_.Describe(kSurvivor)->header().leader_epoch(), epoch);
-  EXPECT_NE(cluster_.Describe(kOldMember)->role(), "follower");
+  EXPECT_EQ(cluster_.AwaitDescription(kSurvivor).header().leader_epoch(), epoch);
+  EXPECT_NE(cluster_.AwaitDescription(kOldMember).role(), "follower");
 
   // A new disk for node 1, formatted for the new generation, gets everything from the survivor.
-  const v1::ReplicaStatus& voter = description->voters(0);
+  const v1::ReplicaStatus& voter = description.voters(0);
   const CommandResult formatted = RunKvorumd(
       {"format", "--data-dir", cluster_.data_dir(0), "--cluster-id", "test", "--node-id", "1",
-       "--generation", fmt::format("{:016x}", description->header().applied().generation()),
+       "--generation", fmt::format("{:016x}", description.header().applied().generation()),
        "--initial-voters",
        fmt::format("{}@{}:{},1@{}:00000000-0000-4000-8000-0000000000aa", voter.node_id(),
                    cluster_.controller_endpoint(kSurvivor), voter.directory_id(),
@@ -190,7 +189,8 @@ TEST_F(RecoveryTest, TheSurvivorServesEverythingItHadAndTheOldMembersAreStranger
   ASSERT_EQ(formatted.exit_code, 0) << formatted.output;
   cluster_.Start(0);
   EXPECT_TRUE(AwaitConvergence(cluster_, {0, kSurvivor}).has_value());
-  EXPECT_EQ(cluster_.Describe(kSurvivor)->voters_size(), 1) << "an observer, until it is added";
+  EXPECT_EQ(cluster_.AwaitDescription(kSurvivor).voters_size(), 1)
+      << "an observer, until it is added";
 
   // And over a restart.
   cluster_.Kill(kSurvivor);

@@ -37,19 +37,18 @@ TEST(SnapshotTest, WhoWasDownForTooLongComesBackThroughASnapshotWithoutDisturbin
     ASSERT_TRUE(client->PutEntry(MakePut(fmt::format("k/{}", i), std::string(20'000, 'v'))).ok());
   }
   const int follower = (leader + 1) % cluster.size();
-  const auto before = cluster.Describe(follower);
-  ASSERT_TRUE(before.has_value());
+  const auto before = cluster.AwaitDescription(follower);
   cluster.Kill(follower);
   WriteLoad load(cluster, 2, "load/");
   ASSERT_TRUE(Eventually([&] {
     const auto answer = cluster.Describe(leader);
-    return answer.has_value() && answer->log_start_offset() > before->log_end_offset();
+    return answer.has_value() && answer->log_start_offset() > before.log_end_offset();
   }));
   load.TakeLongestGap();
   cluster.Start(follower);
   ASSERT_TRUE(Eventually([&] {
     const auto answer = cluster.Describe(follower);
-    return answer.has_value() && answer->log_start_offset() > before->log_end_offset() &&
+    return answer.has_value() && answer->log_start_offset() > before.log_end_offset() &&
            answer->header().applied().offset() > answer->log_start_offset();
   })) << cluster.ReadLog(follower);
   const milliseconds gap = load.TakeLongestGap();
@@ -58,7 +57,7 @@ TEST(SnapshotTest, WhoWasDownForTooLongComesBackThroughASnapshotWithoutDisturbin
   EXPECT_LT(gap, kNoDisturbance);
   const auto after = AwaitConvergence(cluster);
   ASSERT_TRUE(after.has_value());
-  EXPECT_EQ(after->leader_epoch, before->header().leader_epoch()) << "nobody called an election";
+  EXPECT_EQ(after->leader_epoch, before.header().leader_epoch()) << "nobody called an election";
 }
 
 // What the log has forgotten, streams have too.
@@ -118,12 +117,11 @@ TEST(SnapshotTest, AnOpenStreamGoesOnWithASnapshotThatItsNodeHadToInstall) {
   ASSERT_TRUE(AwaitConvergence(cluster).has_value());
   const int follower = (leader + 1) % cluster.size();
   StreamReader reader(cluster.endpoint(follower));
-  const auto before = cluster.Describe(follower);
-  ASSERT_TRUE(before.has_value());
-  ASSERT_TRUE(reader.AwaitOffset(before->header().applied().offset()));
+  const auto before = cluster.AwaitDescription(follower);
+  ASSERT_TRUE(reader.AwaitOffset(before.header().applied().offset()));
   cluster.process(follower).Signal(SIGSTOP);
   const bool is_forgotten =
-      WriteUntilForgotten(cluster, *client, before->log_end_offset(), {leader});
+      WriteUntilForgotten(cluster, *client, before.log_end_offset(), {leader});
   cluster.process(follower).Signal(SIGCONT);
   ASSERT_TRUE(is_forgotten);
   const auto state = AwaitConvergence(cluster);
@@ -147,9 +145,8 @@ TEST(SnapshotTest, KvorumctlMakesOneOnEveryController) {
       {Cluster::BinaryPath("kvorumctl"), "--endpoints", cluster.endpoints(), "snapshot", "make"});
   EXPECT_EQ(made.exit_code, 0) << made.output;
   for (int i = 0; i < cluster.size(); ++i) {
-    const auto answer = cluster.Describe(i);
-    ASSERT_TRUE(answer.has_value());
-    EXPECT_EQ(answer->latest_snapshot_end(), answer->header().applied().offset());
+    const auto answer = cluster.AwaitDescription(i);
+    EXPECT_EQ(answer.latest_snapshot_end(), answer.header().applied().offset());
   }
 }
 

@@ -104,7 +104,7 @@ TEST_P(LockFaultTest, AHolderAndItsWaiterOutlastAFailedLeader) {
   ASSERT_FALSE(Eventually([this] { return !holder_.is_running(); }, seconds(8)))
       << ReadFile(PathOf("holder"));
   cluster_.process(leader_).Signal(SIGCONT);
-  EXPECT_NE(cluster_.Describe((leader_ + 1) % 3).value().header().leader_id(), leader_ + 1);
+  EXPECT_NE(cluster_.AwaitDescription((leader_ + 1) % 3).header().leader_id(), leader_ + 1);
   EXPECT_EQ(WriteUnder(first_), "OK");
   std::ofstream(PathOf("work.done-" + std::to_string(first_))).flush();
   ExpectCleanHandOver();

@@ -271,6 +271,18 @@ std::optional<v1::DescribeQuorumResponse> Cluster::Describe(int index) const {
   return *std::move(response);
 }
 
+v1::DescribeQuorumResponse Cluster::AwaitDescription(int index) const {
+  const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(30);
+  while (true) {
+    if (auto description = Describe(index)) {
+      return *std::move(description);
+    }
+    KVORUM_CHECK(std::chrono::steady_clock::now() < deadline, "controller {} does not answer: {}",
+                 index + 1, ReadLog(index));
+    std::this_thread::sleep_for(std::chrono::milliseconds(5));
+  }
+}
+
 int Cluster::WaitForLeader(std::chrono::milliseconds timeout) const {
   // A linearizable read is answered as soon as there is an active controller: the client waits for
   // it, so nothing here polls.

@@ -81,6 +81,8 @@ class Cluster {
   std::unique_ptr<client::ControllerClient> MakeClient(
       std::chrono::milliseconds timeout = std::chrono::seconds(10)) const;
   std::optional<v1::DescribeQuorumResponse> Describe(int index) const;
+  // Repeats Describe, whose timeout is short, until a running controller answers.
+  v1::DescribeQuorumResponse AwaitDescription(int index) const;
   // Index of the active controller, awaited; -1 if there is none in time.
   int WaitForLeader(std::chrono::milliseconds timeout = std::chrono::seconds(30)) const;
 
