@@ -1,7 +1,7 @@
 # Of the large libraries only what the parsers need: the fuzzer then builds in a few minutes.
 set(PARSED_BY
     client/cpp/src/call_timer.cc client/cpp/src/channels.cc client/flags/command_line.cc client/common/scram/scram.cc
-    client/flags/suggestions.cc
+    client/flags/suggestions.cc client/cpp/src/member_finder.cc
     client/cpp/src/endpoints.cc client/cpp/src/shown_text.cc client/cpp/src/status.cc client/cpp/src/time_point.cc
     client/cpp/src/transport_security.cc server/backup/backup_reader.cc server/backup/foreign_format.cc
     server/backup/sha256.cc server/net/listening_sockets.cc
@@ -35,9 +35,10 @@ foreach(source ${PARSED_BY})
   set_source_files_properties(${source} PROPERTIES UNITY_GROUP ${folder})
 endforeach()
 kvorum_binary(kvorum_fuzz SOURCES fuzzer.cc parsers.cc ${PARSED_BY}
-              DEPS kvorum_certificates kvorum_client_headers kvorum_config kvorum_storage gRPC::grpc++
+              DEPS kvorum_certificates kvorum_client_headers kvorum_config kvorum_grpc kvorum_storage gRPC::grpc++
                    RocksDB::rocksdb-shared)
 set_target_properties(kvorum_fuzz PROPERTIES UNITY_BUILD_MODE GROUP)
 target_link_options(kvorum_fuzz PRIVATE -fsanitize=fuzzer)
 # What protoc writes is not ours to look into, and takes long to compile.
 target_compile_options(kvorum_protos PRIVATE -O0 -fno-sanitize=all)
+target_compile_options(kvorum_grpc PRIVATE -O0 -fno-sanitize=all)
