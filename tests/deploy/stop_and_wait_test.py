@@ -94,8 +94,9 @@ class WaitTest(unittest.TestCase):
         with Quorum(PROGRAMS, size=2) as quorum:
             quorum.start(3)
             quorum.nodes[3].stop()
-            quorum.nodes[2].stop()
-            wait_for(lambda: not quorum.is_ready(1), "there is no leader")
+            # A leader that stops gracefully can still elect node 1, which then leads without being ready.
+            quorum.nodes[2].kill()
+            wait_for(lambda: quorum.metrics(1)["kvorum_raft_leader_id"] == -1, "there is no leader")
             address = quorum.free_address()
             words = f"quorum add-voter 3 --at {quorum.addresses[3]} --controller-endpoint {address}"
             adding = start_ctl(quorum, *words.split())
