@@ -11,11 +11,14 @@ namespace {
 // More events than any instant can need: something acts, finds that nothing changed, and acts
 // again.
 constexpr uint64_t kMaxEventsAtOneInstant = 100'000;
+// Messages that multiply would otherwise fill the memory before the run ends.
+constexpr size_t kMaxPendingEvents = 100'000;
 
 }  // namespace
 
 void EventQueue::At(TimePoint when, Action action) {
   KVORUM_CHECK(when >= now_, "event in the past");
+  KVORUM_CHECK(heap_.size() < kMaxPendingEvents, "invariant 40 Bounded: too many pending events");
   heap_.push_back({.when = when, .sequence = next_sequence_++, .action = std::move(action)});
   std::push_heap(heap_.begin(), heap_.end(), Later);
 }
