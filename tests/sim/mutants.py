@@ -17,8 +17,8 @@ import sys
 import time
 
 HERE = pathlib.Path(__file__).resolve().parent
-# A bug may make a run endless; then it was noticed by that.
-RUN_SECONDS = 600
+# A timeout does not count as a detection, because a slow machine causes one too.
+RUN_SECONDS = 1800
 
 
 def read_rows(names):
@@ -49,7 +49,7 @@ def run(command, mutant):
                               timeout=RUN_SECONDS, check=False)
         return done.returncode, done.stdout + done.stderr
     except subprocess.TimeoutExpired:
-        return 1, "never ends"
+        sys.exit(f"{mutant}: no result after {RUN_SECONDS} s")
 
 
 def simulate(binary, name, options):
