@@ -11,18 +11,23 @@ kvorum_binary(kvorum_sim SOURCES ${SIM_SOURCES} ${SIM_KAFKA_SOURCES} ${SIM_SERVI
 target_include_directories(kvorum_sim PRIVATE ${PROJECT_SOURCE_DIR}/client/cpp/include)
 add_dependencies(tested kvorum_sim)
 
+# With a sanitizer or without optimization, a run takes many times as long, so the tests use fewer seeds.
+if(KVORUM_SANITIZE OR CMAKE_BUILD_TYPE STREQUAL "Debug")
+  set(few_seeds TRUE)
+endif()
+
 function(kvorum_sim_seeds name label count)
-  if(KVORUM_SANITIZE)
-    math(EXPR count "${count} / 20")  # a run takes many times as long
+  if(few_seeds)
+    math(EXPR count "${count} / 20")
   endif()
   kvorum_background_test(${name} ${label} $<TARGET_FILE:kvorum_sim> --seeds ${count} --jobs 2 ${ARGN})
 endfunction()
 
-# CI runs a third of the seeds, which are fixed. The others are new on each day that the nightly tests configure the
-# build, and the simulator prints them.
+# A third of the seeds are fixed. The others are new on each day that the nightly tests configure the build, and the
+# simulator prints them.
 string(TIMESTAMP daily_base "%Y%m%d0000000" UTC)
 function(kvorum_sim_series name count base)
-  if(KVORUM_SANITIZE)  # these runs are nightly, and exclude the label slow
+  if(few_seeds)  # these builds do not run the label slow
     kvorum_sim_seeds(sim_${name} sim ${count} --base ${base} ${ARGN})
     return()
   endif()
@@ -40,9 +45,11 @@ set(exhaustive $<TARGET_FILE:kvorum_sim> --exhaustive --nodes 3 --ops 1 --crashe
                --depth 40)
 kvorum_background_test(sim_exhaustive sim ${exhaustive} --max-states 9000)
 kvorum_background_test(sim_exhaustive_diverged sim ${exhaustive} --diverged --max-states 9000)
-if(KVORUM_SANITIZE)
+if(few_seeds)
   kvorum_sim_seeds(sim_kafka sim 300 --base 1 --kafka)
+  set(repeated_seeds 6)
 else()
+  set(repeated_seeds 60)
   kvorum_sim_seeds(sim_kafka sim 300 --base 1 --kafka --require-marks)
   kvorum_sim_seeds(sim_more_kafka slow 300 --base ${daily_base} --kafka)
   # These searches fail unless they are deep enough to commit and to truncate.
@@ -60,6 +67,6 @@ foreach(scenario slow_disks slow_loops hung_disk)
   kvorum_background_test(sim_${scenario} sim $<TARGET_FILE:kvorum_sim> --overload ${scenario} --seeds 5)
 endforeach()
 kvorum_background_test(sim_determinism sim ${CMAKE_CURRENT_SOURCE_DIR}/determinism_test.sh
-                       $<TARGET_FILE:kvorum_sim>)
+                       $<TARGET_FILE:kvorum_sim> ${repeated_seeds})
 kvorum_background_test(sim_regressions sim $<TARGET_FILE:kvorum_sim> --regressions
                        ${CMAKE_CURRENT_SOURCE_DIR}/regressions.txt)
