@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """Checks deploy/bundle.py with the programs of this build, and the errors of the scripts around it.
 
-Usage: bundle_test.py BIN_DIR
+Usage: bundle_test.py BIN_DIR BundleTest {OptimizedTest | UnoptimizedTest}
 """
 
 import os
@@ -22,7 +22,7 @@ def run(*command, **environment):
                           stderr=subprocess.STDOUT)
 
 
-class BundleTest(unittest.TestCase):
+class Case(unittest.TestCase):
     def setUp(self):
         self.work = Path(self.enterContext(tempfile.TemporaryDirectory())).resolve()
 
@@ -30,6 +30,8 @@ class BundleTest(unittest.TestCase):
         self.assertNotEqual(result.returncode, 0, result.stdout)
         self.assertIn(text, result.stdout)
 
+
+class OptimizedTest(Case):
     def test_a_moved_bundle_loads_only_its_own_libraries_and_glibc(self):
         for source, target in ((PROGRAMS, "first"), (self.work / "first/bin", "second")):
             result = run(DEPLOY / "bundle.py", source, self.work / target)
@@ -47,6 +49,14 @@ class BundleTest(unittest.TestCase):
         for library in ("grpc", "rocksdb", "ssl", "cli11"):
             self.assertTrue(list(tree.glob(f"licenses/*{library}*/*")), f"{library} has no licence")
 
+
+class UnoptimizedTest(Case):
+    def test_the_programs_are_rejected(self):
+        self.assert_fails(run(DEPLOY / "bundle.py", PROGRAMS, self.work / "new"), "are not optimized")
+        self.assertEqual(list(self.work.iterdir()), [])
+
+
+class BundleTest(Case):
     def test_bad_arguments_change_nothing(self):
         self.assert_fails(run(DEPLOY / "bundle.py", self.work, self.work / "new"), "lacks kvorumd")
         self.assert_fails(run(DEPLOY / "bundle.py", PROGRAMS, self.work), "exists already")
