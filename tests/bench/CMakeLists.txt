@@ -1,7 +1,3 @@
-if(CMAKE_BUILD_TYPE STREQUAL "Debug")  # an unoptimized benchmark would mislead
-  return()
-endif()
-
 add_library(kvorum_etcd_proto STATIC etcd_kv.proto)
 target_link_libraries(kvorum_etcd_proto PUBLIC protobuf::libprotobuf gRPC::grpc++)
 target_include_directories(kvorum_etcd_proto SYSTEM PUBLIC ${CMAKE_CURRENT_BINARY_DIR})
@@ -39,7 +35,9 @@ kvorum_binary(partition_bench SOURCES partition_bench.cc partition_cluster.cc
 get_directory_property(targets BUILDSYSTEM_TARGETS)
 list(REMOVE_ITEM targets kvorum_etcd_proto)
 set_target_properties(${targets} PROPERTIES EXCLUDE_FROM_ALL TRUE)
-add_custom_target(benchmarks)
-add_dependencies(benchmarks ${targets} kvorumd kvorumctl)
+if(NOT CMAKE_BUILD_TYPE STREQUAL "Debug")  # an unoptimized benchmark would mislead
+  add_custom_target(benchmarks)
+  add_dependencies(benchmarks ${targets} kvorumd kvorumctl)
+endif()
 
 add_subdirectory(kafka)
