@@ -1,24 +1,25 @@
 #!/usr/bin/env bash
 # Installs the missing tools, builds and runs tests. Slow tests and linters are never included.
 #
-# Usage: tests/run.sh [--release] [--all | --extended] [CTEST_OPTION ...]
+# Usage: tests/run.sh [--quick | --release] [--all | --extended] [CTEST_OPTION ...]
 #   (default)    the C++ unit and process tests, the Python client, and one switch with stock Kafka
-#   --release    use the optimized build
-#   --extended   the other tests, on the optimized build
-#   --all        both groups, on the optimized build
+#   --extended   the other tests
+#   --all        both groups
+#   --quick      use the unoptimized build, on which the simulator runs fewer seeds
+#   --release    use the optimized build; this is the default with --extended and --all
 # A selection, such as -L kafka or -R NAME, searches both groups.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 source tests/tools/phases.sh
 
-preset=quick
+preset=
 group=core
 options=()
 for argument; do
     case $argument in
-        -h | --help) sed -n '2,9s/^# \{0,1\}//p' tests/run.sh && exit 0 ;;
-        --release) preset=release ;;
-        --all | --extended) preset=release group=${argument#--} ;;
+        -h | --help) sed -n '2,10s/^# \{0,1\}//p' tests/run.sh && exit 0 ;;
+        --quick | --release) preset=${argument#--} ;;
+        --all | --extended) preset=${preset:-release} group=${argument#--} ;;
         -L | -R | -I | --label-regex* | --tests-regex* | --tests-information*)
             [[ $group != core ]] || group=all
             options+=("$argument")
@@ -26,6 +27,7 @@ for argument; do
         *) options+=("$argument") ;;
     esac
 done
+preset=${preset:-quick}
 case $group in
     core) tools=--core target=core_tests labels=(--label-exclude 'slow|lint|extended') ;;
     extended) tools=--test target=extended_tests labels=(--label-exclude 'slow|lint' --label-regex extended) ;;
