@@ -54,7 +54,7 @@ function(kvorum_background_test name label)
 endfunction()
 
 # kvorum_extended_tests([names...]): leaves these tests, or all of the calling folder, out of the default run of
-# tests/run.sh. They need further tools, compute much or depend on speed, and CI runs them on the optimized build.
+# tests/run.sh. They need further tools, compute much or depend on speed.
 function(kvorum_extended_tests)
   if(NOT ARGN)
     get_directory_property(ARGN TESTS)

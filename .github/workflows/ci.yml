@@ -56,6 +56,9 @@ jobs:
       - name: All tests, linters and the README
         if: github.event_name == 'push'
         run: .ci/run
+      - name: The optimized build, before a release
+        if: github.ref_type == 'tag'
+        run: tests/nightly.sh optimized
 
   nightly:
     if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
