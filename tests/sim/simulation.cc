@@ -92,10 +92,18 @@ void Simulation::MakeActors() {
 void Simulation::AwaitKafka() {
   const TimePoint limit = world_.queue.now() + std::chrono::minutes(1);
   world_.network_faults = CalmNetwork();
+  // No leader can commit while its reads take longer than the fetch timeout.
+  const auto set_read_slowness = [this](int slowness) {
+    for (const auto& [id, machine] : world_.controllers) {
+      machine->disk_faults().read_slowness = slowness;
+    }
+  };
+  set_read_slowness(CalmDisk().read_slowness);
   while (world_.ghost.image()->kafka().quorum == nullptr) {
     KVORUM_CHECK(world_.queue.RunNext(limit), "liveness: L2: Kafka is not enabled");
   }
   world_.network_faults = world_.options.network;
+  set_read_slowness(world_.options.disk.read_slowness);
 }
 
 void Simulation::StartActors() {
