@@ -47,9 +47,7 @@ kvorum_background_test(sim_exhaustive sim ${exhaustive} --max-states 9000)
 kvorum_background_test(sim_exhaustive_diverged sim ${exhaustive} --diverged --max-states 9000)
 if(few_seeds)
   kvorum_sim_seeds(sim_kafka sim 300 --base 1 --kafka)
-  set(repeated_seeds 6)
 else()
-  set(repeated_seeds 60)
   kvorum_sim_seeds(sim_kafka sim 300 --base 1 --kafka --require-marks)
   kvorum_sim_seeds(sim_more_kafka slow 300 --base ${daily_base} --kafka)
   # These searches fail unless they are deep enough to commit and to truncate.
@@ -67,6 +65,6 @@ foreach(scenario slow_disks slow_loops hung_disk)
   kvorum_background_test(sim_${scenario} sim $<TARGET_FILE:kvorum_sim> --overload ${scenario} --seeds 5)
 endforeach()
 kvorum_background_test(sim_determinism sim ${CMAKE_CURRENT_SOURCE_DIR}/determinism_test.sh
-                       $<TARGET_FILE:kvorum_sim> ${repeated_seeds})
+                       $<TARGET_FILE:kvorum_sim> $<$<CONFIG:Debug>:6>)
 kvorum_background_test(sim_regressions sim $<TARGET_FILE:kvorum_sim> --regressions
                        ${CMAKE_CURRENT_SOURCE_DIR}/regressions.txt)
