@@ -180,6 +180,7 @@ def start_from_old_copies(world: World, random: Random) -> tuple[dict[int, Path]
     check_guards(world)
     newcomers = [world.add_broker()] if len(world.brokers) < 3 else []
     for broker in newcomers:
+        wait_for(lambda: "only-in-the-copies" in broker.topics(), broker, TIMEOUT_S, 0.2)
         world.take_producer_ids(broker)
     return right, newcomers
 
