@@ -4,13 +4,21 @@
 Usage: service_upgrade_run.py BIN_DIR OLD_CHECKOUT
 OLD_CHECKOUT has the sources of 26a62a8, and its programs in build/release/bin.
 """
+import ctypes
 import os
+import signal
 import sys
 from pathlib import Path
 
 from example_service import KEYS, ExampleService
 from fleet import Fleet
-from harness import Quorum, say, wait_for
+from harness import Process, Quorum, say, wait_for
+
+
+def stop_old_node(node: Process) -> None:
+    """Signals the main thread, because the client of release 0.3 misses a SIGTERM that another thread receives."""
+    assert ctypes.CDLL(None).tgkill(node.popen.pid, node.popen.pid, signal.SIGTERM) == 0, node
+    assert node.wait() == 0, node
 
 
 def upgrade(quorum: Quorum, service: ExampleService, bin_dir: Path) -> None:
@@ -25,7 +33,7 @@ def upgrade(quorum: Quorum, service: ExampleService, bin_dir: Path) -> None:
     for old in (1, 2, 3):
         service.start(old + 3, quorum.endpoints)
         service.await_shares(*range(old, old + 4))
-        service.stop(old)
+        stop_old_node(service.nodes[old])
         quorum.ctl("broker", "unregister", str(old), "--yes")
     service.await_shares(4, 5, 6)
 
