@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 #include <signal.h>
 
+#include <algorithm>
 #include <chrono>
 #include <filesystem>
 #include <fstream>
@@ -16,6 +17,17 @@ namespace kvorum::testing {
 namespace {
 
 std::string Loopback(int port) { return fmt::format("127.0.0.1:{}", port); }
+
+std::string ReadText(const std::string& path) {
+  std::ifstream in(path);
+  std::ostringstream text;
+  text << in.rdbuf();
+  return text.str();
+}
+
+bool AwaitsConfirmation(const std::string& data_dir) {
+  return ReadText(data_dir + "/birth.properties").find("state=unborn") != std::string::npos;
+}
 
 }  // namespace
 
@@ -77,17 +89,29 @@ void Cluster::SetFlags(int index, std::vector<std::string> flags) {
 
 void Cluster::StartAll() {
   std::vector<size_t> log_sizes;
+  bool is_new = true;
   for (int i = 0; i < size(); ++i) {
     log_sizes.push_back(ReadLog(i).size());
+    is_new = is_new && AwaitsConfirmation(data_dir(i));
+  }
+  for (int i = 0; i < size(); ++i) {
     Start(i);
   }
+  const auto all_run = [this] {
+    return std::ranges::all_of(nodes_,
+                               [](ControllerNode& node) { return node.process.is_running(); });
+  };
   const auto deadline = std::chrono::steady_clock::now() + std::chrono::minutes(2);
   for (int i = 0; i < size(); ++i) {
     const auto has_logged = [&](const char* text) {
       return ReadLog(i).find(text, log_sizes[static_cast<size_t>(i)]) != std::string::npos;
     };
-    while (process(i).is_running() && !has_logged("kvorumd ready") &&
-           !has_logged("kvorumd waiting")) {
+    // A new voter rejects requests until it is confirmed, which can be after the first election.
+    const auto has_started = [&] {
+      return is_new && all_run() ? has_logged("identity confirmed")
+                                 : has_logged("kvorumd ready") || has_logged("kvorumd waiting");
+    };
+    while (process(i).is_running() && !has_started()) {
       KVORUM_CHECK(std::chrono::steady_clock::now() < deadline, "controller {} did not start: {}",
                    i + 1, ReadLog(i));
       std::this_thread::sleep_for(std::chrono::milliseconds(5));
@@ -226,10 +250,7 @@ std::string Cluster::endpoints() const {
 }
 
 std::string Cluster::ReadLog(int index) const {
-  std::ifstream in(fmt::format("{}/controller-{}.log", path(), index + 1));
-  std::ostringstream text;
-  text << in.rdbuf();
-  return text.str();
+  return ReadText(fmt::format("{}/controller-{}.log", path(), index + 1));
 }
 
 std::string Cluster::IdentityOf(const std::string& name) const {

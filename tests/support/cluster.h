@@ -37,7 +37,7 @@ class Cluster {
   int size() const { return static_cast<int>(nodes_.size()); }
   // Of one controller from its next start on, beside those of all.
   void SetFlags(int index, std::vector<std::string> flags);
-  // Returns when each controller listens or has exited.
+  // Returns when each controller listens or has exited, and new voters have confirmed each other.
   void StartAll();
   void Start(int index);
   // A further controller, formatted to join the quorum of `generation`: its index.
