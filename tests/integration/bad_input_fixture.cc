@@ -28,6 +28,8 @@ ClusterOptions BadInputOptions() {
   ClusterOptions options = QuietOptions();
   // Nothing may happen by itself: the broker below does not heartbeat.
   options.run_flags.insert(options.run_flags.end(), {"--broker-session-timeout-ms", "3600000"});
+  // A leader that is older than the fetch timeout hands over for a fetch from a later epoch (E10).
+  options.run_flags.insert(options.run_flags.end(), {"--quorum-fetch-timeout-ms", "60000"});
   return options;
 }
 
