@@ -19,4 +19,5 @@ cat >build/arm64/bin/storage_test.sh <<'SCRIPT'
 exec qemu-aarch64 -0 "$0" "${0%.sh}" "$@"
 SCRIPT
 chmod +x build/arm64/bin/storage_test.sh
-build/arm64/bin/storage_test.sh
+# The excluded test starts threads in a fork of a process that has threads, which crashes qemu.
+build/arm64/bin/storage_test.sh --gtest_filter=-FullDiskTest.AStartEndsWithASentenceIfThereIsNoRoom
