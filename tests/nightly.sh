@@ -34,12 +34,6 @@ build() {
     cmake --build --preset "$1"
 }
 
-# Builds the release preset in build/$1, with the other arguments as CMake options.
-build_variant() {
-    cmake --preset release -B "build/$1" "${@:2}" >/dev/null
-    cmake --build "build/$1" --target tested
-}
-
 # Builds the programs of commit $1 in build/$2.
 build_earlier_release() {
     mkdir -p "build/$2"
@@ -113,7 +107,8 @@ run_part() {
             tests/kafka/life_cycle_run.py build/release/bin --old build/level-8/build/release/bin
             ;;
         unsigned-char)
-            build_variant unsigned-char -DCMAKE_CXX_FLAGS=-funsigned-char
+            cmake --preset quick -B build/unsigned-char -DCMAKE_CXX_FLAGS=-funsigned-char >/dev/null
+            cmake --build build/unsigned-char --target tested
             run_tests unsigned-char --label-regex unit
             ;;
         arm64)
