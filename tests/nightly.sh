@@ -34,11 +34,12 @@ build() {
     cmake --build --preset "$1"
 }
 
-# Builds the programs of commit $1 in build/$2.
+# Builds the programs of commit $1 in build/$2, with the other arguments as CMake options.
 build_earlier_release() {
     mkdir -p "build/$2"
     git archive "$1" | tar -x -C "build/$2"
-    (cd "build/$2" && cmake --preset release >/dev/null && cmake --build --preset release --target kvorumd kvorumctl)
+    (cd "build/$2" && cmake --preset release "${@:3}" >/dev/null)
+    cmake --build "build/$2/build/release" --target kvorumd kvorumctl
 }
 
 run_in_conda() {
@@ -98,9 +99,12 @@ run_part() {
             ;;
         upgrade)
             build release
-            build_earlier_release 117bb96 level-6
+            # Level 8 stays optimized, because the part `kubernetes` makes an image of the same build.
+            unoptimized=(--toolchain "$PWD/deploy/cmake/prefer_clang.cmake" -DKVORUM_WERROR=OFF
+                '-DCMAKE_CXX_FLAGS_RELWITHDEBINFO=-O0 -DNDEBUG')
+            build_earlier_release 117bb96 level-6 "${unoptimized[@]}"
             tests/kafka/upgrade_run.py build/release/bin build/level-6/build/release/bin
-            build_earlier_release edc1e13 level-7
+            build_earlier_release edc1e13 level-7 "${unoptimized[@]}"
             tests/kafka/life_cycle_run.py build/release/bin --old build/level-7/build/release/bin
             build_earlier_release 26a62a8 level-8
             tests/partitions/service_upgrade_run.py build/release/bin build/level-8
