@@ -5,33 +5,12 @@
 
 #include <algorithm>
 #include <cctype>
-#include <condition_variable>
-#include <fstream>
 #include <future>
 #include <iterator>
 #include <numeric>
 #include <utility>
 
 namespace kvorum::testing {
-namespace {
-
-constexpr milliseconds kPollInterval{5};
-
-}  // namespace
-
-bool Eventually(const std::function<bool()>& predicate, milliseconds timeout) {
-  const auto deadline = std::chrono::steady_clock::now() + timeout;
-  std::mutex mutex;
-  std::condition_variable nobody;
-  std::unique_lock lock(mutex);
-  while (!predicate()) {
-    if (std::chrono::steady_clock::now() >= deadline) {
-      return false;
-    }
-    nobody.wait_for(lock, kPollInterval);
-  }
-  return true;
-}
 
 ClusterOptions QuietOptions() {
   ClusterOptions options;
@@ -244,11 +223,6 @@ void ExpectHolds(const Entries& entries, const WriteLoad& load, std::string_view
     EXPECT_TRUE(!key.starts_with(prefix) || acknowledged.contains(key) || unknown.contains(key))
         << "refused but there: " << key;
   }
-}
-
-std::string ReadFile(const std::string& path) {
-  std::ifstream in(path, std::ios::binary);
-  return std::string(std::istreambuf_iterator<char>(in), {});
 }
 
 bool Contains(std::string_view text, std::string_view part) {

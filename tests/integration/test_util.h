@@ -15,6 +15,8 @@
 
 #include "client/controller_client.h"
 #include "tests/support/cluster.h"
+#include "tests/support/eventually.h"
+#include "tests/support/read_file.h"
 #include "tests/support/test_authority.h"
 
 namespace kvorum::testing {
@@ -29,13 +31,6 @@ inline constexpr int kBadDirectory = 72;
 inline constexpr int kUsage = 2;
 inline constexpr int kConflict = 4;
 inline constexpr int kUnavailable = 5;
-
-// How long anything that must happen may take before a test gives up on it.
-inline constexpr milliseconds kPatience{20'000};
-
-// Asks `predicate` again and again until it holds (true) or the time is over (false). For states
-// of other processes, which announce nothing that could be awaited.
-bool Eventually(const std::function<bool()>& predicate, milliseconds timeout = kPatience);
 
 // Three controllers that lead within the second and write nothing by themselves but what is asked:
 // idle no-op records would move the log under tests that compare it.
@@ -120,8 +115,6 @@ void ExpectAllThere(const Entries& acknowledged, const Entries& entries);
 // was refused.
 void ExpectHolds(const Entries& entries, const WriteLoad& load, std::string_view prefix);
 
-// The contents of a file; empty if there is none.
-std::string ReadFile(const std::string& path);
 // True if `text` holds `part`, without regard to case.
 bool Contains(std::string_view text, std::string_view part);
 

@@ -6,27 +6,19 @@
 #include <algorithm>
 #include <chrono>
 #include <filesystem>
-#include <fstream>
-#include <sstream>
-#include <thread>
 #include <utility>
 
 #include "server/base/check.h"
+#include "tests/support/eventually.h"
+#include "tests/support/read_file.h"
 
 namespace kvorum::testing {
 namespace {
 
 std::string Loopback(int port) { return fmt::format("127.0.0.1:{}", port); }
 
-std::string ReadText(const std::string& path) {
-  std::ifstream in(path);
-  std::ostringstream text;
-  text << in.rdbuf();
-  return text.str();
-}
-
 bool AwaitsConfirmation(const std::string& data_dir) {
-  return ReadText(data_dir + "/birth.properties").find("state=unborn") != std::string::npos;
+  return ReadFile(data_dir + "/birth.properties").find("state=unborn") != std::string::npos;
 }
 
 }  // namespace
@@ -101,7 +93,6 @@ void Cluster::StartAll() {
     return std::ranges::all_of(nodes_,
                                [](ControllerNode& node) { return node.process.is_running(); });
   };
-  const auto deadline = std::chrono::steady_clock::now() + std::chrono::minutes(2);
   for (int i = 0; i < size(); ++i) {
     const auto has_logged = [&](const char* text) {
       return ReadLog(i).find(text, log_sizes[static_cast<size_t>(i)]) != std::string::npos;
@@ -111,11 +102,9 @@ void Cluster::StartAll() {
       return is_new && all_run() ? has_logged("identity confirmed")
                                  : has_logged("kvorumd ready") || has_logged("kvorumd waiting");
     };
-    while (process(i).is_running() && !has_started()) {
-      KVORUM_CHECK(std::chrono::steady_clock::now() < deadline, "controller {} did not start: {}",
-                   i + 1, ReadLog(i));
-      std::this_thread::sleep_for(std::chrono::milliseconds(5));
-    }
+    const bool is_settled = Eventually([&] { return !process(i).is_running() || has_started(); },
+                                       std::chrono::minutes(2));
+    KVORUM_CHECK(is_settled, "controller {} did not start: {}", i + 1, ReadLog(i));
   }
 }
 
@@ -250,7 +239,7 @@ std::string Cluster::endpoints() const {
 }
 
 std::string Cluster::ReadLog(int index) const {
-  return ReadText(fmt::format("{}/controller-{}.log", path(), index + 1));
+  return ReadFile(fmt::format("{}/controller-{}.log", path(), index + 1));
 }
 
 std::string Cluster::IdentityOf(const std::string& name) const {
@@ -293,15 +282,11 @@ std::optional<v1::DescribeQuorumResponse> Cluster::Describe(int index) const {
 }
 
 v1::DescribeQuorumResponse Cluster::AwaitDescription(int index) const {
-  const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(30);
-  while (true) {
-    if (auto description = Describe(index)) {
-      return *std::move(description);
-    }
-    KVORUM_CHECK(std::chrono::steady_clock::now() < deadline, "controller {} does not answer: {}",
-                 index + 1, ReadLog(index));
-    std::this_thread::sleep_for(std::chrono::milliseconds(5));
-  }
+  std::optional<v1::DescribeQuorumResponse> description;
+  Eventually([&] { return (description = Describe(index)).has_value(); }, std::chrono::seconds(30));
+  KVORUM_CHECK(description.has_value(), "controller {} does not answer: {}", index + 1,
+               ReadLog(index));
+  return *std::move(description);
 }
 
 int Cluster::WaitForLeader(std::chrono::milliseconds timeout) const {
