@@ -1,4 +1,4 @@
-kvorum_library(kvorum_test_support DEPS kvorum_client kvorum_base)
+kvorum_library(kvorum_test_support DEPS kvorum_client kvorum_base kvorum_storage)
 configure_file(source_path.cc.in source_path.cc @ONLY)
 kvorum_library(kvorum_source_path SOURCES ${CMAKE_CURRENT_BINARY_DIR}/source_path.cc)
 # For LD_PRELOAD: they let a test set a process's wall clock, or stop it from starting threads.

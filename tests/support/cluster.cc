@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "server/base/check.h"
+#include "storage/datadir/birth_file.h"
 #include "tests/support/eventually.h"
 #include "tests/support/read_file.h"
 
@@ -18,7 +19,8 @@ namespace {
 std::string Loopback(int port) { return fmt::format("127.0.0.1:{}", port); }
 
 bool AwaitsConfirmation(const std::string& data_dir) {
-  return ReadFile(data_dir + "/birth.properties").find("state=unborn") != std::string::npos;
+  const absl::StatusOr<ClaimRecord> claim = ReadBirthFile(data_dir);
+  return claim.ok() && claim->state == ClaimState::kPending;
 }
 
 }  // namespace
