@@ -19,19 +19,11 @@ export class BrokerFleet {
   fenced = new Set();
   frozenOffsets = new Map();  // from a broker's id to the applied offset that it keeps reporting
   #epochs = new Map();
-  #session;
 
   // `node` must be the leader.
   constructor(node) {
     this.node = node;
-  }
-
-  // The controller closes a connection that misses its keepalive, as happens while a slow command blocks this process.
-  #connection() {
-    if (!this.#session || this.#session.closed || this.#session.destroyed) {
-      this.#session = http2.connect(`http://${this.node.client}`).on('error', (error) => console.log(String(error)));
-    }
-    return this.#session;
+    this.session = http2.connect(`http://${node.client}`);
   }
 
   #call(method, fields) {
@@ -46,8 +38,8 @@ export class BrokerFleet {
           fail(new Error(`${method}: ${headers['grpc-message']}`));
         }
       };
-      this.#connection().request({':method': 'POST', ':path': `/kvorum.v1.BrokerService/${method}`,
-                                  'content-type': 'application/grpc', te: 'trailers'})
+      this.session.request({':method': 'POST', ':path': `/kvorum.v1.BrokerService/${method}`,
+                            'content-type': 'application/grpc', te: 'trailers'})
           .on('response', finish).on('trailers', finish).on('error', fail).resume().end(Buffer.concat([prefix, message]));
     });
   }
@@ -86,6 +78,6 @@ export class BrokerFleet {
 
   stop() {
     clearInterval(this.timer);
-    this.#session?.destroy();
+    this.session.destroy();
   }
 }

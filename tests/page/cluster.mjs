@@ -1,10 +1,11 @@
 // Controllers and brokers as processes on loopback, in a temporary directory.
-import {spawn, spawnSync} from 'node:child_process';
+import {execFile, spawn} from 'node:child_process';
 import {randomUUID} from 'node:crypto';
 import fs from 'node:fs';
 import net from 'node:net';
 import os from 'node:os';
 import path from 'node:path';
+import {promisify} from 'node:util';
 
 let nextPort = Number(process.env.PAGE_TEST_FIRST_PORT || 0);  // 0 lets the system choose
 
@@ -36,15 +37,15 @@ export class Cluster {
     }));
     const certificates = path.join(cluster.directory, 'certificates');
     if (isSecure) {
-      cluster.run('kvorumctl', 'tls', 'dev-certificates', certificates, '--controllers', String(size));
+      await cluster.run('kvorumctl', 'tls', 'dev-certificates', certificates, '--controllers', String(size));
       cluster.identity = ['--tls-directory', path.join(certificates, 'admin')];
     }
     const security = ({id}) => (isSecure ? ['--tls-directory', path.join(certificates, `controller-${id}`),
                                             '--authorization', 'on', '--super-users', 'User:admin'] : []);
     const voters = cluster.nodes.map((node) => `${node.id}@${node.controller}:${node.directoryId}`).join(',');
     for (const node of cluster.nodes) {
-      cluster.run('kvorumd', 'format', '--data-dir', node.directory, '--cluster-id', 'page', '--node-id',
-                  String(node.id), '--initial-voters', voters);
+      await cluster.run('kvorumd', 'format', '--data-dir', node.directory, '--cluster-id', 'page', '--node-id',
+                        String(node.id), '--initial-voters', voters);
       cluster.spawn(`controller-${node.id}`, 'kvorumd', 'run', '--data-dir', node.directory, '--client-listener',
                     node.client, '--controller-listener', node.controller, '--http-listener', node.http,
                     ...security(node), ...flags(node));
@@ -56,13 +57,10 @@ export class Cluster {
     return this.nodes.map((node) => node.client).join(',');
   }
 
-  // Runs a program to completion and returns its output. Throws if it fails.
-  run(program, ...args) {
-    const done = spawnSync(path.join(this.programs, program), args, {encoding: 'utf8', maxBuffer: Infinity});
-    if (done.status !== 0) {
-      throw new Error(`${program} ${args.join(' ')}: ${done.stderr}${done.error || ''}`);
-    }
-    return done.stdout;
+  // Runs a program to completion and resolves to its output. Rejects if it fails.
+  async run(program, ...args) {
+    const {stdout} = await promisify(execFile)(path.join(this.programs, program), args, {maxBuffer: Infinity});
+    return stdout;
   }
 
   ctl(...args) {

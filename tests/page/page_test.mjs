@@ -32,7 +32,7 @@ const strangers = [];  // unexpected activity of the page
 
 before(async () => {
   cluster = await Cluster.start(programs, 3);
-  cluster.ctl('status', '--until-tolerates', '1');
+  await cluster.ctl('status', '--until-tolerates', '1');
   cluster.startBroker(1);
   cluster.startBroker(2);
   browser = await chromium.launch({executablePath, args: FLAGS});
@@ -133,12 +133,12 @@ test('a follower shows what the leader knows', async () => {
   await openFollower(leader);
   await sees('#counts', /^1\s+Fault tolerance\s+2\s+Brokers\s+0\s+Unavailable brokers\s+0\s+Topics/);
   await sees(rowOf(leader.id), /leader/);
-  cluster.ctl('topic', 'create', 'orders', '--partitions', '3', '--replication-factor', '2');
+  await cluster.ctl('topic', 'create', 'orders', '--partitions', '3', '--replication-factor', '2');
   await sees('#counts', /1\s+Topics\s+3\s+Partitions\s+0\s+Offline partitions\s+0\s+Under-replicated\s+0\s+Reassigning/);
   await sees('#banner.good h1', /^Quorum healthy, data plane healthy$/);
   await sees('#changes', /created topic orders/);
   assert.equal(await page.locator('#problems').count(), 0);
-  const release = cluster.run('kvorumd', '--version').trim().split(' ')[1];
+  const release = (await cluster.run('kvorumd', '--version')).trim().split(' ')[1];
   for (const {id} of cluster.nodes) {
     await sees(rowOf(id), new RegExp(`healthy\\s+[\\d.]+\\s[KMGT]iB free \\(\\d+%\\)\\s+${release}\\s`));
   }
@@ -223,7 +223,7 @@ test('only this server is asked, and only for reading', async () => {
 });
 
 test('whatever people write is shown as text', async () => {
-  cluster.ctl('entry', 'put', MARKUP, 'not to be seen', '--reason', MARKUP);
+  await cluster.ctl('entry', 'put', MARKUP, 'not to be seen', '--reason', MARKUP);
   await sees('#changes', /set entry .*<script>alert\(2\)<.script>[^]*“<img src=/);
   const {body} = await request(cluster.nodes[0], {path: '/api/overview'});
   assert.ok(!body.includes('not to be seen'));
@@ -305,8 +305,8 @@ test('without a leader a controller shows what it knows', async () => {
 test('where rights count there is a page only if the settings say so', async () => {
   const secured = await Cluster.start(programs, 3, {isSecure: true, flags: ({id}) => (id === 1 ? [] : ['--http-page=true'])});
   try {
-    secured.ctl('status', '--until-tolerates', '1');
-    secured.ctl('entry', 'put', 'greeting', 'hello', '--reason', 'ticket 4711');
+    await secured.ctl('status', '--until-tolerates', '1');
+    await secured.ctl('entry', 'put', 'greeting', 'hello', '--reason', 'ticket 4711');
     const [closed, ...open_] = secured.nodes;
     for (const route of ['/', '/api/overview', '/api/counts', '/api/topics', '/api/brokers']) {
       assert.equal((await request(closed, {path: route})).status, 404, route);
@@ -368,7 +368,7 @@ async function createTopics(large, fleet) {
   const file = path.join(large.directory, 'topics.json');
   while (topics.length > 0) {
     fs.writeFileSync(file, JSON.stringify({operations: [{createTopics: {topics: topics.splice(0, 1000)}}]}));
-    large.ctl('commit', '--file', file);
+    await large.ctl('commit', '--file', file);
     await fleet.heartbeat();
   }
 }
@@ -421,7 +421,7 @@ async function browseManyBrokers() {
 test('an exclusive topic shows its owners', async () => {
   const own = await Cluster.start(programs, 1);
   try {
-    own.ctl('topic', 'create', 'shards', '--exclusive', '--partitions', '3');
+    await own.ctl('topic', 'create', 'shards', '--exclusive', '--partitions', '3');
     await page?.close();
     page = await open(own.nodes[0]);
     await go('topic?name=shards');
@@ -440,7 +440,7 @@ test('the console works with 10,000 topics and 100 brokers', async () => {
   const large = await Cluster.start(programs, 1, {flags: () => ['--broker-session-timeout-ms', '60000']});
   let fleet;
   try {
-    large.ctl('status', '--until-tolerates', '0');
+    await large.ctl('status', '--until-tolerates', '0');
     fleet = new BrokerFleet(large.nodes[0]);
     for (let id = 1; id <= 100; ++id) {
       await fleet.register(id, `rack-${id % 3}`);
@@ -449,7 +449,7 @@ test('the console works with 10,000 topics and 100 brokers', async () => {
     await createTopics(large, fleet);
     fleet.frozenOffsets.set(77, await fleet.endOffset());
     fleet.fenced.add(50);
-    large.ctl('partition', 'reassign', ...Array.from({length: 60}, (_, i) => `${topicName(100 * i)}:1=1,2,9`));
+    await large.ctl('partition', 'reassign', ...Array.from({length: 60}, (_, i) => `${topicName(100 * i)}:1=1,2,9`));
     await page?.close();
     page = await open(large.nodes[0]);
     const sizes = [];
@@ -463,11 +463,9 @@ test('the console works with 10,000 topics and 100 brokers', async () => {
     await sees('#reassignments tbody', /^(\s*orders.\d+\s+1\s+1, 2, 9\s+9\s+3\s+2 of 3){50}$/);
     await follow('.pager', 'Next');
     await sees('#reassignments tbody', /^(\s*orders.\d+\s+1\s+1, 2, 9\s+9\s+3\s+2 of 3){10}$/);
-    large.ctl('partition', 'reassign', '--cancel', ...Array.from({length: 60}, (_, i) => `${topicName(100 * i)}:1`));
-    // This command waits for the fleet's heartbeats, so it must not block this process.
-    large.spawn('throttled', 'kvorumctl', '--endpoints', large.endpoints, '--timeout', '60s',
-                'partition', 'reassign', `${topicName(0)}:1=1,2,9`, '--throttle', '1MB/s');
-    large.ctl('balance', 'run', '--by-count');
+    await large.ctl('partition', 'reassign', '--cancel', ...Array.from({length: 60}, (_, i) => `${topicName(100 * i)}:1`));
+    await large.ctl('partition', 'reassign', `${topicName(0)}:1=1,2,9`, '--throttle', '1MB/s');
+    await large.ctl('balance', 'run', '--by-count');
     await follow('#tabs', 'Reassignments');
     await sees('#balance', /goal rebalance[^]*problem The rebalance waits for broker 50/, 30_000);
     await sees('#reassignments tbody', /2 of 3\s+0\sB\s+follow an operator's assignment$/, 60_000);
