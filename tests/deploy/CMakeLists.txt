@@ -11,7 +11,7 @@ kvorum_deploy_test(systemd_test unit systemd_test.sh)
 kvorum_deploy_test(kubernetes_test integration kubernetes_test.py ${CMAKE_BINARY_DIR}/kubernetes-types)
 if(NOT KVORUM_SANITIZE AND NOT KVORUM_MUTANTS)
   set(programs ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
-  if(EXISTS ${gRPC_DIR}/../../../conda-meta)
+  if(KVORUM_USES_CONDA)
     kvorum_deploy_test(archive_test slow archive_test.py ${programs})
     kvorum_deploy_test(data_portability_test slow data_portability_test.py ${PROJECT_SOURCE_DIR}/build/release/bin
                        ${programs})
