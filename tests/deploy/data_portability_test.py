@@ -25,7 +25,8 @@ FILLER = "uncompressed " * 4000
 
 
 def rocksdb_of(programs):
-    return re.search(r"librocksdb\S+", subprocess.check_output(["ldd", programs / "kvorumd"], text=True))[0]
+    shared = re.search(r"librocksdb\S+", subprocess.check_output(["ldd", programs / "kvorumd"], text=True))
+    return shared[0] if shared else "conda's static RocksDB"
 
 
 def tables(work):
