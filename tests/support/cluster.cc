@@ -95,6 +95,7 @@ void Cluster::StartAll() {
     return std::ranges::all_of(nodes_,
                                [](ControllerNode& node) { return node.process.is_running(); });
   };
+  const auto deadline = std::chrono::steady_clock::now() + std::chrono::minutes(2);
   for (int i = 0; i < size(); ++i) {
     const auto has_logged = [&](const char* text) {
       return ReadLog(i).find(text, log_sizes[static_cast<size_t>(i)]) != std::string::npos;
@@ -104,8 +105,10 @@ void Cluster::StartAll() {
       return is_new && all_run() ? has_logged("identity confirmed")
                                  : has_logged("kvorumd ready") || has_logged("kvorumd waiting");
     };
-    const bool is_settled = Eventually([&] { return !process(i).is_running() || has_started(); },
-                                       std::chrono::minutes(2));
+    const auto remaining =
+        std::chrono::ceil<std::chrono::milliseconds>(deadline - std::chrono::steady_clock::now());
+    const bool is_settled =
+        Eventually([&] { return !process(i).is_running() || has_started(); }, remaining);
     KVORUM_CHECK(is_settled, "controller {} did not start: {}", i + 1, ReadLog(i));
   }
 }
