@@ -10,6 +10,7 @@
 #include <sstream>
 
 #include "tests/scenario/scenario_env.h"
+#include "tests/support/read_file.h"
 #include "tests/support/source_path.h"
 
 namespace kvorum::raft {
@@ -26,11 +27,7 @@ std::vector<std::filesystem::path> Scenarios() {
   return files;
 }
 
-std::string ReadFile(const std::filesystem::path& path) {
-  std::ostringstream text;
-  text << std::ifstream(path).rdbuf();
-  return text.str();
-}
+using ::kvorum::testing::ReadFile;
 
 // Keeps comments and commands, and puts what happens now below each command.
 std::string Replay(const std::string& golden) {

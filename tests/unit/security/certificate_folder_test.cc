@@ -4,11 +4,10 @@
 #include <gtest/gtest.h>
 
 #include <chrono>
-#include <fstream>
-#include <iterator>
 #include <string>
 
 #include "tests/support/process.h"
+#include "tests/support/read_file.h"
 #include "tests/support/test_authority.h"
 
 namespace kvorum::rpc {
@@ -19,14 +18,11 @@ using ::testing::EndsWith;
 using ::testing::HasSubstr;
 using ::testing::StartsWith;
 
-std::string ReadAll(const std::string& path) {
-  std::ifstream in(path, std::ios::binary);
-  return std::string(std::istreambuf_iterator<char>(in), {});
-}
+using ::kvorum::testing::ReadFile;
 
 class CertificateFolderTest : public ::testing::Test {
  protected:
-  std::string Certificate() const { return ReadAll(folder_.published().certificate); }
+  std::string Certificate() const { return ReadFile(folder_.published().certificate); }
 
   const testing::TemporaryDirectory directory_{"certificates"};
   const testing::TestAuthority authority_{directory_.path()};
@@ -37,17 +33,17 @@ class CertificateFolderTest : public ::testing::Test {
 TEST_F(CertificateFolderTest, PublishesWhatFitsTogether) {
   folder_.Look(system_clock::now());
   EXPECT_EQ(folder_.state().problem, "");
-  EXPECT_THAT(Certificate(), StartsWith(ReadAll(files_.certificate)));
-  EXPECT_THAT(ReadAll(folder_.published().key), EndsWith(ReadAll(files_.key)));
-  EXPECT_EQ(ReadAll(folder_.published().authorities), ReadAll(files_.authorities));
+  EXPECT_THAT(Certificate(), StartsWith(ReadFile(files_.certificate)));
+  EXPECT_THAT(ReadFile(folder_.published().key), EndsWith(ReadFile(files_.key)));
+  EXPECT_EQ(ReadFile(folder_.published().authorities), ReadFile(files_.authorities));
 }
 
 TEST_F(CertificateFolderTest, UsesTheLastGoodOnesWhileOneFileIsBehind) {
   folder_.Look(system_clock::now());
   const std::string before = Certificate();
-  const std::string old_key = ReadAll(files_.key);
+  const std::string old_key = ReadFile(files_.key);
   authority_.Give("controller-1");
-  const std::string new_key = ReadAll(files_.key);
+  const std::string new_key = ReadFile(files_.key);
   ASSERT_EQ(tls::SaveText(files_.key, old_key, /*is_secret=*/true), "");
   folder_.Look(system_clock::now());
   EXPECT_THAT(folder_.state().problem, HasSubstr(files_.key));
