@@ -4,6 +4,7 @@
 
 #include <utility>
 
+#include "server/base/crc32c.h"
 #include "server/base/errors.h"
 #include "server/base/status_macros.h"
 #include "server/metadata/brokers/broker_fencing.h"
@@ -60,8 +61,11 @@ absl::StatusOr<const Broker*> FindRegistrationOrCapacity(const CommandContext& c
   return nullptr;
 }
 
-BrokerId ChooseEphemeralId(const CommandContext& context) {
-  for (int64_t number = context.next_offset.value();; ++number) {
+// A recovery or a new cluster uses offsets again, and the epoch is the offset. The hash keeps a new
+// node from getting both the id and the epoch of a node whose registration was lost.
+BrokerId ChooseEphemeralId(const CommandContext& context, std::string_view incarnation) {
+  const auto spread = static_cast<int64_t>(Hash64(incarnation, 0) % kEphemeralIdCount);
+  for (int64_t number = context.next_offset.value() + spread;; ++number) {
     const BrokerId id(kFirstEphemeralId.value() + static_cast<int32_t>(number % kEphemeralIdCount));
     if (context.image.brokers().Find(id) == nullptr &&
         context.image.topics().LoadOf(id).replicas == 0) {
@@ -81,7 +85,8 @@ absl::StatusOr<CommandResult<v1::RegisterBrokerResponse>> RegisterEphemeralNode(
       PlanLease(context, request.topics(), request.ephemeral_lease(), context.policy.max_lease));
   KVORUM_ASSIGN_OR_RETURN(const Broker* earlier,
                           FindRegistrationOrCapacity(context, request.incarnation_id()));
-  const BrokerId id = earlier == nullptr ? ChooseEphemeralId(context) : earlier->id;
+  const BrokerId id =
+      earlier == nullptr ? ChooseEphemeralId(context, request.incarnation_id()) : earlier->id;
   const int64_t epoch = earlier == nullptr ? context.next_offset.value() : earlier->epoch.value();
   CommandResult<v1::RegisterBrokerResponse> result;
   result.response.set_ephemeral_id(id.value());

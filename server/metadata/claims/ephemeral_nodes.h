@@ -5,8 +5,8 @@
 
 namespace kvorum {
 
-// An ephemeral node's id follows from the offset of its registration, so an id can return only
-// after this many records, and no counter outlives the nodes.
+// An ephemeral node's id follows from the offset of its registration and a hash of its incarnation
+// id, so no counter outlives the nodes.
 inline constexpr int32_t kEphemeralIdCount = 1'000'000'000;
 inline constexpr BrokerId kFirstEphemeralId{1'000'000'000};
 

@@ -71,6 +71,22 @@ class ServicesTest : public ExclusiveTopicsFixture {
   char incarnation = 0;
 };
 
+// A recovery or a new cluster uses the offsets of the lost log again.
+TEST(EphemeralIdTest, NodesThatRegisterAtOneOffsetOfTwoLogsGetDifferentIds) {
+  struct Cluster : ServicesTest {
+    void TestBody() override {}
+    v1::ClaimPartitionsRequest Register(char process) {
+      SetUp();
+      incarnation = process;
+      return nodes.at(Arrive());
+    }
+  };
+  const v1::ClaimPartitionsRequest lost = Cluster().Register(10);
+  const v1::ClaimPartitionsRequest later = Cluster().Register(20);
+  ASSERT_EQ(lost.broker_epoch(), later.broker_epoch());
+  EXPECT_NE(lost.broker_id(), later.broker_id());
+}
+
 TEST_F(ServicesTest, TheOwnerServesUntilTheTargetIsReadyAndLeadsUntilItReleases) {
   const int32_t second = Arrive();
   v1::PartitionSet one = Sync(second).incoming(0);
@@ -191,7 +207,7 @@ TEST_F(ServicesTest, AnEphemeralRegistrationEndsWithItsLeaseOrARestore) {
   EXPECT_TRUE(committed->brokers().brokers.empty());
   EXPECT_EQ(committed->topics().LoadOf(BrokerId(first)).replicas, 0);
   EXPECT_EQ(MetadataLevelInUse(*committed), kClaimsLevel);
-  EXPECT_GT(Arrive(), second);
+  EXPECT_NE(Arrive(), second);
 }
 
 TEST_F(ServicesTest, AnEphemeralNodeCanBeHeldBack) {
