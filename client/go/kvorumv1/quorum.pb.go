@@ -916,9 +916,11 @@ type ReplicaStatus struct {
 	// The id in Kafka's meta.properties, as a UUID. Empty unless it is known to run with Kafka's files.
 	KafkaDirectoryId string `protobuf:"bytes,11,opt,name=kafka_directory_id,json=kafkaDirectoryId,proto3" json:"kafka_directory_id,omitempty"`
 	// True for a voter of a static quorum that the answering node's controller.quorum.voters omits.
-	Unlisted      bool `protobuf:"varint,12,opt,name=unlisted,proto3" json:"unlisted,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Unlisted bool `protobuf:"varint,12,opt,name=unlisted,proto3" json:"unlisted,omitempty"`
+	// Set by the leader for a voter of a static quorum whose controller.quorum.voters differs from the voters.
+	ListsOtherVoters bool `protobuf:"varint,13,opt,name=lists_other_voters,json=listsOtherVoters,proto3" json:"lists_other_voters,omitempty"`
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
 }
 
 func (x *ReplicaStatus) Reset() {
@@ -1031,6 +1033,13 @@ func (x *ReplicaStatus) GetKafkaDirectoryId() string {
 func (x *ReplicaStatus) GetUnlisted() bool {
 	if x != nil {
 		return x.Unlisted
+	}
+	return false
+}
+
+func (x *ReplicaStatus) GetListsOtherVoters() bool {
+	if x != nil {
+		return x.ListsOtherVoters
 	}
 	return false
 }
@@ -1542,8 +1551,13 @@ type DescribeQuorumResponse struct {
 	// Absent unless the active controller answers and the caller has DESCRIBE on the cluster.
 	DataPlane         *DataPlaneStatus   `protobuf:"bytes,18,opt,name=data_plane,json=dataPlane,proto3" json:"data_plane,omitempty"`
 	GenerationSummary *GenerationSummary `protobuf:"bytes,30,opt,name=generation_summary,json=generationSummary,proto3" json:"generation_summary,omitempty"` // absent in earlier releases
-	unknownFields     protoimpl.UnknownFields
-	sizeCache         protoimpl.SizeCache
+	ProcessId         uint64             `protobuf:"fixed64,31,opt,name=process_id,json=processId,proto3" json:"process_id,omitempty"`                       // generated randomly at each start; 0 in earlier releases
+	Rivals            []*Rival           `protobuf:"bytes,32,rep,name=rivals,proto3" json:"rivals,omitempty"`
+	// Set if the answering node is a sole voter that has stopped leading, because this node leads another
+	// history or generation and has called it.
+	YieldedTo     *int32 `protobuf:"varint,33,opt,name=yielded_to,json=yieldedTo,proto3,oneof" json:"yielded_to,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *DescribeQuorumResponse) Reset() {
@@ -1709,6 +1723,88 @@ func (x *DescribeQuorumResponse) GetGenerationSummary() *GenerationSummary {
 	return nil
 }
 
+func (x *DescribeQuorumResponse) GetProcessId() uint64 {
+	if x != nil {
+		return x.ProcessId
+	}
+	return 0
+}
+
+func (x *DescribeQuorumResponse) GetRivals() []*Rival {
+	if x != nil {
+		return x.Rivals
+	}
+	return nil
+}
+
+func (x *DescribeQuorumResponse) GetYieldedTo() int32 {
+	if x != nil && x.YieldedTo != nil {
+		return *x.YieldedTo
+	}
+	return 0
+}
+
+// A process that the answering node ignores, because the two have committed different records.
+type Rival struct {
+	state          protoimpl.MessageState `protogen:"open.v1"`
+	NodeId         int32                  `protobuf:"varint,1,opt,name=node_id,json=nodeId,proto3" json:"node_id,omitempty"` // -1 if only its address is known
+	ProcessId      uint64                 `protobuf:"fixed64,2,opt,name=process_id,json=processId,proto3" json:"process_id,omitempty"`
+	LastHeardAgeMs int64                  `protobuf:"varint,3,opt,name=last_heard_age_ms,json=lastHeardAgeMs,proto3" json:"last_heard_age_ms,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
+}
+
+func (x *Rival) Reset() {
+	*x = Rival{}
+	mi := &file_kvorum_v1_quorum_proto_msgTypes[20]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Rival) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Rival) ProtoMessage() {}
+
+func (x *Rival) ProtoReflect() protoreflect.Message {
+	mi := &file_kvorum_v1_quorum_proto_msgTypes[20]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Rival.ProtoReflect.Descriptor instead.
+func (*Rival) Descriptor() ([]byte, []int) {
+	return file_kvorum_v1_quorum_proto_rawDescGZIP(), []int{20}
+}
+
+func (x *Rival) GetNodeId() int32 {
+	if x != nil {
+		return x.NodeId
+	}
+	return 0
+}
+
+func (x *Rival) GetProcessId() uint64 {
+	if x != nil {
+		return x.ProcessId
+	}
+	return 0
+}
+
+func (x *Rival) GetLastHeardAgeMs() int64 {
+	if x != nil {
+		return x.LastHeardAgeMs
+	}
+	return 0
+}
+
 // A process that could not register or fetch in the last 10 seconds.
 type DataPlaneStatus_RefusedBroker struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -1720,7 +1816,7 @@ type DataPlaneStatus_RefusedBroker struct {
 
 func (x *DataPlaneStatus_RefusedBroker) Reset() {
 	*x = DataPlaneStatus_RefusedBroker{}
-	mi := &file_kvorum_v1_quorum_proto_msgTypes[20]
+	mi := &file_kvorum_v1_quorum_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1732,7 +1828,7 @@ func (x *DataPlaneStatus_RefusedBroker) String() string {
 func (*DataPlaneStatus_RefusedBroker) ProtoMessage() {}
 
 func (x *DataPlaneStatus_RefusedBroker) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_quorum_proto_msgTypes[20]
+	mi := &file_kvorum_v1_quorum_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1774,7 +1870,7 @@ type DataPlaneStatus_DeclinedPartitions struct {
 
 func (x *DataPlaneStatus_DeclinedPartitions) Reset() {
 	*x = DataPlaneStatus_DeclinedPartitions{}
-	mi := &file_kvorum_v1_quorum_proto_msgTypes[21]
+	mi := &file_kvorum_v1_quorum_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1786,7 +1882,7 @@ func (x *DataPlaneStatus_DeclinedPartitions) String() string {
 func (*DataPlaneStatus_DeclinedPartitions) ProtoMessage() {}
 
 func (x *DataPlaneStatus_DeclinedPartitions) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_quorum_proto_msgTypes[21]
+	mi := &file_kvorum_v1_quorum_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1837,7 +1933,7 @@ type DataPlaneStatus_UnservedPartition struct {
 
 func (x *DataPlaneStatus_UnservedPartition) Reset() {
 	*x = DataPlaneStatus_UnservedPartition{}
-	mi := &file_kvorum_v1_quorum_proto_msgTypes[22]
+	mi := &file_kvorum_v1_quorum_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1849,7 +1945,7 @@ func (x *DataPlaneStatus_UnservedPartition) String() string {
 func (*DataPlaneStatus_UnservedPartition) ProtoMessage() {}
 
 func (x *DataPlaneStatus_UnservedPartition) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_quorum_proto_msgTypes[22]
+	mi := &file_kvorum_v1_quorum_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1963,7 +2059,7 @@ const file_kvorum_v1_quorum_proto_rawDesc = "" +
 	"\x0ffault_tolerance\x18\x03 \x01(\x05R\x0efaultTolerance\"6\n" +
 	"\x15DescribeQuorumRequest\x12\x1d\n" +
 	"\n" +
-	"cluster_id\x18\x01 \x01(\tR\tclusterId\"\xa0\x04\n" +
+	"cluster_id\x18\x01 \x01(\tR\tclusterId\"\xce\x04\n" +
 	"\rReplicaStatus\x12\x17\n" +
 	"\anode_id\x18\x01 \x01(\x05R\x06nodeId\x12!\n" +
 	"\fdirectory_id\x18\x02 \x01(\tR\vdirectoryId\x12D\n" +
@@ -1977,7 +2073,8 @@ const file_kvorum_v1_quorum_proto_rawDesc = "" +
 	"\x0faddress_problem\x18\n" +
 	" \x01(\v2\x19.kvorum.v1.AddressProblemR\x0eaddressProblem\x12,\n" +
 	"\x12kafka_directory_id\x18\v \x01(\tR\x10kafkaDirectoryId\x12\x1a\n" +
-	"\bunlisted\x18\f \x01(\bR\bunlisted\"\x9d\x01\n" +
+	"\bunlisted\x18\f \x01(\bR\bunlisted\x12,\n" +
+	"\x12lists_other_voters\x18\r \x01(\bR\x10listsOtherVoters\"\x9d\x01\n" +
 	"\x0eAddressProblem\x12\x14\n" +
 	"\x05cause\x18\x01 \x01(\tR\x05cause\x12\x15\n" +
 	"\x06age_ms\x18\x02 \x01(\x03R\x05ageMs\x120\n" +
@@ -2040,7 +2137,7 @@ const file_kvorum_v1_quorum_proto_rawDesc = "" +
 	"\fbroker_count\x18\x03 \x01(\x05R\vbrokerCount\x12\x1f\n" +
 	"\vtopic_count\x18\x04 \x01(\x03R\n" +
 	"topicCountB\x16\n" +
-	"\x14_last_commit_time_ms\"\xb4\a\n" +
+	"\x14_last_commit_time_ms\"\xb0\b\n" +
 	"\x16DescribeQuorumResponse\x121\n" +
 	"\x06header\x18\x01 \x01(\v2\x19.kvorum.v1.ResponseHeaderR\x06header\x12\x12\n" +
 	"\x04role\x18\x02 \x01(\tR\x04role\x12%\n" +
@@ -2063,8 +2160,19 @@ const file_kvorum_v1_quorum_proto_rawDesc = "" +
 	"\bsecurity\x18\x11 \x01(\v2\x17.kvorum.v1.NodeSecurityR\bsecurity\x129\n" +
 	"\n" +
 	"data_plane\x18\x12 \x01(\v2\x1a.kvorum.v1.DataPlaneStatusR\tdataPlane\x12K\n" +
-	"\x12generation_summary\x18\x1e \x01(\v2\x1c.kvorum.v1.GenerationSummaryR\x11generationSummaryB\x19\n" +
-	"\x17_failures_tolerated_now*\xb9\x01\n" +
+	"\x12generation_summary\x18\x1e \x01(\v2\x1c.kvorum.v1.GenerationSummaryR\x11generationSummary\x12\x1d\n" +
+	"\n" +
+	"process_id\x18\x1f \x01(\x06R\tprocessId\x12(\n" +
+	"\x06rivals\x18  \x03(\v2\x10.kvorum.v1.RivalR\x06rivals\x12\"\n" +
+	"\n" +
+	"yielded_to\x18! \x01(\x05H\x01R\tyieldedTo\x88\x01\x01B\x19\n" +
+	"\x17_failures_tolerated_nowB\r\n" +
+	"\v_yielded_to\"j\n" +
+	"\x05Rival\x12\x17\n" +
+	"\anode_id\x18\x01 \x01(\x05R\x06nodeId\x12\x1d\n" +
+	"\n" +
+	"process_id\x18\x02 \x01(\x06R\tprocessId\x12)\n" +
+	"\x11last_heard_age_ms\x18\x03 \x01(\x03R\x0elastHeardAgeMs*\xb9\x01\n" +
 	"\tDiskState\x12\x1a\n" +
 	"\x16DISK_STATE_UNSPECIFIED\x10\x00\x12\x14\n" +
 	"\x10DISK_STATE_SOUND\x10\x01\x12\x1a\n" +
@@ -2095,7 +2203,7 @@ func file_kvorum_v1_quorum_proto_rawDescGZIP() []byte {
 }
 
 var file_kvorum_v1_quorum_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_kvorum_v1_quorum_proto_msgTypes = make([]protoimpl.MessageInfo, 23)
+var file_kvorum_v1_quorum_proto_msgTypes = make([]protoimpl.MessageInfo, 24)
 var file_kvorum_v1_quorum_proto_goTypes = []any{
 	(DiskState)(0),                             // 0: kvorum.v1.DiskState
 	(*QuorumVoter)(nil),                        // 1: kvorum.v1.QuorumVoter
@@ -2118,60 +2226,62 @@ var file_kvorum_v1_quorum_proto_goTypes = []any{
 	(*NodeSecurity)(nil),                       // 18: kvorum.v1.NodeSecurity
 	(*GenerationSummary)(nil),                  // 19: kvorum.v1.GenerationSummary
 	(*DescribeQuorumResponse)(nil),             // 20: kvorum.v1.DescribeQuorumResponse
-	(*DataPlaneStatus_RefusedBroker)(nil),      // 21: kvorum.v1.DataPlaneStatus.RefusedBroker
-	(*DataPlaneStatus_DeclinedPartitions)(nil), // 22: kvorum.v1.DataPlaneStatus.DeclinedPartitions
-	(*DataPlaneStatus_UnservedPartition)(nil),  // 23: kvorum.v1.DataPlaneStatus.UnservedPartition
-	(*Endpoint)(nil),                           // 24: kvorum.v1.Endpoint
-	(*ResponseHeader)(nil),                     // 25: kvorum.v1.ResponseHeader
-	(PartitionOwner_State)(0),                  // 26: kvorum.v1.PartitionOwner.State
+	(*Rival)(nil),                              // 21: kvorum.v1.Rival
+	(*DataPlaneStatus_RefusedBroker)(nil),      // 22: kvorum.v1.DataPlaneStatus.RefusedBroker
+	(*DataPlaneStatus_DeclinedPartitions)(nil), // 23: kvorum.v1.DataPlaneStatus.DeclinedPartitions
+	(*DataPlaneStatus_UnservedPartition)(nil),  // 24: kvorum.v1.DataPlaneStatus.UnservedPartition
+	(*Endpoint)(nil),                           // 25: kvorum.v1.Endpoint
+	(*ResponseHeader)(nil),                     // 26: kvorum.v1.ResponseHeader
+	(PartitionOwner_State)(0),                  // 27: kvorum.v1.PartitionOwner.State
 }
 var file_kvorum_v1_quorum_proto_depIdxs = []int32{
-	24, // 0: kvorum.v1.QuorumVoter.controller_endpoint:type_name -> kvorum.v1.Endpoint
+	25, // 0: kvorum.v1.QuorumVoter.controller_endpoint:type_name -> kvorum.v1.Endpoint
 	1,  // 1: kvorum.v1.QuorumView.voters:type_name -> kvorum.v1.QuorumVoter
 	1,  // 2: kvorum.v1.AddVoterRequest.voter:type_name -> kvorum.v1.QuorumVoter
-	25, // 3: kvorum.v1.AddVoterResponse.header:type_name -> kvorum.v1.ResponseHeader
+	26, // 3: kvorum.v1.AddVoterResponse.header:type_name -> kvorum.v1.ResponseHeader
 	2,  // 4: kvorum.v1.AddVoterResponse.quorum:type_name -> kvorum.v1.QuorumView
-	25, // 5: kvorum.v1.RemoveVoterResponse.header:type_name -> kvorum.v1.ResponseHeader
+	26, // 5: kvorum.v1.RemoveVoterResponse.header:type_name -> kvorum.v1.ResponseHeader
 	2,  // 6: kvorum.v1.RemoveVoterResponse.quorum:type_name -> kvorum.v1.QuorumView
 	1,  // 7: kvorum.v1.UpdateVoterRequest.voter:type_name -> kvorum.v1.QuorumVoter
-	25, // 8: kvorum.v1.UpdateVoterResponse.header:type_name -> kvorum.v1.ResponseHeader
+	26, // 8: kvorum.v1.UpdateVoterResponse.header:type_name -> kvorum.v1.ResponseHeader
 	2,  // 9: kvorum.v1.UpdateVoterResponse.quorum:type_name -> kvorum.v1.QuorumView
-	25, // 10: kvorum.v1.TransferLeadershipResponse.header:type_name -> kvorum.v1.ResponseHeader
+	26, // 10: kvorum.v1.TransferLeadershipResponse.header:type_name -> kvorum.v1.ResponseHeader
 	2,  // 11: kvorum.v1.TransferLeadershipResponse.quorum:type_name -> kvorum.v1.QuorumView
-	24, // 12: kvorum.v1.ControllerNode.controller_endpoint:type_name -> kvorum.v1.Endpoint
-	25, // 13: kvorum.v1.DescribeClusterResponse.header:type_name -> kvorum.v1.ResponseHeader
+	25, // 12: kvorum.v1.ControllerNode.controller_endpoint:type_name -> kvorum.v1.Endpoint
+	26, // 13: kvorum.v1.DescribeClusterResponse.header:type_name -> kvorum.v1.ResponseHeader
 	12, // 14: kvorum.v1.DescribeClusterResponse.controllers:type_name -> kvorum.v1.ControllerNode
-	24, // 15: kvorum.v1.ReplicaStatus.controller_endpoint:type_name -> kvorum.v1.Endpoint
+	25, // 15: kvorum.v1.ReplicaStatus.controller_endpoint:type_name -> kvorum.v1.Endpoint
 	0,  // 16: kvorum.v1.ReplicaStatus.disk:type_name -> kvorum.v1.DiskState
 	16, // 17: kvorum.v1.ReplicaStatus.address_problem:type_name -> kvorum.v1.AddressProblem
-	21, // 18: kvorum.v1.DataPlaneStatus.refused_brokers:type_name -> kvorum.v1.DataPlaneStatus.RefusedBroker
-	22, // 19: kvorum.v1.DataPlaneStatus.declined_partitions:type_name -> kvorum.v1.DataPlaneStatus.DeclinedPartitions
-	23, // 20: kvorum.v1.DataPlaneStatus.unserved_partitions:type_name -> kvorum.v1.DataPlaneStatus.UnservedPartition
-	25, // 21: kvorum.v1.DescribeQuorumResponse.header:type_name -> kvorum.v1.ResponseHeader
+	22, // 18: kvorum.v1.DataPlaneStatus.refused_brokers:type_name -> kvorum.v1.DataPlaneStatus.RefusedBroker
+	23, // 19: kvorum.v1.DataPlaneStatus.declined_partitions:type_name -> kvorum.v1.DataPlaneStatus.DeclinedPartitions
+	24, // 20: kvorum.v1.DataPlaneStatus.unserved_partitions:type_name -> kvorum.v1.DataPlaneStatus.UnservedPartition
+	26, // 21: kvorum.v1.DescribeQuorumResponse.header:type_name -> kvorum.v1.ResponseHeader
 	15, // 22: kvorum.v1.DescribeQuorumResponse.voters:type_name -> kvorum.v1.ReplicaStatus
 	15, // 23: kvorum.v1.DescribeQuorumResponse.observers:type_name -> kvorum.v1.ReplicaStatus
 	1,  // 24: kvorum.v1.DescribeQuorumResponse.committed_voters:type_name -> kvorum.v1.QuorumVoter
 	18, // 25: kvorum.v1.DescribeQuorumResponse.security:type_name -> kvorum.v1.NodeSecurity
 	17, // 26: kvorum.v1.DescribeQuorumResponse.data_plane:type_name -> kvorum.v1.DataPlaneStatus
 	19, // 27: kvorum.v1.DescribeQuorumResponse.generation_summary:type_name -> kvorum.v1.GenerationSummary
-	26, // 28: kvorum.v1.DataPlaneStatus.UnservedPartition.state:type_name -> kvorum.v1.PartitionOwner.State
-	14, // 29: kvorum.v1.QuorumService.DescribeQuorum:input_type -> kvorum.v1.DescribeQuorumRequest
-	11, // 30: kvorum.v1.QuorumService.DescribeCluster:input_type -> kvorum.v1.DescribeClusterRequest
-	3,  // 31: kvorum.v1.QuorumService.AddVoter:input_type -> kvorum.v1.AddVoterRequest
-	5,  // 32: kvorum.v1.QuorumService.RemoveVoter:input_type -> kvorum.v1.RemoveVoterRequest
-	7,  // 33: kvorum.v1.QuorumService.UpdateVoter:input_type -> kvorum.v1.UpdateVoterRequest
-	9,  // 34: kvorum.v1.QuorumService.TransferLeadership:input_type -> kvorum.v1.TransferLeadershipRequest
-	20, // 35: kvorum.v1.QuorumService.DescribeQuorum:output_type -> kvorum.v1.DescribeQuorumResponse
-	13, // 36: kvorum.v1.QuorumService.DescribeCluster:output_type -> kvorum.v1.DescribeClusterResponse
-	4,  // 37: kvorum.v1.QuorumService.AddVoter:output_type -> kvorum.v1.AddVoterResponse
-	6,  // 38: kvorum.v1.QuorumService.RemoveVoter:output_type -> kvorum.v1.RemoveVoterResponse
-	8,  // 39: kvorum.v1.QuorumService.UpdateVoter:output_type -> kvorum.v1.UpdateVoterResponse
-	10, // 40: kvorum.v1.QuorumService.TransferLeadership:output_type -> kvorum.v1.TransferLeadershipResponse
-	35, // [35:41] is the sub-list for method output_type
-	29, // [29:35] is the sub-list for method input_type
-	29, // [29:29] is the sub-list for extension type_name
-	29, // [29:29] is the sub-list for extension extendee
-	0,  // [0:29] is the sub-list for field type_name
+	21, // 28: kvorum.v1.DescribeQuorumResponse.rivals:type_name -> kvorum.v1.Rival
+	27, // 29: kvorum.v1.DataPlaneStatus.UnservedPartition.state:type_name -> kvorum.v1.PartitionOwner.State
+	14, // 30: kvorum.v1.QuorumService.DescribeQuorum:input_type -> kvorum.v1.DescribeQuorumRequest
+	11, // 31: kvorum.v1.QuorumService.DescribeCluster:input_type -> kvorum.v1.DescribeClusterRequest
+	3,  // 32: kvorum.v1.QuorumService.AddVoter:input_type -> kvorum.v1.AddVoterRequest
+	5,  // 33: kvorum.v1.QuorumService.RemoveVoter:input_type -> kvorum.v1.RemoveVoterRequest
+	7,  // 34: kvorum.v1.QuorumService.UpdateVoter:input_type -> kvorum.v1.UpdateVoterRequest
+	9,  // 35: kvorum.v1.QuorumService.TransferLeadership:input_type -> kvorum.v1.TransferLeadershipRequest
+	20, // 36: kvorum.v1.QuorumService.DescribeQuorum:output_type -> kvorum.v1.DescribeQuorumResponse
+	13, // 37: kvorum.v1.QuorumService.DescribeCluster:output_type -> kvorum.v1.DescribeClusterResponse
+	4,  // 38: kvorum.v1.QuorumService.AddVoter:output_type -> kvorum.v1.AddVoterResponse
+	6,  // 39: kvorum.v1.QuorumService.RemoveVoter:output_type -> kvorum.v1.RemoveVoterResponse
+	8,  // 40: kvorum.v1.QuorumService.UpdateVoter:output_type -> kvorum.v1.UpdateVoterResponse
+	10, // 41: kvorum.v1.QuorumService.TransferLeadership:output_type -> kvorum.v1.TransferLeadershipResponse
+	36, // [36:42] is the sub-list for method output_type
+	30, // [30:36] is the sub-list for method input_type
+	30, // [30:30] is the sub-list for extension type_name
+	30, // [30:30] is the sub-list for extension extendee
+	0,  // [0:30] is the sub-list for field type_name
 }
 
 func init() { file_kvorum_v1_quorum_proto_init() }
@@ -2189,7 +2299,7 @@ func file_kvorum_v1_quorum_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_kvorum_v1_quorum_proto_rawDesc), len(file_kvorum_v1_quorum_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   23,
+			NumMessages:   24,
 			NumExtensions: 0,
 			NumServices:   1,
 		},
