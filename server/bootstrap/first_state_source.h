@@ -36,6 +36,8 @@ class Member {
   virtual std::optional<MemberFacts> ReadFacts() = 0;
   // Tells the node whether MemberFacts::inherits_vote is stored.
   virtual void SetInheritsVote(bool is_stored) = 0;
+  // Tells the node whether its cluster would give way to another one.
+  virtual void SetMayBeUnused(bool may_be_unused) = 0;
   virtual absl::StatusOr<v1::BirthResponse> ConfirmPeer(const v1::BirthRequest& request) = 0;
 };
 

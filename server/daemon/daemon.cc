@@ -346,6 +346,10 @@ void Daemon::SetInheritsVote(bool is_stored) {
       [is_stored](Node& node, Now) { node.promotions().set_has_stored_inheritance(is_stored); });
 }
 
+void Daemon::SetMayBeUnused(bool may_be_unused) {
+  runner_.Tell([may_be_unused](Node& node, Now) { node.SetMayBeUnused(may_be_unused); });
+}
+
 absl::Status Daemon::Listen() {
   host_->SetMember(*this);
   births_->Join({.is_voter =

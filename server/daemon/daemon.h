@@ -57,6 +57,7 @@ class Daemon final : public Member {
   bool is_ready() const override { return health_.is_ready(); }
   std::optional<MemberFacts> ReadFacts() override;
   void SetInheritsVote(bool is_stored) override;
+  void SetMayBeUnused(bool may_be_unused) override;
   absl::StatusOr<v1::BirthResponse> ConfirmPeer(const v1::BirthRequest& request) override {
     return births_->Answer(request);
   }

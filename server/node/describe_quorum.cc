@@ -91,6 +91,19 @@ void AddAddressProblem(const KnownPeers& peers, TimePoint now, v1::ReplicaStatus
   }
 }
 
+void AddRivals(const raft::RaftDescription& raft, TimePoint now,
+               v1::DescribeQuorumResponse& response) {
+  for (const raft::Rival& rival : raft.rivals) {
+    v1::Rival& shown = *response.add_rivals();
+    shown.set_node_id(std::max(rival.node_id.value(), -1));  // a bootstrap server's is unknown
+    shown.set_process_id(rival.start);
+    shown.set_last_heard_age_ms(AgeMs(rival.last_heard, now));
+  }
+  if (raft.yielded_to.has_value()) {
+    response.set_yielded_to(raft.yielded_to->value());
+  }
+}
+
 }  // namespace
 
 v1::DataPlaneStatus DescribeDataPlane(const MetadataImage& image, const BrokerLiveness& liveness,
@@ -218,6 +231,7 @@ v1::DescribeQuorumResponse DescribeQuorum(const raft::RaftDescription& raft,
   response.set_latest_snapshot_end(
       raft.latest_snapshot.has_value() ? raft.latest_snapshot->offset.value() : -1);
   response.set_quarantined(raft.is_quarantined);
+  AddRivals(raft, now, response);
   for (const auto& [id, voter] : raft.committed_voters.voters()) {
     *response.add_committed_voters() = MakeQuorumVoter(voter);
   }

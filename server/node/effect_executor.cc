@@ -56,6 +56,7 @@ void EffectExecutor::Run(Now now, raft::Effects effects) {
   // 2. Requests and answers. 3. An answer may need the log first.
   for (raft::SendRequest& send : effects.sends) {
     Introduce(HeaderOf(send.request));
+    HeaderOf(send.request).may_be_unused = may_be_unused_;
     if (auto* fetch = std::get_if<raft::FetchRequest>(&send.request)) {
       fetch->kafka_profile = profile_;
       fetch->asks_to_vote = asks_to_vote_;

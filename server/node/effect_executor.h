@@ -60,6 +60,7 @@ class EffectExecutor {
 
   // Said with every fetch: this node's disk has room for more.
   void SetHasRoom(bool has_room) { has_room_ = has_room; }
+  void SetMayBeUnused(bool may_be_unused) { may_be_unused_ = may_be_unused; }
   void SetProfile(const std::optional<KafkaProfile>& profile, bool asks_to_vote) {
     profile_ = profile;
     asks_to_vote_ = asks_to_vote;
@@ -103,6 +104,7 @@ class EffectExecutor {
   size_t inflight_bytes_ = 0;
   std::optional<KafkaProfile> profile_;
   bool asks_to_vote_ = false;
+  bool may_be_unused_ = false;
   bool has_room_ = true;
   bool failed_ = false;
 };

@@ -37,9 +37,9 @@ FreshnessTracker::Respond FreshnessTracker::InformSuperseded(const raft::Request
 void FreshnessTracker::OnResponse(TimePoint now, const raft::RaftResponse& response) {
   const raft::ResponseHeader& header = HeaderOf(response);
   has_met_other_generation_ = has_met_other_generation_ || header.is_other_generation;
-  // Only a leader answers a fetch without an error.
+  // Only a leader answers a fetch without an error. If the logs diverge, it may be a rival.
   const auto* fetch = std::get_if<raft::FetchResponse>(&response);
-  if (fetch != nullptr && header.error == raft::RaftError::kNone &&
+  if (fetch != nullptr && header.error == raft::RaftError::kNone && !fetch->diverging_epoch &&
       header.leader_epoch >= core_.epoch() && fetch->high_watermark.has_value()) {
     AddTarget({*fetch->high_watermark, now});
   }
@@ -69,8 +69,11 @@ std::optional<publish::Freshness> FreshnessTracker::Update(TimePoint now, Offset
     }
   }
   publish::Freshness next{.stale_at = current_at_.value_or(started_) + timeout_};
+  const bool is_contested =
+      has_met_other_generation_ || (!core_.hears_leader() && core_.has_heard_rival(now - timeout_));
   // Waiting for the lease to expire keeps a recovery by mistake from disturbing a healthy quorum.
-  if (has_met_other_generation_ && (!current_at_.has_value() || next.is_stale(now))) {
+  if (core_.yielded_to().has_value() ||
+      (is_contested && (!current_at_.has_value() || next.is_stale(now)))) {
     next = {.stale_at = started_, .is_superseded = true};
   }
   if (published_.stale_at != kNever && next.is_superseded == published_.is_superseded &&

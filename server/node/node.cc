@@ -181,6 +181,7 @@ Node::Node(NodeConfig config, Ports ports, const RecoveredState& recovered, Rand
       });
   peers_.NoteProfile(config_.raft.self, promotions_.profile(), core_.voters());
   executor_.SetProfile(promotions_.profile(), promotions_.asks_to_vote());
+  SetMayBeUnused(promotions_.profile().has_value());
   if (!core_.snapshots().empty()) {
     snapshots_.Load(core_.snapshots().back());
   }

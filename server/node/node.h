@@ -99,6 +99,10 @@ class Node {
   // Records, for DescribeQuorum, a replica's disk state that was learned without a Fetch.
   void NoteDisk(Now now, const ReplicaKey& replica, raft::DiskState disk);
 
+  // Tells the peers whether this cluster would give way to another one (raft rule D7). With Kafka's
+  // files, it is true until this is called.
+  void SetMayBeUnused(bool may_be_unused) { executor_.SetMayBeUnused(may_be_unused); }
+
   // --- from brokers, clients and operators ---
   ClientRequests& requests() { return requests_; }
   KnownPeers& peers() { return peers_; }

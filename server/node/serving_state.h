@@ -37,7 +37,7 @@ class ServingState {
   // Returns SHUTTING_DOWN if this node is stopping or has failed.
   absl::Status CheckServes() const;
   static absl::Status ShuttingDown();
-  // Returns an error if another generation has replaced the one that this node belongs to.
+  // Returns an error if this node has no leader, and its peers have another history or generation.
   absl::Status CheckNotSuperseded() const;
   // Returns OK only on the active controller of that cluster.
   absl::Status CheckLeads(const std::string& cluster_id) const;

@@ -72,6 +72,8 @@ KindInfo InfoOf(raft::RaftTraceKind kind) {
       return {LogLevel::kWarning, "put_back_refused"};
     case Kind::kRetired:
       return {LogLevel::kError, "retired"};
+    case Kind::kOtherHistory:
+      return {LogLevel::kError, "other_history"};
   }
   return {LogLevel::kInfo, "other"};
 }

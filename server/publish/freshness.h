@@ -10,18 +10,18 @@ namespace kvorum::publish {
 // the node renews, so it also expires if the node loop hangs.
 struct Freshness {
   TimePoint stale_at = kNever;
-  // Another generation of the cluster has replaced the one that this node belongs to.
+  // This node has no leader, and other controllers have another history or generation.
   bool is_superseded = false;
 
   bool is_stale(TimePoint now) const { return now >= stale_at; }
 };
 
-// Returns the error with which a controller of a superseded generation rejects requests.
+// Returns the error with which such a controller rejects requests.
 inline absl::Status SupersededError() {
   return MakeError(ErrorReason::LEADER_NOT_AVAILABLE,
-                   "this controller belongs to a generation that a recovery or restore has "
-                   "replaced; use another controller, and move this one's data directory aside "
-                   "before you add it again");
+                   "this controller has no leader, and the others have another history or "
+                   "generation, for example after a recovery; use another controller, and run "
+                   "`kvorumctl status`");
 }
 
 }  // namespace kvorum::publish

@@ -257,10 +257,12 @@ void OnRequest(RaftState& state, RequestReceived event) {
   }
   if (const RaftError error = CheckIdentity(state, event.request); error != RaftError::kNone) {
     TraceRejected(state, sender, "not for this replica");
+    MaybeYield(state, event.request, error);
     ReplyError(state, event.token, event.request, error);
     return;
   }
   if (RejectOtherHistory(state, header)) {
+    MaybeYield(state, event.request, RaftError::kOtherHistory);
     ReplyError(state, event.token, event.request, RaftError::kOtherHistory);
     return;
   }

@@ -104,7 +104,7 @@ struct Effects {
   // The log was replaced by this snapshot: the state below its end must be loaded from it. `writes`
   // holds the installation.
   std::optional<SnapshotManifest> installed;
-  // The process must end. A permanent reason is on the disk already.
+  // The process must end. The reason is on the disk already.
   std::optional<Retirement> retired;
   std::vector<RaftTrace> traces;
 };

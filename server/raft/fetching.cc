@@ -223,7 +223,8 @@ bool AppendFetched(RaftState& state, NodeId from, const std::vector<RecordBatch>
 }
 
 // Raft rule F3: each round removes at least one epoch of ours, until the logs match.
-bool Truncate(RaftState& state, NodeId from, const EpochEnd& diverging) {
+bool Truncate(RaftState& state, NodeId from, const FetchResponse& response) {
+  const EpochEnd& diverging = *response.diverging_epoch;
   if (diverging.epoch < Epoch(0) || diverging.end_offset < Offset(0)) {
     DropAnswer(state, from, fmt::format("diverging epoch {}", diverging.epoch));
     return false;
@@ -234,7 +235,7 @@ bool Truncate(RaftState& state, NodeId from, const EpochEnd& diverging) {
                             ? std::min(local.end_offset, diverging.end_offset)
                             : local.end_offset;
   if (const auto committed = CommittedPosition(state); committed && target < committed->offset) {
-    StopForOtherHistory(state, from);
+    RejectResponder(state, from, response.header);
     return false;
   }
   KVORUM_CHECK(!state.high_watermark.has_value() || target >= *state.high_watermark,
@@ -283,12 +284,12 @@ void OnFetchResponse(RaftState& state, NodeId from, const FetchResponse& respons
     return;
   }
   if (response.snapshot_id.has_value()) {
-    BeginSnapshotCopy(state, from, *response.snapshot_id);
+    BeginSnapshotCopy(state, from, response);
     if (!IsCopyingSnapshot(state)) {
       return;
     }
   } else if (response.diverging_epoch.has_value()) {
-    if (!Truncate(state, from, *response.diverging_epoch)) {
+    if (!Truncate(state, from, response)) {
       return;
     }
   } else {

@@ -1,11 +1,9 @@
 #include "server/raft/histories.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 
 #include "server/raft/outbox.h"
-#include "server/raft/voter_process.h"
+#include "server/raft/transitions.h"
 
 namespace kvorum::raft {
 namespace {
@@ -13,24 +11,43 @@ namespace {
 // Shorter than the interval of idle records, so that each of them stores the position.
 constexpr Duration kCommittedWriteInterval = std::chrono::milliseconds(250);
 
-bool IsOfOtherHistory(const RaftState& state, uint64_t start) {
-  return std::ranges::count(state.starts_of_other_history, start) > 0;
+// The first release sends no `start`, so its processes cannot be told apart.
+bool IsRival(const RaftState& state, uint64_t start) {
+  return start != 0 && std::ranges::count(state.rivals, start, &Rival::start) > 0;
 }
 
-// Often only one of the two can see the contradiction, so both remember it.
-void NoteOtherHistory(RaftState& state, NodeId peer, uint64_t start) {
-  Trace(state, RaftTraceKind::kRequestRejected,
-        {.peer = peer, .detail = "it has committed other records than this controller"});
-  if (start == 0 || IsOfOtherHistory(state, start)) {
+void NoteRival(RaftState& state, NodeId peer, uint64_t start) {
+  if (const auto known = std::ranges::find(state.rivals, start, &Rival::start);
+      known != state.rivals.end()) {
+    known->node_id = std::max(known->node_id, peer);  // a bootstrap server has a negative id
+    known->last_heard = state.now.now;
+  } else {
+    if (state.rivals.size() == kMaxVoters) {
+      state.rivals.erase(std::ranges::min_element(state.rivals, {}, &Rival::last_heard));
+    }
+    state.rivals.push_back({peer, start, state.now.now});
+    // Its epochs must not make the right directory look rolled back when that returns.
+    std::erase_if(state.processes,
+                  [start](const auto& process) { return process.second.start == start; });
+    Trace(state, RaftTraceKind::kOtherHistory,
+          {.peer = peer,
+           .detail = "it has committed other records than this controller, so it is ignored. One "
+                     "of the two runs on an old copy. Run `kvorumctl status` on all controllers"});
+  }
+}
+
+void Yield(RaftState& state, NodeId leader) {
+  if (!IsVoter(state) || Voters(state).size() != 1 || state.yielded_to.has_value()) {
     return;
   }
-  state.starts_of_other_history.push_back(start);
-  if (state.starts_of_other_history.size() > kMaxVoters) {
-    state.starts_of_other_history.pop_front();
+  state.yielded_to = leader;
+  Trace(state, RaftTraceKind::kOtherHistory,
+        {.peer = leader,
+         .detail = "it leads another history of this cluster, so this sole voter stops leading "
+                   "until it is restarted. Run `kvorumctl status` on all controllers"});
+  if (RoleOf(state) == Role::kLeader) {
+    BecomeResigned(state);
   }
-  // Its epochs must not make the right directory look rolled back when that returns.
-  std::erase_if(state.processes,
-                [start](const auto& known) { return known.second.start == start; });
 }
 
 }  // namespace
@@ -78,34 +95,51 @@ bool ContradictsCommitted(const RaftState& state, OffsetAndEpoch theirs) {
 }
 
 bool RejectOtherHistory(RaftState& state, const RequestHeader& request) {
-  if (!request.committed.has_value() || (!IsOfOtherHistory(state, request.start) &&
-                                         !ContradictsCommitted(state, *request.committed))) {
-    return false;
+  // Often only one of the two can see the contradiction, so both remember it.
+  const bool is_rival =
+      IsRival(state, request.start) ||
+      (request.committed.has_value() && ContradictsCommitted(state, *request.committed));
+  if (is_rival) {
+    NoteRival(state, request.sender.node_id, request.start);
   }
-  NoteOtherHistory(state, request.sender.node_id, request.start);
-  return true;
+  return is_rival;
 }
 
 bool RejectOtherHistory(RaftState& state, NodeId from, const ResponseHeader& response) {
-  if (response.error != RaftError::kOtherHistory && !IsOfOtherHistory(state, response.start)) {
-    return false;
+  const bool is_rival =
+      response.error == RaftError::kOtherHistory || IsRival(state, response.start);
+  if (is_rival) {
+    RejectResponder(state, from, response);
   }
-  NoteOtherHistory(state, from, response.start);
-  // Without a leader, the other history may be that of a minority.
-  if (response.leader_id == from && RoleOf(state) != Role::kLeader) {
-    StopForOtherHistory(state, from);
-  }
-  return true;
+  return is_rival;
 }
 
-void StopForOtherHistory(RaftState& state, NodeId leader) {
-  state.retirement = Retirement::kOtherHistory;
-  state.pending_writes.DropHeldRequests();
-  Trace(state, RaftTraceKind::kRetired,
-        {.peer = leader,
-         .detail = fmt::format("the leader lacks the committed position {}",
-                               CommittedPosition(state).value_or(OffsetAndEpoch()))});
-  MaybeFinishRetirement(state);
+void RejectResponder(RaftState& state, NodeId from, const ResponseHeader& response) {
+  NoteRival(state, from, response.start);
+  if (const auto* follower = std::get_if<Follower>(&state.role);
+      follower != nullptr && follower->leader_id() == from) {
+    Yield(state, from);
+    // The leader of an epoch never changes, and clients and peers must not be sent to this one.
+    BecomeUnattached(state, state.epoch + 1, std::nullopt);
+  }
+}
+
+void MaybeYield(RaftState& state, const RaftRequest& request, RaftError rejection) {
+  const RequestHeader& header = HeaderOf(request);
+  if (!std::holds_alternative<BeginQuorumEpochRequest>(request) ||
+      header.cluster_id != state.config.cluster_id ||
+      header.receiver.node_id != state.config.self.node_id) {
+    return;
+  }
+  // Only the survivor of a recovery keeps its directory id in a new generation. An unused cluster
+  // gives way to this node, and this node can give way only after it has applied its log.
+  const auto* leader = std::get_if<Leader>(&state.role);
+  const bool is_rival_generation = header.generation != state.config.generation &&
+                                   header.receiver != state.config.self && !header.may_be_unused &&
+                                   leader != nullptr && leader->high_watermark.has_value();
+  if (rejection == RaftError::kOtherHistory || is_rival_generation) {
+    Yield(state, header.sender.node_id);
+  }
 }
 
 }  // namespace kvorum::raft

@@ -18,12 +18,15 @@ void AttachCommittedPosition(RaftState& state, StorageWrite& write);
 // Returns true if `theirs`, which a peer has committed, cannot be in this voter's history.
 bool ContradictsCommitted(const RaftState& state, OffsetAndEpoch theirs);
 
-// These return true if the message must be ignored because its sender has another history. Such a
-// response from a leader also stops this replica.
+// These return true if the message must be ignored because its sender has another history.
 bool RejectOtherHistory(RaftState& state, const RequestHeader& request);
 bool RejectOtherHistory(RaftState& state, NodeId from, const ResponseHeader& response);
 
-// Ends the process without storing a verdict, so the directory can start again.
-void StopForOtherHistory(RaftState& state, NodeId leader);
+// Ignores the sender of `response` from now on, and stops following it.
+void RejectResponder(RaftState& state, NodeId from, const ResponseHeader& response);
+
+// Call it for every rejected request. It stops a sole voter if the request shows that another
+// quorum of this cluster counts on its node id (raft rule D7).
+void MaybeYield(RaftState& state, const RaftRequest& request, RaftError rejection);
 
 }  // namespace kvorum::raft

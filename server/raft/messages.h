@@ -58,6 +58,7 @@ struct RequestHeader {
   bool is_cloned = false;  // a clone of the receiver was refused here
   std::optional<PeerAddress> kafka_endpoint{};  // as client_endpoint; nullopt: no Kafka listener
   std::optional<OffsetAndEpoch> committed{};    // only of a voter (raft rule D6)
+  bool may_be_unused = false;                   // filled in by Node (raft rule D7)
 };
 
 // The answering node's view after it handled the request.

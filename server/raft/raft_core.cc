@@ -219,6 +219,8 @@ RaftDescription RaftCore::Describe() const {
   description.leader_id = KnownLeader(state);
   description.heard_leader_id = HeardLeader(state);
   description.voted_key = state.voted_key;
+  description.rivals = state.rivals;
+  description.yielded_to = state.yielded_to;
   description.high_watermark = state.high_watermark;
   description.log_start_offset = state.log.start();
   description.log_end = state.log.end_position();
@@ -260,6 +262,13 @@ bool RaftCore::hears_leader() const {
   const auto* follower = std::get_if<Follower>(&state_->role);
   return follower != nullptr && follower->has_fetched && HeardLeader(*state_).has_value();
 }
+
+bool RaftCore::has_heard_rival(TimePoint since) const {
+  return std::ranges::any_of(state_->rivals,
+                             [since](const Rival& rival) { return rival.last_heard >= since; });
+}
+
+std::optional<NodeId> RaftCore::yielded_to() const { return state_->yielded_to; }
 
 TimePoint RaftCore::last_majority_contact(TimePoint now) const {
   return std::min(now, LastMajorityContact(*state_, std::get<Leader>(state_->role)));

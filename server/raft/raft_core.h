@@ -73,6 +73,13 @@ struct ReplicaDescription {
   DiskState disk = DiskState::kUnknown;
 };
 
+// A process that has committed other records than this voter (raft rule D6).
+struct Rival {
+  NodeId node_id;
+  uint64_t start = 0;
+  TimePoint last_heard;
+};
+
 struct RaftDescription {
   Role role = Role::kUnattached;
   bool is_voter = false;
@@ -98,6 +105,8 @@ struct RaftDescription {
   std::optional<int32_t> failures_tolerated;
   std::optional<NodeId> transfer_target;     // leader only: leadership is about to go there
   std::vector<ReplicaDescription> replicas;  // leader only: voters by id, then observers
+  std::vector<Rival> rivals;
+  std::optional<NodeId> yielded_to;  // raft rule D7
 };
 
 // The consensus of KRaft (KIP-595, 853, 996) as a machine: facts in,
@@ -148,6 +157,10 @@ class RaftCore {
   // True while the quorum is known to work from here: this node leads and has committed in its
   // epoch, or its leader has answered a fetch since it began to follow it.
   bool hears_leader() const;
+  // Returns true if a process with another history was in contact at or after `since`.
+  bool has_heard_rival(TimePoint since) const;
+  // Returns the leader because of which this sole voter has stopped leading (raft rule D7).
+  std::optional<NodeId> yielded_to() const;
   // Returns the latest time, at most `now`, at which this leader is known to have had a majority.
   // REQUIRES: is_leader().
   TimePoint last_majority_contact(TimePoint now) const;

@@ -157,7 +157,8 @@ bool IsLeaving(const RaftState& state) {
 
 bool MayElect(const RaftState& state) {
   KVORUM_MUTANT(R46, return true);
-  return (IsVoter(state) || IsLeaving(state)) && !state.is_quarantined;
+  return (IsVoter(state) || IsLeaving(state)) && !state.is_quarantined &&
+         !state.yielded_to.has_value();
 }
 
 DiskState DiskOf(const RaftState& state) {

@@ -254,7 +254,9 @@ struct RaftState {
   // processes that have another history.
   std::optional<OffsetAndEpoch> stored_committed;
   TimePoint next_committed_write{};
-  std::deque<uint64_t> starts_of_other_history;
+  std::vector<Rival> rivals;
+  TimePoint last_write{};            // when the newest write was submitted
+  std::optional<NodeId> yielded_to;  // raft rule D7
 
   std::vector<SnapshotManifest> snapshots;  // frozen, oldest first
   std::vector<DoomedSnapshot> doomed_snapshots;

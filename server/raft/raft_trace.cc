@@ -65,6 +65,8 @@ std::string_view KindName(RaftTraceKind kind) {
       return "put_back_refused";
     case RaftTraceKind::kRetired:
       return "retired";
+    case RaftTraceKind::kOtherHistory:
+      return "other_history";
   }
   return "unknown";
 }

@@ -37,6 +37,7 @@ enum class RaftTraceKind {
   kCloneOfSelf,     // peer: who refused a second process that says to be this node
   kPutBackRefused,  // peer: the voter whose disk is in an earlier state than it has told
   kRetired,         // detail: why this replica never counts again
+  kOtherHistory,    // peer: a rival, or the leader to which this sole voter yields; detail: which
 };
 
 // One thing the core did: becomes a log line, a counter, a golden line, a simulator line.

@@ -124,7 +124,8 @@ std::optional<SnapshotLease> OldestSnapshotLease(const RaftState& state, TimePoi
   return oldest;
 }
 
-void BeginSnapshotCopy(RaftState& state, NodeId from, const SnapshotId& id) {
+void BeginSnapshotCopy(RaftState& state, NodeId from, const FetchResponse& response) {
+  const SnapshotId& id = *response.snapshot_id;
   // At or below what is known to be committed here it would undo commits; from an epoch to come it
   // is no snapshot of this leader.
   if (id.offset <= state.high_watermark.value_or(Offset(0)) || id.epoch < Epoch(1) ||
@@ -133,7 +134,7 @@ void BeginSnapshotCopy(RaftState& state, NodeId from, const SnapshotId& id) {
     return;
   }
   if (ContradictsCommitted(state, id)) {
-    StopForOtherHistory(state, from);
+    RejectResponder(state, from, response.header);
     return;
   }
   auto& follower = std::get<Follower>(state.role);

@@ -16,7 +16,7 @@ void OnFetchSnapshotRequest(RaftState& state, RequestToken token,
 std::optional<SnapshotLease> OldestSnapshotLease(const RaftState& state, TimePoint now);
 
 // The follower's side. The leader's fetch answer named a snapshot: REQUIRES: Follower.
-void BeginSnapshotCopy(RaftState& state, NodeId from, const SnapshotId& id);
+void BeginSnapshotCopy(RaftState& state, NodeId from, const FetchResponse& response);
 void SendFetchSnapshot(RaftState& state, const Voter& to);
 void OnFetchSnapshotResponse(RaftState& state, NodeId from, const FetchSnapshotResponse& response);
 // The leader can't give it (any more): the next fetch names a newer one.

@@ -5,11 +5,10 @@
 
 namespace kvorum {
 
-// Why a replica must stop. The first two are stored and permanent, so the replica must be replaced.
+// Why a replica must stop. The reason is stored and permanent, so the replica must be replaced.
 enum class Retirement : uint8_t {
-  kCloned = 1,        // the quorum uses another process that runs on a copy of the directory
-  kPutBack = 2,       // the directory, including its guard, lacks data that it had acknowledged
-  kOtherHistory = 3,  // the leader lacks committed records of this directory; never stored
+  kCloned = 1,   // the quorum uses another process that runs on a copy of the directory
+  kPutBack = 2,  // the directory, including its guard, lacks data that it had acknowledged
 };
 
 // Returns a message that tells the operator what happened and what to do.
@@ -25,11 +24,6 @@ constexpr std::string_view Explain(Retirement why) {
       return "this data directory was rolled back to an earlier state: it lacks records or votes "
              "that the quorum depends on, so it never votes again. Move it aside, start this "
              "controller, and run `kvorumctl quorum replace-disk`";
-    case Retirement::kOtherHistory:
-      return "this data directory has committed records that the leader lacks, so one of the two "
-             "has run from an old copy. Its log is unchanged. If this is the right directory, stop "
-             "all controllers, give each its right directory, and then start them. Otherwise move "
-             "it aside, start this controller, and run `kvorumctl quorum replace-disk`";
   }
   return "this data directory never votes again";
 }

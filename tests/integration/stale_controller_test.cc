@@ -89,7 +89,7 @@ TEST_F(StaleControllerTest, ServesItsStateDuringAnOutageAndNothingAfterARecovery
   }));
   ASSERT_TRUE(Eventually([&] { return ReadNewStream().updates.empty(); }));
   EXPECT_THAT(ReadNewStream().status.error_message(), HasSubstr("generation"));
-  EXPECT_THAT(AskStaleNode({"history", "--local"}).output, HasSubstr("recovery or restore"));
+  EXPECT_THAT(AskStaleNode({"history", "--local"}).output, HasSubstr("after a recovery"));
   EXPECT_NE(AskStaleNode({"backup", "save", backup + "2", "--stale"}).exit_code, 0);
   const std::string both = cluster_.endpoint(kRecovered) + "," + cluster_.endpoint(kStale);
   EXPECT_THAT(RunCommand({Cluster::BinaryPath("kvorumctl"), "--endpoints", both, "status"}).output,

@@ -370,8 +370,8 @@ void TestNode::Collect() {
   leadership_.insert(leadership_.end(), effects.leadership.begin(), effects.leadership.end());
   traces_.insert(traces_.end(), effects.traces.begin(), effects.traces.end());
   retired_ = effects.retired.has_value() ? effects.retired : retired_;
-  KVORUM_CHECK(retired_ != Retirement::kOtherHistory || may_meet_other_history,
-               "the leader of node {} lacks committed records", id_);
+  KVORUM_CHECK(may_meet_other_history || !core_->has_heard_rival(TimePoint::min()),
+               "node {} has met another history", id_);
 }
 
 void TestNode::Sync(size_t count) {

@@ -222,6 +222,8 @@ static_assert(!kNames.back().empty(), "a mark without a name");
 std::string_view MarkName(Mark mark) { return kNames[static_cast<size_t>(mark)]; }
 
 Mark MarkOf(raft::RaftTraceKind kind) {
+  KVORUM_CHECK(kind != raft::RaftTraceKind::kOtherHistory,
+               "invariant 44 OneProcess: a voter reports another history, but there is only one");
   const auto index = static_cast<size_t>(kind);
   KVORUM_CHECK(index <= static_cast<size_t>(Mark::kRetired), "trace kind {} has no mark", index);
   return static_cast<Mark>(index);

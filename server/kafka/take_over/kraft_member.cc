@@ -81,6 +81,7 @@ Duration KraftController::Observe(Member& member) {
   }
   final_image_ = facts->final_image;
   UpdateUsage(facts);
+  member.SetMayBeUnused(unused_hash_.has_value() && usage_ != ClusterUsage::kUsed);
   Publish("", facts->is_ready && final_image_ == nullptr ? facts->raft.epoch.value() : 0);
   const std::vector<kafka::SwitchPeer> successors = CollectSuccessors(*facts);
   has_ended_ = final_image_ != nullptr || agreement_.HasEnded(successors) ||
