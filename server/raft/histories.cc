@@ -10,6 +10,8 @@ namespace {
 
 // Shorter than the interval of idle records, so that each of them stores the position.
 constexpr Duration kCommittedWriteInterval = std::chrono::milliseconds(250);
+// Longer than that interval, so that only a cluster without idle records has further writes.
+constexpr Duration kIdleWriteDelay = std::chrono::milliseconds(750);
 
 // The first release sends no `start`, so its processes cannot be told apart.
 bool IsRival(const RaftState& state, uint64_t start) {
@@ -76,6 +78,16 @@ void AttachCommittedPosition(RaftState& state, StorageWrite& write) {
     write.committed = state.stored_committed = position;
     state.next_committed_write = state.now.now + kCommittedWriteInterval;
   }
+}
+
+TimePoint CommittedPositionDeadline(const RaftState& state) {
+  if (!state.pending_writes.empty()) {
+    return kNever;
+  }
+  const std::optional<OffsetAndEpoch> position = CommittedPosition(state);
+  return position.has_value() && position != state.stored_committed
+             ? state.last_write + kIdleWriteDelay
+             : kNever;
 }
 
 bool ContradictsCommitted(const RaftState& state, OffsetAndEpoch theirs) {

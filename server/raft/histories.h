@@ -15,6 +15,9 @@ std::optional<OffsetAndEpoch> CommittedPosition(const RaftState& state);
 // Adds the committed position to `write` if the stored one is due for an update.
 void AttachCommittedPosition(RaftState& state, StorageWrite& write);
 
+// Returns when the committed position needs a write of its own, because no other has carried it.
+TimePoint CommittedPositionDeadline(const RaftState& state);
+
 // Returns true if `theirs`, which a peer has committed, cannot be in this voter's history.
 bool ContradictsCommitted(const RaftState& state, OffsetAndEpoch theirs);
 

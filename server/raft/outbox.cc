@@ -28,6 +28,7 @@ void Submit(RaftState& state, StorageWrite write) {
     state.submitted = current;
   }
   AttachCommittedPosition(state, write);
+  state.last_write = state.now.now;
   write.id = state.pending_writes.Add(state.log.end(), state.now.now);
   if (write.quorum_state.has_value()) {
     state.quorum_state_write = write.id;
@@ -195,6 +196,12 @@ void AnswerChange(RaftState& state, const VoterChange& change, ChangeError error
 
 void SaveQuorumState(RaftState& state) {
   if (CurrentQuorumState(state) != state.submitted) {
+    Submit(state, StorageWrite{});
+  }
+}
+
+void MaybeSaveCommittedPosition(RaftState& state) {
+  if (CommittedPositionDeadline(state) <= state.now.now) {
     Submit(state, StorageWrite{});
   }
 }

@@ -37,6 +37,8 @@ void Trace(RaftState& state, RaftTraceKind kind, TraceFields fields = {});
 
 // Writes epoch, vote and leader if they differ from what was written last.
 void SaveQuorumState(RaftState& state);
+// Writes the committed position if CommittedPositionDeadline has passed.
+void MaybeSaveCommittedPosition(RaftState& state);
 // Appends to the log and, in the same write, saves the quorum state if it changed.
 void AppendToLog(RaftState& state, std::vector<RecordBatch> batches);
 // REQUIRES: a batch ends at `end`, which is not below the high watermark.

@@ -9,9 +9,11 @@
 #include "server/raft/dispatch.h"
 #include "server/raft/election.h"
 #include "server/raft/fetching.h"
+#include "server/raft/histories.h"
 #include "server/raft/invariants.h"
 #include "server/raft/leadership.h"
 #include "server/raft/membership.h"
+#include "server/raft/outbox.h"
 #include "server/raft/raft_state.h"
 #include "server/raft/reads.h"
 #include "server/raft/snapshots.h"
@@ -84,6 +86,7 @@ void Poll(RaftState& state) {
     }
     const Role role = RoleOf(state);
     PollOnce(state);
+    MaybeSaveCommittedPosition(state);
     if (RoleOf(state) == role) {
       return;
     }
@@ -205,7 +208,7 @@ TimePoint RaftCore::NextDeadline() const {
                             [&](const Leader&) { return LeaderDeadline(state); },
                             [&](const Resigned&) { return ResignedDeadline(state); }},
                  state.role);
-  return std::min({role, shutdown, transfer});
+  return std::min({role, shutdown, transfer, CommittedPositionDeadline(state)});
 }
 
 RaftDescription RaftCore::Describe() const {

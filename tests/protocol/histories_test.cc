@@ -83,6 +83,14 @@ TEST_F(OtherHistoryTest, ALeaderThatReportsAnotherHistoryIsIgnored) {
   ExpectIgnoredLeader();
 }
 
+TEST_F(OtherHistoryTest, ThePositionIsStoredWithoutAFurtherRecord) {
+  node_.Step(TimerFired{});
+  node_.AnswerFetch({}, 4);
+  EXPECT_EQ(node_.disk().committed, kCommitted);
+  node_.RunFor(std::chrono::seconds(1));
+  EXPECT_EQ(node_.disk().committed, (OffsetAndEpoch{Offset(4), Epoch(1)}));
+}
+
 TEST_F(OtherHistoryTest, AQuarantineResetsThePosition) {
   TestDisk disk = node_.disk();
   disk.is_quarantined = true;

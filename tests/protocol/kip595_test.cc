@@ -776,6 +776,7 @@ TEST(Kip595Test, ArrivalOfAFetchIsContactButItsWaitingIsNot) {
 TEST(Kip595Test, OneVoterNeverFailsItsCheckQuorum) {
   TestNode node(1, VotersUpTo(1));
   node.FireTimer();
+  node.RunFor(std::chrono::seconds(1));  // it stores the committed position
   EXPECT_EQ(node.core().NextDeadline(), kNever);
 }
 
