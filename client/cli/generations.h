@@ -7,8 +7,8 @@
 
 namespace kvorum::client::cli {
 
-// The result of comparing the controllers' generations. Epochs say nothing about which of two is
-// the right one, so commands leave that choice to the operator.
+// The result of comparing the controllers' histories, which can also differ within a generation.
+// Epochs do not show which is the right one, so commands leave that choice to the operator.
 struct Generations {
   enum Kind {
     kOne,

@@ -158,7 +158,7 @@ ExitCode ReportSaved(const CommandContext& context, const SaveArgs& args, bool i
   return ExitCode::kOk;
 }
 
-// Returns false if the backup could come from the wrong one of two generations. Only the given
+// Returns false if the backup could come from the wrong one of two histories. Only the given
 // endpoints are asked, so that an operator can save each side.
 bool HasOneSource(const CommandContext& context, const v1::BackupHead& head) {
   const std::vector<std::string> endpoints = context.endpoints->configured();

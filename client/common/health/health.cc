@@ -31,6 +31,16 @@ void AssessWithoutLeader(const v1::DescribeQuorumResponse& view, const Contacts&
                "Try again in a few seconds, or from a host that can reach it.", report);
     return;
   }
+  if (view.has_yielded_to()) {
+    SetState(kUnavailable, "The only voter has stopped leading. Writes fail.",
+             *report.mutable_quorum());
+    AddProblem(Kind::kOtherGeneration, Severity::kCritical,
+               fmt::format("Node {} leads another history of this cluster, and counts node {} "
+                           "among its voters.",
+                           view.yielded_to(), view.header().node_id()),
+               kCompareHistories, report);
+    return;
+  }
   int able = 0;
   for (const v1::ReplicaStatus& voter : view.voters()) {
     const int32_t id = voter.node_id();

@@ -129,6 +129,13 @@ void AddDownVoter(const v1::ReplicaStatus& voter, const Contact& contact, Severi
              report);
 }
 
+// Returns true if the process that answers for `voter` has other committed records than the leader.
+bool HasOtherHistory(const v1::DescribeQuorumResponse& leader, const v1::ReplicaStatus& voter) {
+  return std::ranges::any_of(leader.rivals(), [&voter](const v1::Rival& rival) {
+    return rival.node_id() == voter.node_id() && rival.last_heard_age_ms() < kBehindAfterMs;
+  });
+}
+
 // Adds the problems of a voter that is in contact with the leader. It can have several.
 void AddConnectedVoter(const v1::DescribeQuorumResponse& leader, const v1::ReplicaStatus& voter,
                        bool is_behind, Severity severity, v1::HealthReport& report) {
@@ -261,6 +268,12 @@ void AssessVoters(const v1::DescribeQuorumResponse& leader, const Contacts& cont
     const Contact contact = ContactOf(contacts, voter.node_id());
     if (condition == VoterCondition::kBadDirectory) {
       AddBadDirectory(voter, severity, report);
+    } else if (condition == VoterCondition::kDown && HasOtherHistory(leader, voter)) {
+      AddProblem(Kind::kOtherGeneration, severity,
+                 fmt::format("Node {} has committed other records than the leader, so one of the "
+                             "two runs on an old copy.",
+                             voter.node_id()),
+                 kCompareHistories, report);
     } else if (condition == VoterCondition::kDown) {
       AddDownVoter(voter, contact, severity, report);
     } else {

@@ -47,6 +47,9 @@ void AssessVoters(const v1::DescribeQuorumResponse& leader, const Contacts& cont
 
 inline int MajorityOf(const v1::DescribeQuorumResponse& view) { return view.voters_size() / 2 + 1; }
 
+inline constexpr char kCompareHistories[] =
+    "Run `kvorumctl status` with all controllers in --endpoints, to compare their histories.";
+
 std::string EmptyVoterText(int32_t node_id);
 void AddQuarantinedVoter(int32_t node_id, Severity severity, v1::HealthReport& report);
 
