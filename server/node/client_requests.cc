@@ -178,10 +178,8 @@ v1::DescribeQuorumResponse ClientRequests::DescribeOwnQuorum(Now now) const {
   v1::DescribeQuorumResponse quorum = DescribeQuorum(ports_.core.Describe(), ports_.peers, now.now);
   quorum.set_active_controller(ports_.controller.is_active());
   quorum.set_process_id(ports_.config.start);
-  for (v1::ReplicaStatus& voter : *quorum.mutable_voters()) {
-    voter.set_unlisted(
-        ports_.promotions.IsUnlisted(NodeId(voter.node_id()), ports_.applier.image()->kafka()));
-  }
+  ports_.promotions.DescribeLists(ports_.core, ports_.peers, ports_.applier.image()->kafka(),
+                                  quorum);
   return quorum;
 }
 

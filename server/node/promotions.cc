@@ -2,8 +2,10 @@
 
 #include <algorithm>
 #include <chrono>
+#include <vector>
 
 #include "absl/strings/match.h"
+#include "server/metadata/kafka/voter_lists.h"
 #include "server/node/describe_quorum.h"
 
 namespace kvorum {
@@ -21,12 +23,6 @@ constexpr Duration kSuccessorWait = std::chrono::minutes(1);
 bool FollowsVoterList(const KafkaImage& kafka) {
   return kafka.is_enabled() &&
          (kafka.cluster->kraft_voters().empty() || HasStaticQuorum(*kafka.cluster));
-}
-
-bool IsLostVoter(TimePoint now, const raft::ReplicaDescription& voter, const KnownPeers& peers) {
-  const auto failure = peers.address_failures().find(voter.key.node_id);
-  return failure != peers.address_failures().end() &&
-         failure->second.since < now - kLostVoterWait && voter.last_heard < now - kLostVoterWait;
 }
 
 v1::RemoveVoterRequest RemovalOf(const ReplicaKey& voter) {
@@ -65,10 +61,40 @@ void Promotions::OnCaughtUp(const raft::VoterSet& voters, const KafkaImage& kafk
                              (!config_.auto_join || HasStaticQuorum(*kafka.cluster));
   const bool is_listed =
       FollowsVoterList(kafka) && config_.static_voters.contains(raft_.self.node_id);
-  asks_to_vote_ = !has_voted_ && (!profile_->only_if_listed || is_listed);
+  // A voter that the files have removed loses its entry, and may return when they are rolled back.
+  const bool was_unlisted = HasStaticQuorum(*kafka.cluster) && entry == nullptr && is_vacant;
+  asks_to_vote_ = (!has_voted_ || was_unlisted) && (!profile_->only_if_listed || is_listed);
 }
 
-bool Promotions::IsEntitled(const raft::FetchRequest& fetch, const KafkaImage& kafka) const {
+VoterSituation Promotions::Assess(TimePoint now, const raft::RaftDescription& quorum,
+                                  const KnownPeers& peers, const KafkaImage& kafka) const {
+  VoterSituation situation{.leader = raft_.self.node_id};
+  std::vector<VoterListReport> reports;
+  for (const raft::ReplicaDescription& replica : quorum.replicas) {
+    const NodeId id = replica.key.node_id;
+    const bool is_self = replica.key == raft_.self;
+    if (const auto profile = peers.ProfileOf(replica.key);
+        profile.has_value() && (is_self || replica.last_caught_up >= now - raft_.fetch_timeout)) {
+      reports.push_back({id, profile->static_voters_hash, replica.is_voter});
+    }
+    if (!replica.is_voter) {
+      continue;
+    }
+    situation.voters.insert(id);
+    if (is_self || replica.last_heard >= now - raft_.fetch_timeout) {
+      situation.reachable.insert(id);
+    } else if (replica.last_heard.value_or(quorum.leading_since) < now - 2 * raft_.fetch_timeout) {
+      situation.lost.insert(id);
+    }
+  }
+  if (FollowsVoterList(kafka)) {
+    situation.list = FindAgreedList(reports);
+  }
+  return situation;
+}
+
+bool Promotions::IsEntitled(const raft::FetchRequest& fetch, const VoterSituation& situation,
+                            const KafkaImage& kafka) const {
   const std::optional<raft::PeerAddress>& address = fetch.header.sender_address;
   if (!fetch.asks_to_vote || !address.has_value() ||
       profile_.has_value() != fetch.kafka_profile.has_value()) {
@@ -79,6 +105,7 @@ bool Promotions::IsEntitled(const raft::FetchRequest& fetch, const KafkaImage& k
   }
   const auto listed = config_.static_voters.find(fetch.header.sender.node_id);
   return !fetch.kafka_profile->only_if_listed ||
+         (situation.list.has_value() && situation.list->contains(fetch.header.sender.node_id)) ||
          (FollowsVoterList(kafka) && listed != config_.static_voters.end() &&
           listed->second.port == address->port &&
           absl::EqualsIgnoreCase(listed->second.host, address->host));
@@ -91,7 +118,8 @@ bool Promotions::IsReplaced(TimePoint now, const raft::ReplicaDescription& voter
       failure->second.other_directory_id == newcomer.directory_id.ToString()) {
     return voter.last_heard < now - 2 * raft_.fetch_max_wait;
   }
-  return IsLostVoter(now, voter, peers);
+  return failure != peers.address_failures().end() &&
+         failure->second.since < now - kLostVoterWait && voter.last_heard < now - kLostVoterWait;
 }
 
 std::optional<QuorumCommand> Promotions::NextStep(TimePoint now, const raft::FetchRequest& fetch,
@@ -99,7 +127,7 @@ std::optional<QuorumCommand> Promotions::NextStep(TimePoint now, const raft::Fet
                                                   const KnownPeers& peers,
                                                   const KafkaImage& kafka) {
   const ReplicaKey& key = fetch.header.sender;
-  if (!IsEntitled(fetch, kafka) || core.voters().Contains(key) || now < next_step_ ||
+  if (core.voters().Contains(key) || now < next_step_ ||
       (key != current_ && now < turn_end_ && !core.voters().Contains(current_))) {
     return std::nullopt;
   }
@@ -113,8 +141,11 @@ std::optional<QuorumCommand> Promotions::NextStep(TimePoint now, const raft::Fet
       predecessor = &replica;
     }
   }
-  if (!is_caught_up || quorum.is_changing_voters ||
-      (predecessor != nullptr && !IsReplaced(now, *predecessor, key, peers))) {
+  const VoterSituation situation = Assess(now, quorum, peers, kafka);
+  const bool needs_no_list = !fetch.kafka_profile.value_or(KafkaProfile()).only_if_listed;
+  if (!is_caught_up || quorum.is_changing_voters || !IsEntitled(fetch, situation, kafka) ||
+      !(predecessor != nullptr ? IsReplaced(now, *predecessor, key, peers)
+                               : MayPromote(situation, key.node_id, needs_no_list))) {
     return std::nullopt;
   }
   if (std::exchange(current_, key) != key) {
@@ -144,40 +175,37 @@ raft::VoterSet Promotions::WithSuccessor(const raft::VoterSet& voters) const {
              : voters;
 }
 
-bool Promotions::IsUnlisted(NodeId voter, const KafkaImage& kafka) const {
-  return FollowsVoterList(kafka) && !config_.static_voters.empty() &&
-         !config_.static_voters.contains(voter);
+void Promotions::DescribeLists(const raft::RaftCore& core, const KnownPeers& peers,
+                               const KafkaImage& kafka, v1::DescribeQuorumResponse& quorum) const {
+  if (!FollowsVoterList(kafka) || config_.static_voters.empty()) {
+    return;
+  }
+  uint64_t hash = 0;
+  for (const auto& [id, voter] : core.voters().voters()) {
+    hash += StaticVoterHash(id.value());
+  }
+  for (v1::ReplicaStatus& voter : *quorum.mutable_voters()) {
+    const NodeId id(voter.node_id());
+    const std::optional<KafkaProfile> profile = peers.ProfileOf(core.voters().Find(id)->key);
+    voter.set_unlisted(!config_.static_voters.contains(id));
+    voter.set_lists_other_voters(core.is_leader() && profile.has_value() &&
+                                 profile->static_voters_hash != hash);
+  }
 }
 
 std::optional<QuorumCommand> Promotions::NextRemoval(TimePoint now, const raft::RaftCore& core,
                                                      const KnownPeers& peers,
                                                      const KafkaImage& kafka) {
-  if (!profile_.has_value() || !FollowsVoterList(kafka) || peers.address_failures().empty() ||
-      now < next_step_) {
+  if (!profile_.has_value() || !FollowsVoterList(kafka) || now < next_removal_) {
     return std::nullopt;
   }
+  next_removal_ = now + kPromotionStepInterval;
   const raft::RaftDescription quorum = core.Describe();
-  std::optional<ReplicaKey> retired;
-  size_t agreeing = 0;
-  for (const raft::ReplicaDescription& replica : quorum.replicas) {
-    const NodeId id = replica.key.node_id;
-    if (replica.is_voter && IsUnlisted(id, kafka)) {
-      // A voter that no file has ever named was added on purpose.
-      const bool was_listed = FindKafkaVoter(kafka.cluster->kraft_voters(), id.value()) != nullptr;
-      retired = was_listed && IsLostVoter(now, replica, peers) ? replica.key : retired;
-    } else if (const auto theirs = peers.ProfileOf(replica.key);
-               replica.is_voter && theirs.has_value() &&
-               theirs->static_voters_hash == profile_->static_voters_hash &&
-               (replica.key == raft_.self || replica.last_caught_up >= now - raft_.fetch_timeout)) {
-      ++agreeing;
-    }
-  }
-  if (!retired.has_value() || agreeing < config_.static_voters.size() ||
-      quorum.is_changing_voters) {
+  const std::optional<NodeId> retired = VoterToRemove(Assess(now, quorum, peers, kafka));
+  if (!retired.has_value() || quorum.is_changing_voters) {
     return std::nullopt;
   }
-  next_step_ = now + kPromotionStepInterval;
-  return RemovalOf(*retired);
+  return RemovalOf(quorum.voters.Find(*retired)->key);
 }
 
 }  // namespace kvorum

@@ -3,10 +3,12 @@
 #include <map>
 #include <optional>
 
+#include "kvorum/v1/quorum.pb.h"
 #include "server/base/kafka_profile.h"
 #include "server/metadata/metadata_image.h"
 #include "server/node/known_peers.h"
 #include "server/node/quorum_changes.h"
+#include "server/node/voter_policy.h"
 #include "server/raft/raft_core.h"
 
 namespace kvorum {
@@ -39,11 +41,13 @@ class Promotions {
   std::optional<QuorumCommand> NextStep(TimePoint now, const raft::FetchRequest& fetch,
                                         const raft::RaftCore& core, const KnownPeers& peers,
                                         const KafkaImage& kafka);
-  // Returns the removal of a lost voter that the files no longer name, if it is due.
+  // Returns the removal of a voter that the files no longer name, if it is due.
   std::optional<QuorumCommand> NextRemoval(TimePoint now, const raft::RaftCore& core,
                                            const KnownPeers& peers, const KafkaImage& kafka);
-  // Returns true if the quorum is static, and this node's file omits `voter`.
-  bool IsUnlisted(NodeId voter, const KafkaImage& kafka) const;
+  // Marks the voters of a static quorum that this node's file omits, and on the leader those whose
+  // own files differ from the voters.
+  void DescribeLists(const raft::RaftCore& core, const KnownPeers& peers, const KafkaImage& kafka,
+                     v1::DescribeQuorumResponse& quorum) const;
 
   // Adds the newcomer whose predecessor this leader has just removed, so that a hand-back between
   // the two steps does not lose a voter.
@@ -57,7 +61,10 @@ class Promotions {
     TimePoint deadline;
   };
 
-  bool IsEntitled(const raft::FetchRequest& fetch, const KafkaImage& kafka) const;
+  VoterSituation Assess(TimePoint now, const raft::RaftDescription& quorum, const KnownPeers& peers,
+                        const KafkaImage& kafka) const;
+  bool IsEntitled(const raft::FetchRequest& fetch, const VoterSituation& situation,
+                  const KafkaImage& kafka) const;
   bool IsReplaced(TimePoint now, const raft::ReplicaDescription& voter, const ReplicaKey& newcomer,
                   const KnownPeers& peers) const;
 
@@ -72,6 +79,7 @@ class Promotions {
   ReplicaKey current_;  // the newcomer whose turn it is
   TimePoint turn_end_{};
   TimePoint next_step_{};
+  TimePoint next_removal_{};
 };
 
 }  // namespace kvorum

@@ -239,6 +239,7 @@ RaftDescription RaftCore::Describe() const {
   description.is_changing_voters = state.voters.newest_offset() >= committed;
   if (const auto* leader = std::get_if<Leader>(&state.role)) {
     description.epoch_start_offset = leader->epoch_start_offset;
+    description.leading_since = leader->since;
     description.is_changing_voters = IsChangingVoters(state);
     description.failures_tolerated = static_cast<int32_t>(CountHeard(state, Voters(state))) -
                                      static_cast<int32_t>(Voters(state).majority());

@@ -96,6 +96,7 @@ struct RaftDescription {
   Offset recovered_end_offset;  // the log end when this process started
   std::optional<SnapshotId> latest_snapshot;
   Offset epoch_start_offset;            // leader only
+  TimePoint leading_since;              // leader only
   VoterSet voters;                      // the newest, which counts
   std::optional<Offset> voters_offset;  // where it was appended; nullopt: at formatting
   VoterSet committed_voters;            // by what is known here to be committed

@@ -173,9 +173,8 @@ void AddVoterWarnings(const v1::ReplicaStatus& voter, VoterCondition condition,
         Kind::kVoterUnlisted, Severity::kWarning,
         fmt::format("Node {} is a voter, but the leader's controller.quorum.voters omits it.",
                     voter.node_id()),
-        fmt::format("If it is retired, run `kvorumctl quorum remove-voter {}`. Otherwise add it to "
-                    "every file.",
-                    voter.node_id()),
+        "If it is retired, stop it once the other files omit it too. Otherwise add it to every "
+        "file.",
         report);
   }
   if (voter.disk() == v1::DISK_STATE_CLONED) {
@@ -193,6 +192,17 @@ void AddVoterWarnings(const v1::ReplicaStatus& voter, VoterCondition condition,
                            AddressSetting(voter, "client-advertised")),
                report);
   }
+}
+
+// Returns the voters whose controller.quorum.voters differs from the voters.
+std::vector<int32_t> FindDifferingLists(const v1::DescribeQuorumResponse& leader) {
+  std::vector<int32_t> ids;
+  for (const v1::ReplicaStatus& voter : leader.voters()) {
+    if (voter.lists_other_voters()) {
+      ids.push_back(voter.node_id());
+    }
+  }
+  return ids;
 }
 
 void SetQuorumState(const v1::DescribeQuorumResponse& leader, const Conditions& conditions,
@@ -220,7 +230,9 @@ void SetQuorumState(const v1::DescribeQuorumResponse& leader, const Conditions& 
     summary +=
         healthy == total ? " Any failure stops writes." : " One more failure can stop writes.";
   }
-  SetState(healthy == total ? kHealthy : kDegraded, summary, quorum);
+  const bool is_changing = !FindDifferingLists(leader).empty();
+  summary += is_changing ? " A change of the voters is unfinished." : "";
+  SetState(healthy == total && !is_changing ? kHealthy : kDegraded, summary, quorum);
 }
 
 }  // namespace
@@ -280,6 +292,14 @@ void AssessVoters(const v1::DescribeQuorumResponse& leader, const Contacts& cont
       AddConnectedVoter(leader, voter, condition == VoterCondition::kBehind, severity, report);
     }
     AddVoterWarnings(voter, condition, contact, report);
+  }
+  if (const std::vector<int32_t> ids = FindDifferingLists(leader); !ids.empty()) {
+    AddProblem(Kind::kVoterListDiffers, Severity::kWarning,
+               fmt::format("The voters differ from controller.quorum.voters on node{} {}.",
+                           ids.size() == 1 ? "" : "s", ListText(ids)),
+               "Finish or revert the change: give all controllers the same list, run those that it "
+               "names, and stop the others.",
+               report);
   }
 }
 

@@ -5,19 +5,20 @@
 #include <algorithm>
 
 #include "server/base/errors.h"
+#include "server/metadata/kafka/voter_lists.h"
 #include "server/metadata/record_visit.h"
 
 namespace kvorum {
 namespace {
 
-bool AreListedInAllFiles(const std::vector<VoterLevels>& voters) {
-  uint64_t hash = 0;
+bool ContainAgreedList(const std::vector<VoterLevels>& voters) {
+  std::vector<VoterListReport> reports;
   for (const VoterLevels& voter : voters) {
-    hash += StaticVoterHash(voter.node_id.value());
+    if (voter.profile.has_value()) {
+      reports.push_back({voter.node_id, voter.profile->static_voters_hash, /*is_voter=*/true});
+    }
   }
-  return std::ranges::all_of(voters, [hash](const VoterLevels& voter) {
-    return voter.profile.has_value() && voter.profile->static_voters_hash == hash;
-  });
+  return FindAgreedList(reports).has_value();
 }
 
 }  // namespace
@@ -47,8 +48,9 @@ std::vector<v1::MetadataRecord> UpdateKraftVoters(const MetadataImage& image, ui
       image.features().metadata_level() < kKafkaEpochLevel) {
     return {};
   }
-  // The entries of a static quorum are the last list on which all files agreed (raft rule M9).
-  if (HasStaticQuorum(*kafka.cluster) && !AreListedInAllFiles(voters)) {
+  // A static quorum keeps the entry of a voter that an operator has removed against the files. That
+  // controller thereby knows that it must stay out (raft rule M9).
+  if (HasStaticQuorum(*kafka.cluster) && !ContainAgreedList(voters)) {
     return {};
   }
   // After a restore, the controllers' files decide the kind of quorum.
