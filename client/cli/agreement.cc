@@ -56,14 +56,15 @@ Result<v1::DescribeNodeResponse> DescribeMember(const CommandContext& context,
 std::optional<CallError> AwaitAgreement(const CommandContext& context,
                                         const std::vector<std::string>& endpoints,
                                         const AskEndpoint& ask) {
-  const auto deadline = std::chrono::steady_clock::now() + context.timeout / 2;
+  const auto deadline = std::chrono::steady_clock::now() + context.timeout;
   while (true) {
     std::optional<CallError> error = AskAll(endpoints, ask);
     const auto next = std::chrono::steady_clock::now() + kAgreementPause;
     if (!error.has_value()) {
       return std::nullopt;
     }
-    if (error->reason != v1::VOTER_UNREACHABLE) {
+    const bool is_slow = !error->from_server() && IsUnanswered(*error) && next < deadline;
+    if (error->reason != v1::VOTER_UNREACHABLE && !is_slow) {
       error->message += "; nothing was changed";
       return error;
     }

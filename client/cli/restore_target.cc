@@ -135,9 +135,8 @@ Result<RestoreTarget> FindRestoreTarget(const CommandContext& context,
   // Releases that lack this RPC cannot restore backups either.
   const std::optional<CallError> error =
       AwaitAgreement(context, target.endpoints, [&](const std::string& endpoint) {
-        const auto answer = RetryBriefly(context, [&] {
-          return AskNode(context, endpoint, &Stub::CheckInitialize, cluster, context.timeout);
-        });
+        const auto answer =
+            AskNode(context, endpoint, &Stub::CheckInitialize, cluster, context.timeout);
         return answer.ok() ? std::nullopt : std::optional(answer.error());
       });
   if (error.has_value()) {
