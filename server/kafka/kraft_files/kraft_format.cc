@@ -207,18 +207,25 @@ absl::StatusOr<KraftBootstrap> EncodeKraftBootstrap(const KraftFormat& format) {
   header.Add(SnapshotHeaderRecord{.last_log_timestamp_ms = format.now_ms});
   KraftBootstrap bootstrap{
       .release = std::string(kKafkaReleases[release]),
-      .checkpoint = FinishCheckpoint(header, std::move(records), format.now_ms),
+      .checkpoint = FinishCheckpoint(std::move(header), std::move(records), format.now_ms),
       .voters_snapshot = {}};
   if (!format.voters.empty()) {
-    v1::MetadataRecord quorum;
-    quorum.mutable_kafka_quorum()->set_listener_name(format.listener_name);
-    quorum.mutable_kafka_quorum()->mutable_voters()->Add(format.voters.begin(),
-                                                         format.voters.end());
-    header.Add(KraftVersionRecord{.kraft_version = 1});
-    AddKafkaRecord(quorum, header);
-    bootstrap.voters_snapshot = FinishCheckpoint(std::move(header), {}, format.now_ms);
+    bootstrap.voters_snapshot =
+        EncodeVotersSnapshot(format.voters, format.listener_name, format.now_ms);
   }
   return bootstrap;
+}
+
+std::string EncodeVotersSnapshot(const std::vector<v1::KafkaVoter>& voters,
+                                 const std::string& listener_name, int64_t now_ms) {
+  v1::MetadataRecord quorum;
+  quorum.mutable_kafka_quorum()->set_listener_name(listener_name);
+  quorum.mutable_kafka_quorum()->mutable_voters()->Add(voters.begin(), voters.end());
+  BatchBuilder header;
+  header.Add(SnapshotHeaderRecord{.last_log_timestamp_ms = now_ms});
+  header.Add(KraftVersionRecord{.kraft_version = 1});
+  AddKafkaRecord(quorum, header);
+  return FinishCheckpoint(std::move(header), {}, now_ms);
 }
 
 std::string EncodeKraftMetaProperties(const std::string& cluster_id, int32_t node_id,

@@ -31,6 +31,10 @@ struct KraftBootstrap {
 // Returns INVALID_REQUEST with the name of the wrong flag. No error contains a password.
 absl::StatusOr<KraftBootstrap> EncodeKraftBootstrap(const KraftFormat& format);
 
+// Returns the snapshot at offset 0, from which a controller of a dynamic quorum knows its voters.
+std::string EncodeVotersSnapshot(const std::vector<v1::KafkaVoter>& voters,
+                                 const std::string& listener_name, int64_t now_ms);
+
 // REQUIRES: `cluster_id` has no backslash or white space.
 std::string EncodeKraftMetaProperties(const std::string& cluster_id, int32_t node_id,
                                       const Uuid& directory_id);
