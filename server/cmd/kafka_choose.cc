@@ -66,6 +66,9 @@ absl::StatusOr<Choice> ChooseAfterKvorum(const KafkaChooseFlags& flags) {
   StoppedController stopped;
   KVORUM_RETURN_IF_ERROR(stopped.Open(flags));
   const absl::Status released = stopped.controller->Release();
+  if (absl::IsInvalidArgument(released)) {
+    return released;
+  }
   LogInfo("move", "{}",
           released.ok() ? "released the directory, because KRaft leads this cluster"
                         : "running Kvorum until a hand-back, because " + MessageOf(released));

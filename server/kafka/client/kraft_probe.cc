@@ -40,6 +40,23 @@ absl::Status OpenToKraft(BrokerConnection& connection, const HostPort& address,
                                       : absl::UnavailableError("it does not run KRaft");
 }
 
+std::vector<v1::KafkaVoter> VotersIn(const DescribeQuorumResponse& quorum) {
+  std::vector<v1::KafkaVoter> voters;
+  for (const DescribeQuorumResponse::Replica& replica : quorum.topics[0].partitions[0].voters) {
+    v1::KafkaVoter& voter = voters.emplace_back();
+    voter.set_node_id(replica.id);
+    voter.set_directory_id(replica.directory_id.is_zero() ? "" : replica.directory_id.ToBytes());
+    // Kvorum supports only one controller listener.
+    const auto node =
+        std::ranges::find(quorum.nodes, replica.id, &DescribeQuorumResponse::Node::id);
+    if (node != quorum.nodes.end() && !node->listeners.empty()) {
+      voter.set_host(node->listeners.front().host);
+      voter.set_port(node->listeners.front().port);
+    }
+  }
+  return voters;
+}
+
 absl::StatusOr<KraftLeader> AskKraftLeader(const HostPort& address, const std::string& cluster_id,
                                            const tls::Credentials& own,
                                            const std::atomic<bool>& is_stopped) {
@@ -66,7 +83,7 @@ absl::StatusOr<KraftLeader> AskKraftLeader(const HostPort& address, const std::s
   if (log.error_code != 0 || log.high_watermark <= 0) {
     return absl::UnavailableError("it is not the active controller");
   }
-  return KraftLeader{log.leader_id, log.leader_epoch, log.high_watermark};
+  return KraftLeader{log.leader_id, log.leader_epoch, log.high_watermark, VotersIn(quorum)};
 }
 
 }  // namespace

@@ -7,6 +7,7 @@
 
 #include "absl/status/statusor.h"
 #include "client/common/tls/stores.h"
+#include "kvorum/v1/record.pb.h"
 #include "server/config/host_port.h"
 
 // Questions to a KRaft controller, with the credentials of a controller that was started from
@@ -23,6 +24,8 @@ struct KraftLeader {
   int32_t node_id = 0;
   int32_t epoch = 0;
   int64_t high_watermark = 0;  // includes a record of `epoch`
+  // In a static quorum, they have no directory ids.
+  std::vector<v1::KafkaVoter> voters = {};
 };
 
 // Returns the KRaft controller at one of `addresses` that leads the cluster `cluster_id` and has

@@ -472,8 +472,14 @@ absl::Status SwitchAgreement::CheckRelease(SwitchPosition proof) const {
   return absl::OkStatus();
 }
 
-absl::Status SwitchAgreement::Release(SwitchPosition proof) {
+absl::Status SwitchAgreement::Release(SwitchPosition proof, const std::string& first_snapshot) {
   KVORUM_RETURN_IF_ERROR(CheckRelease(proof));
+  // Kvorum may have changed the voters since this log ended, and with the old ones KRaft could
+  // elect it. No record is lost, because a majority without this directory has committed `proof`.
+  if (state().has_decided() ||
+      KraftEndOf(self_) < SwitchPosition::Of(state().hand_back().position())) {
+    KVORUM_RETURN_IF_ERROR(effects_.ResetKraftLog(first_snapshot));
+  }
   return Enable({});
 }
 

@@ -51,6 +51,8 @@ class SwitchEffects {
   // Puts the stored file of `snapshot` into KRaft's log directory.
   virtual absl::Status GiveToKraft(const v1::HandBackSnapshot& snapshot) = 0;
   virtual absl::Status SetDataAside() = 0;
+  // Replaces KRaft's log with `first_snapshot`, which may be empty. It alone is not atomic.
+  virtual absl::Status ResetKraftLog(const std::string& first_snapshot) = 0;
 };
 
 // One controller's part in a take-over and a hand-back. README.md has the rules. Controllers only
@@ -107,9 +109,10 @@ class SwitchAgreement {
 
   // Fails unless a KRaft quorum that has committed `proof` is beyond the marker.
   absl::Status CheckRelease(SwitchPosition proof) const;
-  // Enables the directory for KRaft. REQUIRES: KRaft has committed `proof`, and the epoch in
-  // quorum-state is at least that of `proof`.
-  absl::Status Release(SwitchPosition proof);
+  // Enables the directory for KRaft. A member's KRaft log is replaced with `first_snapshot`.
+  // REQUIRES: KRaft has committed `proof`, and the epoch in quorum-state is at least that of
+  // `proof`.
+  absl::Status Release(SwitchPosition proof, const std::string& first_snapshot);
 
  private:
   using Peers = std::vector<SwitchPeer>;

@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <chrono>
 #include <future>
+#include <set>
 #include <utility>
 
 #include "server/base/errors.h"
@@ -13,6 +14,7 @@
 #include "server/base/status_macros.h"
 #include "server/bootstrap/self_description.h"
 #include "server/kafka/client/kraft_probe.h"
+#include "server/kafka/kraft_files/kraft_format.h"
 #include "server/offline/format.h"
 #include "server/raft/raft_state.h"
 #include "server/runtime/clock.h"
@@ -26,6 +28,30 @@ constexpr Duration kSwitchLookupLimit = std::chrono::seconds(2);
 constexpr Duration kSwitchLogInterval = std::chrono::seconds(2);
 // A member that has not heard from its node for this long no longer vouches for a leader.
 constexpr Duration kLeaderEpochLifetime = std::chrono::seconds(1);
+
+std::set<int32_t> NodeIdsOf(const std::vector<v1::KafkaVoter>& voters) {
+  std::set<int32_t> ids;
+  for (const v1::KafkaVoter& voter : voters) {
+    ids.insert(voter.node_id());
+  }
+  return ids;
+}
+
+// Returns the snapshot with which KRaft starts from `file` with the voters of its leader. It is
+// empty for a static quorum, whose file must list them.
+absl::StatusOr<std::string> AdoptVoters(const kafka::ControllerFile& file,
+                                        const std::vector<v1::KafkaVoter>& voters) {
+  if (!voters.empty() && !voters.front().directory_id().empty()) {
+    return kafka::EncodeVotersSnapshot(voters, file.listeners.front().name, ReadClock().wall_ms);
+  }
+  if (NodeIdsOf(voters) != NodeIdsOf(file.static_voters)) {
+    return InvalidRequest(fmt::format(
+        "KRaft's leader has the voters {}, but controller.quorum.voters in {} has {}, so this "
+        "controller could form another quorum. Copy that property from the leader's file",
+        NodeIdsOf(voters), file.path, NodeIdsOf(file.static_voters)));
+  }
+  return std::string();
+}
 
 }  // namespace
 
@@ -249,8 +275,9 @@ absl::Status KraftController::Release() {
   }
   const kafka::SwitchPosition proof{leader->epoch, leader->high_watermark};
   KVORUM_RETURN_IF_ERROR(agreement_.CheckRelease(proof));
+  KVORUM_ASSIGN_OR_RETURN(const std::string first_snapshot, AdoptVoters(file_, leader->voters));
   KVORUM_RETURN_IF_ERROR(storage_.directory().RaiseKraftEpoch(leader->epoch, leader->node_id));
-  return agreement_.Release(proof);
+  return agreement_.Release(proof, first_snapshot);
 }
 
 void KraftController::ExitWhenKraftLeads() {

@@ -35,7 +35,8 @@ class KraftController final : public FirstStateSource {
   // These ask the other controllers, and block for a few seconds if one is unreachable.
   bool HasMemberPeer() const;
   absl::StatusOr<kafka::KraftLeader> FindKraftLeader() const;
-  // Enables the directory for KRaft, if a KRaft leader proves that this is safe.
+  // Enables the directory for KRaft, if a KRaft leader proves that this is safe. Returns
+  // InvalidArgument if only the controller's file prevents that.
   absl::Status Release();
   // Makes Step fail once Release would succeed, so that a launcher can start KRaft.
   void ExitWhenKraftLeads();

@@ -7,11 +7,15 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <filesystem>
+#include <functional>
 #include <set>
 #include <system_error>
+#include <tuple>
 #include <utility>
+#include <vector>
 
 #include "absl/strings/escaping.h"
 #include "client/common/text/value_parser.h"
@@ -56,6 +60,36 @@ absl::StatusOr<google::protobuf::Struct> ReadQuorumState(const std::string& path
 int32_t NumberIn(google::protobuf::Struct& json, const std::string& key) {
   const double number = (*json.mutable_fields())[key].number_value();
   return number > 0 && number <= INT32_MAX ? static_cast<int32_t>(number) : 0;
+}
+
+// Returns the first free name of the form <path>.old.<number>.
+std::string FreeNameAside(const std::string& path) {
+  std::string target;
+  for (int number = 1; target.empty() || ::access(target.c_str(), F_OK) == 0; ++number) {
+    target = fmt::format("{}.old.{}", path, number);
+  }
+  return target;
+}
+
+// Returns the files of the log in an order in which the rest stays readable after each removal:
+// the indexes, the segments from the newest, and the snapshots.
+absl::StatusOr<std::vector<std::filesystem::path>> ListLogForRemoval(const std::string& folder) {
+  std::vector<std::filesystem::path> names;
+  std::error_code error;
+  for (std::filesystem::directory_iterator at(folder, error), end; !error && at != end;
+       at.increment(error)) {
+    if (const auto name = at->path().filename();
+        name != kMoveMarkerFile && name != kQuorumStateFile) {
+      names.push_back(name);
+    }
+  }
+  if (error) {
+    return absl::UnavailableError(fmt::format("cannot list {}: {}", folder, error.message()));
+  }
+  std::ranges::sort(names, std::greater(), [](const std::filesystem::path& name) {
+    return std::tuple(name.extension() != ".checkpoint", name.extension() != ".log", name);
+  });
+  return names;
 }
 
 }  // namespace
@@ -252,14 +286,30 @@ absl::Status SwitchDirectory::GiveToKraft(const v1::HandBackSnapshot& snapshot) 
   return WriteIn(log_folder_, SnapshotFileName({Offset(end.offset()), Epoch(end.epoch())}), bytes);
 }
 
+absl::Status SwitchDirectory::ResetKraftLog(std::string_view first_snapshot) const {
+  KVORUM_ASSIGN_OR_RETURN(const auto names, ListLogForRemoval(log_folder_));
+  const std::filesystem::path aside = FreeNameAside(path_ + "/kraft-log");
+  if (!names.empty() && ::mkdir(aside.c_str(), 0700) != 0) {
+    return ErrnoStatus("create", aside);
+  }
+  KVORUM_RETURN_IF_ERROR(SyncDirectory(path_));
+  for (const std::filesystem::path& name : names) {
+    if (::rename((log_folder_ / name).c_str(), (aside / name).c_str()) != 0) {
+      return ErrnoStatus("rename", log_folder_ / name);
+    }
+    KVORUM_RETURN_IF_ERROR(SyncDirectory(aside));
+    KVORUM_RETURN_IF_ERROR(SyncDirectory(log_folder_));
+  }
+  return first_snapshot.empty()
+             ? absl::OkStatus()
+             : WriteIn(log_folder_, SnapshotFileName({Offset(0), Epoch(0)}), first_snapshot);
+}
+
 absl::Status SwitchDirectory::SetAside(const std::string& data_dir) const {
   if (::access(data_dir.c_str(), F_OK) != 0) {
     return errno == ENOENT ? absl::OkStatus() : ErrnoStatus("find", data_dir);
   }
-  std::string target;
-  for (int number = 1; target.empty() || ::access(target.c_str(), F_OK) == 0; ++number) {
-    target = fmt::format("{}.old.{}", data_dir, number);
-  }
+  const std::string target = FreeNameAside(data_dir);
   if (::rename(data_dir.c_str(), target.c_str()) != 0) {
     return ErrnoStatus("rename", data_dir);
   }

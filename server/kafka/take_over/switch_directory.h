@@ -60,6 +60,9 @@ class SwitchDirectory {
   // Makes KRaft start as a follower of `leader_id`, unless it knows `epoch` or a later one.
   absl::Status RaiseKraftEpoch(int32_t epoch, int32_t leader_id) const;
   absl::Status GiveToKraft(const v1::HandBackSnapshot& snapshot) const;
+  // Moves KRaft's segments and snapshots to kraft-log.old.<number>. The marker and quorum-state
+  // stay. It then writes `first_snapshot` at offset 0, unless that is empty.
+  absl::Status ResetKraftLog(std::string_view first_snapshot) const;
 
   // Renames `data_dir` to the first free name of the form <data_dir>.old.<number>, if it exists.
   absl::Status SetAside(const std::string& data_dir) const;

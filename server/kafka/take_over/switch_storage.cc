@@ -151,4 +151,9 @@ absl::Status SwitchStorage::GiveToKraft(const v1::HandBackSnapshot& snapshot) {
 
 absl::Status SwitchStorage::SetDataAside() { return directory().SetAside(config_.data_dir); }
 
+absl::Status SwitchStorage::ResetKraftLog(const std::string& first_snapshot) {
+  LogInfo("move", "moving the outdated KRaft log aside; KRaft will fetch its leader's");
+  return directory().ResetKraftLog(first_snapshot);
+}
+
 }  // namespace kvorum

@@ -41,6 +41,7 @@ class SwitchStorage final : public kafka::SwitchEffects {
   absl::Status Install(const v1::FirstState& first, bool is_voter) override;
   absl::Status GiveToKraft(const v1::HandBackSnapshot& snapshot) override;
   absl::Status SetDataAside() override;
+  absl::Status ResetKraftLog(const std::string& first_snapshot) override;
 
  private:
   absl::Status InstallVoter(const v1::FirstState& first) const;

@@ -124,6 +124,22 @@ TEST_F(MoveTest, MemberThatMissedTheHandBackDoesNotAttractTheNextMove) {
   EXPECT_TRUE(world_.RunKvorum({2, 1}, 2, false));
 }
 
+TEST_F(MoveTest, OnlyAMemberLosesItsKraftLogWhenItIsReleased) {
+  Move({0, 1, 2});
+  world_.Stop(2);
+  ASSERT_TRUE(world_.RunKvorum({0, 1}, 2, true));
+  world_.Settle({0, 1});
+  world_.Stop(0);
+  world_.Stop(1);
+  ASSERT_TRUE(world_.RunKraft({0, 1}, 2));
+  EXPECT_FALSE(world_.Release(2, world_.last_proof(), /*writes=*/1));
+  EXPECT_TRUE(IsDisabled(2)) << "the marker goes last";
+  ASSERT_TRUE(world_.Release(2, world_.last_proof()));
+  EXPECT_EQ(world_.directory(2).kraft.end, SwitchPosition());
+  ASSERT_TRUE(world_.Release(1, world_.last_proof()));
+  EXPECT_EQ(world_.directory(1).kraft.records, world_.committed());
+}
+
 TEST_F(MoveTest, LostVolumesNeitherFoundAClusterNorCompleteAMajority) {
   world_.Wipe(0);
   world_.Wipe(1);

@@ -76,6 +76,9 @@ struct SimDirectory final : SwitchEffects {
   absl::Status SetDataAside() override {
     return Write([&] { data.reset(); });
   }
+  absl::Status ResetKraftLog(const std::string&) override {
+    return Write([&] { kraft = {}; });
+  }
 
   std::map<std::string, SimLog>& files;
   int writes_left = INT32_MAX;
@@ -194,7 +197,7 @@ class MoveWorld {
     if (is_allowed) {
       directory(id).kraft_epoch = std::max(directory(id).kraft_epoch, proof.epoch);
     }
-    const bool is_released = agreement(id)->Release(proof).ok();
+    const bool is_released = agreement(id)->Release(proof, /*first_snapshot=*/"").ok();
     Stop(id);
     return is_released;
   }
