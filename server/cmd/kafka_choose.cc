@@ -26,7 +26,6 @@
 namespace kvorum {
 namespace {
 
-constexpr char kEnabledVariable[] = "KVORUM_ENABLED";
 constexpr char kNewKraftVariable[] = "KVORUM_ALLOW_NEW_KRAFT";
 
 // The command's output.

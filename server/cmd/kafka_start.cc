@@ -36,6 +36,8 @@ absl::StatusOr<ControllerParts> OpenForStart(const kafka::ControllerFile& file, 
   KVORUM_RETURN_IF_ERROR(controller->CheckMayWait());
   if (until_kraft) {
     controller->ExitWhenKraftLeads();
+  } else if (std::getenv(kEnabledVariable) != nullptr) {  // NOLINT(concurrency-mt-unsafe)
+    controller->set_enabling_variable(kEnabledVariable);
   }
   return ControllerParts{controller->security(), [controller] { return controller; }};
 }

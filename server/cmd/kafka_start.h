@@ -10,6 +10,9 @@
 // returns the exit code.
 namespace kvorum {
 
+// Makes the launcher of the image layer start Kvorum.
+inline constexpr char kEnabledVariable[] = "KVORUM_ENABLED";
+
 struct KafkaFileOptions {
   std::string path;
   std::vector<std::string> overrides;     // KEY=VALUE

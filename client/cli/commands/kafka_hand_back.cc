@@ -109,6 +109,7 @@ void PrintHandedBack(const HandBackPlan& plan, const std::map<int32_t, std::stri
     out << Format("  controller {}, with its metadata in {} (KAFKA_LOG_DIRS in a container)\n", id,
                   path);
   }
+  out << "With the image layer, unset KVORUM_ENABLED first.\n";
   for (const int32_t id : plan.absent) {
     out << Format(
         "Controller {} does not answer as Kvorum. If KRaft refuses to start there, run `kvorumd "

@@ -163,11 +163,15 @@ std::string KraftController::DescribeWait(const std::vector<kafka::SwitchPeer>& 
   if (awaits_recovery_) {
     return "waiting for `kvorumctl kafka recover` or a restore to finish; a restart abandons it";
   }
+  if (agreement_.is_idle() && agreement_.is_disabled()) {
+    return "the cluster is being handed back to KRaft, and this controller waits until a majority "
+           "has stored the snapshot";
+  }
   if (agreement_.is_idle()) {
-    return agreement_.is_disabled()
-               ? "the cluster is being handed back to KRaft, and this controller waits until a "
-                 "majority has stored the snapshot"
-               : "the cluster was handed back; restart this controller with kafka-server-start.sh";
+    return enabling_variable_.empty()
+               ? "the cluster was handed back; restart this controller with kafka-server-start.sh"
+               : fmt::format("the cluster was handed back; unset {}, and restart this controller",
+                             enabling_variable_);
   }
   const int count = own.voters_size();
   if (own.kraft_end().offset() > 0) {

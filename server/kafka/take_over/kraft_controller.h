@@ -2,6 +2,7 @@
 
 #include <memory>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "absl/status/statusor.h"
@@ -40,6 +41,8 @@ class KraftController final : public FirstStateSource {
   absl::Status Release();
   // Makes Step fail once Release would succeed, so that a launcher can start KRaft.
   void ExitWhenKraftLeads();
+  // Makes the advice after a hand-back name the launcher's `variable`, which selects Kvorum.
+  void set_enabling_variable(std::string variable) { enabling_variable_ = std::move(variable); }
 
   bool is_waiting() const override {
     return !agreement_.is_member() || has_ended_ || awaits_recovery_;
@@ -106,6 +109,7 @@ class KraftController final : public FirstStateSource {
   std::shared_ptr<const MetadataImage> final_image_;  // of a hand-back that is not stored yet
   bool has_ended_ = false;  // the member's cluster has ended, and Step has not acted on that yet
   bool awaits_recovery_ = false;
+  std::string enabling_variable_;
   std::string logged_;
   TimePoint next_log_;
 
