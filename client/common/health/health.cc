@@ -56,7 +56,7 @@ void AssessWithoutLeader(const v1::DescribeQuorumResponse& view, const Contacts&
     } else {
       AddProblem(Kind::kVoterDown, Severity::kCritical,
                  fmt::format("Node {} does not answer ({}).", id, contact.cause),
-                 contact.result == Contact::kHangs ? "Restart it." : "Start it.", report);
+                 contact.result == Contact::kHangs ? HungVoterFix(view) : "Start it.", report);
     }
   }
   const int majority = MajorityOf(view);

@@ -99,8 +99,8 @@ void AddBadDirectory(const v1::ReplicaStatus& voter, Severity severity, v1::Heal
   }
 }
 
-void AddDownVoter(const v1::ReplicaStatus& voter, const Contact& contact, Severity severity,
-                  v1::HealthReport& report) {
+void AddDownVoter(const v1::DescribeQuorumResponse& leader, const v1::ReplicaStatus& voter,
+                  const Contact& contact, Severity severity, v1::HealthReport& report) {
   const int32_t id = voter.node_id();
   if (contact.result == Contact::kEmpty || voter.address_problem().empty_data_directory()) {
     AddProblem(Kind::kVoterEmpty, severity, EmptyVoterText(id), ReplaceDiskFix(id), report);
@@ -124,7 +124,7 @@ void AddDownVoter(const v1::ReplicaStatus& voter, const Contact& contact, Severi
   }
   AddProblem(Kind::kVoterDown, severity, fmt::format("Node {} is down. {}.", id, silence),
              contact.result == Contact::kHangs
-                 ? "Restart it, because it accepts connections but does not respond."
+                 ? HungVoterFix(leader)
                  : "Start it. If it is running, check the network between it and the leader.",
              report);
 }
@@ -287,7 +287,7 @@ void AssessVoters(const v1::DescribeQuorumResponse& leader, const Contacts& cont
                              voter.node_id()),
                  kCompareHistories, report);
     } else if (condition == VoterCondition::kDown) {
-      AddDownVoter(voter, contact, severity, report);
+      AddDownVoter(leader, voter, contact, severity, report);
     } else {
       AddConnectedVoter(leader, voter, condition == VoterCondition::kBehind, severity, report);
     }
@@ -301,6 +301,13 @@ void AssessVoters(const v1::DescribeQuorumResponse& leader, const Contacts& cont
                "names, and stop the others.",
                report);
   }
+}
+
+std::string HungVoterFix(const v1::DescribeQuorumResponse& view) {
+  const bool has_kafka_files = std::ranges::any_of(
+      view.voters(), [](const auto& voter) { return !voter.kafka_directory_id().empty(); });
+  return has_kafka_files ? "Restart it as Kvorum, because it still runs KRaft or does not respond."
+                         : "Restart it, because it accepts connections but does not respond.";
 }
 
 std::string EmptyVoterText(int32_t node_id) {

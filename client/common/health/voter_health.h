@@ -50,6 +50,8 @@ inline int MajorityOf(const v1::DescribeQuorumResponse& view) { return view.vote
 inline constexpr char kCompareHistories[] =
     "Run `kvorumctl status` with all controllers in --endpoints, to compare their histories.";
 
+// Returns the remedy for a voter that accepts connections but does not respond.
+std::string HungVoterFix(const v1::DescribeQuorumResponse& view);
 std::string EmptyVoterText(int32_t node_id);
 void AddQuarantinedVoter(int32_t node_id, Severity severity, v1::HealthReport& report);
 

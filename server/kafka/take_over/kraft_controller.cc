@@ -105,13 +105,20 @@ absl::Status KraftController::CheckMayWait() const {
     answers.emplace_back(address, std::async(kafka::RunsKraft, address, security_->settings().own));
   }
   for (auto& [address, runs_kraft] : answers) {
-    if (runs_kraft.get()) {
-      return absl::FailedPreconditionError(fmt::format(
-          "{} has no metadata log, but KRaft runs at {}, and Kvorum cannot fetch from KRaft. Do "
-          "not restart another controller. Make sure that the directory is on a persistent volume, "
-          "and run KRaft here until it has caught up",
-          file_.metadata_dir, address.ToString()));
+    if (!runs_kraft.get()) {
+      continue;
     }
+    // KRaft here would give the remaining KRaft controllers a majority on their outdated logs.
+    if (HasMemberPeer() && !FindKraftLeader().ok()) {
+      LogWarning("move", "the cluster has moved to Kvorum; switch the controller at {} too",
+                 address.ToString());
+      return absl::OkStatus();
+    }
+    return absl::FailedPreconditionError(fmt::format(
+        "{} has no metadata log, but KRaft runs at {}, and Kvorum cannot fetch from KRaft. Do "
+        "not restart another controller. Make sure that the directory is on a persistent volume, "
+        "and run KRaft here until it has caught up",
+        file_.metadata_dir, address.ToString()));
   }
   return absl::OkStatus();
 }
@@ -147,7 +154,7 @@ std::vector<kafka::SwitchPeer> KraftController::CollectPeers(std::vector<std::st
       } else if (answer.status->has_leader_epoch() && answer.status->state().has_decided()) {
         problems.push_back(
             fmt::format("{} belongs to a cluster that has no leader; if a majority of its disks is "
-                        "lost, see `kvorumd recover`",
+                        "lost and no voter is left to switch, see `kvorumd recover`",
                         address.ToString()));
       } else if (answer.status->kraft_end().offset() == 0 && own.kraft_end().offset() > 0) {
         problems.push_back(fmt::format("{} has no metadata log", address.ToString()));

@@ -31,7 +31,8 @@ class KraftController final : public FirstStateSource {
   const std::shared_ptr<rpc::Security>& security() const { return security_; }
   const kafka::SwitchAgreement& agreement() const { return agreement_; }
 
-  // Fails if this directory is empty and another controller runs KRaft, whose log it cannot fetch.
+  // Fails if this directory is empty and another controller runs KRaft, whose log it cannot fetch,
+  // unless the cluster has already moved to Kvorum.
   absl::Status CheckMayWait() const;
   // These ask the other controllers, and block for a few seconds if one is unreachable.
   bool HasMemberPeer() const;
