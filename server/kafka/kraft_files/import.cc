@@ -331,19 +331,43 @@ void ImportLog(const KraftDirectory& directory, const KraftLog& log,
   }
 }
 
-// Gives a log without metadata the records that KRaft's first leader would append.
+// Gives a log without metadata the records that KRaft's first leader would append. Returns
+// Unimplemented if they come from a newer Kafka.
 absl::Status AdoptProposal(const KraftDirectory& directory, KraftLog& log) {
+  KVORUM_RETURN_IF_ERROR(log.proposal_status);
   if (!log.proposal.features.contains(kMetadataVersionFeature)) {  // formatted before Kafka 4.4
     const std::filesystem::path path = directory.path / "bootstrap.checkpoint";
     KVORUM_ASSIGN_OR_RETURN(const std::string bytes, ReadConfigFile(path));
     KraftLogReader reader(Depth::kRecords);
     KVORUM_RETURN_IF_ERROR(reader.ReadSnapshot(path, {Offset(0), Epoch(0)}, bytes));
-    log.proposal = reader.Finish().proposal;
+    KraftLog bootstrap = reader.Finish();
+    KVORUM_RETURN_IF_ERROR(bootstrap.proposal_status);
+    log.proposal = std::move(bootstrap.proposal);
+  }
+  for (const auto& [name, level] : log.proposal.features) {
+    const KafkaFeature* feature = FindKafkaFeature(FromKafkaFeatureName(name));
+    if (name != kKraftVersionFeature && (feature == nullptr || level > feature->max_level())) {
+      return absl::UnimplementedError(
+          fmt::format("Kvorum does not support level {} of feature {}", level, ShownText(name)));
+    }
   }
   log.proposal.voters = std::move(log.state.voters);
   log.state = std::exchange(log.proposal, {});
   log.end.offset = std::max(log.end.offset, Offset(1));  // an image with records cannot end at 0
   return absl::OkStatus();
+}
+
+void ReportProposal(const absl::Status& status, ImportResult& result) {
+  if (!absl::IsUnimplemented(status) || result.end.offset > Offset(0)) {
+    AddObstacle(result.report, fmt::format("The log has no metadata, and {}.", MessageOf(status)),
+                "Format the directory again with kafka-storage.");
+    return;
+  }
+  result.founding_obstacle = fmt::format(
+      "A newer Kafka has formatted this directory ({}), so it can join a cluster but not found "
+      "one. For a new cluster, format it again with --release-version {}",
+      MessageOf(status), kKafkaReleases.back());
+  result.report.add_notes(result.founding_obstacle + ".");
 }
 
 }  // namespace
@@ -385,8 +409,7 @@ ImportResult ImportOwnDirectory(const ControllerFile& file, bool is_check, int64
   result.is_dynamic_quorum = log->state.voters.has_value() || properties.static_voters.empty();
   if (!log->state.features.contains(kMetadataVersionFeature)) {
     if (const absl::Status status = AdoptProposal(*directory, *log); !status.ok()) {
-      AddObstacle(report, fmt::format("The log has no metadata, and {}.", MessageOf(status)),
-                  "Format the directory again with kafka-storage.");
+      ReportProposal(status, result);
       return result;
     }
   } else if (result.voters.empty()) {

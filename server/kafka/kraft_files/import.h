@@ -40,6 +40,9 @@ struct ImportResult {
   bool is_dynamic_quorum = false;
   std::shared_ptr<const MetadataImage> image = nullptr;  // null if there is an obstacle
   size_t backup_bytes = 0;                               // also for a check
+  // Set if a newer Kafka has formatted the empty directory. It can join a cluster, or receive a
+  // recovery, but there is no image from which it could found one.
+  std::string founding_obstacle = {};
 };
 
 // Turns the directories of KRaft controllers into a backup. Every failure is an obstacle in the

@@ -219,6 +219,10 @@ absl::Status KraftLogReader::ReplayProposal(const Place& place, const BatchView&
   std::swap(log_.state, log_.proposal);
   absl::Status status = Replay(place, batch, place.offset);
   std::swap(log_.state, log_.proposal);
+  if (absl::IsUnimplemented(status)) {  // only the founding of a cluster needs the proposal
+    log_.proposal_status.Update(status);
+    return absl::OkStatus();
+  }
   return status;
 }
 

@@ -24,6 +24,7 @@ struct KraftLog {
   std::vector<std::string> notes;     // on everything that was left out
   KraftState state;                   // empty if the records were not replayed
   KraftState proposal;                // the data in the snapshot at offset 0
+  absl::Status proposal_status;       // Unimplemented if that data has an unknown record
   EpochSpans epochs;                  // of the snapshot and of the segments that were read
   std::deque<uint64_t> batch_hashes;  // of those segments; only at Depth::kHashes
 };

@@ -60,6 +60,7 @@ KraftController::KraftController(const kafka::ControllerFile& file, OwnDirectory
     : file_(file),
       config_(file.settings.config),
       security_(admission->security()),
+      founding_obstacle_(own.imported.founding_obstacle),
       storage_(config_, {.directory = std::move(own.files),
                          .cluster_id = own.start.status.cluster_id(),
                          .own_import = own.start.status.state().has_decided()
@@ -188,6 +189,9 @@ std::string KraftController::DescribeWait(const std::vector<kafka::SwitchPeer>& 
         count / 2 + 1, count, peers.size(),
         agreement_.is_disabled() ? "KRaft cannot start from this directory"
                                  : "KRaft can still start from this directory");
+  }
+  if (count > 0 && !founding_obstacle_.empty()) {
+    return "waiting to join a cluster. " + founding_obstacle_;
   }
   return count == 0 ? "waiting to join a cluster at controller.quorum.bootstrap.servers"
                     : fmt::format(

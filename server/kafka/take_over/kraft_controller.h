@@ -97,6 +97,7 @@ class KraftController final : public FirstStateSource {
   const kafka::ControllerFile& file_;
   const ServerConfig& config_;
   const std::shared_ptr<rpc::Security> security_;
+  const std::string founding_obstacle_;
   SwitchStorage storage_;
   kafka::SwitchAgreement agreement_;
   rpc::SwitchPeers peers_;

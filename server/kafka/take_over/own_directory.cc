@@ -41,7 +41,7 @@ absl::StatusOr<kafka::SwitchAgreement::Start> ReadSwitchStart(
   *status.mutable_kraft_end() =
       kafka::SwitchPosition{imported.end.epoch.value(), imported.end.offset.value()}.ToProto();
   status.mutable_voters()->Add(imported.voters.begin(), imported.voters.end());
-  status.set_can_stand(imported.report.obstacles().empty());
+  status.set_can_stand(imported.report.obstacles().empty() && imported.founding_obstacle.empty());
   KVORUM_ASSIGN_OR_RETURN(start.marker, directory.ReadMarker());
   KVORUM_ASSIGN_OR_RETURN(start.kraft_epoch, directory.ReadKraftEpoch());
   start.kraft_epoch = std::max(start.kraft_epoch, imported.end.epoch.value());

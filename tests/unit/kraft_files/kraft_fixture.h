@@ -108,7 +108,8 @@ class KraftFixture : public ::testing::Test {
       EXPECT_NE(obstacle.remedy(), "");
       obstacles.push_back(obstacle.problem() + " " + obstacle.remedy());
     }
-    EXPECT_EQ(result_.backup.empty(), request_.is_check || !obstacles.empty());
+    EXPECT_EQ(result_.backup.empty(),
+              request_.is_check || !obstacles.empty() || !result_.founding_obstacle.empty());
     if (backup::BackupLoader loader; !result_.backup.empty()) {
       EXPECT_TRUE(loader.Add(result_.backup).ok());
       backup_ = loader.Finish().value();

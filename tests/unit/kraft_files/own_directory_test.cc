@@ -84,6 +84,23 @@ TEST_F(OwnDirectoryTest, ADirectoryFormattedByKafka44YieldsItsFirstSnapshot) {
   EXPECT_EQ(image().credentials().credentials.size(), 0) << "another leader's proposal won";
 }
 
+TEST_F(OwnDirectoryTest, ANewerKafkasFormatPreventsOnlyTheFounding) {
+  for (const FeatureLevelRecord& newer :
+       {FeatureLevelRecord{"metadata.version", 99}, FeatureLevelRecord{"next.version", 1}}) {
+    WriteFile(SnapshotFileName({Offset(0), Epoch(0)}), Proposal()
+                                                           .Add(newer)
+                                                           .Add(KraftVersionRecord{0, 1}, voters_)
+                                                           .Add(SnapshotFooterRecord())
+                                                           .bytes);
+    EXPECT_THAT(ImportOwn(), IsEmpty());
+    EXPECT_THAT(result_.founding_obstacle, HasSubstr(newer.name));
+    EXPECT_THAT(result_.backup, IsEmpty());
+    EXPECT_EQ(result_.voters.size(), 2);
+  }
+  WriteSegment(LogBytes().Add(FeatureLevelRecord{"metadata.version", 99}).bytes);
+  EXPECT_THAT(ImportOwn(), ElementsAre(HasSubstr("does not support level 99")));
+}
+
 TEST_F(OwnDirectoryTest, RefusesTheDirectoryOfAnotherNodeOrOfNone) {
   WriteSegment(LogBytes().AddCluster().bytes);
   properties_ += "node.id=9002\n";
