@@ -25,6 +25,7 @@ Endpoints PreferRemote(const Endpoints& all) {
 
 void MissingBrokers::Poll() {
   const TimePoint now = host_.now().now;
+  started_ = started_.value_or(now);
   has_seen_leader_ =
       has_seen_leader_ || (state_.leader.leader_id.has_value() && !state_.is_leader());
   if (state_.is_active() && epoch_ != state_.leader.epoch) {
@@ -58,7 +59,7 @@ void MissingBrokers::BeginLeadership() {
   const TimePoint now = host_.now().now;
   epoch_ = state_.leader.epoch;
   // After a take-over or a restart of all controllers, the fate of the last leader is unknown.
-  may_be_delayed_ = !std::exchange(has_seen_leader_, true);
+  may_be_delayed_ = !std::exchange(has_seen_leader_, true) || now < *started_ + kAddressCacheTime;
   grace_end_ = now + controller::kMaxFirstSession;
   next_probe_ = is_held() ? now : now + kFirstProbe;
   missing_.clear();

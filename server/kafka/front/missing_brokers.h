@@ -1,5 +1,6 @@
 #pragma once
 
+#include <optional>
 #include <set>
 
 #include "server/controller/port_prober.h"
@@ -15,6 +16,9 @@ class MissingBrokers {
   static constexpr Duration kProbeInterval = std::chrono::seconds(1);
   // After a normal failover every broker has sent a heartbeat by then, and none is probed.
   static constexpr Duration kFirstProbe = std::chrono::seconds(3);
+  // A controller that started less than this long ago may have a new address, and DNS and Java
+  // each cache the old one for 30 seconds.
+  static constexpr Duration kAddressCacheTime = std::chrono::minutes(1);
 
   MissingBrokers(const ClusterState& state, Backend& backend, Host& host,
                  controller::PortProber& prober)
@@ -39,6 +43,7 @@ class MissingBrokers {
   Backend& backend_;
   Host& host_;
   controller::PortProber& prober_;
+  std::optional<TimePoint> started_;  // the time of the first Poll
   Epoch epoch_{-1};
   bool has_seen_leader_ = false;  // before the current leadership
   // Healthy brokers may be waiting for a controller that hung or vanished. Otherwise an open port

@@ -195,8 +195,14 @@ TEST_F(EarlyFencingTest, IfMostBrokersCannotFetchTheyOnlyGetNoNewLeaderships) {
   EXPECT_EQ(committed->topics().LoadOf(BrokerId(3)).leaders, 3);
 }
 
+TEST_F(EarlyFencingTest, AnOpenPortExtendsTheFirstSessionUnderALeaderThatHasJustStarted) {
+  StartFront(&around, /*followed_for=*/std::chrono::seconds(59));
+  Pass(std::chrono::seconds(5));
+  EXPECT_EQ(around.alive.size(), 3U);
+}
+
 TEST_F(EarlyFencingTest, AnOpenPortExtendsTheFirstSessionOnlyWhileAControllerMayHang) {
-  StartFront(&around, /*followed_another_leader=*/true);
+  StartFront(&around, /*followed_for=*/std::chrono::seconds(61));
   v1::ReplicaStatus& absent = *around.quorum.add_voters();
   absent.set_node_id(9001);
   absent.set_last_heard_age_ms(-1);

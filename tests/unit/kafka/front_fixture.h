@@ -7,6 +7,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 #include <utility>
@@ -136,15 +137,17 @@ class FrontFixture : public controller::ControllerFixture {
     StartFront(&around);
   }
 
-  void StartFront(FencingHost* fencing_host, bool followed_another_leader = false) {
+  // If `followed_for` is set, the node has followed another leader for that long.
+  void StartFront(FencingHost* fencing_host, std::optional<Duration> followed_for = std::nullopt) {
     front = std::make_unique<Front>(FrontConfig{.cluster_id = "c",
                                                 .generation = kGeneration,
                                                 .node_id = NodeId(9001),
                                                 .broker_session_timeout = std::chrono::seconds(9),
                                                 .static_configs = static_configs},
                                     around, around, nullptr, fencing_host);
-    if (followed_another_leader) {
+    if (followed_for.has_value()) {
       SetLeader(9002);
+      now.now += *followed_for;
     }
     SetLeader(9001);
     for (const ConnectionId connection : std::vector<ConnectionId>{1, 2, 3, 11, 12, 13, kClient}) {
