@@ -12,6 +12,7 @@
 #include "server/base/exit_codes.h"
 #include "server/base/log.h"
 #include "server/base/log_format.h"
+#include "server/base/refusal_causes.h"
 #include "server/bootstrap/join.h"
 #include "server/cmd/print.h"
 #include "server/daemon/daemon.h"
@@ -79,7 +80,8 @@ std::chrono::seconds StopLimitOf(const ServerConfig& config) {
 }
 
 int FailWith(int exit_code, const absl::Status& status) {
-  PrintError(MessageOf(status));
+  PrintError(exit_code == kExitBadDirectory ? WithCause(RefusalCause::kOther, MessageOf(status))
+                                            : MessageOf(status));
   return exit_code;
 }
 

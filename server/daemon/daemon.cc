@@ -17,6 +17,7 @@
 #include "server/base/errors.h"
 #include "server/base/exit_codes.h"
 #include "server/base/log.h"
+#include "server/base/refusal_causes.h"
 #include "server/base/status_macros.h"
 #include "server/bootstrap/kafka_settings.h"
 #include "server/metadata/configs/config_keys.h"
@@ -159,8 +160,9 @@ absl::StatusOr<MetaProperties> ReadIdentity(const ServerConfig& config) {
   KVORUM_RETURN_IF_ERROR(CheckMetaProperties(properties, expected));
   KVORUM_RETURN_IF_ERROR(CheckNotExported(config.data_dir));
   if (properties.recovering_from.has_value()) {
-    return absl::FailedPreconditionError(fmt::format(
-        "`kvorumd recover apply` on {} was interrupted; run it again", config.data_dir));
+    return RefusalError(RefusalCause::kUnfinishedRecovery,
+                        fmt::format("`kvorumd recover apply` on {} was interrupted; run it again",
+                                    config.data_dir));
   }
   if (properties.initial_voters.empty() && config.quorum_bootstrap_servers.empty()) {
     return MakeError(ErrorReason::INVALID_REQUEST,
@@ -289,10 +291,12 @@ absl::Status Daemon::CheckRole() const {
                  "{} is in the quorum although its identity is not confirmed", self);
     return absl::OkStatus();
   }
-  return absl::FailedPreconditionError(fmt::format(
-      "{} belongs to a voter: node {} of cluster {} cannot run as an observer. Start it without "
-      "`observer`, or take it out of the quorum with `kvorumctl quorum remove-voter` while it runs",
-      config_.data_dir, properties_.node_id, properties_.cluster_id));
+  return RefusalError(RefusalCause::kVoterAsObserver,
+                      fmt::format("{} belongs to a voter: node {} of cluster {} cannot run as an "
+                                  "observer. Start it without "
+                                  "`observer`, or take it out of the quorum with `kvorumctl quorum "
+                                  "remove-voter` while it runs",
+                                  config_.data_dir, properties_.node_id, properties_.cluster_id));
 }
 
 void Daemon::StartNode() {

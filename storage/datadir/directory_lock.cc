@@ -5,6 +5,7 @@
 #include <sys/file.h>
 #include <unistd.h>
 
+#include "server/base/refusal_causes.h"
 #include "storage/datadir/small_file.h"
 
 namespace kvorum {
@@ -16,8 +17,10 @@ absl::StatusOr<std::unique_ptr<DirectoryLock>> DirectoryLock::Take(const std::st
   }
   if (::flock(fd, LOCK_EX | LOCK_NB) != 0) {
     ::close(fd);
-    return absl::FailedPreconditionError(fmt::format(
-        "{} is in use by another process: only one kvorumd may run on a data directory", data_dir));
+    return RefusalError(
+        RefusalCause::kDirectoryInUse,
+        fmt::format("{} is in use by another process: only one kvorumd may run on a data directory",
+                    data_dir));
   }
   return std::unique_ptr<DirectoryLock>(new DirectoryLock(fd));
 }

@@ -5,6 +5,7 @@
 
 #include <cerrno>
 
+#include "server/base/refusal_causes.h"
 #include "storage/datadir/small_file.h"
 
 namespace kvorum {
@@ -31,7 +32,8 @@ absl::Status CheckNotExported(const std::string& data_dir) {
   if (::access(ExportMarkerPath(data_dir).c_str(), F_OK) != 0) {
     return absl::OkStatus();
   }
-  return absl::FailedPreconditionError(
+  return RefusalError(
+      RefusalCause::kExported,
       fmt::format("{0} was exported to KRaft. If no KRaft controller has started from that export, "
                   "run `kvorumd kafka cancel-export --data-dir {0}`",
                   data_dir));

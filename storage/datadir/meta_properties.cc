@@ -9,6 +9,7 @@
 #include <system_error>
 
 #include "server/base/errors.h"
+#include "server/base/refusal_causes.h"
 #include "server/base/status_macros.h"
 #include "storage/datadir/meta_properties_codec.h"
 #include "storage/datadir/small_file.h"
@@ -54,7 +55,8 @@ absl::Status CheckDirectorySafety(const std::string& data_dir, bool& is_group_wr
   }
   is_group_writable = (info.st_mode & S_IWGRP) != 0;
   if ((info.st_mode & S_IWOTH) != 0) {
-    return absl::FailedPreconditionError(
+    return RefusalError(
+        RefusalCause::kUnsafeDirectory,
         fmt::format("{} is writable by every user of this machine (mode {:o}), so its contents "
                     "cannot be trusted. If it is empty, as a new volume is, name a directory below "
                     "it that does not exist yet (data-dir {}/kvorum), which is then created with "
@@ -64,7 +66,8 @@ absl::Status CheckDirectorySafety(const std::string& data_dir, bool& is_group_wr
   for (const std::string& part :
        {LogDirectory(data_dir), SnapshotDirectory(data_dir), MetaPropertiesPath(data_dir)}) {
     if (::lstat(part.c_str(), &info) == 0 && S_ISLNK(info.st_mode)) {
-      return absl::FailedPreconditionError(
+      return RefusalError(
+          RefusalCause::kUnsafeDirectory,
           fmt::format("{} is a symbolic link, but a data directory must be entirely on one disk. "
                       "Move the whole data-dir instead",
                       part));
@@ -77,12 +80,13 @@ absl::StatusOr<MetaProperties> ReadMetaProperties(const std::string& data_dir) {
   const std::string path = MetaPropertiesPath(data_dir);
   const absl::StatusOr<std::string> text = ReadSmallFile(path, kMaxMetaPropertiesBytes);
   if (absl::IsNotFound(text.status())) {
-    return absl::NotFoundError(
+    return absl::NotFoundError(WithCause(
+        RefusalCause::kNotFormatted,
         fmt::format("{} is not a formatted data directory: there is no meta.properties in it. Run "
                     "`kvorumd format --data-dir={} …` once, or start with --node-id and run "
                     "`kvorumctl cluster init`; if it was formatted before, its disk is not mounted "
                     "or was wiped",
-                    data_dir, data_dir));
+                    data_dir, data_dir)));
   }
   KVORUM_RETURN_IF_ERROR(text.status());
   auto properties = DecodeMetaProperties(*text);
@@ -93,10 +97,11 @@ absl::StatusOr<MetaProperties> ReadMetaProperties(const std::string& data_dir) {
   if (absl::IsFailedPrecondition(properties.status())) {
     return absl::FailedPreconditionError(message);
   }
-  return absl::DataLossError(
+  return absl::DataLossError(WithCause(
+      RefusalCause::kDamagedIdentity,
       fmt::format("{}. Restore the file from a backup of this same directory; if there is none, "
                   "replace this voter by one on a newly formatted directory",
-                  message));
+                  message)));
 }
 
 absl::Status WriteMetaProperties(const std::string& data_dir, const MetaProperties& properties) {
@@ -126,13 +131,16 @@ absl::Status ReplaceMetaProperties(const std::string& data_dir, const MetaProper
 absl::Status CheckMetaProperties(const MetaProperties& properties,
                                  const ExpectedIdentity& expected) {
   if (expected.cluster_id.has_value() && *expected.cluster_id != properties.cluster_id) {
-    return MakeError(ErrorReason::INCONSISTENT_CLUSTER_ID,
-                     fmt::format("the data directory belongs to cluster {}, the configuration "
-                                 "names {}; correct cluster-id or data-dir",
-                                 properties.cluster_id, *expected.cluster_id));
+    return MakeError(
+        ErrorReason::INCONSISTENT_CLUSTER_ID,
+        WithCause(RefusalCause::kForeignDirectory,
+                  fmt::format("the data directory belongs to cluster {}, the configuration "
+                              "names {}; correct cluster-id or data-dir",
+                              properties.cluster_id, *expected.cluster_id)));
   }
   if (expected.node_id.has_value() && *expected.node_id != properties.node_id) {
-    return absl::FailedPreconditionError(
+    return RefusalError(
+        RefusalCause::kForeignDirectory,
         fmt::format("the data directory belongs to node {}, the configuration says node {}; "
                     "correct node-id or data-dir",
                     properties.node_id, *expected.node_id));

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "server/base/crc32c.h"
+#include "server/base/refusal_causes.h"
 #include "server/base/status_macros.h"
 
 namespace kvorum {
@@ -160,7 +161,8 @@ absl::Status CheckVersion(std::string_view text, MetaProperties& properties) {
     return Damaged("the format version is not a number");
   }
   if (*version > kUnbornPropertiesVersion) {
-    return absl::FailedPreconditionError(
+    return RefusalError(
+        RefusalCause::kNewerRelease,
         fmt::format("format version {} was written by a newer release; this one reads up to {}",
                     *version, kUnbornPropertiesVersion));
   }

@@ -11,6 +11,7 @@
 #include <utility>
 
 #include "server/base/crc32c.h"
+#include "server/base/refusal_causes.h"
 #include "server/base/status_macros.h"
 #include "storage/datadir/meta_properties.h"
 #include "storage/datadir/small_file.h"
@@ -59,10 +60,12 @@ absl::Status CheckIsEmpty(const std::string& data_dir) {
        it.increment(error)) {
     const std::string name = it->path().filename().string();
     if (name != "lost+found" && name != std::string(kFileName) + ".tmp") {
-      return absl::FailedPreconditionError(fmt::format(
-          "{} holds {} but no meta.properties, so it is neither formatted nor empty. If it was a "
-          "data directory, restore meta.properties; otherwise name an empty directory",
-          data_dir, name));
+      return RefusalError(
+          RefusalCause::kNotFormatted,
+          fmt::format("{} holds {} but no meta.properties, so it is neither formatted nor empty. "
+                      "If it was a "
+                      "data directory, restore meta.properties; otherwise name an empty directory",
+                      data_dir, name));
     }
   }
   return error ? absl::UnavailableError(fmt::format("read {}: {}", data_dir, error.message()))
@@ -79,9 +82,11 @@ absl::StatusOr<ReplicaKey> ReadIdentityOf(const std::string& data_dir, NodeId no
         "{} was edited or is damaged; remove it if this node was not initialized yet", path));
   }
   if (replica->node_id != node_id) {
-    return absl::FailedPreconditionError(fmt::format(
-        "node {} waits on {}, the configuration says node {}; correct node-id or data-dir",
-        replica->node_id, data_dir, node_id));
+    return RefusalError(
+        RefusalCause::kForeignDirectory,
+        fmt::format(
+            "node {} waits on {}, the configuration says node {}; correct node-id or data-dir",
+            replica->node_id, data_dir, node_id));
   }
   return *replica;
 }

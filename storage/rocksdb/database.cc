@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "server/base/log.h"
+#include "server/base/refusal_causes.h"
 #include "server/base/status_macros.h"
 #include "storage/log_verifier.h"
 #include "storage/rocksdb/opened_db.h"
@@ -25,7 +26,8 @@ bool IsLockConflict(const rocksdb::Status& status) {
 }
 
 absl::Status InUse(const std::string& directory, const std::string& details) {
-  return absl::FailedPreconditionError(
+  return RefusalError(
+      RefusalCause::kDirectoryInUse,
       fmt::format("{} is in use by another process: only one kvorumd may run on a data directory "
                   "({})",
                   directory, details));

@@ -9,6 +9,7 @@
 #include "server/base/check.h"
 #include "server/base/log.h"
 #include "server/base/mutants.h"
+#include "server/base/refusal_causes.h"
 #include "server/base/status_macros.h"
 #include "storage/datadir/meta_properties.h"
 #include "storage/log_verifier.h"
@@ -47,7 +48,8 @@ absl::Status CheckFormatVersion(const Database& database, const std::string& dir
   const auto version = TakeBigEndian<uint32_t>(bytes);
   KVORUM_MUTANT(R36, return absl::OkStatus());
   if (version > kStorageFormatVersion) {
-    return absl::FailedPreconditionError(
+    return RefusalError(
+        RefusalCause::kNewerRelease,
         fmt::format("{} has format version {}, written by a newer release; this one reads up to {}",
                     directory, version, kStorageFormatVersion));
   }

@@ -1,7 +1,9 @@
 #pragma once
 
 #include <cstdint>
-#include <string_view>
+#include <string>
+
+#include "server/base/refusal_causes.h"
 
 namespace kvorum {
 
@@ -12,18 +14,21 @@ enum class Retirement : uint8_t {
 };
 
 // Returns a message that tells the operator what happened and what to do.
-constexpr std::string_view Explain(Retirement why) {
+inline std::string Explain(Retirement why) {
   switch (why) {
     case Retirement::kCloned:
-      return "this data directory is a clone: another process runs with the same node id and "
-             "directory id, and the quorum uses that one. This directory never votes again. Move "
-             "it aside, not the other one; to add a controller, start it with a node id of its own "
-             "on an "
-             "empty directory and add it with `kvorumctl quorum add-voter`";
+      return WithCause(
+          RefusalCause::kCloned,
+          "this data directory is a clone: another process runs with the same node id and "
+          "directory id, and the quorum uses that one. This directory never votes again. Move "
+          "it aside, not the other one; to add a controller, start it with a node id of its own "
+          "on an empty directory and add it with `kvorumctl quorum add-voter`");
     case Retirement::kPutBack:
-      return "this data directory was rolled back to an earlier state: it lacks records or votes "
-             "that the quorum depends on, so it never votes again. Move it aside, start this "
-             "controller, and run `kvorumctl quorum replace-disk`";
+      return WithCause(
+          RefusalCause::kRolledBack,
+          "this data directory was rolled back to an earlier state: it lacks records or votes "
+          "that the quorum depends on, so it never votes again. Move it aside, start this "
+          "controller, and run `kvorumctl quorum replace-disk`");
   }
   return "this data directory never votes again";
 }

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "client/common/text/value_parser.h"
+#include "server/base/refusal_causes.h"
 #include "server/base/status_macros.h"
 #include "server/metadata/restored_image.h"
 
@@ -464,10 +465,11 @@ absl::Status SwitchAgreement::SetInheritsVote(bool claims_vote) {
 
 absl::Status SwitchAgreement::CheckRelease(SwitchPosition proof) const {
   if (marker_.has_value() && proof <= *marker_) {
-    return absl::FailedPreconditionError(fmt::format(
-        "KRaft has committed offset {} of epoch {}, but this controller has supported offset {} of "
-        "epoch {}, so Kvorum may have later records",
-        proof.offset, proof.epoch, marker_->offset, marker_->epoch));
+    return RefusalError(RefusalCause::kReleaseUnsafe,
+                        fmt::format("KRaft has committed offset {} of epoch {}, but this "
+                                    "controller has supported offset {} of "
+                                    "epoch {}, so Kvorum may have later records",
+                                    proof.offset, proof.epoch, marker_->offset, marker_->epoch));
   }
   return absl::OkStatus();
 }

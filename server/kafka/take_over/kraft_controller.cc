@@ -11,6 +11,7 @@
 
 #include "server/base/errors.h"
 #include "server/base/log.h"
+#include "server/base/refusal_causes.h"
 #include "server/base/status_macros.h"
 #include "server/bootstrap/self_description.h"
 #include "server/kafka/client/kraft_probe.h"
@@ -45,10 +46,12 @@ absl::StatusOr<std::string> AdoptVoters(const kafka::ControllerFile& file,
     return kafka::EncodeVotersSnapshot(voters, file.listeners.front().name, ReadClock().wall_ms);
   }
   if (NodeIdsOf(voters) != NodeIdsOf(file.static_voters)) {
-    return InvalidRequest(fmt::format(
-        "KRaft's leader has the voters {}, but controller.quorum.voters in {} has {}, so this "
-        "controller could form another quorum. Copy that property from the leader's file",
-        NodeIdsOf(voters), file.path, NodeIdsOf(file.static_voters)));
+    return InvalidRequest(WithCause(
+        RefusalCause::kOtherVoters,
+        fmt::format(
+            "KRaft's leader has the voters {}, but controller.quorum.voters in {} has {}, so this "
+            "controller could form another quorum. Copy that property from the leader's file",
+            NodeIdsOf(voters), file.path, NodeIdsOf(file.static_voters))));
   }
   return std::string();
 }
@@ -115,11 +118,14 @@ absl::Status KraftController::CheckMayWait() const {
                  address.ToString());
       return absl::OkStatus();
     }
-    return absl::FailedPreconditionError(fmt::format(
-        "{} has no metadata log, but KRaft runs at {}, and Kvorum cannot fetch from KRaft. Do "
-        "not restart another controller. Make sure that the directory is on a persistent volume, "
-        "and run KRaft here until it has caught up",
-        file_.metadata_dir, address.ToString()));
+    return RefusalError(
+        RefusalCause::kEmptyBesideKraft,
+        fmt::format(
+            "{} has no metadata log, but KRaft runs at {}, and Kvorum cannot fetch from KRaft. Do "
+            "not restart another controller. Make sure that the directory is on a persistent "
+            "volume, "
+            "and run KRaft here until it has caught up",
+            file_.metadata_dir, address.ToString()));
   }
   return absl::OkStatus();
 }
@@ -221,7 +227,8 @@ KraftController::Published KraftController::published() const {
 absl::StatusOr<Duration> KraftController::Step() {
   has_ended_ = false;
   if (MustYieldToKraft()) {
-    return absl::FailedPreconditionError(
+    return RefusalError(
+        RefusalCause::kKraftLeads,
         "KRaft leads this cluster again, so this controller exits; start it again to run KRaft");
   }
   admission_->Poll();
@@ -283,10 +290,11 @@ absl::StatusOr<kafka::KraftLeader> KraftController::FindKraftLeader() const {
 absl::Status KraftController::Release() {
   const absl::StatusOr<kafka::KraftLeader> leader = FindKraftLeader();
   if (!leader.ok()) {
-    return absl::FailedPreconditionError(fmt::format(
-        "no KRaft leader proves that this directory may return to KRaft ({}). Unless KRaft has a "
-        "majority, start this controller with `kvorumd kafka start`",
-        MessageOf(leader.status())));
+    return RefusalError(RefusalCause::kReleaseUnsafe,
+                        fmt::format("no KRaft leader proves that this directory may return to "
+                                    "KRaft ({}). Unless KRaft has a "
+                                    "majority, start this controller with `kvorumd kafka start`",
+                                    MessageOf(leader.status())));
   }
   const kafka::SwitchPosition proof{leader->epoch, leader->high_watermark};
   KVORUM_RETURN_IF_ERROR(agreement_.CheckRelease(proof));

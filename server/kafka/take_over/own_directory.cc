@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "server/base/refusal_causes.h"
 #include "server/base/status_macros.h"
 #include "server/runtime/clock.h"
 #include "storage/datadir/meta_properties.h"
@@ -52,10 +53,12 @@ absl::StatusOr<kafka::SwitchAgreement::Start> ReadSwitchStart(
   }
   *status.mutable_state() = state.value_or(v1::MoveState());
   if (!start.marker.has_value() && status.state().promised_epoch() > 0) {
-    return absl::FailedPreconditionError(fmt::format(
-        "{}/{}/{} was deleted, so KRaft may have run on an outdated log; move the directory aside, "
-        "and format a new one",
-        imported.directory->path.string(), kafka::kMetadataPartition, kafka::kMoveMarkerFile));
+    return RefusalError(RefusalCause::kMarkerDeleted,
+                        fmt::format("{}/{}/{} was deleted, so KRaft may have run on an outdated "
+                                    "log; move the directory aside, "
+                                    "and format a new one",
+                                    imported.directory->path.string(), kafka::kMetadataPartition,
+                                    kafka::kMoveMarkerFile));
   }
   return start;
 }
@@ -68,7 +71,8 @@ absl::Status ObstaclesOf(const v1::KafkaImportReport& report) {
     texts.push_back(obstacle.problem() + " " + obstacle.remedy());
   }
   return texts.empty() ? absl::OkStatus()
-                       : absl::FailedPreconditionError(fmt::format("{}", fmt::join(texts, " ")));
+                       : RefusalError(RefusalCause::kImportObstacle,
+                                      fmt::format("{}", fmt::join(texts, " ")));
 }
 
 absl::StatusOr<OwnDirectory> OpenOwnDirectory(const kafka::ControllerFile& file) {

@@ -20,6 +20,7 @@
 #include "absl/strings/escaping.h"
 #include "client/common/text/value_parser.h"
 #include "server/backup/sha256.h"
+#include "server/base/refusal_causes.h"
 #include "server/base/status_macros.h"
 #include "server/kafka/kraft_files/kraft_directory.h"
 #include "server/kafka/properties/kafka_text.h"
@@ -117,8 +118,8 @@ absl::StatusOr<std::unique_ptr<SwitchDirectory>> SwitchDirectory::Lock(const std
     return directory;
   }
   return errno == EAGAIN || errno == EACCES
-             ? absl::FailedPreconditionError(
-                   fmt::format("a controller is running in {}; stop it first", path))
+             ? RefusalError(RefusalCause::kDirectoryInUse,
+                            fmt::format("a controller is running in {}; stop it first", path))
              : ErrnoStatus("lock", file);
 }
 
