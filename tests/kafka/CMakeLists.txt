@@ -52,7 +52,7 @@ foreach(seed 1 51)
 endforeach()
 kafka_test(life_cycle_run slow 1800)
 kafka_test(separation_run slow 1800)
-kafka_test(life_test kafka 3600 life_test --seeds 5 --actions 8 --require-all --no-shrink)
+kafka_test(life_test kafka 3600 life_test --seeds 6 --actions 8 --require-all --no-shrink)
 foreach(seed RANGE 1 60 15)
   kafka_test(life_from_seed_${seed} slow 7200
              life_test --daily --first-seed ${seed} --seeds 15 --kraft --require-all --no-shrink)

@@ -26,6 +26,7 @@ class KafkaQuorum(abc.ABC):
         self.kafka_addresses = {node: box.free_address(f"controller-{node}")
                                 for node in range(FIRST_ID, FIRST_ID + size)}
         self.nodes: dict[int, Any] = {}
+        self.unlisted: set[int] = set()  # files that are written from now on omit these static voters
 
     @abc.abstractmethod
     def start(self, node: int) -> None:
@@ -40,7 +41,8 @@ class KafkaQuorum(abc.ABC):
 
     def quorum_property(self, is_static: bool) -> tuple[str, str]:
         if is_static:
-            return "controller.quorum.voters", ",".join(f"{node}@{at}" for node, at in self.kafka_addresses.items())
+            return "controller.quorum.voters", ",".join(f"{node}@{at}" for node, at in self.kafka_addresses.items()
+                                                        if node not in self.unlisted)
         return "controller.quorum.bootstrap.servers", ",".join(self.kafka_addresses.values())
 
     def broker_config(self, static_voters: bool) -> str:

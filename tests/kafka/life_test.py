@@ -16,7 +16,7 @@ from random import Random
 import clusters
 from harness import say
 from installation import sandbox
-from life import disasters, routine  # noqa: F401 (they register the actions)
+from life import disasters, routine  # noqa: F401 (the import registers the actions)
 from life.actions import ACTIONS
 from life.world import Origin, World
 
@@ -26,7 +26,8 @@ def origin_of(seed, arguments):
     random, is_taken_over = Random(seed), arguments.kraft and seed % 3 == 0
     quorum = ("static", "dynamic", "auto-join", "static", "dynamic" if is_taken_over else "run")[seed % 5]
     size = 3 if seed % 5 < 2 else random.choice((1, 3, 3, 5))
-    return Origin(quorum, size, is_taken_over, seed % 4 == 0, arguments.stock_brokers)
+    is_grown = size > 1 and random.random() < 0.5 and not (arguments.stock_brokers and quorum == "static")
+    return Origin(quorum, size, is_taken_over, seed % 4 == 0, arguments.stock_brokers, is_grown)
 
 
 def draw_steps(world, seed, count, uses):
@@ -47,6 +48,9 @@ def play(name, bin_dir, origin, steps):
             world = World(box, bin_dir, origin)
             world.found()
             world.check()
+            while len(world.voters) < origin.size:
+                routine.add_voter(world, Random(len(world.voters)))
+                world.check()
             for step in steps(world) if callable(steps) else steps:
                 action, _, seed = step.partition(":")
                 if ACTIONS[action].applies(world):
@@ -76,7 +80,7 @@ def main():
     parser.add_argument("--actions", type=int, default=12, help="for each seed")
     parser.add_argument("--kraft", action="store_true", help="also take over from real KRaft, and hand back to it")
     parser.add_argument("--stock-brokers", action="store_true", help="run Kafka's brokers instead of models")
-    parser.add_argument("--origin", type=Origin.parse, help="for example static,3,taken-over,secured,stock")
+    parser.add_argument("--origin", type=Origin.parse, help="for example static,3,taken-over,secured,stock,grown")
     parser.add_argument("--steps", help=f"play these instead of random ones: {', '.join(ACTIONS)}")
     parser.add_argument("--require-all", action="store_true", help="fail if an action never ran")
     parser.add_argument("--no-shrink", action="store_true", help="do not search for a shorter failing sequence")

@@ -176,13 +176,36 @@ class MembershipTest(unittest.TestCase):
         self.world.add_controller(B, "localhost")
         self.world.check()
 
-    def test_status_names_a_voter_that_no_file_has_listed(self):
+    def test_a_voter_that_no_file_lists_is_reported_and_removed_once_it_stops(self):
         self.found("static,3")
         self.world.start(C + 1)
         self.quorum.wait_until_ready()
         self.quorum.ctl("quorum", "add-voter", "--node-id", str(C + 1), "--at", self.quorum.addresses[C + 1])
+        status = self.quorum.ctl_text("status")
+        self.assertIn("quorum degraded", status)
+        self.assertIn(f"Node {C + 1} is a voter, but", status)
+        self.assertIn(f"differ from controller.quorum.voters on nodes {A}, {B} and {C}.", status)
         self.quorum.discard(C + 1)
-        self.world.follow_status("remove-voter")
+        self.world.check()
+
+    def await_voters(self, *nodes):
+        def voters():
+            return [voter["node_id"] for voter in self.quorum.ctl("quorum", "describe")["committed_voters"]]
+        self.world.write()
+        wait_for(lambda: voters() == list(nodes), nodes)
+
+    def test_only_a_voter_that_the_files_removed_returns_without_a_restart(self):
+        self.found("static,2")
+        self.quorum.unlisted = {B}
+        self.world.restart(A)
+        self.await_voters(A)
+        self.quorum.unlisted = set()
+        self.world.restart(A)
+        self.world.check()
+        self.quorum.ctl("quorum", "remove-voter", str(B), "--yes")
+        self.world.await_idle_records(6)
+        self.await_voters(A)
+        self.world.restart(B)
         self.world.check()
 
     def test_a_late_kraft_controller_keeps_its_epoch_and_joins(self):

@@ -1,4 +1,5 @@
 """Disasters, each with the remedy that the manual or the product's own messages give."""
+import json
 import re
 import shutil
 import time
@@ -9,7 +10,7 @@ from harness import wait_for
 
 from .actions import action
 from .brokers import Broker
-from .routine import delete_topic, raise_retention, stop_broker, trim_beyond, trim_log
+from .routine import delete_topic, promote, raise_retention, stop_broker, trim_beyond, trim_log
 from .world import TIMEOUT_S, World
 
 
@@ -194,22 +195,54 @@ def recover_from_old_copies(world: World, random: Random) -> None:
 
 @action()
 def put_right_disks_back(world: World, random: Random) -> None:
-    """The operator handles one machine at a time, and finally starts the controllers that have exited."""
+    """The operator handles one machine at a time."""
     quorum, (right, newcomers) = world.quorum, start_from_old_copies(world, random)
     for index, node in enumerate(random.sample(world.voters, len(world.voters))):
         quorum.nodes[node].stop()
         quorum.data_dir(node).rename(world.new_path())
         right[node].rename(quorum.data_dir(node))
-        process = quorum.launch(node)
+        world.start(node)
         if 2 * (index + 1) < len(world.voters):  # the copies still have a majority
-            assert process.wait(TIMEOUT_S) == 72, process
-        wait_for(lambda: process.find("kvorumd ready") or not process.is_running(), process, TIMEOUT_S)
-
-    def are_all_ready() -> bool:
-        world.start(*(node for node in world.voters if not quorum.nodes[node].is_running()))
-        return all(map(quorum.is_ready, world.voters))
-    wait_for(are_all_ready, "the right disks to serve", TIMEOUT_S, 0.2)
+            quorum.nodes[node].expect("other_history", timeout=TIMEOUT_S)
+            assert not quorum.is_ready(node)
+    quorum.wait_until_ready()
     restart_without_logs(*newcomers)
+
+
+def leads_alone(world: World, node: int) -> bool:
+    answers = json.loads(world.ctl_at([node], "-o", "json", "status").stdout)["nodes"]
+    view = answers[0]["quorum"]
+    return bool(view and view["role"] == "leader" and len(view["voters"]) == 1)
+
+
+@action(lambda world: len(world.voters) >= 3 and any(node in world.voters for node, _ in world.old_disks))
+def return_old_disk(world: World, random: Random) -> None:
+    """One machine is reverted to any earlier snapshot. The others must keep serving, also across their restarts."""
+    quorum, disks = world.quorum, [disk for disk in world.old_disks if disk[0] in world.voters]
+    node, copy = random.choice((disks[0], random.choice(disks)))
+    intact = [other for other in world.voters if other != node]
+    world.wipe(node)
+    shutil.copytree(copy, quorum.data_dir(node))
+    process = quorum.launch(node)
+    wait_for(lambda: process.find("kvorumd (ready|waiting)") or not process.is_running(), process, TIMEOUT_S)
+    world.restart(*random.sample(intact, len(intact)))
+
+    def is_served() -> bool:
+        assert all(quorum.nodes[other].is_running() for other in intact), "a controller with an intact disk has exited"
+        # As the manual says, an old disk can take writes until the real leader has called it.
+        return all(map(quorum.is_ready, intact)) and not leads_alone(world, node)
+    wait_for(is_served, "the intact controllers to lead", TIMEOUT_S, 0.2)
+    world.write()
+    world.check_brokers()
+    backup = world.new_path()
+    if quorum.try_ctl("backup", "save", backup).returncode == 0:
+        assert int(quorum.ctl("backup", "check", backup)["topics"]) == len(world.topics), "an outdated backup"
+    world.wipe(node)
+    world.start(node)
+    if world.is_dynamic:
+        rejoin(world, node)
+    else:
+        promote(world, node)
 
 
 def found_twin(world: World, random: Random, is_used: bool) -> int:
@@ -221,8 +254,9 @@ def found_twin(world: World, random: Random, is_used: bool) -> int:
     world.start(node)
     wait_for(lambda: bool(world.quorum.is_ready(node)), "the twin", TIMEOUT_S)
     assert not is_used or world.ctl_at([node], "entry", "put", "key", "value").returncode == 0
-    world.start(*(other for other in world.voters if other != node))
-    world.quorum.wait_until_ready()
+    others = [other for other in world.voters if other != node]
+    world.start(*others)
+    wait_for(lambda: all(map(world.quorum.is_ready, others)), "the real quorum", TIMEOUT_S)
     return node
 
 
@@ -240,11 +274,12 @@ def found_unused_twin(world: World, random: Random) -> None:
 @action(lambda world: world.is_dynamic and len(world.voters) >= 3)
 def found_used_twin(world: World, random: Random) -> None:
     node, backup = found_twin(world, random, is_used=True), world.new_path()
+    world.quorum.nodes[node].expect("this sole voter stops leading", timeout=TIMEOUT_S)
     for command in (["status"], ["backup", "save", str(backup)]):
         done = world.quorum.try_ctl(*command)
         counts = set(map(int, re.findall(r"topics: (\d+)", done.stdout + done.stderr)))
         assert (done.returncode, counts) == (7, {0, len(world.topics)}) and not backup.exists(), done
-    assert world.ctl_at([node], "backup", "save", str(backup)).returncode == 0
+    assert world.ctl_at([node], "backup", "save", "--stale", str(backup)).returncode == 0
     world.wipe(node)
     world.start(node)
     rejoin(world, node)

@@ -6,7 +6,7 @@ from controllers import FIRST_ID
 from harness import wait_for
 
 from .actions import action
-from .brokers import MIN_INSYNC_REPLICAS
+from .brokers import LOG, MIN_INSYNC_REPLICAS
 from .wire import END, array, pack, text
 from .world import TIMEOUT_S, World
 
@@ -123,6 +123,37 @@ def replace_machine(world: World, random: Random) -> None:
     world.restart(*(other for other in world.voters if other != node))
 
 
+@action(lambda world: world.is_static and may_change_addresses(world))
+def revert_edit(world: World, random: Random) -> None:
+    """An edit of the files adds a machine, omits one, or both. It is abandoned at any step, and rolled back."""
+    quorum, voters = world.quorum, world.voters
+    old = random.choice(voters)
+    is_dead = len(voters) >= 3 and random.random() < 0.7
+    adds, omits = random.choice([(True, False), (True, is_dead), (len(voters) == 1, len(voters) > 1)])
+    if is_dead:
+        quorum.nodes[old].kill()
+    added = [unused_id(world, random)] * adds
+    others = [node for node in voters if node != old or not (is_dead or omits)]
+    edited = random.sample(others, random.choice((len(others), random.randint(0, len(others)))))
+
+    def roll(nodes: list[int]) -> None:
+        for node in nodes:
+            (world.restart if node in quorum.nodes else world.start)(node)
+            world.write()
+            world.await_idle_records(4)  # the leader has time to act on this step
+    quorum.unlisted = {old} if omits else set()
+    roll(added + edited)
+    quorum.unlisted = set(added)
+    roll(random.sample(edited, len(edited)))
+    for node in added:
+        world.wipe(node)
+        quorum.discard(node)
+    quorum.unlisted = set()
+    world.write()
+    if is_dead:
+        world.start(old)
+
+
 def upgrade(world: World, levels: dict[str, int]) -> None:
     updates = (text(f"{name}.version") + pack("hb", level, 1) + END for name, level in levels.items())
     world.ask(57, 2, pack("i", 5000) + array(*updates) + pack("?", False) + END)
@@ -200,11 +231,33 @@ def balance(world: World, _: Random) -> None:
     world.quorum.ctl_text("balance", "run", "--dry-run")
 
 
+def release(world: World, node: int) -> None:
+    """Returns a controller to KRaft, which must then follow the others."""
+    assert world.files
+    done = world.files.try_kafka("release", node)
+    assert done.returncode == 0, done
+    world.start_kraft(node)
+    name, folder = world.write().encode(), world.quorum.data_dir(node) / LOG
+
+    def has_caught_up() -> bool:
+        assert all(process.is_running() for process in world.quorum.nodes.values()), "a KRaft controller has exited"
+        return any(name in file.read_bytes() for file in folder.glob("*.log"))
+    wait_for(has_caught_up, f"the released controller {node} to follow KRaft's leader", TIMEOUT_S, 0.2)
+
+
 @action(lambda world: world.files, needs_kraft=True)
 def hand_back_and_switch(world: World, random: Random) -> None:
+    """One controller can miss the hand-back. Often it is the oldest, whose KRaft log may name no other voter."""
+    missing = [random.choice((world.voters[0], random.choice(world.voters)))] * (
+        len(world.voters) >= 3 and random.random() < 0.7)
+    for node in missing:
+        world.quorum.nodes[node].kill()
+        world.write()
     world.quorum.ctl_text("kafka", "hand-back", "--yes", *(f"--stopped-brokers={one}" for one in world.stopped_brokers))
     world.quorum.kill_all()
-    world.start_kraft()
+    world.start_kraft(*(node for node in world.voters if node not in missing))
     world.write()
+    for node in missing:
+        release(world, node)
     world.check_brokers()
     world.switch(random.sample(world.voters, len(world.voters)), len(world.voters) >= 3 and random.random() < 0.5)

@@ -4,6 +4,7 @@ import contextlib
 import json
 import re
 import shutil
+import signal
 import subprocess
 import tempfile
 from dataclasses import dataclass
@@ -30,22 +31,25 @@ class Origin:
     is_taken_over: bool = False
     is_secured: bool = False
     has_stock_brokers: bool = False
+    is_grown: bool = False  # it begins with one voter
 
     def __str__(self) -> str:
-        words = {"taken-over": self.is_taken_over, "secured": self.is_secured, "stock": self.has_stock_brokers}
+        words = {"taken-over": self.is_taken_over, "secured": self.is_secured, "stock": self.has_stock_brokers,
+                 "grown": self.is_grown}
         return ",".join([self.quorum, str(self.size), *(word for word, is_set in words.items() if is_set)])
 
     @staticmethod
     def parse(words: str) -> "Origin":
         quorum, size, *rest = words.split(",")
-        return Origin(quorum, int(size), "taken-over" in rest, "secured" in rest, "stock" in rest)
+        return Origin(quorum, int(size), "taken-over" in rest, "secured" in rest, "stock" in rest, "grown" in rest)
 
 
 class World:
     def __init__(self, box: KafkaSandbox, bin_dir: Path, origin: Origin) -> None:
         self.box, self.origin = box, origin
         box.security = Security(box.folder, "SSL") if origin.is_secured else None
-        self.quorum = (Kvorum if origin.quorum == "run" else KafkaStart)(box, origin.size, bin_dir, FLAGS)
+        kind = Kvorum if origin.quorum == "run" else KafkaStart
+        self.quorum = kind(box, 1 if origin.is_grown else origin.size, bin_dir, FLAGS)
         self.files = self.quorum if isinstance(self.quorum, KafkaStart) else None
         self.brokers: dict[int, Broker] = {}  # those that run
         self.stopped_brokers: dict[int, Broker] = {}
@@ -53,6 +57,7 @@ class World:
         self.producer_ids: set[int | None] = set()  # the first of each block
         self.topics: set[str] = set()  # acknowledged, and not deleted
         self.backups: list[tuple[Path, set[str], str | None]] = []  # with their topics and retention
+        self.old_disks: list[tuple[int, Path]] = []  # copies of controllers' directories, oldest first
         self._client = box.enter_context(contextlib.closing(client_of(box, "admin")))
         self._writes = 0
 
@@ -139,12 +144,11 @@ class World:
             return last[0].returncode == 0
         wait_for(succeeds, last, TIMEOUT_S, 0.5)
 
-    def start_kraft(self) -> None:
-        """Also waits until every directory has the log, which a switch needs."""
+    def start_kraft(self, *nodes: int) -> None:
+        """Starts `nodes`, or all voters. It waits until their directories have the log, which a switch needs."""
         assert self.files
-        for node in self.voters:
-            self.files.start_kraft(node)
-        for node in self.voters:
+        self.files.start_kraft(*nodes)
+        for node in nodes or self.voters:
             wait_for(lambda: any(file.stat().st_size for file in self.quorum.data_dir(node).glob("__cl*/*.log")),
                      f"KRaft's log on {node}")
 
@@ -193,8 +197,8 @@ class World:
     def remove_controller(self, node: int, directory_id: bytes) -> None:
         self.ask(REMOVE_VOTER, 0, text(CLUSTER_ID) + pack("i", node) + directory_id + END, accepted=(0, 127))
 
-    def write(self) -> None:
-        """Creates a topic, and waits until every running broker knows it."""
+    def write(self) -> str:
+        """Creates a topic, waits until every running broker knows it, and returns its name."""
         self._writes += 1
         name = f"topic-{self._writes}"
         self.ask(19, 5, array(text(name) + pack("ih", 2, 2) + array() + array() + END) + pack("i?", 5000, False) + END,
@@ -202,6 +206,7 @@ class World:
         self.topics.add(name)
         for broker in self.brokers.values():
             wait_for(lambda: name in broker.topics(), (name, "to reach", broker), TIMEOUT_S)
+        return name
 
     def check_brokers(self, *spared: Broker) -> None:
         for broker in self.brokers.values():
@@ -239,6 +244,14 @@ class World:
         answer = json.loads(self.quorum.try_ctl("-o", "json", "quorum", "describe").stdout or "{}")
         return {one["broker_id"] for one in answer.get("data_plane", {}).get("refused_brokers", ())}
 
+    def copy_a_disk(self) -> None:
+        """Takes a snapshot of the volume of a running controller. The voters take turns."""
+        node, copy = self.voters[len(self.old_disks) % len(self.voters)], self.new_path()
+        self.quorum.nodes[node].freeze()
+        shutil.copytree(self.quorum.data_dir(node), copy)
+        self.quorum.nodes[node].popen.send_signal(signal.SIGCONT)
+        self.old_disks.append((node, copy))
+
     def check(self) -> None:
         """Checks everything that must hold once an action and its remedy are complete."""
         self.write()
@@ -254,3 +267,4 @@ class World:
         self.quorum.ctl("backup", "save", self.backups[-1][0])
         if self.files and not self.stopped_brokers:
             self.quorum.ctl("kafka", "hand-back", "--dry-run")
+        self.copy_a_disk()
