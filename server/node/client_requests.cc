@@ -52,11 +52,11 @@ AuthorizationResult ClientRequests::AuthorizeLocally(const Request& request,
 }
 
 template <typename Request>
-absl::Status ClientRequests::CheckMayAsk(const Request& request,
-                                         const RequestContext& context) const {
+absl::Status ClientRequests::CheckMayAsk(const Request& request, const RequestContext& context,
+                                         bool allows_superseded) const {
   absl::Status status = ports_.serving_state.CheckCluster(request.cluster_id());
   status.Update(ports_.serving_state.CheckServes());
-  status.Update(ports_.serving_state.CheckNotSuperseded());
+  status.Update(allows_superseded ? absl::OkStatus() : ports_.serving_state.CheckNotSuperseded());
   return status.ok() ? AuthorizeLocally(request, context).status : status;
 }
 
@@ -366,8 +366,16 @@ v1::BackupHead ClientRequests::HeadOfBackup(Now now) const {
 
 void ClientRequests::HandleDownloadBackup(Now now, const v1::DownloadBackupRequest& request,
                                           const RequestContext& context, Done<BackupSource> done) {
-  const auto give = [this, now, request, context, done = std::move(done)](absl::Status status) {
-    status.Update(CheckMayAsk(request, context));
+  const v1::ReadOptions& options = request.options();
+  const bool is_local =
+      options.consistency() == v1::CONSISTENCY_LOCAL && !options.has_min_position();
+  // An operator saves both of two rival histories before choosing one, also the one without a
+  // leader.
+  const bool is_contested =
+      is_local && !ports_.serving_state.CheckNotSuperseded().ok() &&
+      (ports_.core.yielded_to().has_value() || ports_.core.has_heard_rival(TimePoint::min()));
+  const auto give = [=, this, done = std::move(done)](absl::Status status) {
+    status.Update(CheckMayAsk(request, context, /*allows_superseded=*/is_contested));
     if (status.ok()) {
       done(BackupSource{HeadOfBackup(now), ports_.applier.image(), downloads_.Add(context.caller)});
     } else {
@@ -376,9 +384,8 @@ void ClientRequests::HandleDownloadBackup(Now now, const v1::DownloadBackupReque
   };
   // A restarted node without a leader knows only its snapshot to be committed. That state is old,
   // but it can be the best one available.
-  const v1::ReadOptions& options = request.options();
-  if (options.consistency() == v1::CONSISTENCY_LOCAL && !options.has_min_position() &&
-      !ports_.serving_state.has_caught_up() && ports_.applier.applied_end() > Offset(0)) {
+  if (is_local && (is_contested || !ports_.serving_state.has_caught_up()) &&
+      ports_.applier.applied_end() > Offset(0)) {
     give(absl::OkStatus());
     return;
   }

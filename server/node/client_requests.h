@@ -172,7 +172,8 @@ class ClientRequests {
   AuthorizationResult AuthorizeLocally(const Request& request, const RequestContext& context) const;
   // Checks that this node is serving and that the caller is authorized.
   template <typename Request>
-  absl::Status CheckMayAsk(const Request& request, const RequestContext& context) const;
+  absl::Status CheckMayAsk(const Request& request, const RequestContext& context,
+                           bool allows_superseded = false) const;
   // Calls `go_on` once the applied state is as recent as `options` require.
   void WhenNewEnough(Now now, const std::string& cluster_id, const v1::ReadOptions& options,
                      const RequestContext& context, Done<controller::QueryReply> go_on);
