@@ -36,9 +36,7 @@ install -t "$tree/bin" deploy/{backup,restore-drill}.sh
 install -m 644 -t "$tree" LICENSE CHANGELOG.md SECURITY.md deploy/kvorumd.toml
 # The programs do not need it, but existing installation scripts call it.
 install -t "$tree" deploy/install-deps.sh
-cp -r docs deploy/{kubernetes,prometheus,grafana,systemd} "$tree"
-cp -rL deploy/helm "$tree"
-sed -i -E "s/^(version|appVersion): .*/\1: \"$version\"/" "$tree/helm/kvorum/Chart.yaml"
+cp -r docs deploy/{helm,kubernetes,prometheus,grafana,systemd} "$tree"
 sed -i "s/newTag: .*/newTag: \"$version\"/" "$tree/kubernetes/image/kustomization.yaml"
 sed -i -E 's#=/usr/(bin|lib/kvorum)/#=/opt/kvorum/bin/#; s#/usr/share/doc/kvorum/#/opt/kvorum/#' "$tree"/systemd/*.service
 

@@ -1,7 +1,8 @@
 apiVersion: v2
 name: kvorum
 description: The controllers of Kvorum, a KRaft-style metadata quorum
-# deploy/archive.sh sets both versions to that of the release.
-version: 0.0.0
-appVersion: latest
+type: application
+# Both versions equal the one in CMakeLists.txt.
+version: 0.4.0
+appVersion: "0.4.0"
 kubeVersion: ">=1.27.0-0"

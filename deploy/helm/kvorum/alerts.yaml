@@ -1,1 +1,301 @@
-../../prometheus/kvorum.rules.yaml
+# Prometheus alerts for Kvorum. Use one job, or one namespace, per cluster, and put "kvorum" in the job name.
+# `critical` needs immediate attention, and `warning` can wait for working hours. `runbook` links to the manual.
+# The metrics are described in docs/reference/metrics.md.
+groups:
+  - name: kvorum
+    rules:
+      # One series per cluster. A cluster is remembered for a day, because pending pods are not scrape targets.
+      # A job that has not answered for a day is recognized by its name. The Prometheus operator names jobs
+      # NAMESPACE/MONITOR, so only the part after the slash counts.
+      - record: kvorum:cluster
+        expr: >-
+          group by (job, namespace) (max_over_time(kvorum_controller_active[1d]) or kvorum_disk_state
+          or (up{job=~".*kvorum[^/]*"} unless on (job, namespace) max_over_time(up{job=~".*kvorum[^/]*"}[1d]) == 1))
+
+      - alert: KvorumNoLeader
+        expr: >-
+          (kvorum:cluster unless on (job, namespace) kvorum_controller_active == 1) or absent(kvorum:cluster)
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          runbook: docs/operations/troubleshooting.md#kvorumnoleader
+          summary: "{{ or $labels.job \"Kvorum\" }}: no controller is active, so writes fail"
+          description: >-
+            Run `kvorumctl status` to find the missing controllers, and start them. Follow
+            docs/operations/disaster-recovery.md only if a majority of the disks is permanently lost.
+
+      - alert: KvorumQuorumUnavailable
+        expr: kvorum_health_state{area="quorum", state="unavailable"} == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          runbook: docs/operations/troubleshooting.md#kvorumquorumunavailable
+          summary: "{{ $labels.job }}: too few controllers replicate the log, so writes fail"
+          description: >-
+            Run `kvorumctl status` to see which controllers are down, behind or out of disk space.
+
+      - alert: KvorumDiskForgot
+        # The join adds the node id that the suggested command needs.
+        expr: >-
+          (kvorum_disk_state{state="forgotten"} == 1) * on (job, namespace, instance) group_left (node_id)
+          topk by (job, namespace, instance) (1, kvorum_node_info)
+          or on (job, namespace, instance) kvorum_disk_state{state="forgotten"} == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          runbook: docs/operations/troubleshooting.md#kvorumdiskforgot
+          summary: "{{ $labels.instance }}: the data directory was reformatted, so the controller cannot vote"
+          description: >-
+            Do not format it again. Mount the original disk, or replace the disk if it is lost.
+            {{ if $labels.node_id }}Preview the replacement with
+            `kvorumctl quorum replace-disk --node-id {{ $labels.node_id }} --dry-run`.{{ end }}
+
+      - alert: KvorumReadOnly
+        expr: kvorum_read_only == 1
+        labels: {severity: critical}
+        annotations:
+          runbook: docs/operations/troubleshooting.md#kvorumreadonly
+          summary: "{{ $labels.job }}: a majority of the controllers is low on disk space, so the metadata cannot grow"
+          description: >-
+            Enlarge the volumes or delete unrelated files. Never delete anything in `log/` or `snapshots/`. Writes resume
+            automatically.
+
+      - alert: KvorumOfflinePartitions
+        expr: kvorum_offline_partitions > 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          runbook: docs/operations/troubleshooting.md#kvorumofflinepartitions
+          summary: "{{ $labels.job }}: {{ $value }} partitions have no leader"
+          description: >-
+            Run `kvorumctl partition list --offline` and start the brokers that hold the replicas. If those brokers are
+            permanently lost, the runbook describes an unclean election, which can lose data.
+
+      - alert: KvorumUnservedPartitions
+        expr: kvorum_unserved_partitions > 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          runbook: docs/operations/troubleshooting.md#kvorumunservedpartitions
+          summary: "{{ $labels.job }}: {{ $value }} partitions have a node that does not serve them"
+          description: >-
+            `kvorumctl status` names a partition, its node and its state. Check that node's log.
+
+      - alert: KvorumNoFailureTolerated
+        # The second metric is the fallback for a leader of an earlier release.
+        expr: (kvorum_quorum_fault_tolerance or kvorum_raft_failures_tolerated) < 1 and kvorum_raft_voters > 2
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          runbook: docs/operations/troubleshooting.md#kvorumnofailuretolerated
+          summary: "{{ $labels.job }}: one more controller failure will stop writes"
+          description: >-
+            Postpone all maintenance. Run `kvorumctl status` to find the unhealthy controllers and the fix for each.
+
+      - alert: KvorumControllerDown
+        expr: >-
+          (up == 0 and on (job, namespace) kvorum:cluster) or kvorum_disk_state{state=~"waiting|unborn|quarantined"} == 1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          runbook: docs/operations/troubleshooting.md#kvorumcontrollerdown
+          summary: >-
+            {{ $labels.instance }} {{ if $labels.state }}is running but cannot vote, because its disk state is
+            {{ $labels.state }}{{ else }}is unreachable{{ end }}
+          description: >-
+            If the controller has stopped, read its exit code and log, and start it. In the state `waiting`, check that
+            the disk is mounted. In the state `unborn`, start the other controllers. In the state `quarantined`, it is
+            fetching a lost part of its log; check the disk if this persists.
+
+      - alert: KvorumVoterMissing
+        # Uses the leader's view, so it covers pending pods and network partitions. The value is the number of missing
+        # voters. KvorumControllerDown covers targets that fail their scrape.
+        expr: >-
+          max by (job, namespace) (floor((kvorum_raft_voters - 1) / 2) - kvorum_raft_failures_tolerated) > 0
+          unless on (job, namespace) up == 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          runbook: docs/operations/troubleshooting.md#kvorumvotermissing
+          summary: "{{ $labels.job }}: the leader has no contact with {{ $value }} of the voters"
+          description: >-
+            Run `kvorumctl status` to identify them. On Kubernetes, look for pending pods. If the controllers are
+            running, check the network between them.
+
+      - alert: KvorumQuorumDegraded
+        # Covers the voters that are in contact with the leader. The two alerts above cover the others.
+        expr: kvorum_health_problems{kind=~"voter_address|voter_behind|voter_disk_full"} > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          runbook: docs/operations/troubleshooting.md#kvorumquorumdegraded
+          summary: "{{ $labels.job }}: {{ $value }} of the voters add no fault tolerance ({{ $labels.kind }})"
+          description: >-
+            Run `kvorumctl status` to see which voters have an outdated address, are behind or are out of disk space.
+
+      - alert: KvorumDiskFilling
+        # The prediction needs at least two hours of data.
+        expr: >-
+          kvorum_disk_free_bytes < 2 * kvorum_disk_reserve_bytes
+          or predict_linear(kvorum_disk_free_bytes[6h], 86400) < kvorum_disk_reserve_bytes
+          and kvorum_disk_free_bytes offset 2h > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          runbook: docs/operations/troubleshooting.md#kvorumdiskfilling
+          summary: "{{ $labels.instance }}: free disk space is {{ $value | humanize1024 }}B, or will be within a day"
+          description: >-
+            Enlarge the volume or delete unrelated files. `kvorum_log_bytes` shows the size of the log, and
+            `log-retention-bytes` limits it.
+
+      - alert: KvorumFsyncSlow
+        expr: >-
+          histogram_quantile(0.99, sum by (le, job, namespace, instance)
+          (rate(kvorum_fsync_duration_seconds_bucket[5m]))) > 0.1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          runbook: docs/operations/troubleshooting.md#kvorumfsyncslow
+          summary: "{{ $labels.instance }}: the 99th percentile of fsync latency is {{ $value | humanizeDuration }}"
+          description: >-
+            Look for other processes that use the disk, and for I/O errors in the kernel log. If
+            `kvorumctl quorum describe` shows this controller as the leader, transfer leadership to another voter.
+
+      - alert: KvorumCommitSlow
+        expr: >-
+          histogram_quantile(0.99, sum by (le, job, namespace)
+          (rate(kvorum_commit_duration_seconds_bucket[5m]))) > 0.5
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          runbook: docs/operations/troubleshooting.md#kvorumcommitslow
+          summary: "{{ $labels.job }}: the 99th percentile of commit latency is {{ $value | humanizeDuration }}"
+          description: >-
+            Resolve KvorumFsyncSlow first if it is firing. Otherwise, find the slow followers with
+            `kvorum_follower_lag_records`, and check their CPU and network.
+
+      - alert: KvorumLeaderUnsteady
+        expr: max by (job, namespace) (increase(kvorum_leader_changes_total[15m])) > 3
+        labels: {severity: warning}
+        annotations:
+          runbook: docs/operations/troubleshooting.md#kvorumleaderunsteady
+          summary: "{{ $labels.job }}: {{ $value | humanize }} leader elections in 15 minutes"
+          description: >-
+            Search the controllers' logs. `leadership_given_up` points to a stalled disk or process, and
+            `check_quorum_failed` points to the network.
+
+      - alert: KvorumBrokersFenced
+        expr: kvorum_brokers{state="fenced"} > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          runbook: docs/operations/troubleshooting.md#kvorumbrokersfenced
+          summary: "{{ $labels.job }}: {{ $value }} registered brokers are fenced"
+          description: >-
+            `kvorumctl broker list` identifies them, and `kvorumctl broker lag` shows any record that they rejected. Start
+            them, or drain or unregister those that are no longer needed.
+
+      - alert: KvorumBrokersLagging
+        expr: kvorum_brokers_lagging > 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          runbook: docs/operations/troubleshooting.md#kvorumbrokerslagging
+          summary: "{{ $labels.job }}: {{ $value }} brokers are serving outdated metadata"
+          description: >-
+            `kvorumctl broker lag` identifies them. Check their logs and their connections to the controllers.
+
+      - alert: KvorumBrokersHeldBack
+        expr: kvorum_health_problems{kind=~"awaits_resume|unfencing_disabled"} > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          runbook: docs/operations/troubleshooting.md#kvorumbrokersheldback
+          summary: "{{ $labels.job }}: brokers stay fenced until the cluster is resumed"
+          description: >-
+            A restore or a user has set `broker.unfence.enable` to false. Run `kvorumctl status` for the next step.
+
+      - alert: KvorumUnderReplicated
+        expr: kvorum_under_replicated_partitions > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          runbook: docs/operations/troubleshooting.md#kvorumunderreplicated
+          summary: "{{ $labels.job }}: {{ $value }} partitions are under-replicated"
+          description: >-
+            Run `kvorumctl partition list --under-replicated` and start the missing brokers. If they are all running, check
+            the disks and network of those that are out of sync.
+
+      - alert: KvorumBalancingStuck
+        expr: kvorum_balance_state{state="blocked"} == 1 or kvorum_balance_stalled_moves > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          runbook: docs/operations/troubleshooting.md#kvorumbalancingstuck
+          summary: "{{ $labels.job }}: balancing is blocked, or its moves make no progress"
+          description: >-
+            Run `kvorumctl balance status`, which names each problem and its remedy.
+
+      - alert: KvorumHealingLacksSizes
+        expr: kvorum_balance_unsized_brokers > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          runbook: docs/operations/troubleshooting.md#kvorumhealinglackssizes
+          summary: "{{ $labels.job }}: healing is on, but the sizes of {{ $value }} brokers are unknown"
+          description: >-
+            Healing cannot copy replicas to these brokers. Run `kvorumctl balance status` for the reason.
+
+      - alert: KvorumRequestsFail
+        expr: >-
+          sum by (job, namespace, method, code)
+          (rate(kvorum_requests_total{code=~"RESOURCE_EXHAUSTED|INTERNAL|DATA_LOSS"}[5m])) > 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          runbook: docs/operations/troubleshooting.md#kvorumrequestsfail
+          summary: "{{ $labels.job }}: {{ $value | humanize }} {{ $labels.method }} calls per second fail with {{ $labels.code }}"
+          description: >-
+            The client's error gives the reason. For CLASS_SHED, find the client that overloads the controller. For
+            DISK_SPACE_LOW, free disk space. For INTERNAL or DATA_LOSS, run `kvorumctl bundle bundle.txt` and report a bug.
+
+      - alert: KvorumKafkaConnectionErrors
+        # The window spans the restart backoff of a failing broker. It is shorter than `for`, so one burst does not fire.
+        expr: sum by (job, namespace) (increase(kvorum_kafka_connection_errors_total[10m])) > 0
+        for: 20m
+        labels: {severity: warning}
+        annotations:
+          runbook: docs/operations/troubleshooting.md#kvorumkafkaconnectionerrors
+          summary: "{{ $labels.job }}: connections to the Kafka listener keep failing"
+          description: >-
+            A Kafka broker is probably misconfigured. The controllers log each cause under the component `kafka`. Run
+            `kvorumctl broker list` to see which brokers have registered.
+
+      - alert: KvorumBackupOld
+        expr: time() - max by (job, namespace) (max_over_time(kvorum_backup_timestamp_seconds[7d])) > 93600
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          runbook: docs/operations/troubleshooting.md#kvorumbackupold
+          summary: "{{ $labels.job }}: no backup has completed in the last 26 hours"
+          description: >-
+            Save one now with `kvorumctl backup save kvorum.backup`, then find out why the backup timer or job failed.
+
+      - alert: KvorumCertificateEnds
+        # Automatic renewal usually happens when a third or more of the lifetime is left, so short-lived certificates
+        # fire only if it is overdue. Controllers of earlier releases do not report the lifetime.
+        expr: >-
+          kvorum_tls_certificate_expiry_seconds < clamp_max(kvorum_tls_certificate_lifetime_seconds / 4, 7 * 86400)
+          or (kvorum_tls_certificate_expiry_seconds < 7 * 86400 unless kvorum_tls_certificate_lifetime_seconds)
+          or (kvorum_tls_files_valid == 0 and max_over_time(kvorum_tls_files_valid[55m]) == 0)
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          runbook: docs/operations/troubleshooting.md#kvorumcertificateends
+          summary: >-
+            {{ $labels.instance }}: {{ if $labels.of }}a certificate ({{ $labels.of }}, {{ $labels.listener }} listener)
+            expires in {{ $value | humanizeDuration }}{{ else }}the TLS files are invalid{{ end }}
+          description: >-
+            Replace the certificate files; no restart is needed. `own` and `intermediate` are in the controller's chain, `ca`
+            is a trusted CA, `crl` is a revocation list, and `client` is in a connected client's chain. Connections close when
+            their certificate expires. If the files are invalid, the log gives the reason.

@@ -1,7 +1,13 @@
 {{/* The templates use no hooks, lookups or random values, because tools such as Argo CD only render them. */}}
 
 {{- define "kvorum.name" -}}
-{{ .Values.fullnameOverride | default .Release.Name }}
+{{- if .Values.fullnameOverride }}
+{{- .Values.fullnameOverride }}
+{{- else if .Values.nameOverride }}
+{{- .Release.Name }}-{{ .Values.nameOverride }}
+{{- else }}
+{{- .Release.Name }}
+{{- end }}
 {{- end }}
 
 {{/* A StatefulSet's selector is immutable, so these labels must equal those in deploy/kubernetes. */}}
@@ -10,14 +16,60 @@ app.kubernetes.io/name: {{ include "kvorum.name" . }}
 app.kubernetes.io/component: controller
 {{- end }}
 
-{{/* Takes the root context and the suffix of the name. It ends with the labels, so a caller can append more. */}}
+{{/* The labels of all objects except pods, which would otherwise restart for each version of the chart. */}}
+{{- define "kvorum.labels" -}}
+app.kubernetes.io/name: {{ include "kvorum.name" . | quote }}
+app.kubernetes.io/instance: {{ quote .Release.Name }}
+app.kubernetes.io/managed-by: {{ .Release.Service }}
+helm.sh/chart: {{ printf "kvorum-%s" .Chart.Version | replace "+" "_" | trunc 63 | trimAll "-_." }}
+{{- end }}
+
+{{/* Takes the root context, the suffix of the name, and optionally more labels. */}}
 {{- define "kvorum.metadata" -}}
 {{- $root := first . -}}
+{{- $more := slice . 2 | first | default dict -}}
 metadata:
-  name: {{ include "kvorum.name" $root }}{{ last . }}
+  name: {{ include "kvorum.name" $root }}{{ index . 1 }}
   namespace: {{ $root.Release.Namespace | quote }}
-  labels:
-    app.kubernetes.io/name: {{ include "kvorum.name" $root }}
+  labels: {{ merge (dict) $more (include "kvorum.labels" $root | fromYaml) | toJson }}
+{{- end }}
+
+{{/* Takes a pod's values, and the labels that the chart needs, which take precedence. */}}
+{{- define "kvorum.podMetadata" -}}
+labels: {{ merge (dict) (last .) ((first .).podLabels | default dict) | toJson }}
+{{- with (first .).podAnnotations }}
+annotations: {{ toJson . }}
+{{- end }}
+{{- end }}
+
+{{/* Lists the flags for the value `settings`. */}}
+{{- define "kvorum.settings" -}}
+{{- /* Helm reads a key without entries as null, and then deletes its defaults. */}}
+{{- $settings := kindIs "map" .Values.settings | ternary .Values.settings (dict "auto-join" true) }}
+{{- range $key, $value := $settings }}
+{{- if ne (toJson $value) "null" }}
+{{- $text := kindIs "string" $value | ternary $value (toJson $value) }}
+{{- if and (eq $key "super-users") $.Values.tls.enabled (not (splitList ";" $text | has "User:admin")) }}
+{{- $text = list "User:admin" $text | compact | join ";" }}
+{{- end }}
+- {{ printf "--%s=%s" $key $text | quote }}
+{{- end }}
+{{- end }}
+{{- end }}
+
+{{- define "kvorum.serviceAccount" -}}
+{{- with .Values.serviceAccount }}
+{{- if .name }}{{ .name }}{{ else if .create }}{{ include "kvorum.name" $ }}{{ end }}
+{{- end }}
+{{- end }}
+
+{{- define "kvorum.image" -}}
+{{- $image := .Values.image }}
+{{- /* As in Docker, the first part of a name is a registry if it has a dot or a port, or is localhost. */}}
+{{- if not (regexMatch "^([^/]*[.:][^/]*|localhost)/" $image.repository) }}
+{{- with (.Values.global).imageRegistry | default $image.registry }}{{ trimSuffix "/" . }}/{{ end }}
+{{- end }}
+{{- $image.repository }}:{{ $image.tag | default .Chart.AppVersion }}
 {{- end }}
 
 {{/*
@@ -35,7 +87,10 @@ neither the pod template nor the certificate.
 
 {{/* The fields that all pods share. */}}
 {{- define "kvorum.pod" -}}
-automountServiceAccountToken: false
+automountServiceAccountToken: {{ (.Values.serviceAccount).automount | default false }}
+{{- with include "kvorum.serviceAccount" . }}
+serviceAccountName: {{ quote . }}
+{{- end }}
 enableServiceLinks: false
 securityContext: {{ toJson .Values.podSecurityContext }}
 {{- range $field, $value := pick .Values "nodeSelector" "tolerations" "priorityClassName" }}
@@ -43,7 +98,11 @@ securityContext: {{ toJson .Values.podSecurityContext }}
 {{ $field }}: {{ toJson $value }}
 {{- end }}
 {{- end }}
-{{- with .Values.image.pullSecrets }}
+{{- $secrets := .Values.image.pullSecrets | default list }}
+{{- range (.Values.global).imagePullSecrets }}
+{{- if kindIs "map" . }}{{ $secrets = append $secrets .name }}{{ else }}{{ $secrets = append $secrets . }}{{ end }}
+{{- end }}
+{{- with uniq $secrets }}
 imagePullSecrets:
   {{- range . }}
   - name: {{ quote . }}
@@ -51,10 +110,23 @@ imagePullSecrets:
 {{- end }}
 {{- end }}
 
-{{/* The fields that all containers share. */}}
+{{/* The fields that all containers share. Takes the root context, the pod's values, and the chart's variables. */}}
 {{- define "kvorum.container" -}}
-image: "{{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}"
-imagePullPolicy: {{ .Values.image.pullPolicy }}
+{{- $root := first . }}
+{{- $own := index . 1 }}
+{{- $variables := last . }}
+{{- range $extra := $own.extraEnv }}
+{{- range $variables }}
+{{- if eq .name $extra.name }}{{ fail (printf "%s is already set. Remove it from extraEnv." .name) }}{{ end }}
+{{- end }}
+{{- $variables = append $variables $extra }}
+{{- end -}}
+image: {{ include "kvorum.image" $root | quote }}
+imagePullPolicy: {{ $root.Values.image.pullPolicy }}
+resources: {{ $own.resources | default $root.Values.resources | toJson }}
+{{- with $variables }}
+env: {{- toYaml . | nindent 2 }}
+{{- end }}
 securityContext:
   allowPrivilegeEscalation: false
   readOnlyRootFilesystem: true

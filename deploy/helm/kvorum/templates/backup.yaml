@@ -1,5 +1,10 @@
 {{- if .Values.backup.enabled }}
-{{- $name := include "kvorum.name" . -}}
+{{- $name := include "kvorum.name" . }}
+{{- $labels := dict "app.kubernetes.io/name" (print $name "-backup") }}
+{{- $variables := list (dict "name" "KVORUM_ENDPOINTS" "value" (print $name ":7400")) }}
+{{- if .Values.tls.enabled }}
+{{- $variables = append $variables (dict "name" "KVORUM_TLS_DIRECTORY" "value" "/etc/kvorum-admin-tls") }}
+{{- end -}}
 apiVersion: batch/v1
 kind: CronJob
 {{ include "kvorum.metadata" (list . "-backup") }}
@@ -11,20 +16,14 @@ spec:
       backoffLimit: 2
       template:
         metadata:
-          labels:
-            app.kubernetes.io/name: {{ $name }}-backup
+          {{- include "kvorum.podMetadata" (list .Values.backup $labels) | nindent 10 }}
         spec:
           {{- include "kvorum.pod" . | nindent 10 }}
           restartPolicy: Never
           containers:
             - name: backup
-              {{- include "kvorum.container" . | nindent 14 }}
+              {{- include "kvorum.container" (list . .Values.backup $variables) | nindent 14 }}
               args: [backup.sh, /backups]
-              env:
-                - {name: KVORUM_ENDPOINTS, value: "{{ $name }}:7400"}
-                {{- if .Values.tls.enabled }}
-                - {name: KVORUM_TLS_DIRECTORY, value: /etc/kvorum-admin-tls}
-                {{- end }}
               volumeMounts:
                 - {name: backups, mountPath: /backups}
                 {{- if .Values.tls.enabled }}

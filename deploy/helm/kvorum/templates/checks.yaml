@@ -3,9 +3,33 @@
 {{- if not (regexMatch "^[a-z]([a-z0-9-]{0,38}[a-z0-9])?$" $name) }}
 {{- fail (printf "%q is not a valid name. Set fullnameOverride to at most 40 lowercase letters, digits and hyphens, with a letter first." $name) }}
 {{- end }}
+{{- /* A conflict is refused instead of resolved, because a new name would give an existing installation empty volumes. */}}
+{{- $parents := splitList "/charts/" .Template.BasePath | initial }}
+{{- if and $parents (not .Values.fullnameOverride) (not .Values.nameOverride) }}
+{{- /* `helm create` names objects after the release alone if its name contains the chart's. A wrapper called kvorum has none. */}}
+{{- range without $parents "kvorum" }}
+{{- if contains . $name }}
+{{- fail (printf "The chart %s probably names its objects %s too. Set %s.nameOverride=%s for a new installation, or %s.fullnameOverride=%s to keep an existing one." . $name $.Chart.Name $.Chart.Name $.Chart.Name $name) }}
+{{- end }}
+{{- end }}
+{{- end }}
+{{- /* .Release is the only object that sibling charts share. */}}
+{{- if and $parents (kindIs "map" .Release) }}
+{{- $key := print "kvorum/" $name }}
+{{- with get .Release $key }}
+{{- fail (printf "The subcharts %s and %s are both named %s. Set nameOverride or fullnameOverride for the one that is not installed yet." . $.Chart.Name $name) }}
+{{- end }}
+{{- $_ := set .Release $key .Chart.Name }}
+{{- end }}
+{{- $fixed := "^(data-dir|node-id|observer|tls-directory|(client|controller|http|kafka)-(listener|advertised))$" }}
 {{- range $key, $_ := .Values.settings }}
-{{- if regexMatch "^(data-dir|node-id|observer|tls-directory|(client|controller|http|kafka)-(listener|advertised))$" $key }}
+{{- if regexMatch $fixed $key }}
 {{- fail (printf "The chart controls %s. Remove it from settings." $key) }}
+{{- end }}
+{{- end }}
+{{- range .Values.extraEnv }}
+{{- if and (hasPrefix "KVORUM_" .name) (trimPrefix "KVORUM_" .name | lower | replace "_" "-" | regexMatch $fixed) }}
+{{- fail (printf "The chart controls %s. Remove it from extraEnv." .name) }}
 {{- end }}
 {{- end }}
 {{- with .Values.tls }}

@@ -1,5 +1,23 @@
-{{- $selector := include "kvorum.selector" . | fromYaml }}
+{{- define "kvorum.controllerVariables" -}}
 {{- $domain := printf "%s.svc.%s" .Release.Namespace .Values.clusterDomain -}}
+- {name: POD_SERVICES, value: {{ include "kvorum.pods" . }}}
+- {name: KVORUM_BASE_ID, value: "{{ int .Values.firstNodeId }}"}
+- name: KVORUM_QUORUM_BOOTSTRAP_SERVERS
+  value: {{ include "kvorum.addresses" (list . (max 5 .Values.replicas) (printf ".%s:7401" $domain)) }}
+{{- if .Values.kafka.enabled }}
+- {name: KVORUM_KAFKA_LISTENER, value: "0.0.0.0:9093"}
+{{- end }}
+{{- if .Values.tls.enabled }}
+# This makes kvorumctl act as admin in `kubectl exec`. A controller's key already gives full control.
+- {name: KVORUM_TLS_DIRECTORY, value: /etc/kvorum-admin-tls}
+- {name: KVORUM_CONTROLLER_PRINCIPAL, value: "User:controller"}
+- {name: KVORUM_AUTHORIZATION, value: "on"}
+- {name: KVORUM_SUPER_USERS, value: "User:admin"}
+{{- end }}
+{{- end }}
+
+{{- $selector := include "kvorum.selector" . | fromYaml }}
+{{- $variables := include "kvorum.controllerVariables" . | fromYamlArray -}}
 apiVersion: apps/v1
 kind: StatefulSet
 {{ include "kvorum.metadata" (list . "") }}
@@ -15,10 +33,7 @@ spec:
     matchLabels: {{ toJson $selector }}
   template:
     metadata:
-      labels: {{ merge (dict) $selector .Values.podLabels | toJson }}
-      {{- with .Values.podAnnotations }}
-      annotations: {{ toJson . }}
-      {{- end }}
+      {{- include "kvorum.podMetadata" (list .Values $selector) | nindent 6 }}
     spec:
       {{- include "kvorum.pod" . | nindent 6 }}
       terminationGracePeriodSeconds: {{ int .Values.terminationGracePeriodSeconds }}
@@ -31,33 +46,14 @@ spec:
         {{- end }}
       containers:
         - name: kvorumd
-          {{- include "kvorum.container" . | nindent 10 }}
+          {{- include "kvorum.container" (list . .Values $variables) | nindent 10 }}
           # Settings are flags, so they override the variables, and a mistake cannot reach a pod of the old revision.
           args:
             - statefulset
             {{- if .Values.tls.enabled }}
             - --tls-directory=/etc/kvorum-tls
             {{- end }}
-            {{- range $key, $value := .Values.settings }}
-            {{- if ne (toJson $value) "null" }}
-            - {{ printf "--%s=%s" $key (kindIs "string" $value | ternary $value (toJson $value)) | quote }}
-            {{- end }}
-            {{- end }}
-          env:
-            - {name: POD_SERVICES, value: {{ include "kvorum.pods" . }}}
-            - {name: KVORUM_BASE_ID, value: "{{ int .Values.firstNodeId }}"}
-            - name: KVORUM_QUORUM_BOOTSTRAP_SERVERS
-              value: {{ include "kvorum.addresses" (list . (max 5 .Values.replicas) (printf ".%s:7401" $domain)) }}
-            {{- if .Values.kafka.enabled }}
-            - {name: KVORUM_KAFKA_LISTENER, value: "0.0.0.0:9093"}
-            {{- end }}
-            {{- if .Values.tls.enabled }}
-            # This makes kvorumctl act as admin in `kubectl exec`. A controller's key already gives full control.
-            - {name: KVORUM_TLS_DIRECTORY, value: /etc/kvorum-admin-tls}
-            - {name: KVORUM_CONTROLLER_PRINCIPAL, value: "User:controller"}
-            - {name: KVORUM_AUTHORIZATION, value: "on"}
-            - {name: KVORUM_SUPER_USERS, value: "User:admin"}
-            {{- end }}
+            {{- include "kvorum.settings" . | trim | nindent 12 }}
           ports:
             - {name: clients, containerPort: 7400}
             - {name: controllers, containerPort: 7401}
@@ -85,7 +81,6 @@ spec:
           lifecycle:
             preStop:
               exec: {command: [kvorumd, check, stop, --wait]}
-          resources: {{ toJson .Values.resources }}
           volumeMounts:
             - {name: data, mountPath: /var/lib/kvorum}
       {{- if .Values.tls.enabled }}

@@ -2,8 +2,7 @@
 ---
 apiVersion: monitoring.coreos.com/v1
 kind: PodMonitor
-{{ include "kvorum.metadata" (list . "") }}
-    {{- with .Values.monitoring.labels }}{{ toYaml . | nindent 4 }}{{ end }}
+{{ include "kvorum.metadata" (list . "" .Values.monitoring.labels) }}
 spec:
   selector:
     matchLabels:
@@ -22,8 +21,7 @@ spec:
 ---
 apiVersion: monitoring.coreos.com/v1
 kind: PrometheusRule
-{{ include "kvorum.metadata" (list . "") }}
-    {{- with .Values.monitoring.labels }}{{ toYaml . | nindent 4 }}{{ end }}
+{{ include "kvorum.metadata" (list . "" .Values.monitoring.labels) }}
 spec:
   {{- .Files.Get "alerts.yaml" | nindent 2 }}
 {{- end }}

@@ -1,0 +1,207 @@
+#!/usr/bin/python3
+"""Checks that the chart follows Helm's conventions, and keeps the meaning of released values. It needs only Helm.
+
+kubernetes_test.py checks the fields of the rendered objects.
+"""
+import json
+import re
+import shutil
+import tempfile
+import unittest
+from pathlib import Path
+from typing import Any
+
+import yaml
+from kubernetes_test import CHART, ROOT, Manifest, helm, skip
+
+ALL_PODS = {"backup": {"enabled": True}, "rescueClaim": "claim"}
+ALL_PARTS = {"tls": {"enabled": True}, "backup": {"enabled": True}, "monitoring": {"podMonitor": True, "alerts": True}}
+
+
+class Refusal(Exception):
+    pass
+
+
+def render(values: dict[str, Any], chart: Path = CHART, release: str = "kvorum") -> list[Manifest]:
+    with tempfile.NamedTemporaryFile("w", suffix=".yaml") as file:
+        json.dump(values, file)
+        file.flush()
+        done = helm("template", release, chart, "--namespace=default", "--values", file.name)
+    if done.returncode:
+        raise Refusal(done.stderr)
+    return list(yaml.safe_load_all(done.stdout))
+
+
+def names(manifests: list[Manifest], kind: str) -> list[str]:
+    return sorted(manifest["metadata"]["name"] for manifest in manifests if manifest["kind"] == kind)
+
+
+def pods(manifests: list[Manifest]) -> dict[str, Manifest]:
+    """Returns the pods and the pod templates, by the name of their container."""
+    found = []
+    for manifest in manifests:
+        if manifest["kind"] == "Pod":
+            found.append(manifest)
+        elif manifest["kind"] in ("StatefulSet", "CronJob"):
+            found.append(manifest["spec"].get("jobTemplate", manifest)["spec"]["template"])
+    return {container(pod)["name"]: pod for pod in found}
+
+
+def container(pod: Manifest) -> Manifest:
+    [only] = pod["spec"]["containers"]
+    return only
+
+
+def flags(manifests: list[Manifest]) -> list[str]:
+    return container(pods(manifests)["kvorumd"])["args"]
+
+
+class ChartTest(unittest.TestCase):
+    def setUp(self) -> None:
+        self.work = Path(self.enterContext(tempfile.TemporaryDirectory()))
+
+    def parent(self, name: str, *aliases: str) -> Path:
+        """Creates a chart that depends on Kvorum's, once for each alias if there are any."""
+        folder = self.work / name
+        shutil.copytree(CHART, folder / "charts/kvorum")
+        dependency = {"name": "kvorum", "version": "*"}
+        (folder / "Chart.yaml").write_text(json.dumps({
+            "apiVersion": "v2", "name": name, "version": "1.0.0",
+            "dependencies": [dependency | {"alias": alias} for alias in aliases] or [dependency]}))
+        return folder
+
+    def test_each_pod_takes_its_own_values(self) -> None:
+        def own(name: str, memory: str) -> dict[str, Any]:
+            return {"podLabels": {name: "a"}, "podAnnotations": {name: "b"},
+                    "extraEnv": [{"name": name, "value": "c"}], "resources": {"limits": {"memory": memory}}}
+
+        limits = {"kvorumd": "3Gi", "backup": "2Gi", "rescue": "1Gi"}
+        rendered = pods(render({**own("kvorumd", "3Gi"), "backup": {"enabled": True, **own("backup", "2Gi")},
+                                "rescueClaim": "claim", "rescue": own("rescue", "1Gi")}))
+        for name, memory in limits.items():
+            pod = rendered[name]
+            self.assertEqual(pod["metadata"]["labels"].keys() & limits, {name})
+            self.assertEqual(pod["metadata"]["annotations"], {name: "b"})
+            self.assertEqual({variable["name"] for variable in container(pod)["env"]} & limits.keys(), {name})
+            self.assertEqual(container(pod)["resources"]["limits"], {"memory": memory})
+
+    def test_the_other_pods_default_to_the_resources_of_a_controller(self) -> None:
+        resources = {"requests": {"cpu": "1", "memory": "2Gi"}, "limits": {"memory": "2Gi"}}
+        rendered = pods(render({**ALL_PODS, "resources": resources}))
+        self.assertEqual([container(pod)["resources"] for pod in rendered.values()], [resources] * 3)
+
+    def test_all_pods_use_the_service_account(self) -> None:
+        for account, used, created in (({}, None, []), ({"name": "own"}, "own", []),
+                                       ({"create": True}, "kvorum", ["kvorum"]),
+                                       ({"create": True, "name": "own", "automount": True}, "own", ["own"])):
+            manifests = render({**ALL_PODS, "serviceAccount": account})
+            self.assertEqual(names(manifests, "ServiceAccount"), created)
+            self.assertEqual([(pod["spec"].get("serviceAccountName"), pod["spec"]["automountServiceAccountToken"])
+                              for pod in pods(manifests).values()], [(used, "automount" in account)] * 3)
+
+    def test_the_global_registry_applies_unless_the_repository_names_one(self) -> None:
+        for image, expected in (({}, "mirror.test/kvorum"), ({"repository": "team/kv"}, "mirror.test/team/kv"),
+                                ({"registry": "own.test"}, "mirror.test/kvorum"),
+                                ({"repository": "own.test/kvorum"}, "own.test/kvorum"),
+                                ({"repository": "own:5000/kvorum"}, "own:5000/kvorum"),
+                                ({"repository": "localhost/kvorum"}, "localhost/kvorum")):
+            rendered = pods(render({**ALL_PODS, "global": {"imageRegistry": "mirror.test"},
+                                    "image": {"tag": "1", **image}}))
+            self.assertEqual([container(pod)["image"] for pod in rendered.values()], [f"{expected}:1"] * 3)
+        [pod] = pods(render({"image": {"registry": "own.test/", "tag": "1"}})).values()
+        self.assertEqual(container(pod)["image"], "own.test/kvorum:1")
+
+    def test_global_pull_secrets_are_added_in_either_form(self) -> None:
+        values = {"global": {"imagePullSecrets": ["a", {"name": "b"}]},
+                  "kvorum": {**ALL_PODS, "image": {"pullSecrets": ["b", "c"]}}}
+        rendered = pods(render(values, self.parent("shop")))
+        self.assertEqual([[secret["name"] for secret in pod["spec"]["imagePullSecrets"]] for pod in rendered.values()],
+                         [["b", "c", "a"]] * 3)
+
+    def test_a_subchart_keeps_the_name_of_its_release(self) -> None:
+        for release, parent in (("prod", self.parent("shop")), ("prod", self.parent("bank", "locks")),
+                                ("kvorum", self.parent("kvorum"))):
+            self.assertEqual(names(render({}, parent, release), "StatefulSet"), [release])
+
+    def test_a_subchart_refuses_the_name_of_its_parent(self) -> None:
+        parent = self.parent("shop")
+        with self.assertRaisesRegex(Refusal, "nameOverride.*fullnameOverride=shop-eu"):
+            render({}, parent, "shop-eu")
+        for values, name in (({"nameOverride": "kvorum"}, "shop-eu-kvorum"),
+                             ({"fullnameOverride": "shop-eu"}, "shop-eu")):
+            self.assertEqual(names(render({"kvorum": values}, parent, "shop-eu"), "StatefulSet"), [name])
+
+    def test_two_aliases_share_no_name_and_select_only_their_own_pods(self) -> None:
+        parent = self.parent("shop", "locks", "shards")
+        with self.assertRaisesRegex(Refusal, "nameOverride"):
+            render({}, parent, "prod")
+        values = {**ALL_PARTS, "serviceAccount": {"create": True}}
+        manifests = render({"locks": values, "shards": values | {"nameOverride": "shards"}}, parent, "prod")
+        self.assertEqual(names(manifests, "StatefulSet"), ["prod", "prod-shards"])
+        self.assertEqual(len({(each["kind"], each["metadata"]["name"]) for each in manifests}), len(manifests))
+        selectors = [each["spec"]["selector"] for each in manifests if each["kind"] == "StatefulSet"]
+        self.assertNotEqual(*selectors)
+
+    def test_the_chart_needs_no_symbolic_link(self) -> None:
+        self.assertEqual([path for path in CHART.rglob("*") if path.is_symlink()], [])
+        original, copy = ROOT / "deploy/prometheus/kvorum.rules.yaml", CHART / "alerts.yaml"
+        self.assertEqual(copy.read_text(), original.read_text(), f"Run: cp {original} {copy}")
+
+    def test_the_chart_has_the_version_of_the_project(self) -> None:
+        [version] = re.findall(r"project\(kvorum VERSION (\S+)", (ROOT / "CMakeLists.txt").read_text())
+        chart = yaml.safe_load((CHART / "Chart.yaml").read_text())
+        self.assertEqual((chart["version"], chart["appVersion"]), (version, version), f"Update {CHART}/Chart.yaml")
+
+    def test_a_new_chart_version_gives_valid_labels_and_restarts_no_pod(self) -> None:
+        copy = Path(shutil.copytree(CHART, self.work / "kvorum"))
+        chart = yaml.safe_load((copy / "Chart.yaml").read_text())
+        (copy / "Chart.yaml").write_text(json.dumps(chart | {"version": "9.0.0+1a2b3c"}))  # as Flux sets it
+        manifests = render(ALL_PARTS, copy)
+        self.assertEqual({each["metadata"]["labels"]["helm.sh/chart"] for each in manifests}, {"kvorum-9.0.0_1a2b3c"})
+        self.assertEqual(pods(manifests), pods(render(ALL_PARTS)))
+
+    def test_only_an_explicit_value_turns_auto_join_off(self) -> None:
+        parent = self.parent("shop")
+        for settings, expected in ((None, ["--auto-join=true"]), ({}, ["--auto-join=true"]), ({"auto-join": None}, []),
+                                   ({"auto-join": False}, ["--auto-join=false"])):
+            for manifests in (render({"settings": settings}), render({"kvorum": {"settings": settings}}, parent)):
+                self.assertEqual(flags(manifests), ["statefulset", *expected], settings)
+
+    def test_admin_stays_a_super_user(self) -> None:
+        for own, expected in (("User:ops", "User:admin;User:ops"), ("User:admins", "User:admin;User:admins"),
+                              ("User:ops;User:admin", "User:ops;User:admin"), ("", "User:admin")):
+            manifests = render({"tls": {"enabled": True}, "settings": {"super-users": own}})
+            self.assertIn(f"--super-users={expected}", flags(manifests))
+
+    def test_a_variable_cannot_replace_one_that_the_chart_needs(self) -> None:
+        for name in ("KVORUM_SUPER_USERS", "KVORUM_DATA_DIR", "POD_SERVICES"):
+            with self.assertRaisesRegex(Refusal, name):
+                render({"tls": {"enabled": True}, "extraEnv": [{"name": name, "value": "a"}]})
+        with self.assertRaisesRegex(Refusal, "KVORUM_ENDPOINTS"):
+            render({"backup": {"enabled": True, "extraEnv": [{"name": "KVORUM_ENDPOINTS", "value": "a"}]}})
+
+    def test_a_label_cannot_change_which_pods_are_selected(self) -> None:
+        own = {"podLabels": {"app.kubernetes.io/name": "other"}}
+        rendered = pods(render({**own, "backup": {"enabled": True, **own}, "rescueClaim": "claim", "rescue": own}))
+        self.assertEqual({name: pod["metadata"]["labels"]["app.kubernetes.io/name"] for name, pod in rendered.items()},
+                         {"kvorumd": "kvorum", "backup": "kvorum-backup", "rescue": "kvorum-rescue"})
+
+    def test_released_values_need_no_newer_default(self) -> None:
+        """`helm upgrade --reuse-values` replaces the chart's defaults with those of the installed release."""
+        released = sorted(ROOT.glob("tests/released/*/helm-values.yaml"))
+        self.assertTrue(released)
+        copy = Path(shutil.copytree(CHART, self.work / "kvorum"))
+        for path in released:
+            shutil.copyfile(path, copy / "values.yaml")
+            manifests = render(ALL_PARTS | ALL_PODS, copy, "prod")
+            self.assertEqual(manifests, render(ALL_PARTS | ALL_PODS, release="prod"))
+            self.assertEqual(names(manifests, "Service"),
+                             ["prod", *(f"prod-{ordinal}" for ordinal in range(5)), "prod-controllers"])
+            self.assertEqual(names(manifests, "PersistentVolumeClaim"), ["prod-backups"])
+            self.assertEqual(names(manifests, "Pod"), ["rescue-claim"])
+
+
+if __name__ == "__main__":
+    if not shutil.which("helm"):
+        skip("helm is not installed")
+    unittest.main()
