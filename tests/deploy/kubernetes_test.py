@@ -26,7 +26,9 @@ ALL_PARTS = ("tls.enabled=true,kafka.enabled=true,backup.enabled=true,monitoring
 OWN_CHOICES = (f"{ALL_PARTS},fullnameOverride=other,replicas=7,tls.existingSecrets.controller=a,"
                "tls.existingSecrets.admin=b,image.pullSecrets={c},storage.className=fast,nodeSelector.disk=ssd,"
                "tolerations[0].operator=Exists,priorityClassName=high,podLabels.a=b,podAnnotations.a=b,"
-               "networkPolicy.clients=null")
+               "networkPolicy.clients=null,serviceAccount.create=true,serviceAccount.annotations.a=b,"
+               "extraEnv[0].name=A,extraEnv[0].valueFrom.fieldRef.fieldPath=metadata.name,backup.podAnnotations.a=b,"
+               "rescue.podAnnotations.a=b,rescue.extraEnv[0].name=A,global.imagePullSecrets[0].name=d")
 SKIPPED = 77
 TYPES = {"kubernetes-models": "5.1.0", "@kubernetes-models/prometheus-operator": "6.0.0",
          "@kubernetes-models/cert-manager": "6.0.0", "typescript": "5.9.3"}
@@ -181,11 +183,13 @@ class KubernetesTest(unittest.TestCase):
         for folder in ("base", "five"):
             self.assertNotIn("Job", [manifest["kind"] for manifest in self.rendered[folder]])
 
-    def test_a_majority_stays_whoever_is_evicted(self) -> None:
-        for folder, controllers in (("base", 3), ("five", 5)):
+    def test_the_budget_keeps_a_majority_after_kubectl_scale(self) -> None:
+        for folder, controllers in (("base", 3), ("five", 5), ("chart", 3)):
             self.assertEqual(self.find(folder, "StatefulSet")["spec"]["replicas"], controllers)
-            budget = self.find(folder, "PodDisruptionBudget")["spec"]["minAvailable"]
-            self.assertEqual(budget, controllers // 2 + 1)
+            budget = self.find(folder, "PodDisruptionBudget")["spec"]
+            for replicas in (3, 5, 7):
+                kept = budget["minAvailable"] if "minAvailable" in budget else replicas - budget["maxUnavailable"]
+                self.assertIn(kept, range(replicas // 2 + 1, replicas), f"{folder} with {replicas} pods")
 
     def test_applying_a_change_restarts_no_pod(self) -> None:
         for folder in ("base", "five"):

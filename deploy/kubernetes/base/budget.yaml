@@ -1,11 +1,11 @@
-# A number, since a share is reckoned anew while members are replaced. While nobody leads, nobody is ready
-# and nobody may be evicted.
+# Unlike minAvailable, this follows `kubectl scale`. Only voters of a working quorum are ready, so a pod can be evicted
+# only while all pods vote.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
   name: kvorum
 spec:
-  minAvailable: 2
+  maxUnavailable: 1
   selector:
     matchLabels:
       app.kubernetes.io/name: kvorum

@@ -7,11 +7,3 @@ resources:
 replicas:
   - name: kvorum
     count: 5
-patches:
-  - patch: |
-      apiVersion: policy/v1
-      kind: PodDisruptionBudget
-      metadata:
-        name: kvorum
-      spec:
-        minAvailable: 3
