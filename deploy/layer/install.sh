@@ -44,6 +44,10 @@ cp -p "$start" "$root$folder/java-$name"
 install -m 755 "$here/kafka-server-start" "$root$start"
 install -m 755 "$here/kvorum-java-providers" "$root$home/bin/"
 ln -s "$folder/${name/server-start/run-class}" "$root$home/kafka-run-class"
+# Strimzi's liveness probe looks for "java" in /proc/PID/exe. The folder is beside bin, because the run path is relative.
+mkdir "$root$home/instead-of-java"
+mv "$root$home/bin/kvorumd" "$root$home/instead-of-java/"
+ln -s ../instead-of-java/kvorumd "$root$home/bin/kvorumd"
 for program in kvorumd kvorumctl kvorum-java-providers; do
     ln -s "$home/bin/$program" "$root$links/$program"
 done
