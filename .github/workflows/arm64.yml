@@ -30,7 +30,7 @@ jobs:
           apt-get update -qq
           apt-get install -y -qq --no-install-recommends ca-certificates git
           git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
       - run: ${{ matrix.command }}
 
   # Docker on an arm64 Mac builds the same image, with conda-forge's libraries.
@@ -40,7 +40,7 @@ jobs:
     env:
       COMPOSE_FILE: deploy/compose.yaml
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
       - run: docker compose up -d --build
       - run: docker compose run --rm admin cluster init --if-needed --cluster-id compose
       - run: docker compose run --rm admin --timeout 2m status --wait=healthy

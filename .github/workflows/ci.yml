@@ -1,4 +1,4 @@
-# Unit tests for each pull request, .ci/run on main, and the parts of tests/nightly.sh on a schedule.
+# Each job runs one part of .ci/run, for pull requests and on main, or one part of tests/nightly.sh, on a schedule.
 name: CI
 
 on:
@@ -22,43 +22,39 @@ jobs:
     if: github.event_name == 'pull_request' || github.event_name == 'push'
     runs-on: ubuntu-latest
     timeout-minutes: 150
+    strategy:
+      fail-fast: false
+      matrix:
+        part: >-
+          ${{ fromJSON(github.event_name == 'pull_request' && '["unit", "lint"]'
+          || github.ref_type == 'tag' && '["tests", "lint", "readme", "optimized"]'
+          || '["tests", "lint", "readme"]') }}
     container:
       image: debian:13
       options: --privileged --init # the tests create namespaces and mount file systems
     env:
       CCACHE_DIR: /root/.cache/ccache
       CCACHE_MAXSIZE: 2G
-      KVORUM_WERROR: 'ON'
     steps:
       - name: Install git
         run: |
           apt-get update -qq
           apt-get install -y -qq --no-install-recommends ca-certificates git
           git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      - uses: actions/checkout@v4
-      - uses: actions/cache@v4
+      - uses: actions/checkout@v7
+      - uses: actions/cache@v6
         with:
           path: |
             /root/.cache/ccache
             ~/.cache/kvorum
             ~/.cache/go-build
             ~/.cache/staticcheck
-          key: test-${{ github.sha }}
-          restore-keys: test-
-      - name: Unit tests
-        if: github.event_name == 'pull_request'
-        run: tests/run.sh --label-regex unit --no-tests=error
-      - name: Linters
-        if: github.event_name == 'pull_request'
-        run: |
-          deploy/install-deps.sh --lint
-          tests/tools/lint.py --build build/quick
-      - name: All tests, linters and the README
-        if: github.event_name == 'push'
-        run: .ci/run
-      - name: The optimized build, before a release
-        if: github.ref_type == 'tag'
-        run: tests/nightly.sh optimized
+          # Pull requests start from the cache that the part `tests` has saved on main.
+          key: ${{ matrix.part }}-${{ github.sha }}
+          restore-keys: |
+            ${{ matrix.part }}-
+            tests-
+      - run: .ci/run ${{ matrix.part }}
 
   nightly:
     if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
@@ -77,10 +73,10 @@ jobs:
           apt-get update -qq
           apt-get install -y -qq --no-install-recommends ca-certificates git
           git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           fetch-depth: 0 # the upgrade part builds an earlier release
-      - uses: mamba-org/setup-micromamba@v2
+      - uses: mamba-org/setup-micromamba@v3
         if: matrix.part == 'conda' || matrix.part == 'slow'
         with:
           init-shell: none
@@ -97,7 +93,7 @@ jobs:
       matrix:
         release: [bookworm, trixie]
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           fetch-depth: 0
       - run: |

@@ -1,4 +1,4 @@
-# The chart, the Kustomize manifests and their runbooks on kind. See tests/kubernetes/README.md.
+# The chart, the Kustomize manifests, the image layer and their runbooks on kind. See tests/kubernetes/README.md.
 name: Kubernetes
 
 on:
@@ -8,6 +8,8 @@ on:
       - deploy/example-service/**
       - deploy/helm/**
       - deploy/kubernetes/**
+      - deploy/layer/**
+      - docs/kafka/kubernetes.md
       - docs/operations/kubernetes.md
       - tests/kubernetes/**
   schedule:
@@ -26,16 +28,16 @@ jobs:
     runs-on: ubuntu-latest # it has Docker, Podman, kind and kubectl
     timeout-minutes: 240
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           fetch-depth: 0 # the tests build and install the last release
-      - uses: mamba-org/setup-micromamba@v2
+      - uses: mamba-org/setup-micromamba@v3
         with:
           init-shell: none
-      - uses: azure/setup-helm@v4
+      - uses: azure/setup-helm@v5
         with:
           version: v4.2.0
-      - uses: actions/cache@v4
+      - uses: actions/cache@v6
         with:
           path: ~/.cache/ccache
           key: kubernetes-${{ github.sha }}
