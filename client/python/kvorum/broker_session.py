@@ -10,7 +10,7 @@ from typing import Callable, Iterable
 from . import v1
 from .client import BaseClient
 from .connection import Connection
-from .errors import CallError
+from .errors import CallError, Failure, classify
 from .loop import Scope, seconds
 from .methods import Method, Methods, Request, Response
 from .outage import log
@@ -22,7 +22,6 @@ FAST_S = 0.1  # between heartbeats after a failure, while leaving, and at first 
 ACKNOWLEDGE_S = 0.02  # changes applied in this time share one call
 MAX_LOG_ENDS = 10_000  # in a heartbeat
 MAX_REJECTION_BYTES = 1024
-MUST_REGISTER_AGAIN = ("STALE_BROKER_EPOCH", "BROKER_ID_NOT_REGISTERED")
 
 
 class BrokerSession(Scope):
@@ -118,13 +117,14 @@ class BrokerSession(Scope):
         return response
 
     def _on_failure(self, error: CallError) -> None:
-        has_worked = self._header != v1.ResponseHeader()
-        # After a recovery the applied offset may be beyond the log, until the stream has restarted.
-        if error._ends_loop(has_worked) and (self.epoch < 0 or error.reason != "INVALID_REQUEST"):
+        failure = classify(error)
+        # Only a controller can end a registered session. It answers INVALID_REQUEST while the applied offset is
+        # beyond the log, which happens after a recovery until the stream has restarted.
+        if failure is Failure.PERMANENT and (self.epoch < 0 or error.reason not in ("", "INVALID_REQUEST")):
             raise error
         log.log(logging.INFO if self.last_error else logging.WARNING, "broker %d: %s", self.broker_id, error)
         self.last_error = str(error)
-        if error.reason in MUST_REGISTER_AGAIN:
+        if failure is Failure.OUTDATED:
             self.epoch, self.is_fenced = -1, True
 
     async def _register(self) -> None:

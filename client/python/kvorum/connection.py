@@ -98,7 +98,7 @@ class Connection:
                 call.add_done_callback(lambda _: ended.notify())
                 if not await ended.until(call.done, deadline + GRACE_S):
                     raise CallError("DEADLINE_EXCEEDED", "no answer in time", outcome="unknown")
-                if call.code() != grpc.StatusCode.OK:
+                if call.exception() is not None:
                     raise parse_status(call)
                 return bytes(call.result())
             finally:

@@ -8,7 +8,7 @@ from typing import Iterable, Mapping
 import grpc
 
 from .connection import Connection
-from .errors import CallError
+from .errors import CallError, ServedMethods
 from .fork import check_grpc_is_usable, note_closed_client
 from .loop import Loop
 from .members import MemberFinder
@@ -68,6 +68,7 @@ class Endpoints:
         self._places = {endpoint: _Place(OutageLog(f"connect to {endpoint}")) for endpoint in self.configured}
         self._turn = 0
         self.leader = ""
+        self.served = ServedMethods()
         self._discovers_members = discovers_members
         self._members = MemberFinder(self.configured, self.connect, lambda endpoint: setattr(self, "leader", endpoint))
         self.loop = Loop()
@@ -83,9 +84,12 @@ class Endpoints:
     def has_one_address(self) -> bool:
         return len(self._members.candidates) == 1
 
-    def is_out_of_reach(self, endpoint: str) -> bool:
-        """Whether `endpoint` is empty, or is only an advertised address and has failed to connect."""
-        return not endpoint or (self._place(endpoint).is_failing and endpoint not in self._members.candidates)
+    def move_on(self, endpoint: str, error: CallError, asked_to_forward: bool) -> None:
+        """Chooses the endpoint after a failed attempt. An unverified address is tried only if forwarding has failed."""
+        leader = self.leader_named_by(endpoint, error)
+        self.avoid(endpoint)
+        if leader and (asked_to_forward or leader in self._members.candidates):
+            self.leader = leader
 
     def avoid(self, endpoint: str) -> None:
         if self.leader == endpoint:
@@ -151,7 +155,7 @@ class Endpoints:
             place.outage.failed(error)
             # While another controller answers, the timeout for a hung one must not keep growing.
             is_alone = all(self._places[name].is_failing for name in self.configured)
-            if error.code == "DEADLINE_EXCEEDED" and (is_alone or endpoint == self.leader):
+            if error._is_timeout and (is_alone or endpoint == self.leader):
                 place.connect_s = min(2 * place.connect_s, MAX_CONNECT_S)
             return error
         except asyncio.CancelledError:

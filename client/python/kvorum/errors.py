@@ -1,5 +1,6 @@
-"""The exceptions of the client, and how a gRPC status becomes one."""
+"""The exceptions of the client, how a gRPC status becomes one, and how a failure is classified."""
 import contextlib
+import enum
 from dataclasses import dataclass, field
 
 import grpc
@@ -10,6 +11,9 @@ from .v1.rpc_status_pb2 import Status
 
 # Any other code may come from a broken connection, which leaves the request's outcome unknown.
 REFUSING_CODES = ("INVALID_ARGUMENT", "UNIMPLEMENTED", "UNAUTHENTICATED", "PERMISSION_DENIED")
+REFUSING_REASONS = ("INCONSISTENT_CLUSTER_ID", "UNSUPPORTED_VERSION")
+OUTDATED_REASONS = ("SESSION_EXPIRED", "STALE_BROKER_EPOCH", "BROKER_ID_NOT_REGISTERED", "GENERATION_MISMATCH",
+                    "POSITION_DISCARDED", "POSITION_OUT_OF_RANGE")
 
 
 class Error(Exception):
@@ -57,15 +61,60 @@ class CallError(Error):
     def is_permanent(self) -> bool:
         """Whether the request, the permissions or a version must change before a retry can succeed.
         """
-        return self.code in REFUSING_CODES or self.reason in ("INCONSISTENT_CLUSTER_ID", "UNSUPPORTED_VERSION")
+        return classify(self) is Failure.PERMANENT
 
-    def _ends_loop(self, has_worked: bool) -> bool:
-        """Whether a background loop must give up. A proxy can answer anything while it restarts."""
-        return self.is_permanent and (bool(self.reason) or not has_worked)
+    @property
+    def _is_timeout(self) -> bool:
+        return self.code == "DEADLINE_EXCEEDED"
+
+    def _as_unknown_outcome(self) -> "CallError":
+        """Converts this error for a write that may have been executed. Its code must not be UNAVAILABLE."""
+        return CallError(self.code if self._is_timeout else "UNKNOWN", self.message, "OUTCOME_UNKNOWN", "unknown",
+                         "read_again_first")
 
 
 class UnavailableTimeout(CallError, TimeoutError):
     """No leader answered before a lock's timeout, so it is unknown whether the lock is free."""
+
+
+class Failure(enum.Enum):
+    """The class of a failure, which decides how calls, lock waits, sessions, streams and leases react to it."""
+
+    TRANSIENT = enum.auto()  # the same request can succeed later, or at another controller
+    OUTDATED = enum.auto()  # the caller's session, registration or position is no longer valid
+    REJECTED = enum.auto()  # this call has failed, but a later one can succeed
+    PERMANENT = enum.auto()  # the request, the permissions or a version must change first
+
+
+def classify(error: CallError) -> Failure:
+    if error.outcome == "not_executed" and error.retry in ("other_node", "same_node"):
+        return Failure.TRANSIENT
+    if error.outcome == "unknown" and (error.retry != "no" or not error.reason):
+        return Failure.TRANSIENT
+    if error.reason in OUTDATED_REASONS:
+        return Failure.OUTDATED
+    return Failure.PERMANENT if error.code in REFUSING_CODES or error.reason in REFUSING_REASONS else Failure.REJECTED
+
+
+class ServedMethods:
+    """The methods that a controller has served for one client. Used on the loop only."""
+
+    def __init__(self) -> None:
+        self._served: set[str] = set()
+
+    def add(self, path: str) -> None:
+        self._served.add(self._key(path))
+
+    def review(self, path: str, error: CallError) -> None:
+        """Makes a proxy's refusal of a served method transient, because a restarting proxy can answer anything."""
+        if not error.reason and error.code in REFUSING_CODES and self._key(path) in self._served:
+            error.retry = "other_node"
+
+    @staticmethod
+    def _key(path: str) -> str:
+        """A controller that opens sessions has all methods of their service."""
+        service = path.rpartition("/")[0]
+        return service if service.endswith(".SessionService") else path
 
 
 def plain_text(text: str) -> str:

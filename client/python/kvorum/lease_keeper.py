@@ -117,7 +117,7 @@ class LeaseKeeper:
         return next(self._pauses)
 
     def _on_failure(self, error: CallError) -> float:
-        if error._ends_loop(has_worked=self._applied_number > 0):
+        if error.is_permanent:
             raise error
         self._outage.failed(error)
         return next(self._pauses)

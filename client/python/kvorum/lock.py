@@ -11,7 +11,7 @@ from typing import Iterator, NamedTuple
 from . import v1
 from .client import BaseClient
 from .entries import put_request, to_bytes
-from .errors import CallError, UnavailableTimeout
+from .errors import CallError, Failure, UnavailableTimeout, classify
 from .loop import Feed, Scope
 from .methods import Methods
 from .outage import OutageLog
@@ -68,9 +68,10 @@ class _Acquisition(Scope):
 
     def _on_failure(self, error: CallError, deadline: float) -> None:
         """Raises unless the request should be repeated."""
-        if error.reason == "SESSION_EXPIRED":
+        failure = classify(error)
+        if failure is Failure.OUTDATED:
             self.session._lose(str(error))
-        elif error.reason and error.retry == "no" or error.is_permanent:
+        elif failure is not Failure.TRANSIENT:
             raise error
         if time.monotonic() >= deadline:
             raise UnavailableTimeout(**dataclasses.asdict(error)) from None

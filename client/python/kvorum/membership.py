@@ -5,9 +5,9 @@ from typing import Iterator
 
 from . import v1
 from .broker import Broker
-from .broker_session import MUST_REGISTER_AGAIN, BrokerSession
+from .broker_session import BrokerSession
 from .client import BaseClient
-from .errors import CallError
+from .errors import CallError, Failure, classify
 from .methods import Methods
 from .snapshot import Changes, Snapshot
 from .watch import Watch
@@ -89,7 +89,7 @@ class EphemeralMembership:
 
     def note_renewal(self, epoch: int, error: CallError | None) -> None:
         self._was_renewed = error is None
-        if error is not None and error.reason in MUST_REGISTER_AGAIN and epoch == self.epoch:
+        if error is not None and classify(error) is Failure.OUTDATED and epoch == self.epoch:
             self.epoch = -1
 
     def changes(self) -> Iterator[Changes]:

@@ -9,13 +9,12 @@ import time
 from typing import Any, Iterator
 
 from .endpoints import MAX_CONNECT_S, Endpoints
-from .errors import CallError
+from .errors import CallError, Failure, classify
 
 ATTEMPT_S = 3.0  # a node that hangs must not take the whole time of a call
 # A retry needs this much time, or a tenth of the call's. If the deadline ended it, an error that is known would
 # turn into an unknown outcome.
 RETRY_RESERVE_S = 0.1
-TRANSPORT_CODES = ("UNAVAILABLE", "DEADLINE_EXCEEDED", "CANCELLED")
 
 
 class Kind(enum.Enum):
@@ -73,14 +72,6 @@ def backoff(first: float, longest: float) -> Iterator[float]:
         first = min(2 * first, longest)
 
 
-def may_retry(error: CallError, kind: Kind) -> bool:
-    if error.outcome == "not_executed":
-        return error.retry in ("other_node", "same_node")
-    if error.outcome == "committed" or kind is Kind.WRITE:
-        return False
-    return error.retry != "no" if error.reason else error.code in TRANSPORT_CODES
-
-
 async def run_call(endpoints: Endpoints, plan: Plan) -> tuple[str, bytes]:
     """Runs a call with retries. Returns the endpoint that answered, and its response."""
     pauses = backoff(0.02, 0.25)
@@ -92,17 +83,21 @@ async def run_call(endpoints: Endpoints, plan: Plan) -> tuple[str, bytes]:
     while True:
         endpoint, start = plan.pinned or endpoints.preferred(), time.monotonic()
         try:
-            return endpoint, await _attempt(endpoints, endpoint, plan, age, forwards)
+            answer = await _attempt(endpoints, endpoint, plan, age, forwards)
+            endpoints.served.add(plan.path)
+            return endpoint, answer
         except CallError as failure:
             error = failure
+        endpoints.served.review(plan.path, error)
         if error.outcome == "unknown":
             age.note_lost(start)
         got_lost |= error.outcome == "unknown" and plan.kind in (Kind.ONCE, Kind.WRITE)
-        if plan.pinned or not may_retry(error, plan.kind):
+        if plan.pinned or classify(error) is not Failure.TRANSIENT or (got_lost and plan.kind is Kind.WRITE):
             if not error.reason:
                 endpoints.avoid(endpoint)
             break
-        forwards = _steer(endpoints, endpoint, error, forwards)
+        endpoints.move_on(endpoint, error, forwards)
+        forwards |= error.reason == "NOT_CONTROLLER"
         # Switch endpoints without a pause for one round, and then back off.
         moves, pause = moves + 1, 0.0
         if error.retry == "same_node" or moves > max(len(endpoints.configured), 2):
@@ -114,26 +109,12 @@ async def run_call(endpoints: Endpoints, plan: Plan) -> tuple[str, bytes]:
             break
     if error.reason == "REQUEST_ID_REUSED" and age.times_sent > 1:
         # An older controller may have executed a previous retry, with its age as part of the body.
-        raise CallError("UNKNOWN", error.message, "OUTCOME_UNKNOWN", "unknown", "read_again_first")
+        raise error._as_unknown_outcome()
     if got_lost and (not error.reason or error.retry in ("other_node", "same_node")):
-        # No controller that could know the request has been reached since. The code must never be
-        # UNAVAILABLE (API promise E2).
-        code = "DEADLINE_EXCEEDED" if error.code == "DEADLINE_EXCEEDED" else "UNKNOWN"
-        raise CallError(code, error.message, "OUTCOME_UNKNOWN", "unknown", "read_again_first")
+        raise error._as_unknown_outcome()  # no controller that could know the request has been reached since
     if got_lost and error.reason == "REQUEST_TIMED_OUT":
         error.outcome = "unknown"  # its "not_executed" covers only the last attempt
     raise error
-
-
-def _steer(endpoints: Endpoints, endpoint: str, error: CallError, forwards: bool) -> bool:
-    """Chooses the endpoint of the next attempt. Returns whether a follower should forward it."""
-    leader = endpoints.leader_named_by(endpoint, error)
-    names_leader = error.reason == "NOT_CONTROLLER" and error.number("leader_id") >= 0
-    if names_leader and not forwards and endpoints.is_out_of_reach(leader):
-        return True
-    endpoints.avoid(endpoint)
-    endpoints.leader = leader or endpoints.leader
-    return forwards
 
 
 async def _attempt(endpoints: Endpoints, endpoint: str, plan: Plan, age: RetryAge, forwards: bool) -> bytes:

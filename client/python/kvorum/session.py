@@ -7,7 +7,7 @@ import time
 from . import v1
 from .client import BaseClient
 from .clock import now
-from .errors import CallError
+from .errors import CallError, Failure, classify
 from .loop import Scope, seconds
 from .methods import Methods
 from .outage import log
@@ -132,7 +132,7 @@ class Session(Scope):
                 await self._renew(min(max(self._ttl / 10, MIN_RENEWAL_S), MAX_RENEWAL_S))
             except CallError as error:
                 self._problem = str(error)
-                if error.reason == "SESSION_EXPIRED":
+                if classify(error) is Failure.OUTDATED:
                     return
                 await asyncio.sleep(RETRY_S)
                 continue

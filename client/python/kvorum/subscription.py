@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Callable
 
 from . import v1
 from .connection import Stream
-from .errors import CallError
+from .errors import CallError, Failure, classify
 from .loop import Feed
 from .outage import OutageLog, log
 from .retry import backoff
@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 HELLO_S = 4.0  # longer than a lagging controller waits before it sends GoAway
 MIN_SILENCE_S = 0.5
 SILENT_BOOKMARK_INTERVALS = 3
-POSITION_IS_OF_NO_USE = ("GENERATION_MISMATCH", "POSITION_DISCARDED", "POSITION_OUT_OF_RANGE")
+SUBSCRIBE = "/kvorum.v1.MetadataStreamService/Subscribe"
 
 
 class Subscription(Feed[Update]):
@@ -43,7 +43,6 @@ class Subscription(Feed[Update]):
         self._updates: deque[Update] = deque()  # of one message: a slow reader holds the stream up
         self._broker_epoch: Callable[[], int] = lambda: -1
         self._was_turned_away = False  # by GoAway before any bookmark, as a stale controller does
-        self._has_worked = False
         self.endpoint = ""  # that serves, or was tried last
         self.last_error = ""  # why the last stream ended
         self.broken_promise_count = 0  # gaps, duplicates and malformed updates, none of which was delivered
@@ -102,7 +101,7 @@ class Subscription(Feed[Update]):
         try:
             connection = await self._endpoints.connect(self.endpoint, math.inf)
             request = self._next_request().SerializeToString()
-            with connection.stream("/kvorum.v1.MetadataStreamService/Subscribe", request) as stream:
+            with connection.stream(SUBSCRIBE, request) as stream:
                 return await self._read(stream)
         except BrokenPromise as problem:
             self.broken_promise_count += 1
@@ -110,9 +109,10 @@ class Subscription(Feed[Update]):
             return ""
         except CallError as error:
             self.last_error = str(error)
-            if error._ends_loop(self._has_worked):
+            self._endpoints.served.review(SUBSCRIBE, error)
+            if (failure := classify(error)) is Failure.PERMANENT:
                 raise
-            if error.reason in POSITION_IS_OF_NO_USE:
+            if failure is Failure.OUTDATED:
                 self._assembler.position = None
             return self._endpoints.leader_named_by(self.endpoint, error)
 
@@ -132,7 +132,7 @@ class Subscription(Feed[Update]):
                     return str(update.go_away.hint)
                 self._updates.extend(self._assembler.on_update(update))
             if (hello := self._assembler.hello) is not None:
-                self._has_worked = True
+                self._endpoints.served.add(SUBSCRIBE)
                 self._endpoints.on_answer(self.endpoint, hello.node_id)
                 silence = max(MIN_SILENCE_S, SILENT_BOOKMARK_INTERVALS * hello.bookmark_interval_ms / 1000)
             self._changed.notify()
