@@ -10,9 +10,7 @@ import (
 
 	"github.com/google/uuid"
 	"google.golang.org/grpc"
-	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/metadata"
-	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
 
@@ -79,10 +77,7 @@ func (c *Client) invoke(ctx context.Context, method string, request, response an
 	isSettled := failure.Reason != 0 && !failure.isRetriable && !failure.mayBeExecuted &&
 		!hasReason(failure, v1.ErrorReason_REQUEST_TIMED_OUT)
 	if one.isWrite && !one.firstLost.IsZero() && !isSettled {
-		failure.Reason = ErrOutcomeUnknown
-		if failure.Code != codes.DeadlineExceeded {
-			failure.Code = codes.Unknown // stock retry policies would repeat Unavailable
-		}
+		failure.markOutcomeUnknown()
 	}
 	return failure
 }
@@ -145,7 +140,7 @@ func (c *call) run(ctx context.Context) *Error {
 	var failure *Error
 	for attempts := 1; ctx.Err() == nil; attempts++ {
 		address := targets.preferred()
-		if failure = c.attempt(ctx, address); failure == nil || !failure.isRetriable {
+		if failure = c.attempt(ctx, address); failure == nil || classify(failure) != transient {
 			return failure
 		}
 		// gRPC reports a request that it cannot encode like a failure of the network.
@@ -172,8 +167,7 @@ func (c *call) run(ctx context.Context) *Error {
 		sleep(ctx, pause)
 	}
 	if failure == nil {
-		failure = &Error{Code: status.FromContextError(ctx.Err()).Code(), Message: context.Cause(ctx).Error(),
-			isRetriable: true}
+		failure = contextError(ctx)
 	}
 	failure.cause = context.Cause(ctx)
 	return failure
@@ -213,6 +207,6 @@ func (c *call) attempt(ctx context.Context, address string) *Error {
 }
 
 func (c *Client) noteSuccess(method string) {
-	c.worked.LoadOrStore(method, nil)
+	c.worked.LoadOrStore(servedKey(method), nil)
 	c.endpoints.searchIfDue(searchInterval)
 }

@@ -2,8 +2,10 @@ package kvorum
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
+	"path"
 	"slices"
 	"strconv"
 	"strings"
@@ -70,16 +72,38 @@ func invalidArgument(format string, arguments ...any) *Error {
 	return &Error{Code: codes.InvalidArgument, Message: fmt.Sprintf(format, arguments...)}
 }
 
+// contextError describes a call that ended before its first attempt.
+func contextError(ctx context.Context) *Error {
+	return &Error{Code: status.FromContextError(ctx.Err()).Code(), Message: context.Cause(ctx).Error(), isRetriable: true}
+}
+
+// markOutcomeUnknown converts the error of a write that may have been executed.
+func (e *Error) markOutcomeUnknown() {
+	e.Reason = ErrOutcomeUnknown
+	if e.Code != codes.DeadlineExceeded {
+		e.Code = codes.Unknown // stock retry policies would repeat Unavailable
+	}
+}
+
 func isRefusal(code codes.Code) bool {
 	return code == codes.InvalidArgument || code == codes.Unimplemented ||
 		code == codes.Unauthenticated || code == codes.PermissionDenied
+}
+
+// servedKey returns the key of a method in Client.worked. A controller that opens sessions has all
+// methods of their service.
+func servedKey(method string) string {
+	if service := path.Dir(method); strings.HasSuffix(service, ".SessionService") {
+		return service
+	}
+	return method
 }
 
 // parseError converts the status of a call. Once a controller has served its method, only a
 // controller can refuse it, because a proxy can answer anything while it restarts.
 func (c *Client) parseError(method string, err error) *Error {
 	received := status.Convert(err)
-	_, hasWorked := c.worked.Load(method)
+	_, hasWorked := c.worked.Load(servedKey(method))
 	isRefused := isRefusal(received.Code())
 	e := &Error{Code: received.Code(), Message: received.Message(),
 		isRetriable: hasWorked || !isRefused, mayBeExecuted: !isRefused}
@@ -106,14 +130,34 @@ func hasReason(err error, reasons ...v1.ErrorReason) bool {
 	return errors.As(err, &e) && slices.Contains(reasons, v1.ErrorReason(e.Reason))
 }
 
-// isTransient reports whether the same call may succeed later.
-func isTransient(err error) bool {
-	var e *Error
-	return errors.As(err, &e) && e.isRetriable
-}
+// failureClass decides how calls, lock waits, sessions, streams and leases react to an error.
+type failureClass int
 
-// isPermanent reports whether the request, the permissions or a version must change first.
-func isPermanent(err error) bool {
-	return errors.Is(err, ErrClosed) || (isRefusal(status.Code(err)) && !isTransient(err)) ||
-		hasReason(err, v1.ErrorReason_INCONSISTENT_CLUSTER_ID, v1.ErrorReason_UNSUPPORTED_VERSION)
+const (
+	noFailure failureClass = iota
+	transient              // the same request can succeed later, or at another controller
+	outdated               // the caller's session, registration or position is no longer valid
+	rejected               // this call has failed, but a later one can succeed
+	permanent              // the request, the permissions or a version must change first
+)
+
+func classify(err error) failureClass {
+	var e *Error
+	switch {
+	case err == nil:
+		return noFailure
+	case errors.Is(err, ErrClosed):
+		return permanent
+	case !errors.As(err, &e):
+		return rejected
+	case e.isRetriable:
+		return transient
+	case hasReason(e, v1.ErrorReason_SESSION_EXPIRED, v1.ErrorReason_STALE_BROKER_EPOCH,
+		v1.ErrorReason_BROKER_ID_NOT_REGISTERED, v1.ErrorReason_GENERATION_MISMATCH,
+		v1.ErrorReason_POSITION_DISCARDED, v1.ErrorReason_POSITION_OUT_OF_RANGE):
+		return outdated
+	case isRefusal(e.Code) || hasReason(e, v1.ErrorReason_INCONSISTENT_CLUSTER_ID, v1.ErrorReason_UNSUPPORTED_VERSION):
+		return permanent
+	}
+	return rejected
 }

@@ -104,7 +104,7 @@ func (k *leaseKeeper) step(ctx context.Context) {
 }
 
 func (k *leaseKeeper) note(err error) {
-	if isPermanent(err) {
+	if classify(err) == permanent {
 		k.fail(err)
 	}
 	k.outage.note(err)
@@ -175,7 +175,7 @@ func (k *leaseKeeper) receive(r *renewal) {
 		return
 	}
 	k.note(r.err)
-	if hasReason(r.err, v1.ErrorReason_STALE_BROKER_EPOCH, v1.ErrorReason_BROKER_ID_NOT_REGISTERED) {
+	if classify(r.err) == outdated {
 		k.endStream()
 		k.registration = nil
 	}

@@ -52,7 +52,7 @@ func (e Entries) TryLock(ctx context.Context, key string, value []byte, wait tim
 			err = ErrLockBusy
 		case err == nil:
 			continue
-		case ctx.Err() == nil && (isTransient(err) || errors.Is(err, ErrSessionExpired)):
+		case ctx.Err() == nil && (classify(err) == transient || classify(err) == outdated):
 			sleep(ctx, renewalRetryPause)
 			continue
 		}
@@ -73,7 +73,7 @@ func (l *Lock) ask(ctx context.Context, c *Client, config SessionConfig, wait ti
 	}
 	l.request.SessionId, l.request.WaitTimeout = l.session.id, durationpb.New(wait)
 	response, err := v1.NewSessionServiceClient(c).AcquireLock(ctx, l.request)
-	if errors.Is(err, ErrSessionExpired) {
+	if classify(err) == outdated {
 		l.session.end(err)
 	}
 	l.token = response.GetLockNumber()

@@ -153,7 +153,7 @@ func (s *Session) keepRenewing(renewed time.Time) {
 		}
 		sent := time.Now()
 		err := s.renew(s.life, min(max(s.ttl/10, minRenewalTimeout), maxRenewalTimeout))
-		if errors.Is(err, ErrSessionExpired) {
+		if classify(err) == outdated {
 			s.end(err)
 		}
 		s.mu.Lock()

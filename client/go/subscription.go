@@ -47,10 +47,9 @@ func (c *Client) follow(ctx context.Context, name string, filter *v1.SubscribeFi
 		switch {
 		case errors.Is(err, errReaderDone):
 			return nil
-		case isPermanent(err):
+		case classify(err) == permanent:
 			return err
-		case hasReason(err, v1.ErrorReason_GENERATION_MISMATCH, v1.ErrorReason_POSITION_DISCARDED,
-			v1.ErrorReason_POSITION_OUT_OF_RANGE):
+		case classify(err) == outdated:
 			s.position = nil
 		}
 		if s.isHealthy {
