@@ -53,7 +53,8 @@ final class ScenarioSteps implements AutoCloseable {
       if (e.code() == Code.CANCELLED) {
         return "error closed";
       }
-      boolean isUnanswered = e.isTransient() || e.outcome() == KvorumException.Outcome.UNKNOWN;
+      boolean isUnanswered = Failure.classify(e) == Failure.TRANSIENT
+          || e.outcome() == KvorumException.Outcome.UNKNOWN;
       return "error " + (isUnanswered ? "unavailable" : e.reason());
     } catch (IllegalArgumentException e) {
       return "error argument";

@@ -3,12 +3,10 @@ package kvorum.client;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.Message;
 import io.grpc.Deadline;
-import io.grpc.Status.Code;
 import java.lang.System.Logger.Level;
 import java.security.SecureRandom;
 import java.time.Duration;
 import java.util.Optional;
-import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.LongConsumer;
 import java.util.function.Supplier;
@@ -30,9 +28,6 @@ public final class BrokerSession implements AutoCloseable {
   private static final Duration SHORT_PAUSE = Duration.ofMillis(100);
   private static final int MAX_REJECTION_CHARS = 1024 / 3; // each takes up to three bytes of UTF-8
   private static final int UNTOLD = -1;
-  private static final Set<ErrorReason> REFUSED_FOR_GOOD = Set.of(
-      ErrorReason.INVALID_REGISTRATION, ErrorReason.INVALID_REQUEST,
-      ErrorReason.INCONSISTENT_CLUSTER_ID, ErrorReason.UNSUPPORTED_VERSION);
 
   private final ControllerClient client;
   private final BrokerOptions options;
@@ -196,7 +191,7 @@ public final class BrokerSession implements AutoCloseable {
         beginIncarnation(answer.get().getBrokerEpoch());
         return;
       }
-      if (lastError.isDenial() || REFUSED_FOR_GOOD.contains(lastError.reason())) {
+      if (Failure.classify(lastError) == Failure.PERMANENT) {
         throw lastError;
       }
       Times.await(this, Times.after(backoff.next()), () -> closing);
@@ -295,15 +290,14 @@ public final class BrokerSession implements AutoCloseable {
       noteController(Messages.header(answer));
       return Optional.of(answer);
     } catch (KvorumException error) {
-      if (error.code() == Code.CANCELLED && !error.isTransient()) {
+      if (error.isCancellation()) {
         throw error; // the endpoints are closed
       }
       if (lastError == null || lastError.reason() != error.reason()) {
         Worker.LOG.log(Level.WARNING, "broker " + brokerId + ": " + error.getMessage());
       }
       lastError = error;
-      if (error.reason() == ErrorReason.STALE_BROKER_EPOCH
-          || error.reason() == ErrorReason.BROKER_ID_NOT_REGISTERED) {
+      if (Failure.classify(error) == Failure.OUTDATED) {
         setState(-1, true);
       } else if (error.reason() == ErrorReason.INVALID_REQUEST) {
         generation = 0; // the offset may be beyond the log of a recovered cluster

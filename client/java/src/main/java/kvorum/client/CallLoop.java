@@ -42,7 +42,7 @@ final class CallLoop {
   private boolean mayBeExecuted;
   private Long firstLostMillis; // when the first attempt with an unknown outcome began
   private int agesSent;
-  private boolean forwards; // no other address leads to the leader
+  private boolean forwards; // there is only one address, or a follower has refused the call
 
   CallLoop(Endpoints endpoints, Plan plan) {
     this.endpoints = endpoints;
@@ -61,7 +61,8 @@ final class CallLoop {
       return repeat(method, request);
     } catch (KvorumException error) {
       // Only a final error from a controller settles the outcome of a lost attempt.
-      boolean isSettled = error.isFromController() && !error.isTransient();
+      boolean isSettled = error.isFromController() && Failure.classify(error) != Failure.TRANSIENT
+          && error.reason() != ErrorReason.REQUEST_TIMED_OUT;
       // An older controller may have executed a previous retry, with its age as part of the body.
       isSettled &= error.reason() != ErrorReason.REQUEST_ID_REUSED || agesSent <= 1;
       throw mayBeExecuted && !isSettled ? error.asUnknownOutcome() : error;
@@ -87,7 +88,7 @@ final class CallLoop {
         if (mayBeExecuted && firstLostMillis == null) {
           firstLostMillis = start;
         }
-        if (!error.isTransient() || isCancelled()) {
+        if (Failure.classify(error) != Failure.TRANSIENT || isCancelled()) {
           throw error;
         }
         steer(endpoint, channel, error);
@@ -137,11 +138,13 @@ final class CallLoop {
     headers.put(Metadata.Key.of(forwards ? "kvorum-forward" : "kvorum-no-forward",
         Metadata.ASCII_STRING_MARSHALLER), "1");
     try {
-      return ClientCalls.blockingUnaryCall(
+      R response = ClientCalls.blockingUnaryCall(
           ClientInterceptors.intercept(channel, MetadataUtils.newAttachHeadersInterceptor(headers)),
           method, CallOptions.DEFAULT.withDeadline(end), request);
+      endpoints.served.add(method);
+      return response;
     } catch (StatusRuntimeException e) {
-      throw KvorumException.of(e.getStatus(), e.getTrailers());
+      throw endpoints.served.review(method, KvorumException.of(e.getStatus(), e.getTrailers()));
     }
   }
 
@@ -156,20 +159,18 @@ final class CallLoop {
 
   private void steer(String endpoint, ManagedChannel channel, KvorumException error) {
     String leader = endpoints.leaderNamedBy(endpoint, error);
-    if (error.reason() == ErrorReason.NOT_CONTROLLER && error.nodeId("leader_id") >= 0 && !forwards
-        && (leader.equals(endpoint) || endpoints.isOutOfReach(leader))) {
-      forwards = true;
-      return;
-    }
     endpoints.avoid(endpoint);
-    if (!leader.isEmpty() && !leader.equals(endpoint)) {
+    // An unverified address is tried only if forwarding has failed.
+    if (!leader.isEmpty() && !leader.equals(endpoint)
+        && (forwards || endpoints.isCandidate(leader))) {
       endpoints.followLeader(leader);
     }
+    forwards |= error.reason() == ErrorReason.NOT_CONTROLLER;
     // A NAT may have forgotten a silent connection. Behind one name for all controllers, a new
     // connection may reach another of them.
     boolean wantsNewConnection = error.isFromController()
         ? error.nodeId("leader_id") >= 0 && endpoints.configured().size() == 1
-        : error.code() == Code.DEADLINE_EXCEEDED;
+        : error.isTimeout();
     if (wantsNewConnection) {
       endpoints.channels.retire(channel);
     }

@@ -7,7 +7,6 @@ import java.util.Locale;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
-import kvorum.v1.Error.ErrorReason;
 import kvorum.v1.Session.CloseSessionRequest;
 import kvorum.v1.Session.OpenSessionRequest;
 import kvorum.v1.Session.RenewSessionRequest;
@@ -232,7 +231,7 @@ public final class ClientSession implements AutoCloseable {
     } catch (KvorumException e) {
       synchronized (this) {
         if (isValid()) {
-          expired = e.reason() == ErrorReason.SESSION_EXPIRED;
+          expired = Failure.classify(e) == Failure.OUTDATED;
           problem = e.getMessage();
         }
       }

@@ -70,7 +70,8 @@ public final class ClusterLock {
         try {
           return acquireInNewSession();
         } catch (KvorumException e) {
-          pauseOrThrow(e, e.isTransient() || e.reason() == ErrorReason.SESSION_EXPIRED);
+          Failure failure = Failure.classify(e);
+          pauseOrThrow(e, failure == Failure.TRANSIENT || failure == Failure.OUTDATED);
         }
       }
     }
@@ -103,7 +104,7 @@ public final class ClusterLock {
             return number;
           }
         } catch (KvorumException e) {
-          pauseOrThrow(e, e.isTransient());
+          pauseOrThrow(e, Failure.classify(e) == Failure.TRANSIENT);
         }
       }
       throw KvorumException.local(Code.NOT_FOUND, ErrorReason.SESSION_EXPIRED,

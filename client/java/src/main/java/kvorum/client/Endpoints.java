@@ -27,6 +27,7 @@ public final class Endpoints implements AutoCloseable {
 
   final Channels channels;
   final OpenSessions sessions = new OpenSessions();
+  final ServedMethods served = new ServedMethods();
   private final List<String> configured;
   /** The node that last answered at each endpoint. Untried endpoints are absent. */
   private final Map<String, Integer> nodes = new HashMap<>();
@@ -114,7 +115,7 @@ public final class Endpoints implements AutoCloseable {
       return channel;
     } catch (KvorumException e) {
       noteNode(endpoint, NOBODY);
-      if (e.isTransient()) {
+      if (Failure.classify(e) == Failure.TRANSIENT) {
         outageOf(endpoint).failed(e.getMessage());
       }
       throw e;
@@ -147,10 +148,8 @@ public final class Endpoints implements AutoCloseable {
     return members.candidates().size() == 1;
   }
 
-  /** Returns true if it is empty, or is only an advertised address and has failed to connect. */
-  synchronized boolean isOutOfReach(String endpoint) {
-    return endpoint.isEmpty()
-        || Objects.equals(nodes.get(endpoint), NOBODY) && !members.candidates().contains(endpoint);
+  boolean isCandidate(String endpoint) {
+    return members.candidates().contains(endpoint);
   }
 
   synchronized void avoid(String endpoint) {

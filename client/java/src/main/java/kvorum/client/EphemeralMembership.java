@@ -3,7 +3,6 @@ package kvorum.client;
 import java.time.Duration;
 import java.util.function.Consumer;
 import kvorum.v1.Broker.RegisterBrokerRequest;
-import kvorum.v1.Error.ErrorReason;
 import kvorum.v1.Stream.SubscribeRequest;
 
 /** A registration that ends with the node's lease, and a copy of only its partitions. */
@@ -48,8 +47,7 @@ final class EphemeralMembership implements Membership {
   @Override
   public synchronized void noteRenewal(long sentEpoch, KvorumException error) {
     wasRenewed = error == null;
-    if (error != null && sentEpoch == epoch && (error.reason() == ErrorReason.STALE_BROKER_EPOCH
-        || error.reason() == ErrorReason.BROKER_ID_NOT_REGISTERED)) {
+    if (error != null && sentEpoch == epoch && Failure.classify(error) == Failure.OUTDATED) {
       epoch = -1;
     }
   }

@@ -31,12 +31,14 @@ public final class KvorumException extends RuntimeException {
   private final Code code;
   private final ErrorInfo info;
   private final Duration retryDelay;
+  private final String description;
 
   private KvorumException(Code code, ErrorInfo info, Duration retryDelay, String message) {
     super(oneLine((info.getReason().isEmpty() ? code : info.getReason()) + ": " + message));
     this.code = code;
     this.info = info;
     this.retryDelay = retryDelay;
+    description = message;
   }
 
   /**
@@ -52,11 +54,7 @@ public final class KvorumException extends RuntimeException {
   }
 
   public Outcome outcome() {
-    return parse(details().get("outcome"), switch (code) {
-      case INVALID_ARGUMENT, UNIMPLEMENTED, UNAUTHENTICATED, PERMISSION_DENIED ->
-          Outcome.NOT_EXECUTED;
-      default -> Outcome.UNKNOWN;
-    });
+    return parse(details().get("outcome"), isRefusal() ? Outcome.NOT_EXECUTED : Outcome.UNKNOWN);
   }
 
   public Retry retry() {
@@ -78,21 +76,36 @@ public final class KvorumException extends RuntimeException {
     return !info.getDomain().isEmpty();
   }
 
-  /** Returns true for a node or network failure, which a later retry may overcome. */
-  boolean isTransient() {
-    if (outcome() == Outcome.UNKNOWN) {
-      return retry() != Retry.NO || !isFromController() && isOfTransport(code);
-    }
-    return outcome() == Outcome.NOT_EXECUTED
-        && (retry() == Retry.SAME_NODE || retry() == Retry.OTHER_NODE);
-  }
-
   boolean isCausedByClose() {
     return !isFromController() && getMessage().endsWith(CLOSED);
   }
 
   boolean isDenial() {
     return code == Code.PERMISSION_DENIED || code == Code.UNAUTHENTICATED;
+  }
+
+  /** Any other code may come from a broken connection, which leaves the outcome unknown. */
+  boolean isRefusal() {
+    return isDenial() || code == Code.INVALID_ARGUMENT || code == Code.UNIMPLEMENTED;
+  }
+
+  boolean isTimeout() {
+    return code == Code.DEADLINE_EXCEEDED;
+  }
+
+  /** Returns true if the endpoints are closed, or the caller was interrupted or cancelled. */
+  boolean isCancellation() {
+    return code == Code.CANCELLED && !isFromController() && outcome() == Outcome.NOT_EXECUTED;
+  }
+
+  /** Returns true if this stands for the regular end of a stream. */
+  boolean isEndOfStream() {
+    return code == Code.OK;
+  }
+
+  KvorumException asRetriable() {
+    ErrorInfo advice = ownInfo(ErrorReason.UNKNOWN, "not_executed", "other_node");
+    return new KvorumException(code, advice, retryDelay, description);
   }
 
   /** Returns the node id under {@code key} in the details, or -1. */
@@ -107,7 +120,7 @@ public final class KvorumException extends RuntimeException {
       return this;
     }
     ErrorInfo unknown = ownInfo(ErrorReason.OUTCOME_UNKNOWN, "unknown", "read_again_first");
-    Code kept = code == Code.DEADLINE_EXCEEDED ? code : Code.UNKNOWN;
+    Code kept = isTimeout() ? code : Code.UNKNOWN;
     return new KvorumException(kept, unknown, Duration.ZERO, getMessage());
   }
 
@@ -169,14 +182,6 @@ public final class KvorumException extends RuntimeException {
   /** Sanitizes untrusted text, so that line breaks and terminal escapes do not reach a log. */
   static String oneLine(String text) {
     return text.replaceAll("[\\p{Cc}\\p{Cf}\\p{Cs}\\p{Zl}\\p{Zp}]", "?");
-  }
-
-  // gRPC for Java also reports UNKNOWN or INTERNAL when a connection closes during a call.
-  private static boolean isOfTransport(Code code) {
-    return switch (code) {
-      case UNAVAILABLE, DEADLINE_EXCEEDED, CANCELLED, UNKNOWN, INTERNAL -> true;
-      default -> false;
-    };
   }
 
   private static ErrorInfo ownInfo(ErrorReason reason, String outcome, String retry) {

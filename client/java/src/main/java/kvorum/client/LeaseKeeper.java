@@ -1,7 +1,6 @@
 package kvorum.client;
 
 import io.grpc.Deadline;
-import io.grpc.Status.Code;
 import java.time.Duration;
 import java.util.HashSet;
 import java.util.Set;
@@ -9,7 +8,6 @@ import java.util.function.Supplier;
 import kvorum.v1.Broker.ClaimPartitionsRequest;
 import kvorum.v1.Broker.ClaimPartitionsResponse;
 import kvorum.v1.Broker.PartitionClaim;
-import kvorum.v1.Error.ErrorReason;
 
 /** Calls ClaimPartitions, and passes the results to the node's Ownership. Thread-safe. */
 final class LeaseKeeper {
@@ -23,7 +21,6 @@ final class LeaseKeeper {
   private volatile Deadline leaseEnd; // by the last answer, or else by the first call
   private volatile Supplier<Duration> readyTime = () -> Duration.ZERO;
   private volatile boolean isOver;
-  private volatile boolean wasRenewed;
 
   // Guarded by this.
   private final Backoff pauses = new Backoff(4, 100);
@@ -135,7 +132,6 @@ final class LeaseKeeper {
     }
     node.membership.noteRenewal(renewal.request.getBrokerEpoch(), null);
     outage.succeeded();
-    wasRenewed = true;
     if (node.ownership.apply(table -> apply(renewal, response, table))) {
       wake();
     }
@@ -156,13 +152,8 @@ final class LeaseKeeper {
 
   private void onFailure(KvorumException e) {
     // A node with an id leaves a denial to its broker session.
-    boolean isPermanent = e.code() == Code.INVALID_ARGUMENT || e.code() == Code.UNIMPLEMENTED
-        || e.reason() == ErrorReason.UNSUPPORTED_VERSION || e.isCausedByClose()
-        || e.reason() == ErrorReason.INCONSISTENT_CLUSTER_ID
-        || (e.isDenial() && node.options.id() < 0);
-    // A proxy can answer anything while it restarts.
-    boolean isCredible = !wasRenewed || e.isFromController() || e.isCausedByClose();
-    if (isPermanent && isCredible && !isOver) {
+    boolean isTolerated = e.isDenial() && node.options.id() >= 0;
+    if (Failure.classify(e) == Failure.PERMANENT && !isTolerated && !isOver) {
       isOver = true;
       throw e;
     }

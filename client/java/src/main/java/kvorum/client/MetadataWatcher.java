@@ -1,7 +1,6 @@
 package kvorum.client;
 
 import io.grpc.ManagedChannel;
-import io.grpc.Status.Code;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
@@ -51,7 +50,6 @@ public final class MetadataWatcher implements AutoCloseable {
   private String lastError = "";
   private long streamCount;
   private long brokenPromiseCount;
-  private int denialCount;
   private boolean wasLive;
   private boolean madeProgress; // on the current stream
 
@@ -81,8 +79,8 @@ public final class MetadataWatcher implements AutoCloseable {
 
   /**
    * Returns a future that completes after {@link #close}. It fails if the watcher stops
-   * permanently, because the listener threw, the request is invalid or for another cluster, or the
-   * controllers denied it from the start.
+   * permanently, because the listener threw, the request is invalid or for another cluster, or a
+   * controller denied it. A broker's stream that has been live outlasts a denial.
    */
   public CompletableFuture<Void> ended() {
     return worker.ended();
@@ -152,8 +150,9 @@ public final class MetadataWatcher implements AutoCloseable {
         }
         message = subscription.read(silence);
       } catch (KvorumException end) {
-        return closed ? "" : onEnd(end, channel);
+        return closed ? "" : onEnd(endpoints.served.review(Subscription.METHOD, end), channel);
       }
+      endpoints.served.add(Subscription.METHOD);
       for (MetadataUpdate update : message.getUpdatesList()) {
         if (closed) {
           return "";
@@ -186,28 +185,21 @@ public final class MetadataWatcher implements AutoCloseable {
   }
 
   private String onEnd(KvorumException end, ManagedChannel channel) {
-    if (end.code() == Code.OK) {
+    if (end.isEndOfStream()) {
       lastError = "the controller closed the stream";
       return assembler.isLive() ? endpoint : ""; // the stream only reached its maximum age
     }
     lastError = end.getMessage();
-    // One denial is not conclusive, because a lagging node may have outdated permissions.
-    // A proxy can answer anything while it restarts.
-    boolean isDenied = end.isDenial() && !wasLive
-        && (end.isFromController() || assembler.position().isEmpty())
-        && ++denialCount > endpoints.configured().size();
-    if (isDenied || channel == null && !end.isTransient()) {
+    Failure failure = Failure.classify(end);
+    // One wrong ACL must not stop all running brokers.
+    boolean isTolerated = end.isDenial() && request.hasBrokerId() && wasLive;
+    if (failure == Failure.PERMANENT && !isTolerated) {
       throw end;
     }
-    switch (end.reason()) {
-      case GENERATION_MISMATCH, POSITION_DISCARDED, POSITION_OUT_OF_RANGE ->
-          assembler.forgetPosition();
-      case INCONSISTENT_CLUSTER_ID, INVALID_REQUEST, UNIMPLEMENTED_FIELD -> throw end;
-      default -> {
-        if (end.code() == Code.DEADLINE_EXCEEDED) {
-          endpoints.channels.retire(channel); // a NAT may have forgotten the connection
-        }
-      }
+    if (failure == Failure.OUTDATED) {
+      assembler.forgetPosition();
+    } else if (end.isTimeout()) {
+      endpoints.channels.retire(channel); // a NAT may have forgotten the connection
     }
     return endpoints.leaderNamedBy(endpoint, end);
   }

@@ -5,6 +5,7 @@ import io.grpc.Channel;
 import io.grpc.ClientCall;
 import io.grpc.Context;
 import io.grpc.Metadata;
+import io.grpc.MethodDescriptor;
 import io.grpc.Status;
 import io.grpc.Status.Code;
 import java.time.Duration;
@@ -17,6 +18,9 @@ import kvorum.v1.Stream.SubscribeResponse;
  * instead of filling memory. Read by the watcher's thread; any thread may close it.
  */
 final class Subscription extends ClientCall.Listener<SubscribeResponse> implements AutoCloseable {
+  static final MethodDescriptor<SubscribeRequest, SubscribeResponse> METHOD =
+      MetadataStreamServiceGrpc.getSubscribeMethod();
+
   private final Context.CancellableContext context = Context.ROOT.withCancellation();
   private ClientCall<SubscribeRequest, SubscribeResponse> call;
   private SubscribeResponse message;
@@ -24,7 +28,7 @@ final class Subscription extends ClientCall.Listener<SubscribeResponse> implemen
 
   void open(Channel channel, SubscribeRequest request) {
     context.run(() -> {
-      call = channel.newCall(MetadataStreamServiceGrpc.getSubscribeMethod(), CallOptions.DEFAULT);
+      call = channel.newCall(METHOD, CallOptions.DEFAULT);
       call.start(this, new Metadata());
       call.sendMessage(request);
       call.halfClose();
