@@ -113,6 +113,9 @@ ExitCode FollowElection(const CommandContext& context, const LockArgs& args) {
   Steady::time_point last_open = Steady::now();
   while (signals.Wait(kLockTurn) == 0 && !IsReaderGone(context.out)) {
     const WatcherStatus status = observer.status();
+    if (status.refusal.has_value()) {
+      return context.Fail(*status.refusal);
+    }
     last_open = status.is_open ? Steady::now() : last_open;
     if (Steady::now() - last_open >= context.timeout) {
       return context.Fail(LocalError(grpc::StatusCode::UNAVAILABLE,

@@ -150,6 +150,9 @@ class StreamCheck {
 
   // Why the watch has to end, if it has to.
   std::optional<CallError> Look(const WatcherStatus& status) {
+    if (status.refusal.has_value() && ExitCodeFor(*status.refusal) == ExitCode::kNotAllowed) {
+      return status.refusal;
+    }
     if (!status.fatal_error.empty()) {
       return LocalError(grpc::StatusCode::FAILED_PRECONDITION, status.fatal_error);
     }

@@ -7,6 +7,7 @@
 #include <atomic>
 #include <utility>
 
+#include "client/cpp/src/failure.h"
 #include "client/random_id.h"
 #include "client/retry.h"
 #include "kvorum/v1/broker.grpc.pb.h"
@@ -20,17 +21,6 @@ constexpr size_t kMaxRejectionBytes = 1024;
 constexpr size_t kMaxLogEnds = 10'000;  // in a heartbeat
 constexpr milliseconds kRetryPause{100};
 constexpr milliseconds kMaxRegisterPause{1000};
-
-bool MustRegisterAgain(v1::ErrorReason reason) {
-  return reason == v1::STALE_BROKER_EPOCH || reason == v1::BROKER_ID_NOT_REGISTERED;
-}
-
-// Errors that no later attempt can cure. A duplicate is one that can: the other incarnation's
-// session may expire.
-bool IsFatalForRegistration(const CallError& error) {
-  return error.reason == v1::INVALID_REGISTRATION || error.reason == v1::INVALID_REQUEST ||
-         error.reason == v1::INCONSISTENT_CLUSTER_ID;
-}
 
 }  // namespace
 
@@ -62,7 +52,7 @@ class BrokerSession::Hold {
     void* tag = nullptr;
     bool ok = false;
     queue_.Next(&tag, &ok);
-    is_unknown_ = status_.error_code() == grpc::StatusCode::UNIMPLEMENTED;
+    is_unknown_ = IsUnimplemented(status_);
     is_over_ = true;
     queue_.Shutdown();
     while (queue_.Next(&tag, &ok)) {
@@ -248,7 +238,8 @@ bool BrokerSession::Register() {
       return true;
     }
     OnCallFailed(response.error());
-    if (IsFatalForRegistration(response.error())) {
+    // A broker can start before it is authorized.
+    if (Classify(response.error()) == Failure::kPermanent && !IsDenial(response.error())) {
       const std::lock_guard<std::mutex> lock(mutex_);
       status_.fatal_error = ToText(response.error());
       return false;
@@ -447,7 +438,7 @@ void BrokerSession::SayGoodbye() {
 void BrokerSession::OnCallFailed(const CallError& error) {
   const std::lock_guard<std::mutex> lock(mutex_);
   status_.last_error = ToText(error);
-  if (MustRegisterAgain(error.reason)) {
+  if (Classify(error) == Failure::kOutdated) {
     status_.epoch = -1;
     status_.fenced = true;
     status_.caught_up = false;

@@ -171,6 +171,7 @@ Result<Response> ControllerClient::Call(grpc::Status (Stub::*method)(grpc::Clien
   }
   CallPlan plan;
   plan.kind = kind;
+  plan.request_type = Request::descriptor();
   plan.deadline = TimePoint::Steady::now() + call.timeout.value_or(options_.timeout);
   plan.pinned_endpoint = call.endpoint;
   plan.prefers_leader = call.prefers_leader;
@@ -274,6 +275,7 @@ void ControllerClient::FollowPropagation(v1::AwaitAppliedRequest ask, TimePoint 
   *ask.mutable_position() = propagation.position();
   CallPlan plan;
   plan.kind = CallKind::kRead;
+  plan.request_type = v1::AwaitAppliedRequest::descriptor();
   plan.deadline = deadline;
   while (IsCutShort(propagation)) {
     const TimePoint now = TimePoint::Steady::now();
@@ -311,6 +313,7 @@ Result<v1::AwaitAppliedResponse> ControllerClient::AwaitApplied(v1::AwaitApplied
   const std::chrono::milliseconds timeout = call.timeout.value_or(options_.timeout);
   CallPlan plan;
   plan.kind = CallKind::kRead;
+  plan.request_type = v1::AwaitAppliedRequest::descriptor();
   plan.deadline = TimePoint::Steady::now() + timeout;
   plan.attempt_timeout = timeout;
   plan.pinned_endpoint = call.endpoint;

@@ -12,8 +12,10 @@ ElectedLeader HolderOf(const Entry& entry) {
                                   : ElectedLeader{entry.value(), entry.lock_number()};
 }
 
-MetadataWatcherOptions WatchOneEntry(const std::string& name_space, const std::string& key) {
+MetadataWatcherOptions WatchOneEntry(const std::string& name_space, const std::string& key,
+                                     std::function<void(const std::string&)> on_warning) {
   MetadataWatcherOptions options;
+  options.on_warning = std::move(on_warning);
   options.subscriber_id = "election observer";
   options.filter.add_kinds("entry");
   v1::EntryRange& range = *options.filter.add_entries();
@@ -42,9 +44,10 @@ Result<ElectedLeader> FindElectedLeader(ControllerClient& client, const std::str
 
 ElectionObserver::ElectionObserver(std::shared_ptr<Endpoints> endpoints,
                                    const std::string& name_space, const std::string& key,
-                                   std::function<void(const ElectedLeader&)> on_change)
+                                   std::function<void(const ElectedLeader&)> on_change,
+                                   std::function<void(const std::string&)> on_warning)
     : on_change_(std::move(on_change)),
-      watcher_(std::move(endpoints), WatchOneEntry(name_space, key), *this) {
+      watcher_(std::move(endpoints), WatchOneEntry(name_space, key, std::move(on_warning)), *this) {
   watcher_.Start();
 }
 

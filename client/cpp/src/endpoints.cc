@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "client/common/text/address_text.h"
+#include "client/cpp/src/failure.h"
 #include "client/cpp/src/member_finder.h"
 
 namespace kvorum::client {
@@ -81,6 +82,7 @@ Endpoints::Endpoints(std::vector<std::string> configured, std::optional<TlsOptio
                      MemberDiscovery discovery)
     : configured_(std::move(configured)),
       channels_(std::move(tls)),
+      served_(std::make_unique<ServedMethods>()),
       members_(discovery == MemberDiscovery::kOn ? std::make_unique<MemberFinder>(*this)
                                                  : nullptr) {}
 

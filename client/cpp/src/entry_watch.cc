@@ -2,15 +2,18 @@
 
 #include <utility>
 
+#include "client/kvorum.h"
+
 namespace kvorum::client {
 namespace {
 
 // MetadataWatcher does not signal a refusal, so Start polls for one.
 constexpr std::chrono::milliseconds kRefusalPollInterval{20};
 
-MetadataWatcherOptions WatchRange(std::string cluster_id, const v1::EntryRange& range) {
+MetadataWatcherOptions WatchRange(const KvorumOptions& client, const v1::EntryRange& range) {
   MetadataWatcherOptions options;
-  options.cluster_id = std::move(cluster_id);
+  options.cluster_id = client.client.cluster_id;
+  options.on_warning = client.on_warning;
   options.subscriber_id = "entry watch";
   options.filter.add_kinds("entry");
   *options.filter.add_entries() = range;
@@ -27,11 +30,11 @@ bool IsInRange(const Record& record, const v1::EntryRange& range) {
 
 }  // namespace
 
-EntryWatch::EntryWatch(std::shared_ptr<Endpoints> endpoints, std::string cluster_id,
+EntryWatch::EntryWatch(std::shared_ptr<Endpoints> endpoints, const KvorumOptions& options,
                        v1::EntryRange range, EntryListener listener)
     : range_(std::move(range)),
       listener_(std::move(listener)),
-      watcher_(std::move(endpoints), WatchRange(std::move(cluster_id), range_), *this) {}
+      watcher_(std::move(endpoints), WatchRange(options, range_), *this) {}
 
 std::optional<CallError> EntryWatch::Start(std::chrono::milliseconds timeout) {
   if (std::optional<CallError> fault = FindTextFault(range_)) {
@@ -42,11 +45,12 @@ std::optional<CallError> EntryWatch::Start(std::chrono::milliseconds timeout) {
   std::unique_lock<std::mutex> lock(mutex_);
   while (!started_.wait_for(lock, kRefusalPollInterval, [this] { return has_started_; })) {
     const WatcherStatus status = watcher_.status();
-    const bool is_refused = !status.fatal_error.empty();
-    if (is_refused || TimePoint::Steady::now() >= deadline) {
-      return LocalError(
-          is_refused ? grpc::StatusCode::INVALID_ARGUMENT : grpc::StatusCode::UNAVAILABLE,
-          "cannot start the watch: " + status.last_error);
+    if (status.refusal.has_value()) {
+      return status.refusal;
+    }
+    if (TimePoint::Steady::now() >= deadline) {
+      return LocalError(grpc::StatusCode::UNAVAILABLE,
+                        "cannot start the watch: " + status.last_error);
     }
   }
   return std::nullopt;

@@ -117,7 +117,7 @@ void EphemeralEntry::OnState(SessionState state) {
 
 void EphemeralEntry::RegisterAfterEachLoss() {
   SessionGroup::MarkListenerThread();
-  OutageLog outage(options_.group, "register the entry " + key_);
+  OutageLog outage(SessionGroup::LogOf(options_.group), "register the entry " + key_);
   Backoff backoff(kFirstRegistrationPause, kLongestRegistrationPause, RandomSeed());
   std::unique_lock<std::mutex> lock(mutex_);
   while (true) {
@@ -140,7 +140,7 @@ void EphemeralEntry::RegisterAfterEachLoss() {
     } else if (options_.group->is_closed() || state() == SessionState::kClosed) {
       return;
     } else {
-      outage.OnFailure(*error);
+      outage.OnFailure(ToText(*error));
     }
     lock.lock();
     if (error.has_value()) {

@@ -162,7 +162,7 @@ Result<std::unique_ptr<ElectionObserver>> Kvorum::Observe(
     return read.error();
   }
   return std::make_unique<ElectionObserver>(client_.endpoints(), options_.name_space, key,
-                                            std::move(on_change));
+                                            std::move(on_change), options_.on_warning);
 }
 
 Result<v1::OperationResult> Kvorum::Write(v1::Operation operation, const Lock* guard) {
@@ -215,8 +215,8 @@ Result<std::unique_ptr<EntryWatch>> Kvorum::StartWatch(std::string prefix, bool 
   range.set_namespace_(options_.name_space);
   range.set_prefix(std::move(prefix));
   range.set_exact(is_exact);
-  std::unique_ptr<EntryWatch> watch(new EntryWatch(client_.endpoints(), options_.client.cluster_id,
-                                                   std::move(range), std::move(listener)));
+  std::unique_ptr<EntryWatch> watch(
+      new EntryWatch(client_.endpoints(), options_, std::move(range), std::move(listener)));
   if (std::optional<CallError> error = watch->Start(options_.client.timeout)) {
     return *std::move(error);
   }

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "client/cpp/src/failure.h"
+
 namespace kvorum::client {
 
 using std::chrono::milliseconds;
@@ -66,6 +68,7 @@ LeaseKeeper::Pause LeaseKeeper::Step() {
   node_.ownership().Change(
       [&](PartitionTable& table, Time now) { renewal = state_.Begin(table, now); });
   if (!renewal.has_value()) {
+    outage_.OnFailure("a callback has blocked a partition's release for longer than the lease");
     return std::nullopt;
   }
   const Membership::Status member = node_.membership().status();
@@ -99,7 +102,7 @@ LeaseKeeper::Pause LeaseKeeper::Renew(const LeaseState::Renewal& renewal) {
     OnFailure(response.error());
     return std::nullopt;
   }
-  was_renewed_ = true;
+  outage_.OnSuccess();
   Pause pause;
   node_.ownership().Change([&](PartitionTable& table, Time now) {
     if (!is_over_ && state_.Apply(renewal, *response, table, now)) {
@@ -113,18 +116,14 @@ LeaseKeeper::Pause LeaseKeeper::Renew(const LeaseState::Renewal& renewal) {
 }
 
 void LeaseKeeper::OnFailure(const CallError& error) {
-  if (was_renewed_ && !error.from_server()) {
-    return;  // a proxy can answer anything while it restarts
-  }
   // A node with an id outlasts a denial, as its broker session does.
-  const bool is_denied =
-      error.code == grpc::StatusCode::PERMISSION_DENIED && node_.options().id < 0;
-  if (is_denied || error.code == grpc::StatusCode::INVALID_ARGUMENT ||
-      error.code == grpc::StatusCode::UNIMPLEMENTED || error.reason == v1::UNSUPPORTED_VERSION ||
-      error.reason == v1::INCONSISTENT_CLUSTER_ID) {
+  const bool is_tolerated = IsDenial(error) && node_.options().id >= 0;
+  if (Classify(error) == Failure::kPermanent && !is_tolerated) {
     node_.ownership().Change(
         [this](PartitionTable& /*table*/, Time /*now*/) { has_failed_ = true; });
     node_.BeginStop(ToText(error));
+  } else {
+    outage_.OnFailure(ToText(error));
   }
 }
 

@@ -1,6 +1,5 @@
 #pragma once
 
-#include <atomic>
 #include <chrono>
 #include <condition_variable>
 #include <future>
@@ -10,6 +9,7 @@
 
 #include "client/cpp/src/lease_state.h"
 #include "client/cpp/src/node_runtime.h"
+#include "client/cpp/src/outage_log.h"
 #include "client/retry.h"
 
 namespace kvorum::client {
@@ -47,7 +47,7 @@ class LeaseKeeper {
   bool has_failed_ = false;
   bool is_over_ = false;  // responses that are still outstanding are ignored
 
-  std::atomic<bool> was_renewed_ = false;
+  OutageLog outage_{node_.options().on_warning, "renew the lease"};
 
   std::mutex mutex_;
   std::condition_variable wake_;

@@ -7,6 +7,7 @@
 #include <mutex>
 #include <utility>
 
+#include "client/cpp/src/failure.h"
 #include "session_group.h"
 
 namespace kvorum::client {
@@ -25,12 +26,6 @@ constexpr milliseconds kLongestSessionOpening{5'000};
 constexpr milliseconds kLockAnswerTime{1'000};
 constexpr milliseconds kLockRetryPause{50};
 
-// Returns true if another attempt with a new session may succeed.
-bool MayPassWithNewSession(const CallError& error) {
-  return error.reason == v1::OUTCOME_UNKNOWN || error.reason == v1::SESSION_EXPIRED ||
-         DecideNextStep(error, CallKind::kIdempotent) != NextStep::kGiveUp;
-}
-
 struct LockGrant {
   std::unique_ptr<Session> session;  // null if the wait ended without the lock
   int64_t number = 0;
@@ -44,7 +39,7 @@ class Acquisition {
         options_(options),
         end_(TimeSinceBoot() + std::clamp(options.wait.value_or(kEndlessLockWait), milliseconds(0),
                                           kEndlessLockWait)),
-        outage_(options.session.group, "request the lock " + options.key) {}
+        outage_(SessionGroup::LogOf(options.session.group), "request the lock " + options.key) {}
 
   Result<LockGrant> Run() {
     do {
@@ -53,8 +48,9 @@ class Acquisition {
         return grant;
       }
       // A waiter that has lost its session queues again with another.
-      const bool has_expired = grant.error().reason == v1::SESSION_EXPIRED;
-      if (options_.waits_through_outages ? !MayPassWithNewSession(grant.error()) : !has_expired) {
+      const Failure failure = Classify(grant.error());
+      const bool has_expired = failure == Failure::kOutdated;
+      if (!has_expired && (failure != Failure::kTransient || !options_.waits_through_outages)) {
         return grant;
       }
       if (options_.stop.stop_requested()) {
@@ -64,7 +60,7 @@ class Acquisition {
         return options_.waits_through_outages ? std::move(grant) : LockGrant();
       }
       if (!has_expired) {
-        outage_.OnFailure(grant.error());
+        outage_.OnFailure(ToText(grant.error()));
         PauseUnlessStopped();
       }
     } while (!options_.stop.stop_requested());
@@ -138,11 +134,10 @@ class Acquisition {
         if (answer->lock_number() != 0) {
           return answer->lock_number();
         }
-      } else if (DecideNextStep(answer.error(), CallKind::kIdempotent) == NextStep::kGiveUp ||
-                 left() <= nanoseconds(0)) {
+      } else if (Classify(answer.error()) != Failure::kTransient || left() <= nanoseconds(0)) {
         return answer.error();
       } else {
-        outage_.OnFailure(answer.error());
+        outage_.OnFailure(ToText(answer.error()));
       }
     } while (session.IsValid() && left() > nanoseconds(0));
     return int64_t{0};

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "client/acknowledging_listener.h"
+#include "client/cpp/src/failure.h"
 #include "client/metadata_watcher.h"
 #include "client/random_id.h"
 
@@ -85,9 +86,7 @@ class EphemeralMembership final : public Membership {
   void NoteRenewal(int64_t epoch, const CallError* error) override {
     const std::scoped_lock lock(mutex_);
     was_renewed_ = error == nullptr;
-    if (error != nullptr && epoch == epoch_ &&
-        (error->reason == v1::BROKER_ID_NOT_REGISTERED ||
-         error->reason == v1::STALE_BROKER_EPOCH)) {
+    if (error != nullptr && epoch == epoch_ && Classify(*error) == Failure::kOutdated) {
       epoch_ = -1;
     }
   }

@@ -6,7 +6,10 @@
 #include <algorithm>
 #include <utility>
 
+#include "client/cpp/src/failure.h"
+#include "client/cpp/src/outage_log.h"
 #include "client/retry.h"
+#include "client/shown_text.h"
 #include "kvorum/v1/stream.grpc.pb.h"
 
 namespace kvorum::client {
@@ -144,15 +147,18 @@ void MetadataWatcher::Run() {
     return all.empty() ? std::string() : all[turn++ % all.size()];
   };
   std::string endpoint = options_.first_endpoint.empty() ? next() : options_.first_endpoint;
+  OutageLog outage(options_.on_warning, "follow the metadata");
   while (!stopping()) {
     const StreamEnd end = RunStream(endpoint);
     OnStreamEnd(end);
-    if (end.fatal) {
+    if (end.fatal || stopping()) {
       return;
     }
     if (end.made_progress) {
       backoff.Reset();
+      outage.OnSuccess();
     }
+    outage.OnFailure(end.reason);
     endpoint = end.go_to.empty() ? next() : end.go_to;
     WaitToRetry(backoff.Next());
   }
@@ -200,13 +206,14 @@ MetadataWatcher::StreamEnd MetadataWatcher::ReadStream(Stream& stream,
     if (result == Stream::ReadResult::kEnded) {
       const bool made_progress = end.made_progress;
       const grpc::Status status = stream.Finish();
-      end = ClassifyStatus(status, endpoint);
+      end = EndOf(status, endpoint);
       end.made_progress = made_progress;
       if (status.ok() && made_progress) {
         end.go_to = endpoint;  // it was old, no more; what was kept for its filter is there still
       }
       return end;
     }
+    endpoints_->served().Add(v1::SubscribeRequest::descriptor());
     for (v1::MetadataUpdate& update : *stream.message().mutable_updates()) {
       has_bookmark = has_bookmark || update.has_bookmark();
       if (update.has_go_away() && !has_bookmark) {
@@ -238,35 +245,28 @@ std::string MetadataWatcher::GoAwayTarget() const {
                             assembler_.go_away_hint());
 }
 
-MetadataWatcher::StreamEnd MetadataWatcher::ClassifyStatus(const grpc::Status& status,
-                                                           const std::string& endpoint) const {
+MetadataWatcher::StreamEnd MetadataWatcher::EndOf(const grpc::Status& status,
+                                                  const std::string& endpoint) const {
   StreamEnd end;
   if (status.ok()) {
     end.reason = "server closed the stream";
     return end;
   }
-  const CallError error = ParseStatus(status);
+  const CallError error = endpoints_->served().Parse(v1::SubscribeRequest::descriptor(), status);
   end.reason = ToText(error);
   if (error.from_server()) {
     endpoints_->OnAnswer(endpoint, error.node_id);
   }
-  switch (error.reason) {
-    case v1::GENERATION_MISMATCH:
-    case v1::POSITION_DISCARDED:
-    case v1::POSITION_OUT_OF_RANGE:
-      end.forget_position = true;
-      break;
-    case v1::INCONSISTENT_CLUSTER_ID:
-    case v1::INVALID_REQUEST:
-    case v1::UNIMPLEMENTED_FIELD:
-      end.fatal = true;
-      break;
-    case v1::NOT_CONTROLLER:
-      end.go_to = endpoints_->Locate(error.leader_id, error.leader_endpoint);
-      break;
-    default:
-      // The node's or the transport's trouble, or a broker epoch that is being renewed.
-      break;
+  const Failure failure = Classify(error);
+  // One wrong ACL must not stop all brokers.
+  const bool is_tolerated = IsDenial(error) && MakeRequest().has_broker_id();
+  if (failure == Failure::kPermanent && !is_tolerated) {
+    end.fatal = true;
+    end.refusal = error;
+  }
+  end.forget_position = failure == Failure::kOutdated;
+  if (error.reason == v1::NOT_CONTROLLER) {
+    end.go_to = endpoints_->Locate(error.leader_id, error.leader_endpoint);
   }
   return end;
 }
@@ -276,10 +276,14 @@ void MetadataWatcher::OnStreamEnd(const StreamEnd& end) {
     assembler_.ForgetPosition();
   }
   PublishProgress(/*is_open=*/false);
+  if (end.fatal && options_.on_warning) {
+    options_.on_warning(PlainText("the metadata stream has stopped permanently: " + end.reason));
+  }
   const std::lock_guard<std::mutex> lock(mutex_);
   status_.last_error = end.reason;
   if (end.fatal && !stopping_) {
     status_.fatal_error = end.reason;
+    status_.refusal = end.refusal;
   }
 }
 

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "client/cpp/src/failure.h"
 #include "client/random_id.h"
 
 namespace kvorum::client {
@@ -23,24 +24,6 @@ constexpr Clock::duration kRetryReserve = milliseconds(100);
 // Least number of moves to another node before a pause, so that a hint is followed at once also
 // when a single endpoint is configured.
 constexpr size_t kMinFreeMoves = 2;
-
-bool MayBeTransport(grpc::StatusCode code) {
-  return code == grpc::StatusCode::UNAVAILABLE || code == grpc::StatusCode::DEADLINE_EXCEEDED ||
-         code == grpc::StatusCode::CANCELLED;
-}
-
-// A write that got lost on the way: says so in the fields that callers decide by. The code must
-// not be UNAVAILABLE, which stock retry policies replay.
-CallError MarkUnknown(CallError error) {
-  if (!error.from_server()) {
-    error.reason = v1::OUTCOME_UNKNOWN;
-    error.retry = RetryAdvice::kReadAgainFirst;
-    if (error.code != grpc::StatusCode::DEADLINE_EXCEEDED) {
-      error.code = grpc::StatusCode::UNKNOWN;
-    }
-  }
-  return error;
-}
 
 // The state of one RunCall.
 class CallLoop {
@@ -66,8 +49,8 @@ class CallLoop {
       if (!error.has_value()) {
         return endpoint;
       }
-      got_lost_ =
-          got_lost_ || (plan_.kind == CallKind::kOnce && error->outcome == Outcome::kUnknown);
+      const bool is_write = plan_.kind == CallKind::kOnce || plan_.kind == CallKind::kWrite;
+      got_lost_ = got_lost_ || (is_write && error->outcome == Outcome::kUnknown);
       const NextStep step = DecideNextStep(*error, plan_.kind);
       if (step == NextStep::kGiveUp || !plan_.pinned_endpoint.empty()) {
         if (error->reason == v1::UNKNOWN) {
@@ -100,15 +83,16 @@ class CallLoop {
     const TimePoint start = Clock::now();
     const grpc::Status status = SendWithAge(channel, start);
     if (status.ok()) {
+      endpoints_.served().Add(plan_.request_type);
       return std::nullopt;
     }
-    CallError error = ParseStatus(status);
+    CallError error = endpoints_.served().Parse(plan_.request_type, status);
     if (error.outcome == Outcome::kUnknown && !first_lost_.has_value()) {
       first_lost_ = start;
     }
     if (error.from_server()) {
       endpoints_.OnAnswer(endpoint, error.node_id);
-    } else if (error.code == grpc::StatusCode::DEADLINE_EXCEEDED) {
+    } else if (IsTimeout(error)) {
       endpoints_.channels().OnSilence(channel, start);
     }
     return error;
@@ -146,35 +130,28 @@ class CallLoop {
     }
     const CallTimer::Limit limit(endpoints_.call_timer(), context, end + kGrace);
     const grpc::Status status = attempt_(channel, context);
-    return !status.ok() && limit.is_over()
-               ? grpc::Status(grpc::StatusCode::DEADLINE_EXCEEDED, "no answer in time")
-               : status;
+    return !status.ok() && limit.is_over() ? NoAnswerInTime() : status;
   }
 
   CallError Final(CallError error) const {
-    // Nobody who could know the request was reached since it got lost.
-    const bool is_unreached =
-        got_lost_ && error.outcome == Outcome::kNotExecuted &&
-        (error.retry == RetryAdvice::kOtherNode || error.retry == RetryAdvice::kSameNode);
+    // Only a controller's final answer settles the outcome of a lost attempt.
+    const bool is_settled = error.from_server() && Classify(error) != Failure::kTransient &&
+                            error.reason != v1::REQUEST_TIMED_OUT;
     // An older controller may have executed a previous retry, with its age as part of the body.
-    if (is_unreached || (error.reason == v1::REQUEST_ID_REUSED && ages_sent_ > 1)) {
-      error.outcome = Outcome::kUnknown;
-      error.reason = v1::UNKNOWN;
-      error.reason_name.clear();
+    const bool may_be_own = error.reason == v1::REQUEST_ID_REUSED && ages_sent_ > 1;
+    if ((got_lost_ && !is_settled) || may_be_own) {
+      return AsUnknownOutcome(std::move(error));
     }
-    const bool changes = plan_.kind == CallKind::kWrite || plan_.kind == CallKind::kOnce;
-    return changes && error.outcome == Outcome::kUnknown ? MarkUnknown(std::move(error)) : error;
+    return error;
   }
 
   void Steer(const std::string& endpoint, const CallError& error) {
     const std::string leader = endpoints_.Locate(error.leader_id, error.leader_endpoint);
-    if (error.reason == v1::NOT_CONTROLLER && error.leader_id >= 0 && !forwards_ &&
-        (leader == endpoint || endpoints_.IsOutOfReach(leader))) {
-      forwards_ = true;
-      return;
-    }
     endpoints_.Avoid(endpoint);
-    if (!leader.empty() && leader != endpoint) {
+    // An unverified address is tried only if forwarding has failed.
+    const bool may_follow = forwards_ || std::ranges::count(endpoints_.Candidates(), leader) > 0;
+    forwards_ = forwards_ || error.reason == v1::NOT_CONTROLLER;
+    if (may_follow && !leader.empty() && leader != endpoint) {
       endpoints_.FollowLeader(leader);
       endpoints_.channels().OnElected(leader, error.leader_epoch);
     }
@@ -209,7 +186,7 @@ class CallLoop {
   const TimePoint last_retry_;  // no retry starts later
   size_t free_moves_;
   std::optional<TimePoint> first_lost_;  // the start of the first attempt with an unknown outcome
-  bool forwards_;                        // no other address leads to the leader
+  bool forwards_;  // there is only one address, or a follower has refused the call
   int ages_sent_ = 0;
   int attempt_count_ = 0;
   bool got_lost_ = false;  // an attempt may have been carried out
@@ -236,28 +213,11 @@ uint64_t RandomSeed() {
 }
 
 NextStep DecideNextStep(const CallError& error, CallKind kind) {
-  if (error.outcome == Outcome::kCommitted) {
+  const bool may_run_twice = kind == CallKind::kWrite && error.outcome == Outcome::kUnknown;
+  if (Classify(error) != Failure::kTransient || may_run_twice) {
     return NextStep::kGiveUp;
   }
-  if (error.outcome == Outcome::kUnknown) {
-    if (kind == CallKind::kWrite) {
-      return NextStep::kGiveUp;
-    }
-    // The advice of such errors ("read again first") is meant for writes.
-    const bool lost =
-        error.from_server() ? error.retry != RetryAdvice::kNo : MayBeTransport(error.code);
-    return lost ? NextStep::kMoveOn : NextStep::kGiveUp;
-  }
-  switch (error.retry) {
-    case RetryAdvice::kOtherNode:
-      return NextStep::kMoveOn;
-    case RetryAdvice::kSameNode:
-      return NextStep::kBackOff;
-    case RetryAdvice::kNo:
-    case RetryAdvice::kReadAgainFirst:
-      return NextStep::kGiveUp;
-  }
-  return NextStep::kGiveUp;
+  return error.retry == RetryAdvice::kSameNode ? NextStep::kBackOff : NextStep::kMoveOn;
 }
 
 Result<std::string> RunCall(Endpoints& endpoints, const CallPlan& plan, const Attempt& attempt) {

@@ -6,6 +6,7 @@
 #include <ctime>
 #include <utility>
 
+#include "client/cpp/src/failure.h"
 #include "session_group.h"
 
 namespace kvorum::client {
@@ -235,7 +236,7 @@ void Session::Keep(nanoseconds sent) {
       valid_until_ = now + TrustedTime(options_.ttl);
       due = now + RenewalInterval(options_.ttl);
       changed_.notify_all();
-    } else if (answer.ok() || answer.error().reason == v1::SESSION_EXPIRED) {
+    } else if (answer.ok() || Classify(answer.error()) == Failure::kOutdated) {
       break;
     } else {
       due = TimeSinceBoot() + kRenewalPause;

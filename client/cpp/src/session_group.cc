@@ -57,11 +57,8 @@ void SessionGroup::Warn(const std::string& message) const {
   }
 }
 
-void OutageLog::OnFailure(const CallError& error) {
-  if (group_ != nullptr && TimeSinceBoot() >= next_warning_) {
-    next_warning_ = TimeSinceBoot() + std::chrono::minutes(1);
-    group_->Warn("cannot " + operation_ + ": " + ToText(error));
-  }
+WarningListener SessionGroup::LogOf(const SessionGroup* group) {
+  return group == nullptr ? nullptr : group->on_warning_;
 }
 
 }  // namespace kvorum::client

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "client/common/text/message_text.h"
+#include "client/cpp/src/failure.h"
 #include "client/shown_text.h"
 
 namespace kvorum::client {
@@ -81,20 +82,6 @@ RetryAdvice ParseRetry(std::string_view text) {
   return text == "read_again_first" ? RetryAdvice::kReadAgainFirst : RetryAdvice::kNo;
 }
 
-// Of a status without ErrorInfo: it may be the transport's, and then nobody knows how far the
-// request came.
-Outcome OutcomeOfBareCode(grpc::StatusCode code) {
-  switch (code) {
-    case grpc::StatusCode::INVALID_ARGUMENT:
-    case grpc::StatusCode::UNIMPLEMENTED:
-    case grpc::StatusCode::UNAUTHENTICATED:
-    case grpc::StatusCode::PERMISSION_DENIED:
-      return Outcome::kNotExecuted;
-    default:
-      return Outcome::kUnknown;
-  }
-}
-
 // Of whatever was sent: a time from now on, and one that can be counted.
 std::chrono::milliseconds DelayOf(const google::protobuf::Duration& delay) {
   constexpr int64_t kMaxSeconds = 24 * 3600;
@@ -127,7 +114,7 @@ CallError ParseStatus(const grpc::Status& status) {
   CallError error;
   error.code = status.error_code();
   error.message = PlainText(status.error_message());
-  error.outcome = OutcomeOfBareCode(status.error_code());
+  error.outcome = IsRefusal(error.code) ? Outcome::kNotExecuted : Outcome::kUnknown;
   for (const std::string& detail : WireValues(status.error_details(), kStatusDetails)) {
     const std::string type = WireValue(detail, kAnyTypeUrl);
     const std::string value = WireValue(detail, kAnyValue);

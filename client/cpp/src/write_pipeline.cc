@@ -11,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+#include "client/cpp/src/failure.h"
 #include "kvorum/v1/pipeline.grpc.pb.h"
 
 namespace kvorum::client {
@@ -77,10 +78,9 @@ class WritePipeline::Stream {
   // REQUIRES: mutex_ held.
   std::optional<grpc::Status> WithoutResult(uint64_t tag) const {
     if (!end_.has_value()) {
-      return grpc::Status(grpc::StatusCode::DEADLINE_EXCEEDED, "no answer in time");
+      return NoAnswerInTime();
     }
-    const bool was_not_taken =
-        tag > sent_tag_ || end_->ok() || end_->error_code() == grpc::StatusCode::UNIMPLEMENTED;
+    const bool was_not_taken = tag > sent_tag_ || end_->ok() || IsUnimplemented(*end_);
     return was_not_taken ? std::nullopt : end_;
   }
 
@@ -99,7 +99,7 @@ class WritePipeline::Stream {
     const grpc::Status end = call->Finish();
     lock.lock();
     end_ = end;
-    if (end.error_code() == grpc::StatusCode::UNIMPLEMENTED) {
+    if (IsUnimplemented(end)) {
       unknown_until_ = Steady::now() + kUnknownFor;
     }
     for (const auto& [tag, waiter] : waiters_) {

@@ -55,7 +55,7 @@ TEST(RetryTest, RepeatsReadsAndIdempotentCallsAfterABrokenConnection) {
               NextStep::kMoveOn);
     EXPECT_EQ(DecideNextStep(FromTransport(grpc::StatusCode::DEADLINE_EXCEEDED), kind),
               NextStep::kMoveOn);
-    EXPECT_EQ(DecideNextStep(FromTransport(grpc::StatusCode::INTERNAL), kind), NextStep::kGiveUp);
+    EXPECT_EQ(DecideNextStep(FromTransport(grpc::StatusCode::INTERNAL), kind), NextStep::kMoveOn);
   }
 }
 

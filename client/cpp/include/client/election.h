@@ -25,11 +25,12 @@ Result<ElectedLeader> FindElectedLeader(ControllerClient& client, const std::str
                                         const std::string& key);
 
 // Reports the current leader and then every change, in order. Owned by the application. It calls
-// `on_change` on its own thread until it is destroyed.
+// `on_change` on its own thread until it is destroyed, or until `status().refusal` is set.
 class ElectionObserver : private MetadataListener {
  public:
   ElectionObserver(std::shared_ptr<Endpoints> endpoints, const std::string& name_space,
-                   const std::string& key, std::function<void(const ElectedLeader&)> on_change);
+                   const std::string& key, std::function<void(const ElectedLeader&)> on_change,
+                   std::function<void(const std::string&)> on_warning = nullptr);
 
   WatcherStatus status() const { return watcher_.status(); }
 

@@ -32,6 +32,7 @@ inline constexpr std::chrono::milliseconds kMaxConnectSlice{2400};
 Result<std::vector<std::string>> ParseEndpoints(std::string_view text);
 
 class MemberFinder;
+class ServedMethods;
 
 // Whether a client also uses the voters that are missing from its configuration.
 enum class MemberDiscovery : uint8_t { kOn, kOff };
@@ -85,11 +86,13 @@ class Endpoints {
   CallError NotConnected(const std::string& endpoint) const;
   Channels& channels() { return channels_; }
   CallTimer& call_timer() { return call_timer_; }
+  ServedMethods& served() { return *served_; }
 
  private:
   const std::vector<std::string> configured_;
   Channels channels_;
   CallTimer call_timer_;
+  const std::unique_ptr<ServedMethods> served_;
 
   mutable std::mutex mutex_;  // guards all below
   std::condition_variable leader_found_;

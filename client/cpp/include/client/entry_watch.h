@@ -14,6 +14,8 @@
 
 namespace kvorum::client {
 
+struct KvorumOptions;
+
 struct KeyValue {
   std::string key;
   std::string value;
@@ -36,14 +38,15 @@ using EntryListener = std::function<void(const EntryEvent&)>;
 // watch's thread until the watch is destroyed, and must not destroy it. Created by Kvorum::Watch.
 class EntryWatch : private MetadataListener {
  public:
-  // `live` is false during an outage, and `last_error` says why.
+  // `live` is false during an outage, and `last_error` says why. `refusal` is set if the watch has
+  // ended, for example because it was denied.
   WatcherStatus status() const { return watcher_.status(); }
 
  private:
   friend class Kvorum;
 
-  EntryWatch(std::shared_ptr<Endpoints> endpoints, std::string cluster_id, v1::EntryRange range,
-             EntryListener listener);
+  EntryWatch(std::shared_ptr<Endpoints> endpoints, const KvorumOptions& options,
+             v1::EntryRange range, EntryListener listener);
 
   // Returns when the first snapshot has begun.
   std::optional<CallError> Start(std::chrono::milliseconds timeout);

@@ -16,14 +16,12 @@
 
 namespace kvorum::client {
 
-void WarnOnStderr(const std::string& message);
-
 struct KvorumOptions {
   std::string name_space;         // of all keys; empty for the default one
   std::optional<TlsOptions> tls;  // absent for plaintext
   ControllerClientOptions client;
-  // Receives a line about each suspended or lost session, and about failures that a lock or an
-  // ephemeral entry retries. It is called from several threads, and may be null.
+  // Receives a line about each suspended or lost session, and about failures of a lock, a watch or
+  // an ephemeral entry. It is called from several threads, and may be null.
   std::function<void(const std::string&)> on_warning = WarnOnStderr;
   MemberDiscovery discovery = MemberDiscovery::kOn;
 };

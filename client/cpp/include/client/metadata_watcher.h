@@ -6,6 +6,7 @@
 #include <chrono>
 #include <condition_variable>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <mutex>
 #include <optional>
@@ -32,6 +33,8 @@ struct MetadataWatcherOptions {
   std::chrono::milliseconds hello_timeout{4000};
   // A stream that is silent for three bookmark intervals is dead; never less than this.
   std::chrono::milliseconds min_silence{500};
+  // Receives a line about a lasting outage, and about a permanent stop. It may be null.
+  std::function<void(const std::string&)> on_warning = nullptr;
 };
 
 struct WatcherStatus {
@@ -46,12 +49,14 @@ struct WatcherStatus {
   // Set: the watcher has stopped for good (see MetadataWatcher).
   std::string fatal_error;
   bool is_open = false;  // a stream is open, and its node has spoken
+  // The error behind `fatal_error`, unless the listener has refused a record.
+  std::optional<CallError> refusal = std::nullopt;
 };
 
 // Follows the committed metadata: keeps one stream open, resumes from what the listener has
 // applied after any break, moves to another controller when one falls silent, says GoAway or is
-// ahead of the other. Stops for good when the listener refuses a record, and when the cluster says
-// that this subscriber is in the wrong place (INCONSISTENT_CLUSTER_ID, INVALID_REQUEST).
+// ahead of the other. Stops permanently if the listener refuses a record, or if the request is
+// invalid, for another cluster or denied. A broker's watcher outlasts a denial.
 // Owned by the application; the listener, called on the watcher's own thread, must outlive it.
 // Public methods are thread-safe, Start and Stop excepted.
 class MetadataWatcher {
@@ -80,13 +85,14 @@ class MetadataWatcher {
     bool fatal = false;            // do not come back
     bool forget_position = false;  // the position is of no use there: begin with a snapshot
     bool made_progress = false;
+    std::optional<CallError> refusal;
   };
 
   void Run();
   StreamEnd RunStream(const std::string& endpoint);
   StreamEnd ReadStream(Stream& stream, const std::string& endpoint);
   std::string GoAwayTarget() const;
-  StreamEnd ClassifyStatus(const grpc::Status& status, const std::string& endpoint) const;
+  StreamEnd EndOf(const grpc::Status& status, const std::string& endpoint) const;
   void OnStreamEnd(const StreamEnd& end);
   v1::SubscribeRequest MakeRequest() const;
   void PublishProgress(bool is_open);

@@ -46,6 +46,9 @@ struct NodeOptions {
   std::chrono::milliseconds prepare_timeout = std::chrono::minutes(5);
   // How long a stopping node waits for its successors to get ready.
   std::chrono::milliseconds stop_timeout = std::chrono::seconds(15);
+  // Receives a line if the lease cannot be renewed. It is called from several threads, and may be
+  // null.
+  std::function<void(const std::string&)> on_warning = WarnOnStderr;
 };
 
 // The part that both kinds of node share. See docs/development/partitioned-services.md. The client

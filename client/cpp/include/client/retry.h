@@ -50,7 +50,7 @@ enum class NextStep {
   kBackOff,  // later: nobody can serve it now
 };
 
-// What may follow a failed attempt. Uses outcome, advice and code only.
+// Returns what follows a failed attempt of a call.
 NextStep DecideNextStep(const CallError& error, CallKind kind);
 
 // One request, as the retry loop sees it.
@@ -68,6 +68,8 @@ struct CallPlan {
   // When the application itself sent an earlier attempt, if it did.
   std::optional<TimePoint> first_attempt = std::nullopt;
   bool prefers_leader = false;  // see CallOptions
+  // Identifies the method. If it is null, a proxy's refusal is never retried.
+  const google::protobuf::Descriptor* request_type = nullptr;
 };
 
 using Attempt =
