@@ -1,0 +1,22 @@
+kvorum_binary(failure_driver SOURCES failure_driver.cc DEPS kvorum_client)
+target_compile_options(failure_driver PRIVATE ${KVORUM_TEST_OPTIONS})
+add_dependencies(tested failure_driver)
+
+function(failures_test library)
+  add_test(NAME failures_${library}_test
+           COMMAND ${ARGN} ${CMAKE_CURRENT_SOURCE_DIR}/failures_test.py ${CMAKE_RUNTIME_OUTPUT_DIRECTORY} ${library})
+  set_tests_properties(failures_${library}_test PROPERTIES LABELS integration TIMEOUT 1200 SKIP_RETURN_CODE 77)
+endfunction()
+
+failures_test(cpp)
+if(NOT KVORUM_SANITIZE)  # they test no C++
+  failures_test(python)
+  failures_test(java)
+  failures_test(go ${PROJECT_SOURCE_DIR}/tests/go/with_go.sh)
+  set_tests_properties(failures_java_test PROPERTIES FIXTURES_REQUIRED java)
+  set_tests_properties(failures_go_test PROPERTIES FIXTURES_REQUIRED go)
+  kvorum_extended_tests(failures_java_test failures_go_test)
+endif()
+
+add_test(NAME check_status_codes COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/check_status_codes.py)
+set_tests_properties(check_status_codes PROPERTIES LABELS unit)
