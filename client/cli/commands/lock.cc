@@ -109,7 +109,8 @@ ExitCode FollowElection(const CommandContext& context, const LockArgs& args) {
   CaughtSignals signals;
   const ElectionObserver observer(
       context.endpoints, args.name_space, args.name,
-      [&](const ElectedLeader& leader) { PrintHolder(context, args, leader); });
+      [&](const ElectedLeader& leader) { PrintHolder(context, args, leader); },
+      /*on_warning=*/nullptr);
   Steady::time_point last_open = Steady::now();
   while (signals.Wait(kLockTurn) == 0 && !IsReaderGone(context.out)) {
     const WatcherStatus status = observer.status();

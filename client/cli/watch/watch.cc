@@ -224,6 +224,7 @@ Result<MetadataWatcherOptions> PrepareStream(const CommandContext& context, cons
                                              WatchSelection& selection) {
   MetadataWatcherOptions options;
   options.subscriber_id = "kvorumctl watch";
+  options.on_warning = nullptr;  // StreamCheck reports outages
   if (args.offset() >= 0) {
     const Result<v1::Position> start = FindWatchStart(context, args.offset());
     if (!start.ok()) {

@@ -17,11 +17,13 @@ namespace {
 class FixedMembership final : public Membership {
  public:
   FixedMembership(ControllerClient& client, const BrokerSessionOptions& identity,
-                  MetadataCache& cache, const std::function<void()>& on_metadata)
+                  MetadataCache& cache, const NodeOptions& options)
       : id_(identity.broker_id),
         session_(client, identity, [this](int64_t epoch) { OnRegistered(epoch); }),
-        listener_(cache, session_, on_metadata),
-        watcher_(client.endpoints(), {.subscriber_id = fmt::format("node {}", id_)}, listener_) {}
+        listener_(cache, session_, options.on_metadata),
+        watcher_(client.endpoints(),
+                 {.subscriber_id = fmt::format("node {}", id_), .on_warning = options.on_warning},
+                 listener_) {}
 
   void Start() override { session_.Start(); }
   void Stop() override {
@@ -52,8 +54,9 @@ class FixedMembership final : public Membership {
 class EphemeralMembership final : public Membership {
  public:
   EphemeralMembership(ControllerClient& client, const BrokerSessionOptions& identity,
-                      std::chrono::milliseconds lease, MetadataCache& cache)
-      : client_(client), cache_(cache) {
+                      std::chrono::milliseconds lease, MetadataCache& cache,
+                      const NodeOptions& options)
+      : client_(client), cache_(cache), options_(options) {
     registration_.set_broker_id(-1);
     registration_.set_incarnation_id(RandomUuidBytes());
     registration_.mutable_endpoints()->Assign(identity.endpoints.begin(), identity.endpoints.end());
@@ -72,7 +75,8 @@ class EphemeralMembership final : public Membership {
     }
     registration_.set_incarnation_id(RandomUuidBytes());
     Stop();
-    MetadataWatcherOptions options{.subscriber_id = registration_.name()};
+    MetadataWatcherOptions options{.subscriber_id = registration_.name(),
+                                   .on_warning = options_.on_warning};
     *options.filter.mutable_topic_names() = registration_.topics();
     options.filter.set_hosted_by_node(response->ephemeral_id());
     const std::scoped_lock lock(mutex_);
@@ -106,6 +110,7 @@ class EphemeralMembership final : public Membership {
  private:
   ControllerClient& client_;
   MetadataCache& cache_;
+  const NodeOptions& options_;
   v1::RegisterBrokerRequest registration_;
 
   mutable std::mutex mutex_;  // guards all below
@@ -119,20 +124,19 @@ class EphemeralMembership final : public Membership {
 
 std::unique_ptr<Membership> Membership::Fixed(ControllerClient& client,
                                               const BrokerSessionOptions& identity,
-                                              MetadataCache& cache,
-                                              const std::function<void()>& on_metadata) {
-  return std::make_unique<FixedMembership>(client, identity, cache, on_metadata);
+                                              MetadataCache& cache, const NodeOptions& options) {
+  return std::make_unique<FixedMembership>(client, identity, cache, options);
 }
 
 std::unique_ptr<Membership> Membership::Ephemeral(ControllerClient& client,
                                                   const BrokerSessionOptions& identity,
                                                   std::chrono::milliseconds lease,
                                                   MetadataCache& cache,
-                                                  const std::function<void()>& on_metadata) {
-  if (on_metadata) {
-    cache.AddListener([on_metadata](const MetadataChanges& /*changes*/) { on_metadata(); });
+                                                  const NodeOptions& options) {
+  if (options.on_metadata) {
+    cache.AddListener([&options](const MetadataChanges& /*changes*/) { options.on_metadata(); });
   }
-  return std::make_unique<EphemeralMembership>(client, identity, lease, cache);
+  return std::make_unique<EphemeralMembership>(client, identity, lease, cache, options);
 }
 
 }  // namespace kvorum::client

@@ -1,13 +1,13 @@
 #pragma once
 
 #include <chrono>
-#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
 
 #include "client/broker_session.h"
 #include "client/metadata_cache.h"
+#include "client/node.h"
 
 namespace kvorum::client {
 
@@ -25,14 +25,12 @@ class Membership {
   // Returns a broker session with a complete copy of the metadata.
   static std::unique_ptr<Membership> Fixed(ControllerClient& client,
                                            const BrokerSessionOptions& identity,
-                                           MetadataCache& cache,
-                                           const std::function<void()>& on_metadata);
+                                           MetadataCache& cache, const NodeOptions& options);
   // Returns a registration that ends with the node's lease, and a copy of only its partitions.
   static std::unique_ptr<Membership> Ephemeral(ControllerClient& client,
                                                const BrokerSessionOptions& identity,
                                                std::chrono::milliseconds lease,
-                                               MetadataCache& cache,
-                                               const std::function<void()>& on_metadata);
+                                               MetadataCache& cache, const NodeOptions& options);
 
   virtual ~Membership() = default;
 

@@ -38,10 +38,9 @@ NodeRuntime::NodeRuntime(ControllerClient& client, NodeOptions options, Kind kin
       ownership_(options_, kind_.on_progress) {
   cache_.AddListener(kind_.on_changes);
   const BrokerSessionOptions identity = WithNodeIdentity(kind_.session, options_);
-  membership_ =
-      kind_.lease.has_value() && options_.id == -1
-          ? Membership::Ephemeral(client, identity, *kind_.lease, cache_, options_.on_metadata)
-          : Membership::Fixed(client, identity, cache_, options_.on_metadata);
+  membership_ = kind_.lease.has_value() && options_.id == -1
+                    ? Membership::Ephemeral(client, identity, *kind_.lease, cache_, options_)
+                    : Membership::Fixed(client, identity, cache_, options_);
 }
 
 std::optional<CallError> NodeRuntime::Start() {

@@ -33,9 +33,6 @@ class WritePipeline;
 // What every controller takes; a larger request is refused here, before anything is sent.
 inline constexpr size_t kMaxRequestBytes = (size_t{4} << 20) + (size_t{256} << 10);
 
-// Prints a line with the prefix "kvorum: ". It is the default of the `on_warning` options.
-void WarnOnStderr(const std::string& message);
-
 struct ControllerClientOptions {
   // Sent with requests that carry none; a controller of another cluster then refuses them.
   std::string cluster_id;

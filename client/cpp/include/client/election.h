@@ -30,7 +30,7 @@ class ElectionObserver : private MetadataListener {
  public:
   ElectionObserver(std::shared_ptr<Endpoints> endpoints, const std::string& name_space,
                    const std::string& key, std::function<void(const ElectedLeader&)> on_change,
-                   std::function<void(const std::string&)> on_warning = nullptr);
+                   std::function<void(const std::string&)> on_warning = WarnOnStderr);
 
   WatcherStatus status() const { return watcher_.status(); }
 

@@ -31,6 +31,9 @@ inline constexpr std::chrono::milliseconds kMaxConnectSlice{2400};
 // item is malformed, or there are more than kMaxEndpoints.
 Result<std::vector<std::string>> ParseEndpoints(std::string_view text);
 
+// Prints a line with the prefix "kvorum: ". It is the default of the `on_warning` options.
+void WarnOnStderr(const std::string& message);
+
 class MemberFinder;
 class ServedMethods;
 

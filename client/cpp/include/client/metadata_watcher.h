@@ -34,7 +34,7 @@ struct MetadataWatcherOptions {
   // A stream that is silent for three bookmark intervals is dead; never less than this.
   std::chrono::milliseconds min_silence{500};
   // Receives a line about a lasting outage, and about a permanent stop. It may be null.
-  std::function<void(const std::string&)> on_warning = nullptr;
+  std::function<void(const std::string&)> on_warning = WarnOnStderr;
 };
 
 struct WatcherStatus {

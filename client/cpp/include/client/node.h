@@ -46,8 +46,8 @@ struct NodeOptions {
   std::chrono::milliseconds prepare_timeout = std::chrono::minutes(5);
   // How long a stopping node waits for its successors to get ready.
   std::chrono::milliseconds stop_timeout = std::chrono::seconds(15);
-  // Receives a line if the lease cannot be renewed. It is called from several threads, and may be
-  // null.
+  // Receives a line if renewals or the stream keep failing, also for a ReplicatedNode. It is called
+  // from several threads, and may be null.
   std::function<void(const std::string&)> on_warning = WarnOnStderr;
 };
 
