@@ -64,6 +64,10 @@ std::optional<publish::Freshness> FreshnessTracker::Update(TimePoint now, Offset
     const Target& oldest = targets_.front();
     if (oldest.high_watermark <= applied) {
       current_at_ = std::max(current_at_.value_or(oldest.time), oldest.time);
+      // A new leader has no high watermark until it has committed a record.
+      if (oldest.high_watermark > Offset(0)) {
+        confirmed_at_ = std::max(confirmed_at_.value_or(oldest.time), oldest.time);
+      }
     } else if (oldest.time + timeout_ > now) {
       break;  // older targets are dropped, because reaching them would not renew the lease
     }
@@ -76,7 +80,9 @@ std::optional<publish::Freshness> FreshnessTracker::Update(TimePoint now, Offset
       (is_contested && (!current_at_.has_value() || next.is_stale(now)))) {
     next = {.stale_at = started_, .is_superseded = true};
   }
+  next.is_confirmed = confirmed_at_.has_value() && now < *confirmed_at_ + timeout_;
   if (published_.stale_at != kNever && next.is_superseded == published_.is_superseded &&
+      next.is_confirmed == published_.is_confirmed &&
       next.stale_at < published_.stale_at + timeout_ / kMaxRenewalsPerTimeout) {
     return std::nullopt;
   }

@@ -54,6 +54,7 @@ class FreshnessTracker {
   TimePoint updated_;
   std::deque<Target> targets_;  // not yet applied, oldest first
   std::optional<TimePoint> current_at_;
+  std::optional<TimePoint> confirmed_at_;  // the same, by a known high watermark
   bool has_met_other_generation_ = false;  // since this node last had a leader
   publish::Freshness published_;
 };

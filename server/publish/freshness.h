@@ -12,6 +12,9 @@ struct Freshness {
   TimePoint stale_at = kNever;
   // This node has no leader, and other controllers have another history or generation.
   bool is_superseded = false;
+  // False while the lease rests only on the grace period after a start or an election, so the node
+  // can be any distance behind.
+  bool is_confirmed = true;
 
   bool is_stale(TimePoint now) const { return now >= stale_at; }
 };

@@ -6,6 +6,7 @@
 #include <memory>
 #include <vector>
 
+#include "server/base/errors.h"
 #include "server/base/mutants.h"
 #include "server/publish/update_publisher.h"
 
@@ -16,6 +17,12 @@ namespace {
 constexpr int kChecksPerTurn = 8;
 // A message up to this size needs no share of the buffers, so a stream that keeps up never waits.
 constexpr size_t kFreeMessageBytes = size_t{4} << 10;
+
+absl::Status OutdatedAclsError() {
+  return MakeError(ErrorReason::LEADER_NOT_AVAILABLE,
+                   "this controller's ACLs do not allow the stream, but they may be outdated "
+                   "because it is behind the quorum; retry, or use another controller");
+}
 
 }  // namespace
 
@@ -58,7 +65,11 @@ bool UpdatePublisher::Authorize(TimePoint now, Subscription& subscription,
   ++permission_checks_;
   const auto filter = access.Check(config_.access, image);
   if (!filter.ok()) {
-    EndWithError(now, subscription, filter.status());
+    // Clients take a denial as final, and the commits that this node lacks may grant the access.
+    const bool is_behind = IsStale(now) || !freshness_.is_confirmed ||
+                           subscription.cursor().position().offset > state_.position().offset;
+    const bool is_doubtful = is_behind && absl::IsPermissionDenied(filter.status());
+    EndWithError(now, subscription, is_doubtful ? OutdatedAclsError() : filter.status());
     return false;
   }
   const uint64_t filter_id = SubscriptionFilter::IdOf(filter->get());

@@ -157,6 +157,24 @@ TEST_F(FreshnessTest, AFollowerThatIsAlwaysSlightlyBehindStaysCurrent) {
   }
 }
 
+TEST_F(FreshnessTest, ANodeIsUnconfirmedUntilItHasAppliedAKnownHighWatermark) {
+  Start();
+  const TimePoint now = cluster.now.now;
+  FreshnessTracker tracker(cluster.base_config.raft, cluster.at(follower).node().core(), now);
+  raft::FetchResponse response;
+  response.header.leader_epoch = cluster.at(follower).node().core().epoch();
+  response.high_watermark = Offset(0);
+  tracker.OnResponse(now, response);
+  const publish::Freshness started = tracker.Update(now, Offset(10)).value_or(publish::Freshness());
+  EXPECT_FALSE(started.is_confirmed || started.is_stale(now));
+
+  response.high_watermark = Offset(20);
+  tracker.OnResponse(now, response);
+  EXPECT_FALSE(tracker.Update(now, Offset(19)).value_or(started).is_confirmed);
+  EXPECT_TRUE(tracker.Update(now, Offset(20)).value_or(started).is_confirmed);
+  EXPECT_TRUE(cluster.at(leader).freshness.is_confirmed);
+}
+
 TEST_F(FreshnessTest, ASupersededNodeServesNoReads) {
   Start();
   cluster.Kill(third);

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "gmock/gmock.h"
+#include "server/base/errors.h"
 #include "tests/support/access.h"
 #include "tests/unit/publish/viewer_fixture.h"
 
@@ -33,6 +34,24 @@ TEST_F(StreamRightsTest, ARightToSomeEntriesIsEnoughToFollowThese) {
   wide.request.mutable_filter()->add_entries()->set_prefix("jobs");
   View(wide, UserCaller("alice"));
   EXPECT_TRUE(absl::IsPermissionDenied(wide.closed.value_or(absl::OkStatus())));
+}
+
+TEST_F(StreamRightsTest, ANodeThatIsBehindDeniesNoStream) {
+  PublishThings();
+  const auto reason_at = [this](Freshness freshness, Offset resume_from) {
+    publisher().OnFreshness(freshness);
+    Viewer viewer;
+    viewer.request.mutable_filter()->add_entries()->set_prefix("jobs/");
+    *viewer.request.mutable_resume_from() = MakePosition(resume_from, history.end().epoch);
+    View(viewer, UserCaller("alice"));
+    EXPECT_THAT(viewer.kinds, IsEmpty());
+    return GetErrorReason(viewer.closed.value_or(absl::OkStatus()));
+  };
+  const Offset end = history.end().offset;
+  EXPECT_EQ(reason_at({.stale_at = now}, end), ErrorReason::LEADER_NOT_AVAILABLE);
+  EXPECT_EQ(reason_at({.is_confirmed = false}, end), ErrorReason::LEADER_NOT_AVAILABLE);
+  EXPECT_EQ(reason_at({}, Offset(end.value() + 1)), ErrorReason::LEADER_NOT_AVAILABLE);
+  EXPECT_EQ(reason_at({}, end), ErrorReason::ENTRY_AUTHORIZATION_FAILED);
 }
 
 TEST_F(StreamRightsTest, BrokersSeeAllAndKeysAreForThemAlone) {
