@@ -3,14 +3,17 @@ file(GLOB helpers CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.cc)
 file(GLOB tests CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*_test.cc)
 set(timed ${CMAKE_CURRENT_SOURCE_DIR}/failover_time_test.cc)
 file(GLOB torture CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*_torture_test.cc)
+file(GLOB bad_input CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/bad_*input_test.cc)
 list(REMOVE_ITEM helpers ${tests})
-list(REMOVE_ITEM tests ${timed} ${torture} ${CMAKE_CURRENT_SOURCE_DIR}/daemon_process_test.cc)
+list(REMOVE_ITEM tests ${timed} ${torture} ${bad_input} ${CMAKE_CURRENT_SOURCE_DIR}/daemon_process_test.cc)
 
 kvorum_library(kvorum_integration SOURCES ${helpers}
                DEPS kvorum_test_support kvorum_grpc GTest::gtest)
 kvorum_test(integration_test LABEL integration PER_CASE TIMEOUT 600 SOURCES ${tests}
             DEPS kvorum_integration)
 target_compile_definitions(integration_test PRIVATE KVORUM_IS_DEBUG=$<CONFIG:Debug>)
+# These cases run in one process, because they share a cluster.
+kvorum_test(bad_input_test LABEL integration TIMEOUT 600 SOURCES ${bad_input} DEPS kvorum_integration)
 kvorum_test(failover_time_test LABEL integration TIMEOUT 600 SOURCES ${timed}
             DEPS kvorum_integration)
 set_tests_properties(failover_time_test PROPERTIES RUN_SERIAL TRUE)
@@ -66,7 +69,7 @@ add_test(NAME restore_drill_test
          COMMAND integration_test --gtest_filter=BackupScriptsTest.TheDrill*)
 set_tests_properties(restore_drill_test PROPERTIES LABELS slow TIMEOUT 600 RUN_SERIAL TRUE
                      ENVIRONMENT KVORUM_DRILL_SIZE=100000)
-foreach(test integration_test failover_time_test torture_test)
+foreach(test integration_test bad_input_test failover_time_test torture_test)
   add_dependencies(${test} kvorumd kvorumctl demo_broker kvorum_wall_clock)
 endforeach()
 kvorum_long_tests(manual_test secured_short_test)

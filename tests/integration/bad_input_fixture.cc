@@ -29,15 +29,27 @@ ClusterOptions BadInputOptions() {
   // Nothing may happen by itself: the broker below does not heartbeat.
   options.run_flags.insert(options.run_flags.end(), {"--broker-session-timeout-ms", "3600000"});
   // A leader that is older than the fetch timeout hands over for a fetch from a later epoch (E10).
-  options.run_flags.insert(options.run_flags.end(), {"--quorum-fetch-timeout-ms", "60000"});
+  options.run_flags.insert(options.run_flags.end(), {"--quorum-fetch-timeout-ms", "600000"});
   return options;
 }
 
 }  // namespace
 
-BadInputTest::BadInputTest() : cluster_(BadInputOptions()) {}
+BadInputTest::SharedCluster::SharedCluster() : cluster(BadInputOptions()) {}
 
-void BadInputTest::SetUp() {
+BadInputTest::SharedCluster& BadInputTest::Shared() {
+  if (shared_ == nullptr) {
+    shared_ = std::make_unique<SharedCluster>();
+  }
+  return *shared_;
+}
+
+BadInputTest::BadInputTest()
+    : cluster_(Shared().cluster), client_(Shared().client), broker_(Shared().broker) {}
+
+void BadInputTest::TearDownTestSuite() { shared_.reset(); }
+
+void BadInputTest::StartCluster() {
   cluster_.StartAll();
   client_ = cluster_.MakeClient();
   broker_ = std::make_unique<FakeBroker>(*client_, 1);
@@ -49,8 +61,14 @@ void BadInputTest::SetUp() {
   const auto created = client_->CreateTopics(topics);
   ASSERT_TRUE(created.ok()) << client::ToText(created.error());
   ASSERT_EQ(created->results(0).status().code(), 0) << created->results(0).status().message();
-  topic_id_ = created->results(0).topic_id();
+  shared_->topic_id = created->results(0).topic_id();
   ASSERT_TRUE(client_->PutEntry(MakePut("k", "v")).ok());
+}
+
+void BadInputTest::SetUp() {
+  if (client_ == nullptr) {
+    ASSERT_NO_FATAL_FAILURE(StartCluster());
+  }
   before_ = AwaitConvergence(cluster_);
   ASSERT_TRUE(before_.has_value());
   leader_ = cluster_.WaitForLeader();
@@ -59,9 +77,15 @@ void BadInputTest::SetUp() {
 }
 
 void BadInputTest::TearDown() {
-  if (HasFatalFailure()) {
-    return;
+  if (!HasFatalFailure()) {
+    ExpectUnchanged();
   }
+  if (HasFailure()) {
+    shared_.reset();
+  }
+}
+
+void BadInputTest::ExpectUnchanged() {
   for (int i = 0; i < cluster_.size(); ++i) {
     EXPECT_TRUE(cluster_.process(i).is_running()) << cluster_.ReadLog(i);
   }

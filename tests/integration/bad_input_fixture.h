@@ -43,10 +43,12 @@ struct BadItem {
 
 // A quiet cluster with one broker (id 1, unfenced, served by nobody), one topic "t" of three
 // partitions and one entry "k". Whatever a test sends, the state must be what it was, the epoch and
-// the leader, too, and all three processes must be alive.
+// the leader, too, and all three processes must be alive. The cases of a suite share the cluster,
+// until one of them fails.
 class BadInputTest : public ::testing::Test {
  protected:
   BadInputTest();
+  static void TearDownTestSuite();
   void SetUp() override;
   void TearDown() override;
 
@@ -56,16 +58,29 @@ class BadInputTest : public ::testing::Test {
 
   // "broker_id: 1 broker_epoch: 7" of the broker that is there.
   std::string Sender() const;
-  const std::string& topic_id() const { return topic_id_; }
+  const std::string& topic_id() const { return shared_->topic_id; }
 
-  Cluster cluster_;
-  std::unique_ptr<client::ControllerClient> client_;
-  std::unique_ptr<FakeBroker> broker_;
+  Cluster& cluster_;
+  std::unique_ptr<client::ControllerClient>& client_;
+  std::unique_ptr<FakeBroker>& broker_;
   int leader_ = -1;
   std::shared_ptr<grpc::Channel> channel_;  // to the leader's client listener
 
  private:
-  std::string topic_id_;
+  struct SharedCluster {
+    SharedCluster();
+
+    Cluster cluster;
+    std::unique_ptr<client::ControllerClient> client;
+    std::unique_ptr<FakeBroker> broker;
+    std::string topic_id;
+  };
+
+  static SharedCluster& Shared();
+  void StartCluster();
+  void ExpectUnchanged();
+
+  static inline std::unique_ptr<SharedCluster> shared_;
   std::optional<CommonState> before_;
 };
 
