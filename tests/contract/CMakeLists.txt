@@ -18,5 +18,9 @@ if(NOT KVORUM_SANITIZE)  # they test no C++
   kvorum_extended_tests(failures_java_test failures_go_test)
 endif()
 
+add_test(NAME denied_stream_test
+         COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/denied_stream_test.py ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
+set_tests_properties(denied_stream_test PROPERTIES LABELS integration TIMEOUT 600)
+
 add_test(NAME check_status_codes COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/check_status_codes.py)
 set_tests_properties(check_status_codes PROPERTIES LABELS unit)
