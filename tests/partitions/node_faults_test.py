@@ -2,6 +2,7 @@
 """Kills, pauses and cuts off nodes of all languages, and controllers, while their partitions move.
 
 No shard may have two owners, tokens must rise, no acknowledged increment may be lost, and all must work in the end.
+As a control, the same check must find two owners on the topic of counters, which has no claims.
 The seed fixes the faults and their lengths, but not the timing of the processes.
 """
 import argparse
@@ -83,8 +84,7 @@ class FaultRun:
             self.quorum.nodes[leader].kill()
             repairs.callback(self.quorum.start, leader)
 
-    def step(self, node, faults):
-        drained = self.random.choice([node, *self.fleet.members])
+    def step(self, node, faults, drained):
         say(f"{' and '.join(faults)} with node {node.id}, while node {drained.id} is drained")
         brokers = drained.broker_id(), str(drained.replica_id)
         with contextlib.ExitStack() as repairs:
@@ -104,7 +104,13 @@ class FaultRun:
         for (_, faults), fault in zip(self.random.sample(steps, len(steps)), CONTROLLER_FAULTS * 2):
             faults.append(fault)
         for node, faults in steps:
-            self.step(node, faults)
+            self.step(node, faults, drained=self.random.choice([node, *self.fleet.members]))
+
+    def provoke_overlap(self):
+        """Drains a cut-off node, unless the random faults have already given a counter two owners."""
+        for node in [node for node in self.fleet.members if node.has_replica] * 5:
+            if not self.fleet.violations("counters"):
+                self.step(node, ["cut"], drained=node)
 
     def run(self, rounds):
         with ThreadPoolExecutor() as pool:
@@ -112,6 +118,7 @@ class FaultRun:
             try:
                 for _ in range(rounds):
                     self.run_round()
+                self.provoke_overlap()
                 for writes in self.counters.acknowledged:
                     before = len(writes)
                     wait_for(lambda: len(writes) > before, self.fleet)
@@ -136,6 +143,10 @@ def main():
         run.run(args.rounds)
         say(f"{len(run.fleet.hand_overs())} hand-overs, {sum(map(len, run.counters.acknowledged))} increments, and "
             f"{len(run.fleet.violations('counters'))} overlaps on the topic without claims")
+        assert run.fleet.violations("counters"), "the control found no overlap, so the check might miss one"
+        # Only a grant that was seen as owned can show an overlap.
+        checked = {old.partition for old, new in run.fleet.hand_overs() if old.last_owned and old.node != new.node}
+        assert checked == set(range(SHARDS)), f"only the shards {checked} moved to another node while in use"
         assert not run.fleet.violations(), run.fleet.violations()
         assert not run.counters.lost_increments(), run.counters.lost_increments()
 
