@@ -1,11 +1,8 @@
 """The values that a node passes to its callbacks."""
-import asyncio
-import concurrent.futures
-import contextlib
-import threading
 from typing import NamedTuple
 
 from . import v1
+from .event import Event
 
 
 class Grant(NamedTuple):
@@ -30,18 +27,5 @@ class Shard(NamedTuple):
     partition_count: int  # of the topic; 0 if the controller is of release 0.3
 
 
-class LossEvent(threading.Event):
+class LossEvent(Event):
     """Is set when a node stops owning a partition. Threads and tasks can both wait for it."""
-
-    def __init__(self) -> None:
-        super().__init__()
-        self._future: concurrent.futures.Future[None] = concurrent.futures.Future()
-        self._future.set_running_or_notify_cancel()  # so that a cancelled waiter cannot cancel it
-
-    def set(self) -> None:
-        super().set()
-        with contextlib.suppress(concurrent.futures.InvalidStateError):
-            self._future.set_result(None)
-
-    async def wait_async(self) -> None:
-        await asyncio.wrap_future(self._future)

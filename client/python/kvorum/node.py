@@ -1,6 +1,5 @@
 """One process of a partitioned service. See docs/development/partitioned-services.md."""
 import asyncio
-import concurrent.futures
 import contextlib
 import functools
 import inspect
@@ -11,8 +10,10 @@ from typing import Callable, Iterable, Mapping, TypeVar
 
 from . import v1
 from .broker_session import BrokerSession
+from .callbacks import run_callback
 from .client import BaseClient
 from .endpoints import parse_endpoints
+from .event import Event
 from .grant import Grant, LossEvent
 from .isr_keeper import IsrKeeper
 from .lease_keeper import LeaseKeeper, LeaseTerms
@@ -45,7 +46,7 @@ class BasicNode:
     on_metadata: takes the Snapshot after each commit, which is acknowledged when it returns.
     concurrency: the number of partitions whose callbacks can run at once.
 
-    Callbacks run on the node's threads. Under `async with`, they can be coroutine functions, which run on its loop.
+    Callbacks run on the node's threads. Under `async with`, they can return coroutines, which run on its loop.
     """
 
     def __init__(self, client: BaseClient, membership: Membership, topics: Iterable[str], concurrency: int,
@@ -57,7 +58,7 @@ class BasicNode:
         self._ownership = Ownership(self._callbacks, concurrency, self._on_progress)
         self._application_loop: asyncio.AbstractEventLoop | None = None
         self._stopping = threading.Event()
-        self._ended: concurrent.futures.Future[None] | None = None
+        self._ended: Event | None = None
         self.error: BaseException | None = None  # why the node has stopped, unless it was asked to
 
     def owns(self, topic: str, partition: int) -> bool:
@@ -94,9 +95,8 @@ class BasicNode:
                     handlers.callback(signal.signal, number, signal.signal(number, lambda *_: self.stop()))
             assert self._ended is not None
             # A signal that another thread receives does not wake this one, which must run its handler.
-            while not self._ended.done():
-                concurrent.futures.wait([self._ended], _SIGNAL_CHECK_SECONDS)
-            self._ended.result()
+            while not self._ended.wait(_SIGNAL_CHECK_SECONDS):
+                pass
 
     def stop(self) -> None:
         """Begins to hand the partitions over, and returns at once. A callback may call it."""
@@ -106,7 +106,7 @@ class BasicNode:
         """Inside `async with`, waits until the node has failed, or has handed its partitions over after `stop`."""
         if self._ended is None:
             raise RuntimeError("the node has not started; wait for it inside `async with`")
-        await asyncio.shield(asyncio.wrap_future(self._ended))
+        await self._ended.wait_async()
 
     async def __aenter__(self: N) -> N:
         self._application_loop = asyncio.get_running_loop()
@@ -130,25 +130,23 @@ class BasicNode:
         """Hands the partitions over, and returns after the last `on_lost`."""
         self.stop()
         assert self._ended is not None
-        self._ended.result()
+        self._ended.wait()
         if self.error is not None and exception is None:
             raise self.error
 
     def _invoke(self, callback: Callable[..., object], argument: object) -> None:
-        result = callback(argument)
-        if inspect.iscoroutine(result) and self._application_loop is not None:
-            asyncio.run_coroutine_threadsafe(result, self._application_loop).result()
+        run_callback(callback, argument, self._application_loop)
 
-    def _spawn(self, work: Callable[[], None]) -> concurrent.futures.Future[None]:
+    def _spawn(self, work: Callable[[], None]) -> Event:
         """Runs `work` on a thread. An exception stops the node."""
-        ended: concurrent.futures.Future[None] = concurrent.futures.Future()
+        ended = Event()
 
         def run() -> None:
             try:
                 work()
             except BaseException as error:
                 self._fail(error)
-            ended.set_result(None)
+            ended.set()
 
         threading.Thread(target=run, name="kvorum-node", daemon=True).start()
         return ended
@@ -163,10 +161,11 @@ class BasicNode:
         workers, stream = [self._spawn(job) for job in self._ownership.jobs()], self._spawn(self._follow)
         self._serve_until_stopped()
         self._membership.leave()
-        stream.result()
+        stream.wait()
         self._membership.close()
         self._ownership.close()
-        concurrent.futures.wait(workers)
+        for worker in workers:
+            worker.wait()
 
     def _follow(self) -> None:
         for changes in self._membership.changes():
@@ -237,7 +236,7 @@ class Node(BasicNode):
         renewals = self._spawn(self._lease.run)
         self._stopping.wait()
         self._lease.leave()
-        renewals.result()
+        renewals.wait()
         self._ownership.close()
 
     def _on_changes(self, changes: Changes) -> None:
@@ -275,7 +274,7 @@ class ReplicatedNode(BasicNode):
         proposals = self._spawn(self.isr._run)
         self._stopping.wait()
         self.isr._close()
-        proposals.result()
+        proposals.wait()
 
     def _on_changes(self, changes: Changes) -> None:
         if not (self._is_affected_by(changes) or changes.settings or changes.brokers):

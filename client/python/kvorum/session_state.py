@@ -4,6 +4,7 @@ import threading
 from collections import deque
 from typing import Callable
 
+from .callbacks import run_callback, running_loop
 from .loop import Loop, Signal
 from .outage import log
 
@@ -19,10 +20,13 @@ StateCallback = Callable[[SessionState], object]
 
 
 class StateListener:
-    """Calls a callback in order on a separate thread, so that it can block or use the client."""
+    """Calls a callback in order on a separate thread, so that it can block or use the client.
+
+    A coroutine that the callback returns runs on the event loop on which the listener was created.
+    """
 
     def __init__(self, loop: Loop, callback: StateCallback | None) -> None:
-        self._callback = callback
+        self._callback, self._application_loop = callback, running_loop()
         self._last = SessionState.CONNECTED
         self._lock = threading.Lock()  # guards the two fields below
         self._pending: deque[SessionState] = deque()
@@ -57,7 +61,7 @@ class StateListener:
                     break
                 state = self._pending.popleft()
             try:
-                callback(state)
+                run_callback(callback, state, self._application_loop)
             except BaseException:
                 log.exception("the on_state callback failed for %s", state)
         self._finished.notify()
