@@ -1,11 +1,12 @@
 """Calls to the active controller."""
 import asyncio
 import math
+import os
 import time
 import uuid
 import warnings
 import weakref
-from typing import Any, Callable, Coroutine, Iterable, Mapping
+from typing import Any, Callable, Coroutine, Iterable, Mapping, TypeVar
 
 from . import entries, v1
 from .endpoints import Endpoints, parse_endpoints
@@ -17,6 +18,7 @@ from .retry import ATTEMPT_S, Kind, Plan, run_call
 from .snapshot import copy_of, has_reached
 from .tls import Tls
 
+C = TypeVar("C", bound="BaseClient")
 MAX_REQUEST_BYTES = (4 << 20) + (256 << 10)  # the limit that every controller accepts
 
 
@@ -47,6 +49,18 @@ class BaseClient(Methods):
         self._endpoints = Endpoints(endpoints, tls, channel_options or {}, discovers_members)
         self._loop = self._endpoints.loop
         weakref.finalize(self, _close_dropped, self._endpoints).atexit = False
+
+    @classmethod
+    def from_environment(cls: type[C], **options: Any) -> C:
+        """Takes `endpoints` from KVORUM_ENDPOINTS and `tls` from KVORUM_TLS_DIRECTORY, unless `options` has them.
+
+        A variable that is unset or empty leaves the constructor's default.
+        """
+        if endpoints := os.environ.get("KVORUM_ENDPOINTS"):
+            options.setdefault("endpoints", endpoints)
+        if directory := os.environ.get("KVORUM_TLS_DIRECTORY"):
+            options.setdefault("tls", Tls(directory))
+        return cls(**options)
 
     def watch(self, key: str | None = None, *, prefix: str | None = None, namespace: str = "") -> EntryWatch:
         """Returns the put and delete events of one key, or of all keys under a prefix, for `for` or `async for`."""
