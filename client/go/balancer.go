@@ -2,7 +2,10 @@ package kvorum
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
+	"reflect"
+	"slices"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/attributes"
@@ -14,8 +17,10 @@ import (
 )
 
 const (
-	balancerName  = "kvorum"
-	serviceConfig = `{"loadBalancingConfig": [{"kvorum": {}}], "methodConfig": [{"name": [{}], "waitForReady": true}]}`
+	balancerName = "kvorum"
+	// gRPC uses this as the connection's authority, unless the caller has chosen a server name.
+	defaultAuthority = "owners"
+	routerTarget     = balancerName + ":///" + defaultAuthority
 )
 
 type (
@@ -32,17 +37,52 @@ func WithKey(ctx context.Context, key string) context.Context {
 
 // NewConn returns a connection to the nodes' own gRPC services. Each call needs [WithKey], and waits
 // until the key has a reachable owner. options are those of [grpc.NewClient], and must include
-// credentials. The caller closes the connection.
+// credentials. A service config keeps its retry policies and timeouts, but cannot replace the
+// balancer. The connection ignores HTTPS_PROXY, as the client does. The caller closes it.
 func (r *Router) NewConn(options ...grpc.DialOption) (*grpc.ClientConn, error) {
-	own := []grpc.DialOption{grpc.WithResolvers(resolverBuilder{r}), grpc.WithDefaultServiceConfig(serviceConfig)}
-	return grpc.NewClient(balancerName+":///owners", append(own, options...)...)
+	options = slices.Concat([]grpc.DialOption{grpc.WithResolvers(resolverBuilder{r}), grpc.WithNoProxy(),
+		grpc.WithDefaultCallOptions(grpc.WaitForReady(true))}, options)
+	config, err := serviceConfigOf(options)
+	if err != nil {
+		return nil, err
+	}
+	config["loadBalancingConfig"] = json.RawMessage(`[{"` + balancerName + `": {}}]`)
+	merged, err := json.Marshal(config)
+	if err != nil {
+		return nil, err
+	}
+	return grpc.NewClient(routerTarget, append(options, grpc.WithDefaultServiceConfig(string(merged)))...)
+}
+
+// serviceConfigOf returns the fields of the default service config that options set. gRPC neither
+// merges configs nor returns them, so this reads a private field of a connection that stays idle.
+func serviceConfigOf(options []grpc.DialOption) (map[string]json.RawMessage, error) {
+	conn, err := grpc.NewClient(routerTarget, options...)
+	if err != nil {
+		return nil, err
+	}
+	defer conn.Close()
+	text := reflect.ValueOf(conn)
+	for _, name := range []string{"dopts", "defaultServiceConfigRawJSON"} {
+		if text = reflect.Indirect(text); text.Kind() == reflect.Struct {
+			text = text.FieldByName(name)
+		}
+	}
+	var config map[string]json.RawMessage
+	if text = reflect.Indirect(text); text.Kind() == reflect.String {
+		err = json.Unmarshal([]byte(text.String()), &config)
+	}
+	if config == nil {
+		config = map[string]json.RawMessage{}
+	}
+	return config, err
 }
 
 type resolverBuilder struct{ router *Router }
 
 func (resolverBuilder) Scheme() string { return balancerName }
 
-func (b resolverBuilder) Build(_ resolver.Target, conn resolver.ClientConn, _ resolver.BuildOptions) (resolver.Resolver, error) {
+func (b resolverBuilder) Build(_ resolver.Target, conn resolver.ClientConn, options resolver.BuildOptions) (resolver.Resolver, error) {
 	ctx, stop := context.WithCancel(context.Background())
 	changed := make(wakeup, 1)
 	b.router.listeners.Store(changed, nil)
@@ -51,8 +91,11 @@ func (b resolverBuilder) Build(_ resolver.Target, conn resolver.ClientConn, _ re
 		for ctx.Err() == nil {
 			var state resolver.State
 			for owner := range b.router.owners() {
-				state.Addresses = append(state.Addresses, resolver.Address{
-					Addr: owner, ServerName: owner, Attributes: attributes.New(routerAttribute{}, b.router)})
+				address := resolver.Address{Addr: owner, Attributes: attributes.New(routerAttribute{}, b.router)}
+				if options.Authority == defaultAuthority {
+					address.ServerName = owner
+				}
+				state.Addresses = append(state.Addresses, address)
 			}
 			// Each update makes the waiting calls pick again. It fails only while there are no owners.
 			_ = conn.UpdateState(state)

@@ -2,6 +2,7 @@ package kvorum_test
 
 import (
 	"flag"
+	"net"
 	"os"
 	"path/filepath"
 	"testing"
@@ -18,6 +19,11 @@ func TestMain(m *testing.M) {
 	if os.Getenv("KVORUM_TEST_ENDPOINTS") == "" {
 		check(flag.Set("test.skip", "Example|TestCluster"))
 	}
+	// Connections ignore this proxy, which never answers. Go reads the variables only once.
+	proxy := must(net.Listen("tcp", "127.0.0.1:0"))
+	defer proxy.Close()
+	check(os.Setenv("HTTPS_PROXY", proxy.Addr().String()))
+	check(os.Setenv("NO_PROXY", "none.invalid"))
 	m.Run()
 }
 
