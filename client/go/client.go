@@ -83,17 +83,28 @@ func (c *Client) Close() {
 }
 
 // NewStream opens a stream at a reachable controller, preferably the last one that served a call.
-// It does not resume the stream after a failure.
+// It waits for one until the deadline of ctx, or else for the client's timeout. It does not resume
+// the stream after a failure.
 func (c *Client) NewStream(ctx context.Context, description *grpc.StreamDesc, method string,
 	options ...grpc.CallOption) (grpc.ClientStream, error) {
-	for left := len(c.endpoints.all()); ; left-- {
+	wait, cancel := untilEither(ctx, c.life)
+	defer cancel()
+	if _, hasDeadline := ctx.Deadline(); !hasDeadline {
+		wait, cancel = context.WithTimeout(wait, c.config.Timeout)
+		defer cancel()
+	}
+	for attempts := 0; ; attempts++ {
 		address := c.endpoints.preferred()
-		conn, failure := c.endpoints.pool.connect(ctx, address)
+		conn, failure := c.endpoints.pool.connect(wait, address)
 		if failure == nil {
 			return conn.NewStream(ctx, description, method, options...)
 		}
+		if classify(failure) != transient {
+			return nil, failure
+		}
 		c.endpoints.avoid(address, "")
-		if left == 1 {
+		if !sleep(wait, retryPause(attempts/len(c.endpoints.all()), 250*time.Millisecond)) {
+			failure.cause = context.Cause(wait)
 			return nil, failure
 		}
 	}

@@ -1,11 +1,13 @@
 package kvorum
 
 import (
+	"context"
 	"errors"
 	"net"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
@@ -45,6 +47,57 @@ func TestARequestThatCannotBeSentIsNotRetried(t *testing.T) {
 		_, err := client.Put(t.Context(), key, nil)
 		if status.Code(err) != codes.InvalidArgument || errors.Is(err, ErrOutcomeUnknown) {
 			t.Errorf("a key of %d bytes: %v", len(key), err)
+		}
+	}
+}
+
+// slowClient returns a client whose connections are established only after the channel is closed.
+func slowClient(t *testing.T, timeout time.Duration) (*Client, chan struct{}) {
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	server, isReachable := grpc.NewServer(), make(chan struct{})
+	go server.Serve(listener)
+	t.Cleanup(server.Stop)
+	dial := grpc.WithContextDialer(func(ctx context.Context, address string) (net.Conn, error) {
+		select {
+		case <-isReachable:
+			return net.Dial("tcp", address)
+		case <-ctx.Done():
+			return nil, ctx.Err()
+		}
+	})
+	client, err := New(Config{Endpoints: listener.Addr().String(), Timeout: timeout, DialOptions: []grpc.DialOption{dial}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(client.Close)
+	return client, isReachable
+}
+
+func TestAStreamWaitsForASlowConnectionUntilItsDeadline(t *testing.T) {
+	client, isReachable := slowClient(t, time.Millisecond)
+	time.AfterFunc(2*connectWait, func() { close(isReachable) })
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	stream, err := client.NewStream(ctx, &grpc.StreamDesc{ServerStreams: true}, "/missing/Method")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := stream.RecvMsg(nil); status.Code(err) != codes.Unimplemented {
+		t.Fatal("the server did not answer:", err)
+	}
+}
+
+func TestAStreamWithoutADeadlineWaitsUntilTheTimeoutOrClose(t *testing.T) {
+	for cause, timeout := range map[error]time.Duration{context.DeadlineExceeded: time.Millisecond, ErrClosed: time.Hour} {
+		client, _ := slowClient(t, timeout)
+		if cause == ErrClosed {
+			time.AfterFunc(time.Millisecond, client.Close)
+		}
+		if _, err := client.NewStream(t.Context(), &grpc.StreamDesc{}, "/missing/Method"); !errors.Is(err, cause) {
+			t.Errorf("expected %v: %v", cause, err)
 		}
 	}
 }
