@@ -9,6 +9,7 @@ import (
 	"cmp"
 	"context"
 	"log/slog"
+	"os"
 	"sync"
 	"time"
 
@@ -32,6 +33,16 @@ type Config struct {
 	Logger *slog.Logger
 	// DialOptions take precedence over the client's own options.
 	DialOptions []grpc.DialOption
+}
+
+// ConfigFromEnvironment returns a Config with the endpoints in KVORUM_ENDPOINTS, and with mutual TLS
+// if KVORUM_TLS_DIRECTORY names a directory. A variable that is unset or empty leaves the default.
+func ConfigFromEnvironment() Config {
+	config := Config{Endpoints: os.Getenv("KVORUM_ENDPOINTS")}
+	if dir := os.Getenv("KVORUM_TLS_DIRECTORY"); dir != "" {
+		config.TLS = &TLSFiles{Dir: dir}
+	}
+	return config
 }
 
 // Client finds the leader, follows leader changes, and retries calls when that is safe.

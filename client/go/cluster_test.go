@@ -70,6 +70,19 @@ func TestClusterSeesAReplacedCertificate(t *testing.T) {
 	})
 }
 
+func TestClusterIsFoundThroughTheEnvironment(t *testing.T) {
+	t.Setenv("KVORUM_ENDPOINTS", "")
+	t.Setenv("KVORUM_TLS_DIRECTORY", "")
+	if config := kvorum.ConfigFromEnvironment(); config.Endpoints != "" || config.TLS != nil {
+		t.Fatalf("%+v", config)
+	}
+	t.Setenv("KVORUM_ENDPOINTS", os.Getenv("KVORUM_TEST_ENDPOINTS"))
+	t.Setenv("KVORUM_TLS_DIRECTORY", certificatesOf("admin"))
+	client := must(kvorum.New(kvorum.ConfigFromEnvironment()))
+	defer client.Close()
+	must(client.Put(t.Context(), "environment", nil))
+}
+
 func TestClusterRefusalEndsANode(t *testing.T) {
 	client := connect()
 	defer client.Close()
@@ -113,8 +126,7 @@ func (s keyServer) Check(_ context.Context, r *grpc_health_v1.HealthCheckRequest
 func TestClusterCallsFollowTheOwnerOfTheirKey(t *testing.T) {
 	client := connect()
 	defer client.Close()
-	conn := must(must(client.NewRouter(t.Context(), "routed")).NewConn(
-		grpc.WithTransportCredentials(insecure.NewCredentials()), grpc.WithNoProxy()))
+	conn := must(must(client.NewRouter(t.Context(), "routed")).NewConn(grpc.WithTransportCredentials(insecure.NewCredentials())))
 	defer conn.Close()
 	conn.Connect() // before there is any owner
 	must(v1.NewTopicServiceClient(client).CreateTopics(t.Context(), &v1.CreateTopicsRequest{

@@ -11,6 +11,7 @@ BIN = Path(sys.argv[1])
 with Quorum(BIN, secure=True) as quorum:
     quorum.wait_until_ready()
     output = run(BIN / "go_library_test", "-test.v", env={
-        **os.environ, "KVORUM_TEST_ENDPOINTS": quorum.endpoints, "KVORUM_TEST_CERTIFICATES": quorum.certificates})
+        **os.environ, "PATH": f"{BIN}:{os.environ['PATH']}",
+        "KVORUM_TEST_ENDPOINTS": quorum.endpoints, "KVORUM_TEST_CERTIFICATES": quorum.certificates})
     print(output)
     assert "PASS: Example" in output and "PASS: TestCluster" in output
