@@ -11,6 +11,7 @@ import static org.junit.Assert.assertThrows;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Map;
 import kvorum.v1.Error.ErrorReason;
 import kvorum.v1.Stream.SubscribeRequest;
 import org.junit.Before;
@@ -66,6 +67,17 @@ public class TlsTest {
     var asBroker = parse(SubscribeRequest.class, "broker_id: 1");
     try (var watcher = new MetadataWatcher(as(of("ours/guest")), asBroker, commit -> { })) {
       assertContains("AUTHORIZATION_FAILED", Fixtures.failureOf(watcher.start().ended()));
+    }
+  }
+
+  @Test
+  public void environmentNamesTheEndpointsAndTheFiles() throws Exception {
+    startSecured();
+    var variables = Map.of("KVORUM_ENDPOINTS", cluster.endpoints(),
+        "KVORUM_TLS_DIRECTORY", cluster.path("ours/admin").toString());
+    cluster.connect(Endpoints.fromEnvironment(variables)).getEntry(getOf("k"));
+    try (var defaults = Endpoints.fromEnvironment(Map.of("KVORUM_ENDPOINTS", ""))) {
+      assertEquals(List.of("localhost:7400"), defaults.configured());
     }
   }
 

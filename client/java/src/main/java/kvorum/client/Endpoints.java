@@ -5,6 +5,7 @@ import io.grpc.ManagedChannel;
 import java.lang.ref.Cleaner;
 import java.net.URI;
 import java.net.URISyntaxException;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Arrays;
 import java.util.HashMap;
@@ -70,6 +71,23 @@ public final class Endpoints implements AutoCloseable {
    */
   public static Endpoints tls(String endpoints, TlsOptions options) {
     return new Endpoints(endpoints, Objects.requireNonNull(options));
+  }
+
+  /**
+   * Uses KVORUM_ENDPOINTS, or localhost:7400 if that is unset or empty. A non-empty
+   * KVORUM_TLS_DIRECTORY turns on mutual TLS.
+   *
+   * @throws IllegalArgumentException if the list is malformed or the files do not match
+   */
+  public static Endpoints fromEnvironment() {
+    return fromEnvironment(System.getenv());
+  }
+
+  static Endpoints fromEnvironment(Map<String, String> variables) {
+    String endpoints = variables.getOrDefault("KVORUM_ENDPOINTS", "");
+    String directory = variables.getOrDefault("KVORUM_TLS_DIRECTORY", "");
+    return new Endpoints(endpoints.isEmpty() ? "localhost" : endpoints,
+        directory.isEmpty() ? null : TlsOptions.in(Path.of(directory)));
   }
 
   /** Turns off the search for voters that are not configured. Call it before the first use. */

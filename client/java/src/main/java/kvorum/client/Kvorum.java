@@ -48,6 +48,11 @@ public final class Kvorum implements AutoCloseable {
     return new Kvorum(new ControllerClient(Endpoints.tls(endpoints, tls)), "", null, true);
   }
 
+  /** Connects as {@link Endpoints#fromEnvironment} does. */
+  public static Kvorum fromEnvironment() {
+    return new Kvorum(new ControllerClient(Endpoints.fromEnvironment()), "", null, true);
+  }
+
   /** Returns a view of an existing client, with that client's timeout and cluster id. */
   public static Kvorum using(ControllerClient client) {
     return new Kvorum(client, "", null, false);
@@ -152,7 +157,7 @@ public final class Kvorum implements AutoCloseable {
     return new Election(client, new EntryName(namespace, key), ttl);
   }
 
-  /** Closes the endpoints if {@code connect} returned this object. Does nothing for a view. */
+  /** Closes the endpoints, unless this object is a view. */
   @Override
   public void close() {
     if (ownsEndpoints) {
