@@ -11,6 +11,7 @@ public abstract class BasicNode implements AutoCloseable {
   final Ownership ownership;
   final Membership membership;
   private final CompletableFuture<Void> ended = new CompletableFuture<>();
+  private final FutureCopies endedCopies = new FutureCopies(ended);
   private final Worker shutdown = new Worker("kvorum-shutdown", this::shutDown);
   private volatile Throwable failure;
 
@@ -66,7 +67,7 @@ public abstract class BasicNode implements AutoCloseable {
    * the node then stops itself.
    */
   public CompletableFuture<Void> ended() {
-    return ended.copy();
+    return endedCopies.next();
   }
 
   /** Hands the partitions over, and returns after the last onLost. */

@@ -22,7 +22,7 @@ public final class BrokerRuntime implements AutoCloseable {
   private final MetadataCache cache = new MetadataCache();
   private final MetadataWatcher watcher;
   private final BrokerSession session;
-  private final CompletableFuture<Void> watcherEnded;
+  private final FutureCopies ended;
 
   public BrokerRuntime(ControllerClient client, BrokerOptions options, Listener listener) {
     this(client, options, SubscribeFilter.getDefaultInstance(), listener);
@@ -43,11 +43,12 @@ public final class BrokerRuntime implements AutoCloseable {
       listener.onChange(changes);
       session.setApplied(changes.snapshot().position());
     });
-    watcherEnded = watcher.ended().whenComplete((unused, failure) -> {
+    var watcherEnded = watcher.ended().whenComplete((unused, failure) -> {
       if (failure != null) {
         reject(failure.getCause());
       }
     });
+    ended = new FutureCopies(session.ended().runAfterEither(watcherEnded, () -> { }));
   }
 
   public BrokerRuntime start() {
@@ -72,7 +73,7 @@ public final class BrokerRuntime implements AutoCloseable {
    * stops permanently, and the caller must then close this object.
    */
   public CompletableFuture<Void> ended() {
-    return session.ended().runAfterEither(watcherEnded, () -> { });
+    return ended.next();
   }
 
   /** Shuts down gracefully, and follows the metadata until the broker's leaderships have moved. */

@@ -47,6 +47,7 @@ public final class ClientSession implements AutoCloseable {
   private final Duration ttl;
   private final RenewSessionRequest renewal;
   private final CompletableFuture<Void> lost = new CompletableFuture<>();
+  private final FutureCopies lostCopies = new FutureCopies(lost);
   private final Worker keeper = new Worker("kvorum-session", this::keep);
   private final Worker releaser = new Worker("kvorum-release", this::release);
   private StateListeners listeners = new StateListeners();
@@ -115,7 +116,7 @@ public final class ClientSession implements AutoCloseable {
 
   /** Completes when the session is lost, before it can expire; not after {@link #close}. */
   public CompletableFuture<Void> lost() {
-    return lost.copy();
+    return lostCopies.next();
   }
 
   /** Ends the session, which deletes its entries. If no leader answers, it is left to expire. */

@@ -49,6 +49,7 @@ final class PartitionTable {
     final Grant grant;
     final Shard shard;
     final CompletableFuture<Void> loss = new CompletableFuture<>();
+    FutureCopies lossCopies; // created on demand
     boolean isOpen; // onGained has returned
     boolean isLost;
     Long revokedAt; // since when the controller has asked for its release
@@ -56,6 +57,11 @@ final class PartitionTable {
     Tenure(Grant grant, Shard shard) {
       this.grant = grant;
       this.shard = shard;
+    }
+
+    CompletableFuture<Void> copyLoss() {
+      lossCopies = lossCopies == null ? new FutureCopies(loss) : lossCopies;
+      return lossCopies.next();
     }
 
     boolean mustClose() {
@@ -116,7 +122,7 @@ final class PartitionTable {
   CompletableFuture<Void> lossOf(Grant grant) {
     return current(grant.topic(), grant.partition())
         .filter(tenure -> tenure.grant.equals(grant))
-        .map(tenure -> tenure.loss.copy())
+        .map(Tenure::copyLoss)
         .orElseGet(() -> CompletableFuture.completedFuture(null));
   }
 

@@ -11,6 +11,7 @@ final class Worker {
   static final System.Logger LOG = System.getLogger("kvorum.client");
 
   private final CompletableFuture<Void> ended = new CompletableFuture<>();
+  private final FutureCopies endedCopies = new FutureCopies(ended);
   private final Thread thread;
   private boolean started;
 
@@ -37,7 +38,7 @@ final class Worker {
   }
 
   CompletableFuture<Void> ended() {
-    return ended.copy();
+    return endedCopies.next();
   }
 
   boolean runsOn(Thread other) {
