@@ -100,7 +100,7 @@ public abstract class BasicNode implements AutoCloseable {
   }
 
   void startWith(Worker keeper) {
-    ownership.workers().forEach(this::startWorker);
+    ownership.start(this::startWorker);
     membership.start(this::fail);
     startWorker(keeper);
   }

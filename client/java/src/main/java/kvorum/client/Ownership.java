@@ -15,9 +15,24 @@ final class Ownership {
   private static final Duration LONGEST_WAIT = Duration.ofMillis(200);
   private static final Supplier<Duration> FOREVER = () -> LONGEST_WAIT;
 
+  /** A thread that runs the callbacks of one group. */
+  private final class Slot {
+    final List<PartitionTable.Step> group;
+    final Worker worker;
+    PartitionTable.Task task; // null between tasks; guarded by Ownership.this
+
+    Slot(List<PartitionTable.Step> group) {
+      this.group = group;
+      String name = group == PartitionTable.SERVING ? "kvorum-callbacks" : "kvorum-prepare";
+      worker = new Worker(name, () -> work(this));
+    }
+  }
+
   private final NodeOptions options;
   private final Consumer<Throwable> onProgress;
-  private final List<Worker> workers = new ArrayList<>();
+  private final Worker expiry = new Worker("kvorum-expiry", this::watchExpiry);
+  private final List<Slot> slots = new ArrayList<>();
+  private Consumer<Worker> starter;
   private final PartitionTable table;
   private Supplier<Duration> timeLeft = FOREVER;
   private boolean closed;
@@ -27,17 +42,19 @@ final class Ownership {
     this.options = options;
     this.onProgress = onProgress;
     table = new PartitionTable(options.concurrency, options.onPrepare != null);
-    workers.add(new Worker("kvorum-expiry", this::watchExpiry));
     for (int i = 0; i < options.concurrency; i++) {
-      workers.add(new Worker("kvorum-callbacks", () -> work(PartitionTable.SERVING)));
+      slots.add(new Slot(PartitionTable.SERVING));
       if (options.onPrepare != null) {
-        workers.add(new Worker("kvorum-prepare", () -> work(PartitionTable.PREPARING)));
+        slots.add(new Slot(PartitionTable.PREPARING));
       }
     }
   }
 
-  List<Worker> workers() {
-    return workers;
+  /** Passes each worker to {@code startWorker}. */
+  synchronized void start(Consumer<Worker> startWorker) {
+    starter = startWorker;
+    starter.accept(expiry);
+    slots.forEach(slot -> starter.accept(slot.worker));
   }
 
   /**
@@ -81,24 +98,52 @@ final class Ownership {
       closed = true;
       locked.loseAll();
     });
-    workers.forEach(Worker::join);
+    while (!Times.await(this, Times.after(LONGEST_WAIT), this::isFinished)) {
+      replaceExitingWorkers();
+    }
+    expiry.join();
+    apply(locked -> List.copyOf(slots)).forEach(slot -> slot.worker.join());
   }
 
   /** Signals the losses on time, even if all workers are busy. */
   private void watchExpiry() {
     Duration wait;
     do {
+      replaceExitingWorkers();
       wait = apply(locked -> Times.min(timeLeft.get(), LONGEST_WAIT));
     } while (!Times.await(this, Times.after(wait), () -> closed));
   }
 
-  private void work(List<PartitionTable.Step> group) {
+  /**
+   * Treats a callback that has called System.exit as failed, so that a shutdown hook can still
+   * close the other partitions.
+   */
+  private void replaceExitingWorkers() {
+    change(locked -> {
+      for (int i = 0; i < slots.size(); i++) {
+        Slot slot = slots.get(i);
+        if (slot.worker.isExiting()) {
+          if (slot.task != null) {
+            locked.finish(slot.task, false, System.nanoTime());
+          }
+          slots.set(i, new Slot(slot.group));
+          starter.accept(slots.get(i).worker);
+        }
+      }
+    });
+  }
+
+  private void work(Slot slot) {
+    List<PartitionTable.Step> group = slot.group;
     while (!isFinished()) {
       Times.await(
           this, Times.after(Duration.ofDays(1)), () -> table.hasWork(group) || isFinished());
-      PartitionTable.Task task = apply(locked -> locked.start(group, System.nanoTime()));
+      PartitionTable.Task task = apply(locked -> {
+        slot.task = locked.start(group, System.nanoTime());
+        return slot.task;
+      });
       if (task != null) {
-        Throwable failure = run(task);
+        Throwable failure = run(slot, task);
         boolean matters = task.step() == PartitionTable.Step.OPEN || failure instanceof Error;
         onProgress.accept(matters ? failure : null);
       }
@@ -110,11 +155,14 @@ final class Ownership {
   }
 
   /** Runs the callbacks of a task, and finishes it. Returns the cause of a failure, or null. */
-  private Throwable run(PartitionTable.Task task) {
+  private Throwable run(Slot slot, PartitionTable.Task task) {
     Throwable failure = null;
     if (task.needsPreparing()) {
       failure = call("onPrepare", options.onPrepare, task.shard());
-      if (failure == null && apply(locked -> locked.abandonIfEnded(task))) {
+      if (failure == null && apply(locked -> {
+        slot.task = locked.abandonIfEnded(task) ? null : task;
+        return slot.task == null;
+      })) {
         return null;
       }
     }
@@ -127,7 +175,10 @@ final class Ownership {
       };
     }
     boolean hasSucceeded = failure == null;
-    change(locked -> locked.finish(task, hasSucceeded, System.nanoTime()));
+    change(locked -> {
+      slot.task = null;
+      locked.finish(task, hasSucceeded, System.nanoTime());
+    });
     return failure;
   }
 

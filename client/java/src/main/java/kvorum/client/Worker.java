@@ -1,7 +1,9 @@
 package kvorum.client;
 
 import java.lang.System.Logger.Level;
+import java.util.Arrays;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
 
 /**
  * A daemon thread and how it ended. It is never interrupted, because it runs the application's
@@ -9,6 +11,8 @@ import java.util.concurrent.CompletableFuture;
  */
 final class Worker {
   static final System.Logger LOG = System.getLogger("kvorum.client");
+  private static final long EXIT_CHECK_MILLIS = 100;
+  private static final Thread UNREGISTERED_HOOK = new Thread("kvorum-unused");
 
   private final CompletableFuture<Void> ended = new CompletableFuture<>();
   private final FutureCopies endedCopies = new FutureCopies(ended);
@@ -45,7 +49,16 @@ final class Worker {
     return thread == other;
   }
 
-  /** Waits for the end of the work, unless the work itself calls this. */
+  /**
+   * Returns true if a callback on this thread has called System.exit. That call never returns, and
+   * it waits for the shutdown hooks, so they must not wait for this thread.
+   */
+  boolean isExiting() {
+    return isJvmShuttingDown() && Arrays.stream(thread.getStackTrace()).anyMatch(frame ->
+        frame.getClassName().equals("java.lang.Runtime") && frame.getMethodName().equals("exit"));
+  }
+
+  /** Waits for the end of the work, unless the work itself calls this or is exiting. */
   void join() {
     synchronized (this) {
       if (!started) {
@@ -53,8 +66,18 @@ final class Worker {
         ended.complete(null);
       }
     }
-    if (Thread.currentThread() != thread) {
-      ended.exceptionally(toldByEnded -> null).join();
+    while (Thread.currentThread() != thread && !ended.isDone() && !isExiting()) {
+      ended().completeOnTimeout(null, EXIT_CHECK_MILLIS, TimeUnit.MILLISECONDS)
+          .exceptionally(toldByEnded -> null).join();
+    }
+  }
+
+  private static boolean isJvmShuttingDown() {
+    try {
+      Runtime.getRuntime().removeShutdownHook(UNREGISTERED_HOOK);
+      return false;
+    } catch (IllegalStateException e) {
+      return true;
     }
   }
 }
