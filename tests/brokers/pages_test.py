@@ -65,7 +65,8 @@ class ExamplesTest(unittest.TestCase):
             self.assertTrue(examples)
             for example in examples:
                 printed = run(sys.executable, "-c", example.replace("localhost:7400", quorum.endpoints),
-                              env={**os.environ, "PYTHONPATH": str(TOP / "client/python")})
+                              env={**os.environ, "PYTHONPATH": str(TOP / "client/python"),
+                                   "PATH": f"{BIN}:{os.environ['PATH']}"})
                 self.assertEqual(list(dict.fromkeys(printed.splitlines())), re.findall("# prints (.*)", example))
 
     def test_those_in_cpp_are_all_run_here(self):
@@ -73,10 +74,13 @@ class ExamplesTest(unittest.TestCase):
         self.assertEqual(re.findall(r"```cpp\n(?:// Usage: )?(\w*)", page), ["hello", "broker", "tool"])
 
     def test_the_first_in_cpp_prints_what_it_says(self):
-        quorum = self.enterContext(Quorum(BIN, size=1))
-        self.assertEqual(run(BIN / "readme_hello", quorum.endpoints).splitlines(),
-                         re.findall("// prints (.*)", read("docs/development/cpp.md")))
-        self.assertEqual(quorum.ctl("entry", "get", "compacted-to")["entry"]["key"], "compacted-to")
+        for secure in (False, True):
+            quorum = self.enterContext(Quorum(BIN, size=1, secure=secure))
+            variables = {"KVORUM_ENDPOINTS": quorum.endpoints,
+                         "KVORUM_TLS_DIRECTORY": quorum.certificates / "admin" if secure else ""}
+            self.assertEqual(run(BIN / "readme_hello", env=os.environ | variables).splitlines(),
+                             re.findall("// prints (.*)", read("docs/development/cpp.md")))
+            self.assertEqual(quorum.ctl("entry", "get", "compacted-to")["entry"]["key"], "compacted-to")
 
     def test_the_broker_in_cpp_applies_and_leaves_at_enter(self):
         quorum = self.enterContext(Quorum(BIN, size=1))

@@ -1,6 +1,7 @@
 #include "client/kvorum.h"
 
 #include <cstdio>
+#include <cstdlib>
 #include <utility>
 
 #include "session_group.h"
@@ -16,6 +17,11 @@ KeyValue KeyValueOf(const v1::Entry& entry) {
 
 CallError ArgumentError(std::string message) {
   return LocalError(grpc::StatusCode::INVALID_ARGUMENT, std::move(message));
+}
+
+std::string VariableOrEmpty(const char* name) {
+  const char* const value = std::getenv(name);  // NOLINT(concurrency-mt-unsafe)
+  return value == nullptr ? "" : value;
 }
 
 template <typename Request>
@@ -41,6 +47,15 @@ Result<std::unique_ptr<Kvorum>> Kvorum::Connect(std::string_view endpoints, Kvor
   }
   auto controllers = std::make_shared<Endpoints>(*parsed, options.tls, options.discovery);
   return std::unique_ptr<Kvorum>(new Kvorum(std::move(controllers), std::move(options)));
+}
+
+Result<std::unique_ptr<Kvorum>> Kvorum::FromEnvironment(KvorumOptions options) {
+  const std::string endpoints = VariableOrEmpty("KVORUM_ENDPOINTS");
+  const std::string directory = VariableOrEmpty("KVORUM_TLS_DIRECTORY");
+  if (!options.tls.has_value() && !directory.empty()) {
+    options.tls.emplace().directory = directory;
+  }
+  return Connect(endpoints.empty() ? "localhost" : endpoints, std::move(options));
 }
 
 Kvorum::Kvorum(std::shared_ptr<Endpoints> endpoints, KvorumOptions options)

@@ -40,6 +40,9 @@ class Kvorum {
   // Takes "host:port,host:port". Connections are opened on first use.
   static Result<std::unique_ptr<Kvorum>> Connect(std::string_view endpoints,
                                                  KvorumOptions options = {});
+  // Connects to KVORUM_ENDPOINTS, or to localhost:7400 if that is unset or empty. Unless
+  // `options.tls` is set, a non-empty KVORUM_TLS_DIRECTORY turns on mutual TLS.
+  static Result<std::unique_ptr<Kvorum>> FromEnvironment(KvorumOptions options = {});
   ~Kvorum();  // closes
 
   // Returns the new version.
