@@ -16,7 +16,8 @@ from .endpoints import parse_endpoints
 from .event import Event
 from .grant import Grant, LossEvent
 from .isr_keeper import IsrKeeper
-from .lease_keeper import LeaseKeeper, LeaseTerms
+from .lease_keeper import LeaseKeeper
+from .lease_state import LeaseTerms
 from .loop import seconds
 from .membership import EphemeralMembership, FixedMembership, Membership
 from .outage import log

@@ -3,7 +3,7 @@ import dataclasses
 import enum
 import math
 from collections import OrderedDict
-from typing import Container, Iterable
+from typing import Callable, Container, Iterable
 
 from .grant import Grant, LossEvent, Shard
 
@@ -81,10 +81,14 @@ class Report:
     closing: list[int]
     stalled: list[int]
     is_blocked: bool
-    is_stuck: bool  # the node must let its lease expire
     ready: list[Shard]
     declined_tokens: set[int]
     declined_shards: set[Shard]
+
+
+def _in_order(tenures: Iterable[Tenure]) -> list[Tenure]:
+    """Sorts by topic and partition, so that all libraries queue their callbacks in the same order."""
+    return sorted(tenures, key=lambda tenure: tenure.grant)
 
 
 class PartitionTable:
@@ -98,6 +102,9 @@ class PartitionTable:
         self._incoming: ShardSets = {}
         self._declined_tokens: set[int] = set()
         self._declined_shards: set[Shard] = set()
+        # From each topic's newest grant. A resized topic is granted only after all claims on the old one have ended.
+        self.partition_counts: dict[str, int] = {}
+        self.valid_until = math.inf  # all grants are lost at this time
         # The openings since the last slow one or idle period.
         self._fast_count, self._fast_seconds, self._last_opened = 0, 0.0, -math.inf
 
@@ -105,37 +112,53 @@ class PartitionTable:
     def is_empty(self) -> bool:
         return not self._rows
 
-    def find(self, topic: str, partition: int) -> Tenure | None:
-        """Returns the grant that is open or being opened."""
-        row = self._rows.get((topic, partition))
-        return row.current if row and row.current and not row.current.is_lost else None
+    def find(self, topic: str, partition: int, now: float) -> Grant | None:
+        """Returns the grant if it is open and valid."""
+        tenure = self.find_tenure(topic, partition, now)
+        return tenure.grant if tenure and tenure.is_open else None
 
-    def tenures(self) -> list[Tenure]:
-        rows = self._rows.values()
-        return [row.current for row in rows if row.current] + [row.queued for row in rows if row.queued]
+    def find_tenure(self, topic: str, partition: int, now: float) -> Tenure | None:
+        """Returns the valid grant that is open or being opened."""
+        row = self._rows.get((topic, partition))
+        return row.current if row and row.current and not row.current.is_lost and now < self.valid_until else None
 
     def add(self, grant: Grant, partition_count: int) -> None:
         shard = Shard(grant.topic, grant.partition, partition_count)
         row = self._row_of(shard)
         row.queued = Tenure(grant, shard)
+        self.partition_counts[grant.topic] = partition_count
         self._schedule(row)
 
-    def lose(self, tenures: Iterable[Tenure]) -> None:
-        for tenure in list(tenures):
+    def lose_if(self, is_lost: Callable[[Grant], bool]) -> None:
+        for tenure in _in_order(each for each in self._tenures() if is_lost(each.grant)):
             row = self._row_of(tenure.shard)
             tenure.lose()
             if row.queued is tenure:
                 row.queued = None
             self._schedule(row)
 
-    def set_revoked(self, tokens: Container[int], now: float) -> None:
-        """Sets the grants to release. An open one is served until its on_lost begins."""
-        for tenure in [each for each in self.tenures() if (each.grant.token in tokens) != (each.revoked_at < math.inf)]:
+    def lose_all(self) -> None:
+        self.lose_if(lambda _: True)
+        self.set_incoming({})
+
+    def lose_if_expired(self, now: float) -> None:
+        if now >= self.valid_until:
+            self.valid_until = math.inf
+            self.lose_all()
+
+    def set_revoked(self, tokens: set[int], now: float) -> int:
+        """Sets the grants to release, and returns how many of them the node still holds.
+
+        An open one is served until its on_lost begins.
+        """
+        for tenure in _in_order(each for each in self._tenures()
+                                if (each.grant.token in tokens) != (each.revoked_at < math.inf)):
             row = self._row_of(tenure.shard)
             tenure.revoked_at = now if tenure.grant.token in tokens else math.inf
             if row.queued is tenure:
                 row.queued = None
             self._schedule(row)
+        return sum(each.grant.token in tokens for each in self._tenures()) if tokens else 0
 
     def set_incoming(self, shards: ShardSets) -> None:
         """Takes ownership of `shards`. It creates objects only for the partitions that have changed."""
@@ -154,6 +177,7 @@ class PartitionTable:
 
     def start(self, steps: Iterable[Step], now: float) -> Task | None:
         """Returns the next task of these steps, if there is one. Pass it to `finish` afterwards."""
+        self.lose_if_expired(now)
         if (step := next((step for step in steps if self._queues[step]), None)) is None:
             return None
         row = next(iter(self._queues[step]))
@@ -163,7 +187,8 @@ class PartitionTable:
             row.current.lose()
         shard = row.current.shard if row.current else row.prepared or row.incoming
         assert shard is not None
-        self._running[row] = task = Task(step, row, shard, now, self._has_on_prepare and row.prepared is None)
+        needs_preparing = step is Step.OPEN and self._has_on_prepare and row.prepared is None
+        self._running[row] = task = Task(step, row, shard, now, needs_preparing)
         row.prepared = None
         self._enqueue(row, None)
         return task
@@ -177,8 +202,9 @@ class PartitionTable:
             self._decline(row)
         elif task.step is Step.OPEN and row.current:
             row.current.is_open = has_succeeded
-            self._note_opening(task.start, now)
-            if not has_succeeded:
+            if has_succeeded:
+                self._note_opening(task.start, now)
+            else:
                 self._declined_tokens.add(row.current.grant.token)
                 row.current.lose()
                 row.current = None
@@ -186,8 +212,9 @@ class PartitionTable:
             row.current = None
         self._schedule(row)
 
-    def abandon_if_ended(self, task: Task) -> bool:
+    def abandon_if_ended(self, task: Task, now: float) -> bool:
         """Ends an OPEN task after its on_prepare, if the grant was lost or revoked meanwhile. Returns True if so."""
+        self.lose_if_expired(now)
         row = task.row
         if row.current is None or not row.current.must_close:
             return False
@@ -200,7 +227,7 @@ class PartitionTable:
     def report(self, lease: float, prepare_timeout: float, now: float) -> Report:
         self._decline_late_preparations(now - prepare_timeout)
         self._promote_prepared(now)
-        tenures, stalled = self.tenures(), self._started_before([Step.OPEN], now - lease)
+        tenures, stalled = self._tenures(), self._started_before([Step.OPEN], now - lease)
         unserved = [each for each in tenures if each.is_lost or not each.is_open]
         return Report(
             held=[each.grant.token for each in tenures],
@@ -208,7 +235,6 @@ class PartitionTable:
             closing=[each.grant.token for each in unserved if each.is_lost],
             stalled=[row.current.grant.token for row in stalled if row.current],
             is_blocked=len(stalled) == self._concurrency,
-            is_stuck=self._is_stuck(lease, now),
             ready=[row.incoming for row in self._queues[Step.READY] if row.incoming],
             declined_tokens=set(self._declined_tokens), declined_shards=set(self._declined_shards))
 
@@ -221,7 +247,7 @@ class PartitionTable:
         """Whether the next report has another ready partition."""
         return bool(self._queues[Step.PREPARED]) and self._spare_capacity(now) > 0
 
-    def _is_stuck(self, lease: float, now: float) -> bool:
+    def is_stuck(self, lease: float, now: float) -> bool:
         """Whether an on_lost has exceeded the lease, or the controller insists on a release that an on_gained blocks.
 
         An on_gained is reported as stalled after one lease, and the controller has another to cancel the move.
@@ -230,6 +256,10 @@ class PartitionTable:
         blocked = self._rows.values() if len(stalled) == self._concurrency else stalled
         return (bool(self._started_before([Step.CLOSE], now - lease))
                 or any(row.current and row.current.revoked_at < now - lease for row in blocked))
+
+    def _tenures(self) -> list[Tenure]:
+        rows = self._rows.values()
+        return [row.current for row in rows if row.current] + [row.queued for row in rows if row.queued]
 
     def _started_before(self, steps: Container[Step], time: float) -> list[Row]:
         return [row for row, task in self._running.items() if task.step in steps and task.start < time]
