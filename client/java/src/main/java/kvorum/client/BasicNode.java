@@ -4,6 +4,7 @@ import java.time.Duration;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
+import kvorum.client.ClientSession.Moment;
 
 /** The part that both kinds of node share. Thread-safe, but no callback may close its node. */
 public abstract class BasicNode implements AutoCloseable {
@@ -36,7 +37,7 @@ public abstract class BasicNode implements AutoCloseable {
 
   /** Returns the grant from the return of onGained until the partition is lost. */
   public Optional<Grant> grantOf(String topic, int partition) {
-    return ownership.apply(table -> table.find(topic, partition));
+    return ownership.apply(table -> table.find(topic, partition, Moment.now()));
   }
 
   /**
@@ -44,7 +45,7 @@ public abstract class BasicNode implements AutoCloseable {
    * its async methods for an action that blocks.
    */
   public CompletableFuture<Void> lossOf(Grant grant) {
-    return ownership.apply(table -> table.lossOf(grant));
+    return ownership.apply(table -> table.lossOf(grant, Moment.now()));
   }
 
   /** The copy of an ephemeral node has only its own partitions. */

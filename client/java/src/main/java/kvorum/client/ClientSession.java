@@ -38,8 +38,11 @@ public final class ClientSession implements AutoCloseable {
      * passed.
      */
     Duration leftOf(Duration time) {
-      return Times.min(time.minusNanos(System.nanoTime() - nanos),
-          time.minusMillis(System.currentTimeMillis() - millis));
+      return leftOf(time, now());
+    }
+
+    Duration leftOf(Duration time, Moment now) {
+      return Times.min(time.minusNanos(now.nanos - nanos), time.minusMillis(now.millis - millis));
     }
   }
 

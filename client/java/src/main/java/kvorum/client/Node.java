@@ -3,6 +3,7 @@ package kvorum.client;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
+import kvorum.client.ClientSession.Moment;
 
 /** Serves exclusive topics. No other node owns a partition while this one does. */
 public final class Node extends BasicNode {
@@ -34,7 +35,7 @@ public final class Node extends BasicNode {
 
   /** Returns the grant of the key's partition, if this node owns it. It is never outdated. */
   public Optional<Grant> grantFor(String topic, byte[] key) {
-    return ownership.apply(table -> table.findFor(topic, key));
+    return ownership.apply(table -> table.findFor(topic, key, Moment.now()));
   }
 
   /** Returns true if the node holds its lease and can take partitions, for a readiness probe. */

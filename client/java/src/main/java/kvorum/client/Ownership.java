@@ -7,13 +7,12 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import java.util.function.Function;
-import java.util.function.Supplier;
+import kvorum.client.ClientSession.Moment;
 
 /** Guards a node's PartitionTable, and runs its callbacks. Owned by BasicNode. Thread-safe. */
 final class Ownership {
   /** Waits use a clock that stops while the machine sleeps. */
   private static final Duration LONGEST_WAIT = Duration.ofMillis(200);
-  private static final Supplier<Duration> FOREVER = () -> LONGEST_WAIT;
 
   /** A thread that runs the callbacks of one group. */
   private final class Slot {
@@ -34,7 +33,6 @@ final class Ownership {
   private final List<Slot> slots = new ArrayList<>();
   private Consumer<Worker> starter;
   private final PartitionTable table;
-  private Supplier<Duration> timeLeft = FOREVER;
   private boolean closed;
 
   /** {@code onProgress} follows each callback, with an Error or the cause of a failed opening. */
@@ -57,18 +55,11 @@ final class Ownership {
     slots.forEach(slot -> starter.accept(slot.worker));
   }
 
-  /**
-   * Calls {@code action} with the lock held, and then signals the losses and starts the callbacks.
-   * Expired grants end first, so a late renewal cannot revive them.
-   */
+  /** Calls {@code action} with the lock held, and then signals the losses and wakes the workers. */
   <T> T apply(Function<PartitionTable, T> action) {
     T result;
     List<CompletableFuture<Void>> losses;
     synchronized (this) {
-      if (timeLeft.get().isNegative()) {
-        timeLeft = FOREVER;
-        table.loseAll();
-      }
       result = action.apply(table);
       losses = table.takeLosses();
       if (closed || table.hasWork(PartitionTable.SERVING)
@@ -85,11 +76,6 @@ final class Ownership {
       action.accept(locked);
       return null;
     });
-  }
-
-  /** All grants are lost when no time is left. */
-  synchronized void setTimeLeft(Supplier<Duration> newTimeLeft) {
-    timeLeft = newTimeLeft;
   }
 
   /** Ends all grants and preparations, and waits for the callbacks. */
@@ -110,7 +96,10 @@ final class Ownership {
     Duration wait;
     do {
       replaceExitingWorkers();
-      wait = apply(locked -> Times.min(timeLeft.get(), LONGEST_WAIT));
+      wait = apply(locked -> {
+        locked.loseIfExpired(Moment.now());
+        return Times.min(locked.timeLeft(Moment.now()), LONGEST_WAIT);
+      });
     } while (!Times.await(this, Times.after(wait), () -> closed));
   }
 
@@ -139,7 +128,7 @@ final class Ownership {
       Times.await(
           this, Times.after(Duration.ofDays(1)), () -> table.hasWork(group) || isFinished());
       PartitionTable.Task task = apply(locked -> {
-        slot.task = locked.start(group, System.nanoTime());
+        slot.task = locked.start(group, Moment.now());
         return slot.task;
       });
       if (task != null) {
@@ -160,7 +149,7 @@ final class Ownership {
     if (task.needsPreparing()) {
       failure = call("onPrepare", options.onPrepare, task.shard());
       if (failure == null && apply(locked -> {
-        slot.task = locked.abandonIfEnded(task) ? null : task;
+        slot.task = locked.abandonIfEnded(task, Moment.now()) ? null : task;
         return slot.task == null;
       })) {
         return null;

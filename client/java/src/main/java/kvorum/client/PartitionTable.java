@@ -1,8 +1,10 @@
 package kvorum.client;
 
 import java.time.Duration;
+import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.Collection;
+import java.util.Comparator;
 import java.util.EnumMap;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -12,16 +14,18 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
+import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
+import kvorum.client.ClientSession.Moment;
 import kvorum.v1.Broker.ClaimPartitionsRequest;
 import kvorum.v1.Broker.NodeProgress;
 
 /**
- * Tracks a node's grants, and decides which callback each partition needs next. Times are those of
- * System.nanoTime. Owned by Ownership. Not thread-safe.
+ * Tracks a node's grants, and decides which callback each partition needs next. It reads no clock.
+ * A time of type long is that of {@link Moment#nanos}. Owned by Ownership. Not thread-safe.
  */
 final class PartitionTable {
   /**
@@ -85,13 +89,17 @@ final class PartitionTable {
 
   private final int concurrency;
   private final boolean hasOnPrepare;
-  private final Map<Key, Row> rows = new HashMap<>();
+  /** Sorted, so that all libraries queue their callbacks in the same order. */
+  private final Map<Key, Row> rows =
+      new TreeMap<>(Comparator.comparing(Key::topic).thenComparingInt(Key::partition));
   private final Map<Step, Set<Row>> queues = new EnumMap<>(Step.class);
   private final Map<Row, Task> running = new HashMap<>();
   private final Set<Long> declinedTokens = new HashSet<>();
   private final Set<Shard> declinedShards = new HashSet<>();
   private final Map<String, Integer> partitionCounts = new HashMap<>();
   private final List<CompletableFuture<Void>> losses = new ArrayList<>();
+  private Moment renewed; // null if no grant can expire
+  private Duration validTime;
   // The openings since the last slow one or idle period.
   private long fastCount;
   private long fastNanos;
@@ -109,18 +117,18 @@ final class PartitionTable {
     return rows.isEmpty();
   }
 
-  Optional<Grant> find(String topic, int partition) {
-    return current(topic, partition).filter(tenure -> tenure.isOpen).map(tenure -> tenure.grant);
+  Optional<Grant> find(String topic, int partition, Moment now) {
+    return current(topic, partition, now).filter(each -> each.isOpen).map(each -> each.grant);
   }
 
   /** The controller grants a resized topic only after all claims on the old one have ended. */
-  Optional<Grant> findFor(String topic, byte[] key) {
+  Optional<Grant> findFor(String topic, byte[] key, Moment now) {
     int count = partitionCounts.getOrDefault(topic, 0);
-    return count == 0 ? Optional.empty() : find(topic, Router.partitionFor(key, count));
+    return count == 0 ? Optional.empty() : find(topic, Router.partitionFor(key, count), now);
   }
 
-  CompletableFuture<Void> lossOf(Grant grant) {
-    return current(grant.topic(), grant.partition())
+  CompletableFuture<Void> lossOf(Grant grant, Moment now) {
+    return current(grant.topic(), grant.partition(), now)
         .filter(tenure -> tenure.grant.equals(grant))
         .map(Tenure::copyLoss)
         .orElseGet(() -> CompletableFuture.completedFuture(null));
@@ -155,6 +163,23 @@ final class PartitionTable {
   void loseAll() {
     loseIf(grant -> true);
     setIncoming(Set.of());
+  }
+
+  /** All grants are lost {@code time} after {@code start}. */
+  void setValidity(Moment start, Duration time) {
+    renewed = start;
+    validTime = time;
+  }
+
+  Duration timeLeft(Moment now) {
+    return renewed == null ? ChronoUnit.FOREVER.getDuration() : renewed.leftOf(validTime, now);
+  }
+
+  void loseIfExpired(Moment now) {
+    if (hasExpired(now)) {
+      renewed = null;
+      loseAll();
+    }
   }
 
   /**
@@ -195,7 +220,9 @@ final class PartitionTable {
   }
 
   /** Returns the group's next task, or null. Pass it to finish or abandonIfEnded afterwards. */
-  Task start(List<Step> group, long now) {
+  Task start(List<Step> group, Moment moment) {
+    long now = moment.nanos();
+    loseIfExpired(moment);
     if (!hasWork(group)) {
       return null;
     }
@@ -218,7 +245,8 @@ final class PartitionTable {
   }
 
   /** Ends an OPEN task after its onPrepare, if the grant has ended. Returns true if so. */
-  boolean abandonIfEnded(Task task) {
+  boolean abandonIfEnded(Task task, Moment now) {
+    loseIfExpired(now);
     Row row = rowOf(task.shard);
     if (!row.current.mustClose()) {
       return false;
@@ -308,10 +336,14 @@ final class PartitionTable {
             tenure -> tenure != null && tenure.revokedAt != null && now - tenure.revokedAt > lease);
   }
 
-  private Optional<Tenure> current(String topic, int partition) {
+  private boolean hasExpired(Moment now) {
+    return timeLeft(now).compareTo(Duration.ZERO) <= 0;
+  }
+
+  private Optional<Tenure> current(String topic, int partition, Moment now) {
     return Optional.ofNullable(rows.get(new Key(topic, partition)))
         .map(row -> row.current)
-        .filter(tenure -> !tenure.isLost);
+        .filter(tenure -> !tenure.isLost && !hasExpired(now));
   }
 
   private Stream<Tenure> tenures() {
