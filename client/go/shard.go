@@ -98,7 +98,7 @@ func (s *Shard) Guard() *v1.Precondition {
 // end cancels the shard's context. The caller holds table.mu.
 func (s *Shard) end(cause error) {
 	if s.ctx.Err() == nil {
-		s.since = time.Now()
+		s.since = s.table.now()
 		s.cancel(cause)
 	}
 }

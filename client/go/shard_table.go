@@ -37,6 +37,7 @@ type renewal struct {
 type shardTable struct {
 	config   NodeConfig
 	logger   *slog.Logger
+	now      func() time.Time
 	changed  wakeup // there is something to report
 	handlers sync.WaitGroup
 	// These two are set before the first renewal.
@@ -54,8 +55,9 @@ type shardTable struct {
 }
 
 func newShardTable(config NodeConfig, logger *slog.Logger) *shardTable {
-	return &shardTable{config: config, logger: logger, changed: make(wakeup, 1), running: map[partitionKey]*Shard{},
-		offers: map[partitionKey]offer{}, declined: map[partitionKey]offer{}, partitionCounts: map[string]int32{}}
+	return &shardTable{config: config, logger: logger, now: time.Now, changed: make(wakeup, 1),
+		running: map[partitionKey]*Shard{}, offers: map[partitionKey]offer{}, declined: map[partitionKey]offer{},
+		partitionCounts: map[string]int32{}}
 }
 
 // change runs edit with the lock held, and asks for a report.
@@ -88,7 +90,7 @@ func (t *shardTable) report() *renewal {
 	progress, ready := &v1.NodeProgress{}, map[partitionKey]offer{}
 	request := &v1.ClaimPartitionsRequest{HighestToken: t.highestToken, Progress: progress}
 	for key, s := range t.running {
-		hasEnded, elapsed := s.ctx.Err() != nil, time.Since(s.since)
+		hasEnded, elapsed := s.ctx.Err() != nil, t.now().Sub(s.since)
 		switch {
 		case s.token == 0 && s.isReady && !hasEnded:
 			ready[key] = t.offers[key]
@@ -114,14 +116,14 @@ func (t *shardTable) report() *renewal {
 	progress.Ready, progress.Declined = announcedSets(ready), announcedSets(t.declined)
 	request.HeldTokens = slices.Concat(request.HeldTokens, progress.OpeningTokens, progress.ClosingTokens)
 	request.DeclinedTokens = tokensOf(t.declined)
-	return &renewal{sent: time.Now(), request: request, declined: maps.Clone(t.declined)}
+	return &renewal{sent: t.now(), request: request, declined: maps.Clone(t.declined)}
 }
 
 // apply takes a successful renewal that is newer than all applied ones.
 func (t *shardTable) apply(r *renewal) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.loseAllIfExpired() // a late answer must not revive a claim
+	t.loseAllIfExpired() // a late renewal must not revive a grant
 	maps.DeleteFunc(t.declined, func(key partitionKey, o offer) bool { return r.declined[key] == o })
 	causeOfEnd := r.endedClaims()
 	maps.DeleteFunc(t.offers, func(_ partitionKey, o offer) bool { return o.token == 0 || causeOfEnd(o.token) != nil })
@@ -200,7 +202,9 @@ func (t *shardTable) run(key partitionKey, s *Shard) {
 
 // The callers of the following methods hold mu.
 
-func (t *shardTable) timeLeft() time.Duration { return trusted(t.config.Lease) - age(t.renewed) }
+func (t *shardTable) timeLeft() time.Duration {
+	return trusted(t.config.Lease) - ageAt(t.renewed, t.now())
+}
 
 func (t *shardTable) findOpen(key partitionKey) *Shard {
 	if s := t.running[key]; s != nil && s.isOpen && s.ctx.Err() == nil && t.timeLeft() > 0 {
@@ -239,14 +243,14 @@ func (t *shardTable) takeOffer(key partitionKey) {
 	s := t.running[key]
 	if s == nil {
 		s = &Shard{Topic: key.topic, Partition: key.index, PartitionCount: o.partitionCount,
-			table: t, granted: make(chan struct{}), since: time.Now()}
+			table: t, granted: make(chan struct{}), since: t.now()}
 		s.ctx, s.cancel = context.WithCancelCause(t.parent)
 		t.running[key] = s
 		t.handlers.Add(1)
 		go t.run(key, s)
 	}
 	if o.token != 0 && s.token == 0 && s.ctx.Err() == nil {
-		s.token, s.since = o.token, time.Now()
+		s.token, s.since = o.token, t.now()
 		close(s.granted)
 		delete(t.offers, key)
 	}

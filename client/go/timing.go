@@ -14,10 +14,9 @@ func trusted(lease time.Duration) time.Duration { return lease / 10 * 9 }
 
 // age returns the time since start, including the machine's sleep, which only the wall clock counts
 // on every system. Setting that clock forward ends a lease early, which is safe.
-func age(start time.Time) time.Duration {
-	now := time.Now()
-	return max(now.Sub(start), now.Round(0).Sub(start))
-}
+func age(start time.Time) time.Duration { return ageAt(start, time.Now()) }
+
+func ageAt(start, now time.Time) time.Duration { return max(now.Sub(start), now.Round(0).Sub(start)) }
 
 // sleep returns false if ctx ends first.
 func sleep(ctx context.Context, duration time.Duration) bool {
