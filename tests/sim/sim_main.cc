@@ -7,6 +7,7 @@
 #include "tests/sim/exhaustive.h"
 #include "tests/sim/overload.h"
 #include "tests/sim/runner.h"
+#include "tests/sim/services/service_run.h"
 
 namespace {
 
@@ -46,6 +47,8 @@ int main(int argc, char** argv) {
   app.add_flag("--kafka", options.kafka, "Run a Kafka cluster with models of stock brokers");
   app.add_flag("--services", options.services, "Run a sharded service on exclusive topics")
       ->excludes("--kafka");
+  uint64_t transcripts = 0;
+  app.add_option("--transcripts", transcripts, "Print this many transcripts of claims");
   app.add_flag("--log", options.print_events, "Print every event");
   app.add_flag("--keep-going", options.keep_going, "Go on after a failing seed");
   app.add_flag("--require-marks", options.require_marks, "Fail if a rare path was never reached");
@@ -76,6 +79,10 @@ int main(int argc, char** argv) {
     return kvorum::sim::RunRegressions(regressions) == 0 ? 0 : 1;
   }
   options.base = one->count() > 0 ? seed : options.base;
+  if (transcripts > 0) {
+    kvorum::sim::PrintClaimTranscripts(options.base, transcripts);
+    return 0;
+  }
   if (!overload.empty()) {
     return kvorum::sim::RunOverload(overload, options) ? 0 : 1;
   }

@@ -18,8 +18,7 @@ ModelNode::ModelNode(World& world, Options options, Random random, OnGained on_g
       on_gained_(std::move(on_gained)),
       drift_ppm_(random_.Between(-kMaxServiceDriftPpm, kMaxServiceDriftPpm)),
       finder_(world, random_.Fork()),
-      table_(options_.concurrency, options_.prepares),
-      lease_(options_.terms),
+      claims_(options_.transcript_name, options_.terms, options_.concurrency, options_.prepares),
       incarnation_(Uuid::FromRandom(random_)),
       id_(options_.id) {
   Tick();
@@ -34,10 +33,11 @@ Duration ModelNode::LocalTime() const {
 }
 
 std::vector<client::Shard> ModelNode::Owned() const {
+  const Table& table = claims_.table();
   std::vector<client::Shard> owned;
   for (const client::Shard& shard : open_) {
-    if (is_running_ && table_.Find(shard.topic, shard.partition, LocalTime()).has_value()) {
-      KVORUM_CHECK(table_.PartitionCountOf(shard.topic) == shard.partition_count,
+    if (is_running_ && table.Find(shard.topic, shard.partition, LocalTime()).has_value()) {
+      KVORUM_CHECK(table.PartitionCountOf(shard.topic) == shard.partition_count,
                    "invariant 53 OneOwner: node {} serves topic {} in two sizes", options_.actor,
                    shard.topic);
       owned.push_back(shard);
@@ -89,11 +89,11 @@ void ModelNode::OnCallFailed(NodeId controller, const absl::Status& status) {
 }
 
 void ModelNode::Tick() {
-  if (lease_.HasLeft(LocalTime()) || (lease_.is_stopping() && epoch_ < 0)) {
+  if (claims_.lease().HasLeft(LocalTime()) || (claims_.lease().is_stopping() && epoch_ < 0)) {
     return Kill();
   }
   Later(DrawBetween(random_, {}, options_.terms.lease / 3), [this] { Tick(); });
-  if (auto renewal = lease_.Begin(table_, LocalTime())) {
+  if (auto renewal = claims_.Begin(LocalTime())) {
     epoch_ < 0 ? Register() : Renew(*std::move(renewal));
   }
 }
@@ -157,7 +157,7 @@ void ModelNode::Renew(client::LeaseState::Renewal renewal) {
       if (options_.is_released) {
         response->clear_releasing_tokens();
       }
-      lease_.Apply(renewal, *response, table_, LocalTime());
+      Apply(renewal, *response);
     } else if (renewal.request.broker_epoch() == epoch_ &&
                (reason == ErrorReason::BROKER_ID_NOT_REGISTERED ||
                 reason == ErrorReason::STALE_BROKER_EPOCH)) {
@@ -166,12 +166,30 @@ void ModelNode::Renew(client::LeaseState::Renewal renewal) {
   });
 }
 
+void ModelNode::Apply(const client::LeaseState::Renewal& renewal,
+                      const v1::ClaimPartitionsResponse& response) {
+  if (!options_.pauses_at_responses || Owned().empty() || !random_.OneIn(1, 60)) {
+    return claims_.Apply(renewal, response, LocalTime());
+  }
+  const Duration local_pause = claims_.table().valid_until() - LocalTime();
+  const Duration pause =
+      local_pause * 1'000'000 / (1'000'000 + drift_ppm_) + std::chrono::milliseconds(1);
+  PauseFor(pause);
+  Later(pause, [this, renewal, response] {
+    const size_t owned_count = Owned().size();
+    claims_.Apply(renewal, response, LocalTime());
+    KVORUM_CHECK(Owned().size() <= owned_count,
+                 "invariant 53 OneOwner: a late renewal revives a grant of node {}",
+                 options_.actor);
+  });
+}
+
 // --- callbacks ---
 
 void ModelNode::StartCallbacks() {
   for (const Table::Group& group : {Table::kServing, Table::kPreparing}) {
     while (is_running_ && busy_slots_[group] < options_.concurrency) {
-      const std::optional<Table::Task> task = table_.Start(group, LocalTime());
+      const std::optional<Table::Task> task = claims_.Start(group, LocalTime());
       if (!task.has_value()) {
         break;
       }
@@ -210,8 +228,8 @@ void ModelNode::EndCallback(const Table::Group& group, Table::Task task) {
     open_.insert(task.shard);
   }
   if (!has_succeeded || !std::exchange(task.needs_preparing, false)) {
-    table_.Finish(task, has_succeeded, LocalTime());
-  } else if (!table_.AbandonIfEnded(task, LocalTime())) {
+    claims_.Finish(task, has_succeeded, LocalTime());
+  } else if (!claims_.AbandonIfEnded(task, LocalTime())) {
     BeginCallback(group, task);
   }
 }

@@ -7,9 +7,9 @@
 #include <string>
 #include <vector>
 
-#include "client/cpp/src/lease_state.h"
 #include "tests/sim/client_call.h"
 #include "tests/sim/controller_finder.h"
+#include "tests/sim/services/recorded_claims.h"
 
 namespace kvorum::sim {
 
@@ -29,6 +29,10 @@ class ModelNode {
     int concurrency = 1;
     client::LeaseState::Terms terms;
     Duration longest_callback{};
+    // The process sometimes pauses just before it applies a response, until its grants expire.
+    // Random pauses almost never end while that response is still valid.
+    bool pauses_at_responses = false;
+    std::string transcript_name;  // if it is empty, the node writes no transcript
   };
   using OnGained = std::function<void(const ModelNode&, const client::Shard&, int64_t token)>;
 
@@ -36,14 +40,17 @@ class ModelNode {
   ModelNode(World& world, Options options, Random random, OnGained on_gained);
 
   void Kill() { is_running_ = false; }
-  void Stop() { lease_.Leave(LocalTime()); }
+  void Stop() { claims_.Leave(LocalTime()); }
   void PauseFor(Duration time) { paused_until_ = world_.queue.now() + time; }
   // Ends the faults of the callbacks and the calls.
   void Calm() { is_calm_ = true; }
+  // Adds the current time and ownership to the transcript, even if the node is paused.
+  void RecordState() { claims_.SetClock(LocalTime()); }
 
   const Options& options() const { return options_; }
   int32_t id() const { return id_; }
   bool is_running() const { return is_running_; }
+  const std::string& transcript() const { return claims_.transcript(); }
   // Returns the partitions for which owns() is true.
   std::vector<client::Shard> Owned() const;
 
@@ -63,6 +70,8 @@ class ModelNode {
   void Register();
   void Heartbeat();
   void Renew(client::LeaseState::Renewal renewal);
+  void Apply(const client::LeaseState::Renewal& renewal,
+             const v1::ClaimPartitionsResponse& response);
   void StartCallbacks();
   void BeginCallback(const Table::Group& group, const Table::Task& task);
   void EndCallback(const Table::Group& group, Table::Task task);
@@ -73,8 +82,7 @@ class ModelNode {
   const OnGained on_gained_;
   const int64_t drift_ppm_;
   ControllerFinder finder_;
-  Table table_;
-  client::LeaseState lease_;
+  RecordedClaims claims_;
   Uuid incarnation_;
   int32_t id_;
   int64_t epoch_ = -1;

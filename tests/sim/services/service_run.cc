@@ -5,6 +5,7 @@
 #include <map>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "server/metadata/configs/config_keys.h"
 #include "server/metadata/image_text.h"
@@ -30,19 +31,12 @@ class ServiceRun {
   }
 
   RunResult Run() {
-    for (const auto& [id, machine] : world_.controllers) {
-      machine->Start();
-    }
+    StartControllers();
     for (const auto& broker : simulation_.brokers()) {
       broker->Start();
     }
     simulation_.nemesis().Start();
-    for (const TimePoint end = world_.queue.now() + world_.options.fault_phase;
-         world_.queue.now() < end;) {
-      Repair();
-      Disturb(*places_[random_.Below(places_.size())]);
-      Pass(DrawBetween(random_, {}, std::chrono::seconds(3)));
-    }
+    RunFaultPhase();
     simulation_.nemesis().Stop();
     AwaitRest();
     world_.checks->Sweep();
@@ -52,13 +46,41 @@ class ServiceRun {
             .marks = world_.log.marks()};
   }
 
+  // Returns the transcript of each node. Only the nodes have faults, which keeps the run short.
+  std::vector<std::string> Transcribe() {
+    is_recording_ = true;
+    StartControllers();
+    RunFaultPhase();
+    std::vector<std::string> transcripts;
+    for (const ModelNode& node : nodes_) {
+      transcripts.push_back(node.transcript());
+    }
+    return transcripts;
+  }
+
  private:
   const MetadataImage& image() const { return *world_.ghost.image(); }
+
+  void StartControllers() {
+    for (const auto& [id, machine] : world_.controllers) {
+      machine->Start();
+    }
+  }
+
+  void RunFaultPhase() {
+    for (const TimePoint end = world_.queue.now() + world_.options.fault_phase;
+         world_.queue.now() < end;) {
+      Repair();
+      Disturb(*places_[random_.Below(places_.size())]);
+      Pass(DrawBetween(random_, {}, std::chrono::seconds(3)));
+    }
+  }
 
   void Pass(Duration time) {
     for (const TimePoint end = world_.queue.now() + time; world_.queue.RunNext(end);) {
     }
-    for (const ModelNode* node : places_) {
+    for (ModelNode* node : places_) {
+      node->RecordState();
       for (const client::Shard& shard : node->Owned()) {
         CheckOnlyOwner(*node, shard);
       }
@@ -103,6 +125,10 @@ class ServiceRun {
     }
     options.prepares = !options.is_released && random_.OneIn(1, 2);
     options.concurrency = options.is_released ? 1 : static_cast<int>(random_.Between(1, 3));
+    if (is_recording_) {
+      options.pauses_at_responses = true;
+      options.transcript_name = fmt::format("{}/{}", world_.options.seed, options.actor);
+    }
     world_.log.Line("node {} starts with id {}", options.actor, options.id);
     places_[place] = &nodes_.emplace_back(world_, options, random_.Fork(),
                                           std::bind_front(&ServiceRun::OnGained, this));
@@ -253,17 +279,41 @@ class ServiceRun {
   std::set<std::string> topics_;
   std::map<std::pair<std::string, int32_t>, int64_t> tokens_;
   TimePoint last_gain_;
+  bool is_recording_ = false;
 };
 
-}  // namespace
-
-RunResult RunService(SimOptions options) {
+SimOptions WithServiceLimits(SimOptions options) {
   options.brokers = 1;
   options.judges_callers = false;
   options.max_clock_drift_ppm = std::min(options.max_clock_drift_ppm, kMaxServiceDriftPpm);
   options.max_clock_fault_ppm = kMaxServiceDriftPpm;
   options.bootstrap_metadata_level = options.seed % 3 == 0 ? kClaimsLevel : kServicesLevel;
-  return ServiceRun(options).Run();
+  return options;
+}
+
+}  // namespace
+
+RunResult RunService(SimOptions options) {
+  return ServiceRun(WithServiceLimits(std::move(options))).Run();
+}
+
+void PrintClaimTranscripts(uint64_t first_seed, uint64_t count) {
+  for (uint64_t seed = first_seed; count > 0; ++seed) {
+    SimOptions options = DrawOptions(seed, std::chrono::seconds(20), /*kafka=*/false);
+    options.voters = 1;
+    options.observers = 0;
+    options.network = CalmNetwork();
+    options.max_idle_interval = options.fault_phase;
+    options.snapshots.max_interval = options.fault_phase;
+    options.snapshots.max_log_bytes = 1 << 20;
+    for (const std::string& transcript : ServiceRun(WithServiceLimits(options)).Transcribe()) {
+      // A node that has never had a grant would test little.
+      if (count > 0 && transcript.find("|open ") != std::string::npos) {
+        fmt::print("{}\n", transcript);
+        --count;
+      }
+    }
+  }
 }
 
 }  // namespace kvorum::sim

@@ -8,4 +8,7 @@ namespace kvorum::sim {
 // invariants 53 to 55 and L12.
 RunResult RunService(SimOptions options);
 
+// Prints the transcripts of `count` nodes, from runs whose seeds start at `first_seed`.
+void PrintClaimTranscripts(uint64_t first_seed, uint64_t count);
+
 }  // namespace kvorum::sim
