@@ -5,6 +5,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -14,11 +15,16 @@ import (
 )
 
 // TestMain runs the examples and the cluster tests only if the environment names a cluster with TLS,
-// as tests/go/library_test.py does. They write to that cluster.
+// as tests/go/library_test.py does. They write to that cluster. The replay needs a file of transcripts.
 func TestMain(m *testing.M) {
+	var skipped []string
 	if os.Getenv("KVORUM_TEST_ENDPOINTS") == "" {
-		check(flag.Set("test.skip", "Example|TestCluster"))
+		skipped = append(skipped, "Example", "TestCluster")
 	}
+	if os.Getenv("KVORUM_TEST_TRANSCRIPTS") == "" {
+		skipped = append(skipped, "TestTranscripts")
+	}
+	check(flag.Set("test.skip", strings.Join(skipped, "|")))
 	// Connections ignore this proxy, which never answers. Go reads the variables only once.
 	proxy := must(net.Listen("tcp", "127.0.0.1:0"))
 	defer proxy.Close()

@@ -11,6 +11,8 @@ endfunction()
 go_test(go_library_test go/library_test.py)
 go_test(go_scenarios_test brokers/compiled_scenarios_test.py go_scenario_steps)
 go_test(node_go_test partitions/node_test.py go)
+go_test(claim_replay_go_test partitions/claim_replay_test.py go)
+set_property(TEST claim_replay_go_test APPEND PROPERTY FIXTURES_REQUIRED transcripts)
 kvorum_long_tests(go_build)
 kvorum_extended_tests()
 

@@ -40,4 +40,12 @@ if(NOT KVORUM_SANITIZE)  # Java is not built there
     set_tests_properties(node_faults_seed_${seed} PROPERTIES LABELS slow TIMEOUT 1800 FIXTURES_REQUIRED "java;go")
   endforeach()
   kvorum_extended_tests(node_java_test node_examples_test node_faults_test proxy_test)
+
+  partitions_test(claim_transcripts claim_replay_test.py write)
+  partitions_test(claim_replay_python_test claim_replay_test.py python)
+  partitions_test(claim_replay_java_test claim_replay_test.py java)
+  set_tests_properties(claim_transcripts PROPERTIES FIXTURES_SETUP transcripts)
+  set_tests_properties(claim_replay_python_test PROPERTIES FIXTURES_REQUIRED transcripts)
+  set_tests_properties(claim_replay_java_test PROPERTIES FIXTURES_REQUIRED "transcripts;java")
+  kvorum_extended_tests(claim_transcripts claim_replay_python_test claim_replay_java_test)
 endif()
