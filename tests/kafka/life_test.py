@@ -20,9 +20,11 @@ from life import disasters, routine  # noqa: F401 (the import registers the acti
 from life.actions import ACTIONS
 from life.world import Origin, World
 
+HAND_BACK = routine.hand_back_and_switch.__name__
+
 
 def origin_of(seed, arguments):
-    """Any five consecutive seeds cover all kinds of quorum. With --kraft, every third begins with a take-over."""
+    """Any five consecutive seeds cover all kinds of quorum. With --kraft, every third is taken over and handed back."""
     random, is_taken_over = Random(seed), arguments.kraft and seed % 3 == 0
     quorum = ("static", "dynamic", "auto-join", "static", "dynamic" if is_taken_over else "run")[seed % 5]
     size = 3 if seed % 5 < 2 else random.choice((1, 3, 3, 5))
@@ -33,9 +35,11 @@ def origin_of(seed, arguments):
 def draw_steps(world, seed, count, uses):
     """Prefers the actions that have not run yet. Each step has its own seed, to survive the removal of others."""
     random = Random(seed)
-    for _ in range(count):
-        name = min((name for name in uses if ACTIONS[name].applies(world)),
-                   key=lambda name: (min(uses[name], 1), random.random()))
+    hand_back_at = random.randrange(count) if world.origin.is_taken_over and HAND_BACK in uses else None
+    for index in range(count):
+        name = HAND_BACK if index == hand_back_at else min(
+            (name for name in uses if ACTIONS[name].applies(world)),
+            key=lambda name: (min(uses[name], 1), random.random()))
         uses[name] += 1
         yield f"{name}:{random.randrange(100)}"
 
