@@ -8,6 +8,7 @@ namespace kvorum::testing {
 namespace {
 
 // Clients reach each controller only through a relay, whose address the controller advertises.
+// Forwarding is off, because it would let every call reach the leader.
 class FollowerRenewalTest : public LockFixture {
  protected:
   FollowerRenewalTest() : LockFixture(3) {
@@ -16,7 +17,7 @@ class FollowerRenewalTest : public LockFixture {
       const std::string address = "127.0.0.1:" + std::to_string(ports[i]);
       relays_.push_back(
           std::make_unique<DelayingRelay>(ports[i], PortOf(cluster_.endpoint(i)), milliseconds(0)));
-      cluster_.SetFlags(i, {"--client-advertised", address});
+      cluster_.SetFlags(i, {"--client-advertised", address, "--request-forwarding=false"});
       relayed_endpoints_ += address + ",";
     }
     cluster_.StartAll();
