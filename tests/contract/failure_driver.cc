@@ -101,4 +101,5 @@ int main() {
       std::fflush(stdout);
     }).detach();
   }
+  return 0;
 }
