@@ -13,6 +13,7 @@
 #include "server/metadata/configs/configs_commands.h"
 #include "server/metadata/credentials/credentials_commands.h"
 #include "server/metadata/entries/entries_commands.h"
+#include "server/metadata/entries/entry_queries.h"
 #include "server/metadata/features/features_commands.h"
 #include "server/metadata/kafka/kafka_commands.h"
 #include "server/metadata/policies/policies_commands.h"

@@ -23,6 +23,9 @@ absl::Status ValidateEntryPrefix(std::string_view name_space, std::string_view p
 absl::Status ValidateEntry(std::string_view name_space, std::string_view key,
                            std::string_view value);
 
+// Returns the UNKNOWN_KEY error for `key`.
+absl::Status UnknownKey(std::string_view key);
+
 // The record that `request` would write if locks did not count.
 // INVALID_KEY, VALUE_TOO_LARGE; INVALID_UPDATE_VERSION if the key is not at `expected_version`;
 // LIMIT_EXCEEDED. For an owner: BROKER_ID_NOT_REGISTERED, STALE_BROKER_EPOCH, BROKER_NOT_AVAILABLE.
@@ -37,18 +40,6 @@ absl::StatusOr<CommandResult<v1::PutEntryResponse>> Execute(const CommandContext
 // INVALID_KEY, UNKNOWN_KEY, INVALID_UPDATE_VERSION, ENTRY_LOCKED.
 absl::StatusOr<CommandResult<v1::DeleteEntryResponse>> Execute(
     const CommandContext& context, const v1::DeleteEntryRequest& request);
-
-// INVALID_KEY, UNKNOWN_KEY.
-absl::StatusOr<v1::GetEntryResponse> Query(const QueryContext& context,
-                                           const v1::GetEntryRequest& request);
-
-// By name, those that have entries. INVALID_REQUEST for a bad page.
-absl::StatusOr<v1::ListEntryNamespacesResponse> Query(
-    const QueryContext& context, const v1::ListEntryNamespacesRequest& request);
-
-// By key. INVALID_KEY for a bad prefix, INVALID_REQUEST for a bad page.
-absl::StatusOr<v1::ListEntriesResponse> Query(const QueryContext& context,
-                                              const v1::ListEntriesRequest& request);
 
 // Not for an entry that gets no longer.
 bool MayGrow(const v1::PutEntryRequest& request, const MetadataImage& image);
