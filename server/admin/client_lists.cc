@@ -7,6 +7,7 @@
 #include "server/admin/list_page.h"
 #include "server/admin/url_query.h"
 #include "server/base/status_macros.h"
+#include "server/metadata/entries/entries_commands.h"
 #include "server/runtime/await.h"
 
 namespace kvorum {
@@ -22,7 +23,7 @@ JsonObject SessionJson(const MetadataImage& image, const v1::SessionRecord& sess
       .String("awaitedLock", session.awaited_key());
 }
 
-JsonObject LockJson(const MetadataImage& image, const v1::EntryRecord& lock) {
+JsonObject LockJson(const MetadataImage& image, const StoredEntry& lock) {
   const v1::SessionRecord* holder = image.sessions().Find(lock.session_id());
   return JsonObject()
       .String("namespace", lock.namespace_())
@@ -66,10 +67,10 @@ Inventory::Result ListLocksPage(const MetadataImage& image, std::string_view que
   ListPage page(limits);
   for (auto it = entries.lower_bound(EntryKey{from.substr(0, slash), from.substr(slash + 1)});
        it != entries.end(); ++it) {
-    const v1::EntryRecord& entry = *it->value;
+    const StoredEntry& entry = *it->value;
     if (!page.Offer(
             entry.lock_number() != 0, [&] { return LockJson(image, entry); },
-            [&] { return entry.namespace_() + "/" + entry.key(); })) {
+            [&] { return EntryResourceName(entry.namespace_(), entry.key()); })) {
       break;
     }
   }

@@ -73,8 +73,8 @@ absl::Status BackupLoader::AddPart(std::string_view part) {
     return absl::OkStatus();
   }
   const Offset last(head_->end().offset() - 1);
-  const absl::Status status = VisitRecords(
-      part, [this, last](v1::MetadataRecord& record) { delta_.Replay(std::move(record), last); });
+  const absl::Status status =
+      VisitRecords(part, [this, last](v1::MetadataRecord& record) { delta_.Replay(record, last); });
   return status.ok() || GetErrorReason(status) == ErrorReason::UNSUPPORTED_VERSION
              ? status
              : InvalidRequest(

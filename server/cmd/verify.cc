@@ -179,7 +179,7 @@ absl::StatusOr<ImagePtr> LoadFinalImage(const OfflineReplica& replica) {
     Offset offset = batch.base_offset;
     return batch.is_control ? absl::OkStatus()
                             : VisitRecords(*batch.payload, [&](v1::MetadataRecord& record) {
-                                delta.Replay(std::move(record), offset);
+                                delta.Replay(record, offset);
                                 ++offset;
                               });
   }));

@@ -81,7 +81,7 @@ void ClientSessions::OnEnding(const v1::SessionRecord& session) {
     ended_.push_back(session.session_id());
     left_locks_.emplace_back(session.awaited_namespace(), session.awaited_key());
   }
-  for (const v1::EntryRecord* entry : image().entries().OfSession(session.session_id())) {
+  for (const StoredEntry* entry : image().entries().OfSession(session.session_id())) {
     if (entry->lock_number() != 0) {
       left_locks_.emplace_back(entry->namespace_(), entry->key());
     }

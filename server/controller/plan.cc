@@ -125,8 +125,8 @@ void Plan::Extend(Now now, std::vector<v1::MetadataRecord> records, OpenBatch& b
   }
   // Release the image before the replay, so that its unshared nodes are updated in place.
   MetadataDelta delta(*std::exchange(latest_, nullptr));
-  for (v1::MetadataRecord& record : records) {
-    delta.Replay(std::move(record), offset);
+  for (const v1::MetadataRecord& record : records) {
+    delta.Replay(record, offset);
     ++offset;
   }
   latest_ = delta.Apply(Provenance{offset, epoch_, now.wall_ms});

@@ -25,7 +25,8 @@ void ReplayIfIts(ImageDelta<Image>& domain, const Record& record, Offset offset)
 
 }  // namespace
 
-MetadataDelta::MetadataDelta(const MetadataImage& base) : domains_(base.images()) {}
+MetadataDelta::MetadataDelta(const MetadataImage& base, const MetadataImage* twin)
+    : domains_(base.images()), twin_entries_(twin == nullptr ? nullptr : &twin->entries()) {}
 
 template <typename Record>
 void MetadataDelta::ReplayInItsDomain(const Record& record, Offset offset) {
@@ -155,7 +156,7 @@ void MetadataDelta::Replay(const v1::MetadataRecord& record, Offset offset) {
             Change<AclsImage>().SetHasBlockRecord(inner.principal(), false);
           },
           [&](const v1::EntryRecord& inner) {
-            Change<EntriesImage>().Replay(inner, offset, Get<BrokersImage>());
+            Change<EntriesImage>().Replay(inner, offset, Get<BrokersImage>(), twin_entries_);
           },
           [&](const v1::ConfigRecord& inner) {
             Change<ConfigsImage>().Replay(inner, offset, Get<TopicsImage>());
@@ -166,14 +167,6 @@ void MetadataDelta::Replay(const v1::MetadataRecord& record, Offset offset) {
             FollowMinInsync(inner, nullptr, offset);
           },
       });
-}
-
-void MetadataDelta::Replay(v1::MetadataRecord&& record, Offset offset) {
-  if (record.has_entry()) {
-    Change<EntriesImage>().Replay(std::move(*record.mutable_entry()), offset, Get<BrokersImage>());
-  } else {
-    Replay(std::as_const(record), offset);
-  }
 }
 
 std::shared_ptr<const MetadataImage> MetadataDelta::Apply(const Provenance& provenance) {

@@ -49,13 +49,12 @@ class ImageDelta {
 // applies; one thread. The base stays as it is.
 class MetadataDelta {
  public:
-  explicit MetadataDelta(const MetadataImage& base);
+  // Entries that `twin` already holds are shared with it. It must outlive the calls of Replay.
+  explicit MetadataDelta(const MetadataImage& base, const MetadataImage* twin = nullptr);
 
   // Applies the record at `offset`. Records of a snapshot or a full sync are replayed on the empty
   // image, all with the last offset the snapshot contains.
   void Replay(const v1::MetadataRecord& record, Offset offset);
-  // The same, and takes what it keeps: an entry's value may be large.
-  void Replay(v1::MetadataRecord&& record, Offset offset);
 
   // The image with everything replayed so far. May be called again after more.
   std::shared_ptr<const MetadataImage> Apply(const Provenance& provenance);
@@ -90,6 +89,7 @@ class MetadataDelta {
   void ReplayRemoveTopic(const v1::RemoveTopicRecord& record, Offset offset);
 
   Domains::Each<ImageDelta> domains_;
+  const EntriesImage* twin_entries_;
 };
 
 }  // namespace kvorum

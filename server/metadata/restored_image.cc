@@ -156,7 +156,7 @@ absl::StatusOr<std::shared_ptr<const MetadataImage>> RestoredImage(
   for (v1::MetadataRecord record; records.Next(record); record.Clear()) {
     KVORUM_ASSIGN_OR_RETURN(const bool stays, RestoreRecord(jumps, record));
     if (stays) {
-      delta.Replay(std::move(record), last);
+      delta.Replay(record, last);
     }
   }
   if (has_settings && !backup->producer_ids().last_block.has_value()) {

@@ -17,7 +17,7 @@ namespace {
 void Replay(const RecordBatch& batch, MetadataDelta& delta) {
   Offset offset = batch.base_offset;
   const absl::Status status = VisitRecords(*batch.payload, [&](v1::MetadataRecord& record) {
-    delta.Replay(std::move(record), offset);
+    delta.Replay(record, offset);
     ++offset;
   });
   if (GetErrorReason(status) == ErrorReason::UNSUPPORTED_VERSION) {
@@ -37,13 +37,13 @@ void CommitApplier::ResetTo(std::shared_ptr<const MetadataImage> image, uint64_t
   feed_.OnImage(image_);
 }
 
-void CommitApplier::Apply(const std::vector<RecordBatch>& batches) {
+void CommitApplier::Apply(const std::vector<RecordBatch>& batches, const MetadataImage* planned) {
   if (batches.empty()) {
     return;
   }
   Provenance provenance = image_->provenance();
   // Let go of first: what nobody else holds is changed in place instead of copied.
-  MetadataDelta delta(*std::exchange(image_, nullptr));
+  MetadataDelta delta(*std::exchange(image_, nullptr), planned);
   for (const RecordBatch& batch : batches) {
     KVORUM_CHECK(batch.base_offset == provenance.end_offset, "batch at {} after {}",
                  batch.base_offset, provenance.end_offset);

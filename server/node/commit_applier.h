@@ -21,7 +21,8 @@ class CommitApplier {
 
   // REQUIRES: the batches follow on applied_end(), all of them committed. A record that this
   // version does not know ends the process: it can't tell what it would be missing.
-  void Apply(const std::vector<RecordBatch>& batches);
+  // The image shares its new entries with `planned`, which is the leader's other image, or null.
+  void Apply(const std::vector<RecordBatch>& batches, const MetadataImage* planned = nullptr);
 
   // Goes on from `image`, which a snapshot gave. `chain_hash`: of the log below its end.
   void ResetTo(std::shared_ptr<const MetadataImage> image, uint64_t chain_hash);

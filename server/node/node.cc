@@ -303,7 +303,7 @@ void Node::OnCommittedRead(Now now, const absl::StatusOr<std::vector<RecordBatch
 
 void Node::Apply(Now now, const std::vector<RecordBatch>& batches) {
   controller_.BeforeCommit();
-  applier_.Apply(batches);
+  applier_.Apply(batches, controller_.latest().get());
   int64_t bytes = 0;
   for (const RecordBatch& batch : batches) {
     bytes += static_cast<int64_t>(batch.encoded_size());

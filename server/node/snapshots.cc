@@ -72,7 +72,7 @@ void Snapshots::OnChunk(Now now, const std::shared_ptr<Loading>& loading,
     return;
   }
   const absl::Status status = VisitRecords(*chunk, [&loading](v1::MetadataRecord& record) {
-    loading->delta.Replay(std::move(record), loading->manifest.id.offset - 1);
+    loading->delta.Replay(record, loading->manifest.id.offset - 1);
   });
   if (GetErrorReason(status) == ErrorReason::UNSUPPORTED_VERSION) {
     StopAtUnsupportedRecord(fmt::format("snapshot {} chunk {}: {}", loading->manifest.id,

@@ -200,7 +200,7 @@ void AddSources(const EntriesImage& domain, const MetadataImage& /*image*/,
       first = {start.substr(0, slash), start.substr(slash + 1)};
       at = entries.lower_bound(first);
     }
-    *record.mutable_entry() = *at->value;
+    at->value->ToRecord(*record.mutable_entry());
     ++at;
     return true;
   });

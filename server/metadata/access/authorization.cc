@@ -168,8 +168,7 @@ class Bench {
   // Returns true if the named entry exists and would outlive the caller's own sessions.
   bool IsTakingOver(std::string_view name) const {
     const size_t slash = name.find('/');
-    const v1::EntryRecord* entry =
-        grounds_.entries.Find(name.substr(slash + 1), name.substr(0, slash));
+    const StoredEntry* entry = grounds_.entries.Find(name.substr(slash + 1), name.substr(0, slash));
     if (entry == nullptr) {
       return false;
     }

@@ -99,7 +99,7 @@ absl::Status CheckEntryLimits(const CommandContext& context, const std::string& 
 
 // `current`: what the key has now, or nullptr.
 absl::Status ValidateOwner(const CommandContext& context, const v1::EntryOwner& owner,
-                           const v1::EntryRecord* current) {
+                           const StoredEntry* current) {
   KVORUM_RETURN_IF_ERROR(CheckBrokerId(owner.broker_id()));
   const BrokerId id{owner.broker_id()};
   KVORUM_RETURN_IF_ERROR(
@@ -123,7 +123,7 @@ absl::Status ValidateOwner(const CommandContext& context, const v1::EntryOwner& 
 // The id of the request's session, as records spell it. `current`: as in ValidateOwner.
 absl::StatusOr<std::string> SessionWithRoom(const CommandContext& context,
                                             const v1::PutEntryRequest& request,
-                                            const v1::EntryRecord* current) {
+                                            const StoredEntry* current) {
   if (request.has_owner()) {
     return InvalidRequest("owner and session_id are both set; set only one of them");
   }
@@ -153,7 +153,7 @@ absl::Status KeepLock(const MetadataImage& image, v1::EntryRecord& record) {
   if (image.sessions().sessions.empty()) {
     return absl::OkStatus();  // spares most writes the look-up
   }
-  const v1::EntryRecord* current = image.entries().Find(record.key(), record.namespace_());
+  const StoredEntry* current = image.entries().Find(record.key(), record.namespace_());
   if (current != nullptr && current->lock_number() != 0) {
     record.set_lock_number(current->lock_number());
     return current->session_id() == record.session_id() ? absl::OkStatus()
@@ -210,8 +210,7 @@ absl::StatusOr<v1::EntryRecord> PlanEntry(const CommandContext& context,
   // A version of 0 means "absent"; offset 0 is the first leader's control record.
   KVORUM_CHECK(context.next_offset > Offset{0}, "next offset {}", context.next_offset);
   KVORUM_RETURN_IF_ERROR(ValidateEntry(request.namespace_(), request.key(), request.value()));
-  const v1::EntryRecord* current =
-      context.image.entries().Find(request.key(), request.namespace_());
+  const StoredEntry* current = context.image.entries().Find(request.key(), request.namespace_());
   if (request.has_expected_version()) {
     if (request.expected_version() < 0) {
       return MakeError(ErrorReason::INVALID_REQUEST,
@@ -266,8 +265,7 @@ absl::StatusOr<CommandResult<v1::DeleteEntryResponse>> Execute(
                                  "it unset",
                                  request.expected_version()));
   }
-  const v1::EntryRecord* current =
-      context.image.entries().Find(request.key(), request.namespace_());
+  const StoredEntry* current = context.image.entries().Find(request.key(), request.namespace_());
   if (current == nullptr) {
     return UnknownKey(request.key());
   }
@@ -290,7 +288,7 @@ std::string EntryResourceName(std::string_view name_space, std::string_view key)
 }
 
 bool MayGrow(const v1::PutEntryRequest& request, const MetadataImage& image) {
-  const v1::EntryRecord* current = image.entries().Find(request.key(), request.namespace_());
+  const StoredEntry* current = image.entries().Find(request.key(), request.namespace_());
   return current == nullptr || request.value().size() > current->value().size();
 }
 

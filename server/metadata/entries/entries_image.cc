@@ -6,28 +6,19 @@
 
 #include "server/base/check.h"
 #include "server/base/crc32c.h"
-#include "server/metadata/entity_hash.h"
 #include "server/metadata/thing_change.h"
 
 namespace kvorum {
 namespace {
 
-uint64_t HashOf(const v1::EntryRecord& record) {
-  return EntityHash(v1::MetadataRecord::kEntry, record);
-}
-
-int64_t EntryBytes(const v1::EntryRecord& record) {
-  return static_cast<int64_t>(record.key().size() + record.value().size());
-}
-
 // The two halves of every change of an entry: hash, usage and owner.
 void Add(const EntriesImage::Record& record, EntriesImage& image) {
-  image.state_hash += HashOf(*record);
-  const int64_t bytes = EntryBytes(*record);
+  image.state_hash += record->hash();
+  const int64_t bytes = record->size_bytes();
   if (EntryUsage* usage = image.usage.FindMutable(record->namespace_())) {
     *usage = {usage->count + 1, usage->bytes + bytes};
   } else {
-    image.usage.Insert(record->namespace_(), {1, bytes});
+    image.usage.Insert(std::string(record->namespace_()), {1, bytes});
   }
   image.total = {image.total.count + 1, image.total.bytes + bytes};
   if (record->has_owner()) {
@@ -40,9 +31,9 @@ void Add(const EntriesImage::Record& record, EntriesImage& image) {
   }
 }
 
-void Forget(const v1::EntryRecord& record, EntriesImage& image) {
-  image.state_hash -= HashOf(record);
-  const int64_t bytes = EntryBytes(record);
+void Forget(const StoredEntry& record, EntriesImage& image) {
+  image.state_hash -= record.hash();
+  const int64_t bytes = record.size_bytes();
   EntryUsage& usage = *image.usage.FindMutable(record.namespace_());
   usage = {usage.count - 1, usage.bytes - bytes};
   if (usage.count == 0) {
@@ -59,7 +50,7 @@ void Forget(const v1::EntryRecord& record, EntriesImage& image) {
   }
 }
 
-std::string OwnerText(const v1::EntryRecord& record) {
+std::string OwnerText(const StoredEntry& record) {
   if (record.has_owner()) {
     return fmt::format(" owner={} owner_epoch={}", record.owner().broker_id(),
                        record.owner().broker_epoch());
@@ -78,7 +69,8 @@ v1::ThingChange ChangeOfEntry(const Record& record, v1::ThingChange::Effect effe
 
 }  // namespace
 
-void EntriesImage::Replay(v1::EntryRecord record, Offset offset, const BrokersImage& brokers) {
+void EntriesImage::Replay(const v1::EntryRecord& record, Offset offset, const BrokersImage& brokers,
+                          const EntriesImage* twin) {
   KVORUM_CHECK(!record.key().empty(), "offset {}: {}", offset, record.ShortDebugString());
   KVORUM_CHECK(record.version() > 0, "offset {}: {}", offset, record.ShortDebugString());
   KVORUM_CHECK(record.version() <= offset.value(), "offset {}: {}", offset,
@@ -93,18 +85,22 @@ void EntriesImage::Replay(v1::EntryRecord record, Offset offset, const BrokersIm
     KVORUM_CHECK(!owner->is_fenced, "offset {}: the owner is fenced: {}", offset,
                  record.ShortDebugString());
   }
-  const auto added = std::make_shared<const v1::EntryRecord>(std::move(record));
+  const Record* known =
+      twin == nullptr ? nullptr : twin->entries.Find(EntryKey{record.namespace_(), record.key()});
+  const Record added = known != nullptr && (*known)->Equals(record)
+                           ? *known
+                           : std::make_shared<const StoredEntry>(record);
   const auto current = entries.Exchange(EntryKey{added->namespace_(), added->key()}, added);
   if (current.has_value()) {
     KVORUM_CHECK(added->version() > (*current)->version(), "offset {}: {} over version {}", offset,
-                 added->ShortDebugString(), (*current)->version());
+                 record.ShortDebugString(), (*current)->version());
     Forget(**current, *this);
   }
   Add(added, *this);
 }
 
 void EntriesImage::Replay(const v1::RemoveEntryRecord& record, Offset offset) {
-  const v1::EntryRecord* current = Find(record.key(), record.namespace_());
+  const StoredEntry* current = Find(record.key(), record.namespace_());
   KVORUM_CHECK(current != nullptr, "offset {}: no such key: {}", offset, record.ShortDebugString());
   Forget(*current, *this);
   entries.Erase(EntryKey{record.namespace_(), record.key()});
@@ -116,8 +112,8 @@ void EntriesImage::CheckOwnsNothing(BrokerId broker, Offset offset) const {
                offset, broker, CountOwnedEntries(*this, broker));
 }
 
-std::vector<const v1::EntryRecord*> EntriesImage::OfSession(std::string_view session_id) const {
-  std::vector<const v1::EntryRecord*> found;
+std::vector<const StoredEntry*> EntriesImage::OfSession(std::string_view session_id) const {
+  std::vector<const StoredEntry*> found;
   for (auto at = by_session.lower_bound(SessionEntryKey{session_id, {}});
        at != by_session.end() && at->key.session_id == session_id; ++at) {
     found.push_back(at->value.get());
@@ -136,7 +132,7 @@ size_t CountOwnedEntries(const EntriesImage& image, BrokerId owner) {
 
 EntriesImage::Cursor EntriesImage::Records() const {
   return {entries, [](const auto& entry, v1::MetadataRecord& record) {
-            *record.mutable_entry() = *entry.value;
+            entry.value->ToRecord(*record.mutable_entry());
           }};
 }
 

@@ -13,6 +13,7 @@
 #include "server/base/persistent_map.h"
 #include "server/metadata/brokers/brokers_image.h"
 #include "server/metadata/domain.h"
+#include "server/metadata/entries/stored_entry.h"
 
 namespace kvorum {
 
@@ -48,7 +49,7 @@ struct EntryUsage {
 
 // The users' own keys and values.
 struct EntriesImage {
-  using Record = std::shared_ptr<const v1::EntryRecord>;
+  using Record = std::shared_ptr<const StoredEntry>;
 
   // Keys view the record's own texts, which live as long as the node.
   PersistentMap<EntryKey, Record> entries;
@@ -59,13 +60,13 @@ struct EntriesImage {
   uint64_t state_hash = 0;
 
   // The record that wrote `key`, or nullptr.
-  const v1::EntryRecord* Find(std::string_view key, std::string_view name_space = {}) const {
+  const StoredEntry* Find(std::string_view key, std::string_view name_space = {}) const {
     const auto* found = entries.Find(EntryKey{name_space, key});
     return found == nullptr ? nullptr : found->get();
   }
 
   // Those that live with a client's session, by namespace and key. O(result + log).
-  std::vector<const v1::EntryRecord*> OfSession(std::string_view session_id) const;
+  std::vector<const StoredEntry*> OfSession(std::string_view session_id) const;
 
   // True if an entry has a namespace or an owner.
   bool HasMoreThanPlain() const {
@@ -73,7 +74,9 @@ struct EntriesImage {
   }
 
   // `brokers`: as they are at this record. An owner is registered and unfenced.
-  void Replay(v1::EntryRecord record, Offset offset, const BrokersImage& brokers);
+  // If `twin` holds the same entry, both images share it.
+  void Replay(const v1::EntryRecord& record, Offset offset, const BrokersImage& brokers,
+              const EntriesImage* twin = nullptr);
   void Replay(const v1::RemoveEntryRecord& record, Offset offset);
   // A session never ends before what lives with it: REQUIRES that nothing does.
   void CheckOwnsNothing(BrokerId broker, Offset offset) const;

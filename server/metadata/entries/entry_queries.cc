@@ -12,17 +12,17 @@
 namespace kvorum {
 namespace {
 
-void FillEntry(const v1::EntryRecord& record, bool with_value, v1::Entry& entry) {
-  entry.set_key(record.key());
+void FillEntry(const StoredEntry& record, bool with_value, v1::Entry& entry) {
+  entry.mutable_key()->assign(record.key());
   entry.set_version(record.version());
-  entry.set_namespace_(record.namespace_());
+  entry.mutable_namespace_()->assign(record.namespace_());
   if (record.has_owner()) {
     *entry.mutable_owner() = record.owner();
   }
-  entry.set_session_id(record.session_id());
+  entry.mutable_session_id()->assign(record.session_id());
   entry.set_lock_number(record.lock_number());
   if (with_value) {
-    entry.set_value(record.value());
+    entry.mutable_value()->assign(record.value());
   }
 }
 
@@ -51,7 +51,7 @@ void SkipHiddenEntries(const QueryContext& context, const std::string& name_spac
 absl::StatusOr<v1::GetEntryResponse> Query(const QueryContext& context,
                                            const v1::GetEntryRequest& request) {
   KVORUM_RETURN_IF_ERROR(ValidateEntry(request.namespace_(), request.key(), {}));
-  const v1::EntryRecord* record = context.image.entries().Find(request.key(), request.namespace_());
+  const StoredEntry* record = context.image.entries().Find(request.key(), request.namespace_());
   if (record == nullptr) {
     return UnknownKey(request.key());
   }

@@ -64,7 +64,7 @@ absl::StatusOr<CommandResult<v1::AcquireLockResponse>> AcquireLock(
   // Validate the entry even if the caller must wait, so that an invalid request fails immediately.
   KVORUM_ASSIGN_OR_RETURN(v1::EntryRecord entry, PlanEntry(context, PutOfLock(request)));
   const EntryKey lock{request.namespace_(), request.key()};
-  const v1::EntryRecord* held = context.image.entries().Find(lock.key, lock.name_space);
+  const StoredEntry* held = context.image.entries().Find(lock.key, lock.name_space);
   if (held != nullptr && held->lock_number() == 0) {
     return MakeError(
         ErrorReason::NOT_A_LOCK,
@@ -98,7 +98,7 @@ absl::Status CheckLockHeld(const CommandContext& context, const v1::Precondition
         fmt::format("lock {} with number {}; give its key and the number it was granted with",
                     ShownText(lock.key()), lock.lock_number()));
   }
-  const v1::EntryRecord* held = context.image.entries().Find(lock.key(), lock.namespace_());
+  const StoredEntry* held = context.image.entries().Find(lock.key(), lock.namespace_());
   bool is_held = held != nullptr && held->lock_number() == lock.lock_number();
   KVORUM_MUTANT(LockNumberIgnored, is_held = held != nullptr);
   if (is_held && FindLiveSession(context, held->session_id()).ok()) {

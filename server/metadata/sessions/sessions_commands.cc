@@ -75,10 +75,10 @@ absl::StatusOr<const v1::SessionRecord*> FindLiveSession(const CommandContext& c
 std::vector<v1::MetadataRecord> EndSession(const MetadataImage& image,
                                            const v1::SessionRecord& session) {
   std::vector<v1::MetadataRecord> records;
-  for (const v1::EntryRecord* entry : image.entries().OfSession(session.session_id())) {
+  for (const StoredEntry* entry : image.entries().OfSession(session.session_id())) {
     v1::RemoveEntryRecord& record = *records.emplace_back().mutable_remove_entry();
-    record.set_namespace_(entry->namespace_());
-    record.set_key(entry->key());
+    record.mutable_namespace_()->assign(entry->namespace_());
+    record.mutable_key()->assign(entry->key());
   }
   records.emplace_back().mutable_remove_session()->set_session_id(session.session_id());
   return records;

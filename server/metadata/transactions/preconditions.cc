@@ -28,7 +28,7 @@ absl::Status Check(const MetadataImage& image, const v1::Precondition::EntryVers
     return InvalidRequest(fmt::format(
         "version is {}; use a version, or 0 for a key that must not exist", entry.version()));
   }
-  const v1::EntryRecord* current = image.entries().Find(entry.key(), entry.namespace_());
+  const StoredEntry* current = image.entries().Find(entry.key(), entry.namespace_());
   const int64_t version = current == nullptr ? 0 : current->version();
   if (version == entry.version()) {
     return absl::OkStatus();

@@ -74,7 +74,7 @@ void LockChecker::Sweep() {
       }
     }
     for (const auto& [key, lock] : locks_) {
-      const v1::EntryRecord* entry = batch.image->entries().Find(key, kLockNamespace);
+      const StoredEntry* entry = batch.image->entries().Find(key, kLockNamespace);
       KVORUM_CHECK((entry == nullptr ? 0 : entry->lock_number()) == lock.number,
                    "invariant 46 OneHolder: at {} the entry {} is not that of number {}",
                    batch.batch.end_offset(), key, lock.number);

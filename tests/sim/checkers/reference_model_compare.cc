@@ -30,8 +30,7 @@ std::string FirstDifference(const Map& expected, const Map& actual, const std::s
   return "";
 }
 
-std::string EntryText(const std::string& value, int64_t version, int32_t owner,
-                      int64_t owner_epoch) {
+std::string EntryText(std::string_view value, int64_t version, int32_t owner, int64_t owner_epoch) {
   return fmt::format("{} of version {}, owned by {}/{}", value, version, owner, owner_epoch);
 }
 

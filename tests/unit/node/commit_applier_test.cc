@@ -94,5 +94,14 @@ TEST_F(CommitApplierDeathTest, DiesOnAWrongCount) {
   EXPECT_DEATH(applier.Apply({Control(0, 1), batch}), "says 2 records and holds 1");
 }
 
+TEST_F(CommitApplierTest, SharesEntriesWithThePlannedImage) {
+  CommitApplier planned(*this, 0);
+  planned.Apply({Control(0, 1), Put(1, 1, "a"), Put(2, 1, "b"), Put(3, 1, "b")});
+  CommitApplier committed(*this, 0);
+  committed.Apply({Control(0, 1), Put(1, 1, "a"), Put(2, 1, "b")}, planned.image().get());
+  EXPECT_EQ(committed.image()->entries().Find("a"), planned.image()->entries().Find("a"));
+  EXPECT_EQ(committed.image()->entries().Find("b")->version(), 2) << "the plan is ahead";
+}
+
 }  // namespace
 }  // namespace kvorum
