@@ -24,7 +24,8 @@ struct MemberFacts {
 inline uint64_t ClientStateHash(const MetadataImage& image) {
   return image.topics().by_id.size() + image.configs().state_hash + image.quotas().state_hash +
          image.acls().state_hash + image.credentials().state_hash + image.entries().state_hash +
-         image.blocks().state_hash + image.policies().state_hash + image.balance().state_hash;
+         image.blocks().state_hash + image.policies().state_hash + image.balance().state_hash +
+         image.store().limits.size();
 }
 
 }  // namespace kvorum

@@ -59,9 +59,9 @@ absl::Status CheckItems(const v1::CommitRequest& request) {
   for (const v1::Operation& operation : request.operations()) {
     items += operation.create_topics().topics_size() + operation.delete_topics().topics_size() +
              operation.create_partitions().topics_size() +
-             operation.alter_configs().resources_size();
+             operation.alter_configs().resources_size() + operation.delete_entries().names_size();
   }
-  return CheckAtMost("topics and config resources", items, kMaxItemsPerTransaction);
+  return CheckAtMost("topics, config resources and entry names", items, kMaxItemsPerTransaction);
 }
 
 absl::Status CheckItems(const v1::PutEntryRequest& request) {
@@ -70,6 +70,20 @@ absl::Status CheckItems(const v1::PutEntryRequest& request) {
 
 absl::Status CheckItems(const v1::DeleteEntryRequest& request) {
   return CheckEntry(request.namespace_(), request.key());
+}
+
+absl::Status CheckItems(const v1::PutExpiringEntryRequest& request) {
+  return CheckEntry(request.namespace_(), request.key(), request.value());
+}
+
+absl::Status CheckItems(const v1::DeleteEntriesRequest& request) {
+  return IsTooLong(request.range().namespace_(), request.range().prefix())
+             ? ValidateEntryPrefix(request.range().namespace_(), request.range().prefix())
+             : CheckAtMost("names", request.names_size(), kMaxEntryNamesPerRequest);
+}
+
+absl::Status CheckItems(const v1::GetEntriesRequest& request) {
+  return CheckAtMost("names", request.names_size(), kMaxEntryNamesPerRequest);
 }
 
 absl::Status CheckItems(const v1::GetEntryRequest& request) {

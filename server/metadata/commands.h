@@ -13,7 +13,10 @@
 #include "server/metadata/configs/configs_commands.h"
 #include "server/metadata/credentials/credentials_commands.h"
 #include "server/metadata/entries/entries_commands.h"
+#include "server/metadata/entries/entry_expiry.h"
+#include "server/metadata/entries/entry_limits.h"
 #include "server/metadata/entries/entry_queries.h"
+#include "server/metadata/entries/entry_ranges.h"
 #include "server/metadata/features/features_commands.h"
 #include "server/metadata/kafka/kafka_commands.h"
 #include "server/metadata/policies/policies_commands.h"
@@ -36,16 +39,19 @@ using CommandRequest = std::variant<
     v1::UndrainBrokerRequest, v1::ElectLeadersRequest, v1::AlterPartitionReassignmentsRequest,
     v1::CommitRequest, v1::OpenSessionRequest, v1::CloseSessionRequest, v1::EnableKafkaRequest,
     v1::ResumeKafkaRequest, v1::HandBackRequest, v1::SetPolicyRequest, v1::DeletePolicyRequest,
-    v1::AlterBalanceRequest, v1::AssignReplicasToDirsRequest, v1::ClaimPartitionsRequest>;
+    v1::AlterBalanceRequest, v1::AssignReplicasToDirsRequest, v1::ClaimPartitionsRequest,
+    v1::PutExpiringEntryRequest, v1::DeleteEntriesRequest, v1::AlterEntryLimitsRequest>;
 
 // Every request that reads it: those with a Query.
-using QueryRequest = std::variant<
-    v1::GetEntryRequest, v1::ListEntriesRequest, v1::ListBrokersRequest, v1::ListTopicsRequest,
-    v1::GetTopicRequest, v1::DescribeConfigsRequest, v1::DescribeClientQuotasRequest,
-    v1::DescribeAclsRequest, v1::ListBlocksRequest, v1::DescribeUserScramCredentialsRequest,
-    v1::DescribeFeaturesRequest, v1::ListEntryNamespacesRequest, v1::GetBrokerRequest,
-    v1::DescribePartitionsRequest, v1::ListPartitionReassignmentsRequest, v1::ListSessionsRequest,
-    v1::ListPoliciesRequest, v1::CheckPoliciesRequest, v1::DescribeKafkaRequest>;
+using QueryRequest =
+    std::variant<v1::GetEntryRequest, v1::ListEntriesRequest, v1::ListBrokersRequest,
+                 v1::ListTopicsRequest, v1::GetTopicRequest, v1::DescribeConfigsRequest,
+                 v1::DescribeClientQuotasRequest, v1::DescribeAclsRequest, v1::ListBlocksRequest,
+                 v1::DescribeUserScramCredentialsRequest, v1::DescribeFeaturesRequest,
+                 v1::ListEntryNamespacesRequest, v1::GetBrokerRequest,
+                 v1::DescribePartitionsRequest, v1::ListPartitionReassignmentsRequest,
+                 v1::ListSessionsRequest, v1::ListPoliciesRequest, v1::CheckPoliciesRequest,
+                 v1::DescribeKafkaRequest, v1::GetEntriesRequest>;
 
 // Their answers, in the same order. These are declared for their types only.
 template <typename... Requests>
@@ -100,6 +106,10 @@ absl::Status VisitOperation(const v1::Operation& operation, v1::OperationResult&
       return visitor(operation.undrain_broker(), *result.mutable_undrain_broker());
     case v1::Operation::kUnregisterBroker:
       return visitor(operation.unregister_broker(), *result.mutable_unregister_broker());
+    case v1::Operation::kPutExpiringEntry:
+      return visitor(operation.put_expiring_entry(), *result.mutable_put_expiring_entry());
+    case v1::Operation::kDeleteEntries:
+      return visitor(operation.delete_entries(), *result.mutable_delete_entries());
     case v1::Operation::OPERATION_NOT_SET:
       break;
   }

@@ -23,6 +23,11 @@ struct MetadataLimits {
   int64_t max_entry_bytes_per_namespace = int64_t{64} << 20;  // of keys and values
   int64_t max_entries = 1'000'000;
   int64_t max_entry_bytes = int64_t{256} << 20;
+  // The four limits above are defaults; see entries/entry_limits.h.
+  size_t max_entry_limits = 10'000;  // scopes with a changed limit
+  // Locks up to these totals are granted in each namespace even if it or the store is full.
+  int64_t reserved_locks_per_namespace = 1'000;
+  int64_t reserved_lock_bytes_per_namespace = int64_t{256} << 10;
   size_t max_owned_entries_per_broker = 1'000;  // they go in one commit with its session
   size_t max_entries_per_session = 1'000;       // likewise
   size_t max_sessions = 100'000;

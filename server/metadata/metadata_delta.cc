@@ -59,7 +59,12 @@ void MetadataDelta::FollowMinInsync(const Record& record, const std::string* val
 }
 
 void MetadataDelta::ReplayFeatureLevel(const v1::FeatureLevelRecord& record, Offset offset) {
+  const bool had_stats = Get<FeaturesImage>().metadata_level() >= kStoreLevel;
   ReplayInItsDomain(record, offset);
+  if (had_stats && Get<FeaturesImage>().metadata_level() < kStoreLevel) {
+    Change<EntriesImage>().DropStats();
+    Change<StoreImage>().SetClock(0);
+  }
   if (Get<FeaturesImage>().metadata_level() < kRequestOwnersLevel &&
       Get<RequestsImage>().HasOwners()) {
     Change<RequestsImage>().DropOwners();

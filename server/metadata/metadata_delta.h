@@ -77,7 +77,8 @@ class MetadataDelta {
   template <typename Record>
   void FollowMinInsync(const Record& record, const std::string* value, Offset offset);
   // Also tells the ACLs whether CIDR ranges match at the new level.
-  // A downgrade also drops the owners of request ids, which would otherwise block it.
+  // A downgrade also drops the owners of request ids, the statistics of entries and the expiry
+  // clock, which would otherwise block it.
   void ReplayFeatureLevel(const v1::FeatureLevelRecord& record, Offset offset);
   // Replays a private record, and mirrors the broker ids of its `items` in BrokersImage.
   template <typename Record, typename Items>

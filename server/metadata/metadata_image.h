@@ -12,6 +12,7 @@
 #include "server/metadata/credentials/credentials_image.h"
 #include "server/metadata/domain.h"
 #include "server/metadata/entries/entries_image.h"
+#include "server/metadata/entries/store_image.h"
 #include "server/metadata/features/features_image.h"
 #include "server/metadata/kafka/kafka_image.h"
 #include "server/metadata/policies/policies_image.h"
@@ -27,10 +28,10 @@ namespace kvorum {
 // All domains in snapshot order: a record depends only on earlier ones, and the domains that are
 // private to controllers come last. The image, delta, snapshots, state hash and text form are all
 // derived from this list.
-using Domains =
-    DomainList<FeaturesImage, BrokersImage, TopicsImage, ConfigsImage, QuotasImage,
-               ProducerIdsImage, AclsImage, CredentialsImage, EntriesImage, SessionsImage,
-               ClaimsImage, BlocksImage, KafkaImage, PoliciesImage, BalanceImage, RequestsImage>;
+using Domains = DomainList<FeaturesImage, BrokersImage, TopicsImage, ConfigsImage, QuotasImage,
+                           ProducerIdsImage, AclsImage, CredentialsImage, EntriesImage, StoreImage,
+                           SessionsImage, ClaimsImage, BlocksImage, KafkaImage, PoliciesImage,
+                           BalanceImage, RequestsImage>;
 
 template <typename Image>
 using SharedImage = std::shared_ptr<const Image>;
@@ -64,6 +65,7 @@ class MetadataImage {
   const AclsImage& acls() const { return Get<AclsImage>(); }
   const CredentialsImage& credentials() const { return Get<CredentialsImage>(); }
   const EntriesImage& entries() const { return Get<EntriesImage>(); }
+  const StoreImage& store() const { return Get<StoreImage>(); }
   const SessionsImage& sessions() const { return Get<SessionsImage>(); }
   const ClaimsImage& claims() const { return Get<ClaimsImage>(); }
   const BlocksImage& blocks() const { return Get<BlocksImage>(); }

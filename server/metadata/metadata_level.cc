@@ -13,6 +13,9 @@ namespace kvorum {
 namespace {
 
 int32_t LevelOfEntry(const v1::EntryRecord& entry) {
+  if (HasStats(entry) || entry.expires_at() != 0 || entry.value().size() > kMaxSmallValueBytes) {
+    return kStoreLevel;
+  }
   if (!entry.session_id().empty()) {
     return kSessionsLevel;
   }
@@ -264,7 +267,9 @@ int32_t MetadataLevelInUse(const MetadataImage& image) {
       [&](const AclsImage& acls) { add(LevelOfAcls(acls)); },
       [&](const EntriesImage& entries) {
         add(entries.HasMoreThanPlain() ? kSettingsLevel : kFirstLevel);
+        add(entries.large_count > 0 || !entries.expiring.empty() ? kStoreLevel : kFirstLevel);
       },
+      [&](const StoreImage& store) { add(store.limits.empty() ? kFirstLevel : kStoreLevel); },
   };
   std::apply([&](const auto&... images) { (visit(*images), ...); }, image.images());
   return level;

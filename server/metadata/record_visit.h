@@ -95,6 +95,10 @@ decltype(auto) VisitRecord(const v1::MetadataRecord& record, Visitor&& visitor) 
       return visitor(record.kafka_history());
     case v1::MetadataRecord::kBalance:
       return visitor(record.balance());
+    case v1::MetadataRecord::kExpiryClock:
+      return visitor(record.expiry_clock());
+    case v1::MetadataRecord::kEntryLimits:
+      return visitor(record.entry_limits());
     case v1::MetadataRecord::RECORD_NOT_SET:
       break;
   }
@@ -131,9 +135,10 @@ enum MetadataLevel : int32_t {
   kBalanceOutcomeLevel = 8,  // outcomes, excluded topics and requested rates in BalanceRecord
   kClaimsLevel = 8,          // exclusive topics, leases and claims
   kServicesLevel = 9,        // the topics of brokers, ephemeral nodes and prepared moves
+  kStoreLevel = 10,          // large values, and the statistics, expiry and limits of entries
 };
 inline constexpr int32_t kMinMetadataLevel = kFirstLevel;
-inline constexpr int32_t kMaxMetadataLevel = 9;
+inline constexpr int32_t kMaxMetadataLevel = 10;
 
 // What a cluster may hold from each level on, from the first: a downgrade below it would lose that.
 inline constexpr std::array kHeldFromLevel = {
@@ -153,6 +158,7 @@ inline constexpr std::array kHeldFromLevel = {
     "the history of a Kafka cluster, which cannot be deleted",
     "registrations with topics or a name, leases of nodes that prepare for moves, moves of "
     "exclusive partitions, or the config levelling.delay.ms",
+    "values above 64 KiB, entries with a time to live, or changed limits of the store",
 };
 static_assert(kHeldFromLevel.size() == kMaxMetadataLevel);
 
@@ -223,6 +229,9 @@ constexpr RecordTraits TraitsOf(v1::MetadataRecord::RecordCase kind) {
       return {.since = kBalanceLevel, .is_private = true};
     case v1::MetadataRecord::kKafkaHistory:
       return {.since = kKafkaHistoryLevel, .is_private = true};
+    case v1::MetadataRecord::kExpiryClock:
+    case v1::MetadataRecord::kEntryLimits:
+      return {.since = kStoreLevel, .is_private = true};
   }
   return {};
 }

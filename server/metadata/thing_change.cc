@@ -56,6 +56,7 @@ ThingChange DescribeChange(const v1::MetadataRecord& record, TopicNameOf topic_n
       [](const v1::CompletedRequestRecord&) {},
       [](const v1::ExpireRequestsRecord&) {},
       [](const v1::WriteReasonRecord&) {},
+      [](const v1::ExpiryClockRecord&) {},
       [](const v1::SessionRecord&) {},
       [](const v1::RemoveSessionRecord&) {},
       [](const v1::LockNumberRecord&) {},

@@ -20,7 +20,8 @@ bool IsUnknownToBrokers(const v1::MetadataRecord& record) {
   return (record.has_entry() && !record.entry().has_owner() &&
           record.entry().session_id().empty()) ||
          record.access_control_entry().binding().resource_type() == v1::ACL_RESOURCE_TYPE_ENTRY ||
-         record.has_topic_policy() || record.has_block() || record.has_lock_number();
+         record.has_topic_policy() || record.has_block() || record.has_lock_number() ||
+         record.has_expiry_clock() || record.has_entry_limits();
 }
 
 void NoteThrottles(const KraftState& state, v1::KafkaImportReport& report) {

@@ -72,6 +72,14 @@ std::string ShownResource(const Permission& need) {
                      need.or_on_cluster ? ", or on the cluster" : "");
 }
 
+// Explains a permission that a write needs only in some cases.
+std::string_view PurposeOf(const Permission& need) {
+  if (need.only_if_taking_over) {
+    return " to replace it with an ephemeral entry";
+  }
+  return need.only_if_permanent ? " to give it a time to live" : "";
+}
+
 // Returns true for reads and broker actions, which are allowed even by permissions that may have
 // been revoked after a backup.
 bool IsHarmless(const Permission& need) {
@@ -108,6 +116,9 @@ class Bench {
       return absl::OkStatus();
     }
     if (need.only_if_taking_over && !IsTakingOver(need.name)) {
+      return absl::OkStatus();
+    }
+    if (need.only_if_permanent && !IsPermanentEntry(need.name)) {
       return absl::OkStatus();
     }
     switch (need.level) {
@@ -165,10 +176,20 @@ class Bench {
                            : authorizer_.Allows(need.operation, need.type, need.name));
   }
 
+  // `name` is "namespace/key".
+  const StoredEntry* FindEntry(std::string_view name) const {
+    const size_t slash = name.find('/');
+    return grounds_.entries.Find(name.substr(slash + 1), name.substr(0, slash));
+  }
+
+  bool IsPermanentEntry(std::string_view name) const {
+    const StoredEntry* entry = FindEntry(name);
+    return entry != nullptr && entry->expires_at() == 0;
+  }
+
   // Returns true if the named entry exists and would outlive the caller's own sessions.
   bool IsTakingOver(std::string_view name) const {
-    const size_t slash = name.find('/');
-    const StoredEntry* entry = grounds_.entries.Find(name.substr(slash + 1), name.substr(0, slash));
+    const StoredEntry* entry = FindEntry(name);
     if (entry == nullptr) {
       return false;
     }
@@ -280,8 +301,7 @@ absl::Status RefusalOf(const Caller* caller, const Permission& need) {
           KindOf(need.type).reason,
           fmt::format(
               "{} needs {} on {}{}; an administrator can allow it with `kvorumctl acl create`", who,
-              NameOf(need.operation), ShownResource(need),
-              need.only_if_taking_over ? " to replace it with an ephemeral entry" : ""));
+              NameOf(need.operation), ShownResource(need), PurposeOf(need)));
     case Level::AS_BROKER:
       return MakeError(ErrorReason::CLUSTER_AUTHORIZATION_FAILED,
                        fmt::format("{} is not broker {}, and needs CLUSTER_ACTION on the cluster "

@@ -72,6 +72,13 @@ void RequiredPermissions::AddName(std::string name, std::optional<int> item) {
   Add(std::move(need));
 }
 
+void RequiredPermissions::AddPrefix(std::string prefix) {
+  Permission need = ByRule({});
+  need.name = std::move(prefix);
+  need.is_prefix = true;
+  Add(std::move(need));
+}
+
 void RequiredPermissions::AddTopic(const v1::TopicRef& topic, std::optional<int> item) {
   Permission need = ByRule(item);
   need.name = topic.name();
@@ -161,6 +168,30 @@ void AppendPermissions(const v1::PutEntryRequest& request, RequiredPermissions& 
 
 void AppendPermissions(const v1::DeleteEntryRequest& request, RequiredPermissions& needs) {
   needs.AddName(EntryResourceName(request.namespace_(), request.key()));
+}
+
+void AppendPermissions(const v1::PutExpiringEntryRequest& request, RequiredPermissions& needs) {
+  needs.AddName(EntryResourceName(request.namespace_(), request.key()));
+  needs.Add({.level = v1::AccessRule::ON_RESOURCE,
+             .operation = v1::ACL_OPERATION_DELETE,
+             .type = v1::ACL_RESOURCE_TYPE_ENTRY,
+             .name = EntryResourceName(request.namespace_(), request.key()),
+             .only_if_permanent = true});
+}
+
+void AppendPermissions(const v1::DeleteEntriesRequest& request, RequiredPermissions& needs) {
+  if (request.names().empty()) {
+    needs.AddPrefix(EntryResourceName(request.range().namespace_(), request.range().prefix()));
+  }
+  for (const v1::EntryName& name : request.names()) {
+    needs.AddName(EntryResourceName(name.namespace_(), name.key()));
+  }
+}
+
+void AppendPermissions(const v1::GetEntriesRequest& request, RequiredPermissions& needs) {
+  for (int i = 0; i < request.names_size(); ++i) {
+    needs.AddName(EntryResourceName(request.names(i).namespace_(), request.names(i).key()), i);
+  }
 }
 
 void AppendPermissions(const v1::GetEntryRequest& request, RequiredPermissions& needs) {
@@ -308,6 +339,18 @@ void AppendPermissionsOf(const v1::Precondition& precondition, int index,
       const v1::Precondition::EntryVersion& entry = precondition.entry();
       needs.BeginPart(AccessOf<v1::ListEntryNamespacesRequest>(), part);  // DESCRIBE on entries
       needs.AddName(EntryResourceName(entry.namespace_(), entry.key()));
+      return;
+    }
+    case v1::Precondition::kEntryWrites: {
+      const v1::Precondition::EntryWrites& entry = precondition.entry_writes();
+      needs.BeginPart(AccessOf<v1::ListEntryNamespacesRequest>(), part);
+      needs.AddName(EntryResourceName(entry.namespace_(), entry.key()));
+      return;
+    }
+    case v1::Precondition::kRange: {
+      const v1::KeyRange& range = precondition.range().range();
+      needs.BeginPart(AccessOf<v1::ListEntryNamespacesRequest>(), part);
+      needs.AddPrefix(EntryResourceName(range.namespace_(), range.prefix()));
       return;
     }
     case v1::Precondition::kLock:

@@ -49,6 +49,7 @@ struct Permission {
   // If true, it applies only if the entry `name` exists and is not already ephemeral and the
   // caller's.
   bool only_if_taking_over = false;
+  bool only_if_permanent = false;  // it applies only if the entry `name` exists and does not expire
 };
 
 // Returns the permission that an ephemeral node needs for each of its topics.
@@ -72,6 +73,8 @@ class RequiredPermissions {
   // Requires the permission of the method's rule on a named resource. If `item` is set, a denial
   // refuses only that item.
   void AddName(std::string name, std::optional<int> item = {});
+  // Requires it on all names that begin with `prefix`.
+  void AddPrefix(std::string prefix);
   void AddTopic(const v1::TopicRef& topic, std::optional<int> item = {});
   void AddConfigs(const v1::ConfigResource& resource, std::optional<int> item = {});
   // Requires permission to act as that broker.
@@ -106,6 +109,9 @@ class RequiredPermissions {
 // or Query.
 void AppendPermissions(const v1::PutEntryRequest& request, RequiredPermissions& needs);
 void AppendPermissions(const v1::DeleteEntryRequest& request, RequiredPermissions& needs);
+void AppendPermissions(const v1::PutExpiringEntryRequest& request, RequiredPermissions& needs);
+void AppendPermissions(const v1::DeleteEntriesRequest& request, RequiredPermissions& needs);
+void AppendPermissions(const v1::GetEntriesRequest& request, RequiredPermissions& needs);
 void AppendPermissions(const v1::GetEntryRequest& request, RequiredPermissions& needs);
 void AppendPermissions(const v1::ListEntriesRequest& request, RequiredPermissions& needs);
 void AppendPermissions(const v1::ListEntryNamespacesRequest& request, RequiredPermissions& needs);
@@ -132,6 +138,7 @@ void AppendPermissions(const v1::AcknowledgeMetadataRequest& request, RequiredPe
 void AppendPermissions(const v1::HoldSessionRequest& request, RequiredPermissions& needs);
 void AppendPermissions(const v1::DigestMetadataRequest& request, RequiredPermissions& needs);
 // These need nothing beyond the rule of their method.
+inline void AppendPermissions(const v1::AlterEntryLimitsRequest&, RequiredPermissions&) {}
 inline void AppendPermissions(const v1::UnregisterBrokerRequest&, RequiredPermissions&) {}
 inline void AppendPermissions(const v1::DrainBrokerRequest&, RequiredPermissions&) {}
 inline void AppendPermissions(const v1::UndrainBrokerRequest&, RequiredPermissions&) {}

@@ -10,6 +10,7 @@
 #include "server/base/errors.h"
 #include "server/base/status_macros.h"
 #include "server/metadata/brokers/broker_fencing.h"
+#include "server/metadata/entries/entry_limits.h"
 #include "server/metadata/request_checks.h"
 #include "server/metadata/sessions/sessions_commands.h"
 
@@ -67,36 +68,6 @@ absl::Status LimitExceeded(std::string_view what, int64_t value, int64_t limit) 
       fmt::format("{} would be {}; the limit is {}, delete some first", what, value, limit));
 }
 
-// `growth`: what the write adds to the namespace.
-absl::Status CheckEntryLimits(const CommandContext& context, const std::string& name_space,
-                              const EntryUsage& growth) {
-  const EntriesImage& image = context.image.entries();
-  const MetadataLimits& limits = context.limits;
-  EntryUsage after = growth;
-  if (const EntryUsage* usage = image.usage.Find(name_space)) {
-    after = {after.count + usage->count, after.bytes + usage->bytes};
-  } else if (image.usage.size() >= limits.max_entry_namespaces) {
-    return LimitExceeded("the number of namespaces", static_cast<int64_t>(image.usage.size()) + 1,
-                         static_cast<int64_t>(limits.max_entry_namespaces));
-  }
-  const EntryUsage total{image.total.count + growth.count, image.total.bytes + growth.bytes};
-  if (growth.count > 0 && after.count > limits.max_entries_per_namespace) {
-    return LimitExceeded(fmt::format("the entries of namespace '{}'", name_space), after.count,
-                         limits.max_entries_per_namespace);
-  }
-  if (growth.bytes > 0 && after.bytes > limits.max_entry_bytes_per_namespace) {
-    return LimitExceeded(fmt::format("the bytes of namespace '{}'", name_space), after.bytes,
-                         limits.max_entry_bytes_per_namespace);
-  }
-  if (growth.count > 0 && total.count > limits.max_entries) {
-    return LimitExceeded("the entries of all namespaces", total.count, limits.max_entries);
-  }
-  if (growth.bytes > 0 && total.bytes > limits.max_entry_bytes) {
-    return LimitExceeded("the bytes of all namespaces", total.bytes, limits.max_entry_bytes);
-  }
-  return absl::OkStatus();
-}
-
 // `current`: what the key has now, or nullptr.
 absl::Status ValidateOwner(const CommandContext& context, const v1::EntryOwner& owner,
                            const StoredEntry* current) {
@@ -141,13 +112,6 @@ absl::StatusOr<std::string> SessionWithRoom(const CommandContext& context,
   return id;
 }
 
-absl::Status EntryLocked(std::string_view key) {
-  return MakeError(ErrorReason::ENTRY_LOCKED,
-                   fmt::format("key '{}' is a lock; only its holder can change it, and it is "
-                               "deleted when the holder's session ends",
-                               key));
-}
-
 // Gives `record` the number of the lock that it writes over, if its session holds that.
 absl::Status KeepLock(const MetadataImage& image, v1::EntryRecord& record) {
   if (image.sessions().sessions.empty()) {
@@ -181,9 +145,26 @@ absl::Status ValidateVersion(std::string_view key, int64_t expected, int64_t cur
                   current_version, expected));
 }
 
+// `current` is the entry that `record` replaces, or null.
+void AddStats(const StoredEntry* current, int64_t wall_ms, v1::EntryRecord& record) {
+  record.set_modified_ms(wall_ms);
+  record.set_created_ms(current == nullptr ? wall_ms : current->created_ms());
+  if (current != nullptr) {
+    record.set_created_version(current->created_version());
+    record.set_rewrite_count(current->write_count());
+  }
+}
+
 }  // namespace
 
-absl::Status UnknownKey(std::string_view key) {
+absl::Status EntryLocked(std::string_view key) {
+  return MakeError(ErrorReason::ENTRY_LOCKED,
+                   fmt::format("key '{}' is a lock; only its holder can change it, and it is "
+                               "deleted when the holder's session ends",
+                               key));
+}
+
+absl::Status UnknownEntry(std::string_view key) {
   return MakeError(ErrorReason::UNKNOWN_KEY,
                    fmt::format("no key '{}'; put it first, or list what exists", key));
 }
@@ -194,23 +175,30 @@ absl::Status ValidateEntryPrefix(std::string_view name_space, std::string_view p
 }
 
 absl::Status ValidateEntry(std::string_view name_space, std::string_view key,
-                           std::string_view value) {
+                           std::string_view value, size_t max_value_bytes) {
   KVORUM_RETURN_IF_ERROR(ValidateNamespace(name_space));
   KVORUM_RETURN_IF_ERROR(ValidateKey(key));
-  if (value.size() > kMaxEntryValueBytes) {
+  if (value.size() > max_value_bytes) {
     return MakeError(ErrorReason::VALUE_TOO_LARGE,
-                     fmt::format("value of key '{}' is {} bytes long; the limit is {}", key,
-                                 value.size(), kMaxEntryValueBytes));
+                     fmt::format("value of key '{}' is {} bytes long; the limit is {}{}", key,
+                                 value.size(), max_value_bytes,
+                                 max_value_bytes == kMaxSmallValueBytes
+                                     ? " for locks, and below metadata.version 10"
+                                     : ""));
   }
   return absl::OkStatus();
 }
 
 absl::StatusOr<v1::EntryRecord> PlanEntry(const CommandContext& context,
-                                          const v1::PutEntryRequest& request) {
+                                          const v1::PutEntryRequest& request, bool is_new_lock) {
   // A version of 0 means "absent"; offset 0 is the first leader's control record.
   KVORUM_CHECK(context.next_offset > Offset{0}, "next offset {}", context.next_offset);
-  KVORUM_RETURN_IF_ERROR(ValidateEntry(request.namespace_(), request.key(), request.value()));
   const StoredEntry* current = context.image.entries().Find(request.key(), request.namespace_());
+  const bool is_lock = is_new_lock || (current != nullptr && current->lock_number() != 0);
+  const bool is_store_level = context.image.features().metadata_level() >= kStoreLevel;
+  KVORUM_RETURN_IF_ERROR(
+      ValidateEntry(request.namespace_(), request.key(), request.value(),
+                    is_store_level && !is_lock ? kMaxEntryValueBytes : kMaxSmallValueBytes));
   if (request.has_expected_version()) {
     if (request.expected_version() < 0) {
       return MakeError(ErrorReason::INVALID_REQUEST,
@@ -221,13 +209,10 @@ absl::StatusOr<v1::EntryRecord> PlanEntry(const CommandContext& context,
     KVORUM_RETURN_IF_ERROR(ValidateVersion(request.key(), request.expected_version(),
                                            current == nullptr ? 0 : current->version()));
   }
-  const size_t current_bytes =
-      current == nullptr ? 0 : current->key().size() + current->value().size();
-  KVORUM_RETURN_IF_ERROR(CheckEntryLimits(
-      context, request.namespace_(),
-      {current == nullptr ? 1 : 0, static_cast<int64_t>(request.key().size()) +
-                                       static_cast<int64_t>(request.value().size()) -
-                                       static_cast<int64_t>(current_bytes)}));
+  const auto bytes = static_cast<int64_t>(request.key().size() + request.value().size());
+  const EntryUsage growth =
+      current == nullptr ? EntryUsage{1, bytes} : EntryUsage{0, bytes - current->size_bytes()};
+  KVORUM_RETURN_IF_ERROR(CheckEntryLimits(context, request.namespace_(), growth, is_lock));
   if (request.has_owner()) {
     KVORUM_RETURN_IF_ERROR(ValidateOwner(context, request.owner(), current));
   }
@@ -243,6 +228,9 @@ absl::StatusOr<v1::EntryRecord> PlanEntry(const CommandContext& context,
   if (request.has_owner()) {
     *record.mutable_owner() = request.owner();
   }
+  if (is_store_level) {
+    AddStats(current, context.wall_ms, record);
+  }
   return record;
 }
 
@@ -252,6 +240,9 @@ absl::StatusOr<CommandResult<v1::PutEntryResponse>> Execute(const CommandContext
   KVORUM_RETURN_IF_ERROR(KeepLock(context.image, record));
   CommandResult<v1::PutEntryResponse> result;
   result.response.set_version(record.version());
+  if (context.image.features().metadata_level() >= kStoreLevel) {
+    *result.response.mutable_stats() = StatsOf(record);
+  }
   *result.records.emplace_back().mutable_entry() = std::move(record);
   return result;
 }
@@ -267,7 +258,7 @@ absl::StatusOr<CommandResult<v1::DeleteEntryResponse>> Execute(
   }
   const StoredEntry* current = context.image.entries().Find(request.key(), request.namespace_());
   if (current == nullptr) {
-    return UnknownKey(request.key());
+    return UnknownEntry(request.key());
   }
   if (request.has_expected_version()) {
     KVORUM_RETURN_IF_ERROR(
@@ -277,10 +268,15 @@ absl::StatusOr<CommandResult<v1::DeleteEntryResponse>> Execute(
     return EntryLocked(request.key());
   }
   CommandResult<v1::DeleteEntryResponse> result;
-  v1::RemoveEntryRecord& record = *result.records.emplace_back().mutable_remove_entry();
-  record.set_key(request.key());
-  record.set_namespace_(request.namespace_());
+  result.records.push_back(RemovalOf(*current));
   return result;
+}
+
+v1::MetadataRecord RemovalOf(const StoredEntry& entry) {
+  v1::MetadataRecord record;
+  record.mutable_remove_entry()->mutable_key()->assign(entry.key());
+  record.mutable_remove_entry()->mutable_namespace_()->assign(entry.namespace_());
+  return record;
 }
 
 std::string EntryResourceName(std::string_view name_space, std::string_view key) {

@@ -11,7 +11,6 @@
 namespace kvorum {
 
 inline constexpr size_t kMaxEntryKeyBytes = 512;
-inline constexpr size_t kMaxEntryValueBytes = size_t{64} << 10;
 inline constexpr size_t kMaxEntryNamespaceBytes = 64;
 
 // "orders/key": what access control knows an entry by.
@@ -21,17 +20,20 @@ std::string EntryResourceName(std::string_view name_space, std::string_view key)
 absl::Status ValidateEntryPrefix(std::string_view name_space, std::string_view prefix);
 // Returns INVALID_KEY or VALUE_TOO_LARGE unless an entry can have this name and value.
 absl::Status ValidateEntry(std::string_view name_space, std::string_view key,
-                           std::string_view value);
+                           std::string_view value, size_t max_value_bytes = kMaxEntryValueBytes);
 
 // Returns the UNKNOWN_KEY error for `key`.
-absl::Status UnknownKey(std::string_view key);
+absl::Status UnknownEntry(std::string_view key);
+// Returns the ENTRY_LOCKED error for `key`.
+absl::Status EntryLocked(std::string_view key);
 
 // The record that `request` would write if locks did not count.
 // INVALID_KEY, VALUE_TOO_LARGE; INVALID_UPDATE_VERSION if the key is not at `expected_version`;
 // LIMIT_EXCEEDED. For an owner: BROKER_ID_NOT_REGISTERED, STALE_BROKER_EPOCH, BROKER_NOT_AVAILABLE.
-// For a session: SESSION_EXPIRED.
+// For a session: SESSION_EXPIRED. `is_new_lock` applies the limits of locks.
 absl::StatusOr<v1::EntryRecord> PlanEntry(const CommandContext& context,
-                                          const v1::PutEntryRequest& request);
+                                          const v1::PutEntryRequest& request,
+                                          bool is_new_lock = false);
 
 // As PlanEntry; ENTRY_LOCKED for a lock that the request's session does not hold.
 absl::StatusOr<CommandResult<v1::PutEntryResponse>> Execute(const CommandContext& context,
@@ -40,6 +42,9 @@ absl::StatusOr<CommandResult<v1::PutEntryResponse>> Execute(const CommandContext
 // INVALID_KEY, UNKNOWN_KEY, INVALID_UPDATE_VERSION, ENTRY_LOCKED.
 absl::StatusOr<CommandResult<v1::DeleteEntryResponse>> Execute(
     const CommandContext& context, const v1::DeleteEntryRequest& request);
+
+// Returns the record that deletes `entry`.
+v1::MetadataRecord RemovalOf(const StoredEntry& entry);
 
 // Not for an entry that gets no longer.
 bool MayGrow(const v1::PutEntryRequest& request, const MetadataImage& image);

@@ -11,16 +11,36 @@
 namespace kvorum {
 namespace {
 
+void AddUsage(PersistentMap<std::string, EntryUsage>& usage, std::string_view name_space,
+              const EntryUsage& change) {
+  EntryUsage* known = usage.FindMutable(name_space);
+  if (known == nullptr) {
+    usage.Insert(std::string(name_space), change);
+  } else if (known->count + change.count == 0) {
+    usage.Erase(name_space);
+  } else {
+    *known = {known->count + change.count, known->bytes + change.bytes};
+  }
+}
+
+// `sign` is 1 for an added entry and -1 for a removed one.
+void CountEntry(const StoredEntry& record, int64_t sign, EntriesImage& image) {
+  const EntryUsage change{sign, sign * record.size_bytes()};
+  AddUsage(image.usage, record.namespace_(), change);
+  if (record.lock_number() != 0) {
+    AddUsage(image.lock_usage, record.namespace_(), change);
+  }
+  image.total = {image.total.count + change.count, image.total.bytes + change.bytes};
+  image.large_count += record.value().size() > kMaxSmallValueBytes ? sign : 0;
+}
+
 // The two halves of every change of an entry: hash, usage and owner.
 void Add(const EntriesImage::Record& record, EntriesImage& image) {
   image.state_hash += record->hash();
-  const int64_t bytes = record->size_bytes();
-  if (EntryUsage* usage = image.usage.FindMutable(record->namespace_())) {
-    *usage = {usage->count + 1, usage->bytes + bytes};
-  } else {
-    image.usage.Insert(std::string(record->namespace_()), {1, bytes});
+  CountEntry(*record, 1, image);
+  if (record->expires_at() != 0) {
+    image.expiring.Insert({record->expires_at(), {record->namespace_(), record->key()}}, record);
   }
-  image.total = {image.total.count + 1, image.total.bytes + bytes};
   if (record->has_owner()) {
     image.owned.Insert(
         OwnedEntryKey{BrokerId{record->owner().broker_id()}, {record->namespace_(), record->key()}},
@@ -33,13 +53,11 @@ void Add(const EntriesImage::Record& record, EntriesImage& image) {
 
 void Forget(const StoredEntry& record, EntriesImage& image) {
   image.state_hash -= record.hash();
-  const int64_t bytes = record.size_bytes();
-  EntryUsage& usage = *image.usage.FindMutable(record.namespace_());
-  usage = {usage.count - 1, usage.bytes - bytes};
-  if (usage.count == 0) {
-    image.usage.Erase(record.namespace_());
+  CountEntry(record, -1, image);
+  if (record.expires_at() != 0) {
+    image.expiring.Erase(
+        ExpiringEntryKey{record.expires_at(), {record.namespace_(), record.key()}});
   }
-  image.total = {image.total.count - 1, image.total.bytes - bytes};
   if (record.has_owner()) {
     image.owned.Erase(
         OwnedEntryKey{BrokerId{record.owner().broker_id()}, {record.namespace_(), record.key()}});
@@ -104,6 +122,21 @@ void EntriesImage::Replay(const v1::RemoveEntryRecord& record, Offset offset) {
   KVORUM_CHECK(current != nullptr, "offset {}: no such key: {}", offset, record.ShortDebugString());
   Forget(*current, *this);
   entries.Erase(EntryKey{record.namespace_(), record.key()});
+}
+
+void EntriesImage::DropStats() {
+  const auto before = entries;
+  v1::EntryRecord record;
+  for (const auto& [key, entry] : before) {
+    entry->ToRecord(record);
+    if (HasStats(record)) {
+      ClearStats(record);
+      const Record plain = std::make_shared<const StoredEntry>(record);
+      Forget(*entry, *this);
+      entries.Insert(EntryKey{plain->namespace_(), plain->key()}, plain);
+      Add(plain, *this);
+    }
+  }
 }
 
 void EntriesImage::CheckOwnsNothing(BrokerId broker, Offset offset) const {

@@ -41,6 +41,14 @@ struct SessionEntryKey {
   friend constexpr auto operator<=>(const SessionEntryKey&, const SessionEntryKey&) = default;
 };
 
+// Orders the entries with a time to live by their deadline.
+struct ExpiringEntryKey {
+  int64_t expires_at = 0;
+  EntryKey entry;
+
+  friend constexpr auto operator<=>(const ExpiringEntryKey&, const ExpiringEntryKey&) = default;
+};
+
 // What a namespace holds.
 struct EntryUsage {
   int64_t count = 0;
@@ -56,7 +64,10 @@ struct EntriesImage {
   PersistentMap<OwnedEntryKey, Record> owned;
   PersistentMap<SessionEntryKey, Record> by_session;
   PersistentMap<std::string, EntryUsage> usage;  // of namespaces that have entries
+  PersistentMap<std::string, EntryUsage> lock_usage;  // the part of `usage` that is locks
+  PersistentMap<ExpiringEntryKey, Record> expiring;
   EntryUsage total;
+  int64_t large_count = 0;  // of the values above kMaxSmallValueBytes
   uint64_t state_hash = 0;
 
   // The record that wrote `key`, or nullptr.
@@ -78,6 +89,8 @@ struct EntriesImage {
   void Replay(const v1::EntryRecord& record, Offset offset, const BrokersImage& brokers,
               const EntriesImage* twin = nullptr);
   void Replay(const v1::RemoveEntryRecord& record, Offset offset);
+  // Removes the statistics of all entries, for a downgrade below level 10. O(n log n).
+  void DropStats();
   // A session never ends before what lives with it: REQUIRES that nothing does.
   void CheckOwnsNothing(BrokerId broker, Offset offset) const;
 

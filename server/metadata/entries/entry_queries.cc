@@ -7,12 +7,16 @@
 
 #include "server/base/status_macros.h"
 #include "server/metadata/entries/entries_commands.h"
+#include "server/metadata/entries/entry_expiry.h"
+#include "server/metadata/entries/entry_ranges.h"
+#include "server/metadata/item_status.h"
 #include "server/metadata/paging.h"
 
 namespace kvorum {
 namespace {
 
-void FillEntry(const StoredEntry& record, bool with_value, v1::Entry& entry) {
+void FillEntry(const StoredEntry& record, const StoreImage& store, bool with_value,
+               v1::Entry& entry) {
   entry.mutable_key()->assign(record.key());
   entry.set_version(record.version());
   entry.mutable_namespace_()->assign(record.namespace_());
@@ -21,9 +25,24 @@ void FillEntry(const StoredEntry& record, bool with_value, v1::Entry& entry) {
   }
   entry.mutable_session_id()->assign(record.session_id());
   entry.set_lock_number(record.lock_number());
+  *entry.mutable_stats() = record.stats();
+  if (record.expires_at() != 0) {
+    entry.mutable_expires_in()->set_seconds(RemainingSeconds(record, store));
+  }
   if (with_value) {
     entry.mutable_value()->assign(record.value());
   }
+}
+
+absl::Status ReadEntry(const MetadataImage& image, std::string_view name_space,
+                       std::string_view key, v1::Entry& entry) {
+  KVORUM_RETURN_IF_ERROR(ValidateEntry(name_space, key, {}));
+  const StoredEntry* stored = image.entries().Find(key, name_space);
+  if (stored == nullptr) {
+    return UnknownEntry(key);
+  }
+  FillEntry(*stored, image.store(), /*with_value=*/true, entry);
+  return absl::OkStatus();
 }
 
 // Goes on to the first entry of the namespace that the caller may see, or to the end.
@@ -50,13 +69,35 @@ void SkipHiddenEntries(const QueryContext& context, const std::string& name_spac
 
 absl::StatusOr<v1::GetEntryResponse> Query(const QueryContext& context,
                                            const v1::GetEntryRequest& request) {
-  KVORUM_RETURN_IF_ERROR(ValidateEntry(request.namespace_(), request.key(), {}));
-  const StoredEntry* record = context.image.entries().Find(request.key(), request.namespace_());
-  if (record == nullptr) {
-    return UnknownKey(request.key());
-  }
   v1::GetEntryResponse response;
-  FillEntry(*record, /*with_value=*/true, *response.mutable_entry());
+  KVORUM_RETURN_IF_ERROR(
+      ReadEntry(context.image, request.namespace_(), request.key(), *response.mutable_entry()));
+  return response;
+}
+
+absl::StatusOr<v1::GetEntriesResponse> Query(const QueryContext& context,
+                                             const v1::GetEntriesRequest& request) {
+  KVORUM_RETURN_IF_ERROR(CheckItemCount("names", request.names_size(), kMaxEntryNamesPerRequest));
+  v1::GetEntriesResponse response;
+  size_t bytes = 0;
+  for (int i = 0; i < request.names_size(); ++i) {
+    const v1::EntryName& name = request.names(i);
+    v1::GetEntriesResponse::Result result;
+    const absl::Status status =
+        context.refused != nullptr && context.refused->contains(i)
+            ? context.refused->at(i)
+            : ReadEntry(context.image, name.namespace_(), name.key(), *result.mutable_entry());
+    if (!status.ok()) {
+      result.clear_entry();
+      *result.mutable_status() = ToItemStatus(status);
+    }
+    bytes += result.ByteSizeLong();
+    if (i > 0 && bytes > kMaxPageBytes) {
+      response.mutable_unread()->Add(request.names().begin() + i, request.names().end());
+      break;
+    }
+    *response.add_results() = std::move(result);
+  }
   return response;
 }
 
@@ -83,41 +124,12 @@ absl::StatusOr<v1::ListEntriesResponse> Query(const QueryContext& context,
                       next->key.key.starts_with(request.prefix());
        ++next, skip_hidden()) {
     v1::Entry entry;
-    FillEntry(*next->value, !request.keys_only(), entry);
+    FillEntry(*next->value, context.image.store(), !request.keys_only(), entry);
     if (!page.Admit(entry.ByteSizeLong())) {
       *response.mutable_page() = page.Continue(response.entries(response.entries_size() - 1).key());
       break;
     }
     *response.add_entries() = std::move(entry);
-  }
-  return response;
-}
-
-absl::StatusOr<v1::ListEntryNamespacesResponse> Query(
-    const QueryContext& context, const v1::ListEntryNamespacesRequest& request) {
-  KVORUM_ASSIGN_OR_RETURN(Page page, Page::Open(request.page(), "entry-namespaces"));
-  const auto& usage = context.image.entries().usage;
-  // A page token names the last one by its place: the default one has no name to be named by.
-  const auto token_of = [](const std::string& name) { return "/" + name; };
-  auto next = page.after().empty() ? usage.begin() : usage.upper_bound(page.after().substr(1));
-  v1::ListEntryNamespacesResponse response;
-  for (; next != usage.end(); ++next) {
-    // Its counts and sizes tell of all that is in it.
-    if (context.viewer != nullptr &&
-        !context.viewer->AllowsPrefix(v1::ACL_OPERATION_DESCRIBE, v1::ACL_RESOURCE_TYPE_ENTRY,
-                                      EntryResourceName(next->key, ""))) {
-      continue;
-    }
-    v1::ListEntryNamespacesResponse::Namespace name_space;
-    name_space.set_name(next->key);
-    name_space.set_entry_count(next->value.count);
-    name_space.set_size_bytes(next->value.bytes);
-    if (!page.Admit(name_space.ByteSizeLong())) {
-      *response.mutable_page() =
-          page.Continue(token_of(response.namespaces(response.namespaces_size() - 1).name()));
-      break;
-    }
-    *response.add_namespaces() = std::move(name_space);
   }
   return response;
 }

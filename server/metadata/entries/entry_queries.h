@@ -6,15 +6,15 @@
 
 namespace kvorum {
 
-// INVALID_KEY, UNKNOWN_KEY.
+// Fails with INVALID_KEY or UNKNOWN_KEY.
 absl::StatusOr<v1::GetEntryResponse> Query(const QueryContext& context,
                                            const v1::GetEntryRequest& request);
 
-// By name, those that have entries. INVALID_REQUEST for a bad page.
-absl::StatusOr<v1::ListEntryNamespacesResponse> Query(
-    const QueryContext& context, const v1::ListEntryNamespacesRequest& request);
+// Fails only for a wrong number of names. Each name has its own status.
+absl::StatusOr<v1::GetEntriesResponse> Query(const QueryContext& context,
+                                             const v1::GetEntriesRequest& request);
 
-// By key. INVALID_KEY for a bad prefix, INVALID_REQUEST for a bad page.
+// Fails with INVALID_KEY for a bad range, and with INVALID_REQUEST for a bad page or limit.
 absl::StatusOr<v1::ListEntriesResponse> Query(const QueryContext& context,
                                               const v1::ListEntriesRequest& request);
 

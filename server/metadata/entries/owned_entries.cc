@@ -1,6 +1,6 @@
 #include "server/metadata/entries/owned_entries.h"
 
-#include <string>
+#include "server/metadata/entries/entries_commands.h"
 
 namespace kvorum {
 
@@ -9,9 +9,7 @@ std::vector<v1::MetadataRecord> RemoveOwnedEntries(const MetadataImage& image, B
   std::vector<v1::MetadataRecord> records;
   for (auto at = owned.lower_bound(OwnedEntryKey{owner, {}});
        at != owned.end() && at->key.owner == owner; ++at) {
-    v1::RemoveEntryRecord& record = *records.emplace_back().mutable_remove_entry();
-    record.set_namespace_(std::string(at->key.entry.name_space));
-    record.set_key(std::string(at->key.entry.key));
+    records.push_back(RemovalOf(*at->value));
   }
   return records;
 }

@@ -1,12 +1,19 @@
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <memory>
 #include <string_view>
 
+#include "kvorum/v1/entry.pb.h"
 #include "kvorum/v1/record.pb.h"
 
 namespace kvorum {
+
+// A snapshot's chunk has 1 MiB, and must hold a value together with its key.
+inline constexpr size_t kMaxEntryValueBytes = 1'000'000;
+// The limit for locks, and for all values below metadata level 10.
+inline constexpr size_t kMaxSmallValueBytes = size_t{64} << 10;
 
 // An EntryRecord as an image keeps it. All its texts share one allocation, so a small entry takes
 // about two thirds of the message's memory. Immutable; usable on any thread.
@@ -22,6 +29,11 @@ class StoredEntry {
   int64_t lock_number() const { return lock_number_; }
   bool has_owner() const { return has_owner_; }
   v1::EntryOwner owner() const;
+  int64_t expires_at() const { return expires_at_; }  // by the expiry clock; 0: never
+  int64_t created_version() const { return created_version_ == 0 ? version_ : created_version_; }
+  int64_t write_count() const { return rewrite_count_ + 1; }
+  int64_t created_ms() const { return created_ms_; }
+  v1::EntryStats stats() const;
 
   // Returns the size that counts towards the limits of the store.
   int64_t size_bytes() const { return int64_t{key_size_} + value_size_; }
@@ -42,6 +54,11 @@ class StoredEntry {
   uint64_t hash_;
   int64_t version_;
   int64_t lock_number_;
+  int64_t created_version_;
+  int64_t rewrite_count_;
+  int64_t created_ms_;
+  int64_t modified_ms_;
+  int64_t expires_at_;
   int64_t owner_epoch_;
   int32_t owner_id_;
   uint32_t namespace_size_;
@@ -50,5 +67,10 @@ class StoredEntry {
   uint32_t value_size_;
   bool has_owner_;
 };
+
+v1::EntryStats StatsOf(const v1::EntryRecord& record);
+// Returns true if `record` has a statistics field, which needs metadata level 10.
+bool HasStats(const v1::EntryRecord& record);
+void ClearStats(v1::EntryRecord& record);
 
 }  // namespace kvorum

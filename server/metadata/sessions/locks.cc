@@ -62,7 +62,8 @@ absl::StatusOr<CommandResult<v1::AcquireLockResponse>> AcquireLock(
   KVORUM_ASSIGN_OR_RETURN(const v1::SessionRecord* session,
                           FindLiveSession(context, request.session_id()));
   // Validate the entry even if the caller must wait, so that an invalid request fails immediately.
-  KVORUM_ASSIGN_OR_RETURN(v1::EntryRecord entry, PlanEntry(context, PutOfLock(request)));
+  KVORUM_ASSIGN_OR_RETURN(v1::EntryRecord entry,
+                          PlanEntry(context, PutOfLock(request), /*is_new_lock=*/true));
   const EntryKey lock{request.namespace_(), request.key()};
   const StoredEntry* held = context.image.entries().Find(lock.key, lock.name_space);
   if (held != nullptr && held->lock_number() == 0) {

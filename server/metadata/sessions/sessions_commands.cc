@@ -8,6 +8,7 @@
 
 #include "server/base/errors.h"
 #include "server/base/status_macros.h"
+#include "server/metadata/entries/entries_commands.h"
 #include "server/metadata/paging.h"
 #include "server/metadata/request_checks.h"
 
@@ -76,9 +77,7 @@ std::vector<v1::MetadataRecord> EndSession(const MetadataImage& image,
                                            const v1::SessionRecord& session) {
   std::vector<v1::MetadataRecord> records;
   for (const StoredEntry* entry : image.entries().OfSession(session.session_id())) {
-    v1::RemoveEntryRecord& record = *records.emplace_back().mutable_remove_entry();
-    record.mutable_namespace_()->assign(entry->namespace_());
-    record.mutable_key()->assign(entry->key());
+    records.push_back(RemovalOf(*entry));
   }
   records.emplace_back().mutable_remove_session()->set_session_id(session.session_id());
   return records;

@@ -6,10 +6,13 @@
 #include <string>
 
 #include "server/base/errors.h"
+#include "server/base/mutants.h"
 #include "server/base/status_macros.h"
 #include "server/base/uuid.h"
 #include "server/metadata/claims/claims_commands.h"
 #include "server/metadata/configs/config_keys.h"
+#include "server/metadata/entries/entries_commands.h"
+#include "server/metadata/entries/entry_ranges.h"
 #include "server/metadata/request_checks.h"
 #include "server/metadata/sessions/locks.h"
 
@@ -35,6 +38,30 @@ absl::Status Check(const MetadataImage& image, const v1::Precondition::EntryVers
   }
   return Failed(fmt::format("key {} is at version {} (0: absent) but {} was expected",
                             ShownText(entry.key()), version, entry.version()));
+}
+
+absl::Status Check(const MetadataImage& image, const v1::Precondition::EntryWrites& entry) {
+  KVORUM_RETURN_IF_ERROR(ValidateEntry(entry.namespace_(), entry.key(), {}));
+  if (entry.write_count() < 0) {
+    return InvalidRequest(fmt::format(
+        "write_count is {}; use a count, or 0 for a key that must not exist", entry.write_count()));
+  }
+  if (image.features().metadata_level() < kStoreLevel) {
+    return MakeError(
+        ErrorReason::UNSUPPORTED_VERSION,
+        fmt::format("writes are counted from {} {}; upgrade the feature, or expect a version",
+                    kMetadataVersionFeature, int32_t{kStoreLevel}));
+  }
+  const StoredEntry* current = image.entries().Find(entry.key(), entry.namespace_());
+  const int64_t count = current == nullptr ? 0 : current->write_count();
+  KVORUM_MUTANT(WriteCountIgnored, return absl::OkStatus());
+  if (count == entry.write_count()) {
+    return absl::OkStatus();
+  }
+  absl::Status status = Failed(fmt::format("key {} has {} writes (0: absent) but {} were expected",
+                                           ShownText(entry.key()), count, entry.write_count()));
+  SetErrorFact(status, kWriteCountFact, std::to_string(count));
+  return status;
 }
 
 absl::Status Check(const MetadataImage& image, const v1::Precondition::TopicIs& topic) {
@@ -114,12 +141,16 @@ absl::Status CheckPrecondition(const CommandContext& context,
       return CheckLockHeld(context, precondition.lock());
     case v1::Precondition::kClaim:
       return CheckClaimHeld(context, precondition.claim());
+    case v1::Precondition::kEntryWrites:
+      return Check(image, precondition.entry_writes());
+    case v1::Precondition::kRange:
+      return CheckRangeUnchanged(context, precondition.range());
     case v1::Precondition::CONDITION_NOT_SET:
       break;
   }
   return InvalidRequest(
       "it is empty, or of a kind that this version does not know; set entry, topic, config, "
-      "broker, lock or claim");
+      "broker, lock, claim, entry_writes or range");
 }
 
 }  // namespace kvorum

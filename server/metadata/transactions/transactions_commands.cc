@@ -32,7 +32,7 @@ using NoOperation =
                  v1::CloseSessionRequest, v1::EnableKafkaRequest, v1::ResumeKafkaRequest,
                  v1::HandBackRequest, v1::SetPolicyRequest, v1::DeletePolicyRequest,
                  v1::AlterBalanceRequest, v1::AssignReplicasToDirsRequest, v1::CommitRequest,
-                 v1::ClaimPartitionsRequest>;
+                 v1::ClaimPartitionsRequest, v1::AlterEntryLimitsRequest>;
 static_assert(std::variant_size_v<CommandRequest> ==
                   std::variant_size_v<std::variant<KVORUM_OPERATIONS>> +
                       std::variant_size_v<NoOperation>,
@@ -111,6 +111,8 @@ class TransactionPlan {
           return Take(std::move(step.records));
         });
   }
+
+  const v1::OperationResult& last_result() const { return *plan_.response.results().rbegin(); }
 
   CommandResult<v1::CommitResponse> Finish() && {
     KVORUM_MUTANT(TransactionTorn, if (plan_.records.size() > 1) plan_.records.pop_back());
@@ -201,6 +203,9 @@ absl::Status RefuseTransaction(const v1::CommitRequest& request, std::string_vie
   absl::Status status = MakeError(GetErrorReason(fault),
                                   fmt::format("{} {}{}: {}; no part of the transaction was applied",
                                               part, index, kind, MessageOf(fault)));
+  if (const auto facts = GetErrorFacts(fault); facts.contains(kWriteCountFact)) {
+    SetErrorFact(status, kWriteCountFact, facts.at(kWriteCountFact));
+  }
   SetErrorFact(status, fmt::format("{}_index", part), fmt::format("{}", index));
   return status;
 }
@@ -208,15 +213,26 @@ absl::Status RefuseTransaction(const v1::CommitRequest& request, std::string_vie
 absl::StatusOr<CommandResult<v1::CommitResponse>> Execute(const CommandContext& context,
                                                           const v1::CommitRequest& request) {
   KVORUM_RETURN_IF_ERROR(ValidateTransaction(request));
+  int64_t examined = 0;  // entries in ranges
   for (int i = 0; i < request.preconditions_size(); ++i) {
-    const absl::Status status = CheckPrecondition(context, request.preconditions(i));
+    absl::Status status = CheckPrecondition(context, request.preconditions(i));
+    if (status.ok()) {
+      examined += request.preconditions(i).range().count();
+      status = CheckExaminedEntries(examined);
+    }
     if (!status.ok()) {
       return RefuseTransaction(request, kPrecondition, i, status);
     }
   }
   TransactionPlan plan(context);
   for (int i = 0; i < request.operations_size(); ++i) {
-    if (const absl::Status status = plan.Add(request.operations(i)); !status.ok()) {
+    absl::Status status = plan.Add(request.operations(i));
+    if (status.ok() && request.operations(i).delete_entries().has_range()) {
+      const v1::DeleteEntriesResponse& deleted = plan.last_result().delete_entries();
+      examined += deleted.deleted_count() + deleted.skipped_lock_count();
+      status = CheckExaminedEntries(examined);
+    }
+    if (!status.ok()) {
       return RefuseTransaction(request, kOperation, i, status);
     }
   }
