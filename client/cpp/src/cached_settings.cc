@@ -60,6 +60,8 @@ SettingsState::Problem SettingsState::Apply(const v1::MetadataRecord& record) {
     case v1::MetadataRecord::kRemoveLease:
     case v1::MetadataRecord::kClaims:
     case v1::MetadataRecord::kClaimGeneration:
+    case v1::MetadataRecord::kExpiryClock:
+    case v1::MetadataRecord::kEntryLimits:
     case v1::MetadataRecord::kKafkaCluster:
     case v1::MetadataRecord::kKafkaQuorum:
     case v1::MetadataRecord::kKafkaHistory:

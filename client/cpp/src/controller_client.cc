@@ -346,7 +346,38 @@ Result<v1::DeleteEntryResponse> ControllerClient::DeleteEntry(v1::DeleteEntryReq
 
 Result<v1::ListEntriesResponse> ControllerClient::ListEntries(v1::ListEntriesRequest request,
                                                               const CallOptions& call) {
-  return Call(&v1::EntryService::Stub::List, CallKind::kRead, std::move(request), call);
+  const bool has_selection = request.has_selection();
+  Result<v1::ListEntriesResponse> page =
+      Call(&v1::EntryService::Stub::List, CallKind::kRead, std::move(request), call);
+  if (page.ok() && has_selection && !page->has_selection()) {
+    CallError error = LocalError(
+        grpc::StatusCode::FAILED_PRECONDITION,
+        "the controller is too old for a list with bounds, a limit, a reverse order, a delimiter "
+        "or a count; upgrade it");
+    error.reason = v1::UNSUPPORTED_VERSION;
+    return error;
+  }
+  return page;
+}
+
+Result<v1::GetEntriesResponse> ControllerClient::GetEntries(v1::GetEntriesRequest request,
+                                                            const CallOptions& call) {
+  return Call(&v1::EntryService::Stub::GetMany, CallKind::kRead, std::move(request), call);
+}
+
+Result<v1::PutExpiringEntryResponse> ControllerClient::PutExpiringEntry(
+    v1::PutExpiringEntryRequest request, const CallOptions& call) {
+  return Call(&v1::EntryService::Stub::PutExpiring, CallKind::kWrite, std::move(request), call);
+}
+
+Result<v1::DeleteEntriesResponse> ControllerClient::DeleteEntries(v1::DeleteEntriesRequest request,
+                                                                  const CallOptions& call) {
+  return Call(&v1::EntryService::Stub::DeleteMany, CallKind::kWrite, std::move(request), call);
+}
+
+Result<v1::AlterEntryLimitsResponse> ControllerClient::AlterEntryLimits(
+    v1::AlterEntryLimitsRequest request, const CallOptions& call) {
+  return Call(&v1::EntryService::Stub::AlterLimits, CallKind::kWrite, std::move(request), call);
 }
 
 Result<v1::OpenSessionResponse> ControllerClient::OpenSession(v1::OpenSessionRequest request,

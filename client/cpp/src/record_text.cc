@@ -126,13 +126,14 @@ std::string NamespaceText(const std::string& name) {
 }
 
 std::string Fields(const v1::EntryRecord& r) {
-  return fmt::format("{}key={} version={} value={}{}{}{}", NamespaceText(r.namespace_()),
+  return fmt::format("{}key={} version={} value={}{}{}{}{}", NamespaceText(r.namespace_()),
                      ValueText(r.key()), r.version(), ValueText(r.value()),
                      r.has_owner() ? fmt::format(" owner={} owner_epoch={}", r.owner().broker_id(),
                                                  r.owner().broker_epoch())
                                    : "",
                      r.session_id().empty() ? "" : " session=" + r.session_id(),
-                     r.lock_number() == 0 ? "" : fmt::format(" lock_number={}", r.lock_number()));
+                     r.lock_number() == 0 ? "" : fmt::format(" lock_number={}", r.lock_number()),
+                     r.expires_at() == 0 ? "" : fmt::format(" expires_at={}", r.expires_at()));
 }
 
 // "TOPIC orders": what both config records name.

@@ -69,10 +69,19 @@ class ControllerClient {
   Result<v1::GetEntryResponse> GetEntry(v1::GetEntryRequest request, const CallOptions& call = {});
   Result<v1::DeleteEntryResponse> DeleteEntry(v1::DeleteEntryRequest request,
                                               const CallOptions& call = {});
+  // Fails with UNSUPPORTED_VERSION if the controller is too old to apply the request's selection.
   Result<v1::ListEntriesResponse> ListEntries(v1::ListEntriesRequest request,
                                               const CallOptions& call = {});
   Result<v1::ListEntryNamespacesResponse> ListEntryNamespaces(
       v1::ListEntryNamespacesRequest request, const CallOptions& call = {});
+  Result<v1::GetEntriesResponse> GetEntries(v1::GetEntriesRequest request,
+                                            const CallOptions& call = {});
+  Result<v1::PutExpiringEntryResponse> PutExpiringEntry(v1::PutExpiringEntryRequest request,
+                                                        const CallOptions& call = {});
+  Result<v1::DeleteEntriesResponse> DeleteEntries(v1::DeleteEntriesRequest request,
+                                                  const CallOptions& call = {});
+  Result<v1::AlterEntryLimitsResponse> AlterEntryLimits(v1::AlterEntryLimitsRequest request,
+                                                        const CallOptions& call = {});
 
   // What Session (session.h) and Lock (lock.h) are made of. One AcquireLock waits 3 s at most.
   Result<v1::OpenSessionResponse> OpenSession(v1::OpenSessionRequest request,
