@@ -187,6 +187,22 @@ class PersistentMap {
     return it;
   }
 
+  // Returns the last entry whose key satisfies `holds`, or nullptr. REQUIRES: if `holds` is true
+  // for a key, it is true for all lower keys.
+  template <typename Predicate>
+  const Entry* FindLast(const Predicate& holds) const {
+    const Entry* last = nullptr;
+    for (const Node* node = root_; node != nullptr;) {
+      if (holds(node->entry.key)) {
+        last = &node->entry;
+        node = node->right;
+      } else {
+        node = node->left;
+      }
+    }
+    return last;
+  }
+
   // Checks order, balance, heights and size: for tests. O(n).
   void CheckStructure() const {
     size_t count = 0;

@@ -63,14 +63,15 @@ absl::Status NotOfThisList(size_t token_bytes) {
 
 }  // namespace
 
-absl::StatusOr<Page> Page::Open(const v1::PageRequest& request, std::string scope) {
+absl::StatusOr<Page> Page::Open(const v1::PageRequest& request, std::string scope,
+                                size_t default_items) {
   if (request.page_size() < 0 || request.page_size() > static_cast<int32_t>(kMaxPageItems)) {
     return MakeError(ErrorReason::INVALID_REQUEST,
                      fmt::format("page_size is {}; use 0 (for {}) to {}", request.page_size(),
                                  kDefaultPageItems, kMaxPageItems));
   }
   const size_t max_items =
-      request.page_size() == 0 ? kDefaultPageItems : static_cast<size_t>(request.page_size());
+      request.page_size() == 0 ? default_items : static_cast<size_t>(request.page_size());
   if (request.page_token().empty()) {
     return Page(std::move(scope), "", max_items);
   }

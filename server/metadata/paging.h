@@ -20,7 +20,8 @@ inline constexpr size_t kMaxPageBytes = size_t{1} << 20;
 class Page {
  public:
   // INVALID_REQUEST for a bad size or a token that is not of this list.
-  static absl::StatusOr<Page> Open(const v1::PageRequest& request, std::string scope);
+  static absl::StatusOr<Page> Open(const v1::PageRequest& request, std::string scope,
+                                   size_t default_items = kDefaultPageItems);
 
   // The last key of the page before; empty on the first page.
   const std::string& after() const { return after_; }

@@ -6,6 +6,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <type_traits>
 #include <utility>
 #include <variant>
 
@@ -238,6 +239,11 @@ absl::StatusOr<controller::QueryReply> Reads::AnswerFromImage(Now now, const Req
     const OffsetAndEpoch at = image->provenance().position();
     response.mutable_header()->mutable_applied()->set_epoch(at.epoch.value());
     response.mutable_header()->mutable_applied()->set_offset(at.offset.value());
+    if constexpr (std::is_same_v<Request, v1::ListEntriesRequest>) {
+      if (response.has_state()) {
+        *response.mutable_state()->mutable_position() = response.header().applied();
+      }
+    }
     if (const std::string& next = response.page().next_page_token(); !next.empty()) {
       response.mutable_page()->set_next_page_token(
           pages_.Pin(now.now, std::move(image), std::string(next), call.owner()));

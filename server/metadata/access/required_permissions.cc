@@ -183,7 +183,7 @@ void AppendPermissions(const v1::DeleteEntriesRequest& request, RequiredPermissi
   if (request.names().empty()) {
     needs.AddPrefix(EntryResourceName(request.range().namespace_(), request.range().prefix()));
   }
-  for (const v1::EntryName& name : request.names()) {
+  for (const v1::EntryKey& name : request.names()) {
     needs.AddName(EntryResourceName(name.namespace_(), name.key()));
   }
 }
@@ -199,13 +199,12 @@ void AppendPermissions(const v1::GetEntryRequest& request, RequiredPermissions& 
 }
 
 void AppendPermissions(const v1::ListEntriesRequest& request, RequiredPermissions& needs) {
-  Permission need{
-      .level = v1::AccessRule::ON_RESOURCE,
-      .of = {.part = PermissionSource::Part::kView, .view = AnswerPart::kList},
-      .operation = request.keys_only() ? v1::ACL_OPERATION_DESCRIBE : v1::ACL_OPERATION_READ,
-      .type = v1::ACL_RESOURCE_TYPE_ENTRY,
-      .name = EntryResourceName(request.namespace_(), request.prefix()),
-      .is_prefix = true};
+  Permission need{.level = v1::AccessRule::ON_RESOURCE,
+                  .of = {.part = PermissionSource::Part::kView, .view = AnswerPart::kList},
+                  .operation = OperationOfList(request),
+                  .type = v1::ACL_RESOURCE_TYPE_ENTRY,
+                  .name = EntryResourceName(request.namespace_(), request.prefix()),
+                  .is_prefix = true};
   needs.Add(std::move(need));
 }
 

@@ -2,15 +2,21 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <string>
+#include <string_view>
 #include <utility>
 
+#include "server/base/errors.h"
 #include "server/base/status_macros.h"
 #include "server/metadata/entries/entries_commands.h"
 #include "server/metadata/entries/entry_expiry.h"
 #include "server/metadata/entries/entry_ranges.h"
+#include "server/metadata/entries/entry_scan.h"
+#include "server/metadata/entries/key_window.h"
 #include "server/metadata/item_status.h"
 #include "server/metadata/paging.h"
+#include "server/metadata/request_checks.h"
 
 namespace kvorum {
 namespace {
@@ -45,23 +51,106 @@ absl::Status ReadEntry(const MetadataImage& image, std::string_view name_space,
   return absl::OkStatus();
 }
 
-// Goes on to the first entry of the namespace that the caller may see, or to the end.
-template <typename Iterator>
-void SkipHiddenEntries(const QueryContext& context, const std::string& name_space,
-                       v1::AclOperation needed, Iterator& next) {
-  constexpr auto kEntries = v1::ACL_RESOURCE_TYPE_ENTRY;
-  const auto& entries = context.image.entries().entries;
-  const std::string prefix = EntryResourceName(name_space, "");
-  while (next != entries.end() && next->key.name_space == name_space &&
-         !context.viewer->Allows(needed, kEntries, EntryResourceName(name_space, next->key.key))) {
-    if (++next == entries.end()) {
-      return;
+v1::KeyRange RangeOfList(const v1::ListEntriesRequest& request) {
+  v1::KeyRange range;
+  range.set_namespace_(request.namespace_());
+  range.set_prefix(request.prefix());
+  range.set_start(request.selection().start());
+  range.set_end(request.selection().end());
+  return range;
+}
+
+absl::Status ValidateSelection(const v1::ListEntriesRequest& request) {
+  const v1::ListSelection& selection = request.selection();
+  for (const std::string* text : {&selection.after(), &selection.delimiter()}) {
+    if (text->size() > kMaxEntryKeyBytes || !IsPrintableUtf8(*text)) {
+      return MakeError(
+          ErrorReason::INVALID_KEY,
+          fmt::format("{} has {} bytes; use at most {} bytes of UTF-8 without control characters",
+                      text == &selection.after() ? "after" : "delimiter", text->size(),
+                      kMaxEntryKeyBytes));
     }
-    const std::string name = EntryResourceName(next->key.name_space, next->key.key);
-    const auto from = context.viewer->NextCandidate(needed, kEntries, name);
-    next = from.has_value() && from->starts_with(prefix)
-               ? entries.lower_bound(EntryKey{name_space, from->substr(prefix.size())})
-               : entries.end();
+  }
+  if (selection.limit() < 0 || std::cmp_greater(selection.limit(), kMaxPageItems)) {
+    return InvalidRequest(
+        fmt::format("limit is {}; use 1 to {}, or 0 for pages", selection.limit(), kMaxPageItems));
+  }
+  if (selection.limit() > 0 && request.page().ByteSizeLong() > 0) {
+    return InvalidRequest("a list with a limit has no pages; continue it with `after`");
+  }
+  return absl::OkStatus();
+}
+
+absl::StatusOr<Page> OpenListPage(const v1::ListEntriesRequest& request) {
+  const v1::ListSelection& selection = request.selection();
+  // No namespace contains a slash, and no prefix a line feed.
+  std::string scope = fmt::format("entries/{}/{}", request.namespace_(), request.prefix());
+  if (request.has_selection()) {
+    scope += fmt::format("\n{}\n{}\n{}\n{}\n{}", selection.start(), selection.end(),
+                         selection.after(), selection.delimiter(), selection.reverse());
+  }
+  size_t items = kDefaultPageItems;
+  if (selection.limit() > 0) {
+    items = static_cast<size_t>(selection.limit());
+  } else if (selection.count_only()) {
+    // A step to the next entry is much cheaper than a search for it.
+    const bool searches = selection.reverse() || !selection.delimiter().empty();
+    items = searches ? kMaxPageItems : static_cast<size_t>(kMaxExaminedEntries);
+  }
+  return Page::Open(request.page(), std::move(scope), items);
+}
+
+// Returns the prefix into which the list folds `key`, or nothing if it shows the key itself.
+std::string_view FoldedPrefix(const v1::ListEntriesRequest& request, std::string_view key) {
+  const std::string& delimiter = request.selection().delimiter();
+  const size_t at = delimiter.empty() || !key.starts_with(request.prefix())
+                        ? std::string_view::npos
+                        : key.find(delimiter, request.prefix().size());
+  return at == std::string_view::npos ? std::string_view() : key.substr(0, at + delimiter.size());
+}
+
+// Fills one page of `response`. Returns its last item if more follow, and otherwise nothing.
+std::string_view FillListPage(const QueryContext& context, const v1::ListEntriesRequest& request,
+                              EntryScan& scan, Page& page, v1::ListEntriesResponse& response) {
+  const bool counts = request.selection().count_only();
+  std::string_view last;
+  v1::Entry entry;
+  while (const StoredEntry* stored = scan.Next()) {
+    const std::string_view folded = FoldedPrefix(request, stored->key());
+    size_t bytes = counts ? 0 : folded.size();
+    if (!counts && folded.empty()) {
+      entry.Clear();
+      FillEntry(*stored, context.image.store(), !request.keys_only(), entry);
+      bytes = entry.ByteSizeLong();
+    }
+    if (!page.Admit(bytes)) {
+      return last;
+    }
+    response.set_count(response.count() + 1);
+    last = folded.empty() ? stored->key() : folded;
+    if (!folded.empty()) {
+      scan.SkipPrefix(folded);
+    }
+    if (!counts && folded.empty()) {
+      response.add_entries()->Swap(&entry);
+    } else if (!counts) {
+      response.add_prefixes()->assign(folded);
+    }
+  }
+  return {};
+}
+
+// Narrows `range` to the keys after `after`, up to and including `last`. Either can be empty.
+void NarrowToPage(std::string_view after, std::string_view last, bool is_reverse,
+                  v1::KeyRange& range) {
+  const std::string_view low = is_reverse ? last : after;
+  const std::string_view high = is_reverse ? after : last;
+  if (!low.empty()) {
+    range.set_start(std::max(range.start(), is_reverse ? std::string(low) : KeyAfter(low)));
+  }
+  if (!high.empty()) {
+    const std::string end = is_reverse ? std::string(high) : KeyAfter(high);
+    range.set_end(range.end().empty() ? end : std::min(range.end(), end));
   }
 }
 
@@ -81,7 +170,7 @@ absl::StatusOr<v1::GetEntriesResponse> Query(const QueryContext& context,
   v1::GetEntriesResponse response;
   size_t bytes = 0;
   for (int i = 0; i < request.names_size(); ++i) {
-    const v1::EntryName& name = request.names(i);
+    const v1::EntryKey& name = request.names(i);
     v1::GetEntriesResponse::Result result;
     const absl::Status status =
         context.refused != nullptr && context.refused->contains(i)
@@ -103,35 +192,43 @@ absl::StatusOr<v1::GetEntriesResponse> Query(const QueryContext& context,
 
 absl::StatusOr<v1::ListEntriesResponse> Query(const QueryContext& context,
                                               const v1::ListEntriesRequest& request) {
-  KVORUM_RETURN_IF_ERROR(ValidateEntryPrefix(request.namespace_(), request.prefix()));
-  // No namespace holds a '/'.
-  KVORUM_ASSIGN_OR_RETURN(
-      Page page, Page::Open(request.page(),
-                            fmt::format("entries/{}/{}", request.namespace_(), request.prefix())));
-  const auto& entries = context.image.entries().entries;
-  auto next = page.after().empty()
-                  ? entries.lower_bound(EntryKey{request.namespace_(), request.prefix()})
-                  : entries.upper_bound(EntryKey{request.namespace_(), page.after()});
-  const v1::AclOperation needed =
-      request.keys_only() ? v1::ACL_OPERATION_DESCRIBE : v1::ACL_OPERATION_READ;
+  const v1::ListSelection& selection = request.selection();
+  v1::KeyRange range = RangeOfList(request);
+  KVORUM_RETURN_IF_ERROR(ValidateKeyRange(range));
+  KVORUM_RETURN_IF_ERROR(ValidateSelection(request));
+  KVORUM_ASSIGN_OR_RETURN(Page page, OpenListPage(request));
+  const std::string& after = page.after().empty() ? selection.after() : page.after();
+  if (!IsPrintableUtf8(after)) {
+    return InvalidRequest("page_token does not belong to this list");
+  }
+  EntryScan scan(context, KeyWindow(range), OperationOfList(request), selection.reverse());
+  if (const std::string_view folded = FoldedPrefix(request, after); !folded.empty()) {
+    scan.SkipPrefix(folded);
+  } else if (!after.empty()) {
+    scan.SkipKey(after);
+  }
   v1::ListEntriesResponse response;
-  const auto skip_hidden = [&] {
-    if (context.viewer != nullptr) {
-      SkipHiddenEntries(context, request.namespace_(), needed, next);
-    }
-  };
-  for (skip_hidden(); next != entries.end() && next->key.name_space == request.namespace_() &&
-                      next->key.key.starts_with(request.prefix());
-       ++next, skip_hidden()) {
-    v1::Entry entry;
-    FillEntry(*next->value, context.image.store(), !request.keys_only(), entry);
-    if (!page.Admit(entry.ByteSizeLong())) {
-      *response.mutable_page() = page.Continue(response.entries(response.entries_size() - 1).key());
-      break;
-    }
-    *response.add_entries() = std::move(entry);
+  const std::string_view last = FillListPage(context, request, scan, page, response);
+  if (!last.empty() && selection.limit() > 0) {
+    response.mutable_next_after()->assign(last);
+  } else if (!last.empty()) {
+    *response.mutable_page() = page.Continue(last);
+  }
+  if (request.has_selection()) {
+    *response.mutable_selection() = selection;
+    response.mutable_selection()->DiscardUnknownFields();
+  }
+  if (selection.delimiter().empty() && context.viewer == nullptr) {
+    NarrowToPage(after, last, selection.reverse(), range);
+    *response.mutable_state()->mutable_range() = std::move(range);
+    response.mutable_state()->set_count(response.count());
   }
   return response;
+}
+
+v1::AclOperation OperationOfList(const v1::ListEntriesRequest& request) {
+  return request.keys_only() || request.selection().count_only() ? v1::ACL_OPERATION_DESCRIBE
+                                                                 : v1::ACL_OPERATION_READ;
 }
 
 }  // namespace kvorum
