@@ -62,6 +62,7 @@ void ActiveController::Activate(Now now, Epoch epoch, ImagePtr committed) {
   requests_.Start(now.now);
   brokers_.Start(now.now);
   sessions_.Start(now.now);
+  expiring_.Start(now.now);
   exclusive_.Start(now.now);
   balancing_.Start(now.now);
   unclean_elections_.Start(now.now);
@@ -287,6 +288,7 @@ void ActiveController::HandleTimer(Now now) {
     brokers_.CheckSessions(now);
   }
   sessions_.ExpireSessions(now);
+  expiring_.HandleTimer(now);
   exclusive_.Update(now);
   UpdateKafkaRecords(now);
   for (PartitionSweep* sweep : {&balancing_, &unclean_elections_}) {
@@ -308,11 +310,12 @@ TimePoint ActiveController::NextDeadline() const {
   if (plan_.has_ended()) {
     return NextExpiry();
   }
-  return is_active() ? std::min({NextExpiry(), sessions_.NextSessionExpiry(),
-                                 brokers_.NextDeadline(), exclusive_.NextDeadline(),
-                                 plan_.next_idle_record(), balancing_.NextDeadline(),
-                                 unclean_elections_.NextDeadline(), balance_->NextDeadline()})
-                     : kNever;
+  return is_active()
+             ? std::min({NextExpiry(), sessions_.NextSessionExpiry(), expiring_.NextDeadline(),
+                         brokers_.NextDeadline(), exclusive_.NextDeadline(),
+                         plan_.next_idle_record(), balancing_.NextDeadline(),
+                         unclean_elections_.NextDeadline(), balance_->NextDeadline()})
+             : kNever;
 }
 
 }  // namespace kvorum::controller

@@ -18,6 +18,7 @@
 #include "server/controller/controller_config.h"
 #include "server/controller/deferred_replies.h"
 #include "server/controller/exclusive_topics.h"
+#include "server/controller/expiring_entries.h"
 #include "server/controller/log_appender.h"
 #include "server/controller/mutation_quotas.h"
 #include "server/controller/partition_sweep.h"
@@ -192,6 +193,7 @@ class ActiveController {
   ClientSessions sessions_;
   ExclusiveTopics exclusive_;
   RequestHistory requests_;
+  ExpiringEntries expiring_{plan_};
   AuditTrail audit_;
   MutationQuotas mutation_quotas_;
   PartitionSweep balancing_;
