@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <charconv>
 #include <string_view>
+#include <tuple>
 #include <utility>
 
 #include "server/base/crc32c.h"
@@ -57,7 +58,7 @@ absl::StatusOr<std::shared_ptr<const MetadataImage>> PinnedPages::Open(
 }
 
 std::string PinnedPages::Pin(TimePoint now, std::shared_ptr<const MetadataImage> image,
-                             const std::string& token, BudgetOwner owner) {
+                             const std::string& token, BudgetOwner owner, PageFacts page) {
   const Offset offset = image->provenance().end_offset;
   if (!images_.contains(offset) && images_.size() >= limits_.max_images) {
     EvictOne();
@@ -65,6 +66,9 @@ std::string PinnedPages::Pin(TimePoint now, std::shared_ptr<const MetadataImage>
   Pinned& pinned = images_[offset];
   pinned.image = std::move(image);
   pinned.last_page = now;
+  pinned.open_lists += page.is_first || pinned.open_lists == 0 ? 1 : 0;
+  pinned.was_continued = pinned.was_continued || !page.is_first;
+  pinned.largest_page = std::max(pinned.largest_page, page.size);
   if (pinned.owners.size() < kMaxOwnersPerImage) {
     pinned.owners.emplace(owner.name);
   }
@@ -73,6 +77,12 @@ std::string PinnedPages::Pin(TimePoint now, std::shared_ptr<const MetadataImage>
     pinned.lease.Resize({.count = 1});
   }
   return fmt::format("{:016x}{}{}", offset.value(), TagOf(offset, token), token);
+}
+
+void PinnedPages::Finish(Offset offset) {
+  if (const auto it = images_.find(offset); it != images_.end() && it->second.open_lists > 0) {
+    --it->second.open_lists;
+  }
 }
 
 void PinnedPages::EvictOne() {
@@ -88,7 +98,8 @@ void PinnedPages::EvictOne() {
     for (const std::string& owner : pinned.owners) {
       least = std::min(least, held[owner]);
     }
-    return std::pair(SIZE_MAX - least, pinned.last_page);
+    return std::tuple(pinned.open_lists > 0, SIZE_MAX - least, pinned.was_continued,
+                      pinned.was_continued ? 0 : pinned.largest_page, pinned.last_page);
   };
   images_.erase(std::min_element(
       images_.begin(), images_.end(),

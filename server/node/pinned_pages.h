@@ -34,9 +34,17 @@ class PinnedPages {
   absl::StatusOr<std::shared_ptr<const MetadataImage>> Open(
       TimePoint now, const std::shared_ptr<const MetadataImage>& current, std::string& token);
 
+  // Describes a page that is followed by another.
+  struct PageFacts {
+    bool is_first = true;
+    size_t size = 0;  // the requested number of items
+  };
+
   // Keeps `image` for the next page and returns the token for it. REQUIRES: `token` is not empty.
   std::string Pin(TimePoint now, std::shared_ptr<const MetadataImage> image,
-                  const std::string& token, BudgetOwner owner);
+                  const std::string& token, BudgetOwner owner, PageFacts page);
+  // Notes that a list of several pages has received its last one, from the image at `offset`.
+  void Finish(Offset offset);
 
   // Lets go of what nobody has listed for long.
   void Expire(TimePoint now);
@@ -47,11 +55,16 @@ class PinnedPages {
   struct Pinned {
     std::shared_ptr<const MetadataImage> image;
     TimePoint last_page;
+    size_t open_lists = 0;
+    bool was_continued = false;
+    size_t largest_page = 0;
     std::set<std::string> owners;
     Budget::Lease lease;  // of the first owner
   };
 
-  // Drops the least recently used image of the owner that holds the most.
+  // Drops an image whose lists have finished, or else one of the owner that holds the most. Of
+  // those, an image that no list has continued goes first, because small pages are often only
+  // existence checks. Ties go to the smallest page size, and then to the least recent use.
   void EvictOne();
   std::string TagOf(Offset offset, const std::string& token) const;
 

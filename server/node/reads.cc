@@ -14,6 +14,7 @@
 #include "server/base/mutants.h"
 #include "server/base/status_macros.h"
 #include "server/metadata/commands.h"
+#include "server/metadata/paging.h"
 #include "server/metadata/request_checks.h"
 
 namespace kvorum {
@@ -198,6 +199,29 @@ void Reads::AnswerNow(Now now, const Waiting& waiting) {
       waiting.query));
 }
 
+template <typename Response>
+void Reads::FinishPage(Now now, const v1::PageRequest& page,
+                       std::shared_ptr<const MetadataImage> image, const RequestContext& call,
+                       Response& response) {
+  const OffsetAndEpoch at = image->provenance().position();
+  response.mutable_header()->mutable_applied()->set_epoch(at.epoch.value());
+  response.mutable_header()->mutable_applied()->set_offset(at.offset.value());
+  if constexpr (std::is_same_v<Response, v1::ListEntriesResponse>) {
+    if (response.has_state()) {
+      *response.mutable_state()->mutable_position() = response.header().applied();
+    }
+  }
+  const bool is_first = page.page_token().empty();
+  if (const std::string next = response.page().next_page_token(); !next.empty()) {
+    const size_t size =
+        page.page_size() == 0 ? kDefaultPageItems : static_cast<size_t>(page.page_size());
+    response.mutable_page()->set_next_page_token(
+        pages_.Pin(now.now, std::move(image), next, call.owner(), {is_first, size}));
+  } else if (!is_first) {
+    pages_.Finish(at.offset);
+  }
+}
+
 // The first page of a list uses the current image, and later pages use that same image.
 template <typename Request>
 absl::StatusOr<controller::QueryReply> Reads::AnswerFromImage(Now now, const Request& request,
@@ -236,18 +260,7 @@ absl::StatusOr<controller::QueryReply> Reads::AnswerFromImage(Now now, const Req
                           kvorum::Query(context, unpinned.has_value() ? *unpinned : request));
   *response.mutable_header() = ports_.serving_state.MakeHeader();
   if constexpr (IsList<Request>) {
-    const OffsetAndEpoch at = image->provenance().position();
-    response.mutable_header()->mutable_applied()->set_epoch(at.epoch.value());
-    response.mutable_header()->mutable_applied()->set_offset(at.offset.value());
-    if constexpr (std::is_same_v<Request, v1::ListEntriesRequest>) {
-      if (response.has_state()) {
-        *response.mutable_state()->mutable_position() = response.header().applied();
-      }
-    }
-    if (const std::string& next = response.page().next_page_token(); !next.empty()) {
-      response.mutable_page()->set_next_page_token(
-          pages_.Pin(now.now, std::move(image), std::string(next), call.owner()));
-    }
+    FinishPage(now, request.page(), std::move(image), call, response);
   }
   return controller::QueryReply(std::move(response));
 }

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <memory>
 #include <set>
 #include <utility>
 
@@ -82,6 +83,10 @@ class Reads {
   template <typename Request>
   absl::StatusOr<controller::QueryReply> AnswerFromImage(Now now, const Request& request,
                                                          const RequestContext& call);
+  // Sets the position of a list's page, and keeps `image` if another page follows.
+  template <typename Response>
+  void FinishPage(Now now, const v1::PageRequest& page, std::shared_ptr<const MetadataImage> image,
+                  const RequestContext& call, Response& response);
 
   const Ports ports_;
   PinnedPages pages_;
