@@ -89,9 +89,9 @@ struct ServerConfig {
   int64_t stream_max_filters = 1'000;
   int64_t stream_buffer_max_bytes = int64_t{96} << 20;
 
-  int64_t snapshot_max_log_bytes = 20 << 20;
+  int64_t snapshot_max_log_bytes = 0;  // 0: "auto"
   Duration snapshot_max_interval = std::chrono::hours(1);
-  int64_t log_retention_bytes = 100 << 20;
+  int64_t log_retention_bytes = 0;  // 0: "auto"
   Duration log_retention_age = std::chrono::hours(7 * 24);
   int64_t disk_reserve_bytes = 0;  // 0: by the size of the disk and of the snapshots
 

@@ -76,6 +76,30 @@ constexpr Setting NumberSetting(std::string_view name, std::string_view help, in
           max};
 }
 
+// A size that can also be "auto", which is stored as 0.
+template <int64_t ServerConfig::* kMember>
+constexpr Setting AutoSizeSetting(std::string_view name, std::string_view help, int64_t min,
+                                  int64_t max) {
+  return {name,
+          help,
+          [](const ServerConfig& config) {
+            return config.*kMember == 0 ? std::string("auto") : fmt::format("{}", config.*kMember);
+          },
+          [](const Setting& setting, std::string_view text, ServerConfig& config) {
+            const absl::StatusOr<int64_t> value =
+                Unquote(text) == "auto"
+                    ? absl::StatusOr<int64_t>(0)
+                    : CheckRange(setting, text, ParseBytes(text),
+                                 " (bytes), a size with its unit, such as 20MiB, or auto");
+            if (value.ok()) {
+              config.*kMember = *value;
+            }
+            return value.status();
+          },
+          min,
+          max};
+}
+
 template <bool ServerConfig::* kMember>
 constexpr Setting SwitchSetting(std::string_view name, std::string_view help) {
   return {.name = name,
@@ -438,20 +462,23 @@ constexpr auto kSettings = std::to_array<Setting>({
         "stream-max-subscriptions", "Limit the open subscriptions; further ones are rejected", 1,
         100'000),
     NumberSetting<&C::stream_max_filters>(
-        "stream-max-filters", "Limit the distinct filters of open subscriptions", 1, 100'000),
+        "stream-max-filters",
+        "Limit the distinct filters of open subscriptions, except those of entries", 1, 100'000),
     NumberSetting<&C::stream_buffer_max_bytes>(
         "stream-buffer-max-bytes", "Limit the memory for unread stream data", 8 << 20, 1 << 30),
-    NumberSetting<&C::snapshot_max_log_bytes>("snapshot-max-log-bytes",
-                                              "Create a snapshot after this many bytes of log",
-                                              4 * 1024, 65536 * kMiB),
+    AutoSizeSetting<&C::snapshot_max_log_bytes>(
+        "snapshot-max-log-bytes",
+        "Create a snapshot after this many bytes of log. With auto, it is the size of the last "
+        "snapshot, and at least 20 MiB",
+        4 * 1024, 65536 * kMiB),
     MillisSetting<&C::snapshot_max_interval>(
         "snapshot-max-interval-ms", "Create a snapshot after this time, if anything was written",
         100, 30 * kDayMs),
-    NumberSetting<&C::log_retention_bytes>(
+    AutoSizeSetting<&C::log_retention_bytes>(
         "log-retention-bytes",
         "Limit the total size of the log and snapshots. The oldest are deleted first, but never "
         "the newest snapshot or the log after it. The disk needs up to 50% more, and at least 10 "
-        "MB",
+        "MB. With auto, it is 100 MiB, but two snapshots and their log are kept",
         4 * 1024, 1048576 * kMiB),
     MillisSetting<&C::log_retention_age>(
         "log-retention-ms", "Delete snapshots older than this, and the log before them", 1000,

@@ -108,8 +108,10 @@ NodeConfig MakeNodeConfig(const ServerConfig& config, const MetaProperties& prop
 size_t MemtableBytes(const ServerConfig& config) {
   constexpr int64_t kPart = 8;
   constexpr int64_t kLeast = 1 << 20;
+  const int64_t retained =
+      config.log_retention_bytes == 0 ? kUsualRetentionBytes : config.log_retention_bytes;
   return std::min(RocksDbStorageOptions().memtable_bytes,
-                  static_cast<size_t>(std::max(config.log_retention_bytes / kPart, kLeast)));
+                  static_cast<size_t>(std::max(retained / kPart, kLeast)));
 }
 
 // Files that go meanwhile are passed over.

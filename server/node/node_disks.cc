@@ -35,7 +35,7 @@ void Node::OnDiskMeasured(Now now, const absl::StatusOr<DiskSpace>& space) {
   }
   const auto& snapshots = core_.snapshots();
   const int64_t snapshot_bytes = snapshots.empty() ? 0 : snapshots.back().size_bytes;
-  if (disk_space_.OnMeasured(now.now, *space, snapshot_bytes, config_.snapshots.max_log_bytes)) {
+  if (disk_space_.OnMeasured(now.now, *space, snapshot_bytes, snapshots_.LogBytesPerSnapshot())) {
     next_hand_over_ = now.now + kHandOverDelay;
     ports_.observer.OnDiskLevel(disk_space_);
     const bool has_room = disk_space_.HasRoom(config_.raft.self, config_.raft.self);

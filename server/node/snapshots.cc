@@ -126,6 +126,22 @@ TimePoint Snapshots::DueAt() const {
   return is_waiting && last_made_ != kNever ? last_made_ + config_.max_interval : kNever;
 }
 
+int64_t Snapshots::LogBytesPerSnapshot() const {
+  if (config_.max_log_bytes > 0) {
+    return config_.max_log_bytes;
+  }
+  const auto& snapshots = ports_.core.snapshots();
+  return std::max(config_.min_log_bytes, snapshots.empty() ? 0 : snapshots.back().size_bytes);
+}
+
+int64_t Snapshots::DueBytes() const {
+  // An early snapshot lets a low disk delete its log.
+  constexpr int64_t kEarlyDivisor = 4;
+  return is_disk_low_ && config_.max_log_bytes == 0
+             ? std::max(config_.min_log_bytes, LogBytesPerSnapshot() / kEarlyDivisor)
+             : LogBytesPerSnapshot();
+}
+
 TimePoint Snapshots::NextDeadline() const {
   const TimePoint due = retry_at_.has_value() && !is_making_ ? *retry_at_ : DueAt();
   return std::min(is_held_up_ ? kNever : due, lease_end_);
@@ -146,10 +162,10 @@ void Snapshots::MaybeMake(Now now, const std::shared_ptr<const MetadataImage>& i
     MoveLogStart(now);
   }
   is_held_up_ = false;
-  const bool is_due = retry_at_.has_value()
-                          ? now.now >= *retry_at_
-                          : bytes >= config_.max_log_bytes || (bytes > 0 && now.now >= DueAt()) ||
-                                is_newest_damaged();
+  const bool is_due =
+      retry_at_.has_value()
+          ? now.now >= *retry_at_
+          : bytes >= DueBytes() || (bytes > 0 && now.now >= DueAt()) || is_newest_damaged();
   // While the oldest can't go because it is copied, there is no room for another.
   const bool is_full = lease_end_ != kNever && !is_newest_damaged() &&
                        ports_.core.snapshots().size() >= config_.max_kept;
@@ -296,8 +312,11 @@ size_t Snapshots::FirstKept(Now now, const std::vector<SnapshotManifest>& snapsh
     const SnapshotManifest& oldest = snapshots[first];
     const int64_t log_bytes =
         LogBytesSince(first == 0 ? ports_.core.log_start_offset() : oldest.id.offset);
-    const bool fits = !is_disk_low_ && snapshots.size() - first <= config_.max_kept &&
-                      bytes + log_bytes <= config_.retention_bytes &&
+    const bool is_small =
+        config_.retention_bytes == 0
+            ? bytes + log_bytes <= kUsualRetentionBytes || snapshots.size() - first == 2
+            : bytes + log_bytes <= config_.retention_bytes;
+    const bool fits = !is_disk_low_ && snapshots.size() - first <= config_.max_kept && is_small &&
                       oldest.last_append_time_ms >= oldest_ms;
     bytes -= oldest.size_bytes;
     if (damaged_end_ >= oldest.id.offset) {

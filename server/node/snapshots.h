@@ -19,10 +19,16 @@
 
 namespace kvorum {
 
+inline constexpr int64_t kUsualRetentionBytes = 100 << 20;
+
 struct SnapshotConfig {
-  int64_t max_log_bytes = 20 << 20;               // applied since the last one: make another
+  // A snapshot is due after this much log. 0 selects the size of the newest snapshot, but at least
+  // `min_log_bytes`, so that the cost of a write does not grow with the metadata.
+  int64_t max_log_bytes = 0;
+  int64_t min_log_bytes = 20 << 20;
   Duration max_interval = std::chrono::hours(1);  // or after this long, if anything was applied
-  int64_t retention_bytes = 100 << 20;            // of log and snapshots; the oldest go first
+  // Limits the log and the snapshots. 0 selects kUsualRetentionBytes, but at least two snapshots.
+  int64_t retention_bytes = 0;
   Duration retention_age = std::chrono::hours(7 * 24);
   size_t max_kept = 8;  // snapshots, whatever their size
   size_t chunk_bytes = 256 << 10;
@@ -76,6 +82,8 @@ class Snapshots {
   void OnDamaged(const SnapshotId& id);
   // While the disk is low only the newest one and the log behind it are kept.
   void SetDiskLow(Now now, bool is_low);
+  // Returns the amount of log after which a snapshot is due, unless the disk is low.
+  int64_t LogBytesPerSnapshot() const;
   bool is_making() const { return is_making_; }
   // The node stops: who waits for one is told so.
   void FailWaiting(const absl::Status& status);
@@ -91,6 +99,7 @@ class Snapshots {
   void Start(Now now, const std::shared_ptr<const MetadataImage>& image, uint64_t chain_hash);
   void OnMade(Now now, int64_t applied_bytes, absl::StatusOr<SnapshotManifest> made);
   TimePoint DueAt() const;
+  int64_t DueBytes() const;
   void MoveLogStart(Now now);
   // Index of the oldest one that stays; sets lease_end_.
   size_t FirstKept(Now now, const std::vector<SnapshotManifest>& snapshots);
