@@ -25,11 +25,11 @@ void CommittedState::OnImage(const std::shared_ptr<const MetadataImage>& image) 
                          /*is_contiguous=*/position_ == tail_.end());
   }
   if (position_ == tail_.end()) {
-    filtered_.OnImage(image);
+    filtered_.OnImage(*image);
   } else {
     // The image came from a snapshot, not from the reported commits.
     tail_.ResetTo(position_);
-    filtered_.ResetTo(image);
+    filtered_.ResetTo(*image);
   }
 }
 

@@ -1,12 +1,14 @@
 #include "server/publish/filtered_tails.h"
 
 #include <algorithm>
+#include <optional>
 #include <utility>
 
 #include "server/base/errors.h"
 #include "server/base/mutants.h"
 #include "server/base/status_macros.h"
 #include "server/metadata/metadata_delta.h"
+#include "server/metadata/record_visit.h"
 
 namespace kvorum::publish {
 namespace {
@@ -17,17 +19,32 @@ constexpr size_t kBytesPerFilter = size_t{64} << 10;
 // Every ring may hold this much without a charge, so that small commits never need a log read.
 constexpr size_t kFreeRingBytes = size_t{16} << 10;
 
-std::shared_ptr<const MetadataImage> ApplyTo(const MetadataImage& before,
-                                             const CommittedUpdate& update,
-                                             const std::vector<v1::MetadataRecord>& records,
-                                             int64_t append_time_ms) {
-  MetadataDelta delta(before);
+using ImagePtr = std::shared_ptr<const MetadataImage>;
+
+// Returns `image` without the domains that most writes change. No filter needs their earlier state,
+// and the node can update them in place only while it is their sole holder.
+ImagePtr WithoutEntries(const MetadataImage& image) {
+  static const MetadataImage& empty = *new MetadataImage();
+  MetadataImage::Images images = image.images();
+  std::get<SharedImage<EntriesImage>>(images) = std::get<SharedImage<EntriesImage>>(empty.images());
+  std::get<SharedImage<RequestsImage>>(images) =
+      std::get<SharedImage<RequestsImage>>(empty.images());
+  return std::make_shared<const MetadataImage>(image.provenance(), std::move(images));
+}
+
+// Returns the image after `update`, as far as filters need it. Its provenance can be outdated.
+ImagePtr ApplyTo(const ImagePtr& before, const CommittedUpdate& update,
+                 const std::vector<v1::MetadataRecord>& records) {
+  std::optional<MetadataDelta> delta;
   Offset offset = update.from;
   for (const v1::MetadataRecord& record : records) {
-    delta.Replay(record, offset);
+    if (!record.has_entry() && !record.has_remove_entry() && !IsPrivate(record)) {
+      (delta.has_value() ? *delta : delta.emplace(*before)).Replay(record, offset);
+    }
     ++offset;
   }
-  return delta.Apply({update.to, update.epoch, append_time_ms});
+  return delta.has_value() ? delta->Apply({update.to, update.epoch, update.append_time_ms})
+                           : before;
 }
 
 }  // namespace
@@ -56,27 +73,25 @@ void FilteredTails::OnCommit(const CommittedUpdate& update) {
   }
 }
 
-void FilteredTails::OnImage(std::shared_ptr<const MetadataImage> image) {
+void FilteredTails::OnImage(const MetadataImage& image) {
   if (rings_.empty()) {
     return;
   }
-  const Provenance& provenance = image->provenance();
+  const ImagePtr newest = WithoutEntries(image);
   for (const CommittedUpdate& update : run_) {
     const std::vector<v1::MetadataRecord> records = DecodeCommitted(update);
     // The last commit ends at `image`. Each earlier one needs an intermediate image.
-    std::shared_ptr<const MetadataImage> after =
-        update.to == provenance.end_offset
-            ? image
-            : ApplyTo(*image_, update, records, provenance.append_time_ms);
+    ImagePtr after =
+        update.to == image.provenance().end_offset ? newest : ApplyTo(image_, update, records);
     Feed(update, records, *image_, *after);
     image_ = std::move(after);
   }
   run_.clear();
+  image_ = newest;
   for (auto& [id, ring] : rings_) {
-    ring.tail.Flush(provenance.position());
+    ring.tail.Flush(image.provenance().position());
     Charge(ring);
   }
-  image_ = std::move(image);
 }
 
 void FilteredTails::Feed(const CommittedUpdate& update,
@@ -112,20 +127,20 @@ void FilteredTails::Charge(Ring& ring) {
   }
 }
 
-void FilteredTails::ResetTo(std::shared_ptr<const MetadataImage> image) {
+void FilteredTails::ResetTo(const MetadataImage& image) {
   run_.clear();
   if (rings_.empty()) {
     return;
   }
   for (auto& [id, ring] : rings_) {
-    ring.tail.ResetTo(image->provenance().position());
+    ring.tail.ResetTo(image.provenance().position());
   }
-  image_ = std::move(image);
+  image_ = WithoutEntries(image);
 }
 
 absl::StatusOr<const FilteredTail*> FilteredTails::Acquire(
     const std::shared_ptr<const SubscriptionFilter>& filter, BudgetOwner owner,
-    std::shared_ptr<const MetadataImage> image) {
+    const MetadataImage& image) {
   auto found = rings_.find(filter->id());
   if (found == rings_.end()) {
     const Amount amount{.count = 1, .bytes = filter->MemoryBytes()};
@@ -136,7 +151,7 @@ absl::StatusOr<const FilteredTail*> FilteredTails::Acquire(
     KVORUM_ASSIGN_OR_RETURN(Budget::Lease slot, budget.Acquire(owner, amount));
     const FilteredTail::Limits limits{config_.generation, config_.filtered_tail_max_bytes,
                                       config_.max_message_bytes};
-    found = rings_.try_emplace(filter->id(), filter, image->provenance().position(), limits).first;
+    found = rings_.try_emplace(filter->id(), filter, image.provenance().position(), limits).first;
     found->second.owner = owner.name;
     found->second.slot = std::move(slot);
     if (!owner.has_reserve) {
@@ -149,7 +164,7 @@ absl::StatusOr<const FilteredTail*> FilteredTails::Acquire(
                      "a different filter with the same id is in use; change the filter");
   }
   Ring& ring = found->second;
-  image_ = std::move(image);
+  image_ = WithoutEntries(image);
   ++ring.subscribers;
   ring.unused_since = kNever;
   return &ring.tail;

@@ -28,22 +28,22 @@ class FilteredTails {
 
   // The node reports commits in order and then the image after them, which updates the rings.
   void OnCommit(const CommittedUpdate& update);
-  void OnImage(std::shared_ptr<const MetadataImage> image);
+  void OnImage(const MetadataImage& image);
   // Restarts all rings at `image`, which came from a snapshot.
-  void ResetTo(std::shared_ptr<const MetadataImage> image);
+  void ResetTo(const MetadataImage& image);
 
   // Returns the ring of `filter`, which is valid until Release. A new ring starts at `image` and is
   // charged to `owner`, or is refused with CLASS_SHED. REQUIRES: `image` is the newest, and no
   // commit has been reported since.
   absl::StatusOr<const FilteredTail*> Acquire(
       const std::shared_ptr<const SubscriptionFilter>& filter, BudgetOwner owner,
-      std::shared_ptr<const MetadataImage> image);
+      const MetadataImage& image);
   void Release(TimePoint now, const SubscriptionFilter& filter);
 
   // Drops the rings that have been unused for filter_linger. The delay lets subscribers reconnect.
   void DropUnused(TimePoint now);
   bool empty() const { return rings_.empty(); }
-  // Returns the image at the end of the rings, or null if there are no rings.
+  // Returns the image at the end of the rings, without its entries, or null if there are no rings.
   const std::shared_ptr<const MetadataImage>& image() const { return image_; }
 
  private:

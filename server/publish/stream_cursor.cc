@@ -68,11 +68,11 @@ bool StreamCursor::AcquireRing() {
     return false;  // the image of the newest commits has not arrived yet
   }
   if (ring_ == nullptr) {
-    std::shared_ptr<const MetadataImage> image = state_.Image();
+    const std::shared_ptr<const MetadataImage> image = state_.Image();
     if (image == nullptr) {
       return false;  // the next image has not arrived yet
     }
-    const auto acquired = state_.filtered().Acquire(filter_, owner(), std::move(image));
+    const auto acquired = state_.filtered().Acquire(filter_, owner(), *image);
     if (!acquired.ok()) {
       failure_ = acquired.status();
       return false;
