@@ -46,6 +46,21 @@ void CommittedTail::TrimTo(size_t limit) {
   }
 }
 
+void CommittedTail::TrimEmpty(size_t kept) {
+  while (entries_.size() > kept && !entries_.front()->match.has_value()) {
+    DropOldest();
+  }
+}
+
+std::optional<Offset> CommittedTail::FirstMatchFrom(Offset offset) const {
+  auto it =
+      std::partition_point(entries_.begin(), entries_.end(),
+                           [offset](const TailEntryPtr& entry) { return entry->from < offset; });
+  it = std::find_if(it, entries_.end(),
+                    [](const TailEntryPtr& entry) { return entry->match.has_value(); });
+  return it == entries_.end() ? std::nullopt : (*it)->match;
+}
+
 bool CommittedTail::IsWithin(Offset offset, size_t limit) const {
   size_t total = 0;
   for (auto it = entries_.rbegin(); it != entries_.rend() && (*it)->from >= offset; ++it) {

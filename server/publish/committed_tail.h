@@ -3,6 +3,7 @@
 #include <cstdint>
 #include <deque>
 #include <memory>
+#include <optional>
 #include <vector>
 
 #include "server/base/ids.h"
@@ -19,6 +20,8 @@ struct TailEntry {
   Offset from;
   Offset to;
   Epoch epoch;
+  // In the ring of a filter, an offset of the batch that matched. Absent if the entry is empty.
+  std::optional<Offset> match;
   std::vector<EncodedUpdate> parts;
   size_t bytes = kOverheadBytes;  // plus the sizes of `parts`
 };
@@ -40,6 +43,10 @@ class CommittedTail {
 
   // Drops the oldest entries, and if necessary all, until at most `limit` bytes remain.
   void TrimTo(size_t limit);
+  // Drops the oldest entries while they have no match and more than `kept` remain.
+  void TrimEmpty(size_t kept);
+  // Returns the match of the first entry at or after `offset` that has one.
+  std::optional<Offset> FirstMatchFrom(Offset offset) const;
   // Returns true if a reader at `offset` can catch up from this ring with at most `limit` bytes.
   bool IsWithin(Offset offset, size_t limit) const;
 

@@ -26,6 +26,9 @@ TailEntryPtr MakeFilteredEntry(v1::Commit commit, Offset from, const v1::Positio
   entry->from = from;
   entry->to = Offset(to.offset());
   entry->epoch = Epoch(to.epoch());
+  if (!commit.records().empty() || !commit.left_scope().empty()) {
+    entry->match = entry->to - 1;
+  }
   entry->parts = EncodeFilteredCommit(std::move(commit), max_message_bytes);
   for (const EncodedUpdate& part : entry->parts) {
     entry->bytes += part.bytes();

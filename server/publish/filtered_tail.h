@@ -53,6 +53,7 @@ class FilteredTail {
   // one.
   void Flush(OffsetAndEpoch end);
   void TrimTo(size_t bytes) { tail_.TrimTo(bytes); }
+  void TrimEmpty(size_t kept) { tail_.TrimEmpty(kept); }
   // A snapshot took the node past the end.
   void ResetTo(OffsetAndEpoch position);
 

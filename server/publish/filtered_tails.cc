@@ -18,6 +18,10 @@ constexpr size_t kMinFilterBytes = size_t{64} << 20;
 constexpr size_t kBytesPerFilter = size_t{64} << 10;
 // Every ring may hold this much without a charge, so that small commits never need a log read.
 constexpr size_t kFreeRingBytes = size_t{16} << 10;
+constexpr size_t kBytesPerEntryFilter = size_t{4} << 10;
+// An idle ring gets an empty entry for each bookmark. A few let a subscriber reconnect without a
+// log read.
+constexpr size_t kKeptEmptyEntries = 8;
 
 using ImagePtr = std::shared_ptr<const MetadataImage>;
 
@@ -62,6 +66,13 @@ FilteredTails::FilteredTails(const PublisherConfig& config)
                      .max_count = MetadataLimits().max_ephemeral_nodes,
                      .max_bytes = kMinFilterBytes},
                     config.budgets),
+      entry_filters_(
+          {.resource = "entry_filters",
+           .description = "distinct filters of entries",
+           .max_count = config.max_subscriptions,
+           .max_bytes = std::max(kMinFilterBytes, config.max_subscriptions * kBytesPerEntryFilter),
+           .setting = "stream-max-subscriptions"},
+          config.budgets),
       buffers_({.resource = "filtered_commits",
                 .description = "filtered commits",
                 .max_bytes = config.filtered_total_max_bytes},
@@ -88,8 +99,19 @@ void FilteredTails::OnImage(const MetadataImage& image) {
   }
   run_.clear();
   image_ = newest;
-  for (auto& [id, ring] : rings_) {
+  for (const auto& [id, subscribers] : eager_) {
+    Ring& ring = rings_.at(id);
     ring.tail.Flush(image.provenance().position());
+    Charge(ring);
+    changed_.push_back(id);
+  }
+}
+
+void FilteredTails::CatchUp(const SubscriptionFilter& filter) {
+  Ring& ring = rings_.at(filter.id());
+  if (const OffsetAndEpoch end = image_->provenance().position(); end != ring.tail.tail().end()) {
+    ring.tail.Flush(end);
+    ring.tail.TrimEmpty(kKeptEmptyEntries);
     Charge(ring);
   }
 }
@@ -110,6 +132,9 @@ void FilteredTails::Feed(const CommittedUpdate& update,
     Ring& ring = rings_.at(id);
     ring.tail.OnCommit({update, records, touched, before, after}, candidates);
     Charge(ring);
+    if (changed_.empty() || changed_.back() != id) {
+      changed_.push_back(id);
+    }
   }
 }
 
@@ -134,17 +159,18 @@ void FilteredTails::ResetTo(const MetadataImage& image) {
   }
   for (auto& [id, ring] : rings_) {
     ring.tail.ResetTo(image.provenance().position());
+    changed_.push_back(id);
   }
   image_ = WithoutEntries(image);
 }
 
 absl::StatusOr<const FilteredTail*> FilteredTails::Acquire(
     const std::shared_ptr<const SubscriptionFilter>& filter, BudgetOwner owner,
-    const MetadataImage& image) {
+    const MetadataImage& image, bool wants_empty_commits) {
   auto found = rings_.find(filter->id());
   if (found == rings_.end()) {
     const Amount amount{.count = 1, .bytes = filter->MemoryBytes()};
-    Budget& budget = filter->is_of_node() ? node_filters_ : filters_;
+    Budget& budget = BudgetOf(*filter);
     if (!budget.Check(owner, amount).ok()) {
       DropUnusedSince(kNever);
     }
@@ -167,10 +193,24 @@ absl::StatusOr<const FilteredTail*> FilteredTails::Acquire(
   image_ = WithoutEntries(image);
   ++ring.subscribers;
   ring.unused_since = kNever;
+  if (wants_empty_commits) {
+    ++eager_[filter->id()];
+  }
   return &ring.tail;
 }
 
-void FilteredTails::Release(TimePoint now, const SubscriptionFilter& filter) {
+Budget& FilteredTails::BudgetOf(const SubscriptionFilter& filter) {
+  if (filter.is_of_node()) {
+    return node_filters_;
+  }
+  return filter.is_of_entries() ? entry_filters_ : filters_;
+}
+
+void FilteredTails::Release(TimePoint now, const SubscriptionFilter& filter,
+                            bool wants_empty_commits) {
+  if (wants_empty_commits && --eager_.at(filter.id()) == 0) {
+    eager_.erase(filter.id());
+  }
   Ring& ring = rings_.at(filter.id());
   if (--ring.subscribers == 0) {
     ring.unused_since = now;

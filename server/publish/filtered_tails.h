@@ -34,11 +34,17 @@ class FilteredTails {
 
   // Returns the ring of `filter`, which is valid until Release. A new ring starts at `image` and is
   // charged to `owner`, or is refused with CLASS_SHED. REQUIRES: `image` is the newest, and no
-  // commit has been reported since.
+  // commit has been reported since. The ring gets an empty entry after each run of commits only
+  // while one of its subscribers `wants_empty_commits`.
   absl::StatusOr<const FilteredTail*> Acquire(
       const std::shared_ptr<const SubscriptionFilter>& filter, BudgetOwner owner,
-      const MetadataImage& image);
-  void Release(TimePoint now, const SubscriptionFilter& filter);
+      const MetadataImage& image, bool wants_empty_commits);
+  void Release(TimePoint now, const SubscriptionFilter& filter, bool wants_empty_commits);
+  // Extends the ring of an acquired filter to image(), with an empty entry if necessary.
+  void CatchUp(const SubscriptionFilter& filter);
+  // Returns the ids of the filters whose rings have changed through OnImage or ResetTo since the
+  // last call.
+  std::vector<uint64_t> TakeChanged() { return std::exchange(changed_, {}); }
 
   // Drops the rings that have been unused for filter_linger. The delay lets subscribers reconnect.
   void DropUnused(TimePoint now);
@@ -63,6 +69,7 @@ class FilteredTails {
 
   // Accounts for the size of `ring`, and drops the old entries that its owner has no share for.
   void Charge(Ring& ring);
+  Budget& BudgetOf(const SubscriptionFilter& filter);
   void DropUnusedSince(TimePoint since);
 
   // Adds `update`, which turns the image `before` into `after`, to every ring.
@@ -72,8 +79,11 @@ class FilteredTails {
   const PublisherConfig& config_;
   Budget filters_;
   Budget node_filters_;  // those of ephemeral nodes
+  Budget entry_filters_;
   Budget buffers_;
   Rings rings_;
+  std::map<uint64_t, int> eager_;  // the subscribers that want empty commits, by filter id
+  std::vector<uint64_t> changed_;
   FilterIndex index_;
   std::shared_ptr<const MetadataImage> image_;  // the newest; null while there are no rings
   std::vector<CommittedUpdate> run_;            // commits after image_

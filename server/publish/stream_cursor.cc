@@ -72,7 +72,7 @@ bool StreamCursor::AcquireRing() {
     if (image == nullptr) {
       return false;  // the next image has not arrived yet
     }
-    const auto acquired = state_.filtered().Acquire(filter_, owner(), *image);
+    const auto acquired = state_.filtered().Acquire(filter_, owner(), *image, !skips_empty_);
     if (!acquired.ok()) {
       failure_ = acquired.status();
       return false;
@@ -80,7 +80,14 @@ bool StreamCursor::AcquireRing() {
     ring_ = &(*acquired)->tail();
     filter_ = (*acquired)->filter();  // equal, and shared by all subscribers of the ring
   }
+  CatchUpRing();
   return true;
+}
+
+void StreamCursor::CatchUpRing() {
+  if (ring_ != nullptr) {
+    state_.filtered().CatchUp(*filter_);
+  }
 }
 
 void StreamCursor::BeginSnapshot(const std::optional<v1::Reset>& reset) {
@@ -89,6 +96,7 @@ void StreamCursor::BeginSnapshot(const std::optional<v1::Reset>& reset) {
     phase_ = Phase::kLocating;
     return;
   }
+  CatchUpRing();
   if (!is_greeted_) {
     AddHello(state_.position(), true);
   }
@@ -108,6 +116,7 @@ void StreamCursor::BeginLogRead() {
   phase_ = Phase::kReadingLog;
   need_ = Need::kLog;
   if (ring_ != nullptr) {
+    CatchUpRing();
     image_before_read_ = state_.filtered().image();
   }
 }
@@ -140,9 +149,23 @@ void StreamCursor::OnDiscarded(std::string why) {
   BeginSnapshot(MakeReset(v1::Reset::REASON_COMPACTED, std::move(why)));
 }
 
+int64_t StreamCursor::lag() const {
+  if (!skips_empty_ || ring_ == nullptr || phase_ != Phase::kTail ||
+      ring_->Locate(position()) != CommittedTail::Place::kFound) {
+    return state_.LagOf(position());
+  }
+  const std::optional<Offset> match = ring_->FirstMatchFrom(position().offset);
+  return match.has_value() ? state_.position().offset - *match : 0;
+}
+
+bool StreamCursor::is_idle() const {
+  return skips_empty_ && ring_ != nullptr && phase_ == Phase::kTail && preamble_.empty() &&
+         !bookmark_.is_overdue() && commits_.is_between_commits() && position() == ring_->end();
+}
+
 bool StreamCursor::is_too_far_behind() const {
   return (phase_ == Phase::kTail || phase_ == Phase::kReadingLog) && config_.max_lag > 0 &&
-         state_.LagOf(position()) > config_.max_lag;
+         lag() > config_.max_lag;
 }
 
 void StreamCursor::AddHello(OffsetAndEpoch start, bool snapshot_follows) {
@@ -170,6 +193,10 @@ StreamCursor::Need StreamCursor::Fill(MessageBuilder& message) {
   }
   if (phase_ == Phase::kSnapshot) {
     AddSnapshot(message);
+  }
+  if (phase_ == Phase::kTail && skips_empty_ && bookmark_.is_overdue()) {
+    CatchUpRing();
+    AddCommits(message);
   }
   if (phase_ == Phase::kTail) {
     AddBookmark(message);
@@ -260,13 +287,26 @@ void StreamCursor::SkipTo(OffsetAndEpoch position) {
 // --- ending the stream ---
 
 void StreamCursor::FinishWith(const EncodedUpdate& last) {
+  if (skips_empty_ && ring_ != nullptr && phase_ == Phase::kTail && commits_.is_between_commits()) {
+    // The subscriber resumes from a recent position, so the next controller reads little log.
+    CatchUpRing();
+    while (position() != ring_->end() &&
+           ring_->Locate(position()) == CommittedTail::Place::kFound) {
+      const TailEntryPtr entry = ring_->EntryAt(position().offset);
+      if (entry->match.has_value()) {
+        break;
+      }
+      preamble_.push_back(entry->parts.front());
+      commits_.MoveTo({entry->to, entry->epoch});
+    }
+  }
   preamble_.push_back(last);
   phase_ = Phase::kDone;
 }
 
 void StreamCursor::Abandon(TimePoint now) {
   if (ring_ != nullptr) {
-    state_.filtered().Release(now, *filter_);
+    state_.filtered().Release(now, *filter_, !skips_empty_);
     ring_ = nullptr;
   }
   preamble_.clear();

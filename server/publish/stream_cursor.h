@@ -60,6 +60,8 @@ class StreamCursor {
   }
   // Starts with Reset and a snapshot instead of resuming. REQUIRES: is_locating().
   void ForbidResume() { filter_changed_ = true; }
+  // See SubscribeRequest.skip_empty_commits. REQUIRES: Fill has not been called.
+  void SkipEmptyCommits() { skips_empty_ = true; }
   uint64_t filter_id() const { return SubscriptionFilter::IdOf(filter_.get()); }
 
   void OnLogRead(const std::vector<CommittedUpdate>& updates);
@@ -71,6 +73,11 @@ class StreamCursor {
   OffsetAndEpoch position() const { return commits_.position(); }
   bool is_locating() const { return phase_ == Phase::kLocating; }
   bool is_reading_log() const { return phase_ == Phase::kReadingLog; }
+  // Returns the number of committed offsets that have not been sent. If the stream skips empty
+  // commits, they are counted from the first match.
+  int64_t lag() const;
+  // Returns true if the stream has nothing to send until its ring changes or a bookmark is due.
+  bool is_idle() const;
   // Returns true if the cursor is reading commits and lags by more than the limit.
   bool is_too_far_behind() const;
 
@@ -97,6 +104,8 @@ class StreamCursor {
   // Finds the subscriber's position in the local log, once the node has applied that far.
   void Locate();
   bool AcquireRing();
+  // Makes the newest image's position a boundary in the filter's ring, if there is one.
+  void CatchUpRing();
   // Starts a snapshot, after Hello if that has not been sent. If no image is available, the
   // subscriber is located again when one arrives.
   void BeginSnapshot(const std::optional<v1::Reset>& reset);
@@ -121,6 +130,7 @@ class StreamCursor {
   bool is_empty_;            // the subscriber has nothing yet
   bool filter_changed_;      // its state was built with a different filter
   bool asked_for_end_ = false;
+  bool skips_empty_ = false;
   BookmarkDuty bookmark_;
   CommitReader commits_;
   std::vector<EncodedUpdate> preamble_;               // Hello, Reset: go out before anything else

@@ -50,6 +50,7 @@ class SubscriptionFilter {
   }
   bool is_by_host() const { return host_.has_value(); }
   bool is_of_node() const { return is_of_node_; }  // the host is an ephemeral node
+  bool is_of_entries() const { return kinds_.size() == 1 && kinds_.contains("entry"); }
   bool is_by_topic() const { return !topic_names_.empty() || !ids_.empty(); }
   const std::optional<BrokerId>& host() const { return host_; }
   const NameSet& topic_names() const { return topic_names_; }

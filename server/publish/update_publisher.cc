@@ -65,7 +65,7 @@ void UpdatePublisher::OnEarlierImage(const std::shared_ptr<const MetadataImage>&
 // Holds `image` while serving the streams, so that a stream can start a snapshot from it.
 void UpdatePublisher::OnImage(TimePoint now, std::shared_ptr<const MetadataImage> image) {
   OnEarlierImage(image);
-  PumpAll(now);
+  PumpAwake(now);
   CheckWaitingStreams(now);
 }
 
@@ -120,6 +120,9 @@ SubscriptionId UpdatePublisher::Subscribe(TimePoint now, const v1::SubscribeRequ
        request.subscriber_id()},
       StreamCursor(config_, state_, has, *std::move(filter),
                    OwnerOfStream(request, caller.get(), address, state_.acl_changes().acls()))));
+  if (request.skip_empty_commits() || request.filter().has_hosted_by_node()) {
+    subscription.cursor().SkipEmptyCommits();
+  }
   if (config_.access.is_on()) {
     subscription.SetAccess(std::make_unique<StreamAccess>(caller, request));
     // Between two images, the stream holds its place until the next one authorizes it.
@@ -165,19 +168,39 @@ void UpdatePublisher::OnClosed(SubscriptionId id) {
 
 void UpdatePublisher::PumpAll(TimePoint now) {
   now_ = now;
+  subscriptions_.VisitAll([&](Subscription& subscription) { PumpUnlessSlow(now, subscription); });
+}
+
+void UpdatePublisher::PumpAwake(TimePoint now) {
+  now_ = now;
+  for (const uint64_t filter_id : state_.filtered().TakeChanged()) {
+    subscriptions_.WakeFilter(filter_id);
+  }
   subscriptions_.VisitInTurn([&](Subscription& subscription) {
-    if (subscription.cursor().is_too_far_behind()) {
-      EndSlow(now, subscription,
-              fmt::format("{} committed offsets behind, at most {} are allowed",
-                          state_.LagOf(subscription.cursor().position()), config_.max_lag));
+    if (subscription.cursor().is_idle()) {
+      subscriptions_.PutToSleep(subscription);  // the ticks still check its permissions
     } else {
-      Pump(now, subscription);
+      PumpUnlessSlow(now, subscription);
     }
   });
 }
 
+void UpdatePublisher::PumpUnlessSlow(TimePoint now, Subscription& subscription) {
+  if (subscription.cursor().is_too_far_behind()) {
+    EndSlow(now, subscription,
+            fmt::format("{} committed offsets behind, at most {} are allowed",
+                        subscription.cursor().lag(), config_.max_lag));
+  } else {
+    Pump(now, subscription);
+  }
+}
+
 void UpdatePublisher::Pump(TimePoint now, Subscription& subscription) {
-  if (!MayGoOn(now, subscription) || !subscription.is_ready()) {
+  if (const SubscriptionId id = subscription.id(); !MayGoOn(now, subscription)) {
+    subscriptions_.Wake(id);  // it can be waiting for the next image
+    return;
+  }
+  if (!subscription.is_ready()) {
     return;
   }
   StreamCursor& cursor = subscription.cursor();
@@ -200,6 +223,9 @@ void UpdatePublisher::Pump(TimePoint now, Subscription& subscription) {
   if (!cursor.failure().ok()) {
     Close(subscription, cursor.failure());
     return;
+  }
+  if (cursor.is_locating() || cursor.is_reading_log()) {
+    subscriptions_.Wake(subscription.id());
   }
   if (message.empty() && MustLeave(now, subscription)) {
     GoAway(subscription, "this controller is not in sync with the quorum");
@@ -328,7 +354,7 @@ void UpdatePublisher::OnTick(TimePoint now, Subscription& subscription) {
 std::vector<SubscriberLag> UpdatePublisher::SlowestSubscribers(size_t limit) const {
   std::vector<std::pair<int64_t, const Subscription*>> all;
   for (const auto& [id, subscription] : subscriptions_.by_id()) {
-    all.emplace_back(state_.LagOf(subscription.cursor().position()), &subscription);
+    all.emplace_back(subscription.cursor().lag(), &subscription);
   }
   std::stable_sort(all.begin(), all.end(),
                    [](const auto& a, const auto& b) { return a.first > b.first; });
@@ -343,7 +369,7 @@ std::vector<SubscriberLag> UpdatePublisher::SlowestSubscribers(size_t limit) con
 int64_t UpdatePublisher::max_lag() const {
   int64_t lag = 0;
   for (const auto& [id, subscription] : subscriptions_.by_id()) {
-    lag = std::max(lag, state_.LagOf(subscription.cursor().position()));
+    lag = std::max(lag, subscription.cursor().lag());
   }
   return lag;
 }

@@ -71,6 +71,8 @@ class UpdatePublisher {
   void BeginShutdown(TimePoint now);
 
   size_t subscription_count() const { return subscriptions_.size(); }
+  // Returns how many subscriptions the next commit visits even if it matches no filter.
+  size_t awake_count() const { return subscriptions_.awake_count(); }
   size_t tail_bytes() const { return state_.tail().bytes(); }
   // Returns how many committed offsets have not been sent to the slowest subscriber.
   int64_t max_lag() const;
@@ -105,6 +107,9 @@ class UpdatePublisher {
   bool CanServeWaitingStreams() const;
 
   void PumpAll(TimePoint now);
+  // Serves the streams that new commits can concern.
+  void PumpAwake(TimePoint now);
+  void PumpUnlessSlow(TimePoint now, Subscription& subscription);
   // Sends the next message, if there is one and the last was taken.
   void Pump(TimePoint now, Subscription& subscription);
   void OnTick(TimePoint now, Subscription& subscription);

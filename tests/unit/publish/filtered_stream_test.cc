@@ -629,7 +629,7 @@ TEST_F(FilteredStreamTest, MoreDifferentFiltersThanTheLimitAreShed) {
   config.max_filters = 1;
   CommitSome();
   FilteredSink first;
-  first.request.mutable_filter()->add_kinds("entry");
+  first.request.mutable_filter()->add_kinds("broker");
   TakeAll(first, Subscribe(first));
   FilteredSink other;
   other.request.mutable_filter()->add_kinds("topic");

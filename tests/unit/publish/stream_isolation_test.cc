@@ -130,7 +130,7 @@ TEST_F(StreamIsolationTest, AnInsecureClusterHasSharesPerAddress) {
 }
 
 TEST_F(StreamIsolationTest, OneUserGetsAllFiltersButKeepsNobodyOut) {
-  config.max_filters = 16;
+  config.max_subscriptions = 16;  // also limits the filters of entries
   Start();
   for (int i = 0; i < 16; ++i) {
     ASSERT_FALSE(Open(UserCaller("alice"), Watch(fmt::format("job{}", i))).closed.has_value());
