@@ -255,7 +255,7 @@ void Node::HandleReadCommitted(Now, OffsetAndEpoch from, size_t max_bytes,
 }
 
 void Node::HandleConfirmCommittedEnd(Now now, publish::CommittedLog::EndDone done) {
-  read_offsets_.ConfirmLeadership(
+  read_offsets_.Find(
       now, [done = std::move(done)](Now, absl::StatusOr<Offset> end) { done(std::move(end)); });
 }
 

@@ -21,6 +21,8 @@ struct PublisherConfig {
   Duration bookmark_interval = std::chrono::milliseconds(1000);
   // A subscriber that is ahead of this node gets GoAway after this long.
   Duration ahead_timeout = std::chrono::milliseconds(3000);
+  // A linearizable start fails at the first tick after this long without a confirmation.
+  Duration confirm_timeout = std::chrono::milliseconds(1000);
   // A stream ends if a delivery is not accepted within stall_timeout, or if it lags by more than
   // max_lag committed offsets (0 disables that limit). The subscriber gets the error after the
   // delivery in flight, or is disconnected after another stall_timeout.

@@ -16,6 +16,10 @@ struct ResumeState {
   bool is_empty = false;        // it has no state and needs a snapshot
   OffsetAndEpoch position;      // it has all records below this position
   bool filter_changed = false;  // its state was built with a different filter
+  // For a subscriber without state, the snapshot must reach this offset, and the committed end if
+  // it is linearizable.
+  Offset min_offset{0};
+  bool is_linearizable = false;
 };
 
 // Describes how a stream starts.

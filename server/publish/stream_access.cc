@@ -11,9 +11,10 @@
 namespace kvorum::publish {
 
 StreamAccess::StreamAccess(CallerPtr caller, const v1::SubscribeRequest& request)
-    : caller_(std::move(caller)),
-      request_(request.SerializeAsString()),
-      resume_filter_id_(request.resume_filter_id()) {
+    : caller_(std::move(caller)), request_(request.SerializeAsString()) {
+  if (!request.resume_any_filter()) {
+    resume_filter_id_ = request.resume_filter_id();
+  }
   if (request.has_resume_from()) {
     unverified_from_ = {Offset(request.resume_from().offset()),
                         Epoch(request.resume_from().epoch())};

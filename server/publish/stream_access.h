@@ -33,7 +33,10 @@ class StreamAccess {
   // Returns the filter to serve according to `image`, or the refusal.
   absl::StatusOr<std::shared_ptr<const SubscriptionFilter>> Check(const AccessPolicy& policy,
                                                                   const MetadataImage& image);
-  uint64_t resume_filter_id() const { return resume_filter_id_; }
+  // Returns true if the subscriber's state was built with another filter than `filter_id`.
+  bool HasOtherFilter(uint64_t filter_id) const {
+    return resume_filter_id_.value_or(filter_id) != filter_id;
+  }
 
   // --- the permissions since the resume position ---
   // Only brokers and super-users may resume from before a grant, because the commits in between
@@ -53,7 +56,7 @@ class StreamAccess {
  private:
   CallerPtr caller_;
   std::string request_;  // serialized, because a parsed filter is several times larger
-  uint64_t resume_filter_id_;
+  std::optional<uint64_t> resume_filter_id_;  // absent: any filter
   std::optional<Offset> checked_at_;
   std::optional<OffsetAndEpoch> unverified_from_;
   int history_reads_left_ = kMaxHistoryReads;  // 0 also after a grant was found

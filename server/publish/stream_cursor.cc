@@ -32,13 +32,27 @@ StreamCursor::StreamCursor(const PublisherConfig& config, CommittedState& state,
       has_reserve_(charged_to.has_reserve),
       is_empty_(has.is_empty),
       filter_changed_(has.filter_changed),
+      min_offset_(has.min_offset),
+      is_unconfirmed_(has.is_linearizable),
       commits_(has.position),
       filter_(std::move(filter)) {}
 
 // --- locating the subscriber ---
 
+void StreamCursor::OnStartConfirmed(Offset end) {
+  is_unconfirmed_ = false;
+  min_offset_ = std::max(min_offset_, end);
+}
+
 void StreamCursor::Locate() {
-  if (!state_.is_known() || (filter_ != nullptr && !AcquireRing())) {
+  if (is_unconfirmed_) {
+    if (!std::exchange(asked_for_end_, true)) {
+      need_ = Need::kCommittedEnd;
+    }
+    return;
+  }
+  if (!state_.is_known() || state_.position().offset < min_offset_ ||
+      (filter_ != nullptr && !AcquireRing())) {
     return;
   }
   const StartingPoint start =

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <memory>
 #include <optional>
@@ -41,7 +42,7 @@ class StreamCursor {
   enum class Need {
     kNothing,
     kLog,           // read the commits after position(), then call OnLogRead or OnDiscarded
-    kCommittedEnd,  // check position() against the committed end, then call OnCommittedEndTold
+    kCommittedEnd,  // confirm the committed end, then call OnCommittedEndTold
   };
   // Adds updates to `message` until it is full or no more are available.
   Need Fill(MessageBuilder& message);
@@ -67,10 +68,15 @@ class StreamCursor {
   void OnLogRead(const std::vector<CommittedUpdate>& updates);
   void OnDiscarded(std::string why);
   void OnCommittedEndTold() { asked_for_end_ = false; }
+  // Lets a linearizable stream begin once this node has applied `end`.
+  void OnStartConfirmed(Offset end);
   void OnBookmarkTick() { bookmark_.OnTick(); }
 
   // Returns the position below which everything has been added to messages.
   OffsetAndEpoch position() const { return commits_.position(); }
+  // Returns the offset that this node must have applied before the stream can begin.
+  Offset needed_offset() const { return std::max(position().offset, min_offset_); }
+  bool is_confirming_start() const { return is_locating() && is_unconfirmed_; }
   bool is_locating() const { return phase_ == Phase::kLocating; }
   bool is_reading_log() const { return phase_ == Phase::kReadingLog; }
   // Returns the number of committed offsets that have not been sent. If the stream skips empty
@@ -129,6 +135,8 @@ class StreamCursor {
   bool is_greeted_ = false;  // Hello has been sent or is in the preamble
   bool is_empty_;            // the subscriber has nothing yet
   bool filter_changed_;      // its state was built with a different filter
+  Offset min_offset_;
+  bool is_unconfirmed_;  // a linearizable start waits for the committed end
   bool asked_for_end_ = false;
   bool skips_empty_ = false;
   BookmarkDuty bookmark_;

@@ -10,6 +10,7 @@
 #include "server/base/status_macros.h"
 #include "server/metadata/acls/authorizer.h"
 #include "server/metadata/acls/budget_owner.h"
+#include "server/metadata/request_checks.h"
 
 namespace kvorum::publish {
 namespace {
@@ -62,6 +63,7 @@ absl::Status CheckSubscribeRequest(const v1::SubscribeRequest& request,
   if (request.has_resume_from()) {
     KVORUM_RETURN_IF_ERROR(CheckResumeFrom(request.resume_from(), config.generation));
   }
+  KVORUM_RETURN_IF_ERROR(CheckReadOptions(request.start()));
   if (!v1::Source_IsValid(request.source())) {
     return MakeError(ErrorReason::INVALID_REQUEST,
                      fmt::format("source has the unknown value {}; use SOURCE_LOCAL or "
@@ -105,6 +107,28 @@ absl::Status CheckIsLeader(const CommittedState& state, const PublisherConfig& c
   SetErrorFact(status, "leader_id", std::to_string(leader_id.value()));
   SetErrorFact(status, "leader_endpoint", leader.leader_endpoint);
   return status;
+}
+
+ResumeState ResumeStateOf(const v1::SubscribeRequest& request, uint64_t filter_id,
+                          const PublisherConfig& config) {
+  ResumeState has;
+  has.is_empty = !request.has_resume_from();
+  has.filter_changed = !request.resume_any_filter() && request.resume_filter_id() != filter_id;
+  has.position = {Offset(request.resume_from().offset()), Epoch(request.resume_from().epoch())};
+  KVORUM_MUTANT(FilterChangeUnnoticed, has.filter_changed = false);
+  if (has.is_empty && request.has_start()) {
+    const v1::Position& min = request.start().min_position();
+    has.min_offset = Offset(min.generation() == config.generation ? min.offset() : 0);
+    has.is_linearizable = request.start().consistency() != v1::CONSISTENCY_LOCAL;
+    KVORUM_MUTANT(StreamStartsStale, has.is_linearizable = false);
+  }
+  return has;
+}
+
+absl::Status UnconfirmedStartError() {
+  return MakeError(ErrorReason::LEADER_NOT_AVAILABLE,
+                   "no leader has confirmed that this controller is up to date; retry, use another "
+                   "controller, or start with CONSISTENCY_LOCAL");
 }
 
 BudgetOwner OwnerOfStream(const v1::SubscribeRequest& request, const Caller* caller,

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <cstdint>
 #include <string_view>
 
 #include "absl/status/status.h"
@@ -8,6 +9,7 @@
 #include "server/publish/committed_state.h"
 #include "server/publish/freshness.h"
 #include "server/publish/publisher_config.h"
+#include "server/publish/starting_point.h"
 
 namespace kvorum::publish {
 
@@ -22,6 +24,13 @@ absl::Status CheckFreshness(const v1::SubscribeRequest& request, const Publisher
 
 // Returns NOT_CONTROLLER, with the leader's address, unless this node is the leader.
 absl::Status CheckIsLeader(const CommittedState& state, const PublisherConfig& config);
+
+// Returns what the subscriber has and needs. `filter_id` is that of the request's filter.
+ResumeState ResumeStateOf(const v1::SubscribeRequest& request, uint64_t filter_id,
+                          const PublisherConfig& config);
+
+// Returns the error for a stream whose linearizable start was not confirmed.
+absl::Status UnconfirmedStartError();
 
 // Returns the owner that a stream is charged to. It borrows from `caller` or `address`. A broker
 // has a reserve. If `acls` is null, the request's claim to be one is enough.

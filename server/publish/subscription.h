@@ -25,10 +25,11 @@ using SubscriptionId = StrongInt<struct SubscriptionIdTag, uint64_t>;
 class Subscription {
  public:
   struct Terms {
-    bool wants_leader = false;          // only the leader may serve this stream
-    TimePoint ahead_deadline = kNever;  // for this node to catch up with the subscriber
-    TimePoint linger_until{};           // a stale node does not end the stream before this time
-    std::string name;                   // for the web UI
+    bool wants_leader = false;            // only the leader may serve this stream
+    TimePoint ahead_deadline = kNever;    // for this node to catch up with the subscriber
+    TimePoint linger_until{};             // a stale node does not end the stream before this time
+    std::string name;                     // for the web UI
+    TimePoint confirm_deadline = kNever;  // for a linearizable start
   };
 
   Subscription(SubscriptionId id, SubscriberSink& sink, const Terms& terms, StreamCursor cursor)
@@ -56,6 +57,9 @@ class Subscription {
   void ChargeBuffer(size_t message_bytes);
 
   StreamCursor::Need Fill(MessageBuilder& message);
+  bool is_unconfirmed(TimePoint now) const {
+    return now >= terms_.confirm_deadline && cursor_.is_confirming_start();
+  }
   bool is_left_behind(TimePoint now) const {
     return now >= terms_.ahead_deadline && cursor_.is_locating();
   }

@@ -109,15 +109,11 @@ SubscriptionId UpdatePublisher::Subscribe(TimePoint now, const v1::SubscribeRequ
     return id;
   }
   const size_t filter_bytes = *filter == nullptr ? 0 : (*filter)->MemoryBytes();
-  ResumeState has;
-  has.is_empty = !request.has_resume_from();
-  has.filter_changed = request.resume_filter_id() != SubscriptionFilter::IdOf(filter->get());
-  has.position = {Offset(request.resume_from().offset()), Epoch(request.resume_from().epoch())};
-  KVORUM_MUTANT(FilterChangeUnnoticed, has.filter_changed = false);
+  const ResumeState has = ResumeStateOf(request, SubscriptionFilter::IdOf(filter->get()), config_);
   Subscription& subscription = subscriptions_.Add(Subscription(
       id, sink,
       {request.source() == v1::SOURCE_LEADER, now + config_.ahead_timeout, now + kStaleLinger,
-       request.subscriber_id()},
+       request.subscriber_id(), now + config_.confirm_timeout},
       StreamCursor(config_, state_, has, *std::move(filter),
                    OwnerOfStream(request, caller.get(), address, state_.acl_changes().acls()))));
   if (request.skip_empty_commits() || request.filter().has_hosted_by_node()) {
@@ -283,6 +279,15 @@ void UpdatePublisher::OnCommittedEnd(SubscriptionId id, const absl::StatusOr<Off
     return;
   }
   subscription->cursor().OnCommittedEndTold();
+  if (subscription->cursor().is_confirming_start()) {
+    if (end.ok()) {
+      subscription->cursor().OnStartConfirmed(*end);
+      Pump(now_, *subscription);
+    } else {
+      Close(*subscription, UnconfirmedStartError());
+    }
+    return;
+  }
   const Offset position = subscription->cursor().position().offset;
   if (end.ok() && position > *end) {
     Close(*subscription,
@@ -340,9 +345,13 @@ void UpdatePublisher::OnTick(TimePoint now, Subscription& subscription) {
     OnStalled(now, subscription);
     return;
   }
+  if (subscription.is_unconfirmed(now)) {
+    Close(subscription, UnconfirmedStartError());
+    return;
+  }
   // A stream that has queued for memory may only be waiting for the next image.
   const bool is_ahead =
-      !state_.is_known() || subscription.cursor().position().offset > state_.tail().end().offset;
+      !state_.is_known() || subscription.cursor().needed_offset() > state_.tail().end().offset;
   if (is_ahead && subscription.is_left_behind(now) && !unbuffered_.Contains(subscription.id())) {
     GoAway(subscription, "this controller is behind the resume position");
   } else if (!IsStale(now)) {

@@ -67,14 +67,14 @@ bool UpdatePublisher::Authorize(TimePoint now, Subscription& subscription,
   if (!filter.ok()) {
     // Clients take a denial as final, and the commits that this node lacks may grant the access.
     const bool is_behind = IsStale(now) || !freshness_.is_confirmed ||
-                           subscription.cursor().position().offset > state_.position().offset;
+                           subscription.cursor().needed_offset() > state_.position().offset;
     const bool is_doubtful = is_behind && absl::IsPermissionDenied(filter.status());
     EndWithError(now, subscription, is_doubtful ? OutdatedAclsError() : filter.status());
     return false;
   }
   const uint64_t filter_id = SubscriptionFilter::IdOf(filter->get());
   if (is_first) {
-    subscription.cursor().SetFilter(*filter, access.resume_filter_id() != filter_id);
+    subscription.cursor().SetFilter(*filter, access.HasOtherFilter(filter_id));
   } else if (filter_id != subscription.cursor().filter_id()) {
     // On reconnecting, the subscriber gets its new filter in Hello, followed by Reset.
     GoAway(subscription, "the subscriber's permissions have changed; subscribe again");
