@@ -1,5 +1,6 @@
 #include "server/publish/snapshot_reader.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "server/publish/filtered_image_cursor.h"
@@ -46,6 +47,12 @@ std::optional<EncodedUpdate> SnapshotReader::NextChunk() {
     }
   }
   return shared_ == nullptr ? EncodeNextChunk(*chunker_) : shared_->chunks[next_shared_++];
+}
+
+size_t SnapshotReader::BufferedBytes() const {
+  // It holds a chunk, and the next record in two forms. One large value is a chunk of its own.
+  const size_t usual = chunk_bytes_ * kChunksPerMessage / 2;
+  return 3 * std::max(usual, chunk_.has_value() ? chunk_->bytes() : 0);
 }
 
 bool SnapshotReader::AddTo(MessageBuilder& message) {

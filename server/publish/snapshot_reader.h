@@ -26,6 +26,8 @@ class SnapshotReader {
 
   // Adds as many chunks as fit. Returns true once SnapshotEnd has been added.
   bool AddTo(MessageBuilder& message);
+  // Returns an estimate of the memory that the reader holds between messages.
+  size_t BufferedBytes() const;
   // Returns the subscriber's position after the snapshot.
   OffsetAndEpoch end() const { return end_; }
 

@@ -227,7 +227,7 @@ bool StreamCursor::IsNextWithin(size_t bytes) const {
 
 size_t StreamCursor::BufferedBytes() const {
   if (phase_ == Phase::kSnapshot) {
-    return config_.max_message_bytes * 3 / 2;  // a chunk, and the next record in two forms
+    return snapshot_->BufferedBytes();
   }
   return phase_ == Phase::kReadingLog ? config_.log_read_bytes : commits_.buffered_bytes();
 }
