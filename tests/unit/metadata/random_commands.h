@@ -318,11 +318,37 @@ class RandomCommands {
     }
   }
 
+  void ChangeStore(const std::string& name_space, const std::string& key) {
+    if (random_.OneIn(1, 4)) {
+      v1::DeleteEntriesRequest request;
+      request.mutable_range()->set_namespace_(name_space);
+      request.mutable_range()->set_prefix(key);
+      Do(request);
+    } else if (transaction_ != nullptr || random_.OneIn(1, 3)) {
+      v1::PutExpiringEntryRequest request;
+      request.set_namespace_(name_space);
+      request.set_key(key);
+      request.mutable_ttl()->set_seconds(1);
+      Do(request);
+    } else if (random_.OneIn(1, 2)) {
+      v1::AlterEntryLimitsRequest request;
+      request.set_scope(v1::EntryLimitsRecord::SCOPE_NAMESPACE);
+      request.set_namespace_(name_space);
+      request.set_max_entry_count(20 * static_cast<int64_t>(random_.Below(3)));
+      Do(request);
+    } else if (world_.image().features().metadata_level() >= kStoreLevel) {
+      world_.Apply({AdvanceExpiryClock(world_.image().store())});
+      world_.Apply(RemoveDueEntries(world_.image(), 500));
+    }
+  }
+
   void ChangeEntry() {
     const std::string key = "key/" + std::to_string(random_.Below(40));
     const std::string name_space =
         random_.OneIn(1, 3) ? "n" + std::to_string(random_.Below(3)) : "";
-    if (random_.OneIn(1, 3)) {
+    if (random_.OneIn(1, 5)) {
+      ChangeStore(name_space, key);
+    } else if (random_.OneIn(1, 3)) {
       v1::DeleteEntryRequest request;
       request.set_key(key);
       request.set_namespace_(name_space);

@@ -23,6 +23,23 @@ namespace {
 
 constexpr char kTopicId[] = "0123456789abcdef";
 
+void AddStoreSamples(std::map<std::string, v1::MetadataRecord>& samples) {
+  v1::EntryRecord& entry = *samples["entry_with_stats"].mutable_entry();
+  entry.set_key("job");
+  entry.set_version(500);
+  entry.set_created_version(400);
+  entry.set_rewrite_count(2);
+  entry.set_created_ms(1'700'000'000'000);
+  entry.set_modified_ms(1'700'000'001'000);
+  entry.set_expires_at(61);
+  samples["expiry_clock"].mutable_expiry_clock()->set_seconds(60);
+  v1::EntryLimitsRecord& limits = *samples["entry_limits"].mutable_entry_limits();
+  limits.set_scope(v1::EntryLimitsRecord::SCOPE_NAMESPACE);
+  limits.set_namespace_("orders");
+  limits.set_max_entry_count(200'000);
+  limits.set_max_size_bytes(1 << 30);
+}
+
 void AddServiceSamples(std::map<std::string, v1::MetadataRecord>& samples) {
   v1::RegisterBrokerRecord& node = *samples["register_ephemeral_node"].mutable_register_broker();
   node.add_topics("shards");
@@ -329,6 +346,7 @@ std::map<std::string, v1::MetadataRecord> SampleRecords() {
   AddDirectorySamples(samples);
   AddClaimSamples(samples);
   AddServiceSamples(samples);
+  AddStoreSamples(samples);
   samples["kafka_remove_acl"] = samples["remove_access_control_entry"];
   samples["kafka_remove_acl"].mutable_remove_access_control_entry()->set_was_of_entries(true);
   v1::EntryRecord& lock = *samples["entry_of_lock"].mutable_entry();

@@ -228,6 +228,7 @@ const std::set<std::string> kNames = {
     "ClientQuotaRecord.key",
     "ConfigRecord.name",
     "ConfigRecord.resource_name",
+    "EntryLimitsRecord.namespace",
     "EntryRecord.key",
     "EntryRecord.namespace",
     "FeatureLevelRecord.name",
@@ -356,7 +357,7 @@ TEST_F(CommitSearchTest, NoValueKeyOrSecretIsEverInAnAnswer) {
       request.mutable_page()->set_page_token(page->page().next_page_token());
     } while (!request.page().page_token().empty());
   }
-  EXPECT_THAT(told, SizeIs(13)) << "all kinds but the controllers' own";
+  EXPECT_THAT(told, SizeIs(14)) << "all kinds but the controllers' own";
 }
 
 }  // namespace
