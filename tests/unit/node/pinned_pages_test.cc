@@ -132,6 +132,30 @@ TEST_F(PagesTest, OfTooManyTheOneGoesThatWasListedLongestAgo) {
   EXPECT_EQ(Ask(leader, Page(second))->reason(), ErrorReason::PAGE_TOKEN_EXPIRED);
 }
 
+TEST_F(PagesTest, AScanOutlastsExistenceChecksAndFinishedLists) {
+  cluster.base_config.pinned_pages.max_images = 2;
+  Begin();
+  v1::ListEntriesRequest scan = Page("");
+  scan.mutable_page()->set_page_size(2);
+  const auto turn_page = [&](v1::ListEntriesRequest& list) {
+    const QueryAnswer page = Ask(leader, list);
+    ASSERT_TRUE(page->is_ok()) << page->status();
+    list.mutable_page()->set_page_token(
+        page->As<v1::ListEntriesResponse>().page().next_page_token());
+  };
+  turn_page(scan);
+  for (int i = 0; i < 3; ++i) {
+    Put("a");
+    FirstToken(leader);
+    Put("a");
+    v1::ListEntriesRequest finished = Page("");
+    do {
+      ASSERT_NO_FATAL_FAILURE(turn_page(finished));
+    } while (!finished.page().page_token().empty());
+  }
+  turn_page(scan);
+}
+
 TEST_F(PagesTest, AForgedOrForeignTokenIsRefused) {
   Begin();
   const std::string token = FirstToken(leader);

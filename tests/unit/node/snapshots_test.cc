@@ -78,6 +78,27 @@ class SnapshotsTest : public testing::Test {
   int last_key_ = 0;
 };
 
+TEST_F(SnapshotsTest, ByDefaultTheIntervalGrowsWithTheLastSnapshot) {
+  cluster.base_config.snapshots.max_log_bytes = 0;
+  cluster.base_config.snapshots.min_log_bytes = 500;
+  cluster.StartAll();
+  const int32_t leader = cluster.Elect();
+  const auto put_large = [&](int count) {
+    for (int i = 0; i < count; ++i) {
+      cluster.Submit(leader,
+                     PutRequest("key-" + std::to_string(++last_key_), std::string(1000, 'v')));
+      cluster.Settle();
+    }
+  };
+  put_large(20);
+  ASSERT_TRUE(Trigger(leader)->is_ok());
+  const SnapshotId newest = core(leader).snapshots().back().id;
+  put_large(10);
+  EXPECT_EQ(core(leader).snapshots().back().id, newest);
+  put_large(12);
+  EXPECT_GT(core(leader).snapshots().back().id.offset, newest.offset);
+}
+
 TEST_F(SnapshotsTest, ARequestWaitsUntilTheOwnDiskHasTheCommittedRecords) {
   cluster.StartAll();
   const int32_t leader = cluster.Elect();
