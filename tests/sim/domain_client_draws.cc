@@ -59,6 +59,9 @@ controller::Command DomainClient::DrawTransaction() {
   if (transaction.operations().empty()) {
     return DrawEntry();
   }
+  if (has_store() && random_.OneIn(1, 2)) {
+    DrawPrecondition(transaction);
+  }
   return transaction;
 }
 
@@ -95,6 +98,9 @@ controller::Command DomainClient::DrawEntry() {
   const std::string name_space = random_.OneIn(1, 2) ? Draw("n", 3) : "";
   // No key is in two namespaces: RecordIndex does not tell them apart.
   const std::string key = fmt::format("model/{}/{}", name_space, random_.Below(4));
+  if (has_store() && random_.OneIn(1, 3)) {
+    return DrawStoreWrite(name_space, key);
+  }
   const bool has_version = random_.OneIn(1, 3);
   const int64_t version = model_.model().VersionOf(name_space, key);
   if (random_.OneIn(1, 4)) {

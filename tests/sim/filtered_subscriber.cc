@@ -256,6 +256,15 @@ void FilteredSubscriber::Subscribe() {
     *request.mutable_resume_from() = *held_.position;
     request.set_resume_filter_id(held_.filter_id);
   }
+  earliest_start_ = Offset(0);
+  // Runs without level 10 use neither option, so that their seeds keep their meaning.
+  if (world_.options.highest_metadata_level >= kStoreLevel) {
+    request.set_skip_empty_commits(random_.OneIn(2, 3));
+    if (!held_.position.has_value() && !is_calm_ && random_.OneIn(1, 2)) {
+      request.mutable_start();
+      earliest_start_ = world_.ghost.end_offset();
+    }
+  }
   stream_ = std::make_shared<SimStream>(world_, process->id(), actor(), random_.Fork());
   stream_->Connect(this);
   stream_->SetReadDelay(read_delay_);
@@ -274,6 +283,8 @@ void FilteredSubscriber::OnStreamMessage(const std::string& bytes) {
   for (const v1::MetadataUpdate& update : response.updates()) {
     checker_->OnUpdate(update);
     CheckServer(update);
+    KVORUM_CHECK(!update.has_hello() || Offset(update.hello().start().offset()) >= earliest_start_,
+                 "invariant 26 LinearizableRead: {} begins before {}", name_, earliest_start_);
     if (update.has_go_away()) {
       hint_ = SimController::ParseClientEndpoint(update.go_away().hint());
     }

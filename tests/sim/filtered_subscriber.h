@@ -65,6 +65,7 @@ class FilteredSubscriber : public SimStream::Reader {
   std::optional<NodeId> hint_;
   TimePoint last_message_{};
   Duration read_delay_{};
+  Offset earliest_start_;  // of the open stream
 };
 
 }  // namespace kvorum::sim

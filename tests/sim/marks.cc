@@ -137,6 +137,8 @@ constexpr std::array<std::string_view, kMarkCount> kNames = {
     "domain_operation_ok",
     "retry_answered",
     "transaction_committed",
+    "range_unchanged",
+    "entry_expired",
     "broker_removed",
     "metadata_level_raised",
     "metadata_level_lowered",

@@ -143,6 +143,8 @@ enum class Mark : size_t {
   kDomainOperationOk,
   kRetryAnswered,
   kTransactionCommitted,
+  kRangeUnchanged,
+  kEntryExpired,
   kBrokerRemoved,
   kMetadataLevelRaised,
   kMetadataLevelLowered,

@@ -164,6 +164,10 @@ void ClearSoftState(v1::ListBrokersResponse& response) {
   }
 }
 void ClearSoftState(v1::GetBrokerResponse& response) { ClearSoftState(*response.mutable_broker()); }
+// The node adds this position after the query.
+void ClearSoftState(v1::ListEntriesResponse& response) {
+  response.mutable_state()->clear_position();
+}
 template <typename Response>
 void ClearSoftState(Response&) {}
 

@@ -91,6 +91,7 @@ void ModelChecker::Take(const GhostBatch& batch) {
   } else {
     model_.ApplyForeign(batch.records, batch.batch.base_offset);
   }
+  store_.Take(batch, /*is_requested=*/completed != nullptr);
 }
 
 void ModelChecker::TakeOperation(const GhostBatch& batch,
@@ -112,6 +113,9 @@ void ModelChecker::TakeOperation(const GhostBatch& batch,
   const std::optional<controller::CommandReply> reply =
       ParseReply(operation.command, completed.reply());
   KVORUM_CHECK(reply.has_value(), "the reply stored for request {} is malformed", id);
+  if (const auto* transaction = std::get_if<v1::CommitRequest>(&operation.command)) {
+    store_.CheckRanges(*transaction);
+  }
   model_.Apply(operation.command, *reply, batch.records, batch.batch.base_offset);
   ++carried_out_;
   const std::string difference = model_.Compare(*batch.image);

@@ -9,6 +9,7 @@
 #include "server/base/uuid.h"
 #include "server/controller/commands.h"
 #include "tests/sim/checkers/reference_model.h"
+#include "tests/sim/checkers/store_checker.h"
 #include "tests/sim/world.h"
 
 namespace kvorum::sim {
@@ -19,7 +20,7 @@ namespace kvorum::sim {
 // image says, after each of them). Owned by the simulation.
 class ModelChecker {
  public:
-  explicit ModelChecker(World& world) : world_(world), model_(world.log) {}
+  explicit ModelChecker(World& world) : world_(world), model_(world.log), store_(world) {}
 
   // Before the first attempt.
   void OnSent(const Uuid& id, const controller::Command& command);
@@ -34,6 +35,7 @@ class ModelChecker {
   void CheckEnd();
 
   const ReferenceModel& model() const { return model_; }
+  StoreChecker& store() { return store_; }
   size_t carried_out() const { return carried_out_; }
 
  private:
@@ -51,6 +53,7 @@ class ModelChecker {
 
   World& world_;
   ReferenceModel model_;
+  StoreChecker store_;
   size_t next_batch_ = 0;
   std::map<Uuid, Operation> operations_;
   std::set<Uuid> remembered_;  // by the controllers

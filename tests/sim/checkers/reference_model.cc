@@ -12,6 +12,7 @@
 #include "server/base/check.h"
 #include "server/metadata/commands.h"
 #include "server/metadata/kafka/history_guard.h"
+#include "tests/sim/checkers/store_checker.h"
 
 namespace kvorum::sim {
 namespace {
@@ -59,7 +60,12 @@ class ReferenceModel::Applier {
               fmt::format("{} was changed at {} and written all the same", request.key(),
                           last == model_.entry_changes_.end() ? -1 : last->second.value()));
     }
+    const int64_t writes = model_.WritesOf(name.first, name.second) + 1;
     Entry& entry = model_.entries_[name] = {request.value(), response.version()};
+    if (model_.cluster_.metadata_level() >= 10) {
+      entry.writes = writes;
+      Require(response.stats().write_count() == writes, "the reply has a wrong number of writes");
+    }
     if (request.has_owner()) {
       entry.owner = request.owner().broker_id();
       entry.owner_epoch = request.owner().broker_epoch();
@@ -76,6 +82,28 @@ class ReferenceModel::Applier {
                         request.expected_version()));
     model_.entries_.erase(name);
     model_.entry_changes_[name] = from_;
+  }
+
+  void Do(const v1::PutExpiringEntryRequest& request,
+          const v1::PutExpiringEntryResponse& response) {
+    v1::PutEntryRequest put;
+    put.set_namespace_(request.namespace_());
+    put.set_key(request.key());
+    put.set_value(request.value());
+    v1::PutEntryResponse result;
+    result.set_version(response.version());
+    *result.mutable_stats() = response.stats();
+    Do(put, result);
+    model_.entries_.at({request.namespace_(), request.key()}).expires = true;
+  }
+
+  // DomainClient deletes only ranges.
+  void Do(const v1::DeleteEntriesRequest& request, const v1::DeleteEntriesResponse& response) {
+    const auto count = std::erase_if(model_.entries_, [&](const auto& entry) {
+      return IsInRange(request.range(), entry.first.first, entry.first.second);
+    });
+    Require(std::cmp_equal(count, response.deleted_count()),
+            "a wrong number of entries was deleted");
   }
 
   void Do(const v1::CreateTopicsRequest& request, const v1::CreateTopicsResponse& response) {
@@ -245,6 +273,10 @@ class ReferenceModel::Applier {
     }
     model_.cluster_.UpdateFeatures(request);
     const int32_t level = model_.cluster_.metadata_level();
+    for (auto& [name, entry] : model_.entries_) {
+      Require(level >= 10 || !entry.expires, "a downgrade lost a time to live");
+      entry.writes = level >= 10 ? entry.writes : 1;
+    }
     const bool has_secrets =
         std::any_of(model_.configs_.begin(), model_.configs_.end(),
                     [](const auto& resource) { return resource.second.contains("ssl.key"); });
@@ -273,6 +305,11 @@ class ReferenceModel::Applier {
     Require(request.operations_size() == response.results_size(),
             fmt::format("a transaction of {} operations has {} results", request.operations_size(),
                         response.results_size()));
+    for (const v1::Precondition& precondition : request.preconditions()) {
+      const auto& expected = precondition.entry_writes();
+      Require(model_.WritesOf(expected.namespace_(), expected.key()) == expected.write_count(),
+              fmt::format("{} has another number of writes than expected", expected.key()));
+    }
     for (int i = 0; i < request.operations_size(); ++i) {
       DoOperation(request.operations(i), response.results(i));
     }
@@ -313,6 +350,10 @@ class ReferenceModel::Applier {
         return Do(operation.put_entry(), result.put_entry());
       case Case::kDeleteEntry:
         return Do(operation.delete_entry(), result.delete_entry());
+      case Case::kPutExpiringEntry:
+        return Do(operation.put_expiring_entry(), result.put_expiring_entry());
+      case Case::kDeleteEntries:
+        return Do(operation.delete_entries(), result.delete_entries());
       case Case::kCreateTopics:
         return Do(operation.create_topics(), result.create_topics());
       case Case::kDeleteTopics:
@@ -379,7 +420,7 @@ void ReferenceModel::ApplyForeign(const v1::MetadataRecord& record) {
     const EntryName name(record.remove_entry().namespace_(), record.remove_entry().key());
     const auto found = entries_.find(name);
     if (found != entries_.end()) {
-      Require(found->second.owner != -1,
+      Require(found->second.owner != -1 || found->second.expires,
               fmt::format("{} is nobody's and was removed", name.second));
       entries_.erase(found);
     }
@@ -399,6 +440,11 @@ void ReferenceModel::ApplyForeign(const v1::MetadataRecord& record) {
 int64_t ReferenceModel::VersionOf(const std::string& name_space, const std::string& key) const {
   const auto found = entries_.find({name_space, key});
   return found == entries_.end() ? 0 : found->second.version;
+}
+
+int64_t ReferenceModel::WritesOf(const std::string& name_space, const std::string& key) const {
+  const auto found = entries_.find({name_space, key});
+  return found == entries_.end() ? 0 : found->second.writes;
 }
 
 }  // namespace kvorum::sim

@@ -46,6 +46,7 @@ class ReferenceModel {
 
   // As it is now, for who draws operations; 0: no such key.
   int64_t VersionOf(const std::string& name_space, const std::string& key) const;
+  int64_t WritesOf(const std::string& name_space, const std::string& key) const;
 
  private:
   class Applier;
@@ -54,6 +55,8 @@ class ReferenceModel {
     int64_t version = 0;
     int32_t owner = -1;  // a broker, of that epoch
     int64_t owner_epoch = 0;
+    int64_t writes = 1;
+    bool expires = false;
   };
   using EntryName = std::pair<std::string, std::string>;
 

@@ -101,14 +101,17 @@ std::string ReferenceModel::CompareEntries(const MetadataImage& image) const {
       return fmt::format("entry {} outlives the session of broker {}", name.second, entry.owner);
     }
     expected[name.first + ":" + name.second] =
-        EntryText(entry.value, entry.version, entry.owner, entry.owner_epoch);
+        EntryText(entry.value, entry.version, entry.owner, entry.owner_epoch) +
+        fmt::format(", writes={} expires={}", entry.writes, entry.expires);
   }
   std::map<std::string, std::string> actual;
   for (const auto& [key, record] : image.entries().entries) {
     if (IsOwnKey(std::string(key.key))) {
-      actual[std::string(key.name_space) + ":" + std::string(key.key)] = EntryText(
-          record->value(), record->version(),
-          record->has_owner() ? record->owner().broker_id() : -1, record->owner().broker_epoch());
+      actual[std::string(key.name_space) + ":" + std::string(key.key)] =
+          EntryText(record->value(), record->version(),
+                    record->has_owner() ? record->owner().broker_id() : -1,
+                    record->owner().broker_epoch()) +
+          fmt::format(", writes={} expires={}", record->write_count(), record->expires_at() != 0);
     }
   }
   return FirstDifference(expected, actual, "entry");
@@ -177,6 +180,10 @@ void ReferenceModel::RequireLevels(const std::vector<v1::MetadataRecord>& record
     if (record.has_feature_level() && record.feature_level().name() == "metadata.version") {
       level = record.feature_level().level();
     }
+    const v1::EntryRecord& entry = record.entry();
+    RequireModel(level >= 10 || (!record.has_expiry_clock() && entry.modified_ms() == 0 &&
+                                 entry.rewrite_count() == 0 && entry.expires_at() == 0),
+                 "a record of level 10 is written below that level");
     RequireModel(LevelOf(record) < 6 || record.has_kafka_cluster() || cluster_.is_kafka(),
                  "a record of level 6 is written although Kafka is not enabled");
     RequireModel(LevelOf(record) <= level,

@@ -28,7 +28,13 @@ bool SessionChecker::OnPageOf(PagedList& list, Request& request, const Response&
       "invariant 27 SessionMonotone: page {} of a list is of {}/{}, the first was of {}/{}",
       list.pages, applied.offset(), applied.epoch(), list.at.offset(), list.at.epoch());
   Response& all = std::get<Response>(list.all);
-  all.MergeFrom(page);
+  if constexpr (std::is_same_v<Response, v1::ListEntriesResponse>) {
+    const int64_t earlier = all.count();
+    all.MergeFrom(page);
+    all.set_count(earlier + page.count());
+  } else {
+    all.MergeFrom(page);
+  }
   if (!page.page().next_page_token().empty()) {
     request.mutable_page()->set_page_token(page.page().next_page_token());
     return true;
@@ -42,6 +48,9 @@ bool SessionChecker::OnPageOf(PagedList& list, Request& request, const Response&
   for (Response* response : {&all, &*expected}) {
     response->clear_header();
     response->clear_page();
+    if constexpr (std::is_same_v<Response, v1::ListEntriesResponse>) {
+      response->clear_state();  // it describes one page
+    }
   }
   KVORUM_CHECK(all.SerializeAsString() == expected->SerializeAsString(),
                "invariant 27 SessionMonotone: {} pages at {} have\n{}instead of\n{}", list.pages,

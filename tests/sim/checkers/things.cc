@@ -6,6 +6,7 @@
 
 #include "absl/strings/escaping.h"
 #include "server/base/check.h"
+#include "server/metadata/entries/stored_entry.h"
 
 namespace kvorum::sim {
 namespace {
@@ -77,6 +78,11 @@ std::string Kept(const v1::MetadataRecord& record) {
   if (!record.partition().only_directories().empty()) {  // a hint, which is not part of the state
     v1::MetadataRecord kept = record;
     kept.mutable_partition()->clear_only_directories();
+    return kept.SerializeAsString();
+  }
+  if (HasStats(record.entry())) {  // a downgrade drops them without a record
+    v1::MetadataRecord kept = record;
+    ClearStats(*kept.mutable_entry());
     return kept.SerializeAsString();
   }
   if (!record.has_topic()) {
