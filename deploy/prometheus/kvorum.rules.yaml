@@ -148,6 +148,28 @@ groups:
             Enlarge the volume or delete unrelated files. `kvorum_log_bytes` shows the size of the log, and
             `log-retention-bytes` limits it.
 
+      - alert: KvorumStoreFilling
+        expr: kvorum_store_used / kvorum_store_limit >= 0.8
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          runbook: docs/operations/troubleshooting.md#kvorumstorefilling
+          summary: "{{ $labels.job }}: the store has used {{ $value | humanizePercentage }} of its limit ({{ $labels.unit }})"
+          description: >-
+            At the limit, writes that add data fail in all namespaces. Delete entries, or raise the limit.
+
+      - alert: KvorumNamespaceFilling
+        expr: kvorum_namespace_used / kvorum_namespace_limit >= 0.8
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          runbook: docs/operations/troubleshooting.md#kvorumnamespacefilling
+          summary: >-
+            {{ $labels.job }}: namespace '{{ $labels.entry_namespace }}' has used {{ $value | humanizePercentage }}
+            of its limit ({{ $labels.unit }})
+          description: >-
+            At the limit, writes that add data to this namespace fail. Delete entries, or raise the limit.
+
       - alert: KvorumFsyncSlow
         expr: >-
           histogram_quantile(0.99, sum by (le, job, namespace, instance)

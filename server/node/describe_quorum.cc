@@ -5,6 +5,7 @@
 #include "server/metadata/brokers/broker_fencing.h"
 #include "server/metadata/brokers/served_topics.h"
 #include "server/metadata/restored_image.h"
+#include "server/node/describe_store.h"
 
 namespace kvorum {
 namespace {
@@ -147,6 +148,7 @@ v1::DataPlaneStatus DescribeDataPlane(const MetadataImage& image, const BrokerLi
   status.set_kafka_listener_delay_ms(liveness.ListenerOverload() / std::chrono::milliseconds(1));
   status.set_lacks_kafka_history(image.kafka().is_enabled() &&
                                  image.features().metadata_level() < kKafkaHistoryLevel);
+  AddFillingNamespaces(image, status);
   status.set_kafka_listener_held(image.kafka().IsHeld(generation));
   status.set_awaits_resume(status.kafka_listener_held() ||
                            (status.unfencing_disabled() && WasRestored(image.provenance())));

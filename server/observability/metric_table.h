@@ -152,6 +152,15 @@ inline constexpr auto kMetrics = std::to_array<MetricInfo>({
     {"kvorum_balance_unsized_brokers", kGauge, "",
      "Active brokers that healing cannot use because their sizes are unknown; 0 if it is off"},
 
+    // --- entries; only on the active controller ---
+    {"kvorum_store_used", kGauge, "unit",
+     "Entries of all namespaces, and the bytes of their keys and values"},
+    {"kvorum_store_limit", kGauge, "unit", "Limits of all namespaces together"},
+    {"kvorum_namespace_used", kGauge, "entry_namespace, unit",
+     "Entries of a namespace, and the bytes of their keys and values"},
+    {"kvorum_namespace_limit", kGauge, "entry_namespace, unit",
+     "Limits of a namespace that has entries"},
+
     // --- topics; all except the first two only on the active controller ---
     {"kvorum_topics", kGauge, "", "Topics", "GlobalTopicCount"},
     {"kvorum_partitions", kGauge, "", "Partitions of all topics", "GlobalPartitionCount"},

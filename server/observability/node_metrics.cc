@@ -18,6 +18,7 @@
 #include "server/node/describe_quorum.h"
 #include "server/observability/budget_metrics.h"
 #include "server/observability/shown_broker_state.h"
+#include "server/observability/store_metrics.h"
 #include "server/runtime/await.h"
 
 namespace kvorum {
@@ -258,6 +259,7 @@ void AddController(const NodeMetrics& node, MetricSnapshot& page) {
   if (!node.controller.has_value()) {
     return;
   }
+  AddStoreMetrics(*node.image, page);
   AddHealth(health::Assess(node.controller->view), page);
   AddBrokers(*node.controller, page);
   const auto& balance = node.controller->balance;

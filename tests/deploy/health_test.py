@@ -103,6 +103,17 @@ class HealthTest(unittest.TestCase):
         wait_for(lambda: "1 of 3 controllers is up" in self.overview()["quorum"]["summary"], "node 1 resigns")
         self.assertEqual(brief(self.overview()), ("unavailable", 0, "unknown", ["voter_down"] * 2))
 
+    def test_a_filling_namespace_is_named(self):
+        self.start()
+        self.ctl("entry limit --namespace app --max-entries 5")
+        for key in "abc":
+            self.ctl(f"entry put --namespace app {key} value")
+        self.expect("healthy", 1, "healthy", [])
+        self.ctl("entry put --namespace app d value")
+        self.expect("healthy", 1, "degraded", ["store_filling"])
+        self.assertIn("Namespace app has used 80%", self.ctl("status"))
+        self.assertEqual(self.cluster.metrics(1)['kvorum_namespace_used{entry_namespace="app",unit="count"}'], 4)
+
     def test_a_full_disk_and_a_stopped_voter_stop_writes(self):
         disk = self.work / "disk"
         disk.mkdir()

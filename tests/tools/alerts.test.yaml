@@ -152,6 +152,26 @@ tests:
         eval_time: 350m
         exp_samples: [{labels: '{alertname="KvorumDiskFilling"}', value: 2}]
 
+  - name: a namespace fills up, and then the store
+    interval: 1m
+    input_series:
+      - *up
+      - *active
+      - {series: 'kvorum_namespace_used{job="kvorum",entry_namespace="app",unit="bytes"}', values: '70+1x40'}
+      - {series: 'kvorum_namespace_limit{job="kvorum",entry_namespace="app",unit="bytes"}', values: '100+0x40'}
+      - {series: 'kvorum_store_used{job="kvorum",unit="bytes"}', values: '140+1x40'}
+      - {series: 'kvorum_store_limit{job="kvorum",unit="bytes"}', values: '200+0x40'}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 14m, exp_samples: []}
+      - expr: *firing
+        eval_time: 16m
+        exp_samples: [{labels: '{alertname="KvorumNamespaceFilling"}', value: 1}]
+      - expr: *firing
+        eval_time: 26m
+        exp_samples:
+          - {labels: '{alertname="KvorumNamespaceFilling"}', value: 1}
+          - {labels: '{alertname="KvorumStoreFilling"}', value: 1}
+
   - name: a disk becomes slow, then all of them
     interval: 1m
     input_series:

@@ -104,6 +104,19 @@ void AddExclusiveTopicProblems(const v1::DataPlaneStatus& status, v1::HealthRepo
   }
 }
 
+void AddStoreProblems(const v1::DataPlaneStatus& status, v1::HealthReport& report) {
+  for (const v1::DataPlaneStatus::FillingNamespace& filling : status.filling_namespaces()) {
+    std::string subject = "The store";
+    if (filling.has_name()) {
+      subject = filling.name().empty() ? "The default namespace" : "Namespace " + filling.name();
+    }
+    AddProblem(Kind::kStoreFilling, Severity::kWarning,
+               fmt::format("{} has used {}% of its limit. At the limit, writes that add data fail.",
+                           subject, filling.percent()),
+               "Delete entries, or raise the limit with `kvorumctl entry limit`.", report);
+  }
+}
+
 void AddBrokerProblems(const v1::DataPlaneStatus& status, v1::HealthReport& report) {
   google::protobuf::RepeatedField<int32_t> refused;
   for (const v1::DataPlaneStatus::RefusedBroker& broker : status.refused_brokers()) {
@@ -190,6 +203,7 @@ void AssessDataPlane(const v1::DataPlaneStatus& status, v1::HealthReport& report
   AddPartitionProblems(status, report);
   AddExclusiveTopicProblems(status, report);
   AddBrokerProblems(status, report);
+  AddStoreProblems(status, report);
   *report.mutable_lagging_brokers() = status.lagging_brokers();
   const bool is_unavailable =
       (status.partition_count() > 0 && OnlinePartitions(status) == 0) ||

@@ -47,6 +47,7 @@ enum class Kind {
   kBrokersLagging,
   kBrokersRejecting,
   kBrokersStalled,
+  kStoreFilling,
   kBrokersRefused,
 };
 
@@ -77,6 +78,7 @@ inline constexpr auto kKindNames = std::to_array<std::string_view>({"no_leader",
                                                                     "brokers_lagging",
                                                                     "brokers_rejecting",
                                                                     "brokers_stalled",
+                                                                    "store_filling",
                                                                     "brokers_refused"});
 static_assert(kKindNames.size() == static_cast<size_t>(Kind::kBrokersRefused) + 1);
 
