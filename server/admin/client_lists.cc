@@ -8,6 +8,7 @@
 #include "server/admin/url_query.h"
 #include "server/base/status_macros.h"
 #include "server/metadata/entries/entries_commands.h"
+#include "server/metadata/entries/entry_limits.h"
 #include "server/runtime/await.h"
 
 namespace kvorum {
@@ -31,6 +32,15 @@ JsonObject LockJson(const MetadataImage& image, const StoredEntry& lock) {
       .String("token", std::to_string(lock.lock_number()))
       .String("sessionId", lock.session_id())
       .String("description", holder == nullptr ? "" : holder->description());
+}
+
+JsonObject UsageJson(const v1::ListEntryNamespacesResponse::Namespace& usage) {
+  return JsonObject()
+      .String("name", usage.name())
+      .Number("entryCount", usage.entry_count())
+      .Number("maxEntryCount", usage.max_entry_count())
+      .Number("sizeBytes", usage.size_bytes())
+      .Number("maxSizeBytes", usage.max_size_bytes());
 }
 
 }  // namespace
@@ -75,6 +85,21 @@ Inventory::Result ListLocksPage(const MetadataImage& image, std::string_view que
     }
   }
   return page.ToJson("locks");
+}
+
+Inventory::Result ListNamespacesPage(const MetadataImage& image, std::string_view query,
+                                     const InventoryLimits& limits) {
+  KVORUM_ASSIGN_OR_RETURN(const UrlQuery parameters, UrlQuery::Parse(query, {"from"}));
+  const auto& usage = image.entries().usage;
+  ListPage page(limits);
+  for (auto it = usage.lower_bound(parameters.Text("from")); it != usage.end(); ++it) {
+    if (!page.Offer(
+            true, [&] { return UsageJson(DescribeNamespace(image, it->key, it->value)); },
+            [&] { return it->key; })) {
+      break;
+    }
+  }
+  return page.ToJson("namespaces", UsageJson(DescribeStore(image)));
 }
 
 Inventory::Result ListSubscribersPage(PublishRunner& publisher, std::string_view query) {

@@ -78,6 +78,9 @@ void AddInventoryPages(NodeRunner& runner, const ServerConfig& config, HttpEndpo
   });
   add_clients("/api/locks",
               [](const auto& source, auto query) { return ListLocksPage(*source.image, query); });
+  add_clients("/api/namespaces", [](const auto& source, auto query) {
+    return ListNamespacesPage(*source.image, query);
+  });
   add_clients("/api/subscribers", [&runner](const auto& /*source*/, auto query) {
     return ListSubscribersPage(runner.publisher(), query);
   });

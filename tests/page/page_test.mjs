@@ -165,12 +165,13 @@ test('a topic leads to its partitions, and those lead to their brokers', async (
   }
 });
 
-test('the clients view shows locks, sessions and subscribers, but no values', async () => {
+test('the clients view shows namespaces, locks, sessions and subscribers, but no values', async () => {
   const node = cluster.nodes.find(({http}) => page.url().includes(http));
   cluster.spawn('holder', 'kvorumctl', '--endpoints', cluster.endpoints, 'elect', 'scheduler', 'hidden-value');
   cluster.spawn('watcher', 'kvorumctl', '--endpoints', node.client, 'watch');
   await follow('#tabs', 'Clients');
   await sees('#locks', /scheduler/);
+  await sees('#namespaces tbody', /\(default\)\s+\d+ of 100,000\s+.+ of 64(\.0)?\sMiB\s+0%/);
   await sees('#sessions tbody', /[0-9a-f-]{36}/);
   await sees('#subscribers', /kvorumctl watch\s+127.0.0.1\s+\d+ record/);
   for (const route of ['/api/locks', '/api/sessions']) {
@@ -320,7 +321,8 @@ test('where rights count there is a page only if the settings say so', async () 
     const shown = await open(open_[0]);
     await shown.getByText('User:admin').waitFor();
     await inspect('secured', shown);
-    for (const route of ['/api/topics', '/api/topic?name=orders', '/api/reassignments', '/api/sessions', '/api/locks', '/api/subscribers']) {
+    for (const route of ['/api/topics', '/api/topic?name=orders', '/api/reassignments', '/api/sessions', '/api/locks', '/api/subscribers',
+      '/api/namespaces']) {
       assert.match((await request(open_[0], {path: route})).body, /when authorization is on/, route);
     }
     await shown.getByRole('link', {name: 'Topics', exact: true}).click();

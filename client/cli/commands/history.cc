@@ -136,6 +136,13 @@ std::string ThingText(const v1::ThingChange& change, int count) {
     case v1::THING_KIND_ENTRY:
       return fmt::format("entry {}{}{}", name, change.namespace_().empty() ? "" : " of namespace ",
                          change.namespace_().empty() ? "" : ValueText(change.namespace_()));
+    case v1::THING_KIND_ENTRY_LIMITS:
+      if (change.name() != "namespace") {
+        return "limits of " +
+               std::string(change.name() == "store" ? "the store" : "each namespace");
+      }
+      return "limits of namespace " +
+             (change.namespace_().empty() ? "(default)" : ValueText(change.namespace_()));
     case v1::THING_KIND_CONFIG:
       return fmt::format("config {} of {} {}", ValueText(change.setting()),
                          EnumText(v1::ConfigResourceType_Name(change.resource_type())),

@@ -16,6 +16,8 @@ function resourceText(change, size) {
       return size === 1 ? `partition ${number(change.partitionIndex)} of ${name}` : `${size} partitions of ${name}`;
     case 'entry':
       return `entry ${name}${change.namespace ? ` in namespace ${change.namespace}` : ''}`;
+    case 'entry limits':
+      return name === 'namespace' ? `limits of namespace ${change.namespace || '(default)'}` : `limits of ${name === 'store' ? 'the store' : name}`;
     case 'config':
       return `config ${change.setting || ''} of ${word(change.resourceType, 'CONFIG_RESOURCE_TYPE_')} ${name || '(default)'}`;
     case 'quota':

@@ -1,10 +1,23 @@
-// Renders sessions, locks and subscribers.
+// Renders namespaces, sessions, locks and subscribers.
 import {note, section, summary, table} from './dom.js';
-import {NONE, count, digits, duration} from './format.js';
+import {NONE, bytes, count, digits, duration} from './format.js';
 import {emptyText, link, pager} from './route.js';
 
 // A list has its own view for later pages, because a URL holds one cursor.
 const more = (view, route, next) => (route.view === view ? pager(route, next) : next && summary(link(view, {from: next}, `More ${view}`)));
+
+const entriesText = ({entryCount, maxEntryCount}) => `${digits(entryCount)} of ${digits(maxEntryCount)}`;
+const sizeText = ({sizeBytes, maxSizeBytes}) => `${bytes(sizeBytes)} of ${bytes(maxSizeBytes)}`;
+const usedText = (use) => `${Math.floor(100 * Math.max(use.entryCount / use.maxEntryCount, use.sizeBytes / use.maxSizeBytes))}%`;
+
+export function namespacesSection(store, route) {
+  return section('namespaces', 'Namespaces', summary(`The store holds ${entriesText(store)} entries, and ${sizeText(store)}.`), table([
+    ['Namespace', 'name', ({name}) => name || '(default)'],
+    ['Entries', 'wide number', entriesText],
+    ['Size', 'wide number', sizeText],
+    ['Used', 'number', usedText],
+  ], store.namespaces), more('namespaces', route, store.next));
+}
 
 export function sessionsSection({sessions, next}, route) {
   return section('sessions', 'Sessions', table([

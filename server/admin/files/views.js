@@ -2,7 +2,7 @@
 import {balanceSection, loadSection, moveColumns} from './balance.js';
 import {brokerSection, brokersSections, unhealthyBrokersSection} from './brokers.js';
 import {changesSection} from './changes.js';
-import {locksSection, sessionsSection, subscribersSection} from './clients.js';
+import {locksSection, namespacesSection, sessionsSection, subscribersSection} from './clients.js';
 import {controllersSection} from './controllers.js';
 import {withQuery} from './route.js';
 import {problemsSection} from './status.js';
@@ -23,9 +23,14 @@ export const VIEWS = new Map(Object.entries({
   },
   clients: {
     tab: 'clients',
-    urls: () => ['/api/locks', '/api/sessions', '/api/subscribers'],
-    render: ([locks, sessions, subscribers], {route}) =>
-      [locksSection(locks, route), sessionsSection(sessions, route), subscribersSection(subscribers)],
+    urls: () => ['/api/namespaces', '/api/locks', '/api/sessions', '/api/subscribers'],
+    render: ([store, locks, sessions, subscribers], {route}) =>
+      [namespacesSection(store, route), locksSection(locks, route), sessionsSection(sessions, route), subscribersSection(subscribers)],
+  },
+  namespaces: {
+    tab: 'clients',
+    urls: ({from}) => [withQuery('/api/namespaces', {from})],
+    render: ([page], {route}) => namespacesSection(page, route),
   },
   locks: {
     tab: 'clients',
