@@ -101,19 +101,6 @@ ExitCode ExitCodeFor(const CallError& error) {
   }
 }
 
-CallError ItemError(const v1::ItemStatus& status) {
-  CallError error;
-  error.code = static_cast<grpc::StatusCode>(status.code());
-  error.reason_name = PlainText(status.reason());
-  v1::ErrorReason reason = v1::UNKNOWN;
-  if (v1::ErrorReason_Parse(status.reason(), &reason)) {
-    error.reason = reason;
-  }
-  error.outcome = reason == v1::OUTCOME_UNKNOWN ? Outcome::kUnknown : Outcome::kNotExecuted;
-  error.message = PlainText(status.message());
-  return error;
-}
-
 void PrintError(std::ostream& err, const CallError& error, const std::string& hint) {
   // Only what this program put together has lines.
   const std::string text = ToText(error);

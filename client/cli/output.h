@@ -38,9 +38,6 @@ enum class OutputFormat { kTable, kJson, kYaml };
 
 ExitCode ExitCodeFor(const CallError& error);
 
-// A failed item of a batch as an error of its own. REQUIRES: status.code() != 0.
-CallError ItemError(const v1::ItemStatus& status);
-
 // Reason, message and what to do: `hint`, unless it is empty, instead of what the error suggests.
 void PrintError(std::ostream& err, const CallError& error, const std::string& hint = "");
 

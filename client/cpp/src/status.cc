@@ -129,6 +129,19 @@ CallError ParseStatus(const grpc::Status& status) {
   return error;
 }
 
+CallError ItemError(const v1::ItemStatus& status) {
+  CallError error;
+  error.code = static_cast<grpc::StatusCode>(status.code());
+  error.reason_name = PlainText(status.reason());
+  v1::ErrorReason reason = v1::UNKNOWN;
+  if (v1::ErrorReason_Parse(status.reason(), &reason)) {
+    error.reason = reason;
+  }
+  error.outcome = reason == v1::OUTCOME_UNKNOWN ? Outcome::kUnknown : Outcome::kNotExecuted;
+  error.message = PlainText(status.message());
+  return error;
+}
+
 CallError LocalError(grpc::StatusCode code, std::string message) {
   CallError error;
   error.code = code;

@@ -10,6 +10,7 @@
 #include <variant>
 
 #include "absl/status/status.h"
+#include "kvorum/v1/common.pb.h"
 #include "kvorum/v1/error.pb.h"
 
 namespace google::protobuf {
@@ -69,6 +70,9 @@ class Result {
 // derived from the code: a code that can also stem from a broken connection means "unknown".
 // REQUIRES: !status.ok().
 CallError ParseStatus(const grpc::Status& status);
+
+// Converts a failed item of a batch. REQUIRES: status.code() != 0.
+CallError ItemError(const v1::ItemStatus& status);
 
 // An error that this client found before anything was sent.
 CallError LocalError(grpc::StatusCode code, std::string message);
