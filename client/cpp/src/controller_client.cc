@@ -247,28 +247,12 @@ Result<Response> ControllerClient::CallOnce(grpc::Status (Stub::*method)(grpc::C
   if (header.leader_id() >= 0 && header.leader_id() == header.node_id()) {
     endpoints_->ConfirmLeader(*answered_by);
   }
-  Remember(header);
+  last_position_.Note(header.applied());
+  endpoints_->seen().Note(header.applied());
   return response;
 }
 
-std::optional<v1::Position> ControllerClient::last_position() const {
-  const std::lock_guard<std::mutex> lock(mutex_);
-  return last_position_;
-}
-
-void ControllerClient::Remember(const v1::ResponseHeader& header) {
-  // The answer to a write leaves when the leader has applied it; that to a read says what it is of.
-  const v1::Position& applied = header.applied();
-  if (applied.generation() == 0) {
-    return;  // this call's answer has none
-  }
-  const std::lock_guard<std::mutex> lock(mutex_);
-  // Another generation is a recovered cluster: what was seen before may not exist in it.
-  if (!last_position_.has_value() || last_position_->generation() != applied.generation() ||
-      last_position_->offset() < applied.offset()) {
-    last_position_ = applied;
-  }
-}
+std::optional<v1::Position> ControllerClient::last_position() const { return last_position_.Get(); }
 
 void ControllerClient::FollowPropagation(v1::AwaitAppliedRequest ask, TimePoint wait_end,
                                          TimePoint deadline, v1::Propagation& propagation) {

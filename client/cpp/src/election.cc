@@ -17,6 +17,7 @@ MetadataWatcherOptions WatchOneEntry(const std::string& name_space, const std::s
   MetadataWatcherOptions options;
   options.on_warning = std::move(on_warning);
   options.subscriber_id = "election observer";
+  options.skips_empty_commits = true;
   options.filter.add_kinds("entry");
   v1::EntryRange& range = *options.filter.add_entries();
   range.set_namespace_(name_space);

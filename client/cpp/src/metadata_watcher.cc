@@ -8,6 +8,7 @@
 
 #include "client/cpp/src/failure.h"
 #include "client/cpp/src/outage_log.h"
+#include "client/cpp/src/stream_start.h"
 #include "client/retry.h"
 #include "client/shown_text.h"
 #include "kvorum/v1/stream.grpc.pb.h"
@@ -21,6 +22,33 @@ constexpr milliseconds kInitialPause{10};
 constexpr milliseconds kMaxPause{500};
 constexpr milliseconds kOnlyEndpointConnectSlice{1000};
 constexpr int kSilentBookmarkIntervals = 3;
+
+// Returns the error of a watcher that needs a snapshot, but may take only changes.
+CallError LostChangesError(v1::Reset::Reason reason, const std::string& cause) {
+  const std::string message =
+      PlainText(fmt::format("cannot watch from this position; list again ({})", cause));
+  CallError error = LocalError(grpc::StatusCode::OUT_OF_RANGE, message);
+  error.reason = v1::POSITION_OUT_OF_RANGE;
+  if (reason == v1::Reset::REASON_DIVERGED) {
+    error.reason = v1::POSITION_DISCARDED;
+  } else if (reason == v1::Reset::REASON_GENERATION) {
+    error = LocalError(grpc::StatusCode::FAILED_PRECONDITION, message);
+    error.reason = v1::GENERATION_MISMATCH;
+  }
+  error.retry = RetryAdvice::kReadAgainFirst;
+  return error;
+}
+
+// Returns the error that `update` causes for a watcher that takes only changes, if any.
+std::optional<CallError> FindLostChanges(const v1::MetadataUpdate& update) {
+  if (update.has_snapshot_chunk() || update.has_snapshot_end()) {
+    return LostChangesError(v1::Reset::REASON_UNSPECIFIED, "the controller sent a snapshot");
+  }
+  if (!update.has_reset()) {
+    return std::nullopt;
+  }
+  return LostChangesError(update.reset().reason(), update.reset().message());
+}
 
 }  // namespace
 
@@ -98,7 +126,8 @@ MetadataWatcher::MetadataWatcher(std::shared_ptr<Endpoints> endpoints,
                                  MetadataWatcherOptions options, MetadataListener& listener)
     : endpoints_(std::move(endpoints)),
       options_(std::move(options)),
-      assembler_(listener, options_.resume_from, options_.resume_filter_id) {
+      assembler_(listener, options_.resume_from, options_.resume_filter_id),
+      resumes_any_filter_(options_.changes_only) {
   status_.position = options_.resume_from;
 }
 
@@ -148,8 +177,14 @@ void MetadataWatcher::Run() {
   };
   std::string endpoint = options_.first_endpoint.empty() ? next() : options_.first_endpoint;
   OutageLog outage(options_.on_warning, "follow the metadata");
+  StreamStart start;
   while (!stopping()) {
-    const StreamEnd end = RunStream(endpoint);
+    const bool needs_leader =
+        start.NeedsLeader(endpoint, endpoints_->Candidates(), TimePoint::Steady::now());
+    const StreamEnd end = RunStream(endpoint, needs_leader);
+    if (assembler_.position().has_value()) {
+      start.Reset();
+    }
     OnStreamEnd(end);
     if (end.fatal || stopping()) {
       return;
@@ -164,7 +199,8 @@ void MetadataWatcher::Run() {
   }
 }
 
-MetadataWatcher::StreamEnd MetadataWatcher::RunStream(const std::string& endpoint) {
+MetadataWatcher::StreamEnd MetadataWatcher::RunStream(const std::string& endpoint,
+                                                      bool needs_leader) {
   StreamEnd end;
   const std::shared_ptr<grpc::Channel> channel =
       endpoints_->configured().size() > 1
@@ -174,7 +210,8 @@ MetadataWatcher::StreamEnd MetadataWatcher::RunStream(const std::string& endpoin
     end.reason = endpoints_->NotConnected(endpoint).message;
     return end;
   }
-  Stream stream(endpoints_->call_timer(), channel, MakeRequest());
+  const v1::SubscribeRequest request = MakeRequest(needs_leader);
+  Stream stream(endpoints_->call_timer(), channel, request);
   {
     const std::lock_guard<std::mutex> lock(mutex_);
     if (stopping_) {
@@ -184,14 +221,14 @@ MetadataWatcher::StreamEnd MetadataWatcher::RunStream(const std::string& endpoin
     status_.endpoint = endpoint;
     ++status_.stream_count;
   }
-  end = ReadStream(stream, endpoint);
+  end = ReadStream(stream, endpoint, /*is_unconfirmed=*/request.has_start() && !needs_leader);
   const std::lock_guard<std::mutex> lock(mutex_);
   open_context_ = nullptr;
   return end;
 }
 
-MetadataWatcher::StreamEnd MetadataWatcher::ReadStream(Stream& stream,
-                                                       const std::string& endpoint) {
+MetadataWatcher::StreamEnd MetadataWatcher::ReadStream(Stream& stream, const std::string& endpoint,
+                                                       bool is_unconfirmed) {
   StreamEnd end;
   assembler_.OnStreamStart();
   milliseconds silence = options_.hello_timeout;
@@ -219,13 +256,12 @@ MetadataWatcher::StreamEnd MetadataWatcher::ReadStream(Stream& stream,
       if (update.has_go_away() && !has_bookmark) {
         end.made_progress = false;  // the controller is stale, and the others may be too
       }
-      const StreamAssembler::Verdict verdict = assembler_.OnUpdate(update);
-      if (verdict != StreamAssembler::Verdict::kGoOn) {
-        end.reason = assembler_.problem();
-        end.go_to = GoAwayTarget();
-        end.fatal = verdict == StreamAssembler::Verdict::kRefused;
-        end.forget_position = verdict == StreamAssembler::Verdict::kResync;
-        return end;
+      if (update.has_snapshot_end()) {
+        NoteStart(endpoint, std::exchange(is_unconfirmed, false));
+      }
+      if (std::optional<StreamEnd> ended = TakeUpdate(update)) {
+        ended->made_progress = end.made_progress;
+        return *std::move(ended);
       }
     }
     endpoints_->OnAnswer(endpoint, assembler_.hello().node_id());
@@ -235,6 +271,44 @@ MetadataWatcher::StreamEnd MetadataWatcher::ReadStream(Stream& stream,
                                     kSilentBookmarkIntervals));
     PublishProgress(/*is_open=*/true);
   }
+}
+
+// Passes `update` to the listener. Returns how the stream ends, if it does.
+std::optional<MetadataWatcher::StreamEnd> MetadataWatcher::TakeUpdate(v1::MetadataUpdate& update) {
+  using Verdict = StreamAssembler::Verdict;
+  std::optional<CallError> lost = options_.changes_only ? FindLostChanges(update) : std::nullopt;
+  // Noted first, so that a watch that the listener starts does not begin before this update.
+  endpoints_->seen().Note(update.has_commit() ? update.commit().to()
+                                              : update.snapshot_end().position());
+  const Verdict verdict = lost.has_value() ? Verdict::kRefused : assembler_.OnUpdate(update);
+  if (verdict == Verdict::kGoOn) {
+    if (resumes_any_filter_ && assembler_.live()) {
+      assembler_.AdoptFilter();
+      resumes_any_filter_ = false;
+    }
+    return std::nullopt;
+  }
+  if (options_.changes_only && verdict == Verdict::kResync) {
+    lost = LostChangesError(v1::Reset::REASON_UNSPECIFIED, assembler_.problem());
+  }
+  StreamEnd end;
+  end.reason = lost.has_value() ? ToText(*lost) : assembler_.problem();
+  end.go_to = GoAwayTarget();
+  end.fatal = lost.has_value() || verdict == Verdict::kRefused;
+  end.forget_position = !end.fatal && verdict == Verdict::kResync;
+  end.refusal = std::move(lost);
+  return end;
+}
+
+void MetadataWatcher::NoteStart(const std::string& endpoint, bool is_unconfirmed) {
+  if (is_unconfirmed && options_.on_warning) {
+    options_.on_warning(PlainText(fmt::format(
+        "no leader confirmed the start of the stream, so it begins with the state of {}, which may "
+        "be behind",
+        endpoint)));
+  }
+  const std::lock_guard<std::mutex> lock(mutex_);
+  status_.began_unconfirmed = is_unconfirmed;
 }
 
 // Empty: anywhere, or the stream ended for another reason. The hint is where the leader is, and
@@ -259,12 +333,13 @@ MetadataWatcher::StreamEnd MetadataWatcher::EndOf(const grpc::Status& status,
   }
   const Failure failure = Classify(error);
   // One wrong ACL must not stop all brokers.
-  const bool is_tolerated = IsDenial(error) && MakeRequest().has_broker_id();
-  if (failure == Failure::kPermanent && !is_tolerated) {
+  const bool is_tolerated = IsDenial(error) && is_broker();
+  const bool has_lost_changes = failure == Failure::kOutdated && options_.changes_only;
+  if ((failure == Failure::kPermanent && !is_tolerated) || has_lost_changes) {
     end.fatal = true;
     end.refusal = error;
   }
-  end.forget_position = failure == Failure::kOutdated;
+  end.forget_position = failure == Failure::kOutdated && !end.fatal;
   if (error.reason == v1::NOT_CONTROLLER) {
     end.go_to = endpoints_->Locate(error.leader_id, error.leader_endpoint);
   }
@@ -279,28 +354,46 @@ void MetadataWatcher::OnStreamEnd(const StreamEnd& end) {
   if (end.fatal && options_.on_warning) {
     options_.on_warning(PlainText("the metadata stream has stopped permanently: " + end.reason));
   }
-  const std::lock_guard<std::mutex> lock(mutex_);
+  std::unique_lock<std::mutex> lock(mutex_);
   status_.last_error = end.reason;
   if (end.fatal && !stopping_) {
     status_.fatal_error = end.reason;
     status_.refusal = end.refusal;
+    lock.unlock();
+    if (end.refusal.has_value() && options_.on_refusal) {
+      options_.on_refusal(*end.refusal);
+    }
   }
 }
 
-v1::SubscribeRequest MetadataWatcher::MakeRequest() const {
+bool MetadataWatcher::is_broker() const {
+  const std::lock_guard<std::mutex> lock(mutex_);
+  return broker_id_.has_value();
+}
+
+v1::SubscribeRequest MetadataWatcher::MakeRequest(bool needs_leader) const {
   v1::SubscribeRequest request;
   request.set_cluster_id(options_.cluster_id);
   request.set_subscriber_id(options_.subscriber_id);
   if (assembler_.position().has_value()) {
     *request.mutable_resume_from() = *assembler_.position();
     request.set_resume_filter_id(assembler_.filter_id());
+    request.set_resume_any_filter(resumes_any_filter_);
   }
   *request.mutable_filter() = options_.filter;
   request.set_source(options_.source);
+  request.set_skip_empty_commits(options_.skips_empty_commits);
+  const std::optional<v1::Position> seen = endpoints_->seen().Get();
   const std::lock_guard<std::mutex> lock(mutex_);
   if (broker_id_.has_value()) {
     request.set_broker_id(*broker_id_);
     request.set_broker_epoch(broker_epoch_);
+  } else if (!request.has_resume_from()) {
+    v1::ReadOptions& start = *request.mutable_start();
+    start.set_consistency(needs_leader ? v1::CONSISTENCY_LINEARIZABLE : v1::CONSISTENCY_LOCAL);
+    if (seen.has_value()) {
+      *start.mutable_min_position() = *seen;
+    }
   }
   return request;
 }

@@ -255,14 +255,10 @@ class ControllerClient {
   void FollowPropagation(v1::AwaitAppliedRequest ask, TimePoint wait_end, TimePoint deadline,
                          v1::Propagation& propagation);
 
-  void Remember(const v1::ResponseHeader& header);
-
   const std::shared_ptr<Endpoints> endpoints_;
   const ControllerClientOptions options_;
   const std::shared_ptr<WritePipeline> pipeline_;
-
-  mutable std::mutex mutex_;  // guards all below
-  std::optional<v1::Position> last_position_;
+  NewestPosition last_position_;
 };
 
 }  // namespace kvorum::client

@@ -16,6 +16,7 @@
 
 #include "client/call_timer.h"
 #include "client/channels.h"
+#include "client/newest_position.h"
 #include "client/status.h"
 #include "client/time_point.h"
 #include "client/transport_security.h"
@@ -90,12 +91,15 @@ class Endpoints {
   Channels& channels() { return channels_; }
   CallTimer& call_timer() { return call_timer_; }
   ServedMethods& served() { return *served_; }
+  // The newest position of all calls and streams that use these endpoints.
+  NewestPosition& seen() { return seen_; }
 
  private:
   const std::vector<std::string> configured_;
   Channels channels_;
   CallTimer call_timer_;
   const std::unique_ptr<ServedMethods> served_;
+  NewestPosition seen_;
 
   mutable std::mutex mutex_;  // guards all below
   std::condition_variable leader_found_;

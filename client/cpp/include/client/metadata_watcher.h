@@ -35,6 +35,15 @@ struct MetadataWatcherOptions {
   std::chrono::milliseconds min_silence{500};
   // Receives a line about a lasting outage, and about a permanent stop. It may be null.
   std::function<void(const std::string&)> on_warning = WarnOnStderr;
+  // Lets the controller omit commits that the filter does not match, so that an idle stream costs
+  // it nothing. The position then advances only with matches and bookmarks, so leave it off if the
+  // program waits for positions.
+  bool skips_empty_commits = false;
+  // Begins at `resume_from`, which can be the position of any read, and never takes a snapshot. If
+  // the stream cannot be resumed, the watcher stops, and WatcherStatus::refusal has the reason.
+  bool changes_only = false;
+  // Called on the watcher's thread if it stops permanently with a refusal. It may be null.
+  std::function<void(const CallError&)> on_refusal = nullptr;
 };
 
 struct WatcherStatus {
@@ -51,12 +60,16 @@ struct WatcherStatus {
   bool is_open = false;  // a stream is open, and its node has spoken
   // The error behind `fatal_error`, unless the listener has refused a record.
   std::optional<CallError> refusal = std::nullopt;
+  // No leader confirmed the start of the stream, so its snapshot may have lacked recent writes.
+  bool began_unconfirmed = false;
 };
 
 // Follows the committed metadata: keeps one stream open, resumes from what the listener has
 // applied after any break, moves to another controller when one falls silent, says GoAway or is
 // ahead of the other. Stops permanently if the listener refuses a record, or if the request is
 // invalid, for another cluster or denied. A broker's watcher outlasts a denial.
+// Unless it is a broker's, a stream without a position begins like a linearizable read. After 3 s
+// without a leader, it begins at or after the newest position that `endpoints` have seen.
 // Owned by the application; the listener, called on the watcher's own thread, must outlive it.
 // Public methods are thread-safe, Start and Stop excepted.
 class MetadataWatcher {
@@ -89,12 +102,15 @@ class MetadataWatcher {
   };
 
   void Run();
-  StreamEnd RunStream(const std::string& endpoint);
-  StreamEnd ReadStream(Stream& stream, const std::string& endpoint);
+  StreamEnd RunStream(const std::string& endpoint, bool needs_leader);
+  StreamEnd ReadStream(Stream& stream, const std::string& endpoint, bool is_unconfirmed);
+  std::optional<StreamEnd> TakeUpdate(v1::MetadataUpdate& update);
+  void NoteStart(const std::string& endpoint, bool is_unconfirmed);
   std::string GoAwayTarget() const;
   StreamEnd EndOf(const grpc::Status& status, const std::string& endpoint) const;
   void OnStreamEnd(const StreamEnd& end);
-  v1::SubscribeRequest MakeRequest() const;
+  v1::SubscribeRequest MakeRequest(bool needs_leader) const;
+  bool is_broker() const;
   void PublishProgress(bool is_open);
   bool stopping() const;
   void WaitToRetry(std::chrono::milliseconds pause);
@@ -102,6 +118,7 @@ class MetadataWatcher {
   const std::shared_ptr<Endpoints> endpoints_;
   const MetadataWatcherOptions options_;
   StreamAssembler assembler_;  // watcher thread only
+  bool resumes_any_filter_;    // watcher thread only; until a controller has named the filter
   std::thread thread_;
 
   mutable std::mutex mutex_;  // guards all below; never held while the listener runs

@@ -98,6 +98,8 @@ class StreamAssembler {
   void ForgetPosition() { position_.reset(); }
   // Names the filter that the listener's state was made with; 0: none.
   uint64_t filter_id() const { return filter_id_; }
+  // Takes the filter of the current stream, for a listener whose position came from a read.
+  void AdoptFilter() { filter_id_ = hello_.filter_id(); }
 
   bool live() const { return state_ == State::kLive; }
   const v1::Hello& hello() const { return hello_; }
