@@ -24,7 +24,8 @@ install(TARGETS kvorum_client kvorum_certificates EXPORT KvorumTargets
         ARCHIVE DESTINATION ${CMAKE_INSTALL_LIBDIR} COMPONENT client)
 set(public_headers broker_session.h cached_settings.h cached_things.h controller_client.h election.h
     endpoints.h entry_watch.h ephemeral_entry.h kvorum.h lock.h metadata_cache.h metadata_changes.h
-    metadata_watcher.h record_text.h grant.h isr_keeper.h node.h router.h session.h status.h transport_security.h)
+    metadata_watcher.h record_text.h grant.h isr_keeper.h node.h router.h session.h status.h stored_entry.h
+    transaction.h transport_security.h)
 # Applications do not need these, but they were released and public headers include some of them.
 set(internal_headers acknowledging_listener.h call_timer.h channels.h content_digest.h copy_check.h
     entity_hash.h newest_position.h random_id.h retry.h shown_text.h stream_assembler.h time_point.h

@@ -4,12 +4,14 @@
 #include <cstdlib>
 #include <utility>
 
+#include "client/entry_reads.h"
 #include "session_group.h"
 
 namespace kvorum::client {
 namespace {
 
 constexpr int kMaxListRestarts = 3;
+constexpr size_t kMaxKeysPerDeletion = 1000;
 
 KeyValue KeyValueOf(const v1::Entry& entry) {
   return {entry.key(), entry.value(), entry.version()};
@@ -25,13 +27,35 @@ std::string VariableOrEmpty(const char* name) {
 }
 
 template <typename Request>
-void AddressWrite(Request& request, const std::string& name_space, std::string key,
-                  const WriteConditions& conditions) {
-  request.set_namespace_(name_space);
-  request.set_key(std::move(key));
+void ExpectVersion(const WriteConditions& conditions, Request& request) {
   if (conditions.expected_version.has_value()) {
     request.set_expected_version(*conditions.expected_version);
   }
+}
+
+v1::ListEntriesRequest MakeListRequest(const ScanOptions& options, bool count_only) {
+  v1::ListEntriesRequest request;
+  request.set_prefix(options.prefix);
+  request.set_keys_only(options.keys_only);
+  v1::ListSelection& selection = *request.mutable_selection();
+  selection.set_start(options.start);
+  selection.set_end(options.end);
+  selection.set_after(options.after);
+  selection.set_limit(options.limit);
+  selection.set_reverse(options.reverse);
+  selection.set_delimiter(options.delimiter);
+  selection.set_count_only(count_only);
+  if (selection.ByteSizeLong() == 0) {
+    request.clear_selection();  // so that an older controller can answer
+  }
+  return request;
+}
+
+Result<int64_t> DeletedCountOf(const Result<CommitResult>& committed) {
+  if (!committed.ok()) {
+    return committed.error();
+  }
+  return committed->results.front().deleted_count;
 }
 
 }  // namespace
@@ -68,17 +92,34 @@ Kvorum::~Kvorum() { Close(); }
 void Kvorum::Close() { sessions_->Close(); }
 
 Result<int64_t> Kvorum::Put(std::string key, std::string value, const WriteConditions& conditions) {
-  v1::Operation operation;
-  AddressWrite(*operation.mutable_put_entry(), options_.name_space, std::move(key), conditions);
-  operation.mutable_put_entry()->set_value(std::move(value));
-  const Result<v1::OperationResult> written = Write(std::move(operation), conditions.guard);
+  Transaction write = Conditional(key, conditions);
+  write.Put(std::move(key), std::move(value), conditions.ttl);
+  v1::Operation& operation = *write.request_.mutable_operations(0);
+  if (operation.has_put_entry()) {
+    ExpectVersion(conditions, *operation.mutable_put_entry());
+  } else {
+    ExpectVersion(conditions, *operation.mutable_put_expiring_entry());
+  }
+  const Result<CommitResult> written = write.Commit();
   if (!written.ok()) {
     return written.error();
   }
-  return written->put_entry().version();
+  return written->results.front().version;
 }
 
 Result<std::optional<KeyValue>> Kvorum::Get(std::string key) {
+  Result<std::optional<StoredEntry>> read = Stat(std::move(key));
+  if (!read.ok()) {
+    return read.error();
+  }
+  std::optional<StoredEntry> entry = std::move(read).value();
+  if (!entry.has_value()) {
+    return std::optional<KeyValue>();
+  }
+  return std::optional(KeyValue{std::move(entry->key), std::move(entry->value), entry->version});
+}
+
+Result<std::optional<StoredEntry>> Kvorum::Stat(std::string key) {
   if (sessions_->is_closed()) {
     return ClosedError();
   }
@@ -89,13 +130,47 @@ Result<std::optional<KeyValue>> Kvorum::Get(std::string key) {
   if (!read.ok() && read.error().reason != v1::UNKNOWN_KEY) {
     return read.error();
   }
-  return read.ok() ? std::optional(KeyValueOf(read->entry())) : std::nullopt;
+  return read.ok() ? std::optional(StoredEntryOf(read->entry())) : std::nullopt;
+}
+
+Result<EntryLookup> Kvorum::GetMany(const std::vector<std::string>& keys) {
+  if (sessions_->is_closed()) {
+    return ClosedError();
+  }
+  v1::GetEntriesRequest request;
+  for (const std::string& key : keys) {
+    v1::EntryName& name = *request.add_names();
+    name.set_namespace_(options_.name_space);
+    name.set_key(key);
+  }
+  const Result<EntryResults> read = GetAllEntries(client_, std::move(request));
+  if (!read.ok()) {
+    return read.error();
+  }
+  EntryLookup lookup{.position = read->response.header().applied(), .is_atomic = read->is_atomic};
+  auto key = keys.begin();
+  for (const v1::GetEntriesResponse::Result& result : read->response.results()) {
+    if (result.status().code() == 0) {
+      lookup.entries.emplace(*key, StoredEntryOf(result.entry()));
+    } else if (CallError error = ItemError(result.status()); error.reason != v1::UNKNOWN_KEY) {
+      lookup.errors.emplace(*key, std::move(error));
+    }
+    ++key;
+  }
+  return lookup;
 }
 
 Result<bool> Kvorum::Delete(std::string key, const WriteConditions& conditions) {
-  v1::Operation operation;
-  AddressWrite(*operation.mutable_delete_entry(), options_.name_space, std::move(key), conditions);
-  const Result<v1::OperationResult> deleted = Write(std::move(operation), conditions.guard);
+  if (conditions.ttl.has_value()) {
+    return ArgumentError("a deletion cannot have a time to live");
+  }
+  // Transaction::Delete cannot expect a version, and an older controller refuses it.
+  Transaction write = Conditional(key, conditions);
+  v1::DeleteEntryRequest& request = *write.request_.add_operations()->mutable_delete_entry();
+  request.set_namespace_(options_.name_space);
+  request.set_key(std::move(key));
+  ExpectVersion(conditions, request);
+  const Result<CommitResult> deleted = write.Commit();
   if (!deleted.ok() && deleted.error().reason != v1::UNKNOWN_KEY) {
     return deleted.error();
   }
@@ -106,34 +181,75 @@ Result<int64_t> Kvorum::DeletePrefix(const std::string& prefix, const Lock* guar
   if (prefix.empty()) {
     return ArgumentError("the prefix is empty, which would delete every entry of the namespace");
   }
-  const Result<std::vector<v1::Entry>> entries = ReadPages(prefix, /*keys_only=*/true);
-  if (!entries.ok()) {
-    return entries.error();
+  const Result<EntryPage> listed = Scan({.prefix = prefix, .keys_only = true});
+  if (!listed.ok()) {
+    return listed.error();
+  }
+  std::vector<std::vector<std::string>> groups;
+  for (const StoredEntry& entry : listed->entries) {
+    if (entry.lock_token == 0) {
+      if (groups.empty() || groups.back().size() == kMaxKeysPerDeletion) {
+        groups.emplace_back();
+      }
+      groups.back().push_back(entry.key);
+    }
   }
   int64_t count = 0;
-  for (const v1::Entry& entry : *entries) {
-    const Result<bool> deleted =
-        entry.lock_number() == 0 ? Delete(entry.key(), {.guard = guard}) : false;
+  for (const std::vector<std::string>& keys : groups) {
+    const Result<int64_t> deleted = DeleteKeys(keys, guard);
     if (!deleted.ok()) {
-      return deleted.error();
+      return deleted;
     }
-    count += *deleted ? 1 : 0;
+    count += *deleted;
   }
   return count;
 }
 
+Result<int64_t> Kvorum::DeleteRange(const KeyRange& range, const Lock* guard) {
+  return DeletedCountOf(Guarded(guard).DeleteRange(range).Commit());
+}
+
 Result<std::vector<KeyValue>> Kvorum::List(const std::string& prefix) {
-  const Result<std::vector<v1::Entry>> entries = ReadPages(prefix, /*keys_only=*/false);
-  if (!entries.ok()) {
-    return entries.error();
+  const Result<v1::ListEntriesResponse> all = ReadPages({.prefix = prefix}, /*count_only=*/false);
+  if (!all.ok()) {
+    return all.error();
   }
   std::vector<KeyValue> found;
-  found.reserve(entries->size());
-  for (const v1::Entry& entry : *entries) {
+  found.reserve(all->entries_size());
+  for (const v1::Entry& entry : all->entries()) {
     found.push_back(KeyValueOf(entry));
   }
   return found;
 }
+
+Result<EntryPage> Kvorum::Scan(const ScanOptions& options) {
+  const Result<v1::ListEntriesResponse> all = ReadPages(options, /*count_only=*/false);
+  if (!all.ok()) {
+    return all.error();
+  }
+  EntryPage page{.position = all->header().applied(), .next_after = all->next_after()};
+  page.entries.reserve(all->entries_size());
+  for (const v1::Entry& entry : all->entries()) {
+    page.entries.push_back(StoredEntryOf(entry));
+  }
+  page.prefixes.assign(all->prefixes().begin(), all->prefixes().end());
+  if (all->has_state()) {
+    page.state = all->state();
+  }
+  return page;
+}
+
+Result<int64_t> Kvorum::Count(const KeyRange& range, const std::string& delimiter) {
+  const Result<v1::ListEntriesResponse> all = ReadPages(
+      {.prefix = range.prefix, .start = range.start, .end = range.end, .delimiter = delimiter},
+      /*count_only=*/true);
+  if (!all.ok()) {
+    return all.error();
+  }
+  return all->count();
+}
+
+Transaction Kvorum::NewTransaction() { return {*this, options_.name_space}; }
 
 Result<std::unique_ptr<EntryWatch>> Kvorum::Watch(std::string key, EntryListener listener) {
   if (key.empty()) {
@@ -150,7 +266,8 @@ Result<std::unique_ptr<EntryWatch>> Kvorum::WatchPrefix(std::string prefix,
 Result<std::unique_ptr<EphemeralEntry>> Kvorum::Register(std::string key, std::string value,
                                                          SessionOptions session) {
   v1::PutEntryRequest request;
-  AddressWrite(request, options_.name_space, std::move(key), {});
+  request.set_namespace_(options_.name_space);
+  request.set_key(std::move(key));
   request.set_value(std::move(value));
   session.group = sessions_.get();
   std::unique_ptr<EphemeralEntry> entry(
@@ -180,39 +297,72 @@ Result<std::unique_ptr<ElectionObserver>> Kvorum::Observe(
                                             std::move(on_change), options_.on_warning);
 }
 
-Result<v1::OperationResult> Kvorum::Write(v1::Operation operation, const Lock* guard) {
+Result<v1::CommitResponse> Kvorum::Send(v1::CommitRequest request) {
   if (sessions_->is_closed()) {
     return ClosedError();
   }
-  v1::CommitRequest request;
-  *request.add_operations() = std::move(operation);
-  if (guard != nullptr) {
-    *request.add_preconditions() = guard->guard();
-  }
-  const Result<v1::CommitResponse> committed = client_.Commit(std::move(request));
-  if (!committed.ok()) {
-    return committed.error();
-  }
-  return committed->results().empty() ? v1::OperationResult() : committed->results(0);
+  return client_.Commit(std::move(request));
 }
 
-Result<std::vector<v1::Entry>> Kvorum::ReadPages(const std::string& prefix, bool keys_only) {
-  v1::ListEntriesRequest request;
+Transaction Kvorum::Guarded(const Lock* guard) {
+  Transaction transaction = NewTransaction();
+  if (guard != nullptr) {
+    transaction.Require(*guard);
+  }
+  return transaction;
+}
+
+// The expected version is left to the caller, because it is part of the write.
+Transaction Kvorum::Conditional(const std::string& key, const WriteConditions& conditions) {
+  Transaction transaction = Guarded(conditions.guard);
+  if (conditions.expected_writes.has_value()) {
+    transaction.RequireWrites(key, *conditions.expected_writes);
+  }
+  return transaction;
+}
+
+Result<int64_t> Kvorum::DeleteKeys(const std::vector<std::string>& keys, const Lock* guard) {
+  Transaction group = Guarded(guard);
+  v1::DeleteEntriesRequest& request = group.AddDeletion();
+  for (const std::string& key : keys) {
+    v1::EntryName& name = *request.add_names();
+    name.set_namespace_(options_.name_space);
+    name.set_key(key);
+  }
+  const Result<CommitResult> committed = group.Commit();
+  if (committed.ok() || committed.error().reason != v1::INVALID_REQUEST) {
+    return DeletedCountOf(committed);
+  }
+  // An older controller does not know the operation.
+  int64_t count = 0;
+  for (const std::string& key : keys) {
+    const Result<bool> deleted = Delete(key, {.guard = guard});
+    if (!deleted.ok()) {
+      return deleted.error();
+    }
+    count += *deleted ? 1 : 0;
+  }
+  return count;
+}
+
+Result<v1::ListEntriesResponse> Kvorum::ReadPages(const ScanOptions& options, bool count_only) {
+  v1::ListEntriesRequest request = MakeListRequest(options, count_only);
   request.set_namespace_(options_.name_space);
-  request.set_prefix(prefix);
-  request.set_keys_only(keys_only);
-  std::vector<v1::Entry> found;
+  v1::ListEntriesResponse all;
   int restarts = 0;
   while (!sessions_->is_closed()) {
     const Result<v1::ListEntriesResponse> page = client_.ListEntries(request);
     if (page.ok()) {
-      found.insert(found.end(), page->entries().begin(), page->entries().end());
+      if (!all.has_header()) {
+        *all.mutable_header() = page->header();
+      }
+      AppendEntryPage(request, *page, all);
       if (page->page().next_page_token().empty()) {
-        return found;
+        return all;
       }
       request.mutable_page()->set_page_token(page->page().next_page_token());
     } else if (page.error().reason == v1::PAGE_TOKEN_EXPIRED && ++restarts <= kMaxListRestarts) {
-      found.clear();
+      all.Clear();
       request.clear_page();
     } else {
       return page.error();

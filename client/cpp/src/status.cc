@@ -106,6 +106,7 @@ void ReadErrorInfo(const std::string& message, CallError& error) {
   error.leader_id = GetInt(info, "leader_id");
   error.leader_epoch = GetInt(info, "leader_epoch");
   error.node_id = GetInt(info, "node_id");
+  error.metadata = std::move(info);
 }
 
 }  // namespace

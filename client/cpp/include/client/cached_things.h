@@ -52,6 +52,12 @@ struct CachedEntry {
   // the same value.
   std::string session_id;   // of the client's session that it lives with; empty: none
   int64_t lock_number = 0;  // if not 0, the fencing token of a lock held by that session
+  // The statistics of StoredEntry, which are also excluded from the digest.
+  int64_t created_version = 0;
+  int64_t write_count = 0;
+  int64_t created_ms = 0;
+  int64_t modified_ms = 0;
+  bool expires = false;
 };
 
 }  // namespace kvorum::client

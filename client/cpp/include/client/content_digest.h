@@ -72,6 +72,11 @@ inline CachedEntry ToCached(const v1::EntryRecord& record) {
   entry.version = record.version();
   entry.session_id = record.session_id();
   entry.lock_number = record.lock_number();
+  entry.created_version = record.created_version() == 0 ? entry.version : record.created_version();
+  entry.write_count = record.rewrite_count() + 1;
+  entry.created_ms = record.created_ms();
+  entry.modified_ms = record.modified_ms();
+  entry.expires = record.expires_at() != 0;
   if (record.has_owner()) {
     entry.owner = record.owner();
   }

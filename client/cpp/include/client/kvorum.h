@@ -1,5 +1,6 @@
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -13,6 +14,8 @@
 #include "client/entry_watch.h"
 #include "client/ephemeral_entry.h"
 #include "client/lock.h"
+#include "client/stored_entry.h"
+#include "client/transaction.h"
 
 namespace kvorum::client {
 
@@ -31,9 +34,15 @@ struct WriteConditions {
   // requires a new key.
   std::optional<int64_t> expected_version;
   const Lock* guard = nullptr;  // the write fails with LOCK_NOT_HELD if this lock was lost
+  // Like `expected_version`, for the entry's number of writes. The error's metadata has the actual
+  // `write_count`.
+  std::optional<int64_t> expected_writes = std::nullopt;
+  // For Put only. The entry is deleted after this time, which is rounded up to whole seconds,
+  // unless it is written again.
+  std::optional<std::chrono::milliseconds> ttl = std::nullopt;
 };
 
-// Entries, watches, locks and elections by key, without request messages. It must outlive the
+// Entries, transactions, watches, locks and elections by key, without request messages. It must outlive the
 // objects that it returns. Thread-safe.
 class Kvorum {
  public:
@@ -49,12 +58,24 @@ class Kvorum {
   Result<int64_t> Put(std::string key, std::string value, const WriteConditions& conditions = {});
   // Returns nullopt if the entry does not exist. The read is linearizable.
   Result<std::optional<KeyValue>> Get(std::string key);
+  // Like Get, with the entry's statistics.
+  Result<std::optional<StoredEntry>> Stat(std::string key);
+  // Reads 1 to 1,000 keys.
+  Result<EntryLookup> GetMany(const std::vector<std::string>& keys);
   // Returns false if the entry did not exist.
   Result<bool> Delete(std::string key, const WriteConditions& conditions = {});
-  // Deletes the entries under a non-empty prefix one at a time, except locks. Returns how many.
+  // Deletes the entries under a non-empty prefix in groups, except locks. Returns how many.
   Result<int64_t> DeletePrefix(const std::string& prefix, const Lock* guard = nullptr);
+  // Deletes at most 10,000 entries atomically, except locks. Returns how many. The range needs a
+  // prefix or a bound.
+  Result<int64_t> DeleteRange(const KeyRange& range, const Lock* guard = nullptr);
   // Returns all entries under a prefix, sorted by key, as they were at one moment.
   Result<std::vector<KeyValue>> List(const std::string& prefix);
+  // Returns the entries of a range, or its first `options.limit` items.
+  Result<EntryPage> Scan(const ScanOptions& options);
+  // Returns the number of entries and prefixes that Scan would find.
+  Result<int64_t> Count(const KeyRange& range, const std::string& delimiter = "");
+  Transaction NewTransaction();
 
   Result<std::unique_ptr<EntryWatch>> Watch(std::string key, EntryListener listener);
   Result<std::unique_ptr<EntryWatch>> WatchPrefix(std::string prefix, EntryListener listener);
@@ -78,10 +99,15 @@ class Kvorum {
   void Close();
 
  private:
+  friend class Transaction;
+
   Kvorum(std::shared_ptr<Endpoints> endpoints, KvorumOptions options);
 
-  Result<v1::OperationResult> Write(v1::Operation operation, const Lock* guard);
-  Result<std::vector<v1::Entry>> ReadPages(const std::string& prefix, bool keys_only);
+  Result<v1::CommitResponse> Send(v1::CommitRequest request);
+  Transaction Guarded(const Lock* guard);
+  Transaction Conditional(const std::string& key, const WriteConditions& conditions);
+  Result<int64_t> DeleteKeys(const std::vector<std::string>& keys, const Lock* guard);
+  Result<v1::ListEntriesResponse> ReadPages(const ScanOptions& options, bool count_only);
   Result<std::unique_ptr<EntryWatch>> StartWatch(std::string prefix, bool is_exact,
                                                  EntryListener listener);
 

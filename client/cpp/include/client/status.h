@@ -4,6 +4,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <utility>
@@ -42,6 +43,8 @@ struct CallError {
   int32_t leader_id = -1;
   int32_t leader_epoch = -1;
   int32_t node_id = -1;  // who answered; -1: it does not say
+  // All facts that the server sent, such as `precondition_index` and `write_count`.
+  std::map<std::string, std::string> metadata = {};
 
   bool from_server() const { return !reason_name.empty(); }
 };
