@@ -1,5 +1,7 @@
 #include "client/entry_watch.h"
 
+#include <algorithm>
+#include <map>
 #include <utility>
 
 #include "client/kvorum.h"
@@ -7,17 +9,15 @@
 namespace kvorum::client {
 namespace {
 
-// MetadataWatcher does not signal a refusal, so Start polls for one.
-constexpr std::chrono::milliseconds kRefusalPollInterval{20};
+// A stream that resumes does not call its listener when it opens, so Start polls for that.
+constexpr std::chrono::milliseconds kStartPollInterval{2};
 
-MetadataWatcherOptions WatchRange(const KvorumOptions& client, const v1::EntryRange& range) {
-  MetadataWatcherOptions options;
-  options.cluster_id = client.client.cluster_id;
-  options.on_warning = client.on_warning;
-  options.subscriber_id = "entry watch";
-  options.filter.add_kinds("entry");
-  *options.filter.add_entries() = range;
-  return options;
+v1::EntryRange WatchedRange(const std::string& name_space, const WatchOptions& options) {
+  v1::EntryRange range;
+  range.set_namespace_(name_space);
+  range.set_prefix(options.prefix);
+  range.set_exact(options.exact);
+  return range;
 }
 
 // Controllers from before level 5 ignore the range of the request.
@@ -28,13 +28,74 @@ bool IsInRange(const Record& record, const v1::EntryRange& range) {
                         : record.key().starts_with(range.prefix()));
 }
 
+// Converts batches into the events of an EntryListener. Used by the thread of one watch.
+class EventReporter {
+ public:
+  explicit EventReporter(EntryListener listener) : listener_(std::move(listener)) {}
+
+  void operator()(const EntryBatch& batch) {
+    if (batch.is_snapshot) {
+      Replace(batch);
+      return;
+    }
+    for (const auto& [type, entry] : batch.events) {
+      if (type == EntryEvent::Type::kPut) {
+        listener_({type, known_[entry.key] = {entry.key, entry.value, entry.version}});
+      } else {
+        known_.erase(entry.key);
+        listener_({type, {.key = entry.key}});
+      }
+    }
+  }
+
+ private:
+  void Replace(const EntryBatch& snapshot) {
+    const std::map<std::string, KeyValue> before = std::exchange(known_, {});
+    for (const auto& [type, entry] : snapshot.events) {
+      known_[entry.key] = {entry.key, entry.value, entry.version};
+    }
+    for (const auto& [key, entry] : before) {
+      if (!known_.contains(key)) {
+        listener_({EntryEvent::Type::kDelete, {.key = key}});
+      }
+    }
+    for (const auto& [key, entry] : known_) {
+      if (const auto old = before.find(key); old == before.end() || old->second != entry) {
+        listener_({EntryEvent::Type::kPut, entry});
+      }
+    }
+  }
+
+  EntryListener listener_;
+  std::map<std::string, KeyValue> known_;
+};
+
 }  // namespace
 
-EntryWatch::EntryWatch(std::shared_ptr<Endpoints> endpoints, const KvorumOptions& options,
-                       v1::EntryRange range, EntryListener listener)
-    : range_(std::move(range)),
+BatchListener EntryWatch::ReportEvents(EntryListener listener) {
+  return EventReporter(std::move(listener));
+}
+
+EntryWatch::EntryWatch(std::shared_ptr<Endpoints> endpoints, const KvorumOptions& client,
+                       WatchOptions options, BatchListener listener)
+    : options_(std::move(options)),
+      range_(WatchedRange(client.name_space, options_)),
       listener_(std::move(listener)),
-      watcher_(std::move(endpoints), WatchRange(options, range_), *this) {}
+      watcher_(std::move(endpoints), MakeStreamOptions(client), *this) {}
+
+MetadataWatcherOptions EntryWatch::MakeStreamOptions(const KvorumOptions& client) {
+  MetadataWatcherOptions stream;
+  stream.cluster_id = client.client.cluster_id;
+  stream.subscriber_id = "entry watch";
+  stream.resume_from = options_.since;
+  stream.filter.add_kinds("entry");
+  *stream.filter.add_entries() = range_;
+  stream.on_warning = client.on_warning;
+  stream.skips_empty_commits = true;
+  stream.changes_only = options_.since.has_value();
+  stream.on_refusal = [this](const CallError& error) { OnRefusal(error); };
+  return stream;
+}
 
 std::optional<CallError> EntryWatch::Start(std::chrono::milliseconds timeout) {
   if (std::optional<CallError> fault = FindTextFault(range_)) {
@@ -43,71 +104,75 @@ std::optional<CallError> EntryWatch::Start(std::chrono::milliseconds timeout) {
   const TimePoint deadline = TimePoint::Steady::now() + timeout;
   watcher_.Start();
   std::unique_lock<std::mutex> lock(mutex_);
-  while (!started_.wait_for(lock, kRefusalPollInterval, [this] { return has_started_; })) {
+  while (!started_.wait_for(lock, kStartPollInterval,
+                            [this] { return has_started_ || early_refusal_.has_value(); })) {
     const WatcherStatus status = watcher_.status();
-    if (status.refusal.has_value()) {
-      return status.refusal;
-    }
-    if (TimePoint::Steady::now() >= deadline) {
+    has_started_ = status.live;
+    if (!has_started_ && TimePoint::Steady::now() >= deadline) {
       return LocalError(grpc::StatusCode::UNAVAILABLE,
                         "cannot start the watch: " + status.last_error);
     }
   }
-  return std::nullopt;
+  return early_refusal_;
 }
 
-void EntryWatch::OnSnapshotBegin() {
-  incoming_.clear();
+void EntryWatch::OnRefusal(const CallError& error) {
+  std::unique_lock<std::mutex> lock(mutex_);
+  if (!has_started_) {
+    early_refusal_ = error;
+    started_.notify_all();
+  } else if (options_.on_end) {
+    lock.unlock();
+    options_.on_end(error);
+  }
+}
+
+// Called before the listener, which may wait for the thread that starts the watch.
+void EntryWatch::MarkStarted() {
   const std::lock_guard<std::mutex> lock(mutex_);
   has_started_ = true;
   started_.notify_all();
 }
 
+void EntryWatch::OnSnapshotBegin() {
+  snapshot_ = {.is_snapshot = true};
+  MarkStarted();
+}
+
 std::optional<ApplyError> EntryWatch::OnSnapshotRecords(const Records& records) {
   for (const v1::MetadataRecord& record : records) {
-    if (const std::optional<EntryEvent> event = EventOf(record)) {
-      incoming_[event->entry.key] = event->entry;
-    }
+    AddEvent(record, /*offset=*/0, snapshot_);
   }
   return std::nullopt;
 }
 
-void EntryWatch::OnSnapshotEnd(const v1::Position& /*position*/) {
-  const auto before = std::exchange(known_, std::exchange(incoming_, {}));
-  for (const auto& [key, entry] : before) {
-    if (!known_.contains(key)) {
-      listener_({EntryEvent::Type::kDelete, {.key = key}});
-    }
-  }
-  for (const auto& [key, entry] : known_) {
-    if (const auto old = before.find(key); old == before.end() || old->second != entry) {
-      listener_({EntryEvent::Type::kPut, entry});
-    }
-  }
+void EntryWatch::OnSnapshotEnd(const v1::Position& position) {
+  snapshot_.position = position;
+  std::sort(snapshot_.events.begin(), snapshot_.events.end(),
+            [](const BatchEvent& a, const BatchEvent& b) { return a.entry.key < b.entry.key; });
+  listener_(std::exchange(snapshot_, {}));
 }
 
 std::optional<ApplyError> EntryWatch::OnCommit(const CommittedRecords& commit) {
-  for (const v1::MetadataRecord& record : commit.records) {
-    if (const std::optional<EntryEvent> event = EventOf(record)) {
-      if (event->type == EntryEvent::Type::kPut) {
-        known_[event->entry.key] = event->entry;
-      } else {
-        known_.erase(event->entry.key);
-      }
-      listener_(*event);
-    }
+  EntryBatch batch{.position = commit.to};
+  for (int i = 0; i < commit.records.size(); ++i) {
+    AddEvent(commit.records[i], commit.OffsetOf(i), batch);
+  }
+  if (!batch.events.empty()) {
+    MarkStarted();
+    listener_(batch);
   }
   return std::nullopt;
 }
 
-std::optional<EntryEvent> EntryWatch::EventOf(const v1::MetadataRecord& record) const {
-  if (const v1::EntryRecord& put = record.entry(); record.has_entry() && IsInRange(put, range_)) {
-    return EntryEvent{EntryEvent::Type::kPut, {put.key(), put.value(), put.version()}};
+void EntryWatch::AddEvent(const v1::MetadataRecord& record, int64_t offset,
+                          EntryBatch& batch) const {
+  if (record.has_entry() && IsInRange(record.entry(), range_)) {
+    batch.events.push_back({EntryEvent::Type::kPut, StoredEntryOf(record.entry())});
+  } else if (record.has_remove_entry() && IsInRange(record.remove_entry(), range_)) {
+    batch.events.push_back(
+        {EntryEvent::Type::kDelete, {.key = record.remove_entry().key(), .version = offset}});
   }
-  if (record.has_remove_entry() && IsInRange(record.remove_entry(), range_)) {
-    return EntryEvent{EntryEvent::Type::kDelete, {.key = record.remove_entry().key()}};
-  }
-  return std::nullopt;
 }
 
 }  // namespace kvorum::client

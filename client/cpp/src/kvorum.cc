@@ -100,7 +100,7 @@ Result<int64_t> Kvorum::Put(std::string key, std::string value, const WriteCondi
   } else {
     ExpectVersion(conditions, *operation.mutable_put_expiring_entry());
   }
-  const Result<CommitResult> written = write.Commit();
+  const Result<CommitResult> written = std::move(write).Commit();
   if (!written.ok()) {
     return written.error();
   }
@@ -139,7 +139,7 @@ Result<EntryLookup> Kvorum::GetMany(const std::vector<std::string>& keys) {
   }
   v1::GetEntriesRequest request;
   for (const std::string& key : keys) {
-    v1::EntryName& name = *request.add_names();
+    v1::EntryKey& name = *request.add_names();
     name.set_namespace_(options_.name_space);
     name.set_key(key);
   }
@@ -170,7 +170,7 @@ Result<bool> Kvorum::Delete(std::string key, const WriteConditions& conditions) 
   request.set_namespace_(options_.name_space);
   request.set_key(std::move(key));
   ExpectVersion(conditions, request);
-  const Result<CommitResult> deleted = write.Commit();
+  const Result<CommitResult> deleted = std::move(write).Commit();
   if (!deleted.ok() && deleted.error().reason != v1::UNKNOWN_KEY) {
     return deleted.error();
   }
@@ -252,15 +252,29 @@ Result<int64_t> Kvorum::Count(const KeyRange& range, const std::string& delimite
 Transaction Kvorum::NewTransaction() { return {*this, options_.name_space}; }
 
 Result<std::unique_ptr<EntryWatch>> Kvorum::Watch(std::string key, EntryListener listener) {
-  if (key.empty()) {
-    return ArgumentError("the key is empty; use WatchPrefix to watch all entries");
-  }
-  return StartWatch(std::move(key), /*is_exact=*/true, std::move(listener));
+  return WatchBatches({.prefix = std::move(key), .exact = true},
+                      EntryWatch::ReportEvents(std::move(listener)));
 }
 
 Result<std::unique_ptr<EntryWatch>> Kvorum::WatchPrefix(std::string prefix,
                                                         EntryListener listener) {
-  return StartWatch(std::move(prefix), /*is_exact=*/false, std::move(listener));
+  return WatchBatches({.prefix = std::move(prefix)}, EntryWatch::ReportEvents(std::move(listener)));
+}
+
+Result<std::unique_ptr<EntryWatch>> Kvorum::WatchBatches(WatchOptions options,
+                                                         BatchListener listener) {
+  if (options.exact && options.prefix.empty()) {
+    return ArgumentError("the key is empty; use WatchPrefix to watch all entries");
+  }
+  if (sessions_->is_closed()) {
+    return ClosedError();
+  }
+  std::unique_ptr<EntryWatch> watch(
+      new EntryWatch(client_.endpoints(), options_, std::move(options), std::move(listener)));
+  if (std::optional<CallError> error = watch->Start(options_.client.timeout)) {
+    return *std::move(error);
+  }
+  return watch;
 }
 
 Result<std::unique_ptr<EphemeralEntry>> Kvorum::Register(std::string key, std::string value,
@@ -325,11 +339,11 @@ Result<int64_t> Kvorum::DeleteKeys(const std::vector<std::string>& keys, const L
   Transaction group = Guarded(guard);
   v1::DeleteEntriesRequest& request = group.AddDeletion();
   for (const std::string& key : keys) {
-    v1::EntryName& name = *request.add_names();
+    v1::EntryKey& name = *request.add_names();
     name.set_namespace_(options_.name_space);
     name.set_key(key);
   }
-  const Result<CommitResult> committed = group.Commit();
+  const Result<CommitResult> committed = std::move(group).Commit();
   if (committed.ok() || committed.error().reason != v1::INVALID_REQUEST) {
     return DeletedCountOf(committed);
   }
@@ -369,23 +383,6 @@ Result<v1::ListEntriesResponse> Kvorum::ReadPages(const ScanOptions& options, bo
     }
   }
   return ClosedError();
-}
-
-Result<std::unique_ptr<EntryWatch>> Kvorum::StartWatch(std::string prefix, bool is_exact,
-                                                       EntryListener listener) {
-  if (sessions_->is_closed()) {
-    return ClosedError();
-  }
-  v1::EntryRange range;
-  range.set_namespace_(options_.name_space);
-  range.set_prefix(std::move(prefix));
-  range.set_exact(is_exact);
-  std::unique_ptr<EntryWatch> watch(
-      new EntryWatch(client_.endpoints(), options_, std::move(range), std::move(listener)));
-  if (std::optional<CallError> error = watch->Start(options_.client.timeout)) {
-    return *std::move(error);
-  }
-  return watch;
 }
 
 }  // namespace kvorum::client

@@ -85,7 +85,7 @@ Transaction& Transaction::Put(std::string key, std::string value,
 }
 
 Transaction& Transaction::Delete(std::string key) {
-  v1::EntryName& name = *AddDeletion().add_names();
+  v1::EntryKey& name = *AddDeletion().add_names();
   name.set_namespace_(namespace_);
   name.set_key(std::move(key));
   return *this;
@@ -103,11 +103,12 @@ Transaction& Transaction::DeleteRange(const KeyRange& range) {
   return *this;
 }
 
-Result<CommitResult> Transaction::Commit() const {
+Result<CommitResult> Transaction::Commit() && {
   if (error_.has_value()) {
     return *error_;
   }
-  const Result<v1::CommitResponse> answer = store_->Send(request_);
+  const int write_count = request_.operations_size();
+  const Result<v1::CommitResponse> answer = store_->Send(std::move(request_));
   if (!answer.ok()) {
     return answer.error();
   }
@@ -115,7 +116,7 @@ Result<CommitResult> Transaction::Commit() const {
   for (const v1::OperationResult& result : answer->results()) {
     committed.results.push_back(ResultOfOperation(result));
   }
-  committed.results.resize(request_.operations_size());  // callers index it by their writes
+  committed.results.resize(write_count);  // callers index it by their writes
   return committed;
 }
 

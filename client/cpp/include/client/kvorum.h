@@ -42,8 +42,8 @@ struct WriteConditions {
   std::optional<std::chrono::milliseconds> ttl = std::nullopt;
 };
 
-// Entries, transactions, watches, locks and elections by key, without request messages. It must outlive the
-// objects that it returns. Thread-safe.
+// Entries, transactions, watches, locks and elections by key, without request messages. It must
+// outlive the objects that it returns. Thread-safe.
 class Kvorum {
  public:
   // Takes "host:port,host:port". Connections are opened on first use.
@@ -77,8 +77,12 @@ class Kvorum {
   Result<int64_t> Count(const KeyRange& range, const std::string& delimiter = "");
   Transaction NewTransaction();
 
+  // These report a put for each existing entry, and then each change. If the stream cannot be
+  // resumed after an outage, they report the difference to the current state.
   Result<std::unique_ptr<EntryWatch>> Watch(std::string key, EntryListener listener);
   Result<std::unique_ptr<EntryWatch>> WatchPrefix(std::string prefix, EntryListener listener);
+  // Reports whole commits with their positions, and can begin at the position of a read or write.
+  Result<std::unique_ptr<EntryWatch>> WatchBatches(WatchOptions options, BatchListener listener);
 
   // `session.on_state` also receives kConnected when the entry exists again after kLost.
   Result<std::unique_ptr<EphemeralEntry>> Register(std::string key, std::string value,
@@ -108,8 +112,6 @@ class Kvorum {
   Transaction Conditional(const std::string& key, const WriteConditions& conditions);
   Result<int64_t> DeleteKeys(const std::vector<std::string>& keys, const Lock* guard);
   Result<v1::ListEntriesResponse> ReadPages(const ScanOptions& options, bool count_only);
-  Result<std::unique_ptr<EntryWatch>> StartWatch(std::string prefix, bool is_exact,
-                                                 EntryListener listener);
 
   const KvorumOptions options_;
   ControllerClient client_;

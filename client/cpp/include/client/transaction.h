@@ -53,7 +53,8 @@ class Transaction {
   // Skips locks. The range needs a prefix or a bound.
   Transaction& DeleteRange(const KeyRange& range);
 
-  Result<CommitResult> Commit() const;
+  Result<CommitResult> Commit() const& { return Transaction(*this).Commit(); }
+  Result<CommitResult> Commit() &&;
 
  private:
   friend class Kvorum;
